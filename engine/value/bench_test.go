@@ -6,7 +6,7 @@ import (
 	"lockstep/engine/value"
 )
 
-// A document of about 100 bytes, the commonest request there is.
+// A document of about 100 bytes, the most frequent kind of request.
 var transferDocument = []byte(`{"procedure":"transfer","params":{"from":"account-000123","to":"account-004567","amount":30},"id":"k"}`)
 
 func BenchmarkFingerprint(b *testing.B) {
@@ -55,7 +55,7 @@ func BenchmarkAppendJSON(b *testing.B) {
 	}
 }
 
-// Four columns: the row of an account.
+// account returns the row of an account with four columns.
 func account() value.Value {
 	return value.OfObject(value.NewShape("accounts", []string{"id", "owner", "balance", "opened"}), []value.Value{
 		value.OfString("account-000123"), value.OfString("alice"), value.OfInt(1_000_000), value.OfTimestamp(1_795_428_000, 0),

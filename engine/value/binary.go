@@ -5,11 +5,11 @@ import (
 	"math"
 )
 
-// The binary form of a value: one byte of tag, then what the tag calls for.
-// Counts and lengths are unsigned varints (LEB128), signed numbers are zigzag
-// varints, doubles eight bytes, big end first. Every value has exactly one
-// form, so equal bytes mean the same value and the other way round. The form has
-// no version of its own: what contains it (an entry, a row) has one.
+// The binary form of a value is a tag byte, followed by fields that depend on the tag.
+// Counts and lengths are unsigned varints (LEB128), signed numbers are zigzag varints,
+// and doubles have eight bytes in big-endian order. Every value has exactly one form, so
+// values are equal if and only if their bytes are. The form has no version, because what
+// contains it (an entry, a row) has one.
 //
 //	0x00 null   0x01 false   0x02 true
 //	0x03 int: zigzag                       0x40..0x7f  int 0..63
@@ -20,7 +20,7 @@ import (
 //	0x08 timestamp: zigzag seconds, varint nanoseconds
 //	0x09 duration: zigzag nanoseconds
 //	0x0a list: count, elements
-//	0x0b map: count, key and value in turn, keys ascending
+//	0x0b map: count, then each key and its value, keys ascending
 //	0x0c object: count, fields in the order of the shape
 //	0x0d int of a json value that is written as a number: zigzag
 const (
@@ -46,8 +46,8 @@ const (
 	shortStrings = 0x80
 )
 
-// AppendBinary appends the binary form of the value. The caller has refused
-// what is TooLarge: DecodeBinary does not read what nests over MaxDepth.
+// AppendBinary appends the binary form of the value. The caller must reject values that
+// are TooLarge, because DecodeBinary does not accept nesting beyond MaxDepth.
 func AppendBinary(dst []byte, v Value) []byte {
 	switch v.Kind() {
 	case Null:
@@ -112,8 +112,8 @@ func appendEntries(dst []byte, c *Composite) []byte {
 	return dst
 }
 
-// finite tells whether bits are a double that the language has: neither NaN nor
-// infinite nor -0.
+// finite reports whether bits are a valid double of the language: not NaN, infinite or
+// -0.
 func finite(bits uint64) bool {
 	f := math.Float64frombits(bits)
 	return !math.IsNaN(f) && !math.IsInf(f, 0) && bits != 1<<63

@@ -12,15 +12,15 @@ import (
 	"lockstep/engine/value"
 )
 
-// identical tells whether two values are the same in every respect that can be
-// seen, kinds and marks included, where Equal takes 1 for 1.0.
+// identical reports whether two values can't be distinguished, including their types and
+// marks. For Equal, 1 and 1.0 are the same.
 func identical(a, b value.Value) bool {
 	return bytes.Equal(value.AppendBinary(nil, a), value.AppendBinary(nil, b)) &&
 		a.Size() == b.Size() &&
 		bytes.Equal(value.AppendJSON(nil, a), value.AppendJSON(nil, b))
 }
 
-// What goes into a log entry or a row comes out of it, on every copy the same.
+// Values survive encoding and decoding.
 func TestBinaryRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := anyValue(3).Draw(t, "value")
@@ -30,7 +30,7 @@ func TestBinaryRoundTrip(t *testing.T) {
 			t.Fatalf("read back %s, rest %q, error %v", value.AppendJSON(nil, got), rest, err)
 		}
 		if rest, err := value.SkipBinary(append(b, "tail"...)); err != nil || string(rest) != "tail" {
-			t.Fatalf("passing over it left %q, error %v", rest, err)
+			t.Fatalf("skipping it left %q, error %v", rest, err)
 		}
 	})
 }
@@ -44,7 +44,7 @@ func TestBinaryRoundTripOfObjects(t *testing.T) {
 			t.Fatalf("read back %s, rest %q, error %v", value.AppendJSON(nil, got), rest, err)
 		}
 		if rest, err := value.SkipBinary(b); err != nil || len(rest) != 0 {
-			t.Fatalf("passing over it left %q, error %v", rest, err)
+			t.Fatalf("skipping it left %q, error %v", rest, err)
 		}
 		if _, _, err := value.DecodeBinary(b); !errors.Is(err, value.ErrShape) {
 			t.Fatalf("an object without a shape: error %v", err)
@@ -52,7 +52,7 @@ func TestBinaryRoundTripOfObjects(t *testing.T) {
 	})
 }
 
-// A size known before anything is made of the bytes.
+// MeasureBinary agrees with Size, without creating the value.
 func TestMeasureBinary(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := anyValue(3).Draw(t, "value")
@@ -98,7 +98,7 @@ func TestDecodeObject(t *testing.T) {
 	}
 }
 
-// A decoded value must not change when the buffer of the log is used again.
+// A decoded value must not change when the buffer of the log is reused.
 func TestDecodedStringsAreCopies(t *testing.T) {
 	b := value.AppendBinary(nil, value.OfList([]value.Value{value.OfString("alice"), value.OfBytes("bob")}))
 	one, _, err := value.DecodeBinary(b)
@@ -118,9 +118,8 @@ func TestDecodedStringsAreCopies(t *testing.T) {
 	}
 }
 
-// A few bytes must not make a copy of the state run out of memory (traps.md,
-// Replicated poison): counts are held against the bytes that are there, over all
-// levels of nesting together.
+// A small input must not exhaust the memory of a replica: counts are checked against the
+// available bytes, across all levels of nesting.
 func TestDecodeRefusesBombs(t *testing.T) {
 	list := func(n uint64) []byte { return binary.AppendUvarint([]byte{0x0a}, n) }
 	nested := func(levels int, n uint64) []byte {
@@ -157,12 +156,12 @@ func TestDecodeRefusesBombs(t *testing.T) {
 	}
 	ok, rest, err := value.DecodeBinary(deep[2:])
 	if err != nil || len(rest) != 0 || ok.Size().Depth != value.MaxDepth {
-		t.Errorf("as deep as is allowed: depth %d, error %v", ok.Size().Depth, err)
+		t.Errorf("at the maximum depth: depth %d, error %v", ok.Size().Depth, err)
 	}
 }
 
-// Every value has one form: what could be written shorter, or is no value of the
-// language, is refused, so that equal state has equal bytes.
+// Every value has exactly one form. Longer forms and invalid values are rejected, so that
+// equal state has equal bytes.
 func TestDecodeRefusesSecondForms(t *testing.T) {
 	for name, text := range map[string]string{
 		"a small int written long":      "0302",
@@ -208,7 +207,7 @@ func FuzzDecodeBinary(f *testing.F) {
 		}
 		skipped, err := value.SkipBinary(b)
 		if err != nil || len(skipped) != len(rest) {
-			t.Fatalf("reading left %d bytes, passing over %d, error %v", len(rest), len(skipped), err)
+			t.Fatalf("decoding left %d bytes, skipping %d, error %v", len(rest), len(skipped), err)
 		}
 		checkJSON(t, value.AppendJSON(nil, v))
 		checkJSON(t, value.AppendRawJSON(nil, v))

@@ -1,7 +1,7 @@
 package value
 
-// The range of instants: 0001-01-01T00:00:00Z to 9999-12-31T23:59:59.999999999Z
-// in Unix seconds, the years that RFC 3339 can write.
+// The range of timestamps in Unix seconds: 0001-01-01T00:00:00Z to
+// 9999-12-31T23:59:59.999999999Z, the years that RFC 3339 can represent.
 const (
 	MinTimestamp int64 = -62_135_596_800
 	MaxTimestamp int64 = 253_402_300_799
@@ -9,29 +9,28 @@ const (
 	secondsPerDay  = 86_400
 	nanosPerSecond = 1_000_000_000
 
-	// epochDays is the number of days from 0000-03-01 to 1970-01-01. The
-	// arithmetic below begins its years in March, so that the leap day is the
-	// last of a year and every month has a fixed offset.
+	// epochDays is the number of days from 0000-03-01 to 1970-01-01. The calculations
+	// below begin years in March, so that the leap day is the last day of a year and
+	// every month has a fixed offset.
 	epochDays = 719_468
-	// eraDays is the number of days in 400 years, after which the calendar
-	// repeats itself.
+	// eraDays is the number of days in 400 years, after which the calendar repeats.
 	eraDays = 146_097
 )
 
-// Civil is an instant on the proleptic Gregorian calendar, in UTC.
+// Civil is a timestamp in the proleptic Gregorian calendar, in UTC.
 type Civil struct {
 	Year, Month, Day     int // from 1
 	Hour, Minute, Second int // from 0
-	YearDay              int // from 0: the 1st of January
+	YearDay              int // from 0: 1 January
 	Weekday              int // from 0: Sunday
 }
 
-// ValidTimestamp tells whether an instant lies in the range of the language.
+// ValidTimestamp reports whether a timestamp is in the range of the language.
 func ValidTimestamp(seconds int64, nanos int32) bool {
 	return seconds >= MinTimestamp && seconds <= MaxTimestamp && nanos >= 0 && nanos < nanosPerSecond
 }
 
-// CivilOf is the date and time of a Unix second.
+// CivilOf returns the date and time of a Unix second.
 func CivilOf(seconds int64) Civil {
 	days := floorDiv(seconds, secondsPerDay)
 	rest := int(seconds - days*secondsPerDay)
@@ -44,7 +43,7 @@ func CivilOf(seconds int64) Civil {
 	}
 }
 
-// dateOf is the date of a day counted from 1970-01-01.
+// dateOf returns the date of a day, counted from 1970-01-01.
 func dateOf(days int64) (year, month, day int) {
 	days += epochDays
 	era := floorDiv(days, eraDays)
@@ -64,7 +63,7 @@ func dateOf(days int64) (year, month, day int) {
 	return year, month, day
 }
 
-// daysOf counts the days from 1970-01-01 to a date.
+// daysOf returns the number of days from 1970-01-01 to a date.
 func daysOf(year, month, day int) int64 {
 	fromMarch := month - 3
 	if month <= 2 {
@@ -78,7 +77,7 @@ func daysOf(year, month, day int) int64 {
 	return era*eraDays + ofEra - epochDays
 }
 
-// daysIn is the number of days in a month, 1 to 12.
+// daysIn returns the number of days in a month, 1 to 12.
 func daysIn(year, month int) int {
 	switch month {
 	case 2:
@@ -92,7 +91,7 @@ func daysIn(year, month int) int {
 	return 31
 }
 
-// floorDiv divides towards minus infinity; d is positive.
+// floorDiv divides and rounds towards minus infinity. d must be positive.
 func floorDiv(n, d int64) int64 {
 	q := n / d
 	if n%d < 0 {
@@ -101,8 +100,7 @@ func floorDiv(n, d int64) int64 {
 	return q
 }
 
-// AddDuration moves an instant by a span. It is not ok outside the range of
-// instants.
+// AddDuration adds a duration to a timestamp. ok is false if the result is out of range.
 func AddDuration(instant Value, nanos int64) (Value, bool) {
 	seconds := instant.Seconds() + nanos/nanosPerSecond // |nanos| / 1e9 < 2^34: no overflow
 	within := int64(instant.Nanos()) + nanos%nanosPerSecond
@@ -119,12 +117,12 @@ func AddDuration(instant Value, nanos int64) (Value, bool) {
 	return OfTimestamp(seconds, int32(within)), true
 }
 
-// Between is the span from instant b to instant a, as a Duration. It is not ok
-// where 64 bits of nanoseconds, about 292 years, cannot hold it.
+// Between returns the duration from timestamp b to timestamp a. ok is false if it exceeds
+// 64 bits of nanoseconds, about 292 years.
 func Between(a, b Value) (Value, bool) {
 	seconds := a.Seconds() - b.Seconds() // both in range: no overflow
 	nanos := int64(a.Nanos()) - int64(b.Nanos())
-	if seconds < 0 && nanos > 0 { // one sign, so that the product below is no larger than the sum
+	if seconds < 0 && nanos > 0 { // use the same sign for both, so that the product below does not overflow unless the sum does
 		seconds++
 		nanos -= nanosPerSecond
 	} else if seconds > 0 && nanos < 0 {
@@ -142,8 +140,8 @@ func Between(a, b Value) (Value, bool) {
 	return OfDuration(total), true
 }
 
-// TimestampOfMillis makes an instant from Unix milliseconds, as stamps of log
-// entries are. It is not ok outside the range of instants.
+// TimestampOfMillis returns the timestamp of a Unix time in milliseconds, as in log
+// entries. ok is false if it is out of range.
 func TimestampOfMillis(millis int64) (Value, bool) {
 	seconds := floorDiv(millis, 1000)
 	nanos := int32(millis-seconds*1000) * 1_000_000

@@ -6,7 +6,7 @@ import (
 	"math/big"
 	"strings"
 	"testing"
-	"time" // the oracle; the package itself has its own calendar
+	"time" // as reference; the package has its own calendar
 
 	"pgregory.net/rapid"
 
@@ -35,7 +35,7 @@ func TestCalendarAgreesWithGo(t *testing.T) {
 	})
 }
 
-// Every day of the calendar, one after the other.
+// TestEveryDay visits all days of the calendar in order.
 func TestEveryDay(t *testing.T) {
 	day := value.CivilOf(value.MinTimestamp)
 	if day.Year != 1 || day.Month != 1 || day.Day != 1 || day.Weekday != 1 {
@@ -59,7 +59,7 @@ func TestEveryDay(t *testing.T) {
 func TestParseTimestamp(t *testing.T) {
 	for _, c := range []struct {
 		text string
-		want string // as it is written, "" where it is refused
+		want string // its canonical form, "" if it is rejected
 		err  error
 	}{
 		{"2026-11-23T10:00:00.123Z", "2026-11-23T10:00:00.123Z", nil},
@@ -147,13 +147,13 @@ func TestDurationText(t *testing.T) {
 	}
 }
 
-// exactNanos is an instant in nanoseconds since 1970, however far.
+// exactNanos returns a timestamp in nanoseconds since 1970, without overflow.
 func exactNanos(v value.Value) *big.Int {
 	n := new(big.Int).Mul(big.NewInt(v.Seconds()), big.NewInt(1_000_000_000))
 	return n.Add(n, big.NewInt(int64(v.Nanos())))
 }
 
-// Sums and differences of times are exact, or refused: never wrapped around.
+// Sums and differences of times are exact or rejected, and never overflow.
 func TestTimeArithmetic(t *testing.T) {
 	span := rapid.OneOf(rapid.Int64(), edgyInt(), rapid.Int64Range(-2_000_000_000, 2_000_000_000))
 	rapid.Check(t, func(t *rapid.T) {
@@ -183,7 +183,7 @@ func TestTimeArithmetic(t *testing.T) {
 	})
 }
 
-// The ends of what 64 bits of nanoseconds hold, which random instants miss.
+// Random timestamps rarely reach the limits of 64 bits of nanoseconds.
 func TestBetweenAtTheEnds(t *testing.T) {
 	base := value.OfTimestamp(0, 0)
 	for _, nanos := range []int64{math.MaxInt64, math.MinInt64} {
@@ -196,7 +196,7 @@ func TestBetweenAtTheEnds(t *testing.T) {
 		}
 		past, _ := value.AddDuration(far, int64(1)-2*int64(boolToInt(nanos < 0)))
 		if d, ok := value.Between(past, base); ok {
-			t.Errorf("one beyond %d is %d", nanos, d.Duration())
+			t.Errorf("the duration after %d is %d", nanos, d.Duration())
 		}
 	}
 }
@@ -217,6 +217,6 @@ func TestTimestampOfMillis(t *testing.T) {
 		}
 	}
 	if _, ok := value.TimestampOfMillis(math.MaxInt64); ok {
-		t.Error("a time after 9999 passed")
+		t.Error("a time after 9999 was accepted")
 	}
 }

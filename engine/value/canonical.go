@@ -9,28 +9,26 @@ import (
 	"unicode/utf8"
 )
 
-// Canonicalizer writes the canonical form of JSON texts (RFC 8785): no white
-// space, members sorted by the UTF-16 units of their names, one way to write
-// each string and each number. Two texts have the same form exactly where they
-// mean the same document. One thing goes beyond the RFC, which knows only
-// doubles: an integer of up to 64 bits keeps all its digits, so that documents
-// that differ in the last digit of a large amount stay different.
+// Canonicalizer writes the canonical form of JSON texts (RFC 8785): without white space,
+// with members sorted by the UTF-16 code units of their names, and with a single way to
+// write each string and number. Two texts have the same form if and only if they mean the
+// same document. There is one extension of the RFC, which only knows doubles: integers of
+// up to 64 bits keep all their digits, so that documents with different large amounts
+// stay different.
 //
-// Refused, with a *JSONError, is what is not JSON: also a name that occurs twice,
-// a string that is not UTF-8, a number too large for a double, and nesting over
-// MaxDocumentDepth.
+// Invalid JSON is rejected with a *JSONError. That includes repeated names, strings that
+// are not UTF-8, numbers too large for a double, and nesting over MaxDocumentDepth.
 //
-// A Canonicalizer keeps its buffers from one call to the next, so that calls
-// cost no allocation; its zero value is ready. It serves one goroutine at a time.
+// A Canonicalizer reuses its buffers, so that calls cause no allocations. Its zero value
+// is ready for use. It is not safe for concurrent use.
 type Canonicalizer struct {
 	cursor
 	out     []byte
-	members []member // members of the objects that are still open
-	buffer  []byte   // output of Fingerprint, kept
+	members []member // members of the objects that are being read
+	buffer  []byte   // for the output of Fingerprint
 }
 
-// member is one member of an open object, as it stands in the output: its name,
-// quoted, then the colon and the value.
+// member is a member of an object in the output: its quoted name, a colon and the value.
 type member struct {
 	from, nameEnd, to int32
 	simple            bool // the name is ASCII without escapes
@@ -47,9 +45,10 @@ func (c *Canonicalizer) Append(dst, raw []byte) ([]byte, error) {
 	return out, nil
 }
 
-// Fingerprint is the first half of the SHA-256 of the canonical form of a JSON
-// text, without the members of the top level object that are named: a
-// transaction's "id" is no part of what it does (transactions.md, Exactly once).
+// Fingerprint returns the first half of the SHA-256 of a JSON text's canonical form,
+// without the named members of the top-level object. A transaction's "id" is left out,
+// because the fingerprint tells whether a second request with the same id has the same
+// content.
 func (c *Canonicalizer) Fingerprint(raw []byte, dropTopLevel ...string) (fp [16]byte, err error) {
 	if err := c.document(c.buffer[:0], raw, dropTopLevel); err != nil {
 		return fp, err
@@ -62,11 +61,11 @@ func (c *Canonicalizer) Fingerprint(raw []byte, dropTopLevel ...string) (fp [16]
 	return fp, nil
 }
 
-// keptBuffer is how large a buffer is kept between calls: one large document must
-// not hold its memory for ever.
+// keptBuffer is the largest buffer that is kept between calls, so that one large document
+// does not use memory forever.
 const keptBuffer = 64 << 10
 
-// Canonicalize is the canonical form of a JSON text; see Canonicalizer.
+// Canonicalize returns the canonical form of a JSON text; see Canonicalizer.
 func Canonicalize(raw []byte) ([]byte, error) {
 	var c Canonicalizer
 	out, err := c.Append(make([]byte, 0, len(raw)), raw)
@@ -76,23 +75,22 @@ func Canonicalize(raw []byte) ([]byte, error) {
 	return out, nil
 }
 
-// Fingerprint is Canonicalizer.Fingerprint for those who need just one; it makes
-// its buffers, two allocations, for each call.
+// Fingerprint is Canonicalizer.Fingerprint for a single use. It allocates two buffers.
 func Fingerprint(raw []byte, dropTopLevel ...string) (fp [16]byte, err error) {
-	const members = 16 // as many as the open objects of most documents have
+	const members = 16 // enough for most documents
 	c := Canonicalizer{
-		buffer:  make([]byte, 0, 2*len(raw)+16), // twice, for arranging the members of the top level
+		buffer:  make([]byte, 0, 2*len(raw)+16), // twice the size, to rearrange the members of the top level
 		members: make([]member, 0, members),
 	}
 	return c.Fingerprint(raw, dropTopLevel...)
 }
 
-// document copies the whole text, but for some members of its top level.
+// document writes the whole text without the members in drop.
 func (c *Canonicalizer) document(dst, raw []byte, drop []string) error {
 	c.cursor = cursor{src: raw}
 	c.out, c.members = dst, c.members[:0]
-	defer func() { c.src = nil }()   // the text is the caller's
-	if len(raw) > math.MaxInt32/16 { // so that no place in the output is beyond an int32
+	defer func() { c.src = nil }()   // the caller owns the text
+	if len(raw) > math.MaxInt32/16 { // keep offsets in the output within an int32
 		return c.fault(reasonLong)
 	}
 	if err := c.value(0, drop); err != nil {
@@ -104,7 +102,7 @@ func (c *Canonicalizer) document(dst, raw []byte, drop []string) error {
 	return nil
 }
 
-// value copies the value that begins at or after the present place.
+// value writes the next value.
 func (c *Canonicalizer) value(depth int, drop []string) *JSONError {
 	c.at = skipSpace(c.src, c.at)
 	if c.at >= len(c.src) {
@@ -144,7 +142,7 @@ func (c *Canonicalizer) literal(word string) *JSONError {
 	return nil
 }
 
-// text copies a string, with the escapes of the canonical form.
+// text writes a string with the escapes of the canonical form.
 func (c *Canonicalizer) text() *JSONError {
 	end, plain, reason := scanString(c.src, c.at)
 	if reason != "" {
@@ -174,8 +172,8 @@ func (c *Canonicalizer) number() *JSONError {
 	return nil
 }
 
-// appendCanonicalNumber writes a number whose exact value is an integer of 64
-// bits with all its digits, any other as the nearest double.
+// appendCanonicalNumber writes a number. If its exact value is an integer of 64 bits, it
+// keeps all digits; otherwise it is written as the nearest double.
 func appendCanonicalNumber(dst, number []byte, integer bool) ([]byte, bool) {
 	if integer && len(number) <= 18 && number[0] != '-' {
 		return append(dst, number...), true
@@ -240,8 +238,8 @@ func (c *Canonicalizer) object(depth int, drop []string) *JSONError {
 	return nil
 }
 
-// arrange puts the members of one object, which fill the output from begin on, in
-// order and leaves out those to drop. A comma follows each.
+// arrange sorts the members of an object in the output, which start at begin, and removes
+// those in drop. Each member is followed by a comma.
 func (c *Canonicalizer) arrange(start, begin int, members []member, drop []string) *JSONError {
 	moved, twice := c.sort(members)
 	if twice >= 0 {
@@ -262,7 +260,7 @@ func (c *Canonicalizer) arrange(start, begin int, members []member, drop []strin
 	return nil
 }
 
-// dropped tells whether a member is one of those to drop.
+// dropped reports whether a member must be left out.
 func (c *Canonicalizer) dropped(m member, drop []string) bool {
 	for _, d := range drop {
 		if name := c.out[m.from+1 : m.nameEnd-1]; string(name) == d || (!m.simple && c.name(m) == d) {
@@ -272,8 +270,8 @@ func (c *Canonicalizer) dropped(m member, drop []string) bool {
 	return false
 }
 
-// sort puts members in the order of their names. It tells whether any moved, and
-// which has the name of another, or -1.
+// sort sorts members by their names. It returns whether the order has changed, and the
+// index of a repeated name, or -1.
 func (c *Canonicalizer) sort(members []member) (moved bool, twice int) {
 	if len(members) > insertionMax {
 		return c.sortMany(members)
@@ -307,7 +305,7 @@ func (c *Canonicalizer) sortMany(members []member) (moved bool, twice int) {
 	return moved, -1
 }
 
-// member copies a name, the colon and the value.
+// member writes a name, the colon and the value.
 func (c *Canonicalizer) member(depth int) (m member, err *JSONError) {
 	m.from = int32(len(c.out))
 	c.at = skipSpace(c.src, c.at)
@@ -327,7 +325,7 @@ func (c *Canonicalizer) member(depth int) (m member, err *JSONError) {
 	return m, nil
 }
 
-// name is what a member is called.
+// name returns the name of a member.
 func (c *Canonicalizer) name(m member) string {
 	return string(appendUnescaped(nil, c.out[m.from+1:m.nameEnd-1]))
 }
@@ -337,8 +335,8 @@ func (c *Canonicalizer) twice(start int, m member) *JSONError {
 	return err.within(c.name(m))
 }
 
-// compareNames orders two members by the UTF-16 units of their names. Names
-// without escapes and beyond-ASCII characters have the same order as bytes.
+// compareNames compares two members by the UTF-16 code units of their names. For ASCII
+// names without escapes, that is the same order as by bytes.
 func (c *Canonicalizer) compareNames(a, b member) int {
 	x, y := c.out[a.from+1:a.nameEnd-1], c.out[b.from+1:b.nameEnd-1]
 	if a.simple && b.simple {
@@ -356,7 +354,7 @@ func simpleName(name []byte) bool {
 	return true
 }
 
-// utf16Units is the name as RFC 8785 compares it.
+// utf16Units returns a name in the form in which RFC 8785 compares names.
 func utf16Units(name []byte) []uint16 {
 	return utf16.Encode([]rune(string(appendUnescaped(nil, name))))
 }

@@ -22,7 +22,7 @@ func canonical(t failer, raw string) string {
 	return string(out)
 }
 
-// RFC 8785, sections 3.2.2 and 3.2.3: the samples.
+// The samples of RFC 8785, sections 3.2.2 and 3.2.3.
 func TestSamplesOfRFC8785(t *testing.T) {
 	for raw, want := range map[string]string{
 		`{
@@ -47,9 +47,8 @@ func TestSamplesOfRFC8785(t *testing.T) {
 	}
 }
 
-// transactions.md, Exactly once: "The same id with another document is refused …
-// judged by a fingerprint of the document". Two amounts of which a double makes
-// one are two documents.
+// Two amounts that round to the same double are different documents. Otherwise a request
+// with the same id but another amount would get the outcome of the first one.
 func TestCanonicalKeepsLargeInts(t *testing.T) {
 	for raw, want := range map[string]string{
 		"9007199254740993":         "9007199254740993",
@@ -72,7 +71,7 @@ func TestCanonicalKeepsLargeInts(t *testing.T) {
 	}
 }
 
-// A document means the same however it is laid out.
+// The layout of a document does not affect its canonical form.
 func TestCanonicalIgnoresLayout(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := jsonValue(3).Draw(t, "document")
@@ -94,7 +93,8 @@ func TestCanonicalIgnoresLayout(t *testing.T) {
 	})
 }
 
-// layout writes a value with members in random order, white space and escapes.
+// layout writes a value with members in random order, and with random white space and
+// escapes.
 func layout(r *rand.Rand, dst []byte, v value.Value) []byte {
 	space := func() { dst = append(dst, strings.Repeat(" \n\t\r"[r.IntN(4):][:1], r.IntN(3))...) }
 	text := func(s string) {
@@ -137,7 +137,7 @@ func layout(r *rand.Rand, dst []byte, v value.Value) []byte {
 	return dst
 }
 
-// spell writes a character in one of the ways that JSON has.
+// spell writes a character in one of JSON's forms.
 func spell(r *rand.Rand, c rune) string {
 	if c < 0x20 || c == '"' || c == '\\' || (c < 0x10000 && r.IntN(4) == 0) {
 		const hex = "0123456789abcdefABCDEF"
@@ -171,14 +171,14 @@ func TestFingerprintDropsTheID(t *testing.T) {
 	}
 	other, err := value.Fingerprint([]byte(`{"params":{"id":"y"},"procedure":"p"}`), "id")
 	if err != nil || other == want {
-		t.Errorf("an id within the params counts for nothing: %x, error %v", other, err)
+		t.Errorf("an id within the params was ignored: %x, error %v", other, err)
 	}
 	if only, err := value.Fingerprint([]byte(`{"id":1}`), "id"); err != nil || only == want {
 		t.Errorf("error %v", err)
 	}
 }
 
-// The only transcript of a fingerprint: outcomes keep it, so it can't change.
+// Outcomes include fingerprints, so they must never change.
 func TestFingerprintIsFixed(t *testing.T) {
 	got, err := value.Fingerprint([]byte(`{"procedure":"transfer","params":{"from":"alice","to":"bob","amount":30}}`))
 	want := [16]byte{0x53, 0x8c, 0xa5, 0xf8, 0xf6, 0x0c, 0x90, 0xbe, 0x3d, 0x81, 0x89, 0x2d, 0x23, 0x39, 0xd1, 0xa8}
@@ -230,15 +230,14 @@ func TestErrorsOfJSONNameThePlace(t *testing.T) {
 func TestCanonicalDepth(t *testing.T) {
 	nest := func(n int) string { return strings.Repeat(`{"a":`, n) + "1" + strings.Repeat("}", n) }
 	if got := canonical(t, nest(value.MaxDocumentDepth)); got != nest(value.MaxDocumentDepth) {
-		t.Errorf("as deep as is allowed: %s", got)
+		t.Errorf("at the maximum depth: %s", got)
 	}
 	if _, err := value.Canonicalize([]byte(nest(value.MaxDocumentDepth + 1))); err == nil {
-		t.Error("too deep, and taken")
+		t.Error("nesting beyond the maximum was accepted")
 	}
 }
 
-// exactInts tells whether a text holds a number of which RFC 8785 keeps less than
-// we do.
+// exactInts reports whether a text has an integer that RFC 8785 would round.
 func exactInts(raw []byte) bool {
 	for _, text := range bytes.FieldsFunc(raw, func(r rune) bool { return !strings.ContainsRune("0123456789+-.eE", r) }) {
 		if i, err := value.ParseUint(bytes.TrimPrefix(text, []byte("-"))); err == nil && i.Uint() > value.MaxSafeInt {
@@ -248,7 +247,7 @@ func exactInts(raw []byte) bool {
 	return false
 }
 
-// Another implementation of RFC 8785 comes to the same bytes.
+// Another implementation of RFC 8785 gives the same bytes.
 func FuzzCanonicalize(f *testing.F) {
 	for _, s := range []string{
 		`{"b":1,"a":[1e3,-0,2.50]}`, `{"é":1,"z":"\u00e9"}`, `{"😀":1,"\ufb33":2}`, `{"a":1,"a":2}`, `[0.1e-6]`, ` "x" `,
@@ -266,12 +265,12 @@ func FuzzCanonicalize(f *testing.F) {
 		if err != nil {
 			var place *value.JSONError
 			if terr == nil && errors.As(err, &place) && !strings.HasPrefix(place.Reason, "n") { // nested, number
-				t.Fatalf("valid JSON refused: %v", err)
+				t.Fatalf("valid JSON was rejected: %v", err)
 			}
 			return
 		}
 		if terr != nil {
-			t.Fatalf("taken, though it is not valid: %v", terr)
+			t.Fatalf("invalid JSON was accepted: %v", terr)
 		}
 		if !exactInts(raw) && !bytes.Equal(got, theirs) {
 			t.Fatalf("%s, want %s", got, theirs)

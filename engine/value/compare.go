@@ -6,11 +6,10 @@ import (
 	"strings"
 )
 
-// Equal is the equality of CEL. Numbers of different kinds are equal where
-// their values are, exactly: no int is rounded to meet a double. Other values
-// of different kinds are not equal. Lists are equal element by element, maps
-// where they have equal keys with equal values, objects where they have the
-// same shape and equal fields.
+// Equal implements the equality of CEL. Numbers of different types are equal if their
+// exact values are: ints are not rounded to doubles. Other values of different types are
+// not equal. Lists are equal if their elements are, and maps if they have equal keys with
+// equal values. Objects must also have the same shape.
 func Equal(a, b Value) bool {
 	if a.Kind() != b.Kind() {
 		return a.IsNumber() && b.IsNumber() && compareNumbers(a, b) == 0
@@ -25,18 +24,18 @@ func Equal(a, b Value) bool {
 	case List, Map, Object:
 		return equalComposites(a.Comp(), b.Comp())
 	}
-	return a.bits == b.bits // OfDouble leaves one zero and no NaN
+	return a.bits == b.bits // sufficient for doubles, because OfDouble normalizes zero and there is no NaN
 }
 
-// Same tells whether a and b are one value, which Equal does not ask: of one
-// kind, with the same mark (OfJSONInt) and content, and where they are lists,
-// maps or objects with one body, not merely equal ones.
+// Same reports whether a and b are identical, which is stricter than Equal. They must
+// have the same type, the same mark (OfJSONInt) and the same content. Lists, maps and
+// objects must share the same body.
 func Same(a, b Value) bool {
 	return a.head == b.head && a.bits == b.bits && (a.ptr == b.ptr || (a.Kind() < List && a.Str() == b.Str()))
 }
 
-// equalComposites compares two bodies of one kind. Both maps are sorted by
-// CompareKeys, so equal maps have equal keys in equal places.
+// equalComposites compares two bodies of the same type. The keys of maps are sorted, so
+// equal maps have equal keys at equal positions.
 func equalComposites(a, b *Composite) bool {
 	if a == b {
 		return true
@@ -57,9 +56,9 @@ func equalComposites(a, b *Composite) bool {
 	return true
 }
 
-// Compare orders a and b where the language can: numbers of any kinds by value;
-// two values of one kind among Bool (false first), String and Bytes (by bytes),
-// Timestamp and Duration. It is not ok for anything else.
+// Compare orders two numbers of any types by value. It also orders two bools (false
+// first), strings or bytes (by bytes), timestamps, or durations. ok is false for other
+// values.
 func Compare(a, b Value) (order int, ok bool) {
 	if a.Kind() != b.Kind() {
 		if a.IsNumber() && b.IsNumber() {
@@ -85,9 +84,9 @@ func Compare(a, b Value) (order int, ok bool) {
 	return 0, false
 }
 
-// CompareKeys is the total order of the keys of a map: false, true, numbers by
-// value whatever their kinds, strings by bytes. Doubles have a place in it
-// since they may be looked up, though they are never kept.
+// CompareKeys defines the order of keys in a map: false, true, numbers by value
+// regardless of their types, strings by bytes. It includes doubles, because they can be
+// looked up, although they are never keys.
 func CompareKeys(a, b Value) int {
 	if a.Kind() == String && b.Kind() == String {
 		return strings.Compare(a.Str(), b.Str())
@@ -99,7 +98,7 @@ func CompareKeys(a, b Value) int {
 	return c
 }
 
-// keyRank groups the kinds of keys: those of one rank compare with each other.
+// keyRank groups the types of keys. Only keys of the same rank can be compared directly.
 func keyRank(k Kind) int {
 	switch k {
 	case Bool:
@@ -112,13 +111,13 @@ func keyRank(k Kind) int {
 	return 3
 }
 
-// compareNumbers compares two numbers as points on one line.
+// compareNumbers compares the exact values of two numbers.
 func compareNumbers(a, b Value) int {
 	switch {
 	case a.Kind() == b.Kind():
 		c, _ := Compare(a, b)
 		return c
-	case a.Kind() > b.Kind(): // leaves (Int, Uint), (Int, Double), (Uint, Double)
+	case a.Kind() > b.Kind(): // leaves (Int, Uint), (Int, Double) and (Uint, Double)
 		return -compareNumbers(b, a)
 	case b.Kind() == Uint:
 		if a.Int() < 0 {
@@ -131,8 +130,8 @@ func compareNumbers(a, b Value) int {
 	return compareUintDouble(a.Uint(), b.Double())
 }
 
-// compareIntDouble compares without rounding i to 53 bits, so that equality
-// stays transitive: 2^53 and 2^53+1 cannot both equal the same double.
+// compareIntDouble does not round i to 53 bits, so that equality stays transitive: 2^53
+// and 2^53+1 can't both equal the same double.
 func compareIntDouble(i int64, d float64) int {
 	if d >= 1<<63 {
 		return -1
@@ -140,7 +139,7 @@ func compareIntDouble(i int64, d float64) int {
 	if d < -(1 << 63) {
 		return 1
 	}
-	whole := int64(d) // towards zero, exact in this range
+	whole := int64(d) // rounded towards zero, exact in this range
 	if c := cmp.Compare(i, whole); c != 0 {
 		return c
 	}
@@ -162,7 +161,7 @@ func compareUintDouble(u uint64, d float64) int {
 	return compareDoubles(0, d-float64(whole))
 }
 
-// compareDoubles compares two doubles, neither of which is NaN.
+// compareDoubles compares two doubles that are not NaN.
 func compareDoubles(a, b float64) int {
 	if a < b {
 		return -1

@@ -11,7 +11,7 @@ import (
 	"lockstep/engine/value"
 )
 
-// exactNumber is the value of a number, without rounding.
+// exactNumber returns the value of a number without rounding.
 func exactNumber(v value.Value) *big.Rat {
 	switch v.Kind() {
 	case value.Int:
@@ -22,7 +22,7 @@ func exactNumber(v value.Value) *big.Rat {
 	return new(big.Rat).SetFloat64(v.Double())
 }
 
-// near draws pairs of numbers that are often equal or neighbours.
+// near draws pairs of numbers that are often equal or adjacent.
 func near() *rapid.Generator[[2]value.Value] {
 	return rapid.Custom(func(t *rapid.T) [2]value.Value {
 		a := numbers().Draw(t, "a")
@@ -40,8 +40,8 @@ func near() *rapid.Generator[[2]value.Value] {
 	})
 }
 
-// Numbers of different kinds compare by value, exactly, so that equality is
-// transitive; CEL's definition has numbers on one continuous line.
+// Numbers of different types are compared by their exact values, so that equality is
+// transitive.
 func TestNumbersCompareExactly(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := near().Draw(t, "pair")
@@ -59,8 +59,8 @@ func TestNumbersCompareExactly(t *testing.T) {
 	})
 }
 
-// native is a value as cel-go takes it from Go. Its comparison of ints with
-// doubles rounds; so the test draws numbers that a double holds.
+// native converts a value to the Go type that cel-go expects. It rounds when it compares
+// ints with doubles, so the test uses numbers that a double can represent.
 func native(v value.Value) ref.Val {
 	switch v.Kind() {
 	case value.Null:
@@ -93,7 +93,7 @@ func native(v value.Value) ref.Val {
 	return types.NewRefValMap(types.DefaultTypeAdapter, entries)
 }
 
-// likeCEL draws values from so few that many are equal.
+// likeCEL draws from few values, so that many are equal.
 func likeCEL(depth int) *rapid.Generator[value.Value] {
 	leaves := rapid.SampledFrom([]value.Value{
 		{}, value.OfBool(false), value.OfBool(true), value.OfInt(0), value.OfInt(1), value.OfInt(-1), value.OfUint(0),
@@ -107,7 +107,7 @@ func likeCEL(depth int) *rapid.Generator[value.Value] {
 	return rapid.OneOf(leaves, lists(likeCEL(depth-1)), maps(keys, likeCEL(depth-1)))
 }
 
-// Equality is CEL's, as cel-go has it.
+// Equality is the same as in cel-go.
 func TestEqualAgreesWithCEL(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := likeCEL(2).Draw(t, "a"), likeCEL(2).Draw(t, "b")
@@ -121,7 +121,7 @@ func TestEqualAgreesWithCEL(t *testing.T) {
 	})
 }
 
-// likeNumber rebuilds a value with its ints as doubles, which are equal.
+// likeNumber returns an equal value with doubles instead of ints.
 func likeNumber(v value.Value) value.Value {
 	switch v.Kind() {
 	case value.Int:
@@ -140,7 +140,7 @@ func likeNumber(v value.Value) value.Value {
 	return v
 }
 
-// The order of map keys is total: any two have one order, and orders chain.
+// The order of map keys is total: it is antisymmetric and transitive.
 func TestKeysAreTotallyOrdered(t *testing.T) {
 	keys := rapid.OneOf(mapKeys(), numbers())
 	rapid.Check(t, func(t *rapid.T) {
@@ -172,7 +172,8 @@ func TestWhatCannotBeOrdered(t *testing.T) {
 	}
 }
 
-// Objects are equal within one type: a row is no map, and no row of another table.
+// Only objects of the same shape can be equal: a row never equals a map or a row of
+// another table.
 func TestObjectsCompareByShape(t *testing.T) {
 	fields := []value.Value{value.OfInt(1), value.OfString("tea")}
 	line := value.OfObject(lineShape, fields)

@@ -8,28 +8,27 @@ import (
 
 // Composite is the shared, immutable body of a list, a map or an object.
 type Composite struct {
-	elems []Value // list: elements; map: values in key order; object: fields in the shape's order
+	elems []Value // list: elements; map: values in key order; object: fields in the order of the shape
 	keys  []Value // map only: strictly ascending by CompareKeys
 	shape *Shape  // object only
-	size  Size    // deep size, this composite included
+	size  Size    // including this composite
 }
 
-// Size is the deep size of a value, which the language's limits are stated in.
-// Shared parts count as often as they are reached. Sizes saturate far above
-// the limits, so they never overflow.
+// Size is the deep size of a value, to which the language's limits apply. Shared parts
+// count each time they occur. Sizes stop growing far above the limits, so they never
+// overflow.
 type Size struct {
-	Nodes int // values, containers and map keys included
-	Bytes int // bytes of text and binary data, map keys and names of fields included
+	Nodes int // number of values, including containers and map keys
+	Bytes int // text and binary data, including map keys and field names
 	Depth int // nesting: 0 for a scalar, 1 for an empty list
 }
 
-// TooLarge tells whether a size is over the limits of the language: MaxNodes,
-// MaxBytes or MaxDepth.
+// TooLarge reports whether a size exceeds MaxNodes, MaxBytes or MaxDepth.
 func (s Size) TooLarge() bool {
 	return s.Nodes > MaxNodes || s.Bytes > MaxBytes || s.Depth > MaxDepth
 }
 
-// add counts a part of a composite.
+// add adds the size of an element.
 func (s *Size) add(v Value) {
 	c := v.Comp()
 	if c == nil {
@@ -43,7 +42,7 @@ func (s *Size) add(v Value) {
 	s.Depth = max(s.Depth, min(part.Depth+1, sizeCap))
 }
 
-// Size is the deep size of the value, in constant time.
+// Size returns the deep size of the value, in constant time.
 func (v Value) Size() Size {
 	if c := v.Comp(); c != nil {
 		return c.size
@@ -51,7 +50,7 @@ func (v Value) Size() Size {
 	return Size{Nodes: 1, Bytes: len(v.Str())}
 }
 
-// TooLarge tells whether the value is over the limits of the language.
+// TooLarge reports whether the value exceeds the limits of the language.
 func (v Value) TooLarge() bool {
 	if c := v.Comp(); c != nil {
 		return c.size.TooLarge()
@@ -59,8 +58,7 @@ func (v Value) TooLarge() bool {
 	return len(v.Str()) > MaxBytes
 }
 
-// OfList makes a list and takes the slice over: the caller must not change it
-// afterwards.
+// OfList makes a list. It keeps the slice, which must not be changed afterwards.
 func OfList(elems []Value) Value {
 	size := Size{Nodes: 1, Depth: 1}
 	for _, e := range elems {
@@ -69,10 +67,9 @@ func OfList(elems []Value) Value {
 	return ofComposite(List, &Composite{elems: elems, size: size})
 }
 
-// OfMap makes a map of keys[i] to vals[i], sorts it, and takes both slices
-// over. It is not ok where a key is of a kind that cannot be one (see IsKey) or
-// where a key is repeated. Keys repeat each other where they are equal as
-// numbers (1 and 1u) and also where JSON could not tell them apart (1 and '1').
+// OfMap makes a map of keys[i] to vals[i]. It sorts and keeps both slices. ok is false if
+// a key has an invalid type (see IsKey) or is repeated. Keys count as repeated if they
+// are equal numbers (1 and 1u), and also if they have the same JSON form (1 and '1').
 func OfMap(keys, vals []Value) (m Value, ok bool) {
 	size := Size{Nodes: 1, Depth: 1}
 	for i := range keys {
@@ -94,7 +91,8 @@ func OfMap(keys, vals []Value) (m Value, ok bool) {
 	return ofComposite(Map, &Composite{elems: vals, keys: keys, size: size}), true
 }
 
-// CopyMap makes a map with the keys of another one and copies of the values, in their order.
+// CopyMap makes a map with the keys of another map and copies of the values, in the same
+// order.
 func CopyMap(keys Value, vals []Value) Value {
 	c := withRoom(len(vals))
 	c.keys, c.size = keys.Keys(), Size{Nodes: 1, Depth: 1}
@@ -106,17 +104,16 @@ func CopyMap(keys Value, vals []Value) Value {
 	return ofComposite(Map, c)
 }
 
-// OfObject makes an object whose fields stand in the order of the shape, and
-// takes the slice over. A slice of another length is a programmer's error and
-// panics.
+// OfObject makes an object with its fields in the order of the shape. It keeps the slice.
+// It panics if the number of fields is wrong, which is a programming error.
 func OfObject(shape *Shape, fields []Value) Value {
 	c := &Composite{elems: fields}
 	c.shapeAs(shape)
 	return ofComposite(Object, c)
 }
 
-// CopyObject is OfObject of a copy of the fields, which has one piece of memory for all:
-// whoever reads the object waits for memory once.
+// CopyObject is OfObject with a copy of the fields. The copy is allocated together with
+// the object, so that reading the object causes only one cache miss.
 func CopyObject(shape *Shape, fields []Value) Value {
 	c := withRoom(len(fields))
 	copy(c.elems, fields)
@@ -124,7 +121,7 @@ func CopyObject(shape *Shape, fields []Value) Value {
 	return ofComposite(Object, c)
 }
 
-// shapeAs makes an object of elements that are its fields.
+// shapeAs makes c the body of an object.
 func (c *Composite) shapeAs(shape *Shape) {
 	if len(c.elems) != len(shape.Fields) {
 		panic("value: object " + shape.Name + " made with " + strconv.Itoa(len(c.elems)) +
@@ -136,8 +133,8 @@ func (c *Composite) shapeAs(shape *Shape) {
 	}
 }
 
-// withRoom makes a composite with n elements, beside it in memory as long as they are few.
-// The sizes are those that the allocator has.
+// withRoom allocates a composite with n elements. Up to ten elements are part of the same
+// allocation. The cases match the size classes of the allocator.
 func withRoom(n int) *Composite {
 	switch {
 	case n <= 4:
@@ -165,12 +162,12 @@ func withRoom(n int) *Composite {
 	return &Composite{elems: make([]Value, n)}
 }
 
-// ofComposite makes a List, a Map or an Object of its body.
+// ofComposite returns the List, Map or Object with a body.
 func ofComposite(kind Kind, c *Composite) Value {
 	return Value{head: uint64(kind), ptr: unsafe.Pointer(c)}
 }
 
-// Comp is the body of a List, Map or Object; nil for scalars.
+// Comp returns the body of a List, Map or Object; nil for scalars.
 func (v Value) Comp() *Composite {
 	if v.Kind() < List {
 		return nil
@@ -178,20 +175,20 @@ func (v Value) Comp() *Composite {
 	return (*Composite)(v.ptr)
 }
 
-// Len is the number of elements of a List, entries of a Map or fields of an
-// Object; 0 for scalars.
+// Len returns the number of elements of a List, entries of a Map or fields of an Object;
+// 0 for scalars.
 func (v Value) Len() int {
 	return len(v.Elems())
 }
 
-// At is the i-th element of a List, or the i-th value of a Map in key order.
+// At returns the i-th element of a List, or the i-th value of a Map in key order.
 func (v Value) At(i int) Value { return v.Comp().elems[i] }
 
-// Field is the i-th field of an Object, in the order of its shape.
+// Field returns the i-th field of an Object, in the order of its shape.
 func (v Value) Field(i int) Value { return v.Comp().elems[i] }
 
-// Elems are the elements of a List, the values of a Map in key order, or the
-// fields of an Object; nil for scalars. The slice must not be changed.
+// Elems returns the elements of a List, the values of a Map in key order, or the fields
+// of an Object; nil for scalars. The slice must not be changed.
 func (v Value) Elems() []Value {
 	if c := v.Comp(); c != nil {
 		return c.elems
@@ -199,8 +196,8 @@ func (v Value) Elems() []Value {
 	return nil
 }
 
-// Keys are the keys of a Map, ascending; nil for other kinds. The slice must not
-// be changed.
+// Keys returns the keys of a Map, ascending; nil for other types. The slice must not be
+// changed.
 func (v Value) Keys() []Value {
 	if c := v.Comp(); c != nil {
 		return c.keys
@@ -208,7 +205,7 @@ func (v Value) Keys() []Value {
 	return nil
 }
 
-// Shape is the shape of an Object; nil for other kinds.
+// Shape returns the shape of an Object; nil for other types.
 func (v Value) Shape() *Shape {
 	if c := v.Comp(); c != nil {
 		return c.shape
@@ -216,8 +213,8 @@ func (v Value) Shape() *Shape {
 	return nil
 }
 
-// MapGet finds the entry of a Map whose key equals the given one, numbers by
-// value as in CEL. A key of another kind, whatever it is, is not found.
+// MapGet finds the entry of a Map with an equal key; numbers are equal by value, as in
+// CEL. It accepts any type and returns false if that can't be a key.
 func (v Value) MapGet(key Value) (Value, bool) {
 	if key.Kind() != String && !key.IsNumber() && key.Kind() != Bool {
 		return Value{}, false
@@ -238,11 +235,11 @@ func (v Value) MapGet(key Value) (Value, bool) {
 	return Value{}, false
 }
 
-// insertionMax is the length up to which insertion sort is the faster one; most
-// maps of programs are this small and many are sorted already.
+// insertionMax is the length up to which insertion sort is faster. Most maps are this
+// small, and many are sorted already.
 const insertionMax = 12
 
-// sortEntries sorts the keys ascending and moves the values along.
+// sortEntries sorts the keys ascending and moves the values accordingly.
 func sortEntries(keys, vals []Value) {
 	if len(keys) > insertionMax {
 		if e := (entries{keys, vals}); !sort.IsSorted(e) {
@@ -268,8 +265,8 @@ func (e entries) Swap(i, j int) {
 	e.vals[i], e.vals[j] = e.vals[j], e.vals[i]
 }
 
-// textRepeats tells whether a key that is no string is written in JSON as one
-// of the strings among the sorted keys.
+// textRepeats reports whether a key that is not a string has the same JSON form as one of
+// the strings. The keys are sorted.
 func textRepeats(keys []Value) bool {
 	n := len(keys)
 	if n == 0 || keys[0].Kind() == String || keys[n-1].Kind() != String {
@@ -288,7 +285,7 @@ func textRepeats(keys []Value) bool {
 	return false
 }
 
-// appendKeyText appends a key as the text that JSON has for it.
+// appendKeyText appends the JSON form of a key without quotes.
 func appendKeyText(dst []byte, k Value) []byte {
 	switch k.Kind() {
 	case Bool:

@@ -10,7 +10,7 @@ import (
 	"lockstep/engine/value"
 )
 
-// deepSize walks a value to count what Size knows beforehand.
+// deepSize computes the size of a value by visiting all its parts.
 func deepSize(v value.Value) value.Size {
 	size := value.Size{Nodes: 1}
 	if v.Comp() == nil {
@@ -42,8 +42,8 @@ func TestSizeIsWhatWalkingCounts(t *testing.T) {
 	})
 }
 
-// A few dozen list constructors double a value at each step (traps.md, Replicated
-// poison): its size is known at every step at no cost, and never overflows.
+// A few dozen list constructors can double the size of a value each time. The size is
+// always known without visiting the value, and never overflows.
 func TestSizeOfDoublings(t *testing.T) {
 	v := value.OfString("x")
 	for n := 1; n <= 200; n++ {
@@ -80,20 +80,19 @@ func TestTooLarge(t *testing.T) {
 	}
 }
 
-// transactions.md, Determinism: "Comprehensions over a map visit keys in ascending
-// order (false before true, numbers by value, strings by bytes)".
+// Maps are sorted by key: false before true, numbers by value, strings by bytes.
 func TestMapsAreSorted(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		keys := rapid.SliceOfN(mapKeys(), 0, 40).Draw(t, "keys")
 		repeated := repeats(keys)
 		vals := make([]value.Value, len(keys))
 		for i, k := range keys {
-			vals[i] = value.OfList([]value.Value{k}) // each value remembers its key
+			vals[i] = value.OfList([]value.Value{k}) // each value has its key
 		}
 		given := slices.Clone(keys)
 		m, ok := value.OfMap(keys, vals)
 		if ok == repeated {
-			t.Fatalf("ok %v, though keys repeat: %v", ok, repeated)
+			t.Fatalf("ok %v, although keys repeat: %v", ok, repeated)
 		}
 		if !ok {
 			return
@@ -114,7 +113,7 @@ func TestMapsAreSorted(t *testing.T) {
 	})
 }
 
-// repeats tells whether two keys are equal or are written alike.
+// repeats reports whether two keys are equal or have the same JSON form.
 func repeats(keys []value.Value) bool {
 	for i, a := range keys {
 		for _, b := range keys[:i] {
@@ -170,11 +169,11 @@ func TestShape(t *testing.T) {
 		t.Errorf("written %s, want %s", got, want)
 	}
 	if row.Field(1).Int() != 7 || row.Shape() != s || row.Len() != 3 || row.Keys() != nil {
-		t.Error("a row does not give back its parts")
+		t.Error("the accessors of a row return other parts")
 	}
 }
 
-// What whoever compiles a schema has to prevent.
+// The compiler of schemas must prevent these cases.
 func TestProgrammersErrorsPanic(t *testing.T) {
 	for name, f := range map[string]func(){
 		"a field twice":    func() { value.NewShape("s", []string{"a", "a"}) },
@@ -202,14 +201,14 @@ func TestScalarsHaveNoParts(t *testing.T) {
 	}
 }
 
-// The zero Value is null, so that rows and slots begin as nulls.
+// Rows and slots begin as nulls, because the zero Value is null.
 func TestZeroValueIsNull(t *testing.T) {
 	if v := (value.Value{}); !v.IsNull() || v.Kind() != value.Null || string(value.AppendJSON(nil, v)) != "null" {
 		t.Error("the zero value is not null")
 	}
 }
 
-// Computing with scalars costs no allocation: it is what programs do most.
+// Computing with scalars causes no allocations.
 func TestScalarsDoNotAllocate(t *testing.T) {
 	a, b := value.OfInt(3), value.OfDouble(3)
 	s, u := value.OfString("alice"), value.OfString("bob")
@@ -227,7 +226,8 @@ func TestScalarsDoNotAllocate(t *testing.T) {
 	}
 }
 
-// "CopyObject is OfObject of a copy of the fields", whatever their number; and CopyMap has the keys of the other map.
+// CopyObject gives the same object as OfObject, for any number of fields. CopyMap has the
+// keys of the other map.
 func TestCopiesAreWhatTheirPartsMake(t *testing.T) {
 	for n := range 20 {
 		var names []string
@@ -248,7 +248,7 @@ func TestCopiesAreWhatTheirPartsMake(t *testing.T) {
 		whole, _ := value.OfMap(keys, slices.Clone(vals))
 		copied, mapped := value.CopyObject(shape, vals), value.CopyMap(whole, vals)
 		for i := range vals {
-			vals[i] = value.OfInt(7) // the caller goes on with its slice
+			vals[i] = value.OfInt(7) // the caller reuses its slice
 		}
 		same("the object", copied, object)
 		same("the map", mapped, whole)

@@ -6,16 +6,16 @@ import (
 	"unsafe"
 )
 
-// Form tells a decoder where objects stand within a value, for the bytes of an
-// object hold its fields and not its shape. A nil Form is a value without
-// objects. Forms are built once for a type and shared.
+// Form describes the objects within a value to the decoder, because encoded objects have
+// their fields but not their shape. A nil Form means that there are no objects. Forms are
+// built once for each type and shared.
 type Form struct {
 	Shape  *Shape  // the value is an object of this shape (or null)
-	Fields []*Form // forms of its fields, parallel to Shape.Fields; nil: none of them holds objects
-	Elem   *Form   // the value is a list or map whose elements or values have this form
+	Fields []*Form // forms of its fields, parallel to Shape.Fields; nil: there are no objects in them
+	Elem   *Form   // the value is a list or map with elements or values of this form
 }
 
-// field is the form of the i-th field of an object.
+// field returns the form of the i-th field of an object.
 func (f *Form) field(i int) *Form {
 	if f.Fields == nil {
 		return nil
@@ -23,25 +23,23 @@ func (f *Form) field(i int) *Form {
 	return f.Fields[i]
 }
 
-// DecodeBinary reads the value that src begins with, which must hold no object,
-// and returns the bytes after it. Strings are copied, so src may be reused.
-// Memory is bounded by a multiple of what is read; a count that the bytes cannot
-// hold is refused before anything is made for it. Errors are ErrTruncated,
-// ErrEncoding and ErrShape.
+// DecodeBinary decodes the value at the start of src, which must not have objects, and
+// returns the remaining bytes. It copies strings, so src may be reused. Its memory is
+// limited by a multiple of the length of src: impossible counts are rejected before
+// anything is allocated. Errors are ErrTruncated, ErrEncoding and ErrShape.
 func DecodeBinary(src []byte) (v Value, rest []byte, err error) {
 	return DecodeForm(src, nil)
 }
 
-// DecodeForm is DecodeBinary for a value that may hold objects, where the form
-// says.
+// DecodeForm is DecodeBinary for a value with objects, as described by the form.
 func DecodeForm(src []byte, form *Form) (v Value, rest []byte, err error) {
 	d := Decoder{src: view(src), budget: len(src)}
 	v, err = d.value(form, 0)
 	return v, src[d.at:], err
 }
 
-// DecodeObject reads one object, or null, that src consists of. Its strings
-// share one copy of src.
+// DecodeObject decodes src, which must be exactly one object or null. The object's
+// strings share one copy of src.
 func DecodeObject(src []byte, shape *Shape) (Value, error) {
 	d := NewDecoder(src)
 	form := Form{Shape: shape}
@@ -52,18 +50,17 @@ func DecodeObject(src []byte, shape *Shape) (Value, error) {
 	return v, err
 }
 
-// SkipBinary returns the bytes after the value that src begins with, having
-// looked at no more of it than that takes.
+// SkipBinary returns the bytes after the value at the start of src, without decoding it.
 func SkipBinary(src []byte) (rest []byte, err error) {
 	d := Decoder{src: view(src), budget: len(src)}
 	err = d.Skip()
 	return src[d.at:], err
 }
 
-// MeasureBinary counts the values (map keys included) and the bytes of text and
-// binary data within the value that src begins with, without making it: whoever
-// reads bytes from outside can refuse at no cost what would be TooLarge. The names
-// of fields, which Size counts, are not in the bytes of objects.
+// MeasureBinary returns the number of values (including map keys) and the bytes of text
+// and binary data in the value at the start of src, without creating it. So values from
+// outside that would be TooLarge can be rejected cheaply. Field names, which Size
+// includes, are not part of encoded objects.
 func MeasureBinary(src []byte) (nodes, bytes int, err error) {
 	d := Decoder{src: view(src), budget: len(src)}
 	for pending := 1; pending > 0; pending-- {
@@ -78,35 +75,33 @@ func MeasureBinary(src []byte) (nodes, bytes int, err error) {
 	return nodes, bytes, nil
 }
 
-// Decoder reads values that follow each other in one piece of bytes, such as
-// the columns of a row. All strings that it makes share one copy of the bytes,
-// which is made when the first is met: one allocation for a row, however many
-// texts it holds.
+// Decoder decodes consecutive values, such as the columns of a row. All their strings
+// share one copy of the bytes, which is made for the first string. So a row needs only
+// one allocation for all its texts.
 type Decoder struct {
-	src    string // the caller's bytes, viewed
-	owned  string // our copy, "" until needed
-	shared bool   // strings are cut from owned, not copied one by one
+	src    string // a view of the caller's bytes
+	owned  string // our copy, "" until it is needed
+	shared bool   // strings are parts of owned instead of separate copies
 	at     int
-	budget int // elements that the bytes can still hold, at a byte each
+	budget int // maximum number of elements in the remaining bytes, at one byte each
 }
 
-// NewDecoder makes a decoder of src, which must not change until the last call.
+// NewDecoder returns a decoder for src, which must not change while the decoder is used.
 func NewDecoder(src []byte) Decoder {
 	return Decoder{src: view(src), shared: true, budget: len(src)}
 }
 
-// view is a string over the bytes, without a copy. It never leaves the decoder:
-// every string of a Value is cut from a copy.
+// view returns the bytes as a string, without a copy. The decoder never returns parts of
+// it.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// Done tells whether all bytes have been read.
+// Done reports whether all bytes have been read.
 func (d *Decoder) Done() bool { return d.at == len(d.src) }
 
-// Next reads a value of the form given; see DecodeBinary for the errors.
+// Next decodes a value of the given form; see DecodeBinary for the errors.
 func (d *Decoder) Next(form *Form) (Value, error) { return d.value(form, 0) }
 
-// Uvarint reads an unsigned varint, which containers of values use between
-// them. Only the shortest form is taken.
+// Uvarint decodes an unsigned varint between values. It accepts only the shortest form.
 func (d *Decoder) Uvarint() (uint64, error) {
 	var u uint64
 	for shift := uint(0); d.at < len(d.src); shift += 7 {
@@ -126,13 +121,13 @@ func (d *Decoder) Uvarint() (uint64, error) {
 	return 0, ErrTruncated
 }
 
-// varint reads a zigzag varint.
+// varint decodes a zigzag varint.
 func (d *Decoder) varint() (int64, error) {
 	u, err := d.Uvarint()
 	return int64(u>>1) ^ -int64(u&1), err
 }
 
-// value reads one value within so many containers.
+// value decodes a value at a nesting depth.
 func (d *Decoder) value(form *Form, depth int) (Value, error) {
 	if d.at >= len(d.src) {
 		return Value{}, ErrTruncated
@@ -173,7 +168,7 @@ func (d *Decoder) value(form *Form, depth int) (Value, error) {
 	return Value{}, ErrEncoding
 }
 
-// int reads an int that is not a small one.
+// int decodes an int with a tag of its own.
 func (d *Decoder) int(fromJSON bool) (Value, error) {
 	i, err := d.varint()
 	if err != nil {
@@ -219,7 +214,7 @@ func (d *Decoder) timestamp() (Value, error) {
 	return OfTimestamp(seconds, int32(nanos)), nil
 }
 
-// longText reads bytes, or a string whose length does not fit into its tag.
+// longText decodes bytes, or a string that is too long for a short tag.
 func (d *Decoder) longText(tag byte) (Value, error) {
 	n, err := d.Uvarint()
 	if err != nil {
@@ -237,7 +232,7 @@ func (d *Decoder) longText(tag byte) (Value, error) {
 	return d.text(String, int(n))
 }
 
-// text takes the next n bytes.
+// text returns the next n bytes.
 func (d *Decoder) text(kind Kind, n int) (Value, error) {
 	if n > len(d.src)-d.at {
 		return Value{}, ErrTruncated
@@ -259,9 +254,10 @@ func (d *Decoder) text(kind Kind, n int) (Value, error) {
 	return ofText(kind, d.owned[from:to]), nil
 }
 
-// count reads how many elements a container has, each made of so many values.
-// Every value takes a byte, so all containers together cannot hold more values
-// than there are bytes: a few bytes that claim millions are refused here.
+// count decodes the number of elements of a container, each of which has the given number
+// of values. Every value takes at least a byte, so all containers together can't have
+// more values than there are bytes. A small input that claims millions of elements is
+// rejected here.
 func (d *Decoder) count(values uint64) (int, error) {
 	n, err := d.Uvarint()
 	if err != nil {
@@ -274,7 +270,7 @@ func (d *Decoder) count(values uint64) (int, error) {
 	return int(n), nil
 }
 
-// composite reads a list, a map or an object.
+// composite decodes a list, a map or an object.
 func (d *Decoder) composite(tag byte, form *Form, depth int) (Value, error) {
 	if depth > MaxDepth {
 		return Value{}, ErrEncoding
@@ -305,7 +301,7 @@ func (d *Decoder) composite(tag byte, form *Form, depth int) (Value, error) {
 	return OfList(elems), nil
 }
 
-// part is the form of what a composite holds at i.
+// part returns the form of the i-th element.
 func (f *Form) part(object bool, i int) *Form {
 	switch {
 	case f == nil:
@@ -316,7 +312,7 @@ func (f *Form) part(object bool, i int) *Form {
 	return f.Elem
 }
 
-// mapping reads the entries of a map, whose keys must ascend.
+// mapping decodes the entries of a map, whose keys must be ascending.
 func (d *Decoder) mapping(form *Form, depth int) (Value, error) {
 	n, err := d.count(2)
 	if err != nil {
@@ -344,10 +340,10 @@ func (d *Decoder) mapping(form *Form, depth int) (Value, error) {
 	return ofComposite(Map, &Composite{elems: vals, keys: keys, size: size}), nil
 }
 
-// Skip passes over one value, of whatever form, without making it.
+// Skip skips one value of any form without creating it.
 func (d *Decoder) Skip() error {
-	// pending counts the values still to pass: no recursion, so that no depth of
-	// nesting costs stack.
+	// pending is the number of values that remain to be skipped. Without recursion, deep
+	// nesting can't exhaust the stack.
 	for pending := 1; pending > 0; pending-- {
 		parts, _, err := d.skipOne()
 		if err != nil {
@@ -358,8 +354,8 @@ func (d *Decoder) Skip() error {
 	return nil
 }
 
-// skipOne passes over one tag with its content. It says how many values follow
-// that belong to it, and how long its text is.
+// skipOne skips a tag and its content. It returns how many values follow as its parts,
+// and the length of its text.
 func (d *Decoder) skipOne() (parts, text int, err error) {
 	if d.at >= len(d.src) {
 		return 0, 0, ErrTruncated
@@ -401,7 +397,7 @@ func (d *Decoder) skipOne() (parts, text int, err error) {
 	return 0, 0, ErrEncoding
 }
 
-// advance passes over n bytes.
+// advance skips n bytes.
 func (d *Decoder) advance(n uint64) error {
 	if n > uint64(len(d.src)-d.at) {
 		return ErrTruncated

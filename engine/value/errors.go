@@ -2,30 +2,29 @@ package value
 
 import "errors"
 
-// Why a text is not the value that it was taken for. The texts are shown to
-// users behind the place of the value in their document, so they read as what
-// follows "amount: ".
+// Errors of text that can't be converted to a value. Users see them after the place in
+// their document, as in "amount: out of range".
 var (
-	// ErrSyntax: the text has not the form of the kind at all.
+	// ErrSyntax: the text does not have the form of the type.
 	ErrSyntax = errors.New("wrong form")
-	// ErrFraction: an integer was wanted and the number has a fractional value.
+	// ErrFraction: an integer was expected, but the number has a fractional part.
 	ErrFraction = errors.New("number with a fractional part where a whole one is wanted")
-	// ErrNegative: an unsigned integer was wanted and the number is negative.
+	// ErrNegative: an unsigned integer was expected, but the number is negative.
 	ErrNegative = errors.New("negative number where an unsigned one is wanted")
-	// ErrRange: the form is right and the value lies outside the kind's range.
+	// ErrRange: the form is correct, but the value is out of range.
 	ErrRange = errors.New("out of range")
 )
 
-// Why bytes are not an encoded value. Bytes come from the log or from rows, so
-// each of these means damage or a newer writer, never a user's mistake.
+// Errors of encoded values. The bytes come from the log or from rows, so these mean
+// damage or a newer writer, never a mistake of a user.
 var (
 	// ErrTruncated: the bytes end within a value.
 	ErrTruncated = errors.New("value: encoding is cut short")
-	// ErrEncoding: the bytes are no encoding that AppendBinary writes.
+	// ErrEncoding: AppendBinary never writes these bytes.
 	ErrEncoding = errors.New("value: not an encoding of a value")
-	// ErrShape: an object stands where the reader expects none, or the other way
-	// round, or has another number of fields.
+	// ErrShape: there is an object where none is expected, or the other way round, or it
+	// has the wrong number of fields.
 	ErrShape = errors.New("value: object does not have the shape expected")
-	// ErrTrailing: bytes are left over after the value.
+	// ErrTrailing: there are more bytes after the value.
 	ErrTrailing = errors.New("value: bytes left over after the encoding")
 )

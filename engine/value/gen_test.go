@@ -9,8 +9,8 @@ import (
 	"lockstep/engine/value"
 )
 
-// The numbers at which representations change: signs, varint and float
-// boundaries, the ends of the ranges.
+// edgyInt prefers numbers at which representations change: signs, varint and float
+// boundaries, and the ends of the ranges.
 func edgyInt() *rapid.Generator[int64] {
 	return rapid.OneOf(
 		rapid.Int64(),
@@ -49,7 +49,7 @@ func edgyDouble() *rapid.Generator[float64] {
 	)
 }
 
-// edgyText draws UTF-8 text that likes what JSON must escape.
+// edgyText draws UTF-8 text that often needs escapes in JSON.
 func edgyText() *rapid.Generator[string] {
 	return rapid.OneOf(
 		rapid.StringN(0, 12, -1),
@@ -103,7 +103,7 @@ func mapKeys() *rapid.Generator[value.Value] {
 	)
 }
 
-// anyValue draws values of every kind but Object, nested up to the depth.
+// anyValue draws values of every type except Object, up to a nesting depth.
 func anyValue(depth int) *rapid.Generator[value.Value] {
 	if depth == 0 {
 		return scalars()
@@ -116,7 +116,7 @@ func lists(inner *rapid.Generator[value.Value]) *rapid.Generator[value.Value] {
 	return rapid.Map(rapid.SliceOfN(inner, 0, 4), value.OfList)
 }
 
-// maps draws maps; where the keys drawn repeat each other it takes none.
+// maps draws maps. If the keys repeat, the map is empty.
 func maps(keys, inner *rapid.Generator[value.Value]) *rapid.Generator[value.Value] {
 	return rapid.Custom(func(t *rapid.T) value.Value {
 		k := rapid.SliceOfN(keys, 0, 4).Draw(t, "keys")
@@ -129,7 +129,7 @@ func maps(keys, inner *rapid.Generator[value.Value]) *rapid.Generator[value.Valu
 	})
 }
 
-// jsonValue draws what FromJSON can make.
+// jsonValue draws values that FromJSON can return.
 func jsonValue(depth int) *rapid.Generator[value.Value] {
 	leaves := rapid.OneOf(
 		rapid.Just(value.Value{}),
@@ -145,7 +145,7 @@ func jsonValue(depth int) *rapid.Generator[value.Value] {
 	return rapid.OneOf(leaves, lists(inner), maps(rapid.Map(edgyText(), value.OfString), inner))
 }
 
-// A shape with nested objects and the form that decodes it.
+// A shape with nested objects, and its form for the decoder.
 var (
 	lineShape  = value.NewShape("line", []string{"qty", "item"})
 	orderShape = value.NewShape("order", []string{"lines", "note", "buyer"})
@@ -153,7 +153,7 @@ var (
 	orderForm  = &value.Form{Shape: orderShape, Fields: []*value.Form{{Elem: lineForm}, nil, lineForm}}
 )
 
-// orders draws objects that hold lists of objects, objects and nulls.
+// orders draws objects with lists of objects, objects and nulls.
 func orders() *rapid.Generator[value.Value] {
 	line := rapid.Custom(func(t *rapid.T) value.Value {
 		return value.OfObject(lineShape, []value.Value{anyValue(1).Draw(t, "qty"), scalars().Draw(t, "item")})

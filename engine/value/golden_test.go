@@ -10,17 +10,14 @@ import (
 	"lockstep/engine/value"
 )
 
-// The binary form is in logs and rows on disk, and JSON is what clients parse: a
-// diff of the golden file means that old data can't be read or that answers
-// change.
+// TestGolden compares the binary form and JSON with a file. The binary form is in logs
+// and rows on disk, and clients parse the JSON. If the file changes, old data can't be
+// read or answers have changed.
 //
-//	typed KIND      a line for each value, as plain text; written as JSON and binary
-//	json            a line for each JSON text; read, written back, and binary
-//	object          the same for an order, an object that holds objects
-//
-// transactions.md, Outcome: "An int or uint outside ±(2^53 − 1) is written as a
-// JSON string (smaller ones as numbers), bytes as base64, timestamp as RFC 3339 in
-// UTC with Z and no trailing zeros in its fraction, duration as seconds with an s".
+//	typed KIND      each line is a value as plain text; shows its JSON and binary forms
+//	json            each line is a JSON text; shows the result of reading and writing it,
+//	                and the binary form
+//	object          the same for an order, which has nested objects
 func TestGolden(t *testing.T) {
 	datadriven.RunTest(t, "testdata/values.txt", func(t *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
@@ -65,7 +62,7 @@ func goldenValue(d *datadriven.TestData, line string) (value.Value, error) {
 	return value.Value{}, fmt.Errorf("no such command: %s", d.Cmd)
 }
 
-// asOrder makes an order of a map with its fields.
+// asOrder converts a map to an order.
 func asOrder(m value.Value) value.Value {
 	field := func(m value.Value, name string) value.Value {
 		v, _ := m.MapGet(value.OfString(name))

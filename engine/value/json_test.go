@@ -19,8 +19,8 @@ type failer interface {
 	Fatalf(format string, args ...any)
 }
 
-// checkJSON fails unless the text is one strict JSON value: no name twice, valid
-// UTF-8.
+// checkJSON fails unless the text is one strict JSON value, with valid UTF-8 and without
+// repeated names.
 func checkJSON(t failer, text []byte) {
 	t.Helper()
 	if !jsontext.Value(text).IsValid() {
@@ -28,7 +28,7 @@ func checkJSON(t failer, text []byte) {
 	}
 }
 
-// "Always valid JSON": whatever the value, kinds of map keys included.
+// The output is always valid JSON, even for maps with keys of several types.
 func TestJSONOutIsValid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := rapid.OneOf(anyValue(3), orders()).Draw(t, "value")
@@ -37,9 +37,9 @@ func TestJSONOutIsValid(t *testing.T) {
 	})
 }
 
-// likeRead tells whether reading the text of a value may give back got. Doubles of
-// which ECMAScript writes the digits alone are read as ints: an equal one below
-// 2^53; above, the one with the shortest digits, which is written the same.
+// likeRead reports whether got is a valid result of writing and reading v. ECMAScript
+// writes some doubles without a point, so they are read as ints. Below 2^53 these are
+// equal; above, they have the same text.
 func likeRead(got, v value.Value) bool {
 	return value.Equal(got, v) ||
 		(largeDoubles(v) && bytes.Equal(value.AppendJSON(nil, got), value.AppendJSON(nil, v)))
@@ -52,8 +52,7 @@ func largeDoubles(v value.Value) bool {
 	return slices.ContainsFunc(v.Elems(), largeDoubles)
 }
 
-// transactions.md, Outcome: "Inside json a number is int or double and is written
-// back as a number". What a user put into a json column comes back as it was.
+// A json value is returned as the user wrote it, with its numbers as numbers.
 func TestJSONComesBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := jsonValue(3).Draw(t, "value")
@@ -71,8 +70,7 @@ func TestJSONComesBack(t *testing.T) {
 	})
 }
 
-// transactions.md, Determinism: "results are written with object keys in that
-// order", whatever the order in which the map was made.
+// The output does not depend on the order in which a map was created.
 func TestJSONOutIgnoresOrderOfMaking(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		keys := rapid.SliceOfNDistinct(rapid.IntRange(-50, 50), 0, 30, rapid.ID).Draw(t, "keys")
@@ -93,8 +91,8 @@ func intMap(keys []int) value.Value {
 	return m
 }
 
-// A json value keeps its numbers when it travels through an expression and a row,
-// and a typed int beside it is still protected.
+// The ints of a json value stay numbers in expressions and rows, while large typed ints
+// next to them are written as strings.
 func TestMarkedIntsBesideTypedOnes(t *testing.T) {
 	payload, err := value.FromJSON([]byte(`{"n": 9223372036854775807}`))
 	if err != nil {
@@ -119,7 +117,7 @@ func TestAsJSON(t *testing.T) {
 		v := rapid.OneOf(anyValue(3), orders()).Draw(t, "value")
 		j, ok := value.AsJSON(v)
 		if !ok {
-			return // it holds a uint beyond every int
+			return // it has a uint that is larger than every int
 		}
 		text := value.AppendJSON(nil, j)
 		if raw := value.AppendRawJSON(nil, v); !bytes.Equal(text, canonicalByBytes(raw)) {
@@ -130,7 +128,7 @@ func TestAsJSON(t *testing.T) {
 			t.Fatalf("%s read back as %s, error %v", text, value.AppendJSON(nil, back), err)
 		}
 		if again, ok := value.AsJSON(j); !ok || again.Comp() != j.Comp() {
-			t.Fatalf("a json value was made anew")
+			t.Fatalf("a json value was copied")
 		}
 	})
 }
@@ -159,7 +157,7 @@ func TestAsJSONRefuses(t *testing.T) {
 	}
 }
 
-// Depth that is read can be written and read again, one more cannot.
+// A value at the maximum depth can be written and read again. A deeper one is rejected.
 func TestJSONDepth(t *testing.T) {
 	nest := func(n int) []byte { return []byte(strings.Repeat("[", n) + strings.Repeat("]", n)) }
 	if _, err := value.FromJSON(nest(value.MaxJSONDepth)); err != nil {
@@ -170,12 +168,12 @@ func TestJSONDepth(t *testing.T) {
 		t.Errorf("%d levels: %v", value.MaxJSONDepth+1, err)
 	}
 	if _, err := value.FromJSON(nest(1 << 20)); err == nil {
-		t.Error("a million levels passed")
+		t.Error("a million levels were accepted")
 	}
 }
 
-// FromJSON takes exactly what a strict parser takes, save for depth and for
-// numbers that no kind holds, and loses nothing.
+// FromJSON accepts the same texts as a strict parser, except for depth and for numbers
+// that no type can represent, and loses nothing.
 func FuzzFromJSON(f *testing.F) {
 	for _, s := range []string{
 		`{"a":[1,2.5,-0,1e3,"x\u00e9\ud834\udd1e"],"b":{"c":null}}`, `[true,false]`, `"\u0000"`,
@@ -192,12 +190,12 @@ func FuzzFromJSON(f *testing.F) {
 				t.Fatalf("error %v", err)
 			}
 			if valid && !strings.HasPrefix(place.Reason, "n") { // nested, number
-				t.Fatalf("valid JSON refused: %v", err)
+				t.Fatalf("valid JSON was rejected: %v", err)
 			}
 			return
 		}
 		if !valid {
-			t.Fatalf("taken, though it is not valid JSON")
+			t.Fatalf("invalid JSON was accepted")
 		}
 		text := value.AppendJSON(nil, v)
 		checkJSON(t, text)
@@ -208,7 +206,7 @@ func FuzzFromJSON(f *testing.F) {
 	})
 }
 
-// Invalid UTF-8 can't come in, but if it did, answers would still be JSON.
+// Values should never have invalid UTF-8, but answers must be valid JSON even then.
 func TestJSONStringsAreRepaired(t *testing.T) {
 	got := string(value.AppendJSONString(nil, "a\xffb\xf0\x9d"))
 	if want := "\"a\uFFFDb\uFFFD\uFFFD\""; got != want {

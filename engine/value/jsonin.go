@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// FromJSON reads the content of a json column or of an undeclared parameter:
-// objects become maps, a number without point and exponent an int, any other a
-// double. White space around the value is allowed, text after it is not. Refused are
-// names that occur twice in an object, nesting over MaxJSONDepth, strings that
-// are not UTF-8, and numbers that neither kind can hold: an integer beyond 64
-// bits passes only if a double writes it back unchanged. The error is a
-// *JSONError. Size is not judged here (transactions.md: sizes are judged at
-// execution only); a value of tiny parts takes up to 100 bytes for each byte of
-// text.
+// FromJSON reads the content of a json column or of an undeclared param. Objects become
+// maps. A number without point and exponent becomes an int, any other a double. White
+// space around the value is allowed. Errors are of type *JSONError. They include repeated
+// names, nesting over MaxJSONDepth, strings that are not UTF-8, and numbers that neither
+// type can represent: an integer beyond 64 bits is only allowed if a double represents it
+// exactly as written.
+//
+// The size is not checked here, but when a transaction is executed. A value with tiny
+// elements can take up to 100 bytes for each byte of text.
 func FromJSON(raw []byte) (Value, error) {
 	p := jsonParser{cursor: cursor{src: raw}}
 	v, err := p.value(0)
@@ -26,14 +26,14 @@ func FromJSON(raw []byte) (Value, error) {
 	return v, nil
 }
 
-// jsonParser reads one text from left to right.
+// jsonParser reads a text from left to right.
 type jsonParser struct {
 	cursor
-	owned string  // copy of src, made at the first string, which all strings share
-	stack []Value // elements of the containers that are still open
+	owned string  // copy of src for all strings, made for the first one
+	stack []Value // elements of the containers that are being read
 }
 
-// value reads the value that begins at or after the present place.
+// value reads the next value.
 func (p *jsonParser) value(depth int) (Value, *JSONError) {
 	p.at = skipSpace(p.src, p.at)
 	if p.at >= len(p.src) {
@@ -73,8 +73,7 @@ func (p *jsonParser) literal(word string, v Value) (Value, *JSONError) {
 	return v, nil
 }
 
-// text reads a string. Strings without an escape are parts of one copy of the
-// whole text.
+// text reads a string. Strings without escapes are parts of one copy of the whole text.
 func (p *jsonParser) text() (string, *JSONError) {
 	end, plain, reason := scanString(p.src, p.at)
 	if reason != "" {
@@ -110,7 +109,7 @@ func (p *jsonParser) number() (Value, *JSONError) {
 	return v, nil
 }
 
-// jsonNumber is the int or the double that holds a number, if one does.
+// jsonNumber converts a number to an int or a double if either can represent it.
 func jsonNumber(text []byte, integer bool) (Value, bool) {
 	if integer {
 		if i, ok := shortInt(text); ok {
@@ -136,7 +135,7 @@ func jsonNumber(text []byte, integer bool) (Value, bool) {
 	return v, true
 }
 
-// enter is where the elements of the next container begin on the stack.
+// enter returns the position of the next container's elements on the stack.
 func (p *jsonParser) enter() int {
 	if p.stack == nil {
 		p.stack = make([]Value, 0, 16) // enough for most documents
@@ -199,7 +198,7 @@ func (p *jsonParser) object(depth int) (Value, *JSONError) {
 	return m, nil
 }
 
-// twice is the error of an object that has a name twice; its keys are sorted.
+// twice returns the error for an object with a repeated name. Its keys are sorted.
 func (p *jsonParser) twice(start int, keys []Value) *JSONError {
 	err := &JSONError{Offset: start, Reason: reasonTwice}
 	for i := 1; i < len(keys); i++ {

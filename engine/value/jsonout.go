@@ -6,15 +6,14 @@ import (
 	"unicode/utf8"
 )
 
-// AppendJSON appends the value as outcomes and rows have it (transactions.md,
-// Outcome): an int or uint beyond ±(2^53-1) as a string unless it came from
-// JSON, bytes as base64, instants as RFC 3339, spans as seconds with an s,
-// entries of maps in key order and fields of objects in byte order of their
-// names. It is valid JSON whatever the value.
+// AppendJSON appends the value as in outcomes and rows. An int or uint beyond ±(2^53-1)
+// is written as a string unless it came from JSON. Bytes are base64, timestamps RFC 3339,
+// and durations seconds with an s. Maps are written in key order, and objects in byte
+// order of their field names. The result is always valid JSON.
 func AppendJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, false) }
 
-// AppendRawJSON is AppendJSON with every int and uint as a number: the content
-// of a json column.
+// AppendRawJSON is AppendJSON with every int and uint as a number: the content of a json
+// column.
 func AppendRawJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, true) }
 
 func appendJSON(dst []byte, v Value, raw bool) []byte {
@@ -56,8 +55,8 @@ func appendJSON(dst []byte, v Value, raw bool) []byte {
 	return appendObject(dst, v.Comp(), raw)
 }
 
-// appendInt appends an int as a number where every reader keeps it, or where it
-// stands in JSON anyway.
+// appendInt writes an int as a number if all JSON readers can represent it, or if number
+// is set.
 func appendInt(dst []byte, i int64, number bool) []byte {
 	if number || (i >= -MaxSafeInt && i <= MaxSafeInt) {
 		return strconv.AppendInt(dst, i, 10)
@@ -109,8 +108,8 @@ func appendObject(dst []byte, c *Composite, raw bool) []byte {
 	return append(dst, '}')
 }
 
-// AppendJSONString appends a string of JSON with the escapes of RFC 8785 and no
-// others. What is not valid UTF-8 is replaced by U+FFFD.
+// AppendJSONString appends a JSON string with exactly the escapes of RFC 8785. Invalid
+// UTF-8 is replaced by U+FFFD.
 func AppendJSONString[T Text](dst []byte, s T) []byte {
 	dst = append(dst, '"')
 	start := 0
@@ -139,13 +138,12 @@ func AppendJSONString[T Text](dst []byte, s T) []byte {
 	return append(dst, '"')
 }
 
-// decodeRune reads one character of text or bytes.
+// decodeRune reads one character.
 func decodeRune[T Text](s T) (rune, int) {
 	return utf8.DecodeRuneInString(string(s[:min(len(s), utf8.UTFMax)]))
 }
 
-// appendEscape appends the escape of one character below 0x20, a quote or a
-// backslash.
+// appendEscape appends the escape of a control character, a quote or a backslash.
 func appendEscape(dst []byte, c byte) []byte {
 	switch c {
 	case '"', '\\':

@@ -5,14 +5,14 @@ import (
 	"unicode/utf8"
 )
 
-// JSONError says where and why a text is not the JSON that was wanted.
+// JSONError says where and why a text is not valid.
 type JSONError struct {
-	Offset  int    // bytes before the fault
-	Pointer string // RFC 6901 pointer to the value at fault, "" for the whole
-	Reason  string // what is wrong there, for the user
+	Offset  int    // position in the text, in bytes
+	Pointer string // RFC 6901 pointer to the invalid value, "" for the whole text
+	Reason  string // the reason, for users
 }
 
-// Error shows the place and the reason.
+// Error returns the place and the reason.
 func (e *JSONError) Error() string {
 	if e.Pointer == "" {
 		return "offset " + strconv.Itoa(e.Offset) + ": " + e.Reason
@@ -20,8 +20,8 @@ func (e *JSONError) Error() string {
 	return e.Pointer + " (offset " + strconv.Itoa(e.Offset) + "): " + e.Reason
 }
 
-// within puts one more step in front of the pointer, as the error passes
-// outwards through the containers.
+// within adds a step at the front of the pointer, while the error is returned through the
+// containers.
 func (e *JSONError) within(step string) *JSONError {
 	e.Pointer = "/" + pointerStep(step) + e.Pointer
 	return e
@@ -43,18 +43,18 @@ func pointerStep(name string) string {
 	return string(out)
 }
 
-// cursor is a place in a JSON text that is read from left to right.
+// cursor is a position in a JSON text that is read from left to right.
 type cursor struct {
 	src []byte
 	at  int
 }
 
-// fault is the error at the present place.
+// fault returns an error at the present position.
 func (c *cursor) fault(reason string) *JSONError {
 	return &JSONError{Offset: c.at, Reason: reason}
 }
 
-// open enters a container and tells whether it is empty and left already.
+// open enters a container. If it is empty, open also leaves it and returns true.
 func (c *cursor) open(closing byte) (closed bool) {
 	c.at = skipSpace(c.src, c.at+1)
 	if c.at < len(c.src) && c.src[c.at] == closing {
@@ -64,7 +64,7 @@ func (c *cursor) open(closing byte) (closed bool) {
 	return false
 }
 
-// next passes what stands after an element: a comma, or the closing bracket.
+// next reads the character after an element: a comma, or the closing bracket.
 func (c *cursor) next(closing byte) (closed bool, err *JSONError) {
 	c.at = skipSpace(c.src, c.at)
 	if c.at >= len(c.src) {
@@ -78,7 +78,7 @@ func (c *cursor) next(closing byte) (closed bool, err *JSONError) {
 	return found == closing, nil
 }
 
-// colon passes the colon after a name.
+// colon reads the colon after a name.
 func (c *cursor) colon() *JSONError {
 	if c.at = skipSpace(c.src, c.at); c.at >= len(c.src) || c.src[c.at] != ':' {
 		return c.fault(reasonColon)
@@ -87,7 +87,6 @@ func (c *cursor) colon() *JSONError {
 	return nil
 }
 
-// The reasons that the scanner gives.
 const (
 	reasonEnd       = "the text ends too early"
 	reasonValue     = "a JSON value is wanted here"
@@ -108,7 +107,7 @@ const (
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-// skipSpace is the position of the first byte from i on that is no white space.
+// skipSpace returns the position of the next byte that is not white space.
 func skipSpace(src []byte, i int) int {
 	for i < len(src) && (src[i] == ' ' || src[i] == '\n' || src[i] == '\t' || src[i] == '\r') {
 		i++
@@ -116,8 +115,8 @@ func skipSpace(src []byte, i int) int {
 	return i
 }
 
-// scanNumber reads the JSON number that begins at i and says where it ends and
-// whether it is written without point and exponent.
+// scanNumber reads the JSON number at i. It returns the end, and whether it has neither
+// point nor exponent.
 func scanNumber[T Text](src T, i int) (end int, integer, ok bool) {
 	if i < len(src) && src[i] == '-' {
 		i++
@@ -152,7 +151,7 @@ func scanNumber[T Text](src T, i int) (end int, integer, ok bool) {
 	return i, integer, true
 }
 
-// skipDigits is the position of the first byte from i on that is no digit.
+// skipDigits returns the position of the next byte that is not a digit.
 func skipDigits[T Text](src T, i int) int {
 	for i < len(src) && isDigit(src[i]) {
 		i++
@@ -160,9 +159,9 @@ func skipDigits[T Text](src T, i int) int {
 	return i
 }
 
-// scanString reads the JSON string whose opening quote stands at i. The end is
-// after its closing quote; it is plain where its content stands for itself,
-// without an escape. On a fault the end is its place and the reason is given.
+// scanString reads the JSON string whose opening quote is at i. The end is the position
+// after its closing quote. plain means that it has no escapes. If the string is invalid,
+// the reason is set, and end is the position of the error.
 func scanString(src []byte, i int) (end int, plain bool, reason string) {
 	if i >= len(src) {
 		return i, false, reasonEnd
@@ -197,7 +196,7 @@ func scanString(src []byte, i int) (end int, plain bool, reason string) {
 	return i, false, reasonEnd
 }
 
-// scanEscape measures the escape that src begins with.
+// scanEscape returns the length of the escape at the start of src.
 func scanEscape(src []byte) (n int, reason string) {
 	if len(src) < 2 {
 		return 0, reasonEnd
@@ -224,7 +223,7 @@ func scanEscape(src []byte) (n int, reason string) {
 	return 0, reasonSurrogate
 }
 
-// hexUnit reads \uXXXX at the beginning of src.
+// hexUnit reads \uXXXX at the start of src.
 func hexUnit(src []byte) (unit rune, ok bool) {
 	if len(src) < 6 || src[0] != '\\' || src[1] != 'u' {
 		return 0, false
@@ -242,8 +241,8 @@ func hexUnit(src []byte) (unit rune, ok bool) {
 	return unit, true
 }
 
-// appendUnescaped appends what the content of a string, between its quotes and
-// already scanned, stands for.
+// appendUnescaped appends the decoded content of a string. The content has no quotes and
+// was scanned before.
 func appendUnescaped(dst, content []byte) []byte {
 	for i := 0; i < len(content); {
 		if content[i] != '\\' {
@@ -258,8 +257,7 @@ func appendUnescaped(dst, content []byte) []byte {
 	return dst
 }
 
-// unescape is the character of the escape that src begins with and the
-// escape's length.
+// unescape decodes the escape at the start of src and returns its length.
 func unescape(src []byte) (r rune, n int) {
 	switch src[1] {
 	case 'b':
@@ -284,7 +282,7 @@ func unescape(src []byte) (r rune, n int) {
 	return (high-0xD800)<<10 | (low - 0xDC00) + 0x10000, 12
 }
 
-// scanLiteral tells whether true, false or null stands at i.
+// scanLiteral reports whether true, false or null is at i.
 func scanLiteral(src []byte, i int, word string) bool {
 	return len(src)-i >= len(word) && string(src[i:i+len(word)]) == word
 }

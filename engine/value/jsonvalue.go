@@ -2,12 +2,12 @@ package value
 
 import "encoding/base64"
 
-// AsJSON is the value as a json column holds it, made of what FromJSON makes:
-// objects become maps, keys of maps become text, bytes, instants and spans become
-// the strings that they are written as, a uint becomes an int, and integers are
-// marked to stay numbers (OfJSONInt). It is not ok where a uint is larger than
-// every int, or where the value is nested over MaxJSONDepth. What is JSON already
-// comes back as it is, without an allocation.
+// AsJSON converts a value to the form of json columns, with the types that FromJSON
+// returns. Objects become maps, and map keys become strings. Bytes, timestamps and
+// durations become the strings of their JSON form. A uint becomes an int, and integers
+// are marked so that they stay numbers (OfJSONInt). ok is false if a uint is larger than
+// every int, or if the value exceeds MaxJSONDepth. A value that has this form already is
+// returned without an allocation.
 func AsJSON(v Value) (Value, bool) {
 	if v.Size().Depth > MaxJSONDepth {
 		return Value{}, false
@@ -18,7 +18,7 @@ func AsJSON(v Value) (Value, bool) {
 	return asJSON(v)
 }
 
-// isJSON tells whether FromJSON could have made the value.
+// isJSON reports whether FromJSON could have returned the value.
 func isJSON(v Value) bool {
 	switch v.Kind() {
 	case Null, Bool, Double, String:
@@ -63,7 +63,7 @@ func asJSON(v Value) (Value, bool) {
 	return v, true
 }
 
-// compositeAsJSON converts a list, a map or an object with all that it holds.
+// compositeAsJSON converts a list, a map or an object with all its elements.
 func compositeAsJSON(v Value) (Value, bool) {
 	c := v.Comp()
 	elems := make([]Value, len(c.elems))

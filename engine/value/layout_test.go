@@ -19,8 +19,8 @@ func TestValueIsThreeWords(t *testing.T) {
 	}
 }
 
-// What a Value points to is text or a body, and only its kind tells which:
-// asking for the other finds nothing, and never takes one for the other.
+// The pointer of a Value refers to text or to a body, depending on its type. Accessors of
+// the wrong type return nothing.
 func TestAccessorsOfOtherKindsFindNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := rapid.OneOf(anyValue(2), orders()).Draw(t, "v")
@@ -39,7 +39,7 @@ func TestAccessorsOfOtherKindsFindNothing(t *testing.T) {
 }
 
 func TestTextHasNoElements(t *testing.T) {
-	long := value.OfString(strings.Repeat("text", 100)) // longer than a body is
+	long := value.OfString(strings.Repeat("text", 100)) // longer than a body
 	for name, f := range map[string]func(){
 		"an element": func() { long.At(0) },
 		"a field":    func() { long.Field(0) },
@@ -55,8 +55,7 @@ func TestTextHasNoElements(t *testing.T) {
 	}
 }
 
-// Text that only values still refer to stays what it was while memory around it
-// is used again.
+// Text stays valid while the memory from which it came is reused.
 func TestTextOutlivesItsSource(t *testing.T) {
 	const n = 1000
 	text := func(i int) string { return fmt.Sprintf("account-%06d", i) }
@@ -80,7 +79,7 @@ func TestTextOutlivesItsSource(t *testing.T) {
 	}
 }
 
-// Same is identity where Equal is equality; text is the same wherever it lies.
+// Same is stricter than Equal. For text it compares the content, not the address.
 func TestSame(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := anyValue(2).Draw(t, "v")
@@ -100,6 +99,6 @@ func TestSame(t *testing.T) {
 		}
 	})
 	if marked := value.OfJSONInt(1 << 60); value.Same(marked, value.OfInt(1<<60)) || !value.Equal(marked, value.OfInt(1<<60)) {
-		t.Error("an int out of json equals any other like it, and is not the same")
+		t.Error("an int from a json value should be Equal to a normal one, but not the Same")
 	}
 }

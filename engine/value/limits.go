@@ -1,35 +1,35 @@
 package value
 
-// The limits on values, with the reason for each figure.
+// The limits of values.
 const (
-	// MaxNodes is how many values a value may hold, itself included. Walking
-	// that many (comparing, printing, storing) takes about 10 ms, the longest
-	// that one transaction may hold up the others at failover.
+	// MaxNodes limits the number of values in a value, including itself. Visiting that
+	// many (to compare, print or store them) takes about 10 ms, which is acceptable as a
+	// delay of other transactions and of a failover.
 	MaxNodes = 100_000
 
-	// MaxBytes is how many bytes of text and binary data a value may hold: 1 MiB,
-	// a quarter of the largest request.
+	// MaxBytes limits the text and binary data in a value to 1 MiB, a quarter of the
+	// largest request.
 	MaxBytes = 1 << 20
 
-	// MaxDepth is how deep a value may nest; a scalar has depth 0, an empty list 1.
-	// It bounds the stack of everything that walks a value. Twice MaxJSONDepth, so
-	// that json values can stand inside lists and objects.
+	// MaxDepth limits nesting; a scalar has depth 0, an empty list 1. So recursion over a
+	// value needs limited stack. It is twice MaxJSONDepth, so that json values can be
+	// part of lists and objects.
 	MaxDepth = 128
 
-	// MaxJSONDepth is how deep a json value may nest, as input and in a column, so
-	// that what was read can always be sent back.
+	// MaxJSONDepth limits the nesting of json values, both in requests and in columns, so
+	// that every accepted value can be returned.
 	MaxJSONDepth = 64
 
-	// MaxDocumentDepth is how deep a request may nest: its own shape, steps within
-	// steps included, and json values inside that.
+	// MaxDocumentDepth limits the nesting of a request, including nested steps and the
+	// json values in them.
 	MaxDocumentDepth = 256
 
-	// MaxSafeInt is 2^53-1, the largest integer that every reader of JSON keeps
+	// MaxSafeInt is 2^53-1, the largest integer that every JSON reader represents
 	// exactly.
 	MaxSafeInt = 1<<53 - 1
 
-	// sizeCap is where deep sizes stop growing: far above every limit, far below
-	// overflow, for shared parts count as often as they are reached and so a size
-	// can double with each constructor.
+	// sizeCap is where deep sizes stop growing. It is far above every limit and far below
+	// an overflow. Without it, sizes could double with each constructor, because shared
+	// parts count each time they occur.
 	sizeCap = 1 << 40
 )

@@ -7,23 +7,22 @@ import (
 	"strconv"
 )
 
-// Text is what the parsers read: text or bytes, without copying either.
+// Text is the input of the parsers: a string or bytes.
 type Text interface{ ~string | ~[]byte }
 
-// decimal is a number of JSON, exactly: ±mantissa × 10^exponent, where the
-// mantissa has no trailing zero.
+// decimal is the exact value of a JSON number: ±mantissa × 10^exponent. The mantissa has
+// no trailing zeros.
 type decimal struct {
 	negative bool
 	mantissa uint64
-	long     bool  // the mantissa has more digits than 64 bits hold
-	exponent int64 // saturates far beyond every range
+	long     bool  // the mantissa exceeds 64 bits
+	exponent int64 // limited to a value far beyond every range
 }
 
-// exponentCap keeps sums of exponents and counts of digits from overflowing.
+// exponentCap prevents overflows of exponents and digit counts.
 const exponentCap = 1 << 40
 
-// parseDecimal reads a whole text that has the form of a JSON number; it is not
-// ok for any other.
+// parseDecimal parses a text that must be a JSON number as a whole.
 func parseDecimal[T Text](text T) (d decimal, ok bool) {
 	end, _, ok := scanNumber(text, 0)
 	if !ok || end != len(text) {
@@ -34,7 +33,7 @@ func parseDecimal[T Text](text T) (d decimal, ok bool) {
 		d.negative = true
 		i++
 	}
-	var zeros int64 // zeros not yet known to be trailing
+	var zeros int64 // zeros that may turn out to be trailing
 	fraction := false
 	for ; i < end; i++ {
 		c := text[i]
@@ -75,7 +74,7 @@ func (d *decimal) push(zeros int64, digit byte) {
 	d.grow(uint64(digit))
 }
 
-// grow appends one digit to the mantissa, or gives it up as too long.
+// grow appends one digit to the mantissa, or marks it as too long.
 func (d *decimal) grow(digit uint64) {
 	hi, lo := bits.Mul64(d.mantissa, 10)
 	lo, carry := bits.Add64(lo, digit, 0)
@@ -86,8 +85,7 @@ func (d *decimal) grow(digit uint64) {
 	d.mantissa = lo
 }
 
-// parseExponent reads the digits of an exponent, with their sign, and
-// saturates.
+// parseExponent parses the sign and digits of an exponent, up to exponentCap.
 func parseExponent[T Text](text T) int64 {
 	var n int64
 	for i := range len(text) {
@@ -101,7 +99,7 @@ func parseExponent[T Text](text T) int64 {
 	return n
 }
 
-// whole is the magnitude of the number, where that is an integer of 64 bits.
+// whole returns the magnitude of the number if it is an integer of 64 bits.
 func (d decimal) whole() (uint64, error) {
 	if d.exponent < 0 {
 		return 0, ErrFraction
@@ -120,7 +118,7 @@ func (d decimal) whole() (uint64, error) {
 	return magnitude, nil
 }
 
-// signed is the number as an int64.
+// signed returns the number as an int64.
 func (d decimal) signed() (int64, error) {
 	magnitude, err := d.whole()
 	if err != nil {
@@ -138,8 +136,8 @@ func (d decimal) signed() (int64, error) {
 	return int64(magnitude), nil
 }
 
-// ParseInt reads a JSON number without a fractional value (1.0 and 1e3 are
-// fine) as an Int, exactly. Errors are ErrSyntax, ErrFraction and ErrRange.
+// ParseInt parses a JSON number without a fractional value (1.0 and 1e3 are allowed) as
+// an Int. Errors are ErrSyntax, ErrFraction and ErrRange.
 func ParseInt[T Text](number T) (Value, error) {
 	if i, ok := shortInt(number); ok {
 		return OfInt(i), nil
@@ -152,8 +150,8 @@ func ParseInt[T Text](number T) (Value, error) {
 	return OfInt(i), err
 }
 
-// ParseUint reads a JSON number without a fractional value as a Uint, exactly.
-// Errors are those of ParseInt and ErrNegative.
+// ParseUint parses a JSON number without a fractional value as a Uint. Errors are those
+// of ParseInt and ErrNegative.
 func ParseUint[T Text](number T) (Value, error) {
 	d, ok := parseDecimal(number)
 	if !ok {
@@ -169,8 +167,8 @@ func ParseUint[T Text](number T) (Value, error) {
 	return OfUint(magnitude), nil
 }
 
-// ParseIntDigits reads the content of a JSON string, digits with a minus sign
-// where there is one, as an Int: the form in which large ints are written.
+// ParseIntDigits parses the content of a JSON string with digits and an optional minus
+// sign as an Int. Large ints are written in this form.
 func ParseIntDigits[T Text](digits T) (Value, error) {
 	if !isInteger(digits) {
 		return Value{}, ErrSyntax
@@ -186,14 +184,13 @@ func ParseUintDigits[T Text](digits T) (Value, error) {
 	return ParseUint(digits)
 }
 
-// isInteger tells whether the whole text is a JSON number without point and
-// exponent.
+// isInteger reports whether the whole text is a JSON number without point and exponent.
 func isInteger[T Text](text T) bool {
 	end, integer, ok := scanNumber(text, 0)
 	return ok && integer && end == len(text)
 }
 
-// shortInt reads an integer of up to 18 digits, nearly all there are, fast.
+// shortInt is a fast path for integers of up to 18 digits.
 func shortInt[T Text](text T) (int64, bool) {
 	i := 0
 	if len(text) > 0 && text[0] == '-' {
@@ -216,8 +213,8 @@ func shortInt[T Text](text T) (int64, bool) {
 	return n, true
 }
 
-// ParseDouble reads any JSON number as the nearest Double. Errors are ErrSyntax
-// and, where it would be infinite, ErrRange.
+// ParseDouble parses any JSON number as the nearest Double. Errors are ErrSyntax, and
+// ErrRange if it would be infinite.
 func ParseDouble[T Text](number T) (Value, error) {
 	if end, _, ok := scanNumber(number, 0); !ok || end != len(number) {
 		return Value{}, ErrSyntax
@@ -229,9 +226,9 @@ func ParseDouble[T Text](number T) (Value, error) {
 	return OfDouble(f), nil
 }
 
-// AppendDouble appends a double as ECMAScript and RFC 8785 do: the shortest
-// digits that read back as the same double, with an exponent below 1e-6 and
-// from 1e21 on.
+// AppendDouble appends a double as in ECMAScript and RFC 8785: the shortest digits that
+// give the same double when they are parsed, with an exponent below 1e-6 and from 1e21
+// on.
 func AppendDouble(dst []byte, f float64) []byte {
 	if f == 0 {
 		return append(dst, '0')
@@ -240,21 +237,21 @@ func AppendDouble(dst []byte, f float64) []byte {
 		return strconv.AppendFloat(dst, f, 'f', -1, 64)
 	}
 	dst = strconv.AppendFloat(dst, f, 'e', -1, 64)
-	if n := len(dst); dst[n-4] == 'e' && dst[n-2] == '0' { // e-07 is written e-7
+	if n := len(dst); dst[n-4] == 'e' && dst[n-2] == '0' { // write e-07 as e-7
 		dst[n-2] = dst[n-1]
 		dst = dst[:n-1]
 	}
 	return dst
 }
 
-// ParseBytes reads base64 in the standard alphabet with padding, as outcomes
-// have it. The only error is ErrSyntax.
+// ParseBytes parses base64 in the standard alphabet with padding, as in outcomes. The
+// only error is ErrSyntax.
 func ParseBytes[T Text](text T) (Value, error) {
 	return decodeBase64(base64.StdEncoding.Strict(), text)
 }
 
-// decodeBase64 refuses the line breaks that Go's decoder would pass over, since
-// one value has one text.
+// decodeBase64 rejects line breaks, which Go's decoder ignores, because a value must have
+// only one form.
 func decodeBase64[T Text](encoding *base64.Encoding, text T) (Value, error) {
 	for i := range len(text) {
 		if text[i] == '\n' || text[i] == '\r' {

@@ -12,8 +12,8 @@ import (
 	"lockstep/engine/value"
 )
 
-// transactions.md, Outcome: "a declared param accepts the same forms, an int any
-// JSON number without a fractional value (1.0, 1e3)".
+// A declared int param accepts any JSON number without a fractional value, like 1.0 and
+// 1e3.
 func TestParseInt(t *testing.T) {
 	for _, c := range []struct {
 		text string
@@ -33,7 +33,7 @@ func TestParseInt(t *testing.T) {
 		{"922337203685477580700e-2", math.MaxInt64, nil},
 		{"-9223372036854775808", math.MinInt64, nil},
 		{"-9.223372036854775808e18", math.MinInt64, nil},
-		{"9007199254740993.0", 9007199254740993, nil}, // as a double it would be ...992
+		{"9007199254740993.0", 9007199254740993, nil}, // a double would round it to ...992
 		{"9223372036854775808", 0, value.ErrRange},
 		{"-9223372036854775809", 0, value.ErrRange},
 		{"1e19", 0, value.ErrRange},
@@ -65,7 +65,7 @@ func TestParseInt(t *testing.T) {
 	}
 }
 
-// "… or a JSON string of digits": of digits alone.
+// It also accepts a JSON string, which may only have digits.
 func TestParseIntDigits(t *testing.T) {
 	for text, ok := range map[string]bool{
 		"12": true, "-12": true, "9223372036854775807": true,
@@ -85,7 +85,7 @@ func TestParseIntDigits(t *testing.T) {
 	}
 }
 
-// jsonNumberText draws the texts of numbers that lie near the borders.
+// jsonNumberText draws texts of numbers near the limits.
 func jsonNumberText() *rapid.Generator[string] {
 	return rapid.OneOf(
 		rapid.StringMatching(`-?(0|[1-9][0-9]{0,21})(\.[0-9]{1,6})?([eE][-+]?[0-9]{1,2})?`),
@@ -94,7 +94,7 @@ func jsonNumberText() *rapid.Generator[string] {
 	)
 }
 
-// Integers are judged exactly, by their value and not by how they are written.
+// Integers are accepted by their exact value, not by the way they are written.
 func TestParseIntAgreesWithExactArithmetic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := jsonNumberText().Draw(t, "number")
@@ -133,8 +133,7 @@ func TestParseDouble(t *testing.T) {
 	}
 }
 
-// RFC 8785, appendix B: the samples of how doubles are written, but for NaN and
-// the infinities, which the language does not have.
+// The samples of doubles in RFC 8785, appendix B, without NaN and infinities.
 func TestDoublesOfRFC8785(t *testing.T) {
 	for bits, want := range map[uint64]string{
 		0x0000000000000000: "0",
@@ -180,15 +179,13 @@ func TestDoublesReadBack(t *testing.T) {
 	})
 }
 
-// transactions.md, Determinism: "Doubles: -0 becomes 0".
 func TestNoNegativeZero(t *testing.T) {
 	if v := value.OfDouble(math.Copysign(0, -1)); math.Signbit(v.Double()) {
-		t.Error("-0 stayed")
+		t.Error("-0 was not converted to 0")
 	}
 }
 
-// interface.md: "In ?key=, prefix=: text as it is, numbers decimal, bytes
-// base64url".
+// ParseText and AppendText are inverse.
 func TestTextOfKeys(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := scalars().Draw(t, "value")
@@ -210,7 +207,7 @@ func TestTextOfKeys(t *testing.T) {
 		{value.Bytes, "_-8=", true},
 		{value.Bytes, "_w==", true},
 		{value.Bytes, "_w=", false},
-		{value.Bytes, "_x", false}, // bits left over
+		{value.Bytes, "_x", false}, // remaining bits
 		{value.Bytes, "====", false},
 		{value.Bytes, "/+8", false},
 		{value.Bytes, "", true},
@@ -242,7 +239,7 @@ func FuzzNumbers(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		if len(text) > 200 {
-			return // exact arithmetic on a huge exponent would take long
+			return // exact arithmetic on a huge exponent would take too long
 		}
 		i, err := value.ParseInt(text)
 		d, derr := value.ParseDouble(text)

@@ -2,21 +2,21 @@ package value
 
 import "sort"
 
-// Shape names the fields of an object type: a table's row, a declared params
-// object. Shapes are compared by pointer. Make them with NewShape; they must
-// not be changed afterwards.
+// Shape has the names of an object type's fields, for example of a table's rows or of
+// declared params. Shapes are compared by pointer. They are created by NewShape and must
+// not be changed.
 type Shape struct {
 	Name   string
 	Fields []string
 
 	sorted    []int          // positions of Fields in byte order of the names
 	index     map[string]int // position by name
-	quoted    []string       // per field: its name as JSON, quoted, with the colon
-	nameBytes int            // bytes of all names together
+	quoted    []string       // for each field its name as a JSON string with a colon
+	nameBytes int            // total length of all names
 }
 
-// NewShape makes a shape. A name that occurs twice is a programmer's error and
-// panics: whoever compiles a schema has refused it with its place.
+// NewShape returns a new shape. It panics if a name is repeated, which the compiler of
+// schemas must have rejected.
 func NewShape(name string, fields []string) *Shape {
 	s := &Shape{
 		Name:   name,
@@ -38,12 +38,12 @@ func NewShape(name string, fields []string) *Shape {
 	return s
 }
 
-// Index is the position of a field.
+// Index returns the position of a field.
 func (s *Shape) Index(name string) (int, bool) {
 	i, ok := s.index[name]
 	return i, ok
 }
 
-// Sorted are the positions of the fields in byte order of their names, the
-// order in which they are written. The slice must not be changed.
+// Sorted returns the positions of the fields in byte order of their names, in which they
+// are written. The slice must not be changed.
 func (s *Shape) Sorted() []int { return s.sorted }

@@ -6,11 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// ParseText reads a value of a scalar kind from plain text, as the key of a row
-// stands in a URL (interface.md: "text as it is, numbers decimal, bytes
-// base64url", with or without padding); bools are true and false, instants RFC
-// 3339, spans seconds with an s. Errors are ErrSyntax, ErrFraction, ErrNegative
-// and ErrRange; a kind that is no scalar is ErrSyntax.
+// ParseText parses a scalar in the form that URLs use for keys: text without quotes,
+// decimal numbers, base64url with or without padding, true and false, RFC 3339
+// timestamps, and durations in seconds with an s. Errors are ErrSyntax, ErrFraction,
+// ErrNegative and ErrRange. Types that are not scalars give ErrSyntax.
 func ParseText(kind Kind, text string) (Value, error) {
 	switch kind {
 	case Bool:
@@ -40,17 +39,17 @@ func ParseText(kind Kind, text string) (Value, error) {
 	return Value{}, ErrSyntax
 }
 
-// parseBytesURL reads base64url, padded or not.
+// parseBytesURL parses base64url with or without padding.
 func parseBytesURL(text string) (Value, error) {
 	if len(text)%4 == 0 {
-		for range 2 { // four characters hold at least one byte, so at most two are padding
+		for range 2 { // four characters encode at least one byte, so at most two are padding
 			text = strings.TrimSuffix(text, "=")
 		}
 	}
 	return decodeBase64(base64.RawURLEncoding.Strict(), text)
 }
 
-// AppendText appends a scalar as ParseText reads it.
+// AppendText appends a scalar in the form of ParseText.
 func AppendText(dst []byte, v Value) []byte {
 	switch v.Kind() {
 	case Bool, Int, Uint, String:

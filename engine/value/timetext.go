@@ -2,8 +2,8 @@ package value
 
 import "strconv"
 
-// AppendTimestamp appends an instant as RFC 3339 in UTC with Z, its fraction
-// without trailing zeros: 2026-11-23T10:00:00.123Z.
+// AppendTimestamp appends a timestamp as RFC 3339 in UTC with Z, without trailing zeros
+// in its fraction: 2026-11-23T10:00:00.123Z.
 func AppendTimestamp(dst []byte, instant Value) []byte {
 	c := CivilOf(instant.Seconds())
 	dst = appendDigits(dst, c.Year, 4)
@@ -21,7 +21,7 @@ func AppendTimestamp(dst []byte, instant Value) []byte {
 	return append(dst, 'Z')
 }
 
-// AppendDuration appends a span as seconds with an s: 90s, -0.5s, 0.000000001s.
+// AppendDuration appends a duration in seconds with an s: 90s, -0.5s, 0.000000001s.
 func AppendDuration(dst []byte, nanos int64) []byte {
 	magnitude := uint64(nanos)
 	if nanos < 0 {
@@ -33,7 +33,7 @@ func AppendDuration(dst []byte, nanos int64) []byte {
 	return append(dst, 's')
 }
 
-// appendDigits appends n with leading zeros to the width.
+// appendDigits appends n with leading zeros.
 func appendDigits(dst []byte, n, width int) []byte {
 	start := len(dst)
 	for range width {
@@ -46,8 +46,7 @@ func appendDigits(dst []byte, n, width int) []byte {
 	return dst
 }
 
-// appendFraction appends nanoseconds as a decimal fraction, nothing where they
-// are 0.
+// appendFraction appends nanoseconds as a decimal fraction, or nothing if they are 0.
 func appendFraction(dst []byte, nanos int) []byte {
 	if nanos == 0 {
 		return dst
@@ -60,10 +59,10 @@ func appendFraction(dst []byte, nanos int) []byte {
 	return dst
 }
 
-// ParseTimestamp reads an instant in RFC 3339, with Z or an offset and up to
-// nine digits of a fraction. Errors are ErrSyntax and, for an instant outside
-// the years 1 to 9999 or a date that no calendar has, ErrRange. A leap second
-// (:60) is refused, since the count of Unix seconds has no place for it.
+// ParseTimestamp parses a timestamp in RFC 3339, with Z or an offset and up to nine
+// digits of a fraction. Errors are ErrSyntax, and ErrRange for an invalid date or one
+// outside of the years 1 to 9999. A leap second (:60) is rejected, because Unix time has
+// none.
 func ParseTimestamp[T Text](text T) (Value, error) {
 	p := timeParser[T]{text: text}
 	year := p.digits(4)
@@ -93,15 +92,14 @@ func ParseTimestamp[T Text](text T) (Value, error) {
 	return OfTimestamp(seconds, nanos), nil
 }
 
-// timeParser reads fixed forms from left to right and remembers whether any of
-// them was missing.
+// timeParser parses a fixed format from left to right. bad is set if any part is wrong.
 type timeParser[T Text] struct {
 	text T
 	at   int
 	bad  bool
 }
 
-// peek is the next byte, 0 at the end.
+// peek returns the next byte, 0 at the end.
 func (p *timeParser[T]) peek() byte {
 	if p.at < len(p.text) {
 		return p.text[p.at]
@@ -109,7 +107,7 @@ func (p *timeParser[T]) peek() byte {
 	return 0
 }
 
-// literal wants one byte.
+// literal expects a byte.
 func (p *timeParser[T]) literal(c byte) {
 	if p.peek() != c {
 		p.bad = true
@@ -118,7 +116,7 @@ func (p *timeParser[T]) literal(c byte) {
 	p.at++
 }
 
-// letter wants an upper case letter, in either case (RFC 3339, 5.6).
+// letter expects an upper-case letter, in either case (RFC 3339, 5.6).
 func (p *timeParser[T]) letter(c byte) {
 	if p.peek()&^0x20 != c {
 		p.bad = true
@@ -127,7 +125,7 @@ func (p *timeParser[T]) letter(c byte) {
 	p.at++
 }
 
-// digits wants exactly n digits.
+// digits expects exactly n digits.
 func (p *timeParser[T]) digits(n int) int {
 	value := 0
 	for range n {
@@ -142,7 +140,7 @@ func (p *timeParser[T]) digits(n int) int {
 	return value
 }
 
-// fraction reads a point and one to nine digits, or nothing, as nanoseconds.
+// fraction parses an optional point with one to nine digits, and returns nanoseconds.
 func (p *timeParser[T]) fraction() int32 {
 	if p.peek() != '.' {
 		return 0
@@ -164,7 +162,7 @@ func (p *timeParser[T]) fraction() int32 {
 	return nanos
 }
 
-// offset reads Z or ±hh:mm, as seconds east of UTC.
+// offset parses Z or ±hh:mm and returns seconds east of UTC.
 func (p *timeParser[T]) offset() int {
 	sign := 1
 	switch p.peek() {
@@ -185,9 +183,8 @@ func (p *timeParser[T]) offset() int {
 	return sign * (hours*3600 + minutes*60)
 }
 
-// ParseDuration reads a span in seconds with an s, as AppendDuration writes it:
-// up to nine digits of a fraction. Errors are ErrSyntax and ErrRange (over about
-// 292 years).
+// ParseDuration parses a duration in the form of AppendDuration, with up to nine digits
+// of a fraction. Errors are ErrSyntax, and ErrRange beyond about 292 years.
 func ParseDuration[T Text](text T) (Value, error) {
 	p := timeParser[T]{text: text}
 	negative := p.peek() == '-'
@@ -217,7 +214,7 @@ func ParseDuration[T Text](text T) (Value, error) {
 	return signedDuration(negative, seconds*nanosPerSecond+uint64(nanos))
 }
 
-// signedDuration puts sign and magnitude together, if 64 bits hold them.
+// signedDuration combines sign and magnitude, if the result fits into 64 bits.
 func signedDuration(negative bool, magnitude uint64) (Value, error) {
 	limit := uint64(1<<63 - 1)
 	if negative {
