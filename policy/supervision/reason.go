@@ -2,6 +2,7 @@ package supervision
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -111,7 +112,7 @@ func (w *Watch) silence(now time.Duration, m *member, silent time.Duration) (Cod
 		return w.slow(now, m)
 	}
 	text := fmt.Sprintf("no heartbeat for %s, timeout %s × %d", short(silent), w.cfg.Timeout, w.cfg.Retries)
-	if hearers := w.hearers(now, m); len(hearers) > 0 {
+	if hearers := w.laterHearers(now, m); len(hearers) > 0 {
 		for _, name := range hearers {
 			if w.members[name].says[m.name].hearsYou {
 				return CodeOneWay, fmt.Sprintf("%s; %s hears us but we do not hear it (%s hears both): the network from there to here", text, m.name, name)
@@ -119,7 +120,7 @@ func (w *Watch) silence(now time.Duration, m *member, silent time.Duration) (Cod
 		}
 		return CodePartial, fmt.Sprintf("%s; %s it, we do not: the network between us", text, some(hearers, "hears", "hear"))
 	}
-	if w.alone(now) {
+	if w.alone(now) && m.reach != ReachRefused {
 		return CodeAlone, fmt.Sprintf("%s; we hear none of the %d others: the fault may be here", text, w.others())
 	}
 	switch m.reach {
@@ -132,6 +133,19 @@ func (w *Watch) silence(now time.Duration, m *member, silent time.Duration) (Cod
 		return CodeSilent, fmt.Sprintf("%s; %s not hear it either", text, some(also, "does", "do"))
 	}
 	return CodeSilent, text
+}
+
+// laterHearers returns the members that heard a node clearly later than we did. Only they show that
+// the network is at fault: their reports are delayed, so the last heartbeat of a dead node always
+// seems a little newer than ours. A refused connection suggests a dead node, and needs more evidence.
+func (w *Watch) laterHearers(now time.Duration, m *member) []string {
+	later := w.cfg.Timeout / 2
+	if m.reach == ReachRefused {
+		later = w.cfg.limit()
+	}
+	return slices.DeleteFunc(w.hearers(now, m), func(name string) bool {
+		return w.members[name].says[m.name].at-m.heard < later
+	})
 }
 
 // silentFor returns the members that we hear and that don't hear the node either.
