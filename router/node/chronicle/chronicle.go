@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-// aside is what the name of a file ends with that was full.
+// aside is the suffix of the previous, full file.
 const aside = ".1"
 
 // File is a bounded file of lines. It is safe for concurrent use.
@@ -23,11 +23,10 @@ type File struct {
 	size int64
 }
 
-// New is the file of a path, of at most so many bytes; it and its folder are made with
-// the first line.
+// New returns a file that keeps about that many bytes. The first append creates it and its folder.
 func New(path string, most int64) *File { return &File{path: path, most: most} }
 
-// Full tells whether the file has reached half of its bound: it is time to Turn.
+// Full reports whether the file has reached half of its limit. The caller should then call Turn.
 func (f *File) Full() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -44,7 +43,7 @@ func (f *File) Append(lines []byte) error {
 	n, err := f.file.Write(lines)
 	f.size += int64(n)
 	if err != nil && n > 0 {
-		// Cut off what was written in part, so that the next line stands for itself.
+		// Remove the partial line, so that the next line doesn't continue it.
 		if f.file.Truncate(f.size-int64(n)) == nil {
 			f.size -= int64(n)
 		}
@@ -81,7 +80,7 @@ func (f *File) open() error {
 	return nil
 }
 
-// Turn sets the file aside and begins another.
+// Turn rotates the file: it replaces the previous file, and a new one begins.
 func (f *File) Turn() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -96,7 +95,7 @@ func (f *File) Turn() error {
 	return errors.Join(err, f.open())
 }
 
-// Close lets go of the file; an append opens it again.
+// Close closes the file. An append opens it again.
 func (f *File) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -108,7 +107,7 @@ func (f *File) Close() error {
 	return err
 }
 
-// Read gives all lines that are kept under a path, oldest first.
+// Read returns all lines that are kept under a path, oldest first.
 func Read(path string) ([]byte, error) {
 	var out []byte
 	for _, p := range []string{path + aside, path} {
@@ -121,7 +120,7 @@ func Read(path string) ([]byte, error) {
 	return out, nil
 }
 
-// Remove takes all that is kept under a path away.
+// Remove deletes the current and the previous file.
 func Remove(path string) error {
 	var errs []error
 	for _, p := range []string{path, path + aside} {

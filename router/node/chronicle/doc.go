@@ -1,12 +1,10 @@
 // Package chronicle keeps lines of text in a file that stays within a bound.
 //
-// # One idea
+// # How it works
 //
-// A file is written only at its end. When it is full it is set aside, in place of the
-// one that was set aside before, and another begins; so the last lines are always
-// there, half of the bound at least, and old ones go in one piece. What begins a file
-// must be readable for itself: whoever appends is told that it has turned.
+// Lines are only appended. A full file replaces the previous one, and a new file begins. So the
+// newest lines are always kept, at least half of the limit. The caller decides when to rotate,
+// because each file must be readable without the one before it.
 //
-// Nothing is synced: these are lines that nobody was promised. After a crash a last
-// line that is torn is cut off, so that the next one does not continue it.
+// Nothing is synced, so a crash may lose lines. A partial last line is removed before the next append.
 package chronicle
