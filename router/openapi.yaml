@@ -1157,6 +1157,7 @@ components:
       properties:
         ends: {type: string, format: date-time, description: 'Of the one that ends first'}
         soon: {type: boolean, description: 'It is time to replace it'}
+        rejected: {type: string, description: 'Why the node rejects the certificate files that are on its disk now. It keeps using the previous ones.'}
     GroupStatus:
       type: object
       description: 'One group as this node sees it.'

@@ -43,6 +43,8 @@ type NodeFacts struct {
 type CertificateStatus struct {
 	Ends time.Time `json:"ends"`
 	Soon bool      `json:"soon,omitempty"`
+	// Rejected is why the node can't use the certificate files that are on its disk now.
+	Rejected string `json:"rejected,omitempty"`
 }
 
 // TaskFailure is a task that a node holds and can't do.
@@ -321,6 +323,10 @@ func nodeTroubles(n *NodeStatus, s *ClusterStatus) (out []Trouble) {
 		}
 		add(Warning, fmt.Sprintf("the task %s of %s fails on %s, %d times in a row: %s", f.Task, f.Group, n.Name, f.Times, f.Why), "what it does is not done; it is tried again, once a minute in the end",
 			fmt.Sprintf("lockstep task logs %s shows what it wrote last; mend that, or define it otherwise", f.Task))
+	}
+	if c := n.Certificate; c != nil && c.Rejected != "" {
+		add(Warning, fmt.Sprintf("%s rejects its certificate files: %s", n.Name, c.Rejected), "it keeps using the previous certificates and revocation lists, and can't start again if it stops",
+			"correct the files, or put the previous ones back; the node reads them every second")
 	}
 	if c := n.Certificate; c != nil && c.Soon {
 		add(Warning, fmt.Sprintf("the certificate of %s ends at %s", n.Name, c.Ends.Format(time.RFC3339)), "no other node talks to it then, and no client",

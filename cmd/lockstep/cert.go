@@ -109,8 +109,8 @@ clients reach it, beside localhost.`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.runs(func(_ *cobra.Command, args []string) error {
 			for _, host := range hosts {
-				if host == "" || strings.ContainsAny(host, "/: ") && !strings.Contains(host, "::") {
-					return usagef("--host: %q: write a name or an address without a port, for example 10.0.0.1", host)
+				if _, err := cert.ParseHost(host); err != nil {
+					return usagef("--host: %w", err)
 				}
 			}
 			return a.signed(&m, args[0], func(by *cert.Authority, lasts time.Duration) (cert.Pair, error) {

@@ -12,6 +12,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
+	"regexp"
+	"strings"
 	"time"
 )
 
@@ -70,6 +73,10 @@ func (a *Authority) Node(name string, hosts []string, lasts time.Duration) (Pair
 	template.Subject.OrganizationalUnit = []string{nodeUnit}
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	for _, host := range hosts {
+		host, err := ParseHost(host)
+		if err != nil {
+			return Pair{}, err
+		}
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
 		} else {
@@ -77,6 +84,25 @@ func (a *Authority) Node(name string, hosts []string, lasts time.Duration) (Pair
 		}
 	}
 	return a.sign(template)
+}
+
+var hostName = regexp.MustCompile(`^(\*\.)?([\w-]+\.)*[\w-]*[A-Za-z_-][\w-]*$`)
+
+// ParseHost returns a name or IP address in the form that clients compare: without brackets, an
+// IPv6 zone or a final dot.
+func ParseHost(text string) (string, error) {
+	host := strings.TrimSpace(text)
+	if name := strings.TrimSuffix(host, "."); hostName.MatchString(name) {
+		return name, nil
+	}
+	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
+		host = host[1 : len(host)-1]
+	}
+	addr, err := netip.ParseAddr(host)
+	if err != nil {
+		return "", fmt.Errorf("%q: write a name or an address without a port, for example n1.example.org, 10.0.0.1 or 2001:db8::1", text)
+	}
+	return addr.WithZone("").String(), nil
 }
 
 // Client creates a client's certificate.

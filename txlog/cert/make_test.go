@@ -77,3 +77,24 @@ func TestValidityOfCertificates(t *testing.T) {
 		t.Errorf("a client that signs: %v", err)
 	}
 }
+
+func TestHostsAreWhatClientsAskFor(t *testing.T) {
+	by, _ := authority(t, time.Now())
+	for written, asked := range map[string]string{
+		"2001:db8::1": "2001:db8::1", "[2001:db8::1]": "2001:db8::1", "2001:DB8:0:0:0:0:0:1": "2001:db8::1",
+		"fe80::1%eth0": "fe80::1", " 10.0.0.1": "10.0.0.1", "N1.example.org.": "n1.example.org", "*.example.org": "n1.example.org",
+	} {
+		p, err := by.Node("n1", []string{written}, Lasts)
+		if err == nil {
+			err = parse(t, p).VerifyHostname(asked)
+		}
+		if err != nil {
+			t.Errorf("%q: %v", written, err)
+		}
+	}
+	for _, wrong := range []string{"", "[::1]:7400", "2001:db8::/64", "2001::db8::1", "n1:7400", "https://n1", "10.0.0.256", "a b"} {
+		if _, err := by.Node("n1", []string{wrong}, Lasts); err == nil {
+			t.Errorf("%q is accepted", wrong)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"math/big"
 	"os"
+	"slices"
 
 	"lockstep/txlog/outfile"
 )
@@ -76,8 +77,11 @@ func (a *Authority) Number(text []byte) (*big.Int, error) {
 	return c.SerialNumber, nil
 }
 
-// readLists reads revocation lists. Each must be signed by one of the authorities.
+// readLists returns the authorities' revocation lists. Replacing an authority leaves its list behind,
+// so other lists are skipped, but only if every authority has its own. Otherwise the file may be
+// the wrong one, and revoked certificates would be accepted again.
 func readLists(text []byte, authorities []*x509.Certificate) (lists []*x509.RevocationList, err error) {
+	var foreign *x509.RevocationList
 	for {
 		var block *pem.Block
 		if block, text = pem.Decode(text); block == nil {
@@ -90,10 +94,17 @@ func readLists(text []byte, authorities []*x509.Certificate) (lists []*x509.Revo
 		if err != nil {
 			return nil, fmt.Errorf("it holds a damaged list: %w", err)
 		}
-		if !signedBy(list, authorities) {
-			return nil, fmt.Errorf("the list of %s was signed by none of the authorities that are taken", list.Issuer.CommonName)
+		if slices.ContainsFunc(authorities, func(a *x509.Certificate) bool { return signedBy(list, a) }) {
+			lists = append(lists, list)
+		} else {
+			foreign = list
 		}
-		lists = append(lists, list)
+	}
+	for _, a := range authorities {
+		if foreign != nil && !slices.ContainsFunc(lists, func(l *x509.RevocationList) bool { return signedBy(l, a) }) {
+			return nil, fmt.Errorf("the list of %q was signed by none of the authorities in use, and the authority %q has no list: append that authority's ca.crl to this file",
+				foreign.Issuer.CommonName, a.Subject.CommonName)
+		}
 	}
 	if lists == nil {
 		return nil, errors.New("it holds no list of revoked certificates: lockstep cert revoke makes one")
@@ -101,13 +112,8 @@ func readLists(text []byte, authorities []*x509.Certificate) (lists []*x509.Revo
 	return lists, nil
 }
 
-func signedBy(list *x509.RevocationList, authorities []*x509.Certificate) bool {
-	for _, a := range authorities {
-		if bytes.Equal(a.RawSubject, list.RawIssuer) && list.CheckSignatureFrom(a) == nil {
-			return true
-		}
-	}
-	return false
+func signedBy(list *x509.RevocationList, a *x509.Certificate) bool {
+	return bytes.Equal(a.RawSubject, list.RawIssuer) && list.CheckSignatureFrom(a) == nil
 }
 
 // readRevoked reads the revoked certificates. Expired lists are used too, because a revoked

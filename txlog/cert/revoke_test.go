@@ -75,6 +75,13 @@ func TestRevocationLists(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	keep("crl", append(other, list...)) // as after the other authority was replaced
+	if s, err = Open(files, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Check(tls.ConnectionState{PeerCertificates: []*x509.Certificate{second}}); !errors.Is(err, ErrRevoked) {
+		t.Errorf("next to a former authority's list: %v", err)
+	}
 	for what, text := range map[string][]byte{"signed by none of the authorities": other, "no list of revoked": own.Cert, "it holds no list": []byte("nothing"), "damaged": []byte(strings.Replace(string(list), "MII", "MIX", 1))} {
 		keep("crl", text)
 		if _, err := Open(files, nil); err == nil || !strings.Contains(err.Error(), what) {

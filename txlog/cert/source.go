@@ -18,7 +18,7 @@ type Files struct {
 	CA string
 	// Cert has the server's certificate, with any intermediate certificates, and Key its key.
 	Cert, Key string
-	// Revoked has revocation lists, each signed by one of the authorities. Empty: there are none.
+	// Revoked has revocation lists, signed by the authorities. Empty: there are none.
 	Revoked string
 }
 
@@ -40,6 +40,8 @@ type Source struct {
 	files Files
 	fits  func(*Held) error
 	held  atomic.Pointer[Held]
+	// rejected is the last error that Look returned, until the files are valid again.
+	rejected atomic.Pointer[string]
 
 	mu     sync.Mutex
 	has    string // digest of what is in use
@@ -79,15 +81,25 @@ func (s *Source) Look() (changed bool, err error) {
 			return false, nil
 		}
 		s.told = true
+		s.rejected.Store(new(s.failed))
 		return false, fmt.Errorf("certificates were changed and can't be used, those before stay in use: %w", err)
 	}
 	s.failed = ""
+	s.rejected.Store(nil)
 	if digest == s.has {
 		return false, nil
 	}
 	s.has = digest
 	s.held.Store(held)
 	return true, nil
+}
+
+// Rejected returns why Look rejects the files, or "" if they are in use.
+func (s *Source) Rejected() string {
+	if why := s.rejected.Load(); why != nil {
+		return *why
+	}
+	return ""
 }
 
 // Usable returns why the files can't be used as they are now.
@@ -212,6 +224,11 @@ func verify(c *x509.Certificate, between []*x509.Certificate, roots *x509.CertPo
 	var stranger x509.UnknownAuthorityError
 	if errors.As(err, &stranger) {
 		return errors.New("it was not signed by the cluster's authority")
+	}
+	// The library's text has the current time, so Look would never see the same problem twice.
+	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired {
+		e.Detail = fmt.Sprintf("it is valid from %s to %s", e.Cert.NotBefore.Format(time.RFC3339), e.Cert.NotAfter.Format(time.RFC3339))
+		return e
 	}
 	return err
 }
