@@ -5,9 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"lockstep/router/node"
 )
@@ -68,11 +66,13 @@ func (s *setting) variable() string {
 // serveConfig is what serve works with: the node's own configuration, and how the
 // process keeps its log.
 type serveConfig struct {
-	node      node.Config
-	logLevel  slog.Level
-	logFormat string
-	debug     string            // where the process is looked into, from its own machine; empty: nowhere
-	given     map[string]string // the text of each setting that has one, by name
+	node       node.Config
+	logLevel   slog.Level
+	logFormat  string
+	debug      string            // where the process is looked into, from its own machine; empty: nowhere
+	given      map[string]string // the text of each setting that has one, by name
+	places     map[string]string // where that text is, by the setting's key
+	overridden []string          // values that have no effect, because a stronger source has another
 }
 
 func defaultServeConfig() serveConfig {
@@ -93,6 +93,13 @@ func settings() []setting {
 		{"raft", "ADDR", oneValue, "where other nodes are served, host:port, on a private network",
 			func(c *serveConfig, t string) error { c.node.Raft = t; return nil },
 			func(c *serveConfig) any { return c.node.Raft }},
+		{"http-listen", "ADDR", oneValue, "listen for clients here, and only advertise --http; :7400 means all addresses of this machine",
+			func(c *serveConfig, t string) error { c.node.HTTPListen = t; return nil }, nil},
+		{"raft-listen", "ADDR", oneValue, "listen for nodes here, and only advertise --raft",
+			func(c *serveConfig, t string) error { c.node.RaftListen = t; return nil }, nil},
+		{"shutdown-delay", "DURATION", oneValue, "how long a stopping node keeps serving after /readyz answers 503, so that proxies notice",
+			func(c *serveConfig, t string) error { return setDuration(&c.node.ShutdownDelay, t) },
+			func(c *serveConfig) any { return c.node.ShutdownDelay }},
 		{"cacert", "FILE", oneValue, "the authorities by whose certificates nodes and clients are known; with --cert and --key: TLS everywhere",
 			func(c *serveConfig, t string) error { c.node.Security.CACert = t; return nil }, nil},
 		{"crl", "FILE", oneValue, "the certificates that count no more, as \"lockstep cert revoke\" lists them; it is followed while the node runs",
@@ -120,7 +127,7 @@ func settings() []setting {
 		{"replace", "", yesNo, "with an empty data folder: take the place of the node of this name, whose data is lost",
 			func(c *serveConfig, t string) error { return setBool(&c.node.Replace, t) }, nil},
 		{"raft-profile", "lan|wan", oneValue, "how fast failures are noticed, alike on all nodes: lan within a data centre, wan beyond",
-			func(c *serveConfig, t string) error { c.node.Profile = t; return nil },
+			func(c *serveConfig, t string) error { c.node.Profile = keyword(t); return nil },
 			func(c *serveConfig) any { return c.node.Profile }},
 		{"labels", "NAME=VALUE,...", pairs, "labels for placement, for example zone=eu-1",
 			func(c *serveConfig, t string) (err error) {
@@ -128,10 +135,10 @@ func settings() []setting {
 				return err
 			}, nil},
 		{"cache-bytes", "BYTES", oneValue, "memory for blocks read from disk, shared by all groups",
-			func(c *serveConfig, t string) error { return setInt(&c.node.CacheBytes, t) },
+			func(c *serveConfig, t string) error { return setBytes(&c.node.CacheBytes, t) },
 			func(c *serveConfig) any { return c.node.CacheBytes }},
 		{"memtable-bytes", "BYTES", oneValue, "memory for rows not yet written to disk, shared by all groups",
-			func(c *serveConfig, t string) error { return setInt(&c.node.MemTableBytes, t) },
+			func(c *serveConfig, t string) error { return setBytes(&c.node.MemTableBytes, t) },
 			func(c *serveConfig) any { return c.node.MemTableBytes }},
 		{"apply-cores", "NUMBER", oneValue, "how many cores may execute the transactions of one group at a time: speed alone depends on it",
 			func(c *serveConfig, t string) error { return setInt(&c.node.ApplyCores, t) },
@@ -140,7 +147,7 @@ func settings() []setting {
 			func(c *serveConfig, t string) error { return setInt(&c.node.QueryBudget, t) },
 			func(c *serveConfig) any { return c.node.QueryBudget }},
 		{"disk-reserve", "BYTES", oneValue, "how much of the disk stays free: groups of which no majority of the copies has that take no writes; 0: a twentieth, 4 GiB at most",
-			func(c *serveConfig, t string) error { return setInt(&c.node.DiskReserve, t) },
+			func(c *serveConfig, t string) error { return setBytes(&c.node.DiskReserve, t) },
 			func(c *serveConfig) any { return c.node.DiskReserve }},
 		{"check-every", "DURATION", oneValue, "after how long the copies of a group compare their running digests",
 			func(c *serveConfig, t string) error { return setDuration(&c.node.CheckEvery, t) },
@@ -152,7 +159,7 @@ func settings() []setting {
 			func(c *serveConfig, t string) error { return setDuration(&c.node.ScrubEvery, t) },
 			func(c *serveConfig) any { return c.node.ScrubEvery }},
 		{"scrub-bytes", "BYTES", oneValue, "how many bytes a second are read for that at most",
-			func(c *serveConfig, t string) error { return setInt(&c.node.ScrubBytes, t) },
+			func(c *serveConfig, t string) error { return setBytes(&c.node.ScrubBytes, t) },
 			func(c *serveConfig) any { return c.node.ScrubBytes }},
 		{"tasks-commands", "PATH,...", list, "programs that tasks may have this node run, absolute paths or NAME=PATH (default none)",
 			func(c *serveConfig, t string) error { c.node.Commands = splitList(t); return nil }, nil},
@@ -196,51 +203,6 @@ func settings() []setting {
 	}
 }
 
-func setBool(field *bool, text string) error {
-	v, err := strconv.ParseBool(text)
-	if err != nil {
-		return fmt.Errorf("%q is neither true nor false", text)
-	}
-	*field = v
-	return nil
-}
-
-func setInt[T int | int64 | uint64](field *T, text string) error {
-	v, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || int64(T(v)) != v || T(v) < 0 != (v < 0) {
-		return fmt.Errorf("%q is no whole number", text)
-	}
-	*field = T(v)
-	return nil
-}
-
-func setDuration(field *time.Duration, text string) error {
-	v, err := time.ParseDuration(text)
-	if err != nil {
-		return fmt.Errorf("%q is no duration such as 10s, 5m or 24h", text)
-	}
-	*field = v
-	return nil
-}
-
-func setLevel(field *slog.Level, text string) error {
-	levels := map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError}
-	v, ok := levels[text]
-	if !ok {
-		return fmt.Errorf("%q: must be debug, info, warn or error", text)
-	}
-	*field = v
-	return nil
-}
-
-func setFormat(field *string, text string) error {
-	if text != "text" && text != "json" {
-		return fmt.Errorf("%q: must be text or json", text)
-	}
-	*field = text
-	return nil
-}
-
 // source is where a setting's value comes from; a later one goes before an
 // earlier one: file, environment, flags.
 type source struct {
@@ -252,7 +214,7 @@ type source struct {
 // first. Errors name the place and are usage errors.
 func gather(sources ...source) (serveConfig, error) {
 	c := defaultServeConfig()
-	c.given = map[string]string{}
+	c.given, c.places = map[string]string{}, map[string]string{}
 	all := settings()
 	for _, from := range sources {
 		for i := range all {
@@ -263,10 +225,25 @@ func gather(sources ...source) (serveConfig, error) {
 			if err := all[i].set(&c, text); err != nil {
 				return c, usagef("%s: %w", from.where(&all[i]), err)
 			}
-			c.given[all[i].name] = text
+			key, place := all[i].key(), from.where(&all[i])
+			if before, ok := c.given[all[i].name]; ok && before != text {
+				c.overridden = append(c.overridden, place+" overrides "+c.places[key])
+			}
+			c.given[all[i].name], c.places[key] = text, place
 		}
 	}
 	return c, nil
+}
+
+// locate adds the line or variable to an error of Validate, which begins with a setting's key.
+func (c *serveConfig) locate(err error) error {
+	key, _, _ := strings.Cut(err.Error(), " ")
+	key = strings.TrimRight(key, ":,")
+	place, ok := c.places[key]
+	if !ok || strings.HasPrefix(place, "--") { // a flag is in plain sight
+		return err
+	}
+	return fmt.Errorf("%s: %w", strings.TrimSuffix(place, ": "+key), err)
 }
 
 // fromEnvironment reads LOCKSTEP_…; a variable that is empty counts as absent.

@@ -18,7 +18,10 @@ const maxConfigBytes = 1 << 20
 // that is unknown or stands twice, an alias and a value of another shape are
 // refused with their line.
 func fromFile(name string) (source, error) {
-	s := source{values: map[string]string{}, where: func(one *setting) string { return name + ": " + one.key() }}
+	lines := map[string]int{}
+	s := source{values: map[string]string{}, where: func(one *setting) string {
+		return fmt.Sprintf("%s: line %d: %s", name, lines[one.name], one.key())
+	}}
 	f, err := os.Open(name)
 	if err != nil {
 		return s, usagef("--config: %w", err)
@@ -31,14 +34,14 @@ func fromFile(name string) (source, error) {
 	if len(text) > maxConfigBytes {
 		return s, usagef("--config: %s is larger than %d bytes: it is no configuration file", name, maxConfigBytes)
 	}
-	if err := parseConfig(text, s.values); err != nil {
+	if err := parseConfig(text, s.values, lines); err != nil {
 		return s, usagef("%s: %w", name, err)
 	}
 	return s, nil
 }
 
-// parseConfig reads the document's settings into values, by their names.
-func parseConfig(text []byte, values map[string]string) error {
+// parseConfig reads the document's settings into values, and their lines into lines, by their names.
+func parseConfig(text []byte, values map[string]string, lines map[string]int) error {
 	dec := yaml.NewDecoder(strings.NewReader(string(text)))
 	var doc yaml.Node
 	if err := dec.Decode(&doc); err != nil {
@@ -67,6 +70,10 @@ func parseConfig(text []byte, values map[string]string) error {
 		key, node := content[i], content[i+1]
 		one, ok := known[key.Value]
 		if !ok {
+			asFlag := strings.NewReplacer("_", "-", ".", "-").Replace(keyword(key.Value))
+			if at := slices.IndexFunc(all, func(s setting) bool { return s.name == asFlag }); at >= 0 {
+				return fmt.Errorf("line %d: unknown key %q: write %s", key.Line, key.Value, all[at].key())
+			}
 			return fmt.Errorf("line %d: unknown key %q; known are %s", key.Line, key.Value, strings.Join(sortedNames(known), ", "))
 		}
 		if _, twice := values[one.name]; twice {
@@ -76,7 +83,7 @@ func parseConfig(text []byte, values map[string]string) error {
 		if err != nil {
 			return fmt.Errorf("line %d: %s: %w", node.Line, key.Value, err)
 		}
-		values[one.name] = value
+		values[one.name], lines[one.name] = value, key.Line
 	}
 	return nil
 }
@@ -109,8 +116,6 @@ func (k kind) text(n *yaml.Node) (string, error) {
 	switch {
 	case n.Kind == yaml.ScalarNode && n.Tag == "!!null":
 		return "", errors.New("has no value: give one, or leave the key out")
-	case n.Kind == yaml.ScalarNode && k == yesNo && n.Tag != "!!bool":
-		return "", mismatch
 	case n.Kind == yaml.ScalarNode:
 		return n.Value, nil
 	case n.Kind == yaml.SequenceNode && k == list:

@@ -26,7 +26,7 @@ list) is taken as it is, anything else as text.
   key_retention                  for how long clients' keys are kept
   update_windows                 when updates or heavy queries are refused`,
 		Example: `  lockstep group settings bank
-  lockstep group settings bank heartbeat=50ms heartbeat_retries=5
+  lockstep group settings bank heartbeat=50ms heartbeat_retries=5 key_retention=7d
   lockstep group settings bank 'update_windows=[{"deny": "updates", "days": "sun", "from": "02:00", "to": "04:00"}]'`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {

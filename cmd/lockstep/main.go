@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -89,6 +88,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 	add("operate", a.groupCommand(), a.partitionCommand(), a.nodeCommand(), a.clusterCommand(), a.policyCommand(), a.statusCommand(), a.topCommand(), a.verifyCommand(),
 		a.backupCommand(), a.restoreCommand(), a.replayCommand(),
 		a.authCommand(), a.tokenCommand(), a.roleCommand(), a.auditCommand(), a.debugCommand())
+	acceptUnits(root)
 	return root
 }
 
@@ -129,18 +129,7 @@ func onlyMembers(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-// version is the module's version, or the commit that was built.
+// version is what --version prints.
 func version() string {
-	text := node.Version
-	if info, ok := debug.ReadBuildInfo(); ok {
-		if v := info.Main.Version; v != "" && v != "(devel)" {
-			text = v
-		}
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" && len(s.Value) >= 12 {
-				text += " " + s.Value[:12]
-			}
-		}
-	}
-	return fmt.Sprintf("%s (%s, %s/%s)", text, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return fmt.Sprintf("%s (%s, %s/%s)", node.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

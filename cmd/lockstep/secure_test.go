@@ -23,6 +23,7 @@ type secureCluster struct {
 	dir        string
 	nodes      map[string]*running
 	http, raft map[string]string
+	flags      []string // for every node that has its own certificate
 }
 
 func (c *secureCluster) file(name string) string { return filepath.Join(c.dir, name) }
@@ -45,7 +46,7 @@ func (c *secureCluster) start(name string, with ...string) *running {
 		}
 	}
 	if with == nil {
-		with = c.trust(name)
+		with = append(c.trust(name), c.flags...)
 	}
 	args := append([]string{"serve", "--name", name, "--data", c.file(name), "--http", c.http[name], "--raft", c.raft[name]}, with...)
 	if name == "n1" {
@@ -140,6 +141,8 @@ func TestASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) 
 	must(t, "cert", "ca", "--dir", c.file("one"))
 	must(t, "cert", "ca", "--dir", c.file("two"))
 	c.put("ca.crt", "one/ca.crt")
+	c.put("ca.crl", "one/ca.crl")
+	c.flags = []string{"--crl", c.file("ca.crl")}
 	for _, name := range nodes {
 		c.issue("one", "node", name)
 		c.start(name)
@@ -166,13 +169,23 @@ func TestASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) 
 			c.issue("two", "node", name)
 		}
 	})
-	c.replace(func() { c.put("ca.crt", "two/ca.crt") })
+	c.issue("two", "client", "bob")
+	rejecting := func(want int) {
+		t.Helper()
+		wait.Until(t, fmt.Sprint(want, " nodes reject their files"), func() (string, bool) {
+			code, out, errs := c.as("bob", "status", "-o", "json")
+			return out + errs, code == 0 && strings.Count(out, "rejects its certificate files") == want
+		})
+	}
+	c.put("ca.crt", "two/ca.crt") // its revocation list was forgotten
+	rejecting(3)
+	c.replace(func() { c.put("ca.crl", "one/ca.crl", "two/ca.crl") })
+	rejecting(0)
 	progress("with other certificates")
 	if code := c.nodes["n3"].end(syscall.SIGTERM); code != 0 {
 		t.Fatalf("n3 ended with %d", code)
 	}
 	c.start("n3") // all its connections are new
-	c.issue("two", "client", "bob")
 	c.ready(c.client("ca.crt"), nodes...)
 	progress("after a restart")
 

@@ -76,7 +76,7 @@ is told --insecure.
 Every setting is also an environment variable (--http is LOCKSTEP_HTTP) and a key
 of the file that --config names (http: 127.0.0.1:7400; --raft-profile is
 raft_profile). A flag goes before the environment, the environment before the
-file.`,
+file. Durations are written as 10s or 30d, sizes as 512MiB or 1GB.`,
 		Example: `  lockstep serve --name n1 --data n1 --http 127.0.0.1:7400 --raft 127.0.0.1:7500 --bootstrap
   lockstep serve --name n2 --data /var/lib/lockstep --http 10.0.0.2:7400 --raft 10.0.0.2:7500 --join 10.0.0.1:7500 \
     --cacert ca.crt --cert n2.crt --key n2.key
@@ -126,12 +126,13 @@ func configure(file string, flags map[string]string, lookup func(string) (string
 	if err != nil {
 		return cfg, err
 	}
-	return cfg, check(&cfg.node)
+	return cfg, check(&cfg)
 }
 
 // check finds what is missing, in the words of the command line; the node checks
 // the rest, naming field and remedy.
-func check(c *node.Config) error {
+func check(cfg *serveConfig) error {
+	c := &cfg.node
 	needed := []struct{ name, value, example string }{
 		{"name", c.Name, "n1"}, {"data", c.Data, "/var/lib/lockstep"},
 	}
@@ -142,7 +143,7 @@ func check(c *node.Config) error {
 		}
 	}
 	if err := c.Validate(); err != nil {
-		return usagef("%w", err)
+		return usagef("%w", cfg.locate(err))
 	}
 	return nil
 }
@@ -177,6 +178,9 @@ func (a *app) serve(ctx context.Context, cfg serveConfig, read func() (serveConf
 	for _, name := range strangeVariables(os.Environ()) {
 		log.Warn("an environment variable is not known and has no effect", "variable", name)
 	}
+	for _, which := range cfg.overridden {
+		log.Info("a setting is given twice", "which", which)
+	}
 	cfg.node.Log = log
 	cfg.node.Keeper = keeperCommand(noCore())
 	ctx, cancel := untilSignal(ctx)
@@ -193,8 +197,8 @@ func (a *app) serve(ctx context.Context, cfg serveConfig, read func() (serveConf
 	if err := r.until(ctx.Done(), n.Failed(), reloads); err != nil {
 		return ended(fmt.Errorf("node %s can't go on: %w", cfg.node.Name, err))
 	}
-	log.Info("stopping: handing groups over, finishing what is under way")
-	if err := stopNode(n); err != nil {
+	log.Info("stopping: handing groups over, finishing what is under way", "shutdown_delay", cfg.node.ShutdownDelay.String())
+	if err := stopNode(n, cfg.node.ShutdownDelay+stopTime); err != nil {
 		return fmt.Errorf("stopping: %w", err)
 	}
 	log.Info("stopped")
@@ -210,18 +214,18 @@ func ended(err error) error {
 	return err
 }
 
-// stopNode stops a node in good order, and comes back a little after stopTime at
+// stopNode stops a node in good order, and comes back a little after timeout at
 // the latest: what is on disk is whole at any moment.
-func stopNode(n *node.Node) error {
-	limit, done := context.WithTimeout(context.Background(), stopTime)
+func stopNode(n *node.Node, timeout time.Duration) error {
+	limit, done := context.WithTimeout(context.Background(), timeout)
 	defer done()
 	stopped := make(chan error, 1)
 	go func() { stopped <- n.Stop(limit) }()
 	select {
 	case err := <-stopped:
 		return err
-	case <-time.After(stopTime + stopGrace):
-		return fmt.Errorf("the node was still busy after %v", stopTime)
+	case <-time.After(timeout + stopGrace):
+		return fmt.Errorf("the node was still busy after %v", timeout)
 	}
 }
 

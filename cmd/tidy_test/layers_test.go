@@ -36,6 +36,8 @@ var layers = []string{
 	"router/measure",
 	"router/settings",
 	"router/windows",
+	"router/units",
+	"router/version",
 	"policy",
 	"policy/supervision",
 	"txlog/txlogtest",

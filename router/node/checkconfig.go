@@ -57,8 +57,9 @@ func CheckConfig(ctx context.Context, cfg *Config) *Findings {
 	if sender != nil {
 		f.wrong(sender.Close(ctx))
 	}
-	f.CheckAddress("http", cfg.HTTP, cfg.Data)
-	f.CheckAddress("raft", cfg.Raft, cfg.Data)
+	for _, l := range []listener{cfg.httpListener(), cfg.raftListener()} {
+		f.CheckAddress(l.setting, l.addr, cfg.Data)
+	}
 	return f
 }
 

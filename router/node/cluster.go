@@ -104,7 +104,7 @@ func (n *Node) CreateGroup(ctx context.Context, spec router.GroupSpec) (router.G
 	return status, true, err
 }
 
-// checkSpec refuses what can't be a group in any cluster.
+// checkSpec refuses what can't be a group in any cluster. It normalizes the settings in place.
 func checkSpec(spec router.GroupSpec) error {
 	invalid := func(format string, args ...any) error {
 		return &router.Problem{Code: "invalid", Group: spec.Name, Detail: fmt.Sprintf(format, args...)}
@@ -120,6 +120,7 @@ func checkSpec(spec router.GroupSpec) error {
 		return invalid("a group has 1 to %d copies", maxCopies)
 	}
 	if len(spec.Settings) > 0 {
+		settings.Normalize(spec.Settings)
 		raw, err := json.Marshal(spec.Settings)
 		if err != nil {
 			return err

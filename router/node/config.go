@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/engine/lang"
@@ -29,6 +30,12 @@ type Config struct {
 	HTTP string
 	// Raft is where other nodes are served: a private network.
 	Raft string
+	// HTTPListen and RaftListen are where the node listens, if that differs from HTTP and Raft,
+	// which it advertises. An empty host means all addresses of the machine.
+	HTTPListen, RaftListen string
+	// ShutdownDelay is how long a stopping node keeps serving after it became unready, so that
+	// proxies notice before its port closes.
+	ShutdownDelay time.Duration
 	// Security is how nodes and clients are known, and this node to them.
 	Security Security
 	// CORSOrigins are the web pages that may use this node from a browser beside its own, such
@@ -164,6 +171,8 @@ const (
 	defaultScrubBytes     = 16 << 20
 	// defaultBackupKeep is a week of nightly backups.
 	defaultBackupKeep = 7
+	// maxShutdownDelay is longer than any proxy needs.
+	maxShutdownDelay = 10 * time.Minute
 )
 
 // Defaults are the figures of a node in production.
@@ -204,6 +213,9 @@ func (c *Config) Validate() error {
 	}
 	if c.HTTP == c.Raft {
 		return fmt.Errorf("http and raft are both %s: clients and nodes are served at different addresses", c.HTTP)
+	}
+	if err := c.validateListening(); err != nil {
+		return err
 	}
 	if err := errors.Join(c.Security.validate(), c.validateExposure()); err != nil {
 		return err
@@ -246,6 +258,48 @@ func (c *Config) Validate() error {
 		return err
 	}
 	return c.validateChecks()
+}
+
+// listener is an address to listen at, and the setting that it comes from.
+type listener struct{ setting, addr string }
+
+func (l listener) flag() string { return "--" + strings.ReplaceAll(l.setting, "_", "-") }
+
+func (c *Config) httpListener() listener {
+	if c.HTTPListen != "" {
+		return listener{"http_listen", c.HTTPListen}
+	}
+	return listener{"http", c.HTTP}
+}
+
+func (c *Config) raftListener() listener {
+	if c.RaftListen != "" {
+		return listener{"raft_listen", c.RaftListen}
+	}
+	return listener{"raft", c.Raft}
+}
+
+func (c *Config) validateListening() error {
+	http, raft := c.httpListener(), c.raftListener()
+	for _, l := range []listener{http, raft} {
+		_, port, err := net.SplitHostPort(l.addr)
+		if err == nil {
+			_, err = net.LookupPort("tcp", port)
+		}
+		if err != nil || port == "" {
+			return fmt.Errorf("%s is %q: write host:port, or :port for all addresses of this machine", l.setting, l.addr)
+		}
+	}
+	host, _, _ := net.SplitHostPort(c.Raft)
+	switch {
+	case http.addr == raft.addr:
+		return fmt.Errorf("%s and %s are both %s: clients and nodes are served at different addresses", http.setting, raft.setting, http.addr)
+	case net.ParseIP(host).IsUnspecified():
+		return fmt.Errorf("raft is %s, which other nodes can't connect to: give this machine's name or address, and set raft_listen to %[1]s", c.Raft)
+	case c.ShutdownDelay < 0 || c.ShutdownDelay > maxShutdownDelay:
+		return fmt.Errorf("shutdown_delay is %s: give 0 to %s, such as 5s", c.ShutdownDelay, maxShutdownDelay)
+	}
+	return nil
 }
 
 func (c *Config) validateBackups() error {

@@ -28,12 +28,13 @@ import (
 	"lockstep/router/spread"
 	"lockstep/router/tasks"
 	"lockstep/router/traces"
+	"lockstep/router/version"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
 )
 
 // Version is the program's version, as status and metrics show it.
-const Version = "0.1.0"
+var Version = version.String()
 
 // Names within a data folder.
 const (
@@ -235,8 +236,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	// Memtables are counted in the cache: without room for them no block stays.
 	n.cache = store.NewCache(n.cfg.CacheBytes + int64(n.cfg.MemTableBytes))
 	// Clients' listener first: a port in use is told before anything is written.
-	if n.http, err = net.Listen("tcp", n.cfg.HTTP); err != nil {
-		return fmt.Errorf("listen for clients at http address %s: %w; choose another with --http, or stop what uses it", n.cfg.HTTP, err)
+	at := n.cfg.httpListener()
+	if n.http, err = net.Listen("tcp", at.addr); err != nil {
+		return fmt.Errorf("listen for clients at http address %s: %w; choose another with %s, or stop what uses it", at.addr, err, at.flag())
 	}
 	if err := n.openPeers(); err != nil {
 		return err
@@ -254,12 +256,16 @@ func (n *Node) start(ctx context.Context) (err error) {
 }
 
 func (n *Node) openPeers() (err error) {
+	at, advertise := n.cfg.raftListener(), "" // by default the listener's address, which needs no DNS
+	if n.cfg.RaftListen != "" {
+		advertise = n.cfg.Raft
+	}
 	n.peers, err = peer.Open(peer.Config{
-		Listen: n.cfg.Raft, Self: uint64(n.id), Cluster: n.folder.cluster(), Resolve: n.resolve, Log: n.cfg.Log,
+		Listen: at.addr, Advertise: advertise, Self: uint64(n.id), Cluster: n.folder.cluster(), Resolve: n.resolve, Log: n.cfg.Log,
 		Certificates: n.certs.nodes, Name: n.nameOf,
 	})
 	if err != nil {
-		return fmt.Errorf("listen for nodes at raft address %s: %w; choose another with --raft, or stop what uses it", n.cfg.Raft, err)
+		return fmt.Errorf("listen for nodes at raft address %s: %w; choose another with %s, or stop what uses it", at.addr, err, at.flag())
 	}
 	n.peers.Handle(serviceOrder, func(from uint64, c *peer.Conn) {
 		if err := n.orders.Serve(from, c); err != nil {
@@ -403,8 +409,13 @@ func (n *Node) Name() string { return n.cfg.Name }
 // finishes, and all is flushed, as far as ctx allows.
 func (n *Node) Stop(ctx context.Context) error {
 	n.draining.Store(true)
+	closeAt := time.Now().Add(n.cfg.ShutdownDelay)
 	n.stopTasks(ctx)
 	n.handOver(ctx)
+	if left := time.Until(closeAt); left > 0 {
+		pause(ctx, left)
+		n.handOver(ctx) // it may have won an election meanwhile
+	}
 	var errs []error
 	// Clients first: what they have under way still gets its outcome.
 	if err := n.server.Shutdown(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"lockstep/router"
@@ -84,14 +86,17 @@ func reached(addr string) bool {
 
 // validateExposure refuses addresses that others reach and that nothing protects.
 func (c *Config) validateExposure() error {
-	for _, a := range []struct{ field, addr string }{{"http", c.HTTP}, {"raft", c.Raft}} {
+	for _, a := range []listener{{"http", c.HTTP}, {"raft", c.Raft}, c.httpListener(), c.raftListener()} {
 		if c.Security.Insecure || !reached(a.addr) {
 			continue
 		}
 		host, _, _ := net.SplitHostPort(a.addr)
+		if host == "" || net.ParseIP(host).IsUnspecified() {
+			host = "HOST"
+		}
 		for _, p := range c.protections(host) {
 			if !p.there {
-				return fmt.Errorf("%s is %s, which other machines reach: %s. %s; --insecure does without, on a network that you trust", a.field, a.addr, p.lack, p.remedy)
+				return fmt.Errorf("%s is %s, which other machines reach: %s. %s; --insecure does without, on a network that you trust", a.setting, a.addr, p.lack, p.remedy)
 			}
 		}
 	}
@@ -156,7 +161,7 @@ func (n *Node) certLoop() {
 
 // lookAtCertificates uses the certificates that were replaced, if any.
 func (n *Node) lookAtCertificates() (replaced bool) {
-	for _, s := range []*cert.Source{n.certs.nodes, n.certs.clients} {
+	for _, s := range slices.Compact([]*cert.Source{n.certs.nodes, n.certs.clients}) {
 		switch changed, err := s.Look(); {
 		case err != nil:
 			n.cfg.Log.Error("certificates", "error", err)
@@ -180,11 +185,12 @@ func (n *Node) ReloadCertificates() (replaced bool, err error) {
 	return replaced, errors.Join(n.certs.nodes.Usable(), n.certs.clients.Usable())
 }
 
-// addCertificate says in a report when the node's certificate ends.
+// addCertificate says in a report when the node's certificate ends, and whether its files were rejected.
 func (n *Node) addCertificate(r *nodeReport) {
 	if at := n.certs.ends(); !at.IsZero() {
 		at = at.UTC()
 		r.Certificate = &router.CertificateStatus{Ends: at, Soon: time.Until(at) < cert.Soon}
+		r.Certificate.Rejected = cmp.Or(n.certs.nodes.Rejected(), n.certs.clients.Rejected())
 	}
 }
 

@@ -3,7 +3,7 @@
 //
 // A group's row in the catalog has the settings that were set, as one JSON object. The others have
 // their defaults. Parse reads such an object, and its errors name the place. Merge changes some
-// keys and keeps the others.
+// keys and keeps the others. Merge and Normalize also accept forms such as 30d, and store them as 720h.
 //
 //	heartbeat, heartbeat_timeout, heartbeat_retries   when a node counts as unavailable
 //	last_copy, replace_after                          whether and when lost copies are replaced by witnesses

@@ -173,7 +173,7 @@ func Merge(before, change []byte) ([]byte, []Problem) {
 			delete(merged, key)
 			continue
 		}
-		merged[key] = v
+		merged[key] = normalJSON(key, v)
 	}
 	raw, err := json.Marshal(merged) // keys are sorted, so equal settings have equal text
 	if err != nil {

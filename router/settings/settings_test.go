@@ -16,6 +16,8 @@ func TestSettingsAreMerged(t *testing.T) {
 	for _, step := range []struct{ change, want, wrong string }{
 		{change: `{"heartbeat": "50ms"}`, want: `{"heartbeat":"50ms"}`},
 		{change: `{"key_retention": "48h", "last_copy": "serve"}`, want: `{"heartbeat":"50ms","key_retention":"48h","last_copy":"serve"}`},
+		{change: `{"key_retention": "2d", "last_copy": "SERVE", "heartbeat": "50 ms"}`, want: `{"heartbeat":"50ms","key_retention":"48h","last_copy":"serve"}`},
+		{change: `{"key_retention": "90d"}`, wrong: "/key_retention: a duration from 1m to 744h is wanted"},
 		{change: `{"heartbeat": null}`, want: `{"key_retention":"48h","last_copy":"serve"}`},
 		{change: `{"hartbeat": "1s"}`, wrong: "/hartbeat: there is no such setting; there are last_copy, replace_after, heartbeat,"},
 		{change: `{"heartbeat": 100}`, wrong: `/heartbeat: a duration as text is wanted, such as "10ms"`},
