@@ -12,7 +12,7 @@ EXAMPLES := ./testdata/bank ./testdata/call ./testdata/chaos ./testdata/describe
 
 # Without C, as the packages are: the collector then keeps all memory in bounds.
 build:
-	CGO_ENABLED=0 go build -o bin/ ./cmd/...
+	version="$$(cmd/packaging/version)" && CGO_ENABLED=0 go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/ ./cmd/...
 
 # The time is for each package, and only ends one that hangs: on a busy machine they take far
 # longer than the ten minutes of all of them on a quiet one.

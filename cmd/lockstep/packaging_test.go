@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
@@ -18,13 +19,17 @@ import (
 
 // What packages bring is understood by the program that they bring.
 func TestPackagesStartNodes(t *testing.T) {
-	none := func(string) (string, bool) { return "", false }
-	if _, err := configure("../packaging/lockstep.yaml", nil, none); err != nil {
-		t.Errorf("the example for systemd: %v", err)
-	}
 	unit, err := os.ReadFile("../packaging/lockstep.service")
 	if err != nil {
 		t.Fatal(err)
+	}
+	cfg, err := configure("../packaging/lockstep.yaml", nil, func(name string) (string, bool) {
+		_, rest, ok := strings.Cut(string(unit), "\nEnvironment="+name+"=")
+		value, _, _ := strings.Cut(rest, "\n")
+		return value, ok
+	})
+	if err != nil || cfg.node.ShutdownDelay != 5*time.Second {
+		t.Errorf("the example for systemd has a shutdown delay of %v: %v", cfg.node.ShutdownDelay, err)
 	}
 	started := regexp.MustCompile(`(?m)^ExecStart=/usr/bin/lockstep (.*)$`).FindSubmatch(unit)
 	if started == nil {
@@ -87,6 +92,8 @@ func TestPodsConfigureThemselves(t *testing.T) {
 			t.Errorf("it begins as %s at %s: %v, with %s", n.Name, n.Raft, n.Bootstrap, n.Join)
 		} else if n.Replace != (name == "lockstep-3") {
 			t.Errorf("%s takes the place of one that is lost: %v", name, n.Replace)
+		} else if n.HTTPListen != ":7400" || n.ShutdownDelay != 5*time.Second {
+			t.Errorf("%s listens at %q and has a shutdown delay of %v", name, n.HTTPListen, n.ShutdownDelay)
 		}
 	}
 }
@@ -137,6 +144,32 @@ func TestManualPages(t *testing.T) {
 	for _, page := range []string{"lockstep.1", "lockstep-serve.1", "lockstep-debug-bundle.1"} {
 		if _, err := os.Stat(filepath.Join(dir, page)); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestVersionsComeFromTagOrCommit(t *testing.T) {
+	script, err := filepath.Abs("../packaging/version")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	const commit = `\+git20270105093000\.[0-9a-f]{7}`
+	for _, step := range []struct{ do, want string }{
+		{`"$0"`, `\d+\.\d+\.\d+`},
+		{`git init -q; git commit -qm one --allow-empty; "$0"`, `\d+\.\d+\.\d+` + commit},
+		{`git tag v1.2.0-rc1; "$0"; "$0" --debian`, `1.2.0-rc1\n1.2.0~rc1`},
+		{`git tag v1.2.0; "$0"`, `1.2.0`},
+		{`touch file; git add file; "$0"`, `1.2.0` + commit + `.dirty`},
+		{`git commit -qm two; "$0"`, `1.2.0` + commit},
+		{`VERSION=v3.0.0 "$0"`, `3.0.0`},
+	} {
+		sh := exec.Command("sh", "-ec", step.do, script)
+		sh.Dir = dir
+		sh.Env = []string{"PATH=" + os.Getenv("PATH"), "GIT_AUTHOR_NAME=test", "GIT_COMMITTER_NAME=test", "EMAIL=test@example.org",
+			"GIT_COMMITTER_DATE=2027-01-05T11:30:00+02:00"}
+		if out, err := sh.CombinedOutput(); err != nil || !regexp.MustCompile(`^`+step.want+`\n$`).Match(out) {
+			t.Errorf("%s: %q (%v), want %s", step.do, out, err, step.want)
 		}
 	}
 }

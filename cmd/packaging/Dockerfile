@@ -1,11 +1,13 @@
-# docker build -f cmd/packaging/Dockerfile -t lockstep .
+# docker build -f cmd/packaging/Dockerfile --build-arg VERSION="$(cmd/packaging/version)" -t lockstep .
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
 ARG TARGETOS TARGETARCH
 WORKDIR /source
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags '-s -w' -o /image/usr/bin/lockstep ./cmd/lockstep \
+ARG VERSION
+RUN version="$(cmd/packaging/version)" \
+	&& CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X lockstep/router/version.linked=$version" -o /image/usr/bin/lockstep ./cmd/lockstep \
 	&& install -D /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt \
 	&& install -d -m 1777 /image/tmp && install -d -m 700 -o 65532 -g 65532 /image/data
 

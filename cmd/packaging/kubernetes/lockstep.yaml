@@ -37,6 +37,11 @@ spec:
     - from: [{podSelector: {matchLabels: {app.kubernetes.io/name: lockstep}}}]
     - from: [{podSelector: {matchLabels: {lockstep-client: 'true'}}}]
       ports: [{port: 7400}]
+    # Prometheus: adjust its namespace and label. The port also serves data, so both must match.
+    - from:
+        - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}
+          podSelector: {matchLabels: {app.kubernetes.io/name: prometheus}}
+      ports: [{port: 7400}]
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -53,6 +58,8 @@ data:
       echo "name: $POD_NAME"
       echo "http: $POD_NAME.$domain:7400"
       echo "raft: $POD_NAME.$domain:7500"
+      echo "http_listen: ':7400'" # kubectl port-forward connects to the pod's localhost
+      echo "shutdown_delay: 5s"   # until Services have stopped sending requests here
       echo "insecure: true"
       if grep -qw "$POD_NAME" /scripts/replace; then echo "replace: true"; fi
       case $POD_NAME in lockstep-[012]) echo "bootstrap: true" ;; esac
@@ -73,7 +80,7 @@ spec:
       annotations: {prometheus.io/scrape: 'true', prometheus.io/port: '7400', kubectl.kubernetes.io/default-container: lockstep}
     spec:
       enableServiceLinks: false # variables LOCKSTEP_HTTP_…, which no node knows
-      terminationGracePeriodSeconds: 45 # primaries are handed over, requests finished
+      terminationGracePeriodSeconds: 45 # more than shutdown_delay plus 35 s
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
       topologySpreadConstraints:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app.kubernetes.io/name: lockstep}}}
