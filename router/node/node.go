@@ -326,7 +326,7 @@ func (n *Node) serve() (err error) {
 	host, _, _ := net.SplitHostPort(n.cfg.HTTP) // Validate has seen to it
 	cfg.Origins, cfg.Names = n.cfg.CORSOrigins, []string{host}
 	if n.traces, err = traces.Open(n.ctx, traces.Config{Node: n.cfg.Name, Version: Version, Endpoint: n.cfg.Traces, Log: n.cfg.Log}); err != nil {
-		return err
+		n.cfg.Log.Warn("the settings for traces are wrong; the node starts anyway", "tracing", n.traces != nil, "error", err)
 	}
 	if n.traces != nil {
 		cfg.Tracer = n.traces.Tracer()

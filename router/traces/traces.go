@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -34,10 +35,20 @@ type Config struct {
 // Sender sends a node's traces.
 type Sender struct{ provider *sdk.TracerProvider }
 
-// Open makes a Sender; nil: nothing is to be sent. It waits for no collector.
-func Open(ctx context.Context, cfg Config) (*Sender, error) {
+// Open returns a Sender, or nil if nothing is to be sent. It doesn't wait for the collector. An
+// error names a wrong setting. If traces can be sent without that setting, there is a Sender too.
+func Open(ctx context.Context, cfg Config) (_ *Sender, err error) {
+	defer func() {
+		// The library allocates its queues with sizes from the environment.
+		if fault := recover(); fault != nil {
+			err = fmt.Errorf("check the variables OTEL_BSP_… and other OTEL_… limits: %v", fault)
+		}
+	}()
 	if strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") || cfg.Endpoint == "" && !wanted() {
 		return nil, nil
+	}
+	if err := checkAddress(cfg.Endpoint); err != nil {
+		return nil, err
 	}
 	client, err := clientOf(cfg.Endpoint)
 	if err != nil {
@@ -51,9 +62,25 @@ func Open(ctx context.Context, cfg Config) (*Sender, error) {
 	of, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithAttributes(
 		attribute.String("service.name", "lockstep"), attribute.String("service.version", cfg.Version), attribute.String("service.instance.id", cfg.Node)), resource.WithFromEnv())
 	if err != nil {
-		return nil, fmt.Errorf("describe the sender of traces (OTEL_RESOURCE_ATTRIBUTES): %w", err)
+		err = fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: write key=value,key=value: %w", err)
 	}
-	return &Sender{sdk.NewTracerProvider(sdk.WithResource(of), sdk.WithBatcher(&telling{SpanExporter: exporter, log: cfg.Log}))}, nil
+	return &Sender{sdk.NewTracerProvider(sdk.WithResource(of), sdk.WithBatcher(&telling{SpanExporter: exporter, log: cfg.Log}))}, err
+}
+
+// checkAddress rejects a collector's address that the library would silently replace with its
+// default. A missing scheme isn't guessed, because the headers may contain a key.
+func checkAddress(address string) error {
+	setting := "traces"
+	for _, name := range []string{"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"} {
+		if address == "" {
+			setting, address = name, strings.TrimSpace(os.Getenv(name))
+		}
+	}
+	u, err := url.Parse(address)
+	if address == "" || err == nil && (u.Scheme != "" && u.Host != "" || u.Scheme == "unix") {
+		return nil
+	}
+	return fmt.Errorf("%s: write the collector's address with http:// or https://, such as http://127.0.0.1:4318", setting)
 }
 
 // wanted tells whether the environment names a collector.

@@ -64,3 +64,27 @@ func TestSpansGoWhereTheEnvironmentSays(t *testing.T) {
 		t.Error("an unknown protocol is taken")
 	}
 }
+
+func TestWrongSettingsAreNamed(t *testing.T) {
+	const collector = "http://127.0.0.1:4318" // no span is made, so nothing is sent
+	for _, c := range []struct {
+		endpoint, name, value, want string
+		sends                       bool
+	}{
+		{collector, "OTEL_RESOURCE_ATTRIBUTES", "a=b,typo", "OTEL_RESOURCE_ATTRIBUTES: write key=value", true},
+		{collector, "OTEL_BSP_MAX_QUEUE_SIZE", "9000000000000000000", "OTEL_BSP_", false},
+		{"localhost:4318", "OTEL_SERVICE_NAME", "bank", "traces: write the collector's address with http://", false},
+		{"", "OTEL_EXPORTER_OTLP_ENDPOINT", "127.0.0.1:4318", "OTEL_EXPORTER_OTLP_ENDPOINT: write", false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Setenv(c.name, c.value)
+			s, err := Open(t.Context(), Config{Endpoint: c.endpoint, Log: slog.New(slog.DiscardHandler)})
+			if err == nil || !strings.Contains(err.Error(), c.want) || (s != nil) != c.sends {
+				t.Errorf("got %v, %v", s, err)
+			}
+			if s != nil {
+				_ = s.Close(t.Context())
+			}
+		})
+	}
+}
