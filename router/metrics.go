@@ -114,6 +114,7 @@ func (m *metrics) observe(r route, status int, took time.Duration) {
 
 // exposeMetrics answers in the text format of Prometheus.
 func (s *Server) exposeMetrics(rq *request) *Problem {
+	s.forgetDeleted()
 	families, err := s.metrics.registry.Gather()
 	if err != nil {
 		return &Problem{Code: "internal", Detail: err.Error()}

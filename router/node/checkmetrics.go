@@ -2,9 +2,12 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/router"
 )
 
 // checkMetrics count checkpoints and what came of them at this node.
@@ -44,8 +47,20 @@ func (n *Node) registry() (*prometheus.Registry, error) {
 		Name: "lockstep_node_info", Help: "1, for the node that answers at this url.", ConstLabels: prometheus.Labels{"node": n.cfg.Name, "version": Version, "url": url},
 	})
 	info.Set(1)
-	for _, c := range []prometheus.Collector{info, n.checks.checkpoints, n.checks.verdicts, n.checks.divergences, n.policies.failures, newScrubMetrics(n),
-		n.timings.commit, n.timings.apply, n.timings.write, n.timings.judged, newCopyMetrics(n), newClockMetrics(n), newJobMetrics(n)} {
+	isNode := func(name string) bool {
+		return slices.ContainsFunc(n.catalog.Load().nodes, func(row nodeRow) bool { return row.name == name })
+	}
+	isGroup := func(name string) bool {
+		_, ok := n.catalog.Load().group(name)
+		return ok || name == systemGroup || n.copy(name) != nil
+	}
+	all := []prometheus.Collector{info, n.timings.write, router.Pruned(n.timings.judged.MetricVec, "peer", isNode),
+		newScrubMetrics(n), newCopyMetrics(n), newClockMetrics(n), newJobMetrics(n)}
+	for _, vec := range []*prometheus.MetricVec{n.checks.checkpoints.MetricVec, n.checks.verdicts.MetricVec, n.checks.divergences.MetricVec,
+		n.policies.failures.MetricVec, n.timings.commit.MetricVec, n.timings.apply.MetricVec} {
+		all = append(all, router.Pruned(vec, "group", isGroup))
+	}
+	for _, c := range all {
 		if err := r.Register(c); err != nil {
 			return nil, fmt.Errorf("register metrics: %w", err)
 		}

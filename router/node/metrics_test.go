@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"lockstep/testdata/bank"
+	"lockstep/testdata/wait"
 )
 
 const monitoring = "../../testdata/monitoring/"
@@ -54,6 +55,11 @@ func TestMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 			}
 		}
 	}
+	n.must("DELETE", "/v1/groups/bank", "")
+	wait.Until(t, "the series of a deleted group are gone", func() ([]string, bool) {
+		left := regexp.MustCompile(`.*group="bank".*`).FindAllString(n.must("GET", "/metrics", ""), -1)
+		return left, len(left) == 0
+	})
 }
 
 // Whoever is woken by an alert is told what to do first.
