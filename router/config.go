@@ -69,7 +69,7 @@ type Config struct {
 	StreamIdle time.Duration
 	// Timeout is the deadline of a request that names none.
 	Timeout time.Duration
-	// ReadPatience bounds how long a read waits for a read-index round before it
+	// ReadPatience bounds how long a read or a write waits for a majority before it
 	// says no_quorum, whatever its deadline: many elections fit in.
 	ReadPatience time.Duration
 	// Tick is Raft's tick (10 ms in the lan profile); ten of them without an

@@ -142,6 +142,11 @@ func (s *Server) await(rq *request, f *front, c consistency, deadline time.Time)
 	return s.linearize(f, deadline, earlier(rq.deadline, rq.start.Add(s.cfg.ReadPatience)))
 }
 
+// patience returns when a wait for a majority ends that begins now.
+func (s *Server) patience(deadline time.Time) time.Time {
+	return earlier(deadline, time.Now().Add(s.cfg.ReadPatience))
+}
+
 // reading answers a read from a snapshot. Where it refuses for a reason that
 // another schema might not have, schemaBound is true.
 type reading func(rq *request, f *front, v View) (p *Problem, schemaBound bool)
@@ -171,7 +176,7 @@ func (s *Server) read(rq *request, f *front, answer reading) *Problem {
 			return p
 		}
 		caught = true
-		if p := s.linearize(f, rq.deadline, rq.deadline); p != nil {
+		if p := s.linearize(f, rq.deadline, s.patience(rq.deadline)); p != nil {
 			return p
 		}
 	}

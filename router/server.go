@@ -388,7 +388,7 @@ func (s *Server) exists(rq *request) *Problem {
 
 // hear waits until this node knows what the cluster did when a request came.
 func (s *Server) hear(rq *request) error {
-	ctx, cancel := context.WithDeadline(s.ctx, earlier(rq.deadline, time.Now().Add(s.cfg.ReadPatience)))
+	ctx, cancel := context.WithDeadline(s.ctx, s.patience(rq.deadline))
 	defer cancel()
 	return s.cfg.Cluster.CatchUp(ctx)
 }

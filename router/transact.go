@@ -50,7 +50,7 @@ func newCall(s *Server) *call {
 	c := &call{srv: s, answered: make(chan struct{}, 1), settled: make(chan struct{}, 1)}
 	c.timer = time.NewTimer(time.Hour)
 	c.timer.Stop()
-	c.req.Done = c.done
+	c.req.Done, c.req.Patience = c.done, s.cfg.ReadPatience
 	return c
 }
 
@@ -283,7 +283,7 @@ func (c *call) silence() *Problem {
 // can't, that is no answer for a transaction of which an attempt may have been proposed.
 func (c *call) catchUp() *Problem {
 	c.caught = true
-	p := c.srv.linearize(c.front, c.deadline, c.deadline)
+	p := c.srv.linearize(c.front, c.deadline, c.srv.patience(c.deadline))
 	if p != nil && c.req.Attempted {
 		return problemOf(order.ErrOutcomeUnknown)
 	}
@@ -359,6 +359,7 @@ func problemOf(err error) *Problem {
 	}{
 		{order.ErrOverloaded, "overloaded"},
 		{order.ErrNoPrimary, "no_primary"},
+		{order.ErrNoQuorum, "no_quorum"},
 		{order.ErrDeadline, "deadline_exceeded"},
 		{order.ErrDraining, "draining"},
 		{order.ErrTooLarge, "too_large"},

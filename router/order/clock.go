@@ -2,7 +2,7 @@ package order
 
 import "time"
 
-// wheel is a timer wheel: it sorts requests by the tick of their deadline. Its slots are lists
+// wheel is a timer wheel: it sorts requests by the tick of their alarm. Its slots are lists
 // linked through the requests. The orderer's lock guards it.
 type wheel struct {
 	tickMillis int64
@@ -15,7 +15,7 @@ func (w *wheel) add(r *Request, now int64) {
 	if w.count == 0 {
 		w.last = max(w.last, now/w.tickMillis)
 	}
-	tick := max(r.dueMillis/w.tickMillis, w.last+1)
+	tick := max(r.alarm/w.tickMillis, w.last+1)
 	slot := &w.slots[tick%wheelSlots]
 	r.slot, r.prevDue, r.nextDue = int32(tick%wheelSlots), nil, *slot
 	if *slot != nil {
@@ -41,14 +41,14 @@ func (w *wheel) remove(r *Request) {
 	w.count--
 }
 
-// advance calls due for each request whose deadline is before the end of the tick that begins now,
+// advance calls due for each request whose alarm is before the end of the tick that begins now,
 // so that the answer is in time. due must remove the request.
 func (w *wheel) advance(now int64, due func(*Request)) {
 	end := now/w.tickMillis + 1
 	for tick := max(w.last+1, end-wheelSlots+1); tick <= end && w.count > 0; tick++ {
 		for r := w.slots[tick%wheelSlots]; r != nil; {
 			next := r.nextDue
-			if r.dueMillis/w.tickMillis <= end {
+			if r.alarm/w.tickMillis <= end {
 				due(r)
 			}
 			r = next
@@ -123,7 +123,7 @@ func (o *Orderer) tick() bool {
 	now := o.now()
 	o.mu.Lock()
 	o.noteLeader(view{node, term, ok}, &fx)
-	o.wheel.advance(now, func(r *Request) { o.expire(r, &fx) })
+	o.wheel.advance(now, func(r *Request) { o.ring(r, now, &fx) })
 	o.sweepBatches(now, &fx)
 	for _, l := range o.links {
 		l.tick(o, now)
@@ -143,7 +143,47 @@ func (o *Orderer) tick() bool {
 	return busy
 }
 
-// expire answers r, whose deadline has passed.
+// endOf returns the earliest time at which r's deadline or patience can end.
+func (o *Orderer) endOf(r *Request, now int64) int64 {
+	if r.Patience == 0 {
+		return r.dueMillis
+	}
+	from := now
+	if o.lostSince >= 0 {
+		from = max(o.lostSince, r.since)
+	}
+	return min(r.dueMillis, from+r.Patience.Milliseconds())
+}
+
+// ring ends r, or sets its alarm again if a primary could be reached in the meantime.
+func (o *Orderer) ring(r *Request, now int64, fx *effects) {
+	end := o.endOf(r, now)
+	if end <= r.alarm {
+		o.expire(r, fx)
+		return
+	}
+	o.wheel.remove(r)
+	// advance must reach the new slot in a later call.
+	r.alarm = max(end, now+2*o.wheel.tickMillis)
+	o.wheel.add(r, now)
+}
+
+// cause returns why r got no verdict in time.
+func (o *Orderer) cause(r *Request) error {
+	if o.lostSince < 0 {
+		return ErrDeadline
+	}
+	long := r.Patience > 0 && r.alarm-o.lostSince >= r.Patience.Milliseconds()
+	switch {
+	case long && !o.view.ok: // a majority would have elected a primary by now
+		return ErrNoQuorum
+	case long || o.lostSince <= r.since:
+		return ErrNoPrimary
+	}
+	return ErrDeadline
+}
+
+// expire answers r, whose deadline or patience has ended.
 func (o *Orderer) expire(r *Request, fx *effects) {
 	p := r.pend
 	if p.first == r {
@@ -161,15 +201,11 @@ func (o *Orderer) expire(r *Request, fx *effects) {
 			p.tail = before
 		}
 	}
-	err := ErrDeadline
-	if o.lostSince >= 0 && o.lostSince <= r.since {
-		err = ErrNoPrimary
-	}
 	last := p.first == nil
 	if !last && p.owner == r {
 		p.takeFrom(p.first)
 	}
-	o.refuseOne(p, r, err, fx)
+	o.refuseOne(p, r, o.cause(r), fx)
 	if last {
 		o.discard(p)
 	}

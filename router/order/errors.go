@@ -9,6 +9,8 @@ var (
 	ErrOverloaded = errors.New("too many requests are under way")
 	// ErrNoPrimary: no primary could be reached until the deadline (503 no_primary).
 	ErrNoPrimary = errors.New("the group had no primary within reach until the deadline")
+	// ErrNoQuorum: no primary was elected for as long as Request.Patience (503 no_quorum).
+	ErrNoQuorum = errors.New("no majority of the group's copies answers; the group's status says which are missing")
 	// ErrDeadline: the deadline passed before the request was proposed (504 deadline_exceeded).
 	ErrDeadline = errors.New("the deadline came before the request was proposed")
 	// ErrDraining: this node is stopping (503 draining).

@@ -276,6 +276,7 @@ func (o *Orderer) join(p *pending, r *Request, now int64) {
 		o.requests++
 		o.requestBytes += r.size
 	}
+	r.alarm = o.endOf(r, now)
 	o.wheel.add(r, now)
 	o.wakeClock()
 }

@@ -44,6 +44,9 @@ type Request struct {
 
 	// Deadline is when the request must be answered.
 	Deadline time.Time
+	// Patience ends the request before its deadline if it has waited this long while no primary
+	// could be reached. Zero: it waits until the deadline.
+	Patience time.Duration
 	// Attempted means that an earlier attempt under the same id may have been proposed, so that no
 	// error can be definite. It is up to date when Done is called. After a StaleSchema verdict the
 	// caller checks the transaction against the new schema and submits it again with the same
@@ -61,6 +64,7 @@ type Request struct {
 	nextDue   *Request
 	slot      int32 // slot of the wheel; -1: none
 	dueMillis int64
+	alarm     int64 // when the wheel looks at it, milliseconds
 	since     int64 // when it was accepted, milliseconds
 	size      int
 	in        *inbound // the peer that sent it; nil: a client of this node. Done is nil for peers

@@ -15,7 +15,7 @@ import (
 // TestStories runs the transcripts in testdata/stories. Their commands:
 //
 //	group [pipeline=N] [requests=N] [foreign=N] [items=N]
-//	submit node=N [count=N] [key=K] [document=N] [timeout=ms] [schema=N]
+//	submit node=N [count=N] [key=K] [document=N] [timeout=ms] [patience=ms] [schema=N]
 //	change node=N [match=VERSION]        a schema change
 //	elect leader=N [heard=(N,...)]       0: the group has no leader
 //	hear node=N
@@ -152,6 +152,7 @@ func (st *story) submit(t *testing.T, d *datadriven.TestData, change *entry.Sche
 	name := fmt.Sprintf("r%d", st.count)
 	r := &Request{
 		SchemaVersion: uint64(arg(t, d, "schema", int(st.s.engine.schema))), Schema: change,
+		Patience: time.Duration(arg(t, d, "patience", 0)) * time.Millisecond,
 		Deadline: st.s.now.Add(time.Duration(arg(t, d, "timeout", 30_000)) * time.Millisecond),
 	}
 	if change == nil {
