@@ -116,15 +116,20 @@ func find(program string) (string, error) {
 	return slices.MaxFunc(beside, func(a, b string) int { return len(a) - len(b) + strings.Compare(a, b) }), nil
 }
 
-var number = regexp.MustCompile(`\d+(\.\d+)+`)
+// number also matches "8", which is all that rqlited reports if it was built from source.
+var number = regexp.MustCompile(`\bv?\d+(\.\d+)*`)
 
-// version returns the version that a program reports.
+// version returns the version that a program reports. rqlited prints it to standard error.
+// Standard output comes first, because warnings can contain numbers too.
 func version(ctx context.Context, program string) (string, error) {
-	out, err := exec.CommandContext(ctx, program, "--version").Output()
-	if err != nil {
-		return "", fmt.Errorf("asking %s for its version: %w", program, err)
+	var stdout, stderr strings.Builder
+	cmd := exec.CommandContext(ctx, program, "--version")
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); err != nil {
+		return "", fmt.Errorf("asking %s for its version: %w: %.200q", program, err, stderr.String())
 	}
-	v := number.FindString(string(out))
+	out := stdout.String() + "\n" + stderr.String()
+	v := strings.TrimPrefix(number.FindString(out), "v")
 	if v == "" {
 		return "", fmt.Errorf("%s --version prints no version: %.200q", program, out)
 	}

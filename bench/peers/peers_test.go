@@ -58,6 +58,22 @@ func TestVersions(t *testing.T) {
 	}
 }
 
+func TestVersionOnStandardError(t *testing.T) {
+	for script, want := range map[string]string{
+		"echo rqlited v8.36.1 linux amd64 go1.23.4 sqlite3.46.1 >&2":     "8.36.1",
+		"echo rqlited 8 linux amd64 go1.23.4 sqlite3.46.1 >&2":           "8",
+		"echo warning: libssl 1.1 is old >&2; echo etcd Version: 3.4.23": "3.4.23",
+	} {
+		path := filepath.Join(t.TempDir(), "peer")
+		if err := os.WriteFile(path, []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := version(t.Context(), path); got != want {
+			t.Errorf("%s: got %q, %v", script, got, err)
+		}
+	}
+}
+
 // No peer gets settings that are less durable than its defaults. Redis, whose defaults aren't
 // durable, gets stricter ones.
 func TestSettingsKeepWhatWasAcknowledged(t *testing.T) {
