@@ -17,7 +17,7 @@ import (
 )
 
 func (a *app) groupCommand() *cobra.Command {
-	return a.family("group", "Make, list, mend and delete redundancy groups", a.groupCreate(), a.groupList(), a.groupGet(), a.groupDelete(), a.groupTrust(), a.groupSkip(), a.groupRecover(), a.groupFork(), a.groupHandover(), a.groupSettings())
+	return a.family("group", "Make, list, mend and delete redundancy groups", a.groupCreate(), a.groupList(), a.groupGet(), a.groupDelete(), a.groupTrust(), a.groupSkip(), a.groupRecover(), a.groupFork(), a.groupWriteBack(), a.groupHandover(), a.groupSettings())
 }
 
 func (a *app) groupCreate() *cobra.Command {

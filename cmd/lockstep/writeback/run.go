@@ -1,0 +1,231 @@
+package writeback
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"lockstep/engine/schema"
+	"lockstep/router/client"
+)
+
+// pageRows keeps transactions short, because those of applications wait behind them.
+const pageRows = 250
+
+// Client has the methods of [client.Client] that this package uses.
+type Client interface {
+	Schema(ctx context.Context, group string) (*client.Schema, error)
+	Rows(ctx context.Context, group, table string, o client.PageOptions) (*client.Page, error)
+	Query(ctx context.Context, group string, doc []byte, o client.ReadOptions) (*client.Result, error)
+	Transact(ctx context.Context, group string, doc []byte, id string) (*client.Outcome, error)
+}
+
+// Options say what to write back.
+type Options struct {
+	Source, Target string   // groups
+	Tables         []string // in this order; empty: all
+	Where          string   // an expression over row that selects rows of the source; empty: all
+	OverwriteUntil uint64   // rows that differ are overwritten if their revision is at most this
+	DryRun         bool
+	Show           int                          // see Report.Rows
+	Progress       func(table string, rows int) // if set, it is called after each page
+}
+
+type job struct {
+	Options
+	client Client
+}
+
+type tableJob struct {
+	*job
+	table  *table
+	report *Report
+}
+
+// Run writes rows back. If it fails, the reports have what is known to be done.
+func Run(ctx context.Context, c Client, o Options) ([]*Report, error) {
+	j := &job{o, c}
+	tables, err := j.tables(ctx)
+	if err != nil {
+		return nil, err
+	}
+	jobs := make([]tableJob, len(tables))
+	for i, t := range tables {
+		jobs[i] = tableJob{j, t, newReport(t.name)}
+		if err := jobs[i].check(ctx); err != nil {
+			return nil, fmt.Errorf("table %s: %w", t.name, err)
+		}
+	}
+	reports := []*Report{}
+	for _, tj := range jobs {
+		reports = append(reports, tj.report)
+		if err := tj.run(ctx); err != nil {
+			return reports, fmt.Errorf("table %s is incomplete; repeat the command to continue: %w", tj.table.name, err)
+		}
+	}
+	return reports, nil
+}
+
+// check finds wrong options before anything is written.
+func (j *tableJob) check(ctx context.Context) error {
+	if j.Where != "" {
+		if _, err := j.find(ctx, j.Source, nil, j.Where); err != nil {
+			return fmt.Errorf("--where: %w", err)
+		}
+	}
+	page, err := j.client.Rows(ctx, j.Target, j.table.name, client.PageOptions{Limit: 1})
+	if err == nil && j.OverwriteUntil > page.Revision {
+		return fmt.Errorf("--overwrite-until %d would include future writes: %s is at revision %d", j.OverwriteUntil, j.Target, page.Revision)
+	}
+	return err
+}
+
+func (j *tableJob) run(ctx context.Context) error {
+	for after, done := "", 0; ; {
+		page, err := j.client.Rows(ctx, j.Source, j.table.name, client.PageOptions{Limit: pageRows, After: after})
+		if err != nil {
+			return err
+		}
+		rows, err := j.selected(ctx, page)
+		if err != nil {
+			return err
+		}
+		writes, err := j.compare(ctx, rows)
+		if err != nil {
+			return err
+		}
+		if err := j.write(ctx, writes); err != nil {
+			return err
+		}
+		if done += len(page.Rows); j.Progress != nil {
+			j.Progress(j.table.name, done)
+		}
+		if after = page.Next; after == "" {
+			return nil
+		}
+	}
+}
+
+// selected returns the rows of a page that satisfy Where. One scan with that condition could
+// exceed a query's budget before it finds a row.
+func (j *tableJob) selected(ctx context.Context, page *client.Page) ([]row, error) {
+	rows := make([]row, len(page.Rows))
+	for i, doc := range page.Rows {
+		if err := json.Unmarshal(doc, &rows[i]); err != nil {
+			return nil, err
+		}
+	}
+	if j.Where == "" {
+		return rows, nil
+	}
+	found, err := j.find(ctx, j.Source, rows, j.Where)
+	return slices.Concat(found...), err
+}
+
+// find runs the query of [table.lookup].
+func (j *tableJob) find(ctx context.Context, group string, rows []row, where string) ([][]row, error) {
+	doc, err := j.table.lookup(rows, where)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := j.client.Query(ctx, group, doc, client.ReadOptions{})
+	if causedByRows(err) && len(rows) > 1 {
+		first, err := j.find(ctx, group, rows[:len(rows)/2], where)
+		if err != nil {
+			return nil, err
+		}
+		second, err := j.find(ctx, group, rows[len(rows)/2:], where)
+		return append(first, second...), err
+	}
+	if err != nil {
+		return nil, err
+	}
+	var found [][]row
+	if json.Unmarshal(answer.Result, &found) != nil || len(found) != len(rows) {
+		return nil, fmt.Errorf("unexpected answer to a query: %.100s", answer.Result)
+	}
+	return found, nil
+}
+
+// compare returns the rows to write, and records the others.
+func (j *tableJob) compare(ctx context.Context, rows []row) ([]write, error) {
+	found, err := j.find(ctx, j.Target, rows, "")
+	if err != nil {
+		return nil, err
+	}
+	var writes []write
+	for i, r := range rows {
+		delete(r, schema.RevisionField)
+		w := write{Values: r}
+		if len(found[i]) > 0 {
+			columns := j.table.differences(r, found[i][0])
+			if len(columns) == 0 {
+				j.record(r, Equal, "")
+				continue
+			}
+			if err := json.Unmarshal(found[i][0][schema.RevisionField], &w.Revision); err != nil {
+				return nil, fmt.Errorf("reading a row's revision: %w", err)
+			}
+			w.detail = fmt.Sprintf("differs in %s; last written at revision %d", strings.Join(columns, ", "), w.Revision)
+		}
+		if w.Revision > j.OverwriteUntil {
+			j.record(r, Kept, w.detail)
+		} else {
+			writes = append(writes, w)
+		}
+	}
+	return writes, nil
+}
+
+func (j *tableJob) write(ctx context.Context, writes []write) error {
+	switch err := j.send(ctx, writes); {
+	case err == nil:
+		for _, w := range writes {
+			result := Inserted
+			if w.Revision > 0 {
+				result = Overwritten
+			}
+			j.record(w.Values, result, w.detail)
+		}
+	case !causedByRows(err):
+		return err
+	case len(writes) > 1:
+		if err := j.write(ctx, writes[:len(writes)/2]); err != nil {
+			return err
+		}
+		return j.write(ctx, writes[len(writes)/2:])
+	case client.HasCode(err, "conflict"):
+		j.record(writes[0].Values, Kept, "changed while this command ran")
+	default:
+		var p *client.Problem
+		errors.As(err, &p)
+		j.record(writes[0].Values, Refused, p.Code+": "+p.Detail)
+	}
+	return nil
+}
+
+func (j *tableJob) send(ctx context.Context, writes []write) error {
+	if j.DryRun || len(writes) == 0 {
+		return nil
+	}
+	doc, err := j.table.transaction(writes)
+	if err == nil {
+		_, err = j.client.Transact(ctx, j.Target, doc, "")
+	}
+	return err
+}
+
+// causedByRows reports whether a request had no effect, and could succeed with fewer rows.
+func causedByRows(err error) bool {
+	var p *client.Problem
+	if !errors.As(err, &p) {
+		return false
+	}
+	return p.Recorded() || p.Status == http.StatusRequestEntityTooLarge ||
+		p.Code == "limit_exceeded" || p.Code == "cost_exceeded" ||
+		len(p.Errors) > 0 && strings.HasPrefix(p.Errors[0].Pointer, "/params")
+}

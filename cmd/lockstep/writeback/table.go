@@ -1,0 +1,179 @@
+package writeback
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// table is a table of a schema document.
+type table struct {
+	name    string
+	Key     []string `json:"key"`
+	Columns map[string]struct {
+		Type     string          `json:"type"`
+		Optional bool            `json:"optional"`
+		Default  json.RawMessage `json:"default"`
+	} `json:"columns"`
+}
+
+// row keeps values as JSON, so that they are written exactly as they were read.
+type row map[string]json.RawMessage
+
+type object = map[string]any
+
+// tables returns the chosen tables of the source, if the target can take their rows.
+func (j *job) tables(ctx context.Context) ([]*table, error) {
+	source, err := j.schema(ctx, j.Source)
+	if err != nil {
+		return nil, err
+	}
+	target, err := j.schema(ctx, j.Target)
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Sorted(maps.Keys(source))
+	names := j.Tables
+	if len(names) == 0 {
+		names = all
+	}
+	var chosen []*table
+	for _, name := range names {
+		t := source[name]
+		if t == nil {
+			return nil, fmt.Errorf("%s has no table %q; it has %s", j.Source, name, strings.Join(all, ", "))
+		}
+		if err := t.fits(target[name]); err != nil {
+			return nil, fmt.Errorf("table %s: %w in %s; change the schema of either group, or choose other --tables", name, err, j.Target)
+		}
+		if t.name = name; !slices.Contains(chosen, t) {
+			chosen = append(chosen, t)
+		}
+	}
+	return chosen, nil
+}
+
+func (j *job) schema(ctx context.Context, group string) (map[string]*table, error) {
+	var doc struct {
+		Tables map[string]*table `json:"tables"`
+	}
+	s, err := j.client.Schema(ctx, group)
+	if err == nil {
+		err = json.Unmarshal(s.Document, &doc)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the schema of %s: %w", group, err)
+	}
+	return doc.Tables, nil
+}
+
+func (t *table) fits(target *table) error {
+	switch {
+	case target == nil:
+		return errors.New("it doesn't exist")
+	case !slices.Equal(t.Key, target.Key):
+		return errors.New("it has another key")
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.Columns)) {
+		if want := t.Columns[name].Type; target.Columns[name].Type != want {
+			return fmt.Errorf("there is no column %s of type %s", name, want)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(target.Columns)) {
+		c := target.Columns[name]
+		if _, known := t.Columns[name]; !known && !c.Optional && c.Default == nil {
+			return fmt.Errorf("the additional column %s has no default", name)
+		}
+	}
+	return nil
+}
+
+// differences returns the names of the source's columns in which two rows differ.
+func (t *table) differences(a, b row) (names []string) {
+	for name := range t.Columns {
+		if !bytes.Equal(a[name], b[name]) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// keyOf returns the expressions for the key of the row in a variable.
+func (t *table) keyOf(variable string) (key []string) {
+	for _, name := range t.Key {
+		key = append(key, variable+"."+name)
+	}
+	return key
+}
+
+// lookup returns a query with a list for each row. The list has the row with the same key, if
+// that exists and satisfies where.
+func (t *table) lookup(rows []row, where string) ([]byte, error) {
+	types := object{}
+	for _, name := range t.Key {
+		types[name] = t.Columns[name].Type
+	}
+	keys := make([]row, len(rows))
+	for i, r := range rows {
+		keys[i] = row{}
+		for _, name := range t.Key {
+			keys[i][name] = r[name]
+		}
+	}
+	scan := object{"table": t.name, "prefix": t.keyOf("k"), "as": "found"}
+	if where != "" {
+		scan["where"] = where
+	}
+	each := object{"in": "params.items", "as": "k", "do": []object{{"scan": scan}}, "collect": "found", "into": "matches"}
+	return document(each, types, keys, "matches")
+}
+
+// write is a row to write, with the revision that the target's row must still have; 0: none.
+type write struct {
+	Values   row    `json:"values"`
+	Revision uint64 `json:"revision"`
+	detail   string
+}
+
+// transaction returns the document for writes. Columns that only the target has keep their values
+// in existing rows, and get their defaults in new ones.
+func (t *table) transaction(writes []write) ([]byte, error) {
+	types, all, set := object{}, object{}, object{}
+	for name, c := range t.Columns {
+		if c.Optional {
+			types[name+"?"] = c.Type
+		} else {
+			types[name] = c.Type
+		}
+		if all[name] = "w.values." + name; !slices.Contains(t.Key, name) {
+			set[name] = all[name]
+		}
+	}
+	key := t.keyOf("w.values")
+	upsert := object{"table": t.name, "key": key, "set": set}
+	step := object{"upsert": upsert}
+	if len(set) == 0 { // rows that are only a key can be missing, but not different
+		step = object{"insert": object{"table": t.name, "row": all}}
+	}
+	steps := []object{{"expect": object{"table": t.name, "key": key, "revision": "w.revision"}}, step}
+	return document(object{"in": "params.items", "as": "w", "do": steps}, object{"values": types, "revision": "int"}, writes, "null")
+}
+
+func document(each, itemType object, items any, result string) ([]byte, error) {
+	var out bytes.Buffer
+	enc := json.NewEncoder(&out)
+	enc.SetEscapeHTML(false) // escapes could make a row too large for a request
+	err := enc.Encode(object{
+		"steps":  []object{{"each": each}},
+		"types":  object{"items": []object{itemType}},
+		"params": object{"items": items},
+		"return": result,
+	})
+	return out.Bytes(), err
+}
