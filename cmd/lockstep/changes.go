@@ -58,6 +58,9 @@ the error, and goes on with --from and the last revision that it showed.`,
 				if err != nil {
 					return whereEnded(err)
 				}
+				if form == formatYAML {
+					fmt.Fprintln(a.out, "---") // each event is a document
+				}
 				if err := a.show(form, e.Raw(), func(w io.Writer) error { return writeEvent(w, e) }); err != nil {
 					return err
 				}
@@ -87,7 +90,7 @@ func whereEnded(err error) error {
 // eventText is an event for people: a line for each change and message.
 func writeEvent(w io.Writer, e *client.Event) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d  %s  %s\n", e.Revision, e.Time.Local().Format("15:04:05.000"), e.ID)
+	fmt.Fprintf(&b, "%d  %s  %s\n", e.Revision, e.Time.Local().Format("15:04:05.000"), plain(e.ID))
 	for _, c := range e.Changes {
 		row := c.New
 		if c.Op == "delete" {
@@ -96,7 +99,7 @@ func writeEvent(w io.Writer, e *client.Event) error {
 		fmt.Fprintf(&b, "    %s %s %s %s\n", c.Op, c.Table, c.Key, row)
 	}
 	for _, m := range e.Emitted {
-		fmt.Fprintf(&b, "    %s: %s\n", m.Topic, m.Value)
+		fmt.Fprintf(&b, "    %s: %s\n", plain(m.Topic), m.Value)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

@@ -26,7 +26,7 @@ type destruction struct {
 // confirm has a person agree: a name is typed, for a "y" is soon typed without reading. Where there is nobody to ask,
 // standard error has what goes, and how to have it back.
 func (a *app) confirm(d *destruction) error {
-	person := isPerson(a.in) && isPerson(a.err)
+	person := isPerson(a.in) && isPerson(unescaped(a.err))
 	if !person && d.asks {
 		return usagef("this %s for good: give --yes if that is meant", d.does)
 	}

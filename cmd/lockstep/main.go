@@ -28,7 +28,7 @@ type app struct {
 
 // run carries out one command line and gives its exit code.
 func run(args []string, in io.Reader, out, errs io.Writer) int {
-	a := &app{in: in, out: out, err: errs}
+	a := &app{in: in, out: escapedIfTerminal(out), err: escapedIfTerminal(errs)}
 	root := a.root()
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(context.Background())
@@ -40,7 +40,7 @@ func run(args []string, in io.Reader, out, errs io.Writer) int {
 		code = exitUsage
 	}
 	if text := err.Error(); text != "" {
-		fmt.Fprintln(errs, "lockstep:", text)
+		fmt.Fprintln(escaper{errs}, "lockstep:", text)
 	}
 	if code == exitUsage {
 		fmt.Fprintf(errs, "Run '%s --help' for usage.\n", cmd.CommandPath())

@@ -23,7 +23,7 @@ func (a *app) progress(text func() string) (stop func()) {
 	}
 	done := make(chan struct{})
 	var finished sync.WaitGroup
-	finished.Go(func() { drawProgress(a.err, text, done) })
+	finished.Go(func() { drawProgress(unescaped(a.err), text, done) })
 	return sync.OnceFunc(func() {
 		close(done)
 		finished.Wait()
@@ -46,7 +46,7 @@ func drawProgress(w io.Writer, text func() string, done <-chan struct{}) {
 	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
 	for {
-		fmt.Fprintf(w, "%s%s … %d s", wipe, text(), int(time.Since(began).Seconds()))
+		fmt.Fprintf(w, "%s%s … %d s", wipe, plain(text()), int(time.Since(began).Seconds()))
 		select {
 		case <-done:
 			fmt.Fprint(w, wipe)

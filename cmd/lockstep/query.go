@@ -22,7 +22,8 @@ func (a *app) queryCommand() *cobra.Command {
 		Short: "Read at one consistent revision",
 		Long: `Run read-only steps on a group's state at one revision and show what they return.
 The document is a transaction's without an id; a procedure that only reads may be
-called by name.
+called by name. Tables show text in quotes if it could be mistaken for another value:
+null is no value, "null" and "" are text.
 
 --consistency says how fresh the answer is: linearizable (the default) reflects
 everything acknowledged before; session has at least --min-revision; bounded is no

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -61,7 +63,7 @@ func (t *table) write(w io.Writer) error {
 	var b strings.Builder
 	for _, row := range t.rows {
 		for i, cell := range row {
-			text := cell
+			text := plain(cell)
 			if c := t.colour[cell]; c != "" {
 				text = c + cell + colourOff
 			}
@@ -72,30 +74,33 @@ func (t *table) write(w io.Writer) error {
 		}
 		b.WriteByte('\n')
 	}
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(unescaped(w), b.String())
 	return err
 }
 
 // plain makes text safe for a terminal: what comes from data must not move the
 // cursor or change a title.
 func plain(text string) string {
-	if strings.IndexFunc(text, unicode.IsControl) < 0 {
+	if strings.IndexFunc(text, isControl) < 0 {
 		return text
 	}
 	var b strings.Builder
 	for _, r := range text {
-		if unicode.IsControl(r) {
-			fmt.Fprintf(&b, "\\x%02x", r)
-			continue
+		switch {
+		case !isControl(r):
+			b.WriteRune(r)
+		case r <= unicode.MaxLatin1:
+			fmt.Fprintf(&b, `\x%02x`, r)
+		default:
+			fmt.Fprintf(&b, `\u%04x`, r)
 		}
-		b.WriteRune(r)
 	}
 	return b.String()
 }
 
 // isTerminal says whether a person is likely to look at w.
-func isTerminal(w any) bool {
-	f, ok := w.(*os.File)
+func isTerminal(w io.Writer) bool {
+	f, ok := unescaped(w).(*os.File)
 	if !ok {
 		return false
 	}
@@ -136,12 +141,26 @@ func upper(names []string) []string {
 	return out
 }
 
-// cell shows a value in a table: text without its quotes, nothing for what is
-// absent, the rest as JSON.
+// largeInteger matches the integers that the server sends as text, because JSON readers would
+// round them.
+var largeInteger = regexp.MustCompile(`^-?[1-9][0-9]{15,19}$`)
+
+// ambiguous reports whether text without quotes could be mistaken for another value.
+func ambiguous(text string) bool {
+	return text == "" || text[0] == '"' || text != strings.TrimSpace(text) ||
+		strings.ContainsFunc(text, func(r rune) bool { return isControl(r) || r == '\u200b' || r == '\ufeff' }) ||
+		json.Valid([]byte(text)) && !largeInteger.MatchString(text)
+}
+
+// cell shows a value in a table. Text has quotes only if it needs them, an absent value is
+// empty, and everything else is JSON.
 func cell(v json.RawMessage) string {
 	var text string
 	if json.Unmarshal(v, &text) == nil && bytes.HasPrefix(bytes.TrimSpace(v), []byte(`"`)) {
-		return plain(text)
+		if ambiguous(text) {
+			return strconv.Quote(text)
+		}
+		return text
 	}
 	var b bytes.Buffer
 	if json.Compact(&b, v) != nil {

@@ -49,7 +49,7 @@ many revisions they are behind.`,
 			if once || !isTerminal(a.out) {
 				return t.once(cmd.Context(), a.out)
 			}
-			return t.live(cmd.Context(), a.out)
+			return t.live(cmd.Context(), unescaped(a.out))
 		}),
 	}
 	conn.flags(c)
@@ -204,8 +204,9 @@ func (t *top) live(ctx context.Context, out io.Writer) error {
 				width, height = w, h
 			}
 		}
-		text := frameOf(&t.last, &now, width, height)
-		drawn := bytes.ReplaceAll([]byte(text), []byte("\n"), []byte(wipeLine+"\r\n"))
+		var text bytes.Buffer
+		fmt.Fprint(escaper{&text}, frameOf(&t.last, &now, width, height))
+		drawn := bytes.ReplaceAll(text.Bytes(), []byte("\n"), []byte(wipeLine+"\r\n"))
 		if _, err := fmt.Fprintf(out, "%s%s%s", screenHome, drawn, wipeBelow); err != nil {
 			return err
 		}
