@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/access"
+	"lockstep/engine/schema/tree"
 	"lockstep/router/callers"
 )
 
@@ -211,7 +212,7 @@ func (s *Server) role(ctx context.Context, rq *request, method methods) *Problem
 		if !wantsYAML(&rq.ctx.Request.Header) {
 			return s.answerDocument(rq, fasthttp.StatusOK, json.RawMessage(r.Document))
 		}
-		text, err := toYAML([]byte(r.Document))
+		text, err := tree.JSONToYAML([]byte(r.Document))
 		if err != nil {
 			return &Problem{Code: "internal", Detail: err.Error()}
 		}

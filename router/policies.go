@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/schema/tree"
 )
 
 // Policies is what the front needs of its node for placement policies. A *Problem
@@ -146,7 +148,7 @@ func (s *Server) getPolicy(ctx context.Context, rq *request) *Problem {
 		rq.ctx.SetBody(append(status.Document, '\n'))
 		return nil
 	}
-	text, err := toYAML(status.Document)
+	text, err := tree.JSONToYAML(status.Document)
 	if err != nil {
 		return &Problem{Code: "internal", Detail: err.Error()}
 	}

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
-	"go.yaml.in/yaml/v3"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 )
 
 // getSchema answers with the schema, as JSON or as YAML, and unless types=false
@@ -36,7 +36,7 @@ func (s *Server) getSchema(rq *request, f *front, v View) (*Problem, bool) {
 		rq.ctx.SetBody(doc)
 		return nil, false
 	}
-	text, err := toYAML(doc)
+	text, err := tree.JSONToYAML(doc)
 	if err != nil {
 		return &Problem{Code: "internal", Detail: err.Error()}, false
 	}
@@ -165,31 +165,6 @@ func wantsYAML(h *fasthttp.RequestHeader) bool {
 		}
 	}
 	return false
-}
-
-// toYAML writes a JSON document as YAML. JSON is YAML; only the style changes.
-func toYAML(doc []byte) ([]byte, error) {
-	var node yaml.Node
-	if err := yaml.Unmarshal(doc, &node); err != nil {
-		return nil, fmt.Errorf("read the schema to write it as YAML: %w", err)
-	}
-	plain(&node)
-	var out bytes.Buffer
-	e := yaml.NewEncoder(&out)
-	e.SetIndent(2)
-	if err := e.Encode(&node); err != nil {
-		return nil, fmt.Errorf("write the schema as YAML: %w", err)
-	}
-	return out.Bytes(), nil
-}
-
-// plain leaves the choice of quotes to the encoder, which quotes what would
-// otherwise read as something else.
-func plain(n *yaml.Node) {
-	n.Style = 0
-	for _, child := range n.Content {
-		plain(child)
-	}
 }
 
 // catalog is the schema that the copy has reached, or the empty one.

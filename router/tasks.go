@@ -2,19 +2,18 @@ package router
 
 import (
 	"context"
-	"encoding/json"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"lockstep/engine/program"
+	"lockstep/engine/schema/tree"
 	"lockstep/router/jobs"
 	"lockstep/router/tasks"
 
 	strict "github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
-	"go.yaml.in/yaml/v3"
 )
 
 // Tasks is what the front needs of its node for tasks. A *Problem says why not.
@@ -291,13 +290,9 @@ func jsonOf(raw []byte) ([]byte, *Problem) {
 	if text := strings.TrimLeft(string(raw), " \t\r\n"); text == "" || text[0] == '{' {
 		return raw, nil
 	}
-	var doc any
-	if err := yaml.Unmarshal(raw, &doc); err != nil {
-		return nil, &Problem{Code: "malformed", Detail: "this is neither JSON nor YAML"}
-	}
-	out, err := json.Marshal(doc)
-	if err != nil {
-		return nil, &Problem{Code: "malformed", Detail: "this is YAML that JSON has no form for: keys must be text"}
+	out, p := tree.YAMLToJSON(raw, tree.Limits{Bytes: 1 << 20, Depth: 128, Nodes: 100_000})
+	if p != nil {
+		return nil, &Problem{Code: "malformed", Detail: p.Err().Error()}
 	}
 	return out, nil
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/engine/schema/tree"
 )
 
 // maxConfigBytes bounds a configuration file: it holds a dozen keys.
@@ -42,16 +44,12 @@ func fromFile(name string) (source, error) {
 
 // parseConfig reads the document's settings into values, and their lines into lines, by their names.
 func parseConfig(text []byte, values map[string]string, lines map[string]int) error {
-	dec := yaml.NewDecoder(strings.NewReader(string(text)))
-	var doc yaml.Node
-	if err := dec.Decode(&doc); err != nil {
-		if errors.Is(err, io.EOF) {
-			return nil // an empty file configures nothing
-		}
-		return err
-	}
-	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return errors.New("holds more than one document: keep one")
+	doc, problem := tree.DecodeYAML(text)
+	switch {
+	case problem != nil:
+		return problem.Err()
+	case doc == nil:
+		return nil // an empty file configures nothing
 	}
 	root := doc.Content[0]
 	if root.Kind != yaml.MappingNode {

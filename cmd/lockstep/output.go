@@ -9,7 +9,8 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
+
+	"lockstep/engine/schema/tree"
 )
 
 // format is the flag -o: how an answer is shown.
@@ -54,67 +55,14 @@ func (a *app) show(f format, doc json.RawMessage, table func(w io.Writer) error)
 	case formatYAML:
 		return writeYAML(a.out, doc)
 	}
-	return table(a.out)
+	return table(escaper{a.out}) // also in a pipe, which often ends at a terminal
 }
 
 // writeYAML writes a JSON document as YAML: the same order, the same numbers.
 func writeYAML(w io.Writer, doc []byte) error {
-	dec := json.NewDecoder(bytes.NewReader(doc))
-	dec.UseNumber()
-	node, err := yamlNode(dec)
-	if err != nil {
-		return fmt.Errorf("the answer is no JSON: %w", err)
+	text, err := tree.JSONToYAML(doc)
+	if err == nil {
+		_, err = w.Write(text)
 	}
-	enc := yaml.NewEncoder(w)
-	enc.SetIndent(2)
-	if err := enc.Encode(node); err != nil {
-		return fmt.Errorf("writing YAML: %w", err)
-	}
-	return enc.Close()
-}
-
-// yamlNode reads one JSON value.
-func yamlNode(dec *json.Decoder) (*yaml.Node, error) {
-	token, err := dec.Token()
-	if err != nil {
-		return nil, err
-	}
-	switch t := token.(type) {
-	case json.Delim:
-		n := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq"}
-		if t == '{' {
-			n = &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"}
-		}
-		for dec.More() {
-			for range 1 + b2i(t == '{') { // an object's element is a name and a value
-				child, err := yamlNode(dec)
-				if err != nil {
-					return nil, err
-				}
-				n.Content = append(n.Content, child)
-			}
-		}
-		if len(n.Content) == 0 {
-			n.Style = yaml.FlowStyle
-		}
-		_, err := dec.Token() // the closing bracket
-		return n, err
-	case string:
-		n := &yaml.Node{}
-		n.SetString(t)
-		return n, nil
-	case json.Number:
-		return &yaml.Node{Kind: yaml.ScalarNode, Value: t.String()}, nil
-	case bool:
-		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: fmt.Sprint(t)}, nil
-	default:
-		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null", Value: "null"}, nil
-	}
-}
-
-func b2i(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
+	return err
 }

@@ -1,12 +1,11 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"sort"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"lockstep/router/client"
 )
@@ -16,21 +15,21 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 	var doc struct {
 		Tables map[string]struct {
 			Columns map[string]struct {
-				Type     string `yaml:"type"`
-				Optional bool   `yaml:"optional"`
-			} `yaml:"columns"`
-			Key []string `yaml:"key"`
-		} `yaml:"tables"`
+				Type     string `json:"type"`
+				Optional bool   `json:"optional"`
+			} `json:"columns"`
+			Key []string `json:"key"`
+		} `json:"tables"`
 		Derived struct {
-			Language   int `yaml:"language"`
+			Language   int `json:"language"`
 			Procedures map[string]struct {
-				Params    map[string]string `yaml:"params"`
-				Result    string            `yaml:"result"`
-				ReadsOnly bool              `yaml:"reads_only"`
-			} `yaml:"procedures"`
-		} `yaml:"derived"`
+				Params    map[string]string `json:"params"`
+				Result    string            `json:"result"`
+				ReadsOnly bool              `json:"reads_only"`
+			} `json:"procedures"`
+		} `json:"derived"`
 	}
-	if err := yaml.Unmarshal(s.Document, &doc); err != nil {
+	if err := json.Unmarshal(s.Document, &doc); err != nil {
 		return fmt.Errorf("the answer is no schema: %w", err)
 	}
 	if s.ETag != "" {

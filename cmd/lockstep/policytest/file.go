@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -63,7 +62,7 @@ func Read(path string, compiler *policy.Compiler) (*File, error) {
 	}
 	f := &File{Path: path}
 	if f.root, err = testfile.Parse(src); err != nil {
-		return nil, bad(strings.TrimPrefix(err.Error(), "yaml: "))
+		return nil, bad(err.Error())
 	}
 	if f.root.Kind != yaml.DocumentNode {
 		return nil, bad("the file is empty; it wants policies, status and tests")

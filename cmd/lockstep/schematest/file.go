@@ -8,13 +8,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 
 	"lockstep/cmd/lockstep/testfile"
 	"lockstep/engine/access"
+	"lockstep/engine/schema/tree"
 )
 
 // defaultTime is when the first transaction of a test runs unless it says
@@ -92,7 +92,7 @@ func Read(path string) (*File, error) {
 		return nil, &testfile.BadFile{Problems: []testfile.Problem{{File: path, Detail: fmt.Sprintf("%d bytes; a file of tests has at most %d", len(src), testfile.MaxFileBytes)}}}
 	}
 	if f.root, err = testfile.Parse(src); err != nil {
-		return nil, &testfile.BadFile{Problems: []testfile.Problem{{File: path, Detail: strings.TrimPrefix(err.Error(), "yaml: ")}}}
+		return nil, &testfile.BadFile{Problems: []testfile.Problem{{File: path, Detail: err.Error()}}}
 	}
 	if f.root.Kind != yaml.DocumentNode {
 		return nil, &testfile.BadFile{Problems: []testfile.Problem{{File: path, Detail: "the file is empty; it wants schema and tests"}}}
@@ -230,10 +230,10 @@ func inlineSchema(r *reader, n *yaml.Node, src []byte) []byte {
 	return sameOr(out.Bytes(), asJSON)
 }
 
-// sameOr is the text if it means the JSON document, else that.
+// sameOr returns the text if it means the same as doc, else doc.
 func sameOr(text, doc []byte) []byte {
-	var n yaml.Node
-	if yaml.Unmarshal(text, &n) != nil || n.Kind != yaml.DocumentNode {
+	n, _ := tree.DecodeYAML(text)
+	if n == nil {
 		return doc
 	}
 	if got, err := testfile.JSON(n.Content[0]); err != nil || !bytes.Equal(got, doc) {

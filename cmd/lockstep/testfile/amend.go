@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/engine/schema/tree"
 )
 
 // Amend makes a value of the file the one that came, and leaves alone what is
@@ -85,7 +87,7 @@ func copied(n *yaml.Node) *yaml.Node {
 // Replace puts a value in the place of another, whose comments stay.
 func Replace(n, by *yaml.Node) {
 	const quotes = yaml.SingleQuotedStyle | yaml.DoubleQuotedStyle
-	if n.Kind == yaml.ScalarNode && by.Kind == yaml.ScalarNode && by.ShortTag() == "!!str" && n.Style&quotes != 0 {
+	if n.Kind == yaml.ScalarNode && by.Kind == yaml.ScalarNode && by.ShortTag() == "!!str" && n.Style&quotes != 0 && by.Style&quotes == 0 {
 		n.Tag, n.Value = by.Tag, by.Value // quoted as before
 		return
 	}
@@ -119,11 +121,7 @@ func Drop(m *yaml.Node, name string) {
 	}
 }
 
-func Text(s string) *yaml.Node {
-	n := &yaml.Node{}
-	n.SetString(s)
-	return n
-}
+func Text(s string) *yaml.Node { return tree.YAMLText(s) }
 
 func JSONValue(raw json.RawMessage) any {
 	var v any
@@ -153,7 +151,7 @@ func ToNode(v any) *yaml.Node {
 		n.Style &^= yaml.LiteralStyle
 		return n
 	case json.Number:
-		return &yaml.Node{Kind: yaml.ScalarNode, Value: v.String()}
+		return tree.YAMLNumber(v)
 	case bool:
 		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: fmt.Sprint(v)}
 	}

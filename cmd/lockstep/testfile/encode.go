@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/engine/schema/tree"
 )
 
 // blankMark stands for a blank line while the YAML library, which knows comments
@@ -13,12 +15,15 @@ const blankMark = "#~blank~"
 // Parse reads a file's nodes. Blank lines are in them as comments, unless one of
 // them turns out to be part of a value; lines keep their numbers.
 func Parse(src []byte) (*yaml.Node, error) {
-	plain := &yaml.Node{}
-	if err := yaml.Unmarshal(src, plain); err != nil || plain.Kind != yaml.DocumentNode {
-		return plain, err
+	plain, problem := tree.DecodeYAML(src)
+	switch {
+	case problem != nil:
+		return nil, problem.Err()
+	case plain == nil:
+		return &yaml.Node{}, nil
 	}
-	marked := &yaml.Node{}
-	if yaml.Unmarshal(markBlanks(src), marked) != nil || marked.Kind != yaml.DocumentNode {
+	marked, _ := tree.DecodeYAML(markBlanks(src))
+	if marked == nil {
 		return plain, nil
 	}
 	a, errA := (&jsonWriter{left: maxNodes}).append(nil, plain.Content[0], 0)

@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/engine/schema/tree"
 )
 
 // Problem is a mistake in a file.
@@ -192,35 +192,16 @@ func (w *jsonWriter) mapping(dst []byte, n *yaml.Node, depth int) ([]byte, error
 // scalarJSON writes a scalar by YAML 1.2's core schema: null, true, false,
 // numbers, and everything else text, dates included.
 func scalarJSON(dst []byte, n *yaml.Node) ([]byte, error) {
-	switch n.ShortTag() {
-	case "!!null":
-		return append(dst, "null"...), nil
-	case "!!bool":
-		var b bool
-		if err := n.Decode(&b); err != nil {
-			return nil, err
-		}
-		return strconv.AppendBool(dst, b), nil
-	case "!!int":
-		var i int64
-		if err := n.Decode(&i); err == nil {
-			return strconv.AppendInt(dst, i, 10), nil
-		}
-		var u uint64
-		if err := n.Decode(&u); err == nil {
-			return strconv.AppendUint(dst, u, 10), nil
-		}
-	case "!!float":
-		if json.Valid([]byte(n.Value)) {
-			return append(dst, n.Value...), nil
-		}
-		var f float64
-		if err := n.Decode(&f); err != nil || math.IsInf(f, 0) || math.IsNaN(f) {
-			return nil, fmt.Errorf("line %d: %s is no number of JSON", n.Line, n.Value)
-		}
-		return strconv.AppendFloat(dst, f, 'g', -1, 64), nil
+	v, err := tree.Scalar(n)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("line %d: %w", n.Line, err)
+	case v.Kind == tree.String:
+		return QuoteJSON(dst, v.Text), nil
+	case v.Kind == tree.Float && json.Valid([]byte(n.Value)):
+		return append(dst, n.Value...), nil // differences show it as it was written
 	}
-	return QuoteJSON(dst, n.Value), nil
+	return v.AppendCanonical(dst), nil
 }
 
 // QuoteJSON appends text as JSON, as the engine writes it.

@@ -12,5 +12,9 @@
 // [Node.AppendCanonical] writes a tree as JSON with sorted keys. Equal documents have the same
 // canonical text, in whatever form they were written.
 //
+// Tasks and test files may have aliases. They are read with [DecodeYAML], [Scalar] and
+// [YAMLToJSON], which give the same values and messages. [JSONToYAML] writes YAML that means the
+// same in versions 1.1 and 1.2. Logs only contain canonical JSON, so replicas never read YAML.
+//
 // The package only depends on its input. Callers limit its size and depth.
 package tree

@@ -2,6 +2,7 @@ package tree
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -47,6 +48,14 @@ func (p Problem) String() string {
 	}
 	b.WriteString(p.Detail)
 	return b.String()
+}
+
+// Err returns a problem without a place as an error: line 12: detail.
+func (p Problem) Err() error {
+	if p.Line == 0 {
+		return errors.New(p.Detail)
+	}
+	return fmt.Errorf("line %d: %s", p.Line, p.Detail)
 }
 
 // Shown returns the detail, followed by the indented lines of the snippet, if there is

@@ -2,9 +2,7 @@ package tree
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"math"
 	"regexp"
 	"strconv"
@@ -36,13 +34,16 @@ func Parse(src []byte, lim Limits) (*Node, []Problem) {
 	if looksLikeJSON(src) {
 		return ParseJSON(src, lim)
 	}
-	doc, problem := decodeYAML(src)
+	doc, problem := DecodeYAML(src)
+	if doc == nil && problem == nil {
+		problem = &Problem{Detail: "the document is empty"}
+	}
 	if problem != nil {
 		ps.Add(*problem)
 		return nil, ps.List()
 	}
 	r := yamlReader{ps: &ps, lim: lim, left: lim.Nodes}
-	n := r.node(doc, nil, 0)
+	n := r.node(doc.Content[0], nil, 0)
 	if !ps.None() {
 		return nil, ps.List()
 	}
@@ -59,32 +60,6 @@ func looksLikeJSON(src []byte) bool {
 	}
 	rest = bytes.TrimLeft(rest[1:], blank)
 	return len(rest) > 0 && (rest[0] == '"' || rest[0] == '}')
-}
-
-var yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
-
-// decodeYAML decodes src, which must be a single document. It does not expand aliases.
-func decodeYAML(src []byte) (*yaml.Node, *Problem) {
-	dec := yaml.NewDecoder(bytes.NewReader(src))
-	var doc, more yaml.Node
-	err := dec.Decode(&doc)
-	if errors.Is(err, io.EOF) {
-		return nil, &Problem{Detail: "the document is empty"}
-	}
-	if err == nil {
-		if err = dec.Decode(&more); err == nil {
-			return nil, &Problem{Line: more.Line, Detail: "a second document begins here; one is wanted"}
-		}
-		if errors.Is(err, io.EOF) {
-			return doc.Content[0], nil
-		}
-	}
-	text := err.Error()
-	p := &Problem{Detail: "not YAML: " + yamlLine.ReplaceAllString(text, "")}
-	if m := yamlLine.FindStringSubmatch(text); m != nil && m[1] != "" {
-		p.Line, _ = strconv.Atoi(m[1])
-	}
-	return nil, p
 }
 
 type yamlReader struct {
