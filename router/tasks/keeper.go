@@ -28,6 +28,9 @@ const (
 	keptExit = "exit "
 )
 
+// notStarted begins the exit text of a command that could not be started.
+const notStarted = "it can't be started: "
+
 // Keep runs a command for a node and ends with it. It is the whole work of a
 // process of its own, whose input is the node's orders, whose output is for the
 // node, and whose standard error is the command's output. lease is how long it goes
@@ -36,12 +39,12 @@ func Keep(argv []string, lease time.Duration, orders io.Reader, reports, output 
 	// The kernel ties the command to the thread that starts it (Pdeathsig).
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	ignoreSignals() // those of a terminal are the node's to obey
+	discardSignals() // those of a terminal are the node's to obey
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.SysProcAttr = keptAttributes()
 	if err := cmd.Start(); err != nil {
-		fmt.Fprintf(reports, "%s%s\n", keptExit, oneLine(fmt.Sprintf("it can't be started: %v", errors.Unwrap(err))))
+		fmt.Fprintf(reports, "%s%s\n", keptExit, oneLine(fmt.Sprint(notStarted, errors.Unwrap(err))))
 		return
 	}
 	fmt.Fprintf(reports, "%s%d\n", keptPID, cmd.Process.Pid)

@@ -12,7 +12,7 @@ import (
 
 func keeperAttributes() *syscall.SysProcAttr { return nil }
 func keptAttributes() *syscall.SysProcAttr   { return nil }
-func ignoreSignals()                         {}
+func discardSignals()                        {}
 
 func terminateGroup(pid int) { killGroup(pid) }
 

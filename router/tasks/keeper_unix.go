@@ -3,6 +3,7 @@
 package tasks
 
 import (
+	"os"
 	"os/signal"
 	"syscall"
 )
@@ -11,8 +12,10 @@ import (
 // from the node's terminal does not reach it.
 func keeperAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-func ignoreSignals() {
-	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+// discardSignals catches signals and does nothing with them. It must not ignore them: the command
+// would inherit that, and never get SIGTERM.
+func discardSignals() {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 }
 
 func terminateGroup(pid int) { _ = syscall.Kill(-pid, syscall.SIGTERM) }
