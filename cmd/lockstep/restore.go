@@ -61,11 +61,13 @@ With --at the group is as it was after that revision, or at that time, as far as
 recording reaches. Of several files, such as a folder's backups and the logs between
 them, those are taken that lead there. Its own revisions go on a million further, so that no old revision
 means something else. A group that exists is never changed, and what breaks off leaves
-nothing.`,
+nothing.
+
+The pattern 'bank-*' means the backups of the group bank, not those of bank-noon.`,
 		Example: `  lockstep restore bank.lockstep --group bank
   lockstep restore bank.lockstep --group bank-noon --at 2026-01-31T12:00:00Z
-  lockstep restore backups/bank-2*.lockstep --group bank-noon --at 2026-01-31T12:00:00Z
-  lockstep restore 's3://backups/bank-2*' --group bank --identity backup.key`,
+  lockstep restore 'backups/bank-*' --group bank-noon --at 2026-01-31T12:00:00Z
+  lockstep restore 's3://backups/bank-*' --group bank --identity backup.key`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			if group == "" {
@@ -90,8 +92,14 @@ func (a *app) restore(cmd *cobra.Command, f *restoreFlags, names []string, group
 		return err
 	}
 	defer closeAll(all)
-	files, err := leading(all, f.At)
+	files, skipped, err := backups.OfOneGroup(all, group)
 	if err != nil {
+		return err
+	}
+	if len(skipped) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Skipping the backups of other groups: %s.\n", plain(strings.Join(skipped, ", ")))
+	}
+	if files, err = leading(files, f.At); err != nil {
 		return err
 	}
 	var n atomic.Uint64

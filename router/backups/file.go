@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -21,33 +22,59 @@ type File struct {
 	raw  io.ReadCloser // nil: it is closed
 	in   io.Reader
 	end  error // of the present reading
+
+	matched bool   // a pattern found it
+	prefix  string // the last part of that pattern, up to its first wildcard
 }
 
-// Files finds files by their names; in a bucket's the last part may be a pattern, as a
-// shell would resolve it in a folder. What is encrypted is read with the identity.
+// Files finds files by their names; the last part may be a pattern, as in a
+// shell. What is encrypted is read with the identity.
 func Files(ctx context.Context, on Server, identity string, names ...string) (files []*File, err error) {
 	keys, err := identitiesOf(identity)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range names {
+		var found []*File
 		if remote(name) {
-			found, err := inBucket(ctx, on, name)
-			if err != nil {
-				return nil, err
-			}
-			files = append(files, found...)
-			continue
+			found, err = inBucket(ctx, on, name)
+		} else {
+			found, err = onDisk(name)
 		}
-		if _, err := os.Stat(name); err != nil {
+		if err != nil {
 			return nil, err
 		}
-		files = append(files, &File{name: name, open: func() (io.ReadCloser, error) { return os.Open(name) }})
+		files = append(files, found...)
 	}
 	for _, f := range files {
 		f.keys = keys
 	}
 	return files, nil
+}
+
+// onDisk finds the file with a name, or else the files that match it as a pattern.
+func onDisk(name string) (files []*File, err error) {
+	file := func(name string) *File {
+		return &File{name: name, open: func() (io.ReadCloser, error) { return os.Open(name) }}
+	}
+	if _, err = os.Stat(name); err == nil {
+		return []*File{file(name)}, nil
+	}
+	last := filepath.Base(name)
+	fixed := strings.IndexAny(last, "*?[")
+	names, _ := filepath.Glob(name) // a malformed pattern is the name of a missing file
+	if fixed < 0 || len(names) == 0 {
+		return nil, err
+	}
+	for _, name := range names {
+		files = append(files, file(name).matching(last[:fixed]))
+	}
+	return files, nil
+}
+
+func (f *File) matching(prefix string) *File {
+	f.matched, f.prefix = true, prefix
+	return f
 }
 
 // inBucket finds the files of a bucket that a name means.
@@ -75,7 +102,7 @@ func inBucket(ctx context.Context, on Server, name string) (files []*File, err e
 		if ok, err := path.Match(last, o.Name); err != nil {
 			return nil, errors.New("the pattern can't be read: write * for anything")
 		} else if ok {
-			files = append(files, whole(o.Name))
+			files = append(files, whole(o.Name).matching(last[:fixed]))
 		}
 	}
 	if len(files) == 0 {
