@@ -57,6 +57,8 @@ type Policy struct {
 	measures       bool        // an expression reads a node's measurements
 	follows        bool        // an expression reads a copy's progress
 	timed          bool        // an expression reads the time
+	readsFailures  bool        // an expression reads task.failures
+	limitsFailures bool        // require reads task.failures, which replaces FailureLimit
 	builtin        bool
 }
 
@@ -70,6 +72,16 @@ type expression struct {
 // Read parses and compiles a document.
 func (c *Compiler) Read(src []byte) (*Policy, []Problem) {
 	d, problems := Parse(src)
+	if problems != nil {
+		return nil, problems
+	}
+	return c.Compile(d)
+}
+
+// ReadStored is Read for a policy that a cluster has already accepted. A task that nothing can
+// match is only a warning there.
+func (c *Compiler) ReadStored(src []byte) (*Policy, []Problem) {
+	d, problems := parse(src, readTask)
 	if problems != nil {
 		return nil, problems
 	}
@@ -100,6 +112,9 @@ func (c *Compiler) Compile(d *Document) (*Policy, []Problem) {
 	if !ps.None() {
 		return nil, ps.List()
 	}
+	if w := taskWarning(d.Task); w != "" {
+		p.Warnings = append(p.Warnings, w)
+	}
 	p.noteReads()
 	p.noteFields()
 	return p, nil
@@ -121,6 +136,8 @@ func (p *Policy) noteReads() {
 	}
 	p.seesStatus = mentions(p.require, "node.status")
 	p.seesPartStatus = mentions(p.require, "partition.status")
+	p.limitsFailures = mentions(p.require, "task.failures")
+	p.readsFailures = p.limitsFailures || mentions(p.prefer, "task.failures")
 	load := mentions(p.prefer, "node.cpu", "node.memory_free", "node.tasks", "node.primaries", "partition.lag", "partition.lag_time", "partition.apply_rate")
 	if load && p.Hold == 0 && p.Margin == 0 {
 		p.Warnings = append(p.Warnings, "it prefers by what changes all the time, and has neither hold nor margin: the task may move at every change")

@@ -187,7 +187,7 @@ func (c *choosing) lost(holder string) (Cause, string) {
 		return Maintenance, holder + ": " + j.excluded
 	case j.eligible():
 		return Normal, holder + " holds another slot"
-	case j.Node.Status != Available || j.Partition == nil || j.Partition.Diverged || j.Partition.Status == Unavailable:
+	case j.Node.Failures != Failures{}, j.Node.Status != Available || j.Partition == nil || j.Partition.Diverged || j.Partition.Status == Unavailable:
 		return Recovery, holder + ": " + j.excluded
 	}
 	return Normal, holder + ": " + j.excluded
@@ -203,19 +203,25 @@ func (c *choosing) improve() {
 			kept = append(kept, i)
 		}
 	}
-	score := func(i int) float64 { return find(c.list, c.Slots[i].Was).score }
+	holder := func(i int) *judged { return find(c.list, c.Slots[i].Was) }
 	slices.SortStableFunc(kept, func(a, b int) int {
-		return cmp.Or(cmp.Compare(score(a), score(b)), strings.Compare(c.Slots[b].Was, c.Slots[a].Was))
+		return cmp.Or(byMerit(holder(b), holder(a)), strings.Compare(c.Slots[b].Was, c.Slots[a].Was))
 	})
 	for _, i := range kept {
 		s, better := &c.Slots[i], c.free()
-		if better == nil || better.score <= score(i) {
+		if better == nil || byMerit(better, holder(i)) >= 0 {
 			return
 		}
-		scores := fmt.Sprintf("%s scores %s, %s %s", better.Node.Name, points(better.score), s.Was, points(score(i)))
+		if holder(i).spared && better.Node.Status == Suspect {
+			return // after a failover this is the former primary, which is probably dead
+		}
+		scores := fmt.Sprintf("%s scores %s, %s %s", better.Node.Name, points(better.score), s.Was, points(holder(i).score))
+		if better.score == holder(i).score {
+			scores += " and is the primary"
+		}
 		margin, left := c.policy.Margin, c.policy.Hold-c.in.Holders[i].Held
 		switch {
-		case rounded(better.score-score(i)) < margin:
+		case rounded(better.score-holder(i).score) < margin:
 			s.Why = fmt.Sprintf("%s, which is less than the margin of %s better", scores, points(margin))
 		case left > 0:
 			s.Why = fmt.Sprintf("%s, but it is held for %s of %s", scores, c.in.Holders[i].Held, c.policy.Hold)
@@ -240,6 +246,8 @@ func (c *choosing) release() {
 // isBest describes why a candidate was chosen.
 func (p *Policy) isBest(j *judged, ranked []*judged) string {
 	switch {
+	case p.failing(j.Node.Failures) != "":
+		return "it fails on " + j.Node.Name + ", but no other node is better"
 	case len(ranked) == 1:
 		return j.Node.Name + " alone may hold it"
 	case len(p.prefer) == 0:

@@ -58,7 +58,7 @@ func sameGroup(a, b *Group) bool {
 // same reports whether two candidates are equal in everything that the policy reads.
 func (p *Policy) same(a, b *Candidate) bool {
 	x, y, m, n := a.Partition, b.Partition, &a.Node, &b.Node
-	if m.Name != n.Name || m.Status != n.Status || m.Dedicated != n.Dedicated || (x == nil) != (y == nil) {
+	if m.Name != n.Name || m.Status != n.Status || m.Dedicated != n.Dedicated || m.Failures != n.Failures || (x == nil) != (y == nil) {
 		return false
 	}
 	if x != nil && (x.Role != y.Role || x.Status != y.Status || x.Diverged != y.Diverged) {

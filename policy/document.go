@@ -42,25 +42,27 @@ var optionalFields = []string{"groups", "require", "prefer", "hold", "margin", "
 
 // Parse reads a policy document in YAML or JSON. If the document is nil, there is at least one
 // problem. Every problem names its position. Compiler.Compile checks the expressions.
-func Parse(src []byte) (*Document, []Problem) {
+func Parse(src []byte) (*Document, []Problem) { return parse(src, readPossibleTask) }
+
+func parse(src []byte, task func(tree.Cursor) string) (*Document, []Problem) {
 	root, problems := tree.Parse(src, documentLimits())
 	if problems != nil {
 		return nil, problems
 	}
 	var ps tree.Problems
-	d := readDocument(tree.Root(root, &ps))
+	d := readDocument(tree.Root(root, &ps), task)
 	if !ps.None() {
 		return nil, ps.List()
 	}
 	return d, nil
 }
 
-func readDocument(top tree.Cursor) *Document {
+func readDocument(top tree.Cursor, task func(tree.Cursor) string) *Document {
 	d := &Document{Count: 1, Enabled: true, root: top.Node, path: top.Path}
 	if !top.Object([]string{"policy", "task"}, optionalFields...) {
 		return d
 	}
-	d.Name, d.Task = readName(top.Field("policy")), readTask(top.Field("task"))
+	d.Name, d.Task = readName(top.Field("policy")), task(top.Field("task"))
 	d.Groups = readExpr(top.Field("groups"))
 	if list := top.Field("require"); list.Here() && few(list) {
 		for _, e := range list.Elements() {
@@ -136,7 +138,7 @@ func readTask(f tree.Cursor) string {
 	case len(task) > MaxNameBytes:
 		f.Fail(tree.Invalid, "the name has %d bytes; at most %d are taken", len(task), MaxNameBytes)
 	case !plainName(task, "-_./*?"):
-		f.Fail(tree.Invalid, "a task's name has letters, digits, '-', '_', '.' and '/'; '*' and '?' stand for any text and any character")
+		f.Fail(tree.Invalid, "a task's name has letters, digits, '-', '_' and '.'; '*' and '?' stand for any text and any character")
 	}
 	return task
 }

@@ -19,7 +19,7 @@ import (
 //	held: 5m                   # of holders that do not say it themselves
 //	nodes:
 //	  n1: {status: suspect, labels: {zone: eu-1}, cpu: 0.3, partition: {lag: 2}}
-//	  n2: {}
+//	  n2: {failures: 3}        # task.failures; unable: true if it lacks the program
 //	  n3: {partition: none}    # no copy of the group
 //
 // By default a node is available and has a subscriber's copy, or the primary's if it holds the task
@@ -117,11 +117,11 @@ func readInstant(f tree.Cursor) time.Time {
 
 func readTaskOf(f tree.Cursor) (t Task) {
 	if !f.Here() || f.Node.Kind == tree.String {
-		t.Name = readTask(f)
+		t.Name = readPossibleTask(f)
 		return t
 	}
 	if f.Object([]string{"name"}, "labels") {
-		t.Name, t.Labels = readTask(f.Field("name")), readLabels(f.Field("labels"))
+		t.Name, t.Labels = readPossibleTask(f.Field("name")), readLabels(f.Field("labels"))
 	}
 	return t
 }
@@ -261,6 +261,8 @@ func nodeFields() []fieldReader[Node] {
 		whole("primaries", func(n *Node) *int64 { return &n.Primaries }),
 		whole("partitions", func(n *Node) *int64 { return &n.Partitions }),
 		text("dedicated", func(n *Node) *string { return &n.Dedicated }),
+		whole("failures", func(n *Node) *int64 { return &n.Failures.Count }),
+		{"unable", func(f tree.Cursor, n *Node) { n.Failures.Unable = f.Flag() }},
 	}
 }
 

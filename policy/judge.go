@@ -16,7 +16,8 @@ type judged struct {
 	*Candidate
 	excluded string // why it can't be chosen
 	score    float64
-	failures int // failed expressions before it was excluded
+	spared   bool // it is the primary, and loses ties for backup and verify
+	failures int  // failed expressions before it was excluded
 
 	require, prefer []evaluated // only for an explanation
 }
@@ -49,10 +50,12 @@ func (p *Policy) judge(in *Input, explain bool) []judged {
 	for i := range list {
 		j := &list[i]
 		j.excluded = p.exclusion(in, j.Candidate)
+		j.spared = (in.Task.Name == TaskBackup || in.Task.Name == TaskVerify) && j.Partition != nil && j.Partition.Role == RolePrimary
 		if j.eligible() || explain {
 			p.evaluate(in, j, &f, explain)
 		}
 	}
+	p.avoidFailing(in, list)
 	return list
 }
 
@@ -101,7 +104,7 @@ func (p *Policy) evaluate(in *Input, j *judged, f *lang.Frame, explain bool) {
 		f.Slots[slotPartition] = p.scopes.partition(j.Partition)
 	}
 	if p.reads[slotTask] {
-		f.Slots[slotTask] = p.scopes.task(&in.Task, holderAs(in.Holders, j.Node.Name))
+		f.Slots[slotTask] = p.scopes.task(&in.Task, holderAs(in.Holders, j.Node.Name), j.Node.Failures.Count)
 	}
 	f.Meter.Used, f.Meter.Limit = 0, MaxCandidateCost
 	for i, x := range p.require {
@@ -176,7 +179,7 @@ func shareOf(v value.Value) float64 {
 // 20.
 func rounded(score float64) float64 { return math.Round(score*1e9) / 1e9 }
 
-// rank returns the candidates that may be chosen, the best first. Equal scores are sorted by name.
+// rank returns the candidates that may be chosen, the best first. Ties are sorted by name.
 func rank(list []judged) []*judged {
 	best := make([]*judged, 0, len(list))
 	for i := range list {
@@ -184,8 +187,13 @@ func rank(list []judged) []*judged {
 			best = append(best, &list[i])
 		}
 	}
-	slices.SortStableFunc(best, func(a, b *judged) int { return cmp.Compare(b.score, a.score) }) // list is sorted by name
+	slices.SortStableFunc(best, byMerit) // list is sorted by name
 	return best
+}
+
+// byMerit sorts the better candidate first.
+func byMerit(a, b *judged) int {
+	return cmp.Or(cmp.Compare(b.score, a.score), order(!a.spared, !b.spared))
 }
 
 func find(list []judged, node string) *judged {

@@ -222,7 +222,7 @@ func TestGlobs(t *testing.T) {
 func TestVariablesHaveTheirValues(t *testing.T) {
 	s := newStory(t)
 	node := Node{Name: "name", Status: Suspect, Labels: map[string]string{"zone": "z"}, Version: "version", OS: "os", Arch: "arch", CPU: 0.1, MemoryFree: 0.2,
-		DiskFree: 0.3, HeartbeatAge: 1 * time.Second, Uptime: 2 * time.Second, Tasks: 3, Primaries: 4, Partitions: 5}
+		DiskFree: 0.3, HeartbeatAge: 1 * time.Second, Uptime: 2 * time.Second, Tasks: 3, Primaries: 4, Partitions: 5, Failures: Failures{Count: 16}}
 	part := Partition{Role: RolePrimary, Status: "status", Revision: 6, Lag: 7, LagTime: 8 * time.Second, ApplyRate: 9.5, SizeBytes: 10, Diverged: true}
 	in := &Input{Now: time.Unix(11, 0), Group: Group{Name: "group", Labels: map[string]string{"a": "b"}, Size: 12, Available: 13, Zones: map[string]int64{"z": 14}},
 		Task: Task{Name: "backup", Labels: map[string]string{"c": "d"}}, Holders: []Holder{{Node: "holder", Held: 15 * time.Second}},
@@ -233,7 +233,7 @@ func TestVariablesHaveTheirValues(t *testing.T) {
 		"node.tasks": "3", "node.primaries": "4", "node.partitions": "5", "partition.role": "'primary'", "partition.status": "'status'",
 		"partition.revision": "6", "partition.lag": "7", "partition.lag_time": "duration('8s')", "partition.apply_rate": "9.5", "partition.size_bytes": "10", "partition.diverged": "true",
 		"group.name": "'group'", "group.labels.a": "'b'", "group.size": "12", "group.available": "13", "group.zones.z": "14", "group.zones.other": "0",
-		"task.name": "'backup'", "task.kind": "'backup'", "task.holder": "'holder'", "task.held_for": "duration('15s')", "task.labels.c": "'d'", "now": "timestamp(11)",
+		"task.name": "'backup'", "task.kind": "'backup'", "task.holder": "'holder'", "task.held_for": "duration('15s')", "task.labels.c": "'d'", "task.failures": "16", "now": "timestamp(11)",
 	} {
 		p, problems := s.compiler.Read([]byte(fmt.Sprintf("{\"policy\": \"p\", \"task\": \"backup\", \"require\": [\"%s == %s\"]}", name, want)))
 		if problems != nil {

@@ -68,7 +68,7 @@ func (in *Input) couldBe(best bool) *Input {
 	out := in.Clone()
 	for i := range out.Candidates {
 		c := &out.Candidates[i]
-		c.Node.Status, c.Node.HeartbeatAge = Available, 0
+		c.Node.Status, c.Node.HeartbeatAge, c.Node.Failures = Available, 0, Failures{}
 		if in.Task.Name == TaskCopy {
 			c.Partition = nil
 		}

@@ -72,6 +72,7 @@ func Variables() []Variable {
 		{"task.holder", text, "who holds it, or ''; of several the candidate if it is one, else the first", nil},
 		{"task.held_for", span, "for how long", nil},
 		{"task.labels", labels, "likewise", nil},
+		{"task.failures", integer, "how often it has [recently failed](#tasks-that-fail) on the candidate", nil},
 		{"now", kind(lang.KTimestamp), "in UTC", nil},
 	}
 }
@@ -157,8 +158,8 @@ func (s *scopes) group(g *Group) value.Value {
 	return s.object(slotGroup, value.OfString(g.Name), textMap(g.Labels), value.OfInt(g.Size), value.OfInt(g.Available), zones)
 }
 
-func (s *scopes) task(t *Task, h Holder) value.Value {
-	return s.object(slotTask, value.OfString(t.Name), value.OfString(KindOf(t.Name)), value.OfString(h.Node), span(h.Held), textMap(t.Labels))
+func (s *scopes) task(t *Task, h Holder, failures int64) value.Value {
+	return s.object(slotTask, value.OfString(t.Name), value.OfString(KindOf(t.Name)), value.OfString(h.Node), span(h.Held), textMap(t.Labels), value.OfInt(failures))
 }
 
 func instant(t time.Time) value.Value {

@@ -13,7 +13,7 @@ const (
 	DefaultPolicy = "default"
 
 	// SubscriberPolicy applies to backup and verify, to spare the primary that work. It prefers a
-	// subscriber, which keeps the task if it becomes primary. Any user's policy precedes it.
+	// subscriber, which passes the task on if it becomes primary. Any user's policy precedes it.
 	SubscriberPolicy = "default-subscriber"
 )
 
@@ -22,7 +22,7 @@ func builtinName(name string) bool { return name == DefaultPolicy || name == Sub
 // builtins returns the documents of the built-in policies.
 func builtins() []*Document {
 	return []*Document{
-		{Name: SubscriberPolicy, Task: "backup", Prefer: []Preference{{"partition.role == 'subscriber'", 1}}, Margin: 2, Count: 1, Enabled: true},
+		{Name: SubscriberPolicy, Task: "backup", Prefer: []Preference{{"partition.role == 'subscriber'", 1}}, Count: 1, Enabled: true},
 		{Name: DefaultPolicy, Task: "*", Count: 1, Enabled: true},
 	}
 }

@@ -59,6 +59,8 @@ type Node struct {
 	Tasks, Primaries, Partitions int64 // of all groups
 
 	Dedicated string // the only group that may have copies here; empty: any group
+
+	Failures Failures // of the task to decide on
 }
 
 // Partition is the state of a group's copy on a node.

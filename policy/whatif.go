@@ -86,7 +86,7 @@ func (c *Compiler) ReadQuestion(src []byte) (*Question, []Problem) {
 	top, q := tree.Root(root, &ps), &Question{}
 	if top.Object([]string{"group", "task"}, "nodes", "policy", "now") {
 		q.Group, _ = top.Field("group").Text()
-		q.Task = readTask(top.Field("task"))
+		q.Task = readPossibleTask(top.Field("task"))
 		if f := top.Field("nodes"); f.Here() {
 			q.Nodes = readOverrides(f)
 		}
@@ -95,7 +95,7 @@ func (c *Compiler) ReadQuestion(src []byte) (*Question, []Problem) {
 		}
 	}
 	if f := top.Field("policy"); f.Here() {
-		d := readDocument(f)
+		d := readDocument(f, readPossibleTask)
 		if !ps.None() {
 			return nil, ps.List()
 		}

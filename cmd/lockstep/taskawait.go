@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,28 +39,32 @@ func awaitHolder(ctx context.Context, cl *client.Client, t *client.Task, done st
 // holderAnswers is how long a new holder has to say what it makes of its task.
 const holderAnswers = 3 * time.Second
 
-// taken waits a moment for what the holder of a task makes of it: the node's
-// configuration may not allow what it wants done.
+// taken waits a moment for a holder that accepts the task. If a node's configuration doesn't
+// allow it, the task moves on, so a refusal is final only if it lasts.
 func taken(ctx context.Context, cl *client.Client, t *client.Task) (*client.Task, error) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	limit := time.After(holderAnswers)
+	var refusal error
 	for len(t.Run) > 0 || t.Webhook != "" {
 		if e := t.Execution; e != nil && e.Phase == "refused" {
-			return nil, &exitError{exitRefused, fmt.Errorf("the task is defined, and %s, which holds it, does not do it: %s", t.Holder, e.Detail)}
+			refusal = &exitError{exitRefused, fmt.Errorf("the task is defined, and %s, which holds it, does not do it: %s", t.Holder, e.Detail)}
 		} else if e != nil && e.Phase != "" {
 			return t, nil
 		}
 		select {
 		case <-tick.C:
 		case <-limit:
-			return t, nil
+			return t, refusal
 		case <-ctx.Done():
-			return t, nil
+			return t, refusal
 		}
 		next, err := cl.Task(ctx, t.Group, t.Task)
 		if err != nil {
-			return nil, err
+			return nil, cmp.Or(refusal, err)
+		}
+		if next.Epoch != t.Epoch {
+			limit = time.After(holderAnswers)
 		}
 		t = next
 	}

@@ -39,9 +39,23 @@ func (n *Node) placementInput(group, task string) (policy.Input, error) {
 		in.Holders = presentPrimary(in)
 	}
 	if row, ok := cat.task(task); ok && row.group == group {
-		in.Task.Labels = row.definition.Labels
+		n.taskToPlace(cat, row).Into(in)
 	}
 	return *in, nil
+}
+
+// taskToPlace returns an application's task with the failures that the nodes report.
+func (n *Node) taskToPlace(cat *catalog, t taskRow) placement.Task {
+	out := placement.Task{Name: t.name, Labels: t.definition.Labels, Failures: map[string]policy.Failures{}}
+	for _, p := range cat.copies(t.group) {
+		r, _ := n.glance(p.node)
+		for _, f := range r.Failures {
+			if f.Task == t.name && f.Version == t.version {
+				out.Failures[cat.nodeName(p.node)] = policy.Failures{Count: int64(f.Count), Unable: f.Unable}
+			}
+		}
+	}
+	return out
 }
 
 // presentPrimary is the leader as the holder of primary, since it is recorded as such.

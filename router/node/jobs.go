@@ -172,6 +172,12 @@ func (n *Node) beginRun(ctx context.Context, group, name string) (router.TaskRun
 		return router.TaskRun{}, err
 	}
 	cat := n.catalog.Load()
+	// Just after a handover the new primary still holds the task, although it is about to move.
+	if in, err := n.placementInput(group, name); err == nil && !slices.ContainsFunc(s.Runs, func(r jobs.Run) bool { return r.Status == jobs.Running }) {
+		if leader := presentPrimary(&in); len(leader) > 0 && leader[0].Node == s.Holder {
+			s.Holder = n.policySet().Decide(&in).Choice()
+		}
+	}
 	var order []txlog.NodeID
 	if row, ok := cat.named(s.Holder); ok {
 		order = append(order, row.id)

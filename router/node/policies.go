@@ -102,7 +102,7 @@ func (p *policies) known(row policyRow) *compiled {
 
 // compilePolicy compiles a stored document.
 func (n *Node) compilePolicy(row policyRow) *compiled {
-	got, problems := n.policies.compiler.Read([]byte(row.document))
+	got, problems := n.policies.compiler.ReadStored([]byte(row.document))
 	switch {
 	case len(problems) > 0:
 		n.cfg.Log.Error("a policy can't be understood by this program, and is left out", "policy", row.name, "reason", problems[0].String())

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
 	"lockstep/policy"
@@ -95,6 +96,9 @@ func (n *Node) PutPolicy(ctx context.Context, put router.PolicyPut) (router.Poli
 	cat := n.catalog.Load()
 	if cat.version < policyCatalog {
 		return result, &router.Problem{Code: "unavailable", Detail: "the cluster's catalog is still that of an earlier program, which has no policies: it takes them when all nodes run this one"}
+	}
+	if p.ReadsFailures() && n.format() == engine.FirstFormat {
+		return result, &router.Problem{Code: "invalid", Detail: "task.failures needs format 2, because older nodes would ignore the policy: upgrade all nodes and raise the cluster's format"}
 	}
 	row, there := cat.policy(put.Name)
 	same := there && row.document == string(doc)

@@ -15,6 +15,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/router"
 	"lockstep/router/measure"
+	"lockstep/router/tasks"
 	"lockstep/txlog"
 )
 
@@ -39,6 +40,8 @@ type nodeReport struct {
 	Certificate *router.CertificateStatus `json:"certificate,omitempty"`
 	// Holds are the tasks that it holds, by the logs of its copies: group/slot.
 	Holds []string `json:"holds,omitempty"`
+	// Failures are the tasks that have recently failed on it, including those that have moved away.
+	Failures []tasks.Failure `json:"failures,omitempty"`
 	// Failing are those of them that it can't do.
 	Failing []router.TaskFailure  `json:"failing,omitempty"`
 	Groups  map[string]copyReport `json:"groups"`
@@ -282,7 +285,7 @@ func (n *Node) report() nodeReport {
 		r.Groups[group] = copyReport{Replica: replica, Witness: true}
 	}
 	slices.Sort(r.Holds) // copies come in no order
-	r.Failing = n.failingTasks()
+	r.Failing, r.Failures = n.failingTasks(), n.recentFailures()
 	for group, b := range n.allRebuilds() {
 		r.Groups[group] = copyReport{Replica: b.evidence.Replica, Diverged: n.divergence(b.evidence)}
 	}

@@ -101,7 +101,7 @@ func (n *Node) supervise(c *copyOf) {
 	if t, ok := tasks.Find(primaryTask); ok && t.Holder == uint64(n.id) {
 		leader.Since = time.UnixMilli(t.SinceMillis)
 	}
-	plan := placement.Make(n.policySet(), in, leader, groupTasks(cat, c.name), held)
+	plan := placement.Make(n.policySet(), in, leader, n.groupTasks(cat, c.name), held)
 	for _, f := range plan.Failed {
 		n.policies.count(f.Policy, c.name, f.Task, f.Expressions)
 	}
@@ -159,11 +159,11 @@ func (n *Node) leaseOver() time.Duration {
 }
 
 // groupTasks are the tasks that shall be held in a group, but primary.
-func groupTasks(cat *catalog, group string) []placement.Task {
+func (n *Node) groupTasks(cat *catalog, group string) []placement.Task {
 	out := []placement.Task{{Name: policy.TaskVerify}, {Name: policy.TaskBackup}}
 	for _, t := range cat.tasks {
 		if t.group == group && t.unreadable == nil {
-			out = append(out, placement.Task{Name: t.name, Labels: t.definition.Labels})
+			out = append(out, n.taskToPlace(cat, t))
 		}
 	}
 	return out

@@ -77,3 +77,14 @@ func (n *Node) failingTasks() (out []router.TaskFailure) {
 	}
 	return out
 }
+
+// recentFailures returns this node's failures, except those of deleted or changed tasks.
+func (n *Node) recentFailures() []tasks.Failure {
+	if n.runner == nil {
+		return nil
+	}
+	return slices.DeleteFunc(n.runner.Failures(), func(f tasks.Failure) bool {
+		t, ok := n.catalog.Load().task(f.Task)
+		return !ok || t.version != f.Version
+	})
+}

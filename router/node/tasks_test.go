@@ -255,7 +255,8 @@ func TestTheHolderDoesWhatATaskSays(t *testing.T) {
 		return nil
 	})
 	deliveries.Clear()
-	n2.assign("sweep", n2, entry.ReasonNormal)
+	// Without a policy the task would leave the node that may not call the webhook.
+	n2.must("PUT", "/v1/policies/second", `{"policy": "second", "task": "sweep", "require": ["node.name == 'n2'"]}`)
 	eventually(t, told("released"))
 	eventually(t, func() error {
 		if s := n3.task("/v1/tasks/sweep"); s.Execution == nil || s.Execution.Phase != tasks.PhaseRefused || !strings.Contains(s.Execution.Detail, "tasks.webhook_hosts") {

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,8 +11,22 @@ import (
 
 // Task is a task that nodes should hold.
 type Task struct {
-	Name   string
-	Labels map[string]string
+	Name     string
+	Labels   map[string]string
+	Failures map[string]policy.Failures // by node
+}
+
+// Into makes this the task that an input asks about. It leaves the former candidates unchanged.
+func (t Task) Into(in *policy.Input) {
+	in.Task = policy.Task{Name: t.Name, Labels: t.Labels}
+	if len(t.Failures) == 0 {
+		return
+	}
+	in.Candidates = slices.Clone(in.Candidates)
+	for i := range in.Candidates {
+		n := &in.Candidates[i].Node
+		n.Failures = t.Failures[n.Name]
+	}
 }
 
 // Held is a slot of a task, as the group's log has it.
@@ -82,7 +97,8 @@ func (p *Plan) note(in *policy.Input, d *policy.Decision) {
 // place adds the changes for one task.
 func (p *Plan) place(set *policy.Set, in *policy.Input, t Task, held []Held) {
 	ask := *in
-	ask.Task, ask.Holders = policy.Task{Name: t.Name, Labels: t.Labels}, Holders(in.Now, t.Name, held)
+	t.Into(&ask)
+	ask.Holders = Holders(in.Now, t.Name, held)
 	d := set.Decide(&ask)
 	p.note(&ask, d)
 	for i, s := range d.Slots {

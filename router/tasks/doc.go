@@ -34,7 +34,8 @@
 //
 // A command is started with its reason, epoch, labels and payload in the
 // environment. It is stopped with SIGTERM, and after a time with SIGKILL. One that
-// ends is started again after a pause that doubles.
+// ends is started again after a pause that doubles. The node reports recent
+// failures (failures.go), so that policies can move the task.
 //
 // # Webhooks
 //

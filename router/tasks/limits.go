@@ -65,6 +65,13 @@ const (
 	// failing is how many failures in a row are told of as a trouble: one or two may
 	// pass.
 	failing = 3
+	// failuresKept is how long a node is avoided after a task has failed there. A policy that prefers
+	// the node then sends the task back, so this is also the time between such attempts.
+	failuresKept = 10 * time.Minute
+	// maxReportedFailures, failureLines and failureBytes (per line) limit the failures in a heartbeat.
+	maxReportedFailures = 256
+	failureLines        = 5
+	failureBytes        = 300
 	// webhookTime is how long a webhook may take to answer: what GitHub gives.
 	webhookTime = 10 * time.Second
 	// maxAnswerBytes of a webhook's answer or a health check's are looked at.

@@ -108,12 +108,14 @@ type Machine struct {
 	reached map[string]time.Time // by group: when a majority was known to be in reach
 	last    uint64               // number of the last run or call
 	effects []Effect
+
+	failures map[Key]*failureRecord // by task, not by slot
 }
 
 // NewMachine makes one. refuse tells why this node can't do what a task says; nil:
 // it can.
 func NewMachine(times Times, refuse func(*Definition) error) *Machine {
-	return &Machine{times: times.withDefaults(), refuse: refuse, slots: map[Key]*slot{}, reached: map[string]time.Time{}}
+	return &Machine{times: times.withDefaults(), refuse: refuse, slots: map[Key]*slot{}, reached: map[string]time.Time{}, failures: map[Key]*failureRecord{}}
 }
 
 func (t Times) withDefaults() Times {
@@ -278,6 +280,7 @@ func (m *Machine) settle(now time.Time) {
 			delete(m.slots, s.key)
 		}
 	}
+	m.forgetFailures(now)
 }
 
 // leased tells whether a majority of a group was in reach a moment ago.

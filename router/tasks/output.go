@@ -13,6 +13,8 @@ import (
 type Line struct {
 	Time time.Time `json:"time"`
 	Text string    `json:"text"`
+
+	note bool // written by the node, not by the command
 }
 
 // output keeps the last lines of a command, over its restarts.
@@ -67,6 +69,7 @@ func (o *output) note(text string) {
 		o.end()
 	}
 	o.add(text)
+	o.lines[len(o.lines)-1].note = true
 }
 
 func (o *output) add(text string) {
@@ -85,7 +88,7 @@ func (o *output) last() []Line {
 	defer o.mu.Unlock()
 	var out []Line
 	if o.more {
-		out = append(out, Line{Time: o.lines[0].Time, Text: "(earlier lines are not kept)"})
+		out = append(out, Line{Time: o.lines[0].Time, Text: "(earlier lines are not kept)", note: true})
 	}
 	out = append(out, o.lines...)
 	if len(o.part) > 0 {

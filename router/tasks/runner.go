@@ -45,11 +45,12 @@ type Runner struct {
 	asking   map[string]bool
 	stopping bool // nothing is held any more, whatever Hold says
 
-	mu      sync.Mutex
-	states  []State
-	runs    map[uint64]*kept
-	outputs map[Key]*output
-	changed chan struct{} // closed and made anew with every change of states
+	mu       sync.Mutex
+	states   []State
+	failures []failureRecord
+	runs     map[uint64]*kept
+	outputs  map[Key]*output
+	changed  chan struct{} // closed and made anew with every change of states
 
 	ctx    context.Context // ends when the runner is to do nothing more
 	cancel context.CancelFunc
@@ -203,8 +204,11 @@ func (r *Runner) loop() {
 // wait is how long nothing is due.
 func (r *Runner) wait(now time.Time) time.Duration {
 	wait := time.Hour
+	if len(r.machine.failures) > 0 {
+		wait = time.Second // they expire
+	}
 	if next := r.machine.Next(now); !next.IsZero() {
-		wait = next.Sub(now)
+		wait = min(wait, next.Sub(now))
 	}
 	for _, group := range r.machine.Groups() {
 		if !r.asking[group] {
@@ -241,6 +245,7 @@ func (r *Runner) publish() {
 	states := r.machine.States()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.failures = r.machine.recentFailures()
 	if !sameStates(states, r.states) {
 		r.states = states
 		close(r.changed)

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -36,6 +37,9 @@ type run struct {
 	unwell  int       // checks in a row that failed
 }
 
+// unhealthy is why a command is stopped after its health checks have failed.
+const unhealthy = "it is not healthy"
+
 // assigned begins anew: another epoch, or another definition.
 func (s *slot) assigned(now time.Time) {
 	s.restarts, s.failures, s.finished = 0, 0, false
@@ -60,6 +64,7 @@ func (m *Machine) settleRun(now time.Time, s *slot) {
 	case w == nil:
 	case m.refuse(w.Definition) != nil:
 		s.enter(now, PhaseRefused, m.refuse(w.Definition).Error())
+		m.failed(now, w, s.detail, true)
 	case !w.acts():
 		s.enter(now, PhaseWatched, "")
 	case len(w.Definition.Run) == 0: // a webhook
@@ -120,7 +125,7 @@ func (m *Machine) mustEnd(now time.Time, s *slot) (why string, grace time.Durati
 	case !m.leased(now, s.key.Group):
 		return "no majority of the group can be reached from this node", min(grace, m.times.LeaseStop)
 	case r.held.Definition.Health != nil && r.unwell >= r.held.Definition.Health.failures():
-		return "it is not healthy", grace
+		return unhealthy, grace
 	}
 	return "", 0
 }
@@ -137,8 +142,16 @@ func (m *Machine) ended(now time.Time, s *slot, how string) {
 		return
 	}
 	own := r.ending == ""
-	if own && !r.held.Definition.restarts(how != "") {
-		s.finished = true
+	s.finished = own && !r.held.Definition.restarts(how != "")
+	switch {
+	case strings.HasPrefix(how, notStarted):
+		m.failed(now, &r.held, how, true)
+	case r.ending == unhealthy:
+		m.failed(now, &r.held, unhealthy, false)
+	case own && how != "" && !s.finished: // moving a finished command would run it again
+		m.failed(now, &r.held, how, false)
+	}
+	if s.finished {
 		return
 	}
 	s.restarts++

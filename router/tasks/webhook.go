@@ -90,6 +90,9 @@ func (m *Machine) called(now time.Time, s *slot, how string) {
 		h.failures++
 		h.notUntil = now.Add(m.pause(h.failures))
 		s.detail = how
+		if event == EventAssigned && h.told.same(s.wanted) {
+			m.failed(now, h.told, how, false)
+		}
 	case event == EventReleased:
 		s.hook = hook{}
 	default:
