@@ -1291,6 +1291,7 @@ components:
         what: {type: string}
         affects: {type: string}
         do: {type: string}
+        output: {type: string, description: 'The last lines of a failed task, if the caller may read its logs'}
     SchemaChange:
       type: object
       description: 'A schema change under way: users do not see it yet.'

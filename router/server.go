@@ -270,6 +270,7 @@ func (s *Server) serveRoute(rq *request) *Problem {
 	case routeStatus:
 		status := s.cfg.Cluster.Status()
 		status.Groups = s.sees(rq, status.Groups)
+		hideOutput(rq, status.Troubles)
 		return s.answerDocument(rq, fasthttp.StatusOK, status)
 	case routeGroups:
 		return s.groups(rq)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"lockstep/router/tasks"
 )
 
 // NodeFacts are what a node says of itself, and what is wished of it.
@@ -35,6 +37,8 @@ type NodeFacts struct {
 	Holds []string `json:"holds,omitempty"`
 	// Failing are those of them that it can't do, some of them where there are many.
 	Failing []TaskFailure `json:"failing,omitempty"`
+	// Failures are the tasks that have recently failed on it. They are shown as troubles.
+	Failures []tasks.Failure `json:"-"`
 	// Certificate is by which others know the node; nil where there is no TLS.
 	Certificate *CertificateStatus `json:"certificate,omitempty"`
 }
@@ -111,6 +115,7 @@ type Trouble struct {
 	What     string `json:"what"`
 	Affects  string `json:"affects,omitempty"`
 	Do       string `json:"do,omitempty"`
+	Output   string `json:"output,omitempty"` // last lines of a failed task
 }
 
 // Severities of a Trouble.
@@ -315,15 +320,7 @@ func nodeTroubles(n *NodeStatus, s *ClusterStatus) (out []Trouble) {
 	case "drained":
 		add(Notice, why, "it is given no tasks", "stop it, remove it, or take it back with lockstep node undrain "+n.Name)
 	}
-	for _, f := range n.Failing {
-		if f.Refused {
-			add(Warning, fmt.Sprintf("%s holds the task %s of %s, and does not do it: %s", n.Name, f.Task, f.Group, f.Why), "what it does is not done",
-				fmt.Sprintf("allow it there, or define it otherwise: lockstep task get %s shows what it is", f.Task))
-			continue
-		}
-		add(Warning, fmt.Sprintf("the task %s of %s fails on %s, %d times in a row: %s", f.Task, f.Group, n.Name, f.Times, f.Why), "what it does is not done; it is tried again, once a minute in the end",
-			fmt.Sprintf("lockstep task logs %s shows what it wrote last; mend that, or define it otherwise", f.Task))
-	}
+	out = append(out, failedTaskTroubles(n)...)
 	if c := n.Certificate; c != nil && c.Rejected != "" {
 		add(Warning, fmt.Sprintf("%s rejects its certificate files: %s", n.Name, c.Rejected), "it keeps using the previous certificates and revocation lists, and can't start again if it stops",
 			"correct the files, or put the previous ones back; the node reads them every second")

@@ -117,6 +117,13 @@ func troubles(w io.Writer, s *client.Status) error {
 				return err
 			}
 		}
+		label := "Output:"
+		for line := range strings.Lines(t.Output) {
+			if _, err := fmt.Fprintf(w, "  %-8s %s\n", label, plain(strings.TrimSuffix(line, "\n"))); err != nil {
+				return err
+			}
+			label = ""
+		}
 	}
 	return nil
 }

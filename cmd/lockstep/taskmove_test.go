@@ -38,8 +38,9 @@ func TestTasksLeaveTheWrongNodes(t *testing.T) {
 	must(t, "task", "apply", "picky", "--group", "bank", "--", "picky")
 	shows("the task failed there", "task", "get", "picky")
 	shows("state running\nholder n3", "task", "get", "picky")
+	shows("Output: no license for n", "status")
 
-	// The holder of backup is one of these two, and becomes the primary.
+	// At least one of these handovers goes to the holder of backup.
 	for _, primary := range []string{"n1", "n2", "n1"} {
 		must(t, "group", "handover", "bank", "--to", primary)
 		wait.Until(t, "a backup runs on a subscriber", func() (string, bool) {

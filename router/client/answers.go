@@ -128,6 +128,7 @@ type Trouble struct {
 	What     string `json:"what"`
 	Affects  string `json:"affects"`
 	Do       string `json:"do"`
+	Output   string `json:"output,omitempty"` // last lines of a failed task; only for operators
 }
 
 // AcceptsWrites reports whether the group accepts updates at present.

@@ -67,6 +67,7 @@ func (n *Node) nodeStatus(row nodeRow, states map[string]supervision.Status) rou
 		return s
 	}
 	s.Version, s.UptimeSeconds, s.Holds, s.Failing = r.Version, r.UptimeSeconds, r.Holds, r.Failing
+	s.Failures = r.Failures
 	s.Certificate = r.Certificate
 	s.CPU, s.MemoryFree, s.DiskFree, s.DiskLow = &r.CPU, &r.MemoryFree, &r.DiskFree, r.DiskLow
 	if r.Status == "draining" && s.Status == string(supervision.Available) {

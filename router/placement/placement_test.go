@@ -116,7 +116,7 @@ func TestFigure7(t *testing.T) {
 	s.expect(t, "n1 is silent", s.look(300*time.Millisecond, "backup", "sweep"), "")
 	s.at("n1").Node.Status = policy.Unavailable
 	s.at("n1").Partition.Status = policy.Unavailable
-	s.expect(t, "n1 is gone", s.look(600*time.Millisecond, "backup", "sweep"), `sweep to "n2", recovery`)
+	s.expect(t, "n1 is gone", s.look(600*time.Millisecond, "backup", "sweep"), `backup to "n3", normal; sweep to "n2", recovery`)
 	s.add("n4")
 	s.at("n4").Partition.Role = policy.RoleJoining
 	s.expect(t, "n4 joins", s.look(time.Minute, "backup", "sweep"), "")

@@ -1,0 +1,72 @@
+package router
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/router/callers"
+	"lockstep/router/tasks"
+)
+
+// failedTaskTroubles describes the tasks that fail on a node, or have left it because they did.
+func failedTaskTroubles(n *NodeStatus) (out []Trouble) {
+	rest := slices.Clone(n.Failures)
+	for _, f := range n.Failing {
+		t := failingTrouble(n.Name, f)
+		if i := slices.IndexFunc(rest, func(x tasks.Failure) bool { return x.Group == f.Group && x.Task == tasks.SlotOf(f.Task) }); i >= 0 {
+			t.Output = strings.Join(rest[i].Output, "\n")
+			rest = slices.Delete(rest, i, i+1)
+		}
+		out = append(out, t)
+	}
+	for _, f := range rest {
+		if f.Serious() {
+			out = append(out, failedTrouble(n, f))
+		}
+	}
+	return out
+}
+
+func failingTrouble(node string, f TaskFailure) Trouble {
+	t := Trouble{Severity: Warning, Node: node, Group: f.Group}
+	if f.Refused {
+		t.What = fmt.Sprintf("%s holds the task %s of %s, and does not do it: %s", node, f.Task, f.Group, f.Why)
+		t.Affects = "what it does is not done"
+		t.Do = fmt.Sprintf("allow it there, or define it otherwise: lockstep task get %s shows what it is", f.Task)
+		return t
+	}
+	t.What = fmt.Sprintf("the task %s of %s fails on %s, %d times in a row: %s", f.Task, f.Group, node, f.Times, f.Why)
+	t.Affects = "what it does is not done; it is tried again, once a minute in the end"
+	t.Do = fmt.Sprintf("lockstep task logs %s shows what it wrote last; mend that, or define it otherwise", f.Task)
+	return t
+}
+
+func failedTrouble(n *NodeStatus, f tasks.Failure) Trouble {
+	t := Trouble{
+		Severity: Notice, Node: n.Name, Group: f.Group, Output: strings.Join(f.Output, "\n"),
+		What:    fmt.Sprintf("the task %s of %s failed %d times on %s: %s", f.Task, f.Group, f.Count, n.Name, f.Why),
+		Affects: "the task avoids this node for ten minutes, if another can run it",
+		Do:      fmt.Sprintf("fix the cause on %s; lockstep task get %s shows the task's holder", n.Name, f.Task),
+	}
+	if f.Unable {
+		t.What = fmt.Sprintf("%s can't run the task %s of %s: %s", n.Name, f.Task, f.Group, f.Why)
+	}
+	if slices.ContainsFunc(n.Holds, func(slot string) bool { return tasks.SlotOf(slot) == f.Group+"/"+f.Task }) {
+		t.Severity = Warning
+	}
+	return t
+}
+
+// hideOutput removes the output of tasks whose logs the caller may not read. Output may contain
+// secrets, and status needs only the right to view.
+func hideOutput(rq *request, troubles []Trouble) {
+	if rq.directory == nil || !rq.directory.On {
+		return
+	}
+	for i := range troubles {
+		if !rq.caller.May(callers.Operate, troubles[i].Group) {
+			troubles[i].Output = ""
+		}
+	}
+}
