@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/policy"
 	"lockstep/router/client"
 )
 
@@ -20,17 +21,19 @@ func (a *app) groupHandover() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "handover GROUP --to NODE",
 		Aliases: []string{"primary", "transfer-primary"},
-		Short:   "Make another copy the group's primary, by plan",
-		Long: `Make the copy on NODE the group's primary and wait until it is. The present primary lets
-it catch up, finishes what is under way, and has it elected; requests wait meanwhile, some
-milliseconds, and none is refused. A node that can't lead is refused with the reason.
-Asking for what is so already changes nothing. Where a policy prefers another node, the
-group goes back to that one: change the policy instead.`,
+		Short:   "Make another copy the group's primary",
+		Long: `Make the copy on NODE the group's primary and wait until it is. The current primary lets
+it catch up, finishes running requests, and has it elected. New requests wait for a few
+milliseconds; none is refused. If NODE can't lead, the command fails with the reason.
+If NODE is already the primary, nothing changes.
+
+If a policy prefers another node, it moves the primary again, and the command warns you.
+Change the policy to keep the primary on NODE.`,
 		Example: `  lockstep group handover bank --to n2`,
 		Args:    cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			if to == "" {
-				return usagef("--to: name the node whose copy shall be primary")
+				return usagef("--to: name the node that should become the primary")
 			}
 			cl, err := conn.client()
 			if err != nil {
@@ -45,28 +48,53 @@ group goes back to that one: change the policy instead.`,
 			if err != nil {
 				return err
 			}
-			a.tellWhoWantsIt(ctx, cl, h)
+			a.warnOfReversal(ctx, cl, h)
 			return a.show(form, h.Raw, func(w io.Writer) error { return handoverTable(w, h) })
 		}),
 	}
 	conn.flags(c)
 	form.flag(c)
-	c.Flags().StringVar(&to, "to", "", "the `NODE` whose copy shall be primary")
+	c.Flags().StringVar(&to, "to", "", "the `NODE` that should become the primary")
 	return c
 }
 
-// tellWhoWantsIt warns where a policy will undo a handover.
-func (a *app) tellWhoWantsIt(ctx context.Context, cl *client.Client, h *client.Handover) {
+// warnOfReversal warns if a policy will undo a handover.
+func (a *app) warnOfReversal(ctx context.Context, cl *client.Client, h *client.Handover) {
 	question, err := json.Marshal(map[string]string{"group": h.Group, "task": "primary"})
 	if err != nil {
 		return
 	}
 	doc, err := cl.Explain(ctx, question)
-	var wants struct{ Choice, Policy string }
-	if err != nil || json.Unmarshal(doc, &wants) != nil || wants.Choice == "" || wants.Choice == h.Primary {
-		return // it is only advice
+	var e policy.Explanation
+	if err == nil {
+		err = json.Unmarshal(doc, &e)
 	}
-	fmt.Fprintf(a.err, "warning: the policy %s wants %s as the primary, and the group goes back to it: lockstep policy explain primary --group %s tells why\n", wants.Policy, wants.Choice, h.Group)
+	if err != nil {
+		fmt.Fprintf(a.err, "warning: can't check whether a policy will move the primary again: %v\n", err)
+		return
+	}
+	if when := reversal(&e, h.Primary); when != "" {
+		fmt.Fprintf(a.err, "warning: the policy %s will move the primary to %s %s. Change the policy to keep it on %s; see lockstep policy explain primary --group %s\n",
+			e.Policy, e.Best, when, h.Primary, h.Group)
+	}
+}
+
+// reversal returns when the policy takes the task from a node; empty: it doesn't. The policy's
+// choice doesn't show that, because it is the new holder until the hold time has passed.
+func reversal(e *policy.Explanation, node string) string {
+	byName := map[string]policy.CandidateExplanation{}
+	for _, c := range e.Candidates {
+		byName[c.Node] = c
+	}
+	const rounding = 1e-9
+	lead := byName[e.Best].Score - byName[node].Score
+	switch {
+	case e.Best == "", byName[node].Eligible && (lead <= 0 || lead+rounding < e.Margin):
+		return ""
+	case byName[node].Eligible && e.Hold != "":
+		return "after its hold time of " + e.Hold
+	}
+	return "within seconds"
 }
 
 func handoverTable(w io.Writer, h *client.Handover) error {
