@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,24 +21,27 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// The web console in a real browser, before a real cluster (interface.md: /console/).
+// The web console in a real browser, with a real cluster.
 
 var consoleShots = flag.String("console.shots", "", "a `folder` for pictures of the console's pages")
 
-// consoleAudit finds what somebody can't read or reach: see the file.
+// consoleAudit finds accessibility problems.
 //
 //go:embed testdata/console/audit.js
 var consoleAudit string
 
-// consoleToken is what the cluster wants to see in this test.
-const consoleToken = "s3cret"
+// Tokens that the gate knows.
+const (
+	consoleToken       = "s3cret"
+	tokenWithoutRights = "powerless"
+)
 
 // viewer is a browser that looks at the console.
 type viewer struct {
 	t    *testing.T
 	ctx  context.Context
 	mu   sync.Mutex
-	said []string // all that the browser's console has been told
+	said []string // all messages of the browser's console
 }
 
 // look opens a browser that ends with the test; false: there is none on this machine.
@@ -53,7 +55,7 @@ func look(t *testing.T) (*viewer, bool) {
 		ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
 		t.Cleanup(cancel)
 		ctx, stop := chromedp.NewExecAllocator(ctx, append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path),
-			// It asks nobody but the cluster, whatever it would like to look up or update by itself.
+			// The browser may contact only the cluster.
 			chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 			chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-quic", true))...)
 		t.Cleanup(stop)
@@ -79,8 +81,7 @@ func (v *viewer) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// load opens the console, and again where it doesn't come, as the page itself advises: on a
-// busy machine a browser has broken off what it loaded.
+// load opens the console. It retries, because a browser on a busy machine may abort loading.
 func (v *viewer) load(address string) {
 	v.t.Helper()
 	for range 5 {
@@ -107,7 +108,7 @@ func (v *viewer) open(place string) {
 	}))
 }
 
-// waits is for what becomes true of the page.
+// waits waits until a JavaScript condition is true.
 func (v *viewer) waits(what, condition string) {
 	v.t.Helper()
 	v.do(what, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
@@ -122,21 +123,20 @@ func (v *viewer) sees(selector, text string) {
 	v.waits(fmt.Sprintf("%s with %q", selector, text), fmt.Sprintf("[...document.querySelectorAll(%q)].some(e => e.innerText.includes(%q))", selector, text))
 }
 
-// reaches waits until an element can be seen and used, gives it the focus, and does more
-// with it; all in one step of the page, for a live page may replace what was found before.
+// reaches waits until an element is usable, focuses it, and runs more code on it. That is one
+// step, because a redraw may replace the element.
 func (v *viewer) reaches(selector, more string) {
 	v.t.Helper()
 	v.waits("reach "+selector, fmt.Sprintf("(e => { if (!e?.checkVisibility() || e.disabled) return false; e.focus(); %s; return true })(document.querySelector(%q))", more, selector))
 }
 
-// press presses the first of what a selector names.
+// press clicks the first matching element.
 func (v *viewer) press(selector string) {
 	v.t.Helper()
 	v.reaches(selector, "e.click()")
 }
 
-// write puts a text in the place of what is in a field; an end of line at its end is the
-// key that sends it.
+// write replaces the text of a field. A final newline presses Enter.
 func (v *viewer) write(selector, text string) {
 	v.t.Helper()
 	v.reaches(selector, fmt.Sprintf("e.select(); document.execCommand('insertText', false, %q)", strings.TrimSuffix(text, "\n")))
@@ -148,6 +148,7 @@ func (v *viewer) write(selector, text string) {
 // audit looks at the page as it is, in both themes: names, roles, contrast.
 func (v *viewer) audit(name string) {
 	v.t.Helper()
+	v.equals(`document.body.innerText.match(/\[object \w+\]|\bundefined\b|\bNaN\b/)`, "null")
 	for _, theme := range []string{"light", "dark"} {
 		if _, err := chromedp.Call(v.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: theme}}}); err != nil {
 			v.t.Fatal(err)
@@ -172,8 +173,8 @@ func (v *viewer) audit(name string) {
 	}
 }
 
-// complaints listens to the browser's console from now on; what it gives ends that, and
-// tells what was said. Answers that are refusals are said there too: they are asked for.
+// complaints collects the messages of the browser's console until end is called. It leaves out
+// failed requests, which the test causes on purpose.
 func (v *viewer) complaints() (end func() []string) {
 	ctx, cancel := context.WithCancel(v.ctx)
 	console, heard := chromedp.Console(ctx), make(chan []string, 1)
@@ -198,25 +199,26 @@ func (v *viewer) complaints() (end func() []string) {
 	}
 }
 
-// gate stands before a node: it wants a token of the API's callers, and can be shut, as if
-// the node were gone.
-func gate(t *testing.T, node string) (address string, shut *atomic.Bool) {
-	shut = new(atomic.Bool)
+// gate is a proxy that requires a token for the API. It drops the connection if its node is down.
+func gate(t *testing.T, node string) (address string) {
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node})
+	forward.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case shut.Load():
-			panic(http.ErrAbortHandler)
+		case r.Header.Get("Authorization") == "Bearer "+tokenWithoutRights:
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusForbidden)
+			_, _ = w.Write([]byte(`{"status": 403, "code": "forbidden", "detail": "a role is needed"}`))
 		case strings.HasPrefix(r.URL.Path, "/v1/") && r.Header.Get("Authorization") != "Bearer "+consoleToken:
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusUnauthorized)
-			_, _ = w.Write([]byte(`{"title": "Who are you?", "status": 401, "code": "unauthenticated", "detail": "a token is needed"}`)) // the browser tells
+			_, _ = w.Write([]byte(`{"title": "Who are you?", "status": 401, "code": "unauthenticated", "detail": "a token is needed"}`))
 		default:
 			forward.ServeHTTP(w, r)
 		}
 	}))
 	t.Cleanup(server.Close)
-	return server.URL, shut
+	return server.URL
 }
 
 func TestTheConsoleInABrowser(t *testing.T) {
@@ -229,34 +231,34 @@ func TestTheConsoleInABrowser(t *testing.T) {
 	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 4)), "--nodes", "4", "--copies", "3")
 	must(t, "tx", "bank", "open", "id=alice", "owner=<img src=x onerror=alert(1)>", "balance:=9007199254740993", "--server", addresses(info))
 	must(t, "tx", "bank", "open", "id=bob", "owner=Bob", "balance:=100", "--server", addresses(info))
-	base, shut := gate(t, info.Nodes[0].HTTP)
+	base := gate(t, info.Nodes[0].HTTP)
 	complaints := v.complaints()
 
 	v.load(base + "/console/")
 	v.sees("dialog", "A token is needed")
-	v.write("#token", consoleToken+"\n")
+	v.consoleSignIn()
 	v.sees("h1", "All is well")
 	v.sees(".map", "primary")
-	v.sees("figure", "Transactions a second")
+	v.sees("figure", "Transactions per second")
 	v.sees(".events", "is primary of bank")
 	v.audit("overview")
 
 	v.consoleData()
+	v.consoleValues()
+	v.consolePreview()
 	v.consolePolicies()
+	v.consoleReversal(info)
 	v.consoleActions()
 	v.consoleBackups()
 	must(t, "token", "create", "Alice", "--role", "reader", "--server", addresses(info))
 	v.consoleAuditLog()
 	v.consoleInterface()
+	v.consoleRestart()
+	v.consoleKill(info)
 
 	for _, said := range complaints() {
 		t.Errorf("the browser's console: %s", said)
 	}
-
-	// At three in the morning the node that was looked at is the one that is gone.
-	shut.Store(true)
-	v.sees("#lost", "This node does not answer")
-	v.sees("#lost a", "n2")
 }
 
 // consoleData looks at a group's tables, asks, and runs transactions.
@@ -301,7 +303,7 @@ func (v *viewer) consoleData() {
 	v.audit("schema")
 }
 
-// consolePolicies writes a policy, wrong and right, and asks what would be.
+// consolePolicies applies an invalid and a valid policy, and previews a failure.
 func (v *viewer) consolePolicies() {
 	v.open("#/policies")
 	v.sees("p", "There are no policies yet")
@@ -312,7 +314,7 @@ func (v *viewer) consolePolicies() {
 	v.sees(".caret", "node.nam == 'n2'\n")
 	v.write("#policy", "policy: first\ntask: primary\nprefer:\n- {expr: \"node.name == 'n2'\", weight: 9}")
 	v.press("form button.main")
-	v.sees(".done", "It holds from now on")
+	v.sees(".done", "The policy is applied")
 	v.sees("section p", "Chosen: n2")
 	v.press("button[data-name=n2]")
 	v.sees("section td", "the node is unavailable")
@@ -323,14 +325,9 @@ func (v *viewer) consolePolicies() {
 	v.press("dialog button")
 }
 
-// consoleActions drains a node, hands over and moves a copy; each is asked first.
+// consoleActions moves a copy and drains a node.
 func (v *viewer) consoleActions() {
 	v.open("#/groups/bank")
-	v.press("button[data-do=handover]")
-	v.audit("handover")
-	v.press("dialog button.main")
-	v.sees("dialog .done", " primary") // perhaps it is already: policies move it as well
-	v.press("dialog button")
 	v.press("button[data-do=move][data-node=n1][data-free=n4]")
 	v.press("dialog button.main")
 	v.sees("dialog .done", "n4 has the copy, and n1 has none any more")
@@ -352,14 +349,15 @@ func (v *viewer) consoleActions() {
 // consoleBackups makes a backup, checks it, and asks how to restore it.
 func (v *viewer) consoleBackups() {
 	v.open("#/backups")
-	v.sees("p", "There is no backup of it")
+	v.sees(".card", "written by")
+	v.equals(texts("#of-bank .empty"), "No backups found.")
 	v.press("button[data-do=backup][data-group=bank]")
 	v.press("dialog button.main")
 	v.sees("dialog .done", "bank is backed up")
 	v.press("dialog button")
 	v.press("button[data-do=check]")
 	v.press("dialog button.main")
-	v.sees("dialog .done", "It is whole")
+	v.sees("dialog .done", "The backup is intact")
 	v.press("dialog button")
 	v.audit("backups")
 	v.phone("backups-phone")
@@ -369,7 +367,7 @@ func (v *viewer) consoleBackups() {
 	v.press("dialog button")
 }
 
-// consoleAuditLog finds who did what.
+// consoleAuditLog searches and exports the audit log.
 func (v *viewer) consoleAuditLog() {
 	v.open("#/audit")
 	v.sees("td", "Alice")

@@ -9,19 +9,18 @@ import (
 	"path"
 )
 
-// Policy is the Content-Security-Policy of every file: what is not from this node is
-// not loaded, nothing inline is run, and no text can become markup, for the scripts
-// can't make any (Trusted Types).
+// Policy is the Content-Security-Policy of every file. The page loads only from this node, runs
+// nothing inline, and can't turn text into markup (Trusted Types).
 const Policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// front is the file that the console's own address gives.
+// front is the file served at the console's own address.
 const front = "index.html"
 
 //go:embed page
 var page embed.FS
 
-// File is one file of the console, ready to be answered. It is not to be written to.
+// File is one file of the console, ready to be served. Don't modify it.
 type File struct {
 	Type string // the Content-Type
 	ETag string
@@ -31,7 +30,7 @@ type File struct {
 // Console has the files of the console.
 type Console struct{ files map[string]File }
 
-// New reads the files that are in the program.
+// New reads the embedded files.
 func New() (*Console, error) {
 	types := map[string]string{".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
 	entries, err := fs.ReadDir(page, "page")
@@ -46,7 +45,7 @@ func New() (*Console, error) {
 		}
 		kind, known := types[path.Ext(e.Name())]
 		if !known {
-			return nil, fmt.Errorf("console: %s is of no known type: add its Content-Type", e.Name())
+			return nil, fmt.Errorf("console: %s has an unknown type: add its Content-Type", e.Name())
 		}
 		sum := sha256.Sum256(body)
 		c.files[e.Name()] = File{Type: kind, ETag: `"` + hex.EncodeToString(sum[:8]) + `"`, Body: body}

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// The page and all that it names are there, and nothing of another place is named.
-func TestThePageIsWhole(t *testing.T) {
+// Every file that the page refers to is embedded.
+func TestThePageIsSelfContained(t *testing.T) {
 	c, err := New()
 	if err != nil {
 		t.Fatal(err)

@@ -1,37 +1,34 @@
 // Package console is the web console of a node: a page, a stylesheet and a few
 // scripts, embedded in the program, which the router serves below /console/.
 //
-// # One idea
+// # How it works
 //
-// The console is a client like any other. It shows and does only what the HTTP API
-// tells and takes (interface.md), with the token of whoever looks at it, so that no
-// server code of its own can know more, allow more, or be wrong in another way. The
-// files are the same for everybody and hold no data.
+// The console is an ordinary client of the HTTP API and uses its user's token. It has no server
+// code that could know or allow more. The files are the same for everybody and contain no data.
 //
-// # How it flows
+//	main.js       selects the page; polls the status every second and redraws
+//	api.js        requests, problem documents, signing in
+//	dom.js        creates elements and updates them in place
+//	exact.js      JSON with 64-bit integers
+//	recent.js     throughput, latency, lag and events of the last minutes
+//	charts.js     SVG charts
+//	overview.js   groups, nodes, partitions and tasks (the patent's FIG. 3)
+//	group.js      a group's copies and schema
+//	data.js       tables, queries, transactions
+//	policies.js   policies and the nodes that they choose
+//	backups.js    each group's backups
+//	audit.js      the audit log
+//	interface.js  the reference of the HTTP API
+//	actions.js    changes to the cluster, with confirmation and progress
 //
-//	main.js      which page is shown; asks for the status each second, and draws again
-//	api.js       requests, problem documents, the token where one is wanted
-//	dom.js       makes elements, and changes those that are there into those wanted
-//	recent.js    the last minutes: throughput, latency, lag and events
-//	charts.js    pictures of numbers, in SVG
-//	overview.js  network, groups, nodes, partitions and tasks (the patent's FIG. 3)
-//	group.js     a group: its copies and its schema; data.js: tables, queries, transactions
-//	policies.js  policies, and who would hold what
-//	backups.js   what there is of each group, and how to restore it
-//	audit.js     who did what, found and exported
-//	actions.js   what changes the cluster: asked first, then followed to its end
+// A redraw changes only what differs, so it keeps the focus, a selection and an open menu.
 //
-// A page is drawn anew from the status each time. What differs is changed in place, so
-// that the focus, a selection and an open menu stay where they are.
-//
-// The last minutes of throughput and lag come from what the nodes recorded of a group
-// (GET …/history), so that they are there when the page is opened after the fact. Latency
-// is that of transactions at the node that serves the page, from its metrics, while the
-// page is open.
+// Past throughput and lag come from a group's recorded history (GET …/history), so they are
+// available after an incident. Latency comes from the metrics of the node that serves the page,
+// and only while the page is open.
 //
 // # What it never does
 //
-// It loads nothing from elsewhere, and never makes markup of text: elements are made by
-// name, and text is put in as text. The Content-Security-Policy holds it to both.
+// It loads nothing from elsewhere and never turns text into markup; the Content-Security-Policy
+// enforces both. It never shows an old status as current, or missing data as an outage.
 package console

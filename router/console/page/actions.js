@@ -1,16 +1,16 @@
-// What changes the cluster: each is asked first, in words that say what will happen, and
-// followed until it is done. Buttons name theirs by data-do.
+// Actions that change the cluster. Each asks for confirmation and shows its progress.
+// A button names its action in data-do.
 
 import { call, path, Refused } from "./api.js";
 import { h, fill, refusal, plural, number, clock } from "./dom.js";
 
 const dialog = document.getElementById("dialog");
 const pause = ms => new Promise(done => setTimeout(done, ms));
-let work = 0; // a number for each dialog: what is followed ends with its own
+let work = 0; // counts dialogs, so that polling ends when its dialog closes
 
 const actions = {
   drain: ({ node }) => ask(`Drain ${node}?`, "Drain " + node, [
-    h("p", null, "Its primaries and tasks go to other nodes, without a request refused, and it is given none until it is taken back. Then it can be stopped."),
+    h("p", null, "Its primaries and tasks move to other nodes, and no request is refused. You can then stop it. It gets no tasks until you undrain it."),
     h("label", { class: "check" }, h("input", { type: "checkbox", name: "partitions" }), "Move its copies to other nodes as well"),
   ], async (tell, form) => {
     await call("POST", path("nodes", node, "drain") + "?wait=false", { body: { partitions: form.has("partitions") } });
@@ -20,67 +20,95 @@ const actions = {
     });
   }),
 
-  undrain: ({ node }) => ask(`Take ${node} back?`, "Take back", [h("p", null, "It may be given tasks again, as the policies choose.")], async () => {
+  undrain: ({ node }) => ask(`Undrain ${node}?`, "Undrain", [h("p", null, "Policies can then assign tasks to it again.")], async () => {
     await call("POST", path("nodes", node, "undrain"), { body: {} });
     return `${node} is in service.`;
   }),
 
-  handover: ({ group, node }) => ask(`Make ${node} primary of ${group}?`, "Hand over", [
-    h("p", null, "What is under way is finished first; what comes meanwhile waits some milliseconds. No request is refused."),
-  ], async () => {
-    const done = await call("POST", path("groups", group, "primary"), { body: { node } });
-    return done.changed ? `${node} is primary of ${group}. Requests waited ${Math.max(1, Math.round(done.pause_ms))} ms.` : `${node} was primary already.`;
-  }),
+  handover: ({ group, node }) => {
+    const warning = h("div", { role: "status", hidden: true });
+    const warn = async () => {
+      const found = await reversal(group, node);
+      fill(warning, found && h("p", { class: "warning" }, found));
+      warning.hidden = !found;
+    };
+    const warned = warn();
+    ask(`Make ${node} primary of ${group}?`, "Hand over", [
+      h("p", null, "Running requests finish first, and new ones wait for a few milliseconds. No request is refused."), warning,
+    ], async () => {
+      const done = await call("POST", path("groups", group, "primary"), { body: { node } });
+      await warned.then(warn); // scores can depend on which node is primary
+      return done.changed ? `${node} is primary of ${group}. Requests waited ${Math.max(1, Math.round(done.pause_ms))} ms.` : `${node} was already primary.`;
+    });
+  },
 
-  move: ({ group, node, free }) => place(group, free, `Move the copy of ${group} from ${node}`, "Move", `The copy on ${node} goes when the new one has all data and votes. Transactions go on meanwhile.`, node),
-  add: ({ group, free }) => place(group, free, `Add a copy of ${group}`, "Add", "The node gets all data, and then a vote. Transactions go on meanwhile."),
+  move: ({ group, node, free }) => place(group, free, `Move the copy of ${group} from ${node}`, "Move", `The copy on ${node} is removed when the new one has all data and a vote. Transactions continue.`, node),
+  add: ({ group, free }) => place(group, free, `Add a copy of ${group}`, "Add", "The node gets all data, and then a vote. Transactions continue."),
 
-  delete: ({ policy }) => ask(`Delete the policy ${policy}?`, "Delete", [h("p", null, "Tasks that it decided on are decided by the others, or stay where they are.")], async () => {
+  delete: ({ policy }) => ask(`Delete the policy ${policy}?`, "Delete", [h("p", null, "Other policies will place its tasks. If none applies, the tasks stay where they are.")], async () => {
     await call("DELETE", path("policies", policy));
     location.hash = "#/policies";
     return `The policy ${policy} is deleted.`;
   }),
 
-  backup: ({ group }) => ask(`Back up ${group} now?`, "Back up", [h("p", null, "The node that has the task does it, beside what else it does. The group goes on undisturbed.")], async tell => {
+  backup: ({ group }) => ask(`Back up ${group} now?`, "Back up", [h("p", null, "The node with the backup task creates it. Transactions continue.")], async tell => {
     const task = "/v1/tasks/backup", of = "?group=" + encodeURIComponent(group), run = await call("POST", `${task}/run${of}&wait=false`, { body: {} });
     return follow(tell, () => call("GET", task + of), ({ runs }) => {
       const now = runs?.find(r => r.id === run.id) ?? run;
-      if (now.status === "running") return { says: `${now.node} ` + (now.detail ? `is at it: ${now.detail}` : "has begun") };
-      if (now.status !== "done") throw new Refused({ title: "There is no backup", code: now.status, detail: now.detail }, 0);
-      return `${group} is backed up as it was at revision ${number(now.result.revision)}.`;
+      if (now.status === "running") return { says: `${now.node} ` + (now.detail ? `is working: ${now.detail}` : "has started") };
+      if (now.status !== "done") throw new Refused({ title: "The backup failed", code: now.status, detail: now.detail }, 0);
+      return `${group} is backed up at revision ${number(now.result.revision)}.`;
     });
   }),
 
   check: ({ name, logs }) => ask("Check this backup?", "Check", [h("p", null, h("code", null, name)),
-    h("p", null, "A node reads all of it", logs && " and the log after it", ", and compares every checksum. To have it executed as well, as a restore does: ", h("code", null, "lockstep backup verify"), ", on any machine.")], async tell => {
+    h("p", null, "A node reads the backup", logs && " and the log after it", ", and compares every checksum. To also replay it like a restore, run ", h("code", null, "lockstep backup verify"), " on any machine.")], async tell => {
     let last;
     for (const file of [name, ...logs.split(" ").filter(Boolean).reverse()]) {
       tell(`Reading ${file}`);
       last = await call("POST", path("backups", file, "verify") + "?timeout=600", { body: {}, patience: 610000 });
     }
-    return ["It is whole, and reaches to revision ", number(last.to), ", of ", clock(last.time), "."];
+    return ["The backup is intact up to revision ", number(last.to), " (", clock(last.time), ")."];
   }),
 
   restore: ({ group, name, place: where, node, encrypted }) => {
     const bucket = where.startsWith("s3://"), key = encrypted === "true" ? " --identity backup.key" : "", files = bucket ? `'${where}/${group}-2*'` : `${where}/${group}-2*.lockstep`;
     const line = text => h("pre", { tabindex: 0, "aria-label": "A command" }, text);
     ask(`Restore ${group}`, null, [
-      h("p", null, "Restoring makes a new group, and never changes one that is there. ", bucket ? "Where the credentials of the bucket are:" : `On ${node}, or wherever you copy the files to:`),
+      h("p", null, "A restore creates a new group and never changes an existing one. ", bucket ? "Run this on a machine with the bucket's credentials:" : `Run this on ${node}, or wherever you copy the files to:`),
       line(`lockstep restore ${bucket ? `'${where}/${name}'` : `${where}/${name}`} --group ${group}-restored${key}`),
-      h("p", null, "As it was at any time from this backup on, by the log after it:"),
+      h("p", null, "To restore a later time from the saved log:"),
       line(`lockstep restore ${files} --group ${group}-restored --at ${new Date().toISOString().slice(0, 19)}Z${key}`),
       key && h("p", null, "The key is the file that ", h("code", null, "lockstep backup key"), " made."),
-      h("p", { class: "quiet" }, "Look at the new group, and then have your applications use it; or delete the old one, and restore under its name."),
+      h("p", { class: "quiet" }, "Check the new group, then point your applications to it. Or delete the old group and restore under its name."),
     ]);
   },
 };
 
-// place puts a copy on a node that has none, in the place of another where that is named.
+// reversal returns a warning if a policy would move the primary away from a node. It compares
+// scores, because the policy's choice is the current holder until the hold time has passed.
+async function reversal(group, node) {
+  let e;
+  try {
+    e = await call("POST", "/v1/placements/explain", { body: { group, task: "primary" }, patience: 10000 });
+  } catch (refused) {
+    if (!refused.problem) throw refused;
+    return "Can't check whether a policy will move the primary again: " + refused.problem.detail;
+  }
+  const [own, best] = [node, e.best].map(name => e.candidates?.find(c => c.node === name));
+  if (!own || !best) return null;
+  const lead = best.score - own.score, rounding = 1e-9;
+  if (own.eligible && (lead <= 0 || lead + rounding < (e.margin ?? 0))) return null;
+  const when = own.eligible && e.hold ? `after its hold time of ${e.hold}` : "within seconds";
+  return `The policy ${e.policy} will move the primary to ${e.best} ${when}${own.reason ? ` (${node}: ${own.reason})` : ""}. Change the policy to keep it on ${node}.`;
+}
+
+// place adds a copy on a node that has none. If replaces is set, that node's copy is removed.
 function place(group, free, title, go, words, replaces) {
   const nodes = free ? free.split(" ") : [];
-  if (!nodes.length) return ask(title, null, [h("p", null, `Every node that is there has a copy of ${group}. Start another node first: lockstep serve --join.`)]);
+  if (!nodes.length) return ask(title, null, [h("p", null, `Every available node has a copy of ${group}. Start another node first: lockstep serve --join.`)]);
   return ask(title, go, [h("p", null, words),
-    h("div", { class: "field" }, h("label", { for: "to" }, "To the node"), h("select", { id: "to", name: "to" }, nodes.map(n => h("option", null, n))))],
+    h("div", { class: "field" }, h("label", { for: "to" }, "Target node"), h("select", { id: "to", name: "to" }, nodes.map(n => h("option", null, n))))],
   async (tell, form) => {
     const to = form.get("to");
     await call("POST", path("groups", group, "partitions") + "?wait=false", { body: { node: to, replaces } });
@@ -88,13 +116,12 @@ function place(group, free, title, go, words, replaces) {
       const copy = partitions.find(p => p.node === to), old = replaces && partitions.find(p => p.node === replaces);
       if (copy?.votes && !old) return `${to} has the copy` + (replaces ? `, and ${replaces} has none any more.` : ", and votes.");
       const p = copy?.progress;
-      return { says: copy?.votes ? `${to} has all data; the copy on ${replaces} goes` : `${to} gets the data`, done: p && p.revision / Math.max(1, p.of) };
+      return { says: copy?.votes ? `${to} has all data; the copy on ${replaces} is being removed` : `${to} is receiving the data`, done: p && p.revision / Math.max(1, p.of) };
     });
   });
 }
 
-// follow asks how far something is until what it is found to be is a text, the end, or
-// nobody is told any more.
+// follow polls and shows progress until judge returns the final text or the dialog is closed.
 async function follow(tell, look, judge) {
   for (;;) {
     const found = judge(await look());
@@ -104,7 +131,7 @@ async function follow(tell, look, judge) {
   }
 }
 
-// ask opens the dialog; what it asks about is done when its button is pressed.
+// ask opens a confirmation dialog, and calls run if the user confirms.
 function ask(title, go, words, run) {
   const mine = ++work, state = h("div", { role: "status", class: "stack" });
   const close = h("button", { type: "button", "data-do": "close" }, go ? "Cancel" : "Close"), start = go && h("button", { class: "main" }, go);
@@ -118,9 +145,9 @@ function ask(title, go, words, run) {
     };
     start.disabled = true;
     for (const input of form.querySelectorAll("input, select")) input.disabled = true;
-    tell("Asked for");
+    tell("Working");
     close.textContent = "Close";
-    close.title = "It goes on when this is closed";
+    close.title = "Closing doesn't cancel the action";
     let end;
     try {
       end = h("p", { class: "done" }, await run(tell, given));
@@ -140,10 +167,10 @@ function ask(title, go, words, run) {
   (start || close).focus();
 }
 
-// start has every button with data-do do it. more are those of the page itself.
+// start handles clicks on buttons with data-do. more has additional actions.
 export function start(more) {
   Object.assign(actions, more, { close: () => dialog.close() });
-  dialog.addEventListener("close", () => { // told late: by then another question may be open
+  dialog.addEventListener("close", () => { // this event is delayed, so another dialog may be open
     if (!dialog.open) work++;
   });
   document.addEventListener("click", e => {

@@ -4,9 +4,9 @@ import { h, fill } from "./dom.js";
 import { read, write } from "./exact.js";
 
 const kept = "lockstep-token"; // in sessionStorage: it ends with the tab
-let asking = null; // the token that is being asked for
+let asking = null; // the promise of the open sign-in dialog
 let skew = 0; // how far the node's clock is ahead of this one, in milliseconds
-let declined = false; // then nobody is asked again, until "Sign in" is chosen
+let declined = false; // the user closed the dialog; only "Sign in" opens it again
 
 export const ahead = () => skew;
 export const token = () => sessionStorage.getItem(kept);
@@ -21,10 +21,11 @@ export class Refused extends Error {
   }
 }
 
-// call sends a request and gives the document of its answer: JSON, or else text.
+// call sends a request and returns the body of the answer, parsed if it is JSON.
 export async function call(method, path, { body, type, accept, headers, patience = 35000 } = {}) {
   const send = { method, headers: { Accept: accept ?? "application/json", ...headers }, signal: AbortSignal.timeout(patience), cache: "no-store" };
-  if (token()) send.headers.Authorization = "Bearer " + token();
+  const sent = token();
+  if (sent) send.headers.Authorization = "Bearer " + sent;
   if (body !== undefined) {
     send.body = typeof body === "string" ? body : write(body);
     send.headers["Content-Type"] = type ?? "application/json";
@@ -36,29 +37,37 @@ export async function call(method, path, { body, type, accept, headers, patience
     const off = Date.parse(answer.headers.get("Date")) - Date.now();
     skew = Math.abs(off) > 3000 ? off : 0; // the header has whole seconds
   } catch {
-    throw new Refused({ title: "No answer", code: "unreachable", detail: "This node does not answer." + (method === "GET" ? "" : " What was asked for may have been done."), retryable: true }, 0);
+    throw new Refused({ title: "No answer", code: "unreachable", detail: "This node does not answer." + (method === "GET" ? "" : " The request may have been executed."), retryable: true }, 0);
   }
-  if (answer.status === 401 && !declined) {
-    await ask(send.headers.Authorization !== undefined);
+  if (answer.status === 401) {
+    if (token() === sent) sessionStorage.removeItem(kept); // otherwise the user has entered another one
+    if (declined) throw signedOut();
+    if (!token()) await ask(sent !== null);
     return call(method, path, { body, type, accept, headers, patience });
   }
   const document = /json/.test(answer.headers.get("Content-Type")) && !/ndjson/.test(answer.headers.get("Content-Type")) ? read(text) : text;
-  if (!answer.ok) throw new Refused(document?.code ? document : { title: "It failed", code: String(answer.status), detail: text.slice(0, 300) }, answer.status);
+  if (!answer.ok) throw new Refused(document?.code ? document : { title: "The request failed", code: String(answer.status), detail: `HTTP status ${answer.status}. ` + (/html/.test(answer.headers.get("Content-Type")) ? "" : text.slice(0, 300)) }, answer.status);
   return document;
 }
 
 export const path = (...segments) => "/v1/" + segments.map(encodeURIComponent).join("/");
 
-// ask has the user give a token; all requests that wait for one share the question.
+const signedOut = () => new Refused({ title: "A token is needed", code: "unauthenticated", detail: "Sign in to use this cluster." }, 401);
+
+// Other characters can't be sent in a header: fetch would fail as if the node were down.
+const tokenPattern = "\\s*[!-~]+\\s*";
+
+// ask opens the sign-in dialog. All requests that need a token share it.
 function ask(refused) {
   asking ??= new Promise((given, failed) => {
     const dialog = h("dialog", { "aria-labelledby": "token-title" }), later = h("button", { type: "button" }, "Not now");
     later.addEventListener("click", () => dialog.close());
     fill(dialog, h("form", { method: "dialog" },
       h("h2", { id: "token-title" }, "A token is needed"),
-      h("p", null, refused ? "This cluster did not accept the token: it may have ended, or been taken away." : "This cluster answers only those it knows. Your administrator gives you a token."),
-      h("div", { class: "field" }, h("label", { for: "token" }, "Token"), h("input", { id: "token", type: "password", autocomplete: "off", spellcheck: "false", required: true })),
-      h("p", { class: "quiet" }, "It is kept in this tab alone, and forgotten when that is closed."),
+      refused && h("p", { class: "problem", role: "alert" }, "The token was not accepted. It is mistyped, expired or revoked."),
+      h("p", null, "An administrator can create a token with ", h("code", null, "lockstep token create NAME --role ROLE"), "."),
+      h("div", { class: "field" }, h("label", { for: "token" }, "Token"), h("input", { id: "token", type: "password", autocomplete: "off", spellcheck: "false", required: true, pattern: tokenPattern, title: "A token has only ASCII characters and no spaces." })),
+      h("p", { class: "quiet" }, "The token is kept only in this tab, until you close it."),
       h("div", { class: "buttons" }, later, h("button", { class: "main", value: "yes" }, "Sign in"))));
     document.body.append(dialog);
     dialog.addEventListener("close", () => {
@@ -71,7 +80,7 @@ function ask(refused) {
         return;
       }
       declined = true;
-      failed(new Refused({ title: "A token is needed", code: "unauthenticated", detail: "This cluster answers only those it knows: sign in." }, 401));
+      failed(signedOut());
     });
     dialog.showModal();
     dialog.querySelector("input").focus();
@@ -79,8 +88,8 @@ function ask(refused) {
   return asking;
 }
 
-// sign has the next request ask for a token, and forgets the one there is.
-export function sign() {
+// signOut forgets the token. The reload removes all data that was read with it, and asks for a new one.
+export function signOut() {
   sessionStorage.removeItem(kept);
-  declined = false;
+  location.reload();
 }

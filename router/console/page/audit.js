@@ -1,28 +1,29 @@
-// Who did what administrative thing, and when: the last of it, filtered, and all to keep.
+// The audit log, with filters and an export.
 
 import { call } from "./api.js";
 import { write } from "./exact.js";
 import { h, busy, clock, is, number, plural } from "./dom.js";
 
-const most = 10000; // as many as are kept
-const shown = 200; // at a time: a filter finds the others
+const most = 10000; // the cluster keeps this many
+const shown = 200; // rows at a time; a filter finds the others
 
 export function audit(page) {
   const place = h("div", { class: "stack" }), text = h("input", { id: "search", type: "search", autocomplete: "off", spellcheck: "false", placeholder: "alice bank 403" });
-  const since = h("select", { id: "since" }, Object.entries({ "": "always", 1: "an hour ago", 24: "a day ago", 168: "a week ago" }).sort(([a], [b]) => a - b).map(([hours, words]) => h("option", { value: hours }, words)));
-  const refused = h("input", { id: "refused", type: "checkbox" }), load = h("button", { type: "button" }, "Look again"), save = h("button", { type: "button", id: "export" }, "Export"), said = h("div", { role: "status" });
-  const form = h("form", { class: "row" }, h("div", { class: "field" }, h("label", { for: "search" }, "Words"), text), h("div", { class: "field" }, h("label", { for: "since" }, "Since"), since),
-    h("label", { class: "check" }, refused, "Only what was refused"), load, save);
-  page.append(h("h1", { tabindex: -1 }, "Who did what"), h("p", { class: "quiet" }, "Schemas, policies, settings, roles, tokens, nodes, copies, handovers, recoveries: recorded before it is done, while authentication is on. Exported are those found, a JSON document a line."), form, said, place);
+  const since = h("select", { id: "since" }, Object.entries({ "": "any time", 1: "an hour ago", 24: "a day ago", 168: "a week ago" }).sort(([a], [b]) => a - b).map(([hours, words]) => h("option", { value: hours }, words)));
+  const refused = h("input", { id: "refused", type: "checkbox" }), load = h("button", { type: "button" }, "Refresh"), save = h("button", { type: "button", id: "export", disabled: true }, "Export"), said = h("div", { role: "status" });
+  const form = h("form", { class: "row" }, h("div", { class: "field" }, h("label", { for: "search" }, "Search"), text), h("div", { class: "field" }, h("label", { for: "since" }, "Since"), since),
+    h("label", { class: "check" }, refused, "Only refused requests"), load, save);
+  page.append(h("h1", { tabindex: -1 }, "Audit log"), h("p", { class: "quiet" }, "If authentication is on, administrative requests are recorded before they are executed. Export saves the matching entries, one JSON document per line."), form, said, place);
 
-  let all = [], on = true;
+  let all = null, on = true;
   const found = () => {
     const words = text.value.toLowerCase().split(/\s+/).filter(Boolean), from = since.value && Date.now() - since.value * 3600000;
     return all.filter(a => (!from || Date.parse(a.time) >= from) && (!refused.checked || a.status >= 400) && words.every(w => lineOf(a).includes(w)));
   };
-  const draw = () => place.replaceChildren(...table(found(), all.length, on));
+  const draw = () => all && place.replaceChildren(...table(found(), all.length, on));
   const ask = () => busy(load, place, async () => {
     [{ actions: all }, { enabled: on }] = await Promise.all([call("GET", "/v1/audit?limit=" + most), call("GET", "/v1/auth")]);
+    save.disabled = false;
     all.reverse(); // the newest first
     return table(found(), all.length, on);
   });
@@ -39,16 +40,16 @@ export function audit(page) {
   return { title: "Audit" };
 }
 
-const lineOf = a => [a.time, a.caller || "nobody known", a.from, a.node, a.action, a.group, a.target, a.status, a.detail, a.request].join(" ").toLowerCase();
+const lineOf = a => [a.time, a.caller || "unknown", a.from, a.node, a.action, a.group, a.target, a.status, a.detail, a.request].join(" ").toLowerCase();
 
 function table(list, all, on) {
   const off = !on && h("p", { class: "card" }, "Authentication is off: everybody may do everything, and only changes of tokens and roles are recorded. ", h("code", null, "lockstep auth enable"), " turns it on.");
   if (!list.length) return [off, h("p", { class: "card empty" }, all ? "Nothing was found." : "Nothing is recorded yet.")].filter(Boolean);
   return [off,
-    h("div", { class: "scroll" }, h("table", { class: "list" }, h("thead", null, h("tr", null, ["When", "Who", "What", "Of", "Came of it", "At"].map(t => h("th", { scope: "col" }, t)))),
-      h("tbody", null, list.slice(0, shown).map(a => h("tr", null, h("th", { scope: "row" }, clock(a.time)), h("td", { "data-of": "Who" }, a.caller || "(not known)", h("small", null, " " + a.from)),
-        h("td", { "data-of": "What" }, a.action.replaceAll("_", " ")), h("td", { "data-of": "Of" }, [a.group, a.target].filter(Boolean).join(": ")),
-        h("td", { "data-of": "Came of it" }, a.status ? is(a.status < 400 ? "available" : "unavailable", String(a.status)) : "not known", a.detail && h("small", null, " " + a.detail)),
-        h("td", { "data-of": "At" }, a.node)))))),
-    h("p", { class: "quiet" }, `${plural(list.length, "action")} of ${number(all)}` + (list.length > shown ? `; shown are the last ${shown}.` : "."))].filter(Boolean);
+    h("div", { class: "scroll" }, h("table", { class: "list" }, h("thead", null, h("tr", null, ["Time", "Caller", "Action", "Target", "Result", "Node"].map(t => h("th", { scope: "col" }, t)))),
+      h("tbody", null, list.slice(0, shown).map(a => h("tr", null, h("th", { scope: "row" }, clock(a.time)), h("td", { "data-of": "Caller" }, a.caller || "(unknown)", h("small", null, " " + a.from)),
+        h("td", { "data-of": "Action" }, a.action.replaceAll("_", " ")), h("td", { "data-of": "Target" }, [a.group, a.target].filter(Boolean).join(": ")),
+        h("td", { "data-of": "Result" }, a.status ? is(a.status < 400 ? "available" : "unavailable", String(a.status)) : "unknown", a.detail && h("small", null, " " + a.detail)),
+        h("td", { "data-of": "Node" }, a.node)))))),
+    h("p", { class: "quiet" }, `${plural(list.length, "action")} of ${number(all)}` + (list.length > shown ? `; the last ${shown} are shown.` : "."))].filter(Boolean);
 }

@@ -1,5 +1,4 @@
-// A group's data: tables by pages, queries, and transactions from a form that the schema
-// makes.
+// A group's data: paged tables, queries, and transaction forms generated from the schema.
 
 import { call, path } from "./api.js";
 import { read, write } from "./exact.js";
@@ -20,6 +19,18 @@ function choice(id, label, names, chosen, go) {
   return field(id, label, "", select);
 }
 
+const invisible = /(?! )[\p{Cc}\p{Cf}\p{Z}]/gu;
+const ambiguous = /^$|^["[{ ]| $|^(null|true|false|-?\d+(\.\d+)?(e[-+]?\d+)?)$/i;
+const escaped = character => character.split("").map(c => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0")).join("");
+
+// cell shows a value. Text is quoted if it looks like another value or has invisible characters.
+function cell(v) {
+  if (v === null) return h("span", { class: "null" }, "null");
+  if (v === undefined) return null;
+  const text = typeof v === "string" && !ambiguous.test(v) && !v.match(invisible) ? v : write(v).replace(invisible, escaped);
+  return h("span", { class: "value", title: text.length > 30 && text }, text);
+}
+
 export function tables(body, group, [wanted]) {
   const top = h("div", { class: "row" }), place = h("div");
   body.append(top, place);
@@ -31,7 +42,7 @@ export function tables(body, group, [wanted]) {
     const order = h("select", null, orders.map(o => h("option", null, o))), prefix = h("input", { autocomplete: "off", spellcheck: "false" });
     const rows = h("div", { class: "stack" }), show = h("button", { class: "main" }, "Show");
     const form = h("form", { class: "row" }, choice("table", "Table", names, name, n => { location.hash = to("groups", group, "tables", n); }),
-      field("order", "In the order of", "", order), field("prefix", "Its first column is", "", prefix), show);
+      field("order", "Order by", "", order), field("prefix", "First column equals", "", prefix), show);
     const page = after => busy(show, rows, async () => {
       const ask = new URLSearchParams({ limit: pageRows });
       if (order.selectedIndex > 0) ask.set("index", order.value);
@@ -50,19 +61,18 @@ function rowTable(table, { revision, rows, next }, after, page) {
   const columns = [...table.key, ...Object.keys(table.columns).filter(c => !table.key.includes(c)), "_revision"];
   const more = (words, from) => { const b = h("button", null, words); b.addEventListener("click", () => page(from)); return b; };
   const numeric = c => c === "_revision" || /^u?int$|^double$/.test(table.columns[c].type);
-  const text = v => v === null || v === undefined ? "" : typeof v === "object" ? write(v) : String(v);
   return [
     rows.length ? h("div", { class: "scroll", role: "region", tabindex: 0, "aria-label": "Rows" }, h("table", null,
       h("thead", null, h("tr", null, columns.map(c => h("th", { scope: "col", class: numeric(c) && "number" }, c === "_revision" ? "written by revision" : c)))),
-      h("tbody", null, rows.map(r => h("tr", null, columns.map(c => h("td", { class: numeric(c) ? "cell number" : "cell", title: text(r[c]).length > 30 && text(r[c]) }, text(r[c]))))))))
+      h("tbody", null, rows.map(r => h("tr", null, columns.map(c => h("td", { class: numeric(c) ? "cell number" : "cell" }, cell(r[c] ?? null))))))))
       : h("p", { class: "card empty" }, after ? "There are no more rows." : "No rows."),
-    h("div", { class: "buttons" }, after && more("First page"), next && more("Next page", next), h("span", { class: "quiet" }, `${plural(rows.length, "row")} of revision ${number(revision)}`)),
+    h("div", { class: "buttons" }, after && more("First page"), next && more("Next page", next), h("span", { class: "quiet" }, `${plural(rows.length, "row")} at revision ${number(revision)}`)),
   ];
 }
 
 export function query(body, group) {
   const text = h("textarea", { rows: 12, spellcheck: "false" }), place = h("div", { class: "stack" }), run = h("button", { class: "main" }, "Run");
-  const form = h("form", { class: "stack" }, field("document", "Query", "a transaction's steps, without those that write; Ctrl+Enter runs it", text), h("div", { class: "buttons" }, run));
+  const form = h("form", { class: "stack" }, field("document", "Query", "a read-only transaction; Ctrl+Enter runs it", text), h("div", { class: "buttons" }, run));
   body.append(form, place);
   call("GET", path("groups", group, "schema")).then(({ tables }) => {
     const name = Object.keys(tables ?? {}).sort()[0] ?? "table";
@@ -75,16 +85,16 @@ export function query(body, group) {
   });
 }
 
-// answer shows a query's result, and how it was found.
+// answer shows a query's result and its steps.
 function answer({ revision, result, truncated, explain }) {
   const rows = Array.isArray(result) && result.length > 0 && result.every(r => r && typeof r === "object" && !Array.isArray(r));
-  const columns = rows && [...new Set([...result.flatMap(Object.keys).filter(c => c !== "_revision"), "_revision"])].filter(c => result.some(r => c in r)), text = v => typeof v === "object" ? write(v) : String(v ?? "");
+  const columns = rows && [...new Set([...result.flatMap(Object.keys).filter(c => c !== "_revision"), "_revision"])].filter(c => result.some(r => c in r));
   return [
-    h("section", null, h("h2", null, "Result"), rows ? grid(columns, result.map(r => columns.map(c => text(r[c])))) : h("pre", { tabindex: 0, "aria-label": "Result" }, write(result, 2)),
-      truncated && h("p", null, "There are more rows: the limit ended ", h("code", null, truncated.join(", ")), ".")),
-    explain && h("section", null, h("h2", null, "The steps it took"),
-      grid(["Step", "Does", "Finds rows by", "Runs", "Rows read", "Rows returned"], explain.steps.map(s =>
-        [h("code", null, s.step), `${s.kind} ${s.table ?? ""}`, (s.access ?? "") + (s.index ? " " + s.index : ""), number(s.runs), number(s.rows_read ?? 0), number(s.rows_returned ?? 0)]), "It has no steps."),
+    h("section", null, h("h2", null, "Result"), rows ? grid(columns, result.map(r => columns.map(c => cell(r[c])))) : h("pre", { tabindex: 0, "aria-label": "Result" }, write(result, 2)),
+      truncated && h("p", null, "There are more rows. The limit was reached in ", h("code", null, truncated.join(", ")), ".")),
+    explain && h("section", null, h("h2", null, "Steps"),
+      grid(["Step", "Operation", "Access", "Runs", "Rows read", "Rows returned"], explain.steps.map(s =>
+        [h("code", null, s.step), `${s.kind} ${s.table ?? ""}`, (s.access ?? "") + (s.index ? " " + s.index : ""), number(s.runs), number(s.rows_read ?? 0), number(s.rows_returned ?? 0)]), "No steps."),
       h("p", { class: "quiet" }, `At revision ${number(revision)}, in ${explain.time_ms} ms; ${plural(explain.rows_read, "row")} read.`)),
   ];
 }
@@ -93,12 +103,12 @@ export function transact(body, group, [wanted]) {
   busy(null, body, async () => {
     const { derived, procedures } = await call("GET", path("groups", group, "schema")), all = derived?.procedures ?? {}, names = Object.keys(all).sort();
     const name = names.includes(wanted) ? wanted : names.find(n => !all[n].reads_only) ?? names[0];
-    if (!name) return h("p", { class: "card empty" }, "The schema has no procedures: a transaction may bring its own steps, see ", h("code", null, "lockstep tx --help"), ".");
-    const place = h("div", { class: "stack", role: "status" }), steps = procedures[name].steps ?? [], run = h("button", { class: "main" }, all[name].reads_only ? "Ask" : "Run");
+    if (!name) return h("p", { class: "card empty" }, "The schema has no procedures. A transaction can contain its own steps; see ", h("code", null, "lockstep tx --help"), ".");
+    const place = h("div", { class: "stack", role: "status" }), steps = procedures[name].steps ?? [], run = h("button", { class: "main" }, all[name].reads_only ? "Query" : "Run");
     const inputs = Object.entries(all[name].params ?? {}).sort(([a], [b]) => a < b ? -1 : 1).map(([p, type]) => param(p, type));
     const form = h("form", { class: "stack card" }, choice("procedure", "Procedure", names, name, n => { location.hash = to("groups", group, "transact", n); }), inputs.map(i => i.element), h("div", { class: "buttons" }, run));
     const list = h("section", { class: "card" });
-    const told = mark => fill(list, h("h2", null, "Its steps"), h("ol", { class: "steps" }, steps.map((s, i) => stepLine(s, mark(i)))), !steps.length && h("p", { class: "quiet" }, "It has none."));
+    const told = mark => fill(list, h("h2", null, "Steps"), h("ol", { class: "steps" }, steps.map((s, i) => stepLine(s, mark(i)))), !steps.length && h("p", { class: "quiet" }, "No steps."));
     told(() => "");
     let id = newID(), sent = "";
     form.addEventListener("submit", e => {
@@ -109,7 +119,7 @@ export function transact(body, group, [wanted]) {
         if (all[name].reads_only) {
           return answer(await call("POST", path("groups", group, "query") + "?explain=true", { body: document }));
         }
-        if (sent !== document) id = newID(); // the same again, after an unknown outcome, is done once
+        if (sent !== document) id = newID(); // a retry after an unknown outcome keeps its id, so it is executed once
         sent = document;
         try {
           const done = await call("POST", path("groups", group, "transactions"), { body: document, headers: { "Idempotency-Key": id } });
@@ -118,7 +128,7 @@ export function transact(body, group, [wanted]) {
           return committed(done);
         } catch (refused) {
           const p = refused.problem, failed = Number(/^steps\[(\d+)\]/.exec(p?.step)?.[1] ?? NaN);
-          if (p?.outcome !== "unknown" && p?.code !== "unreachable") sent = "";
+          if (p?.outcome !== "unknown" && p?.code !== "unreachable" && refused.status < 500) sent = ""; // a proxy's 502 is an unknown outcome too
           told(i => i < failed ? "good" : i === failed ? "bad" : "");
           for (const e of p?.errors ?? []) inputs.find(i => e.pointer === "/params/" + i.name)?.input.setAttribute("aria-invalid", "true");
           throw refused;
@@ -134,13 +144,13 @@ function committed(done) {
     h("pre", { tabindex: 0, "aria-label": "Result" }, write(done.result, 2)), h("p", { class: "quiet" }, "Id ", h("code", null, done.id))];
 }
 
-// newID needs no secure context, as crypto.randomUUID does.
+// newID avoids crypto.randomUUID, which needs a secure context.
 function newID() {
   return "console-" + [...crypto.getRandomValues(new Uint8Array(12))].map(b => b.toString(16).padStart(2, "0")).join("");
 }
 
-// param is the input of a procedure's parameter. Whole numbers go as text, for that has
-// all their digits; what is no plain value is written as JSON.
+// param is the input of a procedure's parameter. Integers are sent as text to keep all their
+// digits. Lists and maps are entered as JSON.
 function param(name, type) {
   const optional = type.endsWith("?"), plain = type.replace("?", "");
   const made = {
@@ -165,7 +175,7 @@ function param(name, type) {
   return { name, input, value, element: field("param-" + name, name, type, input) };
 }
 
-// stepLine tells a step in a line, and how it went.
+// stepLine shows a step and its result in one line.
 function stepLine(step, went) {
   const [kind, what] = Object.entries(step)[0], inner = typeof what === "object" && what ? what : { expr: what };
   const words = inner.expr ?? inner.if ?? [inner.table, inner.key && `[${inner.key.join(", ")}]`, inner.where, inner.set && Object.entries(inner.set).map(([c, v]) => `${c} = ${v}`).join(", ")].filter(Boolean).join(" ");

@@ -1,5 +1,4 @@
-// Elements are made by name, and text is put in as text: nothing that a user wrote, a
-// row or a node's name, can become markup here.
+// Builds and updates elements. Text is always inserted as text, so user data can't become markup.
 
 const svgNames = new Set(["svg", "path", "rect"]);
 
@@ -17,8 +16,8 @@ function nodes(children) {
   return children.flat(Infinity).filter(c => c !== null && c !== undefined && c !== false && c !== "").map(c => c instanceof Node ? c : String(c));
 }
 
-// fill makes children the content of an element, and changes only what differs: the
-// focus, a selection and what was scrolled or opened stay as they are.
+// fill sets the content of an element, but changes only what differs. That keeps the focus,
+// the selection, scroll positions and open menus.
 export function fill(element, ...children) {
   const wanted = document.createElement("div");
   wanted.append(...nodes(children));
@@ -26,7 +25,7 @@ export function fill(element, ...children) {
   merge(element, wanted);
 }
 
-// A button that does something else is another button: who is about to press the one must not press the other.
+// A button is replaced if its action changes, so that a click in progress can't start the wrong one.
 const does = e => e.nodeName === "BUTTON" ? [e.dataset.do, e.dataset.group, e.dataset.node, e.dataset.name].join("/") : "";
 
 function merge(old, wanted) {
@@ -63,8 +62,7 @@ export function span(ms) {
   return s < 172800 ? Math.round(s / 3600) + " h" : Math.round(s / 86400) + " days";
 }
 
-// clock is an instant in local time, with the day where it is not today's; UTC, as logs
-// have it, is in its title.
+// clock shows a local time, with the date unless it is today. Its title has UTC, as in logs.
 export function clock(at) {
   const t = new Date(at), today = t.toDateString() === new Date().toDateString();
   const day = today ? "" : t.toLocaleDateString("en", { month: "short", day: "numeric" }) + " ";
@@ -73,34 +71,39 @@ export function clock(at) {
 
 const marks = {
   available: "good", committed: "good", assigned: "good", degraded: "warn", suspect: "warn", draining: "warn", joining: "warn", notice: "idle", warning: "warn",
-  drained: "idle", unassigned: "warn",
+  drained: "idle", unknown: "idle", unassigned: "warn",
 };
 
-// mark is the class of a status: what is not known to be well is bad.
+// mark returns the class of a status. Statuses that aren't listed are bad.
 export const mark = status => marks[status] ?? "bad";
 export const is = (status, words) => h("span", { class: "is " + mark(status) }, words ?? status.replaceAll("_", " "));
 
-// refusal shows why something was refused: each place with its caret, where there is one.
+// refusal shows a problem document, with a caret under each error that has a position.
 export function refusal(problem) {
   const errors = problem.errors ?? [];
   return h("div", { class: "problem", role: "alert" },
-    h("p", null, h("strong", null, problem.title ?? "It was refused"), " ", h("code", null, problem.code)),
+    h("p", null, h("strong", null, problem.title ?? "The request was refused"), " ", h("code", null, problem.code)),
     errors.length ? errors.map(e => [h("p", null, e.pointer && [h("code", null, e.pointer), ": "], e.detail), e.snippet && h("pre", { class: "caret" }, e.snippet)])
       : h("p", null, problem.detail),
-    problem.retryable && h("p", { class: "quiet" }, "It may succeed if it is tried again."));
+    problem.retryable && h("p", { class: "quiet" }, "You can try again."));
 }
 
-// grid is a table of texts; the first of each row names it.
+// grid is a table whose first column has the row headers.
 export function grid(heads, rows, empty) {
   if (!rows.length) return h("p", { class: "card empty" }, empty);
   return h("div", { class: "scroll" }, h("table", null, h("thead", null, h("tr", null, heads.map(t => h("th", { scope: "col" }, t)))),
     h("tbody", null, rows.map(([first, ...others]) => h("tr", null, h("th", { scope: "row" }, first), others.map(o => h("td", null, o)))))));
 }
 
-// busy does something whose outcome is shown at a place, and keeps its button still meanwhile.
+const latest = new WeakMap(); // place → its newest request
+
+// busy disables a button while a request runs, and shows the result in a place. A slow answer
+// never replaces that of a newer request.
 export async function busy(button, place, run) {
+  const request = {}, current = () => latest.get(place) === request;
+  latest.set(place, request);
   if (button) button.disabled = true;
-  const soon = setTimeout(() => fill(place, h("p", { class: "quiet" }, "Working …")), 300); // not a flicker
+  const soon = setTimeout(() => current() && fill(place, h("p", { class: "quiet" }, "Working …")), 300); // avoids flicker
   let shown;
   try {
     shown = await run();
@@ -111,5 +114,5 @@ export async function busy(button, place, run) {
     clearTimeout(soon);
     if (button) button.disabled = false;
   }
-  place.replaceChildren(...[shown].flat().filter(Boolean));
+  if (current()) place.replaceChildren(...nodes([shown]));
 }

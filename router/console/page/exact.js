@@ -1,7 +1,7 @@
-// JSON whose integers keep all their digits: one that a JavaScript number can't hold is a
-// BigInt. A balance must not be rounded, neither where it is shown nor where it is sent.
+// JSON whose integers keep all their digits. Integers too large for a JavaScript number become
+// BigInts, because a balance must never be rounded.
 
-// No text of anybody else's begins like this one.
+// The prefix is random, so that no user's text begins with it.
 const mark = crypto.getRandomValues(new Uint32Array(4)).join(".") + ":";
 const parts = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?/g; // strings and numbers
 const marked = new RegExp(`"${mark.replaceAll(".", "\\.")}(-?\\d+)"`, "g");

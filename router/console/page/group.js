@@ -1,10 +1,10 @@
-// A group: its copies and tasks, its schema, and the way to its data.
+// A group: its copies and tasks, its schema, and links to its data.
 
 import { call, path } from "./api.js";
 import { h, fill, is, number, clock, busy, grid } from "./dom.js";
 import { rates, lags, last } from "./recent.js";
 import { plot, lag, events } from "./charts.js";
-import { behind, spare, troubleList } from "./overview.js";
+import { behind, role, spare, troubleList } from "./overview.js";
 import { tables, query, transact } from "./data.js";
 
 const parts = { "": ["Copies", copies], tables: ["Tables", tables], transact: ["Transaction", transact], query: ["Query", query], schema: ["Schema", schema] };
@@ -12,7 +12,7 @@ const parts = { "": ["Copies", copies], tables: ["Tables", tables], transact: ["
 export function group(page, [name, part = "", ...rest], state) {
   const at = "#/groups/" + encodeURIComponent(name ?? ""), head = h("div", { class: "head" }), body = h("div", { class: "stack" });
   const [title, open] = parts[part] ?? parts[""];
-  page.append(head, h("nav", { "aria-label": "Of this group" }, Object.entries(parts).map(([to, [words]]) =>
+  page.append(head, h("nav", { "aria-label": "Pages of this group" }, Object.entries(parts).map(([to, [words]]) =>
     h("a", { href: to ? `${at}/${to}` : at, "aria-current": to === part && "page" }, words))), body);
   fill(head, h("h1", { tabindex: -1 }, name));
   const inner = open(body, name, rest, state);
@@ -40,34 +40,34 @@ function copies(body, name) {
   return {
     draw(g, status) {
       const now = rates([name]), troubles = (status.troubles ?? []).filter(t => t.group === name || g.partitions.some(p => p.node === t.node));
-      // One that is suspect was silent for a moment: whether it can take a copy is the cluster's to say.
+      // A suspect node may only have been slow. The cluster decides whether it can take a copy.
       const free = status.nodes.filter(n => ["available", "suspect"].includes(n.status) && !g.partitions.some(p => p.node === n.name)).map(n => n.name).join(" ");
       fill(wrong, troubles.length > 0 && troubleList(troubles));
-      fill(list, h("div", { class: "head" }, h("h2", null, "Copies"), h("button", { class: "small end", "data-do": "add", "data-group": name, "data-free": free }, "Add a copy …")),
+      fill(list, h("div", { class: "head" }, h("h2", null, "Copies"), !status.outdated && h("button", { class: "small end", "data-do": "add", "data-group": name, "data-free": free }, "Add a copy …")),
         h("div", { class: "scroll" }, h("table", { class: "copies" },
-          h("thead", null, h("tr", null, ["Node", "Role", "Is", "Revision", "Behind", "Change"].map((t, i) => h("th", { scope: "col", class: i === 3 && "number" }, t)))),
-          h("tbody", null, g.partitions.map(p => copyRow(name, p, free, last(now)))))));
-      const behinds = g.partitions.filter(p => p.kind !== "witness").map(p => ({ name: p.node, values: lags(name, p.node), now: p.lag }));
-      fill(plots, h("div", { class: "card" }, plot("Transactions a second", [{ name: "now", values: now, now: last(now) }], { least: 10 })),
+          h("thead", null, h("tr", null, ["Node", "Role", "Status", "Revision", "Lag", "Actions"].map((t, i) => h("th", { scope: "col", class: i === 3 && "number" }, t)))),
+          h("tbody", null, g.partitions.map(p => copyRow(name, p, status.nodes.find(n => n.name === p.node)?.status === "available", free, last(now)))))));
+      const behinds = g.partitions.filter(p => p.kind !== "witness").map(p => ({ name: p.node, values: lags(name, p.node), now: p.status === "available" ? p.lag : null }));
+      fill(plots, h("div", { class: "card" }, plot("Transactions per second", [{ name: "now", values: now, now: last(now) }], { least: 10 })),
         h("div", { class: "card" }, plot("Revisions behind", behinds, { least: 1000 })));
       fill(tasks, h("h2", null, "Tasks"), taskTable(g.tasks ?? []));
-      fill(log, h("h2", null, "What happened"), h("div", { class: "card" }, events(name, g.partitions.map(p => p.node))));
+      fill(log, h("h2", null, "Events"), h("div", { class: "card" }, events(name, g.partitions.map(p => p.node))));
     },
   };
 }
 
-function copyRow(group, p, free, rate) {
+function copyRow(group, p, inService, free, rate) {
   const data = { "data-group": group, "data-node": p.node }, joins = p.role === "joining";
-  return h("tr", null, h("th", { scope: "row" }, p.node), h("td", null, h("span", { class: p.role === "primary" ? "tag main" : "tag" }, p.role)), h("td", null, is(joins ? "joining" : p.status)),
+  return h("tr", null, h("th", { scope: "row" }, p.node), h("td", null, role(p)), h("td", null, is(joins && inService ? "joining" : p.status)),
     h("td", { class: "number" }, number(p.revision)), h("td", null, p.kind !== "witness" && lag(p), h("small", null, behind(p, rate))),
     h("td", null, h("div", { class: "buttons" },
-      p.role !== "primary" && p.votes && p.kind !== "witness" && h("button", { class: "small", "data-do": "handover", ...data, "aria-label": `Make primary … (${p.node})` }, "Make primary …"),
-      p.kind !== "witness" && !joins && h("button", { class: "small", "data-do": "move", ...data, "data-free": free, "aria-label": `Move … (${p.node})` }, "Move …"))));
+      inService && p.status === "available" && p.role !== "primary" && p.votes && p.kind !== "witness" && h("button", { class: "small", "data-do": "handover", ...data, "aria-label": `Make primary … (${p.node})` }, "Make primary …"),
+      p.kind !== "witness" && !joins && p.status !== "unknown" && h("button", { class: "small", "data-do": "move", ...data, "data-free": free, "aria-label": `Move … (${p.node})` }, "Move …"))));
 }
 
 function taskTable(tasks) {
   if (!tasks.length) return h("p", { class: "card empty" }, "The group has no tasks.");
-  return h("div", { class: "scroll" }, h("table", null, h("thead", null, h("tr", null, ["Task", "Holder", "Since", "Why"].map(t => h("th", { scope: "col" }, t)))),
+  return h("div", { class: "scroll" }, h("table", null, h("thead", null, h("tr", null, ["Task", "Holder", "Since", "Reason"].map(t => h("th", { scope: "col" }, t)))),
     h("tbody", null, tasks.map(t => h("tr", null, h("th", { scope: "row" }, t.task), h("td", null, t.holder || is("unassigned", "nobody")), h("td", null, clock(t.since)), h("td", null, t.why ?? t.reason))))));
 }
 
@@ -84,6 +84,6 @@ function schema(body, name) {
       h("section", null, h("h2", null, "Procedures"), grid(["Procedure", "Params", "Result", "Writes"], procedures.map(([p, d]) =>
         [h("a", { href: `#/groups/${encodeURIComponent(name)}/transact/${encodeURIComponent(p)}` }, p), Object.entries(d.params ?? {}).map(([k, t]) => `${k} ${t}`).join(", "), d.result, d.reads_only ? "no" : "yes"]), "The schema has no procedures.")),
       h("details", null, h("summary", null, "The whole document"), h("pre", { tabindex: 0, "aria-label": "The schema's document" }, yaml.replace(/^derived:\n(?: .*\n)*/m, ""))),
-      h("p", { class: "quiet" }, "To change it: ", h("code", null, `lockstep schema check ${name} schema.yaml`), " says what would be done, ", h("code", null, "lockstep schema apply"), " does it."));
+      h("p", { class: "quiet" }, "To change it: ", h("code", null, `lockstep schema check ${name} schema.yaml`), " previews the change, and ", h("code", null, "lockstep schema apply"), " applies it."));
   });
 }

@@ -1,5 +1,4 @@
-// The HTTP interface, as the node describes it (OpenAPI): each request with what it takes
-// and gives.
+// The reference of the HTTP API, generated from the node's OpenAPI description.
 
 import { call } from "./api.js";
 import { h, busy, grid } from "./dom.js";
@@ -9,8 +8,8 @@ const methods = ["get", "post", "put", "patch", "delete"];
 export function http(page) {
   const place = h("div", { class: "stack" }), text = h("input", { id: "find", type: "search", autocomplete: "off", spellcheck: "false", placeholder: "transactions" });
   page.append(h("h1", { tabindex: -1 }, "HTTP interface"),
-    h("p", { class: "quiet" }, "What tools generate clients from is at ", h("a", { href: "/openapi.yaml" }, "/openapi.yaml"), "."),
-    h("form", { class: "row" }, h("div", { class: "field" }, h("label", { for: "find" }, "Words"), text)), place);
+    h("p", { class: "quiet" }, "You can generate clients from ", h("a", { href: "/openapi.yaml" }, "/openapi.yaml"), "."),
+    h("form", { class: "row" }, h("div", { class: "field" }, h("label", { for: "find" }, "Search"), text)), place);
   let description = null;
   const draw = () => description && place.replaceChildren(...told(description, text.value.toLowerCase().split(/\s+/).filter(Boolean)));
   page.querySelector("form").addEventListener("submit", e => e.preventDefault());
@@ -36,8 +35,8 @@ function operation(description, o) {
   return h("details", { class: "card" }, h("summary", null, h("code", null, o.method, " ", o.path), " ", o.summary),
     h("div", { class: "stack" }, h("p", null, o.description ?? ""),
       o.parameters.length > 0 && grid(["Parameter", "In", ""], o.parameters.map(p => [h("code", null, p.name), p.in, p.description ?? ""])),
-      o.requestBody && h("p", null, "Takes ", kinds(o.requestBody.content), "."),
-      h("p", null, "Answers ", Object.entries(o.responses).filter(([status]) => status !== "default").map(([status, r]) => [h("code", null, status), " ", resolved(description, r).description, ". "]))));
+      o.requestBody && h("p", null, "Request body: ", kinds(o.requestBody.content), "."),
+      h("p", null, "Responses: ", Object.entries(o.responses).filter(([status]) => status !== "default").map(([status, r]) => [h("code", null, status), " ", resolved(description, r).description, ". "]))));
 }
 
 const kinds = content => Object.keys(content ?? {}).join(" or ");

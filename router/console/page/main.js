@@ -1,7 +1,6 @@
-// Which page is shown, and the pulse that keeps it true: the status is asked for each
-// second, and what shows it is drawn again.
+// Selects the page, polls the status every second, and redraws the page with it.
 
-import { call, sign, token, wantsToken } from "./api.js";
+import { call, signOut, token, wantsToken } from "./api.js";
 import { h, fill, clock } from "./dom.js";
 import { start as startActions } from "./actions.js";
 import * as recent from "./recent.js";
@@ -26,7 +25,7 @@ function go() {
   const page = h("div", { class: "stack" });
   const open = places[place];
   shown = open ? open(page, rest, state) : { title: "No such page" };
-  if (!open) fill(page, h("h1", { tabindex: -1 }, "No such page"), h("p", null, "The address names none. ", h("a", { href: "#/" }, "To the overview")));
+  if (!open) fill(page, h("h1", { tabindex: -1 }, "No such page"), h("p", null, "Check the address. ", h("a", { href: "#/" }, "To the overview")));
   main.replaceChildren(...page.childNodes);
   document.title = shown.title + " · Lockstep";
   draw();
@@ -44,23 +43,39 @@ function draw() {
   const place = location.hash.replace(/^#\/?/, "").split("/")[0];
   const link = (to, name) => h("a", { href: "#/" + to, "aria-current": place === to && "page" }, name);
   fill(document.getElementById("nav"), link("", "Overview"), link("policies", "Policies"), link("backups", "Backups"), link("audit", "Audit"), link("http", "HTTP"));
-  fill(document.getElementById("who"), state.status && h("span", { class: "node" }, "answered by ", state.status.node),
+  fill(document.getElementById("who"), state.status && !state.problem && h("span", { class: "node" }, "answered by ", state.status.node),
     (token() || wantsToken()) && h("button", { class: "small", "data-do": "sign" }, token() ? "Sign out" : "Sign in"));
   fill(document.getElementById("lost"), state.problem && lost());
-  if (state.status) shown.draw?.(state.status);
+  main.hidden = !state.status && needsToken() && !["audit", "http", "groups"].includes(place); // these work without the status
+  if (state.status) shown.draw?.(state.problem ? outdated(state.status) : state.status);
 }
 
-// lost says that what is shown grows old, and where else to look.
+const needsToken = () => ["unauthenticated", "forbidden"].includes(state.problem?.code);
+
+// outdated returns the last status without its claims about the present.
+function outdated(status) {
+  const unknown = it => ({ ...it, status: "unknown" });
+  return {
+    ...status, outdated: true, troubles: [],
+    nodes: status.nodes.map(({ name }) => ({ name, status: name === status.node && state.problem.code === "unreachable" ? "unreachable" : "unknown" })),
+    groups: status.groups.map(g => ({ ...unknown(g), tolerates: undefined, partitions: g.partitions.map(unknown) })),
+    catalog: status.catalog && unknown(status.catalog),
+  };
+}
+
+// lost explains why there is no current status, and what the user can do.
 function lost() {
   const others = (state.status?.nodes ?? []).filter(n => n.name !== state.status.node && n.status === "available");
   return h("p", null, h("strong", null, state.problem.detail), " ",
-    state.heard && ["What you see is of ", clock(state.heard), ". "],
-    state.problem.code === "unreachable" && others.length > 0 && ["Other nodes have this console too: ", others.map(n => h("a", { href: `${location.protocol}//${n.http}/console/${location.hash}` }, n.name))]);
+    state.heard && ["The last update was at ", clock(state.heard), ". "],
+    needsToken() && h("button", { class: "small", "data-do": "sign" }, token() ? "Use another token" : "Sign in"),
+    state.problem.code === "unreachable" && others.length > 0 && ["Open the console of another node: ", others.map(n => h("a", { href: `${location.protocol}//${n.http}/console/${location.hash}` }, n.name))]);
 }
 
 async function pulse() {
   try {
     state.status = await call("GET", "/v1/status", { patience: 5 * second });
+    if (Date.now() - state.heard > 15 * second || state.problem) pastAsked = false; // the history fills the gap
     state.heard = Date.now();
     state.problem = null;
     recent.note(state.status);
@@ -68,22 +83,20 @@ async function pulse() {
       pastAsked = true;
       recent.past(state.status).then(draw, refused => { pastAsked = !refused.problem?.retryable; });
     }
-    if (!document.hidden && pulses++ % 2 === 0) await recent.measure();
+    if (!document.hidden && pulses++ % 2 === 0) recent.measure().catch(refused => {
+      if (!refused.problem) throw refused; // without metrics, only the latency chart is empty
+    });
   } catch (refused) {
     if (!refused.problem) throw refused;
-    if (refused.problem.code !== "forbidden" || !state.status) state.problem = refused.problem;
+    state.problem = refused.problem;
+    recent.missed();
   } finally {
     draw();
     setTimeout(pulse, document.hidden ? 10 * second : second);
   }
 }
 
-startActions({
-  sign() {
-    sign();
-    pastAsked = false;
-  },
-});
+startActions({ sign: signOut });
 document.querySelector(".skip").addEventListener("click", e => {
   e.preventDefault(); // the address names pages, not places in them
   main.focus();
@@ -91,7 +104,7 @@ document.querySelector(".skip").addEventListener("click", e => {
 addEventListener("hashchange", () => {
   go();
   scrollTo(0, 0);
-  main.querySelector("h1")?.focus(); // a reader of the screen hears where it is
+  main.querySelector("h1")?.focus(); // screen readers announce the new page
 });
 go();
 pulse();

@@ -1,5 +1,4 @@
-// The whole cluster at a glance: the network, its groups, its nodes, the partitions where
-// they meet, and the tasks they hold (the patent's FIG. 3).
+// The overview: groups, nodes, their partitions and tasks (the patent's FIG. 3).
 
 import { h, fill, is, number, plural, percent, span } from "./dom.js";
 import { beats, rates, latencies, last } from "./recent.js";
@@ -7,31 +6,31 @@ import { plot, lag, beat, events } from "./charts.js";
 
 const severities = { critical: "bad", warning: "warn", notice: "idle" };
 
-export function overview(page, _, state) {
+export function overview(page) {
   const head = h("div", { class: "head" }), wrong = h("div"), map = h("div"), plots = h("div", { class: "columns" }), log = h("div");
-  fill(head, h("h1", { tabindex: -1 }, "Asking the cluster …"));
+  fill(head, h("h1", { tabindex: -1 }, "Loading …"));
   page.append(head, wrong, map, plots, log);
   return {
     title: "Overview",
     draw(status) {
       const troubles = status.troubles ?? [];
-      fill(head, h("h1", { tabindex: -1 }, (state.problem ? "When last heard: " : "") + headline(troubles)), h("span", { class: "quiet" }, counted(status)));
+      fill(head, h("h1", { tabindex: -1 }, status.outdated ? "The cluster's state is unknown" : headline(troubles)), !status.outdated && h("span", { class: "quiet" }, counted(status)));
       fill(wrong, troubles.length > 0 && troubleList(troubles));
       fill(map, h("h2", { id: "map" }, "Groups and nodes"), h("div", { class: "scroll", role: "region", "aria-labelledby": "map", tabindex: 0 }, matrix(status)));
       const all = rates(status.groups.map(g => g.name)), [half, most] = latencies();
       fill(plots,
-        h("div", { class: "card" }, plot("Transactions a second", [{ name: "now", values: all, now: last(all) }], { least: 10 })),
-        h("div", { class: "card" }, plot(`Latency at ${status.node}`, [{ name: "half within", values: half, now: last(half) }, { name: "99% within", values: most, now: last(most) }],
+        h("div", { class: "card" }, plot("Transactions per second", [{ name: "now", values: all, now: last(all) }], { least: 10 })),
+        h("div", { class: "card" }, plot(`Latency at ${status.node}`, [{ name: "median", values: half, now: last(half) }, { name: "99th percentile", values: most, now: last(most) }],
           { unit: " ms", least: 5, empty: "no transactions at this node" })));
-      fill(log, h("h2", null, "What happened"), h("div", { class: "card" }, events()));
+      fill(log, h("h2", null, "Events"), h("div", { class: "card" }, events()));
     },
   };
 }
 
 function headline(troubles) {
   const bad = troubles.filter(t => t.severity === "critical").length, warn = troubles.filter(t => t.severity === "warning").length;
-  if (bad) return plural(bad, "thing") + (bad === 1 ? " needs you now" : " need you now");
-  if (warn) return "It works, with " + plural(warn, "warning");
+  if (bad) return plural(bad, "critical problem");
+  if (warn) return "Running, with " + plural(warn, "warning");
   return "All is well";
 }
 
@@ -42,12 +41,12 @@ function counted(status) {
 
 // troubleList says what is wrong, what it affects and what to do.
 export function troubleList(troubles) {
-  return h("ul", { class: "troubles", "aria-label": "What is wrong" }, troubles.map(t =>
+  return h("ul", { class: "troubles", "aria-label": "Problems" }, troubles.map(t =>
     h("li", { class: severities[t.severity] }, h("span", { class: "is " + severities[t.severity] }, t.severity), " ", h("strong", null, t.what),
-      (t.affects || t.do) && h("dl", null, t.affects && [h("dt", null, "Affects"), h("dd", null, t.affects)], t.do && [h("dt", null, "Do"), h("dd", null, commands(t.do))]))));
+      (t.affects || t.do) && h("dl", null, t.affects && [h("dt", null, "Affects"), h("dd", null, t.affects)], t.do && [h("dt", null, "Fix"), h("dd", null, commands(t.do))]))));
 }
 
-// commands has the commands of the program within a text look like such.
+// commands formats the lockstep commands in a text as code.
 function commands(text) {
   return text.split(/(lockstep .+?)(?= (?:shows|gives|tells|takes|and|or) |[;,]|$)/).map((part, i) => i % 2 ? h("code", null, part) : part);
 }
@@ -62,11 +61,12 @@ function matrix(status) {
 
 function nodeHead(n, status) {
   const drained = n.status === "draining" || n.status === "drained";
-  const heard = n.name === status.node ? "answers you" : n.status === "unavailable" ? `silent for ${span(n.heartbeat_age_ms)}` : `heard ${(n.heartbeat_age_ms / 1000).toFixed(1)} s ago`;
+  const running = drained || n.status === "available";
+  const heard = status.outdated ? "no current data" : n.name === status.node ? "serves this page" : n.code === "watching" ? "not heard yet" : n.status === "unavailable" ? `silent for ${span(n.heartbeat_age_ms)}` : `heard ${(n.heartbeat_age_ms / 1000).toFixed(1)} s ago`;
   return h("th", { scope: "col", role: "columnheader" },
     h("div", { class: "node" }, h("b", null, n.name), is(n.status)),
     beat(beats.get(n.name) ?? []),
-    h("div", { class: "line" }, h("small", null, heard), h("button", { class: "small", "data-do": drained ? "undrain" : "drain", "data-node": n.name, "aria-label": (drained ? "Take back " : "Drain ") + n.name }, drained ? "Take back" : "Drain")),
+    h("div", { class: "line" }, h("small", null, heard), running && h("button", { class: "small", "data-do": drained ? "undrain" : "drain", "data-node": n.name, "aria-label": (drained ? "Undrain " : "Drain ") + n.name }, drained ? "Undrain" : "Drain")),
     n.cpu !== undefined && h("small", null, `CPU ${percent(n.cpu)}, free: memory ${percent(n.memory_free)}, disk ${percent(n.disk_free)}`));
 }
 
@@ -79,11 +79,11 @@ function groupHead(g, now) {
   const change = g.schema_change;
   return h("th", { scope: "row", role: "rowheader" },
     h("div", { class: "line" }, h("a", { href: "#/groups/" + encodeURIComponent(g.name) }, g.name), is(g.status ?? "available")),
-    h("small", null, `revision ${number(g.revision)}`, h("br"), spare(g) && [spare(g), h("br")], now === null ? "" : `${number(now)} a second`,
+    h("small", null, `revision ${number(g.revision)}`, h("br"), spare(g) && [spare(g), h("br")], now === null ? "" : `${number(now)} per second`,
       change && [h("br"), `schema change: ${change.state}` + (change.rows_total ? `, ${percent(change.rows_done / change.rows_total)}` : "")]));
 }
 
-// spare tells how many members of a group may fail; where it takes no updates its status says why.
+// spare says how many members of a group may fail. It says nothing if the group accepts no writes.
 export function spare(g) {
   return g.tolerates >= 0 && (g.tolerates ? `tolerates ${plural(g.tolerates, "failure")}` : "tolerates no failure");
 }
@@ -93,12 +93,18 @@ function cell(g, n, now) {
   if (!p) return h("td", { class: "none", role: "cell", "data-node": n.name }, h("div", null, "–"));
   const tasks = (g.tasks ?? []).filter(t => t.holder === n.name && t.task !== "primary");
   return h("td", { role: "cell", "data-node": n.name },
-    h("div", null, h("div", { class: "line" }, h("span", { class: p.role === "primary" ? "tag main" : "tag" }, p.role), p.status !== "available" && p.role !== "joining" && h("span", { title: p.reason }, is(p.status))),
+    h("div", null, h("div", { class: "line" }, role(p), p.status !== "available" && (p.role !== "joining" || n.status !== "available") && h("span", { title: p.reason }, is(p.status))),
       p.kind !== "witness" && [lag(p), h("small", null, behind(p, now))]),
     tasks.length > 0 && h("div", { class: "tasks", "aria-label": "Tasks" }, tasks.map(t => h("span", { class: "tag", title: t.why }, t.task))));
 }
 
-// behind tells the lag of a copy in words, and in time at the group's present rate.
+// role shows a copy's role. A primary that doesn't answer may have been replaced.
+export function role(p) {
+  if (p.role !== "primary") return h("span", { class: "tag" }, p.role);
+  return ["unknown", "unavailable"].includes(p.status) ? h("span", { class: "tag" }, "was primary") : h("span", { class: "tag main" }, "primary");
+}
+
+// behind describes a copy's lag in revisions, and in time at the group's current rate.
 export function behind(p, rate) {
   if (p.progress) return `has ${number(p.progress.revision)} of ${number(p.progress.of)}`;
   if (p.status !== "available") return `had revision ${number(p.revision)}`;
@@ -106,11 +112,11 @@ export function behind(p, rate) {
   return `${number(p.lag)} behind` + (rate >= 1 ? `, about ${span(1000 * p.lag / rate)}` : "");
 }
 
-// catalog is the group that holds what the cluster knows of itself.
+// catalog is the row of the group that stores the cluster's metadata.
 function catalog(status) {
   const c = status.catalog;
   if (!c) return null;
-  return h("tr", { role: "row" }, h("th", { scope: "row", role: "rowheader" }, h("div", { class: "line" }, "Catalog", is(c.status)), h("small", null, "what the cluster knows of itself")),
+  return h("tr", { role: "row" }, h("th", { scope: "row", role: "rowheader" }, h("div", { class: "line" }, "Catalog", is(c.status)), h("small", null, "the cluster's metadata")),
     status.nodes.map(n => {
       const leads = n.holds?.includes("system/primary"), votes = c.voters?.includes(n.name);
       return h("td", { role: "cell", "data-node": n.name }, h("div", null, h("span", { class: leads ? "tag main" : "tag" }, leads ? "primary" : votes ? "voter" : "copy")));

@@ -1,0 +1,172 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"lockstep/cmd/lockstep/dev"
+	"lockstep/policy"
+	"lockstep/testdata/wait"
+)
+
+// These parts of TestTheConsoleInABrowser check that the console stays correct when something fails.
+
+// equals checks the value of an expression at once. Waiting would hide a page that is wrong for a while.
+func (v *viewer) equals(expression, want string) {
+	v.t.Helper()
+	got, err := chromedp.Run(v.ctx, chromedp.Evaluate[string]("String("+expression+")"))
+	if err != nil || got != want {
+		v.t.Errorf("%s is %q (%v), want %q", expression, got, err, want)
+	}
+}
+
+// texts is an expression for the texts of all matching elements.
+func texts(selector string) string {
+	return fmt.Sprintf("[...document.querySelectorAll(%q)].map(e => e.innerText).join('|')", selector)
+}
+
+// signInAgain presses the banner's button, which reloads the page.
+func (v *viewer) signInAgain() {
+	v.t.Helper()
+	v.reaches("#lost button", "setTimeout(() => e.click(), 100)")
+	wait.Until(v.t, "the sign-in dialog opens", func() (string, bool) {
+		open, err := chromedp.Run(v.ctx, chromedp.Evaluate[bool](`document.querySelector("#token") !== null`))
+		return fmt.Sprint(err), open
+	})
+}
+
+// consoleSignIn gets from every kind of wrong token to the right one.
+func (v *viewer) consoleSignIn() {
+	v.write("#token", "abc…\n")
+	v.equals(`document.querySelector("#token").validity.valid`, "false")
+	v.write("#token", "wrong\n")
+	v.sees("dialog .problem", "The token was not accepted")
+	v.press("dialog[open] button[type=button]")
+	v.sees("#who button", "Sign in")
+	v.signInAgain()
+	v.write("#token", tokenWithoutRights+"\n")
+	v.sees("#lost button", "Use another token")
+	v.signInAgain()
+	v.write("#token", consoleToken+"\n")
+}
+
+// consoleValues shows values that are easy to confuse.
+func (v *viewer) consoleValues() {
+	v.open("#/groups/bank/query")
+	v.write("#document", `{"steps": [], "return": "params.rows", "params": {"rows":
+		[{"v": null}, {"v": ""}, {"v": "null"}, {"v": 1}, {"v": "1"}, {"v": "a"}, {"v": "a "}, {"v": "a\u202e\n"}]}}`)
+	v.press("form button")
+	v.sees(".null", "null")
+	v.equals(texts("tbody th"), `null|""|"null"|1|"1"|a|"a "|"a\u202e\n"`)
+	v.audit("values")
+}
+
+// consolePreview checks that the preview always belongs to the text in the editor.
+func (v *viewer) consolePreview() {
+	v.open("#/policies/draft")
+	v.sees("section p", "Policy: draft")
+	for _, task := range []string{"primary", "backup"} {
+		rule := fmt.Sprintf("task.kind == '%s'", task)
+		v.write("#policy", fmt.Sprintf("policy: draft\ntask: %s\nrequire: [%q]", task, rule))
+		v.equals(texts("section table, main .done"), "")
+		v.press("main form button[type=button]")
+		v.sees("main .done", "The policy is valid")
+		v.equals(texts("section tr:first-child td:last-child"), rule+" → true")
+	}
+}
+
+// consoleReversal hands the primary to a node that a policy doesn't prefer.
+func (v *viewer) consoleReversal(info dev.Info) {
+	file, server := filepath.Join(v.t.TempDir(), "home.yaml"), "--server="+addresses(info)
+	if err := os.WriteFile(file, []byte(`{policy: home, task: primary, hold: 1h, prefer: [{expr: "node.name == 'n2'", weight: 9}]}`), 0o600); err != nil {
+		v.t.Fatal(err)
+	}
+	must(v.t, "policy", "apply", file, server)
+	const warning = "policy home will move the primary to n2 after its hold time of 1h"
+	wait.Until(v.t, "the command warns", func() (string, bool) { // a busy node may be suspect for a moment
+		code, _, errs := outcome(v.t, "group", "handover", "bank", "--to", "n3", server)
+		return errs, code == 0 && strings.Contains(errs, warning)
+	})
+	v.open("#/groups/bank")
+	v.press("button[data-do=handover]:not([data-node=n2])")
+	v.sees("dialog .warning", warning)
+	v.reaches("dialog button.main", `e.click(); window.progressShown = document.querySelector("progress").checkVisibility()`)
+	v.equals("progressShown", "true")
+	v.sees("dialog .done", " primary")
+	v.sees("dialog .warning", warning)
+	v.audit("handover")
+	v.press("dialog button")
+	must(v.t, "policy", "delete", "home", server)
+}
+
+// consoleKill watches a node die, first from another node's page and then from its own.
+func (v *viewer) consoleKill(info dev.Info) {
+	kill := func(n dev.Node) {
+		if err := syscall.Kill(n.PID, syscall.SIGKILL); err != nil {
+			v.t.Fatal(err)
+		}
+		gone(v.t, n.PID)
+	}
+	v.open("#/")
+	kill(info.Nodes[3])
+	v.sees(".map th:last-child", "unavailable")
+	v.sees(".events li", "its process has ended")
+	v.equals(texts("button[data-node=n4]"), "")
+	v.audit("other-node-killed")
+	v.open("#/groups/bank")
+	v.sees(".copies", "unavailable")
+	v.equals(texts("button[data-node=n4]"), "Move …")
+
+	v.open("#/")
+	kill(info.Nodes[0])
+	v.sees("#lost", "This node does not answer")
+	v.sees("#lost a", "n")
+	v.sees("h1", "unknown")
+	v.equals(texts(".map thead .is"), "unreachable|unknown|unknown|unknown")
+	v.equals(texts(".map .is.good, .map .tag.main, .map button"), "")
+	v.audit("own-node-killed")
+
+	must(v.t, "dev", "restart", "n1", "--data", info.Data)
+	v.sees(".map th", "serves this page")
+	v.audit("own-node-restarted")
+}
+
+// consoleRestart replays the answers of a node that is away for 40 s, while its group executes 100
+// transactions per second. It uses a second instance of the page's module and a simulated clock.
+func (v *viewer) consoleRestart() {
+	v.waits("the module", `(import("/console/recent.js?replay").then(m => { window.recent = m }), window.recent)`)
+	v.equals(`(() => {
+		const realNow = Date.now, start = Date.now();
+		const poll = (second, since, status, code, revision) => {
+			Date.now = () => start + second * 1000;
+			recent.note({
+				nodes: [{name: "n2", status, code, since: new Date(start + since * 1000).toISOString()}],
+				groups: [{name: "g", revision, partitions: [{node: "n2", role: "primary", status, revision}]}],
+			});
+		};
+		poll(0, -60, "available", "heard", 0);
+		poll(40, 40, "suspect", "watching", 0);
+		poll(41, 41, "available", "heard", 4100);
+		const rates = new Set(recent.rates(["g"]).filter(r => r !== null).map(Math.round));
+		Date.now = realNow;
+		return JSON.stringify({rates: [...rates], events: recent.happened()});
+	})()`, `{"rates":[100],"events":[]}`)
+}
+
+func TestHandoverPredictsAReversal(t *testing.T) {
+	e := policy.Explanation{Best: "best", Hold: "5s", Margin: 2, Candidates: []policy.CandidateExplanation{
+		{Node: "best", Eligible: true, Score: 9}, {Node: "close", Eligible: true, Score: 8},
+		{Node: "worse", Eligible: true, Score: 7}, {Node: "excluded", Score: 9},
+	}}
+	for node, want := range map[string]string{"best": "", "close": "", "worse": "after its hold time of 5s", "excluded": "within seconds"} {
+		if got := reversal(&e, node); got != want {
+			t.Errorf("%s: got %q, want %q", node, got, want)
+		}
+	}
+}
