@@ -43,7 +43,7 @@ func (n *Node) Status() router.ClusterStatus {
 		s.Nodes = append(s.Nodes, n.nodeStatus(row, states))
 	}
 	s.Catalog = n.catalogHealth(cat)
-	s.Open = !cat.who().On && slices.ContainsFunc(cat.nodes, func(row nodeRow) bool { return reached(row.http) })
+	s.Open = !cat.who().On && (reached(n.cfg.HTTPListen) || slices.ContainsFunc(cat.nodes, func(row nodeRow) bool { return reached(row.http) }))
 	s.Format = n.Format()
 	s.Troubles = router.Diagnose(&s)
 	return s
