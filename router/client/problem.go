@@ -113,13 +113,13 @@ func (p *Problem) doubted(id string) *Problem {
 // contain their own.
 func problemOf(server string, status int, header http.Header, body []byte) *Problem {
 	p := &Problem{}
-	if err := json.Unmarshal(body, p); err != nil || p.Code == "" {
+	if err := json.Unmarshal(body, p); err != nil || p.Code == "" || status == http.StatusTooManyRequests && p.Outcome == "" && !p.Retryable {
 		p = &Problem{
 			Title:     http.StatusText(status),
 			Code:      "unexpected_answer",
 			Detail:    fmt.Sprintf("%s answered %d with what is no problem document: %s", server, status, excerpt(body)),
 			Outcome:   Unknown,
-			Retryable: status == http.StatusBadGateway || status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout,
+			Retryable: status == http.StatusTooManyRequests || status == http.StatusBadGateway || status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout,
 		}
 	} else {
 		p.Raw = append(json.RawMessage(nil), body...)
@@ -145,8 +145,11 @@ func millis(body []byte) time.Duration {
 	return advised(advice.Millis / 1000)
 }
 
-// retryAfter reads the Retry-After header in seconds. Lockstep's servers don't send dates.
+// retryAfter reads the Retry-After header: seconds, or a date from a proxy.
 func retryAfter(h http.Header) time.Duration {
+	if at, err := http.ParseTime(h.Get("Retry-After")); err == nil {
+		return advised(max(time.Until(at).Seconds(), 0))
+	}
 	s, err := strconv.ParseFloat(strings.TrimSpace(h.Get("Retry-After")), 64)
 	if err != nil || !(s > 0) {
 		return 0

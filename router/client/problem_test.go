@@ -2,6 +2,8 @@ package client
 
 import (
 	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 )
 
@@ -22,5 +24,23 @@ func TestACaretShowsThePlace(t *testing.T) {
   /steps/0: unknown step`
 	if got := p.Error(); got != want {
 		t.Errorf("it is shown as\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestAForeign429IsRetried(t *testing.T) {
+	refusals := []string{"slow down", `{"code": "rate_limited"}`}
+	var attempts atomic.Int64
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if n := int(attempts.Add(1)); n <= len(refusals) {
+			http.Error(w, refusals[n-1], http.StatusTooManyRequests)
+		}
+	}))
+	defer proxy.Close()
+	c, err := New(Config{Servers: []string{proxy.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.do(t.Context(), &call{method: http.MethodPost, path: "/", write: true}); err != nil || attempts.Load() != 3 {
+		t.Errorf("after %d attempts: %v", attempts.Load(), err)
 	}
 }
