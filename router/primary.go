@@ -40,6 +40,9 @@ func (s *Server) primary(rq *request) *Problem {
 	if rq.about = wish.Node; wish.Node == "" {
 		return invalidAt("/node", "name the node whose copy shall be primary")
 	}
+	if p := s.awaitPrimary(rq); p != nil {
+		return p
+	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
 	h, err := s.cfg.Cluster.HandOver(ctx, rq.group, wish.Node)
@@ -47,4 +50,17 @@ func (s *Server) primary(rq *request) *Problem {
 		return problemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, h)
+}
+
+// awaitPrimary waits as long as a read does if this node's copy knows no primary. Without it, an
+// administrative request would wait for a lost majority until its deadline.
+func (s *Server) awaitPrimary(rq *request) *Problem {
+	f, p := s.find(rq.group)
+	if f == nil {
+		return p
+	}
+	if c, ok := f.Group.(elected); !ok || c.HasPrimary() {
+		return nil
+	}
+	return s.linearize(f, rq.deadline, s.patience(rq.deadline))
 }

@@ -61,6 +61,9 @@ func (s *Server) putSchema(rq *request, f *front) *Problem {
 	if p := language(rq, &change); p != nil {
 		return p
 	}
+	if p := s.awaitPrimary(rq); p != nil {
+		return p
+	}
 	if p := s.onlyIf(rq, f, &change); p != nil {
 		return p
 	}
@@ -138,7 +141,7 @@ func (s *Server) onlyIf(rq *request, f *front, change *SchemaPut) *Problem {
 	if !rq.only.Any && !rq.only.None {
 		return nil
 	}
-	if p := s.linearize(f, rq.deadline, rq.deadline); p != nil {
+	if p := s.linearize(f, rq.deadline, s.patience(rq.deadline)); p != nil {
 		return p
 	}
 	switch version := f.catalog().Version(); {
