@@ -108,6 +108,7 @@ func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, nam
 	h := &req.Header
 	h.SetRequestURIBytes(uri)
 	h.Del(fasthttp.HeaderAuthorization) // who asks is known, and a secret goes no further
+	h.Del(fasthttp.HeaderCookie)
 	if h.Del(headerCaller); rq.caller != nil {
 		h.Set(headerCaller, rq.caller.Name+" "+rq.caller.ID)
 	}
@@ -155,9 +156,16 @@ func encoded(what writer) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
+// messageReader returns a reader whose buffer holds the message's whole head, as fasthttp requires.
+// The node that took the request has applied the limit, and has added headers since.
+func messageReader(raw []byte) *bufio.Reader {
+	const end = "\r\n\r\n"
+	return bufio.NewReaderSize(bytes.NewReader(raw), bytes.Index(raw, []byte(end))+len(end))
+}
+
 // decodeAnswer reads another node's answer.
 func decodeAnswer(raw []byte, into *fasthttp.Response) error {
-	if err := into.ReadLimitBody(bufio.NewReader(bytes.NewReader(raw)), maxForwardBytes); err != nil {
+	if err := into.ReadLimitBody(messageReader(raw), maxForwardBytes); err != nil {
 		return fmt.Errorf("read another node's answer: %w", err)
 	}
 	return nil
@@ -209,7 +217,7 @@ func (s *Server) relayResponse(rq *request, answer *fasthttp.Response) {
 func (s *Server) ServeForwarded(raw []byte) ([]byte, error) {
 	req := fasthttp.AcquireRequest()
 	defer fasthttp.ReleaseRequest(req)
-	if err := req.ReadLimitBody(bufio.NewReader(bytes.NewReader(raw)), maxForwardBytes); err != nil {
+	if err := req.ReadLimitBody(messageReader(raw), maxForwardBytes); err != nil {
 		return nil, fmt.Errorf("read a forwarded request: %w", err)
 	}
 	var ctx fasthttp.RequestCtx
@@ -264,7 +272,12 @@ func (st *stream) relay(w *counter) error {
 
 // gather takes as many lines as are there, waiting for the first.
 func (st *stream) gather() (lines [][]byte, err error) {
-	most := st.lineLimit(forwardLines)
+	// The answers come back in one message, so their size limits the number of lines.
+	most := minStreamLines
+	if largest := int(st.window.largest.Load()); largest > 0 {
+		most = max(most, min(forwardLines, maxStreamBytes/largest))
+	}
+	most = st.lineLimit(most)
 	for size := 0; len(lines) < most && size < forwardLineBytes; {
 		if len(lines) > 0 && !st.lines.more() {
 			return lines, nil
@@ -311,6 +324,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 				line = []byte{'\n'}
 			}
 			st.out = append(st.out, line...)
+			st.window.done(0, len(line))
 			answered++
 		}
 		if st.ordered && (answered < len(lines) || endsRefused(got.Body())) {
