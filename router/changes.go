@@ -37,7 +37,7 @@ func (s *Server) changes(rq *request) *Problem {
 	if o.Events {
 		rq.ctx.SetContentTypeBytes(typeEvents)
 	}
-	s.write(rq, feed, &pacedWriter{conn: rq.ctx.Conn(), patience: feedPatience})
+	s.write(rq, feed, o.Follow, &pacedWriter{conn: rq.ctx.Conn(), patience: feedPatience})
 	return nil
 }
 

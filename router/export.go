@@ -34,14 +34,18 @@ func (s *Server) export(rq *request) *Problem {
 	h := &rq.ctx.Response.Header
 	h.Set(fasthttp.HeaderContentDisposition, "attachment; filename="+strconv.Quote(rq.group+".lockstep"))
 	rq.ctx.SetContentTypeBytes(typeRecording)
-	s.write(rq, rec, &pacedWriter{conn: rq.ctx.Conn(), rate: exportRate, patience: exportPatience})
+	s.write(rq, rec, o.Follow > 0, &pacedWriter{conn: rq.ctx.Conn(), rate: exportRate, patience: exportPatience})
 	return nil
 }
 
-// write answers with what is written while the connection lasts, and the right to it.
-func (s *Server) write(rq *request, rec Recording, out *pacedWriter) {
+// write answers with what is written while the connection lasts, and the right to it. An answer
+// that follows the group may be silent for long, so its connection is watched.
+func (s *Server) write(rq *request, rec Recording, follows bool, out *pacedWriter) {
 	rq.stream = true
-	rq.ctx.SetBodyStream(&exportStream{srv: s, rq: rq, rec: rec, out: out, standing: s.standingOf(rq)}, -1)
+	if follows {
+		rq.ctx.SetConnectionClose()
+	}
+	rq.ctx.SetBodyStream(&exportStream{srv: s, rq: rq, rec: rec, out: out, follows: follows, standing: s.standingOf(rq)}, -1)
 }
 
 // exportOptions reads what to record.
@@ -69,6 +73,7 @@ type exportStream struct {
 	rec Recording
 	out *pacedWriter
 
+	follows  bool
 	standing *standing
 }
 
@@ -93,10 +98,13 @@ func (e *exportStream) WriteTo(w io.Writer) (int64, error) {
 	defer e.srv.guard("writing a recording")
 	ctx, cancel := e.standing.while(e.srv.ctx)
 	defer cancel()
+	if e.follows {
+		defer onHangUp(e.out.conn, cancel)()
+	}
 	e.out.w = w
 	err := e.rec.Write(ctx, e.out)
 	status := fasthttp.StatusOK
-	if err != nil {
+	if err != nil && !errors.Is(context.Cause(ctx), context.Canceled) { // a reader that leaves is no fault
 		status = fasthttp.StatusInternalServerError
 		if p := (*Problem)(nil); errors.As(err, &p) {
 			status = p.rule().status

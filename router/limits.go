@@ -12,10 +12,10 @@ const (
 	maxSchemaBytes = 1 << 20
 	// maxAdminBytes is the largest document that describes a group.
 	maxAdminBytes = 64 << 10
-	// maxDrainBytes of a body that is refused are still read, so that the client
+	// lingerTime is how long a refused body is still read, so that the client
 	// sees the refusal rather than a broken connection.
-	maxDrainBytes = 16 << 20
-	// drainTime is how long that reading may take.
+	lingerTime = 30 * time.Second
+	// drainTime is how long the client may pause meanwhile.
 	drainTime = 2 * time.Second
 	// standingLook is how often an answer that lasts looks whether its caller may still
 	// have it.
@@ -39,6 +39,8 @@ const (
 	// maxGreetings are the TLS handshakes with clients under way at once; of more the
 	// oldest is given up.
 	maxGreetings = 1024
+	// maxRefusing connections beyond the limits get an answer at once; others are just closed.
+	maxRefusing = 1024
 	// plainAnswerTime bounds telling a client without TLS that it needs it.
 	plainAnswerTime = time.Second
 	// acceptPauseMin and acceptPauseMax bound the wait after a connection that could not

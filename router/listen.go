@@ -91,6 +91,7 @@ func (g *greeter) recheck() {
 	}
 	g.mu.Unlock()
 	for _, c := range over {
+		setLinger(c, false)
 		_ = c.NetConn().Close() // whoever reads from it sees the end, and closes the rest
 	}
 }

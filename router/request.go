@@ -130,8 +130,7 @@ func randomHex(n int) string {
 	return hex.EncodeToString(b)
 }
 
-// readBody reads the whole body, at most limit bytes, into rq.body. A body that
-// is refused is drained, so that the client sees why.
+// readBody reads the whole body, at most limit bytes, into rq.body.
 func (s *Server) readBody(rq *request, all int) *Problem {
 	limit := rq.most(all)
 	rq.body = s.takeBuffer()
@@ -147,7 +146,7 @@ func (s *Server) readBody(rq *request, all int) *Problem {
 	}
 	length := rq.ctx.Request.Header.ContentLength()
 	if length > limit {
-		s.drain(rq, stream)
+		rq.ctx.SetConnectionClose()
 		return s.tooLarge(rq, "the body", all)
 	}
 	if length > prefetchedBytes || length < 0 {
@@ -161,15 +160,19 @@ func (s *Server) readBody(rq *request, all int) *Problem {
 	case err == nil:
 		return nil
 	case errors.Is(err, errOverLimit):
-		s.drain(rq, stream)
+		rq.ctx.SetConnectionClose()
 		return s.tooLarge(rq, "the body", all)
-	case isTimeout(err):
-		rq.ctx.SetConnectionClose()
-		return &Problem{Code: "deadline_exceeded", Detail: "the body did not come in time"}
-	default:
-		rq.ctx.SetConnectionClose()
-		return &Problem{Code: "malformed", Detail: "the body broke off: " + err.Error()}
 	}
+	return brokenBody(rq, err)
+}
+
+// brokenBody returns the problem of a body that couldn't be read.
+func brokenBody(rq *request, err error) *Problem {
+	rq.ctx.SetConnectionClose()
+	if isTimeout(err) {
+		return &Problem{Code: "deadline_exceeded", Detail: "the body did not come in time"}
+	}
+	return &Problem{Code: "malformed", Detail: "the body broke off: " + err.Error()}
 }
 
 // prefetchedBytes of a body are read by the server before the handler runs.
@@ -203,26 +206,22 @@ func readUpTo(r io.Reader, dst []byte, limit, length int) ([]byte, error) {
 	}
 }
 
-// unread gives a refusal back once what is on its way of a long body was taken.
-func (s *Server) unread(rq *request, p *Problem) *Problem {
-	body, length := rq.ctx.RequestBodyStream(), rq.ctx.Request.Header.ContentLength()
-	if body == nil || length >= 0 && length <= prefetchedBytes {
-		return p
-	}
-	if rq.route == routeRestore && p.Code != "unauthenticated" && p.Code != "forbidden" {
-		s.drainAll(rq, body)
-	} else {
-		s.drain(rq, body)
-	}
-	return p
+// longBody reports whether a part of the body may still have been on its way when the handler began.
+func (rq *request) longBody() bool {
+	length := rq.ctx.Request.Header.ContentLength()
+	return length == -1 || length > prefetchedBytes // -1: in chunks
 }
 
-// drain reads on for a while, for a client that is still sending would meet a
-// reset connection instead of the answer.
-func (s *Server) drain(rq *request, stream io.Reader) {
+// unread returns the refusal of a request whose body won't be read.
+func (s *Server) unread(rq *request, p *Problem) *Problem {
+	if !rq.longBody() {
+		return p
+	}
 	rq.ctx.SetConnectionClose()
-	_ = rq.ctx.SetReadDeadline(time.Now().Add(drainTime))
-	_, _ = io.CopyN(io.Discard, stream, maxDrainBytes)
+	if rq.route == routeRestore && p.Code != "unauthenticated" && p.Code != "forbidden" {
+		s.drainAll(rq, rq.ctx.RequestBodyStream())
+	}
+	return p
 }
 
 func earlier(a, b time.Time) time.Time {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"runtime/debug"
 	"strconv"
@@ -44,6 +45,7 @@ type Server struct {
 	readers sync.Pool // *reader
 
 	greeter atomic.Pointer[greeter] // nil without TLS
+	conns   connections
 
 	heavy  *heavyGate
 	usage  callers.Usage
@@ -77,6 +79,7 @@ func New(cfg Config) (*Server, error) {
 	if s.origins, err = newOrigins(cfg.Origins, cfg.Names); err != nil {
 		return nil, fmt.Errorf("router: Origins: %w", err)
 	}
+	s.conns.byHost = map[string]int{}
 	s.heavy = newHeavyGate(cfg.HeavyQueries)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.calls.New = func() any { return newCall(s) }
@@ -92,7 +95,8 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("router: %w", err)
 	}
 	s.http = &fasthttp.Server{
-		Handler:                      func(ctx *fasthttp.RequestCtx) { s.handle(ctx, false) },
+		Handler:                      s.handleClient,
+		ConnState:                    s.connState,
 		ErrorHandler:                 s.brokenRequest,
 		ExpectHandler:                s.expected,
 		Name:                         "lockstep",
@@ -101,8 +105,7 @@ func New(cfg Config) (*Server, error) {
 		ReadTimeout:                  min(cfg.HeadTimeout, cfg.ReadTimeout), // of a body: readBody
 		WriteTimeout:                 cfg.WriteTimeout,
 		IdleTimeout:                  cfg.IdleTimeout,
-		Concurrency:                  cfg.Concurrency,
-		MaxConnsPerIP:                cfg.MaxConnsPerIP,
+		Concurrency:                  math.MaxInt32, // limitedListener has the limits
 		ReadBufferSize:               cfg.HeaderBytes,
 		WriteBufferSize:              answerBufferBytes,
 		MaxRequestBodySize:           maxDocumentBytes,
@@ -110,20 +113,19 @@ func New(cfg Config) (*Server, error) {
 		CloseOnShutdown:              true,
 		DisablePreParseMultipartForm: true,
 		NoDefaultContentType:         true,
-		TCPKeepalive:                 true,
 	}
 	return s, nil
 }
 
 // Serve takes connections until the listener closes or Shutdown.
 func (s *Server) Serve(ln net.Listener) error {
-	ln = &patient{ln, s.log}
+	ln = lingeringListener{&patient{ln, s.log}}
 	if s.cfg.TLS != nil {
 		g := newGreeter(ln, s.cfg.TLS, s.cfg.HeadTimeout, s.log)
 		s.greeter.Store(g)
 		ln = g
 	}
-	if err := s.http.Serve(ln); err != nil {
+	if err := s.http.Serve(limitedListener{ln, s}); err != nil {
 		return fmt.Errorf("serve HTTP on %s: %w", ln.Addr(), err)
 	}
 	return nil
@@ -184,6 +186,9 @@ func (s *Server) finish(rq *request) {
 	}
 	s.metrics.inFlight.Add(-1)
 	if !rq.stream {
+		if rq.longBody() {
+			setLinger(rq.ctx.Conn(), true)
+		}
 		s.leave(rq)
 		s.metrics.observe(rq.route, rq.ctx.Response.StatusCode(), time.Since(rq.start))
 		rq.traced.end(rq.ctx.Response.StatusCode())
@@ -364,6 +369,9 @@ func (s *Server) serveGroup(rq *request) *Problem {
 	case routeSkip:
 		return s.skip(rq)
 	case routeVerify:
+		if p := s.awaitPrimary(rq); p != nil {
+			return p
+		}
 		return s.verify(rq)
 	case routeQuery:
 		return s.read(rq, f, s.query)
@@ -470,6 +478,7 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 	case isTimeout(err):
 		p = &Problem{Code: "deadline_exceeded", Detail: "the request did not come in time"}
 	}
+	setLinger(ctx.Conn(), !isTimeout(err)) // a slow client has had its time
 	rq := &request{ctx: ctx, start: ctx.Time()}
 	s.refuse(rq, p)
 	s.complete(rq)

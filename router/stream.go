@@ -62,9 +62,6 @@ func (s *Server) transactions(rq *request, f *front) *Problem {
 	if h.Peek("Idempotency-Key") != nil {
 		return badKey("Idempotency-Key: it names one transaction; give each line of a stream its own \"id\"")
 	}
-	if !h.IsHTTP11() {
-		return &Problem{Code: "malformed", Detail: "a stream of transactions needs HTTP/1.1"}
-	}
 	if f == nil && s.cfg.Forwarder == nil {
 		return &Problem{Code: "no_primary", Detail: "this node has no copy of the group"}
 	}
@@ -106,6 +103,12 @@ func (st *stream) attach() *Problem {
 	body := st.rq.ctx.RequestBodyStream()
 	if body != nil {
 		st.conn = st.rq.ctx.Conn()
+		if halfDuplex(&st.rq.ctx.Request.Header) {
+			var p *Problem
+			if body, p = st.srv.readAhead(st.rq, body); p != nil {
+				return p
+			}
+		}
 	} else {
 		if p := st.srv.readBody(st.rq, maxForwardBytes); p != nil {
 			return p
@@ -155,6 +158,7 @@ func (st *stream) WriteTo(w io.Writer) (int64, error) {
 		err = st.answers(count)
 	}
 	st.end()
+	setLinger(st.conn, err == nil && st.rq.longBody())
 	return count.n, err
 }
 

@@ -1,0 +1,153 @@
+package router
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/valyala/fasthttp"
+)
+
+// connections counts the clients' connections. fasthttp has the same limits, but answers in plain
+// text and then resets the connection.
+type connections struct {
+	mu       sync.Mutex
+	total    int
+	byHost   map[string]int
+	refusing atomic.Int64 // connections that are being told about a limit
+}
+
+// add changes the counts by n, and returns those of all connections and of conn's host.
+func (c *connections) add(conn net.Conn, n int) (total, ofHost int) {
+	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.total += n
+	if c.byHost[host] += n; c.byHost[host] == 0 {
+		delete(c.byHost, host)
+	}
+	return c.total, c.byHost[host]
+}
+
+// limitedListener refuses connections beyond the server's limits.
+type limitedListener struct {
+	net.Listener
+	srv *Server
+}
+
+func (l limitedListener) Accept() (net.Conn, error) {
+	for s := l.srv; ; {
+		conn, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		p := Problem{retryAfter: laterAdvice}
+		switch total, ofHost := s.conns.add(conn, 1); {
+		case ofHost > s.cfg.MaxConnsPerIP:
+			p.Code, p.Detail = "overloaded", fmt.Sprintf("your address already has %d connections to this node: reuse them, or ask another node", s.cfg.MaxConnsPerIP)
+		case total > s.cfg.Concurrency:
+			p.Code, p.Detail = "unavailable", fmt.Sprintf("this node already has %d connections: ask another node", s.cfg.Concurrency)
+		default:
+			return conn, nil
+		}
+		s.conns.add(conn, -1)
+		s.metrics.refusals.WithLabelValues(p.Code).Inc()
+		go s.turnAway(conn, &p)
+	}
+}
+
+// turnAway answers a connection's first request with p and closes the connection.
+func (s *Server) turnAway(conn net.Conn, p *Problem) {
+	defer s.conns.refusing.Add(-1)
+	defer conn.Close()
+	if s.conns.refusing.Add(1) > maxRefusing {
+		return
+	}
+	// Clients drop an answer that comes before their request.
+	_ = conn.SetDeadline(time.Now().Add(s.cfg.HeadTimeout))
+	if _, err := conn.Read(make([]byte, 1)); err != nil {
+		return
+	}
+	var answer fasthttp.Response
+	answer.SetStatusCode(p.rule().status)
+	answer.SetConnectionClose()
+	answer.Header.SetContentTypeBytes(typeProblem)
+	answer.Header.SetCanonical(headerCacheControl, noStore)
+	p.setHeaders(&answer.Header)
+	answer.SetBody(p.Document())
+	w := bufio.NewWriter(conn)
+	setLinger(conn, answer.Write(w) == nil && w.Flush() == nil)
+}
+
+// connState is called by fasthttp.
+func (s *Server) connState(conn net.Conn, state fasthttp.ConnState) {
+	switch state {
+	case fasthttp.StateIdle: // the whole request was read
+		setLinger(conn, false)
+	case fasthttp.StateClosed, fasthttp.StateHijacked:
+		s.conns.add(conn, -1)
+	}
+}
+
+// lingeringListener returns its connections as lingeringConn.
+type lingeringListener struct{ net.Listener }
+
+func (l lingeringListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if _, secure := conn.(*tls.Conn); secure || err != nil { // a wrapper would hide the certificate
+		return conn, err
+	}
+	return &lingeringConn{Conn: conn}, nil
+}
+
+// lingeringConn can discard what its client still sends before it closes. Closing with unread data
+// resets the connection, and the client loses the answer.
+type lingeringConn struct {
+	net.Conn
+	linger atomic.Bool
+}
+
+func (c *lingeringConn) Close() error {
+	if c.linger.Swap(false) {
+		if tcp, ok := c.Conn.(*net.TCPConn); ok {
+			_ = tcp.CloseWrite()
+		}
+		for end := time.Now().Add(lingerTime); ; {
+			_ = c.SetReadDeadline(earlier(end, time.Now().Add(drainTime)))
+			if n, _ := io.Copy(io.Discard, c.Conn); n == 0 {
+				break
+			}
+		}
+	}
+	return c.Conn.Close()
+}
+
+// setLinger says whether conn's client may still be sending when conn is closed.
+func setLinger(conn net.Conn, on bool) {
+	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		conn = secure.NetConn()
+	}
+	if c, ok := conn.(*lingeringConn); ok {
+		c.linger.Store(on)
+	}
+}
+
+// onHangUp calls gone when the client closes conn, or at the latest in stop. It discards what the
+// client sends, so conn can't serve another request.
+func onHangUp(conn net.Conn, gone func()) (stop func()) {
+	_ = conn.SetReadDeadline(time.Time{})
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		_, _ = io.Copy(io.Discard, conn)
+		gone()
+	})
+	return func() {
+		_ = conn.SetReadDeadline(time.Unix(1, 0))
+		reading.Wait()
+	}
+}
