@@ -258,8 +258,8 @@ const (
 	// replaced since. Where the catalog has no majority it goes on with what it has.
 	catalogPatience = 5 * time.Second
 	// primaryPatience is for how long a copy that was opened keeps its node from being ready
-	// while it has heard of no primary: many elections.
-	primaryPatience = 10 * time.Second
+	// while it has heard of no primary: as long as a request waits for one.
+	primaryPatience = 5 * time.Second
 	// tendCatalogWait bounds one round of what the system group's leader does for the
 	// cluster: a question to the group that got lost is asked anew soon.
 	tendCatalogWait = 2 * time.Second
