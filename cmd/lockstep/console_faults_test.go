@@ -147,7 +147,7 @@ func (v *viewer) consoleRestart() {
 			Date.now = () => start + second * 1000;
 			recent.note({
 				nodes: [{name: "n2", status, code, since: new Date(start + since * 1000).toISOString()}],
-				groups: [{name: "g", revision, partitions: [{node: "n2", role: "primary", status, revision}]}],
+				groups: [{name: "g", revision, schema_version: code === "watching" ? 0 : 1, partitions: [{node: "n2", role: "primary", status, revision}]}],
 			});
 		};
 		poll(0, -60, "available", "heard", 0);

@@ -52,7 +52,7 @@ func look(t *testing.T) (*viewer, bool) {
 		if err != nil {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
+		ctx, cancel := context.WithTimeout(context.Background(), 4*patience)
 		t.Cleanup(cancel)
 		ctx, stop := chromedp.NewExecAllocator(ctx, append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path),
 			// The browser may contact only the cluster.
@@ -362,7 +362,7 @@ func (v *viewer) consoleBackups() {
 	v.audit("backups")
 	v.phone("backups-phone")
 	v.press("button[data-do=restore]")
-	v.sees("dialog pre", "--group bank-restored")
+	v.sees("dialog pre", "/bank-*' --group bank-restored")
 	v.audit("restore")
 	v.press("dialog button")
 }

@@ -99,7 +99,7 @@ func reversal(e *policy.Explanation, node string) string {
 
 func handoverTable(w io.Writer, h *client.Handover) error {
 	t := newTable(w, "GROUP", "PRIMARY", "FROM", "REQUESTS WAITED")
-	waited := "it was so already"
+	waited := "already primary"
 	if h.Changed {
 		waited = fmt.Sprintf("%.1f ms", h.Pause)
 	}

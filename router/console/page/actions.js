@@ -32,12 +32,15 @@ const actions = {
       fill(warning, found && h("p", { class: "warning" }, found));
       warning.hidden = !found;
     };
-    const warned = warn();
+    (async () => { // the candidates' states change while the dialog is open
+      do await warn().then(() => pause(2000));
+      while (dialog.open && warning.isConnected);
+    })();
     ask(`Make ${node} primary of ${group}?`, "Hand over", [
       h("p", null, "Running requests finish first, and new ones wait for a few milliseconds. No request is refused."), warning,
     ], async () => {
       const done = await call("POST", path("groups", group, "primary"), { body: { node } });
-      await warned.then(warn); // scores can depend on which node is primary
+      await warn(); // scores can depend on which node is primary
       return done.changed ? `${node} is primary of ${group}. Requests waited ${Math.max(1, Math.round(done.pause_ms))} ms.` : `${node} was already primary.`;
     });
   },
@@ -72,7 +75,7 @@ const actions = {
   }),
 
   restore: ({ group, name, place: where, node, encrypted }) => {
-    const bucket = where.startsWith("s3://"), key = encrypted === "true" ? " --identity backup.key" : "", files = bucket ? `'${where}/${group}-2*'` : `${where}/${group}-2*.lockstep`;
+    const bucket = where.startsWith("s3://"), key = encrypted === "true" ? " --identity backup.key" : "", files = `'${where}/${group}-*'`;
     const line = text => h("pre", { tabindex: 0, "aria-label": "A command" }, text);
     ask(`Restore ${group}`, null, [
       h("p", null, "A restore creates a new group and never changes an existing one. ", bucket ? "Run this on a machine with the bucket's credentials:" : `Run this on ${node}, or wherever you copy the files to:`),

@@ -50,6 +50,8 @@ function draw() {
   if (state.status) shown.draw?.(state.problem ? outdated(state.status) : state.status);
 }
 
+// A node that has just started suspects all others. That says nothing about them.
+const starting = ({ node, nodes }) => nodes.length > 1 && nodes.every(n => n.name === node || n.code === "watching");
 const needsToken = () => ["unauthenticated", "forbidden"].includes(state.problem?.code);
 
 // outdated returns the last status without its claims about the present.
@@ -77,7 +79,7 @@ async function pulse() {
     state.status = await call("GET", "/v1/status", { patience: 5 * second });
     if (Date.now() - state.heard > 15 * second || state.problem) pastAsked = false; // the history fills the gap
     state.heard = Date.now();
-    state.problem = null;
+    state.problem = starting(state.status) ? { code: "starting", detail: "This node has not heard from the other nodes yet." } : null;
     recent.note(state.status);
     if (!pastAsked) {
       pastAsked = true;

@@ -107,7 +107,7 @@ export function role(p) {
 // behind describes a copy's lag in revisions, and in time at the group's current rate.
 export function behind(p, rate) {
   if (p.progress) return `has ${number(p.progress.revision)} of ${number(p.progress.of)}`;
-  if (p.status !== "available") return `had revision ${number(p.revision)}`;
+  if (p.status !== "available") return p.revision ? `had revision ${number(p.revision)}` : "revision unknown";
   if (!p.lag) return "up to date";
   return `${number(p.lag)} behind` + (rate >= 1 ? `, about ${span(1000 * p.lag / rate)}` : "");
 }

@@ -17,7 +17,7 @@ const delays = []; // {at, half, most}: p50 and p99 in milliseconds
 const events = new Map();
 const schemas = new Map();
 export const beats = new Map(); // node → its latest statuses; undefined if a poll failed
-const polled = new Map(); // node → {status, at, event} of the last poll
+const polled = new Map(); // node → {status, code, since, at, event} of the last poll
 
 const now = () => Date.now() + ahead();
 const isOld = sample => sample.at < now() - kept - slice;
@@ -34,13 +34,13 @@ function noteNode(n, at) {
   addBeat(n.name, n.status);
   const before = polled.get(n.name), why = n.status === "available" ? "" : n.reason;
   let event = before?.event;
-  if (before?.status !== n.status) {
+  if (before?.status !== n.status || n.status === "available" && before.since !== n.since) {
     const since = Date.parse(n.since) || at;
     event = nodeEvent(n.name, n.status, before && since <= before.at ? at : since, why); // a change can't precede the last poll
   } else if (n.code === "down" && before.code !== "down") {
     event.why = why; // the first reason was a guess
   }
-  polled.set(n.name, { status: n.status, code: n.code, at, event });
+  polled.set(n.name, { status: n.status, code: n.code, since: n.since, at, event });
 }
 
 // note records a status.
@@ -58,6 +58,7 @@ export function note(status) {
     }
     for (const r of g.recoveries ?? []) event(`rebuilt/${g.name}/${r.time}`, r.time, "warn", `${g.name} was rebuilt from the copy on ${r.node}`, r.by && "by " + r.by, g.name);
     const before = schemas.get(g.name);
+    if (!current || !g.schema_version) continue; // a starting node doesn't know the version yet
     schemas.set(g.name, g.schema_version);
     if (before !== undefined && before < g.schema_version) event(`schema/${g.name}/${g.schema_version}`, at, "good", `${g.name} has schema version ${g.schema_version}`, "", g.name);
   }
@@ -87,7 +88,8 @@ export async function past(status) {
         // In a primary's first record, "suspect" may only mean that it hasn't heard the node yet.
         // The first record of all has states, not changes.
         const changed = copies[name] ? copies[name].status !== n?.status : found.length > 0 && n?.status !== "suspect";
-        if (n && changed) nodeEvent(name, n.status, at, "");
+        const returning = copies[name]?.status === "unavailable" && n?.status === "suspect"; // not a new failure
+        if (n && changed && !returning) nodeEvent(name, n.status, at, "");
         if (n) copies[name] = n;
         else delete copies[name];
       }
