@@ -58,11 +58,14 @@ func (n *Node) nodeStatus(row nodeRow, states map[string]supervision.Status) rou
 		s.Status, s.Code, s.Reason = string(w.State), string(w.Code), w.Text
 		s.Since, s.HeartbeatAgeMillis = n.pulse.board.At(w.Since), w.Age.Milliseconds()
 	}
+	// The watch's Since belongs to its own state. A state that replaces it below is known only as
+	// of the last heartbeat.
+	heard := time.Now().UTC().Add(-states[row.name].Age).Truncate(time.Millisecond)
 	r, ok := n.reportOf(row.id)
 	if !ok {
-		// Somebody said that nobody listens there, before its silence is long enough.
+		// A refused connection drops the report before the watch notices the silence.
 		if s.Status == string(supervision.Available) {
-			s.Status = string(supervision.Suspect)
+			s.Status, s.Reason, s.Since = string(supervision.Suspect), "there is no current report from it", heard
 		}
 		return s
 	}
@@ -71,7 +74,7 @@ func (n *Node) nodeStatus(row nodeRow, states map[string]supervision.Status) rou
 	s.Certificate = r.Certificate
 	s.CPU, s.MemoryFree, s.DiskFree, s.DiskLow = &r.CPU, &r.MemoryFree, &r.DiskFree, r.DiskLow
 	if r.Status == "draining" && s.Status == string(supervision.Available) {
-		s.Status, s.Reason = r.Status, "it is stopping"
+		s.Status, s.Reason, s.Since = r.Status, "it is stopping", heard
 	}
 	return s
 }
