@@ -60,7 +60,16 @@ func problemsOf(file string, problems []tree.Problem) error {
 		fmt.Fprintf(&b, "%s has a problem", file)
 	}
 	for _, p := range problems {
-		fmt.Fprintf(&b, "\n  %s:%d:%d: %s: %s", file, p.Line, p.Column, p.Pointer, p.Shown("      "))
+		b.WriteString("\n  " + file)
+		for _, n := range []int{p.Line, p.Column} {
+			if n > 0 {
+				fmt.Fprintf(&b, ":%d", n)
+			}
+		}
+		if p.Pointer != "" {
+			b.WriteString(": " + p.Pointer)
+		}
+		b.WriteString(": " + p.Shown("      "))
 	}
 	return errors.New(b.String())
 }
