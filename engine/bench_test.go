@@ -48,7 +48,7 @@ func newBenchBank(b *testing.B, accounts int) *benchBank {
 	if err != nil {
 		b.Fatal(err)
 	}
-	// As in a real node (router/node/config.go). The cache includes the memtables.
+	// As in a real node (package router/node/config). The cache includes the memtables.
 	const memTable = 32 << 20
 	cache := store.NewCache(64<<20 + 3*memTable)
 	b.Cleanup(cache.Close)

@@ -149,6 +149,6 @@ func (b *bundle) collect(ctx context.Context, cl *client.Client, patience time.D
 			break // the others would say the same
 		}
 	}
-	note(b.write("index.txt", []byte("lockstep "+version()+"\n\n"+b.index.String())))
+	note(b.write("index.txt", []byte("lockstep "+versionText()+"\n\n"+b.index.String())))
 	return errors.Join(errs...)
 }

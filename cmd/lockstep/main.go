@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/router/node"
+	"lockstep/router/version"
 )
 
 func main() {
@@ -61,7 +61,7 @@ Then:     lockstep status
 
 Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try again),
 4 a node that does not start before somebody changes something.`,
-		Version:       version(),
+		Version:       versionText(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          onlyMembers,
@@ -129,7 +129,7 @@ func onlyMembers(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-// version is what --version prints.
-func version() string {
-	return fmt.Sprintf("%s (%s, %s/%s)", node.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+// versionText is what --version prints.
+func versionText() string {
+	return fmt.Sprintf("%s (%s, %s/%s)", version.String(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

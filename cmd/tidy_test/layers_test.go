@@ -15,6 +15,30 @@ var layers = []string{
 	"bench/peers",
 	"bench/...",
 	"router/node", // the composition root
+	"router/node/nodetest",
+	"router/node/recovery",
+	"router/node/reconcile",
+	"router/node/workload",
+	"router/node/backup",
+	"router/node/join",
+	"router/node/certs",
+	"router/node/auth",
+	"router/node/admin",
+	"router/node/supervisor",
+	"router/node/placer",
+	"router/node/verify",
+	"router/node/membership",
+	"router/node/leadership",
+	"router/node/export",
+	"router/node/remote",
+	"router/node/monitor",
+	"router/node/replica",
+	"router/node/catalog",
+	"router/node/datadir",
+	"router/node/process",
+	"router/node/config",
+	"router/node/service",
+	"router/node/timing",
 	"router/node/chronicle",
 	"router/node/lastcopy",
 	"router/node/plan",
@@ -22,7 +46,7 @@ var layers = []string{
 	"router/order",
 	"router/jobs",
 	"router/backups",
-	"router/traces",
+	"router/node/traces",
 	"router/tasks",
 	"router/spread",
 	"router/callers",
@@ -30,10 +54,10 @@ var layers = []string{
 	"router/docs",
 	"router/client",
 	"policy/history",
-	"router/placement",
-	"router/heartbeat",
-	"router/clock",
-	"router/measure",
+	"router/node/placement",
+	"router/node/heartbeat",
+	"router/node/clock",
+	"router/node/measure",
 	"router/settings",
 	"router/windows",
 	"router/units",
@@ -87,7 +111,7 @@ var forbidden = map[string][]string{
 }
 
 // exempt may import forbidden packages, because it connects them.
-const exempt = "router/node"
+const exempt = "router/node/..."
 
 // shared lists small utility packages that every package may import.
 var shared = []string{"txlog/outfile"}
@@ -103,11 +127,11 @@ var importers = map[string][]string{
 	"github.com/klauspost/compress":     {"engine/recording"},
 	"github.com/minio/minio-go/v7":      {"router/backups"},
 	"filippo.io/age":                    {"router/backups"},
-	"go.opentelemetry.io/otel":          {"router", "router/traces"},
+	"go.opentelemetry.io/otel":          {"router", "router/node/traces"},
 	"github.com/spf13/cobra":            {"cmd/..."},
 	"github.com/chromedp":               {"cmd/lockstep"}, // its tests
 	"github.com/prometheus":             {"router/...", "bench/...", "cmd/lockstep"},
-	"github.com/shirou/gopsutil":        {"router/measure", "bench/..."},
+	"github.com/shirou/gopsutil":        {"router/node/measure", "bench/..."},
 	"github.com/HdrHistogram":           {"bench/..."},
 	"github.com/anishathalye/porcupine": {"bench/..."},
 	"gonum.org/v1/plot":                 {"bench/report"},
@@ -169,7 +193,7 @@ func TestImportsGoDownOnly(t *testing.T) {
 				t.Errorf("%s imports %s, which is not in a lower layer", s.name, other)
 			}
 			for importer, imported := range forbidden {
-				if s.dir != exempt && matches(importer, s.dir) && matchesAny(imported, other) && !matchesAny(shared, other) {
+				if !matches(exempt, s.dir) && matches(importer, s.dir) && matchesAny(imported, other) && !matchesAny(shared, other) {
 					t.Errorf("%s imports %s, which is forbidden for %s", s.name, other, importer)
 				}
 			}

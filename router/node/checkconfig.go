@@ -11,7 +11,11 @@ import (
 	"time"
 
 	"lockstep/router/backups"
-	"lockstep/router/traces"
+	"lockstep/router/node/certs"
+	"lockstep/router/node/config"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/traces"
+	"lockstep/router/version"
 	"lockstep/txlog/cert"
 )
 
@@ -36,66 +40,57 @@ func (f *Findings) note(format string, args ...any) {
 // CheckConfig looks for mistakes in a configuration that Validate takes: in the files that it
 // names, and in the addresses. It starts and changes nothing, takes no lock and asks no other
 // machine, so that the node may run meanwhile.
-func CheckConfig(ctx context.Context, cfg *Config) *Findings {
+func CheckConfig(ctx context.Context, cfg *config.Config) *Findings {
 	f := &Findings{}
-	cfg.checkCertificates(f)
-	cfg.checkFolder(f)
-	for _, path := range cfg.allow().Paths() {
+	checkCertificates(cfg, f)
+	checkFolder(cfg, f)
+	for _, path := range cfg.TaskAllowList().Paths() {
 		if _, err := exec.LookPath(path); err != nil {
 			f.wrong(fmt.Errorf("tasks.commands: %w", err))
 		}
 	}
 	if cfg.BackupDir != "" {
-		store, err := backups.New(cfg.backups(""))
+		store, err := backups.New(cfg.Backups(""))
 		f.wrong(err)
 		if err == nil && !store.Shared() {
 			f.wrong(within("backup.dir", cfg.BackupDir))
 		}
 	}
-	sender, err := traces.Open(ctx, traces.Config{Node: cfg.Name, Version: Version, Endpoint: cfg.Traces, Log: cfg.Log})
+	sender, err := traces.Open(ctx, traces.Config{Node: cfg.Name, Version: version.String(), Endpoint: cfg.Traces, Log: cfg.Log})
 	f.wrong(err)
 	if sender != nil {
 		f.wrong(sender.Close(ctx))
 	}
-	for _, l := range []listener{cfg.httpListener(), cfg.raftListener()} {
-		f.CheckAddress(l.setting, l.addr, cfg.Data)
+	for _, l := range []config.Listener{cfg.HTTPListener(), cfg.RaftListener()} {
+		f.CheckAddress(l.Setting, l.Addr, cfg.Data)
 	}
 	return f
 }
 
-func (c *Config) checkCertificates(f *Findings) {
-	certs, err := c.Security.open(c.Name)
+func checkCertificates(c *config.Config, f *Findings) {
+	certsID, err := certs.Open(&c.Security, c.Name)
 	f.wrong(err)
-	if err != nil || certs.nodes == nil {
+	if err != nil || certsID.Nodes == nil {
 		return
 	}
-	if at := certs.ends(); time.Until(at) < cert.Soon {
+	if at := certsID.Ends(); time.Until(at) < cert.Soon {
 		f.note("a certificate of the node ends at %s: lockstep cert node %s makes another", at.UTC().Format(time.RFC3339), c.Name)
 	}
 	host, _, _ := net.SplitHostPort(c.HTTP) // Validate has seen to it
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
 		return
 	}
-	if err := certs.clients.Held().Covers(host); err != nil {
+	if err := certsID.Clients.Held().Covers(host); err != nil {
 		f.note("clients that ask for %s refuse its certificate: %v", c.HTTP, err)
 	}
 }
 
 // checkFolder looks whether the data folder is this node's, or can become so.
-func (c *Config) checkFolder(f *Findings) {
-	folder := folder{dir: c.Data}
-	switch err := folder.read(c.Name); {
-	case err == nil:
-		f.wrong(folder.lostLogs())
-	case !errors.Is(err, os.ErrNotExist):
-		f.wrong(err)
-	default:
-		if err := folder.unclaimed(); !errors.Is(err, os.ErrNotExist) {
-			f.wrong(err)
-		}
-		if !c.Bootstrap && len(c.Join) == 0 {
-			f.wrong(c.nowhere())
-		}
+func checkFolder(c *config.Config, f *Findings) {
+	isNew, err := datadir.Inspect(c.Data, c.Name)
+	f.wrong(err)
+	if isNew && !c.Bootstrap && len(c.Join) == 0 {
+		f.wrong(c.NoClusterError())
 	}
 	f.wrong(within("data", c.Data))
 }

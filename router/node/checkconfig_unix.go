@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"lockstep/router/node/datadir"
 )
 
 // writable tells why this process can't write to a folder.
@@ -45,7 +47,7 @@ func inUse(err error) bool { return errors.Is(err, unix.EADDRINUSE) }
 // idle says that certainly no node runs in a data folder. Where the system does not list its
 // locks that is not known: to try the lock could keep a node from starting.
 func idle(dir string) bool {
-	info, err := os.Stat(filepath.Join(dir, lockFile))
+	info, err := os.Stat(filepath.Join(dir, datadir.LockFile))
 	if err != nil {
 		return errors.Is(err, os.ErrNotExist)
 	}

@@ -19,6 +19,7 @@ import (
 	"lockstep/engine/store"
 	"lockstep/router"
 	"lockstep/router/node"
+	"lockstep/router/node/datadir"
 	"lockstep/testdata/bank"
 	"lockstep/testdata/wait"
 )
@@ -145,13 +146,13 @@ func alter(t *testing.T, dir, from, to string) {
 	}
 }
 
-func (m *member) evidence(t *testing.T, d *router.Divergence) node.Evidence {
+func (m *member) evidence(t *testing.T, d *router.Divergence) datadir.Evidence {
 	t.Helper()
 	raw, err := os.ReadFile(d.Evidence)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var e node.Evidence
+	var e datadir.Evidence
 	if err := json.Unmarshal(raw, &e); err != nil {
 		t.Fatal(err)
 	}

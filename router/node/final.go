@@ -8,13 +8,15 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/store"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/monitor"
 	"lockstep/txlog"
 )
 
 // final are the errors that stay until somebody changes the node's data folder or its program.
 // What a disk, a network or another node that comes late explains is none of them.
 var final = [...]error{
-	ErrRemoved, ErrUnusable,
+	monitor.ErrRemoved, datadir.ErrUnusable,
 	store.ErrCorrupt, txlog.ErrDamaged,
 	store.ErrFormat, entry.ErrVersion, access.ErrLater, lang.ErrUnknownVersion,
 }

@@ -15,6 +15,7 @@ import (
 
 	"lockstep/router"
 	"lockstep/router/node"
+	"lockstep/router/node/datadir"
 	"lockstep/router/order"
 	"lockstep/testdata/bank"
 	"lockstep/testdata/ports"
@@ -215,7 +216,7 @@ func TestFoldersThatAreNotUsed(t *testing.T) {
 	n1.awaitReady()
 	inUse := &member{t: t, cfg: n1.cfg}
 	inUse.cfg.HTTP, inUse.cfg.Raft = freeAddress(t), freeAddress(t)
-	if err := inUse.refused(); !errors.Is(err, node.ErrInUse) {
+	if err := inUse.refused(); !errors.Is(err, datadir.ErrInUse) {
 		t.Errorf("a folder in use: %v", err)
 	}
 	port := newMember(t, "n4", n1.cfg.Raft)
@@ -248,7 +249,7 @@ func TestFoldersThatAreNotUsed(t *testing.T) {
 		if err := os.Rename(gone, gone+".away"); err != nil {
 			t.Fatal(err)
 		}
-		if err := n2.refused(); !errors.Is(err, node.ErrLost) {
+		if err := n2.refused(); !errors.Is(err, datadir.ErrLost) {
 			t.Errorf("a folder without %s: %v", part, err)
 		}
 		if err := os.RemoveAll(gone); err != nil {

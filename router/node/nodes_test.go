@@ -12,6 +12,7 @@ import (
 
 	"lockstep/router"
 	"lockstep/router/node"
+	"lockstep/router/node/monitor"
 	"lockstep/testdata/wait"
 )
 
@@ -70,11 +71,11 @@ func TestNodesLeaveUnderLoad(t *testing.T) {
 	}
 	awaits(t, "n1 has wiped its copy", func() bool { return len(n1.onDisk()) == 0 })
 	l.through("remove n1", func() { n2.must("DELETE", "/v1/nodes/n1", "") })
-	if err := n1.ends(); !errors.Is(err, node.ErrRemoved) {
+	if err := n1.ends(); !errors.Is(err, monitor.ErrRemoved) {
 		t.Errorf("n1 ends with %v", err)
 	}
 	n1.cfg.Join, n1.cfg.Bootstrap = []string{n2.cfg.Raft}, false
-	if err := n1.refused(); !node.Final(err) || !errors.Is(err, node.ErrRemoved) || !strings.Contains(err.Error(), "an empty folder") {
+	if err := n1.refused(); !node.Final(err) || !errors.Is(err, monitor.ErrRemoved) || !strings.Contains(err.Error(), "an empty folder") {
 		t.Errorf("a removed node comes back: %v", err)
 	}
 	n1.cfg.Data = filepath.Join(t.TempDir(), "n1")
@@ -93,7 +94,7 @@ func TestOneOfTwoNodesIsRemoved(t *testing.T) {
 	nodes := cluster(t, 2, 2)
 	n1, n2 := nodes[0], nodes[1]
 	n1.must("DELETE", "/v1/nodes/n2?force=true", "")
-	if err := n2.ends(); !errors.Is(err, node.ErrRemoved) {
+	if err := n2.ends(); !errors.Is(err, monitor.ErrRemoved) {
 		t.Errorf("n2 ends with %v", err)
 	}
 	n1.crash()
@@ -114,7 +115,7 @@ func TestReplacedNodes(t *testing.T) {
 		t.Errorf("replaced with one that can't: %d %s", status, text)
 	}
 	l.through("n4 in n2's place", func() { n1.must("POST", "/v1/nodes/n2/replace", `{"with": "n4"}`) })
-	if err := n2.ends(); !errors.Is(err, node.ErrRemoved) {
+	if err := n2.ends(); !errors.Is(err, monitor.ErrRemoved) {
 		t.Errorf("n2 ends with %v", err)
 	}
 	n4.crash()
@@ -141,7 +142,7 @@ func TestReplacedNodes(t *testing.T) {
 		})
 	})
 	awaits(t, "the lost n3 is gone", func() bool { return len(n1.nodeNames()) == 3 })
-	if err := former.refused(); !errors.Is(err, node.ErrRemoved) { // it was not lost after all
+	if err := former.refused(); !errors.Is(err, monitor.ErrRemoved) { // it was not lost after all
 		t.Errorf("the former n3 does not start for %v", err)
 	}
 	l.stop(n1)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"lockstep/router/node"
+	"lockstep/router/node/config"
 	"lockstep/testdata/bank"
 	"lockstep/testdata/wait"
 	"lockstep/txlog/cert"
@@ -103,7 +104,7 @@ func TestWhoIsRevokedIsShutOut(t *testing.T) {
 	a := newAuthority(t)
 	var logs logBuffer
 	secure := func(m *member, f cert.Files) *member {
-		m.cfg.Security = node.Security{CACert: f.CA, Cert: f.Cert, Key: f.Key, Revoked: filepath.Join(a.dir, "crl")}
+		m.cfg.Security = config.Security{CACert: f.CA, Cert: f.Cert, Key: f.Key, Revoked: filepath.Join(a.dir, "crl")}
 		m.cfg.Log = logs.logger()
 		return m
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router/node"
+	"lockstep/router/node/config"
 	"lockstep/txlog/cert"
 	"lockstep/txlog/peer"
 )
@@ -32,7 +32,7 @@ func TestANewcomerIsWhoItsCertificateNames(t *testing.T) {
 	own, err := by.Node("n1", nil, cert.Lasts)
 	f := write("n1", own, err)
 	m := newMember(t, "n1")
-	m.cfg.Security = node.Security{CACert: f.CA, Cert: f.Cert, Key: f.Key}
+	m.cfg.Security = config.Security{CACert: f.CA, Cert: f.Cert, Key: f.Key}
 	m.start()
 
 	other, err := by.Node("n9", nil, cert.Lasts)

@@ -1,0 +1,83 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/plan"
+	"lockstep/router/node/process"
+)
+
+// Change judges a change of the catalog and makes it; what has changed between the
+// two is judged anew. decide returns the transaction, or nil where nothing is to be
+// done.
+func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) (doc map[string]any, err error)) (changed bool, err error) {
+	if err := adm.Catalog.CatchUp(ctx); err != nil {
+		return false, err
+	}
+	adm.Monitor.AskSilent(adm.Catalog.Current())
+	for range changeAttempts {
+		doc, err := decide(adm.Catalog.Current())
+		if err != nil || doc == nil {
+			return false, problemOf(err)
+		}
+		raw, err := json.Marshal(doc)
+		if err != nil {
+			return false, err
+		}
+		_, err = adm.Catalog.Execute(ctx, raw)
+		adm.Catalog.Refresh()
+		var p *router.Problem
+		switch {
+		case err == nil:
+			return true, nil
+		case !errors.As(err, &p) || p.Code != catalog.CodeStale && p.Code != "not_found" && p.Code != "already_exists":
+			return false, err
+		}
+	}
+	return false, &router.Problem{Code: plan.InProgress, Detail: "others keep changing the same nodes and copies: try again"}
+}
+
+// changeWhenFree makes a change, and waits for as long as the context allows while
+// what is in its way passes by itself.
+func (adm *Admin) changeWhenFree(ctx context.Context, decide func(cat *catalog.Catalog) (doc map[string]any, err error)) (changed bool, err error) {
+	var refused error
+	_, _ = process.Await(ctx, adm.Self, func() (struct{}, bool) {
+		proposed := false
+		changed, err = adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+			doc, err := decide(cat)
+			proposed = proposed || doc != nil
+			return doc, err
+		})
+		if err != nil && !proposed && ctx.Err() != nil && refused != nil {
+			err = refused // time was up while it asked once more: what it waited for says more
+		}
+		var p *router.Problem
+		busy := errors.As(err, &p) && p.Code == plan.InProgress
+		if busy {
+			refused = err
+		}
+		return struct{}{}, !busy
+	})
+	return changed, err
+}
+
+// problemOf makes a refusal what clients are told.
+func problemOf(err error) error {
+	var r *plan.Refusal
+	if errors.As(err, &r) {
+		return &router.Problem{Code: r.Code, Detail: r.Detail}
+	}
+	return err
+}
+
+// orNil is an error only where there is one: a nil *Refusal is none.
+func orNil(r *plan.Refusal) error {
+	if r == nil {
+		return nil
+	}
+	return r
+}

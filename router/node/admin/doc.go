@@ -1,0 +1,2 @@
+// Package admin writes the changes that operators ask for to the catalog.
+package admin

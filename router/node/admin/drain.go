@@ -1,0 +1,142 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"lockstep/policy"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/plan"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+// ReconcileNodes is what the system group's leader does for nodes that drain or leave: the
+// next step of each. What can't be done is told by status, and tried again.
+func (adm *Admin) ReconcileNodes(ctx context.Context, sys *replica.Replica) error {
+	blocked := map[string][]string{}
+	defer func() {
+		adm.mu.Lock()
+		adm.blocked = blocked
+		adm.mu.Unlock()
+	}()
+	adm.Catalog.Refresh()
+	for _, row := range adm.Catalog.Current().Nodes {
+		if row.State != catalog.StateDraining && !row.Leaving {
+			continue
+		}
+		reasons, err := adm.tendNode(ctx, sys, row)
+		if err != nil {
+			return err
+		}
+		if len(reasons) > 0 {
+			blocked[row.ID.String()] = reasons
+		}
+	}
+	return nil
+}
+
+func (adm *Admin) tendNode(ctx context.Context, sys *replica.Replica, row catalog.Node) (reasons []string, err error) {
+	cat := adm.Catalog.Current()
+	left, leads := 0, 0
+	for _, g := range cat.Groups {
+		p, has := cat.Replica(g.Name, row.ID)
+		if has {
+			left++
+		}
+		if has && row.Evacuate && !p.Leaving {
+			reason, err := adm.evacuate(ctx, sys, g, row)
+			if err != nil {
+				return nil, err
+			}
+			if reason != "" {
+				reasons = append(reasons, reason)
+			}
+		}
+		if adm.Monitor.GroupStatus(cat, g).Primary == row.Name {
+			leads++
+		}
+	}
+	switch {
+	case row.Leaving && left == 0 && !adm.Self.Halted("drop "+row.Name):
+		return reasons, adm.Catalog.Apply(ctx, sys, catalog.Call("drop_node", map[string]any{"id": row.ID.String()}))
+	case row.State == catalog.StateDraining && leads == 0 && adm.idle(cat, row.ID) && (left == 0 || !row.Evacuate) && !adm.Self.Halted("drained "+row.Name):
+		return reasons, adm.Catalog.Apply(ctx, sys, catalog.Call("drained_node", map[string]any{"id": row.ID.String()}))
+	}
+	return reasons, nil
+}
+
+// idle tells whether a node leads nothing any more, as it says itself (one that is away
+// does not), and holds no task, as the primaries say.
+func (adm *Admin) idle(cat *catalog.Catalog, id txlog.NodeID) bool {
+	if r, ok := adm.Monitor.ReportOf(id); ok {
+		for _, c := range r.Groups {
+			if c.Leader == id.String() {
+				return false
+			}
+		}
+	}
+	for _, other := range cat.Nodes {
+		r, ok := adm.Monitor.ReportOf(other.ID)
+		for _, c := range r.Groups {
+			if ok && slices.ContainsFunc(c.Tasks, func(t monitor.TaskReport) bool { return t.Task != policy.TaskPrimary && t.Holder == id }) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// evacuate has a copy go from a node that drains to where it belongs. The reason says
+// why it can't, for now.
+func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.Group, row catalog.Node) (reason string, err error) {
+	cat := adm.Catalog.Current()
+	for _, p := range cat.Replicas(g.Name) {
+		if p.Replaces == row.ID && !p.Leaving {
+			return "", nil // under way
+		}
+	}
+	c := adm.Placer.RankedCluster(cat, nil)
+	var to plan.Node
+	if row.Successor != 0 {
+		next, ok := cat.Node(row.Successor)
+		if !ok {
+			return fmt.Sprintf("the node that was to take its place is gone: lockstep node replace %s --with NODE names another", row.Name), nil
+		}
+		to = plan.Node{ID: uint64(next.ID), Name: next.Name}
+	} else {
+		var refused *plan.Refusal
+		if to, refused = c.Place(g.Name, uint64(row.ID)); refused != nil {
+			return refused.Detail, nil
+		}
+	}
+	doc := catalog.Call("add_partition", map[string]any{
+		"group": g.Name, "node": txlog.NodeID(to.ID).String(), "kind": catalog.KindData, "replaces": row.ID.String(), "from": "",
+	})
+	refused := c.Move(g.Name, row.Name, to.Name)
+	if _, has := cat.Replica(g.Name, txlog.NodeID(to.ID)); has {
+		// The successor has a copy by now: this one just leaves.
+		refused = c.Remove(g.Name, row.Name)
+		doc = catalog.Call("leave_partition", map[string]any{"group": g.Name, "node": row.ID.String()})
+	}
+	if refused != nil {
+		return refused.Detail, nil
+	}
+	if adm.Self.Halted("evacuate " + g.Name) {
+		return "", nil
+	}
+	return "", adm.Catalog.Apply(ctx, sys, doc)
+}
+
+// BlockedDrains returns why nodes can't drain, by their ids. Only the catalog's leader knows.
+func (adm *Admin) BlockedDrains() map[string][]string {
+	if sys := adm.Replicas.System(); sys == nil || !sys.Log.IsLeader() {
+		return nil
+	}
+	adm.mu.Lock()
+	defer adm.mu.Unlock()
+	return maps.Clone(adm.blocked)
+}

@@ -1,0 +1,47 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"lockstep/engine"
+	"lockstep/router"
+	"lockstep/router/node/process"
+	"lockstep/router/node/timing"
+)
+
+// SetFormat has the cluster write a later format from now on.
+func (adm *Admin) SetFormat(ctx context.Context, version uint32) error {
+	refuse := func(code, detail string) error { return &router.Problem{Code: code, Detail: detail} }
+	has := adm.Catalog.ClusterFormat()
+	switch {
+	case version > adm.Self.Config.Overrides.NewestFormat:
+		return refuse("invalid", fmt.Sprintf("this program knows formats up to %d, not %d", adm.Self.Config.Overrides.NewestFormat, version))
+	case version < has:
+		return refuse("invalid", fmt.Sprintf("the cluster writes format %d already, and there is no way back to %d", has, version))
+	case version > has:
+		if err := adm.Catalog.CatchUp(ctx); err != nil {
+			return err
+		}
+		cat := adm.Catalog.Current()
+		var not []string
+		for _, row := range cat.Nodes {
+			if r, ok := adm.Monitor.ReportOf(row.ID); !ok || max(engine.FirstFormat, r.Format) < version {
+				not = append(not, row.Name)
+			}
+		}
+		if len(not) > 0 {
+			return refuse("invalid", fmt.Sprintf("the cluster can't write format %d yet: %s did not say that they know it; upgrade and start them first, or remove them from the cluster", version, strings.Join(not, ", ")))
+		}
+		if err := adm.Replicas.System().RaiseFormat(ctx, version); err != nil {
+			return err
+		}
+		adm.Self.Log.Info("the cluster writes another format from now on", "format", version)
+	}
+	adm.Supervisor.Reassess()
+	ctx, cancel := context.WithTimeout(ctx, timing.PropagateWait)
+	defer cancel()
+	_, _ = process.Await(ctx, adm.Self, func() (struct{}, bool) { return struct{}{}, len(adm.Monitor.Format().Pending) == 0 })
+	return nil
+}

@@ -1,0 +1,273 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/config"
+	"lockstep/router/node/plan"
+	"lockstep/router/node/timing"
+	"lockstep/router/settings"
+	"lockstep/txlog"
+)
+
+// CreateGroup makes a group and waits until it works.
+func (adm *Admin) CreateGroup(ctx context.Context, spec router.GroupSpec) (router.GroupStatus, bool, error) {
+
+	// What is asked for may have been made a moment ago through another node.
+	if err := adm.Catalog.CatchUp(ctx); err != nil {
+		return router.GroupStatus{}, false, err
+	}
+	cat := adm.Catalog.Current()
+	if err := CheckSpec(spec); err != nil {
+		return router.GroupStatus{}, false, err
+	}
+	if _, ok := cat.Group(spec.Name); ok {
+		return adm.existing(ctx, cat, spec)
+	}
+	adm.Monitor.AskSilent(cat)
+	nodes, err := adm.ChooseNodes(cat, spec)
+	if err != nil {
+		return router.GroupStatus{}, false, err
+	}
+	doc, err := createGroup(cat.Version, spec.Name, nodes, spec.Labels, spec.Settings)
+	if err != nil {
+		return router.GroupStatus{}, false, err
+	}
+	if _, err := adm.Catalog.Execute(ctx, doc); err != nil {
+		var p *router.Problem
+		if errors.As(err, &p) && p.Code == "already_exists" {
+			adm.Catalog.Refresh()
+			return adm.existing(ctx, adm.Catalog.Current(), spec)
+		}
+		return router.GroupStatus{}, false, err
+	}
+	adm.Catalog.Refresh()
+	status, err := adm.waitForGroup(ctx, spec.Name)
+	return status, true, err
+}
+
+// CheckSpec refuses what can't be a group in any cluster. It normalizes the settings in place.
+func CheckSpec(spec router.GroupSpec) error {
+	invalid := func(format string, args ...any) error {
+		return &router.Problem{Code: "invalid", Group: spec.Name, Detail: fmt.Sprintf(format, args...)}
+	}
+	switch {
+	case !config.ValidName(spec.Name) || spec.Name == catalog.SystemGroup:
+		return invalid("%q can't be the name of a group: it begins with a letter and has lower-case letters, digits, '-' and '_'; %s is taken", spec.Name, catalog.SystemGroup)
+	case len(spec.Nodes) > 0 && spec.Copies != 0 && spec.Copies != len(spec.Nodes):
+		return invalid("%d nodes and %d copies are asked for: leave out copies", len(spec.Nodes), spec.Copies)
+	case len(spec.Nodes) == 0 && spec.Copies == 0:
+		return invalid("give the names of nodes, or a number of copies")
+	case max(len(spec.Nodes), spec.Copies) > maxCopies || spec.Copies < 0:
+		return invalid("a group has 1 to %d copies", maxCopies)
+	}
+	if len(spec.Settings) > 0 {
+		settings.Normalize(spec.Settings)
+		raw, err := json.Marshal(spec.Settings)
+		if err != nil {
+			return err
+		}
+		if _, problems := settings.Parse(raw); problems != nil {
+			return under(settingsProblem(spec.Name, problems), "/settings")
+		}
+	}
+	for i, name := range spec.Nodes {
+		if slices.Contains(spec.Nodes[:i], name) {
+			return invalid("the node %s is named twice", name)
+		}
+	}
+	return nil
+}
+
+// ChooseNodes finds the nodes that a new group's copies go to.
+func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]catalog.Node, error) {
+	c := adm.Placer.RankedCluster(cat, spec.Labels)
+	chosen, refusal := c.On(spec.Name, spec.Nodes)
+	if len(spec.Nodes) == 0 {
+		chosen, refusal = c.New(spec.Name, spec.Copies)
+	}
+	switch {
+	case refusal != nil && (refusal.Code == plan.NotFound || spec.Copies > len(cat.Nodes)):
+		return nil, &router.Problem{Code: "invalid", Group: spec.Name, Detail: refusal.Detail} // whatever becomes of the nodes
+	case refusal != nil:
+		return nil, problemOf(refusal)
+	}
+	var nodes []catalog.Node
+	for _, node := range chosen {
+		row, _ := cat.Node(txlog.NodeID(node.ID))
+		nodes = append(nodes, row)
+	}
+	return nodes, nil
+}
+
+// existing answers for a group that is there already: granted if it is what was
+// asked for.
+func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec router.GroupSpec) (router.GroupStatus, bool, error) {
+	g, _ := cat.Group(spec.Name)
+	copies := cat.Members(spec.Name)
+	same := len(copies) == len(spec.Nodes)
+	for _, p := range copies {
+		same = same && slices.Contains(spec.Nodes, cat.NodeName(p.Node))
+	}
+	if !same && (len(spec.Nodes) > 0 || g.Copies != spec.Copies) {
+		return router.GroupStatus{}, false, &router.Problem{Code: "already_exists", Group: spec.Name, Detail: "the group exists with other copies"}
+	}
+	if err := differs(&g, spec); err != nil {
+		return router.GroupStatus{}, false, err
+	}
+	status, err := adm.waitForGroup(ctx, spec.Name)
+	return status, false, err
+}
+
+// waitForGroup waits until every copy of a group is open and has a primary.
+func (adm *Admin) waitForGroup(ctx context.Context, name string) (router.GroupStatus, error) {
+	tick := time.NewTicker(timing.Poll)
+	defer tick.Stop()
+	for {
+		cat := adm.Catalog.Current()
+		if g, ok := cat.Group(name); ok {
+			for _, p := range cat.Replicas(name) {
+				if p.Node != adm.Self.ID {
+					adm.Monitor.AskStatus(p.Node)
+				}
+			}
+			s := adm.Monitor.GroupStatus(cat, g)
+			if s.Primary != "" && !slices.ContainsFunc(s.Partitions, func(p router.PartitionStatus) bool { return p.Status != "available" }) {
+				return s, nil
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return router.GroupStatus{}, &router.Problem{Code: "outcome_unknown", Group: name, Detail: "the group is being made; not all of its copies are open yet"}
+		}
+	}
+}
+
+// createGroup is the transaction that makes a group with its copies, in a catalog of
+// the given version.
+func createGroup(version int64, name string, nodes []catalog.Node, labels map[string]string, settings map[string]any) ([]byte, error) {
+	type step map[string]any
+	params := map[string]any{"name": name, "labels": labels, "settings": settings}
+	if labels == nil {
+		params["labels"] = map[string]string{}
+	}
+	if settings == nil {
+		params["settings"] = map[string]any{}
+	}
+	row := step{"name": "params.name", "shard": "shard", "labels": "params.labels", "settings": "params.settings"}
+	if version > 1 {
+		row["copies"], row["first"] = len(nodes), "params.first"
+		first := map[string]string{}
+		for i, n := range nodes {
+			first[strconv.Itoa(i+1)] = n.ID.String()
+		}
+		params["first"] = first
+	}
+	steps := []step{
+		{"get": step{"table": "counters", "key": []string{"'shard'"}, "as": "counter", "optional": true}},
+		{"let": step{"shard": fmt.Sprintf("counter == null ? %d : counter.next", catalog.SystemShard+1)}},
+		{"upsert": step{"table": "counters", "row": step{"name": "'shard'", "next": "shard + 1"}}},
+		{"insert": step{"table": "groups", "row": row}},
+	}
+	steps = append(steps, step{"upsert": step{"table": "counters", "row": step{"name": "'replica/' + params.name", "next": len(nodes) + 1}}})
+	for i, n := range nodes {
+		param := fmt.Sprintf("node%d", i)
+		params[param] = n.ID.String()
+		steps = append(steps,
+			step{"get": step{"table": "nodes", "key": []string{"params." + param}, "as": "known_" + param}},
+			step{"insert": step{"table": "partitions", "row": step{"group": "params.name", "node": "params." + param, "replica": i + 1, "first": i + 1}}})
+	}
+	return json.Marshal(map[string]any{"steps": steps, "params": params, "return": "shard"})
+}
+
+// DeleteGroup takes a group away with all its copies.
+func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (router.Removal, error) {
+	var shard uint64
+	var at []txlog.NodeID
+	if err := adm.Catalog.CatchUp(ctx); err != nil {
+		return router.Removal{}, err
+	}
+	adm.Monitor.AskSilent(adm.Catalog.Current())
+	if err := adm.noteReached(ctx, group); err != nil {
+		return router.Removal{}, err
+	}
+	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		g, ok := cat.Group(group)
+		if !ok {
+			return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		}
+		at, shard = nil, g.Shard
+		for _, p := range cat.Replicas(group) {
+			at = append(at, p.Node)
+		}
+		return catalog.Call("delete_group", map[string]any{"group": group, "shard": shard}), nil
+	})
+	if err != nil {
+		return router.Removal{}, err
+	}
+	adm.Self.Log.Info("a group was deleted", "group", group, "shard", shard)
+	r := router.Removal{Group: group, Status: "removing"}
+	if !wait {
+		return r, nil
+	}
+	return adm.awaitRemoved(ctx, r, shard, at)
+}
+
+// reachedBy is how far a group is known to have got.
+func (adm *Admin) reachedBy(cat *catalog.Catalog, group string) (r catalog.Progress) {
+	if c := adm.Replicas.Get(group); c != nil {
+		r.Raise(c.State.Position().Revision, c.State.Tasks().Epoch)
+	}
+	silent := false
+	last := adm.Monitor.LastReports()
+	for _, p := range cat.DataReplicas(group) {
+		h, ok := last[p.Node]
+		silent = silent || !ok && p.Node != adm.Self.ID
+		has := h.Report.Groups[group]
+		r.Raise(has.Revision, 0)
+		for _, t := range has.Tasks {
+			r.Raise(0, t.Epoch)
+		}
+	}
+	if r.Revision == 0 && silent {
+		adm.Self.Log.Warn("no node knows how far a group has got that is deleted: the next one of its name begins far beyond", "group", group, "after", uint64(catalog.UnknownRevision))
+		r.Revision = catalog.UnknownRevision
+	}
+	return r
+}
+
+// noteReached keeps how far a group has got that is about to be deleted.
+func (adm *Admin) noteReached(ctx context.Context, group string) error {
+	cat := adm.Catalog.Current()
+	if _, ok := cat.Group(group); !ok {
+		return nil // whoever deletes it is told
+	}
+	r := adm.reachedBy(cat, group)
+	type step map[string]any
+	raise := func(name, known string) []step {
+		return []step{
+			{"get": step{"table": "counters", "key": []string{"params." + name}, "as": known, "optional": true}},
+			{"upsert": step{"table": "counters", "row": step{
+				"name": "params." + name, "next": fmt.Sprintf("%s == null || %s.next < params.%s_at ? params.%s_at : %s.next", known, known, name, name, known)}}},
+		}
+	}
+	steps := append(raise("revision", "revision_known"), raise("epoch", "epoch_known")...)
+	params := map[string]any{"revision": catalog.RevisionCounter + group, "revision_at": r.Revision, "epoch": catalog.EpochCounter + group, "epoch_at": r.Epoch}
+	doc, err := json.Marshal(map[string]any{"steps": steps, "params": params})
+	if err != nil {
+		return err
+	}
+	if _, err := adm.Catalog.Execute(ctx, doc); err != nil {
+		return fmt.Errorf("keep how far group %s has got: %w", group, err)
+	}
+	return nil
+}

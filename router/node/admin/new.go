@@ -1,0 +1,76 @@
+package admin
+
+import (
+	"context"
+	"sync"
+
+	"lockstep/engine/outcome"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/plan"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+// Admin checks the changes that operators ask for and writes them to the catalog.
+type Admin struct {
+	Deps
+
+	mu      sync.Mutex
+	blocked map[string][]string // as leader of the system group: why nodes can't drain, by their ids
+}
+
+// New returns the node's Admin.
+func New(d Deps) *Admin { return &Admin{Deps: d} }
+
+// Deps has the other parts that this package uses.
+type Deps struct {
+	Self       *process.Process
+	Catalog    Catalog
+	Replicas   Replicas
+	Monitor    Monitor
+	Placer     Placer
+	Supervisor Supervisor
+}
+
+// Catalog is implemented by catalog.Store.
+type Catalog interface {
+	Apply(ctx context.Context, sys catalog.Executor, doc map[string]any) error
+	CatchUp(ctx context.Context) error
+	ClusterFormat() uint32
+	Current() *catalog.Catalog
+	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	Refresh()
+}
+
+// Replicas is implemented by replica.Set.
+type Replicas interface {
+	Get(name string) *replica.Replica
+	System() *replica.Replica
+}
+
+// Monitor is implemented by monitor.Monitor.
+type Monitor interface {
+	AskSilent(cat *catalog.Catalog)
+	AskStatus(id txlog.NodeID) (answered bool)
+	CatalogVoters() (voters []uint64)
+	Format() router.FormatStatus
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+	LastReports() map[txlog.NodeID]monitor.LastReport
+	NodeDetail(name string) router.NodeDetail
+	ReportOf(id txlog.NodeID) (monitor.NodeReport, bool)
+	ReportedVoters(cat *catalog.Catalog, g catalog.Group) []uint64
+}
+
+// Placer is implemented by placer.Placer.
+type Placer interface {
+	Cluster(cat *catalog.Catalog) *plan.Cluster
+	RankedCluster(cat *catalog.Catalog, labels map[string]string) *plan.Cluster
+}
+
+// Supervisor is implemented by supervisor.Supervisor.
+type Supervisor interface {
+	Reassess()
+}

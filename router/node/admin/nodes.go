@@ -1,0 +1,153 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/config"
+	"lockstep/router/node/process"
+	"lockstep/txlog"
+)
+
+// DrainNode takes a node out of service.
+func (adm *Admin) DrainNode(ctx context.Context, node string, partitions, wait bool) (router.NodeDetail, error) {
+	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		if err := orNil(adm.Placer.RankedCluster(cat, nil).Drain(node, partitions)); err != nil {
+			return nil, err
+		}
+		row, _ := cat.NodeNamed(node)
+		if row.State != "" && (row.Evacuate || !partitions) {
+			return nil, nil
+		}
+		return catalog.Call("drain_node", map[string]any{"id": row.ID.String(), "evacuate": partitions}), nil
+	})
+	if err != nil || !wait {
+		return adm.Monitor.NodeDetail(node), err
+	}
+	return adm.awaitNode(ctx, node, func(row catalog.Node, ok bool) bool { return !ok || row.State != catalog.StateDraining })
+}
+
+// awaitNode waits for what a node's row becomes.
+func (adm *Admin) awaitNode(ctx context.Context, node string, done func(row catalog.Node, ok bool) bool) (router.NodeDetail, error) {
+	d, err := process.Await(ctx, adm.Self, func() (router.NodeDetail, bool) {
+		row, ok := adm.Catalog.Current().NodeNamed(node)
+		return adm.Monitor.NodeDetail(node), done(row, ok)
+	})
+	if err == nil {
+		return d, nil
+	}
+	detail := fmt.Sprintf("node %s is still primary of %d groups and has copies of %d", node, len(d.Primaries), len(d.Partitions))
+	if len(d.Blocked) > 0 {
+		detail += "; " + strings.Join(d.Blocked, "; ")
+	}
+	return d, &router.Problem{Code: "outcome_unknown", Detail: detail + "; it goes on, and asking again waits for its end"}
+}
+
+// UndrainNode puts a node in service again.
+func (adm *Admin) UndrainNode(ctx context.Context, node string) (router.NodeDetail, error) {
+	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		row, ok := cat.NodeNamed(node)
+		switch {
+		case !ok:
+			return nil, unknownNode(node)
+		case row.State == "":
+			return nil, nil
+		}
+		return catalog.Call("undrain_node", map[string]any{"id": row.ID.String()}), nil
+	})
+	return adm.Monitor.NodeDetail(node), err
+}
+
+func unknownNode(node string) *router.Problem {
+	return &router.Problem{Code: "not_found", Detail: fmt.Sprintf("the cluster has no node %q", node)}
+}
+
+// RemoveNode takes a node out of the cluster for good.
+func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool) (router.NodeDetail, error) {
+	return adm.depart(ctx, node, wait, func(cat *catalog.Catalog) (map[string]any, error) {
+		if err := orNil(adm.Placer.Cluster(cat).RemoveNode(node, force)); err != nil {
+			return nil, err
+		}
+		row, _ := cat.NodeNamed(node)
+		return map[string]any{"id": row.ID.String(), "successor": "", "abandon": true}, nil
+	})
+}
+
+// ReplaceNode has another node take all copies of one, which then goes for good.
+func (adm *Admin) ReplaceNode(ctx context.Context, node, with string, wait bool) (router.NodeDetail, error) {
+	return adm.depart(ctx, node, wait, func(cat *catalog.Catalog) (map[string]any, error) {
+		if err := orNil(adm.Placer.Cluster(cat).ReplaceNode(node, with)); err != nil {
+			return nil, err
+		}
+		row, _ := cat.NodeNamed(node)
+		next, _ := cat.NodeNamed(with)
+		return map[string]any{"id": row.ID.String(), "successor": next.ID.String(), "abandon": false}, nil
+	})
+}
+
+// depart has a node go for good, and waits until it is no part of the cluster.
+func (adm *Admin) depart(ctx context.Context, node string, wait bool, decide func(cat *catalog.Catalog) (map[string]any, error)) (router.NodeDetail, error) {
+	var id txlog.NodeID
+	var replica uint64
+	_, err := adm.changeWhenFree(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		params, err := decide(cat)
+		if err != nil {
+			return nil, err
+		}
+		row, _ := cat.NodeNamed(node)
+		id, replica = row.ID, row.Replica
+		if row.Leaving && params["successor"] == successorText(row) {
+			return nil, nil
+		}
+		return catalog.Call("remove_node", params), nil
+	})
+	if err != nil || !wait {
+		return adm.Monitor.NodeDetail(node), err
+	}
+	// Another node may come under the same name. As long as this one votes on the catalog,
+	// the next failure may be one too many.
+	return adm.awaitNode(ctx, node, func(row catalog.Node, ok bool) bool {
+		voters := adm.Monitor.CatalogVoters()
+		return (!ok || row.ID != id) && voters != nil && !slices.Contains(voters, replica)
+	})
+}
+
+func successorText(row catalog.Node) string {
+	if row.Successor == 0 {
+		return ""
+	}
+	return row.Successor.String()
+}
+
+// SetNode changes what is wished of a node.
+func (adm *Admin) SetNode(ctx context.Context, node string, change router.NodeChange) (router.NodeDetail, error) {
+	if len(change.Labels) > maxLabels {
+		return router.NodeDetail{}, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("a node has at most %d labels", maxLabels)}
+	}
+	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		row, ok := cat.NodeNamed(node)
+		if !ok {
+			return nil, unknownNode(node)
+		}
+		dedicated := row.Dedicated
+		if change.Dedicated != nil {
+			if dedicated = *change.Dedicated; dedicated != "" && (!config.ValidName(dedicated) || dedicated == catalog.SystemGroup) {
+				return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("%q can't be the name of a group", dedicated)}
+			}
+			if err := orNil(adm.Placer.Cluster(cat).Dedicate(node, dedicated)); err != nil {
+				return nil, err
+			}
+		}
+		overrides := row.Overridden(change.Labels)
+		if dedicated == row.Dedicated && maps.Equal(overrides, row.Overrides) {
+			return nil, nil
+		}
+		return catalog.Call("set_node", map[string]any{"id": row.ID.String(), "dedicated": dedicated, "labels": overrides}), nil
+	})
+	return adm.Monitor.NodeDetail(node), err
+}

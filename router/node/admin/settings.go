@@ -1,0 +1,171 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/engine/program"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/settings"
+)
+
+// abortSettings is why a change of settings is aborted that was made of others than
+// the present ones.
+const abortSettings = "changed_meanwhile"
+
+func (adm *Admin) groupRow(ctx context.Context, group string) (catalog.Group, error) {
+	// Without a majority it is what is known here.
+	_ = adm.Catalog.CatchUp(ctx)
+	g, ok := adm.Catalog.Current().Group(group)
+	if !ok {
+		return g, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+	}
+	return g, nil
+}
+
+// GroupSettings are all settings of a group.
+func (adm *Admin) GroupSettings(ctx context.Context, group string) (settings.Settings, error) {
+	g, err := adm.groupRow(ctx, group)
+	return g.Settings(), err
+}
+
+// PutGroupSettings changes some settings of a group in the catalog.
+func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []byte) (settings.Settings, error) {
+	for {
+		if err := adm.Catalog.CatchUp(ctx); err != nil {
+			return settings.Settings{}, err
+		}
+		g, err := adm.groupRow(ctx, group)
+		if err != nil {
+			return settings.Settings{}, err
+		}
+		next, problems := settings.Merge(g.RawSettings, change)
+		if problems != nil {
+			return settings.Settings{}, settingsProblem(group, problems)
+		}
+		if all, _ := settings.Parse(next); g.LastCopy.Serve && all.LastCopy == settings.LastCopyStop {
+			if err := adm.mayStop(g); err != nil {
+				return settings.Settings{}, err
+			}
+		}
+		if string(next) != string(g.RawSettings) && (len(g.RawSettings) > 0 || string(next) != "{}") {
+			err = adm.writeSettings(ctx, g, next)
+		}
+		var p *router.Problem
+		if errors.As(err, &p) && p.Code == abortSettings && ctx.Err() == nil {
+			continue // somebody else changed them: on top of that
+		}
+		if err != nil {
+			return settings.Settings{}, err
+		}
+		adm.Catalog.Refresh()
+		adm.Supervisor.Reassess()
+		all, _ := settings.Parse(next)
+		return all, nil
+	}
+}
+
+// mayStop refuses last_copy=stop while witnesses vote in the place of copies: updates
+// would go on without the majority of the copies that the setting promises.
+func (adm *Admin) mayStop(g catalog.Group) error {
+	cat := adm.Catalog.Current()
+	var away []string
+	chosen, there, witnesses := 0, 0, 0
+	for _, p := range adm.Monitor.GroupStatus(cat, g).Partitions {
+		switch {
+		case p.Leaving:
+			continue
+		case p.Kind == catalog.KindWitness:
+			witnesses++
+			continue
+		case p.Votes && p.Status == "available":
+			there++
+		default:
+			away = append(away, p.Node)
+		}
+		chosen++
+	}
+	replaced := slices.ContainsFunc(cat.Replicas(g.Name), func(p catalog.Replica) bool { return p.Away })
+	if !replaced && (witnesses == 0 || 2*there > chosen) {
+		return nil // what witnesses there are go at once
+	}
+	names := strings.Join(away, ", ")
+	return &router.Problem{Code: "quorum_at_risk", Group: g.Name, Detail: fmt.Sprintf("witnesses vote in the place of copies, and with last_copy=stop updates need a majority of the %d copies with data, of which %d are there: "+
+		"start %s again and wait until the witnesses have gone (lockstep group get %s), or remove the copies that are lost (lockstep partition remove %s NODE); then ask again", chosen, there, names, g.Name, g.Name)}
+}
+
+// writeSettings puts the settings in the group's row, if it is what they were made of.
+func (adm *Admin) writeSettings(ctx context.Context, g catalog.Group, next []byte) error {
+	type step map[string]any
+	doc, err := json.Marshal(map[string]any{
+		"steps": []step{
+			{"get": step{"table": "groups", "key": []string{"params.name"}, "as": "g", "optional": true}},
+			{"require": step{"expr": "g != null && g._revision == params.revision", "code": abortSettings}},
+			{"update": step{"table": "groups", "key": []string{"params.name"}, "set": step{"settings": "params.settings"}}},
+		},
+		"params": map[string]any{"name": g.Name, "revision": g.Revision, "settings": json.RawMessage(next)},
+	})
+	if err != nil {
+		return err
+	}
+	_, err = adm.Catalog.Execute(ctx, doc)
+	return err
+}
+
+// settingsProblem tells of each key that is wrong.
+func settingsProblem(group string, list []settings.Problem) error {
+	p := &router.Problem{Code: "invalid", Group: group}
+	var texts []string
+	for _, one := range list {
+		texts = append(texts, strings.TrimPrefix(one.Pointer+": "+one.Detail, ": "))
+		p.Errors = append(p.Errors, program.PointerDetail{Pointer: one.Pointer, Detail: one.Detail})
+	}
+	p.Detail = strings.Join(texts, "; ")
+	return p
+}
+
+// differs refuses a definition of a group that says something else than the present one:
+// other labels, which stay as they were given, or another value of a setting that it
+// names. Settings that it does not name may have been given since.
+func differs(g *catalog.Group, spec router.GroupSpec) error {
+	exists := func(what, remedy string) error {
+		return &router.Problem{Code: "already_exists", Group: spec.Name, Detail: "the group exists with other " + what + ": " + remedy}
+	}
+	if !maps.Equal(g.Labels, spec.Labels) {
+		return exists("labels", "ask for the same, or choose another name")
+	}
+	if len(spec.Settings) == 0 {
+		return nil
+	}
+	raw, err := json.Marshal(spec.Settings)
+	if err != nil {
+		return err
+	}
+	merged, problems := settings.Merge(g.RawSettings, raw)
+	if problems != nil {
+		return under(settingsProblem(spec.Name, problems), "/settings")
+	}
+	asked, _ := settings.Parse(merged)
+	if other := settings.Differences(g.Settings(), asked); len(other) > 0 {
+		return exists("settings ("+strings.Join(other, ", ")+")", "lockstep group settings "+spec.Name+" NAME=VALUE changes one")
+	}
+	return nil
+}
+
+// under puts what is wrong with a part of a document in its place in the whole.
+func under(err error, pointer string) error {
+	var p *router.Problem
+	if errors.As(err, &p) {
+		for i := range p.Errors {
+			p.Errors[i].Pointer = pointer + p.Errors[i].Pointer
+		}
+		p.Detail = pointer + p.Detail
+	}
+	return err
+}

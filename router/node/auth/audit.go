@@ -1,0 +1,97 @@
+package auth
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"lockstep/engine/value"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/process"
+	"lockstep/router/node/timing"
+)
+
+// recordAction writes the beginning of an action into the catalog.
+func (au *Authority) recordAction(ctx context.Context, a *router.Action) (number int64, err error) {
+	if au.Catalog.Current().Version < catalog.AuditVersion {
+		return 0, &router.Problem{Code: "unavailable", Detail: "the catalog is that of an earlier program"}
+	}
+	doc, err := json.Marshal(catalog.Call("record_action", map[string]any{
+		"time": a.Time.Format(time.RFC3339Nano), "caller": a.Caller, "token": a.Token, "from": a.From, "node": au.Self.Config.Name,
+		"action": a.Action, "group": a.Group, "target": a.Target, "request": a.Request, "keep": router.MaxActions,
+	}))
+	if err != nil {
+		return 0, err
+	}
+	o, err := au.Catalog.Execute(ctx, doc)
+	if err != nil {
+		return 0, err
+	}
+	return number, json.Unmarshal(o.Result, &number)
+}
+
+// Begin records an action before it is done.
+func (au *Authority) Begin(ctx context.Context, a *router.Action) (int64, error) {
+	return au.recordAction(ctx, a)
+}
+
+// End records what became of an action. Where the catalog has no majority it tries again
+// for as long as the node runs; of too many that wait so, the log has a line alone.
+func (au *Authority) End(a router.Action) {
+	select {
+	case au.recording <- struct{}{}:
+	default:
+		au.Self.Log.Warn("an administrative action can't be recorded: too many wait for the catalog", "action", a.Action, "group", a.Group, "target", a.Target,
+			"caller", a.Caller, "status", a.Status, "request", a.Request)
+		return
+	}
+	au.Self.GoUnlessStopping(func() {
+		defer func() { <-au.recording }()
+		_, _ = process.Await(au.Self.Ctx, au.Self, func() (struct{}, bool) {
+			ctx, cancel := context.WithTimeout(au.Self.Ctx, timing.CatalogWait)
+			defer cancel()
+			return struct{}{}, au.recordEnd(ctx, &a) == nil
+		})
+	})
+}
+
+func (au *Authority) recordEnd(ctx context.Context, a *router.Action) (err error) {
+	if a.Number == 0 {
+		if a.Number, err = au.recordAction(ctx, a); err != nil {
+			return err
+		}
+	}
+	doc, err := json.Marshal(catalog.Call("record_end", map[string]any{"number": a.Number, "status": a.Status, "detail": a.Detail, "target": a.Target}))
+	if err == nil {
+		_, err = au.Catalog.Execute(ctx, doc)
+	}
+	return err
+}
+
+// Actions are the last actions, oldest first; last 0 is all.
+func (au *Authority) Actions(ctx context.Context, last int) ([]router.Action, error) {
+	if err := au.Catalog.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	v, err := au.Catalog.View()
+	if err != nil {
+		return nil, err
+	}
+	defer v.Close()
+	list := []router.Action{}
+	err = catalog.EachRow(v, "audit", func(row value.Value) error {
+		at := catalog.Field(row, "time")
+		list = append(list, router.Action{
+			Number: catalog.Number(row, "number"), Time: time.Unix(at.Seconds(), int64(at.Nanos())).UTC(), Caller: catalog.Text(row, "caller"), Token: catalog.Text(row, "token"),
+			From: catalog.Text(row, "from"), Node: catalog.Text(row, "node"), Action: catalog.Text(row, "action"), Group: catalog.Text(row, "group"), Target: catalog.Text(row, "target"),
+			Status: int(catalog.Number(row, "status")), Detail: catalog.Text(row, "detail"), Request: catalog.Text(row, "request"),
+		})
+		return nil
+	})
+	if last > 0 && len(list) > last {
+		list = slices.Clone(list[len(list)-last:])
+	}
+	return list, err
+}

@@ -1,0 +1,2 @@
+// Package auth keeps tokens, roles and the audit log.
+package auth

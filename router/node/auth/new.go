@@ -1,0 +1,79 @@
+package auth
+
+import (
+	"context"
+	"sync/atomic"
+
+	"lockstep/engine/outcome"
+	"lockstep/engine/partition"
+	"lockstep/router/callers"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+// Authority identifies callers, and keeps their tokens, their roles and the audit log.
+type Authority struct {
+	Deps
+
+	informed  atomic.Bool // this node knows the rights of callers
+	guarded   atomic.Bool // authentication was on when this node last knew
+	recovery  ownerToken
+	recording chan struct{} // one element for each action that waits for the audit log
+}
+
+// New returns the node's Authority.
+func New(d Deps) (*Authority, error) {
+	au := &Authority{Deps: d, recording: make(chan struct{}, maxRecording)}
+	return au, au.start()
+}
+
+// Deps has the other parts that this package uses.
+type Deps struct {
+	Self       *process.Process
+	Dir        *datadir.Dir
+	Catalog    Catalog
+	Replicas   Replicas
+	Monitor    Monitor
+	Supervisor Supervisor
+	Admin      Admin
+	Hooks      Hooks
+}
+
+// Catalog is implemented by catalog.Store.
+type Catalog interface {
+	CatchUp(ctx context.Context) error
+	Current() *catalog.Catalog
+	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	View() (*partition.View, error)
+}
+
+// Replicas is implemented by replica.Set.
+type Replicas interface {
+	Get(name string) *replica.Replica
+}
+
+// Monitor is implemented by monitor.Monitor.
+type Monitor interface {
+	AskStatus(id txlog.NodeID) (answered bool)
+	PeerReport(id txlog.NodeID) (monitor.NodeReport, bool)
+	ReportOf(id txlog.NodeID) (monitor.NodeReport, bool)
+}
+
+// Supervisor is implemented by supervisor.Supervisor.
+type Supervisor interface {
+	Reassess()
+}
+
+// Admin is implemented by admin.Admin.
+type Admin interface {
+	Change(ctx context.Context, decide func(cat *catalog.Catalog) (doc map[string]any, err error)) (changed bool, err error)
+}
+
+// Hooks are the calls into parts above this one. The node connects them.
+type Hooks interface {
+	Charge(t *callers.Token, cost uint64)
+}

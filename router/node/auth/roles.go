@@ -1,0 +1,129 @@
+package auth
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"lockstep/engine/access"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+)
+
+// abortManyRoles is why a role is not stored that would be one too many.
+const abortManyRoles = "many_roles"
+
+// putRole is the transaction that stores a role. Earlier programs do so by the catalog's
+// procedure put_role, which knows no precondition.
+func putRole(name, document string, only router.Precondition) map[string]any {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	return map[string]any{
+		"steps": []step{
+			{"get": step{"table": "roles", "key": []string{"params.name"}, "as": "t", "optional": true}},
+			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"scan": step{"table": "roles", "count": true, "as": "roles_there", "limit": access.MaxRoles + 1}},
+			{"require": step{"expr": fmt.Sprintf("t != null || roles_there < %d", access.MaxRoles), "code": abortManyRoles}},
+			{"if": step{
+				"expr": "t == null || t.document != params.document",
+				"then": []step{{"upsert": step{"table": "roles", "row": step{
+					"name": "params.name", "document": "params.document", "version": "tx.revision",
+				}}}},
+			}},
+		},
+		"params": map[string]any{"name": name, "document": document, "match": version},
+	}
+}
+
+// deleteRole is the transaction that takes a role away.
+func deleteRole(name string, only router.Precondition) map[string]any {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	return map[string]any{
+		"steps": []step{
+			{"get": step{"table": "roles", "key": []string{"params.name"}, "as": "t", "optional": true}},
+			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"delete": step{"table": "roles", "key": []string{"params.name"}}},
+		},
+		"params": map[string]any{"name": name, "match": version},
+	}
+}
+
+func otherRole(name string) *router.Problem {
+	return &router.Problem{Code: "changed", Detail: fmt.Sprintf("the role %s is not as If-Match or If-None-Match wants it: read it again", name)}
+}
+
+// roleRefusal says in the interface's words why a transaction on roles was aborted.
+func roleRefusal(err error, name string) error {
+	var p *router.Problem
+	if !errors.As(err, &p) {
+		return err
+	}
+	switch p.Code {
+	case catalog.AbortOtherVersion:
+		return otherRole(name)
+	case abortManyRoles:
+		return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("there are %d roles already, and there can be no more: delete one that nobody has", access.MaxRoles)}
+	}
+	return err
+}
+
+// PutRole stores a role, unless something is wrong with it in a group that it is for.
+func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.RoleResult, error) {
+	name, result := put.Name, router.RoleResult{Role: put.Name, DryRun: put.DryRun}
+	r, problems := access.Parse(put.Document)
+	if problems != nil {
+		return result, catalog.InvalidDocument("the role", problems)
+	}
+	if r.Name != name {
+		return result, invalidCaller("/role", fmt.Sprintf("the path names the role %s and the document %s: make them the same", name, r.Name))
+	}
+	text, err := json.Marshal(r)
+	if err != nil {
+		return result, err
+	}
+	if err := au.Catalog.CatchUp(ctx); err != nil {
+		return result, err
+	}
+	for _, g := range au.Catalog.Current().Groups {
+		if !access.Covers(r.Group, g.Name) {
+			continue
+		}
+		c := au.Replicas.Get(g.Name)
+		if c == nil || !c.CaughtUp() || c.State.Compiled() == nil {
+			result.Unchecked = append(result.Unchecked, g.Name)
+			continue
+		}
+		if problems := c.CheckRole(put.Document); problems != nil {
+			return result, catalog.InvalidDocument("in the group "+g.Name+" the role", problems)
+		}
+	}
+	known, there := au.Catalog.Current().Directory().Role(name)
+	result.Document, result.Version = text, known.Version
+	result.Created, result.Changed = !there, known.Document != string(text)
+	if put.DryRun || !result.Changed {
+		if !put.Only.Holds(known.Version) {
+			return result, otherRole(name)
+		}
+		return result, nil
+	}
+	result.CallersResult, err = au.changeCallers(ctx, func(*catalog.Catalog) (map[string]any, error) {
+		return putRole(name, string(text), put.Only), nil
+	})
+	err = roleRefusal(err, name)
+	known, _ = au.Catalog.Current().Directory().Role(name)
+	result.Version = known.Version
+	return result, err
+}
+
+// DeleteRole takes a role away; whoever has it may do less from then on.
+func (au *Authority) DeleteRole(ctx context.Context, name string, only router.Precondition) (router.CallersResult, error) {
+	done, err := au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		if _, ok := cat.Directory().Role(name); !ok {
+			return nil, &router.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no role %q", name)}
+		}
+		return deleteRole(name, only), nil
+	})
+	return done, roleRefusal(err, name)
+}

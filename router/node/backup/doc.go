@@ -1,0 +1,2 @@
+// Package backup makes backups of groups, and groups from backups.
+package backup

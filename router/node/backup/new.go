@@ -1,0 +1,93 @@
+package backup
+
+import (
+	"context"
+	"sync"
+
+	"lockstep/engine/outcome"
+	"lockstep/engine/partition"
+	"lockstep/engine/store"
+	"lockstep/router"
+	"lockstep/router/backups"
+	"lockstep/router/jobs"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/export"
+	"lockstep/router/node/process"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+// Manager makes backups of groups, and groups from backups.
+type Manager struct {
+	Deps
+
+	backups  *backups.Store // nil if this node makes no backups
+	restores chan struct{}  // one element for each restore in progress
+
+	mu        sync.Mutex
+	restoring map[uint64]bool // the shards of those restores
+}
+
+// New returns the node's Manager.
+func New(d Deps) (bk *Manager, err error) {
+	bk = &Manager{Deps: d, restores: make(chan struct{}, maxRestores), restoring: map[uint64]bool{}}
+	if cfg := &d.Self.Config; cfg.BackupDir != "" {
+		bk.backups, err = backups.New(cfg.Backups(d.Self.ID.String()))
+	}
+	return bk, err
+}
+
+// Deps has the other parts that this package uses.
+type Deps struct {
+	Self     *process.Process
+	Dir      *datadir.Dir
+	Catalog  Catalog
+	Replicas Replicas
+	Monitor  Monitor
+	Remote   Remote
+	Exporter Exporter
+	Admin    Admin
+}
+
+// Catalog is implemented by catalog.Store.
+type Catalog interface {
+	CatchUp(ctx context.Context) error
+	ClusterFormat() uint32
+	Current() *catalog.Catalog
+	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	Refresh()
+	Runs(group, task string) ([]jobs.Run, error)
+	View() (*partition.View, error)
+}
+
+// Replicas is implemented by replica.Set.
+type Replicas interface {
+	BlockCache() *store.Cache
+	Get(name string) *replica.Replica
+	IsSeed(cat *catalog.Catalog, r datadir.ReplicaID) bool
+}
+
+// Monitor is implemented by monitor.Monitor.
+type Monitor interface {
+	AskSilent(cat *catalog.Catalog)
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+}
+
+// Remote is implemented by remote.Caller.
+type Remote interface {
+	AskNode(ctx context.Context, at txlog.NodeID, q remote.Question, into any) error
+}
+
+// Exporter is implemented by export.Exporter.
+type Exporter interface {
+	Export(ctx context.Context, group string, o router.ExportOptions) (router.Recording, error)
+	ExportLocal(ctx context.Context, c *replica.Replica, o router.ExportOptions) (*export.Recording, error)
+	Reserve() (release func(), err error)
+}
+
+// Admin is implemented by admin.Admin.
+type Admin interface {
+	ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]catalog.Node, error)
+}

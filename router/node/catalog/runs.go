@@ -1,0 +1,105 @@
+package catalog
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"lockstep/engine"
+	"lockstep/engine/value"
+	"lockstep/router/jobs"
+	"lockstep/router/node/timing"
+)
+
+// Runs are the runs of a job that are remembered, the newest first.
+func (cs *Store) Runs(group, task string) ([]jobs.Run, error) {
+	v, err := cs.View()
+	if err != nil {
+		return nil, err
+	}
+	defer v.Close()
+	var out []jobs.Run
+	if v.Compiled() == nil {
+		return nil, nil
+	}
+	page, err := v.Page("runs", engine.PageOptions{Prefix: []string{group, task}, Limit: engine.MaxPageRows})
+	if errors.Is(err, engine.ErrNoTable) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range page.Rows {
+		out = append(out, runOf(row))
+	}
+	slices.Reverse(out)
+	return out, nil
+}
+
+func runOf(row value.Value) jobs.Run {
+	r := jobs.Run{
+		ID: uint64(Number(row, "id")), Group: Text(row, "group"), Task: Text(row, "task"), Node: Text(row, "node"),
+		Epoch: uint64(Number(row, "epoch")), By: Text(row, "by"), Started: time.UnixMilli(Number(row, "started")).UTC(),
+		Status: Text(row, "status"), Detail: Text(row, "detail"),
+	}
+	if ended := Number(row, "ended"); ended != 0 {
+		r.Ended = time.UnixMilli(ended).UTC()
+	}
+	if result := Text(row, "result"); result != "" {
+		r.Result = json.RawMessage(result)
+	}
+	return r
+}
+
+// RecordRun keeps a run in the catalog. At its beginning, runs of the same job that
+// still count as running are those of nodes that died, and the oldest is forgotten.
+func (cs *Store) RecordRun(ctx context.Context, r *jobs.Run) error {
+	ended := int64(0)
+	if !r.Ended.IsZero() {
+		ended = r.Ended.UnixMilli()
+	}
+	detail := r.Detail
+	if len(r.Result) > maxRunResult {
+		r.Result = nil
+		detail = strings.TrimPrefix(detail+"; the result is too large to be kept", "; ")
+	}
+	doc, err := json.Marshal(map[string]any{
+		"procedure": "record_run",
+		"params": map[string]any{
+			"group": r.Group, "task": r.Task, "id": r.ID, "node": r.Node, "epoch": r.Epoch, "by": r.By, "started": r.Started.UnixMilli(),
+			"ended": ended, "status": r.Status, "detail": shortened(detail), "result": string(r.Result), "keep": timing.RunsKept,
+		},
+	})
+	if err != nil {
+		return err
+	}
+	o, err := cs.Execute(ctx, doc)
+	if err != nil {
+		return fmt.Errorf("record the run of a job: %w", err)
+	}
+	return json.Unmarshal(o.Result, &r.ID)
+}
+
+// shortened is a run's detail as it is kept.
+func shortened(detail string) string {
+	if len(detail) <= maxRunDetail {
+		return detail
+	}
+	return Truncate(detail, maxRunDetail-len("…")) + "…"
+}
+
+// Truncate cuts text to at most n bytes, at a boundary of characters.
+func Truncate(text string, n int) string {
+	if len(text) <= n {
+		return text
+	}
+	for n > 0 && !utf8.RuneStart(text[n]) {
+		n--
+	}
+	return text[:n]
+}

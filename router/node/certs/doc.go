@@ -1,0 +1,2 @@
+// Package certs reloads a node's certificates.
+package certs

@@ -1,0 +1,2 @@
+// Package config has a node's configuration, its defaults and its checks.
+package config

@@ -1,0 +1,170 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/engine/program"
+	"lockstep/router"
+	"lockstep/router/backups"
+	"lockstep/router/node/timing"
+	"lockstep/txlog"
+)
+
+// nameForm is what names of nodes and groups look like: they stand in addresses.
+const nameForm = `^[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?$`
+
+// Validate names the first field that can't work, and the remedy.
+func (c *Config) Validate() error {
+	if !ValidName(c.Name) {
+		return fmt.Errorf("name is %q: give the node a name of up to 63 letters a-z, digits, '.', '_' or '-', such as n1", c.Name)
+	}
+	if c.Data == "" {
+		return fmt.Errorf("data is empty: name the folder that the node keeps its data in")
+	}
+	for _, a := range []struct{ field, addr, example string }{
+		{"http", c.HTTP, "127.0.0.1:7400"}, {"raft", c.Raft, "127.0.0.1:7500"},
+	} {
+		if err := CheckAddress(a.addr); err != nil {
+			return fmt.Errorf("%s is %q: %w; write host:port, such as %s", a.field, a.addr, err, a.example)
+		}
+	}
+	if c.HTTP == c.Raft {
+		return fmt.Errorf("http and raft are both %s: clients and nodes are served at different addresses", c.HTTP)
+	}
+	if err := c.validateListening(); err != nil {
+		return err
+	}
+	if err := errors.Join(c.Security.validate(), c.validateExposure()); err != nil {
+		return err
+	}
+	for _, origin := range c.CORSOrigins {
+		if _, err := router.ParseOrigin(origin); err != nil {
+			return fmt.Errorf("cors_origins: %w", err)
+		}
+	}
+	if c.Bootstrap && len(c.Join) > 0 && !slices.Contains(c.Join, c.Raft) {
+		return fmt.Errorf("bootstrap and join are both given, and join lacks this node's raft address %s: name all that begin the cluster together, the same at each; or leave one of the two out", c.Raft)
+	}
+	if c.JoinToken != "" && len(c.JoinToken) < minTokenLetters {
+		return fmt.Errorf("join_token has %d letters: give at least %d that nobody can guess", len(c.JoinToken), minTokenLetters)
+	}
+	for _, addr := range c.Join {
+		if err := CheckAddress(addr); err != nil {
+			return fmt.Errorf("join has %q: %w; write the raft address of a member, such as 127.0.0.1:7500", addr, err)
+		}
+	}
+	if _, err := txlog.ProfileByName(c.Profile); err != nil {
+		return err
+	}
+	if c.CacheBytes < 1<<20 {
+		return fmt.Errorf("cache_bytes is %d: give at least 1 MiB (1048576)", c.CacheBytes)
+	}
+	if c.MemTableBytes < 4<<20 {
+		return fmt.Errorf("memtable_bytes is %d: give at least 4 MiB (4194304)", c.MemTableBytes)
+	}
+	if c.ApplyCores < 1 || c.ApplyCores > maxGivenCores {
+		return fmt.Errorf("apply_cores is %d: give how many cores may execute transactions of one group at a time, 1 to %d", c.ApplyCores, maxGivenCores)
+	}
+	if c.QueryBudget < 1 || c.QueryBudget > program.MaxQueryBudget {
+		return fmt.Errorf("query_budget is %d: give how many times a transaction's budget a query may use, 1 to %d", c.QueryBudget, program.MaxQueryBudget)
+	}
+	if err := c.TaskAllowList().Valid(); err != nil {
+		return err
+	}
+	if err := c.validateBackups(); err != nil {
+		return err
+	}
+	return c.validateChecks()
+}
+
+// Listener is an address to listen at, and the setting that it comes from.
+type Listener struct{ Setting, Addr string }
+
+func (l Listener) Flag() string { return "--" + strings.ReplaceAll(l.Setting, "_", "-") }
+
+func (c *Config) HTTPListener() Listener {
+	if c.HTTPListen != "" {
+		return Listener{"http_listen", c.HTTPListen}
+	}
+	return Listener{"http", c.HTTP}
+}
+
+func (c *Config) RaftListener() Listener {
+	if c.RaftListen != "" {
+		return Listener{"raft_listen", c.RaftListen}
+	}
+	return Listener{"raft", c.Raft}
+}
+
+func (c *Config) validateListening() error {
+	http, raft := c.HTTPListener(), c.RaftListener()
+	for _, l := range []Listener{http, raft} {
+		_, port, err := net.SplitHostPort(l.Addr)
+		if err == nil {
+			_, err = net.LookupPort("tcp", port)
+		}
+		if err != nil || port == "" {
+			return fmt.Errorf("%s is %q: write host:port, or :port for all addresses of this machine", l.Setting, l.Addr)
+		}
+	}
+	host, _, _ := net.SplitHostPort(c.Raft)
+	switch {
+	case http.Addr == raft.Addr:
+		return fmt.Errorf("%s and %s are both %s: clients and nodes are served at different addresses", http.Setting, raft.Setting, http.Addr)
+	case net.ParseIP(host).IsUnspecified():
+		return fmt.Errorf("raft is %s, which other nodes can't connect to: give this machine's name or address, and set raft_listen to %[1]s", c.Raft)
+	case c.ShutdownDelay < 0 || c.ShutdownDelay > maxShutdownDelay:
+		return fmt.Errorf("shutdown_delay is %s: give 0 to %s, such as 5s", c.ShutdownDelay, maxShutdownDelay)
+	}
+	return nil
+}
+
+func (c *Config) validateBackups() error {
+	switch {
+	case c.BackupWhole < 0:
+		return fmt.Errorf("backup.whole is %s: give after how long a backup is whole again, or 0 for always", c.BackupWhole)
+	case c.BackupServer.Credentials != "" && c.BackupServer.MachineRole:
+		return errors.New("backup.credentials and backup.machine_role are both given: leave one of them out")
+	case c.BackupKeep < 0 || c.BackupMaxAge < 0:
+		return fmt.Errorf("backup.keep is %d and backup.max_age %s: give how many backups stay and how old they may become, or 0 for any", c.BackupKeep, c.BackupMaxAge)
+	case c.BackupDir == "":
+		return nil
+	}
+	_, err := backups.New(c.Backups("")) // it asks nobody
+	return err
+}
+
+func (c *Config) validateChecks() error {
+	switch {
+	case c.CheckEvery < timing.MinCheckEvery:
+		return fmt.Errorf("check_every is %s: give at least %s, such as 10s", c.CheckEvery, timing.MinCheckEvery)
+	case c.CheckRevisions == 0:
+		return fmt.Errorf("check_revisions is 0: give at least 1, such as 250000")
+	case c.ScrubEvery < 0 || c.ScrubEvery > 0 && c.ScrubEvery < timing.MinCheckEvery:
+		return fmt.Errorf("scrub_every is %s: give at least %s, such as 24h, or 0 for never", c.ScrubEvery, timing.MinCheckEvery)
+	case c.ScrubBytes < minScrubBytes:
+		return fmt.Errorf("scrub_bytes is %d: give at least %d bytes a second", c.ScrubBytes, minScrubBytes)
+	}
+	return nil
+}
+
+func ValidName(name string) bool { return regexp.MustCompile(nameForm).MatchString(name) }
+
+func CheckAddress(addr string) error {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return fmt.Errorf("it is no address")
+	}
+	if host == "" {
+		return fmt.Errorf("it names no host, which other nodes need to reach this one")
+	}
+	if _, err := net.LookupPort("tcp", port); err != nil {
+		return fmt.Errorf("%q is no port", port)
+	}
+	return nil
+}

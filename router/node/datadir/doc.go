@@ -1,0 +1,2 @@
+// Package datadir keeps a node's data folder.
+package datadir

@@ -1,0 +1,2 @@
+// Package export serves recordings and change feeds.
+package export

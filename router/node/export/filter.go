@@ -1,0 +1,236 @@
+package export
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/engine"
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/value"
+	"lockstep/router"
+	"lockstep/router/node/replica"
+)
+
+// feedFilter leaves out of a change feed what its reader does not want. What its reader may
+// not see is settled at the beginning: the feed is refused, or says what it shows. Nothing
+// is left out later, for a reader that goes on behind it would never get it.
+type feedFilter struct {
+	tables, topics []string
+	all            bool       // neither tables nor topics were named
+	where          *lang.Expr // nil: every change
+	outline        lang.Outline
+	frame          lang.Frame
+
+	// What the reader may see, by the last look.
+	looked   bool
+	judge    *replica.Rules // nil: everything
+	schema   *program.Compiled
+	shown    map[string]bool // tables that the feed shows; one that was dropped stays
+	messages bool            // it shows messages too
+	sees     func(table string) bool
+	untold   bool // a feed of everything has not said yet what it shows
+}
+
+// The slots of what a where sees of a change.
+const (
+	whereTable = iota
+	whereOp
+	whereKey
+	whereOld
+	whereNew
+	whereSlots
+)
+
+// maxWhere bounds the expression, maxWhereCost what it may take for one change.
+const (
+	maxWhere     = 4 << 10
+	maxWhereCost = 10_000
+)
+
+func newFeedFilter(env *lang.Env, o *router.ChangesOptions) (*feedFilter, error) {
+	f := &feedFilter{tables: o.Tables, topics: o.Topics, all: len(o.Tables)+len(o.Topics) == 0, shown: map[string]bool{}}
+	if o.Where == "" {
+		return f, nil
+	}
+	if len(o.Where) > maxWhere {
+		return nil, &router.Problem{Code: "too_large", Detail: "where: the expression is too long"}
+	}
+	text, any := lang.Type{Kind: lang.KString}, lang.Type{Kind: lang.KJSON}
+	scope := lang.NewScope(lang.TxNone).With(
+		lang.Var{Name: "table", Type: text, Slot: whereTable}, lang.Var{Name: "op", Type: text, Slot: whereOp},
+		lang.Var{Name: "key", Type: any, Slot: whereKey}, lang.Var{Name: "old", Type: any, Slot: whereOld}, lang.Var{Name: "new", Type: any, Slot: whereNew})
+	x, problem := env.Compile(o.Where, scope, &lang.Type{Kind: lang.KBool})
+	if problem == nil {
+		f.outline, problem = env.Outline(o.Where)
+	}
+	if problem != nil {
+		return nil, wrongWhere(problem.Error(), problem.Snippet)
+	}
+	f.where = x
+	f.frame = lang.Frame{Slots: make([]value.Value, whereSlots), Meter: &lang.Meter{}}
+	return f, nil
+}
+
+func wrongWhere(detail, snippet string) *router.Problem {
+	return &router.Problem{Code: "invalid", Detail: "where: " + detail, Errors: []program.PointerDetail{{Pointer: "?where", Detail: detail, Snippet: snippet}}}
+}
+
+// look finds out what the reader may see by now. The error is a *router.Problem: the reader
+// is no longer known, or sees less than before.
+func (f *feedFilter) look(v *replica.View) error {
+	now, judge := v.Now(), v.Rules
+	if judge != nil && !judge.On() {
+		judge = nil
+	}
+	if judge != nil {
+		if err := v.Directory.Knows(v.Who, now); err != nil {
+			return router.Unauthenticated(err.Error())
+		}
+	}
+	if f.looked && judge == f.judge && v.Compiled() == f.schema {
+		return nil
+	}
+	f.judge, f.schema = judge, v.Compiled()
+	f.sees = func(table string) bool { return judge == nil || judge.SeesAll(v.Who, now.UnixMilli(), table) }
+	if !f.looked {
+		if err := f.check(); err != nil {
+			return err
+		}
+	}
+	if err := f.show(v.Who.Name); err != nil {
+		return err
+	}
+	f.looked = true
+	return nil
+}
+
+// show notes what the feed shows. Less than before is an error: tables that are still there,
+// or messages.
+func (f *feedFilter) show(who string) error {
+	var lost []string
+	for _, name := range f.known() {
+		wanted := f.all || slices.Contains(f.tables, name)
+		switch sees := wanted && f.sees(name); {
+		case sees && !f.shown[name]:
+			f.shown[name], f.untold = true, f.all
+		case !sees && (f.shown[name] || wanted && !f.all):
+			lost = append(lost, "every row of "+name)
+		}
+	}
+	messages := (f.all || len(f.topics) > 0) && f.sees("")
+	if !messages && (f.messages || len(f.topics) > 0) {
+		lost = append(lost, "all that transactions emit")
+	}
+	if lost == nil && f.all && len(f.shown) == 0 && !messages {
+		lost = append(lost, "every row of any table")
+	}
+	if lost != nil {
+		return &router.Problem{Code: "forbidden", Detail: who + " may not read " + strings.Join(lost, ", nor ") + ", which this feed would show: it needs a role that allows it, or a feed of other tables (tables=)"}
+	}
+	f.untold = f.untold || f.all && (!f.looked || messages != f.messages)
+	f.messages = messages
+	return nil
+}
+
+// known are the tables of the schema, ascending.
+func (f *feedFilter) known() (names []string) {
+	if f.schema != nil {
+		for _, t := range f.schema.Tables {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// check refuses names that the group's schema does not have: nothing would ever come of
+// them.
+func (f *feedFilter) check() error {
+	tables := f.known()
+	for _, name := range f.tables {
+		if !slices.Contains(tables, name) {
+			detail := fmt.Sprintf("tables: the schema has no table %q; it has %s", name, listed(tables))
+			return &router.Problem{Code: program.CodeUnknownTable, Detail: detail, Errors: []program.PointerDetail{{Pointer: "?tables", Detail: detail}}}
+		}
+	}
+	for _, c := range f.outline.Compared {
+		switch ops := []string{"insert", "update", "delete"}; {
+		case c.Field == "table" && !slices.Contains(tables, c.Text):
+			return wrongWhere(fmt.Sprintf("the schema has no table %q; it has %s", c.Text, listed(tables)), "")
+		case c.Field == "op" && !slices.Contains(ops, c.Text):
+			return wrongWhere(fmt.Sprintf("op is never %q; it is %s", c.Text, listed(ops)), "")
+		}
+	}
+	var columns []string
+	if f.schema != nil {
+		for _, t := range f.schema.Tables {
+			if len(f.tables) > 0 && !slices.Contains(f.tables, t.Name) {
+				continue
+			}
+			for i := range t.Columns {
+				columns = append(columns, t.Columns[i].Name)
+			}
+		}
+	}
+	slices.Sort(columns)
+	columns = slices.Compact(columns)
+	for _, read := range f.outline.Reads {
+		row, column, field := strings.Cut(read, ".")
+		if field && (row == "old" || row == "new") && !slices.Contains(columns, column) {
+			return wrongWhere(fmt.Sprintf("%s: no table that the feed is of has a column %q; there are %s", read, column, listed(columns)), "")
+		}
+	}
+	return nil
+}
+
+func listed(names []string) string {
+	if len(names) == 0 {
+		return "none yet"
+	}
+	return strings.Join(names, ", ")
+}
+
+// apply takes from an event what is not wanted; false: nothing is left of it. The error is a
+// *router.Problem: nobody can tell whether a change is wanted.
+func (f *feedFilter) apply(e *engine.Event) (bool, error) {
+	if f.all && f.where == nil && f.judge == nil {
+		return true, nil
+	}
+	var failed error
+	e.Changes = slices.DeleteFunc(e.Changes, func(c engine.RowChange) bool {
+		wanted, err := f.wants(&c)
+		if err != nil && failed == nil {
+			failed = wrongWhere(fmt.Sprintf("%v, for the change of %s at revision %d: look at less of it", err, c.Table, e.Revision), "")
+		}
+		return !wanted
+	})
+	e.Messages = slices.DeleteFunc(e.Messages, func(m engine.Message) bool {
+		return !f.messages || !f.all && !slices.Contains(f.topics, m.Topic)
+	})
+	return len(e.Changes)+len(e.Messages) > 0, failed
+}
+
+func (f *feedFilter) wants(c *engine.RowChange) (bool, error) {
+	// Of a table that was dropped before, the schema says nothing.
+	if !f.shown[c.Table] && !(f.all && f.sees(c.Table)) {
+		return false, nil
+	}
+	if f.where == nil {
+		return true, nil
+	}
+	s := f.frame.Slots
+	s[whereTable], s[whereOp] = value.OfString(c.Table), value.OfString(c.Op())
+	s[whereKey], _ = value.AsJSON(value.OfList(c.Key))
+	s[whereOld], _ = value.AsJSON(c.Old)
+	s[whereNew], _ = value.AsJSON(c.New)
+	*f.frame.Meter = lang.Meter{Limit: maxWhereCost}
+	v, fault := f.where.Eval(&f.frame)
+	if fault != nil && fault.Terminal() {
+		return false, errors.New(fault.Message())
+	}
+	// What can't be told of a change, such as a column that its table has not, is not so.
+	return fault == nil && v.Kind() == value.Bool && v.Bool(), nil
+}

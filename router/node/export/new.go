@@ -1,0 +1,54 @@
+package export
+
+import (
+	"context"
+
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+	"lockstep/txlog/peer"
+)
+
+// Exporter serves recordings and change feeds.
+type Exporter struct {
+	Deps
+
+	feeds   chan struct{} // one element for each reader of a change feed
+	exports chan struct{} // one element for each recording in progress
+}
+
+// New returns the node's Exporter.
+func New(d Deps) *Exporter {
+	return &Exporter{Deps: d, feeds: make(chan struct{}, maxFeeds), exports: make(chan struct{}, maxExports)}
+}
+
+// Deps has the other parts that this package uses.
+type Deps struct {
+	Self     *process.Process
+	Peers    Peers
+	Catalog  Catalog
+	Replicas Replicas
+	Remote   Remote
+}
+
+// Peers reaches the other nodes.
+type Peers interface {
+	Dial(ctx context.Context, node uint64, service byte) (*peer.Conn, error)
+}
+
+// Catalog is implemented by catalog.Store.
+type Catalog interface {
+	Current() *catalog.Catalog
+	WaitRevision(ctx context.Context, revision uint64)
+}
+
+// Replicas is implemented by replica.Set.
+type Replicas interface {
+	Serving(name string) *replica.Replica
+}
+
+// Remote is implemented by remote.Caller.
+type Remote interface {
+	Servers(cat *catalog.Catalog, group string) []txlog.NodeID
+}

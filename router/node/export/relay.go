@@ -1,0 +1,246 @@
+package export
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/engine/program"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/timing"
+	"lockstep/txlog"
+	"lockstep/txlog/peer"
+)
+
+// exportQuestion asks a node for a recording of its copy, on a connection of its
+// own. The answer is frames: the first says whether there will be one, then pieces
+// of it, then how it ended. Frames begin with their kind. The asker may send one more
+// frame, a refusal as JSON: the answer then ends with it.
+type exportQuestion struct {
+	Group   string        `json:"group"`
+	From    string        `json:"from"`
+	Follow  time.Duration `json:"follow"`
+	Timeout time.Duration `json:"timeout"` // for the first frame
+	// Changes, on Changes, asks for the change feed.
+	Changes *router.ChangesOptions `json:"changes,omitempty"`
+	// Catalog is the revision of the catalog that the asker has read: who may do what is
+	// not judged by an older one.
+	Catalog uint64 `json:"catalog,omitempty"`
+}
+
+const (
+	exportBegun   byte = 1 // nothing more in it
+	exportRefused byte = 2 // a refusal as JSON
+	exportPiece   byte = 3
+	exportEnded   byte = 4 // the reason, empty: all went well
+)
+
+// refusal is a *router.Problem on its way between nodes.
+type refusal struct {
+	Code   string `json:"code"`
+	Detail string `json:"detail"`
+	// Revision is the earliest one that a change feed reaches back to, or the last one that
+	// there is.
+	Revision uint64                  `json:"revision,omitempty"`
+	Errors   []program.PointerDetail `json:"errors,omitempty"`
+}
+
+func (r *refusal) problem() *router.Problem {
+	return &router.Problem{Code: r.Code, Detail: r.Detail, Revision: r.Revision, Errors: r.Errors}
+}
+
+// relayed begins a recording of another node's copy, or its change feed.
+func (ex *Exporter) relayed(ctx context.Context, service byte, q exportQuestion) (router.Recording, error) {
+	group := q.Group
+	q.Catalog = ex.Catalog.Current().Revision
+	q.Timeout = timing.DefaultWait
+	if at, ok := ctx.Deadline(); ok {
+		q.Timeout = time.Until(at)
+	}
+	raw, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	last := errors.New("no node that has a copy of the group is known")
+	for _, id := range ex.Remote.Servers(ex.Catalog.Current(), group) {
+		var r *relayedRecording
+		if r, err = ex.askExport(ctx, service, id, raw, q.Timeout); err == nil {
+			return r, nil
+		}
+		var p *router.Problem
+		if errors.As(err, &p) && !slices.Contains(elsewhere, p.Code) {
+			return nil, err
+		}
+		last = err
+	}
+	var p *router.Problem
+	if errors.As(last, &p) {
+		return nil, last
+	}
+	return nil, &router.Problem{Code: "no_primary", Group: group, Detail: "no node with a copy of the group could be reached: " + last.Error()}
+}
+
+// elsewhere are codes of refusals that speak of one node alone: another may serve.
+var elsewhere = []string{"starting", "overloaded", "unavailable", "no_quorum", "deadline_exceeded"}
+
+func (ex *Exporter) askExport(ctx context.Context, service byte, id txlog.NodeID, question []byte, wait time.Duration) (*relayedRecording, error) {
+	conn, err := ex.Peers.Dial(ctx, uint64(id), service)
+	if err != nil {
+		return nil, err
+	}
+	_ = conn.SetReadDeadline(time.Now().Add(wait))
+	err = conn.Send(question)
+	var first []byte
+	if err == nil {
+		first, err = conn.ReadFrame()
+	}
+	if err == nil && (len(first) == 0 || first[0] != exportBegun) {
+		err = refusedExport(first)
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return &relayedRecording{conn: conn}, nil
+}
+
+func refusedExport(frame []byte) error {
+	var r refusal
+	if len(frame) == 0 || frame[0] != exportRefused || json.Unmarshal(frame[1:], &r) != nil {
+		return errors.New("the node's answer can't be read")
+	}
+	return r.problem()
+}
+
+// relayedRecording passes on what another node writes.
+type relayedRecording struct{ conn *peer.Conn }
+
+// Close ends the connection, and with it the other node's work.
+func (r *relayedRecording) Close() { _ = r.conn.Close() }
+
+// end has the other node end its answer with the reason, if that is for the client. What
+// it still writes is passed on.
+func (r *relayedRecording) end(why error) {
+	var p *router.Problem
+	if !errors.As(why, &p) || r.conn.Send(refusalOf(p)) != nil {
+		r.Close()
+		return
+	}
+	time.AfterFunc(relayEndWait, r.Close)
+}
+
+// Write passes pieces on as they come. What can't be passed on is not read, and
+// the other node waits, for as long as a peer may make it wait.
+func (r *relayedRecording) Write(ctx context.Context, w io.Writer) error {
+	stop := context.AfterFunc(ctx, func() { r.end(context.Cause(ctx)) })
+	defer stop()
+	var buf []byte
+	for {
+		// The other node says something at least every exportSilence.
+		_ = r.conn.SetReadDeadline(time.Now().Add(2*exportSilence + timing.DefaultWait))
+		frame, err := r.conn.ReadFrameInto(buf)
+		if err != nil {
+			return fmt.Errorf("read the recording from the node that has a copy: %w", err)
+		}
+		buf = frame
+		switch {
+		case len(frame) > 0 && frame[0] == exportPiece:
+			if _, err := w.Write(frame[1:]); err != nil {
+				return err
+			}
+		case len(frame) == 1 && frame[0] == exportEnded:
+			return nil
+		case len(frame) > 1 && frame[0] == exportEnded:
+			return errors.Join(context.Cause(ctx), errors.New(string(frame[1:])))
+		default:
+			return errors.New("read the recording from the node that has a copy: it sent what is none")
+		}
+	}
+}
+
+// ServeExport answers an exportQuestion.
+func (ex *Exporter) ServeExport(_ uint64, conn *peer.Conn) { ex.relay(conn, ex.exportHere) }
+
+// ServeChanges answers one about the change feed.
+func (ex *Exporter) ServeChanges(_ uint64, conn *peer.Conn) { ex.relay(conn, ex.changesHere) }
+
+// relay sends what was begun to the node that asks.
+func (ex *Exporter) relay(conn *peer.Conn, begin func(context.Context, exportQuestion) (router.Recording, error)) {
+	defer conn.Close()
+	_ = conn.SetReadDeadline(time.Now().Add(timing.DefaultWait))
+	frame, err := conn.ReadFrame()
+	var q exportQuestion
+	if err != nil || json.Unmarshal(frame, &q) != nil || q.Follow < 0 || q.Follow > router.MaxExportFollow {
+		return
+	}
+	ex.Catalog.WaitRevision(ex.Self.Ctx, q.Catalog)
+	ctx, cancelBegin := context.WithTimeout(ex.Self.Ctx, min(max(q.Timeout, 0), timing.DefaultWait))
+	rec, err := begin(ctx, q)
+	cancelBegin()
+	if err != nil {
+		_ = conn.Send(append([]byte{exportRefused}, refusalOf(err)...))
+		return
+	}
+	defer rec.Close()
+	if conn.Send([]byte{exportBegun}) != nil {
+		return
+	}
+	ctx, cancel := context.WithCancelCause(ex.Self.Ctx)
+	defer cancel(nil)
+	// The asker says why the answer is to end, or is gone.
+	_ = conn.SetReadDeadline(time.Time{})
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		var r refusal
+		if frame, err := conn.ReadFrame(); err == nil && json.Unmarshal(frame, &r) == nil && r.Code != "" {
+			cancel(r.problem())
+		}
+		cancel(nil)
+	})
+	end := []byte{exportEnded}
+	if err := rec.Write(ctx, pieces{conn}); err != nil {
+		end = append(end, err.Error()...)
+	}
+	_ = conn.Send(end)
+	_ = conn.Close()
+	watching.Wait()
+}
+
+// exportHere begins a recording of this node's own copy: what was relayed once is
+// relayed no further.
+func (ex *Exporter) exportHere(ctx context.Context, q exportQuestion) (router.Recording, error) {
+	c := ex.Replicas.Serving(q.Group)
+	if c == nil || q.Group == catalog.SystemGroup {
+		return nil, &router.Problem{Code: "starting", Detail: "this node has no copy of the group"}
+	}
+	return ex.ExportLocal(ctx, c, router.ExportOptions{From: q.From, Follow: q.Follow})
+}
+
+func refusalOf(err error) []byte {
+	r := refusal{Code: "starting", Detail: err.Error()}
+	var p *router.Problem
+	if errors.As(err, &p) {
+		r = refusal{Code: p.Code, Detail: p.Detail, Revision: p.Revision, Errors: p.Errors}
+	}
+	raw, _ := json.Marshal(r) // texts can always be written
+	return raw
+}
+
+// pieces sends what is written to it as frames.
+type pieces struct{ conn *peer.Conn }
+
+func (p pieces) Write(b []byte) (int, error) {
+	for at := 0; at < len(b); at += exportFrame {
+		end := min(at+exportFrame, len(b))
+		if err := p.conn.WriteParts([]byte{exportPiece}, b[at:end]); err != nil {
+			return at, err
+		}
+	}
+	return len(b), p.conn.Flush()
+}

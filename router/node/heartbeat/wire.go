@@ -1,0 +1,163 @@
+package heartbeat
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"lockstep/policy/supervision"
+	"lockstep/router/node/clock"
+)
+
+// A frame is
+//
+//	frame  = version:1 flags:1 boot:8 sequence stalled_us name count hearing* [clock] [report]
+//	flags  = bit 0: a report follows; bit 1: the clock follows
+//	clock  = the sender's own time:8, the agreed time as it sees it:8 (Unix nanoseconds), known
+//	hearing = flags:1 name age_us
+//	          bit 0: that node hears the receiver
+//
+// Numbers are varints. Texts are a varint length and the bytes. The report is the rest.
+const wireVersion = 1
+
+const (
+	flagReport   = 1 << 0
+	flagClock    = 1 << 1
+	flagHearsYou = 1 << 0
+)
+
+// ErrFrame means that a frame is not a valid heartbeat.
+var ErrFrame = errors.New("not a heartbeat")
+
+// payload is the part of a heartbeat that isn't about other nodes.
+type payload struct {
+	clock  clock.Reading // the sender's view of the time; zero: none
+	report []byte        // the sender's report; nil: it has not changed
+}
+
+// appendFrame appends a heartbeat.
+func appendFrame(dst []byte, b *supervision.Beat, s payload) []byte {
+	var flags byte
+	if s.report != nil {
+		flags |= flagReport
+	}
+	if !s.clock.Wall.IsZero() {
+		flags |= flagClock
+	}
+	dst = append(dst, wireVersion, flags)
+	dst = binary.LittleEndian.AppendUint64(dst, b.Boot)
+	dst = binary.AppendUvarint(dst, b.Sequence)
+	dst = appendSpan(dst, b.Stalled)
+	dst = appendText(dst, b.From)
+	dst = binary.AppendUvarint(dst, uint64(len(b.Hears)))
+	for _, h := range b.Hears {
+		var flags byte
+		if h.HearsYou {
+			flags = flagHearsYou
+		}
+		dst = appendSpan(appendText(append(dst, flags), h.Node), h.Age)
+	}
+	if !s.clock.Wall.IsZero() {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(s.clock.Wall.UnixNano()))
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(s.clock.Agreed.UnixNano()))
+		dst = binary.AppendUvarint(dst, uint64(s.clock.Known))
+	}
+	return append(dst, s.report...)
+}
+
+func appendText(dst []byte, s string) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
+}
+
+func appendSpan(dst []byte, d time.Duration) []byte {
+	return binary.AppendUvarint(dst, uint64(max(d, 0)/time.Microsecond))
+}
+
+// decodeFrame reads a heartbeat. The report refers to the bytes of src. It allocates no more than
+// in proportion to src.
+func decodeFrame(src []byte, b *supervision.Beat) (s payload, err error) {
+	d := decoder{src: src}
+	version, flags := d.byte(), d.byte()
+	*b = supervision.Beat{Boot: d.fixed(), Sequence: d.number(), Stalled: d.span(), From: d.text()}
+	count := d.number()
+	if version != wireVersion || flags&^(flagReport|flagClock) != 0 || count > maxHears || count > uint64(len(d.src)) {
+		return payload{}, fmt.Errorf("%w: its head", ErrFrame)
+	}
+	for range count {
+		flags := d.byte()
+		b.Hears = append(b.Hears, supervision.Hearing{Node: d.text(), Age: d.span(), HearsYou: flags&flagHearsYou != 0})
+		d.bad = d.bad || flags&^flagHearsYou != 0
+	}
+	if flags&flagClock != 0 {
+		s.clock = clock.Reading{Wall: time.Unix(0, int64(d.fixed())), Agreed: time.Unix(0, int64(d.fixed())), Known: d.count()}
+	}
+	switch {
+	case d.bad || b.From == "" || b.Boot == 0:
+		return payload{}, fmt.Errorf("%w: its fields", ErrFrame)
+	case flags&flagReport == 0 && len(d.src) > 0, len(d.src) > maxReport:
+		return payload{}, fmt.Errorf("%w: %d bytes after it", ErrFrame, len(d.src))
+	case flags&flagReport == 0:
+		return s, nil
+	}
+	s.report = d.src[:len(d.src):len(d.src)]
+	return s, nil
+}
+
+// decoder reads fields. After an error it returns zeros.
+type decoder struct {
+	src []byte
+	bad bool
+}
+
+func (d *decoder) take(n int) []byte {
+	if d.bad || n > len(d.src) {
+		d.src, d.bad = nil, true
+		return make([]byte, min(n, 8))
+	}
+	b := d.src[:n]
+	d.src = d.src[n:]
+	return b
+}
+
+func (d *decoder) byte() byte    { return d.take(1)[0] }
+func (d *decoder) fixed() uint64 { return binary.LittleEndian.Uint64(d.take(8)) }
+
+func (d *decoder) number() uint64 {
+	v, n := binary.Uvarint(d.src)
+	if d.bad || n <= 0 {
+		d.src, d.bad = nil, true
+		return 0
+	}
+	d.src = d.src[n:]
+	return v
+}
+
+// count reads a number of nodes.
+func (d *decoder) count() int {
+	n := d.number()
+	if n > maxHears+1 {
+		d.bad = true
+		return 0
+	}
+	return int(n)
+}
+
+// span reads a duration of at most a year.
+func (d *decoder) span() time.Duration {
+	us := d.number()
+	if us > uint64(366*24*time.Hour/time.Microsecond) {
+		d.bad = true
+		return 0
+	}
+	return time.Duration(us) * time.Microsecond
+}
+
+func (d *decoder) text() string {
+	n := d.number()
+	if n > maxName || n > uint64(len(d.src)) {
+		d.src, d.bad = nil, true
+		return ""
+	}
+	return string(d.take(int(n)))
+}

@@ -1,0 +1,115 @@
+package node
+
+import (
+	"context"
+
+	"lockstep/engine"
+	"lockstep/engine/partition"
+	"lockstep/router"
+	"lockstep/router/callers"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/router/node/supervisor"
+	"lockstep/router/order"
+	"lockstep/txlog"
+)
+
+// hooks has every call from a part into a part above it. Each part declares the ones that it
+// needs as its interface Hooks.
+type hooks struct{ *Node }
+
+// CatalogChanged is called after each new revision of the catalog was read.
+func (n hooks) CatalogChanged(c *catalog.Catalog) {
+	n.authority.RememberSetting(false)
+	n.workload.Wake()
+	n.monitor.WatchNodes(c)
+}
+
+// CatalogConfirmed is called after a majority confirmed that the catalog here is current.
+func (n hooks) CatalogConfirmed() { n.authority.RememberSetting(true) }
+
+// NodeMoved is called if the catalog has a new address for a node.
+func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Learn(uint64(id), addr) }
+
+// ReplicaOpened starts the work that lasts as long as a replica is open.
+func (n hooks) ReplicaOpened(c *replica.Replica) {
+	n.self.Go(func() { n.leadership.RecordPrimaries(c) })
+	n.self.Go(func() { n.workload.WatchTasks(c) })
+}
+
+// CompleteReport adds to this node's report what the upper parts know.
+func (n hooks) CompleteReport(r *monitor.NodeReport) {
+	n.certs.AddToReport(r)
+	r.Kept, r.Catalog = n.reconciler.Leftovers()
+	r.Blocked = n.admin.BlockedDrains()
+	r.Failing, r.Failures = n.workload.FailingTasks(), n.workload.RecentFailures()
+}
+
+// CompletePrimaryReport adds what only a group's primary knows.
+func (n hooks) CompletePrimaryReport(c *replica.Replica, r *monitor.ReplicaReport) {
+	r.Tasks = monitor.ReportTasks(partition.Tasks{List: supervisor.TasksToReport(c)})
+	r.Wanted, r.WantedWhy = n.leadership.Wanted(c)
+	n.membership.AddToReport(c, r)
+}
+
+// Answer passes another node's question to the part that can answer it.
+func (n hooks) Answer(ctx context.Context, q remote.Question) (any, error) {
+	switch q.Op {
+	case "backups":
+		return n.backups.ListLocal(ctx, q.Group), nil
+	case "backup":
+		return n.backups.CheckLocal(ctx, q.Document)
+	case "history":
+		return n.supervisor.AnswerHistory(q)
+	case "explain":
+		return n.placer.ExplainLocal(ctx, []byte(q.Document))
+	}
+	return n.workload.Answer(ctx, q)
+}
+
+// Charge counts a transaction's cost against the limits of its caller.
+func (n hooks) Charge(t *callers.Token, cost uint64) {
+	if front := n.front.Load(); front != nil {
+		front.Spent(t, cost)
+	}
+}
+
+// CertificatesReplaced closes the connections that the new certificates no longer allow.
+func (n hooks) CertificatesReplaced() {
+	n.peers.Recheck()
+	n.server.Recheck()
+}
+
+func (n hooks) Directory() *callers.Directory { return n.authority.Directory() }
+
+func (n hooks) AllStopAt(group string, f *engine.Fault) bool { return n.monitor.AllStopAt(group, f) }
+
+func (n hooks) AwaitFeedSupport(ctx context.Context, group string) bool {
+	return n.monitor.AwaitFeedSupport(ctx, group)
+}
+
+func (n hooks) CatalogHealth(cat *catalog.Catalog) router.CatalogStatus {
+	return n.monitor.CatalogHealth(cat)
+}
+
+func (n hooks) ReportedRevision(id txlog.NodeID, group string) uint64 {
+	return n.monitor.ReportedRevision(id, group)
+}
+
+func (n hooks) Reassess() { n.supervisor.Reassess() }
+
+func (n hooks) FirstEntry(c *replica.Replica, term uint64) *order.Request {
+	return n.leadership.FirstEntry(c, term)
+}
+
+func (n hooks) Reachable(id txlog.NodeID) bool { return n.monitor.Reachable(id) }
+
+func (n hooks) CheckLanguage(group string, version uint32) error {
+	return n.monitor.CheckLanguage(group, version)
+}
+
+func (n hooks) Spent(token string, cost uint64, atMillis int64) {
+	n.authority.Spent(token, cost, atMillis)
+}

@@ -1,0 +1,2 @@
+// Package join makes nodes members of a cluster.
+package join

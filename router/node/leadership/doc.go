@@ -1,0 +1,2 @@
+// Package leadership records and moves the primaries of groups.
+package leadership

@@ -1,0 +1,2 @@
+// Package membership makes the members of groups match the catalog.
+package membership

@@ -1,0 +1,6 @@
+package membership
+
+const (
+	// maxSystemVoters is how many copies of the catalog have a vote.
+	maxSystemVoters = 5
+)

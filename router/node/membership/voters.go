@@ -1,0 +1,96 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/plan"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+// ReconcileVoters takes the next step of the system group's members, as its leader: every
+// node of the catalog follows it, up to maxSystemVoters vote, and nodes that were
+// removed are no members. One step at a time; each can be repeated.
+func (mem *Membership) ReconcileVoters(ctx context.Context, sys *replica.Replica) error {
+	members, err := mem.settleMembers(ctx, sys)
+	if err != nil {
+		return err
+	}
+	// The members are read before the catalog: who is missing there was removed.
+	if err := mem.Catalog.CatchUp(ctx); err != nil {
+		return err
+	}
+	cat := mem.Catalog.Current()
+	all := mem.catalogMembers(cat, sys, &members)
+	step := plan.NextMember(all, maxSystemVoters)
+	mem.busy.Store(step.Kind != plan.Nothing || mem.moreSoon(cat, all))
+	if step.Kind != plan.Nothing && mem.Self.Halted("catalog "+cat.NodeName(txlog.NodeID(step.Node))) {
+		return nil
+	}
+	at := cat.NodeName(txlog.NodeID(step.Node))
+	switch step.Kind {
+	case plan.TakeOut:
+		mem.Self.Log.Info("a copy of the catalog is taken out of the system group", "replica", step.Replica, "at", at)
+		return mem.alter(ctx, sys, func() error { return sys.Log.Remove(ctx, step.Replica) })
+	case plan.HandOver:
+		return mem.Leadership.HandOverGroup(ctx, sys)
+	case plan.Promote:
+		if err := mem.alter(ctx, sys, func() error { return sys.Log.Promote(ctx, step.Replica, txlog.NodeID(step.Node)) }); err != nil {
+			return fmt.Errorf("give node %s its vote: %w", at, err)
+		}
+		mem.Self.Log.Info("a node has its vote in the system group", "peer", at)
+		return nil
+	case plan.Demote:
+		mem.Self.Log.Info("a node is to follow the system group without a vote, for another votes in its place", "peer", at)
+		return mem.Catalog.Apply(ctx, sys, catalog.Call("replace_system", map[string]any{"id": txlog.NodeID(step.Node).String(), "replica": step.Replica}))
+	}
+	return mem.addFollowers(ctx, sys, cat, &members)
+}
+
+// moreSoon tells whether somebody waits for a vote, or drains.
+func (mem *Membership) moreSoon(cat *catalog.Catalog, members []plan.Member) bool {
+	soon := slices.Clone(members)
+	for i := range soon {
+		soon[i].CaughtUp = true
+	}
+	return plan.NextMember(soon, maxSystemVoters).Kind != plan.Nothing || len(members) < len(cat.Nodes) ||
+		slices.ContainsFunc(cat.Nodes, func(row catalog.Node) bool { return row.State == catalog.StateDraining || row.Leaving })
+}
+
+// addFollowers lets in nodes of the catalog that are no members: their former replica
+// was taken out, or whoever let them join was stopped in the middle.
+func (mem *Membership) addFollowers(ctx context.Context, sys *replica.Replica, cat *catalog.Catalog, members *txlog.Membership) error {
+	for _, row := range cat.Nodes {
+		if slices.ContainsFunc(members.Members, func(m txlog.Member) bool { return m.Node == row.ID }) {
+			continue
+		}
+		if slices.Contains(members.Removed, row.Replica) {
+			return mem.Catalog.Apply(ctx, sys, catalog.Call("replace_system", map[string]any{"id": row.ID.String(), "replica": row.Replica}))
+		}
+		if err := sys.Log.AddNonVoting(ctx, row.Replica, row.ID); err != nil {
+			return fmt.Errorf("add node %s to the system group: %w", row.Name, err)
+		}
+		mem.Self.Log.Info("a node follows the system group", "peer", row.Name, "replica", row.Replica)
+	}
+	return nil
+}
+
+// catalogMembers are the system group's members as package plan sees them.
+func (mem *Membership) catalogMembers(cat *catalog.Catalog, sys *replica.Replica, members *txlog.Membership) []plan.Member {
+	own := sys.State.Position().Revision
+	var out []plan.Member
+	for _, m := range members.Members {
+		row, known := cat.Node(m.Node)
+		_, removed := cat.Removed[m.Node]
+		out = append(out, plan.Member{
+			Replica: m.Replica, Node: uint64(m.Node), Zone: row.Labels["zone"], Votes: m.Voting, Self: m.Node == mem.Self.ID,
+			Available: m.Node == mem.Self.ID || mem.Monitor.Reachable(m.Node), Away: m.Node != mem.Self.ID && mem.Monitor.AwayFor(m.Node) > mem.Self.Config.Overrides.VoterPatience,
+			CaughtUp: mem.Monitor.ReportedReplica(m.Node, catalog.SystemGroup) == m.Replica && mem.Monitor.ReportedRevision(m.Node, catalog.SystemGroup) >= own,
+			Draining: row.State != "", Gone: removed || known && row.Replica != m.Replica,
+		})
+	}
+	return out
+}

@@ -1,0 +1,156 @@
+package monitor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/policy/supervision"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/config"
+)
+
+// Status is the whole cluster as this node has heard of it.
+func (mon *Monitor) Status() router.ClusterStatus {
+	cat := mon.Catalog.Current()
+	s := router.ClusterStatus{Cluster: mon.Dir.Identity.Cluster, Node: mon.Self.Config.Name, Groups: mon.Groups()}
+	states := mon.States(catalog.SystemGroup)
+	for _, row := range cat.Nodes {
+		s.Nodes = append(s.Nodes, mon.nodeStatus(row, states))
+	}
+	s.Catalog = mon.CatalogHealth(cat)
+	s.Open = !cat.Directory().On && (config.Exposed(mon.Self.Config.HTTPListen) || slices.ContainsFunc(cat.Nodes, func(row catalog.Node) bool { return config.Exposed(row.HTTP) }))
+	s.Format = mon.Format()
+	s.Troubles = router.Diagnose(&s)
+	return s
+}
+
+// nodeStatus is what is known of one node.
+func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.Status) router.NodeStatus {
+	s := router.NodeStatus{Name: row.Name, HTTP: row.HTTP, Version: row.Version, Status: string(supervision.Unavailable)}
+	s.ClockAheadMillis = mon.clockOf(row.ID)
+	s.Labels, s.OS, s.Arch, s.Dedicated = row.Labels, row.OS, row.Arch, row.Dedicated
+	if w, ok := states[row.Name]; ok {
+		s.Status, s.Code, s.Reason = string(w.State), string(w.Code), w.Text
+		s.Since, s.HeartbeatAgeMillis = mon.pulse.board.At(w.Since), w.Age.Milliseconds()
+	}
+	// The watch's Since belongs to its own state. A state that replaces it below is known only as
+	// of the last heartbeat.
+	heard := time.Now().UTC().Add(-states[row.Name].Age).Truncate(time.Millisecond)
+	r, ok := mon.ReportOf(row.ID)
+	if !ok {
+		// A refused connection drops the report before the watch notices the silence.
+		if s.Status == string(supervision.Available) {
+			s.Status, s.Reason, s.Since = string(supervision.Suspect), "there is no current report from it", heard
+		}
+		return s
+	}
+	s.Version, s.UptimeSeconds, s.Holds, s.Failing = r.Version, r.UptimeSeconds, r.Holds, r.Failing
+	s.Failures = r.Failures
+	s.Certificate = r.Certificate
+	s.CPU, s.MemoryFree, s.DiskFree, s.DiskLow = &r.CPU, &r.MemoryFree, &r.DiskFree, r.DiskLow
+	if r.Status == "draining" && s.Status == string(supervision.Available) {
+		s.Status, s.Reason, s.Since = r.Status, "it is stopping", heard
+	}
+	return s
+}
+
+// SystemGroupOf is the system group as a plan of a recovery sees groups, with a copy on
+// each node.
+func (mon *Monitor) SystemGroupOf(cat *catalog.Catalog) (*catalog.Catalog, catalog.Group) {
+	with := *cat
+	with.AllReplicas = nil
+	for _, row := range cat.Nodes {
+		with.AllReplicas = append(with.AllReplicas, catalog.Replica{Group: catalog.SystemGroup, Node: row.ID, ID: row.Replica, Kind: catalog.KindData})
+	}
+	return &with, catalog.Group{Name: catalog.SystemGroup, Shard: mon.Replicas.System().Shard, Incarnation: cat.Incarnation}
+}
+
+// CatalogHealth is how the catalog is, as far as is known here: by the nodes that vote on
+// it and answer.
+func (mon *Monitor) CatalogHealth(cat *catalog.Catalog) router.CatalogStatus {
+	with, g := mon.SystemGroupOf(cat)
+	voters, states := mon.VotersOf(with, g), mon.States(catalog.SystemGroup)
+	s := router.CatalogStatus{Status: router.HealthAvailable, Incarnation: cat.Incarnation, Recoveries: cat.RecoveriesOf(catalog.Group{Name: catalog.SystemGroup})}
+	var away []string
+	for _, p := range with.AllReplicas {
+		row, _ := cat.Node(p.Node)
+		if !slices.Contains(voters, p.ID) {
+			continue
+		}
+		s.Voters = append(s.Voters, row.Name)
+		if p.Node != mon.Self.ID && (mon.nodeStatus(row, states).Status == "unavailable" || !mon.Reachable(p.Node)) {
+			s.Away = append(s.Away, row.Name)
+			at, _ := mon.Peers.Address(uint64(row.ID))
+			away = append(away, fmt.Sprintf("%s does not answer at %s", row.Name, at))
+		}
+	}
+	if there := len(s.Voters) - len(s.Away); len(s.Voters) > 0 && 2*there <= len(s.Voters) {
+		s.Status = router.HealthNoQuorum
+		s.Reason = fmt.Sprintf("%d of the %d nodes that vote on it are there; %s", there, len(s.Voters), strings.Join(away, ", "))
+	}
+	return s
+}
+
+// Nodes lists the nodes of the cluster.
+func (mon *Monitor) Nodes() []router.NodeDetail {
+	cat := mon.Catalog.Current()
+	out := make([]router.NodeDetail, 0, len(cat.Nodes))
+	for _, row := range cat.Nodes {
+		out = append(out, mon.nodeDetail(cat, row))
+	}
+	return out
+}
+
+func (mon *Monitor) nodeDetail(cat *catalog.Catalog, row catalog.Node) router.NodeDetail {
+	d := router.NodeDetail{
+		Name: row.Name, ID: row.ID.String(), Status: "unavailable", HTTP: row.HTTP, Raft: row.Raft,
+		Version: row.Version, OS: row.OS, Arch: row.Arch, Labels: row.Labels, Dedicated: row.Dedicated,
+		Evacuating: row.Evacuate && row.State == catalog.StateDraining, Removing: row.Leaving,
+		Primaries: []string{}, Partitions: []string{}, Catalog: "follower",
+	}
+	if row.Successor != 0 {
+		d.Successor = cat.NodeName(row.Successor)
+	}
+	r, ok := mon.ReportOf(row.ID)
+	if ok {
+		d.Status, d.Version = r.Status, r.Version
+	}
+	if row.State != "" && (ok || row.Leaving) {
+		d.Status = row.State
+	}
+	for _, g := range cat.Groups {
+		if _, has := cat.Replica(g.Name, row.ID); has {
+			d.Partitions = append(d.Partitions, g.Name)
+		}
+		if mon.GroupStatus(cat, g).Primary == row.Name {
+			d.Primaries = append(d.Primaries, g.Name)
+		}
+	}
+	for _, other := range cat.Nodes {
+		r, ok := mon.ReportOf(other.ID)
+		sys := r.Groups[catalog.SystemGroup]
+		if !ok || sys.Leader != other.ID.String() {
+			continue
+		}
+		switch {
+		case other.ID == row.ID:
+			d.Catalog = "leader"
+		case slices.Contains(sys.Voters, row.Replica):
+			d.Catalog = "voter"
+		}
+		d.Blocked = append(d.Blocked, r.Blocked[row.ID.String()]...)
+	}
+	return d
+}
+
+func (mon *Monitor) NodeDetail(name string) router.NodeDetail {
+	cat := mon.Catalog.Current()
+	row, ok := cat.NodeNamed(name)
+	if !ok {
+		return router.NodeDetail{Name: name, Status: "removed", Primaries: []string{}, Partitions: []string{}}
+	}
+	return mon.nodeDetail(cat, row)
+}

@@ -1,0 +1,2 @@
+// Package monitor knows the status of nodes and groups.
+package monitor

@@ -1,0 +1,318 @@
+package monitor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/policy/supervision"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/txlog"
+)
+
+// LowDisks are the nodes with a copy of the group whose disks are nearly full, as last
+// heard; few: no majority of the copies has room. None for the catalog.
+func (mon *Monitor) LowDisks(cat *catalog.Catalog, group string) (names []string, few bool) {
+	if group == catalog.SystemGroup {
+		return nil, false
+	}
+	all := 0
+	for _, p := range cat.Replicas(group) {
+		if p.Away || p.Leaving || p.Kind == catalog.KindWitness {
+			continue
+		}
+		all++
+		low := false
+		if p.Node == mon.Self.ID {
+			low = mon.Self.Meter.Sample().DiskLow
+		} else if r, ok := mon.PeerReport(p.Node); ok {
+			low = r.DiskLow
+		}
+		if low {
+			names = append(names, cat.NodeName(p.Node))
+		}
+	}
+	return names, 2*(all-len(names)) <= all && len(names) > 0
+}
+
+// LeaderOf is the node that leads a group, as far as is known here.
+func (mon *Monitor) LeaderOf(group string) (txlog.NodeID, bool) {
+	if c := mon.Replicas.Get(group); c != nil {
+		if id, _, ok := c.Log.Leader(); ok {
+			return id, true
+		}
+	}
+	cat := mon.Catalog.Current()
+	g, ok := cat.Group(group)
+	if !ok {
+		return 0, false
+	}
+	row, ok := cat.NodeNamed(mon.GroupStatus(cat, g).Primary)
+	return row.ID, ok
+}
+
+func (mon *Monitor) PrimaryOf(cat *catalog.Catalog, group string) string {
+	if g, ok := cat.Group(group); ok {
+		return mon.GroupStatus(cat, g).Primary
+	}
+	return ""
+}
+
+// Partitions lists a group's copies.
+func (mon *Monitor) Partitions(group string) ([]router.PartitionStatus, error) {
+	cat := mon.Catalog.Current()
+	g, ok := cat.Group(group)
+	if !ok {
+		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+	}
+	return mon.GroupStatus(cat, g).Partitions, nil
+}
+
+// Refuses tells why a group takes no updates through this node at the moment; nil: it does.
+// Its own copy knows of a lost majority within an election's time; without one the node goes
+// by what others say of theirs.
+func (mon *Monitor) Refuses(group string) *router.Problem {
+	if mon.Self.Draining.Load() {
+		return &router.Problem{Code: "draining", Group: group, Detail: "the node is stopping"}
+	}
+	cat := mon.Catalog.Current()
+	g, ok := cat.Group(group)
+	if !ok {
+		return &router.Problem{Code: "unknown_group", Group: group, Detail: "there is no such group"}
+	}
+	s := mon.GroupStatus(cat, g)
+	health := s.GroupHealth.Status
+	if c := mon.Replicas.Serving(group); c != nil && health != router.HealthHeld {
+		switch led := c.HasPrimary(); {
+		case led:
+			health = router.HealthAvailable
+		case health != router.HealthNoQuorum:
+			health = router.HealthNoPrimary
+		}
+	}
+	switch {
+	case health == router.HealthHeld && s.Fault == nil:
+		return &router.Problem{Code: "diverged", Group: group, Detail: s.Reason}
+	case health == router.HealthHeld, health == router.HealthNoPrimary, health == router.HealthNoQuorum:
+		return &router.Problem{Code: health, Group: group, Detail: s.Reason}
+	case len(s.Full) > 0:
+		return &router.Problem{Code: "disk_full", Group: group, Detail: "the disks that the group is on are nearly full"}
+	}
+	return nil
+}
+
+// Groups lists every group.
+func (mon *Monitor) Groups() []router.GroupStatus {
+	cat := mon.Catalog.Current()
+	out := make([]router.GroupStatus, 0, len(cat.Groups))
+	for _, g := range cat.Groups {
+		s := mon.GroupStatus(cat, g)
+		s.Recoveries = cat.RecoveriesOf(g)
+		out = append(out, s)
+	}
+	return out
+}
+
+func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus {
+	s := router.GroupStatus{Name: g.Name, Labels: g.Labels}
+	var primary txlog.NodeID
+	var term uint64
+	reports := map[txlog.NodeID]ReplicaReport{}
+	copies := cat.Replicas(g.Name)
+	for _, p := range copies {
+		r, ok := mon.ReportOf(p.Node)
+		report, open := r.Groups[g.Name]
+		if !ok || !open {
+			continue
+		}
+		reports[p.Node] = report
+		if report.Diverged != nil || report.Witness || p.Away || p.Kind == catalog.KindWitness {
+			continue
+		}
+		if report.Held != nil {
+			s.Held = heldText(cat, copies, report.Held)
+		}
+		s.Revision = max(s.Revision, report.Revision)
+		s.SchemaVersion = max(s.SchemaVersion, report.Schema)
+		s.SchemaChange = furtherChange(s.SchemaChange, report.Change)
+		// The highest term that anyone has heard of is the present one.
+		if id, err := txlog.ParseNodeID(report.Leader); err == nil && report.Term >= term {
+			primary, term = id, report.Term
+		}
+	}
+	at, known := reports[primary]
+	if known {
+		s.Primary, s.Revision, s.KeyWindowSeconds, s.TimeAheadMillis = cat.NodeName(primary), at.Revision, at.Keys, at.TimeAhead
+		s.SchemaChange, s.Incarnation = at.Change, at.Incarnation
+	}
+	voters := votersAmong(copies, reports)
+	for _, p := range copies {
+		s.Partitions = append(s.Partitions, mon.partitionStatus(cat, p, reports, primary, voters, s.Revision))
+	}
+	s.Durability, s.Made = durability(s.Partitions, g.Copies), g.Copies
+	if s.Held == "" {
+		mon.addFault(cat, &s, slices.Collect(maps.Values(reports)))
+	}
+	mon.addHealth(cat, &s, at)
+	low, few := mon.LowDisks(cat, g.Name)
+	if few {
+		s.Full = low
+	}
+	s.Tolerates = mon.tolerates(&s, copies, reports, at, low)
+	return s
+}
+
+// furtherChange is the later of two reports of a group's schema change.
+func furtherChange(a, b *router.SchemaChange) *router.SchemaChange {
+	if a == nil || b != nil && (b.Change > a.Change || b.Change == a.Change && b.RowsDone > a.RowsDone) {
+		return b
+	}
+	return a
+}
+
+// heldText says why a group takes no changes, and what to do.
+func heldText(cat *catalog.Catalog, copies []catalog.Replica, differ []uint64) string {
+	var names []string
+	for _, p := range copies {
+		if slices.Contains(differ, p.ID) {
+			names = append(names, cat.NodeName(p.Node))
+		}
+	}
+	return fmt.Sprintf("the copies on %s differ and no majority agrees, so nothing is changed: bring back nodes that are away, for their copies may settle it; "+
+		"or compare the data, and say which copy is right with lockstep group trust %s NODE: the others are then built anew from it", strings.Join(names, ", "), copies[0].Group)
+}
+
+// RoleJoining is the role of a copy that has no vote yet.
+const RoleJoining = "joining"
+
+func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, reports map[txlog.NodeID]ReplicaReport, primary txlog.NodeID, voters []uint64, revision uint64) router.PartitionStatus {
+	s := router.PartitionStatus{
+		Node: cat.NodeName(p.Node), Role: "subscriber", Status: "unavailable", Kind: p.Kind, Leaving: p.Leaving,
+		Votes: slices.Contains(voters, p.ID),
+	}
+	if p.Replaces != 0 {
+		s.Replaces = cat.NodeName(p.Replaces)
+	}
+	switch {
+	case p.Node == primary:
+		s.Role = "primary"
+	case p.Away:
+		s.Reason = "a witness has its place until its node is back; then it joins again"
+	case !s.Votes:
+		s.Role = RoleJoining
+	case p.Kind == catalog.KindWitness:
+		s.Role = "witness"
+	}
+	r, ok := reports[p.Node]
+	switch {
+	case !ok:
+		s.Revision = mon.ReportedRevision(p.Node, p.Group)
+	case r.Diverged != nil:
+		s.Status, s.Revision = "diverged", r.Diverged.Revision
+		s.Reason, s.Divergence = r.Diverged.Reason, r.Diverged
+	default:
+		s.Status, s.Revision, s.Divergence = "available", r.Revision, r.Former
+		if r.Fault != nil {
+			s.Reason = fmt.Sprintf("it stands still before revision %d, which its program can't execute: %s", r.Fault.Revision, r.Fault.Reason)
+		}
+	}
+	if s.Revision < revision && p.Kind != catalog.KindWitness {
+		s.Lag = revision - s.Revision
+	}
+	if s.Role == RoleJoining && p.Kind != catalog.KindWitness {
+		s.Progress = &router.Progress{Revision: s.Revision, Of: max(revision, s.Revision)}
+	}
+	mon.addState(&s, p.Group, ok)
+	return s
+}
+
+// addState adds what a copy's node is taken for; answers: it says so itself, lately.
+func (mon *Monitor) addState(s *router.PartitionStatus, group string, answers bool) {
+	w, ok := mon.stateOf(group, s.Node)
+	if !ok || s.Status == "diverged" {
+		return
+	}
+	switch {
+	case w.State == supervision.Unavailable, w.State == supervision.Suspect && s.Status == "available":
+		s.Status, s.Reason = string(w.State), w.Text
+	case !answers && w.State == supervision.Suspect:
+		s.Reason = w.Text
+	case !answers:
+		s.Reason = "the copy is not open"
+	}
+}
+
+// addHealth says how a group is; at is what its primary's copy reports.
+func (mon *Monitor) addHealth(cat *catalog.Catalog, s *router.GroupStatus, at ReplicaReport) {
+	var away []string
+	there, voters := 0, 0
+	for _, p := range s.Partitions {
+		if p.Votes { // one that has not joined, or was replaced, is needed for nothing
+			voters++
+			if p.Status == "available" || p.Status == "suspect" {
+				there++ // a suspect one may still vote
+			}
+		}
+		if p.Status != "available" {
+			away = append(away, fmt.Sprintf("%s is %s", p.Node, p.Status))
+		}
+	}
+	s.Wanted, s.WantedWhy = at.Wanted, at.WantedWhy
+	for _, t := range at.Tasks {
+		s.Tasks = append(s.Tasks, router.TaskBrief{Task: t.Task, Holder: cat.HolderName(t.Holder), Epoch: t.Epoch,
+			Since: time.UnixMilli(t.Since).UTC(), Reason: t.Reason, Why: t.Why})
+	}
+	switch {
+	case s.Fault != nil:
+		s.GroupHealth.Status, s.Reason = router.HealthHeld, "its copies stand still at a transaction that their program can't execute"
+	case s.Held != "":
+		s.GroupHealth.Status, s.Reason = router.HealthHeld, "its copies differ and no majority agrees"
+	case voters > 0 && 2*there <= voters:
+		s.GroupHealth.Status = router.HealthNoQuorum
+		s.Reason = fmt.Sprintf("%d of the %d copies that vote are there; %s", there, voters, strings.Join(away, ", "))
+	case s.Primary == "" || primaryAway(s):
+		s.GroupHealth.Status, s.Reason = router.HealthNoPrimary, strings.Join(away, ", ")
+		if len(away) == 0 {
+			s.Reason = "its copies answer, and none of them leads"
+		}
+	case len(away) > 0:
+		s.GroupHealth.Status, s.Reason = router.HealthDegraded, strings.Join(away, ", ")
+	default:
+		s.GroupHealth.Status = router.HealthAvailable
+	}
+}
+
+// primaryAway tells whether the primary last heard of is not there.
+func primaryAway(s *router.GroupStatus) bool {
+	for _, p := range s.Partitions {
+		if p.Node == s.Primary {
+			return p.Status == "unavailable"
+		}
+	}
+	return true
+}
+
+// durability says how many copies there are where they are fewer than there should be.
+// One that joins is none yet, and was not there before.
+func durability(copies []router.PartitionStatus, made int) string {
+	data, have := 0, 0
+	for _, p := range copies {
+		switch {
+		case p.Kind == catalog.KindWitness || p.Role == RoleJoining:
+			continue
+		case p.Votes && (p.Status == "available" || p.Status == "suspect"):
+			have++
+		}
+		data++
+	}
+	switch {
+	case have >= max(data, made):
+		return ""
+	case have == 1:
+		return "1 copy"
+	}
+	return fmt.Sprintf("%d copies", have)
+}

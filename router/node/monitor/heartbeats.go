@@ -1,0 +1,204 @@
+package monitor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"lockstep/policy/supervision"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/heartbeat"
+	"lockstep/router/node/service"
+	"lockstep/router/settings"
+	"lockstep/txlog"
+	"lockstep/txlog/peer"
+)
+
+// pulse is what tells nodes of each other: heartbeats, and what they carry.
+type pulse struct {
+	beats   atomic.Pointer[heartbeat.Pulse] // nil until the node serves
+	board   *heartbeat.Board
+	started time.Time
+	own     atomic.Pointer[ownReport] // by glance
+
+	mu     sync.Mutex
+	report []byte    // what this node says of itself
+	made   time.Time // when that was put together
+}
+
+// ownReport is what this node said of itself.
+type ownReport struct {
+	NodeReport
+	at time.Time
+}
+
+// CachedReport is ReportOf for those who look at every group again and again. What this node
+// says of itself tells of all groups too, so it is put together once for all of them.
+func (mon *Monitor) CachedReport(id txlog.NodeID) (NodeReport, bool) {
+	if id != mon.Self.ID {
+		return mon.PeerReport(id)
+	}
+	own := mon.pulse.own.Load()
+	if own == nil || time.Since(own.at) > reportKept {
+		own = &ownReport{NodeReport: mon.OwnReport(), at: time.Now()}
+		mon.pulse.own.Store(own)
+	}
+	return own.NodeReport, true
+}
+
+// systemWatch is how all nodes watch each other, whatever groups they have copies of.
+func systemWatch() supervision.Config {
+	return supervision.Config{Interval: nodeBeat, Timeout: 3 * nodeBeat, Retries: 3}
+}
+
+func (mon *Monitor) Start() error {
+	beats, err := heartbeat.New(heartbeat.Config{
+		Boot: mon.Self.Session, Board: mon.pulse.board, Log: mon.Self.Log,
+		Dial: func(ctx context.Context, id uint64) (heartbeat.Conn, error) {
+			c, err := mon.Peers.Dial(ctx, id, service.Heartbeat)
+			if err != nil {
+				return nil, err
+			}
+			return c, nil
+		},
+		Refused: func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) },
+		Report:  mon.reportText,
+		Heard:   mon.receiveReport,
+		Clock:   mon.ownClock, HeardClock: mon.Self.Clock.Heard,
+		Gone: func(id uint64) { mon.gone(txlog.NodeID(id)) },
+		Changed: func(e heartbeat.Event) {
+			mon.Hooks.Reassess()
+			mon.stateChanges.WithLabelValues(e.Node, string(e.To)).Inc()
+			mon.Self.Log.Info("a node is "+string(e.To), "peer", e.Node, "group", e.Group, "was", string(e.From), "reason", e.Text)
+		},
+	})
+	mon.pulse.beats.Store(beats)
+	return err
+}
+
+// WatchNodes has those watched whom the catalog names, each group's by its settings.
+func (mon *Monitor) WatchNodes(cat *catalog.Catalog) {
+	beats := mon.pulse.beats.Load()
+	if beats == nil {
+		return
+	}
+	member := func(row catalog.Node) heartbeat.Member {
+		return heartbeat.Member{Name: row.Name, Wished: supervision.State(row.State)}
+	}
+	groups := map[string]heartbeat.Group{}
+	all := heartbeat.Group{Config: systemWatch()}
+	every := map[txlog.NodeID]time.Duration{}
+	for _, row := range cat.Nodes {
+		all.Members = append(all.Members, member(row))
+		every[row.ID] = nodeBeat
+	}
+	groups[catalog.SystemGroup] = all
+	for _, g := range cat.Groups {
+		copies := cat.Replicas(g.Name)
+		mine := false
+		set, _ := settings.Parse(g.RawSettings) // checked when it was written
+		watched := heartbeat.Group{Config: set.Supervision}
+		for _, p := range copies {
+			mine = mine || p.Node == mon.Self.ID
+			if row, ok := cat.Node(p.Node); ok {
+				watched.Members = append(watched.Members, member(row))
+			}
+		}
+		if !mine {
+			continue
+		}
+		groups[g.Name] = watched
+		for _, p := range copies {
+			every[p.Node] = min(every[p.Node], set.Supervision.Interval)
+		}
+	}
+	if err := mon.pulse.board.Set(groups); err != nil {
+		mon.Self.Log.Warn("not all of the catalog's nodes can be watched", "error", err)
+	}
+	var peers []heartbeat.Peer
+	for _, row := range cat.Nodes {
+		if row.ID != mon.Self.ID {
+			peers = append(peers, heartbeat.Peer{ID: uint64(row.ID), Name: row.Name, Every: every[row.ID]})
+		}
+	}
+	beats.SetPeers(peers)
+	ids := make([]uint64, len(cat.Nodes))
+	for i, row := range cat.Nodes {
+		ids[i] = uint64(row.ID)
+	}
+	mon.Self.Clock.Keep(ids)
+}
+
+// receiveReport takes in what a peer said of itself; nil: that nothing has changed.
+func (mon *Monitor) receiveReport(from uint64, report []byte) {
+	id := txlog.NodeID(from)
+	if report == nil {
+		mon.touch(id)
+		return
+	}
+	var r NodeReport
+	if err := json.Unmarshal(report, &r); err != nil {
+		mon.Self.Log.Warn("a peer's status can't be read", "peer", id.String(), "error", err)
+		return
+	}
+	mon.noteReport(id, r)
+}
+
+// reportText is what this node says of itself, put together once for all peers.
+func (mon *Monitor) reportText() []byte { return mon.reportWithin(reportKept) }
+
+// freshReport is reportText as of now, for the next heartbeats as well.
+func (mon *Monitor) freshReport() []byte { return mon.reportWithin(0) }
+
+func (mon *Monitor) reportWithin(age time.Duration) []byte {
+	p := &mon.pulse
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now := time.Now(); p.report == nil || now.Sub(p.made) > age {
+		raw, err := json.Marshal(mon.OwnReport())
+		if err != nil {
+			return p.report
+		}
+		p.report, p.made = raw, now
+	}
+	return p.report
+}
+
+func (mon *Monitor) ServeHeartbeats(from uint64, c *peer.Conn) {
+	if beats := mon.pulse.beats.Load(); beats != nil {
+		beats.Serve(from, c)
+		return
+	}
+	_ = c.Close() // it is starting
+}
+
+// stateOf is what a node is taken for: by the group's own watch where this node has
+// a copy of it, else by that of all nodes.
+func (mon *Monitor) stateOf(group, name string) (supervision.Status, bool) {
+	for _, watched := range []string{group, catalog.SystemGroup} {
+		for _, s := range mon.pulse.board.Status(watched) {
+			if s.Node == name {
+				return s, true
+			}
+		}
+	}
+	return supervision.Status{}, false
+}
+
+// States is stateOf for all nodes.
+func (mon *Monitor) States(group string) map[string]supervision.Status {
+	out := map[string]supervision.Status{}
+	for _, watched := range []string{catalog.SystemGroup, group} {
+		for _, s := range mon.pulse.board.Status(watched) {
+			out[s.Node] = s
+		}
+	}
+	return out
+}
+
+// Settled reports whether a group's nodes have been watched for a full timeout.
+func (mon *Monitor) Settled(group string) bool { return mon.pulse.board.Settled(group) }

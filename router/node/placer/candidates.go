@@ -1,0 +1,201 @@
+package placer
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/policy"
+	"lockstep/policy/supervision"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/placement"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+// What policies are asked with: the nodes of a group and their copies, as this node
+// has heard of them. What the group's leader knows is what counts, for it sees how far
+// behind the others are, and its watch is the one that assignments go by.
+
+// TaskInput is what is known here of a task: its group, its holders and its
+// candidates, which for copy are the nodes that have none.
+func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
+	cat := pl.Catalog.Current()
+	if _, ok := cat.Group(group); !ok {
+		return policy.Input{}, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+	}
+	var in *policy.Input
+	var held []placement.Held
+	if c := pl.Replicas.Get(group); c != nil && c.Log != nil {
+		in, held = pl.GroupInput(cat, c), pl.HeldSlots(cat, c.State.Tasks().List)
+	} else {
+		in, held = pl.foreignInput(cat, group)
+	}
+	in.Task, in.Holders = policy.Task{Name: task}, placement.Holders(in.Now, task, held)
+	switch task {
+	case policy.TaskCopy:
+		in.Candidates, in.Holders = pl.newPlaces(cat, group), nil
+	case policy.TaskPrimary:
+		in.Holders = PresentPrimary(in)
+	}
+	if row, ok := cat.Task(task); ok && row.Group == group {
+		pl.TaskToPlace(cat, row).Into(in)
+	}
+	return *in, nil
+}
+
+// TaskToPlace returns an application's task with the failures that the nodes report.
+func (pl *Placer) TaskToPlace(cat *catalog.Catalog, t catalog.Task) placement.Task {
+	out := placement.Task{Name: t.Name, Labels: t.Definition.Labels, Failures: map[string]policy.Failures{}}
+	for _, p := range cat.Replicas(t.Group) {
+		r, _ := pl.Monitor.CachedReport(p.Node)
+		for _, f := range r.Failures {
+			if f.Task == t.Name && f.Version == t.Version {
+				out.Failures[cat.NodeName(p.Node)] = policy.Failures{Count: int64(f.Count), Unable: f.Unable}
+			}
+		}
+	}
+	return out
+}
+
+// PresentPrimary is the leader as the holder of primary, since it is recorded as such.
+func PresentPrimary(in *policy.Input) []policy.Holder {
+	for _, x := range in.Candidates {
+		if x.Partition == nil || x.Partition.Role != policy.RolePrimary {
+			continue
+		}
+		h := policy.Holder{Node: x.Node.Name}
+		for _, recorded := range in.Holders {
+			if recorded.Node == h.Node {
+				h.Held = recorded.Held
+			}
+		}
+		return []policy.Holder{h}
+	}
+	return nil
+}
+
+// foreignInput is what is known of a group that has no copy here: what the nodes of
+// its copies say.
+func (pl *Placer) foreignInput(cat *catalog.Catalog, group string) (*policy.Input, []placement.Held) {
+	g, _ := cat.Group(group)
+	in := &policy.Input{Now: pl.Self.Clock.Now().UTC(), Group: policy.Group{Name: group, Labels: g.Labels}}
+	status := pl.Monitor.GroupStatus(cat, g)
+	leader, _ := cat.NodeNamed(status.Primary)
+	states := pl.Monitor.States(catalog.SystemGroup)
+	for _, p := range cat.Replicas(group) {
+		if row, ok := cat.Node(p.Node); ok {
+			x := pl.candidate(row, states)
+			x.Partition = pl.candidatePart(p, leader.ID, status.Revision)
+			in.Candidates = append(in.Candidates, x)
+		}
+	}
+	in.Recount()
+	var held []placement.Held
+	for _, t := range status.Tasks {
+		held = append(held, placement.Held{Slot: t.Task, Holder: t.Holder, Since: t.Since})
+	}
+	return in, held
+}
+
+// newPlaces are the nodes without a copy of a group: where one could go.
+func (pl *Placer) newPlaces(cat *catalog.Catalog, group string) (out []policy.Candidate) {
+	states := pl.Monitor.States(catalog.SystemGroup)
+	for _, row := range cat.Nodes {
+		if !slices.ContainsFunc(cat.Replicas(group), func(p catalog.Replica) bool { return p.Node == row.ID }) {
+			out = append(out, pl.candidate(row, states))
+		}
+	}
+	return out
+}
+
+// HeldSlots are the slots of a group's log, by the names of nodes.
+func (pl *Placer) HeldSlots(cat *catalog.Catalog, list []engine.Task) []placement.Held {
+	out := make([]placement.Held, 0, len(list))
+	for i := range list {
+		t := &list[i]
+		out = append(out, placement.Held{Slot: t.Name, Holder: cat.HolderName(txlog.NodeID(t.Holder)), Since: time.UnixMilli(t.SinceMillis)})
+	}
+	return out
+}
+
+// GroupInput is what is known of the nodes of a group that has a copy here.
+func (pl *Placer) GroupInput(cat *catalog.Catalog, c *replica.Replica) *policy.Input {
+	g, _ := cat.Group(c.Group)
+	in := &policy.Input{Now: pl.Self.Clock.Now().UTC(), Group: policy.Group{Name: c.Group, Labels: g.Labels}}
+	states := pl.Monitor.States(c.Group)
+	leader, _, _ := c.Log.Leader()
+	own := c.State.Position().Revision
+	for _, p := range cat.Replicas(c.Group) {
+		row, ok := cat.Node(p.Node)
+		if !ok {
+			continue
+		}
+		x := pl.candidate(row, states)
+		x.Partition = pl.candidatePart(p, leader, own)
+		if p.Node == pl.Self.ID { // the report may be older
+			x.Partition.Revision, x.Partition.Lag = int64(own), 0
+		}
+		if p.Node != leader && x.Partition.Lag > 0 {
+			x.Partition.LagTime = replica.Local[paceLog](c).behind(uint64(x.Partition.Revision))
+		}
+		in.Candidates = append(in.Candidates, x)
+	}
+	in.Recount()
+	return in
+}
+
+// candidate is what is known of a node.
+func (pl *Placer) candidate(row catalog.Node, states map[string]supervision.Status) policy.Candidate {
+	x := policy.Candidate{Node: policy.Node{
+		Name: row.Name, Status: policy.Unavailable, Labels: row.Labels, Version: row.Version, OS: row.OS, Arch: row.Arch,
+		MemoryFree: 1, DiskFree: 1, Dedicated: row.Dedicated,
+	}}
+	if s, ok := states[row.Name]; ok {
+		x.Node.Status, x.Node.HeartbeatAge = string(s.State), s.Age
+	}
+	r, ok := pl.Monitor.CachedReport(row.ID)
+	if !ok {
+		if x.Node.Status == policy.Available {
+			x.Node.Status = policy.Suspect // somebody said that nobody listens there
+		}
+		return x
+	}
+	x.Node.CPU, x.Node.MemoryFree, x.Node.DiskFree = r.CPU, r.MemoryFree, r.DiskFree
+	x.Node.Uptime = time.Duration(r.UptimeSeconds) * time.Second
+	x.Node.Tasks, x.Node.Partitions = int64(len(r.Holds)), int64(len(r.Groups))
+	x.Node.Primaries = r.Primaries
+	if r.Status == "draining" && x.Node.Status == policy.Available {
+		x.Node.Status = policy.Draining // its process is stopping
+	}
+	return x
+}
+
+// candidatePart is what is known of a copy; own is the revision of this node's.
+func (pl *Placer) candidatePart(p catalog.Replica, leader txlog.NodeID, own uint64) *policy.Partition {
+	part := &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Unavailable}
+	r, ok := pl.Monitor.CachedReport(p.Node)
+	report, open := r.Groups[p.Group]
+	switch {
+	case p.Kind == catalog.KindWitness:
+		part.Role, part.Status = policy.RoleWitness, policy.Available
+		return part
+	case p.Node == leader:
+		part.Role = policy.RolePrimary
+	case p.Leaving || !pl.Membership.Votes(p):
+		part.Role = policy.RoleJoining
+	}
+	revision := pl.Monitor.ReportedRevision(p.Node, p.Group)
+	if ok && open {
+		revision = report.Revision
+		part.Status, part.Diverged = policy.Available, report.Diverged != nil
+		part.ApplyRate, part.SizeBytes = report.ApplyRate, report.SizeBytes
+	}
+	part.Revision = int64(revision)
+	if own > revision {
+		part.Lag = int64(own - revision)
+	}
+	return part
+}

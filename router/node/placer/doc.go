@@ -1,0 +1,2 @@
+// Package placer stores and evaluates placement policies.
+package placer

@@ -1,0 +1,90 @@
+package placer
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/engine/outcome"
+	"lockstep/policy/supervision"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/process"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/router/spread"
+	"lockstep/txlog"
+)
+
+// Placer stores placement policies and evaluates them with the status of the cluster.
+type Placer struct {
+	Deps
+
+	policies policyCache
+	readers  atomic.Pointer[map[string]*spread.Set] // by group
+}
+
+// New returns the node's Placer.
+func New(d Deps) (*Placer, error) {
+	pl := &Placer{Deps: d}
+	return pl, pl.startPolicies()
+}
+
+// Collectors returns the metrics. Those of a group that no longer exists are dropped.
+func (pl *Placer) Collectors(exists func(name string) bool) []prometheus.Collector {
+	return []prometheus.Collector{
+		router.Pruned(pl.policies.failures.MetricVec, "group", exists),
+	}
+}
+
+// Deps has the other parts that this package uses.
+type Deps struct {
+	Self       *process.Process
+	Catalog    Catalog
+	Replicas   Replicas
+	Monitor    Monitor
+	Remote     Remote
+	Membership Membership
+}
+
+// Catalog is implemented by catalog.Store.
+type Catalog interface {
+	CatchUp(ctx context.Context) error
+	ClusterFormat() uint32
+	Current() *catalog.Catalog
+	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	Refresh()
+	TryCatchUp(ctx context.Context) bool
+}
+
+// Replicas is implemented by replica.Set.
+type Replicas interface {
+	Get(name string) *replica.Replica
+}
+
+// Monitor is implemented by monitor.Monitor.
+type Monitor interface {
+	CachedReport(id txlog.NodeID) (monitor.NodeReport, bool)
+	CatalogVoters() (voters []uint64)
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+	LeaderOf(group string) (txlog.NodeID, bool)
+	OwnReport() monitor.NodeReport
+	PeerReport(id txlog.NodeID) (monitor.NodeReport, bool)
+	Reachable(id txlog.NodeID) bool
+	ReportOf(id txlog.NodeID) (monitor.NodeReport, bool)
+	ReportedRevision(id txlog.NodeID, group string) uint64
+	States(group string) map[string]supervision.Status
+	VotersOf(cat *catalog.Catalog, g catalog.Group) []uint64
+}
+
+// Remote is implemented by remote.Caller.
+type Remote interface {
+	AskNode(ctx context.Context, at txlog.NodeID, q remote.Question, into any) error
+}
+
+// Membership is implemented by membership.Membership.
+type Membership interface {
+	Votes(p catalog.Replica) bool
+}

@@ -1,0 +1,277 @@
+package placer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockstep/engine"
+	"lockstep/engine/program"
+	"lockstep/policy"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+)
+
+// policyCatalog is the first version of the catalog's schema that has policies.
+const policyCatalog = 5
+
+// Why a transaction on policies is aborted; policyRefusal has the words for it.
+const (
+	abortNoPolicy     = "no_such_policy"
+	abortManyPolicies = "many_policies"
+)
+
+// putPolicy is the transaction that stores a policy.
+func putPolicy(name, document string, only router.Precondition) ([]byte, error) {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	return json.Marshal(map[string]any{
+		"steps": []step{
+			{"get": step{"table": "policies", "key": []string{"params.name"}, "as": "t", "optional": true}},
+			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"scan": step{"table": "policies", "count": true, "as": "policies_there", "limit": policy.MaxPolicies + 1}},
+			{"require": step{"expr": fmt.Sprintf("t != null || policies_there < %d", policy.MaxPolicies), "code": abortManyPolicies}},
+			{"if": step{
+				"expr": "t == null || t.document != params.document",
+				"then": []step{{"upsert": step{"table": "policies", "row": step{
+					"name": "params.name", "document": "params.document", "version": "tx.revision",
+				}}}},
+			}},
+		},
+		"params": map[string]any{"name": name, "document": document, "match": version},
+		"return": "{'created': t == null, 'changed': t == null || t.document != params.document}",
+	})
+}
+
+// deletePolicy is the transaction that takes a policy away.
+func deletePolicy(name string, only router.Precondition) ([]byte, error) {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	return json.Marshal(map[string]any{
+		"steps": []step{
+			{"get": step{"table": "policies", "key": []string{"params.name"}, "as": "t", "optional": true}},
+			{"require": step{"expr": "t != null", "code": abortNoPolicy}},
+			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"delete": step{"table": "policies", "key": []string{"params.name"}}},
+		},
+		"params": map[string]any{"name": name, "match": version},
+	})
+}
+
+// AllPolicies lists the policies of users, as they decide.
+func (pl *Placer) AllPolicies(ctx context.Context) ([]router.PolicyStatus, error) {
+	stale := !pl.Catalog.TryCatchUp(ctx)
+	set, rows, list := pl.compiledPolicies()
+	place := map[string]int{}
+	for i, p := range set.Policies() {
+		place[p.Name] = i + 1
+	}
+	out := make([]router.PolicyStatus, len(rows))
+	for i := range rows {
+		out[i] = policyStatus(rows[i], list[i], stale)
+	}
+	slices.SortStableFunc(out, func(a, b router.PolicyStatus) int {
+		x, y := place[a.Name], place[b.Name]
+		if x == 0 || y == 0 {
+			x, y = -x, -y // what is left out comes last
+		}
+		return x - y
+	})
+	return out, nil
+}
+
+// Policy finds a policy.
+func (pl *Placer) Policy(ctx context.Context, name string) (router.PolicyStatus, error) {
+	stale := !pl.Catalog.TryCatchUp(ctx)
+	_, rows, list := pl.compiledPolicies()
+	for i := range rows {
+		if rows[i].Name == name {
+			return policyStatus(rows[i], list[i], stale), nil
+		}
+	}
+	if stale {
+		return router.PolicyStatus{}, &router.Problem{Code: "starting", Detail: fmt.Sprintf("this node knows no policy %q, and no majority of the cluster's catalog answers", name)}
+	}
+	return router.PolicyStatus{}, noPolicy(name)
+}
+
+func noPolicy(name string) *router.Problem {
+	return &router.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no policy %q", name)}
+}
+
+func policyStatus(row catalog.Policy, c *compiled, stale bool) router.PolicyStatus {
+	s := router.PolicyStatus{Name: row.Name, Version: row.Version, Document: []byte(row.Document), Problem: c.problem, Stale: stale}
+	if c.Policy != nil {
+		s.Warnings = c.Warnings
+	}
+	return s
+}
+
+// PutPolicy stores a policy in the catalog, unless something is wrong with it.
+func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.PolicyResult, error) {
+	result := router.PolicyResult{Policy: put.Name, DryRun: put.DryRun}
+	p, problems := pl.policies.compiler.Read(put.Document)
+	if problems != nil {
+		return result, catalog.InvalidDocument("the policy", problems)
+	}
+	if p.Name != put.Name {
+		return result, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the path names the policy %s and the document %s: make them the same", put.Name, p.Name),
+			Errors: []program.PointerDetail{{Pointer: "/policy", Detail: "it must be " + put.Name + ", as in the path"}}}
+	}
+	doc, err := p.MarshalJSON()
+	if err != nil {
+		return result, err
+	}
+	result.Warnings, result.Document = p.Warnings, doc
+	if err := pl.Catalog.CatchUp(ctx); err != nil {
+		return result, err
+	}
+	cat := pl.Catalog.Current()
+	if cat.Version < policyCatalog {
+		return result, &router.Problem{Code: "unavailable", Detail: "the cluster's catalog is still that of an earlier program, which has no policies: it takes them when all nodes run this one"}
+	}
+	if p.ReadsFailures() && pl.Catalog.ClusterFormat() == engine.FirstFormat {
+		return result, &router.Problem{Code: "invalid", Detail: "task.failures needs format 2, because older nodes would ignore the policy: upgrade all nodes and raise the cluster's format"}
+	}
+	row, there := cat.Policy(put.Name)
+	same := there && row.Document == string(doc)
+	if !same {
+		if err := pl.satisfiable(cat, p); err != nil {
+			return result, err
+		}
+	}
+	if put.DryRun || same {
+		if !put.Only.Holds(row.Version) {
+			return result, otherPolicy(put.Name)
+		}
+		result.Version, result.Created, result.Changed = row.Version, !there, !same
+		return result, nil
+	}
+	tx, err := putPolicy(put.Name, string(doc), put.Only)
+	if err != nil {
+		return result, err
+	}
+	o, err := pl.Catalog.Execute(ctx, tx)
+	if err != nil {
+		return result, policyRefusal(err, put.Name)
+	}
+	var done struct{ Created, Changed bool }
+	if err := json.Unmarshal(o.Result, &done); err != nil {
+		return result, err
+	}
+	pl.Catalog.Refresh()
+	result.Created, result.Changed, result.Version = done.Created, done.Changed, o.Revision
+	if row, there := pl.Catalog.Current().Policy(put.Name); there && !done.Changed {
+		result.Version = row.Version
+	}
+	return result, nil
+}
+
+// DeletePolicy takes a policy from the catalog.
+func (pl *Placer) DeletePolicy(ctx context.Context, name string, only router.Precondition) error {
+	if pl.Catalog.Current().Version < policyCatalog {
+		return noPolicy(name)
+	}
+	tx, err := deletePolicy(name, only)
+	if err != nil {
+		return err
+	}
+	if _, err := pl.Catalog.Execute(ctx, tx); err != nil {
+		return policyRefusal(err, name)
+	}
+	pl.Catalog.Refresh()
+	return nil
+}
+
+func otherPolicy(name string) *router.Problem {
+	return &router.Problem{Code: "changed", Detail: fmt.Sprintf("the policy %s is not as If-Match or If-None-Match wants it: read it again", name)}
+}
+
+// policyRefusal says in the interface's words why a transaction on policies was
+// aborted.
+func policyRefusal(err error, name string) error {
+	var p *router.Problem
+	if !errors.As(err, &p) {
+		return err
+	}
+	switch p.Code {
+	case abortNoPolicy:
+		return noPolicy(name)
+	case catalog.AbortOtherVersion:
+		return otherPolicy(name)
+	case abortManyPolicies:
+		return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("there are %d policies already, and there can be no more: delete one that decides nothing", policy.MaxPolicies)}
+	}
+	return err
+}
+
+// satisfiable refuses a policy that would leave a task without any candidate even if
+// every node were available (interface.md: what can't be satisfied is refused when it
+// is written).
+func (pl *Placer) satisfiable(cat *catalog.Catalog, p *policy.Policy) error {
+	list := pl.PolicySet().With(p).Unsatisfied(p.Name, pl.everyTask(cat))
+	if len(list) == 0 {
+		return nil
+	}
+	refusal := &router.Problem{Code: "invalid"}
+	for _, u := range list {
+		refusal.Errors = append(refusal.Errors, program.PointerDetail{Pointer: "/require", Detail: u.String()})
+	}
+	refusal.Detail = "the policy can't be satisfied: " + list[0].String()
+	if len(list) > 1 {
+		refusal.Detail += fmt.Sprintf(", and %d more", len(list)-1)
+	}
+	refusal.Detail += "; ask for less, or leave the group out (groups), or give a node what is asked for first"
+	return refusal
+}
+
+// everyTask is what there is to be placed, group by group, as the catalog has it: what
+// a node measures is taken at its best anyway.
+func (pl *Placer) everyTask(cat *catalog.Catalog) (list []*policy.Input) {
+	now := pl.Self.Clock.Now().UTC()
+	for _, g := range cat.Groups {
+		there, free := pl.places(cat, g.Name)
+		names := []string{policy.TaskPrimary, policy.TaskReader, policy.TaskBackup, policy.TaskVerify}
+		for _, t := range cat.Tasks {
+			if t.Group == g.Name {
+				names = append(names, t.Name)
+			}
+		}
+		for _, name := range names {
+			in := &policy.Input{Now: now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: name}, Candidates: there}
+			if t, ok := cat.Task(name); ok && t.Group == g.Name {
+				in.Task.Labels = t.Definition.Labels
+			}
+			in.Recount()
+			list = append(list, in)
+		}
+		copies := &policy.Input{Now: now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskCopy}, Candidates: free}
+		list = append(list, copies)
+	}
+	return list
+}
+
+// places are the nodes with a copy of a group, and those without.
+func (pl *Placer) places(cat *catalog.Catalog, group string) (there, free []policy.Candidate) {
+	for _, row := range cat.Nodes {
+		c := policy.Candidate{Node: policy.Node{Name: row.Name, Status: policy.Available, Labels: row.Labels, Version: row.Version,
+			OS: row.OS, Arch: row.Arch, MemoryFree: 1, DiskFree: 1, Dedicated: row.Dedicated}}
+		p, has := cat.Replica(group, row.ID)
+		if !has {
+			free = append(free, c)
+			continue
+		}
+		c.Partition = &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Available}
+		if p.Kind == catalog.KindWitness {
+			c.Partition.Role = policy.RoleWitness
+		}
+		if r, ok := pl.Monitor.ReportOf(row.ID); ok {
+			c.Partition.Revision = int64(r.Groups[group].Revision)
+			c.Partition.SizeBytes, c.Partition.ApplyRate = r.Groups[group].SizeBytes, r.Groups[group].ApplyRate
+		}
+		there = append(there, c)
+	}
+	return there, free
+}

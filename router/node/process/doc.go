@@ -1,0 +1,2 @@
+// Package process has the identity and lifetime of a running node.
+package process

@@ -1,0 +1,2 @@
+// Package reconcile makes the replicas on this node match the catalog.
+package reconcile

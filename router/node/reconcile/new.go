@@ -1,0 +1,135 @@
+package reconcile
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"lockstep/engine/partition"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+// Reconciler makes the replicas on this node match the catalog.
+type Reconciler struct {
+	Deps
+
+	ready    chan struct{} // closed when the node is first ready
+	swept    atomic.Uint64 // 1 + the catalog's revision for which all former replicas are wiped
+	unopened sync.Mutex    // held while a state on disk is used that no log has open
+
+	mu      sync.Mutex
+	formers []uint64 // shards that groups had before they were rebuilt
+	kept    []uint64 // shards with a former replica still on disk
+
+	// Only Run uses these, and StartSystem before it.
+	begun    time.Time // when it began to wait for the catalog
+	caughtUp bool      // it has had the whole catalog since
+	anew     bool      // the catalog was rebuilt without this node, so its old one must not be used
+}
+
+// New returns the node's Reconciler.
+func New(d Deps) (*Reconciler, error) {
+	rc := &Reconciler{Deps: d, ready: make(chan struct{})}
+	return rc, rc.loadFormers()
+}
+
+// Deps has the other parts that this package uses.
+type Deps struct {
+	Self       *process.Process
+	Dir        *datadir.Dir
+	Catalog    Catalog
+	Replicas   Replicas
+	Monitor    Monitor
+	Leadership Leadership
+	Membership Membership
+	Verifier   Verifier
+	Admin      Admin
+	Joiner     Joiner
+	Backup     Backup
+}
+
+// Catalog is implemented by catalog.Store.
+type Catalog interface {
+	CatchUp(ctx context.Context) error
+	Current() *catalog.Catalog
+	EndRenewal()
+	IsDraining(id txlog.NodeID) bool
+	PendingRenewal() *datadir.Renewal
+	Refresh()
+	Reload() error
+	Unavailable() *router.Problem
+}
+
+// Replicas is implemented by replica.Set.
+type Replicas interface {
+	Add(c *replica.Replica, replicaID uint64) bool
+	All() []*replica.Replica
+	ApplyTail(ctx context.Context, part *partition.Partition, r datadir.ReplicaID) error
+	ClearReplaced(ctx context.Context)
+	Diverged(r datadir.ReplicaID) bool
+	ForgetEvidence(r datadir.ReplicaID)
+	Get(name string) *replica.Replica
+	IsSeed(cat *catalog.Catalog, r datadir.ReplicaID) bool
+	Logs() *txlog.Host
+	MustNotOpen(group string, shard, replica uint64) bool
+	OfflineState(group, dir string, diverged func(partition.Finding)) *partition.Partition
+	Rebuilding(group string) *datadir.Evidence
+	Remove(c *replica.Replica)
+	ReplaceDiverged(ctx context.Context, sys *replica.Replica) error
+	SetSystem(c *replica.Replica)
+	SetWitnesses(running map[string]*txlog.Group)
+	Start(name string, cfg txlog.GroupConfig) (*replica.Replica, error)
+	System() *replica.Replica
+	WitnessRuns(_ *catalog.Catalog, p catalog.Replica) bool
+}
+
+// Monitor is implemented by monitor.Monitor.
+type Monitor interface {
+	AskAll(cat *catalog.Catalog, whom func(txlog.NodeID) bool)
+	AwaitClocks()
+	Entitlement() *monitor.Entitlement
+	EntitlementOf(peer txlog.NodeID) monitor.Entitlement
+	NoteEntitlement(t monitor.Entitlement)
+	RemovedError() error
+	RemovedSince() int64
+}
+
+// Leadership is implemented by leadership.Leadership.
+type Leadership interface {
+	HandOverIfDraining(ctx context.Context)
+}
+
+// Membership is implemented by membership.Membership.
+type Membership interface {
+	Busy() bool
+	Forget(group string)
+	ReconcileVoters(ctx context.Context, sys *replica.Replica) error
+}
+
+// Verifier is implemented by verify.Verifier.
+type Verifier interface {
+	Forget(group string)
+}
+
+// Admin is implemented by admin.Admin.
+type Admin interface {
+	ReconcileNodes(ctx context.Context, sys *replica.Replica) error
+}
+
+// Joiner is implemented by join.Joiner.
+type Joiner interface {
+	DecideToken(ctx context.Context, sys *replica.Replica) error
+	UpdateSelf(ctx context.Context, sys *replica.Replica) error
+}
+
+// Backup is implemented by backup.Manager.
+type Backup interface {
+	SweepRestores(ctx context.Context) error
+}

@@ -1,0 +1,179 @@
+package reconcile
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"lockstep/engine/entry"
+	"lockstep/engine/partition"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/txlog"
+)
+
+// beginAnew begins groups anew that are rebuilt from a copy of this node (recover.go):
+//
+//   - the old replica is stopped,
+//   - what its log has beyond its state is applied, and then the beginning of the
+//     incarnation, all of it flushed,
+//   - a log is made, under the group's new shard, that goes on after it,
+//   - and the state is moved to its new name.
+//
+// After a crash each step is found done, or taken again: the last one's mark is the
+// folder under the new name. From then on the replica is started like any other.
+func (rc *Reconciler) beginAnew(ctx context.Context) error {
+	cat := rc.Catalog.Current()
+	for _, g := range cat.Groups {
+		p, mine := cat.Replica(g.Name, rc.Self.ID)
+		if !mine || g.Origin == nil || g.Origin.NodeID != rc.Self.ID || p.ID != p.FirstID || rc.Dir.Has(g.Shard, p.ID) {
+			continue
+		}
+		if c := rc.Replicas.Get(g.Name); c != nil {
+			if c.Shard == g.Shard {
+				continue
+			}
+			if err := rc.retire(ctx, c); err != nil {
+				return err
+			}
+		}
+		if err := rc.moveToShard(ctx, g, p.ID); err != nil {
+			return fmt.Errorf("begin group %s anew: %w", g.Name, err)
+		}
+		rc.Self.Log.Info("a group begins anew with the copy of this node", "group", g.Name, "incarnation", g.Incarnation)
+	}
+	return nil
+}
+
+func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica uint64) error {
+	old := g.Origin
+	rc.unopened.Lock()
+	defer rc.unopened.Unlock()
+	if running, ok := rc.Replicas.Logs().Group(old.Shard); ok && running.Replica() == old.Replica {
+		if err := rc.Replicas.Logs().StopGroup(ctx, old.Shard); err != nil && !errors.Is(err, txlog.ErrNoGroup) {
+			return err
+		}
+	}
+	if rc.Self.Halted("tail of " + g.Name) {
+		return errors.New("halted")
+	}
+	_, term, err := rc.Replicas.Logs().LogEnd(old.Shard, old.Replica)
+	if err != nil {
+		return err
+	}
+	index, err := rc.finishState(ctx, g)
+	if err != nil {
+		return err
+	}
+	if rc.Self.Halted("begin " + g.Name) {
+		return errors.New("halted")
+	}
+	if err := rc.Replicas.Logs().Begin(g.Shard, replica, index, max(term, 1)); err != nil {
+		return err
+	}
+	if rc.Self.Halted("move " + g.Name) {
+		return errors.New("halted")
+	}
+	return rc.Dir.Rename(datadir.ReplicaID{Shard: old.Shard, Replica: old.Replica}, datadir.ReplicaID{Shard: g.Shard, Replica: replica})
+}
+
+// finishState applies what the old log has beyond the old replica's state, and the
+// beginning of the incarnation, and returns the index of the last entry that the state
+// then has.
+func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group) (index uint64, err error) {
+	old := g.Origin
+	var differs atomic.Bool
+	part := rc.Replicas.OfflineState(g.Name, filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(old.Shard, old.Replica)), func(partition.Finding) { differs.Store(true) })
+	if _, err := part.Open(ctx.Done()); err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, part.Close()) }()
+	at := part.Position()
+	if at.Incarnation < g.Incarnation {
+		if err := rc.Replicas.ApplyTail(ctx, part, datadir.ReplicaID{Shard: old.Shard, Replica: old.Replica}); err != nil {
+			// What was applied stays applied: a long tail takes several rounds.
+			return 0, errors.Join(err, part.Flush())
+		}
+		if differs.Load() { // and passes over the rest, the incarnation too
+			return 0, fmt.Errorf("the copy of group %s that it is to be rebuilt from: %w", g.Name, partition.ErrDiverged)
+		}
+		last, _, err := rc.Replicas.Logs().LogEnd(old.Shard, old.Replica)
+		if err != nil {
+			return 0, err
+		}
+		begin := entry.Incarnation{TimeMillis: rc.Self.Clock.Now().UnixMilli(), Number: g.Incarnation}
+		next := max(last, part.Position().Index) + 1
+		if err := part.Apply([]entry.Raw{{Index: next, Cmd: entry.AppendIncarnation(nil, &begin)}}); err != nil {
+			return 0, err
+		}
+	}
+	if g.Name != catalog.SystemGroup {
+		if err := part.MoveTo(catalog.HomeOf(rc.Catalog.Current(), g)); err != nil {
+			return 0, err
+		}
+	}
+	return part.Position().Index, part.Flush()
+}
+
+// formersFile names the shards that groups had before they were rebuilt, as far as this
+// node has heard of it. The catalog has the same; but one that starts may for a while
+// know less of it than it did before, and where the catalog has no majority it goes on
+// with that.
+const formersFile = "formers.json"
+
+// loadFormers finds, at a start, which shards must not be opened.
+func (rc *Reconciler) loadFormers() error {
+	path := filepath.Join(rc.Dir.Path, formersFile)
+	raw, err := os.ReadFile(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = json.Unmarshal(raw, &rc.formers)
+	}
+	if err != nil {
+		return fmt.Errorf("%s says which groups were rebuilt, and can't be read: %w", path, err)
+	}
+	return nil
+}
+
+// noteFormers notes of which shards the catalog says that their groups were rebuilt.
+func (rc *Reconciler) noteFormers(cat *catalog.Catalog) error {
+	rc.mu.Lock()
+	all := slices.Clone(rc.formers)
+	rc.mu.Unlock()
+	before := len(all)
+	for _, g := range cat.Groups {
+		if g.Origin == nil {
+			continue
+		}
+		for _, shard := range append([]uint64{g.Origin.Shard}, g.Origin.Formers...) {
+			if !slices.Contains(all, shard) {
+				all = append(all, shard)
+			}
+		}
+	}
+	if len(all) == before {
+		return nil
+	}
+	if err := rc.Dir.WriteJSON(filepath.Join(rc.Dir.Path, formersFile), all, true); err != nil {
+		return fmt.Errorf("note which groups were rebuilt: %w", err)
+	}
+	rc.mu.Lock()
+	rc.formers = all
+	rc.mu.Unlock()
+	return nil
+}
+
+// isFormer tells whether a group was rebuilt since it had this shard: nothing of that
+// is opened again, whatever the catalog as it is known here says.
+func (rc *Reconciler) isFormer(shard uint64) bool {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	return slices.Contains(rc.formers, shard)
+}

@@ -1,0 +1,225 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/replica"
+	"lockstep/router/node/timing"
+	"lockstep/txlog"
+)
+
+// Run makes what this node runs agree with the catalog, whenever the
+// catalog changes and every so often besides.
+func (rc *Reconciler) Run() {
+	for rc.Self.Ctx.Err() == nil {
+		sys := rc.Replicas.System()
+		err := rc.reconcile(rc.Self.Ctx, sys)
+		if errors.Is(err, datadir.ErrLost) {
+			rc.Self.Fatal(err)
+			return
+		}
+		if err != nil && rc.Self.Ctx.Err() == nil {
+			rc.Self.Log.Info("not yet as the catalog says; trying again", "reason", err)
+		}
+		wait := reconcileEvery
+		if !rc.isReady() || rc.Catalog.IsDraining(rc.Self.ID) {
+			wait = timing.Poll
+		}
+		ctx, cancel := context.WithTimeout(rc.Self.Ctx, wait)
+		_ = sys.State.WaitRevision(ctx, rc.Catalog.Current().Revision+1)
+		cancel()
+	}
+}
+
+// knowsCatalog tells whether this node has had all of the catalog since it started, or
+// has waited for that for long enough. What it has on disk may name replicas that were
+// replaced since it stopped: a group that was rebuilt from another copy must not get a
+// majority of old ones together.
+func (rc *Reconciler) knowsCatalog(ctx context.Context) (bool, error) {
+	if rc.caughtUp {
+		return true, nil
+	}
+	if rc.begun.IsZero() {
+		rc.begun = time.Now()
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.CatalogPatience)
+	defer cancel()
+	err := rc.Catalog.CatchUp(ctx)
+	if unreadable := rc.Catalog.Reload(); unreadable != nil {
+		return false, unreadable
+	}
+	rc.caughtUp = err == nil || !rc.anew && time.Since(rc.begun) >= timing.CatalogPatience
+	if err != nil && rc.caughtUp {
+		rc.Self.Log.Warn("the copies are opened as the catalog was last known here", "reason", rc.Catalog.Unavailable().Detail)
+	}
+	if rc.caughtUp {
+		rc.Monitor.AwaitClocks()
+	}
+	return rc.caughtUp, nil
+}
+
+// reconcile takes the steps that are missing. Each can be repeated.
+func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error {
+	ctx, cancel := context.WithTimeout(ctx, timing.CatalogWait)
+	defer cancel()
+	if rc.leave(ctx, sys) {
+		return nil
+	}
+	if err := rc.renewCatalog(ctx); err != nil {
+		return err
+	}
+	if !rc.caughtUp {
+		// The catalog may have been begun anew without this node: who has heard of that says
+		// so. Together with others that have not, it could make up a majority of the old one.
+		rc.Catalog.Refresh()
+		rc.Monitor.AskAll(rc.Catalog.Current(), func(txlog.NodeID) bool { return true })
+		if err := rc.reenter(ctx); err != nil {
+			return err
+		}
+	}
+	if knows, err := rc.knowsCatalog(ctx); err != nil || !knows {
+		return err
+	}
+	if err := rc.Catalog.Reload(); err != nil {
+		return err // nothing is done by what was read before, or by nothing at all
+	}
+	cat := rc.Catalog.Current()
+	if err := rc.noteFormers(cat); err != nil {
+		return err
+	}
+	if _, removed := cat.Removed[rc.Self.ID]; removed {
+		rc.Monitor.NoteEntitlement(monitor.Entitlement{Removed: true})
+		rc.leave(ctx, sys)
+		return nil
+	}
+	rc.Monitor.NoteEntitlement(rc.Monitor.EntitlementOf(rc.Self.ID))
+	if err := rc.reenter(ctx); err != nil || !rc.caughtUp {
+		return err
+	}
+	sys = rc.Replicas.System()
+	rc.Leadership.HandOverIfDraining(ctx)
+	if err := rc.Replicas.ReplaceDiverged(ctx, sys); err != nil && ctx.Err() == nil {
+		rc.Self.Log.Info("a copy that differs is not replaced yet; trying again", "reason", err)
+	}
+	if err := rc.takeFromAside(); err != nil {
+		return err // before anything is wiped
+	}
+	if err := rc.beginAnew(ctx); err != nil && ctx.Err() == nil {
+		rc.Self.Log.Warn("a group that is to be rebuilt from the copy of this node is not yet; trying again", "reason", err)
+	}
+	if err := rc.dropOld(ctx); err != nil && ctx.Err() == nil {
+		rc.Self.Log.Info("a copy that is removed is not wiped yet; trying again", "reason", err)
+	}
+	if err := rc.Backup.SweepRestores(ctx); err != nil && ctx.Err() == nil {
+		rc.Self.Log.Info("what is left of a restore that broke off is not removed yet; trying again", "reason", err)
+	}
+	if err := rc.startMissing(ctx); err != nil {
+		return err
+	}
+	if err := rc.startWitnesses(); err != nil {
+		return err
+	}
+	rc.Replicas.ClearReplaced(ctx)
+	if err := rc.Joiner.UpdateSelf(ctx, sys); err != nil {
+		return err
+	}
+	// Without the catalog's leader others may still be sought where they are now (seek).
+	if _, _, led := sys.Log.Leader(); led && !rc.isReady() && len(rc.Unready()) == 0 {
+		close(rc.ready)
+	}
+	return nil
+}
+
+// startMissing starts the copies that should be here and are not. One that has nothing
+// on disk is begun only by what the cluster's catalog says now: after a start the
+// catalog's copy here may still name a replica that was wiped.
+func (rc *Reconciler) startMissing(ctx context.Context) error {
+	cat := rc.Catalog.Current()
+	for _, g := range cat.Groups {
+		if rc.Replicas.Get(g.Name) != nil || rc.isFormer(g.Shard) {
+			continue
+		}
+		cfg, mine := rc.groupConfig(cat, g)
+		if mine && !rc.Replicas.Logs().HasData(cfg.Shard, cfg.Replica) {
+			if err := rc.Catalog.CatchUp(ctx); err != nil {
+				return err
+			}
+			if fresh := rc.Catalog.Current(); fresh.Revision != cat.Revision {
+				return rc.startMissing(ctx)
+			}
+		}
+		if !mine || g.Origin != nil && g.Origin.NodeID == rc.Self.ID && !cfg.Join && !rc.Dir.Has(cfg.Shard, cfg.Replica) {
+			continue // it is begun anew first
+		}
+		if rc.Replicas.MustNotOpen(g.Name, cfg.Shard, cfg.Replica) || rc.waitsForWipe(cfg.Shard) {
+			continue
+		}
+		c, err := rc.Replicas.Start(g.Name, cfg)
+		if err != nil {
+			return err
+		}
+		if !rc.Replicas.Add(c, cfg.Replica) {
+			continue // found to differ while it was opened: its successor is started when it is stopped
+		}
+		rc.Self.Log.Info("the copy of a group is open", "group", g.Name, "revision", c.State.Position().Revision)
+	}
+	return nil
+}
+
+// groupConfig says how this node's copy of a group begins; mine is false where
+// it should have none.
+func (rc *Reconciler) groupConfig(cat *catalog.Catalog, g catalog.Group) (cfg txlog.GroupConfig, mine bool) {
+	p, mine := cat.Replica(g.Name, rc.Self.ID)
+	if !mine || p.Away || p.Kind == catalog.KindWitness {
+		return cfg, false
+	}
+	cfg = txlog.GroupConfig{Shard: g.Shard, Replica: p.ID, Members: g.FirstMembers}
+	if p.ID != p.FirstID {
+		cfg.Members, cfg.Join, cfg.NonVoting = nil, true, true
+	}
+	return cfg, true
+}
+
+// startWitnesses starts the witnesses that should be here and are not.
+func (rc *Reconciler) startWitnesses() error {
+	cat := rc.Catalog.Current()
+	running := map[string]*txlog.Group{}
+	for _, p := range cat.AllReplicas {
+		g, ok := cat.Group(p.Group)
+		if !ok || p.Node != rc.Self.ID || p.Kind != catalog.KindWitness || p.Leaving && !rc.Replicas.Logs().HasData(g.Shard, p.ID) || rc.waitsForWipe(g.Shard) || rc.isFormer(g.Shard) {
+			continue
+		}
+		if have, ok := rc.Replicas.Logs().Group(g.Shard); ok {
+			if have.Replica() == p.ID {
+				running[p.Group] = have
+			}
+			continue
+		}
+		name := datadir.ReplicaName(g.Shard, p.ID)
+		if !rc.Replicas.Logs().HasData(g.Shard, p.ID) {
+			// Killed in the next moment, this node must know of its witness when it starts
+			// again, even where the catalog has no majority then.
+			if err := rc.Replicas.System().State.Flush(); err != nil {
+				return err
+			}
+		}
+		// The empty folder says that the witness was here: its votes are in the log.
+		if _, err := rc.Dir.OpenReplica(name, rc.Replicas.Logs().HasData(g.Shard, p.ID)); err != nil {
+			return fmt.Errorf("start the witness of group %s: %w", p.Group, err)
+		}
+		w, err := rc.Replicas.Logs().StartGroup(txlog.GroupConfig{Shard: g.Shard, Replica: p.ID, Join: true, Witness: true})
+		if err != nil {
+			return fmt.Errorf("start the witness of group %s: %w", p.Group, err)
+		}
+		running[p.Group] = w
+		rc.Self.Log.Info("a witness of a group runs here", "group", p.Group, "replica", p.ID)
+	}
+	rc.Replicas.SetWitnesses(running)
+	return nil
+}

@@ -1,0 +1,102 @@
+package recovery
+
+import (
+	"context"
+	"encoding/json"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/process"
+	"lockstep/router/node/service"
+	"lockstep/router/node/timing"
+	"lockstep/txlog"
+)
+
+// planCatalog makes the plan by which the catalog is begun anew.
+func (rp *Planner) planCatalog(ctx context.Context) (*planned, error) {
+	cat, g := rp.Monitor.SystemGroupOf(rp.Catalog.Current())
+	return recoveryOf(cat, g, rp.askRecoverable(ctx, cat, catalog.SystemGroup))
+}
+
+// recoverCatalog has the catalog begun anew as the plan says, by the node that has the
+// best copy of it, and waits until it takes changes.
+func (rp *Planner) recoverCatalog(ctx context.Context, order router.RecoveryOrder) (r router.RecoveryResult, err error) {
+	under := rp.Catalog.PendingRenewal()
+	if (under == nil || under.Token != order.Token) && !slices.ContainsFunc(rp.Catalog.Current().Recoveries, func(r catalog.Recovery) bool { return r.Group == catalog.SystemGroup && r.Token == order.Token }) {
+		p, err := rp.planCatalog(ctx)
+		if err != nil {
+			return r, err
+		}
+		if p.Token != order.Token {
+			return r, changedPlan(catalog.SystemGroup)
+		}
+		plan, err := json.Marshal(p.RecoveryPlan)
+		if err != nil {
+			return r, err
+		}
+		next := datadir.Renewal{
+			Catalog: rp.Catalog.Current().Incarnation + 1, Shard: catalog.RenewedShard + rand.Uint64N(catalog.RenewedShard), Replica: p.replica,
+			Token: order.Token, By: order.By, Time: time.Now().UTC(), Plan: plan,
+		}
+		if err := rp.orderRenewal(ctx, p.at, &next); err != nil {
+			return r, err
+		}
+		rp.Self.Log.Warn("the catalog is begun anew from one of its copies", "from", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
+	}
+	r, err = process.Await(ctx, rp.Self, func() (router.RecoveryResult, bool) {
+		asking, cancel := context.WithTimeout(ctx, timing.MajorityWait)
+		defer cancel()
+		failed := rp.Catalog.CatchUp(asking)
+		cat := rp.Catalog.Current()
+		r := router.RecoveryResult{Group: catalog.SystemGroup, Status: "recovering", Incarnation: cat.Incarnation, Revision: cat.Revision}
+		for _, done := range cat.Recoveries {
+			if done.Group == catalog.SystemGroup && done.Token == order.Token && failed == nil {
+				r.Status, r.Node = "recovered", done.Node
+			}
+		}
+		return r, r.Status == "recovered"
+	})
+	if err != nil {
+		return r, &router.Problem{Code: "outcome_unknown", Group: catalog.SystemGroup, Detail: "the catalog is not begun anew yet; it goes on, and asking again waits for its end"}
+	}
+	return r, nil
+}
+
+// orderRenewal gives the order to the node that has the copy.
+func (rp *Planner) orderRenewal(ctx context.Context, at txlog.NodeID, r *datadir.Renewal) error {
+	if at == rp.Self.ID {
+		return rp.takeRenewal(ctx, r)
+	}
+	raw, err := json.Marshal(recoverQuestion{Group: catalog.SystemGroup, Renew: r})
+	if err == nil {
+		_, err = rp.Peers.Call(ctx, uint64(at), service.Recover, raw)
+	}
+	return err
+}
+
+// takeRenewal takes the order, which the goroutine that reconciles carries out.
+func (rp *Planner) takeRenewal(ctx context.Context, r *datadir.Renewal) error {
+	sys := rp.Replicas.System()
+	if sys == nil {
+		return &router.Problem{Code: "starting", Detail: "the node that has the best copy of the catalog is starting"}
+	}
+	asking, cancel := context.WithTimeout(ctx, timing.MajorityWait)
+	defer cancel()
+	_, failed := sys.Log.ReadIndex(asking)
+	switch {
+	case failed == nil:
+		return &router.Problem{Code: "quorum_present", Group: catalog.SystemGroup, Detail: "the majority of the catalog answers: there is nothing to recover"}
+	case r.Replica != sys.Log.Replica() || r.Catalog != sys.State.Position().Incarnation+1 || r.Shard < catalog.RenewedShard:
+		return changedPlan(catalog.SystemGroup)
+	}
+	rp.Catalog.BeginRenewal(r)
+	return nil
+}
+
+func changedPlan(group string) *router.Problem {
+	return &router.Problem{Code: "changed", Group: group, Detail: "what is known of the group is not what the plan of that token was made from: look at the plan again (GET), and decide anew"}
+}

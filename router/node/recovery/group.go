@@ -1,0 +1,121 @@
+package recovery
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/process"
+)
+
+// Recover rebuilds a group as the plan says.
+func (rp *Planner) Recover(ctx context.Context, group string, order router.RecoveryOrder) (router.RecoveryResult, error) {
+	if group == catalog.SystemGroup {
+		return rp.recoverCatalog(ctx, order)
+	}
+	if err := rp.Catalog.CatchUp(ctx); err != nil {
+		return router.RecoveryResult{}, err
+	}
+	if g, ok := rp.Catalog.Current().Group(group); ok && g.Origin != nil && g.Origin.Token == order.Token {
+		return rp.awaitRecovered(ctx, group) // asked for again
+	}
+	p, err := rp.planRecovery(ctx, group)
+	if err != nil {
+		return router.RecoveryResult{}, err
+	}
+	if p.Token != order.Token {
+		return router.RecoveryResult{}, changedPlan(group)
+	}
+	cat := rp.Catalog.Current()
+	g, _ := cat.Group(group)
+	doc, err := recoverGroup(cat, g, p, order.By, time.Now())
+	if err != nil {
+		return router.RecoveryResult{}, err
+	}
+	if _, err := rp.Catalog.Execute(ctx, doc); err != nil {
+		var refused *router.Problem
+		if errors.As(err, &refused) && refused.Code == catalog.CodeStale {
+			return router.RecoveryResult{}, &router.Problem{Code: "changed", Group: group, Detail: "the group's copies were changed meanwhile: look at the plan again (GET), and decide anew"}
+		}
+		return router.RecoveryResult{}, err
+	}
+	rp.Catalog.Refresh()
+	rp.Self.Log.Warn("a group is rebuilt from one of its copies", "group", group, "node", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
+	return rp.awaitRecovered(ctx, group)
+}
+
+// awaitRecovered waits until a group that is rebuilt takes updates.
+func (rp *Planner) awaitRecovered(ctx context.Context, group string) (router.RecoveryResult, error) {
+	r, err := process.Await(ctx, rp.Self, func() (r router.RecoveryResult, done bool) {
+		cat := rp.Catalog.Current()
+		g, ok := cat.Group(group)
+		if !ok || g.Origin == nil {
+			return r, false
+		}
+		s := rp.Monitor.GroupStatus(cat, g)
+		r = router.RecoveryResult{Group: group, Status: "recovering", Node: cat.NodeName(g.Origin.NodeID), Incarnation: g.Incarnation, Revision: s.Revision}
+		if s.Primary != "" && s.Incarnation == g.Incarnation {
+			r.Status = "recovered"
+		}
+		return r, r.Status == "recovered"
+	})
+	if err != nil {
+		return r, &router.Problem{Code: "outcome_unknown", Group: group, Detail: "the group is not rebuilt yet; it goes on, and asking again waits for its end"}
+	}
+	return r, nil
+}
+
+// recoverGroup is the transaction that has a group begin anew from a copy: under a
+// shard of its own, so that nothing that is left of the old one, however it comes back,
+// can be taken for a part of it.
+func recoverGroup(cat *catalog.Catalog, g catalog.Group, p *planned, by string, now time.Time) ([]byte, error) {
+	type step map[string]any
+	plan, err := json.Marshal(p.RecoveryPlan)
+	if err != nil {
+		return nil, err
+	}
+	formers := []uint64{g.Shard}
+	if g.Origin != nil {
+		formers = append(slices.Clone(g.Origin.Formers), g.Shard)
+	}
+	params := map[string]any{
+		"group": g.Name, "shard": g.Shard, "node": p.at.String(), "by": by, "plan": json.RawMessage(plan),
+		"first":  map[string]string{"1": p.at.String()},
+		"origin": catalog.Origin{Shard: g.Shard, Replica: p.replica, Node: p.at.String(), Token: p.Token, Formers: formers},
+		"time":   now.UTC().Format(time.RFC3339Nano),
+	}
+	copies := cat.Replicas(g.Name)
+	steps := []step{
+		{"get": step{"table": "groups", "key": []string{"params.group"}, "as": "known"}},
+		{"scan": step{"table": "partitions", "prefix": []string{"params.group"}, "as": "copies"}},
+		{"require": step{"expr": fmt.Sprintf("known.shard == params.shard && size(copies) == %d", len(copies)), "code": catalog.CodeStale}},
+		{"get": step{"table": "counters", "key": []string{"'shard'"}, "as": "counter"}},
+		{"update": step{"table": "counters", "key": []string{"'shard'"}, "set": step{"next": "row.next + 1"}}},
+		{"update": step{"table": "groups", "key": []string{"params.group"}, "set": step{
+			"shard": "counter.next", "first": "params.first", "incarnation": "row.incarnation + 1", "origin": "params.origin"}}},
+		{"insert": step{"table": "recoveries", "row": step{
+			"group": "params.group", "shard": "counter.next", "node": "params.node", "by": "params.by", "time": "timestamp(params.time)", "plan": "params.plan"}}},
+	}
+	next := 2
+	for i, row := range copies {
+		param := fmt.Sprintf("at%d", i)
+		params[param] = row.Node.String()
+		key := []string{"params.group", "params." + param}
+		switch {
+		case row.Node == p.at: // whatever was asked for it before: it has the group now
+			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": "1", "first": "1", "state": "''", "replaces": "''"}}})
+		case row.Kind == catalog.KindWitness || row.Leaving:
+			steps = append(steps, step{"delete": step{"table": "partitions", "key": key}})
+		default:
+			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": fmt.Sprint(next), "first": "0", "state": "''", "replaces": "''"}}})
+			next++
+		}
+	}
+	steps = append(steps, step{"upsert": step{"table": "counters", "row": step{"name": "'replica/' + params.group", "next": fmt.Sprint(next)}}})
+	return json.Marshal(map[string]any{"steps": steps, "params": params})
+}

@@ -1,0 +1,271 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/reconcile"
+	"lockstep/router/node/service"
+	"lockstep/router/node/timing"
+	"lockstep/txlog"
+)
+
+// recoverQuestion asks a node what it has of a group, recoverAnswer is what it says.
+type recoverQuestion struct {
+	Group string `json:"group"`
+	// Renew has the node begin the catalog anew from its copy.
+	Renew *datadir.Renewal `json:"renew,omitempty"`
+}
+
+type recoverAnswer struct {
+	Open      bool   `json:"open"`
+	Shard     uint64 `json:"shard"`
+	Replica   uint64 `json:"replica"`
+	Revision  uint64 `json:"revision"`
+	Applied   uint64 `json:"applied"`
+	LastIndex uint64 `json:"last_index"`
+	LastTerm  uint64 `json:"last_term"`
+	Diverged  bool   `json:"diverged"`
+	// Majority: a majority of the group confirmed its primary just now.
+	Majority bool `json:"majority"`
+	// Heard is what the node last heard of other nodes' copies.
+	Heard map[string]heardCopy `json:"heard"`
+	// Replaced is what the node has kept of a copy that was replaced; nil: nothing.
+	Replaced *reconcile.ReplacedReplica `json:"replaced,omitempty"`
+}
+
+type heardCopy struct {
+	Revision uint64    `json:"revision"`
+	At       time.Time `json:"at"`
+}
+
+func (rp *Planner) AnswerRecover(ctx context.Context, _ uint64, raw []byte) ([]byte, error) {
+	var q recoverQuestion
+	if err := json.Unmarshal(raw, &q); err != nil {
+		return nil, err
+	}
+	if q.Renew != nil {
+		return nil, rp.takeRenewal(ctx, q.Renew)
+	}
+	a, err := rp.recoverable(ctx, q.Group)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(a)
+}
+
+// recoverable is what this node has of a group.
+func (rp *Planner) recoverable(ctx context.Context, group string) (a recoverAnswer, err error) {
+	a.Heard = map[string]heardCopy{}
+	for id, h := range rp.Monitor.LastReports() {
+		if r, ok := h.Report.Groups[group]; ok && !r.Witness {
+			a.Heard[id.String()] = heardCopy{Revision: r.Revision, At: h.Heard}
+		}
+	}
+	a.Diverged = rp.Replicas.Rebuilding(group) != nil
+	a.Replaced = rp.Reconciler.Replaced(group)
+	c := rp.Replicas.Get(group)
+	if c == nil {
+		return a, nil
+	}
+	pos := c.State.Position()
+	a.Open, a.Shard, a.Replica, a.Revision, a.Applied = true, c.Shard, c.Log.Replica(), pos.Revision, pos.Index
+	if a.LastIndex, a.LastTerm, err = rp.Replicas.Logs().LogEnd(c.Shard, a.Replica); err != nil {
+		return a, err
+	}
+	asking, cancel := context.WithTimeout(ctx, timing.MajorityWait)
+	defer cancel()
+	_, failed := c.Log.ReadIndex(asking)
+	a.Majority = failed == nil
+	return a, nil
+}
+
+// askRecoverable asks all nodes what they have of a group.
+func (rp *Planner) askRecoverable(ctx context.Context, cat *catalog.Catalog, group string) map[txlog.NodeID]recoverAnswer {
+	raw, err := json.Marshal(recoverQuestion{Group: group})
+	if err != nil {
+		return nil
+	}
+	var mu sync.Mutex
+	answers := map[txlog.NodeID]recoverAnswer{}
+	var asking sync.WaitGroup
+	for _, row := range cat.Nodes {
+		asking.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, timing.AskWait)
+			defer cancel()
+			var a recoverAnswer
+			var err error
+			if row.ID == rp.Self.ID {
+				a, err = rp.recoverable(ctx, group)
+			} else if raw, failed := rp.Peers.Call(ctx, uint64(row.ID), service.Recover, raw); failed == nil {
+				err = json.Unmarshal(raw, &a)
+			} else {
+				err = failed
+			}
+			if err != nil {
+				return
+			}
+			mu.Lock()
+			answers[row.ID] = a
+			mu.Unlock()
+		})
+	}
+	asking.Wait()
+	return answers
+}
+
+// planned is a plan, and what is not for clients.
+type planned struct {
+	router.RecoveryPlan
+	at      txlog.NodeID
+	replica uint64
+}
+
+// RecoveryPlan tells what is left of a group, and what would be lost.
+func (rp *Planner) RecoveryPlan(ctx context.Context, group string) (router.RecoveryPlan, error) {
+	p, err := rp.planRecovery(ctx, group)
+	if err != nil {
+		return router.RecoveryPlan{}, err
+	}
+	return p.RecoveryPlan, nil
+}
+
+func (rp *Planner) planRecovery(ctx context.Context, group string) (*planned, error) {
+	if group == catalog.SystemGroup {
+		return rp.planCatalog(ctx)
+	}
+	if err := rp.Catalog.CatchUp(ctx); err != nil {
+		return nil, err // the decision is a transaction of the catalog
+	}
+	cat := rp.Catalog.Current()
+	g, ok := cat.Group(group)
+	if !ok {
+		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+	}
+	return recoveryOf(cat, g, rp.askRecoverable(ctx, cat, group))
+}
+
+// recoveryOf makes the plan from what nodes answered: a pure function.
+func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]recoverAnswer) (*planned, error) {
+	p := &planned{RecoveryPlan: router.RecoveryPlan{Group: g.Name, Copies: []router.SurvivingCopy{}, MayBeLost: []router.LostRevisions{}, Warnings: []string{}}}
+	var best *recoverAnswer
+	var spare *reconcile.ReplacedReplica // what is kept of the copy that was replaced last
+	var away []string
+	for _, row := range cat.Replicas(g.Name) {
+		a, answered := answers[row.Node]
+		name := cat.NodeName(row.Node)
+		// One that has just begun to join has nothing.
+		has := answered && a.Open && a.Applied > 0 && a.Shard == g.Shard && a.Replica == row.ID
+		s := router.SurvivingCopy{Node: name, Kind: row.Kind, Status: "unavailable"}
+		switch {
+		case row.Kind == catalog.KindWitness && answered:
+			s.Status = "none"
+		case answered && a.Diverged:
+			s.Status = "diverged"
+		case has:
+			s.Status, s.Revision, s.LastTerm, s.LastIndex = "available", a.Revision, a.LastTerm, a.LastIndex
+			if a.Majority {
+				return nil, &router.Problem{Code: "quorum_present", Group: g.Name, Detail: fmt.Sprintf("the majority of group %s answers, as node %s says: there is nothing to recover", g.Name, name)}
+			}
+			if best == nil || cmp.Or(cmp.Compare(a.LastTerm, best.LastTerm), cmp.Compare(a.LastIndex, best.LastIndex)) > 0 {
+				best, p.Node, p.at, p.replica = &a, name, row.Node, row.ID
+			}
+		case answered && a.Replaced != nil:
+			s.Status, s.Revision, s.LastTerm, s.LastIndex = statusReplaced, a.Replaced.Revision, a.Replaced.LastTerm, a.Replaced.LastIndex
+			if best == nil && (spare == nil || a.Replaced.End() > spare.End()) {
+				spare, p.Node, p.at, p.replica = a.Replaced, name, row.Node, a.Replaced.Replica
+			}
+		case answered:
+			s.Status = "none"
+		}
+		if s.Status == "unavailable" && row.Kind == catalog.KindData {
+			away = append(away, name)
+			lastHeard(&s, row.Node, answers)
+		}
+		p.Copies = append(p.Copies, s)
+	}
+	if best == nil && spare != nil {
+		best = &recoverAnswer{Revision: spare.Revision, Applied: spare.Applied, LastIndex: spare.LastIndex}
+		lost := fmt.Sprintf("the copy on %s was replaced while it was away, and is none of the group any more: all that the group took after that is lost", p.Node)
+		if len(away) > 0 {
+			lost += fmt.Sprintf(", unless one of %s comes back", strings.Join(away, ", "))
+		}
+		p.Warnings = append(p.Warnings, lost)
+	}
+	if best == nil && g.Origin != nil {
+		return nil, &router.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("group %s is being rebuilt from the copy on node %s, and no other has it: wait for that node, or start it", g.Name, cat.NodeName(g.Origin.NodeID))}
+	}
+	if best == nil {
+		return nil, &router.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("no node that answers has a copy of group %s: start one of %s", g.Name, strings.Join(away, ", "))}
+	}
+	p.Revision, p.Unapplied = best.Revision, best.LastIndex-min(best.LastIndex, best.Applied)
+	for _, s := range p.Copies {
+		if s.Status == "unavailable" && s.Revision > p.Revision {
+			p.MayBeLost = append(p.MayBeLost, router.LostRevisions{Node: s.Node, From: p.Revision + 1, To: s.Revision})
+		}
+	}
+	if len(away) > 0 {
+		p.Warnings = append(p.Warnings, awayWarnings(g, p.Node, strings.Join(away, ", "))...)
+	}
+	p.Token = tokenOf(g, p)
+	return p, nil
+}
+
+// awayWarnings are what to know of copies that are away before a group is rebuilt
+// without them.
+func awayWarnings(g catalog.Group, from, away string) []string {
+	again := fmt.Sprintf("start %s again only while the catalog has its majority: they have not heard of this, and without the catalog they open their copies after %v, and take updates where they are a majority of the old group", away, timing.CatalogPatience)
+	if g.Name == catalog.SystemGroup {
+		again = fmt.Sprintf("start %s again only while %s runs and they reach it: they learn of this from it, and join anew; without it they go on with the old catalog where they are a majority of it", away, from)
+	}
+	return []string{
+		fmt.Sprintf("%s can't be reached, which does not mean that they are lost: see whether they run; if they do, mend the network, or, if their addresses have changed, restart one node with --join and the raft addresses of the others, and nothing is lost", away),
+		fmt.Sprintf("be sure that %s are down, not merely cut off: as long as they reach each other they may still take updates, which would be lost", away),
+		fmt.Sprintf("what %s acknowledged after they were last heard of is lost as well; bring one of them back instead, if that is possible", away),
+		again,
+	}
+}
+
+// lastHeard fills in what any node last heard of a copy that is away.
+func lastHeard(s *router.SurvivingCopy, id txlog.NodeID, answers map[txlog.NodeID]recoverAnswer) {
+	for _, a := range answers {
+		h, ok := a.Heard[id.String()]
+		if !ok {
+			continue
+		}
+		s.Revision = max(s.Revision, h.Revision)
+		if !h.At.IsZero() && (s.LastHeard == nil || h.At.After(*s.LastHeard)) {
+			at := h.At.UTC().Truncate(time.Second)
+			s.LastHeard = &at
+		}
+	}
+}
+
+// tokenOf stands for what a plan is based on: the group as it is, and what its copies
+// have that answer.
+func tokenOf(g catalog.Group, p *planned) string {
+	h := sha256.New()
+	fmt.Fprintf(h, "%s %d %d %s %d\n", g.Name, g.Shard, g.Incarnation, p.Node, p.replica)
+	for _, s := range p.Copies {
+		if s.Status == "available" || s.Status == statusReplaced {
+			fmt.Fprintf(h, "%s %d %d %d\n", s.Node, s.Revision, s.LastTerm, s.LastIndex)
+		} else {
+			fmt.Fprintf(h, "%s %s\n", s.Node, s.Status)
+		}
+	}
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}
+
+// statusReplaced is the status of a copy in a plan that was replaced while its node was
+// away: no member of its group any more, and of use only where no other copy is left.
+const statusReplaced = "replaced"

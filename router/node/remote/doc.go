@@ -1,0 +1,2 @@
+// Package remote sends requests and questions to other nodes.
+package remote

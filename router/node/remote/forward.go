@@ -1,0 +1,83 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/service"
+	"lockstep/txlog"
+)
+
+// Forward sends a request to a node that has an open copy of the group, the
+// primary first. It asks another where one does not answer: whatever changes
+// anything carries its id, so that it is done once however often it is sent.
+func (rm *Caller) Forward(ctx context.Context, group string, request func() ([]byte, error)) (answer []byte, sent bool, err error) {
+	last := errors.New("no node that has a copy of the group is known")
+	give := time.Now().Add(forwardPatience)
+	for {
+		for _, id := range rm.Servers(rm.Catalog.Current(), group) {
+			raw, err := request()
+			if err != nil {
+				return nil, sent, err
+			}
+			if raw, err = rm.Peers.Call(ctx, uint64(id), service.Forward, raw); err == nil {
+				return raw, sent, nil
+			}
+			last, sent = err, sent || !monitor.NotSent(err)
+		}
+		pause := time.NewTimer(forwardPause)
+		select {
+		case <-pause.C:
+		case <-ctx.Done():
+		}
+		pause.Stop()
+		if ctx.Err() != nil || time.Now().After(give) {
+			break
+		}
+	}
+	if sent {
+		return nil, sent, last
+	}
+	return nil, sent, fmt.Errorf("%w: %w", router.ErrNotForwarded, last)
+}
+
+// Servers are the nodes that serve a group, those first that are known to.
+func (rm *Caller) Servers(cat *catalog.Catalog, group string) []txlog.NodeID {
+	g, ok := cat.Group(group)
+	if !ok {
+		return nil
+	}
+	status := rm.Monitor.GroupStatus(cat, g)
+	rank := func(name string) int {
+		for _, p := range status.Partitions {
+			switch {
+			case p.Node != name:
+			case p.Role == "primary" && p.Status == "available":
+				return 0
+			case p.Status == "available":
+				return 1
+			}
+		}
+		return 2
+	}
+	var out []txlog.NodeID
+	copies := cat.DataReplicas(group)
+	slices.SortStableFunc(copies, func(a, b catalog.Replica) int { return rank(cat.NodeName(a.Node)) - rank(cat.NodeName(b.Node)) })
+	for _, p := range copies {
+		if p.Node != rm.Self.ID {
+			out = append(out, p.Node)
+		}
+	}
+	return out
+}
+
+// Read asks a node, once.
+func (rm *Caller) Read(ctx context.Context, node uint64, request []byte) ([]byte, error) {
+	return rm.Peers.Call(ctx, node, service.Forward, request)
+}

@@ -1,0 +1,156 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
+	"lockstep/engine/partition"
+	"lockstep/router"
+	"lockstep/router/order"
+)
+
+// driveChanges proposes the steps of schema changes under way for as long as this
+// node is the group's primary. How far a change is stands in the group's state: a
+// new primary goes on where the last one was, and a step that both propose is
+// done once.
+func (rs *Set) driveChanges(c *Replica) {
+	for {
+		change, moved := c.State.Change()
+		var pause time.Duration
+		switch {
+		case change == nil:
+			pause = -1 // until there is one
+		case !c.Log.IsLeader():
+			pause = changeLook
+		default:
+			rs.countRows(c, change)
+			pause = rs.changeStep(c, change)
+			moved = nil // by the step itself
+		}
+		if !rs.rest(c, pause, moved) {
+			return
+		}
+	}
+}
+
+// rest waits for a time, below zero without an end, or until moved is closed. It
+// returns false when the copy or the node ends.
+func (rs *Set) rest(c *Replica, pause time.Duration, moved <-chan struct{}) bool {
+	var over <-chan time.Time
+	if pause >= 0 {
+		timer := time.NewTimer(pause)
+		defer timer.Stop()
+		over = timer.C
+	}
+	select {
+	case <-over:
+	case <-moved:
+	case <-rs.Self.Ctx.Done():
+		return false
+	case <-c.State.Closed():
+		return false
+	}
+	return true
+}
+
+// changeStep proposes the next step and waits until it is done. It returns how
+// long to leave the group to others: as long as the step took, so that a change
+// takes at most about half of what the group can do.
+func (rs *Set) changeStep(c *Replica, change *engine.ChangeStatus) time.Duration {
+	ctx, cancel := context.WithTimeout(rs.Self.Ctx, changeStepWait)
+	defer cancel()
+	r := &order.Request{}
+	if change.Phase == engine.PhaseBuilding {
+		r.Backfill = &entry.Backfill{Change: change.ID, Step: change.Step}
+	} else {
+		r.Finish = &entry.Finish{Change: change.ID}
+	}
+	began := time.Now()
+	v, err := c.Order(ctx, r)
+	if err != nil {
+		if rs.Self.Ctx.Err() == nil {
+			rs.Self.Log.Info("a step of a schema change is tried again", "group", c.Group, "change", change.ID, "step", change.Step, "reason", err)
+		}
+		return changeRetry
+	}
+	if r.Finish != nil && v.Outcome.Committed {
+		rs.logEnd(c, change)
+	}
+	return min(max(time.Since(began), changePauseLeast), changePauseMost)
+}
+
+func (rs *Set) logEnd(c *Replica, change *engine.ChangeStatus) {
+	end, err := c.State.WaitChangeEnd(rs.Self.Ctx, change.ID)
+	if err != nil || end == nil {
+		return
+	}
+	if end.Version == 0 {
+		rs.Self.Log.Info("a schema change was given up", "group", c.Group, "change", end.ID, "rows", end.Rows, "broken", end.Broken)
+		return
+	}
+	rs.Self.Log.Info("a schema change holds", "group", c.Group, "change", end.ID, "version", end.Version, "rows", end.Rows)
+}
+
+// rowCount is how many rows a change has to look at, as counted when this node
+// first saw it as primary.
+type rowCount struct {
+	change uint64
+	rows   uint64
+}
+
+// countRows counts the rows of a change's tables once, beside its steps: for
+// status alone, and therefore not replicated.
+func (rs *Set) countRows(c *Replica, change *engine.ChangeStatus) {
+	if was := c.counted.Load(); was != nil && was.change == change.ID {
+		return
+	}
+	c.counted.Store(&rowCount{change: change.ID})
+	tables := change.Tables
+	rs.Self.Go(func() {
+		rows, err := c.State.CountRows(tables, rs.Self.Ctx.Done())
+		switch {
+		case err == nil:
+			c.counted.Store(&rowCount{change: change.ID, rows: rows})
+		case !errors.Is(err, partition.ErrClosed) && rs.Self.Ctx.Err() == nil:
+			rs.Self.Log.Warn("the rows of a schema change can't be counted", "group", c.Group, "error", err)
+		}
+	})
+}
+
+// SchemaChange is the change under way at this copy as status shows it; nil where
+// there is none.
+func (c *Replica) SchemaChange() *router.SchemaChange {
+	change, _ := c.State.Change()
+	if change == nil {
+		return nil
+	}
+	return c.changeOf(change)
+}
+
+func (c *Replica) changeOf(change *engine.ChangeStatus) *router.SchemaChange {
+	s := &router.SchemaChange{
+		Change: change.ID, Version: change.Base, State: change.Phase.String(),
+		Started:  string(outcome.AppendTime(nil, change.BeganMillis)),
+		RowsDone: change.Rows,
+	}
+	if count := c.counted.Load(); count != nil && count.change == change.ID {
+		s.RowsTotal = max(count.rows, change.Rows)
+		if count.rows == 0 {
+			s.RowsTotal = 0
+		}
+	}
+	return s
+}
+
+// rowsText says how far a change is.
+func rowsText(s *router.SchemaChange) string {
+	if s.RowsTotal == 0 {
+		return fmt.Sprintf("%d rows have been looked at", s.RowsDone)
+	}
+	return fmt.Sprintf("%d of about %d rows have been looked at", s.RowsDone, s.RowsTotal)
+}

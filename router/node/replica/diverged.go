@@ -1,0 +1,340 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/engine/partition"
+	"lockstep/router"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/process"
+	"lockstep/router/node/timing"
+	"lockstep/txlog"
+)
+
+// rebuild is a copy of this node that differs from the majority, on its way to be
+// replaced by a copy of a good one.
+type rebuild struct {
+	evidence *datadir.Evidence
+	kept     chan struct{} // closed when the evidence is on disk
+	stopped  chan struct{} // closed when its replica is stopped
+}
+
+// quarantine is told by a copy what it found of itself, perhaps by the goroutine that
+// applies. The copy serves nothing from here on, and its replica is stopped. It
+// returns when the evidence is on disk, so that the copy is never opened again.
+func (rs *Set) quarantine(c *Replica, replica uint64, f *partition.Finding) {
+	e := datadir.NewEvidence(c.Group, rs.Self.Config.Name, c.Shard, replica, f)
+	r := &rebuild{evidence: e, kept: make(chan struct{}), stopped: make(chan struct{})}
+	err := rs.Dir.SaveEvidence(e)
+	if err == nil {
+		close(r.kept)
+	}
+	rs.mu.Lock()
+	rs.rebuilds[c.Group] = r
+	rs.condemned[datadir.ReplicaName(c.Shard, replica)] = true
+	rs.removeLocked(c) // requests go to other nodes
+
+	rs.mu.Unlock()
+	rs.Self.GoUnlessStopping(func() { // if the node is stopping, the replica stops with it
+		defer close(r.stopped)
+		rs.stopDiverged(c, r)
+	})
+	rs.timings.divergences.WithLabelValues(c.Group, f.Kind).Inc()
+	rs.Self.Log.Error("this node's copy differs from the others; it is not served any more and will be built anew from a good one",
+		"group", c.Group, "replica", replica, "reason", e.Reason, "evidence", rs.Dir.CheckFile(e.Shard, e.Replica, datadir.EvidenceSuffix),
+		"own_running", e.Own.Running, "majority_running", e.Majority.Running, "own_content", e.Own.Content, "majority_content", e.Majority.Content)
+	if err != nil {
+		rs.Self.Log.Error("evidence can't be written; the copy's log stands still until it is: make room on the disk", "group", c.Group, "error", err)
+		rs.keep(c, r)
+	}
+}
+
+// keep writes evidence as soon as that is possible, or until the copy is closed.
+func (rs *Set) keep(c *Replica, r *rebuild) {
+	tick := time.NewTicker(keepEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-c.State.Closed():
+			return
+		}
+		if rs.Dir.SaveEvidence(r.evidence) == nil {
+			close(r.kept)
+			return
+		}
+	}
+}
+
+// stopDiverged ends a copy's part in its group: leadership, waiters, and the replica.
+func (rs *Set) stopDiverged(c *Replica, r *rebuild) {
+	e := r.evidence
+	<-c.Started // it may be found while it is opened
+	if c.Log == nil {
+		return // it could not be started
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timing.StopWait)
+	defer cancel()
+	if c.Log.IsLeader() {
+		if err := rs.handOverTo(ctx, c, e.Agreed); err != nil {
+			rs.Self.Log.Warn("a group was not handed over; its other copies elect a primary", "group", c.Group, "error", err)
+		}
+	}
+	// What clients wait for here is sent to the new primary under its id.
+	if o := c.Orderer(); o != nil {
+		if err := o.Close(ctx); err != nil {
+			rs.Self.Log.Warn("some requests were not answered before the copy stopped", "group", c.Group, "error", err)
+		}
+	}
+	select {
+	case <-r.kept: // until then its log stands still, and can't be stopped
+	case <-rs.Self.Ctx.Done():
+		return
+	}
+	if e.Chosen {
+		// An operator chose copies that are no majority: this one still votes on who
+		// is a member, or it could never be replaced.
+		rs.awaitRemoval(c, e)
+	}
+	ctx, cancel = context.WithTimeout(context.Background(), timing.StopWait)
+	defer cancel()
+	if err := rs.Logs().StopGroup(ctx, c.Shard); err != nil && !errors.Is(err, txlog.ErrNoGroup) && rs.Self.Ctx.Err() == nil {
+		rs.Self.Log.Error("the replica of a copy that differs can't be stopped", "group", c.Group, "error", err)
+	}
+}
+
+// handOverTo makes one of the given replicas the leader.
+func (rs *Set) handOverTo(ctx context.Context, c *Replica, replicas []uint64) error {
+	members, err := c.Log.Members(ctx)
+	if err != nil {
+		return err
+	}
+	last := errors.New("none of those that agree is reachable")
+	for _, replica := range replicas {
+		m, ok := members.Find(replica)
+		if !ok || !m.Voting || m.Witness || m.Node == rs.Self.ID || !rs.Hooks.Reachable(m.Node) {
+			continue
+		}
+		if last = c.Log.Transfer(ctx, m.Node); last == nil {
+			return nil
+		}
+	}
+	return last
+}
+
+// awaitRemoval waits until this replica is out of the group: as long as that takes,
+// for the group may have no majority without it.
+func (rs *Set) awaitRemoval(c *Replica, e *datadir.Evidence) {
+	ctx := rs.Self.Ctx
+	tick := time.NewTicker(timing.Poll)
+	defer tick.Stop()
+	for {
+		asking, cancel := context.WithTimeout(ctx, timing.AskWait)
+		members, err := c.Log.Members(asking)
+		cancel()
+		if _, in := members.Find(e.Replica); err == nil && !in || errors.Is(err, txlog.ErrClosed) || ctx.Err() != nil {
+			return
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// loadEvidence finds, at a start, which copies must not be opened.
+func (rs *Set) loadEvidence() error {
+	all, err := rs.Dir.Evidence()
+	if err != nil {
+		return err
+	}
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for _, e := range all {
+		rs.condemned[datadir.ReplicaName(e.Shard, e.Replica)] = true
+		rs.evidence = append(rs.evidence, e)
+	}
+	return nil
+}
+
+// ReplaceDiverged takes the next steps for copies that are to be built anew. Each can be
+// repeated, so that a crash in the middle leads on.
+func (rs *Set) ReplaceDiverged(ctx context.Context, sys *Replica) error {
+	rs.resume()
+	var errs []error
+	for group, r := range rs.allRebuilds() {
+		done, err := rs.replaceOne(ctx, sys, r)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("build the copy of group %s anew: %w", group, err))
+		}
+		if done {
+			rs.mu.Lock()
+			if rs.rebuilds[group] == r {
+				delete(rs.rebuilds, group)
+			}
+			rs.evidence = append(rs.evidence, r.evidence)
+			rs.mu.Unlock()
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// resume takes up what was under way when the node last stopped: the catalog still
+// names a replica that must not be opened.
+func (rs *Set) resume() {
+	cat := rs.Catalog.Current()
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for _, p := range cat.AllReplicas {
+		g, ok := cat.Group(p.Group)
+		if p.Node != rs.Self.ID || !ok || rs.rebuilds[p.Group] != nil || !rs.condemned[datadir.ReplicaName(g.Shard, p.ID)] {
+			continue
+		}
+		for _, e := range rs.evidence {
+			if e.Shard == g.Shard && e.Replica == p.ID {
+				r := &rebuild{evidence: e, kept: make(chan struct{}), stopped: make(chan struct{})}
+				close(r.kept)
+				close(r.stopped) // it was never started
+				rs.rebuilds[p.Group] = r
+			}
+		}
+	}
+}
+
+func (rs *Set) allRebuilds() map[string]*rebuild {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	all := make(map[string]*rebuild, len(rs.rebuilds))
+	for group, r := range rs.rebuilds {
+		all[group] = r
+	}
+	return all
+}
+
+// replaceOne is done when the catalog names a new replica; starting that is like
+// starting any copy that is missing.
+func (rs *Set) replaceOne(ctx context.Context, sys *Replica, r *rebuild) (done bool, err error) {
+	e := r.evidence
+	if !process.Closed(r.kept) {
+		return false, nil
+	}
+	if !e.Chosen && !process.Closed(r.stopped) || rs.Self.Halted("replace") {
+		return false, nil
+	}
+	replica, err := rs.Catalog.ReplaceReplica(ctx, sys, e.Group, rs.Self.ID, e.Replica)
+	if err != nil {
+		return false, err
+	}
+	if !process.Closed(r.stopped) || rs.Self.Halted("aside") {
+		return false, nil
+	}
+	if err := rs.Dir.Quarantine(e); err != nil {
+		return false, err
+	}
+	rs.Self.Log.Info("a copy that differed is replaced", "group", e.Group, "replica", e.Replica, "by", replica, "data", e.Data)
+	return true, nil
+}
+
+// ClearReplaced finishes what a crash may have left of replicas that were replaced:
+// data that is not aside, and their log, which is dropped once their successor
+// follows the group, for that was let in after they were taken out.
+func (rs *Set) ClearReplaced(ctx context.Context) {
+	for _, e := range rs.allEvidence() {
+		if rs.Rebuilding(e.Group) != nil {
+			continue
+		}
+		if err := rs.Dir.Quarantine(e); err != nil {
+			rs.Self.Log.Warn("a replaced copy's data is still in its place", "group", e.Group, "error", err)
+		}
+		c := rs.Get(e.Group)
+		if c == nil || c.Shard != e.Shard || c.Log.Replica() == e.Replica || c.State.Position().Index == 0 || !rs.Logs().HasData(e.Shard, e.Replica) {
+			continue
+		}
+		if err := rs.Logs().RemoveData(ctx, e.Shard, e.Replica); err != nil {
+			rs.Self.Log.Debug("the log of a replaced copy can't be removed yet", "group", e.Group, "replica", e.Replica, "reason", err)
+			continue
+		}
+		rs.Dir.ForgetCompared(e.Shard, c.Log.Replica())
+	}
+}
+
+func (rs *Set) allEvidence() []*datadir.Evidence {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	return append([]*datadir.Evidence(nil), rs.evidence...)
+}
+
+// LastEvidence is the newest of a group at this node, nil where there is none.
+func (rs *Set) LastEvidence(group string) *datadir.Evidence {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if r := rs.rebuilds[group]; r != nil {
+		return r.evidence
+	}
+	var last *datadir.Evidence
+	for _, e := range rs.evidence {
+		if e.Group == group && (last == nil || e.Found.After(last.Found)) {
+			last = e
+		}
+	}
+	return last
+}
+
+// Divergence is what status says of evidence.
+func (rs *Set) Divergence(e *datadir.Evidence) *router.Divergence {
+	return &router.Divergence{
+		Found: e.Found, Kind: e.Kind, Reason: e.Reason, EqualRevision: e.EqualRevision, Revision: e.Revision,
+		Replica: e.Replica, Evidence: rs.Dir.CheckFile(e.Shard, e.Replica, datadir.EvidenceSuffix),
+	}
+}
+
+// AllRebuilding returns the evidence against each replica that is being replaced, by group.
+func (rs *Set) AllRebuilding() map[string]*datadir.Evidence {
+	all := map[string]*datadir.Evidence{}
+	for group, r := range rs.allRebuilds() {
+		all[group] = r.evidence
+	}
+	return all
+}
+
+// Diverged reports whether a replica on disk was found to differ from the majority.
+func (rs *Set) Diverged(r datadir.ReplicaID) bool {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	return rs.condemned[datadir.ReplicaName(r.Shard, r.Replica)]
+}
+
+// ForgetEvidence drops the evidence against a replica that was wiped.
+func (rs *Set) ForgetEvidence(r datadir.ReplicaID) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.evidence = slices.DeleteFunc(rs.evidence, func(e *datadir.Evidence) bool { return e.Shard == r.Shard && e.Replica == r.Replica })
+}
+
+// MustNotOpen tells whether a copy must not be opened: it differs from the others,
+// or the one before it has not been stopped yet.
+func (rs *Set) MustNotOpen(group string, shard, replica uint64) bool {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	return rs.mustNotOpenLocked(group, shard, replica)
+}
+
+// mustNotOpenLocked is MustNotOpen where n.mu is held.
+func (rs *Set) mustNotOpenLocked(group string, shard, replica uint64) bool {
+	return rs.condemned[datadir.ReplicaName(shard, replica)] || rs.rebuilds[group] != nil
+}
+
+// Rebuilding is the evidence against a group's copy that is on its way out; nil
+// where none is.
+func (rs *Set) Rebuilding(group string) *datadir.Evidence {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if r := rs.rebuilds[group]; r != nil {
+		return r.evidence
+	}
+	return nil
+}

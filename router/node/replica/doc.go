@@ -1,0 +1,2 @@
+// Package replica runs this node's replicas of groups.
+package replica

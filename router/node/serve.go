@@ -1,0 +1,177 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/router"
+	"lockstep/router/node/admin"
+	"lockstep/router/node/backup"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/export"
+	"lockstep/router/node/join"
+	"lockstep/router/node/leadership"
+	"lockstep/router/node/monitor"
+	"lockstep/router/node/placer"
+	"lockstep/router/node/reconcile"
+	"lockstep/router/node/recovery"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/router/node/service"
+	"lockstep/router/node/supervisor"
+	"lockstep/router/node/traces"
+	"lockstep/router/node/verify"
+	"lockstep/router/version"
+	"lockstep/txlog/peer"
+)
+
+// listen opens both ports, so that one in use is reported before the node joins a cluster.
+func (n *Node) listen() (err error) {
+	cfg := &n.self.Config
+	at := cfg.HTTPListener()
+	if n.http, err = net.Listen("tcp", at.Addr); err != nil {
+		return fmt.Errorf("listen for clients at http address %s: %w; choose another with %s, or stop what uses it", at.Addr, err, at.Flag())
+	}
+	at, advertise := cfg.RaftListener(), "" // by default the listener's address, which needs no DNS
+	if cfg.RaftListen != "" {
+		advertise = cfg.Raft
+	}
+	n.peers, err = peer.Open(peer.Config{
+		Listen: at.Addr, Advertise: advertise, Self: uint64(n.self.ID), Cluster: n.dir.Cluster(),
+		Resolve: n.catalog.AddressOf, Name: n.catalog.NameOf, Certificates: n.certificates.Nodes, Log: n.self.Log,
+	})
+	if err != nil {
+		return fmt.Errorf("listen for nodes at raft address %s: %w; choose another with %s, or stop what uses it", at.Addr, err, at.Flag())
+	}
+	return nil
+}
+
+// servePeers offers the services of the parts to other nodes.
+func (n *Node) servePeers() {
+	n.peers.Handle(service.Order, n.replicas.ServeOrders)
+	n.peers.Handle(service.Heartbeat, n.monitor.ServeHeartbeats)
+	n.peers.Handle(service.Export, n.exporter.ServeExport)
+	n.peers.Handle(service.Changes, n.exporter.ServeChanges)
+	n.peers.HandleCall(service.Status, n.monitor.AnswerStatus)
+	n.peers.HandleCall(service.Announce, n.leadership.AnswerAnnounce)
+	n.peers.HandleCall(service.HandOver, n.leadership.AnswerHandOver)
+	n.peers.HandleCall(service.Digest, n.verifier.AnswerDigest)
+	n.peers.HandleCall(service.Recover, n.recovery.AnswerRecover)
+	n.peers.HandleCall(service.Questions, n.remote.Serve)
+	n.peers.HandleCall(service.Forward, n.answerForward)
+	n.peers.HandleCall(service.Join, n.joiner.AnswerJoin, peer.AllowUnknownCluster)
+}
+
+func (n *Node) answerForward(_ context.Context, _ uint64, request []byte) ([]byte, error) {
+	server := n.front.Load()
+	if server == nil {
+		return nil, router.ErrNoCopy // the node is starting
+	}
+	return server.ServeForwarded(request)
+}
+
+// Each of these combines the parts behind one of the router's interfaces.
+type (
+	clusterAPI struct {
+		*catalog.Store
+		*replica.Set
+		*monitor.Monitor
+		*export.Exporter
+		*leadership.Leadership
+		*verify.Verifier
+		*admin.Admin
+		*join.Joiner
+		*backup.Manager
+		*reconcile.Reconciler
+		*recovery.Planner
+	}
+	policiesAPI struct {
+		*placer.Placer
+		*supervisor.Supervisor
+	}
+	readersAPI struct {
+		*placer.Placer
+		*remote.Caller
+	}
+)
+
+// newRouter puts the HTTP interface in front of the parts.
+func (n *Node) newRouter() error {
+	own := &n.self.Config
+	profile, err := own.RaftProfile()
+	if err != nil {
+		return err
+	}
+	cfg := router.Defaults()
+	cfg.Cluster = &clusterAPI{
+		n.catalog, n.replicas, n.monitor, n.exporter, n.leadership, n.verifier,
+		n.admin, n.joiner, n.backups, n.reconciler, n.recovery,
+	}
+	cfg.Policies, cfg.Readers = &policiesAPI{n.placer, n.supervisor}, &readersAPI{n.placer, n.remote}
+	cfg.Forwarder, cfg.Tasks, cfg.Settings, cfg.Backups = n.remote, n.workload, n.admin, n.backups
+	cfg.Callers, cfg.Audit = n.authority, n.authority
+	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now
+	cfg.Tick, cfg.Election = profile.Tick, time.Duration(2*profile.ElectionTicks)*profile.Tick
+	host, _, _ := net.SplitHostPort(own.HTTP) // Validate has checked it
+	cfg.Origins, cfg.Names = own.CORSOrigins, []string{host}
+	if n.traces, err = traces.Open(n.self.Ctx, traces.Config{Node: own.Name, Version: version.String(), Endpoint: own.Traces, Log: n.self.Log}); err != nil {
+		n.self.Log.Warn("the settings for traces are wrong; the node starts anyway", "tracing", n.traces != nil, "error", err)
+	}
+	if n.traces != nil {
+		cfg.Tracer = n.traces.Tracer()
+	}
+	if clients := n.certificates.Clients; clients != nil {
+		cfg.TLS = func() *tls.Config { return clients.Serve(own.Security.ClientCertAuth) }
+	}
+	if cfg.Registry, err = n.metrics(); err != nil {
+		return err
+	}
+	if n.server, err = router.New(cfg); err != nil {
+		return fmt.Errorf("make the router: %w", err)
+	}
+	return nil
+}
+
+func (n *Node) serveClients() {
+	if err := n.server.Serve(n.http); err != nil && n.self.Ctx.Err() == nil {
+		n.self.Fatal(fmt.Errorf("serve clients at %s: %w", n.self.Config.HTTP, err))
+	}
+}
+
+// metrics returns a registry with the metrics of all parts. The router adds its own.
+func (n *Node) metrics() (*prometheus.Registry, error) {
+	url, _ := n.self.Config.TaskServer()
+	if !strings.Contains(url, "://") {
+		url = "http://" + url
+	}
+	info := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "lockstep_node_info", Help: "1, for the node that answers at this url.",
+		ConstLabels: prometheus.Labels{"node": n.Name(), "version": version.String(), "url": url},
+	})
+	info.Set(1)
+	isNode := func(name string) bool {
+		_, ok := n.catalog.Current().NodeNamed(name)
+		return ok
+	}
+	isGroup := func(name string) bool {
+		_, ok := n.catalog.Current().Group(name)
+		return ok || name == catalog.SystemGroup || n.replicas.Get(name) != nil
+	}
+	registry := prometheus.NewRegistry()
+	for _, c := range slices.Concat(
+		[]prometheus.Collector{info, n.workload.Collector()}, n.monitor.Collectors(isNode),
+		n.replicas.Collectors(isGroup), n.verifier.Collectors(isGroup), n.placer.Collectors(isGroup),
+	) {
+		if err := registry.Register(c); err != nil {
+			return nil, fmt.Errorf("register metrics: %w", err)
+		}
+	}
+	return registry, nil
+}

@@ -1,0 +1,2 @@
+// Package service names the services that nodes offer each other.
+package service

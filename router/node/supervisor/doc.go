@@ -1,0 +1,2 @@
+// Package supervisor assigns tasks as the policies decide.
+package supervisor

@@ -1,0 +1,2 @@
+// Package timing has the timeouts and limits that several parts of a node share.
+package timing

@@ -1,0 +1,348 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/engine/entry"
+	"lockstep/router"
+	"lockstep/router/node/replica"
+	"lockstep/router/node/timing"
+	"lockstep/router/order"
+	"lockstep/txlog"
+)
+
+// schedule is what this node knows of a group of which it is primary, to have its
+// copies checked.
+type schedule struct {
+	term uint64
+
+	// A scrub takes as long as thousands of checks of running digests, which go on
+	// beside it. What is found is ordered one at a time. All ends with the term.
+	comparing, scrubbing bool
+	ordering             sync.Mutex
+	ctx                  context.Context
+	end                  context.CancelFunc
+
+	// at is when the last checkpoint was ordered.
+	at time.Time
+	// scrubAt is when the next scrub is due, as far as this primary decides.
+	scrubAt time.Time
+}
+
+// CheckIfDue begins what is due for a group.
+func (ver *Verifier) CheckIfDue(c *replica.Replica) {
+	_, term, _ := c.Log.Leader()
+	ver.mu.Lock()
+	defer ver.mu.Unlock()
+	g := ver.schedules[c.Group]
+	if g == nil || g.term != term {
+		// A new primary's first checkpoint comes after an interval, like any other.
+		old := g
+		g = &schedule{term: term, at: time.Now()}
+		g.ctx, g.end = context.WithCancel(ver.Self.Ctx)
+		if old != nil {
+			old.end()
+		}
+		ver.schedules[c.Group] = g
+	}
+	if contents, due := ver.checkDue(c, g); due {
+		under := g.underWay(contents)
+		*under = true
+		ver.Self.Go(func() {
+			err := ver.check(c, g, contents)
+			ver.mu.Lock()
+			*under = false
+			ver.mu.Unlock()
+			if err != nil && g.ctx.Err() == nil {
+				ver.Self.Log.Info("a checkpoint had no verdict", "group", c.Group, "reason", err)
+			}
+		})
+	}
+}
+
+// underWay is the flag of checks of a kind.
+func (g *schedule) underWay(contents entry.Contents) *bool {
+	if contents == entry.ContentsNone {
+		return &g.comparing
+	}
+	return &g.scrubbing
+}
+
+// checkDue tells whether a checkpoint is due, and what is to be digested at it: of
+// a kind of which none is under way. n.mu is held.
+func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, bool) {
+	now, j := time.Now(), c.State.Judged()
+	if j.Held != nil {
+		// Until a majority agrees nothing is written: look again soon.
+		contents, pause := entry.ContentsNone, min(ver.Self.Config.CheckEvery, heldPause)
+		if j.Held.HasContent {
+			contents, pause = entry.ContentsScrubbed, heldScrubPause
+			if every := ver.Self.Config.ScrubEvery; every > 0 {
+				pause = min(every, pause)
+			}
+		}
+		return contents, now.Sub(g.at) >= pause && !*g.underWay(contents)
+	}
+	var scrubbed time.Time
+	if j.Content != nil {
+		scrubbed = time.UnixMilli(j.Content.TimeMillis)
+	}
+	if ver.Self.Config.ScrubEvery > 0 && !g.scrubbing && now.Sub(scrubbed) >= ver.Self.Config.ScrubEvery && !now.Before(g.scrubAt) && now.Sub(g.at) >= min(ver.Self.Config.CheckEvery, ver.Self.Config.ScrubEvery) {
+		return entry.ContentsScrubbed, true
+	}
+	// What no verdict covers yet is due, whoever was primary when it was written.
+	var judged uint64
+	if j.Last != nil {
+		judged = j.Last.Revision
+	}
+	due, since := c.State.Position().Revision-judged, now.Sub(g.at)
+	return entry.ContentsNone, !g.comparing && (due > 0 && since >= ver.Self.Config.CheckEvery || due >= ver.Self.Config.CheckRevisions && since >= timing.MinCheckEvery)
+}
+
+// check orders a checkpoint, hears the copies, and orders the verdict.
+func (ver *Verifier) check(c *replica.Replica, g *schedule, contents entry.Contents) error {
+	ver.mu.Lock()
+	g.at = time.Now()
+	if contents != entry.ContentsNone {
+		g.scrubAt = g.at.Add(min(ver.Self.Config.ScrubEvery, scrubRetry))
+	}
+	ver.mu.Unlock()
+	p, err := ver.poll(g.ctx, c, contents)
+	if err != nil {
+		return err
+	}
+	ver.checks.checkpoints.WithLabelValues(c.Group, contentsName(contents)).Inc()
+	v, ok := tally(p.answers, len(p.voters))
+	if !ok {
+		return fmt.Errorf("%d of %d copies answered: %w", len(p.answers), len(p.voters), errors.Join(p.silent...))
+	}
+	g.ordering.Lock()
+	defer g.ordering.Unlock()
+	switch held := c.State.Judged().Held; {
+	case held == nil:
+	case v.Held() && slices.Equal(held.Differed, v.Differed):
+		return nil // as before
+	case !v.Held() && v.Revision < held.Revision:
+		return nil // a scrub that was begun before the copies differed does not say that they agree
+	}
+	v.Checkpoint = p.checkpoint
+	return ver.orderVerdict(g.ctx, c, &v)
+}
+
+func contentsName(c entry.Contents) string {
+	return [...]string{"running", "asked", "scrub"}[c]
+}
+
+func (ver *Verifier) orderVerdict(ctx context.Context, c *replica.Replica, v *entry.Verdict) error {
+	ctx, cancel := context.WithTimeout(ctx, timing.CatalogWait)
+	defer cancel()
+	if _, err := c.Order(ctx, &order.Request{Verdict: v}); err != nil {
+		return fmt.Errorf("order the verdict: %w", err)
+	}
+	result := "agreed"
+	if v.Held() {
+		result = "none"
+		ver.Self.Log.Error("copies of a group differ and no majority of them agrees; the group takes no changes", "group", c.Group, "revision", v.Revision, "replicas", v.Differed)
+	}
+	ver.checks.verdicts.WithLabelValues(c.Group, result).Inc()
+	return nil
+}
+
+// poll is a checkpoint at which the voters' copies were asked.
+type poll struct {
+	checkpoint uint64
+	voters     []txlog.Member
+	answers    []answered
+	silent     []error
+}
+
+// answered is a copy's answer.
+type answered struct {
+	replica uint64
+	node    txlog.NodeID
+	digests answeredDigests
+}
+
+// answeredDigests can be compared: equal copies answer equally.
+type answeredDigests struct {
+	revision         uint64
+	running, content string
+	unreadable       string
+}
+
+// poll orders a checkpoint and asks every voter's copy for its digests, until all
+// have answered or there is no point in waiting longer.
+func (ver *Verifier) poll(ctx context.Context, c *replica.Replica, contents entry.Contents) (*poll, error) {
+	p := &poll{checkpoint: checkpointID()}
+	ordering, cancel := context.WithTimeout(ctx, timing.CatalogWait)
+	defer cancel()
+	members, err := c.Log.Members(ordering)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range members.Members {
+		if m.Voting && !m.Witness { // a witness has nothing to compare
+			p.voters = append(p.voters, m)
+		}
+	}
+	if _, err := c.Order(ordering, &order.Request{Checkpoint: &entry.Checkpoint{ID: p.checkpoint, Contents: contents}}); err != nil {
+		return nil, fmt.Errorf("order a checkpoint: %w", err)
+	}
+	asking, stop := context.WithTimeout(ctx, scrubLimit)
+	defer stop()
+	type result struct {
+		answered
+		err error
+	}
+	results := make(chan result, len(p.voters)) // room for all: none is left behind
+	for _, m := range p.voters {
+		ver.Self.Go(func() {
+			d, err := ver.askDigests(asking, m.Node, digestQuestion{Group: c.Group, Checkpoint: p.checkpoint, Replica: m.Replica, Soon: true})
+			results <- result{answered{m.Replica, m.Node, d}, err}
+		})
+	}
+	var late <-chan time.Time
+	for range p.voters {
+		select {
+		case r := <-results:
+			if r.err != nil {
+				p.silent = append(p.silent, fmt.Errorf("replica %d: %w", r.replica, r.err))
+			} else {
+				p.answers = append(p.answers, r.answered)
+			}
+		case <-late:
+			return p, nil
+		}
+		if v, ok := tally(p.answers, len(p.voters)); ok && !v.Held() && late == nil {
+			late = time.After(stragglers) // a majority agrees: the others compare for themselves
+		}
+	}
+	return p, nil
+}
+
+// askDigests asks a node until it has the digests, or is silent for too long.
+func (ver *Verifier) askDigests(ctx context.Context, at txlog.NodeID, q digestQuestion) (answeredDigests, error) {
+	heard := time.Now()
+	for {
+		once, cancel := context.WithTimeout(ctx, timing.AskWait)
+		a, err := ver.digestOf(once, at, q)
+		cancel()
+		switch {
+		case err == nil && !a.Pending:
+			return answeredDigests{a.Revision, a.Running, a.Content, a.Unreadable}, nil
+		case err == nil:
+			heard = time.Now()
+		case time.Since(heard) > silenceLimit:
+			return answeredDigests{}, err
+		}
+		pause := time.NewTimer(askPause)
+		select {
+		case <-pause.C:
+		case <-ctx.Done():
+			pause.Stop()
+			return answeredDigests{}, ctx.Err()
+		}
+	}
+}
+
+// tally finds what a majority of the group's copies answered. Where copies differ
+// and no majority agrees, the verdict is that. It is not ok where too few answered
+// to tell.
+func tally(answers []answered, copies int) (v entry.Verdict, ok bool) {
+	answers = slices.Clone(answers)
+	slices.SortFunc(answers, func(a, b answered) int { return int(int64(a.replica) - int64(b.replica)) })
+	var best *answered
+	most, same := 0, true
+	for i := range answers {
+		count := 0
+		for j := range answers {
+			if answers[j].digests == answers[i].digests {
+				count++
+			}
+		}
+		same = same && count == len(answers)
+		if count > most && answers[i].digests.unreadable == "" {
+			best, most = &answers[i], count
+		}
+	}
+	if best != nil && 2*most > copies {
+		return verdictFor(best, answers), true
+	}
+	if same {
+		return entry.Verdict{}, false
+	}
+	for i := range answers {
+		v.Revision = max(v.Revision, answers[i].digests.revision)
+		v.HasContent = v.HasContent || answers[i].digests.content != ""
+		v.Differed = append(v.Differed, answers[i].replica)
+	}
+	return v, true
+}
+
+// verdictFor is the verdict that one copy is right.
+func verdictFor(right *answered, answers []answered) entry.Verdict {
+	d := &right.digests
+	v := entry.Verdict{Revision: d.revision, Running: digestOfText(d.running), HasContent: d.content != "", Content: digestOfText(d.content)}
+	for i := range answers {
+		if answers[i].digests == *d {
+			v.Agreed = append(v.Agreed, answers[i].replica)
+		} else {
+			v.Differed = append(v.Differed, answers[i].replica)
+		}
+	}
+	return v
+}
+
+// Trust has an operator say which copy of a group is right where no majority
+// agrees: the others are built anew from it.
+func (ver *Verifier) Trust(ctx context.Context, group, node string) (router.GroupStatus, error) {
+	cat := ver.Catalog.Current()
+	g, ok := cat.Group(group)
+	if !ok {
+		return router.GroupStatus{}, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+	}
+	row, ok := cat.NodeNamed(node)
+	c := ver.Replicas.Get(group)
+	switch {
+	case !ok:
+		return router.GroupStatus{}, &router.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("the cluster has no node %q", node)}
+	case c == nil:
+		return router.GroupStatus{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask one that has"}
+	case c.State.Judged().Held == nil:
+		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group, Detail: "a majority of the group's copies agrees: there is nothing to choose"}
+	}
+	contents := entry.ContentsNone
+	if c.State.Judged().Held.HasContent {
+		contents = entry.ContentsScrubbed
+	}
+	p, err := ver.poll(ctx, c, contents)
+	if err != nil {
+		return router.GroupStatus{}, err
+	}
+	i := slices.IndexFunc(p.answers, func(a answered) bool { return a.node == row.ID && a.digests.unreadable == "" })
+	if i < 0 {
+		return router.GroupStatus{}, &router.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the copy on node %s did not answer with its digests: %v", node, errors.Join(p.silent...))}
+	}
+	v := verdictFor(&p.answers[i], p.answers)
+	v.Checkpoint, v.Chosen = p.checkpoint, true
+	if err := ver.orderVerdict(ver.Self.Ctx, c, &v); err != nil {
+		return router.GroupStatus{}, err
+	}
+	ver.Self.Log.Warn("an operator chose the copy that is right", "group", group, "node", node)
+	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil
+}
+
+// Forget ends the checks of a group whose replica has left this node.
+func (ver *Verifier) Forget(group string) {
+	ver.mu.Lock()
+	defer ver.mu.Unlock()
+	if g := ver.schedules[group]; g != nil {
+		g.end()
+		delete(ver.schedules, group)
+	}
+}

@@ -1,0 +1,2 @@
+// Package verify compares the replicas of a group.
+package verify

@@ -1,0 +1,102 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"lockstep/router"
+	"lockstep/router/node/remote"
+	"lockstep/router/tasks"
+)
+
+func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
+	switch q.Op {
+	case "states":
+		return wl.runner.States(), nil
+	case "logs":
+		return wl.runner.Output(tasks.Key{Group: q.Group, Task: q.Task}), nil
+	}
+	wl.Catalog.WaitRevision(ctx, q.Catalog)
+	c := wl.Replicas.Get(q.Group)
+	if c == nil {
+		return nil, &router.Problem{Code: "starting", Group: q.Group, Detail: "this node has no copy of the group that is open"}
+	}
+	switch q.Op {
+	case "task":
+		return wl.ownTask(ctx, c, q.Task, q.After)
+	case "list":
+		return wl.ownTasks(ctx, c), nil
+	case "run":
+		return wl.beginHere(ctx, q.Group, q.Task)
+	case "release":
+		if q.After == nil {
+			return nil, errors.New("the epoch is missing")
+		}
+		return wl.ReleaseTask(ctx, q.Group, q.Task, *q.After)
+	}
+	return nil, fmt.Errorf("this node does not know the question %q", q.Op)
+}
+
+// addExecutions asks the holders what they do for their tasks.
+func (wl *Runner) addExecutions(ctx context.Context, list []router.TaskStatus) {
+	ctx, cancel := context.WithTimeout(ctx, taskStateWait)
+	defer cancel()
+	cat := wl.Catalog.Current()
+	asked, states := map[string]bool{}, map[string][]tasks.State{}
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, holder := range holdersOf(list) {
+		row, ok := cat.NodeNamed(holder)
+		if !ok || asked[holder] {
+			continue
+		}
+		asked[holder] = true
+		asking.Go(func() {
+			var got []tasks.State
+			if row.ID == wl.Self.ID {
+				got = wl.runner.States()
+			} else if err := wl.Remote.AskNode(ctx, row.ID, remote.Question{Op: "states"}, &got); err != nil {
+				return // it is shown without
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			states[row.Name] = got
+		})
+	}
+	asking.Wait()
+	for i := range list {
+		s := &list[i]
+		s.Execution = executionOf(states[s.Holder], s.Group, s.Epoch)
+		for j := range s.Holders {
+			h := &s.Holders[j]
+			h.Execution = executionOf(states[h.Holder], s.Group, h.Epoch)
+		}
+	}
+}
+
+// holdersOf are the nodes that hold tasks of applications.
+func holdersOf(list []router.TaskStatus) (names []string) {
+	for _, s := range list {
+		if tasks.BuiltIn(s.Task) {
+			continue
+		}
+		names = append(names, s.Holder)
+		for _, h := range s.Holders {
+			names = append(names, h.Holder)
+		}
+	}
+	return names
+}
+
+// executionOf finds what a node said about a task that it holds under an epoch, of
+// which there is one in a group.
+func executionOf(states []tasks.State, group string, epoch uint64) *tasks.State {
+	for _, st := range states {
+		if st.Group == group && st.Epoch == epoch {
+			return &st
+		}
+	}
+	return nil
+}

@@ -1,0 +1,124 @@
+package workload
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"lockstep/engine/partition"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+)
+
+// maxGroupTasks is how many tasks of applications a group can have: half of what
+// its log remembers, for a task may have several holders.
+const maxGroupTasks = 512
+
+// putTask is the transaction that defines a task.
+func putTask(name, group, definition string, only router.Precondition) ([]byte, error) {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	steps := []step{
+		{"get": step{"table": "groups", "key": []string{"params.group"}, "as": "g", "optional": true}},
+		{"require": step{"expr": "g != null", "code": catalog.AbortNoGroup}},
+		{"get": step{"table": "tasks", "key": []string{"params.name"}, "as": "t", "optional": true}},
+		{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+		{"require": step{"expr": "t == null || t.group == params.group", "code": catalog.AbortOtherGroup, "message": "t.group"}},
+		{"scan": step{"table": "tasks", "index": "by_group", "prefix": []string{"params.group"}, "count": true, "as": "tasks_of_group", "limit": maxGroupTasks + 1}},
+		{"require": step{"expr": fmt.Sprintf("t != null || tasks_of_group < %d", maxGroupTasks), "code": catalog.AbortManyTasks}},
+		{"if": step{
+			"expr": "t == null || t.definition != params.definition",
+			"then": []step{{"upsert": step{"table": "tasks", "row": step{
+				"name": "params.name", "group": "params.group", "definition": "params.definition", "version": "tx.revision",
+			}}}},
+		}},
+	}
+	return json.Marshal(map[string]any{
+		"steps":  steps,
+		"params": map[string]any{"name": name, "group": group, "definition": definition, "match": version},
+		"return": "{'created': t == null}",
+	})
+}
+
+// deleteTask is the transaction that takes a task away.
+func deleteTask(name string, only router.Precondition) ([]byte, error) {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	return json.Marshal(map[string]any{
+		"steps": []step{
+			{"get": step{"table": "tasks", "key": []string{"params.name"}, "as": "t", "optional": true}},
+			{"require": step{"expr": "t != null", "code": catalog.AbortNoTask}},
+			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"delete": step{"table": "tasks", "key": []string{"params.name"}}},
+		},
+		"params": map[string]any{"name": name, "match": version},
+	})
+}
+
+// PutTask defines a task in the catalog.
+func (wl *Runner) PutTask(ctx context.Context, put router.TaskPut) (router.TaskStatus, bool, error) {
+	doc, err := put.Definition.Canonical()
+	if err != nil {
+		return router.TaskStatus{}, false, err
+	}
+	tx, err := putTask(put.Name, put.Definition.Group, string(doc), put.Only)
+	if err != nil {
+		return router.TaskStatus{}, false, err
+	}
+	o, err := wl.Catalog.Execute(ctx, tx)
+	if err != nil {
+		return router.TaskStatus{}, false, taskRefusal(err, put.Name, put.Definition.Group)
+	}
+	var done struct {
+		Created bool `json:"created"`
+	}
+	if err := json.Unmarshal(o.Result, &done); err != nil {
+		return router.TaskStatus{}, false, err
+	}
+	wl.Catalog.Refresh()
+	s, err := wl.Task(ctx, put.Definition.Group, put.Name, nil)
+	if err != nil {
+		// It is defined; who holds it can't be told now.
+		s = taskStatus(wl.Catalog.Current(), put.Definition.Group, put.Name, partition.Tasks{})
+		s.Stale = true
+	}
+	return s, done.Created, nil
+}
+
+// DeleteTask takes a task from the catalog, and from its holder.
+func (wl *Runner) DeleteTask(ctx context.Context, name string, only router.Precondition) error {
+	tx, err := deleteTask(name, only)
+	if err != nil {
+		return err
+	}
+	if _, err := wl.Catalog.Execute(ctx, tx); err != nil {
+		return taskRefusal(err, name, "")
+	}
+	wl.Catalog.Refresh()
+	return nil
+}
+
+// taskRefusal says in the interface's words why a transaction on tasks was aborted.
+func taskRefusal(err error, name, group string) error {
+	var p *router.Problem
+	if !errors.As(err, &p) {
+		return err
+	}
+	problem := func(code, format string, args ...any) error {
+		return &router.Problem{Code: code, Group: group, Detail: fmt.Sprintf(format, args...)}
+	}
+	switch p.Code {
+	case catalog.AbortNoGroup:
+		return problem("unknown_group", "there is no group %q", group)
+	case catalog.AbortNoTask:
+		return problem("not_found", "there is no task %q", name)
+	case catalog.AbortOtherVersion:
+		return problem("changed", "the task %s is not as If-Match or If-None-Match wants it: read it again", name)
+	case catalog.AbortOtherGroup:
+		return problem("already_exists", "%s is a task of the group %s: names are unique in the cluster; choose another, or delete that one first", name, p.Detail)
+	case catalog.AbortManyTasks:
+		return problem("invalid", "the group has %d tasks already, and can have no more", maxGroupTasks)
+	}
+	return err
+}

@@ -1,0 +1,2 @@
+// Package workload runs the tasks that this node holds.
+package workload

@@ -1,0 +1,199 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/policy"
+	"lockstep/router"
+	"lockstep/router/jobs"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/placer"
+	"lockstep/router/node/remote"
+	"lockstep/txlog"
+)
+
+// startJobs makes what runs verify and backup on this node. It holds nothing yet.
+func (wl *Runner) startJobs() {
+	wl.jobs = jobs.New(jobs.Config{Node: wl.Self.Config.Name, Do: wl.doJob, Record: wl.Catalog.RecordRun, Next: policy.NextRun, Now: wl.Self.Clock.Now, Log: wl.Self.Log})
+}
+
+// heldJobs are the tasks of that kind that this node holds.
+func (wl *Runner) heldJobs() []jobs.Assignment {
+	cat := wl.Catalog.Current()
+	var out []jobs.Assignment
+	for _, g := range cat.Groups {
+		c := wl.Replicas.Get(g.Name)
+		if c == nil {
+			continue
+		}
+		for _, t := range c.State.Tasks().List {
+			if t.Holder != uint64(wl.Self.ID) || t.Name != policy.TaskVerify && t.Name != policy.TaskBackup {
+				continue
+			}
+			a := jobs.Assignment{Key: jobs.Key{Group: g.Name, Task: t.Name}, Epoch: t.Epoch, Since: time.UnixMilli(t.SinceMillis)}
+			if a.Schedule = wl.scheduleOf(g, t.Name); a.Schedule != "" {
+				runs, err := wl.Catalog.Runs(g.Name, t.Name)
+				if err != nil {
+					a.Schedule = "" // without its history it might run twice; what runs goes on
+				} else {
+					a.Last = jobs.Last(runs, wl.jobs.Running())
+				}
+			}
+			out = append(out, a)
+		}
+	}
+	return out
+}
+
+// scheduleOf is when the policies have a group's task run; empty: on request only.
+func (wl *Runner) scheduleOf(g catalog.Group, task string) string {
+	d := wl.Placer.PolicySet().Deciding(&policy.Input{Now: wl.Self.Clock.Now(), Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: task}})
+	return d.Schedule
+}
+
+// doJob does one run of a job.
+func (wl *Runner) doJob(ctx context.Context, run jobs.Run, far func(string)) (any, error) {
+	ctx, cancel := context.WithTimeout(ctx, jobTime)
+	defer cancel()
+	if run.Task == policy.TaskBackup {
+		return wl.Backup.Run(ctx, run, far)
+	}
+	return wl.doVerify(ctx, run, far)
+}
+
+// doVerify compares the copies of a group at one revision.
+func (wl *Runner) doVerify(ctx context.Context, run jobs.Run, far func(string)) (any, error) {
+	far(fmt.Sprintf("comparing %d copies", len(wl.Catalog.Current().DataReplicas(run.Group))))
+	ctx, cancel := context.WithTimeout(ctx, verifyJobTime)
+	defer cancel()
+	report, err := wl.Verifier.Verify(ctx, run.Group)
+	if err != nil {
+		return nil, err
+	}
+	if report.Equal {
+		return report, nil
+	}
+	var wrong []string
+	for _, p := range report.Partitions {
+		if p.Error != "" {
+			wrong = append(wrong, p.Node+": "+p.Error)
+		}
+	}
+	if len(wrong) > 0 {
+		return report, fmt.Errorf("not every copy could be looked at: %s", strings.Join(wrong, "; "))
+	}
+	return report, fmt.Errorf("the copies differ at revision %d", report.Revision)
+}
+
+// RunTask runs verify or backup now, and waits for its end as far as the context
+// allows.
+func (wl *Runner) RunTask(ctx context.Context, group, name string, wait bool) (router.TaskRun, error) {
+	run, err := wl.beginRun(ctx, group, name)
+	if err != nil || !wait {
+		return run, err
+	}
+	sys := wl.Replicas.System()
+	for {
+		revision := sys.State.Position().Revision
+		runs, err := wl.Catalog.Runs(group, name)
+		if err != nil {
+			return run, err
+		}
+		for _, r := range runs {
+			if r.ID == run.ID && r.Status != jobs.Running {
+				return r, nil
+			}
+		}
+		if sys.State.WaitRevision(ctx, revision+1) != nil {
+			return run, nil // it goes on
+		}
+	}
+}
+
+// beginRun has the holder begin, or where there is none a node that can: one that is
+// not the primary, if possible.
+func (wl *Runner) beginRun(ctx context.Context, group, name string) (router.TaskRun, error) {
+	s, err := wl.Task(ctx, group, name, nil)
+	if err != nil {
+		return router.TaskRun{}, err
+	}
+	cat := wl.Catalog.Current()
+	// Just after a handover the new primary still holds the task, although it is about to move.
+	if in, err := wl.Placer.TaskInput(group, name); err == nil && !slices.ContainsFunc(s.Runs, func(r jobs.Run) bool { return r.Status == jobs.Running }) {
+		if leader := placer.PresentPrimary(&in); len(leader) > 0 && leader[0].Node == s.Holder {
+			s.Holder = wl.Placer.PolicySet().Decide(&in).Choice()
+		}
+	}
+	var order []txlog.NodeID
+	if row, ok := cat.NodeNamed(s.Holder); ok {
+		order = append(order, row.ID)
+	}
+	primary, _ := cat.NodeNamed(wl.Monitor.PrimaryOf(cat, group))
+	copies := cat.DataReplicas(group)
+	slices.SortStableFunc(copies, func(a, b catalog.Replica) int {
+		return cmp.Compare(b2i(a.Node == primary.ID), b2i(b.Node == primary.ID))
+	})
+	for _, p := range copies {
+		if !slices.Contains(order, p.Node) {
+			order = append(order, p.Node)
+		}
+	}
+	var last error = &router.Problem{Code: "no_primary", Group: group, Detail: "no node with a copy of the group is known"}
+	for _, id := range order {
+		var run router.TaskRun
+		if id == wl.Self.ID {
+			run, err = wl.beginHere(ctx, group, name)
+		} else {
+			err = wl.Remote.AskNode(ctx, id, remote.Question{Op: "run", Group: group, Task: name}, &run)
+		}
+		if err == nil || ctx.Err() != nil {
+			return run, err
+		}
+		var p *router.Problem
+		if !errors.As(err, &p) {
+			err = &router.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the node %s does not answer: %v", cat.NodeName(id), err)}
+		}
+		last = err
+	}
+	return router.TaskRun{}, last
+}
+
+func b2i(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// beginHere begins a run on this node.
+func (wl *Runner) beginHere(ctx context.Context, group, name string) (router.TaskRun, error) {
+	if name == policy.TaskBackup && !wl.Backup.Configured() {
+		return router.TaskRun{}, wl.Backup.NotConfiguredError()
+	}
+	if wl.Replicas.Get(group) == nil {
+		return router.TaskRun{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group that is open"}
+	}
+	return wl.jobs.Start(ctx, jobs.Key{Group: group, Task: name}, jobs.ByRequest)
+}
+
+// runsWithProgress returns a job's recorded runs, with the progress of those on this node.
+func (wl *Runner) runsWithProgress(group, task string) ([]jobs.Run, error) {
+	out, err := wl.Catalog.Runs(group, task)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range wl.jobs.Running() {
+		for i := range out {
+			if out[i].ID == r.ID && r.ID != 0 && out[i].Status == jobs.Running {
+				out[i].Detail = r.Detail
+			}
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,106 @@
+package workload
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/engine/outcome"
+	"lockstep/policy"
+	"lockstep/router"
+	"lockstep/router/jobs"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/process"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/router/tasks"
+	"lockstep/txlog"
+)
+
+// Runner runs the tasks that this node holds and answers requests about tasks.
+type Runner struct {
+	Deps
+
+	runner  *tasks.Runner // commands and webhooks
+	jobs    *jobs.Runner  // backups and verifications
+	recheck chan struct{} // wakes Run
+}
+
+// New returns a runner without tasks. The caller closes it.
+func New(d Deps) *Runner {
+	wl := &Runner{Deps: d, recheck: make(chan struct{}, 1)}
+	wl.startRunner()
+	wl.startJobs()
+	return wl
+}
+
+// Close ends everything at once. Stop does so in good order.
+func (wl *Runner) Close() {
+	wl.jobs.Stop()
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	wl.runner.Stop(ended)
+}
+
+// Collector returns the metrics of backups and verifications.
+func (wl *Runner) Collector() prometheus.Collector { return newJobMetrics(wl) }
+
+// Deps has the other parts that this package uses.
+type Deps struct {
+	Self     *process.Process
+	Catalog  Catalog
+	Replicas Replicas
+	Monitor  Monitor
+	Remote   Remote
+	Verifier Verifier
+	Placer   Placer
+	Backup   Backup
+}
+
+// Catalog is implemented by catalog.Store.
+type Catalog interface {
+	CatchUp(ctx context.Context) error
+	Current() *catalog.Catalog
+	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
+	RecordRun(ctx context.Context, r *jobs.Run) error
+	Refresh()
+	Runs(group, task string) ([]jobs.Run, error)
+	WaitRevision(ctx context.Context, revision uint64)
+}
+
+// Replicas is implemented by replica.Set.
+type Replicas interface {
+	All() []*replica.Replica
+	Get(name string) *replica.Replica
+	System() *replica.Replica
+}
+
+// Monitor is implemented by monitor.Monitor.
+type Monitor interface {
+	Broadcast(ctx context.Context)
+	PrimaryOf(cat *catalog.Catalog, group string) string
+}
+
+// Remote is implemented by remote.Caller.
+type Remote interface {
+	AskGroup(ctx context.Context, group string, q remote.Question, into any) error
+	AskNode(ctx context.Context, at txlog.NodeID, q remote.Question, into any) error
+}
+
+// Verifier is implemented by verify.Verifier.
+type Verifier interface {
+	Verify(ctx context.Context, group string) (router.VerifyReport, error)
+}
+
+// Placer is implemented by placer.Placer.
+type Placer interface {
+	PolicySet() *policy.Set
+	TaskInput(group, task string) (policy.Input, error)
+}
+
+// Backup is implemented by backup.Manager.
+type Backup interface {
+	Configured() bool
+	NotConfiguredError() error
+	Run(ctx context.Context, run jobs.Run, far func(string)) (any, error)
+}

@@ -1,0 +1,309 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/engine/entry"
+	"lockstep/engine/partition"
+	"lockstep/policy"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/router/node/timing"
+	"lockstep/router/tasks"
+	"lockstep/txlog"
+)
+
+// TaskGroup finds the group of an application's task.
+func (wl *Runner) TaskGroup(name string) (string, bool) {
+	t, ok := wl.Catalog.Current().Task(name)
+	return t.Group, ok
+}
+
+// Task tells of a task, from this node's copy of its group or another's.
+func (wl *Runner) Task(ctx context.Context, group, name string, after *uint64) (router.TaskStatus, error) {
+	var s router.TaskStatus
+	if c := wl.Replicas.Get(group); c != nil {
+		var err error
+		if s, err = wl.ownTask(ctx, c, name, after); err != nil {
+			return s, err
+		}
+	} else if err := wl.Remote.AskGroup(ctx, group, remote.Question{Op: "task", Group: group, Task: name, After: after}, &s); err != nil {
+		return s, err
+	}
+	wl.addRuns(&s)
+	list := []router.TaskStatus{s}
+	wl.addExecutions(ctx, list)
+	return list[0], nil
+}
+
+// addRuns adds the runs of verify and backup, and their schedule.
+func (wl *Runner) addRuns(s *router.TaskStatus) {
+	g, ok := wl.Catalog.Current().Group(s.Group)
+	if !ok || s.Task != policy.TaskVerify && s.Task != policy.TaskBackup {
+		return
+	}
+	s.Schedule = wl.scheduleOf(g, s.Task)
+	if runs, err := wl.runsWithProgress(s.Group, s.Task); err == nil {
+		s.Runs = runs
+		if len(runs) >= timing.RunsKept {
+			s.Truncated = append(s.Truncated, "runs")
+		}
+	}
+}
+
+// AllTasks tells of the tasks of a group, or of all.
+func (wl *Runner) AllTasks(ctx context.Context, group string) ([]router.TaskStatus, error) {
+	var out []router.TaskStatus
+	for _, g := range wl.Catalog.Current().Groups {
+		if group != "" && g.Name != group {
+			continue
+		}
+		var list []router.TaskStatus
+		if c := wl.Replicas.Get(g.Name); c != nil {
+			list = wl.ownTasks(ctx, c)
+		} else if err := wl.Remote.AskGroup(ctx, g.Name, remote.Question{Op: "list", Group: g.Name}, &list); err != nil {
+			return nil, err
+		}
+		out = append(out, list...)
+	}
+	wl.addExecutions(ctx, out)
+	return out, nil
+}
+
+// ownTasks are all tasks of a group: those that were ever assigned and may still be,
+// and those that are defined.
+func (wl *Runner) ownTasks(ctx context.Context, c *replica.Replica) []router.TaskStatus {
+	stale := !wl.freshen(ctx, c)
+	cat, now := wl.Catalog.Current(), c.State.Tasks()
+	var names []string
+	for _, t := range now.List {
+		if name := tasks.SlotOf(t.Name); tasks.BuiltIn(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	for _, t := range cat.Tasks {
+		if t.Group == c.Group {
+			names = append(names, t.Name)
+		}
+	}
+	var out []router.TaskStatus
+	for _, name := range slices.Compact(names) {
+		s := taskStatus(cat, c.Group, name, now)
+		s.Stale = stale
+		wl.addWhyNobody(&s)
+		out = append(out, s)
+	}
+	return out
+}
+
+// ownTask tells of a task from this node's copy, and may wait for an assignment.
+func (wl *Runner) ownTask(ctx context.Context, c *replica.Replica, name string, after *uint64) (router.TaskStatus, error) {
+	stale := !wl.freshen(ctx, c)
+	if now := c.State.Tasks(); after != nil && *after > now.Epoch && !stale {
+		// An epoch of a group that was deleted and made again: what comes next is news.
+		last := lastEpoch(now, name)
+		after = &last
+	}
+	for {
+		now := c.State.Tasks()
+		s := taskStatus(wl.Catalog.Current(), c.Group, name, now)
+		s.Stale = stale
+		wl.addWhyNobody(&s)
+		if after == nil || lastEpoch(now, name) > *after {
+			return s, nil
+		}
+		select {
+		case <-now.Changed:
+		case <-ctx.Done():
+			return s, nil
+		case <-c.State.Closed():
+			return s, &router.Problem{Code: "starting", Group: c.Group, Detail: "this node's copy of the group was closed"}
+		}
+	}
+}
+
+// addWhyNobody says why nobody holds a task that no node may hold, by what this node
+// has heard of the others.
+func (wl *Runner) addWhyNobody(s *router.TaskStatus) {
+	if s.Status == "assigned" || s.Kind == policy.TaskPrimary || s.Kind == policy.TaskReader {
+		return
+	}
+	in, err := wl.Placer.TaskInput(s.Group, s.Task)
+	if err != nil {
+		return
+	}
+	if d := wl.Placer.PolicySet().Decide(&in); d.Choice() == "" {
+		s.Why = d.Reason()
+	}
+}
+
+// freshen brings a copy to what was acknowledged before the call, false where that
+// takes too long.
+func (wl *Runner) freshen(ctx context.Context, c *replica.Replica) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)
+	defer cancel()
+	return c.CatchUp(ctx) == nil
+}
+
+// places are the places of a task in a log, the first one first.
+func places(now partition.Tasks, name string) []engine.Task {
+	var out []engine.Task
+	for _, t := range now.List {
+		if tasks.SlotOf(t.Name) == name {
+			out = append(out, t)
+		}
+	}
+	number := func(t engine.Task) int {
+		_, text, _ := strings.Cut(t.Name, "#")
+		i, _ := strconv.Atoi(text)
+		return i
+	}
+	slices.SortFunc(out, func(a, b engine.Task) int { return cmp.Compare(number(a), number(b)) })
+	return out
+}
+
+func lastEpoch(now partition.Tasks, name string) (last uint64) {
+	for _, t := range places(now, name) {
+		last = max(last, t.Epoch)
+	}
+	return last
+}
+
+// taskStatus is a task as a log and the catalog have it.
+func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) router.TaskStatus {
+	s := router.TaskStatus{Task: name, Group: group, Kind: "application", Status: "unassigned", History: []router.TaskAssignment{}}
+	if tasks.BuiltIn(name) {
+		s.Kind = name
+	}
+	if row, ok := cat.Task(name); ok && row.Group == group {
+		s.Version, s.Definition = row.Version, row.Definition
+	}
+	at := places(now, name)
+	for i, t := range at {
+		slot := ""
+		if i > 0 {
+			slot = t.Name
+		}
+		for _, a := range append(slices.Clone(t.History), t.Assignment) {
+			s.History = append(s.History, assignmentOf(cat, slot, a))
+		}
+		if len(t.History)+1 >= engine.AssignmentsKept && len(s.Truncated) == 0 {
+			s.Truncated = []string{"history"}
+		}
+		present := assignmentOf(cat, "", t.Assignment)
+		if t.Holder != 0 {
+			s.Status = "assigned"
+		}
+		if len(at) > 1 {
+			s.Holders = append(s.Holders, router.TaskHolder{Slot: t.Name, Holder: present.Holder, TaskAssignment: present})
+		}
+		if i == 0 || s.Holder == "" && t.Holder != 0 {
+			s.Holder, s.Epoch, s.Since, s.Reason, s.Why = present.Holder, present.Epoch, present.Since, present.Reason, present.Why
+		}
+	}
+	slices.SortStableFunc(s.History, func(a, b router.TaskAssignment) int { return cmp.Compare(a.Epoch, b.Epoch) })
+	return s
+}
+
+func assignmentOf(cat *catalog.Catalog, slot string, a engine.Assignment) router.TaskAssignment {
+	out := router.TaskAssignment{Slot: slot, Epoch: a.Epoch, Since: time.UnixMilli(a.SinceMillis).UTC(), Reason: a.Reason.String(), Why: a.Text}
+	if a.Holder != 0 {
+		out.Holder = cat.NodeName(txlog.NodeID(a.Holder))
+	}
+	return out
+}
+
+// ReleaseTask gives a task back.
+func (wl *Runner) ReleaseTask(ctx context.Context, group, name string, epoch uint64) (router.TaskStatus, error) {
+	c := wl.Replicas.Get(group)
+	if c == nil {
+		var s router.TaskStatus
+		err := wl.Remote.AskGroup(ctx, group, remote.Question{Op: "release", Group: group, Task: name, After: &epoch}, &s)
+		return s, err
+	}
+	for {
+		if !wl.freshen(ctx, c) {
+			return router.TaskStatus{}, &router.Problem{Code: "no_quorum", Group: group, Detail: "no majority of the group answers"}
+		}
+		now := c.State.Tasks()
+		slot, done, err := heldUnder(now, group, name, epoch)
+		if err != nil || done {
+			return taskStatus(wl.Catalog.Current(), group, name, now), err
+		}
+		committed, err := c.Assign(ctx, now.Epoch, entry.Assign{Task: slot, Reason: entry.ReasonNormal, Text: "given back by its holder"})
+		if err != nil {
+			return router.TaskStatus{}, err
+		}
+		if committed {
+			return wl.ownTask(ctx, c, name, nil)
+		}
+	}
+}
+
+// heldUnder finds the place of a task that is held under an epoch. done: it was
+// given back already.
+func heldUnder(now partition.Tasks, group, name string, epoch uint64) (slot string, done bool, err error) {
+	held := []string{}
+	for _, t := range places(now, name) {
+		if t.Epoch == epoch && t.Holder != 0 {
+			return t.Name, false, nil
+		}
+		all := append(slices.Clone(t.History), t.Assignment)
+		for i, a := range all[:len(all)-1] {
+			if a.Epoch == epoch && a.Holder != 0 && all[i+1].Holder == 0 {
+				return "", true, nil
+			}
+		}
+		if t.Holder != 0 {
+			held = append(held, strconv.FormatUint(t.Epoch, 10))
+		}
+	}
+	detail := "nobody holds it"
+	if len(held) > 0 {
+		detail = "it is held under epoch " + strings.Join(held, ", ")
+	}
+	return "", false, &router.Problem{Code: "fenced", Group: group, Detail: fmt.Sprintf("the task %s is not held under epoch %d: %s", name, epoch, detail)}
+}
+
+// TaskLogs gives the last output of a task's command at its holder.
+func (wl *Runner) TaskLogs(ctx context.Context, group, name string) (router.TaskLogs, error) {
+	s, err := wl.Task(ctx, group, tasks.SlotOf(name), nil)
+	if err != nil {
+		return router.TaskLogs{}, err
+	}
+	slot := name
+	if slot == s.Task {
+		slot = "" // as the history calls the first place
+	}
+	holder := ""
+	for i := len(s.History) - 1; i >= 0 && holder == ""; i-- {
+		if s.History[i].Slot == slot {
+			holder = s.History[i].Holder // the last one
+		}
+	}
+	row, ok := wl.Catalog.Current().NodeNamed(holder)
+	if !ok {
+		return router.TaskLogs{}, &router.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("no node has held the task %s yet", name)}
+	}
+	logs := router.TaskLogs{Task: name, Group: group, Node: holder}
+	q := remote.Question{Op: "logs", Group: group, Task: name}
+	if row.ID == wl.Self.ID {
+		logs.Lines = wl.runner.Output(tasks.Key{Group: group, Task: name})
+	} else if err := wl.Remote.AskNode(ctx, row.ID, q, &logs.Lines); err != nil {
+		return logs, &router.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the node %s, which held the task last, does not answer: %v", holder, err)}
+	}
+	if logs.Lines == nil {
+		logs.Lines = []tasks.Line{}
+	}
+	return logs, nil
+}
