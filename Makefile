@@ -5,8 +5,8 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
-# Packages that no pattern finds, for they stand under testdata.
-EXAMPLES := ./testdata/bank ./testdata/call ./testdata/chaos ./testdata/described ./testdata/jobs ./testdata/ports ./testdata/ratelimit ./testdata/reservations ./testdata/shop
+# The examples stay next to their data, and ./... skips testdata.
+EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 
 .PHONY: build test race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring dist bench bench-workloads bench-parts bench-diff bench-check dev fmt
 
@@ -17,7 +17,7 @@ build:
 # The time is for each package, and only ends one that hangs: on a busy machine they take far
 # longer than the ten minutes of all of them on a quiet one.
 test:
-	go test -timeout 45m ./...
+	go test -timeout 45m ./... $(EXAMPLES)
 
 # The same with the race detector: some five times slower, the golden logs some twenty.
 race:

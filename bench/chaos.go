@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"lockstep/testdata/chaos"
+	"lockstep/bench/chaos"
 )
 
 // ChaosConfig configures a run of transfers during which processes are killed and restarted.

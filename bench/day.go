@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/bench/chaos"
 	"lockstep/bench/report"
 	"lockstep/router/client"
-	"lockstep/testdata/chaos"
 )
 
 // DayConfig configures a run of typical operations and failures, while clients work all the time.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/bench/chaos"
 	"lockstep/router/client"
-	"lockstep/testdata/chaos"
 )
 
 // dayEvent is an operation or a failure. do returns when it is done, with a description.

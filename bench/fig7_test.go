@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/bench/chaos"
 	"lockstep/router/client"
-	"lockstep/testdata/chaos"
 )
 
 // This is FIG. 7 of the patent, with four real processes under load. The primary fails, and another

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/bench/chaos"
 	"lockstep/bench/report"
 	"lockstep/bench/wire"
 	"lockstep/router/client"
-	"lockstep/testdata/chaos"
 )
 
 // NetworkConfig configures a run of network faults under load.

@@ -19,7 +19,7 @@ type cellForm struct {
 	write, swap string
 }
 
-// chaosCells are the registers of testdata/chaos, which has procedures for them.
+// chaosCells are the registers of bench/chaos, which has procedures for them.
 func chaosCells() cellForm {
 	return cellForm{table: "cells", write: `"procedure":"write"`, swap: `"procedure":"swap"`}
 }

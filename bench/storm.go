@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"lockstep/bench/chaos"
 	"lockstep/bench/report"
 	"lockstep/bench/tamper"
 	"lockstep/bench/wire"
-	"lockstep/testdata/chaos"
 )
 
 // StormConfig configures a run that injects faults of all kinds, alone and together, under load.

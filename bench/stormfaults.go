@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"time"
 
+	"lockstep/bench/chaos"
 	"lockstep/bench/wire"
 	"lockstep/router/client"
-	"lockstep/testdata/chaos"
 )
 
 // realm is what a fault affects. Only faults of processes affect several nodes at a time.

@@ -20,7 +20,7 @@ type trial struct {
 }
 
 // newTrial creates the accounts and the registers. The group must have the schema of
-// testdata/chaos.
+// bench/chaos.
 func newTrial(ctx context.Context, c *Cluster, connections, accounts int, seed uint64, progress func(string)) (*trial, error) {
 	load := newTransfers(seed, accounts)
 	s, err := c.workers(c.Group, connections+loadConnections+historyClients)

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"lockstep/router/callers"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // Clients that send their heads a byte at a time, and never end them, are let go after the

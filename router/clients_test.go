@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 func bankServer(t *testing.T, change ...func(*Config)) string {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 func TestTooManyConnectionsGetAProblem(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"lockstep/policy"
 	"lockstep/router/jobs"
 	"lockstep/router/tasks"
-	"lockstep/testdata/described"
+	"lockstep/router/testkit/described"
 )
 
 func description(t *testing.T) *described.Checker {

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 // The handbook's configurations run in the real programs. Two of their three nodes are down.

@@ -14,7 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/router/spread"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 const alicesRow = "/v1/groups/bank/tables/accounts/rows?key=alice"

@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // scriptedSource is a primary that answers rounds when the test says so.

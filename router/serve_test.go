@@ -15,7 +15,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/router/order"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/valyala/fasthttp"

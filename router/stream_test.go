@@ -16,7 +16,7 @@ import (
 
 	"lockstep/engine/outcome"
 	"lockstep/router/order"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // lateOrder answers transactions on a goroutine of its own, in batches, as a

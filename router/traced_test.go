@@ -10,7 +10,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
 	"lockstep/router/order"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // "from traceparent through router, wait for the log, execution and answer": also where

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockstep/router/callers"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // held is a node whose only caller, till, is held to limits: what is returned asks as it.

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"lockstep/testdata/ports"
+	"lockstep/txlog/testkit/ports"
 )
 
 var crashPoints = flag.Int("crash.points", 0, "number of consecutive steps at which each process dies in turn; 0: a few random ones")

@@ -17,9 +17,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/entry"
-	"lockstep/testdata/ports"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
+	"lockstep/txlog/testkit/ports"
 	"lockstep/txlog/txlogtest"
 )
 

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"lockstep/bench"
-	"lockstep/testdata/ports"
+	"lockstep/txlog/testkit/ports"
 )
 
 // Usage errors are told apart from runs that fail, and nothing starts.

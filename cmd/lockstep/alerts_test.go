@@ -15,8 +15,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"lockstep/testdata/bank"
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 const monitoring = "../../testdata/monitoring/"

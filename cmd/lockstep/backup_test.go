@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"lockstep/testdata/s3store"
+	"lockstep/router/testkit/s3store"
 )
 
 // s3 serves a store; what held gives is waited for before a part is taken. It closes each

@@ -18,8 +18,8 @@ import (
 
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/router/client"
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 // These tests run the program as a user does: real processes, real ports, real

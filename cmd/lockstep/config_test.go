@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 // configuredBy reads a node's file that has these lines from line 3 on.

@@ -12,7 +12,7 @@ import (
 
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/policy"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // These parts of TestTheConsoleInABrowser check that the console stays correct when something fails.

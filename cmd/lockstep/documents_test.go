@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/documents"
-	"lockstep/testdata/ports"
+	"lockstep/cmd/lockstep/documents"
+	"lockstep/txlog/testkit/ports"
 )
 
 var rewriteDocuments = flag.Bool("rewrite.documents", false, "write what came into the documents where it differs from what they show")

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"lockstep/testdata/ports"
+	"lockstep/txlog/testkit/ports"
 )
 
 // serveNode gives the command line of a node that is a cluster of its own.

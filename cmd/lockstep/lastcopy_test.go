@@ -18,8 +18,8 @@ import (
 
 	"lockstep/router/client"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.uber.org/goleak"
 
-	"lockstep/testdata/ports"
+	"lockstep/txlog/testkit/ports"
 )
 
 // TestMain puts the program itself on the tests' PATH.

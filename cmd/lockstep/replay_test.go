@@ -14,7 +14,7 @@ import (
 
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/engine/recording"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 const ledgerSchema = `

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // The issue: "restore … point in time … group fork … backup verify … Killed halfway it

@@ -12,9 +12,9 @@ import (
 
 	"lockstep/router/client"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
 	"lockstep/txlog/cert"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 // secureCluster is three processes that know each other by certificates in a folder.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // picky fails on every node but n3.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"lockstep/router/client"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // writesSchema has a row for each write of a task's holder.

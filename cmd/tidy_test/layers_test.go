@@ -86,11 +86,11 @@ var layers = []string{
 	"engine/value",
 	"engine/store",
 	"txlog/outfile",
-	"testdata/s3store",
+	"router/testkit/...",
 	"testdata/...",
-	"testdata/documents",
+	"cmd/lockstep/documents",
 	"testdata/call",
-	"testdata/ports",
+	"txlog/testkit/...",
 }
 
 // forbidden lists imports that the layers would allow, but that would make packages depend on each
@@ -114,7 +114,7 @@ var forbidden = map[string][]string{
 const exempt = "router/node/..."
 
 // shared lists small utility packages that every package may import.
-var shared = []string{"txlog/outfile"}
+var shared = []string{"txlog/outfile", "txlog/testkit/..."}
 
 // importers lists the packages that may import a library, so that it can be replaced or upgraded in
 // one place.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/s3store"
+	"lockstep/router/testkit/s3store"
 )
 
 // served is a bucket of a server in this process.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"lockstep/router/client"
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 // node is a server whose answers the test determines.

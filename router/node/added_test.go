@@ -7,7 +7,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // A copy is in place when its primary says that it votes. Where the group has no

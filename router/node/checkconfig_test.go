@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"lockstep/router/node"
-	"lockstep/testdata/ports"
+	"lockstep/txlog/testkit/ports"
 )
 
 // An address in use is a mistake, unless it may be this node that uses it.

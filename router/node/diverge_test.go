@@ -21,7 +21,7 @@ import (
 	"lockstep/router/node"
 	"lockstep/router/node/datadir"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // checked is a cluster of three that compares its copies often.

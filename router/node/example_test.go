@@ -11,7 +11,7 @@ import (
 	"lockstep/router/client"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/ports"
+	"lockstep/txlog/testkit/ports"
 )
 
 // serveBank starts a cluster of one node with the bank, for an example.

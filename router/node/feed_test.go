@@ -9,7 +9,7 @@ import (
 
 	"lockstep/router"
 	"lockstep/router/node"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // A node that gets a copy of a group answers as it did before, through others, until

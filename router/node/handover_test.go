@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"lockstep/router"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // tellers make transfers of 1 from a to b, each at one node, one after the other,

@@ -9,7 +9,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // "The language version is recorded with the schema and switched through the

@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"lockstep/testdata/bank"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 const monitoring = "../../testdata/monitoring/"

@@ -18,7 +18,7 @@ import (
 	"lockstep/router/node/datadir"
 	"lockstep/router/order"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/ports"
+	"lockstep/txlog/testkit/ports"
 )
 
 // member is a node of a test's cluster, in this process.

@@ -13,7 +13,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/node"
 	"lockstep/router/node/monitor"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 func (m *member) node(name string) router.NodeDetail {

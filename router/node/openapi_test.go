@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"lockstep/router"
+	"lockstep/router/testkit/described"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/described"
 )
 
 // "GET /openapi.yaml: the API's description" (interface.md): what real nodes answer is as

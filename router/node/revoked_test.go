@@ -17,8 +17,8 @@ import (
 	"lockstep/router/node"
 	"lockstep/router/node/config"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/wait"
 	"lockstep/txlog/cert"
+	"lockstep/txlog/testkit/wait"
 )
 
 // authority is a cluster's, with the files that it has signed and its list of those that

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"lockstep/router"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 func (m *member) status() (s router.ClusterStatus) {

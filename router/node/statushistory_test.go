@@ -8,7 +8,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/policy/history"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // "policy back-testing: run a new policy over the recorded history of status and

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"lockstep/router/node"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // running.md: "they begin the cluster together … So a node that has lost its data begins no second cluster,

@@ -12,7 +12,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // A rolling upgrade: a node whose program is older than what is written may meet a row

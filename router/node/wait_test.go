@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // patience bounds what should come within a second or two.

@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 // TestMain lets the test's own program be a keeper, a command of a task, and a

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/wait"
 )
 
 func runnerOf(t *testing.T, cfg Config) *Runner {

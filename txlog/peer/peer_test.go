@@ -13,8 +13,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 const echo byte = 'e'

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/wait"
 	"lockstep/txlog/cert"
+	"lockstep/txlog/testkit/wait"
 )
 
 // authority creates certificates for tests, each in its own files.

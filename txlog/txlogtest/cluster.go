@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/testdata/ports"
-	"lockstep/testdata/wait"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
+	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 // Shard is the id of the group that a Cluster runs.

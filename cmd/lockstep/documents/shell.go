@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"lockstep/testdata/ports"
+	"lockstep/txlog/testkit/ports"
 )
 
 // Limits of a session.

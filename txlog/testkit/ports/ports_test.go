@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"lockstep/testdata/ports"
+	"lockstep/txlog/testkit/ports"
 )
 
 // A port that is in use is passed over, and one that was given comes again late.
