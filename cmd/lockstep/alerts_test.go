@@ -21,7 +21,7 @@ import (
 
 const monitoring = "../../testdata/monitoring/"
 
-// seen are the alerts that TestAlertsFire brings about, by what is done for them.
+// seen lists the alerts that TestAlertsFire triggers, by cause.
 var seen = struct{ mistakes, nodeLost, majorityLost, allLost []string }{
 	mistakes: []string{"LockstepCertificateEnds", "LockstepGroupDiskFull", "LockstepJobFailed", "LockstepManyElections",
 		"LockstepPolicyFails", "LockstepTaskFailing", "LockstepTaskVacant"},
@@ -30,8 +30,8 @@ var seen = struct{ mistakes, nodeLost, majorityLost, allLost []string }{
 	allLost:      []string{"LockstepAllNodesDown"},
 }
 
-// A rule that nobody has seen fire is a hope. Those that take a broken disk, a wrong clock or
-// days are tried with made-up figures (make monitoring).
+// Every alert must fire in some test. Those that need a broken disk, a wrong clock or days of
+// time are tested with synthetic data (make monitoring).
 func TestEachAlertWasSeenToFire(t *testing.T) {
 	var tests struct {
 		Tests []struct {
@@ -62,19 +62,19 @@ func TestEachAlertWasSeenToFire(t *testing.T) {
 	}
 	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(string(rules), -1) {
 		if !slices.Contains(fired, m[1]) {
-			t.Errorf("no test has %s fire", m[1])
+			t.Errorf("no test triggers %s", m[1])
 		}
 	}
 }
 
-// watcher is a Prometheus with the alert rules, which wait for nothing.
+// watcher is a Prometheus that runs the alert rules without their delays.
 type watcher struct {
 	t       *testing.T
 	address string
-	log     said
+	log     outputBuffer
 }
 
-// watch starts a Prometheus that asks the nodes as one with the role metrics does.
+// watch starts a Prometheus that scrapes the nodes with the role metrics.
 func (c *secureCluster) watch(token string) *watcher {
 	c.t.Helper()
 	w := &watcher{t: c.t}
@@ -118,7 +118,7 @@ scrape_configs:
 	return w
 }
 
-// firing are the alerts that fire now.
+// firing returns the active alerts.
 func (w *watcher) firing() (names []string, err error) {
 	answer, err := http.Get("http://" + w.address + "/api/v1/alerts")
 	if err != nil {
@@ -143,7 +143,7 @@ func (w *watcher) firing() (names []string, err error) {
 	return slices.Compact(names), err
 }
 
-// fires waits until all these alerts do, and does something before each look.
+// fires waits until all named alerts fire. It calls before ahead of each check.
 func (w *watcher) fires(names []string, before func()) {
 	w.t.Helper()
 	wait.Until(w.t, "alerts "+strings.Join(names, ", "), func() (string, bool) {
@@ -159,7 +159,7 @@ func TestAlertsFire(t *testing.T) {
 		t.Log("NOT TESTED: alerts need Prometheus, and there is none on this machine (apt-get install prometheus)")
 		return
 	}
-	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*running{}, http: map[string]string{}, raft: map[string]string{}}
+	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
 	for name, text := range map[string]string{
 		"schema.yaml": bank.Schema,
 		"fails.yaml":  `{policy: fails, task: broken, prefer: [{expr: "int(node.name) > 0", weight: 1}]}`,
@@ -174,7 +174,7 @@ func TestAlertsFire(t *testing.T) {
 	must(t, "cert", "client", "admin", "--dir", c.dir)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		must(t, "cert", "node", name, "--dir", c.dir, "--days", "2")
-		// Backups fail, for their folder is below a file; and n3 takes its disk to be full.
+		// Backups fail because their folder is below a file, and n3 considers its disk full.
 		with := append(c.trust(name), "--backup-dir", c.file("ca.crt")+"/backups", "--tasks-commands", "/bin/false")
 		if name == "n3" {
 			with = append(with, "--disk-reserve", fmt.Sprint(uint64(1)<<60))
@@ -209,7 +209,7 @@ func TestAlertsFire(t *testing.T) {
 		t.Errorf("a backup below a file ends with %d: %s", code, errs)
 	}
 	turn := 0
-	w.fires(seen.mistakes, func() { // Prometheus sees one election from one look to the next
+	w.fires(seen.mistakes, func() { // Prometheus sees at most one election per scrape
 		turn++
 		do("group", "handover", "bank", "--to", []string{"n1", "n2"}[turn%2])
 	})

@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// answers runs a command line against a node that answers as f does, and gives its exit
-// code and what it wrote on standard error.
+// answers runs a command against the handler f and returns its exit code and standard error.
 func answers(t *testing.T, f http.HandlerFunc, args ...string) (code int, errs string) {
 	t.Helper()
 	s := httptest.NewServer(f)
@@ -32,7 +31,7 @@ func refusal(w http.ResponseWriter, status int, code, detail string) {
 	fmt.Fprintf(w, `{"status": %d, "code": %q, "outcome": %q, "retryable": %t, "detail": %q}`, status, code, outcome, status == 504, detail)
 }
 
-// untilDeadline takes as long as the request allows, and no longer than its client.
+// untilDeadline blocks until the request's deadline, or until the client leaves.
 func untilDeadline(r *http.Request) {
 	seconds, _ := strconv.ParseFloat(r.Header.Get("Request-Timeout"), 64)
 	select {
@@ -41,9 +40,9 @@ func untilDeadline(r *http.Request) {
 	}
 }
 
-// Where something does not come to its end in time, the command says what the node said,
-// not that there is no node.
-func TestWhatIsNotDoneInTimeSaysWhy(t *testing.T) {
+// After a timeout, the command reports the node's reason instead of claiming that no node
+// answers.
+func TestTimeoutReportsTheReason(t *testing.T) {
 	code, errs := answers(t, func(w http.ResponseWriter, r *http.Request) {
 		untilDeadline(r)
 		refusal(w, 504, "outcome_unknown", "n4 is to leave, and no majority of g2 lets it go")
@@ -63,8 +62,7 @@ func TestWhatIsNotDoneInTimeSaysWhy(t *testing.T) {
 	}
 }
 
-// "Every assignment is kept with its reason and readable history": beyond the last ones,
-// which the group remembers, task get shows those that were recorded.
+// task get --history adds recorded assignments to the recent ones that the group keeps.
 func TestATaskHasItsWholeHistory(t *testing.T) {
 	f := func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/history") {
@@ -93,8 +91,8 @@ func TestATaskHasItsWholeHistory(t *testing.T) {
 	}
 }
 
-// "every command idempotent": what is gone already needs not be taken away.
-func TestWhatIsGoneIsNothingToDo(t *testing.T) {
+// Commands can be repeated, so deleting something that is gone succeeds.
+func TestDeletingTwiceSucceeds(t *testing.T) {
 	none := func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/n6") {
 			fmt.Fprint(w, `{"name": "n6"}`)
@@ -108,6 +106,6 @@ func TestWhatIsGoneIsNothingToDo(t *testing.T) {
 		}
 	}
 	if code, errs := answers(t, none, "node", "replace", "n2", "--with", "n7"); code != exitRefused {
-		t.Errorf("by a node that is not there: exit code %d: %s", code, errs)
+		t.Errorf("replacing with an unknown node: exit code %d: %s", code, errs)
 	}
 }

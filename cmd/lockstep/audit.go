@@ -12,7 +12,7 @@ import (
 	"lockstep/router/client"
 )
 
-// action is a record of something administrative.
+// action is a record of the audit log.
 type action struct {
 	Time                                              time.Time
 	Caller, From, Node, Action, Group, Target, Detail string
@@ -24,18 +24,18 @@ func (a *app) auditCommand() *cobra.Command {
 		last   int
 		export bool
 	)
-	c := a.asks(&cobra.Command{
+	c := a.requestCommand(&cobra.Command{
 		Use:   "audit",
-		Short: "Show who did what administrative thing, and when",
-		Long: `Show who did what administrative thing, and when: schemas, policies, settings, roles,
-tokens, nodes, copies, handovers, recoveries. It is recorded before it is done, while
-authentication is on; the last 10,000 are kept. What a caller had no right to is counted in
-the metrics (lockstep_http_refusals) alone, so that nobody can fill the record.`,
+		Short: "Show the audit log",
+		Long: `Show the audit log: changes to schemas, policies, settings, roles, tokens, nodes and
+copies, and handovers and recoveries. While authentication is on, each action is
+recorded before it runs. The last 10,000 are kept. Denied requests are only counted
+(metric lockstep_http_refusals), so that they can't fill the log.`,
 		Example: `  lockstep audit --last 20
   lockstep audit --export > audit.ndjson`,
 		Args: cobra.NoArgs,
-	}, asking{
-		what: func([]string) string { return "asking what was done" },
+	}, request{
+		what: fixedText("reading the audit log"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			if !export {
 				return cl.Audit(ctx, last)
@@ -54,8 +54,8 @@ the metrics (lockstep_http_refusals) alone, so that nobody can fill the record.`
 			return auditTable(w, doc)
 		},
 	})
-	c.Flags().IntVar(&last, "last", 50, "how many")
-	c.Flags().BoolVar(&export, "export", false, "write all that are kept, a JSON document a line")
+	c.Flags().IntVar(&last, "last", 50, "number of records to show")
+	c.Flags().BoolVar(&export, "export", false, "write all records, one JSON document per line")
 	return c
 }
 
@@ -64,8 +64,8 @@ func auditTable(w io.Writer, doc json.RawMessage) error {
 		Actions   []action
 		Truncated []string
 	}
-	if err := json.Unmarshal(doc, &list); err != nil {
-		return fmt.Errorf("the answer is no list of actions: %w", err)
+	if err := decodeAnswer(doc, &list); err != nil {
+		return err
 	}
 	t := newTable(w, "TIME", "CALLER", "FROM", "AT", "ACTION", "GROUP", "TARGET", "STATUS")
 	for i := range list.Actions {
@@ -85,6 +85,6 @@ func auditTable(w io.Writer, doc json.RawMessage) error {
 	if err := t.write(w); err != nil || len(list.Truncated) == 0 {
 		return err
 	}
-	_, err := fmt.Fprintln(w, "\nthere are earlier ones: --last says how many to show, --export writes all")
+	_, err := fmt.Fprintln(w, "\nthere are older records: raise --last, or write all with --export")
 	return err
 }

@@ -16,20 +16,20 @@ import (
 )
 
 func (a *app) authCommand() *cobra.Command {
-	c := a.family("auth", "Authentication: whether who asks has to be known", a.authEnable(), a.authDisable(), a.authStatus())
-	c.Long = `While authentication is off, everybody who reaches the cluster may do everything. Once it
-is on, whoever is not known may do nothing, and others what their roles say.
+	c := a.parentCommand("auth", "Turn authentication on or off", a.authEnable(), a.authDisable(), a.authStatus())
+	c.Long = `While authentication is off, anyone who can reach the cluster may do everything. Once it
+is on, unknown callers are rejected, and the others may do what their roles allow.
 
-If the last admin's token is lost: each node takes the token in its data folder
-(recovery.token, readable by its owner) for an admin's. On the node's own machine:
+If the last admin's token is lost, use the file recovery.token in a node's data folder.
+Only its owner can read it, and that node accepts it as an admin token. On its machine:
 
   lockstep token create admin --role admin --token-file DATA/recovery.token`
 	return c
 }
 
-// enabled is what the server tells of authentication.
-type enabled struct {
-	Token   string        `json:"token,omitempty"` // that was made in the same step
+// authState is the server's report on authentication.
+type authState struct {
+	Token   string        `json:"token,omitempty"` // set if this command created it
 	Enabled bool          `json:"enabled"`
 	Caller  *callerStatus `json:"caller,omitempty"`
 	Admins  []string      `json:"admins,omitempty"`
@@ -44,12 +44,12 @@ func (a *app) authEnable() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "enable [--name NAME]",
-		Short: "Turn authentication on, and make the first admin's token",
-		Long: `Turn authentication on. An admin's token is made first and printed, and with it
-authentication is turned on: so nobody is locked out, even if the last answer is lost.
-With --token or --token-file no other is made.
+		Short: "Turn authentication on and create the first admin token",
+		Long: `Turn authentication on. The command first creates and prints an admin token, so you are
+not locked out even if the last response is lost. With --token or --token-file it
+creates no token.
 
-From then on commands want it: export LOCKSTEP_TOKEN=…`,
+Later commands need the token: export LOCKSTEP_TOKEN=…`,
 		Args: cobra.NoArgs,
 	}
 	c.RunE = a.runs(func(cmd *cobra.Command, _ []string) error {
@@ -76,11 +76,11 @@ From then on commands want it: export LOCKSTEP_TOKEN=…`,
 		defer cl.Close()
 		doc, err := cl.RequireCallers(ctx, true)
 		if err != nil {
-			return errors.Join(err, a.unused(form, made))
+			return errors.Join(err, a.enableFailed(form, made))
 		}
-		var done enabled
-		if err := json.Unmarshal(doc, &done); err != nil {
-			return fmt.Errorf("the answer can't be read: %w", err)
+		var done authState
+		if err := decodeAnswer(doc, &done); err != nil {
+			return err
 		}
 		done.Token = made
 		if doc, err = json.Marshal(done); err != nil {
@@ -96,16 +96,17 @@ From then on commands want it: export LOCKSTEP_TOKEN=…`,
 	})
 	conn.flags(c)
 	form.flag(c)
-	c.Flags().StringVar(&name, "name", "admin", "whose token is made")
+	c.Flags().StringVar(&name, "name", "admin", "name of the admin")
 	return a.secret(c, outfile.Create)
 }
 
-// unused says what is left where authentication was not turned on, for all that is known: the token may be needed.
-func (a *app) unused(form format, made string) error {
+// enableFailed shows the new token after enabling failed. Authentication may be on anyway, and then the
+// token is needed.
+func (a *app) enableFailed(form format, made string) error {
 	if made == "" {
 		return nil
 	}
-	if form != formatTable { // else it was shown already
+	if form != formatTable { // otherwise it was already printed
 		doc, err := json.Marshal(map[string]string{"token": made})
 		if err == nil {
 			err = a.show(form, doc, nil)
@@ -114,10 +115,10 @@ func (a *app) unused(form format, made string) error {
 			return err
 		}
 	}
-	return errors.New("the token that was made counts, and authentication may be off still: lockstep auth status tells")
+	return errors.New("the new token is valid, but authentication may still be off: check with lockstep auth status")
 }
 
-// firstAdmin makes the token by which authentication is turned on.
+// firstAdmin creates the token that turns authentication on.
 func (a *app) firstAdmin(ctx context.Context, conn *connection, name string) (string, error) {
 	cl, err := conn.client()
 	if err != nil {
@@ -136,8 +137,8 @@ func (a *app) firstAdmin(ctx context.Context, conn *connection, name string) (st
 }
 
 func (a *app) authDisable() *cobra.Command {
-	return a.asks(&cobra.Command{Use: "disable", Short: "Turn authentication off: everybody may do everything", Args: cobra.NoArgs}, asking{
-		what: func([]string) string { return "turning authentication off" },
+	return a.requestCommand(&cobra.Command{Use: "disable", Short: "Turn authentication off: everybody may do everything", Args: cobra.NoArgs}, request{
+		what: fixedText("turning authentication off"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.RequireCallers(ctx, false)
 		},
@@ -146,8 +147,8 @@ func (a *app) authDisable() *cobra.Command {
 }
 
 func (a *app) authStatus() *cobra.Command {
-	return a.asks(&cobra.Command{Use: "status", Short: "Show whether authentication is on, and who you are", Args: cobra.NoArgs}, asking{
-		what: func([]string) string { return "asking who this is" },
+	return a.requestCommand(&cobra.Command{Use: "status", Short: "Show whether authentication is on, and who you are", Args: cobra.NoArgs}, request{
+		what: fixedText("checking authentication"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.Authentication(ctx)
 		},
@@ -156,9 +157,9 @@ func (a *app) authStatus() *cobra.Command {
 }
 
 func (a *app) authTable(w io.Writer, doc json.RawMessage) error {
-	var e enabled
-	if err := json.Unmarshal(doc, &e); err != nil {
-		return fmt.Errorf("the answer can't be read: %w", err)
+	var e authState
+	if err := decodeAnswer(doc, &e); err != nil {
+		return err
 	}
 	text := "Authentication is off: everybody may do everything."
 	if e.Enabled {

@@ -20,16 +20,16 @@ import (
 )
 
 func (a *app) backupCommand() *cobra.Command {
-	return a.family("backup", "List and check backups, and make the key that they are encrypted for", a.backupList(), a.backupVerify(), a.backupKey())
+	return a.parentCommand("backup", "List and verify backups, and create an encryption key", a.backupList(), a.backupVerify(), a.backupKey())
 }
 
 func (a *app) backupList() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "list [GROUP]",
-		Short: "List the backups that nodes keep, also of groups that are gone",
+		Short: "List backups, including those of deleted groups",
 		Args:  cobra.MaximumNArgs(1),
-	}, asking{
-		what: func([]string) string { return "asking the nodes for their backups" },
+	}, request{
+		what: fixedText("asking the nodes for their backups"),
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Backups(ctx, strings.Join(args, ""))
 		},
@@ -49,8 +49,8 @@ func backupTable(w io.Writer, doc json.RawMessage) error {
 		Places  []struct{ Place, Error string }
 		Missing []string
 	}
-	if err := json.Unmarshal(doc, &list); err != nil {
-		return fmt.Errorf("the answer is no list of backups: %w", err)
+	if err := decodeAnswer(doc, &list); err != nil {
+		return err
 	}
 	unknown, others := 0, 0
 	t := newTable(w, "GROUP", "TIME", "SIZE", "IS", "NODE", "FILE")
@@ -75,7 +75,7 @@ func backupTable(w io.Writer, doc json.RawMessage) error {
 		fmt.Fprintf(w, "Files of other clusters: %d. This cluster's have -c%s- in their names.\n", others, list.Cluster)
 	}
 	if unknown > 0 {
-		fmt.Fprintf(w, "Of %s it is not known which cluster made it. No cluster removes such files: remove those that nobody needs.\n", counted(uint64(unknown), "file"))
+		fmt.Fprintf(w, "%s can't be attributed to a cluster. Such files are never removed automatically; remove those that you don't need.\n", counted(uint64(unknown), "file"))
 	}
 	for _, p := range list.Places {
 		if p.Error != "" {
@@ -83,7 +83,7 @@ func backupTable(w io.Writer, doc json.RawMessage) error {
 		}
 	}
 	if len(list.Missing) > 0 {
-		fmt.Fprintf(w, "Without those of %s, which did not answer.\n", strings.Join(list.Missing, ", "))
+		fmt.Fprintf(w, "The list lacks the backups on %s, which did not answer.\n", strings.Join(list.Missing, ", "))
 	}
 	return nil
 }
@@ -93,11 +93,12 @@ func (a *app) backupVerify() *cobra.Command {
 	quick := false
 	c := &cobra.Command{
 		Use:   "verify FILE",
-		Short: "Check that a backup is whole, and that its digests come out",
-		Long: `Check a backup on this machine, without any node: every checksum, and, by executing it
-as a restore does, every digest that it has. --quick stops at the checksums.
+		Short: "Verify a backup's checksums and digests",
+		Long: `Verify a backup on this machine, without a node. The command checks every checksum, then
+executes the backup as a restore would and compares every digest. --quick checks only
+the checksums.
 
-Exit codes: 0 it is good, 1 it is damaged, 2 wrong usage.`,
+Exit codes: 0 intact, 1 damaged, 2 wrong usage.`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			if !quick {
@@ -108,8 +109,8 @@ Exit codes: 0 it is good, 1 it is damaged, 2 wrong usage.`,
 	}
 	f.form.flag(c)
 	f.from.flags(c)
-	c.Flags().BoolVar(&quick, "quick", false, "check its form and checksums alone")
-	c.Flags().StringVar(&f.dir, "dir", "", "where to make a temporary `FOLDER`, with room for the group's data; default the system's")
+	c.Flags().BoolVar(&quick, "quick", false, "check only the format and the checksums")
+	c.Flags().StringVar(&f.dir, "dir", "", "`FOLDER` for temporary files, with room for the group's data (default: the system's)")
 	return c
 }
 
@@ -134,11 +135,11 @@ func (a *app) verifyQuickly(ctx context.Context, f *replayFlags, name string) er
 func (a *app) backupKey() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "key",
-		Short: "Make a key for encrypted backups",
-		Long: `Make a key of age (age-encryption.org), and write it to standard output: the secret one,
-with which backups are read, and in a comment the public one, which nodes get as
-backup.recipients. Keep the secret one away from the nodes, and twice: without it no
-backup can be read.`,
+		Short: "Create a key for encrypted backups",
+		Long: `Create an age key (age-encryption.org) and write it to standard output. The secret key
+decrypts backups. The comment contains the public key for the setting backup.recipients.
+Keep the secret key in two places, away from the nodes: backups can't be read without
+it.`,
 		Example: `  lockstep backup key --out backup.key
   lockstep backup verify bank.lockstep --identity backup.key`,
 		Args: cobra.NoArgs,
@@ -150,19 +151,19 @@ backup can be read.`,
 			return err
 		}),
 	}
-	return a.secret(c, outfile.CreateNew) // without the old key its backups could not be read
+	return a.secret(c, outfile.CreateNew) // overwriting a key would make its backups unreadable
 }
 
-// reading says how backups are read: they may be encrypted, and in a bucket.
-type reading struct{ identity, config string }
+// backupFlags are the flags for reading backups, which may be encrypted or in a bucket.
+type backupFlags struct{ identity, config string }
 
-func (r *reading) flags(c *cobra.Command) {
+func (r *backupFlags) flags(c *cobra.Command) {
 	c.Flags().StringVar(&r.identity, "identity", "", "the `FILE` with the key of encrypted backups, or LOCKSTEP_BACKUP_IDENTITY")
-	c.Flags().StringVar(&r.config, "config", "", "read a bucket with the settings backup.* of a node's configuration `FILE`")
+	c.Flags().StringVar(&r.config, "config", "", "read a bucket with the backup.* settings of this node configuration `FILE`")
 }
 
-// find finds files that somebody named, in folders or buckets.
-func (r *reading) find(ctx context.Context, names ...string) ([]*backups.File, error) {
+// find locates the named files in folders or buckets.
+func (r *backupFlags) find(ctx context.Context, names ...string) ([]*backups.File, error) {
 	sources := []source{fromEnvironment(os.LookupEnv)}
 	if r.config != "" {
 		file, err := fromFile(r.config)
@@ -174,7 +175,7 @@ func (r *reading) find(ctx context.Context, names ...string) ([]*backups.File, e
 	for _, s := range sources {
 		maps.DeleteFunc(s.values, func(name, _ string) bool { return !strings.HasPrefix(name, "backup-") })
 	}
-	cfg, err := gather(sources...)
+	cfg, err := mergeSources(sources...)
 	if err != nil {
 		return nil, err
 	}

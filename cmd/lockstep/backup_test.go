@@ -17,8 +17,8 @@ import (
 	"lockstep/router/testkit/s3store"
 )
 
-// s3 serves a store; what held gives is waited for before a part is taken. It closes each
-// download after a kilobyte.
+// s3 serves a store. Each upload of a part waits for the channel from held. Each download is cut
+// after a kilobyte.
 func s3(t *testing.T, inner http.Handler, held func() (wait <-chan struct{})) (address string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("partNumber") {
@@ -33,9 +33,8 @@ func s3(t *testing.T, inner http.Handler, held func() (wait <-chan struct{})) (a
 	return server.URL
 }
 
-// The issue: "encrypted backups, and backups to S3-compatible stores … incremental …
-// resumable … killed halfway nothing is left half … backup verify, restore, point in time
-// work on them too … secrets never in logs".
+// Encrypted, incremental backups to S3 resume after a kill and can be verified and restored. No
+// secret appears in the log.
 func TestEncryptedBackupsInABucket(t *testing.T) {
 	t.Run("Memory", func(t *testing.T) {
 		encryptedBackupsIn(t, s3store.Memory(t, "vault"), func(address string) map[string]string {
@@ -95,7 +94,7 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 		run("tx", "bank", "open", "id="+owner, "owner="+owner, "balance:=100")
 	}
 
-	// The node is killed while its first backup is on its way.
+	// Kill the node while it uploads its first backup.
 	ended := make(chan int, 1)
 	go func() {
 		code, _, _ := outcome(t, "task", "run", "backup", "--group", "bank", "--timeout", "1s", "--server", info.Nodes[0].HTTP)
@@ -107,25 +106,25 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 	}
 	close(hold)
 	if code := <-ended; code == 0 {
-		t.Error("a backup succeeded whose node was killed")
+		t.Error("the backup succeeded although its node was killed")
 	}
 	if code, out, _ := outcome(t, "backup", "verify", "--quick", "s3://vault/bank/*"); code == 0 {
-		t.Errorf("something is there: %s", out)
+		t.Errorf("want no backups, got %s", out)
 	}
 	must(t, "dev", "restart", "n1", "--data", data)
 
-	// What it had made is sent, and the log from there on.
+	// The node uploads the interrupted backup, then the log since.
 	run("tx", "bank", "transfer", "from=alice", "to=bob", "amount:=30")
 	if r := made(); r.Result.Log == "" || r.Result.File != "" {
-		t.Errorf("the run after it made %+v", r)
+		t.Errorf("the next run returned %+v", r)
 	}
 	run("tx", "bank", "transfer", "from=alice", "to=bob", "amount:=30")
 	made()
 	if out := run("backup", "list", "bank"); strings.Count(out, "s3://vault/bank/bank-") != 3 || strings.Count(out, "whole") != 1 || strings.Contains(out, address) {
-		t.Errorf("there are\n%s", out)
+		t.Errorf("unexpected backups:\n%s", out)
 	}
 	if left, _ := filepath.Glob(filepath.Join(data, "n1", "sending", "*")); len(left) > 0 {
-		t.Errorf("left on the node are %v", left)
+		t.Errorf("files left on the node: %v", left)
 	}
 	if out := must(t, "backup", "verify", "--quick", "s3://vault/bank/bank-*", "--identity", key); strings.Count(out, "s3://vault/bank/bank-") != 3 {
 		t.Errorf("the bucket has\n%s", out)
@@ -142,12 +141,12 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 	}
 	said, err := os.ReadFile(filepath.Join(data, "n1.log"))
 	if err != nil || bytes.Contains(said, []byte(s3store.Secret)) {
-		t.Errorf("the node's log tells the password, or: %v", err)
+		t.Errorf("the node's log contains the password or can't be read: %v", err)
 	}
 }
 
-// Clusters that share a folder see each other's backups, and are told which are theirs.
-func TestBackupsOfOtherClustersAreToldApart(t *testing.T) {
+// If clusters share a folder, the list says which backups belong to this one.
+func TestBackupListMarksOtherClusters(t *testing.T) {
 	var out strings.Builder
 	if err := backupTable(&out, []byte(`{"cluster": "aa", "backups": [
 		{"group": "bank", "name": "bank-1-caa-s2.lockstep", "cluster": "aa"}, {"group": "bank", "name": "bank-1-cbb-s2.lockstep", "cluster": "bb"}]}`)); err != nil {

@@ -16,7 +16,7 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-// callerStatus is what the server tells of a token.
+// callerStatus is the server's description of a token.
 type callerStatus struct {
 	Token       string
 	ID, Name    string
@@ -32,7 +32,7 @@ type callerStatus struct {
 	Pending     []string
 }
 
-// until is when a token ends, for people.
+// until formats the token's expiry.
 func (s *callerStatus) until() string {
 	switch {
 	case s.Expires == nil:
@@ -43,44 +43,46 @@ func (s *callerStatus) until() string {
 	return s.Expires.Format(time.RFC3339)
 }
 
-// pending tells of groups that do not know of a change yet: on standard error, for standard output may go into a file
-// as a token.
+// pending lists the groups that don't have a change yet. It uses standard error, because standard
+// output may go to a token file.
 func (a *app) pending(groups []string) error {
 	if len(groups) == 0 {
 		return nil
 	}
-	_, err := fmt.Fprintf(a.err, "Not in the logs of these groups yet, which get it when they have a primary: %s\n", strings.Join(groups, ", "))
+	_, err := fmt.Fprintf(a.err, "These groups will get the change when they have a primary: %s\n", strings.Join(groups, ", "))
 	return err
 }
 
 func (a *app) tokenCommand() *cobra.Command {
-	c := a.family("token", "Tokens of clients: who may ask the cluster for what", a.callerCreate(), a.callerList(), a.callerLimit(), a.callerRevoke())
-	c.Long = `A token says who asks: lockstep --token TOKEN, or Authorization: Bearer TOKEN. What it
-may do is said by its roles: reader, writer, operator, admin and metrics (which reads
-/metrics, and nothing else) are built in, lockstep role makes others. (Tokens by which nodes join: lockstep node token.)`
+	c := a.parentCommand("token", "Manage client tokens", a.callerCreate(), a.callerList(), a.callerLimit(), a.callerRevoke())
+	c.Long = `A token identifies a caller: lockstep --token TOKEN, or Authorization: Bearer TOKEN. Its
+roles define what it may do. The built-in roles are reader, writer, operator, admin and
+metrics (which only reads /metrics). To define others, see lockstep role.
+
+For the tokens that nodes join with, see lockstep node token.`
 	return c
 }
 
 func (a *app) callerCreate() *cobra.Command {
 	var spec client.NewCaller
-	c := a.asks(&cobra.Command{
+	c := a.requestCommand(&cobra.Command{
 		Use:   "create NAME --role ROLE[@GROUP]...",
-		Short: "Make a token, and print it",
-		Long: `Make a token, and print it. The cluster keeps its hash alone, so it is shown this once.
-A name may have several, so that one can be replaced without a pause.`,
+		Short: "Create a token and print it",
+		Long: `Create a token and print it. The cluster stores only its hash, so it is shown only once.
+A name may have several tokens, so you can replace one without downtime.`,
 		Example: `  lockstep token create till-7 --role writer@bank --expires 90d
   lockstep token create ops --role operator --role reader --out ops.token`,
 		Args: cobra.ExactArgs(1),
-	}, asking{
-		what: func(args []string) string { return "making a token for " + args[0] },
+	}, request{
+		what: func(args []string) string { return "creating a token for " + args[0] },
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			spec.Name = args[0]
 			return cl.AddCaller(ctx, spec)
 		},
 		table: func(w io.Writer, doc json.RawMessage) error {
 			var s callerStatus
-			if err := json.Unmarshal(doc, &s); err != nil {
-				return fmt.Errorf("the answer is no token: %w", err)
+			if err := decodeAnswer(doc, &s); err != nil {
+				return err
 			}
 			text := s.Token
 			if s.Certificate {
@@ -92,33 +94,32 @@ A name may have several, so that one can be replaced without a pause.`,
 			return a.pending(s.Pending)
 		},
 	})
-	c.Flags().StringSliceVar(&spec.Roles, "role", nil, "what it may do: `ROLE`, or ROLE@GROUP for one group; repeat for more")
-	c.Flags().StringVar(&spec.Expires, "expires", "", "for how long it counts, as `90d` or 12h; without it there is no end")
-	c.Flags().BoolVar(&spec.Certificate, "certificate", false, "make no token: client certificates of this name are meant")
+	c.Flags().StringSliceVar(&spec.Roles, "role", nil, "grant `ROLE`, or ROLE@GROUP for one group; repeat for more")
+	c.Flags().StringVar(&spec.Expires, "expires", "", "how long it is valid, such as `90d` or 12h (default: forever)")
+	c.Flags().BoolVar(&spec.Certificate, "certificate", false, "accept client certificates with this name instead of creating a token")
 	limitFlags(c, &spec.Limits)
 	return a.secret(c, outfile.Create)
 }
 
-// limitFlags are what a caller is held to.
 func limitFlags(c *cobra.Command, l *client.Limits) {
-	c.Flags().IntVar(&l.Rate, "rate", 0, "how many requests, and lines of streams, each node takes a second; 0: as many as come")
-	c.Flags().IntVar(&l.Concurrency, "concurrency", 0, "how many requests may be under way at each node, and lines of one stream; 0: any number")
-	c.Flags().IntVar(&l.MaxBytes, "max-bytes", 0, "how many bytes a request may have, or a line of a stream; 0: what all may send")
-	c.Flags().IntVar(&l.Cost, "cost", 0, "how many units its transactions and queries may cost each node a second (a transaction may cost 1,000,000); 0: any number")
+	c.Flags().IntVar(&l.Rate, "rate", 0, "maximum requests and stream lines per second and node; 0: unlimited")
+	c.Flags().IntVar(&l.Concurrency, "concurrency", 0, "maximum concurrent requests per node, and pending lines per stream; 0: unlimited")
+	c.Flags().IntVar(&l.MaxBytes, "max-bytes", 0, "maximum size of a request or stream line; 0: the general limit")
+	c.Flags().IntVar(&l.Cost, "cost", 0, "maximum cost of transactions and queries per second and node (one transaction may cost 1,000,000); 0: unlimited")
 }
 
 func (a *app) callerLimit() *cobra.Command {
 	var l client.Limits
 	var cmd *cobra.Command
-	cmd = a.asks(&cobra.Command{
+	cmd = a.requestCommand(&cobra.Command{
 		Use:   "limit NAME|ID",
-		Short: "Change what a caller is held to at each node",
-		Long: `Change what the tokens of a name are held to at each node, or one by its id: the limits that
-are given; 0 takes one away.`,
+		Short: "Change a caller's limits",
+		Long: `Change the limits of all tokens with a name, or of one token by its id. Limits apply per
+node. Only the given limits change, and 0 removes a limit.`,
 		Example: `  lockstep token limit till-7 --rate 100 --concurrency 8
   lockstep token limit reports --cost 5000000`,
 		Args: cobra.ExactArgs(1),
-	}, asking{
+	}, request{
 		what: func(args []string) string { return "limiting " + args[0] },
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			change := map[string]int{}
@@ -141,7 +142,7 @@ are given; 0 takes one away.`,
 	return cmd
 }
 
-// limits are what a token is held to, in one column.
+// limits formats the token's limits for one column.
 func (s *callerStatus) limits() string {
 	var all []string
 	for _, l := range [...]struct {
@@ -156,8 +157,8 @@ func (s *callerStatus) limits() string {
 }
 
 func (a *app) callerList() *cobra.Command {
-	return a.asks(&cobra.Command{Use: "list", Short: "List the tokens, by what may be told of them", Args: cobra.NoArgs}, asking{
-		what: func([]string) string { return "asking for the tokens" },
+	return a.requestCommand(&cobra.Command{Use: "list", Short: "List the tokens, without their secrets", Args: cobra.NoArgs}, request{
+		what: fixedText("asking for the tokens"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.CallerTokens(ctx)
 		},
@@ -166,8 +167,8 @@ func (a *app) callerList() *cobra.Command {
 				Enabled bool
 				Tokens  []callerStatus
 			}
-			if err := json.Unmarshal(doc, &list); err != nil {
-				return fmt.Errorf("the answer is no list of tokens: %w", err)
+			if err := decodeAnswer(doc, &list); err != nil {
+				return err
 			}
 			t := newTable(w, "NAME", "ID", "ROLES", "LIMITS", "MADE", "EXPIRES")
 			for i := range list.Tokens {
@@ -188,16 +189,16 @@ func (a *app) callerList() *cobra.Command {
 }
 
 func (a *app) callerRevoke() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "revoke NAME|ID",
-		Short: "Take the tokens of a name away, or one by its id",
-		Long: `Take the tokens of a name away, or one by its id. When the command is done, nothing that
-they ask for is executed any more, on any copy.`,
+		Short: "Revoke all tokens with a name, or one by its id",
+		Long: `Revoke all tokens with a name, or one by its id. After the command returns, no copy
+executes their requests.`,
 		Args: cobra.ExactArgs(1),
-	}, asking{
+	}, request{
 		what: func(args []string) string { return "revoking " + args[0] },
 		destroys: func(_ context.Context, _ *client.Client, args []string) *destruction {
-			return &destruction{does: "revokes the tokens of " + args[0], name: args[0], back: "Others have to be made and handed out: lockstep token create"}
+			return &destruction{does: "revokes the tokens of " + args[0], name: args[0], back: "To create new ones: lockstep token create"}
 		},
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.RevokeCaller(ctx, args[0])
@@ -206,12 +207,12 @@ they ask for is executed any more, on any copy.`,
 	})
 }
 
-// doneTable says that something is done, and where not yet.
+// doneTable prints a confirmation and the groups that don't have the change yet.
 func (a *app) doneTable(what string) func(io.Writer, json.RawMessage) error {
 	return func(w io.Writer, doc json.RawMessage) error {
 		var s callerStatus
-		if err := json.Unmarshal(doc, &s); err != nil {
-			return fmt.Errorf("the answer can't be read: %w", err)
+		if err := decodeAnswer(doc, &s); err != nil {
+			return err
 		}
 		if _, err := fmt.Fprintln(w, what); err != nil {
 			return err
@@ -221,12 +222,12 @@ func (a *app) doneTable(what string) func(io.Writer, json.RawMessage) error {
 }
 
 func (a *app) roleCommand() *cobra.Command {
-	return a.family("role", "Roles: what callers may do, down to procedures, tables and rows", a.roleList(), a.roleGet(), a.roleApply(), a.roleDelete())
+	return a.parentCommand("role", "Manage roles, which grant access to procedures, tables and rows", a.roleList(), a.roleGet(), a.roleApply(), a.roleDelete())
 }
 
 func (a *app) roleList() *cobra.Command {
-	return a.asks(&cobra.Command{Use: "list", Short: "List the roles", Args: cobra.NoArgs}, asking{
-		what: func([]string) string { return "asking for the roles" },
+	return a.requestCommand(&cobra.Command{Use: "list", Short: "List the roles", Args: cobra.NoArgs}, request{
+		what: fixedText("asking for the roles"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.Roles(ctx)
 		},
@@ -235,8 +236,8 @@ func (a *app) roleList() *cobra.Command {
 				Builtin []string
 				Roles   []struct{ Role, Group string }
 			}
-			if err := json.Unmarshal(doc, &list); err != nil {
-				return fmt.Errorf("the answer is no list of roles: %w", err)
+			if err := decodeAnswer(doc, &list); err != nil {
+				return err
 			}
 			t := newTable(w, "ROLE", "GROUP")
 			for _, name := range list.Builtin {
@@ -251,8 +252,8 @@ func (a *app) roleList() *cobra.Command {
 }
 
 func (a *app) roleGet() *cobra.Command {
-	return a.asks(&cobra.Command{Use: "get ROLE", Short: "Show a role's document, as it can be changed and applied again", Args: cobra.ExactArgs(1)}, asking{
-		what: func([]string) string { return "asking for the role" },
+	return a.requestCommand(&cobra.Command{Use: "get ROLE", Short: "Show a role's document, ready to edit and apply", Args: cobra.ExactArgs(1)}, request{
+		what: fixedText("asking for the role"),
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Role(ctx, args[0])
 		},
@@ -261,7 +262,7 @@ func (a *app) roleGet() *cobra.Command {
 }
 
 func (a *app) roleDelete() *cobra.Command {
-	return a.asks(&cobra.Command{Use: "delete ROLE", Short: "Take a role away; whoever has it may do less from then on", Args: cobra.ExactArgs(1)}, asking{
+	return a.requestCommand(&cobra.Command{Use: "delete ROLE", Short: "Delete a role; its callers lose its permissions", Args: cobra.ExactArgs(1)}, request{
 		what: func(args []string) string { return "deleting the role " + args[0] },
 		destroys: func(ctx context.Context, cl *client.Client, args []string) *destruction {
 			doc, err := cl.Role(ctx, args[0])
@@ -279,13 +280,13 @@ func (a *app) roleDelete() *cobra.Command {
 
 func (a *app) roleApply() *cobra.Command {
 	var dryRun bool
-	c := a.asks(&cobra.Command{
+	c := a.requestCommand(&cobra.Command{
 		Use:   "apply FILE",
 		Short: "Store a role, or check it",
 		Long: `Store a role (YAML or JSON; - is standard input):
 
   role: teller
-  group: bank                      # or a pattern such as orders-*; every group without it
+  group: bank                      # or a pattern such as orders-*; default: all groups
   call:
     - transfer
     - {procedure: deposit, when: "params.amount <= 1000"}
@@ -294,9 +295,9 @@ func (a *app) roleApply() *cobra.Command {
   write: []                        # tables
   emit: []                         # topics
 
-What no role of a caller allows is refused.`,
+A request is refused unless one of the caller's roles allows it.`,
 		Args: cobra.ExactArgs(1),
-	}, asking{
+	}, request{
 		what: func(args []string) string { return "applying " + args[0] },
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			src, err := a.document("", args[0])
@@ -317,8 +318,8 @@ What no role of a caller allows is refused.`,
 				Unchecked        []string
 				Pending          []string
 			}
-			if err := json.Unmarshal(doc, &r); err != nil {
-				return fmt.Errorf("the answer can't be read: %w", err)
+			if err := decodeAnswer(doc, &r); err != nil {
+				return err
 			}
 			done := map[bool]string{true: "was created", false: "was changed"}[r.Created]
 			if !r.Changed {
@@ -328,7 +329,7 @@ What no role of a caller allows is refused.`,
 			}
 			fmt.Fprintf(w, "role %s %s\n", r.Role, done)
 			if r.Unchecked != nil {
-				fmt.Fprintf(w, "Not checked against these groups, of which the node that answered has no copy: %s\n", strings.Join(r.Unchecked, ", "))
+				fmt.Fprintf(w, "Not checked against these groups, because the answering node has no copy of them: %s\n", strings.Join(r.Unchecked, ", "))
 			}
 			return a.pending(r.Pending)
 		},

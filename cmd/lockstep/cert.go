@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,26 +15,26 @@ import (
 	"lockstep/txlog/cert"
 )
 
-// authorityName is what the authority's files are called.
+// authorityName is the base name of the authority's files.
 const authorityName = "ca"
 
-// ownHosts are names that a machine has for itself, which every node answers to.
-var ownHosts = [...]string{"localhost", "127.0.0.1", "::1"}
+// loopbackHosts are added to every node certificate.
+var loopbackHosts = [...]string{"localhost", "127.0.0.1", "::1"}
 
-// making holds the flags of the commands that make certificates.
-type making struct {
-	dir  string
-	days int
-	over bool
+// certFlags are the flags of the commands that create certificates.
+type certFlags struct {
+	dir       string
+	days      int
+	overwrite bool
 }
 
-func (m *making) flags(c *cobra.Command, lasts time.Duration) {
-	c.Flags().StringVar(&m.dir, "dir", ".", "`FOLDER` of the files: ca.crt and ca.key, and what is made")
-	c.Flags().IntVar(&m.days, "days", int(lasts/(24*time.Hour)), "for how many days it is good")
-	c.Flags().BoolVar(&m.over, "overwrite", false, "replace files that are there")
+func (m *certFlags) flags(c *cobra.Command, validity time.Duration) {
+	c.Flags().StringVar(&m.dir, "dir", ".", "`FOLDER` for ca.crt, ca.key and the new files")
+	c.Flags().IntVar(&m.days, "days", int(validity/(24*time.Hour)), "number of days it is valid")
+	c.Flags().BoolVar(&m.overwrite, "overwrite", false, "replace existing files")
 }
 
-func (m *making) lasts() (time.Duration, error) {
+func (m *certFlags) validity() (time.Duration, error) {
 	const most = 100 * 365
 	if m.days < 1 || m.days > most {
 		return 0, usagef("--days: must be 1 to %d", most)
@@ -43,18 +42,18 @@ func (m *making) lasts() (time.Duration, error) {
 	return time.Duration(m.days) * 24 * time.Hour, nil
 }
 
-func (m *making) files(name string) (certFile, keyFile string) {
+func (m *certFlags) files(name string) (certFile, keyFile string) {
 	return filepath.Join(m.dir, name+".crt"), filepath.Join(m.dir, name+".key")
 }
 
 func (a *app) certCommand() *cobra.Command {
-	c := a.family("cert", "Make the certificates by which nodes and clients know each other",
+	c := a.parentCommand("cert", "Create and revoke certificates for nodes and clients",
 		a.certAuthority(), a.certNode(), a.certClient(), a.certRevoke(), a.certShow())
-	c.Long = `Make certificates for a cluster that has none: an authority of its own, and what it
-signs. Nodes take certificates that are replaced while they run; so do it before they
-end, of which "lockstep status" speaks 30 days ahead.
+	c.Long = `Create a certificate authority for a cluster, and sign certificates with it. Nodes
+reload replaced certificates without a restart. "lockstep status" warns 30 days before
+one expires.
 
-ca.key signs whoever holds it into the cluster: keep it away from the nodes.`
+Anyone with ca.key can join the cluster, so keep it away from the nodes.`
 	c.Example = `  lockstep cert ca
   lockstep cert node n1 --host 10.0.0.1,n1.example.org
   lockstep cert client alice
@@ -64,28 +63,28 @@ ca.key signs whoever holds it into the cluster: keep it away from the nodes.`
 }
 
 func (a *app) certAuthority() *cobra.Command {
-	var m making
+	var m certFlags
 	var name string
 	c := &cobra.Command{
 		Use:   "ca",
-		Short: "Make a cluster's authority: ca.crt, which all need, ca.key, which signs, and ca.crl, an empty list of what was revoked",
+		Short: "Create a certificate authority: ca.crt, its key ca.key, and an empty revocation list ca.crl",
 		Args:  cobra.NoArgs,
 		RunE: a.runs(func(*cobra.Command, []string) error {
-			lasts, err := m.lasts()
+			validity, err := m.validity()
 			if err != nil {
 				return err
 			}
 			if name == "" {
 				name = "Lockstep " + time.Now().UTC().Format(time.DateOnly)
 			}
-			by, pair, err := cert.NewAuthority(name, time.Now(), lasts)
+			by, pair, err := cert.NewAuthority(name, time.Now(), validity)
 			if err != nil {
 				return usagef("--name: %w", err)
 			}
-			if err := a.keepPair(&m, authorityName, pair); err != nil {
+			if err := a.savePair(&m, authorityName, pair); err != nil {
 				return err
 			}
-			list, err := by.NewList(nil, nil) // empty: nodes can be started with it
+			list, err := by.NewList(nil, nil) // so that nodes can use --crl from the start
 			if err != nil {
 				return err
 			}
@@ -93,19 +92,19 @@ func (a *app) certAuthority() *cobra.Command {
 		}),
 	}
 	m.flags(c, cert.AuthorityLasts)
-	c.Flags().StringVar(&name, "name", "", "what it is called (default: by the day)")
+	c.Flags().StringVar(&name, "name", "", "the authority's name (default: Lockstep and today's date)")
 	return c
 }
 
 func (a *app) certNode() *cobra.Command {
-	var m making
+	var m certFlags
 	var hosts []string
 	c := &cobra.Command{
 		Use:   "node NAME --host HOST,...",
-		Short: "Make a node's certificate: NAME.crt and NAME.key",
-		Long: `Make a node's certificate, with which it joins its cluster and serves clients. NAME is
-the node's, as "lockstep serve --name" has it; hosts are the names and addresses by which
-clients reach it, beside localhost.`,
+		Short: "Create a node's certificate: NAME.crt and NAME.key",
+		Long: `Create the certificate that a node uses to join its cluster and serve clients. NAME must
+match "lockstep serve --name". --host lists the names and addresses that clients connect
+to; localhost is always included.`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.runs(func(_ *cobra.Command, args []string) error {
 			for _, host := range hosts {
@@ -113,25 +112,25 @@ clients reach it, beside localhost.`,
 					return usagef("--host: %w", err)
 				}
 			}
-			return a.signed(&m, args[0], func(by *cert.Authority, lasts time.Duration) (cert.Pair, error) {
-				return by.Node(args[0], append(hosts, ownHosts[:]...), lasts)
+			return a.issueCert(&m, args[0], func(by *cert.Authority, validity time.Duration) (cert.Pair, error) {
+				return by.Node(args[0], append(hosts, loopbackHosts[:]...), validity)
 			})
 		}),
 	}
 	m.flags(c, cert.Lasts)
-	c.Flags().StringSliceVar(&hosts, "host", nil, "`HOSTS` by which clients reach the node: names or addresses")
+	c.Flags().StringSliceVar(&hosts, "host", nil, "names or addresses (`HOSTS`) that clients connect to")
 	return c
 }
 
 func (a *app) certClient() *cobra.Command {
-	var m making
+	var m certFlags
 	c := &cobra.Command{
 		Use:   "client NAME",
-		Short: "Make a client's certificate: NAME.crt and NAME.key",
+		Short: "Create a client's certificate: NAME.crt and NAME.key",
 		Args:  cobra.ExactArgs(1),
 		RunE: a.runs(func(_ *cobra.Command, args []string) error {
-			return a.signed(&m, args[0], func(by *cert.Authority, lasts time.Duration) (cert.Pair, error) {
-				return by.Client(args[0], lasts)
+			return a.issueCert(&m, args[0], func(by *cert.Authority, validity time.Duration) (cert.Pair, error) {
+				return by.Client(args[0], validity)
 			})
 		}),
 	}
@@ -139,11 +138,11 @@ func (a *app) certClient() *cobra.Command {
 	return c
 }
 
-// list is the authority's list of revoked certificates.
-func (m *making) list() string { return filepath.Join(m.dir, authorityName+".crl") }
+// list returns the path of the revocation list.
+func (m *certFlags) list() string { return filepath.Join(m.dir, authorityName+".crl") }
 
-// authority takes up the one in the folder.
-func (m *making) authority() (*cert.Authority, error) {
+// authority loads the authority from the folder.
+func (m *certFlags) authority() (*cert.Authority, error) {
 	pair, err := cert.ReadPair(m.files(authorityName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("there is no authority in --dir %s: lockstep cert ca makes one (%w)", m.dir, err)
@@ -155,28 +154,28 @@ func (m *making) authority() (*cert.Authority, error) {
 }
 
 func (a *app) certRevoke() *cobra.Command {
-	var m making
+	var m certFlags
 	var numbers []string
 	c := &cobra.Command{
 		Use:   "revoke NAME|FILE...",
-		Short: "Revoke certificates: ca.crl lists them, for all nodes",
-		Long: `Put certificates on the authority's list of those that count no more, ca.crl: those of
-names in --dir, or in files. One that is lost has its number in what "lockstep cert show
--o json" told of it.
+		Short: "Add certificates to the revocation list ca.crl",
+		Long: `Add certificates to the revocation list ca.crl. Give their names in --dir, or their
+files. For a lost certificate, give the number that "lockstep cert show -o json"
+printed.
 
-Give the list to all nodes (lockstep serve --crl ca.crl): they take it in within a second,
-without a restart, and end the connections that stand on a certificate that is on it.`,
+Copy the list to all nodes (lockstep serve --crl ca.crl). They reload it within a second
+and close the connections that use a revoked certificate.`,
 		Example: `  lockstep cert revoke n3
   lockstep cert revoke /backup/alice.crt
   lockstep cert revoke --number 3f2a90c1`,
 		RunE: a.runs(func(_ *cobra.Command, args []string) error { return a.revoke(&m, args, numbers) }),
 	}
 	c.Flags().StringVar(&m.dir, "dir", ".", "`FOLDER` of the authority: ca.crt, ca.key and ca.crl")
-	c.Flags().StringSliceVar(&numbers, "number", nil, "the `NUMBER` of a certificate that is not there any more; repeat for more")
+	c.Flags().StringSliceVar(&numbers, "number", nil, "serial `NUMBER` of a lost certificate; repeat for more")
 	return c
 }
 
-func (a *app) revoke(m *making, names, texts []string) error {
+func (a *app) revoke(m *certFlags, names, texts []string) error {
 	if len(names)+len(texts) == 0 {
 		return usagef("name the certificates to revoke, by their names, files or numbers (--number)")
 	}
@@ -188,7 +187,7 @@ func (a *app) revoke(m *making, names, texts []string) error {
 	for _, text := range texts {
 		n, ok := new(big.Int).SetString(text, 16)
 		if !ok || n.Sign() <= 0 {
-			return usagef("--number: %q is none: write it as lockstep cert show -o json tells it", text)
+			return usagef("--number: %q is not a serial number: write it as lockstep cert show -o json prints it", text)
 		}
 		numbers = append(numbers, n)
 	}
@@ -222,16 +221,16 @@ func (a *app) revoke(m *making, names, texts []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(a.out, "%s: %d revoked in all; give it to all nodes (--crl), which take it in while they run\n", m.list(), len(facts[0].Revoked))
+	_, err = fmt.Fprintf(a.out, "%s: %d revoked in all; give it to all nodes (--crl), which reload it while they run\n", m.list(), len(facts[0].Revoked))
 	return err
 }
 
-// signed has the authority in the folder sign a certificate, and keeps that.
-func (a *app) signed(m *making, name string, sign func(*cert.Authority, time.Duration) (cert.Pair, error)) error {
+// issueCert signs a certificate with the authority in the folder and saves it.
+func (a *app) issueCert(m *certFlags, name string, sign func(*cert.Authority, time.Duration) (cert.Pair, error)) error {
 	if name == authorityName || strings.ContainsAny(name, `/\`) || strings.HasPrefix(name, ".") {
 		return usagef("%q can't be the name of files beside ca.crt and ca.key", name)
 	}
-	lasts, err := m.lasts()
+	validity, err := m.validity()
 	if err != nil {
 		return err
 	}
@@ -239,19 +238,19 @@ func (a *app) signed(m *making, name string, sign func(*cert.Authority, time.Dur
 	if err != nil {
 		return err
 	}
-	own, err := sign(by, lasts)
+	own, err := sign(by, validity)
 	if err != nil {
 		return err
 	}
-	return a.keepPair(m, name, own)
+	return a.savePair(m, name, own)
 }
 
-func (a *app) keepPair(m *making, name string, pair cert.Pair) error {
+func (a *app) savePair(m *certFlags, name string, pair cert.Pair) error {
 	if err := os.MkdirAll(m.dir, 0o755); err != nil {
 		return fmt.Errorf("--dir: %w", err)
 	}
 	certFile, keyFile := m.files(name)
-	if err := pair.Write(certFile, keyFile, m.over); errors.Is(err, os.ErrExist) {
+	if err := pair.Write(certFile, keyFile, m.overwrite); errors.Is(err, os.ErrExist) {
 		return fmt.Errorf("%w: --overwrite replaces it, or --dir names another folder", err)
 	} else if err != nil {
 		return err
@@ -260,17 +259,17 @@ func (a *app) keepPair(m *making, name string, pair cert.Pair) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(a.out, "%s and %s: %s, until %s\n", certFile, keyFile, whatIs(facts[0]), facts[0].Ends.Format(time.DateOnly))
+	_, err = fmt.Fprintf(a.out, "%s and %s: %s, until %s\n", certFile, keyFile, certSubject(facts[0]), facts[0].Ends.Format(time.DateOnly))
 	return err
 }
 
-func whatIs(f cert.Facts) string { return strings.TrimSpace(f.Is + " " + f.Name) }
+func certSubject(f cert.Facts) string { return strings.TrimSpace(f.Is + " " + f.Name) }
 
 func (a *app) certShow() *cobra.Command {
 	var form format
 	c := &cobra.Command{
 		Use:   "show FILE...",
-		Short: "Tell what certificates are, and when they end",
+		Short: "Show certificates and their expiry dates",
 		Args:  cobra.MinimumNArgs(1),
 		RunE: a.runs(func(_ *cobra.Command, args []string) error {
 			type entry struct {
@@ -287,14 +286,10 @@ func (a *app) certShow() *cobra.Command {
 					all = append(all, entry{file, f})
 				}
 			}
-			doc, err := json.Marshal(all)
-			if err != nil {
-				return fmt.Errorf("writing what the files hold: %w", err)
-			}
-			return a.show(form, doc, func(w io.Writer) error {
+			return a.showValue(form, all, func(w io.Writer) error {
 				t := newTable(w, "FILE", "IS", "NAME", "ENDS", "SIGNED BY", "HOSTS")
 				for _, e := range all {
-					t.add(e.File, e.Is, e.Name, ending(e.Ends, time.Now()), e.Signed, strings.Join(e.Hosts, " "))
+					t.add(e.File, e.Is, e.Name, expiryText(e.Ends, time.Now()), e.Signed, strings.Join(e.Hosts, " "))
 				}
 				return t.write(w)
 			})
@@ -304,8 +299,8 @@ func (a *app) certShow() *cobra.Command {
 	return c
 }
 
-// ending says when a certificate ends, and how far off that is where it matters.
-func ending(at, now time.Time) string {
+// expiryText formats an expiry date, with the days left if it is near.
+func expiryText(at, now time.Time) string {
 	switch left := at.Sub(now); {
 	case at.IsZero():
 		return ""

@@ -23,14 +23,14 @@ func (a *app) changesCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "changes GROUP",
-		Short: "Follow what transactions do to rows, and what they emit",
-		Long: `Follow a group's change feed: what each committed transaction did to rows, and the
-messages that it emitted, in the order of the revisions. With -o json each event is a
-document on a line. Where a node goes away it goes on with another; none is missed, and
-none comes twice. The feed is kept for an hour, or 1 GiB.
+		Short: "Follow a group's row changes and messages",
+		Long: `Follow a group's change feed: the row changes and messages of each committed
+transaction, in revision order. With -o json each event is one line. If a node fails,
+the command continues on another without missing or repeating an event. The feed keeps
+one hour or 1 GiB.
 
-It shows the tables of which you may read every row. When you may no longer, it ends with
-the error, and goes on with --from and the last revision that it showed.`,
+It shows only tables in which you may read every row. If you lose that permission, it
+ends with an error. To continue, pass the last revision shown to --from.`,
 		Example: `  lockstep changes bank
   lockstep changes bank --from 0 --once -o json
   lockstep changes bank --tables accounts --where 'op == "update" && new.balance < 10'`,
@@ -45,7 +45,7 @@ the error, and goes on with --from and the last revision that it showed.`,
 				o.From = uint64(from)
 			}
 			o.OnShown = func(tables []string, messages bool) {
-				if !messages { // who may read everything need not be told
+				if !messages { // the caller may not read everything
 					fmt.Fprintf(a.err, "lockstep: you may read %s: the feed shows no other changes, and no messages\n", strings.Join(tables, ", "))
 				}
 			}
@@ -53,10 +53,10 @@ the error, and goes on with --from and the last revision that it showed.`,
 			defer stop()
 			for e, err := range cl.Changes(ctx, args[0], o) {
 				if ctx.Err() != nil {
-					return nil // whoever followed it has seen enough
+					return nil // Ctrl-C is the normal way to stop
 				}
 				if err != nil {
-					return whereEnded(err)
+					return withResumeHint(err)
 				}
 				if form == formatYAML {
 					fmt.Fprintln(a.out, "---") // each event is a document
@@ -70,24 +70,24 @@ the error, and goes on with --from and the last revision that it showed.`,
 	}
 	conn.flags(c)
 	form.flag(c)
-	c.Flags().Int64Var(&from, "from", -1, "begin with what came after this `REVISION`; default: with what comes now")
-	c.Flags().BoolVar(&o.Once, "once", false, "end with what there is")
+	c.Flags().Int64Var(&from, "from", -1, "start after this `REVISION` (default: now)")
+	c.Flags().BoolVar(&o.Once, "once", false, "exit after the existing events")
 	c.Flags().StringSliceVar(&o.Tables, "tables", nil, "only changes of these tables")
 	c.Flags().StringSliceVar(&o.Topics, "topics", nil, "only messages on these topics")
 	c.Flags().StringVar(&o.Where, "where", "", "only changes for which this `EXPRESSION` over table, op, key, old and new is true")
 	return c
 }
 
-// whereEnded adds to the error of a feed that was cut short how to go on.
-func whereEnded(err error) error {
+// withResumeHint adds the revision to continue from to the error of an interrupted feed.
+func withResumeHint(err error) error {
 	var p *client.Problem
 	if errors.As(err, &p) && p.Revision > 0 && (p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden) {
-		return fmt.Errorf("%w\neverything up to revision %d was shown: go on with --from %d", err, p.Revision, p.Revision)
+		return fmt.Errorf("%w\neverything up to revision %d was shown: continue with --from %d", err, p.Revision, p.Revision)
 	}
 	return err
 }
 
-// eventText is an event for people: a line for each change and message.
+// writeEvent prints a line for each change and message.
 func writeEvent(w io.Writer, e *client.Event) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d  %s  %s\n", e.Revision, e.Time.Local().Format("15:04:05.000"), plain(e.ID))

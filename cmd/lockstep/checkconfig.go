@@ -9,14 +9,14 @@ import (
 	"lockstep/router/node"
 )
 
-// checkConfig says what is wrong with a node's configuration, and starts nothing.
+// checkConfig reports mistakes in a node's configuration without starting it.
 func (a *app) checkConfig(ctx context.Context, cfg serveConfig) error {
-	cfg.node.Log = newLog(a.err, cfg, &debugging{})
+	cfg.node.Log = newLog(a.err, cfg, &debugServer{})
 	found := node.CheckConfig(ctx, &cfg.node)
 	if cfg.debug != "" {
 		found.CheckAddress("debug", cfg.debug, cfg.node.Data)
 	}
-	for _, name := range strangeVariables(os.Environ()) {
+	for _, name := range unknownVariables(os.Environ()) {
 		found.Notes = append(found.Notes, "the environment variable "+name+" is not known and has no effect")
 	}
 	for _, note := range found.Notes {

@@ -25,25 +25,25 @@ import (
 // These tests run the program as a user does: real processes, real ports, real
 // folders.
 
-// patience bounds everything that should come within a second or two.
+// patience is the timeout for things that normally take a second or two.
 const patience = wait.Patience
 
-// running is one run of lockstep.
-type running struct {
+// process is a running lockstep.
+type process struct {
 	t    *testing.T
 	cmd  *exec.Cmd
 	out  *bufio.Reader
-	errs said
+	errs outputBuffer
 }
 
-// said is what a program has written so far.
-type said struct {
+// outputBuffer collects a process's output.
+type outputBuffer struct {
 	mu      sync.Mutex
 	text    []byte
 	changed chan struct{} // closed at each write
 }
 
-func (s *said) Write(b []byte) (int, error) {
+func (s *outputBuffer) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.text = append(s.text, b...)
@@ -54,14 +54,14 @@ func (s *said) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (s *said) String() string {
+func (s *outputBuffer) String() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return string(s.text)
 }
 
-// await waits until the program has written something.
-func (s *said) await(t *testing.T, text string) {
+// await waits until the output contains text.
+func (s *outputBuffer) await(t *testing.T, text string) {
 	t.Helper()
 	limit := time.After(patience)
 	for {
@@ -78,7 +78,7 @@ func (s *said) await(t *testing.T, text string) {
 		select {
 		case <-changed:
 		case <-limit:
-			t.Fatalf("%q was not written, but\n%s", text, s)
+			t.Fatalf("want %q in the output:\n%s", text, s)
 		}
 	}
 }
@@ -93,9 +93,9 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 }
 
 // begin starts the program and ends it with the test.
-func begin(t *testing.T, args ...string) *running {
+func begin(t *testing.T, args ...string) *process {
 	t.Helper()
-	p := &running{t: t, cmd: command(t, args...)}
+	p := &process{t: t, cmd: command(t, args...)}
 	pipe, err := p.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -109,19 +109,19 @@ func begin(t *testing.T, args ...string) *running {
 	return p
 }
 
-// end sends a signal and gives the exit code.
-func (p *running) end(s syscall.Signal) int {
+// end sends a signal and returns the exit code.
+func (p *process) end(s syscall.Signal) int {
 	p.t.Helper()
 	_ = p.cmd.Process.Signal(s) // it may have ended already
 	if p.cmd.ProcessState == nil {
 		timer := time.AfterFunc(patience, func() { p.cmd.Process.Kill() })
 		defer timer.Stop()
-		_ = p.cmd.Wait() // its code is what matters
+		_ = p.cmd.Wait() // only the exit code matters
 	}
 	return p.cmd.ProcessState.ExitCode()
 }
 
-// outcome runs the program to its end.
+// outcome runs the program until it exits.
 func outcome(t *testing.T, args ...string) (code int, out, errs string) {
 	t.Helper()
 	cmd := command(t, args...)
@@ -135,7 +135,7 @@ func outcome(t *testing.T, args ...string) (code int, out, errs string) {
 	return cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()
 }
 
-// must is outcome for what has to succeed.
+// must runs a command that must succeed.
 func must(t *testing.T, args ...string) string {
 	t.Helper()
 	code, out, errs := outcome(t, args...)
@@ -145,7 +145,7 @@ func must(t *testing.T, args ...string) string {
 	return out
 }
 
-// freePort finds the first of ports that a cluster of n nodes can have.
+// freePort returns the first of enough free ports for n nodes.
 func freePort(t *testing.T, n int) int {
 	t.Helper()
 	offsets := []int{100 + n}
@@ -159,8 +159,8 @@ func freePort(t *testing.T, n int) int {
 	return port
 }
 
-// startDev starts a cluster and waits for its line.
-func startDev(t *testing.T, args ...string) (*running, dev.Info) {
+// startDev starts a cluster and waits for its JSON line.
+func startDev(t *testing.T, args ...string) (*process, dev.Info) {
 	t.Helper()
 	p := begin(t, append([]string{"dev", "--json"}, args...)...)
 	line, err := p.out.ReadString('\n')
@@ -190,16 +190,15 @@ func gone(t *testing.T, pid int) {
 	})
 }
 
-// zombie: the process has ended and nobody has asked how.
+// zombie reports whether a process has exited but was not reaped.
 func zombie(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	return err == nil && bytes.Contains(stat, []byte(") Z "))
 }
 
-// interface.md, dev: ready means that every node answers /readyz with 200 and a
-// write through any of them commits; children killed stay killed; dev restart
-// starts one again; started again, the cluster finds its data.
-func TestDevFromStartToStartAgain(t *testing.T) {
+// Once dev is ready, every node answers /readyz and accepts writes. Killed nodes stay down until
+// dev restart. A restarted cluster keeps its data.
+func TestDevLifecycle(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "cluster")
 	port := freePort(t, 3)
 	p, info := startDev(t, "--data", dir, "--port", fmt.Sprint(port))
@@ -213,7 +212,7 @@ func TestDevFromStartToStartAgain(t *testing.T) {
 	if out := must(t, "status", "--server", all); !strings.Contains(out, "primary") {
 		t.Errorf("status shows no primary:\n%s", out)
 	}
-	// The issue: result types of procedures appear in GET schema; what was read can be put back.
+	// The schema shows result types, and can be applied again with them.
 	if out := must(t, "schema", "show", "bank", "--server", all); !strings.Contains(out, "{from: int, to: int}") {
 		t.Errorf("the schema is shown without the type of a result:\n%s", out)
 	}
@@ -222,7 +221,7 @@ func TestDevFromStartToStartAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out := must(t, "schema", "apply", "bank", typed, "--server", all); !strings.Contains(out, "this is the schema that the group has") {
-		t.Errorf("put back with its types, it is another schema:\n%s", out)
+		t.Errorf("applying the schema with its types changed it:\n%s", out)
 	}
 
 	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
@@ -237,7 +236,7 @@ func TestDevFromStartToStartAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	if again.Name != "n1" || again.HTTP != info.Nodes[0].HTTP || again.PID == info.Nodes[0].PID {
-		t.Errorf("started again %+v", again)
+		t.Errorf("after the restart: %+v", again)
 	}
 	var verified client.Verification
 	if err := json.Unmarshal([]byte(must(t, "verify", "bank", "--server", all, "-o", "json")), &verified); err != nil {
@@ -247,7 +246,7 @@ func TestDevFromStartToStartAgain(t *testing.T) {
 		t.Errorf("verified %+v", verified)
 	}
 
-	// Whoever hands over against a policy is told that it will not last.
+	// A handover against a policy prints a warning.
 	wish := filepath.Join(t.TempDir(), "wish.yaml")
 	if err := os.WriteFile(wish, []byte(`{policy: to-first, task: primary, prefer: [{expr: "node.name == 'n1'", weight: 10}]}`), 0o600); err != nil {
 		t.Fatal(err)
@@ -255,7 +254,7 @@ func TestDevFromStartToStartAgain(t *testing.T) {
 	must(t, "policy", "apply", wish, "--server", all)
 	for limit, warned := time.Now().Add(patience), false; !warned; { // not every node may have the policy yet
 		code, _, errs := outcome(t, "group", "handover", "bank", "--to", "n2", "--server", all)
-		if warned = strings.Contains(errs, "the policy to-first wants n1"); code != 0 || time.Now().After(limit) {
+		if warned = strings.Contains(errs, "the policy to-first will move the primary to n1"); code != 0 || time.Now().After(limit) {
 			t.Fatalf("a handover against a policy ends with %d: %s", code, errs)
 		}
 	}
@@ -276,16 +275,15 @@ func TestDevFromStartToStartAgain(t *testing.T) {
 		t.Errorf("bob has %s", out)
 	}
 
-	// However dev dies, its nodes die with it.
+	// The nodes exit even if dev is killed.
 	p.end(syscall.SIGKILL)
 	for _, n := range info.Nodes {
 		gone(t, n.PID)
 	}
 }
 
-// interface.md, dev: killed children are not restarted unless --restart is given;
-// the group's copies start on the first --copies nodes by number.
-func TestDevStartsNodesAgainWhereAsked(t *testing.T) {
+// --restart restarts killed nodes. The group's replicas are on the first --copies nodes.
+func TestDevRestartFlag(t *testing.T) {
 	schema := filepath.Join(t.TempDir(), "schema.yaml")
 	if err := os.WriteFile(schema, []byte("tables: {notes: {columns: {id: {type: int}}, key: [id]}}\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -300,7 +298,7 @@ func TestDevStartsNodesAgainWhereAsked(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(s.Groups) != 1 || len(s.Groups[0].Partitions) != 1 || s.Groups[0].Partitions[0].Node != "n1" {
-		t.Errorf("the copies are %+v", s.Groups)
+		t.Errorf("the replicas are %+v", s.Groups)
 	}
 	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -311,12 +309,11 @@ func TestDevStartsNodesAgainWhereAsked(t *testing.T) {
 		t.Errorf("dev ended with %d", code)
 	}
 	if !strings.Contains(p.errs.String(), "n1 was started again") {
-		t.Errorf("dev said\n%s", p.errs.String())
+		t.Errorf("dev printed\n%s", p.errs.String())
 	}
 }
 
-// A folder or a port that is in use is refused, and says so.
-func TestDevRefusesWhatIsTaken(t *testing.T) {
+func TestDevRefusesUsedFoldersAndPorts(t *testing.T) {
 	dir := t.TempDir()
 	port := freePort(t, 1)
 	_, info := startDev(t, "--data", dir, "--port", fmt.Sprint(port), "--nodes", "1")
@@ -341,7 +338,7 @@ func TestDevRefusesWhatIsTaken(t *testing.T) {
 	}
 }
 
-// ready waits until a node says that it is.
+// ready waits until a node reports that it is ready.
 func ready(t *testing.T, address string) {
 	t.Helper()
 	cl, err := client.New(client.Config{Servers: []string{address}})
@@ -354,8 +351,8 @@ func ready(t *testing.T, address string) {
 	wait.Works(t, func() error { return cl.Ready(ctx, address) })
 }
 
-// A node stops in good order at SIGTERM, whatever it is doing.
-func TestServeStopsInGoodOrder(t *testing.T) {
+// A node stops gracefully on SIGTERM in any state.
+func TestServeStopsGracefully(t *testing.T) {
 	dir := t.TempDir()
 	port := freePort(t, 1)
 	http, raft := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+100)
@@ -371,7 +368,7 @@ func TestServeStopsInGoodOrder(t *testing.T) {
 	}
 	for _, line := range strings.Split(strings.TrimSpace(p.errs.String()), "\n") {
 		if !json.Valid([]byte(line)) {
-			t.Errorf("the log has the line %q, which is no JSON", line)
+			t.Errorf("the log has the line %q, which is not JSON", line)
 		}
 	}
 	// A node that waits for a cluster that never answers stops as well.
@@ -380,9 +377,9 @@ func TestServeStopsInGoodOrder(t *testing.T) {
 	if code := p.end(syscall.SIGTERM); code != 0 {
 		t.Errorf("a node that waits to join ended with %d\n%s", code, p.errs.String())
 	}
-	// Another node's folder is refused by name.
+	// Another node's folder is refused, and the error names its owner.
 	code, _, errs := outcome(t, "serve", "--name", "n3", "--data", filepath.Join(dir, "data"), "--http", http, "--raft", raft)
-	if code != exitRefused || !strings.Contains(errs, "belongs to node n1, not n3") {
+	if code != exitFinal || !strings.Contains(errs, "belongs to node n1, not n3") {
 		t.Errorf("another node's folder: %d, %s", code, errs)
 	}
 }

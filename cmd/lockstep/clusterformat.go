@@ -14,29 +14,29 @@ import (
 )
 
 func (a *app) clusterCommand() *cobra.Command {
-	return a.family("cluster", "The cluster as a whole", a.clusterFormat())
+	return a.parentCommand("cluster", "Manage the cluster as a whole", a.clusterFormat())
 }
 
 func (a *app) clusterFormat() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "format [VERSION]",
 		Short: "Show the format that the cluster writes, or raise it after an upgrade",
-		Long: `Show the format in which the cluster writes its logs and disks, or raise it.
+		Long: `Show or raise the format of the cluster's logs and data.
 
-After an upgrade the cluster goes on in its former format, so that the earlier program can
-take over again. Once you are sure of the new one, raise the format: what came with the new
-version and needs it works from then on. There is no way back, and nodes with an earlier
-program can't take part any more. New clusters begin with the newest format.`,
+After an upgrade the cluster keeps its format, so you can go back to the older version.
+Once you trust the new version, raise the format to enable the features that need it.
+This can't be undone, and nodes of older versions can no longer take part. New clusters
+start with the newest format.`,
 		Args: cobra.MaximumNArgs(1),
-	}, asking{
-		what: func([]string) string { return "asking for the cluster's format" },
+	}, request{
+		what: fixedText("asking for the cluster's format"),
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			if len(args) == 0 {
 				return cl.Format(ctx)
 			}
 			version, err := strconv.ParseUint(args[0], 10, 32)
 			if err != nil || version == 0 {
-				return nil, fmt.Errorf("%q is no format: give a number, such as 2", args[0])
+				return nil, fmt.Errorf("%q is not a format: give a number, such as 2", args[0])
 			}
 			return cl.SetFormat(ctx, uint32(version))
 		},
@@ -45,19 +45,19 @@ program can't take part any more. New clusters begin with the newest format.`,
 				Version, Newest uint32
 				Pending         []string
 			}
-			if err := json.Unmarshal(doc, &s); err != nil {
-				return fmt.Errorf("the answer can't be read: %w", err)
+			if err := decodeAnswer(doc, &s); err != nil {
+				return err
 			}
 			fmt.Fprintf(w, "format  %d\n", s.Version)
 			if len(s.Pending) > 0 {
-				fmt.Fprintf(w, "These groups still write an earlier one, and follow soon: %s\n", strings.Join(s.Pending, ", "))
+				fmt.Fprintf(w, "These groups still write an older format and will switch soon: %s\n", strings.Join(s.Pending, ", "))
 			}
 			return formatNote(w, s.Version, s.Newest)
 		},
 	})
 }
 
-// formatNote says that a later format can be enabled, where it can.
+// formatNote prints a hint if a newer format can be enabled.
 func formatNote(w io.Writer, version, newest uint32) error {
 	if newest <= version {
 		return nil

@@ -15,7 +15,7 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// configuredBy reads a node's file that has these lines from line 3 on.
+// configuredBy reads a configuration file with the given text starting at line 3.
 func configuredBy(t *testing.T, lines string, flags map[string]string) (serveConfig, error) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "node.yaml")
@@ -88,7 +88,7 @@ func TestANodeServesAfterItBecameUnready(t *testing.T) {
 	}
 	conn.Close()
 	if out := ask("status", "-o", "json", "--timeout", "1 min"); strings.Contains(out, listen[0]) || strings.Contains(out, listen[1]) {
-		t.Errorf("it advertises where it listens: %s", out)
+		t.Errorf("the node advertises its listen address: %s", out)
 	}
 	resp, err := probe.Post("http://"+listen[0]+"/v1/groups", "application/json", strings.NewReader(`{"name": "bank", "copies": 1, "settings": {"key_retention": "7d"}}`))
 	if err != nil {

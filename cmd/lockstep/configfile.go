@@ -13,12 +13,10 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
-// maxConfigBytes bounds a configuration file: it holds a dozen keys.
 const maxConfigBytes = 1 << 20
 
-// fromFile reads a configuration file: a YAML mapping of settings, where a key
-// that is unknown or stands twice, an alias and a value of another shape are
-// refused with their line.
+// fromFile reads a YAML configuration file. It rejects unknown and duplicate keys, aliases and
+// values of the wrong shape, and names the line.
 func fromFile(name string) (source, error) {
 	lines := map[string]int{}
 	s := source{values: map[string]string{}, where: func(one *setting) string {
@@ -34,7 +32,7 @@ func fromFile(name string) (source, error) {
 		return s, usagef("--config: %w", err)
 	}
 	if len(text) > maxConfigBytes {
-		return s, usagef("--config: %s is larger than %d bytes: it is no configuration file", name, maxConfigBytes)
+		return s, usagef("--config: %s is larger than %d bytes: is it a configuration file?", name, maxConfigBytes)
 	}
 	if err := parseConfig(text, s.values, lines); err != nil {
 		return s, usagef("%s: %w", name, err)
@@ -42,7 +40,7 @@ func fromFile(name string) (source, error) {
 	return s, nil
 }
 
-// parseConfig reads the document's settings into values, and their lines into lines, by their names.
+// parseConfig fills values and lines, both keyed by setting name.
 func parseConfig(text []byte, values map[string]string, lines map[string]int) error {
 	doc, problem := tree.DecodeYAML(text)
 	switch {
@@ -60,7 +58,7 @@ func parseConfig(text []byte, values map[string]string, lines map[string]int) er
 	for i := range all {
 		known[all[i].key()] = &all[i]
 	}
-	content, err := flat(root.Content)
+	content, err := flattenSections(root.Content)
 	if err != nil {
 		return err
 	}
@@ -72,10 +70,10 @@ func parseConfig(text []byte, values map[string]string, lines map[string]int) er
 			if at := slices.IndexFunc(all, func(s setting) bool { return s.name == asFlag }); at >= 0 {
 				return fmt.Errorf("line %d: unknown key %q: write %s", key.Line, key.Value, all[at].key())
 			}
-			return fmt.Errorf("line %d: unknown key %q; known are %s", key.Line, key.Value, strings.Join(sortedNames(known), ", "))
+			return fmt.Errorf("line %d: unknown key %q; the keys are %s", key.Line, key.Value, strings.Join(sortedNames(known), ", "))
 		}
 		if _, twice := values[one.name]; twice {
-			return fmt.Errorf("line %d: %s stands twice", key.Line, key.Value)
+			return fmt.Errorf("line %d: %s appears twice", key.Line, key.Value)
 		}
 		value, err := one.kind.text(node)
 		if err != nil {
@@ -86,9 +84,8 @@ func parseConfig(text []byte, values map[string]string, lines map[string]int) er
 	return nil
 }
 
-// flat has the keys of sections written out: "tasks.commands" for "commands" below
-// "tasks".
-func flat(content []*yaml.Node) ([]*yaml.Node, error) {
+// flattenSections expands sections: "commands" below "tasks" becomes "tasks.commands".
+func flattenSections(content []*yaml.Node) ([]*yaml.Node, error) {
 	var out []*yaml.Node
 	for i := 0; i < len(content); i += 2 {
 		key, node := content[i], content[i+1]
@@ -97,7 +94,7 @@ func flat(content []*yaml.Node) ([]*yaml.Node, error) {
 			continue
 		}
 		if node.Kind != yaml.MappingNode {
-			return nil, fmt.Errorf("line %d: %s: wants its settings below it", node.Line, key.Value)
+			return nil, fmt.Errorf("line %d: %s: must be a mapping of settings", node.Line, key.Value)
 		}
 		for j := 0; j < len(node.Content); j += 2 {
 			inner := *node.Content[j]
@@ -108,9 +105,9 @@ func flat(content []*yaml.Node) ([]*yaml.Node, error) {
 	return out, nil
 }
 
-// text gives a node's value in the form that flags and variables have.
+// text converts a YAML value to the notation of flags and variables.
 func (k kind) text(n *yaml.Node) (string, error) {
-	mismatch := fmt.Errorf("wants %s", k)
+	mismatch := fmt.Errorf("must be %s", k)
 	switch {
 	case n.Kind == yaml.ScalarNode && n.Tag == "!!null":
 		return "", errors.New("has no value: give one, or leave the key out")
@@ -136,7 +133,7 @@ func joinScalars(nodes []*yaml.Node, join func([]string) string) (string, error)
 	texts := make([]string, len(nodes))
 	for i, n := range nodes {
 		if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
-			return "", fmt.Errorf("line %d: wants plain values", n.Line)
+			return "", fmt.Errorf("line %d: expected plain values", n.Line)
 		}
 		if strings.Contains(n.Value, ",") {
 			return "", fmt.Errorf("line %d: %q: a comma separates values and can't be part of one", n.Line, n.Value)

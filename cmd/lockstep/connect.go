@@ -18,8 +18,8 @@ import (
 // defaultServer is the first node of lockstep dev.
 const defaultServer = "127.0.0.1:7400"
 
-// maxDocumentBytes bounds what is read from a file or standard input for one
-// request: well above the server's own limit, which names itself when it is met.
+// maxDocumentBytes limits the input for one request. It is well above the server's limit, so
+// users normally get the server's more specific error.
 const maxDocumentBytes = 64 << 20
 
 // connection holds the flags of every command that talks to a cluster.
@@ -32,18 +32,18 @@ type connection struct {
 
 func (c *connection) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.servers, "server", "", "nodes to ask, `ADDR[,ADDR...]`, tried in turn (LOCKSTEP_SERVER; default "+defaultServer+")")
-	cmd.Flags().StringVar(&c.files.CA, "cacert", "", "the authority that signed the nodes' certificates, in `FILE`; they are asked by HTTPS then (LOCKSTEP_CACERT)")
-	cmd.Flags().StringVar(&c.files.Cert, "cert", "", "the certificate to show them, in `FILE` (LOCKSTEP_CERT)")
-	cmd.Flags().StringVar(&c.files.Key, "key", "", "its key, in `FILE` (LOCKSTEP_KEY)")
-	cmd.Flags().StringVar(&c.token, "token", "", "who asks, where the cluster wants to know (LOCKSTEP_TOKEN; others see what a command line has)")
+	cmd.Flags().StringVar(&c.files.CA, "cacert", "", "use HTTPS and trust the authority in `FILE` (LOCKSTEP_CACERT)")
+	cmd.Flags().StringVar(&c.files.Cert, "cert", "", "client certificate `FILE` (LOCKSTEP_CERT)")
+	cmd.Flags().StringVar(&c.files.Key, "key", "", "private key `FILE` of --cert (LOCKSTEP_KEY)")
+	cmd.Flags().StringVar(&c.token, "token", "", "authentication token; other users can see command lines, so prefer LOCKSTEP_TOKEN")
 	cmd.Flags().StringVar(&c.tokenFile, "token-file", "", "the `FILE` that holds the token (LOCKSTEP_TOKEN_FILE)")
 	cmd.Flags().DurationVar(&c.timeout, "timeout", client.DefaultTimeout, "how long to wait for an answer")
 }
 
-// client makes the client that the flags and the environment ask for.
+// client creates a client from the flags and the environment.
 func (c *connection) client() (*client.Client, error) {
 	if c.timeout <= 0 {
-		return nil, usagef("--timeout: must be longer than nothing, for example 30s")
+		return nil, usagef("--timeout: must be positive, for example 30s")
 	}
 	source, servers := "--server", c.servers
 	if servers == "" {
@@ -73,8 +73,7 @@ func (c *connection) client() (*client.Client, error) {
 	return cl, nil
 }
 
-// secure gives the settings of TLS that the flags and the environment ask for; nil where
-// they name no file.
+// secure returns the TLS configuration, or nil if no flag or variable names a file.
 func (c *connection) secure() (*tls.Config, error) {
 	files := c.files.OrNamed(os.Getenv)
 	if files == (cert.Files{}) {
@@ -87,7 +86,7 @@ func (c *connection) secure() (*tls.Config, error) {
 	return settings, nil
 }
 
-// caller is the token to send: what the command line says counts before the environment.
+// caller returns the token to send. Flags override the environment.
 func (c *connection) caller() (string, error) {
 	token, err := client.TokenOf(c.token, c.tokenFile, os.Getenv)
 	if err != nil {
@@ -101,7 +100,16 @@ func (c *connection) context(cmd *cobra.Command) (context.Context, context.Cance
 	return context.WithTimeout(cmd.Context(), c.timeout)
 }
 
-// splitList takes a list apart at its commas and drops what is empty.
+// open returns a client and a context that ends after --timeout. release frees both.
+func (c *connection) open(cmd *cobra.Command) (ctx context.Context, cl *client.Client, release func(), err error) {
+	if cl, err = c.client(); err != nil {
+		return nil, nil, nil, err
+	}
+	ctx, cancel := c.context(cmd)
+	return ctx, cl, func() { cancel(); cl.Close() }, nil
+}
+
+// splitList splits at commas and drops empty items.
 func splitList(text string) []string {
 	var list []string
 	for _, s := range strings.Split(text, ",") {

@@ -23,7 +23,7 @@ import (
 
 // The web console in a real browser, with a real cluster.
 
-var consoleShots = flag.String("console.shots", "", "a `folder` for pictures of the console's pages")
+var consoleShots = flag.String("console.shots", "", "a `folder` for screenshots of the console's pages")
 
 // consoleAudit finds accessibility problems.
 //
@@ -36,16 +36,16 @@ const (
 	tokenWithoutRights = "powerless"
 )
 
-// viewer is a browser that looks at the console.
+// viewer drives a browser.
 type viewer struct {
-	t    *testing.T
-	ctx  context.Context
-	mu   sync.Mutex
-	said []string // all messages of the browser's console
+	t        *testing.T
+	ctx      context.Context
+	mu       sync.Mutex
+	messages []string // all messages of the browser's console
 }
 
-// look opens a browser that ends with the test; false: there is none on this machine.
-func look(t *testing.T) (*viewer, bool) {
+// openBrowser starts a browser for the test. It returns false if none is installed.
+func openBrowser(t *testing.T) (*viewer, bool) {
 	t.Helper()
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome", "chrome"} {
 		path, err := exec.LookPath(name)
@@ -74,10 +74,10 @@ func (v *viewer) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	ctx, cancel := context.WithTimeout(v.ctx, patience)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
-		shown, _ := chromedp.Run(v.ctx, chromedp.Evaluate[string]("document.body.innerText")) // for the report alone
+		shown, _ := chromedp.Run(v.ctx, chromedp.Evaluate[string]("document.body.innerText")) // only for the failure message
 		v.mu.Lock()
 		defer v.mu.Unlock()
-		v.t.Fatalf("%s: %v; the page says\n%s\nand the browser\n%s", what, err, shown, strings.Join(v.said, "\n"))
+		v.t.Fatalf("%s: %v; the page says\n%s\nand the browser\n%s", what, err, shown, strings.Join(v.messages, "\n"))
 	}
 }
 
@@ -93,10 +93,10 @@ func (v *viewer) load(address string) {
 			return
 		}
 		v.mu.Lock()
-		v.t.Logf("it did not come; the browser says\n%s", strings.Join(v.said, "\n"))
+		v.t.Logf("loading failed; the browser says\n%s", strings.Join(v.messages, "\n"))
 		v.mu.Unlock()
 	}
-	v.t.Fatal("the console did not come")
+	v.t.Fatal("the console did not load")
 }
 
 // open goes to a page of the console.
@@ -112,7 +112,7 @@ func (v *viewer) open(place string) {
 func (v *viewer) waits(what, condition string) {
 	v.t.Helper()
 	v.do(what, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-		_, err := chromedp.Run(ctx, chromedp.Poll[bool]("Boolean("+condition+")", chromedp.WithPollingInterval(30*time.Millisecond), chromedp.WithPollingTimeout(0))) // ctx has one
+		_, err := chromedp.Run(ctx, chromedp.Poll[bool]("Boolean("+condition+")", chromedp.WithPollingInterval(30*time.Millisecond), chromedp.WithPollingTimeout(0))) // ctx has a timeout
 		return err
 	}))
 }
@@ -145,7 +145,7 @@ func (v *viewer) write(selector, text string) {
 	}
 }
 
-// audit looks at the page as it is, in both themes: names, roles, contrast.
+// audit checks names, roles and contrast on the current page, in both themes.
 func (v *viewer) audit(name string) {
 	v.t.Helper()
 	v.equals(`document.body.innerText.match(/\[object \w+\]|\bundefined\b|\bNaN\b/)`, "null")
@@ -185,7 +185,7 @@ func (v *viewer) complaints() (end func() []string) {
 				break
 			}
 			v.mu.Lock()
-			v.said = append(v.said, m.String())
+			v.messages = append(v.messages, m.String())
 			v.mu.Unlock()
 			if m.Source != "network" {
 				list = append(list, m.String())
@@ -222,7 +222,7 @@ func gate(t *testing.T, node string) (address string) {
 }
 
 func TestTheConsoleInABrowser(t *testing.T) {
-	v, there := look(t)
+	v, there := openBrowser(t)
 	if !there {
 		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
 		return
@@ -256,12 +256,12 @@ func TestTheConsoleInABrowser(t *testing.T) {
 	v.consoleRestart()
 	v.consoleKill(info)
 
-	for _, said := range complaints() {
-		t.Errorf("the browser's console: %s", said)
+	for _, messages := range complaints() {
+		t.Errorf("the browser's console: %s", messages)
 	}
 }
 
-// consoleData looks at a group's tables, asks, and runs transactions.
+// consoleData browses tables, and runs queries and transactions.
 func (v *viewer) consoleData() {
 	v.open("#/groups/bank/tables/accounts")
 	v.sees("td", "<img src=x onerror=alert(1)>") // as text
@@ -325,7 +325,7 @@ func (v *viewer) consolePolicies() {
 	v.press("dialog button")
 }
 
-// consoleActions moves a copy and drains a node.
+// consoleActions moves a replica and drains a node.
 func (v *viewer) consoleActions() {
 	v.open("#/groups/bank")
 	v.press("button[data-do=move][data-node=n1][data-free=n4]")
@@ -381,15 +381,15 @@ func (v *viewer) consoleAuditLog() {
 	v.phone("audit-phone")
 }
 
-// phone looks at the page as a phone shows it.
+// phone checks the page at a phone's size.
 func (v *viewer) phone(name string) {
 	v.t.Helper()
-	v.do("be a phone", chromedp.EmulateViewport(390, 844))
+	v.do("emulate a phone", chromedp.EmulateViewport(390, 844))
 	v.audit(name)
-	v.do("be a screen", chromedp.EmulateViewport(1280, 900))
+	v.do("emulate a desktop", chromedp.EmulateViewport(1280, 900))
 }
 
-// consoleInterface looks a request up in the description of the HTTP interface.
+// consoleInterface looks up a route in the API reference.
 func (v *viewer) consoleInterface() {
 	v.open("#/http")
 	v.write("#find", "changes")

@@ -4,8 +4,8 @@ package main
 
 import "syscall"
 
-// noCore has this process write no core file, and gives the limit that it had: programs that
-// the node starts get it back (withCore).
+// noCore disables core files unless the operator wants them. It returns the previous limit, which
+// withCore restores for task commands.
 func noCore() (before uint64) {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_CORE, &limit) != nil || wantsCore() {
@@ -16,11 +16,11 @@ func noCore() (before uint64) {
 	return before
 }
 
-// withCore sets the limit for core files that noCore gave.
+// withCore restores the limit that noCore returned.
 func withCore(bytes uint64) {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_CORE, &limit) == nil {
 		limit.Cur = min(bytes, limit.Max)
-		_ = syscall.Setrlimit(syscall.RLIMIT_CORE, &limit) // without it there is no core file, and nothing else is amiss
+		_ = syscall.Setrlimit(syscall.RLIMIT_CORE, &limit) // a failure only means no core file
 	}
 }

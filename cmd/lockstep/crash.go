@@ -5,11 +5,10 @@ import (
 	"runtime/debug"
 )
 
-// crashByAbort has a panic end the process with SIGABRT. Go's exit status for a panic is 2,
-// which is that of a wrong command line here: systemd would not start the node again. It
-// holds for all goroutines, and for errors of the runtime.
+// crashByAbort makes panics in any goroutine, and runtime errors, end the process with SIGABRT.
+// Go would exit with 2, our code for wrong usage, and systemd would not restart the node.
 func crashByAbort() { debug.SetTraceback("crash") }
 
-// wantsCore tells whether the operator asked for core files. Without that a node writes none:
-// they are as large as its memory.
+// wantsCore reports whether the operator asked for core files. They are off by default, because
+// they are as large as the node's memory.
 func wantsCore() bool { return os.Getenv("GOTRACEBACK") == "crash" }

@@ -10,8 +10,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// runs has the page run a script whose result is text, and gives that.
-func (v *viewer) runs(what, script string) (result string) {
+// evaluate runs a script in the page and returns its result as text.
+func (v *viewer) evaluate(what, script string) (result string) {
 	v.t.Helper()
 	v.do(what, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		_, err := chromedp.Run(ctx, chromedp.Evaluate[any]("void (window.told = '', (async () => {"+script+"})().then(t => { window.told = `${t}` }, e => { window.told = `failed: ${e}` }))"))
@@ -25,17 +25,16 @@ func (v *viewer) runs(what, script string) (result string) {
 	return result
 }
 
-// A real browser shows two pages of other origins: the one that is listed uses the whole
-// interface, the other one changes nothing.
+// A page of a listed origin can use the whole API. A page of another origin can change nothing.
 func TestPagesOfOtherOriginsInABrowser(t *testing.T) {
-	v, there := look(t)
+	v, there := openBrowser(t)
 	if !there {
 		t.Log("NOT TESTED: this needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
 		return
 	}
 	page := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
-		_, _ = w.Write([]byte("<title>an application</title>")) // the browser tells
+		_, _ = w.Write([]byte("<title>an application</title>")) // a failure shows in the browser
 	})
 	listed, other := httptest.NewServer(page), httptest.NewServer(page)
 	t.Cleanup(listed.Close)
@@ -46,24 +45,24 @@ func TestPagesOfOtherOriginsInABrowser(t *testing.T) {
 	const open = `await fetch(bank + "/transactions", {method: "POST", %s, body: '{"procedure": "open", "params": {"id": "%s", "owner": "x", "balance": 1}}'});`
 
 	v.do("open the page that is listed", chromedp.Navigate(listed.URL))
-	told := v.runs("use the interface", node+"const tx = "+fmt.Sprintf(open, `headers: {"Content-Type": "application/json", "Idempotency-Key": "one"}`, "listed")+`
+	got := v.evaluate("use the interface", node+"const tx = "+fmt.Sprintf(open, `headers: {"Content-Type": "application/json", "Idempotency-Key": "one"}`, "listed")+`
 		const put = await fetch(node + "/v1/policies/near", {method: "PUT", headers: {"If-None-Match": "*"}, body: "policy: near\ntask: primary"});
 		const none = await (await fetch(node + "/v1/groups/none")).json();
 		const feed = new EventSource(bank + "/changes?from=0");
 		const heard = await new Promise(done => { feed.onopen = () => done("open"); feed.onerror = () => done("error"); });
 		feed.close();
 		return [tx.status, tx.headers.get("Lockstep-Revision") > 0, put.status, put.headers.get("ETag") !== null, none.code, heard].join(" ");`)
-	if want := "200 true 201 true unknown_group open"; told != want {
-		t.Errorf("the page that is listed was told %q, not %q", told, want)
+	if want := "200 true 201 true unknown_group open"; got != want {
+		t.Errorf("the listed page got %q, want %q", got, want)
 	}
 
 	v.do("open the other page", chromedp.Navigate(other.URL))
-	told = v.runs("send what needs no leave", node+"const tx = "+fmt.Sprintf(open, `mode: "no-cors"`, "other")+"return tx.type")
-	if told != "opaque" {
-		t.Errorf("the other page was told %q", told)
+	got = v.evaluate("send a request without preflight", node+"const tx = "+fmt.Sprintf(open, `mode: "no-cors"`, "other")+"return tx.type")
+	if got != "opaque" {
+		t.Errorf("the other page got %q", got)
 	}
-	if told = v.runs("read", node+"return (await fetch(bank)).status"); told != "failed: TypeError: Failed to fetch" {
-		t.Errorf("the other page has read: %q", told)
+	if got = v.evaluate("read", node+"return (await fetch(bank)).status"); got != "failed: TypeError: Failed to fetch" {
+		t.Errorf("the other page has read: %q", got)
 	}
 	for id, want := range map[string]int{"listed": http.StatusOK, "other": http.StatusNotFound} {
 		rs, err := http.Get("http://" + info.Nodes[0].HTTP + "/v1/groups/bank/tables/accounts/rows?key=" + id)

@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// defaultDebug is what the packages have nodes listen at for their own machine.
+// defaultDebug is the debug address in the packaged configuration.
 const defaultDebug = "127.0.0.1:7600"
 
 func (a *app) debugCommand() *cobra.Command {
-	return a.family("debug", "Look into a node: its log, its profiles, all in one archive", a.levelCommand(), a.bundleCommand())
+	return a.parentCommand("debug", "Change a node's log level, or collect diagnostics", a.levelCommand(), a.bundleCommand())
 }
 
 func (a *app) levelCommand() *cobra.Command {
@@ -24,8 +24,8 @@ func (a *app) levelCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "level [debug|info|warn|error]",
 		Short: "Show or change how much a running node logs",
-		Long: `Show or change how much a running node logs, until it is started again. The node is
-one on this machine that was started with --debug ADDR.`,
+		Long: `Show or change a node's log level. The change lasts until a restart. The node must run
+on this machine with --debug ADDR.`,
 		Example: `  lockstep debug level debug
   lockstep debug level info --debug 127.0.0.1:7600`,
 		Args: cobra.MaximumNArgs(1),
@@ -51,18 +51,18 @@ func debugFlag(c *cobra.Command, address *string) {
 	if is == "" {
 		is = defaultDebug
 	}
-	c.Flags().StringVar(address, "debug", is, "the `ADDR` that the node was given as --debug (LOCKSTEP_DEBUG)")
+	c.Flags().StringVar(address, "debug", is, "the node's debug address `ADDR` (LOCKSTEP_DEBUG)")
 }
 
 // maxDebugBytes bounds an answer: a profile of a large node has some megabytes.
 const maxDebugBytes = 256 << 20
 
-// askDebug asks a process on this machine.
-func askDebug(ctx context.Context, method, address, path, body string, patience time.Duration) ([]byte, error) {
+// askDebug sends a request to the debug address of a local node.
+func askDebug(ctx context.Context, method, address, path, body string, timeout time.Duration) ([]byte, error) {
 	if err := checkDebugAddress(address); err != nil {
 		return nil, usagef("--debug: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	rq, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, strings.NewReader(body))
 	if err != nil {
@@ -71,7 +71,7 @@ func askDebug(ctx context.Context, method, address, path, body string, patience 
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}} // no proxy: it is this machine
 	rs, err := client.Do(rq)
 	if err != nil {
-		return nil, fmt.Errorf("no node answers at %s: %w; nodes do so where they are started with --debug ADDR", address, err)
+		return nil, fmt.Errorf("no node answers at %s: %w; the node must run with --debug ADDR", address, err)
 	}
 	defer rs.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(rs.Body, maxDebugBytes))

@@ -14,9 +14,9 @@ import (
 	"testing"
 )
 
-// debugged is a process with --debug, and its log.
-func debugged(t *testing.T) (address string, log func(string), written *bytes.Buffer) {
-	d, written := &debugging{}, &bytes.Buffer{}
+// startDebugServer starts a debug server and returns its address and log.
+func startDebugServer(t *testing.T) (address string, log func(string), written *bytes.Buffer) {
+	d, written := &debugServer{}, &bytes.Buffer{}
 	cfg := defaultServeConfig()
 	cfg.debug = defaultDebug
 	l := newLog(written, cfg, d)
@@ -25,9 +25,8 @@ func debugged(t *testing.T) (address string, log func(string), written *bytes.Bu
 	return strings.TrimPrefix(srv.URL, "http://"), func(text string) { l.Debug(text) }, written
 }
 
-// "levels changeable at run time".
 func TestLogLevelChangesWhileANodeRuns(t *testing.T) {
-	address, log, written := debugged(t)
+	address, log, written := startDebugServer(t)
 	log("before")
 	var out, errs bytes.Buffer
 	if code := run([]string{"debug", "level", "debug", "--debug", address}, nil, &out, &errs); code != exitDone || out.String() != "debug\n" {
@@ -46,9 +45,9 @@ func TestLogLevelChangesWhileANodeRuns(t *testing.T) {
 	}
 }
 
-// Flags may hold secrets, and a web page must not ask by a name of its own.
+// The server hides flags, which may hold secrets, and rejects DNS rebinding.
 func TestDebugAddressKeepsSecrets(t *testing.T) {
-	address, _, _ := debugged(t)
+	address, _, _ := startDebugServer(t)
 	for _, c := range []struct {
 		path, host string
 		status     int
@@ -82,9 +81,9 @@ func TestRecentLogIsBoundedAndWhole(t *testing.T) {
 	}
 }
 
-// One archive has all that answers, and says what does not.
+// The archive contains all available parts and lists the missing ones.
 func TestBundle(t *testing.T) {
-	address, log, _ := debugged(t)
+	address, log, _ := startDebugServer(t)
 	log("unheard")
 	var self string
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, rq *http.Request) {
@@ -109,7 +108,7 @@ func TestBundle(t *testing.T) {
 		}
 	}
 	if code := run(args, nil, &out, &errs); code != exitUsage {
-		t.Errorf("a file that is there was written over: %d", code)
+		t.Errorf("an existing file was overwritten: exit code %d", code)
 	}
 }
 

@@ -15,20 +15,18 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-// bundle is an archive for whoever helps: what a cluster says of itself. It has no rows, no
-// params of transactions, no tasks' payloads or commands, no tokens and no flags of processes.
+// bundle is an archive of diagnostics. It never contains rows, transaction params, task payloads
+// or commands, tokens, or process flags.
 type bundle struct {
 	folder string
 	tar    *tar.Writer
 	now    time.Time
-	index  strings.Builder // a line a file, or why there is none
-	failed int
+	index  strings.Builder // one line per file, with the reason if it is missing
 }
 
-// add puts a file in, or notes why there is none.
+// add stores a file, or notes why it is missing.
 func (b *bundle) add(name string, text []byte, failure error) error {
 	if failure != nil {
-		b.failed++
 		fmt.Fprintf(&b.index, "%-32s missing: %v\n", name, failure)
 		return nil
 	}
@@ -54,19 +52,19 @@ func (a *app) bundleCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "bundle",
-		Short: "Collect what helps to find a fault, in one archive",
-		Long: `Collect status, metrics, settings and policies of all nodes that answer, and of the node
-on this machine that was started with --debug ADDR its last log lines and profiles too,
-in one archive (.tar.gz) that can be sent to whoever helps.
+		Short: "Collect diagnostics in one archive",
+		Long: `Collect the status, metrics, settings and policies of all reachable nodes in one .tar.gz
+archive. If a node runs on this machine with --debug ADDR, its recent log and its
+profiles are included.
 
-It has neither rows nor params of transactions, no payloads or commands of tasks, and no
-tokens. Names of groups, nodes, tables and tasks are in it, addresses, and what the log says.`,
+The archive contains no rows, transaction params, task payloads or commands, or tokens.
+It does contain addresses, log lines, and the names of groups, nodes, tables and tasks.`,
 		Example: `  lockstep debug bundle
   lockstep debug bundle --file trouble.tar.gz --profile 30s`,
 		Args: cobra.NoArgs,
 		RunE: a.runs(func(cmd *cobra.Command, _ []string) (err error) {
 			if profile < time.Second || profile > 5*time.Minute {
-				return usagef("--profile: give from 1s to 5m")
+				return usagef("--profile: must be from 1s to 5m")
 			}
 			cl, err := conn.client()
 			if err != nil {
@@ -95,32 +93,32 @@ tokens. Names of groups, nodes, tables and tasks are in it, addresses, and what 
 				return fmt.Errorf("writing %s: %w", file, err)
 			}
 			stop()
-			told := a.out
+			report := a.out
 			if isOutput(file) {
-				told = a.err
+				report = a.err
 			}
-			_, err = fmt.Fprintf(told, "%s\n%s", file, b.index.String())
+			_, err = fmt.Fprintf(report, "%s\n%s", file, b.index.String())
 			return err
 		}),
 	}
 	conn.flags(c)
 	debugFlag(c, &address)
 	c.Flags().StringVar(&file, "file", "", "write the archive to `FILE`, which must be new; - is standard output (default lockstep-TIME.tar.gz here)")
-	c.Flags().DurationVar(&profile, "profile", 5*time.Second, "for how long the node's processors are profiled")
+	c.Flags().DurationVar(&profile, "profile", 5*time.Second, "duration of the CPU profile")
 	return c
 }
 
-// collect asks for everything; what can't be had is noted and left out.
-func (b *bundle) collect(ctx context.Context, cl *client.Client, patience time.Duration, address string, profile time.Duration) error {
+// collect fetches all parts and notes the missing ones in the index.
+func (b *bundle) collect(ctx context.Context, cl *client.Client, timeout time.Duration, address string, profile time.Duration) error {
 	fetch := func(name, server, path string) error {
-		asked, cancel := context.WithTimeout(ctx, min(patience, 10*time.Second))
+		asked, cancel := context.WithTimeout(ctx, min(timeout, 10*time.Second))
 		defer cancel()
 		text, err := cl.Fetch(asked, server, path)
 		return b.add(name, text, err)
 	}
 	var errs []error
 	note := func(err error) { errs = append(errs, err) }
-	asked, cancel := context.WithTimeout(ctx, min(patience, 10*time.Second))
+	asked, cancel := context.WithTimeout(ctx, min(timeout, 10*time.Second))
 	s, err := cl.Status(asked)
 	cancel()
 	if err != nil {
@@ -146,7 +144,7 @@ func (b *bundle) collect(ctx context.Context, cl *client.Client, patience time.D
 		text, err := askDebug(ctx, "GET", address, part.path, "", profile+30*time.Second)
 		note(b.add("process/"+part.name, text, err))
 		if err != nil {
-			break // the others would say the same
+			break // the others would fail too
 		}
 	}
 	note(b.write("index.txt", []byte("lockstep "+versionText()+"\n\n"+b.index.String())))

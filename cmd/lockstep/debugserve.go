@@ -13,13 +13,12 @@ import (
 	"time"
 )
 
-// recentBytes of the log are kept in memory for lockstep debug bundle: an hour of a quiet
-// node, some minutes of one in trouble.
+// recentBytes is how much log is kept in memory for bundles: an hour for a quiet node, minutes
+// for one in trouble.
 const recentBytes = 1 << 20
 
-// debugging is what a node's process shows to people on its own machine, if --debug says
-// where: its log with a level that can be changed, and profiles.
-type debugging struct {
+// debugServer serves the log, the log level and profiles at the --debug address.
+type debugServer struct {
 	level  slog.LevelVar
 	recent recent
 }
@@ -34,7 +33,7 @@ func (r *recent) Write(p []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lines = append(r.lines, p...)
-	if over := len(r.lines) - recentBytes; over > recentBytes/4 { // seldom, for it is a copy
+	if over := len(r.lines) - recentBytes; over > recentBytes/4 { // trim rarely, because it copies
 		end := over + strings.IndexByte(string(r.lines[over:]), '\n') + 1
 		r.lines = append(make([]byte, 0, 2*recentBytes), r.lines[end:]...)
 	}
@@ -47,11 +46,11 @@ func (r *recent) text() []byte {
 	return append([]byte(nil), r.lines...)
 }
 
-// checkDebugAddress refuses what others could reach: profiles tell much, and cost much.
+// checkDebugAddress accepts only loopback, because profiles are revealing and expensive.
 func checkDebugAddress(text string) error {
 	host, _, err := net.SplitHostPort(text)
 	if err != nil || !loopback(host) {
-		return fmt.Errorf("%q: write a loopback address, such as 127.0.0.1:7600: whoever reaches it may profile the node", text)
+		return fmt.Errorf("%q: write a loopback address, such as 127.0.0.1:7600: anyone who reaches it can profile the node", text)
 	}
 	return nil
 }
@@ -62,7 +61,7 @@ func loopback(host string) bool {
 }
 
 // serve answers at an address until stop is called.
-func (d *debugging) serve(address string, log *slog.Logger) (stop func(), err error) {
+func (d *debugServer) serve(address string, log *slog.Logger) (stop func(), err error) {
 	ln, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("listen at debug address %s: %w; choose another with --debug, or stop what uses it", address, err)
@@ -70,14 +69,14 @@ func (d *debugging) serve(address string, log *slog.Logger) (stop func(), err er
 	srv := &http.Server{Handler: d.handler(), ReadHeaderTimeout: 10 * time.Second}
 	go func() {
 		if err := srv.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
-			log.Warn("the debug address is not served any more", "error", err)
+			log.Warn("the debug server has stopped", "error", err)
 		}
 	}()
 	return func() { _ = srv.Close() }, nil
 }
 
 // handler has no /debug/pprof/cmdline: flags may hold secrets.
-func (d *debugging) handler() http.Handler {
+func (d *debugServer) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/cmdline", http.NotFound)
@@ -91,15 +90,15 @@ func (d *debugging) handler() http.Handler {
 		if err != nil {
 			host = rq.Host
 		}
-		if !loopback(host) { // a page in a browser here that gave its own name this address
-			http.Error(w, "ask by a loopback address", http.StatusForbidden)
+		if !loopback(host) { // blocks DNS rebinding
+			http.Error(w, "use a loopback address", http.StatusForbidden)
 			return
 		}
 		mux.ServeHTTP(w, rq)
 	})
 }
 
-func (d *debugging) putLevel(w http.ResponseWriter, rq *http.Request) {
+func (d *debugServer) putLevel(w http.ResponseWriter, rq *http.Request) {
 	text, err := io.ReadAll(io.LimitReader(rq.Body, 100))
 	var level slog.Level
 	if err == nil {

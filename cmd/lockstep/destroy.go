@@ -14,21 +14,21 @@ import (
 	"lockstep/router/client"
 )
 
-// destruction is what a command is about to do that it can't undo.
+// destruction describes an action that the command can't undo.
 type destruction struct {
-	does  string   // "deletes all data of bank"
-	parts []string // of what, a line each
-	back  string   // a sentence: how to have it back; empty: it is gone for good
-	name  string   // that a person types to go on
-	asks  bool     // also where nobody can be asked: then it wants --yes
+	does     string   // "deletes all data of bank"
+	parts    []string // the affected items, one per line
+	back     string   // a sentence on how to get it back; empty: impossible
+	name     string   // the user types this to confirm
+	needsYes bool     // without a terminal, refuse unless --yes is given
 }
 
-// confirm has a person agree: a name is typed, for a "y" is soon typed without reading. Where there is nobody to ask,
-// standard error has what goes, and how to have it back.
+// confirm asks the user to type a name, because "y" is easily typed without reading. Without a
+// terminal it prints the loss and the remedy to standard error.
 func (a *app) confirm(d *destruction) error {
-	person := isPerson(a.in) && isPerson(unescaped(a.err))
-	if !person && d.asks {
-		return usagef("this %s for good: give --yes if that is meant", d.does)
+	person := isInteractive(a.in) && isInteractive(unescaped(a.err))
+	if !person && d.needsYes {
+		return usagef("this %s for good: give --yes to confirm", d.does)
 	}
 	text := "This " + d.does
 	if d.back == "" {
@@ -43,7 +43,7 @@ func (a *app) confirm(d *destruction) error {
 	if !person {
 		return nil
 	}
-	fmt.Fprintf(a.err, "Type %s to go on: ", plain(d.name))
+	fmt.Fprintf(a.err, "Type %s to continue: ", plain(d.name))
 	var typed string
 	if _, err := fmt.Fscanln(a.in, &typed); err != nil || typed != d.name {
 		return usagef("nothing was done: %s was not typed", plain(d.name))
@@ -51,19 +51,20 @@ func (a *app) confirm(d *destruction) error {
 	return nil
 }
 
-// isPerson tells whether a stream is a terminal. (/dev/null is none.)
-func isPerson(stream any) bool {
+// isInteractive reports whether a stream is a terminal. /dev/null is not.
+func isInteractive(stream any) bool {
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// foreseeing finds out what a command would destroy; nil: nothing, or what is wrong the command itself will say.
-type foreseeing func(ctx context.Context, cl *client.Client, args []string) *destruction
+// previewFunc returns what a command would destroy. It returns nil if there is nothing, or if the
+// command will fail and report the error itself.
+type previewFunc func(ctx context.Context, cl *client.Client, args []string) *destruction
 
-// destroys has a command confirmed before it does anything, unless --yes is given.
-func (a *app) destroys(c *cobra.Command, conn *connection, foresee foreseeing) {
+// destroys makes a command ask for confirmation unless --yes is given.
+func (a *app) destroys(c *cobra.Command, conn *connection, preview previewFunc) {
 	var yes bool
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	do := c.RunE
 	c.RunE = a.runs(func(cmd *cobra.Command, args []string) error {
 		if yes {
@@ -74,8 +75,8 @@ func (a *app) destroys(c *cobra.Command, conn *connection, foresee foreseeing) {
 			return err
 		}
 		ctx, cancel := conn.context(cmd)
-		d := foresee(ctx, cl, args)
-		cancel() // the time that a person takes is not the cluster's
+		d := preview(ctx, cl, args)
+		cancel() // the user's thinking time doesn't count against --timeout
 		cl.Close()
 		if d != nil {
 			if err := a.confirm(d); err != nil {
@@ -86,12 +87,13 @@ func (a *app) destroys(c *cobra.Command, conn *connection, foresee foreseeing) {
 	})
 }
 
-// documentLost is the loss of a document, which the command line that puts it back has whole.
+// documentLost describes deleting a document. The command that restores it contains the whole
+// document.
 func documentLost(kind, name string, doc json.RawMessage, back string) *destruction {
 	var line bytes.Buffer
 	if json.Compact(&line, doc) != nil {
 		return nil
 	}
 	quoted := "'" + strings.ReplaceAll(line.String(), "'", `'\''`) + "'"
-	return &destruction{does: "deletes the " + kind + " " + plain(name), name: name, back: "To have it back: printf %s " + quoted + " | " + back}
+	return &destruction{does: "deletes the " + kind + " " + plain(name), name: name, back: "To get it back: printf %s " + quoted + " | " + back}
 }

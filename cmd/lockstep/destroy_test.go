@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// typed runs a command on a terminal where a person types a line when asked, and gives what the terminal shows.
+// typed runs a command on a terminal, types line at the prompt, and returns the output.
 func typed(t *testing.T, line string, args ...string) (code int, shown string) {
 	t.Helper()
 	master, terminal, err := pty.Open()
@@ -31,7 +31,7 @@ func typed(t *testing.T, line string, args ...string) (code int, shown string) {
 		for b := make([]byte, 4096); ; {
 			n, err := master.Read(b)
 			all = append(all, b[:n]...)
-			if !asked && bytes.Contains(all, []byte(" to go on: ")) {
+			if !asked && bytes.Contains(all, []byte(" to continue: ")) {
 				asked = true
 				_, _ = io.WriteString(master, line+"\n")
 			}
@@ -46,11 +46,12 @@ func typed(t *testing.T, line string, args ...string) (code int, shown string) {
 	return code, <-screen
 }
 
-// cluster is a server that has one column more than the document, and remembers what it was asked to put.
+// droppingCluster is a server whose schema has a column that the document lacks. It records PUT
+// requests.
 type droppingCluster struct {
 	*httptest.Server
-	schema  int  // the version that it has
-	changes bool // before the change that was agreed to arrives
+	schema  int  // current version
+	changes bool // the schema changes before the confirmed request arrives
 	fromLog bool
 	backups string
 	puts    []string
@@ -99,7 +100,7 @@ func TestDroppingDataIsConfirmed(t *testing.T) {
 	const listed = `This drops data of g:
   tables.a.columns.b, in 7 rows
   tables.c, more than 1000000 rows
-To have it back, as long as the log reaches back to the group's beginning: lockstep group fork g@40 g-before
+To get it back, as long as the log reaches back to the group's beginning: lockstep group fork g@40 g-before
 `
 	apply := func(c *droppingCluster, more ...string) []string {
 		return append([]string{"schema", "apply", "g", file, "--server", c.URL}, more...)
@@ -107,18 +108,18 @@ To have it back, as long as the log reaches back to the group's beginning: locks
 	puts := func(c *droppingCluster, want ...string) {
 		t.Helper()
 		if !slices.Equal(c.puts, want) {
-			t.Errorf("it was asked for %q, want %q", c.puts, want)
+			t.Errorf("got requests %q, want %q", c.puts, want)
 		}
 	}
 
 	c := newDropping(t)
-	if code, shown := typed(t, "no", apply(c)...); code != exitUsage || !strings.HasPrefix(shown, listed+"Type g to go on: no\n") || !strings.Contains(shown, "nothing was done") {
+	if code, shown := typed(t, "no", apply(c)...); code != exitUsage || !strings.HasPrefix(shown, listed+"Type g to continue: no\n") || !strings.Contains(shown, "nothing was done") {
 		t.Errorf("another word was typed: exit code %d\n%s", code, shown)
 	}
 	puts(c, "refuse")
 
 	c = newDropping(t)
-	if code, shown := typed(t, "g", apply(c)...); code != exitDone || !strings.Contains(shown, "The last revision that has it became 42.\ng: applied\n") {
+	if code, shown := typed(t, "g", apply(c)...); code != exitDone || !strings.Contains(shown, "The last revision with this data is now 42.\ng: applied\n") {
 		t.Errorf("the name was typed: exit code %d\n%s", code, shown)
 	}
 	puts(c, "refuse", `"12"`)
@@ -129,7 +130,7 @@ To have it back, as long as the log reaches back to the group's beginning: locks
 	}
 	puts(c, "")
 
-	// In a script it goes on. The schema changes meanwhile: what is dropped is told anew.
+	// A script is not asked. If the schema changes meanwhile, the drops are listed again.
 	c = newDropping(t)
 	c.changes = true
 	null, err := os.Open(os.DevNull)
@@ -144,7 +145,7 @@ To have it back, as long as the log reaches back to the group's beginning: locks
 	puts(c, "refuse", `"12"`, "refuse", `"13"`)
 
 	for backups, want := range map[string]string{
-		`{"backups": []}`: "there is no backup: nothing has it back. To keep a copy, do this first: lockstep group fork g g-before\n",
+		`{"backups": []}`: "there is no backup: the data can't be restored. To keep a copy, do this first: lockstep group fork g g-before\n",
 		`{"backups": [{"name": "g-log", "log": true}, {"name": "g-1.lockstep", "place": "/b", "node": "n2", "time": "2026-01-02T03:04:05Z"}]}`:                        "at 2026-01-02T03:04:05Z, on node n2: lockstep restore '/b/g-1.lockstep' --group g-before\n",
 		`{"backups": [{"name": "g-1.lockstep", "place": "s3://b", "node": "n2", "time": "2026-01-02T03:04:05Z"}], "places": [{"place": "s3://b", "encrypts": true}]}`: "05Z: lockstep restore 's3://b/g-1.lockstep' --group g-before --identity KEY\n",
 	} {
@@ -157,21 +158,20 @@ To have it back, as long as the log reaches back to the group's beginning: locks
 	}
 }
 
-// destroying are the names of commands after which something is gone.
-var destroying = []string{"delete", "remove", "revoke", "recover", "apply GROUP"}
+// destructiveNames are the names of destructive commands.
+var destructiveNames = []string{"delete", "remove", "revoke", "recover", "apply GROUP"}
 
-// keeping are commands of such a name that change only a file here.
-var keeping = []string{"lockstep cert revoke"}
+// localCommands have such a name but change only a local file.
+var localCommands = []string{"lockstep cert revoke"}
 
-// What can't be undone is asked for on a terminal, by every command alike.
-func TestWhatDestroysAsksFirst(t *testing.T) {
+func TestDestructiveCommandsAskFirst(t *testing.T) {
 	found := 0
-	var look func(c *cobra.Command)
-	look = func(c *cobra.Command) {
+	var openBrowser func(c *cobra.Command)
+	openBrowser = func(c *cobra.Command) {
 		for _, sub := range c.Commands() {
-			look(sub)
+			openBrowser(sub)
 		}
-		if slices.Contains(keeping, c.CommandPath()) || !slices.ContainsFunc(destroying, func(name string) bool { return strings.HasPrefix(c.Use, name) }) {
+		if slices.Contains(localCommands, c.CommandPath()) || !slices.ContainsFunc(destructiveNames, func(name string) bool { return strings.HasPrefix(c.Use, name) }) {
 			return
 		}
 		found++
@@ -179,7 +179,7 @@ func TestWhatDestroysAsksFirst(t *testing.T) {
 			t.Errorf("%s does not ask: see app.destroys", c.CommandPath())
 		}
 	}
-	look((&app{}).root())
+	openBrowser((&app{}).root())
 	if found < 10 {
 		t.Errorf("only %d commands were found", found)
 	}
@@ -197,9 +197,9 @@ func TestWhatDestroysAsksFirst(t *testing.T) {
 	defer s.Close()
 	for line, want := range map[string]string{
 		"group delete g":          "This deletes all data of g for good.\n",
-		"partition remove g n2":   "This wipes the copy of g on n2.\nTo have it back: lockstep partition add g n2\n",
-		"node remove n2":          "This takes node n2 out of the cluster:\n  its copy of g\nTo have it back, start it",
-		"policy delete near":      "This deletes the policy near.\nTo have it back: printf %s '{\"policy\":\"it'\\''s\"}' | lockstep policy apply -\n",
+		"partition remove g n2":   "This wipes the copy of g on n2.\nTo get it back: lockstep partition add g n2\n",
+		"node remove n2":          "This takes node n2 out of the cluster:\n  its copy of g\nTo get it back, start it",
+		"policy delete near":      "This deletes the policy near.\nTo get it back: printf %s '{\"policy\":\"it'\\''s\"}' | lockstep policy apply -\n",
 		"role delete teller":      "| lockstep role apply -\n",
 		"task delete sweep":       "This deletes the task sweep.\n",
 		"token revoke alice":      "This revokes the tokens of alice.\n",
@@ -211,7 +211,7 @@ func TestWhatDestroysAsksFirst(t *testing.T) {
 			t.Errorf("%s: exit code %d, gone: %t\n%s", line, code, gone, shown)
 		}
 		var out, errs bytes.Buffer
-		if line == "group delete g" { // as ever
+		if line == "group delete g" { // the only one that needs --yes in scripts
 			if code := run(args, strings.NewReader(""), &out, &errs); code != exitUsage || !strings.Contains(errs.String(), "give --yes") || gone {
 				t.Errorf("%s in a script: exit code %d, gone: %t, %s", line, code, gone, &errs)
 			}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,13 +26,13 @@ func (a *app) devCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a cluster of real processes on this machine, ready for curl",
-		Long: `Start a cluster of lockstep serve processes on 127.0.0.1, make a group with the
-bank example (or --schema) on it, print addresses and requests to paste, and keep
-it running until Ctrl-C. Started again with the same folder, it finds its data.
+		Long: `Start a cluster of processes on 127.0.0.1 and create a group with the bank example (or
+--schema). The command prints addresses and sample requests, and runs until Ctrl-C. The
+data is kept for the next run with the same folder.
 
-Nodes serve HTTP on --port and the ports after it; their own traffic is on the
-ports from --port + 100 on. A node that ends stays ended, so that failures can be
-tried: lockstep dev restart NODE starts it again.`,
+Nodes serve HTTP on consecutive ports from --port, and talk to each other on ports from
+--port + 100. A node that exits stays down, so you can try failures. To start it again:
+lockstep dev restart NODE.`,
 		Example: `  lockstep dev
   lockstep dev --nodes 5 --copies 3 --port 8400 --data /tmp/cluster --schema schema.yaml
   lockstep dev restart n2 --data /tmp/cluster`,
@@ -47,20 +46,20 @@ tried: lockstep dev restart NODE starts it again.`,
 		}),
 	}
 	f := c.Flags()
-	f.IntVar(&o.Nodes, "nodes", dev.DefaultNodes, "how many nodes")
-	f.IntVar(&o.Copies, "copies", 3, "how many copies of the group, on the first nodes; the others are control nodes")
+	f.IntVar(&o.Nodes, "nodes", dev.DefaultNodes, "number of nodes")
+	f.IntVar(&o.Copies, "copies", 3, "number of copies of the group, on the first nodes; the others are control nodes")
 	f.IntVar(&o.Port, "port", dev.DefaultPort, "HTTP port of the first node")
-	f.StringVar(&o.Data, "data", "", "the cluster's `DIR` (default: one under your cache folder, by the port)")
-	f.StringVar(&o.Group, "group", dev.DefaultGroup, "the group that is made")
+	f.StringVar(&o.Data, "data", "", "the cluster's `DIR` (default: one per port in your cache folder)")
+	f.StringVar(&o.Group, "group", dev.DefaultGroup, "name of the group to create")
 	f.StringVar(&schema, "schema", "", "schema `FILE` of the group (default: the bank example)")
-	f.BoolVar(&asJSON, "json", false, "print one line of JSON when all is ready, and nothing else")
-	f.BoolVar(&o.Restart, "restart", false, "start nodes again that end")
+	f.BoolVar(&asJSON, "json", false, "print only one line of JSON, when the cluster is ready")
+	f.BoolVar(&o.Restart, "restart", false, "restart nodes that exit")
 	c.AddCommand(a.devRestart())
 	return c
 }
 
-// devOptions leaves what was not given to the cluster in the folder, and reads the
-// schema.
+// devOptions reads the schema and clears unset options, so that an existing cluster keeps its own
+// values.
 func devOptions(o *dev.Options, cmd *cobra.Command, schema string) (err error) {
 	for name, field := range map[string]*int{"nodes": &o.Nodes, "copies": &o.Copies, "port": &o.Port} {
 		if !cmd.Flags().Changed(name) {
@@ -96,7 +95,7 @@ func (a *app) notices() func(string) {
 }
 
 func (a *app) dev(ctx context.Context, o dev.Options, asJSON bool) error {
-	ctx, cancel := untilSignal(ctx, syscall.SIGHUP) // its terminal was closed: nodes would go on without it
+	ctx, cancel := untilSignal(ctx, syscall.SIGHUP) // otherwise the nodes would outlive a closed terminal
 	defer cancel()
 	began := time.Now()
 	stop := a.waiting("starting the cluster")
@@ -130,12 +129,7 @@ func (a *app) announce(c *dev.Cluster, asJSON bool, o dev.Options, took time.Dur
 	if !asJSON {
 		return printCluster(a.out, c, isBank(o.Schema), took)
 	}
-	line, err := json.Marshal(info)
-	if err != nil {
-		return fmt.Errorf("writing the cluster's line: %w", err)
-	}
-	_, err = a.out.Write(append(line, '\n'))
-	return err
+	return a.showValue(formatJSON, info, nil)
 }
 
 func isBank(schema []byte) bool { return string(schema) == bank.Schema }
@@ -148,7 +142,7 @@ func (a *app) devRestart() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "restart NODE",
-		Short: "Have the running dev start a node again, and wait until it is ready",
+		Short: "Restart a node of the running dev cluster and wait until it is ready",
 		Args:  cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			dir, err := devFolder(data)
@@ -188,18 +182,13 @@ func devFolder(data string) (string, error) {
 
 func (a *app) printNode(n dev.Node, asJSON bool) error {
 	if asJSON {
-		line, err := json.Marshal(n)
-		if err != nil {
-			return fmt.Errorf("writing the node's line: %w", err)
-		}
-		_, err = a.out.Write(append(line, '\n'))
-		return err
+		return a.showValue(formatJSON, n, nil)
 	}
 	_, err := fmt.Fprintf(a.out, "%s  http://%s  process %d\n", n.Name, n.HTTP, n.PID)
 	return err
 }
 
-// printCluster tells a person what runs and what to try.
+// printCluster lists the nodes and requests to try.
 func printCluster(w io.Writer, c *dev.Cluster, withBank bool, took time.Duration) error {
 	info := c.Info()
 	what := "is running again, with its data"
@@ -214,7 +203,7 @@ func printCluster(w io.Writer, c *dev.Cluster, withBank bool, took time.Duration
 	if err := t.write(w); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "\nData folder: %s (kept; remove it to begin anew)\n", info.Data)
+	fmt.Fprintf(w, "\nData folder: %s (kept; remove it to start over)\n", info.Data)
 	fmt.Fprintf(w, "The console: http://%s/console/\n", info.Nodes[0].HTTP)
 	if withBank {
 		fmt.Fprint(w, bankRequests(info))

@@ -10,22 +10,22 @@ import (
 	"lockstep/router/client"
 )
 
-// bankRequests are requests to paste, for a cluster with the bank example: spread
-// over the nodes, for any node takes any request.
+// bankRequests returns sample requests for the bank example. They use different nodes, to show
+// that any node accepts any request.
 func bankRequests(info dev.Info) string {
 	node := func(i int) string { return "http://" + info.Nodes[i%len(info.Nodes)].HTTP + "/v1/groups/" + info.Group }
 	post := func(i int, doc string) string {
 		return fmt.Sprintf("  curl -X POST %s/transactions -H 'Content-Type: application/json' -d '%s'\n", node(i), doc)
 	}
 	var b strings.Builder
-	b.WriteString("\nTwo accounts, a transfer between them at any node, and what became of it at another:\n\n")
+	b.WriteString("\nOpen two accounts, transfer money on any node, and read the result on another:\n\n")
 	b.WriteString(post(0, `{"procedure": "open", "params": {"id": "alice", "owner": "Alice", "balance": 100}}`))
 	b.WriteString(post(1, `{"procedure": "open", "params": {"id": "bob", "owner": "Bob", "balance": 100}}`))
 	b.WriteString(post(2, `{"procedure": "transfer", "params": {"from": "alice", "to": "bob", "amount": 30}}`))
 	fmt.Fprintf(&b, "  curl '%s/tables/accounts/rows?key=alice'\n", node(0))
 	fmt.Fprintf(&b, "  curl -X POST %s/query -H 'Content-Type: application/json' -d '%s'\n", node(1),
 		`{"procedure": "balance", "params": {"id": "bob"}}`)
-	b.WriteString("\nStop the primary's process, go on, start it again, and compare the copies:\n\n")
+	b.WriteString("\nKill the primary, keep writing, restart it, and compare the copies:\n\n")
 	servers := make([]string, len(info.Nodes))
 	for i, n := range info.Nodes {
 		servers[i] = n.HTTP
@@ -40,9 +40,8 @@ func bankRequests(info dev.Info) string {
 	return b.String()
 }
 
-// askingPrimary bounds the question which node the primary is; without an answer
-// the first node stands for it.
-const askingPrimary = time.Second
+// primaryLookupTimeout limits the lookup of the primary. Without an answer, the first node is used.
+const primaryLookupTimeout = time.Second
 
 func primaryOf(info dev.Info) dev.Node {
 	first := info.Nodes[0]
@@ -51,7 +50,7 @@ func primaryOf(info dev.Info) dev.Node {
 		return first
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), askingPrimary)
+	ctx, cancel := context.WithTimeout(context.Background(), primaryLookupTimeout)
 	defer cancel()
 	s, err := cl.Status(ctx)
 	if err != nil {

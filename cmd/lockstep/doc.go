@@ -1,28 +1,23 @@
-// Command lockstep is the one program of Lockstep: a node, a cluster to try it
-// with, and the tools that talk to either.
+// Command lockstep runs nodes and is the command-line client for a cluster.
 //
-//	lockstep dev                      three nodes on this machine, ready for curl
-//	lockstep serve                    one node
-//	lockstep tx, query, schema, group what an application's developer needs
-//	lockstep status, verify, replay   what an operator needs
+//	lockstep dev                        three nodes on this machine, ready for curl
+//	lockstep serve                      one node
+//	lockstep tx, query, schema, group   for application developers
+//	lockstep status, verify, replay     for operators
 //
-// Its one idea is that the command line adds nothing of its own: serve hands a
-// checked configuration to router/node, dev runs serve several times, and
-// every other command is one request through router/client, shown as a table for
-// people or as the server's own JSON or YAML for programs.
+// # How data flows
 //
-// # Files
+// main.go builds the command tree, and exit.go maps errors to exit codes.
 //
-// main.go puts the commands together and turns an error into an exit code
-// (exit.go: 0 done, 1 refused, 2 usage, 3 unavailable, 4 a node that can't run). config.go is the table of
-// a node's settings, each of which is a flag, an environment variable and a key of
-// the configuration file at once; serve.go runs a node with them until a signal.
-// The other files are a command each; output.go and table.go show what they got,
-// and progress.go keeps people company while they wait. The package dev holds the
-// cluster of processes, the package schematest what "schema test" does.
+// serve merges flags, environment variables and the configuration file (config.go defines all
+// settings) and passes the result to router/node. dev starts several serve processes.
+//
+// Most other commands send a request through router/client. request.go adds the common flags,
+// the timeout and a progress line. destroy.go asks for confirmation. output.go prints the answer
+// as a table, or as the server's own document in JSON or YAML.
 //
 // # What it never does
 //
-// It writes nothing but what was asked for to standard output: notices, progress
-// and errors go to standard error. It never decides by the text of an error.
+// It never writes notices, progress or errors to standard output. It never chooses an exit code
+// by the text of an error.
 package main

@@ -15,18 +15,17 @@ import (
 	"lockstep/txlog/testkit/ports"
 )
 
-var rewriteDocuments = flag.Bool("rewrite.documents", false, "write what came into the documents where it differs from what they show")
+var rewriteDocuments = flag.Bool("rewrite.documents", false, "update the documents with the actual output")
 
-// looks are commands that change nothing.
-var looks = regexp.MustCompile(`^lockstep (status|(partition|node|group|task) (list|get))\b`)
+// readOnlyCommand matches commands that change nothing.
+var readOnlyCommand = regexp.MustCompile(`^lockstep (status|(partition|node|group|task) (list|get))\b`)
 
-// project is the module's folder, as seen from this package's.
+// project is the module's root folder.
 const project = "../.."
 
-// Every command that the documents show works as they say, by the letter and in
-// their order, on a cluster of real processes.
+// Every command in the documents runs, in order, on a real cluster and prints the output shown.
 func TestDocumentsTellTheTruth(t *testing.T) {
-	var choosing sync.Mutex // of ports
+	var choosing sync.Mutex // guards the choice of ports
 	for _, name := range documentNames(t) {
 		text, err := os.ReadFile(filepath.Join(project, name))
 		if err != nil {
@@ -47,7 +46,7 @@ func TestDocumentsTellTheTruth(t *testing.T) {
 			port := documentPort(t)
 			choosing.Unlock()
 			d.session = startSession(t, port)
-			defer d.keep()
+			defer d.save()
 			for _, b := range blocks {
 				d.block(b)
 			}
@@ -82,18 +81,18 @@ func anyRuns(blocks []documents.Block) bool {
 	return false
 }
 
-// document is one that is gone through.
+// document is a document under test.
 type document struct {
 	*testing.T
 	name    string
 	session *documents.Session
-	lines   []string // as they are to be
-	shift   int      // lines that came in so far
+	lines   []string // the rewritten text
+	shift   int      // number of lines inserted so far
 	changed bool
 }
 
-// keep writes the document where it is to be rewritten.
-func (d *document) keep() {
+// save saves the document if -rewrite.documents is set.
+func (d *document) save() {
 	if !*rewriteDocuments || !d.changed {
 		return
 	}
@@ -123,7 +122,7 @@ func (d *document) block(b documents.Block) {
 	d.steps(b)
 }
 
-// check sees that commands which can't run here are at least understood.
+// check parses the commands that can't run here.
 func (d *document) check(b documents.Block) {
 	steps, err := b.Steps()
 	if err != nil {
@@ -156,8 +155,8 @@ func (d *document) steps(b documents.Block) {
 			shown = []string{shown[0], "…"}
 		}
 		out, code, err := d.session.Run(s.Command)
-		// What is told of other nodes is as they were last heard.
-		for limit := time.Now().Add(patience / 4); looks.MatchString(s.Command) && err == nil && s.Compare && !*rewriteDocuments && time.Now().Before(limit) && !d.session.Matches(shown, out); {
+		// The status of other nodes may be stale.
+		for limit := time.Now().Add(patience / 4); readOnlyCommand.MatchString(s.Command) && err == nil && s.Compare && !*rewriteDocuments && time.Now().Before(limit) && !d.session.Matches(shown, out); {
 			out, code, err = d.session.Run(s.Command)
 		}
 		switch {
@@ -173,7 +172,7 @@ func (d *document) steps(b documents.Block) {
 
 func (d *document) differs(s documents.Step, out string) {
 	if !*rewriteDocuments {
-		d.Errorf("%s:%d: %s\nshown\n%s\ncame\n%s", d.name, s.Line, s.Command, strings.Join(s.Shown, "\n"), out)
+		d.Errorf("%s:%d: %s\nwant\n%s\ngot\n%s", d.name, s.Line, s.Command, strings.Join(s.Shown, "\n"), out)
 		return
 	}
 	first := s.Line - 1 + d.shift + 1 + strings.Count(s.Command, "\n")
@@ -191,7 +190,7 @@ func (d *document) differs(s documents.Step, out string) {
 	d.session.Matches(came, out)
 }
 
-// startSession gives a document's shell the programs and what Go needs.
+// startSession starts a document's shell with the programs and the Go environment.
 func startSession(t *testing.T, port int) *documents.Session {
 	t.Helper()
 	root, err := filepath.Abs(project)
@@ -200,7 +199,7 @@ func startSession(t *testing.T, port int) *documents.Session {
 	}
 	env := []string{
 		"PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8",
-		"LOCKSTEP_CHECK_EVERY=1h", // else recordings have the more comparisons, the slower the machine is
+		"LOCKSTEP_CHECK_EVERY=1h", // otherwise slower machines record more comparisons
 	}
 	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOPROXY", "GOFLAGS", "GOTOOLCHAIN"} {
 		value, err := exec.Command("go", "env", name).Output()
@@ -221,8 +220,7 @@ func startSession(t *testing.T, port int) *documents.Session {
 	return s
 }
 
-// documentPort is the first of the ports that a document's cluster may have: up to
-// seven nodes.
+// documentPort returns the first of enough ports for seven nodes.
 func documentPort(t *testing.T) int {
 	t.Helper()
 	const nodes = 7

@@ -8,17 +8,17 @@ import (
 	"lockstep/router/client"
 )
 
-// Exit codes (interface.md, Command line).
+// Exit codes. Scripts and the systemd unit depend on them.
 const (
 	exitDone        = 0
 	exitRefused     = 1 // refused, aborted, or found to differ
 	exitUsage       = 2 // the command line or the configuration is wrong
-	exitUnavailable = 3 // nobody answered, or not now: trying again may help
-	exitFinal       = 4 // a node can't run before somebody changes its data folder or its program
+	exitUnavailable = 3 // no answer or a temporary failure; retrying may help
+	exitFinal       = 4 // the node can't run until its data folder or its version changes
 )
 
-// exitError gives an error an exit code of its own. An empty text says nothing
-// on standard error, for what there is to say has been said.
+// exitError attaches an exit code to an error. If err is nil, nothing is printed, because the
+// command has already reported the failure.
 type exitError struct {
 	code int
 	err  error
@@ -33,12 +33,11 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// usagef is an error of the command line or the configuration.
+// usagef reports a mistake in the command line or the configuration.
 func usagef(format string, args ...any) error {
 	return &exitError{code: exitUsage, err: fmt.Errorf(format, args...)}
 }
 
-// exitCode gives the code that err stands for.
 func exitCode(err error) int {
 	var own *exitError
 	var problem *client.Problem
@@ -56,8 +55,7 @@ func exitCode(err error) int {
 	return exitRefused
 }
 
-// problemCode: what may be otherwise in a while is unavailable, everything else
-// refused.
+// problemCode maps temporary problems to exitUnavailable and all others to exitRefused.
 func problemCode(p *client.Problem) int {
 	switch p.Status {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable,

@@ -8,8 +8,7 @@ import (
 	"lockstep/router/client"
 )
 
-// queryTable shows a query's answer for people: the result, where the next page goes
-// on, and how it went.
+// queryTable prints a query's result, the cursor of the next page, and the explanation.
 func queryTable(w io.Writer, r *client.Result) error {
 	if err := jsonTable(w, r.Result); err != nil {
 		return err
@@ -33,7 +32,7 @@ func queryTable(w io.Writer, r *client.Result) error {
 	return explainTable(w, r.Explain)
 }
 
-// explainTable shows how a query went: a line for each step, the sums, and hints.
+// explainTable prints a line for each step of a query, then totals and hints.
 func explainTable(w io.Writer, e *client.Explanation) error {
 	t := newTable(w, "STEP", "DOES", "FINDS ROWS BY", "RUNS", "READ", "GAVE", "COST")
 	var hints []string
@@ -59,7 +58,7 @@ func explainTable(w io.Writer, e *client.Explanation) error {
 	return err
 }
 
-// foundBy says by what a step comes to its rows.
+// foundBy describes a step's access path.
 func foundBy(s *client.ExplainedStep) string {
 	columns := "(" + strings.Join(s.By, ", ") + ")"
 	var by string

@@ -8,8 +8,7 @@ import (
 	"lockstep/router/client"
 )
 
-// interface.md: tables for people. How a query went is a line for each step, the sums
-// against their limits, and what would make it read fewer rows.
+// An explanation has a line per step, the totals with their limits, and hints.
 func TestExplainIsATable(t *testing.T) {
 	const answer = `{"revision": 9, "result": [{"id": 1}], "next": "AQ", "explain": {
 		"steps": [

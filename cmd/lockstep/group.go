@@ -17,7 +17,7 @@ import (
 )
 
 func (a *app) groupCommand() *cobra.Command {
-	return a.family("group", "Make, list, mend and delete redundancy groups", a.groupCreate(), a.groupList(), a.groupGet(), a.groupDelete(), a.groupTrust(), a.groupSkip(), a.groupRecover(), a.groupFork(), a.groupWriteBack(), a.groupHandover(), a.groupSettings())
+	return a.parentCommand("group", "Create, list, repair and delete redundancy groups", a.groupCreate(), a.groupList(), a.groupGet(), a.groupDelete(), a.groupTrust(), a.groupSkip(), a.groupRecover(), a.groupFork(), a.groupWriteBack(), a.groupHandover(), a.groupSettings())
 }
 
 func (a *app) groupCreate() *cobra.Command {
@@ -29,7 +29,7 @@ func (a *app) groupCreate() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "create NAME (--nodes NODE,… | --copies N)",
-		Short: "Make a group and wait until its copies are in place",
+		Short: "Create a group and wait until its copies are in place",
 		Example: `  lockstep group create orders --nodes n1,n2,n3
   lockstep group create orders --copies 3`,
 		Args: cobra.ExactArgs(1),
@@ -51,20 +51,18 @@ func (a *app) groupCreate() *cobra.Command {
 	conn.flags(c)
 	form.flag(c)
 	c.Flags().StringSliceVar(&group.Nodes, "nodes", nil, "the `NODES` that hold its copies")
-	c.Flags().IntVar(&group.Copies, "copies", 0, "how many copies, on nodes that Lockstep chooses")
+	c.Flags().IntVar(&group.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses")
 	c.Flags().StringSliceVar(&labels, "label", nil, "a label, `NAME=VALUE`; repeat for more")
 	return c
 }
 
 func (a *app) createGroup(cmd *cobra.Command, conn *connection, form format, g client.Group) error {
-	cl, err := conn.client()
+	ctx, cl, release, err := conn.open(cmd)
 	if err != nil {
 		return err
 	}
-	defer cl.Close()
-	ctx, cancel := conn.context(cmd)
-	defer cancel()
-	stop := a.waiting("making the group " + g.Name)
+	defer release()
+	stop := a.waiting("creating the group " + g.Name)
 	doc, err := cl.CreateGroup(ctx, g)
 	stop()
 	if err != nil {
@@ -74,15 +72,14 @@ func (a *app) createGroup(cmd *cobra.Command, conn *connection, form format, g c
 }
 
 func (a *app) groupTrust() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "trust GROUP NODE",
-		Short: "Say which copy is right, where copies differ and no majority agrees",
-		Long: `Copies of a group that differ are settled by the majority. Where there is none the
-group takes no changes, and somebody who knows the data has to say which copy is right:
-the others are then built anew from the one on NODE. Their old data is kept aside, in
-the folder "checks" of each node's data.`,
+		Short: "Choose the correct copy if copies differ and no majority agrees",
+		Long: `If a group's copies differ, the majority decides. Without a majority the group refuses
+changes until you choose the correct copy. The others are then rebuilt from the one on
+NODE. Their old data is kept in the folder "checks" in each node's data folder.`,
 		Args: cobra.ExactArgs(2),
-	}, asking{
+	}, request{
 		what: func(args []string) string { return "comparing the copies of " + args[0] },
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Trust(ctx, args[0], args[1])
@@ -92,22 +89,22 @@ the folder "checks" of each node's data.`,
 
 func (a *app) groupSkip() *cobra.Command {
 	var reason string
-	c := a.asks(&cobra.Command{
+	c := a.requestCommand(&cobra.Command{
 		Use:   "skip GROUP@REVISION --reason TEXT",
-		Short: "Have copies pass over a transaction that they can't execute",
-		Long: `A transaction that shows a defect of the program has its group's copies stand still:
-reads go on, updates are refused (503 held), and lockstep status names it. A program
-without the defect goes on by itself; where there is none yet, this has all copies pass
-over that one transaction, which is recorded as aborted with the code "skipped".`,
-		Example: `  lockstep group skip bank@1043 --reason "divides by zero, mended in the next version"`,
+		Short: "Skip a transaction that the copies can't execute",
+		Long: `If a transaction hits a bug in Lockstep, its group stops: reads continue, updates are
+refused (503 held), and lockstep status names it. The group resumes after an upgrade to
+a fixed version. If there is none yet, this command makes all copies skip that
+transaction. It is recorded as aborted with the code "skipped".`,
+		Example: `  lockstep group skip bank@1043 --reason "divides by zero, fixed in the next version"`,
 		Args:    cobra.ExactArgs(1),
-	}, asking{
-		what: func(args []string) string { return "having " + args[0] + " passed over" },
+	}, request{
+		what: func(args []string) string { return "skipping " + args[0] },
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			group, text, _ := strings.Cut(args[0], "@")
 			revision, err := strconv.ParseUint(text, 10, 64)
 			if err != nil || group == "" {
-				return nil, usagef("%q names no transaction: write GROUP@REVISION, as lockstep status has it", args[0])
+				return nil, usagef("%q names no transaction: write GROUP@REVISION, as lockstep status shows it", args[0])
 			}
 			if reason == "" {
 				return nil, usagef("say why with --reason: it is kept with the transaction's outcome")
@@ -116,17 +113,17 @@ over that one transaction, which is recorded as aborted with the code "skipped".
 		},
 		table: oneGroup,
 	})
-	c.Flags().StringVar(&reason, "reason", "", "why, for those who find the outcome later")
+	c.Flags().StringVar(&reason, "reason", "", "the reason, recorded with the outcome")
 	return c
 }
 
 func (a *app) groupList() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List the groups",
 		Args:  cobra.NoArgs,
-	}, asking{
-		what: func([]string) string { return "asking for the groups" },
+	}, request{
+		what: fixedText("asking for the groups"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.Groups(ctx)
 		},
@@ -135,11 +132,11 @@ func (a *app) groupList() *cobra.Command {
 }
 
 func (a *app) groupGet() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "get GROUP",
 		Short: "Show one group and its copies",
 		Args:  cobra.ExactArgs(1),
-	}, asking{
+	}, request{
 		what: func(args []string) string { return "asking for the group " + args[0] },
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Group(ctx, args[0])
@@ -149,20 +146,20 @@ func (a *app) groupGet() *cobra.Command {
 }
 
 func (a *app) groupDelete() *cobra.Command {
-	return a.works(&cobra.Command{
+	return a.operationCommand(&cobra.Command{
 		Use:   "delete GROUP --yes",
 		Short: "Delete a group with all its data",
-		Long: `Delete a group: all its copies are wiped from the disks of their nodes, for good. Nodes
-that are away wipe theirs when they are back. The group's tasks go as well; its
-backups stay. The name can be used again.
+		Long: `Delete a group and permanently wipe all its copies. Nodes that are down wipe theirs when
+they return. The group's tasks are deleted, and its backups are kept. The name can be
+reused.
 
 On a terminal it asks for the group's name; in a script give --yes.`,
 		Args: cobra.ExactArgs(1),
-	}, working{
-		asking: asking{
+	}, operation{
+		request: request{
 			what: func(args []string) string { return "deleting the group " + args[0] },
 			destroys: func(_ context.Context, _ *client.Client, args []string) *destruction {
-				return &destruction{does: "deletes all data of " + args[0], name: args[0], asks: true}
+				return &destruction{does: "deletes all data of " + args[0], name: args[0], needsYes: true}
 			},
 		},
 		work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
@@ -172,7 +169,7 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 	})
 }
 
-// oneGroup shows a group and its copies.
+// oneGroup shows a group and its replicas.
 func oneGroup(w io.Writer, doc json.RawMessage) error {
 	var g struct {
 		client.GroupStatus
@@ -187,11 +184,11 @@ func oneGroup(w io.Writer, doc json.RawMessage) error {
 			MayBeLost []client.LostRevisions `json:"may_be_lost"`
 		} `json:"recoveries"`
 	}
-	if err := json.Unmarshal(doc, &g); err != nil {
-		return fmt.Errorf("the answer is no group: %w", err)
+	if err := decodeAnswer(doc, &g); err != nil {
+		return err
 	}
 	t := newTable(w, "GROUP", "PRIMARY", "REVISION", "COPIES", "TOLERATES", "DURABILITY", "LABELS")
-	t.add(g.Name, g.Primary, g.Revision, dataCopies(g.Partitions), tolerates(g.Tolerates), g.Durability, joinPairs(g.Labels))
+	t.add(g.Name, g.Primary, g.Revision, dataReplicas(g.Partitions), tolerates(g.Tolerates), g.Durability, joinPairs(g.Labels))
 	if err := t.write(w); err != nil || len(g.Partitions) == 0 {
 		return err
 	}
@@ -215,14 +212,14 @@ func oneGroup(w io.Writer, doc json.RawMessage) error {
 	return t.write(w)
 }
 
-// dataCopies counts the copies: a witness has no data and is none.
-func dataCopies(list []client.PartitionStatus) (copies int) {
+// dataReplicas counts the replicas that have data, which excludes witnesses.
+func dataReplicas(list []client.PartitionStatus) (replicas int) {
 	for _, p := range list {
 		if p.Kind != "witness" {
-			copies++
+			replicas++
 		}
 	}
-	return copies
+	return replicas
 }
 
 // joinPairs writes what parsePairs reads.
@@ -234,25 +231,24 @@ func joinPairs(pairs map[string]string) string {
 	return strings.Join(list, ",")
 }
 
-// groupTable shows the list, a line a group.
 func groupTable(w io.Writer, doc json.RawMessage) error {
 	var list struct {
 		Groups []client.GroupStatus `json:"groups"`
 	}
-	if err := json.Unmarshal(doc, &list); err != nil {
-		return fmt.Errorf("the answer is no list of groups: %w", err)
+	if err := decodeAnswer(doc, &list); err != nil {
+		return err
 	}
 	t := newTable(w, "GROUP", "PRIMARY", "REVISION", "COPIES")
 	for _, g := range list.Groups {
-		var copies []string
+		var replicas []string
 		for _, p := range g.Partitions {
 			name := p.Node
 			if p.Kind == "witness" {
 				name += " (witness)"
 			}
-			copies = append(copies, name)
+			replicas = append(replicas, name)
 		}
-		t.add(g.Name, g.Primary, g.Revision, strings.Join(copies, ", "))
+		t.add(g.Name, g.Primary, g.Revision, strings.Join(replicas, ", "))
 	}
 	return t.write(w)
 }
@@ -266,7 +262,7 @@ func parsePairs(list []string) (map[string]string, error) {
 			return nil, fmt.Errorf("%q: write NAME=VALUE", text)
 		}
 		if _, twice := pairs[name]; twice {
-			return nil, fmt.Errorf("%q stands twice", name)
+			return nil, fmt.Errorf("%q appears twice", name)
 		}
 		pairs[name] = strings.TrimSpace(value)
 	}

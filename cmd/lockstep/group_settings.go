@@ -17,13 +17,13 @@ func (a *app) groupSettings() *cobra.Command {
 		Use:   "settings GROUP [KEY=VALUE]...",
 		Short: "Show a group's settings, or change some of them",
 		Long: `Show all settings of a group, or change those that are given and leave the rest. An
-empty value takes a setting back to its default. A value that is JSON (a number, a
+empty value resets a setting to its default. A value that is JSON (a number, a
 list) is taken as it is, anything else as text.
 
-  heartbeat, heartbeat_timeout   a node is suspect when it is silent for the timeout,
-  heartbeat_retries              and unavailable when it is for so many timeouts
-  last_copy, replace_after       serve: copies that stay away give way to witnesses
-  key_retention                  for how long clients' keys are kept
+  heartbeat, heartbeat_timeout   a node is suspect after one timeout of silence,
+  heartbeat_retries              and unavailable after this many timeouts
+  last_copy, replace_after       serve: witnesses replace copies that stay down
+  key_retention                  how long clients' keys are kept
   update_windows                 when updates or heavy queries are refused`,
 		Example: `  lockstep group settings bank
   lockstep group settings bank heartbeat=50ms heartbeat_retries=5 key_retention=7d
@@ -34,14 +34,12 @@ list) is taken as it is, anything else as text.
 			if err != nil {
 				return err
 			}
-			cl, err := conn.client()
+			ctx, cl, release, err := conn.open(cmd)
 			if err != nil {
 				return err
 			}
-			defer cl.Close()
-			ctx, cancel := conn.context(cmd)
-			defer cancel()
-			stop := a.waiting("asking " + conn.first(cl))
+			defer release()
+			stop := a.waiting("asking " + cl.Servers()[0])
 			var doc json.RawMessage
 			if change == nil {
 				doc, err = cl.GroupSettings(ctx, args[0])
@@ -60,7 +58,7 @@ list) is taken as it is, anything else as text.
 	return c
 }
 
-// settingsOf is the change that arguments ask for; nil: none.
+// settingsOf converts arguments to a change of settings, or nil if there are none.
 func settingsOf(args []string) (json.RawMessage, error) {
 	if len(args) == 0 {
 		return nil, nil

@@ -2,8 +2,7 @@ package main
 
 import "testing"
 
-// "A value that is JSON is taken as it is, anything else as text. An empty value takes
-// a setting back to its default." (lockstep group settings --help)
+// JSON values are kept, and other values become text. An empty value resets a setting.
 func TestSettingsFromArguments(t *testing.T) {
 	got, err := settingsOf([]string{"heartbeat=50ms", "heartbeat_retries=5", "key_retention=", `update_windows=[{"deny": "updates"}]`})
 	want := `{"heartbeat":"50ms","heartbeat_retries":5,"key_retention":null,"update_windows":[{"deny":"updates"}]}`
@@ -11,11 +10,11 @@ func TestSettingsFromArguments(t *testing.T) {
 		t.Errorf("%s (%v), want %s", got, err, want)
 	}
 	if got, err := settingsOf(nil); got != nil || err != nil {
-		t.Errorf("nothing asked for: %s, %v", got, err)
+		t.Errorf("no arguments: %s, %v", got, err)
 	}
 	for _, bad := range []string{"heartbeat", "=50ms"} {
 		if _, err := settingsOf([]string{bad}); exitCode(err) != 2 {
-			t.Errorf("%q is taken: %v", bad, err)
+			t.Errorf("%q was accepted: %v", bad, err)
 		}
 	}
 }

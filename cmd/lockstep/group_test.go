@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A witness votes and has no data: nobody may take it for a copy.
+// A witness has no data, so it must not look like a data replica.
 func TestWitnessesAreMarked(t *testing.T) {
 	const group = `{"name": "orders", "primary": "n1", "revision": 7, "durability": "1 copy", "partitions": [
 		{"node": "n1", "kind": "data", "status": "available"}, {"node": "n4", "kind": "witness", "status": "available"}]}`

@@ -35,13 +35,11 @@ Change the policy to keep the primary on NODE.`,
 			if to == "" {
 				return usagef("--to: name the node that should become the primary")
 			}
-			cl, err := conn.client()
+			ctx, cl, release, err := conn.open(cmd)
 			if err != nil {
 				return err
 			}
-			defer cl.Close()
-			ctx, cancel := conn.context(cmd)
-			defer cancel()
+			defer release()
 			stop := a.waiting("handing " + args[0] + " over to " + to)
 			h, err := cl.HandOver(ctx, args[0], to)
 			stop()

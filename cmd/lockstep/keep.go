@@ -11,22 +11,20 @@ import (
 	"lockstep/router/tasks"
 )
 
-// keeperCommand is how a node starts a keeper: this very program, also where its
-// file was replaced by another version meanwhile. core is the limit for core files that
-// commands get.
+// keeperCommand returns the command line that starts a keeper. It runs this executable, even if
+// an upgrade has replaced the file. core is the core file limit for task commands.
 func keeperCommand(core uint64) []string {
 	self, err := os.Executable()
 	if runtime.GOOS == "linux" {
 		self, err = "/proc/self/exe", nil
 	}
 	if err != nil {
-		return nil // the node says that it can start no commands
+		return nil // the node will report that it can't run commands
 	}
 	return []string{self, "keep", strconv.FormatUint(core, 10)}
 }
 
-// keepCommand stands between a node and the command of a task (tasks.Keep). It is
-// for nodes, not for people.
+// keepCommand supervises a task's command (see tasks.Keep). Only nodes run it.
 func (a *app) keepCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:                "keep CORE LEASE COMMAND [ARGUMENT...]",
@@ -35,15 +33,15 @@ func (a *app) keepCommand() *cobra.Command {
 		DisableFlagParsing: true,
 		RunE: a.runs(func(_ *cobra.Command, args []string) error {
 			if len(args) < 3 {
-				return usagef("this command is for nodes: it wants a limit for core files, a lease and a command")
+				return usagef("this command is for nodes: it needs a limit for core files, a lease and a command")
 			}
 			core, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil {
-				return usagef("%q is no number of bytes", args[0])
+				return usagef("%q is not a number of bytes", args[0])
 			}
 			lease, err := time.ParseDuration(args[1])
 			if err != nil {
-				return usagef("%q is no duration", args[1])
+				return usagef("%q is not a duration", args[1])
 			}
 			withCore(core)
 			tasks.Keep(args[2:], lease, os.Stdin, os.Stdout, os.Stderr)

@@ -23,19 +23,19 @@ import (
 )
 
 var (
-	lastCopyRounds = flag.Int("lastcopy.rounds", 1, "how often a group is killed down to its last copy, and comes back")
-	lastCopySeed   = flag.Uint64("lastcopy.seed", 0, "which run; 0: one that was not seen before")
+	lastCopyRounds = flag.Int("lastcopy.rounds", 1, "how often to kill all but one replica and restart them")
+	lastCopySeed   = flag.Uint64("lastcopy.seed", 0, "random seed; 0: a new one")
 )
 
-// killed is a cluster of five processes whose group orders has its copies on the first
-// three and goes on serving down to the last.
-type killed struct {
+// killCluster is a cluster of five processes. The group orders has replicas on the first three, and
+// keeps serving while one is left.
+type killCluster struct {
 	t   *testing.T
 	dir string
 	rng *rand.Rand
 	all string
 
-	nodes      map[string]*running
+	nodes      map[string]*process
 	http, raft map[string]string
 
 	done atomic.Int64
@@ -43,7 +43,7 @@ type killed struct {
 	ids  []string // of accounts whose opening was acknowledged
 }
 
-func (k *killed) kill(node string) {
+func (k *killCluster) kill(node string) {
 	k.t.Helper()
 	p := k.nodes[node]
 	if code := p.end(syscall.SIGKILL); code != -1 {
@@ -51,9 +51,10 @@ func (k *killed) kill(node string) {
 	}
 }
 
-// start starts a node and waits until it answers. By the profile wan a copy that a busy machine
-// holds up is waited for: where witnesses confirm without it, it can't take over alone.
-func (k *killed) start(node string) {
+// start starts a node and waits until it answers. The wan profile gives replicas on a busy
+// machine time. Otherwise witnesses would confirm entries without one, and it could not take over
+// alone.
+func (k *killCluster) start(node string) {
 	k.t.Helper()
 	args := []string{"serve", "--name", node, "--data", filepath.Join(k.dir, node), "--http", k.http[node], "--raft", k.raft[node], "--raft-profile", "wan"}
 	if node == "n1" {
@@ -66,7 +67,7 @@ func (k *killed) start(node string) {
 }
 
 // status is the cluster as a node sees it.
-func (k *killed) status(at string) (s client.Status, ok bool) {
+func (k *killCluster) status(at string) (s client.Status, ok bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	rq, err := http.NewRequestWithContext(ctx, "GET", "http://"+k.http[at]+"/v1/status", nil)
@@ -83,28 +84,26 @@ func (k *killed) status(at string) (s client.Status, ok bool) {
 }
 
 // untilGroup waits for a state of the group as a node sees it.
-func (k *killed) untilGroup(at, what string, is func(client.GroupStatus) bool) {
+func (k *killCluster) untilGroup(at, what string, is func(client.GroupStatus) bool) {
 	k.t.Helper()
 	k.until(at, what, func(s client.Status) bool { return len(s.Groups) == 1 && is(s.Groups[0]) })
 }
 
-func (k *killed) until(at, what string, is func(client.Status) bool) {
+func (k *killCluster) until(at, what string, is func(client.Status) bool) {
 	k.t.Helper()
 	wait.Until(k.t, what, func() (client.Status, bool) { s, ok := k.status(at); return s, ok && is(s) })
 }
 
-// progress waits until updates were acknowledged that were begun after the call, or
-// about then.
-func (k *killed) progress(what string) {
+// progress waits until more updates are acknowledged.
+func (k *killCluster) progress(what string) {
 	k.t.Helper()
 	begun, since := k.done.Load(), time.Now()
 	wait.Until(k.t, "50 updates: "+what, func() (int64, bool) { n := k.done.Load() - begun; return n, n >= 50 })
 	k.t.Logf("%s: 50 updates within %s", what, time.Since(since).Round(time.Millisecond))
 }
 
-// load opens accounts until ctx ends, each under an id of its own, at whichever nodes
-// answer.
-func (k *killed) load(ctx context.Context, worker int) {
+// load opens accounts with unique ids on any available node until ctx ends.
+func (k *killCluster) load(ctx context.Context, worker int) {
 	c, err := client.New(client.Config{Servers: strings.Split(k.all, ",")})
 	if err != nil {
 		k.t.Error(err)
@@ -137,15 +136,15 @@ func witnesses(g client.GroupStatus) (n int) {
 	return n
 }
 
-// The issue: "shown with three data nodes and two control nodes, killed one by one
-// under load"; paragraph 35: service "as long as one CSP is operational".
+// With three data nodes and two control nodes, the group keeps serving under load while its
+// replicas are killed down to the last one.
 func TestKilledDownToTheLastCopyUnderLoad(t *testing.T) {
 	seed := *lastCopySeed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("-lastcopy.seed %d", seed)
-	k := newKilled(t, seed)
+	k := newKillCluster(t, seed)
 	k.make()
 	ctx, end := context.WithCancel(context.Background())
 	var work sync.WaitGroup
@@ -160,10 +159,10 @@ func TestKilledDownToTheLastCopyUnderLoad(t *testing.T) {
 	k.check()
 }
 
-// newKilled starts the processes.
-func newKilled(t *testing.T, seed uint64) *killed {
+// newKillCluster starts the processes.
+func newKillCluster(t *testing.T, seed uint64) *killCluster {
 	t.Helper()
-	k := &killed{t: t, dir: t.TempDir(), rng: rand.New(rand.NewPCG(seed, 0)), nodes: map[string]*running{}, http: map[string]string{}, raft: map[string]string{}}
+	k := &killCluster{t: t, dir: t.TempDir(), rng: rand.New(rand.NewPCG(seed, 0)), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
 	var servers []string
 	for i := range 5 {
 		name, port := fmt.Sprintf("n%d", i+1), freePort(t, 0)
@@ -176,7 +175,7 @@ func newKilled(t *testing.T, seed uint64) *killed {
 	return k
 }
 
-func (k *killed) make() {
+func (k *killCluster) make() {
 	c, err := client.New(client.Config{Servers: strings.Split(k.all, ",")})
 	if err != nil {
 		k.t.Fatal(err)
@@ -193,8 +192,8 @@ func (k *killed) make() {
 	}
 }
 
-// round kills two copies one by one, then what is left, and starts all again.
-func (k *killed) round() {
+// round kills two replicas in turn, then the remaining members, and restarts all of them.
+func (k *killCluster) round() {
 	k.t.Helper()
 	data := []string{"n1", "n2", "n3"}
 	k.rng.Shuffle(3, func(i, j int) { data[i], data[j] = data[j], data[i] })
@@ -205,7 +204,7 @@ func (k *killed) round() {
 	k.kill(second)
 	k.progress(second + " is killed")
 	k.untilGroup("n4", "two witnesses", func(g client.GroupStatus) bool { return witnesses(g) == 2 && g.Durability == "1 copy" })
-	k.progress("one copy is left, " + last)
+	k.progress("one replica is left, " + last)
 	for range 2 {
 		control := []string{"n4", "n5"}[k.rng.IntN(2)]
 		k.kill(control)
@@ -214,18 +213,18 @@ func (k *killed) round() {
 	}
 	k.kill(last)
 	k.start(last)
-	k.progress("the last copy is killed and started")
+	k.progress("the last replica is killed and started")
 	k.start(second)
 	k.progress(second + " is started")
 	k.start(first)
 	k.progress(first + " is started")
-	k.untilGroup(last, "all copies", func(g client.GroupStatus) bool {
+	k.untilGroup(last, "all replicas", func(g client.GroupStatus) bool {
 		return len(g.Partitions) == 3 && g.Durability == "" && g.Primary != ""
 	})
 }
 
-// check compares what was acknowledged with what is there.
-func (k *killed) check() {
+// check verifies that all acknowledged accounts exist.
+func (k *killCluster) check() {
 	k.t.Helper()
 	c, err := client.New(client.Config{Servers: strings.Split(k.all, ",")})
 	if err != nil {
@@ -258,6 +257,6 @@ func (k *killed) check() {
 	}
 	k.t.Logf("%d updates were acknowledged, %d accounts are there", len(k.ids), len(found))
 	if out := must(k.t, "verify", "orders", "--server", k.all, "-o", "json"); !strings.Contains(out, `"equal":true`) {
-		k.t.Errorf("the copies differ: %s", out)
+		k.t.Errorf("the replicas differ: %s", out)
 	}
 }

@@ -18,15 +18,15 @@ func main() {
 	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// app is what the commands share: the streams they use.
+// app holds the streams that all commands use.
 type app struct {
 	in      io.Reader
 	out     io.Writer
 	err     io.Writer
-	started bool // a command's own code was reached: what fails now is no usage error
+	started bool // the command line was parsed, so errors are no longer usage errors
 }
 
-// run carries out one command line and gives its exit code.
+// run executes a command line and returns its exit code.
 func run(args []string, in io.Reader, out, errs io.Writer) int {
 	a := &app{in: in, out: escapedIfTerminal(out), err: escapedIfTerminal(errs)}
 	root := a.root()
@@ -53,18 +53,18 @@ func (a *app) root() *cobra.Command {
 		Use:   "lockstep",
 		Short: "A database that takes whole transactions and keeps identical copies",
 		Long: `Lockstep takes whole transactions, orders them in a replicated log, and executes
-them alike on every copy.
+them identically on every copy.
 
 Try it:   lockstep dev
 Then:     lockstep status
           lockstep tx bank transfer from=alice to=bob amount:=30
 
 Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try again),
-4 a node that does not start before somebody changes something.`,
+4 the node can't start without an operator's help.`,
 		Version:       versionText(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args:          onlyMembers,
+		Args:          onlySubcommands,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetIn(a.in)
@@ -74,7 +74,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 	root.AddGroup(
 		&cobra.Group{ID: "run", Title: "Running nodes:"},
 		&cobra.Group{ID: "use", Title: "Using a cluster:"},
-		&cobra.Group{ID: "operate", Title: "Looking after a cluster:"},
+		&cobra.Group{ID: "operate", Title: "Operating a cluster:"},
 	)
 	add := func(group string, commands ...*cobra.Command) {
 		for _, c := range commands {
@@ -92,8 +92,8 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 	return root
 }
 
-// runs marks where a command's own code begins: what fails before it (an unknown
-// flag, a missing argument) is a usage error.
+// runs marks the start of a command's own code. Earlier failures, such as an unknown flag, are
+// usage errors.
 func (a *app) runs(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		a.started = true
@@ -101,23 +101,22 @@ func (a *app) runs(f func(cmd *cobra.Command, args []string) error) func(*cobra.
 	}
 }
 
-// family is a command that only holds others.
-func (a *app) family(use, short string, members ...*cobra.Command) *cobra.Command {
+// parentCommand returns a command that only has subcommands.
+func (a *app) parentCommand(use, short string, members ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{
 		Use:   use,
 		Short: short,
-		Args:  onlyMembers,
+		Args:  onlySubcommands,
 		RunE: a.runs(func(cmd *cobra.Command, _ []string) error {
-			return usagef("%s wants one of its commands", cmd.CommandPath())
+			return usagef("%s needs a subcommand", cmd.CommandPath())
 		}),
 	}
 	c.AddCommand(members...)
 	return c
 }
 
-// onlyMembers refuses what is none of a command's own commands, and names those that are
-// written alike.
-func onlyMembers(cmd *cobra.Command, args []string) error {
+// onlySubcommands rejects unknown subcommands and suggests similar ones.
+func onlySubcommands(cmd *cobra.Command, args []string) error {
 	err := cobra.NoArgs(cmd, args)
 	if err == nil {
 		return nil
@@ -129,7 +128,6 @@ func onlyMembers(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-// versionText is what --version prints.
 func versionText() string {
 	return fmt.Sprintf("%s (%s, %s/%s)", version.String(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

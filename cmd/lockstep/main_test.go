@@ -13,13 +13,13 @@ import (
 
 // TestMain puts the program itself on the tests' PATH.
 func TestMain(m *testing.M) {
-	testscript.Main(leakless{m}, map[string]func(){"lockstep": main})
+	testscript.Main(leakCheck{m}, map[string]func(){"lockstep": main})
 }
 
-// leakless fails where a goroutine outlives what started it.
-type leakless struct{ *testing.M }
+// leakCheck fails the tests if a goroutine leaks.
+type leakCheck struct{ *testing.M }
 
-func (m leakless) Run() int {
+func (m leakCheck) Run() int {
 	code := m.M.Run()
 	if err := goleak.Find(); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)
@@ -28,8 +28,7 @@ func (m leakless) Run() int {
 	return code
 }
 
-// Command lines as people type them, without a cluster (interface.md, Command
-// line).
+// The scripts run command lines that need no cluster.
 func TestCommandLines(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
@@ -38,7 +37,7 @@ func TestCommandLines(t *testing.T) {
 			"exits": exits,
 		},
 		Setup: func(e *testscript.Env) error {
-			// Ports of this process that nobody listens on, for commands that need no more.
+			// Reserved ports without a listener.
 			for _, name := range []string{"NOBODY", "NOBODY_ELSE"} {
 				address, err := ports.TakeAddress()
 				if err != nil {
@@ -53,8 +52,8 @@ func TestCommandLines(t *testing.T) {
 	})
 }
 
-// exits CODE COMMAND… runs a command that must end with this exit code. What it
-// wrote is there for stdout and stderr to look at.
+// exits CODE COMMAND… runs a command and checks its exit code. The script can then check stdout
+// and stderr.
 func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE COMMAND [ARGUMENT...]")

@@ -20,7 +20,7 @@ func (a *app) manCommand() *cobra.Command {
 				return usagef("%w", err)
 			}
 			root := cmd.Root()
-			root.DisableAutoGenTag = true // the same pages whenever they are made
+			root.DisableAutoGenTag = true // keeps the pages reproducible
 			if err := doc.GenManTree(root, &doc.GenManHeader{Title: "LOCKSTEP", Section: "1", Source: "Lockstep", Manual: "Lockstep"}, args[0]); err != nil {
 				return fmt.Errorf("writing manual pages: %w", err)
 			}

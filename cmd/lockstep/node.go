@@ -14,17 +14,17 @@ import (
 )
 
 func (a *app) nodeCommand() *cobra.Command {
-	return a.family("node", "List, drain, remove and replace nodes; join tokens",
+	return a.parentCommand("node", "List, drain, remove and replace nodes; join tokens",
 		a.nodeList(), a.nodeGet(), a.nodeDrain(), a.nodeUndrain(), a.nodeRemove(), a.nodeReplace(), a.nodeSet(), a.nodeToken())
 }
 
 func (a *app) nodeList() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List the nodes of the cluster",
 		Args:  cobra.NoArgs,
-	}, asking{
-		what: func([]string) string { return "asking for the nodes" },
+	}, request{
+		what: fixedText("asking for the nodes"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.Nodes(ctx)
 		},
@@ -33,11 +33,11 @@ func (a *app) nodeList() *cobra.Command {
 }
 
 func (a *app) nodeGet() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "get NODE",
 		Short: "Show one node",
 		Args:  cobra.ExactArgs(1),
-	}, asking{
+	}, request{
 		what: func(args []string) string { return "asking for node " + args[0] },
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.Node(ctx, args[0])
@@ -45,13 +45,12 @@ func (a *app) nodeGet() *cobra.Command {
 	})
 }
 
-// nodeTable shows nodes, a line each.
 func nodeTable(w io.Writer, doc json.RawMessage) error {
 	var list struct {
 		Nodes []client.NodeDetail `json:"nodes"`
 	}
-	if err := json.Unmarshal(doc, &list); err != nil {
-		return fmt.Errorf("the answer is no list of nodes: %w", err)
+	if err := decodeAnswer(doc, &list); err != nil {
+		return err
 	}
 	t := newTable(w, "NODE", "STATUS", "HTTP", "VERSION", "CATALOG", "PRIMARY OF", "COPIES OF", "LABELS", "NOTE")
 	for _, n := range list.Nodes {
@@ -76,13 +75,12 @@ func nodeNote(n *client.NodeDetail) string {
 	return strings.Join(append(notes, n.Blocked...), "; ")
 }
 
-// oneNode shows what has become of a node.
 func oneNode(w io.Writer, doc json.RawMessage) error {
 	return nodeTable(w, json.RawMessage(`{"nodes": [`+string(doc)+`]}`))
 }
 
-// left says what a node still has that drains.
-func left(ctx context.Context, cl *client.Client, name string) string {
+// drainProgress describes what remains on a draining node.
+func drainProgress(ctx context.Context, cl *client.Client, name string) string {
 	doc, err := cl.Node(ctx, name)
 	if err != nil {
 		return ""
@@ -93,7 +91,7 @@ func left(ctx context.Context, cl *client.Client, name string) string {
 	}
 	text := fmt.Sprintf("primary of %d groups, copies of %d", len(n.Primaries), len(n.Partitions))
 	for _, group := range n.Partitions {
-		if on := joiner(ctx, cl, group, name); on != "" {
+		if on := replacementProgress(ctx, cl, group, name); on != "" {
 			text += "; " + group + " to " + on
 		}
 	}
@@ -103,8 +101,8 @@ func left(ctx context.Context, cl *client.Client, name string) string {
 	return text
 }
 
-// joiner says how far the copy is that takes the place of a node's.
-func joiner(ctx context.Context, cl *client.Client, group, name string) string {
+// replacementProgress describes the progress of the replica that replaces a node's replica.
+func replacementProgress(ctx context.Context, cl *client.Client, group, name string) string {
 	doc, err := cl.Partitions(ctx, group)
 	if err != nil {
 		return ""
@@ -123,37 +121,37 @@ func joiner(ctx context.Context, cl *client.Client, group, name string) string {
 	return ""
 }
 
-func farNode(ctx context.Context, cl *client.Client, args []string) string {
-	return left(ctx, cl, args[0])
+func nodeProgress(ctx context.Context, cl *client.Client, args []string) string {
+	return drainProgress(ctx, cl, args[0])
 }
 
 func (a *app) nodeDrain() *cobra.Command {
 	var partitions bool
-	c := a.works(&cobra.Command{
+	c := a.operationCommand(&cobra.Command{
 		Use:   "drain NODE",
 		Short: "Take a node out of service, for maintenance",
-		Long: `Take a node out of service: what it is primary of and the tasks it has go to other
-nodes, and it is given no more until lockstep node undrain. Its copies stay, and follow;
-with --partitions they move to other nodes as well.`,
+		Long: `Take a node out of service. Its primaries and tasks move to other nodes, and it gets no
+new ones until lockstep node undrain. Its copies stay and keep replicating, unless you
+move them with --partitions.`,
 		Args: cobra.ExactArgs(1),
-	}, working{
-		asking: asking{what: func(args []string) string { return "draining node " + args[0] }, table: oneNode},
+	}, operation{
+		request: request{what: func(args []string) string { return "draining node " + args[0] }, table: oneNode},
 		work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			return cl.DrainNode(ctx, args[0], partitions, wait)
 		},
-		far: farNode,
+		progress: nodeProgress,
 	})
 	c.Flags().BoolVar(&partitions, "partitions", false, "move its copies to other nodes as well")
 	return c
 }
 
 func (a *app) nodeUndrain() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "undrain NODE",
-		Short: "Put a node in service again",
-		Long:  "Put a node in service again; a drain, removal or replacement that is under way ends\nwhere it is.",
+		Short: "Return a node to service",
+		Long:  "Return a node to service. A running drain, removal or replacement stops without being undone.",
 		Args:  cobra.ExactArgs(1),
-	}, asking{
+	}, request{
 		what: func(args []string) string { return "undraining node " + args[0] },
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.UndrainNode(ctx, args[0])
@@ -164,34 +162,34 @@ func (a *app) nodeUndrain() *cobra.Command {
 
 func (a *app) nodeRemove() *cobra.Command {
 	var force bool
-	c := a.works(&cobra.Command{
+	c := a.operationCommand(&cobra.Command{
 		Use:   "remove NODE",
-		Short: "Take a node out of the cluster for good",
-		Long: `Take a node out of the cluster for good: one that is drained, or is dead. It is refused
-for a node in use, unless --force is given, and always where a group or the catalog would
-lose its majority or its last copy. The node's data folder can't be used again.`,
+		Short: "Remove a node from the cluster permanently",
+		Long: `Remove a drained or dead node permanently. Removing a node in use needs --force. The
+command always refuses if a group or the catalog would lose its majority or its last
+copy. The node's data folder can't be used again.`,
 		Args: cobra.ExactArgs(1),
-	}, working{
-		asking: asking{what: func(args []string) string { return "removing node " + args[0] }, table: oneNode, destroys: nodeLost(&force)},
+	}, operation{
+		request: request{what: func(args []string) string { return "removing node " + args[0] }, table: oneNode, destroys: nodeLost(&force)},
 		work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			return cl.RemoveNode(ctx, args[0], force, wait)
 		},
-		far:  farNode,
-		gone: []string{"not_found"},
+		progress: nodeProgress,
+		gone:     []string{"not_found"},
 	})
-	c.Flags().BoolVar(&force, "force", false, "also if it answers and has copies, which its groups then lack")
+	c.Flags().BoolVar(&force, "force", false, "remove it even if it is running and has copies; its groups lose them")
 	return c
 }
 
-// nodeLost is what goes with a node that is removed.
-func nodeLost(force *bool) foreseeing {
+// nodeLost previews the removal of a node.
+func nodeLost(force *bool) previewFunc {
 	return func(ctx context.Context, cl *client.Client, args []string) *destruction {
 		doc, err := cl.Node(ctx, args[0])
 		var n client.NodeDetail
-		if err != nil || json.Unmarshal(doc, &n) != nil || !*force && n.Status != "unavailable" && len(n.Partitions) > 0 { // that is refused
+		if err != nil || json.Unmarshal(doc, &n) != nil || !*force && n.Status != "unavailable" && len(n.Partitions) > 0 { // the server will refuse
 			return nil
 		}
-		d := &destruction{does: "takes node " + n.Name + " out of the cluster", name: n.Name, back: "To have it back, start it with an empty data folder, as a new node."}
+		d := &destruction{does: "takes node " + n.Name + " out of the cluster", name: n.Name, back: "To get it back, start it with an empty data folder, as a new node."}
 		for _, group := range n.Partitions {
 			d.parts = append(d.parts, "its copy of "+group)
 		}
@@ -201,13 +199,13 @@ func nodeLost(force *bool) foreseeing {
 
 func (a *app) nodeReplace() *cobra.Command {
 	var with string
-	c := a.works(&cobra.Command{
+	c := a.operationCommand(&cobra.Command{
 		Use:     "replace NODE --with NODE",
-		Short:   "Have another node take all copies of one, which then goes for good",
+		Short:   "Move all copies of a node to another, then remove it",
 		Example: "  lockstep node replace n2 --with n6",
 		Args:    cobra.ExactArgs(1),
-	}, working{
-		asking: asking{what: func(args []string) string { return "replacing node " + args[0] }, table: oneNode},
+	}, operation{
+		request: request{what: func(args []string) string { return "replacing node " + args[0] }, table: oneNode},
 		before: func([]string) error {
 			if with == "" {
 				return usagef("--with: name the node that takes its place")
@@ -217,15 +215,15 @@ func (a *app) nodeReplace() *cobra.Command {
 		work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
 			doc, err := cl.ReplaceNode(ctx, args[0], with, wait)
 			if client.HasCode(err, "not_found") {
-				// It was replaced already, unless the other one is what is missing.
+				// The node was already replaced, unless it is the successor that is missing.
 				if _, missing := cl.Node(ctx, with); missing != nil {
 					return nil, &exitError{exitRefused, errors.New(err.Error())}
 				}
 			}
 			return doc, err
 		},
-		far:  farNode,
-		gone: []string{"not_found"},
+		progress: nodeProgress,
+		gone:     []string{"not_found"},
 	})
 	c.Flags().StringVar(&with, "with", "", "the `NODE` that takes its place; it must have joined the cluster")
 	return c
@@ -237,16 +235,16 @@ func (a *app) nodeSet() *cobra.Command {
 		labels    []string
 		c         *cobra.Command
 	)
-	c = a.asks(&cobra.Command{
+	c = a.requestCommand(&cobra.Command{
 		Use:   "set NODE [--dedicated GROUP] [--label NAME=VALUE]",
-		Short: "Keep a node for one group, or label it",
-		Long: `Keep a node for one group, so that no other group has a copy on it ('' ends that), or
-set labels over those of its configuration (NAME= sets an empty one, NAME- takes one away
-again).`,
+		Short: "Dedicate a node to one group, or label it",
+		Long: `Dedicate a node to one group, so that no other group has a copy on it; '' undoes that.
+Or set labels, which override those in its configuration. NAME= sets an empty label, and
+NAME- removes one.`,
 		Example: `  lockstep node set n5 --dedicated orders
   lockstep node set n5 --label zone=eu-1`,
 		Args: cobra.ExactArgs(1),
-	}, asking{
+	}, request{
 		what: func(args []string) string { return "setting node " + args[0] },
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			change := client.NodeChange{}

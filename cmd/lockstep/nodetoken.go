@@ -14,43 +14,43 @@ import (
 )
 
 func (a *app) nodeToken() *cobra.Command {
-	return a.family("token", "Make and list the tokens by which nodes join", a.tokenCreate(), a.tokenList(), a.tokenDelete(), a.tokenRequire())
+	return a.parentCommand("token", "Manage the tokens that nodes join with", a.tokenCreate(), a.tokenList(), a.tokenDelete(), a.tokenRequire())
 }
 
 func (a *app) tokenCreate() *cobra.Command {
 	var ttl time.Duration
-	c := a.asks(&cobra.Command{
+	c := a.requestCommand(&cobra.Command{
 		Use:   "create [--ttl DURATION]",
-		Short: "Make a join token, and print it",
-		Long: `Make a token by which nodes join: lockstep serve … --join ADDR --join-token TOKEN. The
-cluster keeps its hash alone, so it is shown this once. From the first token on nodes need
-one to join.`,
+		Short: "Create a join token and print it",
+		Long: `Create a token for new nodes: lockstep serve … --join ADDR --join-token TOKEN. The
+cluster stores only its hash, so it is shown only once. After you create the first
+token, nodes need one to join.`,
 		Args: cobra.NoArgs,
-	}, asking{
-		what: func([]string) string { return "making a join token" },
+	}, request{
+		what: fixedText("creating a join token"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.CreateToken(ctx, ttl)
 		},
 		table: func(w io.Writer, doc json.RawMessage) error {
 			var t struct{ Token string }
-			if err := json.Unmarshal(doc, &t); err != nil {
-				return fmt.Errorf("the answer is no token: %w", err)
+			if err := decodeAnswer(doc, &t); err != nil {
+				return err
 			}
 			_, err := fmt.Fprintln(w, t.Token)
 			return err
 		},
 	})
-	c.Flags().DurationVar(&ttl, "ttl", 24*time.Hour, "for how long nodes may join by it; 0: for ever")
+	c.Flags().DurationVar(&ttl, "ttl", 24*time.Hour, "how long it is valid; 0: forever")
 	return a.secret(c, outfile.Create)
 }
 
 func (a *app) tokenList() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List the join tokens by their ids",
 		Args:  cobra.NoArgs,
-	}, asking{
-		what: func([]string) string { return "asking for the join tokens" },
+	}, request{
+		what: fixedText("asking for the join tokens"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.Tokens(ctx)
 		},
@@ -68,8 +68,8 @@ func tokenTable(w io.Writer, doc json.RawMessage) error {
 			Expired bool
 		}
 	}
-	if err := json.Unmarshal(doc, &list); err != nil {
-		return fmt.Errorf("the answer is no list of tokens: %w", err)
+	if err := decodeAnswer(doc, &list); err != nil {
+		return err
 	}
 	t := newTable(w, "TOKEN", "MADE", "EXPIRES")
 	for _, one := range list.Tokens {
@@ -96,14 +96,14 @@ func tokenTable(w io.Writer, doc json.RawMessage) error {
 }
 
 func (a *app) tokenDelete() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:   "delete ID",
-		Short: "Take a join token away; nodes that joined by it stay",
+		Short: "Delete a join token; nodes that joined with it stay",
 		Args:  cobra.ExactArgs(1),
-	}, asking{
-		what: func(args []string) string { return "taking the join token " + args[0] + " away" },
+	}, request{
+		what: func(args []string) string { return "deleting the join token " + args[0] },
 		destroys: func(_ context.Context, _ *client.Client, args []string) *destruction {
-			return &destruction{does: "takes the join token " + args[0] + " away", name: args[0], back: "To make another: lockstep node token create"}
+			return &destruction{does: "takes the join token " + args[0] + " away", name: args[0], back: "To create another: lockstep node token create"}
 		},
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.DeleteToken(ctx, args[0])
@@ -112,13 +112,13 @@ func (a *app) tokenDelete() *cobra.Command {
 }
 
 func (a *app) tokenRequire() *cobra.Command {
-	return a.asks(&cobra.Command{
+	return a.requestCommand(&cobra.Command{
 		Use:       "require yes|no",
-		Short:     "Say whether nodes need a token to join",
+		Short:     "Set whether nodes need a token to join",
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		ValidArgs: []string{"yes", "no"},
-	}, asking{
-		what: func([]string) string { return "saying whether nodes need a token" },
+	}, request{
+		what: fixedText("setting whether nodes need a token"),
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.RequireToken(ctx, args[0] == "yes")
 		},

@@ -12,17 +12,17 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-// destination is where a command writes data that a person asked for.
+// destination receives a command's data.
 type destination interface {
 	io.Writer
-	// Commit has all of it in its place; Discard, which may always follow, gives up what was not committed.
+	// Commit puts the data in place. Discard drops uncommitted data and is safe after Commit.
 	Commit() error
 	Discard()
-	// InPlace tells whether what is given up leaves what came so far.
+	// InPlace reports whether partial data remains after Discard.
 	InPlace() bool
 }
 
-// outFile begins a file for data, which its owner alone can read, or standard output.
+// outFile opens standard output, or a file that only its owner can read.
 func (a *app) outFile(name string, create func(string, fs.FileMode) (*outfile.File, error)) (destination, error) {
 	if isOutput(name) {
 		return standardOutput{a.out}, nil
@@ -34,7 +34,8 @@ func (a *app) outFile(name string, create func(string, fs.FileMode) (*outfile.Fi
 	return f, nil
 }
 
-// isOutput tells whether a name stands for standard output, where nothing may follow the data.
+// isOutput reports whether a name means standard output. Then nothing may be printed after the
+// data.
 func isOutput(name string) bool { return name == "-" || name == "/dev/stdout" }
 
 type standardOutput struct{ io.Writer }
@@ -43,26 +44,27 @@ func (standardOutput) Commit() error { return nil }
 func (standardOutput) Discard()      {}
 func (standardOutput) InPlace() bool { return true }
 
-// secret gives a command that prints a token or a key the flag --out, and says where others could read what it prints.
+// secret adds --out to a command that prints a token or key, and warns if other users can read
+// the output.
 func (a *app) secret(c *cobra.Command, create func(string, fs.FileMode) (*outfile.File, error)) *cobra.Command {
 	var out string
-	c.Flags().StringVar(&out, "out", "", "write it to `FILE`, which its owner alone can read (default: standard output)")
+	c.Flags().StringVar(&out, "out", "", "write it to `FILE`, which only its owner can read (default: standard output)")
 	do := c.RunE
 	c.RunE = a.runs(func(cmd *cobra.Command, args []string) error {
 		if out == "" || isOutput(out) {
 			if exposed(a.out) {
-				fmt.Fprintln(a.err, "lockstep: warning: other users can read the file that this is written to: chmod 600 it, or use --out FILE")
+				fmt.Fprintln(a.err, "lockstep: warning: other users can read the output file: chmod 600 it, or use --out FILE")
 			}
 			return do(cmd, args)
 		}
-		to, err := a.outFile(out, create) // before there is a secret, which is shown once
+		to, err := a.outFile(out, create) // fail before creating a secret that is shown only once
 		if err != nil {
 			return usagef("--out: %w", err)
 		}
 		defer to.Discard()
-		kept := &marking{Writer: to}
+		kept := &trackingWriter{Writer: to}
 		a.out = kept
-		if err = do(cmd, args); kept.any { // also where something else went wrong
+		if err = do(cmd, args); kept.any { // keep the secret even after an error
 			err = errors.Join(err, to.Commit())
 		}
 		return err
@@ -70,18 +72,18 @@ func (a *app) secret(c *cobra.Command, create func(string, fs.FileMode) (*outfil
 	return c
 }
 
-// marking remembers whether anything was written.
-type marking struct {
+// trackingWriter remembers whether anything was written.
+type trackingWriter struct {
 	io.Writer
 	any bool
 }
 
-func (w *marking) Write(b []byte) (int, error) {
+func (w *trackingWriter) Write(b []byte) (int, error) {
 	w.any = true
 	return w.Writer.Write(b)
 }
 
-// exposed tells whether w is a file that others than its owner can read.
+// exposed reports whether w is a file that other users can read.
 func exposed(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok {

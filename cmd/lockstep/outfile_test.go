@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// handsOut answers as a cluster does of which one group has no primary.
-func handsOut(w http.ResponseWriter, r *http.Request) {
+// tokenHandler simulates a cluster in which one group has no primary.
+func tokenHandler(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method == http.MethodPut: // authentication is turned on
 		fmt.Fprint(w, `{"enabled": true, "admins": ["admin"], "pending": ["orders"]}`)
@@ -29,13 +29,13 @@ func handsOut(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// "lockstep token create … > file": the file has the token and nothing else. With --out nobody else can read it.
+// Standard output has only the token, so it can be redirected. A file from --out is private.
 func TestOnlyTheSecretIsPrinted(t *testing.T) {
-	s := httptest.NewServer(http.HandlerFunc(handsOut))
+	s := httptest.NewServer(http.HandlerFunc(tokenHandler))
 	defer s.Close()
 	for line, want := range map[string]string{
 		"token create till --role writer":               "lockstep_secret\n",
-		"token create till --role writer --certificate": "", // what is told is for people
+		"token create till --role writer --certificate": "", // the confirmation goes to standard error
 		"auth enable":       "lockstep_secret\n",
 		"node token create": "join_secret\n",
 	} {
@@ -45,7 +45,7 @@ func TestOnlyTheSecretIsPrinted(t *testing.T) {
 			t.Errorf("%s: exit code %d, %q, %s", line, code, &out, &errs)
 		}
 		if strings.HasPrefix(want, "lockstep_") && !strings.Contains(errs.String(), "orders") {
-			t.Errorf("%s does not tell of the group that does not know it yet: %s", line, &errs)
+			t.Errorf("%s does not report the pending group: %s", line, &errs)
 		}
 		if want == "" {
 			continue
@@ -68,7 +68,7 @@ func ownersOnly(t *testing.T, file string) {
 	}
 }
 
-func TestAKeyTakesNoOthersPlace(t *testing.T) {
+func TestBackupKeyNeverOverwrites(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup.key")
 	var out, errs bytes.Buffer
 	if code := run([]string{"backup", "key", "--out", file}, nil, &out, &errs); code != exitDone || out.Len() > 0 {
@@ -81,20 +81,20 @@ func TestAKeyTakesNoOthersPlace(t *testing.T) {
 	}
 	code := run([]string{"backup", "key", "--out", file}, nil, &out, &errs)
 	if second, err := os.ReadFile(file); code != exitUsage || err != nil || !bytes.Equal(first, second) {
-		t.Errorf("once more: exit code %d, %v: %s", code, err, &errs)
+		t.Errorf("second run: exit code %d, %v: %s", code, err, &errs)
 	}
 }
 
-// What is redirected has the shell's permissions: the command can only say so.
-func TestASecretInAFileForAllIsToldOf(t *testing.T) {
-	for mode, told := range map[fs.FileMode]bool{0o644: true, 0o600: false} {
+// The shell sets the permissions of a redirected file, so the command can only warn.
+func TestReadableSecretFileWarns(t *testing.T) {
+	for mode, warns := range map[fs.FileMode]bool{0o644: true, 0o600: false} {
 		f, err := os.OpenFile(filepath.Join(t.TempDir(), "key"), os.O_CREATE|os.O_WRONLY, mode)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer f.Close()
 		var errs bytes.Buffer
-		if code := run([]string{"backup", "key"}, nil, f, &errs); code != exitDone || strings.Contains(errs.String(), "other users can read") != told {
+		if code := run([]string{"backup", "key"}, nil, f, &errs); code != exitDone || strings.Contains(errs.String(), "other users can read") != warns {
 			t.Errorf("%v: exit code %d: %q", mode, code, &errs)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// What packages bring is understood by the program that they bring.
+// The program accepts the configuration and command lines in its packages.
 func TestPackagesStartNodes(t *testing.T) {
 	unit, err := os.ReadFile("../packaging/lockstep.service")
 	if err != nil {
@@ -35,7 +35,7 @@ func TestPackagesStartNodes(t *testing.T) {
 	if started == nil {
 		t.Fatal("the service starts no lockstep")
 	}
-	served(t, strings.Fields(string(started[1])))
+	parsedServe(t, strings.Fields(string(started[1])))
 	raw, err := os.ReadFile("../packaging/compose.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -47,14 +47,14 @@ func TestPackagesStartNodes(t *testing.T) {
 		t.Fatalf("%d services: %v", len(compose.Services), err)
 	}
 	for name, s := range compose.Services {
-		if got := served(t, s.Command).Flag("name").Value.String(); got != name {
+		if got := parsedServe(t, s.Command).Flag("name").Value.String(); got != name {
 			t.Errorf("%s is named %s", name, got)
 		}
 	}
 }
 
-// served gives the command serve with the flags of a command line.
-func served(t *testing.T, line []string) *cobra.Command {
+// parsedServe returns the serve command with parsed flags.
+func parsedServe(t *testing.T, line []string) *cobra.Command {
 	t.Helper()
 	serve, args, err := (&app{}).root().Find(line)
 	if err != nil || serve.Name() != "serve" {
@@ -66,14 +66,14 @@ func served(t *testing.T, line []string) *cobra.Command {
 	return serve
 }
 
-// The pods' script writes what nodes understand: they begin the cluster together.
+// The pods' script writes valid configurations that start one cluster together.
 func TestPodsConfigureThemselves(t *testing.T) {
 	script, pod := manifests(t)
-	served(t, pod.Containers[0].Args)
+	parsedServe(t, pod.Containers[0].Args)
 	if pod.EnableServiceLinks == nil || *pod.EnableServiceLinks {
 		t.Error("pods get variables LOCKSTEP_HTTP_…, which nodes warn of")
 	}
-	for name, begins := range map[string]bool{"lockstep-2": true, "lockstep-3": false} { // the latter came when there were more
+	for name, begins := range map[string]bool{"lockstep-2": true, "lockstep-3": false} { // lockstep-3 was added by scaling up
 		file := filepath.Join(t.TempDir(), "lockstep.yaml")
 		lost := filepath.Join(t.TempDir(), "replace")
 		if err := os.WriteFile(lost, []byte("lockstep-20 lockstep-3"), 0o600); err != nil {
@@ -89,9 +89,9 @@ func TestPodsConfigureThemselves(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n := cfg.node; n.Name != name || n.Bootstrap != begins || len(n.Join) != 3 || slices.Contains(n.Join, n.Raft) != begins {
-			t.Errorf("it begins as %s at %s: %v, with %s", n.Name, n.Raft, n.Bootstrap, n.Join)
+			t.Errorf("name %s, raft %s, bootstrap %v, join %s", n.Name, n.Raft, n.Bootstrap, n.Join)
 		} else if n.Replace != (name == "lockstep-3") {
-			t.Errorf("%s takes the place of one that is lost: %v", name, n.Replace)
+			t.Errorf("%s has replace = %v", name, n.Replace)
 		} else if n.HTTPListen != ":7400" || n.ShutdownDelay != 5*time.Second {
 			t.Errorf("%s listens at %q and has a shutdown delay of %v", name, n.HTTPListen, n.ShutdownDelay)
 		}
@@ -103,7 +103,7 @@ type podSpec struct {
 	Containers         []struct{ Args []string }
 }
 
-// manifests gives the script and the pod of those for Kubernetes.
+// manifests returns the script and the pod from the Kubernetes manifests.
 func manifests(t *testing.T) (script string, pod podSpec) {
 	t.Helper()
 	raw, err := os.ReadFile("../packaging/kubernetes/lockstep.yaml")

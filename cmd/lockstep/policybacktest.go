@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,16 +15,14 @@ import (
 	"lockstep/policy/history"
 )
 
-const policyBacktestHelp = `Play a recorded history back against policies: what they would have done. For each
-task the recorded holders and those that the policies would have chosen stand side by
-side: how often the task would have moved, how long it would have been without a
-holder, how long on each node, and every time in which the two differ, with the
-reason. Nothing is changed.
+const policyBacktestHelp = `Replay a recorded history to see what policies would have done. Nothing is changed. For
+each task the report compares recorded and simulated holders: the number of moves, the
+time without a holder, the time on each node, and each difference with its reason.
 
-The policies of the files are all there are: where none of them matches, what is built
-in decides. A history has a JSON object a line; package policy/history tells the form.
-Load follows the tasks, which a back-test can't know: a node that it gives a task has
-the load that was recorded without it.
+Only the given policies apply. If none matches, the built-in one decides. A history has
+one JSON object per line; package policy/history describes the format.
+
+A backtest uses the recorded load. It can't know how a moved task would have changed it.
 
 Exit codes: 0 done, 2 a policy or the history is malformed.`
 
@@ -41,14 +38,14 @@ func (a *app) policyBacktest() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "backtest FILE... (--group GROUP | --history FILE)",
-		Short: "Play a recorded history back against policies",
+		Short: "Test policies against a recorded history",
 		Long:  policyBacktestHelp,
 		Example: `  lockstep policy backtest near-users.yaml --group orders --since 24h
   lockstep policy backtest near-users.yaml --history orders.ndjson`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			if (from == "") == (group == "") {
-				return usagef("give --group, to try what the cluster has recorded, or --history, a file")
+				return usagef("give either --group, for the cluster's history, or --history, for a file")
 			}
 			set, warnings, err := readPolicies(args)
 			if err != nil {
@@ -68,11 +65,7 @@ func (a *app) policyBacktest() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			doc, err := json.Marshal(report)
-			if err != nil {
-				return fmt.Errorf("writing the report: %w", err)
-			}
-			return a.show(form, doc, func(w io.Writer) error { return report.Text(w, tableOf) })
+			return a.showValue(form, report, func(w io.Writer) error { return report.Text(w, tableOf) })
 		}),
 	}
 	conn.flags(c)
@@ -81,7 +74,7 @@ func (a *app) policyBacktest() *cobra.Command {
 	c.Flags().DurationVar(&since, "since", 0, "with --group, how far back (default: all that is kept)")
 	c.Flags().StringVar(&from, "history", "", "the recorded history, a `FILE`; - for standard input")
 	c.Flags().StringSliceVar(&tasks, "task", nil, "only this `TASK`, recorded or not; may be repeated")
-	c.Flags().BoolVarP(&quiet, "quiet", "q", false, "leave warnings out")
+	c.Flags().BoolVarP(&quiet, "quiet", "q", false, "hide warnings")
 	return c
 }
 
@@ -133,14 +126,12 @@ func (a *app) recorded(cmd *cobra.Command, conn *connection, group string, since
 		}
 		return f, nil
 	}
-	cl, err := conn.client()
+	ctx, cl, release, err := conn.open(cmd)
 	if err != nil {
 		return nil, err
 	}
-	defer cl.Close()
-	ctx, cancel := conn.context(cmd)
-	defer cancel()
-	stop := a.waiting("asking for what was recorded")
+	defer release()
+	stop := a.waiting("reading the history")
 	defer stop()
 	var at time.Time
 	if since > 0 {
@@ -151,7 +142,7 @@ func (a *app) recorded(cmd *cobra.Command, conn *connection, group string, since
 		return nil, err
 	}
 	for _, node := range h.Missing {
-		fmt.Fprintf(a.err, "lockstep: note: the node %s did not answer: what it recorded is left out\n", node)
+		fmt.Fprintf(a.err, "lockstep: note: the node %s did not answer: its records are missing\n", node)
 	}
 	return io.NopCloser(bytes.NewReader(h.Lines)), nil
 }
@@ -166,17 +157,4 @@ func (a *app) backtest(set *policy.Set, in io.Reader, from string, tasks []strin
 		return nil, usagef("%s: %w", from, err)
 	}
 	return report, nil
-}
-
-// tableOf lines rows up; the first is the head.
-func tableOf(w io.Writer, rows [][]string) error {
-	t := newTable(w, rows[0]...)
-	for _, row := range rows[1:] {
-		cells := make([]any, len(row))
-		for i := range row {
-			cells[i] = row[i]
-		}
-		t.add(cells...)
-	}
-	return t.write(w)
 }

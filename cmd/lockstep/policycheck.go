@@ -15,10 +15,10 @@ func (a *app) policyCheck() *cobra.Command {
 	return &cobra.Command{
 		Use:   "check FILE...",
 		Short: "Check policies, without a cluster",
-		Long: `Check policy documents: everything is read and type-checked as it would be when
-applied. Whether the nodes there are can fulfil a policy is told when it is applied.
+		Long: `Parse and type-check policy documents. Whether the cluster's nodes can satisfy a policy
+is checked only when you apply it.
 
-Exit codes: 0 all are correct, 1 one is not.`,
+Exit codes: 0 all are valid, 1 at least one is not.`,
 		Example: `  lockstep policy check near-users.yaml`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.runs(func(_ *cobra.Command, args []string) error {
@@ -50,8 +50,7 @@ Exit codes: 0 all are correct, 1 one is not.`,
 	}
 }
 
-// problemsOf tells what is wrong with a file, a line each, and below it where in an
-// expression.
+// problemsOf lists a file's problems and marks their positions in expressions.
 func problemsOf(file string, problems []tree.Problem) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s has %d problems", file, len(problems))

@@ -21,9 +21,9 @@ func (a *app) policyList() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "List the cluster's policies in the order in which they decide",
+		Short: "List the policies in order of precedence",
 		Args:  cobra.NoArgs,
-		RunE: a.talks(&conn, "asking for the policies", func(ctx context.Context, cl *client.Client, _ []string) error {
+		RunE: a.withClient(&conn, "asking for the policies", func(ctx context.Context, cl *client.Client, _ []string) error {
 			list, raw, err := cl.Policies(ctx)
 			if err != nil {
 				return err
@@ -68,10 +68,10 @@ func (a *app) policyGet() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:     "get POLICY",
-		Short:   "Show a policy's document, as it can be changed and applied again",
+		Short:   "Show a policy's document, ready to edit and apply",
 		Example: "  lockstep policy get near-users > near-users.yaml",
 		Args:    cobra.ExactArgs(1),
-		RunE: a.talks(&conn, "asking for the policy", func(ctx context.Context, cl *client.Client, args []string) error {
+		RunE: a.withClient(&conn, "asking for the policy", func(ctx context.Context, cl *client.Client, args []string) error {
 			p, err := cl.Policy(ctx, args[0])
 			if err != nil {
 				return err
@@ -91,9 +91,9 @@ func (a *app) policyDelete() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "delete POLICY",
-		Short: "Take a policy away: what it decided is decided by those after it",
+		Short: "Delete a policy; the next matching one takes over",
 		Args:  cobra.ExactArgs(1),
-		RunE: a.talks(&conn, "deleting the policy", func(ctx context.Context, cl *client.Client, args []string) error {
+		RunE: a.withClient(&conn, "deleting the policy", func(ctx context.Context, cl *client.Client, args []string) error {
 			err := cl.DeletePolicy(ctx, args[0], option)
 			if client.HasCode(err, "not_found") {
 				return a.nothingToDo(err)
@@ -106,7 +106,7 @@ func (a *app) policyDelete() *cobra.Command {
 		}),
 	}
 	conn.flags(c)
-	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if its present version has this `ETAG`")
+	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if its current version has this `ETAG`")
 	a.destroys(c, &conn, func(ctx context.Context, cl *client.Client, args []string) *destruction {
 		p, err := cl.Policy(ctx, args[0])
 		if err != nil {
@@ -117,12 +117,13 @@ func (a *app) policyDelete() *cobra.Command {
 	return c
 }
 
-const policyApplyHelp = `Store policies in the cluster, each in place of one of the same name; documents are in
-YAML or JSON (- is standard input). From then on they decide with those that are there.
+const policyApplyHelp = `Store policies from YAML or JSON files (- is standard input). Each replaces the policy
+with the same name; the others stay.
 
-With --dry-run nothing is stored: the documents are checked as they would be, and for
-every task that a policy would decide on it is shown whether it would move, and why.
-What no node could ever satisfy is refused, with the reason.`
+--dry-run stores nothing. It checks the documents and shows for each affected task
+whether it would move, and why.
+
+A policy that no node could ever satisfy is refused with the reason.`
 
 func (a *app) policyApply() *cobra.Command {
 	var (
@@ -138,7 +139,7 @@ func (a *app) policyApply() *cobra.Command {
 		Example: `  lockstep policy apply -f near-users.yaml --dry-run
   lockstep policy apply near-users.yaml nightly-backup.yaml`,
 	}
-	c.RunE = a.talks(&conn, "applying the policies", func(ctx context.Context, cl *client.Client, args []string) error {
+	c.RunE = a.withClient(&conn, "applying the policies", func(ctx context.Context, cl *client.Client, args []string) error {
 		files := append(files, args...)
 		if len(files) == 0 {
 			return usagef("give the policy's file (- is standard input)")
@@ -158,11 +159,10 @@ func (a *app) policyApply() *cobra.Command {
 	form.flag(c)
 	c.Flags().StringSliceVarP(&files, "file", "f", nil, "a policy's `FILE`; repeat for more")
 	c.Flags().BoolVar(&option.DryRun, "dry-run", false, "show what would change, and change nothing")
-	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the policy's present version has this `ETAG`")
+	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the policy's current version has this `ETAG`")
 	return c
 }
 
-// policyFile is a policy's document as a file has it.
 type policyFile struct {
 	name string
 	doc  []byte
@@ -220,7 +220,7 @@ func (a *app) applyPolicy(ctx context.Context, cl *client.Client, form format, f
 	})
 }
 
-// withEffects adds to a dry run's answer what was asked beside it.
+// withEffects adds the effects on tasks to a dry run's response.
 func withEffects(raw json.RawMessage, effects []policyEffect) (json.RawMessage, error) {
 	var doc map[string]any
 	if err := json.Unmarshal(raw, &doc); err != nil {
@@ -249,22 +249,22 @@ func appliedText(p *client.PolicyApplied) string {
 	return text
 }
 
-// maxEffects is how many tasks a dry run asks about: each is two questions.
+// maxEffects limits the tasks in a dry run, because each needs two requests.
 const maxEffects = 200
 
 // policyEffect is what a policy would change for a task.
 type policyEffect struct {
 	Group  string `json:"group"`
 	Task   string `json:"task"`
-	Policy string `json:"policy"` // that would decide
+	Policy string `json:"policy"` // the policy that would decide
 	Holder string `json:"holder"`
-	Now    string `json:"now"`  // whom the present policies choose
-	Then   string `json:"then"` // whom the others would
+	Now    string `json:"now"`  // the choice of the current policies
+	Then   string `json:"then"` // the choice with the new policy
 	Why    string `json:"why"`
 }
 
-// effectsOf asks for every task who would hold it, without and with a policy; those
-// that it has nothing to do with are left out.
+// effectsOf compares each task's holder with and without a policy. It omits tasks that the policy
+// doesn't decide.
 func effectsOf(ctx context.Context, cl *client.Client, name string, doc json.RawMessage) ([]policyEffect, error) {
 	list, _, err := cl.Tasks(ctx, "")
 	if err != nil {
@@ -293,7 +293,7 @@ func effectsOf(ctx context.Context, cl *client.Client, name string, doc json.Raw
 
 func effectTable(w io.Writer, effects []policyEffect) error {
 	if len(effects) == 0 {
-		_, err := fmt.Fprintln(w, "\nit would decide on no task that there is now")
+		_, err := fmt.Fprintln(w, "\nit would not apply to any existing task")
 		return err
 	}
 	fmt.Fprintln(w)
@@ -308,7 +308,7 @@ func effectTable(w io.Writer, effects []policyEffect) error {
 	return t.write(w)
 }
 
-// chosen are whom an explanation chooses, as text.
+// chosen formats the chosen nodes.
 func chosen(e *policy.Explanation) string {
 	if len(e.Choices) > 0 {
 		return strings.Join(e.Choices, ", ")
@@ -323,7 +323,7 @@ func orNobody(node string) string {
 	return node
 }
 
-// clusterExplanation is an explanation with where it comes from.
+// clusterExplanation is an explanation and the node that gave it.
 type clusterExplanation struct {
 	*policy.Explanation
 	Seen string `json:"seen_by"`
@@ -332,8 +332,8 @@ type clusterExplanation struct {
 	raw json.RawMessage
 }
 
-// explainTask asks the cluster who would hold a task; nodes is what is to be taken
-// otherwise, in YAML, and doc a policy that is not applied, in JSON.
+// explainTask asks the cluster which node would hold a task. nodes has overrides in YAML, and doc
+// is a draft policy in JSON.
 func explainTask(ctx context.Context, cl *client.Client, group, task, nodes string, doc []byte) (*clusterExplanation, error) {
 	question := fmt.Sprintf("group: %q\ntask: %q\n", group, task)
 	if nodes != "" {

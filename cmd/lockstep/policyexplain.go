@@ -14,14 +14,14 @@ import (
 	"lockstep/router/client"
 )
 
-const policyExplainHelp = `Tell whom the policies choose for a task, and why: each candidate, what came of every
-expression, the score, and the policies that did not decide.
+const policyExplainHelp = `Show which node the policies choose for a task, and why: each candidate, the value of
+each expression, the scores, and the unused policies.
 
-The cluster is asked, and its group's primary answers, for it decides. With --node
-nodes are taken to be otherwise, with --policy a policy is taken to be applied: what
-would happen if. With --status no cluster is asked: the status is that of a file, in
-the form of tests of policies (lockstep policy test --help), and the policies are
-those of files.`
+The group's primary answers, because it makes the decision. To see what would happen,
+override a node's status with --node, or try a policy with --policy.
+
+With --status no cluster is needed. The policies and the status come from files. The
+status has the same format as in policy tests (lockstep policy test --help).`
 
 func (a *app) policyExplain() *cobra.Command {
 	var (
@@ -32,7 +32,7 @@ func (a *app) policyExplain() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "explain (TASK --group GROUP [--policy FILE] | [FILE]... --status FILE)",
-		Short: "Tell whom policies choose, and why",
+		Short: "Show which node the policies choose, and why",
 		Long:  policyExplainHelp,
 		Example: `  lockstep policy explain primary --group orders
   lockstep policy explain primary --group orders --node n1=unavailable --policy near-users.yaml
@@ -45,22 +45,21 @@ func (a *app) policyExplain() *cobra.Command {
 		case status != "":
 			return a.runs(func(*cobra.Command, []string) error { return a.explainFiles(form, args, status, nodes) })(cmd, args)
 		case group == "" || len(args) != 1:
-			return usagef("give the TASK and --group, to ask the cluster, or --status, a file")
+			return usagef("give TASK and --group to ask the cluster, or --status to use a file")
 		}
-		return a.talks(&conn, "asking the group's primary", func(ctx context.Context, cl *client.Client, _ []string) error {
+		return a.withClient(&conn, "asking the group's primary", func(ctx context.Context, cl *client.Client, _ []string) error {
 			return a.explainInCluster(ctx, cl, form, group, args[0], file, nodes)
 		})(cmd, args)
 	}
 	conn.flags(c)
 	form.flag(c)
 	c.Flags().StringVar(&group, "group", "", "the `GROUP` that the task belongs to")
-	c.Flags().StringVar(&file, "policy", "", "what if the policy of this `FILE` were applied")
+	c.Flags().StringVar(&file, "policy", "", "assume that the policy in `FILE` is applied")
 	c.Flags().StringVar(&status, "status", "", "the status of nodes, a `FILE`; - for standard input")
-	c.Flags().StringArrayVar(&nodes, "node", nil, "what if: `NODE=STATUS`, or NODE={field: value, …}; repeat for more")
+	c.Flags().StringArrayVar(&nodes, "node", nil, "assume `NODE=STATUS`, or NODE={field: value, …}; repeat for more")
 	return c
 }
 
-// explainInCluster asks the cluster.
 func (a *app) explainInCluster(ctx context.Context, cl *client.Client, form format, group, task, file string, nodes []string) error {
 	if _, err := overrides(nodes); err != nil {
 		return err
@@ -97,11 +96,7 @@ func (a *app) explainFiles(form format, files []string, status string, nodes []s
 	if err != nil {
 		return err
 	}
-	doc, err := json.Marshal(e)
-	if err != nil {
-		return fmt.Errorf("writing the explanation: %w", err)
-	}
-	return a.show(form, doc, func(w io.Writer) error { return explanationText(w, e) })
+	return a.showValue(form, e, func(w io.Writer) error { return explanationText(w, e) })
 }
 
 func (a *app) explainOffline(files []string, status string, nodes []string) (*policy.Explanation, error) {
@@ -130,7 +125,7 @@ func (a *app) explainOffline(files []string, status string, nodes []string) (*po
 	return e, nil
 }
 
-// overridden is what --node says as a document in YAML, a node a line.
+// overridden converts the --node flags to YAML, one node per line.
 func overridden(nodes []string) string {
 	var doc strings.Builder
 	for _, text := range nodes {
@@ -143,11 +138,11 @@ func overridden(nodes []string) string {
 	return doc.String()
 }
 
-// overrides reads what --node says.
+// overrides parses the --node flags.
 func overrides(nodes []string) (policy.Overrides, error) {
 	for _, text := range nodes {
 		if name, _, ok := strings.Cut(text, "="); !ok || name == "" {
-			return policy.Overrides{}, usagef("--node: NODE=STATUS or NODE={field: value} is wanted, not %q", text)
+			return policy.Overrides{}, usagef("--node: write NODE=STATUS or NODE={field: value}, not %q", text)
 		}
 	}
 	if len(nodes) == 0 {
@@ -164,16 +159,9 @@ func overrides(nodes []string) (policy.Overrides, error) {
 	return o, nil
 }
 
-// explanationText shows an explanation for people: the choice, a line for each
-// candidate, a line for each of their expressions, and what was not used.
+// explanationText prints the choice, the candidates, their expressions and the unused policies.
 func explanationText(w io.Writer, e *policy.Explanation) error {
-	choice := strings.Join(e.Choices, ", ")
-	if choice == "" {
-		choice = e.Choice
-	}
-	if choice == "" {
-		choice = "nobody"
-	}
+	choice := chosen(e)
 	fmt.Fprintf(w, "%s of %s: %s, by the policy %s\n  %s\n", plain(e.Task), plain(e.Group), plain(choice), plain(e.Policy), plain(e.Reason))
 	if len(e.Candidates) == 0 {
 		return nil

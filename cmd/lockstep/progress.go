@@ -7,16 +7,14 @@ import (
 	"time"
 )
 
-// progressAfter is how long work goes on in silence (interface.md).
+// progressAfter is the delay before progress appears.
 const progressAfter = 2 * time.Second
 
-// progressEvery is how often the line is drawn again.
+// progressEvery is the time between redraws.
 const progressEvery = 500 * time.Millisecond
 
-// progress keeps a person informed while something takes longer than two
-// seconds: one line on a terminal's standard error, drawn again and again and
-// wiped by stop. text is asked each time; it must be safe to call from another
-// goroutine.
+// progress shows a progress line on standard error if that is a terminal. stop erases it. Another
+// goroutine calls text for each redraw.
 func (a *app) progress(text func() string) (stop func()) {
 	if !isTerminal(a.err) {
 		return func() {}
@@ -30,7 +28,7 @@ func (a *app) progress(text func() string) (stop func()) {
 	})
 }
 
-// waiting is progress for a request whose steps can't be seen.
+// waiting shows a progress line with a fixed text.
 func (a *app) waiting(what string) (stop func()) {
 	return a.progress(func() string { return what })
 }

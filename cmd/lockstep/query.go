@@ -29,8 +29,8 @@ null is no value, "null" and "" are text.
 everything acknowledged before; session has at least --min-revision; bounded is no
 older than --max-lag; local is whatever the nearest copy has, at once.
 
---limit gives the rows of the query's scan a page at a time: what the answer names
-as next is for --after, with the same document. --explain tells how the query went:
+--limit returns one page of the query's scan. For the next page, repeat the query and
+pass the answer's "next" to --after. --explain shows how the query ran:
 what each step read, by which key or index, and what it cost.`,
 		Example: `  lockstep query bank '{"steps": [{"get": {"table": "accounts", "key": ["params.id"], "as": "a"}}],
                         "params": {"id": "alice"}, "return": "a.balance"}'
@@ -52,9 +52,9 @@ what each step read, by which key or index, and what it cost.`,
 	c.Flags().StringVar(&fresh.Consistency, "consistency", "", "linearizable, session, bounded or local")
 	c.Flags().Uint64Var(&fresh.MinRevision, "min-revision", 0, "with session: the `REVISION` to wait for")
 	c.Flags().DurationVar(&fresh.MaxLag, "max-lag", 0, "with bounded: how old the answer may be")
-	c.Flags().IntVar(&o.Limit, "limit", 0, "at most so many `ROWS` of the query's scan")
-	c.Flags().StringVar(&o.After, "after", "", "go on after the page that named this `NEXT`")
-	c.Flags().BoolVar(&o.Explain, "explain", false, "tell how the query went")
+	c.Flags().IntVar(&o.Limit, "limit", 0, "return at most this many `ROWS` of the query's scan")
+	c.Flags().StringVar(&o.After, "after", "", "continue after the page that returned this `NEXT`")
+	c.Flags().BoolVar(&o.Explain, "explain", false, "show how the query ran")
 	return c
 }
 
@@ -63,15 +63,13 @@ func (a *app) query(cmd *cobra.Command, conn *connection, form format, group str
 		return usagef("--max-lag: must be whole milliseconds, for example 500ms")
 	}
 	if o.Limit < 0 || o.After != "" && o.Limit == 0 {
-		return usagef("--limit: must be above 0, and is given for each page")
+		return usagef("--limit: must be above 0, and is needed with --after")
 	}
-	cl, err := conn.client()
+	ctx, cl, release, err := conn.open(cmd)
 	if err != nil {
 		return err
 	}
-	defer cl.Close()
-	ctx, cancel := conn.context(cmd)
-	defer cancel()
+	defer release()
 	stop := a.waiting("waiting for the answer")
 	r, err := cl.QueryWith(ctx, group, doc, o)
 	stop()

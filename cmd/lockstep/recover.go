@@ -21,33 +21,31 @@ func (a *app) groupRecover() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "recover GROUP",
 		Short: "Rebuild a group that lost its majority from the best copy that is left",
-		Long: `Rebuild a group of which more than half of the voting copies are lost for good. It shows
-what is left, which copy is the best, and what may be lost; then it asks.
+		Long: `Rebuild a group that has permanently lost its majority. The command shows the remaining
+copies, the best one, and what may be lost. Then it asks for confirmation.
 
-A node that can't be reached is not lost. First see whether the nodes run. If they do and
-don't find each other, their addresses have changed, or the network is cut: restart one
-node with --join and the raft addresses of the others ("lockstep serve --help"), and
+An unreachable node may not be lost, so first check whether the nodes run. If they run
+but can't find each other, the network is down or their addresses have changed. Restart
+one node with --join and the raft addresses of the others ("lockstep serve --help"), and
 nothing is lost.
 
-The group goes on under a new incarnation: its revisions skip a million, its tasks are
-assigned anew, and copies that come back join as new ones, with their old data kept
-aside on their nodes. What only the lost copies had is gone. Where one of them can be
-brought back, do that instead.
+The group continues as a new incarnation. Its revisions jump by a million and its tasks
+are reassigned. Returning copies join as new ones, and their old data is set aside. Data
+that only the lost copies had is gone. If you can bring one of them back, do that
+instead.
 
-The group system is the cluster's catalog: nodes, groups, settings, policies. Where it
-has lost its majority as well, it is recovered first, with lockstep group recover system.
+The group "system" is the cluster's catalog of nodes, groups, settings and policies. If
+it has lost its majority too, recover it first: lockstep group recover system.
 
 On a terminal it asks for the group's name; in a script give --yes.`,
 		Args: cobra.ExactArgs(1),
 	}
 	c.RunE = a.runs(func(cmd *cobra.Command, args []string) error {
-		cl, err := conn.client()
+		ctx, cl, release, err := conn.open(cmd)
 		if err != nil {
 			return err
 		}
-		defer cl.Close()
-		ctx, cancel := conn.context(cmd)
-		defer cancel()
+		defer release()
 		stop := a.waiting("looking for what is left of " + args[0])
 		p, err := cl.RecoveryPlan(ctx, args[0])
 		stop()
@@ -61,7 +59,7 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 			return err
 		}
 		if !yes {
-			if err := a.confirm(&destruction{does: "gives up what only the lost copies of " + args[0] + " had", name: args[0], asks: true}); err != nil {
+			if err := a.confirm(&destruction{does: "gives up what only the lost copies of " + args[0] + " had", name: args[0], needsYes: true}); err != nil {
 				return err
 			}
 		}
@@ -75,12 +73,11 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 	})
 	conn.flags(c)
 	form.flag(c)
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&plan, "plan", false, "show what would be done, and do nothing")
 	return c
 }
 
-// recoveryTable shows a plan.
 func recoveryTable(w io.Writer, p *client.RecoveryPlan) error {
 	t := newTable(w, "NODE", "STATUS", "REVISION", "LAST ENTRY", "LAST HEARD", "NOTE")
 	for _, c := range p.Copies {
@@ -114,7 +111,7 @@ func recoveryTable(w io.Writer, p *client.RecoveryPlan) error {
 	return nil
 }
 
-// whoami is who decides, for the record: the user of this machine.
+// whoami returns the local user and host, which are recorded with the decision.
 func whoami() string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil {

@@ -13,16 +13,15 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// The issue: "lockstep group recover rebuilds it from the best surviving copy, after
-// showing what may be lost and asking"; and "kill -9 in the middle of every step leads
-// on": the node with the copy is killed somewhere in the middle, again and again.
+// group recover shows what may be lost and rebuilds from the best surviving replica, even if that
+// replica's node is killed repeatedly during the recovery.
 func TestAGroupIsRecoveredWhileItsLastCopyIsKilled(t *testing.T) {
 	seed := *lastCopySeed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("-lastcopy.seed %d", seed)
-	k := newKilled(t, seed)
+	k := newKillCluster(t, seed)
 	c, err := client.New(client.Config{Servers: strings.Split(k.all, ",")})
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +46,7 @@ func TestAGroupIsRecoveredWhileItsLastCopyIsKilled(t *testing.T) {
 	for i := range 50 {
 		open(fmt.Sprintf("before-%d", i))
 	}
-	k.untilGroup("n1", "n1 has all", func(g client.GroupStatus) bool {
+	k.untilGroup("n1", "n1 has caught up", func(g client.GroupStatus) bool {
 		return g.Partitions[0].Node == "n1" && g.Partitions[0].Revision >= 51
 	})
 	k.kill("n2")
@@ -57,7 +56,7 @@ func TestAGroupIsRecoveredWhileItsLastCopyIsKilled(t *testing.T) {
 	}
 	for i := 0; ; i++ {
 		decided := begin(t, "group", "recover", "orders", "--yes", "--server", k.all, "--timeout", "20s")
-		if i < 3 { // somewhere in the middle
+		if i < 3 { // kill it during the recovery
 			<-time.After(time.Duration(k.rng.IntN(6000)) * time.Millisecond)
 			k.kill("n1")
 			k.start("n1")
@@ -69,13 +68,13 @@ func TestAGroupIsRecoveredWhileItsLastCopyIsKilled(t *testing.T) {
 		}
 		t.Logf("attempt %d ended with %d: %s", i, code, errs[strings.LastIndex(strings.TrimSpace(errs), "\n")+1:])
 		if i == 10 {
-			t.Fatal("it is never recovered")
+			t.Fatal("the group was not recovered")
 		}
 	}
 	open("after")
 	k.start("n2")
 	k.start("n3")
-	k.untilGroup("n1", "all copies", func(g client.GroupStatus) bool {
+	k.untilGroup("n1", "all replicas", func(g client.GroupStatus) bool {
 		for _, p := range g.Partitions {
 			if p.Role == "joining" || p.Status != "available" {
 				return false

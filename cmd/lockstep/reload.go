@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// reloader does what SIGHUP asks for: it reads the certificates and the log level again, and names
-// the settings that have changed but need a restart.
+// reloader handles SIGHUP. It reloads the certificates and the log level, and logs changed
+// settings that need a restart.
 type reloader struct {
 	started      serveConfig // the node runs with this
 	read         func() (serveConfig, error)
@@ -16,7 +16,7 @@ type reloader struct {
 	log          *slog.Logger
 }
 
-// until reloads at each signal, until the node is to stop or has failed.
+// until reloads at each signal until the node stops or fails.
 func (r *reloader) until(stop <-chan struct{}, failed <-chan error, signals <-chan os.Signal) error {
 	for {
 		select {
@@ -33,7 +33,7 @@ func (r *reloader) until(stop <-chan struct{}, failed <-chan error, signals <-ch
 func (r *reloader) reload() {
 	switch replaced, err := r.certificates(); {
 	case err != nil:
-		r.log.Error("reload: the certificates can't be used, the node keeps those it has", "error", err)
+		r.log.Error("reload: the certificates can't be used, the node keeps the old ones", "error", err)
 	case replaced:
 		r.log.Info("reload: the certificates were replaced")
 	case r.started.node.Security.Cert != "":
@@ -55,7 +55,7 @@ func (r *reloader) reload() {
 	}
 }
 
-// needRestart names the settings that are others than the node runs with.
+// needRestart lists the settings that differ from the running ones.
 func (r *reloader) needRestart(now map[string]string) (changed []string) {
 	for _, one := range settings() {
 		if one.name != "log-level" && now[one.name] != r.started.given[one.name] {

@@ -15,8 +15,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// "Every refusal names reason and remedy": a command that a message names exists, with
-// its flags and as many arguments.
+// Every command that a message suggests exists and accepts those flags and arguments.
 func TestRemediesNameCommandsThatExist(t *testing.T) {
 	root := (&app{}).root()
 	found := 0
@@ -64,7 +63,7 @@ func TestRemediesNameCommandsThatExist(t *testing.T) {
 		"lockstep node drain %s --copies":         "there is no flag --copies",
 		"lockstep partition add %s: or":           "arg",
 		"lockstep node undrain. Its copies":       "",
-		"lockstep partition add ":                 "", // the rest is put behind it
+		"lockstep partition add ":                 "", // the rest is appended
 	} {
 		if got := wrongCommand(root, text); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%q: %q, want %q", text, got, want)
@@ -75,15 +74,15 @@ func TestRemediesNameCommandsThatExist(t *testing.T) {
 // named finds commands in messages.
 var named = regexp.MustCompile(`\blockstep [a-z]+`)
 
-// both are commands that hold others and do something themselves.
+// both are commands that have subcommands and also run on their own.
 var both = []string{"dev", "replay"}
 
-// notCommands begin like one.
+// notCommands only look like commands.
 var notCommands = []string{"lockstep join token\n", "reading lockstep dev's answer"}
 
-// wrongCommand tells what is wrong with the command that a text begins with.
+// wrongCommand describes the mistake in the command at the start of text, if any.
 func wrongCommand(root *cobra.Command, text string) string {
-	ended := strings.HasSuffix(text, " ") // what follows is put together elsewhere
+	ended := strings.HasSuffix(text, " ") // the rest is appended elsewhere
 	if end := strings.IndexAny(text, ":;,)\n|`\""); end >= 0 {
 		text, ended = text[:end], false
 	}
@@ -124,7 +123,7 @@ func wrongCommand(root *cobra.Command, text string) string {
 			args = append(args, word)
 		}
 	}
-	if ended || len(args) == 0 { // or it is called by its name alone
+	if ended || len(args) == 0 { // the text only mentions the command
 		return ""
 	}
 	if err := c.ValidateArgs(args); err != nil {
@@ -133,7 +132,7 @@ func wrongCommand(root *cobra.Command, text string) string {
 	return ""
 }
 
-// prose tells whether a word is neither a value nor a place for one.
+// prose reports whether a word is neither a value nor a placeholder.
 func prose(word string) bool {
 	return word == strings.ToLower(word) && !strings.ContainsAny(word, "%'.=-")
 }

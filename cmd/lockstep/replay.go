@@ -19,7 +19,6 @@ import (
 	"lockstep/router/backups"
 )
 
-// replayFlags are what the replay command takes.
 type replayFlags struct {
 	form     format
 	schema   string
@@ -27,21 +26,20 @@ type replayFlags struct {
 	last     time.Duration
 	examples int
 	dir      string
-	from     reading
+	from     backupFlags
 }
 
 func (a *app) replayCommand() *cobra.Command {
 	var f replayFlags
 	c := &cobra.Command{
 		Use:   "replay FILE",
-		Short: "Execute a recording again, and compare; or rehearse a schema on it",
-		Long: `Execute a recording of a group's log again, on this machine, and compare digests
-wherever it has some. It asks no node, so that nobody has to trust the one that
-wrote the file. "lockstep replay export" writes one.
+		Short: "Replay a recording to verify it or to try a new schema",
+		Long: `Execute a recording of a group's log on this machine and compare its digests. No node is
+involved, so you don't have to trust the one that wrote the file.
+"lockstep replay export" creates recordings.
 
-With --schema the recorded history is lived through twice, as recorded and under the
-new schema: shown are the transactions whose outcomes differ and the rows that
-differ at the end. Nothing is changed anywhere.
+With --schema the history runs twice: as recorded, and under the new schema. The report
+shows the outcomes and final rows that differ. Nothing is changed.
 
 Exit codes: 0 all equal, 1 something differs or the file is damaged, 2 wrong usage.`,
 		Example: `  lockstep replay export bank --out bank.lockstep
@@ -55,10 +53,10 @@ Exit codes: 0 all equal, 1 something differs or the file is damaged, 2 wrong usa
 	f.form.flag(c)
 	f.from.flags(c)
 	c.Flags().StringVar(&f.schema, "schema", "", "rehearse the YAML or JSON schema in `FILE`")
-	c.Flags().Uint64Var(&f.at, "at", 0, "with --schema: the last `REVISION` before it holds; default the recording's beginning")
-	c.Flags().DurationVar(&f.last, "last", 0, "with --schema: it holds for the last so much time of the recording")
+	c.Flags().Uint64Var(&f.at, "at", 0, "with --schema: apply it after this `REVISION` (default: from the start)")
+	c.Flags().DurationVar(&f.last, "last", 0, "with --schema: apply it this long before the end of the recording")
 	c.Flags().IntVar(&f.examples, "examples", replay.DefaultExamples, "with --schema: how many of each kind of difference to show")
-	c.Flags().StringVar(&f.dir, "dir", "", "where to make a temporary `FOLDER`, with room for twice the group's data; default the system's")
+	c.Flags().StringVar(&f.dir, "dir", "", "`FOLDER` for temporary files, with room for twice the group's data (default: the system's)")
 	c.AddCommand(a.replayExport())
 	return c
 }
@@ -67,11 +65,11 @@ Exit codes: 0 all equal, 1 something differs or the file is damaged, 2 wrong usa
 func (f *replayFlags) options(a *app) (opt replay.Options, err error) {
 	switch {
 	case f.schema == "" && (f.at != 0 || f.last != 0):
-		return opt, usagef("--at and --last say from where on a schema is rehearsed: give it with --schema")
+		return opt, usagef("--at and --last need --schema")
 	case f.at != 0 && f.last != 0:
 		return opt, usagef("give --at or --last, not both")
 	case f.last < 0:
-		return opt, usagef("--last: must be longer than nothing, for example 10m")
+		return opt, usagef("--last: must be positive, for example 10m")
 	case f.examples < 0 || f.examples > replay.MaxExamples:
 		return opt, usagef("--examples: must be from 0 to %d", replay.MaxExamples)
 	}
@@ -87,7 +85,7 @@ func (f *replayFlags) options(a *app) (opt replay.Options, err error) {
 	return opt, nil
 }
 
-// replayed is a report with what only this command knows.
+// replayed is a report with the file's name and size and the speed.
 type replayed struct {
 	File      string  `json:"file"`
 	Bytes     uint64  `json:"bytes"`
@@ -107,7 +105,7 @@ func (a *app) replay(cmd *cobra.Command, name string, f *replayFlags) error {
 	}
 	defer closeAll(files)
 	if len(files) > 1 {
-		return usagef("%s: that are %d files: name one", name, len(files))
+		return usagef("%s matches %d files: name one", name, len(files))
 	}
 	file := files[0]
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
@@ -128,18 +126,18 @@ func (a *app) replay(cmd *cobra.Command, name string, f *replayFlags) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	r.File = name
-	doc, err := encoded(r)
+	doc, err := encodeJSON(r)
 	if err != nil {
 		return err
 	}
 	if err := a.show(f.form, doc, func(w io.Writer) error { return replayText(w, r) }); err != nil {
 		return err
 	}
-	return replayVerdict(r)
+	return replayError(r)
 }
 
-// checkRecording reads the whole file once, before anything is executed: damage is
-// told at once, and how much there is to do is known.
+// checkRecording reads the whole file before execution, to find damage early and to learn its
+// size.
 func (a *app) checkRecording(file *backups.File) (recording.Summary, error) {
 	stop := a.waiting("checking " + file.Name())
 	s, err := recording.Summarize(file)
@@ -172,8 +170,8 @@ func (a *app) runReplay(ctx context.Context, file io.Reader, size uint64, opt re
 	return r, nil
 }
 
-// encoded is a document as programs read it: text as it is.
-func encoded(doc any) (json.RawMessage, error) {
+// encodeJSON returns JSON without HTML escapes.
+func encodeJSON(doc any) (json.RawMessage, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
@@ -183,11 +181,11 @@ func encoded(doc any) (json.RawMessage, error) {
 	return b.Bytes(), nil
 }
 
-// replayVerdict turns a report into an exit code.
-func replayVerdict(r *replayed) error {
+// replayError turns a report into an exit code.
+func replayError(r *replayed) error {
 	switch {
 	case !r.Equal:
-		return &exitError{exitRefused, errors.New("the replay differs from the recording: the file was altered, the copy that wrote it differs, or this program executes otherwise than the one that did")}
+		return &exitError{exitRefused, errors.New("the replay differs from the recording: the file was altered, the copy that wrote it differs, or this version executes it differently")}
 	case r.Rehearsal != nil && !r.Rehearsal.Equal:
 		return &exitError{exitRefused, nil}
 	}

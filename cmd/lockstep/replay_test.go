@@ -66,7 +66,7 @@ type replayOutcome struct {
 	}
 }
 
-// replayed runs lockstep replay and reads its report.
+// replayedJSON runs lockstep replay and reads its report.
 func replayedJSON(t *testing.T, wantCode int, args ...string) (r replayOutcome) {
 	t.Helper()
 	code, out, errs := outcome(t, append([]string{"replay", "-o", "json"}, args...)...)
@@ -79,9 +79,8 @@ func replayedJSON(t *testing.T, wantCode int, args ...string) (r replayOutcome) 
 	return r
 }
 
-// A log is recorded at any node, executed again and found equal; a tampered file is
-// found different; a rehearsal with another guard shows exactly the transactions that
-// it would have refused.
+// A recording from any node replays to equal digests, and a tampered one doesn't. A rehearsal
+// with a new requirement shows exactly the transactions that it would have aborted.
 func TestALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 	dir := t.TempDir()
 	path := func(name string) string { return filepath.Join(dir, name) }
@@ -100,7 +99,7 @@ func TestALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 		must(t, "tx", "ledger", "transfer", "from=alice", "to=bob", fmt.Sprintf("amount:=%d", amount), "--server", all)
 	}
 
-	// Every node takes the request, also the third, which has no copy.
+	// Every node accepts the request, including the third, which has no replica.
 	var digests []string
 	for i, n := range info.Nodes {
 		file := path(n.Name + ".lockstep")
@@ -116,7 +115,7 @@ func TestALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 	}
 	recorded := path("n1.lockstep")
 	if out := must(t, "replay", recorded); !strings.Contains(out, "the group's beginning") {
-		t.Errorf("for people:\n%s", out)
+		t.Errorf("table output:\n%s", out)
 	}
 
 	ownersOnly(t, recorded)
@@ -126,7 +125,7 @@ func TestALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 	}
 	p := begin(t, "replay", "export", "ledger", "--from-start", "--out", pipe, "--server", all)
 	if s, err := summarized(pipe); err != nil || s.Transactions != 13 {
-		t.Errorf("through a pipe came %d transactions, %v", s.Transactions, err)
+		t.Errorf("got %d transactions through a pipe, %v", s.Transactions, err)
 	}
 	if _, err := io.ReadAll(p.out); err != nil || p.end(syscall.SIGCONT) != exitDone {
 		t.Errorf("into a pipe: %v, %s", err, p.errs.String())
@@ -158,10 +157,10 @@ func TestALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 		t.Errorf("another guard: %+v", o)
 	}
 	if code, out, _ := outcome(t, "replay", recorded, "--schema", path("guarded.yaml"), "--examples", "1"); code != exitRefused || !strings.Contains(out, "  and 1 more\n") || !strings.Contains(out, `~ accounts ["alice"] balance 45 → 64`) {
-		t.Errorf("for people, with exit code %d:\n%s", code, out)
+		t.Errorf("table output, with exit code %d:\n%s", code, out)
 	}
-	followed(t, info, path("followed.lockstep"))
-	brokenOff(t, info.Nodes[0], path("broken.lockstep"))
+	checkFollowingExport(t, info, path("followed.lockstep"))
+	checkInterruptedExport(t, info.Nodes[0], path("broken.lockstep"))
 }
 
 func summarized(file string) (recording.Summary, error) {
@@ -173,9 +172,8 @@ func summarized(file string) (recording.Summary, error) {
 	return recording.Summarize(f)
 }
 
-// brokenOff records from a node that is killed meanwhile: the file is not there, and
-// the exit code says that trying again may help.
-func brokenOff(t *testing.T, n dev.Node, file string) {
+// checkInterruptedExport kills a node during an export. No file remains, and the exit code suggests a retry.
+func checkInterruptedExport(t *testing.T, n dev.Node, file string) {
 	p := begin(t, "replay", "export", "ledger", "--follow", "1h", "--out", file, "--server", n.HTTP)
 	wait.Until(t, "something is recorded", func() (string, bool) { return p.errs.String(), written(t, file) > 0 })
 	if err := syscall.Kill(n.PID, syscall.SIGKILL); err != nil {
@@ -192,7 +190,7 @@ func brokenOff(t *testing.T, n dev.Node, file string) {
 	}
 }
 
-// written is how much there is of a file that is not whole yet.
+// written returns the size of an unfinished file.
 func written(t *testing.T, file string) int64 {
 	t.Helper()
 	names, err := filepath.Glob(file + ".partial-*")
@@ -206,8 +204,8 @@ func written(t *testing.T, file string) int64 {
 	return info.Size()
 }
 
-// followed records from the present state what happens next.
-func followed(t *testing.T, info dev.Info, file string) {
+// checkFollowingExport records new transactions, starting at the current state.
+func checkFollowingExport(t *testing.T, info dev.Info, file string) {
 	p := begin(t, "replay", "export", "ledger", "--from-now", "--follow", "2s", "--out", file, "--server", info.Nodes[2].HTTP, "-o", "json")
 	for range 3 {
 		must(t, "tx", "ledger", "transfer", "from=bob", "to=carol", "amount:=1", "--server", addresses(info))
@@ -226,8 +224,8 @@ func followed(t *testing.T, info dev.Info, file string) {
 	}
 }
 
-// tamper copies a recording with a text replaced by one as long in its entries; all
-// checksums are right.
+// tamper copies a recording and replaces text of equal length in its entries. Checksums stay
+// valid.
 func tamper(t *testing.T, from, to, old, text string) {
 	t.Helper()
 	fail := func(err error) {

@@ -29,14 +29,13 @@ func (a *app) replayExport() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export GROUP",
 		Short: "Record a group's log, for a replay",
-		Long: `Write a recording: a state of the group, the log's entries from there on, and the
-digests that the copy had. It begins with the group itself where the log still
-reaches back so far; else with the present state, and --follow says for how long
-what happens is recorded. Any node takes the request, and the group goes on
-undisturbed.
+		Long: `Write a recording: a state of the group, the log entries after it, and the copy's
+digests. It starts at the group's creation if the log reaches back that far, otherwise
+at the current state. --follow also records new transactions for a while. Any node
+accepts the request, and the group keeps working.
 
-The recording is checked as it comes, and FILE is replaced only by a whole one, which
-its owner alone can read. A pipe or a device is written to as it is.`,
+The recording is checked as it arrives. FILE is replaced only by a complete recording,
+and only its owner can read it. Pipes and devices are written directly.`,
 		Example: `  lockstep replay export bank --out bank.lockstep
   lockstep replay export bank --from-now --follow 10m --out peak.lockstep`,
 		Args: cobra.ExactArgs(1),
@@ -46,7 +45,7 @@ its owner alone can read. A pipe or a device is written to as it is.`,
 			case fromStart && fromNow:
 				return usagef("give --from-start or --from-now, not both")
 			case follow < 0:
-				return usagef("--follow: must be longer than nothing, for example 30s")
+				return usagef("--follow: must be positive, for example 30s")
 			case fromStart:
 				o.From = "start"
 			case fromNow:
@@ -64,13 +63,13 @@ its owner alone can read. A pipe or a device is written to as it is.`,
 	conn.flags(c)
 	form.flag(c)
 	c.Flags().StringVar(&out, "out", "", "the `FILE` to write; default GROUP.lockstep, - is standard output")
-	c.Flags().BoolVar(&fromStart, "from-start", false, "begin with the group, or refuse where the log no longer reaches back so far")
-	c.Flags().BoolVar(&fromNow, "from-now", false, "begin with the present state")
-	c.Flags().DurationVar(&follow, "follow", 0, "for how long what happens is recorded as well")
+	c.Flags().BoolVar(&fromStart, "from-start", false, "start at the group's creation; fail if the log no longer reaches back that far")
+	c.Flags().BoolVar(&fromNow, "from-now", false, "start at the current state")
+	c.Flags().DurationVar(&follow, "follow", 0, "also record new transactions for this long")
 	return c
 }
 
-// exported is what is told of a recording.
+// exported summarizes a recording.
 type exported struct {
 	File         string       `json:"file"`
 	Bytes        uint64       `json:"bytes"`
@@ -99,10 +98,10 @@ func (a *app) export(cmd *cobra.Command, conn *connection, form format, group, o
 	defer target.Discard()
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends what waits for a pipe's reader
+	context.AfterFunc(ctx, stop) // a second Ctrl-C ends a write that is blocked on a pipe
 	left := "nothing was written"
 	if target.InPlace() {
-		left = "what was written is no whole recording"
+		left = "the output is incomplete"
 	}
 	body, err := beginExport(ctx, cl, conn.timeout, group, o)
 	if err != nil {
@@ -114,8 +113,8 @@ func (a *app) export(cmd *cobra.Command, conn *connection, form format, group, o
 	done := a.progress(func() string {
 		return fmt.Sprintf("recording %s: %s, %s", group, sizeText(n.Load()), time.Since(begun).Round(time.Second))
 	})
-	// What is read is written, and checked on the way.
-	sink := &counting{w: target, n: &n}
+	// Check the recording while writing it.
+	sink := &countingWriter{w: target, n: &n}
 	s, err := recording.Summarize(io.TeeReader(body, sink))
 	done()
 	switch {
@@ -136,7 +135,7 @@ func (a *app) export(cmd *cobra.Command, conn *connection, form format, group, o
 	return a.showExported(form, out, &s)
 }
 
-// beginExport bounds the beginning by --timeout, and not what follows.
+// beginExport applies --timeout only to the start of the response.
 func beginExport(ctx context.Context, cl *client.Client, timeout time.Duration, group string, o client.ExportOptions) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	limit := time.AfterFunc(timeout, cancel)
@@ -147,29 +146,28 @@ func beginExport(ctx context.Context, cl *client.Client, timeout time.Duration, 
 	if err != nil {
 		return nil, err
 	}
-	return &cancelling{body, cancel}, nil
+	return &cancelOnClose{body, cancel}, nil
 }
 
-// cancelling ends a request with its body.
-type cancelling struct {
+// cancelOnClose cancels the request when its body is closed.
+type cancelOnClose struct {
 	io.ReadCloser
 	cancel context.CancelFunc
 }
 
-func (c *cancelling) Close() error {
+func (c *cancelOnClose) Close() error {
 	c.cancel()
 	return c.ReadCloser.Close()
 }
 
-// counting counts what goes through, and remembers that it is the writer that
-// failed.
-type counting struct {
+// countingWriter counts bytes and keeps the write error, to distinguish it from a read error.
+type countingWriter struct {
 	w      io.Writer
 	n      *atomic.Uint64
 	failed error
 }
 
-func (c *counting) Write(b []byte) (int, error) {
+func (c *countingWriter) Write(b []byte) (int, error) {
 	n, err := c.w.Write(b)
 	c.n.Add(uint64(n))
 	c.failed = err
@@ -183,13 +181,12 @@ func (a *app) showExported(form format, out string, s *recording.Summary) error 
 		To:      replay.Point{Index: s.To.Index, Revision: s.To.Revision, TimeMillis: s.To.TimeMillis},
 		Entries: s.Entries, Transactions: s.Transactions, FirstMillis: s.FirstMillis, LastMillis: s.LastMillis, Digests: s.Digests,
 	}
-	doc, err := encoded(&e)
+	doc, err := encodeJSON(&e)
 	if err != nil {
 		return err
 	}
 	return a.show(form, doc, func(w io.Writer) error {
 		t := newTable(w)
-		t.rows = nil
 		t.add("group", fmt.Sprintf("%s, recorded by %s", e.Group, e.Node))
 		t.add("from", fromText(e.Snapshot, e.From))
 		t.add("to", fmt.Sprintf("revision %d, %s", e.To.Revision, timeText(e.To.TimeMillis)))
@@ -203,7 +200,6 @@ func (a *app) showExported(form format, out string, s *recording.Summary) error 
 	})
 }
 
-// sizeText is a number of bytes as people read it.
 func sizeText(n uint64) string {
 	switch {
 	case n < 10<<10:

@@ -11,10 +11,8 @@ import (
 	"lockstep/engine/replay"
 )
 
-// replayText shows a report for people.
 func replayText(w io.Writer, r *replayed) error {
 	t := newTable(w)
-	t.rows = nil
 	t.add("group", fmt.Sprintf("%s, recorded by %s (%s)", r.Group, r.Node, r.Program))
 	t.add("from", fromText(r.Snapshot, r.From))
 	t.add("to", fmt.Sprintf("revision %d, %s", r.To.Revision, timeText(r.To.TimeMillis)))
@@ -52,7 +50,7 @@ func timeText(millis int64) string {
 	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.999Z07:00")
 }
 
-// counted is a number with its noun.
+// counted formats a number with its noun in singular or plural.
 func counted(n uint64, noun string) string {
 	switch {
 	case n == 1:
@@ -77,7 +75,7 @@ func comparedText(c *replay.Compared) string {
 	return text
 }
 
-// rehearsalText shows what would have been otherwise.
+// rehearsalText prints the differences under the new schema.
 func rehearsalText(w io.Writer, r *replay.Rehearsal) error {
 	fmt.Fprintf(w, "\nUnder the new schema, after revision %d: %s, %s", r.From, counted(r.Transactions, "transaction"), counted(r.Different, "outcome"))
 	fmt.Fprintf(w, " otherwise, %d that can't be typed.\n", r.Untyped)
@@ -100,8 +98,7 @@ func rehearsalText(w io.Writer, r *replay.Rehearsal) error {
 	return err
 }
 
-// tablesText lists the tables that there is something to tell of, and counts the
-// others.
+// tablesText lists the tables that differ and counts the others.
 func tablesText(w io.Writer, tables []replay.TableDiff) (same uint64, err error) {
 	t := newTable(w, "TABLE", "ONLY BEFORE", "ONLY AFTER", "CHANGED", "NOTE")
 	for i := range tables {
@@ -171,8 +168,7 @@ func tableNote(d *replay.TableDiff) string {
 	return strings.Join(notes, "; ")
 }
 
-// rowText shows a row as a difference is shown: - only before, + only after, ~ with
-// each column that changed.
+// rowText prints a row as a diff: - only before, + only after, ~ changed columns.
 func rowText(w io.Writer, table string, d *replay.RowDiff) {
 	key := plain(string(d.Key))
 	switch {
@@ -188,7 +184,7 @@ func rowText(w io.Writer, table string, d *replay.RowDiff) {
 func changedText(d *replay.RowDiff) string {
 	var before, after map[string]json.RawMessage
 	if json.Unmarshal(d.Before, &before) != nil || json.Unmarshal(d.After, &after) != nil {
-		return plain(string(d.Before) + " → " + string(d.After)) // too long to be shown whole
+		return plain(string(d.Before) + " → " + string(d.After)) // the row was truncated
 	}
 	var parts []string
 	for _, name := range sortedNames(before) {

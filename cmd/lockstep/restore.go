@@ -20,19 +20,19 @@ import (
 	"lockstep/router/client"
 )
 
-// restoreFlags are what restore and fork take.
+// restoreFlags are shared by restore and fork.
 type restoreFlags struct {
 	conn connection
 	form format
 	client.RestoreOptions
-	from reading
+	from backupFlags
 }
 
 func (f *restoreFlags) flags(c *cobra.Command) {
 	f.conn.flags(c)
 	f.form.flag(c)
 	c.Flags().StringSliceVar(&f.Nodes, "nodes", nil, "the `NODES` that hold its copies")
-	c.Flags().IntVar(&f.Copies, "copies", 0, "how many copies, on nodes that Lockstep chooses; default 3, or as many as there are nodes")
+	c.Flags().IntVar(&f.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses; default 3, or as many as there are nodes")
 }
 
 func (f *restoreFlags) check() error {
@@ -51,17 +51,16 @@ func (a *app) restoreCommand() *cobra.Command {
 	var group string
 	c := &cobra.Command{
 		Use:   "restore FILE… --group NAME",
-		Short: "Make a new group from a backup",
-		Long: `Make a new group from a backup, or from any recording (lockstep replay export), in this
-cluster or another. The file is checked first; then a node executes it, comparing the
-digests that it has, and the group begins with what comes out. Its outcomes come back
-too: a transaction that is sent again under its id is not done twice.
+		Short: "Create a new group from a backup",
+		Long: `Create a new group from a backup or any recording (lockstep replay export), in any
+cluster. The file is checked first. Then a node executes it and compares its digests.
+Outcomes are restored too, so a transaction that is resent with its id doesn't run
+twice.
 
-With --at the group is as it was after that revision, or at that time, as far as the
-recording reaches. Of several files, such as a folder's backups and the logs between
-them, those are taken that lead there. Its own revisions go on a million further, so that no old revision
-means something else. A group that exists is never changed, and what breaks off leaves
-nothing.
+--at restores the state at a revision or time within the recording. If you give several
+files, such as full backups and the logs between them, the command picks those it needs.
+The new group's revisions jump by a million, so that no old revision is reused. An
+existing group is never changed, and an interrupted restore leaves nothing behind.
 
 The pattern 'bank-*' means the backups of the group bank, not those of bank-noon.`,
 		Example: `  lockstep restore bank.lockstep --group bank
@@ -71,7 +70,7 @@ The pattern 'bank-*' means the backups of the group bank, not those of bank-noon
 		Args: cobra.MinimumNArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			if group == "" {
-				return usagef("say what the new group is called: --group NAME")
+				return usagef("name the new group with --group NAME")
 			}
 			if err := f.check(); err != nil {
 				return err
@@ -82,7 +81,7 @@ The pattern 'bank-*' means the backups of the group bank, not those of bank-noon
 	f.flags(c)
 	f.from.flags(c)
 	c.Flags().StringVar(&group, "group", "", "the `NAME` of the new group")
-	c.Flags().StringVar(&f.At, "at", "", "the last `REVISION` that it has, or a TIME such as 2026-01-31T12:00:00Z")
+	c.Flags().StringVar(&f.At, "at", "", "the last `REVISION` to restore, or a TIME such as 2026-01-31T12:00:00Z")
 	return c
 }
 
@@ -99,7 +98,7 @@ func (a *app) restore(cmd *cobra.Command, f *restoreFlags, names []string, group
 	if len(skipped) > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Skipping the backups of other groups: %s.\n", plain(strings.Join(skipped, ", ")))
 	}
-	if files, err = leading(files, f.At); err != nil {
+	if files, err = filesToRestore(files, f.At); err != nil {
 		return err
 	}
 	var n atomic.Uint64
@@ -111,7 +110,7 @@ func (a *app) restore(cmd *cobra.Command, f *restoreFlags, names []string, group
 			return err
 		}
 		size += s.Bytes
-		parts = append(parts, io.TeeReader(file, &counting{w: io.Discard, n: &n}))
+		parts = append(parts, io.TeeReader(file, &countingWriter{w: io.Discard, n: &n}))
 	}
 	body := parts[0]
 	if len(parts) > 1 {
@@ -128,8 +127,8 @@ func (a *app) restore(cmd *cobra.Command, f *restoreFlags, names []string, group
 	})
 }
 
-// leading are those of several files that lead to a point.
-func leading(all []*backups.File, at string) (files []*backups.File, err error) {
+// filesToRestore selects the files needed to reach a revision or time.
+func filesToRestore(all []*backups.File, at string) (files []*backups.File, err error) {
 	var sources []recording.Source
 	for _, file := range all {
 		r, err := recording.NewReader(file)
@@ -165,11 +164,11 @@ func (a *app) groupFork() *cobra.Command {
 	var f restoreFlags
 	c := &cobra.Command{
 		Use:   "fork GROUP[@REVISION] NAME",
-		Short: "Make a new group from the state that another has, or had",
-		Long: `Make a new group with the state that another one has, or had after a revision: to look
-into what went wrong, or to try something. A past revision is made again from the log
-where it still reaches back to the group's beginning, else from a backup of the node
-that is asked. The other group goes on undisturbed.`,
+		Short: "Create a new group from the current or past state of another",
+		Long: `Create a new group from the current or past state of another, to investigate a problem
+or to experiment. A past state is rebuilt from the log if that reaches back to the
+group's creation, otherwise from a backup on the answering node. The source group keeps
+working.`,
 		Example: `  lockstep group fork bank bank-trial
   lockstep group fork bank@1042 bank-debug`,
 		Args: cobra.ExactArgs(2),
@@ -188,7 +187,7 @@ that is asked. The other group goes on undisturbed.`,
 	return c
 }
 
-// makeGroup has a group restored, or forked where there is no body.
+// makeGroup restores a group, or forks one if body is nil.
 func (a *app) makeGroup(cmd *cobra.Command, f *restoreFlags, group string, body io.Reader, progress func() string) error {
 	cl, err := f.conn.client()
 	if err != nil {
@@ -202,7 +201,7 @@ func (a *app) makeGroup(cmd *cobra.Command, f *restoreFlags, group string, body 
 	done()
 	if err != nil {
 		if ctx.Err() != nil {
-			return errors.New("interrupted: nothing was made, unless lockstep group list has it")
+			return errors.New("interrupted; to see whether the group was created: lockstep group list")
 		}
 		return err
 	}
@@ -218,11 +217,10 @@ func restoredTable(w io.Writer, doc json.RawMessage) error {
 		Transactions uint64    `json:"transactions"`
 		Digests      uint64    `json:"digests"`
 	}
-	if err := json.Unmarshal(doc, &r); err != nil {
-		return fmt.Errorf("the answer is no restored group: %w", err)
+	if err := decodeAnswer(doc, &r); err != nil {
+		return err
 	}
 	t := newTable(w)
-	t.rows = nil
 	t.add("group", fmt.Sprintf("%s, as %s was at revision %d, %s", r.Name, r.Recording, r.Restored, timeText(r.Time.UnixMilli())))
 	t.add("checked", fmt.Sprintf("%s executed again, %s equal", counted(r.Transactions, "transaction"), counted(r.Digests, "digest")))
 	t.add("goes on", fmt.Sprintf("at revision %d, primary %s", r.Revision, r.Primary))

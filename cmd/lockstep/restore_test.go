@@ -14,9 +14,9 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// The issue: "restore … point in time … group fork … backup verify … Killed halfway it
-// leaves nothing half." By the commands of a user, on processes that are killed.
-func TestBackupsByTheCommandLine(t *testing.T) {
+// Restore, fork and backup verify work from the command line. A killed restore leaves nothing
+// behind.
+func TestBackupCommands(t *testing.T) {
 	dir := t.TempDir()
 	data := filepath.Join(dir, "cluster")
 	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", data, "--port", fmt.Sprint(freePort(t, 1)))
@@ -46,7 +46,7 @@ func TestBackupsByTheCommandLine(t *testing.T) {
 		}
 	}
 
-	// Half of it has come when the node is killed.
+	// Kill the node after half of the upload.
 	more, rest := io.Pipe()
 	defer rest.Close()
 	ended := make(chan error, 1)
@@ -69,7 +69,7 @@ func TestBackupsByTheCommandLine(t *testing.T) {
 	rest.Close()
 	<-ended
 	must(t, "dev", "restart", "n1", "--data", data)
-	wait.Until(t, "what was left is gone", func() ([]string, bool) { now := left(); return now, len(now) == 0 })
+	wait.Until(t, "the temporary files are gone", func() ([]string, bool) { now := left(); return now, len(now) == 0 })
 
 	if out := run("restore", backup, "--group", "copy"); !strings.Contains(out, "copy, as bank was at revision") {
 		t.Errorf("restored:\n%s", out)

@@ -16,7 +16,7 @@ import (
 )
 
 func (a *app) schemaCommand() *cobra.Command {
-	return a.family("schema", "Show, check, test and apply a group's schema",
+	return a.parentCommand("schema", "Show, check, test and apply a group's schema",
 		a.schemaGet(), a.schemaApply(), a.schemaCheck(), a.schemaTest())
 }
 
@@ -30,20 +30,17 @@ func (a *app) schemaGet() *cobra.Command {
 		Use:     "get GROUP",
 		Aliases: []string{"show"},
 		Short:   "Show a group's schema",
-		Long: `Show a group's schema: its tables, and its procedures with the types of their
-params and results. With -o yaml or json it is the document, as it can be changed
-and applied again; --types adds the member "derived" with the types, which
-applying passes over.`,
+		Long: `Show a group's tables, and its procedures with their param and result types. -o yaml or
+json prints the document, ready to edit and apply. --types adds the types in the field
+"derived", which is ignored when the document is applied.`,
 		Example: "  lockstep schema get bank -o yaml > schema.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
-			cl, err := conn.client()
+			ctx, cl, release, err := conn.open(cmd)
 			if err != nil {
 				return err
 			}
-			defer cl.Close()
-			ctx, cancel := conn.context(cmd)
-			defer cancel()
+			defer release()
 			read := cl.Schema
 			if types || form == formatTable {
 				read = cl.TypedSchema
@@ -72,16 +69,15 @@ func (a *app) schemaApply() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "apply GROUP FILE",
-		Short: "Replace a group's schema and wait until it holds",
-		Long: `Replace a group's schema by the YAML or JSON document in FILE (- is standard
-input) and wait until every copy will execute by it. Tables and columns that the
-document no longer has are dropped with their data, also where one was renamed. On a
-terminal it lists them and asks for the group's name; in a script it lists them on
-standard error, with how to have the data back, and goes on.
+		Short: "Replace a group's schema and wait until it is in effect",
+		Long: `Replace a group's schema with the YAML or JSON document in FILE (- is standard input),
+and wait until it is in effect. Tables and columns that the document lacks are dropped
+with their data, even if you only renamed them. On a terminal the command lists them and
+asks for the group's name. In a script it lists them on standard error, explains how to
+get the data back, and continues.
 
-New indexes and checks look at every row of their table, some at a time, while
-the group works on by the schema that it has. Where that takes longer than
---timeout it goes on; the same command again waits for the same change.`,
+New indexes and checks scan their table in batches, while the group keeps working with
+the old schema. The change continues after --timeout; repeat the command to wait for it.`,
 		Example: "  lockstep schema apply bank schema.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
@@ -91,9 +87,9 @@ the group works on by the schema that it has. Where that takes longer than
 	conn.flags(c)
 	form.flag(c)
 	c.Flags().BoolVar(&yes, "yes", false, "drop without asking")
-	c.Flags().BoolVar(&option.DryRun, "dry-run", false, "check against the present schema and change nothing")
-	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the present schema has this `ETAG`")
-	c.Flags().Uint32Var(&option.Language, "language", 0, "with the schema as it is: go on in this `VERSION` of the language, which every copy's program must know")
+	c.Flags().BoolVar(&option.DryRun, "dry-run", false, "check against the current schema and change nothing")
+	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the current schema has this `ETAG`")
+	c.Flags().Uint32Var(&option.Language, "language", 0, "switch the unchanged schema to this language `VERSION`, which every copy must support")
 	return c
 }
 
@@ -105,11 +101,10 @@ func (a *app) schemaCheck() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check [GROUP] FILE",
 		Short: "Check a schema and change nothing",
-		Long: `Check a schema document: everything is compiled and type-checked as it would be
-when applied. With a group it is also checked as a change of the group's present
-schema, and on the rows that new indexes and checks will look at: what it would
-add, change and drop is told, and the rows that break it. Without a group no
-server is asked.`,
+		Long: `Compile and type-check a schema document. This needs no server.
+
+With a group, also compare the document with the current schema and test new indexes and
+checks on the rows. The command lists additions, changes, drops and offending rows.`,
 		Example: `  lockstep schema check schema.yaml
   lockstep schema check bank schema.yaml`,
 		Args: cobra.RangeArgs(1, 2),
@@ -155,10 +150,10 @@ func (a *app) putSchema(cmd *cobra.Command, conn *connection, form format, group
 	})
 }
 
-// changeProgress tells how far the change is that is waited for.
+// changeProgress describes the progress of a schema change.
 func changeProgress(ctx context.Context, cl *client.Client, group string, dry bool) func() string {
 	if dry {
-		return func() string { return "looking at the rows" }
+		return func() string { return "checking the rows" }
 	}
 	return func() string {
 		const what = "applying the schema"
@@ -177,7 +172,6 @@ func changeProgress(ctx context.Context, cl *client.Client, group string, dry bo
 	}
 }
 
-// schemaAnswer is what a server says of a document.
 type schemaAnswer struct {
 	Changed bool `json:"changed"`
 	Plan    struct {
@@ -194,11 +188,11 @@ type schemaAnswer struct {
 	} `json:"plan"`
 }
 
-// schemaText says what a document did, or would do.
+// schemaText prints what a document changed or would change.
 func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) error {
 	var result schemaAnswer
-	if err := json.Unmarshal(answer, &result); err != nil {
-		return fmt.Errorf("the server's answer can't be read: %w", err)
+	if err := decodeAnswer(answer, &result); err != nil {
+		return err
 	}
 	done := "applied"
 	switch {
@@ -240,7 +234,7 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	return err
 }
 
-// checkSchema compiles a document here.
+// checkSchema compiles a document locally.
 func (a *app) checkSchema(file string) error {
 	src, err := a.document("", file)
 	if err != nil {
@@ -266,6 +260,6 @@ func compileSchema(src []byte) ([]schema.Problem, error) {
 	if err != nil {
 		return nil, fmt.Errorf("making the language's environment: %w", err)
 	}
-	// It may be for a group that goes on in a later version of the language.
+	// The document may be meant for a newer language version.
 	return schematest.Compile(env, doc), nil
 }

@@ -19,7 +19,7 @@ type lost struct {
 	All   bool   `json:"all"`
 }
 
-// extent is how many rows it takes along, or is taken from.
+// extent formats the number of affected rows.
 func (l *lost) extent() string {
 	rows := counted(l.Rows, "row")
 	if !l.All {
@@ -31,7 +31,7 @@ func (l *lost) extent() string {
 	return rows
 }
 
-// dropsRefused is what a server says that refuses to drop data.
+// dropsRefused is the server's refusal to drop data.
 type dropsRefused struct {
 	Plan struct {
 		Lost []lost `json:"lost"`
@@ -43,8 +43,9 @@ type dropsRefused struct {
 	} `json:"dropping"`
 }
 
-// putWithDrops replaces a schema. What would be dropped is told first, and then exactly that is dropped: the change
-// holds only for the schema that it was judged by, and where that is another by now, it is judged anew.
+// putWithDrops replaces a schema after confirming the drops. The change is conditional on the
+// schema version that was checked, so only the confirmed data is dropped. If that version has
+// changed, it starts over.
 func (a *app) putWithDrops(ctx context.Context, cl *client.Client, group string, o client.SchemaOptions, put func(client.SchemaOptions) (json.RawMessage, error)) (json.RawMessage, error) {
 	for {
 		careful := o
@@ -55,10 +56,10 @@ func (a *app) putWithDrops(ctx context.Context, cl *client.Client, group string,
 			return answer, err
 		}
 		var r dropsRefused
-		if err := json.Unmarshal(p.Raw, &r); err != nil {
-			return nil, fmt.Errorf("the answer can't be read: %w", err)
+		if err := decodeAnswer(p.Raw, &r); err != nil {
+			return nil, err
 		}
-		d := &destruction{does: "drops data of " + group, name: group, back: wayBack(ctx, cl, group, &r)}
+		d := &destruction{does: "drops data of " + group, name: group, back: restoreHint(ctx, cl, group, &r)}
 		for _, l := range r.Plan.Lost {
 			d.parts = append(d.parts, l.Place+", "+l.extent())
 		}
@@ -68,7 +69,7 @@ func (a *app) putWithDrops(ctx context.Context, cl *client.Client, group string,
 		agreed := o
 		agreed.IfMatch = strconv.Quote(strconv.FormatUint(r.Dropping.Schema, 10))
 		if answer, err = put(agreed); err == nil {
-			a.meanwhile(&r, answer)
+			a.noteLastRevision(&r, answer)
 		}
 		if o.IfMatch != "" || !client.HasCode(err, "changed") {
 			return answer, err
@@ -76,21 +77,22 @@ func (a *app) putWithDrops(ctx context.Context, cl *client.Client, group string,
 	}
 }
 
-// meanwhile tells of a later revision that had the data, where the group went on until the schema was replaced.
-func (a *app) meanwhile(r *dropsRefused, answer json.RawMessage) {
+// noteLastRevision prints the last revision with the dropped data, if the group advanced during the
+// confirmation.
+func (a *app) noteLastRevision(r *dropsRefused, answer json.RawMessage) {
 	var done struct{ Version uint64 }
 	if json.Unmarshal(answer, &done) == nil && r.Dropping.LogFromStart && done.Version > r.Dropping.Revision+1 {
-		fmt.Fprintf(a.err, "The last revision that has it became %d.\n", done.Version-1)
+		fmt.Fprintf(a.err, "The last revision with this data is now %d.\n", done.Version-1)
 	}
 }
 
-// wayBack says how to have back what a group has at a revision, when it is dropped.
-func wayBack(ctx context.Context, cl *client.Client, group string, r *dropsRefused) string {
+// restoreHint explains how to get dropped data back.
+func restoreHint(ctx context.Context, cl *client.Client, group string, r *dropsRefused) string {
 	if r.Dropping.LogFromStart {
-		return fmt.Sprintf("To have it back, as long as the log reaches back to the group's beginning: lockstep group fork %s@%d %s-before", group, r.Dropping.Revision, group)
+		return fmt.Sprintf("To get it back, as long as the log reaches back to the group's beginning: lockstep group fork %s@%d %s-before", group, r.Dropping.Revision, group)
 	}
 	const compacted = "The log no longer reaches back to the group's beginning"
-	ctx, cancel := context.WithTimeout(ctx, backupsTime)
+	ctx, cancel := context.WithTimeout(ctx, listBackupsTimeout)
 	defer cancel()
 	doc, err := cl.Backups(ctx, group)
 	var list struct {
@@ -123,10 +125,9 @@ func wayBack(ctx context.Context, cl *client.Client, group string, r *dropsRefus
 				key = " --identity KEY"
 			}
 		}
-		return fmt.Sprintf("%s. To have it as it was in the last backup, at %s%s: lockstep restore '%s/%s' --group %s-before%s", compacted, b.Time.Format(time.RFC3339), at, b.Place, b.Name, group, key)
+		return fmt.Sprintf("%s. To restore it from the last backup, at %s%s: lockstep restore '%s/%s' --group %s-before%s", compacted, b.Time.Format(time.RFC3339), at, b.Place, b.Name, group, key)
 	}
-	return fmt.Sprintf("%s, and there is no backup: nothing has it back. To keep a copy, do this first: lockstep group fork %s %s-before", compacted, group, group)
+	return fmt.Sprintf("%s, and there is no backup: the data can't be restored. To keep a copy, do this first: lockstep group fork %s %s-before", compacted, group, group)
 }
 
-// backupsTime bounds how long nodes are asked for their backups.
-const backupsTime = 10 * time.Second
+const listBackupsTimeout = 10 * time.Second

@@ -1,16 +1,16 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
-	"sort"
+	"maps"
+	"slices"
 	"strings"
 
 	"lockstep/router/client"
 )
 
-// schemaTable lists tables and procedures, of a document with derived types.
+// schemaTable lists tables and procedures. The document must include derived types.
 func schemaTable(w io.Writer, s *client.Schema) error {
 	var doc struct {
 		Tables map[string]struct {
@@ -29,8 +29,8 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 			} `json:"procedures"`
 		} `json:"derived"`
 	}
-	if err := json.Unmarshal(s.Document, &doc); err != nil {
-		return fmt.Errorf("the answer is no schema: %w", err)
+	if err := decodeAnswer(s.Document, &doc); err != nil {
+		return err
 	}
 	if s.ETag != "" {
 		fmt.Fprintf(w, "version %s, language %d\n\n", strings.Trim(s.ETag, `"`), doc.Derived.Language)
@@ -69,10 +69,5 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 }
 
 func sortedNames[V any](m map[string]V) []string {
-	names := make([]string, 0, len(m))
-	for name := range m {
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	return names
+	return slices.Sorted(maps.Keys(m))
 }

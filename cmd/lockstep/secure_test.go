@@ -17,24 +17,24 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// secureCluster is three processes that know each other by certificates in a folder.
+// secureCluster is three nodes whose certificates are in one folder.
 type secureCluster struct {
 	t          *testing.T
 	dir        string
-	nodes      map[string]*running
+	nodes      map[string]*process
 	http, raft map[string]string
 	flags      []string // for every node that has its own certificate
 }
 
 func (c *secureCluster) file(name string) string { return filepath.Join(c.dir, name) }
 
-// trust are the flags of whoever has a certificate in the folder.
+// trust returns the TLS flags for the named certificate.
 func (c *secureCluster) trust(name string) []string {
 	return []string{"--cacert", c.file("ca.crt"), "--cert", c.file(name + ".crt"), "--key", c.file(name + ".key")}
 }
 
 // start starts a node, with its certificate unless others are given.
-func (c *secureCluster) start(name string, with ...string) *running {
+func (c *secureCluster) start(name string, with ...string) *process {
 	c.t.Helper()
 	if c.http[name] == "" {
 		var err error
@@ -58,13 +58,13 @@ func (c *secureCluster) start(name string, with ...string) *running {
 	return c.nodes[name]
 }
 
-// as runs a command as somebody who has a certificate.
+// as runs a command with the named certificate.
 func (c *secureCluster) as(name string, args ...string) (code int, out, errs string) {
 	c.t.Helper()
 	return outcome(c.t, append(append(args, "--server", c.http["n1"]), c.trust(name)...)...)
 }
 
-// client is a client of all nodes that takes an authority's certificates, and shows none.
+// client returns a client that trusts an authority and has no certificate.
 func (c *secureCluster) client(authority string) *client.Client {
 	c.t.Helper()
 	settings, err := cert.ForClient(cert.Files{CA: c.file(authority)})
@@ -79,7 +79,7 @@ func (c *secureCluster) client(authority string) *client.Client {
 	return cl
 }
 
-// ready waits until nodes are, as a client sees it.
+// ready waits until the named nodes are ready.
 func (c *secureCluster) ready(cl *client.Client, names ...string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
@@ -92,7 +92,7 @@ func (c *secureCluster) ready(cl *client.Client, names ...string) {
 	}
 }
 
-// replace changes certificates in the folder, and waits until all nodes have taken them in.
+// replace changes certificates in the folder, and waits until all nodes have reloaded them.
 func (c *secureCluster) replace(change func()) {
 	c.t.Helper()
 	const taken = "certificates were replaced"
@@ -102,14 +102,14 @@ func (c *secureCluster) replace(change func()) {
 	}
 	change()
 	for name, p := range c.nodes {
-		wait.Until(c.t, name+" has taken the certificates in", func() (string, bool) {
+		wait.Until(c.t, name+" has reloaded the certificates", func() (string, bool) {
 			log := p.errs.String()
 			return log, strings.Count(log, taken) > before[name]
 		})
 	}
 }
 
-// put makes a file of others, one after the other.
+// put concatenates files.
 func (c *secureCluster) put(to string, from ...string) {
 	c.t.Helper()
 	var all []byte
@@ -125,7 +125,7 @@ func (c *secureCluster) put(to string, from ...string) {
 	}
 }
 
-// issue has an authority sign a certificate, and puts it where its owner has it.
+// issue signs a certificate and installs it for its owner.
 func (c *secureCluster) issue(authority, kind, name string) {
 	c.t.Helper()
 	must(c.t, "cert", kind, name, "--dir", c.file(authority))
@@ -133,10 +133,10 @@ func (c *secureCluster) issue(authority, kind, name string) {
 	c.put(name+".crt", authority+"/"+name+".crt")
 }
 
-// README, Securing a cluster: a cluster with TLS takes transactions while its authority and all certificates are
-// replaced; nobody who has no certificate of a node can join it, and nobody without one of its authority can read.
+// A cluster keeps accepting transactions while its authority and all certificates are replaced.
+// Joining needs a node certificate, and reading needs a certificate from the cluster's authority.
 func TestASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) {
-	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*running{}, http: map[string]string{}, raft: map[string]string{}}
+	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
 	nodes := []string{"n1", "n2", "n3"}
 	must(t, "cert", "ca", "--dir", c.file("one"))
 	must(t, "cert", "ca", "--dir", c.file("two"))
@@ -161,7 +161,7 @@ func TestASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) 
 	}
 	progress := c.load(patient)
 
-	// All trust both authorities, then have certificates of the second, then trust that alone.
+	// Trust both authorities, switch to the second one's certificates, then drop the first.
 	progress("before")
 	c.replace(func() { c.put("ca.crt", "both.crt") })
 	c.replace(func() {
@@ -189,25 +189,26 @@ func TestASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) 
 	c.ready(c.client("ca.crt"), nodes...)
 	progress("after a restart")
 
-	// Clients that are not of the cluster, or not within TLS.
+	// Clients from another authority, or without TLS.
 	if code, _, errs := c.as("alice", "status", "--timeout", "5s"); code != exitUnavailable || !strings.Contains(errs, "lockstep cert client makes one") {
-		t.Errorf("a client of the authority before: %d %s", code, errs)
+		t.Errorf("a client of the old authority: %d %s", code, errs)
 	}
 	if code, _, errs := outcome(t, "status", "--server", c.http["n1"]); code != exitRefused || !strings.Contains(errs, "speaks HTTPS alone") {
 		t.Errorf("a client without TLS: %d %s", code, errs)
 	}
-	// Nodes that are not.
+	// Nodes without a valid certificate.
 	c.issue("one", "node", "n4")
 	c.start("n4", "--cacert", c.file("one/ca.crt"), "--cert", c.file("n4.crt"), "--key", c.file("n4.key")).errs.await(t, "a certificate was refused")
 	c.start("n5", "--log-level", "info").errs.await(t, "start the node without it with --cacert, --cert and --key")
 	c.start("n6", c.trust("bob")...).errs.await(t, "this is the certificate of client bob, and a node needs a node's: lockstep cert node n6 makes one")
 	c.nodes["n1"].errs.await(t, "a node that dialled this one was refused")
 	if code, out, errs := c.as("bob", "status", "-o", "json"); code != 0 || strings.Count(out, `"certificate":{"ends"`) != 3 {
-		t.Errorf("the cluster has let somebody in: %d %s %s", code, out, errs)
+		t.Errorf("the cluster admitted an untrusted node: %d %s %s", code, out, errs)
 	}
 }
 
-// load opens accounts until the test ends, of which none may fail; progress waits until some more were opened.
+// load opens accounts until the test ends; no transaction may fail. progress waits for more of
+// them.
 func (c *secureCluster) load(cl *client.Client) (progress func(when string)) {
 	ctx, stop := context.WithCancel(context.Background())
 	opened, ended := make(chan struct{}), make(chan struct{})

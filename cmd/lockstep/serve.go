@@ -22,7 +22,7 @@ import (
 // second, and a request's default deadline is 30 s.
 const stopTime = 30 * time.Second
 
-// stopGrace is what a node may take beyond that to put things down.
+// stopGrace is the extra time for cleanup after stopTime.
 const stopGrace = 5 * time.Second
 
 // flagValue is a setting's flag: text that is read later, with the other sources.
@@ -57,26 +57,22 @@ func (a *app) serveCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "serve --name NAME --data DIR --http ADDR --raft ADDR [--bootstrap] [--join ADDR,...]",
 		Short: "Run one node",
-		Long: `Run one node of a cluster until SIGTERM or SIGINT, which hands its primaries over,
-finishes what is under way and exits with 0; a second signal exits at once. SIGHUP
-reads the certificates and log_level again, and logs what it found.
+		Long: `Run one node. On SIGTERM or SIGINT it hands over its primaries, finishes running
+requests and exits with 0. A second signal ends it at once. SIGHUP reloads the
+certificates and log_level, and logs the result.
 
-The first node of a cluster is started with --bootstrap, every other one with --join
-and the raft address of any node. A node that has data starts with the same flags
-again. It knows where the others are; if all of them have other addresses than before,
-it finds them by --join: give one node the new raft addresses of the others.
+Start the first node with --bootstrap, and the others with --join and the raft address
+of any node. Restart a node with the same flags; it remembers the other nodes. If all
+their addresses have changed, give the new ones to one node with --join.
 
-With both flags, the nodes that --join names begin a cluster together: one of them does
-so once each has answered that it belongs to none. They all have the same flags then,
-and --join names each of them.
+With both flags, the nodes in --join start a cluster together, once each has confirmed
+that it belongs to none. Give all of them both flags, and list all of them in --join.
 
-Where other machines reach a node it has certificates ("lockstep cert" makes them), or
-is told --insecure.
+A node that other machines can reach needs certificates ("lockstep cert") or --insecure.
 
-Every setting is also an environment variable (--http is LOCKSTEP_HTTP) and a key
-of the file that --config names (http: 127.0.0.1:7400; --raft-profile is
-raft_profile). A flag goes before the environment, the environment before the
-file. Durations are written as 10s or 30d, sizes as 512MiB or 1GB.`,
+Every setting is also an environment variable (--http is LOCKSTEP_HTTP) and a key in the
+--config file (--raft-profile is raft_profile). Flags override the environment, which
+overrides the file. Write durations as 10s or 30d, sizes as 512MiB or 1GB.`,
 		Example: `  lockstep serve --name n1 --data n1 --http 127.0.0.1:7400 --raft 127.0.0.1:7500 --bootstrap
   lockstep serve --name n2 --data /var/lib/lockstep --http 10.0.0.2:7400 --raft 10.0.0.2:7500 --join 10.0.0.1:7500 \
     --cacert ca.crt --cert n2.crt --key n2.key
@@ -95,7 +91,7 @@ file. Durations are written as 10s or 30d, sizes as 512MiB or 1GB.`,
 		}),
 	}
 	c.Flags().StringVar(&file, "config", "", "read settings from the YAML `FILE` (LOCKSTEP_CONFIG)")
-	c.Flags().BoolVar(&check, "check-config", false, "look for mistakes in the settings, and in the files and addresses that they name, and start nothing")
+	c.Flags().BoolVar(&check, "check-config", false, "check the settings and their files and addresses, then exit")
 	all := settings()
 	for i := range all {
 		f := c.Flags().VarPF(&flagValue{one: &all[i], values: given}, all[i].name, "", all[i].help())
@@ -107,7 +103,7 @@ file. Durations are written as 10s or 30d, sizes as 512MiB or 1GB.`,
 	return c
 }
 
-// configure puts the configuration together and checks it.
+// configure merges and validates the configuration.
 func configure(file string, flags map[string]string, lookup func(string) (string, bool)) (serveConfig, error) {
 	if file == "" {
 		file, _ = lookup("LOCKSTEP_CONFIG")
@@ -122,15 +118,14 @@ func configure(file string, flags map[string]string, lookup func(string) (string
 	}
 	sources = append(sources, fromEnvironment(lookup),
 		source{values: flags, where: func(one *setting) string { return "--" + one.name }})
-	cfg, err := gather(sources...)
+	cfg, err := mergeSources(sources...)
 	if err != nil {
 		return cfg, err
 	}
 	return cfg, check(&cfg)
 }
 
-// check finds what is missing, in the words of the command line; the node checks
-// the rest, naming field and remedy.
+// check reports missing settings by their flags. Validate checks the rest.
 func check(cfg *serveConfig) error {
 	c := &cfg.node
 	needed := []struct{ name, value, example string }{
@@ -148,9 +143,9 @@ func check(cfg *serveConfig) error {
 	return nil
 }
 
-// memoryLimit is what a node keeps within, in bytes: above it the collector works harder, and nothing fails.
-// Below it the collector is left as it is: to let the heap grow several times its size first saves less than the
-// system takes to provide the memory.
+// memoryLimit is a soft limit in bytes: above it the garbage collector works harder, but nothing
+// fails. Below it the collector keeps its defaults, because getting memory for a larger heap
+// costs more than it saves.
 const memoryLimit = 460 << 20
 
 // limitMemory sets the limit, unless the environment does.
@@ -166,7 +161,7 @@ func (a *app) serve(ctx context.Context, cfg serveConfig, read func() (serveConf
 	reloads := make(chan os.Signal, 1) // from the start: SIGHUP would end a node that is still joining
 	signal.Notify(reloads, syscall.SIGHUP)
 	defer signal.Stop(reloads)
-	debug := &debugging{}
+	debug := &debugServer{}
 	log := newLog(a.err, cfg, debug)
 	if cfg.debug != "" {
 		stop, err := debug.serve(cfg.debug, log)
@@ -175,7 +170,7 @@ func (a *app) serve(ctx context.Context, cfg serveConfig, read func() (serveConf
 		}
 		defer stop()
 	}
-	for _, name := range strangeVariables(os.Environ()) {
+	for _, name := range unknownVariables(os.Environ()) {
 		log.Warn("an environment variable is not known and has no effect", "variable", name)
 	}
 	for _, which := range cfg.overridden {
@@ -190,14 +185,14 @@ func (a *app) serve(ctx context.Context, cfg serveConfig, read func() (serveConf
 		if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 			return nil // asked to stop while it was starting
 		}
-		return ended(fmt.Errorf("node %s does not start: %w", cfg.node.Name, err))
+		return withFinalCode(fmt.Errorf("node %s can't start: %w", cfg.node.Name, err))
 	}
 	log.Info("serving", "node", cfg.node.Name, "http", n.HTTPAddr(), "raft", cfg.node.Raft, "data", cfg.node.Data, "pid", os.Getpid())
 	r := &reloader{started: cfg, read: read, certificates: n.ReloadCertificates, level: &debug.level, log: log}
 	if err := r.until(ctx.Done(), n.Failed(), reloads); err != nil {
-		return ended(fmt.Errorf("node %s can't go on: %w", cfg.node.Name, err))
+		return withFinalCode(fmt.Errorf("node %s can't continue: %w", cfg.node.Name, err))
 	}
-	log.Info("stopping: handing groups over, finishing what is under way", "shutdown_delay", cfg.node.ShutdownDelay.String())
+	log.Info("stopping: handing groups over, finishing running requests", "shutdown_delay", cfg.node.ShutdownDelay.String())
 	if err := stopNode(n, cfg.node.ShutdownDelay+stopTime); err != nil {
 		return fmt.Errorf("stopping: %w", err)
 	}
@@ -205,17 +200,16 @@ func (a *app) serve(ctx context.Context, cfg serveConfig, read func() (serveConf
 	return nil
 }
 
-// ended gives a node's last error the exit code by which the system knows whether to start it
-// again.
-func ended(err error) error {
+// withFinalCode adds the exit code that stops the service manager from restarting a node in vain.
+func withFinalCode(err error) error {
 	if node.Final(err) {
 		return &exitError{code: exitFinal, err: err}
 	}
 	return err
 }
 
-// stopNode stops a node in good order, and comes back a little after timeout at
-// the latest: what is on disk is whole at any moment.
+// stopNode stops a node gracefully, and gives up shortly after timeout. That is safe, because the
+// data on disk is always consistent.
 func stopNode(n *node.Node, timeout time.Duration) error {
 	limit, done := context.WithTimeout(context.Background(), timeout)
 	defer done()
@@ -229,8 +223,8 @@ func stopNode(n *node.Node, timeout time.Duration) error {
 	}
 }
 
-// untilSignal gives a context that ends with the first SIGINT, SIGTERM or one of more; the
-// second ends the process at once, with the exit code that shells give it.
+// untilSignal returns a context that ends at SIGINT, SIGTERM or a signal in more. A second signal
+// exits at once, with the code that shells use for it.
 func untilSignal(ctx context.Context, more ...os.Signal) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals := make(chan os.Signal, 2)
@@ -248,7 +242,7 @@ func untilSignal(ctx context.Context, more ...os.Signal) (context.Context, conte
 	return ctx, cancel
 }
 
-func newLog(w io.Writer, cfg serveConfig, debug *debugging) *slog.Logger {
+func newLog(w io.Writer, cfg serveConfig, debug *debugServer) *slog.Logger {
 	debug.level.Set(cfg.logLevel)
 	options := &slog.HandlerOptions{Level: &debug.level}
 	if cfg.debug != "" {

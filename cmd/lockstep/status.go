@@ -20,21 +20,19 @@ func (a *app) statusCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "The whole cluster at a glance",
+		Short: "Show the status of the cluster",
 		Long: `Show nodes, groups and copies, what is wrong, what it affects and what to do.
 
 Exit codes: 0 done, 1 refused, 3 no node answered. With --check also 1 if there is a
 warning, and 3 if a group or the cluster's catalog can't accept writes.`,
 		Args: cobra.NoArgs,
 		RunE: a.runs(func(cmd *cobra.Command, _ []string) error {
-			cl, err := conn.client()
+			ctx, cl, release, err := conn.open(cmd)
 			if err != nil {
 				return err
 			}
-			defer cl.Close()
-			ctx, cancel := conn.context(cmd)
-			defer cancel()
-			stop := a.waiting("asking " + conn.first(cl))
+			defer release()
+			stop := a.waiting("asking " + cl.Servers()[0])
 			s, err := cl.Status(ctx)
 			stop()
 			if err != nil {
@@ -43,29 +41,26 @@ warning, and 3 if a group or the cluster's catalog can't accept writes.`,
 			if err := a.show(form, s.Raw, func(w io.Writer) error { return statusTable(w, s) }); err != nil || !check {
 				return err
 			}
-			return soundness(s)
+			return healthError(s)
 		}),
 	}
 	conn.flags(c)
 	form.flag(c)
-	c.Flags().BoolVar(&check, "check", false, "say by the exit code whether all is well, for scripts and monitoring")
+	c.Flags().BoolVar(&check, "check", false, "report the cluster's health in the exit code, for scripts and monitoring")
 	return c
 }
-
-// first names the server that is asked first, for progress.
-func (c *connection) first(cl *client.Client) string { return cl.Servers()[0] }
 
 func statusTable(w io.Writer, s *client.Status) error {
 	nodes := newTable(w, "NODE", "STATUS", "CPU", "MEMORY FREE", "DISK FREE", "HTTP", "VERSION", "HOLDS")
 	for _, n := range s.Nodes {
-		nodes.add(n.Name, n.Status, percent(n.CPU), percent(n.MemoryFree), percent(n.DiskFree), n.HTTP, n.Version, holds(n))
+		nodes.add(n.Name, n.Status, percent(n.CPU), percent(n.MemoryFree), percent(n.DiskFree), n.HTTP, n.Version, heldTasks(n))
 	}
 	if err := nodes.write(w); err != nil {
 		return err
 	}
 	if len(s.Groups) == 0 {
 		_, err := fmt.Fprintln(w, "\nNo groups yet: make one with lockstep group create.")
-		return errors.Join(err, troubles(w, s))
+		return errors.Join(err, writeTroubles(w, s))
 	}
 	fmt.Fprintln(w)
 	groups := newTable(w, "GROUP", "IS", "TOLERATES", "REVISION", "NODE", "ROLE", "STATUS", "AT", "LAG")
@@ -89,10 +84,10 @@ func statusTable(w io.Writer, s *client.Status) error {
 			}
 		}
 	}
-	return errors.Join(differences(w, s), troubles(w, s))
+	return errors.Join(writeDivergences(w, s), writeTroubles(w, s))
 }
 
-// tolerates is how many members of a group may fail; empty where an earlier server does not say.
+// tolerates formats how many members may fail. Older versions don't report it.
 func tolerates(members *int) string {
 	switch {
 	case members == nil:
@@ -103,8 +98,8 @@ func tolerates(members *int) string {
 	return fmt.Sprint(*members)
 }
 
-// troubles tells what is wrong, what it affects and what to do.
-func troubles(w io.Writer, s *client.Status) error {
+// writeTroubles prints each problem with its impact and remedy.
+func writeTroubles(w io.Writer, s *client.Status) error {
 	for _, t := range s.Troubles {
 		if _, err := fmt.Fprintf(w, "\n%s: %s.\n", strings.ToUpper(plain(t.Severity)), plain(t.What)); err != nil {
 			return err
@@ -135,8 +130,8 @@ func percent(share *float64) string {
 	return fmt.Sprintf("%.0f%%", *share*100)
 }
 
-// holds are a node's tasks; one that is kept for a group says so.
-func holds(n client.NodeStatus) string {
+// heldTasks formats a node's tasks and the group it is dedicated to.
+func heldTasks(n client.NodeStatus) string {
 	text := strings.Join(n.Holds, " ")
 	if n.Dedicated != "" {
 		text = strings.TrimSpace("(kept for " + n.Dedicated + ") " + text)
@@ -148,17 +143,17 @@ func holds(n client.NodeStatus) string {
 	return text
 }
 
-// differences tells of copies that differ, or did, and what to do.
-func differences(w io.Writer, s *client.Status) error {
+// writeDivergences prints current and past divergences of replicas, with advice.
+func writeDivergences(w io.Writer, s *client.Status) error {
 	for _, g := range s.Groups {
 		for _, p := range g.Partitions {
 			d := p.Divergence
 			if d == nil {
 				continue
 			}
-			what := "It is not served, and is being built anew from a good copy; nothing has to be done."
+			what := "It is out of service and is being rebuilt from a good copy; no action is needed."
 			if p.Status != "diverged" {
-				what = "It was built anew from a good copy; look for the cause: a failing disk or memory, changed files, another build of the program."
+				what = "It was rebuilt from a good copy; look for the cause: a failing disk or memory, changed files, another build of the program."
 			}
 			if _, err := fmt.Fprintf(w, "\nThe copy of %s on %s was found to differ at %s: %s. %s\nEvidence on %s: %s\n",
 				g.Name, p.Node, d.Found.Format(time.RFC3339), d.Reason, what, p.Node, d.Evidence); err != nil {

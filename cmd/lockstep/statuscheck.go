@@ -7,9 +7,9 @@ import (
 	"lockstep/router/client"
 )
 
-// soundness turns a status into an exit code: exitUnavailable if a group can't accept
+// healthError turns a status into an exit code: exitUnavailable if a group can't accept
 // writes, exitRefused if something else is wrong. Notices are no reason to wake anybody.
-func soundness(s *client.Status) error {
+func healthError(s *client.Status) error {
 	var refusing []string
 	if s.Catalog.Status == "no_quorum" {
 		refusing = append(refusing, "the cluster's catalog")

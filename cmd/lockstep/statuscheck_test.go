@@ -20,15 +20,15 @@ func TestStatusIsAnExitCode(t *testing.T) {
 		{"one of two groups refuses", `{"groups": [{"status": "available", "tolerates": 1}, {"status": "no_quorum", "tolerates": -1}], "troubles": [{"severity": "critical"}]}`, exitUnavailable},
 		{"a full disk that stops a group", `{"groups": [{"status": "available", "tolerates": -1}], "troubles": [{"severity": "critical"}]}`, exitUnavailable},
 		{"the catalog has no majority", `{"catalog": {"status": "no_quorum"}, "groups": [{"status": "available", "tolerates": 0}]}`, exitUnavailable},
-		{"an earlier server, all well", `{"groups": [{"status": "degraded"}]}`, exitDone},
-		{"an earlier server, no primary", `{"groups": [{"status": "no_primary"}]}`, exitUnavailable},
-		{"an earlier server, held", `{"groups": [{"status": "available", "held": "the copies differ"}]}`, exitUnavailable},
+		{"an older version, all well", `{"groups": [{"status": "degraded"}]}`, exitDone},
+		{"an older version, no primary", `{"groups": [{"status": "no_primary"}]}`, exitUnavailable},
+		{"an older version, held", `{"groups": [{"status": "available", "held": "the copies differ"}]}`, exitUnavailable},
 	} {
 		var s client.Status
 		if err := json.Unmarshal([]byte(c.status), &s); err != nil {
 			t.Fatal(err)
 		}
-		if got := exitCode(soundness(&s)); got != c.code {
+		if got := exitCode(healthError(&s)); got != c.code {
 			t.Errorf("%s: exit code %d, want %d", c.name, got, c.code)
 		}
 	}

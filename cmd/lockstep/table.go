@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 )
 
-// Colours of a terminal, used for a cell that should catch the eye.
+// Terminal colours for highlighted cells.
 const (
 	colourOff  = "\x1b[0m"
 	colourGood = "\x1b[32m"
@@ -21,15 +21,18 @@ const (
 	colourBad  = "\x1b[31m"
 )
 
-// table lines up columns of text, the way people read them.
+// table aligns columns of text.
 type table struct {
 	rows   [][]string
-	colour map[string]string // of cells with exactly this text; nil: none
+	colour map[string]string // by exact cell text; nil: no colours
 }
 
-// newTable begins a table; w decides whether colour is wanted.
+// newTable returns a table with optional headings. It uses colour if w is a terminal.
 func newTable(w io.Writer, head ...string) *table {
-	t := &table{rows: [][]string{head}}
+	t := &table{}
+	if len(head) > 0 {
+		t.rows = [][]string{head}
+	}
 	if isTerminal(w) && os.Getenv("NO_COLOR") == "" {
 		t.colour = map[string]string{
 			"available": colourGood, "ready": colourGood, "primary": colourGood, "committed": colourGood, "yes": colourGood,
@@ -40,7 +43,7 @@ func newTable(w io.Writer, head ...string) *table {
 	return t
 }
 
-// add appends a row; each cell is shown as fmt.Sprint has it.
+// add appends a row, formatting cells with fmt.Sprint.
 func (t *table) add(cells ...any) {
 	row := make([]string, len(cells))
 	for i, c := range cells {
@@ -49,7 +52,7 @@ func (t *table) add(cells ...any) {
 	t.rows = append(t.rows, row)
 }
 
-// write gives the table; the last column is not padded.
+// write prints the table; the last column is not padded.
 func (t *table) write(w io.Writer) error {
 	var widths []int
 	for _, row := range t.rows {
@@ -78,8 +81,7 @@ func (t *table) write(w io.Writer) error {
 	return err
 }
 
-// plain makes text safe for a terminal: what comes from data must not move the
-// cursor or change a title.
+// plain escapes control characters, so that data can't move the cursor or change a title.
 func plain(text string) string {
 	if strings.IndexFunc(text, isControl) < 0 {
 		return text
@@ -98,7 +100,7 @@ func plain(text string) string {
 	return b.String()
 }
 
-// isTerminal says whether a person is likely to look at w.
+// isTerminal reports whether w supports colours and cursor movement.
 func isTerminal(w io.Writer) bool {
 	f, ok := unescaped(w).(*os.File)
 	if !ok {
@@ -169,8 +171,7 @@ func cell(v json.RawMessage) string {
 	return plain(b.String())
 }
 
-// listOfObjects reads a list whose every element is an object, and the names of
-// all their members in the order met.
+// listOfObjects parses a list of objects and collects their field names in order of appearance.
 func listOfObjects(doc json.RawMessage) (rows []map[string]json.RawMessage, names []string) {
 	var elements []json.RawMessage
 	if json.Unmarshal(doc, &elements) != nil {
@@ -195,7 +196,7 @@ func listOfObjects(doc json.RawMessage) (rows []map[string]json.RawMessage, name
 	return rows, names
 }
 
-// members reads an object in its own order; nil where doc is none.
+// members returns an object's fields in order, or nil if doc is not an object.
 func members(doc json.RawMessage) (names []string, values []json.RawMessage) {
 	dec := json.NewDecoder(bytes.NewReader(doc))
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
@@ -215,4 +216,17 @@ func members(doc json.RawMessage) (names []string, values []json.RawMessage) {
 		values = append(values, v)
 	}
 	return names, values
+}
+
+// tableOf prints rows as a table. The first row has the headings.
+func tableOf(w io.Writer, rows [][]string) error {
+	t := newTable(w, rows[0]...)
+	for _, row := range rows[1:] {
+		cells := make([]any, len(row))
+		for i := range row {
+			cells[i] = row[i]
+		}
+		t.add(cells...)
+	}
+	return t.write(w)
 }

@@ -14,15 +14,15 @@ import (
 	"lockstep/router/client"
 )
 
-// watchTime is how long one question for the next assignment waits.
+// watchTime limits one long poll for the next assignment.
 const watchTime = 20 * time.Second
 
 func (a *app) taskCommand() *cobra.Command {
-	return a.family("task", "Define tasks of applications, and see who holds which and why",
+	return a.parentCommand("task", "Define tasks and show their holders",
 		a.taskList(), a.taskGet(), a.taskApply(), a.taskDelete(), a.taskWatch(), a.taskRelease(), a.taskRun(), a.taskLogs())
 }
 
-// taskFlags are those of every command about one task.
+// taskFlags are shared by the task commands.
 type taskFlags struct {
 	conn  connection
 	form  format
@@ -37,29 +37,13 @@ func (f *taskFlags) add(cmd *cobra.Command, group string) {
 
 const groupUsage = "the `GROUP`, for a task that every group has (primary, verify, backup)"
 
-// talks runs a command that talks to a cluster, bounded by its --timeout.
-func (a *app) talks(conn *connection, doing string, f func(ctx context.Context, cl *client.Client, args []string) error) func(*cobra.Command, []string) error {
-	return a.runs(func(cmd *cobra.Command, args []string) error {
-		cl, err := conn.client()
-		if err != nil {
-			return err
-		}
-		defer cl.Close()
-		ctx, cancel := conn.context(cmd)
-		defer cancel()
-		stop := a.waiting(doing)
-		defer stop()
-		return f(ctx, cl, args)
-	})
-}
-
 func (a *app) taskList() *cobra.Command {
 	var f taskFlags
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "List tasks, their holders and what these do",
+		Short: "List tasks with their holders and states",
 		Args:  cobra.NoArgs,
-		RunE: a.talks(&f.conn, "asking who holds which task", func(ctx context.Context, cl *client.Client, _ []string) error {
+		RunE: a.withClient(&f.conn, "asking who holds which task", func(ctx context.Context, cl *client.Client, _ []string) error {
 			list, raw, err := cl.Tasks(ctx, f.group)
 			if err != nil {
 				return err
@@ -116,7 +100,7 @@ func taskState(t *client.Task) string {
 	return state
 }
 
-// ago is a time in its largest unit.
+// ago formats a duration in its largest unit.
 func ago(d time.Duration) string {
 	switch {
 	case d < time.Minute:
@@ -133,7 +117,7 @@ func (a *app) showTask(form format, t *client.Task) error {
 	return a.show(form, t.Raw, func(w io.Writer) error { return taskSheet(w, t) })
 }
 
-// taskSheet is everything about one task.
+// taskSheet prints the details of a task.
 func taskSheet(w io.Writer, t *client.Task) error {
 	head := &table{}
 	head.add("task", t.Task)
@@ -186,10 +170,7 @@ func taskSheet(w io.Writer, t *client.Task) error {
 	history := newTable(w, "EPOCH", "HOLDER", "SINCE", "REASON", "WHY")
 	for i := len(t.History) - 1; i >= 0; i-- {
 		h := t.History[i]
-		holder := h.Holder
-		if holder == "" {
-			holder = "nobody"
-		}
+		holder := orNobody(h.Holder)
 		if h.Slot != "" {
 			holder += " (" + h.Slot + ")"
 		}
@@ -238,16 +219,16 @@ func (a *app) taskApply() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "apply TASK (FILE | --group GROUP [--label NAME=VALUE] [--payload JSON] [--webhook URL | -- COMMAND ARGUMENT...])",
-		Short: "Define a task, or define it anew",
-		Long: `Define a task by a document in YAML or JSON (- is standard input), or by flags. Its
-holder runs a command, which the nodes' own configuration must list (tasks.commands),
-or calls a webhook, or does nothing, where the application watches (lockstep task watch,
-or Hold of the Go client).`,
+		Short: "Create or update a task",
+		Long: `Define a task with flags, or with a YAML or JSON document (- is standard input). The
+holder runs a command or calls a webhook. Commands must be listed in the node's setting
+tasks.commands. A task with neither is for an application that watches it
+(lockstep task watch, or Hold in the Go client).`,
 		Example: `  lockstep task apply close --group bank --label team=ops -- close-of-day --verbose
   lockstep task apply close close.yaml --wait`,
 		Args: cobra.MinimumNArgs(1),
 	}
-	c.RunE = a.talks(&f.conn, "defining the task", func(ctx context.Context, cl *client.Client, args []string) error {
+	c.RunE = a.withClient(&f.conn, "defining the task", func(ctx context.Context, cl *client.Client, args []string) error {
 		doc, err := a.taskDocument(c, &f, &given, args)
 		if err != nil {
 			return err
@@ -257,29 +238,29 @@ or Hold of the Go client).`,
 			t, err = awaitHolder(ctx, cl, t, "the task is defined")
 		}
 		if err == nil && wait {
-			t, err = taken(ctx, cl, t)
+			t, err = awaitAccepted(ctx, cl, t)
 		}
 		if err != nil {
 			return err
 		}
 		return a.showTask(f.form, t)
 	})
-	f.add(c, "the `GROUP` that the task belongs to, where no file says it")
+	f.add(c, "the task's `GROUP`, if no file is given")
 	c.Flags().StringSliceVar(&given.labels, "label", nil, "a label, `NAME=VALUE`; repeat for more")
 	c.Flags().StringVar(&given.payload, "payload", "", "the application's own `JSON`")
 	c.Flags().StringVar(&given.webhook, "webhook", "", "the `URL` that the holder calls")
-	c.Flags().StringVar(&ifMatch, "if-match", "", "only if the task's present version has this `ETAG`")
-	c.Flags().BoolVar(&wait, "wait", false, "wait until somebody holds it")
+	c.Flags().StringVar(&ifMatch, "if-match", "", "only if the task's current version has this `ETAG`")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until a node holds it")
 	return c
 }
 
-// taskDocument is a task as flags say it.
+// taskDocument holds the flags that define a task.
 type taskDocument struct {
 	labels           []string
 	payload, webhook string
 }
 
-// taskDocument reads the document of a task from a file, or makes it of flags.
+// taskDocument reads the document of a task from a file, or builds it from flags.
 func (a *app) taskDocument(cmd *cobra.Command, f *taskFlags, given *taskDocument, args []string) ([]byte, error) {
 	var words, file []string
 	if at := cmd.ArgsLenAtDash(); at >= 0 {
@@ -329,9 +310,9 @@ func (a *app) taskDelete() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "delete TASK",
-		Short: "Take a task away, and from its holder",
+		Short: "Delete a task and stop it on its holder",
 		Args:  cobra.ExactArgs(1),
-		RunE: a.talks(&conn, "deleting the task", func(ctx context.Context, cl *client.Client, args []string) error {
+		RunE: a.withClient(&conn, "deleting the task", func(ctx context.Context, cl *client.Client, args []string) error {
 			err := cl.DeleteTask(ctx, args[0], client.TaskOptions{IfMatch: ifMatch})
 			if client.HasCode(err, "not_found") {
 				return a.nothingToDo(err)
@@ -344,13 +325,13 @@ func (a *app) taskDelete() *cobra.Command {
 		}),
 	}
 	conn.flags(c)
-	c.Flags().StringVar(&ifMatch, "if-match", "", "only if its present version has this `ETAG`")
+	c.Flags().StringVar(&ifMatch, "if-match", "", "only if its current version has this `ETAG`")
 	a.destroys(c, &conn, func(ctx context.Context, cl *client.Client, args []string) *destruction {
 		if _, err := cl.Task(ctx, "", args[0]); err != nil {
 			return nil
 		}
 		// The document itself may hold secrets, and standard error goes into logs.
-		return &destruction{does: "deletes the task " + plain(args[0]), name: args[0], back: "To have it back, define it again: lockstep task apply"}
+		return &destruction{does: "deletes the task " + plain(args[0]), name: args[0], back: "To get it back, define it again: lockstep task apply"}
 	})
 	return c
 }
@@ -359,7 +340,7 @@ func (a *app) taskWatch() *cobra.Command {
 	var f taskFlags
 	c := &cobra.Command{
 		Use:   "watch TASK",
-		Short: "Tell each assignment as it is made, a line each, until stopped",
+		Short: "Print each new assignment until interrupted",
 		Args:  cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			cl, err := f.conn.client()
@@ -378,7 +359,7 @@ func (a *app) taskWatch() *cobra.Command {
 
 func (a *app) watchTask(ctx context.Context, cl *client.Client, f *taskFlags, name string) error {
 	t, err := cl.Task(ctx, f.group, name)
-	told := uint64(0)
+	lastEpoch := uint64(0)
 	for {
 		if err != nil {
 			if ctx.Err() != nil {
@@ -386,34 +367,27 @@ func (a *app) watchTask(ctx context.Context, cl *client.Client, f *taskFlags, na
 			}
 			return err
 		}
-		if told == 0 && len(t.History) > 1 {
-			told = t.History[len(t.History)-1].Epoch - 1 // the present one first
+		if lastEpoch == 0 && len(t.History) > 1 {
+			lastEpoch = t.History[len(t.History)-1].Epoch - 1 // start with the current assignment
 		}
 		for _, h := range t.History {
-			if h.Epoch <= told {
+			if h.Epoch <= lastEpoch {
 				continue
 			}
-			told = h.Epoch
-			if err := a.tellAssignment(f.form, h); err != nil {
+			lastEpoch = h.Epoch
+			if err := a.showAssignment(f.form, h); err != nil {
 				return err
 			}
 		}
-		asking, done := context.WithTimeout(ctx, watchTime)
-		t, err = cl.AwaitTask(asking, f.group, name, told)
+		pollCtx, done := context.WithTimeout(ctx, watchTime)
+		t, err = cl.AwaitTask(pollCtx, f.group, name, lastEpoch)
 		done()
 	}
 }
 
-func (a *app) tellAssignment(form format, h client.TaskAssignment) error {
-	raw, err := json.Marshal(h)
-	if err != nil {
-		return err
-	}
-	return a.show(form, raw, func(w io.Writer) error {
-		holder := h.Holder
-		if holder == "" {
-			holder = "nobody"
-		}
+func (a *app) showAssignment(form format, h client.TaskAssignment) error {
+	return a.showValue(form, h, func(w io.Writer) error {
+		holder := orNobody(h.Holder)
 		_, err := fmt.Fprintf(w, "%s  epoch %d  %s  %s  %s\n", h.Since.UTC().Format(time.RFC3339), h.Epoch, plain(holder), h.Reason, plain(h.Why))
 		return err
 	})
@@ -427,9 +401,9 @@ func (a *app) taskRelease() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "release TASK",
-		Short: "Give a task back, so that it is assigned anew",
+		Short: "Release a task so that it is reassigned",
 		Args:  cobra.ExactArgs(1),
-		RunE: a.talks(&f.conn, "giving the task back", func(ctx context.Context, cl *client.Client, args []string) error {
+		RunE: a.withClient(&f.conn, "releasing the task", func(ctx context.Context, cl *client.Client, args []string) error {
 			if epoch == 0 {
 				t, err := cl.Task(ctx, f.group, args[0])
 				if err != nil {
@@ -444,7 +418,7 @@ func (a *app) taskRelease() *cobra.Command {
 			for err == nil && wait && t.Status != "assigned" {
 				t, err = cl.AwaitTask(ctx, f.group, args[0], t.Epoch)
 				if err == nil && ctx.Err() != nil {
-					return &exitError{exitUnavailable, fmt.Errorf("the task was given back, and nobody holds it yet: lockstep task get %s", args[0])}
+					return &exitError{exitUnavailable, fmt.Errorf("the task was released, but nobody holds it yet: lockstep task get %s", args[0])}
 				}
 			}
 			if err != nil {
@@ -454,8 +428,8 @@ func (a *app) taskRelease() *cobra.Command {
 		}),
 	}
 	f.add(c, groupUsage)
-	c.Flags().Uint64Var(&epoch, "epoch", 0, "only if it is held under this `EPOCH` (default: whoever holds it)")
-	c.Flags().BoolVar(&wait, "wait", false, "wait until somebody holds it again")
+	c.Flags().Uint64Var(&epoch, "epoch", 0, "only if it is held under this `EPOCH` (default: any epoch)")
+	c.Flags().BoolVar(&wait, "wait", false, "wait until a node holds it again")
 	return c
 }
 
@@ -463,10 +437,10 @@ func (a *app) taskLogs() *cobra.Command {
 	var f taskFlags
 	c := &cobra.Command{
 		Use:   "logs TASK",
-		Short: "Show the last output of a task's command, at the node that holds it or held it last",
-		Long:  "Show the last output of a task's command, at the node that holds it or held it last.\nOf a task with several holders the others' are TASK#2, TASK#3 and so on.",
+		Short: "Show the recent output of a task's command",
+		Long:  "Show the recent output of a task's command on its current or last holder.\nIf it has several holders, use TASK#2, TASK#3 and so on for the others.",
 		Args:  cobra.ExactArgs(1),
-		RunE: a.talks(&f.conn, "asking the holder", func(ctx context.Context, cl *client.Client, args []string) error {
+		RunE: a.withClient(&f.conn, "asking the holder", func(ctx context.Context, cl *client.Client, args []string) error {
 			logs, err := cl.TaskLogs(ctx, f.group, args[0])
 			if err != nil {
 				return err

@@ -18,7 +18,7 @@ func lines(text string) string {
 	return strings.Join(out, "\n")
 }
 
-// A list of tasks says at a glance who holds what, why, and what is wrong.
+// The list shows each task's holder, reason and state.
 func TestTasksAreATable(t *testing.T) {
 	at := time.Date(2026, 1, 2, 10, 0, 0, 0, time.UTC)
 	list := []client.Task{
@@ -42,13 +42,12 @@ send bank n3 9 1 min maintenance refused: add it to tasks.commands
 sweep bank 0 unassigned (as last known: no majority answers)
 work bank n1, n3 11 0 s normal assigned`
 	if got := lines(out.String()); got != want {
-		t.Errorf("it is\n%s\nnot\n%s", got, want)
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
-// One task is shown with what its holder does, and with the history of its
-// assignments and the reason of each, the last one first.
-func TestATaskIsASheet(t *testing.T) {
+// A task's details include its state and its assignments with reasons, newest first.
+func TestTaskDetails(t *testing.T) {
 	var task client.Task
 	doc := `{"task": "close", "group": "bank", "kind": "application", "status": "assigned", "holder": "n2", "epoch": 7,
 		"run": ["close-of-day", "--verbose"], "labels": {"team": "ops"}, "payload": {"hour": 22},
@@ -79,11 +78,11 @@ EPOCH HOLDER SINCE REASON WHY
 6 nobody 2026-01-02T11:00:00Z normal given back by its holder
 5 n1 2026-01-02T10:00:00Z normal best of 3`
 	if got := lines(out.String()); got != want {
-		t.Errorf("it is\n%s\nnot\n%s", got, want)
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
-// The sheet of verify and backup shows when they run, and the last runs.
+// The details of verify and backup include the schedule and recent runs.
 func TestRunsAreATable(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
 	task := client.Task{Task: "verify", Kind: "verify", Group: "bank", Status: "assigned", Holder: "n2", Epoch: 3, Schedule: "0 3 * * *", Runs: []client.TaskRun{
@@ -104,12 +103,12 @@ RUN NODE BY STARTED TOOK STATUS DETAIL
 9 n2 request 2026-01-02T04:00:00Z running comparing 3 copies
 7 n3 schedule 2026-01-02T03:00:00Z 1.5s failed the copies differ at revision 8`
 	if got := lines(out.String()); got != want {
-		t.Errorf("it is\n%s\nnot\n%s", got, want)
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	if err := runVerdict(&task.Runs[0], true); exitCode(err) != exitUnavailable {
+	if err := runError(&task.Runs[0], true); exitCode(err) != exitUnavailable {
 		t.Error(err)
 	}
-	if err := runVerdict(&task.Runs[1], true); exitCode(err) != exitRefused {
+	if err := runError(&task.Runs[1], true); exitCode(err) != exitRefused {
 		t.Error(err)
 	}
 }

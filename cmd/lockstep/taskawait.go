@@ -10,8 +10,8 @@ import (
 	"lockstep/router/client"
 )
 
-// awaitHolder waits until somebody holds a task. Where nobody does in time it says why;
-// done is what was done before.
+// awaitHolder waits until a node holds the task. After a timeout, the error starts with done and
+// gives the reason.
 func awaitHolder(ctx context.Context, cl *client.Client, t *client.Task, done string) (*client.Task, error) {
 	for t.Status != "assigned" {
 		last := t.Epoch
@@ -30,25 +30,25 @@ func awaitHolder(ctx context.Context, cl *client.Client, t *client.Task, done st
 			if t.Why != "" {
 				why = ": " + t.Why
 			}
-			return nil, &exitError{exitUnavailable, fmt.Errorf("%s, and nobody holds it yet%s (lockstep policy explain %s --group %s tells of each node why)", done, why, t.Task, t.Group)}
+			return nil, &exitError{exitUnavailable, fmt.Errorf("%s, and nobody holds it yet%s (lockstep policy explain %s --group %s shows the reason for each node)", done, why, t.Task, t.Group)}
 		}
 	}
 	return t, nil
 }
 
-// holderAnswers is how long a new holder has to say what it makes of its task.
-const holderAnswers = 3 * time.Second
+// acceptTimeout is how long a new holder has to accept or refuse its task.
+const acceptTimeout = 3 * time.Second
 
-// taken waits a moment for a holder that accepts the task. If a node's configuration doesn't
+// awaitAccepted waits a moment for a holder that accepts the task. If a node's configuration doesn't
 // allow it, the task moves on, so a refusal is final only if it lasts.
-func taken(ctx context.Context, cl *client.Client, t *client.Task) (*client.Task, error) {
+func awaitAccepted(ctx context.Context, cl *client.Client, t *client.Task) (*client.Task, error) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
-	limit := time.After(holderAnswers)
+	limit := time.After(acceptTimeout)
 	var refusal error
 	for len(t.Run) > 0 || t.Webhook != "" {
 		if e := t.Execution; e != nil && e.Phase == "refused" {
-			refusal = &exitError{exitRefused, fmt.Errorf("the task is defined, and %s, which holds it, does not do it: %s", t.Holder, e.Detail)}
+			refusal = &exitError{exitRefused, fmt.Errorf("the task is defined, but its holder %s refuses it: %s", t.Holder, e.Detail)}
 		} else if e != nil && e.Phase != "" {
 			return t, nil
 		}
@@ -64,7 +64,7 @@ func taken(ctx context.Context, cl *client.Client, t *client.Task) (*client.Task
 			return nil, cmp.Or(refusal, err)
 		}
 		if next.Epoch != t.Epoch {
-			limit = time.After(holderAnswers)
+			limit = time.After(acceptTimeout)
 		}
 		t = next
 	}

@@ -24,14 +24,13 @@ func (a *app) taskGet() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "get TASK",
-		Short: "Show a task, what its holder does, and who held it before",
-		Long: `Show a task, what its holder does, and who held it before: the last 32 assignments of
-each holder's place, which every copy of the group keeps. With --history also those before
-them, as the group's leaders have recorded them, each within 16 MiB a group: weeks of a
-cluster that is left in peace, days of a busy one.`,
+		Short: "Show a task's state and previous holders",
+		Long: `Show a task's state and the last 32 assignments of each holder slot, which every copy
+keeps. --history adds older ones that the group's leaders recorded. Each keeps up to 16
+MiB per group: weeks in a quiet cluster, days in a busy one.`,
 		Example: `  lockstep task get sweep --history --since 48h`,
 		Args:    cobra.ExactArgs(1),
-		RunE: a.talks(&f.conn, "asking who holds the task", func(ctx context.Context, cl *client.Client, args []string) error {
+		RunE: a.withClient(&f.conn, "asking who holds the task", func(ctx context.Context, cl *client.Client, args []string) error {
 			t, err := cl.Task(ctx, f.group, args[0])
 			if err == nil && (all || since > 0) {
 				err = a.addHistory(ctx, cl, t, since)
@@ -43,13 +42,12 @@ cluster that is left in peace, days of a busy one.`,
 		}),
 	}
 	f.add(c, groupUsage)
-	c.Flags().BoolVar(&all, "history", false, "every assignment that was recorded, not only the last ones")
+	c.Flags().BoolVar(&all, "history", false, "show all recorded assignments")
 	c.Flags().DurationVar(&since, "since", 0, "how far back, such as 48h (default: all that is kept)")
 	return c
 }
 
-// addHistory adds to a task's last assignments those before them that were recorded;
-// since is how far back, 0: all.
+// addHistory adds older recorded assignments to a task. since limits their age; 0 means no limit.
 func (a *app) addHistory(ctx context.Context, cl *client.Client, t *client.Task, since time.Duration) error {
 	var from time.Time
 	if since > 0 {
@@ -60,17 +58,17 @@ func (a *app) addHistory(ctx context.Context, cl *client.Client, t *client.Task,
 		return err
 	}
 	if len(h.Missing) > 0 {
-		fmt.Fprintf(a.err, "lockstep: warning: %s did not answer, and what was recorded there is left out\n", strings.Join(h.Missing, ", "))
+		fmt.Fprintf(a.err, "lockstep: warning: %s did not answer, so some records may be missing\n", strings.Join(h.Missing, ", "))
 	}
 	rec, err := history.Read(bytes.NewReader(h.Lines))
 	if err != nil {
 		return fmt.Errorf("the recorded history of %s can't be read: %w", t.Group, err)
 	}
-	t.History = joined(t, rec.Records, from)
+	t.History = mergeAssignments(t, rec.Records, from)
 	t.Truncated = slices.DeleteFunc(t.Truncated, func(list string) bool { return list == "history" })
 	var doc map[string]json.RawMessage
-	if err := json.Unmarshal(t.Raw, &doc); err != nil {
-		return fmt.Errorf("the answer is no task: %w", err)
+	if err := decodeAnswer(t.Raw, &doc); err != nil {
+		return err
 	}
 	if doc["history"], err = json.Marshal(t.History); err != nil {
 		return err
@@ -84,15 +82,15 @@ func (a *app) addHistory(ctx context.Context, cl *client.Client, t *client.Task,
 	return err
 }
 
-// joined are a task's assignments, those that its group remembers and those that were
-// recorded, each once (an epoch is given once in a group), oldest first.
-func joined(t *client.Task, records []history.Record, from time.Time) []client.TaskAssignment {
+// mergeAssignments merges a task's recent and recorded assignments, oldest first. Epochs are unique within
+// a group, so they identify duplicates.
+func mergeAssignments(t *client.Task, records []history.Record, from time.Time) []client.TaskAssignment {
 	out := slices.DeleteFunc(slices.Clone(t.History), func(h client.TaskAssignment) bool { return h.Since.Before(from) })
 	known := map[uint64]bool{}
 	for _, h := range t.History {
 		known[h.Epoch] = true
 	}
-	for _, r := range records { // by time: the first of an epoch is when it began
+	for _, r := range records { // sorted by time, so an epoch's first record is its start
 		if r.Task != t.Task || r.Epoch == 0 || known[r.Epoch] {
 			continue
 		}

@@ -11,8 +11,7 @@ import (
 	"lockstep/router/client"
 )
 
-// runLook is how often is looked how far a run is.
-const runLook = time.Second
+const runPollInterval = time.Second
 
 func (a *app) taskRun() *cobra.Command {
 	var (
@@ -21,12 +20,12 @@ func (a *app) taskRun() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "run (verify|backup) --group GROUP",
-		Short: "Compare a group's copies, or back one up, now",
-		Long: `Have the node that holds the task compare the copies of a group (verify), or write a
-recording of its copy into its backup folder (backup). A task that runs already is joined.
+		Short: "Verify or back up a group now",
+		Long: `Make the task's holder compare the group's copies (verify) or write a backup (backup).
+If the task is already running, the command waits for that run.
 
-Exit codes: 0 done, 1 failed or found to differ, 3 not ended within --timeout: the run
-goes on, and lockstep task get shows what comes of it.`,
+Exit codes: 0 done, 1 failed or the copies differ, 3 not finished within --timeout. In
+that case the run continues, and its result appears in lockstep task get.`,
 		Example: `  lockstep task run verify --group bank
   lockstep task run backup --group bank --wait=false`,
 		Args: cobra.ExactArgs(1),
@@ -34,13 +33,11 @@ goes on, and lockstep task get shows what comes of it.`,
 			if f.group == "" {
 				return usagef("--group is missing: every group has its own verify and backup")
 			}
-			cl, err := f.conn.client()
+			ctx, cl, release, err := f.conn.open(cmd)
 			if err != nil {
 				return err
 			}
-			defer cl.Close()
-			ctx, cancel := f.conn.context(cmd)
-			defer cancel()
+			defer release()
 			run, err := a.runTask(ctx, cl, &f, args[0], wait)
 			if err != nil {
 				return err
@@ -48,7 +45,7 @@ goes on, and lockstep task get shows what comes of it.`,
 			if err := a.show(f.form, run.Raw, func(w io.Writer) error { return runSheet(w, run) }); err != nil {
 				return err
 			}
-			return runVerdict(run, wait)
+			return runError(run, wait)
 		}),
 	}
 	f.add(c, "the `GROUP`")
@@ -56,31 +53,31 @@ goes on, and lockstep task get shows what comes of it.`,
 	return c
 }
 
-// runTask begins a run and, while it is waited for, shows how far it is.
+// runTask starts a run and shows progress if it waits.
 func (a *app) runTask(ctx context.Context, cl *client.Client, f *taskFlags, name string, wait bool) (*client.TaskRun, error) {
 	if !wait {
 		return cl.RunTask(ctx, f.group, name, false)
 	}
-	looking, stop := context.WithCancel(ctx)
+	pollCtx, stop := context.WithCancel(ctx)
 	defer stop()
-	far := make(chan string, 1)
-	go lookAtRun(looking, cl, f.group, name, far)
+	progress := make(chan string, 1)
+	go pollRun(pollCtx, cl, f.group, name, progress)
 	text := name + " of " + f.group
-	told := text
+	line := text
 	defer a.progress(func() string {
 		select {
-		case detail := <-far:
-			told = text + ": " + detail
+		case detail := <-progress:
+			line = text + ": " + detail
 		default:
 		}
-		return told
+		return line
 	})()
 	return cl.RunTask(ctx, f.group, name, true)
 }
 
-// lookAtRun tells again and again how far the last run is.
-func lookAtRun(ctx context.Context, cl *client.Client, group, name string, far chan<- string) {
-	tick := time.NewTicker(runLook)
+// pollRun polls the progress of the latest run.
+func pollRun(ctx context.Context, cl *client.Client, group, name string, progress chan<- string) {
+	tick := time.NewTicker(runPollInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -93,14 +90,14 @@ func lookAtRun(ctx context.Context, cl *client.Client, group, name string, far c
 			continue
 		}
 		select {
-		case far <- t.Runs[0].Detail:
+		case progress <- t.Runs[0].Detail:
 		default:
 		}
 	}
 }
 
-// runVerdict turns a run into an exit code.
-func runVerdict(r *client.TaskRun, wait bool) error {
+// runError turns a run into an exit code.
+func runError(r *client.TaskRun, wait bool) error {
 	switch {
 	case r.Status == "running" && wait:
 		return &exitError{exitUnavailable, fmt.Errorf("the run has not ended yet: lockstep task get %s --group %s", r.Task, r.Group)}

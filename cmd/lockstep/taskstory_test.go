@@ -25,7 +25,7 @@ tables:
     key: [id]
 `
 
-// worker writes a row after the other for as long as it is not fenced.
+// worker writes rows until it is fenced.
 const worker = `#!/bin/sh
 while lockstep tx "$LOCKSTEP_GROUP" --server "$LOCKSTEP_SERVER" --timeout 5s '{
   "steps": [
@@ -65,7 +65,7 @@ func writes(t *testing.T, cl *client.Client) (out []write) {
 	}
 }
 
-// awaitWrite waits for a write under an epoch above one, and gives it.
+// awaitWrite waits for a write with a higher epoch and returns it.
 func awaitWrite(t *testing.T, cl *client.Client, above int64) write {
 	t.Helper()
 	type seen struct {
@@ -87,9 +87,8 @@ func awaitWrite(t *testing.T, cl *client.Client, above int64) write {
 	}).Last
 }
 
-// A task is held by one node at a time, as far as its writes can tell: whoever is
-// killed, stopped, stands still or gives the task back, no write of an old epoch comes
-// after one of a newer; and each holder is told why it has the task.
+// No write of an older epoch follows one of a newer epoch, even if the holder is killed, stopped
+// or paused, or releases the task. Each holder learns why it got the task.
 func TestATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 	dir := t.TempDir()
 	script, schema := filepath.Join(dir, "worker"), filepath.Join(dir, "schema.yaml")
@@ -131,11 +130,11 @@ func TestATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 		t.Helper()
 		w := awaitWrite(t, cl, above)
 		if w.Reason != reason {
-			t.Errorf("the holder of epoch %d was told %s, not %s\n%s", w.Epoch, w.Reason, reason, must(t, "task", "get", "write"))
+			t.Errorf("the holder of epoch %d got reason %s, want %s\n%s", w.Epoch, w.Reason, reason, must(t, "task", "get", "write"))
 		}
 		return w
 	}
-	// What no node's owner has allowed is not done, and who asks for it is told.
+	// A command that no node allows is not run, and the user gets an error.
 	if code, _, errs := outcome(t, "task", "apply", "other", "--group", "bank", "--wait", "--", "shutdown"); code != exitRefused || !strings.Contains(errs, "tasks.commands") {
 		t.Errorf("a command that is not allowed: %d %s", code, errs)
 	}
@@ -143,10 +142,10 @@ func TestATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 	must(t, "task", "apply", "write", "--group", "bank", "--wait", "--", "worker")
 	w := moved(0, "normal")
 
-	killed := holder()
-	_ = syscall.Kill(pids[killed], syscall.SIGKILL)
+	killCluster := holder()
+	_ = syscall.Kill(pids[killCluster], syscall.SIGKILL)
 	w = moved(w.Epoch, "recovery")
-	restart(killed)
+	restart(killCluster)
 
 	must(t, "task", "release", "write", "--wait")
 	w = moved(w.Epoch, "normal")
@@ -157,7 +156,7 @@ func TestATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 	gone(t, pids[stopped])
 	restart(stopped)
 
-	// A node that stands still has lost the task when it goes on.
+	// A paused node has lost the task when it resumes.
 	still := holder()
 	_ = syscall.Kill(pids[still], syscall.SIGSTOP)
 	w = moved(w.Epoch, "recovery")

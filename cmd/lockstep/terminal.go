@@ -38,7 +38,7 @@ func (e escaper) Write(text []byte) (int, error) {
 // escapedIfTerminal protects a terminal from everything that commands print. Files and pipes may
 // receive binary data.
 func escapedIfTerminal(w io.Writer) io.Writer {
-	if isPerson(w) {
+	if isInteractive(w) {
 		return escaper{w}
 	}
 	return w

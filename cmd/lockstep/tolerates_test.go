@@ -10,19 +10,19 @@ import (
 	"lockstep/router/client"
 )
 
-var toleratesRounds = flag.Int("tolerates.rounds", 2, "how often a copy is killed as soon as status says that the group tolerates it")
+var toleratesRounds = flag.Int("tolerates.rounds", 2, "how often a replica is killed as soon as status says that the group tolerates it")
 
-// groups.md: "TOLERATES is how many members of the group, whichever they are, can fail right now while updates go on".
-// A copy is lost, a witness takes its place, and whichever copy is next fails at the first moment at which any node says
-// that it may. Before it said so the group would stand still: the copy that is left may not know of the witness yet, or
-// lack what the witness confirmed.
-func TestWhatStatusToleratesMayFailAtOnce(t *testing.T) {
+// TOLERATES promises that any member may fail right now without stopping updates. After a witness
+// replaces a lost replica, the test kills another replica as soon as a node reports that this is
+// safe. Any earlier, the group could stall: the last replica might not know the witness yet, or
+// lack entries that it confirmed.
+func TestToleratedFailureIsSafeAtOnce(t *testing.T) {
 	seed := *lastCopySeed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("-lastcopy.seed %d", seed)
-	k := newKilled(t, seed)
+	k := newKillCluster(t, seed)
 	k.make()
 	ctx, end := context.WithCancel(context.Background())
 	var work sync.WaitGroup
@@ -30,7 +30,7 @@ func TestWhatStatusToleratesMayFailAtOnce(t *testing.T) {
 		work.Go(func() { k.load(ctx, w) })
 	}
 	whole := func(at string) {
-		k.untilGroup(at, "all copies, any of which may fail", func(g client.GroupStatus) bool {
+		k.untilGroup(at, "all replicas, any of which may fail", func(g client.GroupStatus) bool {
 			return len(g.Partitions) == 3 && g.Durability == "" && *g.Tolerates == 1
 		})
 	}
@@ -45,7 +45,7 @@ func TestWhatStatusToleratesMayFailAtOnce(t *testing.T) {
 			return witnesses(g) == 1 && *g.Tolerates == 1
 		})
 		k.kill(second)
-		k.progress(second + " is killed as soon as " + at + " says that it may be")
+		k.progress(second + " is killed as soon as " + at + " reports that it is safe")
 		k.start(second)
 		k.start(first)
 		whole(last)

@@ -26,12 +26,11 @@ func (a *app) topCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "top",
 		Short: "Watch the cluster live: load, latency, copies, and what is wrong",
-		Long: `Watch the cluster live. q or Ctrl-C ends it.
+		Long: `Watch the cluster live. Press q or Ctrl-C to quit.
 
-TX/S are the transactions that the nodes' clients had an outcome of, P50 and P99 the
-milliseconds within which half and 99 in 100 of the single ones had it, since the last
-frame. COPIES has the primary with a *, a copy that does not answer with a !, and of the others how
-many revisions they are behind.`,
+TX/S is the rate of transactions with an outcome since the last frame. P50 and P99 are
+latency percentiles of single transactions, in milliseconds. In COPIES, * marks the
+primary, ! an unavailable copy, and -N a lag of N revisions.`,
 		Example: `  lockstep top
   lockstep top --every 5s
   lockstep top --once > now.txt`,
@@ -45,7 +44,7 @@ many revisions they are behind.`,
 				return err
 			}
 			defer cl.Close()
-			t := &top{client: cl, every: every, patience: conn.timeout}
+			t := &top{client: cl, every: every, timeout: conn.timeout}
 			if once || !isTerminal(a.out) {
 				return t.once(cmd.Context(), a.out)
 			}
@@ -54,20 +53,20 @@ many revisions they are behind.`,
 	}
 	conn.flags(c)
 	c.Flags().DurationVar(&every, "every", time.Second, "time between frames")
-	c.Flags().BoolVar(&once, "once", false, "print one frame and end, as where the output is no terminal")
+	c.Flags().BoolVar(&once, "once", false, "print one frame and exit (the default without a terminal)")
 	return c
 }
 
-// top looks at a cluster again and again.
+// top polls a cluster.
 type top struct {
-	client   *client.Client
-	every    time.Duration
-	patience time.Duration
-	last     glance
+	client  *client.Client
+	every   time.Duration
+	timeout time.Duration
+	last    sample
 }
 
-// glance is a cluster at a moment.
-type glance struct {
+// sample is the state of a cluster at one moment.
+type sample struct {
 	at     time.Time
 	status *client.Status
 	err    error                  // why there is no status
@@ -77,14 +76,14 @@ type glance struct {
 // groupCounts are a node's counters of a group.
 type groupCounts struct {
 	done    float64             // transactions with an outcome
-	buckets map[float64]float64 // single ones, by the seconds within which they had it
+	buckets map[float64]float64 // latency histogram of single transactions, in seconds
 }
 
-// look takes a glance; nodes are asked side by side.
-func (t *top) look(ctx context.Context) glance {
-	ctx, cancel := context.WithTimeout(ctx, t.patience)
+// poll samples all nodes concurrently.
+func (t *top) poll(ctx context.Context) sample {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	g := glance{at: time.Now(), counts: map[string]groupCounts{}}
+	g := sample{at: time.Now(), counts: map[string]groupCounts{}}
 	if g.status, g.err = t.client.Status(ctx); g.err != nil {
 		return g
 	}
@@ -97,7 +96,7 @@ func (t *top) look(ctx context.Context) glance {
 			continue
 		}
 		asked.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, min(t.patience, 2*time.Second))
+			ctx, cancel := context.WithTimeout(ctx, min(t.timeout, 2*time.Second))
 			defer cancel()
 			text, err := t.client.Fetch(ctx, n.HTTP, "/metrics")
 			if err != nil {
@@ -112,7 +111,7 @@ func (t *top) look(ctx context.Context) glance {
 	return g
 }
 
-// readCounts takes what a node counted out of its metrics.
+// readCounts extracts a node's counters from its metrics.
 func readCounts(into map[string]groupCounts, node string, text []byte) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
@@ -143,16 +142,16 @@ func readCounts(into map[string]groupCounts, node string, text []byte) {
 	}
 }
 
-// once prints a frame: rates need two glances.
+// once prints one frame. Rates need two samples.
 func (t *top) once(ctx context.Context, w io.Writer) error {
-	t.last = t.look(ctx)
+	t.last = t.poll(ctx)
 	if t.last.err != nil {
 		return t.last.err
 	}
 	if !pause(ctx, t.every) {
 		return ctx.Err()
 	}
-	now := t.look(ctx)
+	now := t.poll(ctx)
 	if now.err != nil {
 		return now.err
 	}
@@ -171,8 +170,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Of a terminal: another screen without a cursor, and back; to the top left; the rest of a
-// line, and of the screen, is wiped.
+// Terminal control sequences. screenOpen switches to the alternate screen and hides the cursor.
 const (
 	screenOpen  = "\x1b[?1049h\x1b[?25l"
 	screenClose = "\x1b[?25h\x1b[?1049l"
@@ -194,7 +192,7 @@ func (t *top) live(ctx context.Context, out io.Writer) error {
 	fmt.Fprint(out, screenOpen)
 	defer fmt.Fprint(out, screenClose)
 	for {
-		now := t.look(ctx)
+		now := t.poll(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -219,7 +217,7 @@ func (t *top) live(ctx context.Context, out io.Writer) error {
 	}
 }
 
-// untilKey ends it with q, Escape or Ctrl-C, which comes as a key from a raw terminal.
+// untilKey calls end on q, Escape or Ctrl-C, which a raw terminal delivers as a key.
 func untilKey(in io.Reader, end func()) {
 	key := make([]byte, 1)
 	for {

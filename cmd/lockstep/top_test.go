@@ -10,7 +10,7 @@ import (
 	"lockstep/router/client"
 )
 
-// "top, a live terminal view": readable in 80 columns, and with what to do.
+// A frame fits 80 columns and includes remedies.
 func TestTopFitsATerminal(t *testing.T) {
 	half := 0.5
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -23,8 +23,8 @@ func TestTopFitsATerminal(t *testing.T) {
 			{Node: "n1", Status: "available"}, {Node: "n2", Status: "unavailable"}, {Node: "n3", Status: "available", Lag: 12}}}},
 		Troubles: []client.Trouble{{Severity: "warning", What: "n2 is unavailable: it was not heard for 4 s", Do: "start it again: it catches up by itself; if it is lost for good: lockstep node replace n2 --with NODE"}},
 	}
-	last := glance{at: at, counts: counts(100, 50, 100)}
-	now := glance{at: at.Add(2 * time.Second), status: status, counts: counts(300, 200, 300)}
+	last := sample{at: at, counts: counts(100, 50, 100)}
+	now := sample{at: at.Add(2 * time.Second), status: status, counts: counts(300, 200, 300)}
 	const want = `Lockstep  12:00:02  2 nodes, 1 group, 1 thing wrong
 
 NODE           STATUS        CPU    MEM   DISK  PRIMARY OF
@@ -49,7 +49,7 @@ WARNING: n2 is unavailable: it was not heard for 4 s
 	if lines := strings.Count(frameOf(&last, &now, 60, 8), "\n"); lines > 7 {
 		t.Errorf("%d lines do not fit a terminal of 8", lines)
 	}
-	if text := frameOf(&last, &glance{at: at, err: errors.New("refused")}, 0, 0); !strings.Contains(text, "no node answers") {
+	if text := frameOf(&last, &sample{at: at, err: errors.New("refused")}, 0, 0); !strings.Contains(text, "no node answers") {
 		t.Errorf("without an answer: %s", text)
 	}
 }

@@ -12,9 +12,8 @@ import (
 	"lockstep/router/client"
 )
 
-// frameOf is what lockstep top shows. No line is longer than width, 80 where that is 0, and
-// there are no more lines than height allows, any number where that is 0.
-func frameOf(last, now *glance, width, height int) string {
+// frameOf renders one frame within width (0: 80) and height (0: unlimited).
+func frameOf(last, now *sample, width, height int) string {
 	if width == 0 {
 		width = 80
 	}
@@ -37,14 +36,14 @@ func frameOf(last, now *glance, width, height int) string {
 				leads = append(leads, g.Name)
 			}
 		}
-		add("%-14s %-11s %5s %6s %6s  %s", cut(n.Name, 14), cut(n.Status, 11), percent(n.CPU), free(n.MemoryFree), free(n.DiskFree), strings.Join(leads, " "))
+		add("%-14s %-11s %5s %6s %6s  %s", cut(n.Name, 14), cut(n.Status, 11), percent(n.CPU), percentUsed(n.MemoryFree), percentUsed(n.DiskFree), strings.Join(leads, " "))
 	}
 	add("")
 	add("%-14s %-10s %7s %6s %6s %10s  %s", "GROUP", "STATUS", "TX/S", "P50", "P99", "REVISION", "COPIES")
 	for i := range s.Groups {
 		g := &s.Groups[i]
 		r := ratesOf(g.Name, last, now)
-		add("%-14s %-10s %7s %6s %6s %10d  %s", cut(g.Name, 14), cut(g.Status, 10), r.perSecond, r.half, r.most, g.Revision, copiesOf(g))
+		add("%-14s %-10s %7s %6s %6s %10d  %s", cut(g.Name, 14), cut(g.Status, 10), r.perSecond, r.p50, r.most, g.Revision, replicasText(g))
 	}
 	for _, t := range s.Troubles {
 		add("")
@@ -63,8 +62,8 @@ func orNothing(n int) string {
 	return counted(uint64(n), "thing")
 }
 
-// free is a share that is left, as used: all columns then grow with the load.
-func free(share *float64) string {
+// percentUsed formats a free share as percent used, so that all columns grow with the load.
+func percentUsed(share *float64) string {
 	if share == nil {
 		return ""
 	}
@@ -72,9 +71,8 @@ func free(share *float64) string {
 	return percent(&used)
 }
 
-// copiesOf are a group's copies: the primary with a *, one that does not answer with a !,
-// others with what they lack.
-func copiesOf(g *client.GroupStatus) string {
+// replicasText lists a group's replicas: * for the primary, ! if unavailable, otherwise the lag.
+func replicasText(g *client.GroupStatus) string {
 	var all []string
 	for _, p := range g.Partitions {
 		text := p.Node
@@ -91,10 +89,10 @@ func copiesOf(g *client.GroupStatus) string {
 	return strings.Join(all, " ")
 }
 
-// rates are a group's since the last frame, as text; empty where they are not known.
-type rates struct{ perSecond, half, most string }
+// rates are a group's formatted figures since the last frame. Unknown ones are empty.
+type rates struct{ perSecond, p50, most string }
 
-func ratesOf(group string, last, now *glance) (r rates) {
+func ratesOf(group string, last, now *sample) (r rates) {
 	seconds := now.at.Sub(last.at).Seconds()
 	if last.counts == nil || seconds <= 0 {
 		return r
@@ -102,7 +100,7 @@ func ratesOf(group string, last, now *glance) (r rates) {
 	done, within := 0.0, map[float64]float64{}
 	for key, is := range now.counts {
 		was, ok := last.counts[key]
-		if _, of, _ := strings.Cut(key, "/"); of != group || !ok || is.done < was.done { // a node that began anew
+		if _, of, _ := strings.Cut(key, "/"); of != group || !ok || is.done < was.done { // a restart resets the counters
 			continue
 		}
 		done += is.done - was.done
@@ -111,12 +109,11 @@ func ratesOf(group string, last, now *glance) (r rates) {
 		}
 	}
 	r.perSecond = strconv.FormatFloat(done/seconds, 'f', 0, 64)
-	r.half, r.most = quantile(within, .5), quantile(within, .99)
+	r.p50, r.most = quantile(within, .5), quantile(within, .99)
 	return r
 }
 
-// quantile is the milliseconds within which a share of what a histogram has was done,
-// evenly spread within its bucket.
+// quantile formats a histogram's quantile in milliseconds, interpolating within the bucket.
 func quantile(within map[float64]float64, share float64) string {
 	bounds := slices.Sorted(maps.Keys(within))
 	if len(bounds) == 0 || within[bounds[len(bounds)-1]] <= 0 {
@@ -144,7 +141,7 @@ func millis(seconds float64) string {
 	return strconv.FormatFloat(seconds*1000, 'f', 0, 64)
 }
 
-// wrap breaks a sentence between words; what follows is indented.
+// wrap breaks text between words and indents continuation lines.
 func wrap(text string, width int) (lines []string) {
 	words := strings.Fields(plain(text))
 	line := text[:len(text)-len(strings.TrimLeft(text, " "))] + words[0]

@@ -30,14 +30,13 @@ func (a *app) txCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "tx GROUP [DOCUMENT | PROCEDURE [NAME=TEXT | NAME:=JSON]…]",
 		Short: "Send transactions and show their outcomes",
-		Long: `Send a transaction to a group and wait for its outcome: a procedure with its
-params, a JSON document as it is, or a file. It is sent under one id, made here
-unless --id or the document gives one, so it is executed once however often it
-has to be sent; sending the same document under the same id again is safe and
-gives the recorded outcome.
+		Long: `Send a transaction to a group and wait for its outcome. Give a procedure with its
+params, a JSON document, or a file. The command generates an id unless --id or the
+document has one, so the transaction runs once even if it is retried. Resending the same
+document with the same id is safe and returns the recorded outcome.
 
-With --stream each line of the file is a transaction and each line of the output
-the answer to one, in the order of the lines.
+With --stream each input line is a transaction. The answers are printed in the same
+order, one per line.
 
 Exit codes: 0 committed, 1 aborted or refused, 3 unavailable or unknown.`,
 		Example: `  lockstep tx bank transfer from=alice to=bob amount:=30
@@ -66,7 +65,7 @@ func (a *app) tx(cmd *cobra.Command, f *txFlags, group string, args []string) er
 	case f.stream && (len(args) > 0 || f.id != ""):
 		return usagef("--stream takes its lines from --file or standard input: leave out the document and --id")
 	case !f.stream && (f.ordered || f.quiet):
-		return usagef("--ordered and --quiet belong to --stream")
+		return usagef("--ordered and --quiet need --stream")
 	}
 	cl, err := f.client()
 	if err != nil {
@@ -98,8 +97,7 @@ func (a *app) tx(cmd *cobra.Command, f *txFlags, group string, args []string) er
 	return a.showOutcome(f.format, o)
 }
 
-// transaction makes the document: given whole, from a file, or a procedure's
-// name and its params.
+// transaction builds the document from an argument, a file, or a procedure name and params.
 func (a *app) transaction(args []string, file string) ([]byte, error) {
 	if len(args) == 0 {
 		return a.document("", file)
@@ -107,7 +105,7 @@ func (a *app) transaction(args []string, file string) ([]byte, error) {
 	first := strings.TrimSpace(args[0])
 	if first == "-" || strings.HasPrefix(first, "{") {
 		if len(args) > 1 {
-			return nil, usagef("params belong into the document, or give a procedure's name in its place")
+			return nil, usagef("put the params in the document, or give a procedure's name instead")
 		}
 		return a.document(first, file)
 	}
@@ -131,16 +129,16 @@ func parseParams(args []string) (map[string]any, error) {
 	for _, arg := range args {
 		name, text, ok := strings.Cut(arg, "=")
 		if !ok {
-			return nil, usagef("%q is no param: write NAME=TEXT, or NAME:=JSON for a number, true, false, null, a list or an object", arg)
+			return nil, usagef("%q is not a param: write NAME=TEXT, or NAME:=JSON for a number, true, false, null, a list or an object", arg)
 		}
 		name, raw := strings.CutSuffix(name, ":")
 		if _, twice := params[name]; twice || name == "" {
-			return nil, usagef("%q: a param wants a name, and a name stands once", arg)
+			return nil, usagef("%q: each param needs a unique name", arg)
 		}
 		params[name] = text
 		if raw {
 			if !json.Valid([]byte(text)) {
-				return nil, usagef("%q: what follows := must be JSON; write %s=… for text", arg, name)
+				return nil, usagef("%q: the value after := must be JSON; write %s=… for text", arg, name)
 			}
 			params[name] = json.RawMessage(text)
 		}
@@ -151,7 +149,6 @@ func parseParams(args []string) (map[string]any, error) {
 func (a *app) showOutcome(f format, o *client.Outcome) error {
 	return a.show(f, o.Raw, func(w io.Writer) error {
 		t := newTable(w)
-		t.rows = nil
 		t.add("status", o.Status)
 		t.add("id", o.ID)
 		if o.Revision > 0 {
@@ -169,7 +166,7 @@ func (a *app) showOutcome(f format, o *client.Outcome) error {
 	})
 }
 
-// showAbort shows a refusal where a program reads the output, and passes it on.
+// showAbort prints a refusal as JSON or YAML if that was requested, and keeps its exit code.
 func (a *app) showAbort(f format, err error) error {
 	var p *client.Problem
 	if f == formatTable || !errors.As(err, &p) || len(p.Raw) == 0 {

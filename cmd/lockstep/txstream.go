@@ -11,7 +11,7 @@ import (
 	"lockstep/router/client"
 )
 
-// streamWork carries lines into a stream and answers out of it.
+// streamWork sends lines to a stream and prints the answers.
 type streamWork struct {
 	in    io.Reader
 	name  string // of in, for errors
@@ -30,7 +30,7 @@ func (w *streamWork) snapshot() streamTotals {
 
 func (w *streamWork) text() string { return w.snapshot().String() }
 
-// run goes on until the last line is answered or the stream fails.
+// run continues until the last line is answered or the stream fails.
 func (w *streamWork) run(s *client.Stream) error {
 	sent := make(chan error, 1)
 	go func() {
@@ -39,12 +39,12 @@ func (w *streamWork) run(s *client.Stream) error {
 	}()
 	err := w.receive(s)
 	if err != nil {
-		return err // the sender may hang on its input: leave it
+		return err // don't wait for the sender, which may be blocked on its input
 	}
 	return <-sent
 }
 
-// send reads lines; an empty one is passed over.
+// send sends all non-empty lines.
 func (w *streamWork) send(s *client.Stream) error {
 	lines := bufio.NewReaderSize(w.in, 64<<10)
 	for {
@@ -66,7 +66,7 @@ func (w *streamWork) send(s *client.Stream) error {
 	}
 }
 
-// ignoreEnd: that the stream takes no more lines is told by the receiving side.
+// ignoreEnd drops the error of a closed stream, because the receiver reports it.
 func ignoreEnd(err error) error {
 	if errors.Is(err, client.ErrEnded) || errors.Is(err, client.ErrClosed) {
 		return nil
@@ -104,7 +104,7 @@ func (w *streamWork) receive(s *client.Stream) (err error) {
 	}
 }
 
-// count takes an answer into the totals, and says whether it is a commit.
+// count adds an answer to the totals and reports whether it is a commit.
 func (w *streamWork) count(l *client.Line) (committed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

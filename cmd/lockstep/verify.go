@@ -16,11 +16,11 @@ func (a *app) verifyCommand() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "verify GROUP",
-		Short: "Compare a group's copies, whole contents at one revision",
+		Short: "Compare all data of a group's copies at one revision",
 		Long: `Take the primary's revision, wait up to --timeout for every data copy to reach it,
 and compare whole contents and running digests at that one revision.
 
-Exit codes: 0 all equal, 1 digests differ, 3 a copy could not be looked at.`,
+Exit codes: 0 all equal, 1 digests differ, 3 a copy could not be checked.`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			cl, err := conn.client()
@@ -37,7 +37,7 @@ Exit codes: 0 all equal, 1 digests differ, 3 a copy could not be looked at.`,
 			if err := a.show(form, v.Raw, func(w io.Writer) error { return verifyTable(w, v) }); err != nil {
 				return err
 			}
-			return verdict(v)
+			return verifyError(v)
 		}),
 	}
 	conn.flags(c)
@@ -45,14 +45,14 @@ Exit codes: 0 all equal, 1 digests differ, 3 a copy could not be looked at.`,
 	return c
 }
 
-// verdict turns a comparison into an exit code. Digests that differ outweigh a
-// copy that could not be looked at.
-func verdict(v *client.Verification) error {
+// verifyError turns a comparison into an exit code. Different digests take precedence over a replica
+// that could not be checked.
+func verifyError(v *client.Verification) error {
 	if differ(v.Partitions) {
 		return &exitError{exitRefused, fmt.Errorf("the copies of %s differ at revision %d", v.Group, v.Revision)}
 	}
 	if !v.Complete() {
-		return &exitError{exitUnavailable, fmt.Errorf("not every copy of %s could be looked at", v.Group)}
+		return &exitError{exitUnavailable, fmt.Errorf("not every copy of %s could be checked", v.Group)}
 	}
 	if !v.Equal {
 		return &exitError{exitRefused, fmt.Errorf("the copies of %s are not equal", v.Group)}
@@ -85,7 +85,6 @@ func verifyTable(w io.Writer, v *client.Verification) error {
 		equal = "as far as could be looked at"
 	}
 	head := newTable(w)
-	head.rows = nil
 	head.add("group", v.Group)
 	head.add("revision", v.Revision)
 	head.add("equal", equal)

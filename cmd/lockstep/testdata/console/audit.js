@@ -1,6 +1,6 @@
-// What keeps somebody from reading or using the page as it is now: things to press or fill
-// in that have no name, pictures without words, headings that skip a level, ids that stand
-// twice, and text that is too faint (WCAG 2.2, 1.4.3: a contrast of 4.5, or 3 where it is large).
+// Finds accessibility problems on the current page: controls without a name, images without
+// alternative text, skipped heading levels, duplicate ids, and low contrast (WCAG 2.2, 1.4.3:
+// at least 4.5, or 3 for large text).
 (() => {
   const wrong = [], all = selector => [...document.querySelectorAll(selector)].filter(e => e.checkVisibility());
   const tell = (e, what) => wrong.push(`${e.outerHTML.slice(0, 120)}: ${what}`);

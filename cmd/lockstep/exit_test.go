@@ -13,7 +13,7 @@ import (
 	"lockstep/txlog/testkit/ports"
 )
 
-// serveNode gives the command line of a node that is a cluster of its own.
+// serveNode returns the command line of a single-node cluster.
 func serveNode(t *testing.T, name, data string, more ...string) []string {
 	t.Helper()
 	line := []string{"serve", "--name", name, "--data", data, "--bootstrap"}
@@ -27,9 +27,8 @@ func serveNode(t *testing.T, name, data string, more ...string) []string {
 	return append(line, more...)
 }
 
-// The exit code tells the system whether to start a node again: a panic looks like none of
-// those that it doesn't start again.
-func TestServeSaysByItsExitWhetherToStartItAgain(t *testing.T) {
+// The exit code decides whether systemd restarts a node. A crash must lead to a restart.
+func TestServeExitCodes(t *testing.T) {
 	unit, err := os.ReadFile("../packaging/lockstep.service")
 	if err != nil {
 		t.Fatal(err)
@@ -43,9 +42,9 @@ func TestServeSaysByItsExitWhetherToStartItAgain(t *testing.T) {
 	node := begin(t, serveNode(t, "n1", data)...)
 	node.errs.await(t, "serving")
 	if code, _, errs := outcome(t, serveNode(t, "n1", data)...); code != exitRefused || !strings.Contains(errs, "in use") {
-		t.Errorf("a folder in use, which may pass: exit code %d\n%s", code, errs)
+		t.Errorf("a folder in use, which may be temporary: exit code %d\n%s", code, errs)
 	}
-	// An error of the runtime, as a panic in any goroutine.
+	// A runtime error behaves like a panic in any goroutine.
 	if code := node.end(syscall.SIGSEGV); code != -1 {
 		t.Errorf("after a crash: exit code %d", code)
 	}
@@ -73,7 +72,7 @@ func TestServeSaysByItsExitWhetherToStartItAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	if code, _, errs := outcome(t, serveNode(t, "n1", data)...); code != exitFinal || !strings.Contains(errs, "version that wrote it") {
-		t.Errorf("the folder of a later program: exit code %d\n%s", code, errs)
+		t.Errorf("the folder of a newer version: exit code %d\n%s", code, errs)
 	}
 	if code, _, errs := outcome(t, serveNode(t, "n1", data, "--raft-profile", "moon")...); code != exitUsage {
 		t.Errorf("a wrong configuration: exit code %d\n%s", code, errs)
