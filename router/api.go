@@ -13,8 +13,8 @@ import (
 	"lockstep/router/order"
 )
 
-// Cluster is what the front needs of its node. Its methods may be called from
-// any goroutine and, but for CatchUp, CreateGroup, HandOver, Verify and Trust, never block.
+// Cluster is what the router needs from its node. Its methods are safe for concurrent use. Only
+// those that take a context may block; they report refusals as a *Problem.
 type Cluster interface {
 	Primaries
 
@@ -24,44 +24,38 @@ type Cluster interface {
 	Nodes
 	Tokens
 	Formats
-	// Lookup finds a group. known tells whether the group exists; the Group is
-	// nil where this node has no copy of it that is open.
+	// Lookup finds a group. known reports whether it exists; g is nil if this node has no open
+	// replica of it.
 	Lookup(name string) (g Group, known bool)
-	// CatchUp waits until this node knows of every group that was made before
-	// the call. A *Problem says why it can't.
+	// CatchUp waits until this node knows every group that was created before the call.
 	CatchUp(ctx context.Context) error
-	// Groups lists every group that exists, by name.
+	// Groups lists all groups, sorted by name.
 	Groups() []GroupStatus
-	// CreateGroup makes a group, or finds it made alike (created is false). A
-	// *Problem says why not.
+	// CreateGroup creates a group. created is false if an identical group exists.
 	CreateGroup(ctx context.Context, spec GroupSpec) (status GroupStatus, created bool, err error)
-	// Status is the whole cluster at a glance.
+	// Status summarizes the cluster.
 	Status() ClusterStatus
-	// Unready tells why this node should get no traffic yet; none: it is ready.
+	// Unready returns the reasons why this node should get no traffic, or none if it is ready.
 	Unready() []Unready
-	// Refuses tells why a group takes no updates through this node at the moment; nil: it does.
+	// Refuses returns why a group currently accepts no updates through this node, or nil.
 	Refuses(group string) *Problem
-	// Verify compares the data copies of a group at one revision; it waits for
-	// them until the context ends. A *Problem says why it could not begin.
+	// Verify compares a group's data replicas at one revision. It waits for them until ctx ends.
 	Verify(ctx context.Context, group string) (VerifyReport, error)
-	// Export begins a recording of a group, of this node's copy or, where it has
-	// none, of another's. The context bounds the beginning alone. A *Problem says
-	// why not.
+	// Export starts a recording of a group from the local replica, or from another node's if there
+	// is none. ctx only limits the start.
 	Export(ctx context.Context, group string, o ExportOptions) (Recording, error)
-	// Changes begins the change feed of a group, as Export does a recording. It ends
-	// where o says, or with the context, or the node.
+	// Changes starts a group's change feed, like Export. The feed ends as o specifies, when ctx
+	// ends, or when the node stops.
 	Changes(ctx context.Context, group string, o ChangesOptions) (Recording, error)
-	// Trust has the copy on a node taken for the right one, where a group's copies
-	// differ and no majority agrees; the others are then built anew from it. A
-	// *Problem says why not.
+	// Trust declares a node's replica correct if the replicas differ and no majority agrees. The
+	// others are rebuilt from it.
 	Trust(ctx context.Context, group, node string) (GroupStatus, error)
-	// Skip has a group's copies pass over the transaction at which they stand still, for
-	// their program can't execute it. It is named by the revision that it would have had.
+	// Skip makes a group's replicas skip a transaction that they can't execute. revision is the one
+	// that the transaction would have had.
 	Skip(ctx context.Context, group string, revision uint64, reason string) (GroupStatus, error)
 }
 
-// Group is a group of which this node has a copy. Methods may be called from
-// any goroutine.
+// Group is a group with a replica on this node. Its methods are safe for concurrent use.
 type Group interface {
 	Orderer
 	Copy
@@ -69,56 +63,51 @@ type Group interface {
 	Timed
 }
 
-// Orderer brings transactions into the group's order.
+// Orderer submits transactions to the group's log.
 type Orderer interface {
-	// Submit hands a transaction over and returns at once. Done is called exactly
-	// once, by the request's deadline, perhaps before Submit returns; it does not
-	// block. An id that was zero is made before Submit returns and stands in the
-	// request from then on.
+	// Submit queues a transaction and returns immediately. Done is called exactly once, by the
+	// request's deadline and possibly before Submit returns; it must not block. If the id is zero,
+	// Submit stores a new one in the request before it returns.
 	Submit(*order.Request)
-	// Crowded tells whether a caller's transaction would be refused now, for too many are
-	// under way: before anything is done for it.
+	// Crowded reports whether too many transactions are in flight to accept one from caller. It
+	// allows refusing a transaction before doing any work for it.
 	Crowded(caller string) bool
-	// Backlog is how long what is under way here takes at the present rate; 0 where
-	// that is not known.
+	// Backlog estimates how long the transactions in flight will take, or returns 0 if unknown.
 	Backlog() time.Duration
-	// Given tells whether a router's id is known here to have been given: it is
-	// this router's own, or the copy has executed it or a later one of its session.
+	// Given reports whether a router id is known to have been issued: it is this router's own, or
+	// the replica has executed it or a later id of its session.
 	Given(id entry.ID) (bool, error)
-	// Pending tells whether a transaction of this id is being ordered, as far as
-	// is known here.
+	// Pending reports whether this node knows of a transaction in flight with this id.
 	Pending(id entry.ID) bool
 }
 
-// Copy is this node's copy of the group's state.
+// Copy is this node's replica of the group.
 type Copy interface {
-	// Applied is the log index and the revision that the copy has reached.
+	// Applied returns the log index and the revision that the replica has reached.
 	Applied() (index, revision uint64)
-	// WaitIndex and WaitRevision wait until the copy has reached it; the error is
-	// the context's, or that the copy has closed.
+	// WaitIndex and WaitRevision wait until the replica has reached a position. They fail if ctx
+	// ends or the replica closes.
 	WaitIndex(ctx context.Context, index uint64) error
 	WaitRevision(ctx context.Context, revision uint64) error
 	// ReadIndex asks the group's primary, confirmed by a majority, for an index
 	// that covers everything acknowledged before the call: one round, no retries.
 	ReadIndex(ctx context.Context) (index uint64, err error)
-	// Watch has f called after each change of the group's leader, until the group
-	// closes.
+	// Watch calls f after each change of leader, until the group closes.
 	Watch(f func())
-	// View is a consistent snapshot as a caller may see it, to be closed.
+	// View returns a consistent snapshot of what a caller may see. It must be closed.
 	View(who access.Who) (View, error)
-	// Lag is how many revisions the copy is behind the primary as last heard.
+	// Lag returns how many revisions the replica is behind the primary's last known revision.
 	Lag() uint64
-	// KeyWindowSeconds is how long clients' keys are really kept.
+	// KeyWindowSeconds returns how long idempotency keys are actually kept.
 	KeyWindowSeconds() int64
 }
 
 // Schemas reads and changes the group's schema.
 type Schemas interface {
-	// Catalog is the schema that the copy has reached; nil before the first one.
+	// Catalog returns the replica's current schema, or nil if there is none yet.
 	Catalog() Catalog
-	// PutSchema replaces the schema through the log and waits until it holds, or
-	// only checks it. A
-	// *Problem says what is wrong: invalid with its places, changed, and so on.
+	// PutSchema replaces the schema through the log and waits until it is current, or only checks
+	// it. Refusals are a *Problem.
 	PutSchema(ctx context.Context, put SchemaPut) (SchemaResult, error)
 }
 
@@ -128,126 +117,123 @@ type Catalog interface {
 	Version() uint64
 	// Document is the schema as canonical JSON.
 	Document() []byte
-	// AppendDerived appends what compiling the document found out, as JSON: the
-	// types of procedures and the language version.
+	// AppendDerived appends the compiler's results as JSON: the types of procedures and the
+	// language version.
 	AppendDerived(dst []byte) []byte
-	// ParseTransaction reads and types a document; the result does not alias raw.
+	// ParseTransaction parses and type-checks a document. The result does not alias raw.
 	ParseTransaction(raw []byte) (program.Typed, *program.Refusal)
 }
 
-// View is a consistent snapshot of a copy. It is used by one goroutine.
+// View is a consistent snapshot of a replica. It is not safe for concurrent use.
 type View interface {
 	Revision() uint64
-	// Row finds one row by the text of its key; null where there is none.
+	// Row returns the row with a key given as text, or null.
 	Row(table string, key []string) (value.Value, *program.Refusal, error)
-	// Page lists rows in order; next is the place to go on from, empty at the end.
+	// Page lists rows in order. next is the cursor for the next page, or empty at the end.
 	Page(table string, o PageOptions) (rows []value.Value, next string, refusal *program.Refusal, err error)
 	// Query runs a read-only document.
 	Query(raw []byte, o QueryOptions) (QueryAnswer, *program.Refusal, error)
-	// Outcome finds what became of a transaction.
+	// Outcome looks up a transaction's recorded outcome.
 	Outcome(id entry.ID) (outcome.Outcome, bool, error)
 	Close()
 }
 
-// PageOptions say which rows of a table a page has.
+// PageOptions select the rows of a page.
 type PageOptions struct {
-	Index  string   // the order; empty: the key's
-	Prefix []string // leading columns of it, as text
-	Limit  int      // most rows
-	After  string   // next of the page before; empty: from the beginning
+	Index  string   // sort order; empty for the primary key
+	Prefix []string // values of its leading columns, as text
+	Limit  int      // maximum number of rows
+	After  string   // cursor from the previous page, if any
 }
 
-// QueryOptions say how a query runs.
+// QueryOptions control how a query runs.
 type QueryOptions struct {
-	Limit   int    // above 0: a page of so many rows of its scan
-	After   string // next of the page before
+	Limit   int    // if positive, the page size of the scan
+	After   string // cursor from the previous page
 	Explain bool
-	// Poll is asked again and again while the query runs, and told what it has used so
-	// far: above program.CostLimit it is more than a transaction may, be that cost, rows
-	// or steps. Its error ends the query, and is returned.
+	// Poll is called regularly with the query's usage so far. Above program.CostLimit, the query
+	// has exceeded a transaction's limit on cost, rows or steps. An error ends the query and is
+	// returned.
 	Poll func(used uint64) error
 }
 
-// QueryAnswer is what a query gave.
+// QueryAnswer is the result of a query.
 type QueryAnswer struct {
 	Result value.Value
-	Abort  *program.Abort // not nil: there is no result
-	Next   string         // where the next page goes on; empty at the end
+	Abort  *program.Abort // if set, there is no result
+	Next   string         // cursor for the next page; empty at the end
 
 	// Truncated names the steps whose scan ended at its own limit while its range had
 	// more rows.
 	Truncated []string
 
-	Trace *program.Trace // where Explain was asked for
-	Cost  uint64         // what it used, as Poll is told
+	Trace *program.Trace // only with Explain
+	Cost  uint64         // usage, as reported to Poll
 }
 
-// Forwarder sends a request to a node that has an open copy of the group. Its
-// bytes, made anew for each node that is asked, are for Server.ServeForwarded
-// there, and those it returns are its answer; where it has no copy after all,
-// another node is asked. again: others got it before, and did not answer. An
-// error that wraps ErrNotForwarded says that no node with a copy got it.
+// Forwarder sends a request to Server.ServeForwarded on a node with an open replica of the group,
+// and returns the response. The request is encoded again for each node. If a node turns out to have
+// no replica, the next one is tried. again reports that an earlier node got the request and didn't
+// answer. An error that wraps ErrNotForwarded means that no node with a replica got it.
 type Forwarder interface {
 	Forward(ctx context.Context, group string, request func() ([]byte, error)) (answer []byte, again bool, err error)
 }
 
-// ExportOptions say what to record of a group.
+// ExportOptions select what to record.
 type ExportOptions struct {
-	// From is where to begin: "start", with the group itself, "now", with the state
-	// of the copy, or "" for start where the log still reaches back so far, else now.
+	// From is "start" for the group's whole history, "now" for the replica's current state, or ""
+	// for the whole history if the log still has it.
 	From string
-	// Follow is for how long entries that come are recorded as well.
+	// Follow is how long to keep recording new entries.
 	Follow time.Duration
 }
 
-// ChangesOptions says what of a group's change feed is wanted, and how it is written.
+// ChangesOptions select the content and the format of a change feed.
 type ChangesOptions struct {
 	Who    access.Who `json:"who"`
-	From   uint64     `json:"from"`   // what came after this revision
-	Now    bool       `json:"now"`    // what comes from now on, in From's place
-	Follow bool       `json:"follow"` // go on with what comes
-	Events bool       `json:"events"` // Server-Sent Events, else a JSON document a line
-	// Tables and Topics leave out other changes and messages; where one of them is given
-	// and the other is not, nothing of the other is told. Where is an expression that must
-	// be true of a change of a row.
+	From   uint64     `json:"from"`   // start after this revision
+	Now    bool       `json:"now"`    // start at the current revision instead of From
+	Follow bool       `json:"follow"` // keep sending new changes
+	Events bool       `json:"events"` // Server-Sent Events instead of JSON lines
+	// Tables and Topics filter row changes and messages. If only one of them is set, the other kind
+	// is omitted entirely. Where is a condition on row changes.
 	Tables []string `json:"tables,omitempty"`
 	Topics []string `json:"topics,omitempty"`
 	Where  string   `json:"where,omitempty"`
 }
 
-// Recording is one that was begun (package recording has the format), or a change feed.
+// Recording is a started recording (see package recording) or change feed.
 type Recording interface {
-	// Write writes it all, in pieces that can be sent on as they are. It is called
-	// once. After an error the recording is not whole, and says so unless the writer
-	// failed.
+	// Write writes everything, in pieces that can be forwarded unchanged. It is called once. After
+	// an error the recording is incomplete, and is marked so unless w failed.
 	Write(ctx context.Context, w io.Writer) error
-	// Close lets go of what it holds; a second time does nothing.
+	// Close releases the recording's resources. It is idempotent.
 	Close()
 }
 
-// SchemaPut is a wish to change a schema.
+// SchemaPut is a request to change a schema.
 type SchemaPut struct {
 	Document    []byte // YAML or JSON, as the client sent it
-	IfMatch     uint64 // only if this is the present version, or there is none (entry.NoSchema); 0: always
-	DryRun      bool   // check, and change nothing
+	IfMatch     uint64 // required current version; entry.NoSchema for no schema, 0 for any
+	DryRun      bool   // only check
 	RefuseDrops bool   // refuse to drop tables and columns
-	Language    uint32 // version of the language that the group goes on in, with the schema that it has; 0: as it is
+	Language    uint32 // language version to switch to, with the current schema; 0 keeps it
 }
 
-// SchemaResult is what became of it.
+// SchemaResult is the result of a SchemaPut.
 type SchemaResult struct {
-	Version uint64 // of the schema that holds now; with DryRun the present one
+	Version uint64 // of the current schema, which a dry run leaves unchanged
 	Created bool   // there was none before
-	Changed bool   // false where the group had this very schema already
+	Changed bool   // false if the group already had this schema
 	Plan    SchemaPlan
 }
 
-// SchemaPlan is what a schema document does to a group, or would do, by places in
-// the document: tables.accounts.columns.limit, procedures.transfer.
+// SchemaPlan lists the effects of a schema document by path, such as tables.accounts.columns.limit
+// or procedures.transfer.
 type SchemaPlan struct {
 	Adds    []string     `json:"adds,omitempty"`
-	Changes []string     `json:"changes,omitempty"` // an index that is built anew, a procedure that is another
-	Drops   []string     `json:"drops,omitempty"`   // with all its data
+	Changes []string     `json:"changes,omitempty"` // such as rebuilt indexes and changed procedures
+	Drops   []string     `json:"drops,omitempty"`   // including their data
 	Lost    []SchemaLoss `json:"lost,omitempty"`    // the tables and columns among the drops
 	Passes  []SchemaPass `json:"passes,omitempty"`
 }
@@ -255,35 +241,35 @@ type SchemaPlan struct {
 // SchemaLoss is a table or a column that is dropped with its data.
 type SchemaLoss struct {
 	Place string `json:"place"`
-	Rows  uint64 `json:"rows"` // that have it, or as many as were counted
-	All   bool   `json:"all"`  // these are all
+	Rows  uint64 `json:"rows"` // affected rows that were counted
+	All   bool   `json:"all"`  // the count is complete
 }
 
 func (p *SchemaPlan) empty() bool {
 	return len(p.Adds)+len(p.Changes)+len(p.Drops)+len(p.Passes) == 0
 }
 
-// SchemaPass is a table whose rows a change must look at.
+// SchemaPass is a table that a change must scan.
 type SchemaPass struct {
 	Table string   `json:"table"`
 	For   []string `json:"for"`  // the new indexes and checks
-	Rows  uint64   `json:"rows"` // of the table, or as many as were looked at
-	All   bool     `json:"all"`  // these are all rows of the table
+	Rows  uint64   `json:"rows"` // rows that were scanned
+	All   bool     `json:"all"`  // the whole table was scanned
 }
 
-// SchemaChange is a schema change under way: users do not see it yet.
+// SchemaChange is a schema change in progress. Clients don't see the new schema yet.
 type SchemaChange struct {
 	Change  uint64 `json:"change"`  // its number in the group
-	Version uint64 `json:"version"` // of the schema that holds meanwhile
+	Version uint64 `json:"version"` // of the schema that is still current
 	State   string `json:"state"`   // building, built or failed
 	Started string `json:"started"` // RFC 3339
-	// RowsDone is how many rows were looked at, of RowsTotal or about as many; 0
-	// while they are being counted.
+	// RowsDone counts the scanned rows. RowsTotal is an estimate, or 0 while the rows are being
+	// counted.
 	RowsDone  uint64 `json:"rows_done"`
 	RowsTotal uint64 `json:"rows_total,omitempty"`
 }
 
-// GroupSpec is what a client asks a new group to be.
+// GroupSpec describes a group to create.
 type GroupSpec struct {
 	Name     string            `json:"name"`
 	Nodes    []string          `json:"nodes,omitempty"`
@@ -295,17 +281,16 @@ type GroupSpec struct {
 // ClusterStatus answers GET /v1/status.
 type ClusterStatus struct {
 	Cluster string        `json:"cluster,omitempty"`
-	Node    string        `json:"node,omitempty"` // the one that answers
+	Node    string        `json:"node,omitempty"` // the responding node
 	Nodes   []NodeStatus  `json:"nodes"`
 	Groups  []GroupStatus `json:"groups"`
-	// Catalog is how what the cluster knows of itself is: nodes, groups, settings …
+	// Catalog is the status of the cluster's metadata: nodes, groups, settings and so on.
 	Catalog CatalogStatus `json:"catalog,omitzero"`
-	// Open says that other machines reach the cluster, and whoever does may do everything:
-	// authentication is off.
+	// Open means that other machines can reach the cluster and authentication is off.
 	Open bool `json:"open,omitempty"`
-	// Format is the format of what the cluster writes.
+	// Format is the cluster's storage format.
 	Format FormatStatus `json:"format,omitzero"`
-	// Troubles are what is wrong, the worst first.
+	// Troubles are sorted by severity, worst first.
 	Troubles []Trouble `json:"troubles,omitempty"`
 }
 
@@ -323,91 +308,90 @@ type GroupStatus struct {
 	Name     string `json:"name"`
 	Primary  string `json:"primary"` // a node's name; empty while there is none
 	Revision uint64 `json:"revision"`
-	// Incarnation counts how often the group was rebuilt from one of its copies.
+	// Incarnation counts how often the group was rebuilt from one of its replicas.
 	Incarnation      uint64 `json:"incarnation,omitempty"`
 	SchemaVersion    uint64 `json:"schema_version"`
 	KeyWindowSeconds int64  `json:"key_window_seconds"`
-	// TimeAheadMillis is how far the group's time is ahead of the nodes' clocks, where it is.
+	// TimeAheadMillis is how far the group's time is ahead of the nodes' clocks.
 	TimeAheadMillis int64  `json:"time_ahead_ms,omitempty"`
 	Durability      string `json:"durability,omitempty"`
-	// Tolerates is how many members, whichever they are, can fail right now while updates go
-	// on; TakesNoUpdates where none are taken as it is.
+	// Tolerates is how many arbitrary members can fail now without stopping updates, or
+	// TakesNoUpdates.
 	Tolerates int `json:"tolerates"`
-	// Made is the number of copies that it was made with.
+	// Made is the number of replicas that the group was created with.
 	Made int `json:"-"`
-	// Held says why the group takes no changes, and what to do; empty: it does.
+	// Held, if set, explains why the group accepts no changes and what to do.
 	Held string `json:"held,omitempty"`
-	// Fault is the transaction at which copies stand still; nil: they do not.
+	// Fault is the transaction that replicas are stuck at, if any.
 	Fault *GroupFault `json:"fault,omitempty"`
-	// Full are the nodes with a copy whose disks are nearly full, where they are so many
-	// that nothing is written until there is room.
+	// Full lists the replicas' nodes with nearly full disks, if there are enough of them to block
+	// writes.
 	Full         []string          `json:"full,omitempty"`
 	Labels       map[string]string `json:"labels,omitempty"`
 	Partitions   []PartitionStatus `json:"partitions"`
 	SchemaChange *SchemaChange     `json:"schema_change,omitempty"`
-	// Recoveries are all that the group was rebuilt by, the last one first.
+	// Recoveries lists the group's recoveries, newest first.
 	Recoveries []Recovered `json:"recoveries,omitempty"`
 	GroupHealth
 }
 
-// TakesNoUpdates is what a group tolerates that has no majority or no primary, is held, or
-// has no room.
+// TakesNoUpdates is the tolerance of a group that has no majority, no primary or no disk space, or
+// is held.
 const TakesNoUpdates = -1
 
-// GroupFault is a transaction that shows a defect of the program: copies that run it keep
-// what comes from there on, unexecuted.
+// GroupFault is a transaction that triggers a bug. Affected replicas store later entries without
+// executing them.
 type GroupFault struct {
-	ID       string   `json:"id"` // of the transaction; empty: it is another entry of the log
+	ID       string   `json:"id"` // of the transaction; empty for other log entries
 	Revision uint64   `json:"revision"`
 	Reason   string   `json:"reason"`
-	Nodes    []string `json:"nodes"` // whose copies stand there
+	Nodes    []string `json:"nodes"` // nodes whose replicas are stuck
 }
 
-// PartitionStatus is one copy of a group.
+// PartitionStatus describes one replica of a group.
 type PartitionStatus struct {
 	Node     string `json:"node"`
 	Role     string `json:"role"`
 	Status   string `json:"status"`
 	Revision uint64 `json:"revision"`
 	Lag      uint64 `json:"lag"`
-	// Kind is data, or witness: it votes, and has no data.
+	// Kind is data or witness. A witness votes but has no data.
 	Kind string `json:"kind,omitempty"`
-	// Votes says that it counts in majorities: it has joined, and is not replaced.
+	// Votes means that the replica counts towards majorities: it has joined and wasn't replaced.
 	Votes bool `json:"votes,omitempty"`
-	// Leaving says that it is being taken out of its group, and wiped.
+	// Leaving means that the replica is being removed and wiped.
 	Leaving bool `json:"leaving,omitempty"`
-	// Replaces is the node whose copy leaves when this one votes.
+	// Replaces is the node whose replica leaves once this one votes.
 	Replaces string `json:"replaces,omitempty"`
-	// Progress is how far a copy is that joins.
+	// Progress is set while the replica joins.
 	Progress *Progress `json:"progress,omitempty"`
-	// Reason says why Status is not available, where that is known.
+	// Reason explains why the replica is not available, if known.
 	Reason string `json:"reason,omitempty"`
-	// Divergence is the last that was found of a copy on this node, its former ones
-	// included.
+	// Divergence is the latest divergence on this node, including those of earlier replicas.
 	Divergence *Divergence `json:"divergence,omitempty"`
 }
 
-// Divergence is how a copy was found to differ from the majority.
+// Divergence describes how a replica differed from the majority.
 type Divergence struct {
 	Found  time.Time `json:"found"`
 	Kind   string    `json:"kind"` // the digest that showed it: running or content
 	Reason string    `json:"reason"`
-	// The copy was equal at EqualRevision, as far as is known (0: nothing is), and
-	// differed at Revision.
+	// The replica was last known to be equal at EqualRevision (0 if unknown), and differed at
+	// Revision.
 	EqualRevision uint64 `json:"equal_revision"`
 	Revision      uint64 `json:"revision"`
-	Replica       uint64 `json:"replica"`  // that differed; its successor has another
+	Replica       uint64 `json:"replica"`  // replica id; the rebuilt replica gets a new one
 	Evidence      string `json:"evidence"` // file on the node
 }
 
-// Unready is a reason for which a node is not ready.
+// Unready is a reason why a node is not ready.
 type Unready struct {
 	Code   string `json:"code"` // starting, draining, no_primary …
 	Group  string `json:"group,omitempty"`
 	Detail string `json:"detail"`
 }
 
-// VerifyReport compares a group's copies at one revision.
+// VerifyReport compares a group's replicas at one revision.
 type VerifyReport struct {
 	Group      string         `json:"group"`
 	Revision   uint64         `json:"revision"`
@@ -415,7 +399,7 @@ type VerifyReport struct {
 	Partitions []VerifiedCopy `json:"partitions"`
 }
 
-// VerifiedCopy is one copy's digest, or why there is none.
+// VerifiedCopy has one replica's digest, or the reason why it is missing.
 type VerifiedCopy struct {
 	Node     string `json:"node"`
 	Revision uint64 `json:"revision"`

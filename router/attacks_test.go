@@ -17,8 +17,8 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// Clients that send their heads a byte at a time, and never end them, are let go after the
-// time for a head however busy they look; meanwhile others are served.
+// Clients that trickle endless headers are disconnected after HeadTimeout. Other clients are served
+// meanwhile.
 func TestTricklingHeadsHoldNobodyUp(t *testing.T) {
 	const limit = 500 * time.Millisecond
 	addr := bankServer(t, func(c *Config) { c.HeadTimeout = limit })
@@ -35,7 +35,7 @@ func TestTricklingHeadsHoldNobodyUp(t *testing.T) {
 				_, err = io.WriteString(conn, "x")
 			}
 			if err == nil {
-				t.Error("a head that never ends is still waited for after a minute")
+				t.Error("the server still waits for endless headers after a minute")
 			}
 		})
 	}
@@ -43,15 +43,15 @@ func TestTricklingHeadsHoldNobodyUp(t *testing.T) {
 		conn := connect(t, addr)
 		fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", transactionsPath, len(transferOfOne), transferOfOne)
 		if status, text := answerOn(t, conn); status != 200 {
-			t.Fatalf("beside them: %d %s", status, text)
+			t.Fatalf("another client: %d %s", status, text)
 		}
 	}
 	slow.Wait()
 }
 
-// A connection that was opened in advance is closed without a word when its time is over: an
-// answer would be taken for that to the request which is on its way. Who has begun to ask is told.
-func TestNobodyIsAnsweredWhoHasNotAsked(t *testing.T) {
+// An unused connection is closed silently, because a response would be mistaken for that to the
+// next request. A client that has started a request gets a response.
+func TestUnusedConnectionClosesSilently(t *testing.T) {
 	addr := bankServer(t, func(c *Config) { c.HeadTimeout = 200 * time.Millisecond })
 	for _, c := range []struct{ said, answer string }{
 		{"", ""},
@@ -69,8 +69,7 @@ func TestNobodyIsAnsweredWhoHasNotAsked(t *testing.T) {
 	}
 }
 
-// Heads that are large as a whole are refused before they are there as a whole: a long line,
-// many lines, and a long address.
+// Oversized headers are refused before they are complete.
 func TestLargeHeadsAreNotTaken(t *testing.T) {
 	addr := bankServer(t)
 	for name, head := range map[string]string{
@@ -79,18 +78,18 @@ func TestLargeHeadsAreNotTaken(t *testing.T) {
 		"a long address": "GET /v1/groups/" + strings.Repeat("x", 1<<20),
 	} {
 		conn := connect(t, addr)
-		sent, err := io.WriteString(conn, head) // and the head does not end here
+		sent, err := io.WriteString(conn, head) // the headers remain incomplete
 		answer, _ := io.ReadAll(conn)
 		if !bytes.Contains(answer, []byte(" 431 ")) && err == nil {
-			t.Errorf("%s: %d bytes were taken, and answered with %.200q", name, sent, answer)
+			t.Errorf("%s: the server read %d bytes and answered %.200q", name, sent, answer)
 		}
 	}
 }
 
-// Profiles and the log are at the debug address alone (--debug), which is a loopback one: where
-// clients are served nobody finds them, whatever role he has.
+// Profiles and the log are only served at the loopback debug address (--debug), whatever the
+// caller's role.
 func TestNoDebuggingWhereClientsAreServed(t *testing.T) {
-	ask := held(t, callers.Limits{})
+	ask := limitedCaller(t, callers.Limits{})
 	for _, path := range []string{"/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/cmdline", "/debug/vars", "/log", "/level", "/v1/debug"} {
 		if rs, text := ask("GET", path, "", nil); rs.StatusCode != 404 {
 			t.Errorf("%s: %d %.100s", path, rs.StatusCode, text)
@@ -116,8 +115,7 @@ func (b *lockedBuffer) String() string {
 	return b.text.String()
 }
 
-// "A token is shown once, when it is made": wherever a client puts it by mistake, no answer, no
-// line of the log (of the lowest level) and no metric has it.
+// A misplaced token never appears in a response, a debug log or a metric.
 func TestSecretsAreNotRepeated(t *testing.T) {
 	var logs lockedBuffer
 	secret, id, hash := callers.NewSecret()
@@ -161,14 +159,14 @@ func TestSecretsAreNotRepeated(t *testing.T) {
 			}
 		}
 	}
-	// One that breaks off, and one that is no request.
+	// A truncated request and an invalid one.
 	for _, text := range []string{"GET /v1/status HTTP/1.1\r\nAuthorization: Bearer " + secret, "Authorization: Bearer " + secret + "\r\n\r\n"} {
 		conn := connect(t, addr)
 		_, _ = io.WriteString(conn, text)
 		_ = conn.(*net.TCPConn).CloseWrite()
 		answer, err := io.ReadAll(conn)
 		if err != nil && !errors.Is(err, io.EOF) {
-			t.Log(err) // the server may reset what it has not read
+			t.Log(err) // unread data may cause a reset
 		}
 		if bytes.Contains(answer, []byte(secret)) {
 			t.Errorf("%.30q is answered with the secret: %s", text, answer)

@@ -9,39 +9,38 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Audit is what the front needs of its node to record who did what.
+// Audit is the node's audit log.
 type Audit interface {
-	// Begin records that something is asked for, before it is done, and gives its number.
+	// Begin records a request before it is executed, and returns its number.
 	Begin(ctx context.Context, a *Action) (number int64, err error)
-	// End records what became of it, in its own time. An action without a number is
-	// recorded whole.
+	// End records the result asynchronously. An action without a number is recorded in full.
 	End(a Action)
-	// Actions are the last ones, at most so many, oldest first. A *Problem says why not.
+	// Actions returns the last actions, oldest first. Refusals are a *Problem.
 	Actions(ctx context.Context, last int) ([]Action, error)
 }
 
-// Action is something administrative that was asked for.
+// Action is an administrative request in the audit log.
 type Action struct {
 	Number int64     `json:"number"`
 	Time   time.Time `json:"time"`
-	Caller string    `json:"caller"` // empty: nobody that was known
+	Caller string    `json:"caller"` // empty if anonymous
 	Token  string    `json:"token,omitempty"`
 	From   string    `json:"from"` // the client's address
-	Node   string    `json:"node"` // that was asked
+	Node   string    `json:"node"` // the node that got the request
 	Action string    `json:"action"`
 	Group  string    `json:"group,omitempty"`
 	Target string    `json:"target,omitempty"`
-	// Status is the answer's; 0: it is not known, for the node ended first.
+	// Status is the HTTP status, or 0 if the node stopped before it responded.
 	Status  int    `json:"status"`
 	Detail  string `json:"detail,omitempty"` // why it was refused
 	Request string `json:"request"`          // the request's id
 }
 
-// audited tells whether a request is recorded: what changes more than rows, once who asks
-// is known, and always what changes who may do what.
+// audited reports whether a request goes into the audit log. Changes to access rights always do;
+// other administrative changes do if the caller is known.
 func (s *Server) audited(rq *request) bool {
 	method := methodOf(&rq.ctx.Request.Header)
-	if s.cfg.Audit == nil || s.cfg.Callers == nil || method.reads() || rq.forwarded || needs(rq.route, method) == within || rq.route == routeExplain {
+	if s.cfg.Audit == nil || s.cfg.Callers == nil || method.reads() || rq.forwarded || needs(rq.route, method) == needsCaller || rq.route == routeExplain {
 		return false
 	}
 	switch rq.route {
@@ -51,8 +50,8 @@ func (s *Server) audited(rq *request) bool {
 	return s.cfg.Callers.Directory().On
 }
 
-// record has a request recorded before it is done, and what became of it afterwards. A
-// catalog without a majority keeps nothing from being done: what is to be recorded waits.
+// record records a request, executes it, and records the result. If the catalog has no majority,
+// the request still runs and is recorded later.
 func (s *Server) record(rq *request, do func(*request) *Problem) *Problem {
 	if !s.audited(rq) {
 		return do(rq)
@@ -67,12 +66,12 @@ func (s *Server) record(rq *request, do func(*request) *Problem) *Problem {
 	number, err := s.cfg.Audit.Begin(ctx, &a)
 	cancel()
 	if err != nil {
-		s.log.Warn("an administrative request is recorded later", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "request", a.Request, "reason", err)
+		s.log.Warn("can't write the audit log now; the request will be recorded later", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "request", a.Request, "reason", err)
 	}
 	a.Number = number
 	p := do(rq)
 	if a.Status = rq.ctx.Response.StatusCode(); p != nil {
-		a.Status, a.Detail = p.rule().status, clipped(p.Detail)
+		a.Status, a.Detail = p.rule().status, truncateDetail(p.Detail)
 	}
 	if rq.about != "" {
 		a.Target = rq.about
@@ -81,18 +80,18 @@ func (s *Server) record(rq *request, do func(*request) *Problem) *Problem {
 	return p
 }
 
-// clipped is a detail as it is recorded.
-func clipped(text string) string {
+// truncateDetail shortens a detail for the audit log.
+func truncateDetail(text string) string {
 	if len(text) > auditDetailBytes {
 		return strings.ToValidUTF8(text[:auditDetailBytes], "") + "…"
 	}
 	return text
 }
 
-// audit answers with the last actions, or with all that are kept, a line each.
+// audit responds with the last actions, or with all of them as JSON lines.
 func (s *Server) audit(rq *request) *Problem {
 	if s.cfg.Audit == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node records nothing"}
+		return &Problem{Code: "not_implemented", Detail: "this node has no audit log"}
 	}
 	lines := strings.Contains(string(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept)), string(typeLines))
 	last := 0 // all
@@ -103,7 +102,7 @@ func (s *Server) audit(rq *request) *Problem {
 	defer cancel()
 	ask := last
 	if last > 0 {
-		ask++ // to know whether there are others
+		ask++ // one more shows whether the list is truncated
 	}
 	list, err := s.cfg.Audit.Actions(ctx, ask)
 	if err != nil {

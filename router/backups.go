@@ -9,17 +9,17 @@ import (
 	"lockstep/router/backups"
 )
 
-// Backups tells of the backups that nodes keep. A *Problem says why not.
+// Backups gives access to the nodes' backups. Refusals are a *Problem.
 type Backups interface {
-	// Backups are those of a group, or of all where it is empty, wherever nodes have them.
+	// Backups lists a group's backups on all nodes. An empty name selects all groups.
 	Backups(ctx context.Context, group string) (BackupList, error)
-	// CheckBackup has a node that has a backup read all of it.
+	// CheckBackup reads a whole backup on a node that has it.
 	CheckBackup(ctx context.Context, name string) (BackupCheck, error)
 }
 
-// BackupList is what there is, and where.
+// BackupList lists backups and their locations.
 type BackupList struct {
-	// Cluster is how backups of this cluster name it.
+	// Cluster identifies this cluster in its backups.
 	Cluster string         `json:"cluster"`
 	Backups []BackupStatus `json:"backups"` // the newest first
 	Places  []BackupPlace  `json:"places"`
@@ -31,7 +31,7 @@ type BackupList struct {
 type BackupStatus struct {
 	backups.Backup
 	Place string `json:"place"`
-	Node  string `json:"node"` // one that has it
+	Node  string `json:"node"` // a node that has it
 }
 
 // BackupPlace is a folder or a bucket in which nodes keep backups.
@@ -39,29 +39,29 @@ type BackupPlace struct {
 	Place    string   `json:"place"`
 	Nodes    []string `json:"nodes"`
 	Encrypts bool     `json:"encrypts"`
-	Error    string   `json:"error,omitempty"` // why it can't be looked into
+	Error    string   `json:"error,omitempty"` // why it can't be listed
 }
 
-// BackupCheck is what a backup was found to hold: every checksum is right.
+// BackupCheck describes a backup whose checksums are all correct.
 type BackupCheck struct {
 	Name         string    `json:"name"`
-	Node         string    `json:"node"` // that has read it
+	Node         string    `json:"node"` // the node that read it
 	Group        string    `json:"group"`
 	Log          bool      `json:"log,omitempty"`
 	From         uint64    `json:"from"` // revisions
 	To           uint64    `json:"to"`
-	Time         time.Time `json:"time"` // of the last one
+	Time         time.Time `json:"time"` // of the last revision
 	Transactions uint64    `json:"transactions"`
 }
 
-// backups lists backups, or has one checked.
+// backups lists backups or verifies one.
 func (s *Server) backups(rq *request) *Problem {
 	if s.cfg.Backups == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node knows of no backups"}
+		return &Problem{Code: "not_implemented", Detail: "this node does not serve backups"}
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
 	defer cancel()
-	go s.cutShort(ctx, cancel)
+	go s.cancelOnStop(ctx, cancel)
 	var answer any
 	var err error
 	if rq.route == routeBackups {
@@ -75,7 +75,6 @@ func (s *Server) backups(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, answer)
 }
 
-// locateBackups finds what is about backups.
 func locateBackups(rest string) target {
 	if rest == "" {
 		return target{route: routeBackups}

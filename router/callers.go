@@ -15,92 +15,89 @@ import (
 	"lockstep/router/callers"
 )
 
-// Callers is what the front needs of its node to know who asks, and to say who may. A
-// *Problem says why not.
+// Callers authenticates callers and manages their rights. Refusals are a *Problem.
 type Callers interface {
-	// Directory is who may do what, as is known here now; nil as long as nothing is, not even
-	// whether who asks has to be known. Known once, it is known for ever.
+	// Directory returns this node's view of callers and roles. It is nil until the node knows
+	// whether authentication is on, and never afterwards.
 	Directory() *callers.Directory
-	// Identify finds who presents a token.
+	// Identify looks up a token.
 	Identify(token string) (*callers.Token, error)
 
-	// RequireCallers says whether who asks has to be known; by is who has it said so.
+	// RequireCallers turns authentication on or off on behalf of by.
 	RequireCallers(ctx context.Context, required bool, by *callers.Token) (CallersResult, error)
-	// AddCaller makes a token, or has certificates of a name known.
+	// AddCaller creates a token, or registers a certificate name.
 	AddCaller(ctx context.Context, spec CallerSpec) (NewCaller, error)
-	// LimitCaller changes the limits of the tokens of a name, or of the one that has it as
-	// its id.
+	// LimitCaller changes the limits of the tokens with this name or id.
 	LimitCaller(ctx context.Context, name string, change LimitsChange) (CallersResult, error)
-	// RevokeCaller takes the tokens of a name away, or the one that has it as its id.
+	// RevokeCaller revokes the tokens with this name or id.
 	RevokeCaller(ctx context.Context, name string) (CallersResult, error)
-	// PutRole stores a role of users, or only checks it.
+	// PutRole stores a user-defined role, or only checks it.
 	PutRole(ctx context.Context, put RolePut) (RoleResult, error)
 	DeleteRole(ctx context.Context, name string, only Precondition) (CallersResult, error)
 }
 
-// RolePut is a wish to store a role.
+// RolePut is a request to store a role.
 type RolePut struct {
-	Name     string // which the document must have
+	Name     string // must match the document
 	Document []byte // YAML or JSON, as the client sent it
 	Only     Precondition
-	DryRun   bool // check, and change nothing
+	DryRun   bool // only check
 }
 
-// CallersResult is what became of a change of who may do what.
+// CallersResult is the result of a change to access rights.
 type CallersResult struct {
 	Status string `json:"status"`
-	// Pending are groups whose logs do not have it yet: there it holds at the routers
-	// alone, until their primaries have ordered it.
+	// Pending lists the groups whose logs don't have the change yet. Until they do, only the
+	// routers enforce it.
 	Pending []string `json:"pending,omitempty"`
 }
 
-// headerCaller carries, between nodes, who asks: the name and the token's id. From clients
-// it is not taken.
+// headerCaller carries the caller's name and token id between nodes. It is ignored if a client
+// sends it.
 const headerCaller = "Lockstep-Caller"
 
-// informed waits until it is known here whether who asks has to be known. A node that has
-// just joined would otherwise take everybody for anybody.
-func (s *Server) informed(rq *request) *Problem {
-	if s.cfg.Callers == nil || rq.route.harmless() {
+// awaitDirectory waits until this node knows whether authentication is on. Otherwise a node that has just
+// joined would let everyone in.
+func (s *Server) awaitDirectory(rq *request) *Problem {
+	if s.cfg.Callers == nil || rq.route.public() {
 		return nil
 	}
 	if rq.directory = s.cfg.Callers.Directory(); rq.directory != nil {
 		return nil
 	}
-	if err := s.hear(rq); err != nil {
+	if err := s.syncCatalog(rq); err != nil {
 		return problemOf(err)
 	}
 	if rq.directory = s.cfg.Callers.Directory(); rq.directory == nil {
-		return &Problem{Code: "unavailable", Detail: "this node has only just started, and does not know yet who may do what"}
+		return &Problem{Code: "unavailable", Detail: "this node has just started and has not loaded the access rights yet"}
 	}
 	return nil
 }
 
-// harmless tells of routes that hold no data, and are anybody's.
-func (r route) harmless() bool {
+// public reports whether a route exposes no data and is open to everyone.
+func (r route) public() bool {
 	return r == routeHealth || r == routeReady || r == routeGroupHealth || r == routeConsole || r == routeHandbook || r == routeUnknown
 }
 
-// identify finds who asks. While authentication is off a token that is not known is no
-// reason to refuse.
+// identify authenticates the caller. An unknown token is accepted while authentication is off.
 func (s *Server) identify(rq *request) *Problem {
-	if s.cfg.Callers == nil || rq.route.harmless() {
+	if s.cfg.Callers == nil || rq.route.public() {
 		return nil
 	}
 	var err error
-	rq.caller, err = s.whoHas(credentialsOf(rq), rq.directory)
+	rq.caller, err = s.authenticate(credentialsOf(rq), rq.directory)
 	if err == nil || !rq.directory.On {
 		return nil
 	}
 	return Unauthenticated(err.Error())
 }
 
-// credentials are how a request says who asks. They do not alias it.
+// credentials identify a caller. They don't alias the request.
 type credentials struct {
 	authorization string // the header
-	certificate   string // the name in the client's certificate, which counts until ends
+	certificate   string // name in the client certificate, valid until ends
 	ends          time.Time
-	caller        *access.Who // whom another node has identified
+	caller        *access.Who // set if another node authenticated the caller
 }
 
 func credentialsOf(rq *request) (c credentials) {
@@ -122,8 +119,8 @@ func credentialsOf(rq *request) (c credentials) {
 	return c
 }
 
-// whoHas finds who has such credentials; nil: there are none.
-func (s *Server) whoHas(c credentials, d *callers.Directory) (*callers.Token, error) {
+// authenticate returns the token for c, or nil if c is empty.
+func (s *Server) authenticate(c credentials, d *callers.Directory) (*callers.Token, error) {
 	switch {
 	case c.caller != nil:
 		if t := d.Find(*c.caller); t != nil {
@@ -133,42 +130,42 @@ func (s *Server) whoHas(c credentials, d *callers.Directory) (*callers.Token, er
 	case c.authorization != "":
 		scheme, token, _ := strings.Cut(c.authorization, " ")
 		if !strings.EqualFold(scheme, "Bearer") {
-			return nil, errors.New("the header Authorization has another scheme than Bearer")
+			return nil, errors.New("the Authorization header must use the Bearer scheme")
 		}
 		return s.cfg.Callers.Identify(strings.TrimSpace(token))
 	case c.certificate != "":
 		now := s.cfg.Now()
 		if now.After(c.ends) {
-			return nil, errors.New("the client's certificate has ended")
+			return nil, errors.New("the client certificate has expired")
 		}
 		return d.Certificate(c.certificate, now)
 	}
 	return nil, nil
 }
 
-// nodeUnit is the organizational unit of nodes' certificates (package txlog/cert): a node
-// is no client, whatever its name.
+// nodeUnit is the organizational unit of node certificates (package txlog/cert). They never
+// identify a client, whatever their name.
 const nodeUnit = "lockstep-node"
 
-// Unauthenticated is the problem of a request whose caller is not known.
+// Unauthenticated returns the problem for an unknown caller.
 func Unauthenticated(why string) *Problem {
-	return &Problem{Code: "unauthenticated", Detail: why + ": send a token (Authorization: Bearer TOKEN; lockstep --token); lockstep token create NAME --role ROLE makes one"}
+	return &Problem{Code: "unauthenticated", Detail: why + ": send a token (Authorization: Bearer TOKEN; lockstep --token); lockstep token create NAME --role ROLE creates one"}
 }
 
-// What a route needs beside the rights of package callers.
+// Requirements of routes, in addition to the rights in package callers.
 const (
-	open   callers.Right = -2 // nothing
-	within callers.Right = -1 // a known caller: rows and procedures are judged where they are used
+	needsNothing callers.Right = -2 // nothing
+	needsCaller  callers.Right = -1 // any known caller; rights to rows and procedures are checked on use
 )
 
-// needs is what a caller must have a right to for a request.
+// needs returns the right that a request requires.
 func needs(r route, m methods) callers.Right {
-	if r.harmless() {
-		return open
+	if r.public() {
+		return needsNothing
 	}
 	switch r {
 	case routeTransactions, routeTransaction, routeQuery, routeRows, routeChanges:
-		return within
+		return needsCaller
 	case routeTaskRelease:
 		return callers.Work
 	case routeMetrics:
@@ -179,7 +176,7 @@ func needs(r route, m methods) callers.Right {
 		return callers.View
 	case routeAuth:
 		if m == get {
-			return open
+			return needsNothing
 		}
 		return callers.Administer
 	case routeFormat:
@@ -203,23 +200,22 @@ func needs(r route, m methods) callers.Right {
 	return callers.Operate
 }
 
-// authorize refuses what the caller has no right to: by default everything, once
-// authentication is on.
+// authorize checks the caller's rights. If authentication is on, it denies by default.
 func (s *Server) authorize(rq *request) *Problem {
-	if s.cfg.Callers == nil || rq.route.harmless() || !rq.directory.On {
+	if s.cfg.Callers == nil || rq.route.public() || !rq.directory.On {
 		return nil
 	}
 	return permitted(rq.caller, needs(rq.route, methodOf(&rq.ctx.Request.Header)), rq.group)
 }
 
-// permitted refuses a caller without a right in a group, where authentication is on.
+// permitted refuses a caller that lacks a right in a group. It assumes that authentication is on.
 func permitted(who *callers.Token, right callers.Right, group string) *Problem {
 	switch {
-	case right == open:
+	case right == needsNothing:
 		return nil
 	case who == nil:
 		return Unauthenticated(callers.ErrNobody.Error())
-	case right == within || who.May(right, group):
+	case right == needsCaller || who.May(right, group):
 		return nil
 	}
 	where := ""
@@ -229,8 +225,8 @@ func permitted(who *callers.Token, right callers.Right, group string) *Problem {
 	return &Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role " + right.String() + where}
 }
 
-// sees leaves out of a list of groups what the caller has no role in.
-func (s *Server) sees(rq *request, groups []GroupStatus) []GroupStatus {
+// visibleGroups removes the groups in which the caller has no role.
+func (s *Server) visibleGroups(rq *request, groups []GroupStatus) []GroupStatus {
 	if s.cfg.Callers == nil || !s.cfg.Callers.Directory().On {
 		return groups
 	}
@@ -243,27 +239,25 @@ func (s *Server) sees(rq *request, groups []GroupStatus) []GroupStatus {
 	return seen
 }
 
-// judging is a group that judges transactions before they are ordered, so that most
-// refusals cost no entry of its log.
-type judging interface {
+// rightsChecker is a group that checks rights before ordering, so that most refusals need no log entry.
+type rightsChecker interface {
 	Judge(who access.Who, t *program.Typed) Judgement
 }
 
-// Judgement is what is known of a transaction before it is ordered.
+// Judgement is the result of checking a transaction's rights before it is ordered.
 type Judgement struct {
-	// Named: the group's log knows callers, and its transactions name theirs.
+	// Named means that the group's log tracks callers, so transactions must name theirs.
 	Named bool
-	// Refusal says why the caller may not do it; nil: it may.
+	// Refusal is nil if the transaction is allowed.
 	Refusal *program.Refusal
-	// Certain: the group's log refuses it too, from now on.
+	// Certain means that the group's log would also refuse it from now on.
 	Certain bool
 }
 
-// judged names the caller in the transaction, and refuses what it may not do. Like other
-// refusals that last, this one is given after the id was looked up: the transaction may
-// have been executed when its caller still might.
-func (c *call) judged(t *program.Typed) (at step, stop bool) {
-	g, ok := c.front.Group.(judging)
+// checkRights adds the caller to the transaction and checks its rights. As for every permanent refusal,
+// the id is looked up first: the transaction may have run while the caller still had the right.
+func (c *call) checkRights(t *program.Typed) (at step, stop bool) {
+	g, ok := c.group.Group.(rightsChecker)
 	if !ok {
 		return 0, false
 	}
@@ -277,8 +271,8 @@ func (c *call) judged(t *program.Typed) (at step, stop bool) {
 	if !c.keyed && !c.req.Attempted {
 		return c.refuse(refused(j.Refusal)), true
 	}
-	if !c.caught {
-		return mustCatch, true
+	if !c.caughtUp {
+		return mustCatchUp, true
 	}
 	found, p := c.recorded()
 	if p == nil && !found {
@@ -289,5 +283,5 @@ func (c *call) judged(t *program.Typed) (at step, stop bool) {
 	return ended, true
 }
 
-// barred tells whether a transaction was aborted for want of a right.
-func barred(o *outcome.Outcome) bool { return !o.Committed && o.Code == access.Code }
+// abortedAsForbidden reports whether a transaction was aborted because of a missing right.
+func abortedAsForbidden(o *outcome.Outcome) bool { return !o.Committed && o.Code == access.Code }

@@ -17,7 +17,7 @@ import (
 	"lockstep/txlog/cert"
 )
 
-// fakeCallers knows who its directory has; it changes nothing.
+// fakeCallers serves a fixed directory.
 type fakeCallers struct {
 	Callers
 	directory *callers.Directory
@@ -28,7 +28,7 @@ func (f fakeCallers) Identify(token string) (*callers.Token, error) {
 	return f.directory.Identify(token, time.Now())
 }
 
-// certificate makes one that is signed by another, or by itself.
+// certificate creates a certificate that is signed by another, or self-signed.
 func certificate(t *testing.T, name string, by *tls.Certificate, units ...string) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -55,9 +55,8 @@ func certificate(t *testing.T, name string, by *tls.Certificate, units ...string
 	return tls.Certificate{Certificate: [][]byte{raw}, PrivateKey: key, Leaf: leaf}
 }
 
-// "client certificates and bearer tokens": who asks is known by either, and by nothing
-// that anybody can write.
-func TestWhoAsks(t *testing.T) {
+// Only client certificates and bearer tokens identify a caller.
+func TestAuthentication(t *testing.T) {
 	authority := certificate(t, "authority", nil)
 	roots := x509.NewCertPool()
 	roots.AddCert(authority.Leaf)
@@ -78,7 +77,7 @@ func TestWhoAsks(t *testing.T) {
 	alice, mallory := certificate(t, "alice", &authority), certificate(t, "mallory", &authority)
 	node := certificate(t, "alice", &authority, nodeUnit)
 	if !cert.Of(node.Leaf).Node {
-		t.Error("nodes' certificates are told by something else by now")
+		t.Error("nodeUnit no longer matches node certificates")
 	}
 	for _, one := range []struct {
 		who         string
@@ -88,14 +87,14 @@ func TestWhoAsks(t *testing.T) {
 	}{
 		{"nobody", nil, "Accept", "*/*", 401},
 		{"a token", nil, "Authorization", "Bearer " + secret, 200},
-		{"a token, written otherwise", nil, "Authorization", "bearer  " + secret, 200},
-		{"a token whose time is over", nil, "Authorization", "Bearer " + over, 401},
+		{"a token with another spelling of Bearer", nil, "Authorization", "bearer  " + secret, 200},
+		{"an expired token", nil, "Authorization", "Bearer " + over, 401},
 		{"half a token", nil, "Authorization", "Bearer " + secret[:len(secret)-1], 401},
 		{"a token's id and hash", nil, "Authorization", "Bearer lockstep_" + id + "_" + hash, 401},
 		{"another scheme", nil, "Authorization", "Basic " + secret, 401},
-		{"what nodes tell each other", nil, headerCaller, "root " + id, 401},
+		{"the internal caller header", nil, headerCaller, "root " + id, 401},
 		{"a certificate", &alice, "Accept", "*/*", 200},
-		{"a certificate of nobody's", &mallory, "Accept", "*/*", 401},
+		{"an unregistered certificate", &mallory, "Accept", "*/*", 401},
 		{"a node's certificate, of the same name", &node, "Accept", "*/*", 401},
 		{"a certificate as a token", nil, "Authorization", "Bearer c1", 401},
 	} {
@@ -121,9 +120,9 @@ func TestWhoAsks(t *testing.T) {
 	}
 }
 
-// Who has just joined does not know yet whether it has to know anybody: it asks, and serves
-// nothing but what is anybody's.
-func TestNobodyIsServedByWhoDoesNotKnow(t *testing.T) {
+// A node that doesn't know yet whether authentication is on tries to catch up, and only serves
+// public routes.
+func TestRequestsWaitForAccessRights(t *testing.T) {
 	asked := 0
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -141,6 +140,6 @@ func TestNobodyIsServedByWhoDoesNotKnow(t *testing.T) {
 		}
 	}
 	if asked != 3 {
-		t.Errorf("it asked %d times", asked)
+		t.Errorf("the node tried to catch up %d times", asked)
 	}
 }

@@ -15,18 +15,18 @@ import (
 	"lockstep/router/callers"
 )
 
-// CallerSpec is a token that is asked for.
+// CallerSpec describes a token to create.
 type CallerSpec struct {
 	Name  string   `json:"name"`
 	Roles []string `json:"roles"`
-	// Expires is for how long it counts, as 90d, 12h or 30m; empty: for ever.
+	// Expires is the lifetime, such as 90d, 12h or 30m. Empty means unlimited.
 	Expires string `json:"expires"`
-	// Certificate has client certificates of this name known; there is no token then.
+	// Certificate registers client certificates with this name instead of creating a token.
 	Certificate bool `json:"certificate"`
 	callers.Limits
 }
 
-// LimitsChange changes limits of a caller: those that are given; 0 takes one away.
+// LimitsChange changes the limits that are not nil. 0 removes a limit.
 type LimitsChange struct {
 	Rate        *int `json:"rate"`
 	Concurrency *int `json:"concurrency"`
@@ -34,7 +34,7 @@ type LimitsChange struct {
 	Cost        *int `json:"cost"`
 }
 
-// Over is limits with the change made.
+// Over returns l with the change applied.
 func (c LimitsChange) Over(l callers.Limits) callers.Limits {
 	for _, f := range [...]struct{ to, from *int }{{&l.Rate, c.Rate}, {&l.Concurrency, c.Concurrency}, {&l.MaxBytes, c.MaxBytes}, {&l.Cost, c.Cost}} {
 		if f.from != nil {
@@ -44,14 +44,14 @@ func (c LimitsChange) Over(l callers.Limits) callers.Limits {
 	return l
 }
 
-// NewCaller is a token that was just made: the token itself is told once.
+// NewCaller is a new token. Its secret is shown only once.
 type NewCaller struct {
 	Token string `json:"token,omitempty"`
 	CallerStatus
 	CallersResult
 }
 
-// CallerStatus is what may be told of a token.
+// CallerStatus describes a token without its secret.
 type CallerStatus struct {
 	ID          string     `json:"id"`
 	Name        string     `json:"name"`
@@ -63,21 +63,21 @@ type CallerStatus struct {
 	callers.Limits
 }
 
-// RoleResult is what became of a role that was put.
+// RoleResult is the result of a RolePut.
 type RoleResult struct {
 	Role    string `json:"role"`
 	Version uint64 `json:"version"`
 	Created bool   `json:"created"`
 	Changed bool   `json:"changed"`
 	DryRun  bool   `json:"dry_run"`
-	// Unchecked are groups that the role is for whose schema is not known here: whether
-	// its conditions compile there shows when they are first used.
+	// Unchecked lists the role's groups whose schema this node doesn't know. Their conditions are
+	// compiled on first use.
 	Unchecked []string        `json:"unchecked,omitempty"`
 	Document  json.RawMessage `json:"document"`
 	CallersResult
 }
 
-// StatusOf is what may be told of a token.
+// StatusOf describes a token without its secret.
 func StatusOf(t *callers.Token, now time.Time) CallerStatus {
 	s := CallerStatus{ID: t.ID, Name: t.Name, Certificate: t.Hash == "", Limits: t.Limits, Made: t.Made, Expired: t.Expired(now), Roles: []string{}}
 	for _, g := range t.Grants {
@@ -90,10 +90,10 @@ func StatusOf(t *callers.Token, now time.Time) CallerStatus {
 	return s
 }
 
-// serveCallers does what is about who may do what.
+// serveCallers serves the routes for authentication, tokens and roles.
 func (s *Server) serveCallers(rq *request) *Problem {
 	if s.cfg.Callers == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node knows no callers"}
+		return &Problem{Code: "not_implemented", Detail: "this node does not manage callers"}
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
 	defer cancel()
@@ -125,7 +125,7 @@ func (s *Server) answered(rq *request, doc any, err error) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, doc)
 }
 
-// authentication tells whether it is on and who asks, or turns it on or off.
+// authentication reports the authentication mode and the caller, or changes the mode.
 func (s *Server) authentication(ctx context.Context, rq *request, method methods) *Problem {
 	var result CallersResult
 	if method == put {
@@ -136,7 +136,7 @@ func (s *Server) authentication(ctx context.Context, rq *request, method methods
 			return p
 		}
 		if o.Enabled == nil {
-			return invalidAt("/enabled", "say whether who asks has to be known: true or false")
+			return invalidAt("/enabled", "specify whether authentication is required: true or false")
 		}
 		var err error
 		if result, err = s.cfg.Callers.RequireCallers(ctx, *o.Enabled, rq.caller); err != nil {
@@ -183,7 +183,6 @@ func (s *Server) addCaller(ctx context.Context, rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusCreated, made)
 }
 
-// limitCaller changes what a caller is held to.
 func (s *Server) limitCaller(ctx context.Context, rq *request) *Problem {
 	var change LimitsChange
 	if p := s.adminBody(rq, &change); p != nil {
@@ -220,13 +219,13 @@ func (s *Server) role(ctx context.Context, rq *request, method methods) *Problem
 		rq.ctx.SetBody(text)
 		return nil
 	case del:
-		done, err := s.cfg.Callers.DeleteRole(ctx, rq.arg, rq.only)
+		done, err := s.cfg.Callers.DeleteRole(ctx, rq.arg, rq.precondition)
 		return s.answered(rq, done, err)
 	}
 	if p := s.readBody(rq, access.MaxRoleBytes); p != nil {
 		return p
 	}
-	result, err := s.cfg.Callers.PutRole(ctx, RolePut{Name: rq.arg, Document: []byte(string(rq.body.b)), Only: rq.only, DryRun: rq.yes("dry_run", false)})
+	result, err := s.cfg.Callers.PutRole(ctx, RolePut{Name: rq.arg, Document: []byte(string(rq.body.b)), Only: rq.precondition, DryRun: rq.boolParam("dry_run", false)})
 	if err != nil {
 		return problemOf(err)
 	}
@@ -239,7 +238,7 @@ func (s *Server) role(ctx context.Context, rq *request, method methods) *Problem
 	return s.answerDocument(rq, fasthttp.StatusOK, result)
 }
 
-// locateCallers finds the target of a path about who may do what.
+// locateCallers resolves the paths for authentication, tokens and roles.
 func locateCallers(path []byte) target {
 	rest, _ := strings.CutPrefix(string(path), "/v1/")
 	switch rest {

@@ -13,14 +13,14 @@ import (
 
 var typeEvents = []byte("text/event-stream")
 
-// changes serves a group's change feed: Server-Sent Events, or a document a line where
-// that is what the client accepts.
+// changes serves a group's change feed as Server-Sent Events, or as JSON lines if the client asks
+// for them.
 func (s *Server) changes(rq *request) *Problem {
 	o, p := changesOptions(rq)
 	if p != nil {
 		return p
 	}
-	// As with recordings: nodes without a copy have it relayed.
+	// Like recordings, feeds are relayed by the node and never forwarded.
 	if rq.forwarded {
 		return &Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
@@ -32,7 +32,7 @@ func (s *Server) changes(rq *request) *Problem {
 	}
 	h := &rq.ctx.Response.Header
 	h.Set(fasthttp.HeaderCacheControl, "no-store")
-	h.Set("X-Accel-Buffering", "no") // a proxy that collects would hold events back
+	h.Set("X-Accel-Buffering", "no") // a buffering proxy would delay events
 	rq.ctx.SetContentTypeBytes(typeLines)
 	if o.Events {
 		rq.ctx.SetContentTypeBytes(typeEvents)
@@ -41,8 +41,8 @@ func (s *Server) changes(rq *request) *Problem {
 	return nil
 }
 
-// changesOptions reads what of the feed is wanted. A client that comes back says by
-// Last-Event-ID what it has, whatever its address still says.
+// changesOptions parses the feed's options. A reconnecting client's Last-Event-ID overrides the
+// URL.
 func changesOptions(rq *request) (o ChangesOptions, p *Problem) {
 	args, h := rq.ctx.QueryArgs(), &rq.ctx.Request.Header
 	o.Events = !bytes.Contains(h.Peek(fasthttp.HeaderAccept), typeLines)
@@ -58,7 +58,7 @@ func changesOptions(rq *request) (o ChangesOptions, p *Problem) {
 	var err error
 	if o.Now = from == "" || from == "now"; !o.Now {
 		if o.From, err = strconv.ParseUint(from, 10, 63); err != nil {
-			return o, &Problem{Code: "malformed", Detail: field + ": write a revision, a whole number, to get what came after it; without it the feed begins now"}
+			return o, &Problem{Code: "malformed", Detail: field + ": write a revision, a whole number, to get the changes after it; without it the feed starts now"}
 		}
 	}
 	switch follow := string(args.Peek("follow")); follow {
@@ -66,7 +66,7 @@ func changesOptions(rq *request) (o ChangesOptions, p *Problem) {
 		o.Follow = true
 	case "false":
 	default:
-		return o, &Problem{Code: "malformed", Detail: "follow: write false to end with what there is, or true to go on with what comes"}
+		return o, &Problem{Code: "malformed", Detail: "follow: write false to stop after the existing changes, or true to wait for new ones"}
 	}
 	return o, nil
 }

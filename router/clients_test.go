@@ -45,8 +45,7 @@ func answerOn(t *testing.T, conn net.Conn) (int, string) {
 	return resp.StatusCode, string(text)
 }
 
-// A body of 5 MB is refused with 413 (interface.md, Errors), and the client,
-// which is still sending, sees that rather than a broken connection.
+// A client that is still sending a 5 MB body gets 413, not a broken connection.
 func TestLargeBodies(t *testing.T) {
 	addr := bankServer(t)
 	large := `{"x":"` + strings.Repeat("x", 5<<20) + `"}`
@@ -73,8 +72,8 @@ func TestLargeBodies(t *testing.T) {
 	}
 }
 
-// A client that asks before it sends a large body is refused before it sends any.
-func TestWhatIsRefusedIsNotSent(t *testing.T) {
+// With Expect: 100-continue, a request is refused before its body is sent.
+func TestExpectContinue(t *testing.T) {
 	addr := bankServer(t)
 	for head, want := range map[string]string{
 		"POST /v1/groups/taken/restore":                "already_exists",
@@ -100,7 +99,7 @@ func TestWhatIsRefusedIsNotSent(t *testing.T) {
 	}
 }
 
-// A body up to the limit is taken, however it comes.
+// A body within the limit is accepted with any framing.
 func TestBodiesInPieces(t *testing.T) {
 	addr := bankServer(t)
 	body := transferOfOne + strings.Repeat(" ", 100_000)
@@ -114,14 +113,14 @@ func TestBodiesInPieces(t *testing.T) {
 	if status, text := answerOn(t, conn); status != 200 {
 		t.Errorf("chunked: %d %s", status, text)
 	}
-	// The connection goes on with the next request.
+	// The connection can be reused.
 	fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", transactionsPath, len(body), body)
 	if status, text := answerOn(t, conn); status != 200 {
 		t.Errorf("with its length: %d %s", status, text)
 	}
 }
 
-// Nesting that is deeper than any document's is refused, not followed.
+// Excessive nesting is refused.
 func TestDeepNesting(t *testing.T) {
 	addr := bankServer(t)
 	conn := connect(t, addr)
@@ -132,8 +131,8 @@ func TestDeepNesting(t *testing.T) {
 	}
 }
 
-// A client that sends its head or its body a drop at a time is let go after
-// ReadTimeout, or at its own deadline if that is sooner (traps.md, 28).
+// A slow sender is disconnected after ReadTimeout, or at its own deadline if that is sooner.
+// fasthttp has no timeouts by default.
 func TestSlowClients(t *testing.T) {
 	addr := bankServer(t, func(c *Config) { c.ReadTimeout = 100 * time.Millisecond })
 	for name, sent := range map[string]string{
@@ -146,7 +145,7 @@ func TestSlowClients(t *testing.T) {
 			_, _ = io.WriteString(conn, sent)
 			text, err := io.ReadAll(conn)
 			if err != nil {
-				t.Fatalf("the server did not let go: %v", err)
+				t.Fatalf("the server did not disconnect: %v", err)
 			}
 			if !strings.Contains(string(text), `"code":"deadline_exceeded"`) {
 				t.Errorf("%s", text)
@@ -165,12 +164,11 @@ func TestClientVanishesInBody(t *testing.T) {
 	_, _ = io.ReadAll(conn)
 	s.untilIdle(t)
 	if bank.submitted != 0 {
-		t.Error("half a body was taken for a transaction")
+		t.Error("a truncated body was executed")
 	}
 }
 
-// What is no HTTP, and a head that is too large, are answered with a problem
-// and the connection's end.
+// Invalid HTTP and oversized headers get a problem, and the connection is closed.
 func TestBrokenRequests(t *testing.T) {
 	addr := bankServer(t)
 	for sent, want := range map[string]string{
@@ -181,14 +179,14 @@ func TestBrokenRequests(t *testing.T) {
 	} {
 		conn := connect(t, addr)
 		_, _ = io.WriteString(conn, sent)
-		// What the server has not read makes it reset the connection afterwards.
+		// Unread data may cause a reset after the response.
 		if text, _ := io.ReadAll(conn); !strings.Contains(string(text), want) {
 			t.Errorf("%.60q: %s", sent, text)
 		}
 	}
 }
 
-// Metrics name every route, and count what was answered.
+// Metrics cover every route and count responses.
 func TestMetrics(t *testing.T) {
 	bank := newBank(t)
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
@@ -215,7 +213,7 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("%s is not in\n%s", want, text)
 		}
 	}
-	// What a process takes is told where its system says: Linux, macOS and Windows do.
+	// Process metrics exist on Linux, macOS and Windows.
 	for _, want := range []string{"process_cpu_seconds_total", "process_resident_memory_bytes", "go_goroutines"} {
 		if !strings.Contains(text, "\n"+want+" ") {
 			t.Errorf("%s is not in\n%s", want, text)

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-const setClock = "set it right, and keep it so with chrony or another NTP client"
+const setClock = "correct it, and keep it in sync with chrony or another NTP client"
 
-// clockTroubles tells of clocks that are off. Of two nobody can tell which one is wrong.
+// clockTroubles reports clock skew. With only two clocks, either may be the wrong one.
 func clockTroubles(s *ClusterStatus) (out []Trouble) {
 	var known, off []*NodeStatus
 	for i := range s.Nodes {
@@ -20,7 +20,7 @@ func clockTroubles(s *ClusterStatus) (out []Trouble) {
 			off = append(off, n)
 		}
 	}
-	affects := "times in its log and its metrics are wrong; the group's time, tokens and schedules go by the other nodes' clocks"
+	affects := "times in its log and its metrics are wrong; the group's time, tokens and schedules use the other nodes' clocks"
 	for _, n := range off {
 		t := Trouble{Severity: Warning, Node: n.Name, Affects: affects, Do: setClock}
 		d := n.clockAhead()
@@ -31,15 +31,15 @@ func clockTroubles(s *ClusterStatus) (out []Trouble) {
 			t.What = fmt.Sprintf("the clock of %s is %v behind the other nodes'", n.Name, -d)
 		default:
 			t.What = fmt.Sprintf("the clocks of %s and %s differ by %v, and %s is ahead", known[0].Name, known[1].Name, d.Abs(), n.Name)
-			t.Affects, t.Do = "the time of the clock behind is taken for right, and may be wrong", "find out which one is wrong; "+setClock
+			t.Affects, t.Do = "the cluster uses the clock that is behind, which may be wrong", "find out which one is wrong; "+setClock
 		}
 		out = append(out, t)
 	}
 	for i := range s.Groups {
 		if ahead := time.Duration(s.Groups[i].TimeAheadMillis) * time.Millisecond; ahead > 0 {
 			out = append(out, Trouble{
-				Severity: Notice, Group: s.Groups[i].Name, What: fmt.Sprintf("the time of %s (tx.now) is %v ahead of the nodes' clocks, for one of them once was wrong", s.Groups[i].Name, ahead.Round(time.Second)),
-				Affects: "what it says of now, and when leases end", Do: timeAheadRemedy(s),
+				Severity: Notice, Group: s.Groups[i].Name, What: fmt.Sprintf("the time of %s (tx.now) is %v ahead of the nodes' clocks, because one of them was wrong earlier", s.Groups[i].Name, ahead.Round(time.Second)),
+				Affects: "tx.now and the expiry of leases", Do: timeAheadRemedy(s),
 			})
 		}
 	}
@@ -48,9 +48,9 @@ func clockTroubles(s *ClusterStatus) (out []Trouble) {
 
 func timeAheadRemedy(s *ClusterStatus) string {
 	if s.Format.Version < 2 {
-		return "nothing, it stands still until they have caught up; from format 2 on it only goes slower: lockstep cluster format"
+		return "nothing: it stands still until the clocks have caught up; from format 2 on it only runs slower: lockstep cluster format"
 	}
-	return "nothing: it goes an eighth slower until they have caught up"
+	return "nothing: it runs an eighth slower until the clocks have caught up"
 }
 
 func (n *NodeStatus) clockAhead() time.Duration {

@@ -2,7 +2,7 @@ package router
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// clusterMetrics show the cluster's status, as this node sees it, when it is asked for.
+// clusterMetrics exports this node's view of the cluster status at each scrape.
 type clusterMetrics struct {
 	cluster Cluster
 
@@ -27,35 +27,35 @@ func newClusterMetrics(cluster Cluster) *clusterMetrics {
 	}
 	return &clusterMetrics{
 		cluster:   cluster,
-		revision:  group("revision", "Revision of each copy as last heard.", "node"),
-		lag:       group("lag_revisions", "Revisions that each copy is behind the primary as last heard.", "node"),
-		primary:   group("has_primary", "1 where the group has a primary."),
-		keeping:   group("key_window_seconds", "For how long clients' keys are really kept."),
-		diverged:  group("copy_diverged", "1 where a copy differs from the majority and is built anew.", "node"),
-		held:      group("held", "1 where the group takes no changes, for its copies differ and no majority agrees, or they stand still at a transaction."),
-		quorum:    group("has_quorum", "1 where a majority of the copies that vote is there."),
-		copies:    group("copies_available", "Copies with data that are there."),
-		made:      group("copies_wanted", "Copies with data that the group was made with."),
-		elsewhere: group("primary_misplaced", "1 where the policies want another node as primary."),
-		vacant:    group("tasks_vacant", "Tasks that nobody holds and somebody should."),
+		revision:  group("revision", "Last known revision of each copy.", "node"),
+		lag:       group("lag_revisions", "Last known number of revisions that each copy is behind the primary.", "node"),
+		primary:   group("has_primary", "1 if the group has a primary."),
+		keeping:   group("key_window_seconds", "How long idempotency keys are actually kept."),
+		diverged:  group("copy_diverged", "1 if a copy differs from the majority and is being rebuilt.", "node"),
+		held:      group("held", "1 if the group accepts no changes: its copies differ and no majority agrees, or they are stuck at a transaction."),
+		quorum:    group("has_quorum", "1 if a majority of the voting copies is available."),
+		copies:    group("copies_available", "Available data copies."),
+		made:      group("copies_wanted", "Data copies that the group was created with."),
+		elsewhere: group("primary_misplaced", "1 if the policies want another node as primary."),
+		vacant:    group("tasks_vacant", "Tasks that need a holder and have none."),
 		failing:   group("tasks_failing", "Tasks that fail on the nodes that hold them."),
-		full:      group("disk_full", "1 where the group takes no writes, for too few of its copies have room on their disks."),
+		full:      group("disk_full", "1 if the group accepts no writes because too few copies have disk space."),
 
-		available: peer("available", "1 where a node is there, as this one judges."),
-		age:       peer("heartbeat_age_seconds", "How long ago a node was last heard."),
+		available: peer("available", "1 if this node considers a node available."),
+		age:       peer("heartbeat_age_seconds", "Time since a node's last heartbeat."),
 		cpu:       peer("cpu_ratio", "Share of a node's processors in use."),
 		memory:    peer("memory_free_ratio", "Share of a node's memory that is free."),
 		disk:      peer("disk_free_ratio", "Share of a node's disk that is free."),
-		crowded:   peer("disk_low", "1 where a node's disk is nearly full, so that its copies take no writes."),
+		crowded:   peer("disk_low", "1 if a node's disk is nearly full, so its copies accept no writes."),
 
-		certificate: peer("certificate_end_time_seconds", "When the certificate of a node ends, Unix time; absent where there is no TLS."),
+		certificate: peer("certificate_end_time_seconds", "Expiry of a node's certificate in Unix time; absent without TLS."),
 
-		catalog:  prometheus.NewDesc("lockstep_catalog_available", "1 where nodes, groups, settings, policies and tasks can be changed.", nil, nil),
-		troubles: prometheus.NewDesc("lockstep_troubles", "What is wrong with the cluster: lockstep status tells what, and what to do.", []string{"severity"}, nil),
+		catalog:  prometheus.NewDesc("lockstep_catalog_available", "1 if nodes, groups, settings, policies and tasks can be changed.", nil, nil),
+		troubles: prometheus.NewDesc("lockstep_troubles", "Number of troubles in the cluster; lockstep status explains them.", []string{"severity"}, nil),
 	}
 }
 
-// Describe is for the registry.
+// Describe implements prometheus.Collector.
 func (m *clusterMetrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		m.revision, m.lag, m.primary, m.keeping, m.diverged, m.held, m.quorum, m.copies, m.made, m.elsewhere, m.vacant, m.failing, m.full,
@@ -65,7 +65,7 @@ func (m *clusterMetrics) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect is for the registry.
+// Collect implements prometheus.Collector.
 func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
@@ -84,7 +84,7 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	for i := range s.Nodes {
 		m.peer(gauge, &s.Nodes[i])
 	}
-	gauge(m.catalog, one(s.Catalog.Status != HealthNoQuorum))
+	gauge(m.catalog, boolValue(s.Catalog.Status != HealthNoQuorum))
 	count := map[string]int{}
 	for _, t := range s.Troubles {
 		count[t.Severity]++
@@ -97,12 +97,12 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 type gauging func(d *prometheus.Desc, v float64, labels ...string)
 
 func (m *clusterMetrics) group(gauge gauging, g *GroupStatus) {
-	gauge(m.primary, one(g.Primary != "" && g.Status != HealthNoPrimary && g.Status != HealthNoQuorum), g.Name)
-	gauge(m.quorum, one(g.Status != HealthNoQuorum), g.Name)
-	gauge(m.held, one(g.Held != ""), g.Name)
+	gauge(m.primary, boolValue(g.Primary != "" && g.Status != HealthNoPrimary && g.Status != HealthNoQuorum), g.Name)
+	gauge(m.quorum, boolValue(g.Status != HealthNoQuorum), g.Name)
+	gauge(m.held, boolValue(g.Held != ""), g.Name)
 	gauge(m.keeping, float64(g.KeyWindowSeconds), g.Name)
-	gauge(m.elsewhere, one(g.Wanted != ""), g.Name)
-	gauge(m.full, one(len(g.Full) > 0), g.Name)
+	gauge(m.elsewhere, boolValue(g.Wanted != ""), g.Name)
+	gauge(m.full, boolValue(len(g.Full) > 0), g.Name)
 	copies, vacant := 0, 0
 	for _, p := range g.Partitions {
 		if p.Kind == kindWitness { // it has no revision
@@ -113,7 +113,7 @@ func (m *clusterMetrics) group(gauge gauging, g *GroupStatus) {
 		}
 		gauge(m.revision, float64(p.Revision), g.Name, p.Node)
 		gauge(m.lag, float64(p.Lag), g.Name, p.Node)
-		gauge(m.diverged, one(p.Status == "diverged"), g.Name, p.Node)
+		gauge(m.diverged, boolValue(p.Status == "diverged"), g.Name, p.Node)
 	}
 	for _, t := range g.Tasks {
 		if t.Holder == "" && t.Why != "" && t.Reason != "shutdown" {
@@ -126,9 +126,9 @@ func (m *clusterMetrics) group(gauge gauging, g *GroupStatus) {
 }
 
 func (m *clusterMetrics) peer(gauge gauging, n *NodeStatus) {
-	gauge(m.available, one(n.Status != "unavailable" && n.Status != "suspect"), n.Name)
+	gauge(m.available, boolValue(n.Status != "unavailable" && n.Status != "suspect"), n.Name)
 	gauge(m.age, float64(n.HeartbeatAgeMillis)/1000, n.Name)
-	gauge(m.crowded, one(n.DiskLow), n.Name)
+	gauge(m.crowded, boolValue(n.DiskLow), n.Name)
 	if n.Certificate != nil {
 		gauge(m.certificate, float64(n.Certificate.Ends.Unix()), n.Name)
 	}
@@ -142,8 +142,7 @@ func (m *clusterMetrics) peer(gauge gauging, n *NodeStatus) {
 	}
 }
 
-// one is a condition as a metric has it.
-func one(is bool) float64 {
+func boolValue(is bool) float64 {
 	if is {
 		return 1
 	}

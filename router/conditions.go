@@ -9,35 +9,33 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Precondition is what must hold of a document for a request to change it. The zero value
-// is none.
+// Precondition restricts a change to certain versions of a document. The zero value allows all.
 type Precondition struct {
-	Any     bool   // there must be one (If-Match: *)
-	None    bool   // there must be none (If-None-Match: *)
-	Version uint64 // it must be this one; 0: whichever (If-Match: "12")
+	Any     bool   // the document must exist (If-Match: *)
+	None    bool   // it must not exist (If-None-Match: *)
+	Version uint64 // it must have this version, unless 0 (If-Match: "12")
 }
 
-// Holds tells whether a document of that version, 0 where there is none, may be changed.
+// Holds reports whether a document may be changed. version is 0 if it doesn't exist.
 func (c Precondition) Holds(version uint64) bool {
 	return !(c.Any && version == 0) && !(c.None && version != 0) && (c.Version == 0 || c.Version == version)
 }
 
-// conditional has the methods by which documents with versions are changed.
+// conditional lists the methods that change versioned documents.
 var conditional = [routeCount]methods{routeSchema: put, routeTask: put | del, routePolicy: put | del, routeRole: put | del}
 
-// Headers that a changing request may have, and that only some requests understand.
+// Headers that only some write requests support.
 var (
 	headerIfMatch        = []byte("If-Match")
 	headerIfNoneMatch    = []byte("If-None-Match")
 	headerIdempotencyKey = []byte("Idempotency-Key")
 
-	// neverTaken would each keep a request from changing what it should not, or change a
-	// part alone.
-	neverTaken = [...][]byte{[]byte("If-Unmodified-Since"), []byte("If-Modified-Since"), []byte("Content-Range")}
+	// unsupportedHeaders would restrict a change, so ignoring them would be unsafe.
+	unsupportedHeaders = [...][]byte{[]byte("If-Unmodified-Since"), []byte("If-Modified-Since"), []byte("Content-Range")}
 )
 
-// conditions reads under which precondition a request changes something. One that is not
-// understood is refused: its client would rather have nothing done.
+// conditions parses a write request's preconditions. Unsupported ones are refused, because the
+// client doesn't want an unconditional change.
 func (rq *request) conditions() *Problem {
 	h := &rq.ctx.Request.Header
 	method := methodOf(h)
@@ -51,58 +49,58 @@ func (rq *request) conditions() *Problem {
 	refuse := func(name []byte, why string) *Problem {
 		return &Problem{Code: "malformed", Detail: string(name) + ": " + why}
 	}
-	for _, name := range neverTaken {
+	for _, name := range unsupportedHeaders {
 		if h.PeekCanonical(name) != nil {
-			return refuse(name, "requests that change something don't take it; where a GET answers with an ETag, give that as If-Match")
+			return refuse(name, "write requests don't support it; if GET returns an ETag, send that as If-Match")
 		}
 	}
 	if rq.route != routeTransactions && rq.route != routeQuery && rq.route != routeExplain && method == post && h.PeekCanonical(headerIdempotencyKey) != nil {
-		return refuse(headerIdempotencyKey, "it is for transactions: of other requests no outcome is recorded")
+		return refuse(headerIdempotencyKey, "it is for transactions; other requests have no recorded outcome")
 	}
 	match, none := h.PeekCanonical(headerIfMatch), h.PeekCanonical(headerIfNoneMatch)
 	switch {
 	case match == nil && none == nil:
 		return nil
 	case !takes && match != nil:
-		return refuse(headerIfMatch, "what this request changes has no version")
+		return refuse(headerIfMatch, "this resource has no version")
 	case !takes:
-		return refuse(headerIfNoneMatch, "what this request changes has no version")
+		return refuse(headerIfNoneMatch, "this resource has no version")
 	case match != nil && none != nil:
 		return refuse(headerIfNoneMatch, "give it or If-Match, not both")
 	case none != nil:
-		rq.only.None = strings.TrimSpace(string(none)) == "*" && method == put
-		if !rq.only.None {
-			return refuse(headerIfNoneMatch, "only * is taken, and by PUT alone: it makes what is not there yet")
+		rq.precondition.None = strings.TrimSpace(string(none)) == "*" && method == put
+		if !rq.precondition.None {
+			return refuse(headerIfNoneMatch, "only * is supported, and only with PUT: it creates a resource that doesn't exist yet")
 		}
 		return nil
 	}
 	return rq.ifMatch(strings.TrimSpace(string(match)))
 }
 
-// ifMatch reads the version that a client has read.
+// ifMatch parses an If-Match header.
 func (rq *request) ifMatch(text string) *Problem {
 	if text == "*" {
-		rq.only.Any = true
+		rq.precondition.Any = true
 		return nil
 	}
 	version, err := strconv.ParseUint(strings.Trim(text, `"`), 10, 63)
 	switch {
 	case err == nil && version > 0:
-		rq.only.Version = version
+		rq.precondition.Version = version
 	default:
 		return &Problem{Code: "changed", Detail: fmt.Sprintf("If-Match is no ETag of a %s; take it from GET, such as \"12\"", routeTable[rq.route].name)}
 	}
 	return nil
 }
 
-// headerPassedMatch carries the If-Match of a relayed request, where If-Match itself has the
-// version that nothing has.
+// headerPassedMatch carries the client's If-Match while a forwarded request has an impossible
+// version in If-Match.
 const headerPassedMatch = "Lockstep-If-Match"
 
-// guard keeps a node with an earlier program from replacing a schema that it should leave: it
-// passes over If-None-Match and the parameter drops, and refuses that version.
+// guard keeps an older version from replacing a schema by mistake. That version ignores
+// If-None-Match and the drops parameter, but refuses the impossible If-Match that is set here.
 func (rq *request) guard(h *fasthttp.RequestHeader) {
-	h.Del(headerPassedMatch) // a client has no say in it
+	h.Del(headerPassedMatch) // clients must not set it
 	if rq.guarded() {
 		h.Set(headerPassedMatch, string(h.PeekCanonical(headerIfMatch)))
 		h.Set(fasthttp.HeaderIfMatch, `"0"`)
@@ -110,20 +108,21 @@ func (rq *request) guard(h *fasthttp.RequestHeader) {
 }
 
 func (rq *request) guarded() bool {
-	return rq.route == routeSchema && methodOf(&rq.ctx.Request.Header) == put && (rq.only.None || rq.ctx.QueryArgs().Has("drops"))
+	return rq.route == routeSchema && methodOf(&rq.ctx.Request.Header) == put && (rq.precondition.None || rq.ctx.QueryArgs().Has("drops"))
 }
 
-// unguarded is what to tell of an answer by which an earlier program refuses a guarded request;
-// nil: it is none. With this program, whoever is asked first refuses an If-Match that is none.
+// unguarded returns the problem to report if an older version refused a guarded request, or nil.
+// The client's own If-Match can't be the cause, because this node has validated it.
 func (rq *request) unguarded(answer *fasthttp.Response) *Problem {
 	if !rq.guarded() || !bytes.Contains(answer.Body(), []byte("If-Match is no ETag of a schema")) {
 		return nil
 	}
-	return &Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version, which knows neither drops=refuse nor If-None-Match: " +
-		"upgrade them first, or do without (lockstep schema apply --yes, which drops without asking)"}
+	return &Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version that supports neither " +
+		"drops=refuse nor If-None-Match: upgrade them first, or skip the check (lockstep schema " +
+		"apply --yes, which drops without asking)"}
 }
 
-// unguard gives a relayed request the If-Match that its client sent.
+// unguard restores the client's If-Match in a forwarded request.
 func (rq *request) unguard() {
 	h := &rq.ctx.Request.Header
 	if was := h.Peek(headerPassedMatch); was != nil {

@@ -10,7 +10,7 @@ import (
 	"lockstep/engine/entry"
 )
 
-// fakePolicies remembers what was asked for.
+// fakePolicies records its requests.
 type fakePolicies struct {
 	Policies
 	asked []Precondition
@@ -26,8 +26,7 @@ func (f *fakePolicies) DeletePolicy(_ context.Context, _ string, only Preconditi
 	return nil
 }
 
-// A precondition keeps a request from changing what its client has not seen: one that is not
-// understood is refused, by every request that changes something.
+// Every write request either enforces a precondition or refuses it.
 func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 	bank, policies := newBank(t), &fakePolicies{}
 	var replaced []uint64
@@ -52,7 +51,7 @@ func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 		}
 	}
 	if replaced != nil || policies.asked != nil {
-		t.Errorf("what was refused was done: %v, %v", replaced, policies.asked)
+		t.Errorf("a refused request was executed: %v, %v", replaced, policies.asked)
 	}
 	for _, one := range []struct {
 		method, path, header, value string
@@ -76,21 +75,21 @@ func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 		}
 	}
 	if want := []uint64{0, 2}; !slices.Equal(replaced, want) {
-		t.Errorf("schemas were to replace the versions %v, not %v", replaced, want)
+		t.Errorf("schema preconditions are %v, want %v", replaced, want)
 	}
 	if want := []Precondition{{None: true}, {Version: 3}, {Any: true}}; !slices.Equal(policies.asked, want) {
-		t.Errorf("policies were changed under %v, not %v", policies.asked, want)
+		t.Errorf("policy preconditions are %v, want %v", policies.asked, want)
 	}
 	bank.mu.Lock()
 	bank.schema = nil
 	bank.mu.Unlock()
 	if status, _, body := send(t, c, "PUT", "/v1/groups/bank/schema", "{}", "If-None-Match", "*"); status != 200 || replaced[len(replaced)-1] != entry.NoSchema {
-		t.Errorf("the first schema: %d %s, in place of %v", status, body, replaced)
+		t.Errorf("the first schema: %d %s, preconditions %v", status, body, replaced)
 	}
 }
 
-// An earlier program passes over If-None-Match and drops=refuse: a node without a copy sends
-// such a schema on so that it refuses, and a node with this program still understands it.
+// An older version ignores If-None-Match and drops=refuse. Such requests are forwarded in a form
+// that it refuses and that this version understands.
 func TestRelayedSchemasAreGuarded(t *testing.T) {
 	c, w, bank := twoNodes(t)
 	var got SchemaPut
@@ -115,22 +114,22 @@ func TestRelayedSchemasAreGuarded(t *testing.T) {
 			t.Errorf("%+v: %d %s, and the other node has %+v", one, status, body, got)
 		}
 		if guarded := strings.Contains(string(w.seen), "\r\nIf-Match: \"0\"\r\n"); guarded != one.guarded {
-			t.Errorf("%+v was sent on as\n%s", one, w.seen)
+			t.Errorf("%+v was forwarded as\n%s", one, w.seen)
 		}
 	}
 }
 
-// earlierProgram is a node with the group whose program does not know guarded requests.
-type earlierProgram struct{}
+// olderVersion is a node that doesn't support guarded requests.
+type olderVersion struct{}
 
-func (earlierProgram) Forward(_ context.Context, _ string, _ func() ([]byte, error)) ([]byte, bool, error) {
+func (olderVersion) Forward(_ context.Context, _ string, _ func() ([]byte, error)) ([]byte, bool, error) {
 	const body = `{"type":"/problems/changed","title":"It has changed since it was read","status":412,"detail":"If-Match is no ETag of a schema; take it from GET, such as \"12\"","code":"changed","outcome":"not_applied","retryable":false,"group":"bank"}`
 	return fmt.Appendf(nil, "HTTP/1.1 412 Precondition Failed\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n%s", len(body), body), false, nil
 }
 
-// In the middle of an upgrade such a refusal speaks of a header that the client did not send.
-func TestARefusalByAnEarlierProgramSaysWhatToDo(t *testing.T) {
-	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Forwarder = earlierProgram{} })
+// The older version's refusal names a header that the client never sent, so it is replaced.
+func TestOlderVersionRefusalNamesTheFix(t *testing.T) {
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Forwarder = olderVersion{} })
 	c := clientOf(t, ln)
 	status, _, body := send(t, c, "PUT", "/v1/groups/bank/schema?drops=refuse", "{}")
 	if status != 501 || !strings.Contains(body, "upgrade them first") || !strings.Contains(body, `"outcome":"not_applied"`) {

@@ -11,85 +11,81 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// Config is what a front is made of. Zero fields take the value of Defaults.
+// Config configures a Server. Zero fields take their value from Defaults.
 type Config struct {
-	// Cluster is the node that this front stands before.
+	// Cluster is the node to serve.
 	Cluster Cluster
-	// Forwarder reaches nodes that have a copy of a group that this node lacks;
-	// nil: such groups are refused with 503.
+	// Forwarder reaches groups without a local replica. If nil, they are refused with 503.
 	Forwarder Forwarder
-	// Tasks keeps the tasks of applications and tells who holds which; nil: this
-	// front serves none.
+	// Tasks manages tasks. It is optional.
 	Tasks Tasks
-	// Readers knows which copies may serve reads; nil: a read is served here, or where
-	// Forwarder takes it.
+	// Readers knows which replicas may serve reads. If nil, reads are served locally or through
+	// Forwarder.
 	Readers Readers
-	// Settings keeps the groups' settings; nil: this front serves none.
+	// Settings manages group settings. It is optional.
 	Settings Settings
-	// Log takes panics and broken streams; nil: the process's default.
+	// Log receives panics and broken streams. If nil, the default logger is used.
 	Log *slog.Logger
-	// Policies keeps the placement policies; nil: this front serves none.
+	// Policies manages placement policies. It is optional.
 	Policies Policies
-	// Callers knows who asks and what they may do; nil: everybody may do everything.
+	// Callers controls access. If nil, everything is allowed.
 	Callers Callers
-	// Audit records who did what administrative thing; nil: nothing does.
+	// Audit records administrative requests. It is optional.
 	Audit Audit
-	// Backups tells of backups; nil: nothing does.
+	// Backups lists and verifies backups. It is optional.
 	Backups Backups
-	// Tracer begins the spans of requests; nil: nothing is traced, and costs nothing.
+	// Tracer starts request spans. If nil, tracing is off and costs nothing.
 	Tracer trace.Tracer
-	// Registry is where metrics are registered and what /metrics shows, so that
-	// the node's other parts can show theirs there; nil: one of its own.
+	// Registry is served at /metrics, so other parts of the node can add their metrics. If nil, the
+	// server creates one.
 	Registry *prometheus.Registry
 
-	// Now is the time by which tokens end and update windows begin and end; nil: time.Now.
+	// Now is the clock for token expiry and update windows. The default is time.Now.
 	Now func() time.Time
 
-	// TLS gives the settings for the next connection; nil: clients are served in the
-	// clear.
+	// TLS returns the settings for each new connection. If nil, the server uses plain HTTP.
 	TLS func() *tls.Config
 
-	// Origins are the web pages that may use this node from a browser beside its own, such as
-	// https://app.example.org; * stands for all.
+	// Origins lists other web origins that may use this node, such as https://app.example.org, or *
+	// for all.
 	Origins []string
-	// Names are hosts that only this node has, beside its addresses and localhost.
+	// Names are this node's host names, in addition to its addresses and localhost.
 	Names []string
 
-	// HeadTimeout bounds a client's TLS handshake, and the reading of a request's head
-	// from its first byte on: whoever sends one a drop at a time keeps a place no longer.
+	// HeadTimeout limits the TLS handshake, and the time from a request's first byte to the end of
+	// its headers. It keeps slow senders from holding connections.
 	HeadTimeout time.Duration
-	// ReadTimeout bounds the reading of a request; a stream's each wait for more.
+	// ReadTimeout limits reading a request, or each read of a stream.
 	ReadTimeout time.Duration
-	// WriteTimeout bounds each write of an answer: a client that does not read
-	// is let go.
+	// WriteTimeout limits each write of a response. A client that doesn't read is disconnected.
 	WriteTimeout time.Duration
 	// IdleTimeout bounds how long a connection is kept for the next request.
 	IdleTimeout time.Duration
 	// StreamIdle bounds how long a stream of transactions may pause.
 	StreamIdle time.Duration
-	// Timeout is the deadline of a request that names none.
+	// Timeout is the default deadline of a request.
 	Timeout time.Duration
-	// ReadPatience bounds how long a read or a write waits for a majority before it
-	// says no_quorum, whatever its deadline: many elections fit in.
+	// ReadPatience limits how long a read or a write waits for a majority before it fails with
+	// no_quorum, whatever its deadline. It allows for many elections.
 	ReadPatience time.Duration
 	// Tick is Raft's tick (10 ms in the lan profile); ten of them without an
 	// answer start another read-index round.
 	Tick time.Duration
-	// Election is how long the election of a primary takes at most, if nobody else
-	// stands; who finds none is told to come again after that.
+	// Election is the longest time that an uncontested election takes. It determines Retry-After
+	// while there is no primary.
 	Election time.Duration
-	// Concurrency is the most connections served at once.
+	// Concurrency limits the number of connections.
 	Concurrency int
-	// MaxConnsPerIP is the most connections of one address.
+	// MaxConnsPerIP limits the connections from one address.
 	MaxConnsPerIP int
-	// HeaderBytes is the largest head of a request.
+	// HeaderBytes limits the size of a request's headers.
 	HeaderBytes int
-	// HeavyQueries is how many queries that use more than a transaction may run at
-	// once; others wait.
+	// HeavyQueries limits how many queries above a transaction's cost limit run at once. Others
+	// wait.
 	HeavyQueries int
 }
 
-// Defaults are the figures of a server in production.
+// Defaults returns the production settings.
 func Defaults() Config {
 	return Config{
 		HeadTimeout:   10 * time.Second,
@@ -97,7 +93,7 @@ func Defaults() Config {
 		WriteTimeout:  30 * time.Second,
 		IdleTimeout:   2 * time.Minute,
 		StreamIdle:    time.Minute,
-		Timeout:       30 * time.Second, // interface.md: 30 s by default
+		Timeout:       30 * time.Second,
 		ReadPatience:  5 * time.Second,
 		Tick:          5 * time.Millisecond,
 		Election:      100 * time.Millisecond,
@@ -109,10 +105,10 @@ func Defaults() Config {
 	}
 }
 
-// Validate names the field that is wrong and what to do about it.
+// Validate returns an error that names the invalid field and the fix.
 func (c *Config) Validate() error {
 	if c.Cluster == nil {
-		return fmt.Errorf("router: Cluster is missing: give the node that the front stands before")
+		return fmt.Errorf("router: Cluster is missing: set it to the node to serve")
 	}
 	durations := []struct {
 		name string
@@ -136,12 +132,11 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("router: HeavyQueries is %d: give a positive number", c.HeavyQueries)
 	}
 	if c.HeaderBytes < 4<<10 {
-		return fmt.Errorf("router: HeaderBytes is %d: give at least 4096, for ids and trace headers must fit", c.HeaderBytes)
+		return fmt.Errorf("router: HeaderBytes is %d: give at least 4096, so that ids and trace headers fit", c.HeaderBytes)
 	}
 	return nil
 }
 
-// withDefaults fills in what was left out.
 func (c Config) withDefaults() Config {
 	d := Defaults()
 	fill(&c.HeadTimeout, d.HeadTimeout)

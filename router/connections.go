@@ -19,7 +19,7 @@ type connections struct {
 	mu       sync.Mutex
 	total    int
 	byHost   map[string]int
-	refusing atomic.Int64 // connections that are being told about a limit
+	refusing atomic.Int64 // connections that are being refused
 }
 
 // add changes the counts by n, and returns those of all connections and of conn's host.

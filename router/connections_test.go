@@ -53,7 +53,7 @@ func TestRefusalsSurviveVeryLargeBodies(t *testing.T) {
 	}
 }
 
-// quietFeeds has feeds that say one line and then wait.
+// quietFeeds has feeds that send one line and then wait.
 type quietFeeds struct {
 	*fakeCluster
 	ended chan struct{}

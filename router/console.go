@@ -9,10 +9,9 @@ import (
 	"lockstep/router/console"
 )
 
-// consolePath is where the web console is.
 const consolePath = "/console/"
 
-// locateConsole finds the console's files, and leads those there who type an address.
+// locateConsole resolves the console's files and the paths that redirect to it.
 func locateConsole(path string) (target, bool) {
 	switch path {
 	case "/", "/console":
@@ -22,8 +21,8 @@ func locateConsole(path string) (target, bool) {
 	return target{route: routeConsole, arg: name}, ok
 }
 
-// consoleFile answers with a file of the console. They are the same for everybody, so
-// that no token is asked for: the page asks for it when the API does.
+// consoleFile serves a file of the console. The files are the same for everyone and need no token.
+// The page asks for one if the API requires it.
 func (s *Server) consoleFile(rq *request) *Problem {
 	if methodOf(&rq.ctx.Request.Header) == options { // HAProxy's health check, if it is given no path
 		return s.ready(rq)
@@ -39,7 +38,7 @@ func (s *Server) consoleFile(rq *request) *Problem {
 		return &Problem{Code: "not_found", Detail: "the console has no such file"}
 	}
 	h.Set(fasthttp.HeaderETag, f.ETag)
-	h.Set(fasthttp.HeaderCacheControl, "no-cache") // after an upgrade the page and its scripts are of one version
+	h.Set(fasthttp.HeaderCacheControl, "no-cache") // the page and its scripts must match after an upgrade
 	h.Set(fasthttp.HeaderContentSecurityPolicy, console.Policy)
 	h.Set(fasthttp.HeaderXContentTypeOptions, "nosniff")
 	h.Set(fasthttp.HeaderReferrerPolicy, "no-referrer")

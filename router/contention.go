@@ -10,39 +10,34 @@ import (
 	"lockstep/engine/program"
 )
 
-// contention advises clients whose `expect` failed when to read and try again.
+// contention advises clients when to retry after a failed `expect`.
 //
-// Of all who read one version of a row, the first to be ordered wins; the others
-// are told conflict, and if they all came back at once, all but one would lose
-// again. So those who lost are given turns: each conflict on a row books the next
-// free moment, which is as long after the one booked before as a transaction takes
-// at present. Who comes in its turn finds the row quiet, or nearly: turns twice as
-// far apart spare few conflicts more, and leave the row idle. Nothing is enforced:
-// who ignores its turn only competes.
+// If several clients read the same version of a row, the first one wins and the others get a
+// conflict. If they all retried at once, all but one would lose again. So each conflict books the
+// row's next free turn. Turns are one transaction latency apart; twice that distance avoids few
+// additional conflicts and leaves the row idle. Turns aren't enforced.
 //
-// A turn is advice of one router, from what it sees alone: it is no part of the
-// recorded outcome, nor of any state. Where several routers serve the group's
-// clients, each sees its share of them, and leaves the others' turns free.
+// The advice is local to one router and is not part of any outcome or state. Each router estimates
+// its share of the group's traffic and leaves turns free for the others.
 type contention struct {
 	seed     maphash.Seed
-	took     atomic.Int64 // ns: moving median of a transaction from request to outcome
+	took     atomic.Int64 // moving median of transaction latency, in ns
 	answered atomic.Uint64
 
 	mu     sync.Mutex
-	booked [contentionRows]time.Time // by hash of the row: the last turn given
+	booked [contentionRows]time.Time // last booked turn, by row hash
 	share  float64                   // revisions of the group for each outcome answered here, at least 1
-	at     time.Time                 // of the figures below
-	of     uint64                    // answered then
-	from   uint64                    // revision then
+	at     time.Time                 // time of the last estimate
+	of     uint64                    // outcomes answered at that time
+	from   uint64                    // revision at that time
 }
 
 func newContention() *contention {
 	return &contention{seed: maphash.MakeSeed(), share: 1}
 }
 
-// note takes how long a transaction took to its outcome, where it was executed: one
-// that is answered from the record takes less, and no revision of the group's. Their median is tracked
-// by steps, so that a few that took very long don't count for more.
+// note records the latency of an executed transaction. Duplicates are excluded, because they are
+// faster and use no revision. The median moves in steps, so outliers have no extra weight.
 func (c *contention) note(took time.Duration) {
 	was := c.took.Load()
 	step := max(was/contentionMemory, 1)
@@ -54,15 +49,15 @@ func (c *contention) note(took time.Duration) {
 	case int64(took) < was:
 		was -= step
 	}
-	c.took.Store(was) // of two at once one may be lost
+	c.took.Store(was) // losing a concurrent update is harmless
 	c.answered.Add(1)
 }
 
-// turn books the next turn on a row, and tells how long it is until then.
+// turn books the next turn on a row and returns the time until then.
 func (c *contention) turn(row string, revision uint64, now time.Time) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.weigh(revision, now)
+	c.estimateShare(revision, now)
 	cycle := min(max(time.Duration(c.took.Load()), minTurn), maxTurn)
 	cycle = time.Duration(float64(cycle) * c.share)
 	slot := &c.booked[maphash.String(c.seed, row)%contentionRows]
@@ -78,9 +73,9 @@ func (c *contention) turn(row string, revision uint64, now time.Time) time.Durat
 	return turn.Sub(now)
 }
 
-// weigh estimates this router's share of the group's transactions.
-func (c *contention) weigh(revision uint64, now time.Time) {
-	if now.Sub(c.at) < contentionLook {
+// estimateShare estimates this router's share of the group's transactions.
+func (c *contention) estimateShare(revision uint64, now time.Time) {
+	if now.Sub(c.at) < shareInterval {
 		return
 	}
 	answered, revision := c.answered.Load(), max(revision, c.from)
@@ -91,7 +86,7 @@ func (c *contention) weigh(revision uint64, now time.Time) {
 	c.at, c.of, c.from = now, answered, revision
 }
 
-// adviseOn gives a conflict its advice; other aborts have none.
+// adviseOn sets the retry time of a conflict. Other aborts get none.
 func (c *contention) adviseOn(p *Problem, o *outcome.Outcome, now time.Time) {
 	if o.Code == program.CodeConflict {
 		p.retryAfter = max(c.turn(program.ConflictRow(o.Message), o.Revision, now), time.Millisecond)

@@ -18,9 +18,9 @@ const (
 	conflictOnBob   = `the row ["bob"] of accounts is not there; revision 5 was expected`
 )
 
-// Whoever lost a row is given a turn of its own, one after the other, a
-// transaction's time apart; turns on one row don't make another row wait.
-func TestWhoLostARowIsGivenATurn(t *testing.T) {
+// Conflicts on a row get consecutive turns, one transaction latency apart. Other rows are
+// unaffected.
+func TestConflictsGetConsecutiveTurns(t *testing.T) {
 	c, now := newContention(), time.Now()
 	for range 100 {
 		c.note(4 * time.Millisecond)
@@ -43,7 +43,7 @@ func TestWhoLostARowIsGivenATurn(t *testing.T) {
 	}
 }
 
-// A few transactions that took very long don't send everybody far away.
+// A few slow transactions don't lengthen the turns.
 func TestTurnsFollowTheMedian(t *testing.T) {
 	c := newContention()
 	for i := range 2000 {
@@ -54,12 +54,11 @@ func TestTurnsFollowTheMedian(t *testing.T) {
 		c.note(took)
 	}
 	if d := c.turn("alice", 1, time.Now()); d < 4*time.Millisecond || d > 8*time.Millisecond {
-		t.Errorf("a turn is %v long, where most transactions take 5 ms", d)
+		t.Errorf("a turn is %v long, but most transactions take 5 ms", d)
 	}
 }
 
-// Three routers that serve a third of the clients each leave the turns of the
-// others' free.
+// A router with a third of the traffic leaves turns free for the other two.
 func TestTurnsLeaveRoomForOtherRouters(t *testing.T) {
 	c, now := newContention(), time.Now()
 	revision := uint64(1000)
@@ -68,17 +67,16 @@ func TestTurnsLeaveRoomForOtherRouters(t *testing.T) {
 			c.note(2 * time.Millisecond)
 		}
 		revision += 150
-		now = now.Add(contentionLook)
+		now = now.Add(shareInterval)
 		c.turn("alice", revision, now)
 	}
-	c.turn("alice", revision, now) // the row's queue: what is booked lies ahead
+	c.turn("alice", revision, now) // keeps the booked turns in the future
 	if c.share < 2.9 || c.share > 3.1 {
-		t.Errorf("of 150 revisions 50 were answered here, and the share is taken for 1 in %v", c.share)
+		t.Errorf("50 of 150 revisions were answered here, but the estimated share is 1 in %v", c.share)
 	}
 }
 
-// The row is what conflicts are counted by: its message is the engine's, and a key
-// that looks like the rest of a message changes nothing.
+// The row is parsed from the engine's message, even if the key looks like part of a message.
 func TestConflictsNameTheirRow(t *testing.T) {
 	for message, want := range map[string]string{
 		conflictOnAlice: `the row ["alice"] of accounts`,
@@ -92,8 +90,8 @@ func TestConflictsNameTheirRow(t *testing.T) {
 	}
 }
 
-// A conflict's problem carries advice, and nothing else does: neither another abort,
-// nor the recorded outcome, which is the same on every copy and for ever.
+// Only a conflict's problem carries advice. Other aborts don't, nor does the recorded outcome,
+// which must be identical on all replicas.
 func TestAConflictCarriesAdvice(t *testing.T) {
 	bank := newBank(t)
 	bank.submit = func(r *order.Request) bool {
@@ -112,7 +110,7 @@ func TestAConflictCarriesAdvice(t *testing.T) {
 	if p != nil {
 		t.Fatal(p.Detail)
 	}
-	// Transactions take so long that the turns are not over before all are given.
+	// Make the turns long enough that none expires during the test.
 	f.contention.note(maxTurn)
 	c := clientOf(t, ln)
 	ask := func(method, path, body string) (map[string]any, http.Header) {
@@ -133,15 +131,14 @@ func TestAConflictCarriesAdvice(t *testing.T) {
 		before = millis
 	}
 	if doc, h := ask("POST", transactionsPath, `{"id":"other",`+transferOfOne[1:]); doc["retry_after_ms"] != nil || h.Get("Retry-After") != "" {
-		t.Errorf("an abort that is no conflict: %q, %v", h.Get("Retry-After"), doc)
+		t.Errorf("an abort other than a conflict: %q, %v", h.Get("Retry-After"), doc)
 	}
 	if doc, _ := ask("GET", transactionsPath+"/k1", ""); doc["status"] != "aborted" || doc["retry_after_ms"] != nil {
 		t.Errorf("the recorded outcome: %v", doc)
 	}
 }
 
-// What is answered from the record, as to a client that sends its transaction again,
-// says nothing of how long a transaction takes, nor of this router's share of them.
+// Duplicates affect neither the latency estimate nor the router's share.
 func TestAnswersFromTheRecordAreNotCounted(t *testing.T) {
 	bank := newBank(t)
 	kind := outcome.Duplicate

@@ -1,81 +1,33 @@
-// Package router is the HTTP front of a node (interface.md): it reads requests,
-// brings transactions into their group's order, answers reads from this node's
-// copy, and says in one form, problem documents, why something was refused.
+// Package router is a node's HTTP API. It submits transactions to their group's log, serves reads
+// from a replica, and passes administrative requests to the node (see Cluster and Config).
 //
-// # One idea
+// Every node gives the same answers. A response says that a transaction was executed, that the
+// request had no effect, or that the outcome is unknown and which id to retry with. Refusals are
+// problem documents; one table maps their codes to HTTP statuses (problem.go).
 //
-// Every node answers alike, and every answer says exactly what is known: that a
-// transaction was executed, that nothing happened and never will of this
-// request, or that the outcome is unknown and under which id to ask again. All
-// refusals come from one table of codes (problem.go); no handler knows a status.
+// # Data flow
 //
-// # How data flows
+// Each request is routed (route.go). Its origin, caller, parameters and preconditions are checked
+// before it has any effect. limits.go and Config bound every size, queue and wait.
 //
-// A transaction is read into a pooled buffer, typed once against the schema of
-// this node's copy, and handed to the orderer with a deadline; the connection's
-// own goroutine waits for the verdict and appends the answer. Nothing is started
-// for it: no goroutine, and no timer beyond one that is reused.
+// A transaction (transact.go) runs on its connection's goroutine, with pooled buffers and timers:
 //
-//	body ─► Catalog.ParseTransaction ─► Orderer.Submit ─► … ─► Done ─► answer
-//	             │ refused because of the schema, or the verdict is StaleSchema:
-//	             └─ the copy catches up (one read-index round), then once more
+//	body ─► Catalog.ParseTransaction ─► Orderer.Submit ─► log ─► Done ─► response
 //
-// A refusal that lasts is given only after the id was looked up in the caught-up copy
-// (recorded.go): the transaction may have been executed under an earlier schema, and
-// its client, who never heard of it, sends it again.
+// If the schema refuses it or was stale, the replica catches up and the router tries again. Before
+// a permanent refusal, the router looks for an earlier outcome of the id (recorded.go). Temporary
+// refusals and conflicts say when to retry (retry_after.go, contention.go). A stream of
+// transactions adds one goroutine and a bounded queue (stream.go).
 //
-// A stream of transactions (application/x-ndjson) has a second goroutine that
-// reads lines and hands them over; the connection's own goroutine writes the
-// answers in the order of the lines. Between them is a bounded queue, so that a
-// stream of any length takes bounded memory and a client that does not read is
-// not read from.
+// A read (read.go) waits until the replica is fresh enough, then uses a single snapshot.
+// Linearizable reads share read-index rounds (rounds.go). Only a few heavy queries run at once
+// (heavy.go). If a replica is slow or busy, another one is asked (readers.go).
 //
-// A read first brings the copy to where its consistency wants it. Linearizable
-// reads share read-index rounds (rounds.go): one round serves all who came
-// before it began. Then a snapshot answers, and nothing else: no read sees two
-// revisions. A query is asked again and again while it runs whether it should go on
-// (query.go): it ends at its deadline, and once it has used what a transaction may,
-// it waits for a place among the few heavy ones, so that copies go on applying.
-//
-// A group without a copy on this node is served by one that has it: the request
-// travels as it came, once (forward.go). What was forwarded is never forwarded
-// again.
-//
-// Reads may go to another copy even so (readers.go). A node without a copy spreads
-// them (package spread); one with a copy serves them itself, unless that copy may not
-// serve, is late, or is busy with many queries, or the client's session keeps to
-// another. Whoever is late is hedged: a second copy is asked, and the first answer
-// wins. So a copy that hangs costs a read some milliseconds, and a few reads at that.
-//
-// A client whose `expect` failed is told when to come again (contention.go): advice
-// beside the recorded outcome, from what this router sees, and part of no state.
-//
-// A refusal that passes says when to come again (advice.go): when the present queue is
-// done, when a primary can have been elected, when the group's window opens (timed.go).
-//
-// A recording of a group's log (export.go) is streamed as it is made, from this
-// node's copy or relayed from another's; a client that takes it too slowly is let
-// go, for it holds a state on the node's disk.
-//
-// Tasks (tasks.go) are the node's to tell of and to keep; here is only their form:
-// which group a name belongs to, versions as ETags, and a wait for the next
-// assignment that ends before the request's deadline, with what is.
-//
-// # What is refused first
-//
-// Before anything is done, a request is held against what its route takes: parameters
-// (params.go) and preconditions (conditions.go) that would have no effect are refused, and so
-// is what a web page of another origin asks for (origins.go).
-//
-// # Limits
-//
-// limits.go and Config bound everything that a client can make grow: heads,
-// bodies, lines, lines under way, pages, connections, and the time that each
-// part may take. A request has a deadline, 30 s where it names none, and is
-// answered by then. A panic in a handler becomes a problem document.
+// A request for a group without a local replica is forwarded, at most once (forward.go).
+// Recordings and change feeds are streamed (export.go).
 //
 // # What it never does
 //
-// It never executes or orders anything itself, knows no Raft and no Pebble, and
-// keeps no state but what a request needs: it may be killed at any time.
+// The router never orders or executes transactions itself, and knows neither Raft nor Pebble. It
+// has no durable state, so it may be killed at any time.
 package router

@@ -7,9 +7,9 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// expected judges a request by its head alone, whose client asked for that before it sends the
-// body (Expect: 100-continue): what is refused here is never sent.
-func (s *Server) expected(ctx *fasthttp.RequestCtx) (status int) {
+// handleExpect handles Expect: 100-continue. It checks the headers, so that a refused client never
+// sends the body.
+func (s *Server) handleExpect(ctx *fasthttp.RequestCtx) (status int) {
 	rq := &request{ctx: ctx, start: time.Now(), target: locate(ctx.URI().PathOriginal())}
 	defer func() {
 		if status != fasthttp.StatusContinue { // also after a panic
@@ -20,10 +20,10 @@ func (s *Server) expected(ctx *fasthttp.RequestCtx) (status int) {
 	}()
 	p := s.prepare(rq)
 	if p == nil {
-		p = s.judge(rq)
+		p = s.checkRequest(rq)
 	}
 	if p == nil && rq.route == routeRestore {
-		p = s.judgeRestore(rq)
+		p = s.checkRestore(rq)
 	}
 	if p != nil {
 		s.refuse(rq, p)
@@ -33,8 +33,8 @@ func (s *Server) expected(ctx *fasthttp.RequestCtx) (status int) {
 	return fasthttp.StatusContinue
 }
 
-// judgeRestore refuses what would be refused once the recording is there.
-func (s *Server) judgeRestore(rq *request) *Problem {
+// checkRestore refuses a restore that would fail after the upload.
+func (s *Server) checkRestore(rq *request) *Problem {
 	spec, _, p := s.restoreSpec(rq)
 	if p != nil {
 		return p

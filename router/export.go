@@ -12,16 +12,14 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// export serves a recording of a group: a state, the entries from there on, and
-// what comes while it follows. What can be refused is refused before the first
-// byte; after it, the recording itself says that it was given up.
+// export serves a recording of a group: a state and the entries after it. Refusals come before the
+// first byte. Later failures are marked in the recording itself.
 func (s *Server) export(rq *request) *Problem {
 	o, p := exportOptions(rq)
 	if p != nil {
 		return p
 	}
-	// A forwarded request is answered as a whole, and a recording is not: nodes that
-	// have no copy have one relayed to them by other means (Cluster.Export).
+	// Forwarded responses can't be streamed. Nodes without a replica use Cluster.Export instead.
 	if rq.forwarded {
 		return &Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
@@ -38,28 +36,27 @@ func (s *Server) export(rq *request) *Problem {
 	return nil
 }
 
-// write answers with what is written while the connection lasts, and the right to it. An answer
-// that follows the group may be silent for long, so its connection is watched.
+// write streams rec until the connection closes or the caller loses its rights. A response that
+// follows the group may be idle for long, so its connection is watched.
 func (s *Server) write(rq *request, rec Recording, follows bool, out *pacedWriter) {
 	rq.stream = true
 	if follows {
 		rq.ctx.SetConnectionClose()
 	}
-	rq.ctx.SetBodyStream(&exportStream{srv: s, rq: rq, rec: rec, out: out, follows: follows, standing: s.standingOf(rq)}, -1)
+	rq.ctx.SetBodyStream(&exportStream{srv: s, rq: rq, rec: rec, out: out, follows: follows, standing: s.grantOf(rq)}, -1)
 }
 
-// exportOptions reads what to record.
 func exportOptions(rq *request) (o ExportOptions, p *Problem) {
 	args := rq.ctx.QueryArgs()
 	o.From = string(args.Peek("from"))
 	if text := string(args.Peek("follow")); text != "" {
 		d, err := time.ParseDuration(text)
 		seconds, number := strconv.ParseFloat(text, 64)
-		if number == nil && seconds >= 0 && seconds <= MaxExportFollow.Seconds() { // NaN is neither
+		if number == nil && seconds >= 0 && seconds <= MaxExportFollow.Seconds() { // false for NaN
 			d, err = time.Duration(seconds*float64(time.Second)), nil
 		}
 		if err != nil || d < 0 || d > MaxExportFollow {
-			return o, &Problem{Code: "malformed", Detail: "follow: write for how long, such as 30s, at most " + MaxExportFollow.String()}
+			return o, &Problem{Code: "malformed", Detail: "follow: write a duration, such as 30s, at most " + MaxExportFollow.String()}
 		}
 		o.Follow = d
 	}
@@ -74,10 +71,10 @@ type exportStream struct {
 	out *pacedWriter
 
 	follows  bool
-	standing *standing
+	standing *grant
 }
 
-// Read is not used: the server writes the answer by WriteTo.
+// Read is unused, because the server calls WriteTo.
 func (e *exportStream) Read([]byte) (int, error) {
 	return 0, fmt.Errorf("read a recording: %w", io.ErrNoProgress)
 }
@@ -85,7 +82,7 @@ func (e *exportStream) Read([]byte) (int, error) {
 // SupportsBodyWriteTo tells the server to use WriteTo.
 func (e *exportStream) SupportsBodyWriteTo() bool { return true }
 
-// Close lets go of what a recording that was never written holds.
+// Close releases the recording, even if it was never written.
 func (e *exportStream) Close() error {
 	e.rec.Close()
 	e.srv.leave(e.rq)
@@ -95,7 +92,7 @@ func (e *exportStream) Close() error {
 // WriteTo writes the recording. Each write to w is sent at once.
 func (e *exportStream) WriteTo(w io.Writer) (int64, error) {
 	defer e.rec.Close()
-	defer e.srv.guard("writing a recording")
+	defer e.srv.recoverPanic("writing a recording")
 	ctx, cancel := e.standing.while(e.srv.ctx)
 	defer cancel()
 	if e.follows {
@@ -104,27 +101,26 @@ func (e *exportStream) WriteTo(w io.Writer) (int64, error) {
 	e.out.w = w
 	err := e.rec.Write(ctx, e.out)
 	status := fasthttp.StatusOK
-	if err != nil && !errors.Is(context.Cause(ctx), context.Canceled) { // a reader that leaves is no fault
+	if err != nil && !errors.Is(context.Cause(ctx), context.Canceled) { // a client may disconnect at any time
 		status = fasthttp.StatusInternalServerError
 		if p := (*Problem)(nil); errors.As(err, &p) {
 			status = p.rule().status
 			e.srv.metrics.refusals.WithLabelValues(p.label()).Inc()
 		}
-		e.srv.log.Info("what was being sent was not finished", "route", routeTable[e.rq.route].name, "group", e.rq.group, "request", string(e.rq.ctx.Response.Header.Peek(headerRequestID)), "error", err)
+		e.srv.log.Info("a recording or change feed ended early", "route", routeTable[e.rq.route].name, "group", e.rq.group, "request", string(e.rq.ctx.Response.Header.Peek(headerRequestID)), "error", err)
 	}
 	e.srv.metrics.observe(e.rq.route, status, time.Since(e.rq.start))
 	e.rq.traced.end(status)
 	return e.out.n, err
 }
 
-// pacedWriter lets a client go that takes less than a rate on the average: for
-// as long as a state is being sent, what is overwritten stays on the node's disk.
-// Time in which there was nothing to send does not count.
+// pacedWriter disconnects a client whose average rate is too low, because overwritten data stays on
+// disk while a state is being sent. Idle time doesn't count.
 type pacedWriter struct {
 	w        io.Writer
 	conn     net.Conn
-	rate     float64       // bytes a second; 0: patience is for each write
-	patience time.Duration // how much longer it may take
+	rate     float64       // bytes per second; if 0, patience applies to each write
+	patience time.Duration // extra time allowed
 	spent    time.Duration // in writes
 	n        int64
 }

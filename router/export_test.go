@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// export.go: what can be refused is refused before the first byte, and what the
-// recording holds is let go of however it ends.
+// Refusals come before the first byte, and a recording is always closed.
 func TestRecordings(t *testing.T) {
 	cluster := &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}
 	_, address := startLoopback(t, cluster)
@@ -24,9 +23,9 @@ func TestRecordings(t *testing.T) {
 		"?follow=30&timeout=1":  {200, "recording of bank for 30s"},
 		"?from=start":           {410, `"code":"compacted"`},
 		"?from=yesterday":       {400, "from: write start"},
-		"?follow=-1s":           {400, "follow: write for how long"},
+		"?follow=-1s":           {400, "follow: write a duration"},
 		"?follow=1000h":         {400, "at most 24h0m0s"},
-		"?follow=" + "NaN":      {400, "follow: write for how long"},
+		"?follow=" + "NaN":      {400, "follow: write a duration"},
 	} {
 		resp, err := client.Get("http://" + address + "/v1/groups/bank/export" + query)
 		if err != nil {
@@ -47,26 +46,25 @@ func TestRecordings(t *testing.T) {
 		t.Errorf("HEAD: %v, %v", resp, err)
 	}
 	if cluster.closed.Load() == before {
-		t.Error("what HEAD began is held")
+		t.Error("HEAD left its recording open")
 	}
 	if n := cluster.closed.Load(); n < 3 {
-		t.Errorf("%d recordings were let go of", n)
+		t.Errorf("%d recordings were closed", n)
 	}
 }
 
-// limits.go: a client that takes less than exportRate on the average is let go; what
-// there was nothing to send in does not count.
-func TestASlowReaderOfARecordingIsLetGo(t *testing.T) {
+// A client that averages less than exportRate is disconnected. Idle time doesn't count.
+func TestSlowExportClientIsDisconnected(t *testing.T) {
 	ours, theirs := net.Pipe()
 	defer theirs.Close()
 	defer ours.Close()
 	out := &pacedWriter{w: ours, conn: ours, rate: exportRate, patience: exportPatience, spent: exportPatience + 20*time.Millisecond}
 	if _, err := out.Write(make([]byte, 10)); err == nil || !isTimeout(err) {
-		t.Errorf("a client that takes nothing: %v", err)
+		t.Errorf("a client that doesn't read: %v", err)
 	}
 	go func() { _, _ = io.Copy(io.Discard, theirs) }()
 	out = &pacedWriter{w: ours, conn: ours, rate: exportRate, patience: exportPatience}
 	if n, err := out.Write(make([]byte, 1<<20)); err != nil || n != 1<<20 {
-		t.Errorf("a client that takes it: %v", err)
+		t.Errorf("a client that reads: %v", err)
 	}
 }

@@ -26,8 +26,8 @@ import (
 	"lockstep/router/windows"
 )
 
-// fakeGroup stands in for a copy, its log and its orderer: it executes at once
-// and remembers. Transfers of more than 100 abort.
+// fakeGroup fakes a replica, its log and its orderer. It executes immediately and records outcomes.
+// Transfers of more than 100 abort.
 type fakeGroup struct {
 	mu       sync.Mutex
 	revision uint64
@@ -36,16 +36,16 @@ type fakeGroup struct {
 	outcomes map[entry.ID]outcome.Outcome
 	rows     map[string]int64
 	pending  map[entry.ID]bool
-	changed  chan struct{} // closed and replaced whenever the copy gets on
+	changed  chan struct{} // closed and replaced whenever the replica advances
 	watchers []func()
 	windows  *windows.Windows
 	backlog  time.Duration
 
-	// What tests put in the way.
-	submit    func(*order.Request) bool // true: taken care of
+	// Hooks for tests.
+	submit    func(*order.Request) bool // returns true if it handled the request
 	readIndex func(context.Context) (uint64, error)
 	putSchema func(SchemaPut) (SchemaResult, error)
-	// schemaWait is told that a schema change waits for its end, which never comes.
+	// schemaWait signals that a schema change is waiting. The change never finishes.
 	schemaWait chan struct{}
 	closed     bool
 
@@ -135,7 +135,7 @@ func (g *fakeGroup) Submit(r *order.Request) {
 	r.Done(order.Answer{Verdict: g.execute(&r.Item, r.SchemaVersion)})
 }
 
-// execute is what the log does with an item.
+// execute applies an item as the log would.
 func (g *fakeGroup) execute(item *entry.Item, version uint64) outcome.Verdict {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -166,7 +166,7 @@ func (g *fakeGroup) execute(item *entry.Item, version uint64) outcome.Verdict {
 	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}
 }
 
-// Given takes every id for one that was given.
+// Given accepts every id.
 func (g *fakeGroup) Given(entry.ID) (bool, error) { return true, nil }
 
 func (g *fakeGroup) Pending(id entry.ID) bool {
@@ -307,8 +307,7 @@ func (v *fakeView) Page(table string, o PageOptions) ([]value.Value, string, *pr
 	return rows, "", nil, nil
 }
 
-// Query gives its params back. With the param abort it aborts, with spin it goes on
-// until it is stopped.
+// Query echoes its params. With the param abort it aborts; with spin it runs until it is stopped.
 func (v *fakeView) Query(raw []byte, o QueryOptions) (QueryAnswer, *program.Refusal, error) {
 	_, params, refusal := program.ParseQuery(raw, v.compiled)
 	if refusal != nil {
@@ -344,8 +343,8 @@ type fakeCluster struct {
 	groups  map[string]*fakeGroup
 	unready []Unready
 	create  func(GroupSpec) (bool, error)
-	catchUp func() error // nil: there is nothing to catch up with
-	closed  atomic.Int64 // recordings that were let go of
+	catchUp func() error // optional
+	closed  atomic.Int64 // closed recordings
 }
 
 func (c *fakeCluster) CatchUp(context.Context) error {
@@ -407,7 +406,7 @@ func (c *fakeCluster) Export(_ context.Context, group string, o ExportOptions) (
 	return &fakeRecording{cluster: c, text: fmt.Sprintf("recording of %s for %v", group, o.Follow)}, nil
 }
 
-// fakeRecording writes a text; closed counts those that were let go of.
+// fakeRecording writes a fixed text and counts calls of Close.
 type fakeRecording struct {
 	cluster *fakeCluster
 	text    string

@@ -6,25 +6,25 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Formats tells and raises the format of what the cluster writes.
+// Formats manages the cluster's storage format.
 type Formats interface {
 	Format() FormatStatus
-	// SetFormat raises it, for good, and waits for a while until every group follows. A
-	// *Problem says why not.
+	// SetFormat raises the format permanently, and waits a while for all groups to follow. Refusals
+	// are a *Problem.
 	SetFormat(ctx context.Context, version uint32) error
 }
 
-// FormatStatus is the format of what the cluster writes to its logs and disks. Programs
-// that know it can read everything; an earlier program can't take part any more.
+// FormatStatus describes the format of the cluster's logs and data. Versions that don't support it
+// can't be part of the cluster.
 type FormatStatus struct {
 	Version uint32 `json:"version"`
-	// Newest is the latest format that every node's program knows, as far as is known.
+	// Newest is the latest format that all nodes are known to support.
 	Newest uint32 `json:"newest"`
-	// Pending are groups that still write an earlier one.
+	// Pending lists the groups that still write an older format.
 	Pending []string `json:"pending,omitempty"`
 }
 
-// format tells the cluster's format, or raises it.
+// format reports or raises the cluster's format.
 func (s *Server) format(rq *request) *Problem {
 	if methodOf(&rq.ctx.Request.Header) == put {
 		var o struct {
@@ -34,7 +34,7 @@ func (s *Server) format(rq *request) *Problem {
 			return p
 		}
 		if o.Version == nil {
-			return invalidAt("/version", "name the format that the cluster is to write")
+			return invalidAt("/version", "specify the format that the cluster should write")
 		}
 		ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 		defer cancel()

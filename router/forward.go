@@ -14,40 +14,37 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// ErrNotForwarded says that a request reached no other node, so that nothing
-// can have come of it.
+// ErrNotForwarded means that a request reached no other node, so it had no effect.
 var ErrNotForwarded = errors.New("the request reached no node with a copy of the group")
 
-// ErrNoCopy says that a forwarded request came to a node that has no open copy
-// of the group, or none yet: nothing was done, and another may answer.
+// ErrNoCopy means that a forwarded request reached a node without an open replica. It had no effect
+// and may be sent to another node.
 var ErrNoCopy = errors.New("no copy of the group is open on this node")
 
-// withoutCopy marks a forwarded request that found no copy.
-type withoutCopy struct{}
+// noReplicaKey marks a forwarded request that found no replica.
+type noReplicaKey struct{}
 
-// hasNoCopy refuses a forwarded request where there is no copy.
-func (rq *request) hasNoCopy() *Problem {
-	rq.ctx.SetUserValue(withoutCopy{}, true)
+// noReplica refuses a forwarded request because there is no local replica.
+func (rq *request) noReplica() *Problem {
+	rq.ctx.SetUserValue(noReplicaKey{}, true)
 	return &Problem{Code: "no_primary", Detail: "this node has no copy of the group", Group: rq.group}
 }
 
-// serveElsewhere answers for a group without a copy here.
+// serveElsewhere serves a group that has no local replica.
 func (s *Server) serveElsewhere(rq *request) *Problem {
 	unreachable := &Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: rq.group}
 	if rq.route == routeQuery || rq.route == routeRows {
-		return s.readWithoutCopy(rq, unreachable)
+		return s.readWithoutReplica(rq, unreachable)
 	}
 	return s.forward(rq, unreachable)
 }
 
-// headerSpareIDs carries, between nodes, the stem of the ids for lines of a
-// stream that came without one: so the node that the client asked can name
-// them should the answer be lost.
+// headerSpareIDs carries the id prefix for forwarded stream lines without an id. The forwarding
+// node can then report the ids if the response is lost.
 const headerSpareIDs = "Lockstep-Spare-Ids"
 
-// forward has another node answer, one that has a copy of the group. Where that
-// can't be, otherwise is the answer. A request that was forwarded once goes no
-// further.
+// forward sends the request to a node with a replica, or returns otherwise if it can't. A request
+// is forwarded at most once.
 func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
 	if rq.forwarded || s.cfg.Forwarder == nil || !time.Now().Before(rq.deadline) {
 		return otherwise
@@ -56,8 +53,8 @@ func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
 	writes := rq.route == routeTransactions || rq.route == routeTrust || rq.route == routeSkip || rq.route == routeSchema && methodOf(h) == put
 	key := ""
 	if rq.route == routeTransactions {
-		// Its id must be known here, should the answer be lost.
-		raw := h.Peek("Idempotency-Key") // an empty one is refused where the copy is
+		// This node must know the id in case the response is lost.
+		raw := h.Peek("Idempotency-Key") // the other node refuses an empty key
 		if key = string(raw); raw == nil && documentID(rq.body.b) == "" {
 			key = s.idPrefix + "-" + randomHex(8)
 		}
@@ -66,7 +63,7 @@ func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
 	if rq.body != nil {
 		body = rq.body.b
 	}
-	// The other node's own answer, at its deadline, must be here by ours.
+	// The other node's timeout response must arrive before our deadline.
 	due := rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace))
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
@@ -86,15 +83,14 @@ func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
 	case !writes || errors.Is(err, ErrNotForwarded):
 		return otherwise
 	}
-	p := &Problem{Code: "outcome_unknown", Detail: "another node was asked and did not answer", Group: rq.group, ID: key}
+	p := &Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: rq.group, ID: key}
 	if p.ID == "" && rq.route == routeTransactions {
 		p.ID = documentID(body)
 	}
 	return p
 }
 
-// encodeRequest is a request as bytes, with the time that is left and one
-// further header.
+// encodeRequest serializes a request with its remaining time and one extra header.
 func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, name, text string) ([]byte, error) {
 	req := fasthttp.AcquireRequest()
 	defer fasthttp.ReleaseRequest(req)
@@ -107,7 +103,7 @@ func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, nam
 	}
 	h := &req.Header
 	h.SetRequestURIBytes(uri)
-	h.Del(fasthttp.HeaderAuthorization) // who asks is known, and a secret goes no further
+	h.Del(fasthttp.HeaderAuthorization) // the caller is authenticated; don't spread the secret
 	h.Del(fasthttp.HeaderCookie)
 	if h.Del(headerCaller); rq.caller != nil {
 		h.Set(headerCaller, rq.caller.Name+" "+rq.caller.ID)
@@ -127,8 +123,7 @@ func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, nam
 	return encoded(req)
 }
 
-// documentID is the id in a transaction's document; empty where there is none,
-// or no document.
+// documentID returns the id in a transaction document, or "" if it has none or is malformed.
 func documentID(raw []byte) string {
 	var doc struct {
 		ID string `json:"id"`
@@ -163,7 +158,6 @@ func messageReader(raw []byte) *bufio.Reader {
 	return bufio.NewReaderSize(bytes.NewReader(raw), bytes.Index(raw, []byte(end))+len(end))
 }
 
-// decodeAnswer reads another node's answer.
 func decodeAnswer(raw []byte, into *fasthttp.Response) error {
 	if err := into.ReadLimitBody(messageReader(raw), maxForwardBytes); err != nil {
 		return fmt.Errorf("read another node's answer: %w", err)
@@ -171,26 +165,26 @@ func decodeAnswer(raw []byte, into *fasthttp.Response) error {
 	return nil
 }
 
-// errDoubted says that the node that answered did nothing, which another one may have done.
-var errDoubted = errors.New("another node was asked before, and did not answer")
+// errEarlierAttempt means that one node refused a request that an earlier node may have executed.
+var errEarlierAttempt = errors.New("an earlier attempt went to a node that did not answer")
 
-// doubted tells whether a node refused a transaction or schema: it speaks of itself alone. An abort
-// is the outcome under the transaction's id, whoever was asked for it before.
-func doubted(answer []byte) bool {
+// isRefusal reports whether a response is a refusal, which says nothing about attempts on other
+// nodes. An abort is different: it is the transaction's final outcome.
+func isRefusal(answer []byte) bool {
 	return bytes.HasPrefix(answer, []byte(`{"type":"/problems/`)) &&
 		!bytes.HasPrefix(answer, []byte(`{"type":"/problems/aborted"`)) && bytes.Contains(answer, []byte(`,"outcome":"not_applied",`))
 }
 
-// relayAnswer answers with what another node did. Where a write was sent to others before, who may
-// have done it, a refusal is no answer.
+// relayAnswer relays another node's response. It doesn't relay a refusal if an earlier node may
+// have executed the write.
 func (s *Server) relayAnswer(rq *request, raw []byte, again bool) error {
 	answer := fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseResponse(answer)
 	if err := decodeAnswer(raw, answer); err != nil {
 		return err
 	}
-	if again && doubted(answer.Body()) {
-		return errDoubted
+	if again && isRefusal(answer.Body()) {
+		return errEarlierAttempt
 	}
 	if p := rq.unguarded(answer); p != nil {
 		return p
@@ -211,9 +205,8 @@ func (s *Server) relayResponse(rq *request, answer *fasthttp.Response) {
 	rq.ctx.SetBody(answer.Body())
 }
 
-// ServeForwarded answers a request that another node sent here by its
-// Forwarder. It is answered by this node's copy or not at all: without one the
-// error is ErrNoCopy.
+// ServeForwarded serves a request from another node's Forwarder. It only uses the local replica,
+// and returns ErrNoCopy if there is none.
 func (s *Server) ServeForwarded(raw []byte) ([]byte, error) {
 	req := fasthttp.AcquireRequest()
 	defer fasthttp.ReleaseRequest(req)
@@ -221,20 +214,19 @@ func (s *Server) ServeForwarded(raw []byte) ([]byte, error) {
 		return nil, fmt.Errorf("read a forwarded request: %w", err)
 	}
 	var ctx fasthttp.RequestCtx
-	ctx.Init(req, nil, quiet{s.log})
+	ctx.Init(req, nil, redactingLogger{s.log})
 	s.handle(&ctx, true)
-	if ctx.UserValue(withoutCopy{}) != nil {
+	if ctx.UserValue(noReplicaKey{}) != nil {
 		return nil, ErrNoCopy
 	}
 	return encoded(&ctx.Response)
 }
 
-// relay sends the lines of a stream to a node with a copy, some at a time, and
-// writes its answers.
+// relay forwards a stream's lines in batches and writes the responses.
 func (st *stream) relay(w *counter) error {
 	for number := 1; ; {
 		lines, err := st.gather()
-		if p := st.barred(number); p != nil {
+		if p := st.checkGrant(number); p != nil {
 			p.Group = st.rq.group
 			st.out = append(p.appendJSON(st.out), '\n')
 			return st.flush(w)
@@ -270,7 +262,7 @@ func (st *stream) relay(w *counter) error {
 	}
 }
 
-// gather takes as many lines as are there, waiting for the first.
+// gather waits for a line and returns it with those that are already available.
 func (st *stream) gather() (lines [][]byte, err error) {
 	// The answers come back in one message, so their size limits the number of lines.
 	most := minStreamLines
@@ -282,7 +274,7 @@ func (st *stream) gather() (lines [][]byte, err error) {
 		if len(lines) > 0 && !st.lines.more() {
 			return lines, nil
 		}
-		line, err := st.lines.next(st.rq.most(maxDocumentBytes))
+		line, err := st.lines.next(st.rq.sizeLimit(maxDocumentBytes))
 		if err != nil {
 			return lines, err
 		}
@@ -292,15 +284,14 @@ func (st *stream) gather() (lines [][]byte, err error) {
 	return lines, nil
 }
 
-// endsRefused tells whether the last line of a stream's answer is a problem.
+// endsRefused reports whether the last line of a response is a problem.
 func endsRefused(answer []byte) bool {
 	answer = bytes.TrimSuffix(answer, []byte{'\n'})
 	last := answer[bytes.LastIndexByte(answer, '\n')+1:]
 	return bytes.HasPrefix(last, []byte(`{"type":`))
 }
 
-// relayLines has another node answer lines. It reports false where the stream
-// ends: an ordered one, after a refusal.
+// relayLines forwards one batch. It returns false if a refusal ends an ordered stream.
 func (st *stream) relayLines(lines [][]byte) bool {
 	s := st.srv
 	stem := s.idPrefix + "-" + randomHex(8)
@@ -319,7 +310,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 	answered := 0
 	if err == nil && got.StatusCode() == fasthttp.StatusOK {
 		for line := range bytes.Lines(got.Body()) {
-			if again && answered < len(lines) && doubted(line) {
+			if again && answered < len(lines) && isRefusal(line) {
 				st.lost(lines[answered], stem, answered+1)
 				line = []byte{'\n'}
 			}
@@ -333,7 +324,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 	}
 	for i := answered; i < len(lines); i++ {
 		switch {
-		case err == nil && got.StatusCode() != fasthttp.StatusOK && !(again && doubted(got.Body())):
+		case err == nil && got.StatusCode() != fasthttp.StatusOK && !(again && isRefusal(got.Body())):
 			st.out = append(st.out, bytes.TrimSpace(got.Body())...)
 		case errors.Is(err, ErrNotForwarded):
 			p := &Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.group}
@@ -349,9 +340,9 @@ func (st *stream) relayLines(lines [][]byte) bool {
 	return true
 }
 
-// lost answers a line whose own answer was lost, under the id that settles it.
+// lost reports an unknown outcome for a line, with the id to retry it under.
 func (st *stream) lost(line []byte, stem string, number int) {
-	p := &Problem{Code: "outcome_unknown", Detail: "another node was asked and did not answer", Group: st.rq.group, ID: documentID(line)}
+	p := &Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: st.rq.group, ID: documentID(line)}
 	if p.ID == "" {
 		p.ID = stem + "-" + strconv.Itoa(number)
 	}

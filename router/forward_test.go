@@ -15,13 +15,13 @@ import (
 	"lockstep/router/order"
 )
 
-// wire takes requests from one front to another, as nodes do.
+// wire forwards requests from one server to another.
 type wire struct {
 	to    *Server
 	calls atomic.Int64
 	err   error
 	after bool // the error comes after the other node has done its work
-	again bool // another node got it before, and did not answer
+	again bool // an earlier node got the request and didn't answer
 	seen  []byte
 }
 
@@ -45,7 +45,7 @@ func (w *wire) Forward(_ context.Context, _ string, encode func() ([]byte, error
 	return answer, w.again, err
 }
 
-// twoNodes are a node without a copy of the bank and one with it.
+// twoNodes starts one node without a replica of the bank and one with a replica.
 func twoNodes(t *testing.T) (*http.Client, *wire, *fakeGroup) {
 	t.Helper()
 	bank := newBank(t)
@@ -55,9 +55,8 @@ func twoNodes(t *testing.T) (*http.Client, *wire, *fakeGroup) {
 	return clientOf(t, ln), w, bank
 }
 
-// Any node takes any request: it answers, or forwards to a node that can
-// (interface.md, HTTP).
-func TestNodeWithoutCopyForwards(t *testing.T) {
+// Any node accepts any request, and forwards it if necessary.
+func TestNodeWithoutReplicaForwards(t *testing.T) {
 	c, w, _ := twoNodes(t)
 	status, h, body := send(t, c, "POST", transactionsPath+"?timeout=5", transferOfOne, "Idempotency-Key", `"k 1"`, "X-Request-Id", "r7", "traceparent", "00-aa-bb-01")
 	if status != 200 || !strings.Contains(body, `{"id":"k 1","group":"bank","revision":4`) {
@@ -82,8 +81,7 @@ func TestNodeWithoutCopyForwards(t *testing.T) {
 	}
 }
 
-// A request that was forwarded once is answered or refused, never sent on: two
-// nodes that take each other for the one with the copy don't play ball.
+// A request must not loop between two nodes that each think the other has the replica.
 func TestForwardedIsNeverForwardedAgain(t *testing.T) {
 	w := &wire{}
 	there, _ := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Forwarder = w })
@@ -100,8 +98,8 @@ func TestForwardedIsNeverForwardedAgain(t *testing.T) {
 	}
 }
 
-// Where the other node's answer is lost, the outcome is unknown, and the client
-// is told the id under which the same document settles it.
+// If a forwarded request's response is lost, the client gets an unknown outcome and the id to retry
+// with.
 func TestLostAnswerOfAnotherNode(t *testing.T) {
 	for _, kind := range []string{"application/json", "application/x-ndjson"} {
 		t.Run(kind, func(t *testing.T) {
@@ -127,7 +125,7 @@ func TestLostAnswerOfAnotherNode(t *testing.T) {
 	}
 }
 
-// So it is with what operators decide.
+// A lost response to an administrative request also means an unknown outcome.
 func TestLostAnswerToAnOperator(t *testing.T) {
 	c, w, _ := twoNodes(t)
 	w.err, w.after = errors.New("connection reset"), true
@@ -138,8 +136,8 @@ func TestLostAnswerToAnOperator(t *testing.T) {
 	}
 }
 
-// "When in doubt answer outcome_unknown": where one node got a transaction and did not
-// answer, another one's refusal speaks of itself alone. An outcome is one whoever tells it.
+// If one node got a transaction and didn't answer, another node's refusal leaves the outcome
+// unknown. A recorded outcome is valid from any node.
 func TestRefusalAfterALostAnswer(t *testing.T) {
 	for _, kind := range []string{"application/json", "application/x-ndjson"} {
 		c, w, bank := twoNodes(t)
@@ -158,13 +156,12 @@ func TestRefusalAfterALostAnswer(t *testing.T) {
 		}
 		w.again = false
 		if _, _, body := send(t, c, "POST", transactionsPath, transferOfOne, "Content-Type", kind); !strings.Contains(body, `"code":"disk_full"`) {
-			t.Errorf("%s: refused by the only one asked: %s", kind, body)
+			t.Errorf("%s: refused on the first attempt: %s", kind, body)
 		}
 	}
 }
 
-// A stream to a node without a copy goes on in pieces, and its answers come in
-// the order of the lines.
+// A stream is forwarded in batches, and the responses keep their order.
 func TestStreamIsForwardedInPieces(t *testing.T) {
 	c, w, _ := twoNodes(t)
 	var body strings.Builder
@@ -189,9 +186,8 @@ func TestStreamIsForwardedInPieces(t *testing.T) {
 	}
 }
 
-// A read that can't be served in time tries another copy (architecture.md,
-// Reads), then answers 503 behind.
-func TestReadTriesAnotherCopy(t *testing.T) {
+// A read that can't be served in time tries another replica, then fails with 503 behind.
+func TestReadTriesAnotherReplica(t *testing.T) {
 	fresh := newBank(t)
 	fresh.revision = 50
 	there, _ := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": fresh}})

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// An id of any printable characters stands in a path and comes back as it was.
+// Any printable id survives a round trip through a path.
 func TestIDsInPaths(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		id := rapid.StringOfN(rapid.RuneFrom(printable()), 1, 255, -1).Draw(t, "id")
@@ -38,7 +38,7 @@ func TestIDsInPaths(t *testing.T) {
 	})
 }
 
-// A problem is a JSON document on one line, whatever its texts hold.
+// A problem is always one line of JSON.
 func FuzzProblem(f *testing.F) {
 	f.Add("overdraft", "line\nbreak \"quoted\" \xff", "steps[1]", true)
 	f.Fuzz(func(t *testing.T, code, detail, place string, aborted bool) {
@@ -54,7 +54,7 @@ func FuzzProblem(f *testing.F) {
 	})
 }
 
-// Paths and headers from outside never panic.
+// No path or header causes a panic.
 func FuzzRequestHead(f *testing.F) {
 	f.Add("/v1/groups/bank/tables/a%20b/rows", `"k\"1"`, "2.5")
 	f.Add("/v1/groups/%", `"`, "1e400")
@@ -72,8 +72,7 @@ func FuzzRequestHead(f *testing.F) {
 	})
 }
 
-// Lines come out as they went in, however the reads are cut, and none over the
-// limit is held.
+// Lines survive any split into reads, and none over the limit is buffered.
 func FuzzLines(f *testing.F) {
 	f.Add([]byte("a\n\r\n bb \nccc"), uint8(1))
 	f.Add([]byte(strings.Repeat("x", 300)+"\ny"), uint8(7))
@@ -87,7 +86,7 @@ func FuzzLines(f *testing.F) {
 				want = append(want, string(trimmed))
 			}
 		}
-		from := &patientReader{body: &cutReader{body, int(cut%16) + 1}, stop: make(chan struct{})}
+		from := &idleTimeoutReader{body: &cutReader{body, int(cut%16) + 1}, stop: make(chan struct{})}
 		l := lineReader{from: bufio.NewReaderSize(from, 16)}
 		for i := 0; ; i++ {
 			line, err := l.next(limit)
@@ -101,7 +100,8 @@ func FuzzLines(f *testing.F) {
 				}
 				return
 			}
-			// Where a line is a byte or two over, its end decides: either is right.
+			// Within two bytes of the limit, the result depends on the terminator. Both are
+			// correct.
 			if err != nil || i >= len(want) || got != want[i] && (got == "long") == (want[i] == "long") {
 				t.Fatalf("line %d is %q, want %q (%v)", i, got, want, err)
 			}
@@ -109,7 +109,7 @@ func FuzzLines(f *testing.F) {
 	})
 }
 
-// cutReader gives a few bytes at a time.
+// cutReader returns a few bytes per read.
 type cutReader struct {
 	rest []byte
 	n    int
@@ -135,7 +135,7 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// printable are the characters of an id.
+// printable returns the characters allowed in an id.
 func printable() []rune {
 	var all []rune
 	for r := ' '; r <= '~'; r++ {

@@ -15,14 +15,13 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// maxGroupName is the longest name of a group: it is a part of paths and of
-// metrics.
+// maxGroupName limits group names, which appear in paths and metrics.
 const maxGroupName = 63
 
-// groups lists the groups, or makes one.
+// groups lists the groups or creates one.
 func (s *Server) groups(rq *request) *Problem {
 	if methodOf(&rq.ctx.Request.Header) == get {
-		list := s.sees(rq, s.cfg.Cluster.Groups())
+		list := s.visibleGroups(rq, s.cfg.Cluster.Groups())
 		if list == nil {
 			list = []GroupStatus{}
 		}
@@ -49,7 +48,6 @@ func (s *Server) groups(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, status)
 }
 
-// parseGroup reads what a new group shall be.
 func parseGroup(raw []byte) (GroupSpec, *Problem) {
 	var spec GroupSpec
 	if err := json.Unmarshal(raw, &spec, json.RejectUnknownMembers(true)); err != nil {
@@ -57,19 +55,19 @@ func parseGroup(raw []byte) (GroupSpec, *Problem) {
 	}
 	var wrong *Problem
 	switch {
-	case !groupName(spec.Name):
-		wrong = invalidAt("/name", "a group's name begins with a letter and has at most "+strconv.Itoa(maxGroupName)+" lower-case letters, digits, '-' and '_'")
+	case !validGroupName(spec.Name):
+		wrong = invalidGroupName()
 	case len(spec.Nodes) > 0 && spec.Copies > 0:
 		wrong = invalidAt("/copies", "name the nodes or say how many copies, not both")
 	case spec.Copies < 0:
 		wrong = invalidAt("/copies", "a group has at least one copy")
 	default:
-		wrong = wrongWindows(spec.Settings)
+		wrong = checkWindows(spec.Settings)
 	}
 	return spec, wrong
 }
 
-func groupName(name string) bool {
+func validGroupName(name string) bool {
 	if name == "" || len(name) > maxGroupName || name[0] < 'a' || name[0] > 'z' {
 		return false
 	}
@@ -82,8 +80,12 @@ func groupName(name string) bool {
 	return true
 }
 
-// malformedJSON tells where a document of ours broke the rules, in words of our
-// own: the library's change.
+func invalidGroupName() *Problem {
+	return invalidAt("/name", "a group's name begins with a letter and has at most "+strconv.Itoa(maxGroupName)+" lower-case letters, digits, '-' and '_'")
+}
+
+// malformedJSON describes a JSON error in our own words, because the library's messages aren't
+// stable.
 func malformedJSON(err error) *Problem {
 	pointer, detail := "", "this is not JSON"
 	var semantic *json.SemanticError
@@ -92,9 +94,9 @@ func malformedJSON(err error) *Problem {
 	case errors.As(err, &semantic) && errors.Is(err, json.ErrUnknownName):
 		pointer, detail = string(semantic.JSONPointer), "unknown field"
 	case errors.As(err, &semantic):
-		pointer, detail = string(semantic.JSONPointer), "JSON of another kind is wanted here"
+		pointer, detail = string(semantic.JSONPointer), "this value has the wrong JSON type"
 	case errors.As(err, &syntactic) && errors.Is(err, jsontext.ErrDuplicateName):
-		pointer, detail = string(syntactic.JSONPointer), "the field stands twice"
+		pointer, detail = string(syntactic.JSONPointer), "the field appears twice"
 	case errors.As(err, &syntactic):
 		pointer = string(syntactic.JSONPointer)
 		detail = "this is not JSON, or something follows it, after " + strconv.FormatInt(syntactic.ByteOffset, 10) + " bytes"
@@ -128,7 +130,7 @@ func unknownGroup(name string) *Problem {
 	return &Problem{Code: "unknown_group", Detail: "there is no group " + strconv.Quote(name), Group: name}
 }
 
-// verify compares the copies of a group.
+// verify compares a group's replicas.
 func (s *Server) verify(rq *request) *Problem {
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
@@ -140,8 +142,7 @@ func (s *Server) verify(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, report)
 }
 
-// trust has an operator choose which of a group's copies is right, where they
-// differ and no majority agrees.
+// trust lets an operator choose the correct replica if no majority agrees.
 func (s *Server) trust(rq *request) *Problem {
 	var choice struct {
 		Node string `json:"node"`
@@ -161,7 +162,7 @@ func (s *Server) trust(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, status)
 }
 
-// skip has a group pass over the transaction at which its copies stand still.
+// skip skips the transaction that a group's replicas are stuck at.
 func (s *Server) skip(rq *request) *Problem {
 	var order struct {
 		Revision uint64 `json:"revision"`
@@ -172,9 +173,9 @@ func (s *Server) skip(rq *request) *Problem {
 	}
 	switch {
 	case order.Revision == 0:
-		return invalidAt("/revision", "name the revision of the transaction, as the group's status has it")
+		return invalidAt("/revision", "specify the transaction's revision, as shown in the group's status")
 	case order.Reason == "" || len(order.Reason) > entry.MaxReasonBytes:
-		return invalidAt("/reason", "say why, in "+strconv.Itoa(entry.MaxReasonBytes)+" bytes at most: it is kept with the transaction's outcome")
+		return invalidAt("/reason", "give a reason of "+strconv.Itoa(entry.MaxReasonBytes)+" bytes at most: it is kept with the transaction's outcome")
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
@@ -185,7 +186,7 @@ func (s *Server) skip(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, status)
 }
 
-// answerDocument answers with a document that is not on the path of data.
+// answerDocument responds with JSON. It is not meant for the hot path.
 func (s *Server) answerDocument(rq *request, status int, doc any) *Problem {
 	body, err := stdjson.Marshal(doc)
 	if err != nil {

@@ -6,8 +6,7 @@ import (
 	"lockstep/router/docs"
 )
 
-// locateHandbook finds what problem documents (their type) and alerts (their
-// runbook_url) lead to.
+// locateHandbook resolves the links in problem documents (type) and alerts (runbook_url).
 func locateHandbook(path string) (target, bool) {
 	for _, prefix := range []string{"/problems/", "/alerts/"} {
 		if name, ok := strings.CutPrefix(path, prefix); ok {

@@ -6,7 +6,7 @@ import (
 	"lockstep/router/docs"
 )
 
-// A problem document's type is an address that answers (RFC 9457, section 3.1.1).
+// A problem's type is a URL that resolves (RFC 9457, section 3.1.1).
 func TestEveryProblemHasItsSection(t *testing.T) {
 	codes := []string{(&Problem{aborted: true}).rule().code}
 	for _, r := range ruleTable {

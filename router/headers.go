@@ -4,7 +4,7 @@ import (
 	"strconv"
 )
 
-// Names of headers, in the form in which they are sent.
+// Header names in canonical form.
 var (
 	headerRevision  = []byte("Lockstep-Revision")
 	headerLag       = []byte("Lockstep-Lag")
@@ -22,25 +22,25 @@ var (
 	typeRecording = []byte("application/vnd.lockstep.recording")
 )
 
-// complete gives an answer, whatever it is, the headers that all have. What a node says holds
-// when it says it: no cache may keep it, unless the answer itself tells otherwise.
+// complete adds the headers that every response has. Responses are not cacheable unless the handler
+// says so.
 func (s *Server) complete(rq *request) {
 	h := &rq.ctx.Response.Header
 	if len(h.PeekCanonical(headerCacheControl)) == 0 {
 		h.SetCanonical(headerCacheControl, noStore)
 	}
-	s.admit(rq)
+	s.setCORSHeaders(rq)
 }
 
-// stamp says which revision an answer reflects.
+// stamp sets the revision that a response reflects.
 func (s *Server) stamp(rq *request, revision uint64) {
 	var b [20]byte
 	rq.ctx.Response.Header.SetCanonical(headerRevision, strconv.AppendUint(b[:0], revision, 10))
 }
 
-// stampLag gives every answer of a group what this copy knows; stamp replaces
-// the revision by the answer's own.
-func (s *Server) stampLag(rq *request, f *front) {
+// stampLag sets the local replica's position on every response of a group. stamp may replace the
+// revision later.
+func (s *Server) stampLag(rq *request, f *localGroup) {
 	var b [20]byte
 	h := &rq.ctx.Response.Header
 	_, revision := f.Applied()
@@ -51,9 +51,9 @@ func (s *Server) stampLag(rq *request, f *front) {
 	}
 }
 
-// elected is a copy that knows whether its group has a primary. A primary that can't
-// reach a majority gives up within an election's time, so that a group without one has
-// lost it, or is about to elect another. What is read there is marked.
+// elected is a replica that knows whether its group has a primary. A primary without a majority
+// steps down within an election timeout, so a group without one has lost its majority or is holding
+// an election. Reads are marked in that case.
 type elected interface{ HasPrimary() bool }
 
 var noMajority = []byte("none")

@@ -6,12 +6,12 @@ import (
 	"lockstep/router/windows"
 )
 
-// health says that the process lives.
+// health reports that the process is alive.
 func (s *Server) health(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"status": "ok"})
 }
 
-// ready says whether the node should get traffic, and why not.
+// ready reports whether the node should get traffic, and if not, why.
 func (s *Server) ready(rq *request) *Problem {
 	reasons := s.cfg.Cluster.Unready()
 	if len(reasons) == 0 {
@@ -24,13 +24,13 @@ func (s *Server) ready(rq *request) *Problem {
 		}
 	}
 	if (&Problem{Code: code}).rule().status != fasthttp.StatusServiceUnavailable {
-		code = "starting" // a reason of the node's own, which has no status
+		code = "starting" // the node's own reason has no HTTP status
 	}
 	return &Problem{Code: code, Detail: reasons[0].Detail, Reasons: reasons}
 }
 
-// groupHealth says whether the group takes updates through this node. Proxies ask it every
-// second or two: it is answered by what the node knows, without waiting.
+// groupHealth reports whether the group accepts updates through this node. Proxies poll it, so it
+// uses local state and never waits.
 func (s *Server) groupHealth(rq *request) *Problem {
 	g, known := s.cfg.Cluster.Lookup(rq.group)
 	if !known {
@@ -42,7 +42,7 @@ func (s *Server) groupHealth(rq *request) *Problem {
 	if g != nil && g.Windows() != nil {
 		now := s.cfg.Now()
 		if closure, closed := g.Windows().Closed(windows.Updates, now); closed {
-			return closedNow(&closure, windows.Updates, now)
+			return windowClosed(&closure, windows.Updates, now)
 		}
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"status": "ready"})

@@ -7,24 +7,23 @@ import (
 	"time"
 )
 
-// heavyGate bounds how many heavy queries run at once, so that a node's copies go
-// on applying the log whatever is asked of them. A query is light, and never
-// waits, until it has used what a transaction may.
+// heavyGate limits concurrent heavy queries, so that replicas can always keep applying the log. A
+// query becomes heavy when it exceeds a transaction's cost limit. Light queries never wait.
 //
-// Those that wait take turns by who asks, a caller in a group: one that sends many waits
-// for itself, and neither other callers nor other groups wait for all of them.
+// Waiting queries are served round-robin by caller and group, so a caller that sends many mostly
+// delays itself.
 type heavyGate struct {
 	places int
 
 	mu      sync.Mutex
 	free    int
-	count   int     // that wait
-	waiting []asker // in the order of their turns
+	count   int           // waiting queries
+	waiting []callerQueue // in round-robin order
 	took    time.Duration
 }
 
-// asker is who has queries waiting. A place is given by closing the channel.
-type asker struct {
+// callerQueue holds one caller's waiting queries. Closing a channel grants a slot.
+type callerQueue struct {
 	who   string
 	turns []chan struct{}
 }
@@ -34,7 +33,7 @@ func newHeavyGate(places int) *heavyGate {
 	return &heavyGate{places: places, free: places}
 }
 
-// enter waits for a place until the context ends.
+// enter waits for a slot until ctx ends.
 func (g *heavyGate) enter(ctx context.Context, who string) *Problem {
 	turn, p := g.queue(who)
 	if turn == nil {
@@ -46,13 +45,13 @@ func (g *heavyGate) enter(ctx context.Context, who string) *Problem {
 	case <-ctx.Done():
 	}
 	if !g.withdraw(who, turn) {
-		g.leave(0) // it was given a place meanwhile
+		g.leave(0) // a slot was granted meanwhile
 	}
-	return tooLate("the deadline came while the query waited for other heavy ones to end")
+	return tooLate("the deadline passed while the query waited for other heavy queries")
 }
 
-// queue takes a place, or gives the channel that tells of one. Who has nothing waiting is
-// let in also where others have filled the queue.
+// queue takes a slot, or returns a channel to wait on. A caller with no waiting query may join even
+// a full queue.
 func (g *heavyGate) queue(who string) (turn chan struct{}, p *Problem) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -60,13 +59,13 @@ func (g *heavyGate) queue(who string) (turn chan struct{}, p *Problem) {
 		g.free--
 		return nil, nil
 	}
-	i := slices.IndexFunc(g.waiting, func(a asker) bool { return a.who == who })
+	i := slices.IndexFunc(g.waiting, func(a callerQueue) bool { return a.who == who })
 	if g.count >= maxHeavyWaiting && (i >= 0 || g.count >= 2*maxHeavyWaiting) {
-		return nil, &Problem{Code: "overloaded", heavy: true, Detail: "as many heavy queries as this node takes are waiting already: try another node, read less, or by an index (explain=true tells what a query reads)"}
+		return nil, &Problem{Code: "overloaded", heavy: true, Detail: "too many heavy queries are waiting on this node: try another node, read less, or use an index (explain=true shows what a query reads)"}
 	}
 	if i < 0 {
 		i = len(g.waiting)
-		g.waiting = append(g.waiting, asker{who: who})
+		g.waiting = append(g.waiting, callerQueue{who: who})
 	}
 	turn = make(chan struct{})
 	g.waiting[i].turns = append(g.waiting[i].turns, turn)
@@ -74,7 +73,7 @@ func (g *heavyGate) queue(who string) (turn chan struct{}, p *Problem) {
 	return turn, nil
 }
 
-// withdraw takes one that waits out; it is false where it has its place already.
+// withdraw removes a waiting query. It returns false if the query already has a slot.
 func (g *heavyGate) withdraw(who string, turn chan struct{}) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -90,7 +89,7 @@ func (g *heavyGate) withdraw(who string, turn chan struct{}) bool {
 	return false
 }
 
-// leave gives a place that was held for some time to whoever is next.
+// leave passes a slot to the next query. held is how long the slot was used.
 func (g *heavyGate) leave(held time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -113,7 +112,7 @@ func (g *heavyGate) leave(held time.Duration) {
 	}
 }
 
-// backlog is how long those that wait take at the present rate.
+// backlog estimates how long the waiting queries will take.
 func (g *heavyGate) backlog() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// "One caller (or group) that floods must not starve the others": heavy queries of another
-// group, or caller, are next but one, however many wait.
-func TestWhoHasHeavyQueriesTakesTurns(t *testing.T) {
+// A caller that floods the gate doesn't starve others: they are second in line, however many
+// queries wait.
+func TestHeavyGateIsFair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newHeavyGate(1)
 		run := func(who string) *Problem {
 			p := g.enter(t.Context(), who)
 			if p == nil {
-				<-time.After(time.Second) // of the test's own clock
+				<-time.After(time.Second) // on the fake clock
 				g.leave(time.Second)
 			}
 			return p
@@ -25,7 +25,7 @@ func TestWhoHasHeavyQueriesTakesTurns(t *testing.T) {
 		}
 		synctest.Wait()
 		if p := g.enter(t.Context(), "bank flood"); p == nil || p.Code != "overloaded" {
-			t.Errorf("one more of the flood is taken: %v", p)
+			t.Errorf("the full queue accepted another query: %v", p)
 		}
 		for _, who := range []string{"bank quiet", "shop flood"} {
 			began := time.Now()
@@ -36,12 +36,12 @@ func TestWhoHasHeavyQueriesTakesTurns(t *testing.T) {
 		gone, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		if p := g.enter(gone, "bank late"); p == nil || p.Code != "deadline_exceeded" {
-			t.Errorf("who does not wait gets %v", p)
+			t.Errorf("a query that can't wait got %v", p)
 		}
 		<-time.After(2 * maxHeavyWaiting * time.Second)
 		synctest.Wait()
 		if g.free != 1 || g.count != 0 || len(g.waiting) != 0 {
-			t.Errorf("at the end %d places are free, and %d wait", g.free, g.count)
+			t.Errorf("at the end %d slots are free, and %d queries wait", g.free, g.count)
 		}
 	})
 }

@@ -6,21 +6,20 @@ import (
 	"time"
 )
 
-// Histories gives what was recorded of groups. A *Problem says why not.
+// Histories gives access to the groups' status history. Refusals are a *Problem.
 type Histories interface {
-	// History is the recorded status and assignments of a group from an instant on
-	// (zero: all that is kept), a JSON object a line (package policy/history). Nodes
-	// that are missing did not answer: what they recorded is left out.
+	// History returns a group's recorded status and assignments as JSON lines (package
+	// policy/history). A zero since selects everything. The records of missing nodes, which didn't
+	// answer, are omitted.
 	History(ctx context.Context, group string, since time.Time) (lines []byte, missing []string, err error)
 }
 
 // headerMissing names the nodes whose part of an answer is left out.
 const headerMissing = "Lockstep-Missing"
 
-// history answers with what was recorded of a group.
 func (s *Server) history(rq *request) *Problem {
 	if s.cfg.Policies == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node records nothing"}
+		return &Problem{Code: "not_implemented", Detail: "this node records no history"}
 	}
 	since, p := sinceOf(rq, time.Now())
 	if p != nil {
@@ -28,7 +27,7 @@ func (s *Server) history(rq *request) *Problem {
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
 	defer cancel()
-	go s.cutShort(ctx, cancel)
+	go s.cancelOnStop(ctx, cancel)
 	lines, missing, err := s.cfg.Policies.History(ctx, rq.group, since)
 	if err != nil {
 		return problemOf(err)
@@ -41,7 +40,7 @@ func (s *Server) history(rq *request) *Problem {
 	return nil
 }
 
-// sinceOf reads ?since=, an instant or for how long back.
+// sinceOf parses ?since=, which is a time or an age.
 func sinceOf(rq *request, now time.Time) (time.Time, *Problem) {
 	text := string(rq.ctx.QueryArgs().Peek("since"))
 	if text == "" {
@@ -52,7 +51,7 @@ func sinceOf(rq *request, now time.Time) (time.Time, *Problem) {
 	}
 	at, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || at.Year() < 1970 {
-		return time.Time{}, &Problem{Code: "malformed", Detail: "since: write an instant, as 2026-01-01T10:00:00Z, or how long ago, as 1h30m"}
+		return time.Time{}, &Problem{Code: "malformed", Detail: "since: write a time, such as 2026-01-01T10:00:00Z, or an age, such as 1h30m"}
 	}
 	return at, nil
 }

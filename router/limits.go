@@ -2,11 +2,9 @@ package router
 
 import "time"
 
-// Bounds of one request. Every figure has its reason; none can be raised by a
-// client.
+// Limits of one request. Clients can't raise them.
 const (
-	// maxDocumentBytes is the largest transaction or query
-	// (interface.md, Errors: too_large).
+	// maxDocumentBytes is the largest transaction or query.
 	maxDocumentBytes = 4 << 20
 	// maxSchemaBytes is the largest schema document.
 	maxSchemaBytes = 1 << 20
@@ -17,16 +15,15 @@ const (
 	lingerTime = 30 * time.Second
 	// drainTime is how long the client may pause meanwhile.
 	drainTime = 2 * time.Second
-	// standingLook is how often an answer that lasts looks whether its caller may still
-	// have it.
-	standingLook = time.Second
-	// namedCallers have series of their own in what is counted of callers' limits.
+	// grantCheckInterval is how often a long response rechecks its caller's rights.
+	grantCheckInterval = time.Second
+	// namedCallers is how many callers get their own series in the limit metrics.
 	namedCallers = 100
 	// maxRequestIDBytes is the longest X-Request-Id that is echoed; a longer one
 	// is replaced.
 	maxRequestIDBytes = 128
-	// maxShownName is how much of an unknown parameter's name a refusal repeats: all of what
-	// was misspelt, and not enough of a token to be used.
+	// maxShownName is how much of an unknown parameter's name a refusal repeats: enough to see a
+	// typo, but too little to leak a token.
 	maxShownName = 24
 	// maxShownOrigin is how much of a web page's origin a refusal repeats.
 	maxShownOrigin = 200
@@ -34,169 +31,157 @@ const (
 	maxForwardBytes = 64 << 20
 )
 
-// Bounds of what comes before a request.
+// Limits of new connections.
 const (
-	// maxGreetings are the TLS handshakes with clients under way at once; of more the
-	// oldest is given up.
-	maxGreetings = 1024
+	// maxHandshakes limits concurrent TLS handshakes. Beyond it, the oldest is dropped.
+	maxHandshakes = 1024
 	// maxRefusing connections beyond the limits get an answer at once; others are just closed.
 	maxRefusing = 1024
-	// plainAnswerTime bounds telling a client without TLS that it needs it.
+	// plainAnswerTime limits the time to tell a plain HTTP client to use TLS.
 	plainAnswerTime = time.Second
-	// acceptPauseMin and acceptPauseMax bound the wait after a connection that could not
-	// be taken, for want of file descriptors most likely.
+	// acceptPauseMin and acceptPauseMax bound the backoff after a failed Accept, usually caused by
+	// a lack of file descriptors.
 	acceptPauseMin = 5 * time.Millisecond
 	acceptPauseMax = time.Second
 )
 
-// Bounds of what is recorded of administrative requests.
+// Limits of the audit log.
 const (
-	// MaxActions are kept, the last ones: months of work by hand.
+	// MaxActions is how many actions are kept. It covers months of manual work.
 	MaxActions = 10_000
 	// auditWait bounds how long a request waits to be recorded before it is done.
 	auditWait = 2 * time.Second
-	// auditDetailBytes is the most that is recorded of why one was refused.
+	// auditDetailBytes limits the recorded reason for a refusal.
 	auditDetailBytes = 400
 )
 
-// Bounds of a read.
+// Limits of a read.
 const (
-	// defaultPageRows is a page's size where no limit is asked for.
+	// defaultPageRows is the page size if the client sets no limit.
 	defaultPageRows = 100
 	// maxPageRows is the largest page.
 	maxPageRows = 1000
-	// rowCost and pageCost are what a row costs that is read without a program, and a page
-	// beside its rows: about what a query of the same is counted.
+	// rowCost and pageCost are charged per row and per page of a direct read. They approximate the
+	// cost of an equivalent query.
 	rowCost  = 50
 	pageCost = 3000
-	// maxConcurrentRounds of read-index may be under way for one group: a round
-	// that was lost must not keep others from starting, nor may lost rounds pile
-	// up.
+	// maxConcurrentRounds limits a group's read-index rounds in flight. A lost round must not block
+	// others, and lost rounds must not pile up.
 	maxConcurrentRounds = 4
-	// roundTicks without an answer start another round (architecture.md, Reads).
+	// roundTicks is how long a round may be unanswered before another starts.
 	roundTicks = 10
-	// roundTime ends a round that nobody will answer any more.
+	// roundTime is the timeout of a round.
 	roundTime = 3 * time.Second
-	// revisionPatience is how long a read waits for a revision before it asks whether the
-	// group has it: mostly the copy is a few milliseconds behind.
+	// revisionPatience is how long a read waits for a revision before it checks that the revision
+	// exists. Usually the replica is only milliseconds behind.
 	revisionPatience = 200 * time.Millisecond
 	// maxConsistencyLag is the longest max_lag_ms that is accepted.
 	maxConsistencyLag = time.Hour
 )
 
-// maxHeavyWaiting queries wait for a place among the heavy ones that run; each
-// keeps its snapshot from being reclaimed meanwhile.
+// maxHeavyWaiting limits the queue of heavy queries, because each one pins a snapshot.
 const maxHeavyWaiting = 64
 
-// Bounds of a recording.
+// Limits of a recording.
 const (
-	// MaxExportFollow is the longest that a recording may follow what happens.
+	// MaxExportFollow is how long a recording may follow new entries.
 	MaxExportFollow = 24 * time.Hour
-	// exportRate is how many bytes a second a client has to take on the average, and
-	// exportPatience how much longer it may take over all: whoever is slower holds
-	// the node's disk for too long.
+	// exportRate is the minimum average download rate in bytes per second, and exportPatience the
+	// total extra time. Slower clients would pin disk space for too long.
 	exportRate     = 1 << 20
 	exportPatience = 30 * time.Second
-	// restoreDrainTime is for how long the rest of a recording is read that is refused:
-	// at the rate above that is not all of a large one, on a usual network it is.
+	// restoreDrainTime is how long the rest of a refused recording is read. That is enough for a
+	// large one on a typical network, though not at exportRate.
 	restoreDrainTime = time.Minute
 )
 
-// feedPatience is how long a reader of a change feed may leave what it was sent. Nothing
-// waits for it meanwhile.
+// feedPatience is how long a change feed's client may stop reading. It blocks nothing meanwhile.
 const feedPatience = 2 * time.Minute
 
-// answerBufferBytes is what each connection keeps to write answers through: most have room in
-// it, and what is longer takes two writes or three. Thousands of connections make it matter.
+// answerBufferBytes is each connection's write buffer. Most responses fit; longer ones take two or
+// three writes. It is small because there may be thousands of connections.
 const answerBufferBytes = 4 << 10
 
-// Bounds of a stream of transactions (application/x-ndjson).
+// Limits of a stream of transactions (application/x-ndjson).
 const (
-	// maxStreamLines of one stream are under way at once: enough to fill entries
-	// over a round trip of 10 ms at 100,000 a second.
+	// maxStreamLines limits a stream's lines in flight. It allows 100,000 lines per second with a
+	// round trip of 10 ms.
 	maxStreamLines = 1024
-	// firstStreamLines may be under way before the first answer shows how large
-	// answers are; the window then grows by a line an answer.
+	// firstStreamLines is the initial window, while the size of responses is unknown. The window
+	// grows by one line per response.
 	firstStreamLines = 128
-	// minStreamLines stay under way however large answers are.
+	// minStreamLines is the smallest window, however large the responses are.
 	minStreamLines = 8
-	// maxStreamBytes of lines and of answers not yet taken are held for one stream.
+	// maxStreamBytes limits a stream's buffered lines and responses.
 	maxStreamBytes = 8 << 20
 	// streamReadBytes is the buffer that lines are read through.
 	streamReadBytes = 32 << 10
-	// streamFlushBytes of answers are sent together at most.
+	// streamFlushBytes is how many bytes of responses trigger a flush.
 	streamFlushBytes = 32 << 10
 	// streamLinger is how long finished answers wait for the next one, so that
 	// answers to lines that were ordered together leave in one write.
 	streamLinger = 2 * time.Millisecond
-	// forwardLines and forwardLineBytes bound what a node without a copy sends on
-	// at a time.
+	// forwardLines and forwardLineBytes limit a forwarded batch.
 	forwardLines     = 512
 	forwardLineBytes = 1 << 20
 )
 
-// Bounds of what is advised under contention.
+// Limits of retry advice after conflicts.
 const (
-	// contentionRows are told apart by hash; two that share a place share their
-	// turns, which costs them some waiting.
+	// contentionRows is the size of the hash table. Rows that collide share their turns and wait a
+	// bit longer.
 	contentionRows = 1024
-	// contentionMemory is the part of the moving median of how long a transaction
-	// takes by which one outcome moves it.
+	// contentionMemory sets the step of the moving median: each outcome moves it by
+	// 1/contentionMemory.
 	contentionMemory = 32
-	// contentionLook is how often a router's share of the group's transactions
-	// is estimated anew, and maxShare how small it is taken to be at most.
-	contentionLook = 100 * time.Millisecond
-	maxShare       = 8.0
+	// shareInterval is how often a router estimates its share of the group's transactions. The
+	// estimate is at least 1/maxShare.
+	shareInterval = 100 * time.Millisecond
+	maxShare      = 8.0
 	// minTurn and maxTurn bound the time between two turns on a row.
 	minTurn = time.Millisecond
 	maxTurn = 250 * time.Millisecond
-	// maxAdvice is the longest wait that is advised: beyond it clients do better
-	// to compete.
+	// maxAdvice is the longest advised wait. Beyond it, clients are better off competing.
 	maxAdvice = time.Second
 )
 
-// Bounds of waiting.
+// Timeouts and retries.
 const (
-	// schemaGrace is how long a server that stops waits for a schema change: one that
-	// looks at few rows holds by then, another may take hours.
+	// schemaGrace is how long a stopping server waits for a schema change. Small changes finish by
+	// then; large ones may take hours.
 	schemaGrace = 500 * time.Millisecond
-	// answerGrace is how long after its deadline an ordered transaction's answer
-	// is still waited for: whoever orders it keeps the deadline itself, and knows
-	// more than "unknown".
+	// answerGrace is how long to wait for the orderer after a deadline. The orderer enforces the
+	// deadline itself, and may know more than "unknown".
 	answerGrace = 250 * time.Millisecond
-	// maxReadAttempts is how many copies are asked for one read at most.
+	// maxReadAttempts limits how many replicas are tried for one read.
 	maxReadAttempts = 4
-	// readersLook is how often a read that is late looks whether the copy that it waits
-	// for is still taken for one that can serve: a node that stops is known to be away
-	// within a second or two, and a query may run for longer.
-	readersLook = 100 * time.Millisecond
-	// busyQueries is how many queries for each place of a heavy one are open here
-	// before others than this node's copy are thought of: fewer are done sooner than
-	// a hop.
+	// readersInterval is how often a slow read checks that its replica is still available. A stopped
+	// node is detected within a second or two, and a query may run longer.
+	readersInterval = 100 * time.Millisecond
+	// busyQueries is how many queries per heavy slot may be open before other replicas are
+	// considered. Below that, waiting is faster than forwarding.
 	busyQueries = 4
-	// localPatience is how long a read waits for this node's copy before another
-	// node's is asked.
+	// localPatience is how long a read waits for the local replica before it tries another.
 	localPatience = time.Second
-	// retryPauseMin and retryPauseMax bound the pause before a line of a stream
-	// that met a full queue is offered again.
+	// retryPauseMin and retryPauseMax bound the backoff of a stream line that finds the queue full.
 	retryPauseMin = 2 * time.Millisecond
 	retryPauseMax = 100 * time.Millisecond
 	// maxTimeout is the longest deadline that a client may ask for.
 	maxTimeout = 10 * time.Minute
 )
 
-// Bounds of what Retry-After advises; the header has whole seconds, the document
-// milliseconds where they say more.
+// Limits of Retry-After. The header has whole seconds; the document adds milliseconds if they are
+// more precise.
 const (
-	// minAdvice is the least: sooner a client only adds to what there is.
+	// minAdvice is the minimum, because earlier retries only add load.
 	minAdvice = 20 * time.Millisecond
-	// maxBacklogAdvice is the most after a queue that was full: by then its length
-	// says nothing any more.
+	// maxBacklogAdvice is the maximum after a full queue. The queue's length predicts nothing
+	// beyond it.
 	maxBacklogAdvice = 30 * time.Second
-	// laterAdvice is for what passes nobody knows when.
+	// laterAdvice is for temporary problems of unknown duration.
 	laterAdvice = time.Second
-	// divergedAdvice and diskAdvice are for what ends when copies were compared
-	// anew, or a disk has room: whoever waits for that looks every few seconds.
+	// divergedAdvice and diskAdvice match the checks of replicas and disk space, which run every
+	// few seconds.
 	divergedAdvice = 2 * time.Second
 	diskAdvice     = 5 * time.Second
 )

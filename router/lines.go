@@ -11,52 +11,50 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// isLines tells whether the body is a stream of transactions, one a line.
+// isLines reports whether the body is a stream of transactions, one per line.
 func isLines(h *fasthttp.RequestHeader) bool {
 	kind, _, _ := bytes.Cut(h.ContentType(), []byte{';'})
 	return bytes.EqualFold(bytes.TrimSpace(kind), typeLines)
 }
 
-// patientReader gives each read from a connection time of its own: a stream may
-// take hours, but must not stand still.
-type patientReader struct {
+// idleTimeoutReader sets a new deadline for each read. A stream may take hours but must not stall.
+type idleTimeoutReader struct {
 	body io.Reader
-	conn net.Conn // nil: all of the body is here
+	conn net.Conn // nil if the body is in memory
 	idle time.Duration
-	stop <-chan struct{} // closed: nobody wants to hear more
-	last <-chan struct{} // closed: the node is stopping
-	over <-chan struct{} // closed: the caller may send no more
+	stop <-chan struct{} // closed when the stream ends
+	last <-chan struct{} // closed when the node stops
+	over <-chan struct{} // closed when the caller loses its rights
 }
 
 var (
 	// errStopping ends a stream on a node that stops.
 	errStopping = errors.New("the node is stopping")
-	// errLost ends one whose caller has lost its right to it.
-	errLost = errors.New("the caller may send no more")
+	// errRightsLost ends a stream whose caller has lost its rights.
+	errRightsLost = errors.New("the caller has lost its rights")
 )
 
-func (r *patientReader) Read(p []byte) (int, error) {
+func (r *idleTimeoutReader) Read(p []byte) (int, error) {
 	if r.conn != nil {
 		if err := r.conn.SetReadDeadline(time.Now().Add(r.idle)); err != nil {
 			return 0, err
 		}
 	}
-	// Whoever closes one of these cuts the deadline afterwards: so either this
-	// sees it, or the read meets the cut.
+	// The deadline is always cut after one of these channels is closed, so either this check or the
+	// read notices.
 	select {
 	case <-r.stop:
 		return 0, io.EOF
 	case <-r.last:
 		return 0, errStopping
 	case <-r.over:
-		return 0, errLost
+		return 0, errRightsLost
 	default:
 		return r.body.Read(p)
 	}
 }
 
-// lineReader takes a stream apart into lines. A line over the limit is passed
-// over without being held.
+// lineReader splits a stream into lines. It skips lines over the limit without buffering them.
 type lineReader struct {
 	from *bufio.Reader
 	held []byte // of a line longer than the buffer
@@ -64,8 +62,8 @@ type lineReader struct {
 
 var errLongLine = errors.New("line over the limit")
 
-// next is the next line that is not blank, without its end. It is valid until
-// the next call. A last line needs no end; one that broke off is not returned.
+// next returns the next non-blank line without its terminator. The line is valid until the next
+// call. The last line needs no terminator, but a line cut off by an error is dropped.
 func (l *lineReader) next(limit int) ([]byte, error) {
 	for {
 		line, err := l.whole(limit)
@@ -107,9 +105,9 @@ func (l *lineReader) checked(line []byte, limit int) ([]byte, error) {
 	return line, nil
 }
 
-// skip passes over the rest of a line.
+// skip discards the rest of a line.
 func (l *lineReader) skip() error {
-	l.held = nil // it grew large: let it go
+	l.held = nil // free a large buffer
 	for {
 		_, err := l.from.ReadSlice('\n')
 		if err == nil || err == io.EOF {
@@ -121,7 +119,7 @@ func (l *lineReader) skip() error {
 	}
 }
 
-// more tells whether a further line may be had without waiting.
+// more reports whether another line may be available without waiting.
 func (l *lineReader) more() bool {
 	held, _ := l.from.Peek(l.from.Buffered())
 	return bytes.IndexByte(held, '\n') >= 0

@@ -12,29 +12,28 @@ import (
 	"time"
 )
 
-// patient is a listener that goes on whatever becomes of a single connection: running
-// out of file descriptors passes, and must not end the node.
-type patient struct {
+// retryListener retries a failed Accept. Running out of file descriptors is temporary and must not stop
+// the node.
+type retryListener struct {
 	net.Listener
 	log *slog.Logger
 }
 
-func (l *patient) Accept() (net.Conn, error) {
+func (l *retryListener) Accept() (net.Conn, error) {
 	for wait := acceptPauseMin; ; wait = min(2*wait, acceptPauseMax) {
 		conn, err := l.Listener.Accept()
-		if err == nil || strings.Contains(err.Error(), net.ErrClosed.Error()) { // a listener in memory says it in words alone
+		if err == nil || strings.Contains(err.Error(), net.ErrClosed.Error()) { // in-memory listeners don't return net.ErrClosed
 			return conn, err
 		}
 		l.log.Warn("accepting a client's connection failed", "error", err, "wait", wait)
-		time.Sleep(wait) // the listener's end is noticed after it
+		time.Sleep(wait) // the next Accept notices a closed listener
 	}
 }
 
-// greeter is a listener of connections that have their TLS handshake behind them.
-// Handshakes run side by side, each with a time limit. When there are too many, the
-// oldest is given up: an honest one takes milliseconds, so that silent connections
-// take nobody's place.
-type greeter struct {
+// tlsListener returns connections that have completed their TLS handshake. Handshakes run concurrently,
+// each with a timeout. If there are too many, the oldest is dropped. Real handshakes take
+// milliseconds, so silent connections can't crowd them out.
+type tlsListener struct {
 	net.Listener
 	settings func() *tls.Config
 	limit    time.Duration
@@ -45,46 +44,45 @@ type greeter struct {
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
-	mu      sync.Mutex
-	pending []net.Conn          // handshakes under way, the oldest first
-	certain map[*certified]bool // connections of clients that have shown a certificate
+	mu       sync.Mutex
+	pending  []net.Conn         // handshakes in progress, oldest first
+	withCert map[*certConn]bool // connections with a client certificate
 }
 
-// certified is the connection of a client that has shown a certificate: it ends when that is
-// revoked.
-type certified struct {
+// certConn is a connection with a client certificate. It is closed if the certificate is revoked.
+type certConn struct {
 	*tls.Conn
-	by *greeter
+	by *tlsListener
 }
 
-func (c *certified) Close() error {
+func (c *certConn) Close() error {
 	c.by.mu.Lock()
-	delete(c.by.certain, c)
+	delete(c.by.withCert, c)
 	c.by.mu.Unlock()
 	return c.Conn.Close()
 }
 
-// keep notes a connection whose client has shown a certificate.
-func (g *greeter) keep(conn *tls.Conn) net.Conn {
+// track tracks conn if it has a client certificate.
+func (g *tlsListener) track(conn *tls.Conn) net.Conn {
 	if len(conn.ConnectionState().PeerCertificates) == 0 {
 		return conn
 	}
-	c := &certified{conn, g}
+	c := &certConn{conn, g}
 	g.mu.Lock()
-	g.certain[c] = true
+	g.withCert[c] = true
 	g.mu.Unlock()
 	return c
 }
 
-// recheck ends connections that would not be taken any more.
-func (g *greeter) recheck() {
+// recheck closes connections whose certificate is no longer accepted.
+func (g *tlsListener) recheck() {
 	check := g.settings().VerifyConnection
 	if check == nil {
 		return
 	}
-	var over []*certified
+	var over []*certConn
 	g.mu.Lock()
-	for c := range g.certain {
+	for c := range g.withCert {
 		if check(c.ConnectionState()) != nil {
 			over = append(over, c)
 		}
@@ -92,19 +90,19 @@ func (g *greeter) recheck() {
 	g.mu.Unlock()
 	for _, c := range over {
 		setLinger(c, false)
-		_ = c.NetConn().Close() // whoever reads from it sees the end, and closes the rest
+		_ = c.NetConn().Close() // its reader notices and cleans up
 	}
 }
 
-func newGreeter(ln net.Listener, settings func() *tls.Config, limit time.Duration, log *slog.Logger) *greeter {
-	g := &greeter{Listener: ln, settings: settings, limit: limit, log: log, ready: make(chan net.Conn), certain: map[*certified]bool{}}
+func newTLSListener(ln net.Listener, settings func() *tls.Config, limit time.Duration, log *slog.Logger) *tlsListener {
+	g := &tlsListener{Listener: ln, settings: settings, limit: limit, log: log, ready: make(chan net.Conn), withCert: map[*certConn]bool{}}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.work.Go(g.accept)
 	return g
 }
 
-// Accept gives the next connection that is ready.
-func (g *greeter) Accept() (net.Conn, error) {
+// Accept returns the next connection that is ready.
+func (g *tlsListener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-g.ready:
 		return conn, nil
@@ -114,36 +112,36 @@ func (g *greeter) Accept() (net.Conn, error) {
 }
 
 // Close ends the listener and all handshakes.
-func (g *greeter) Close() error {
+func (g *tlsListener) Close() error {
 	g.cancel()
 	err := g.Listener.Close()
 	g.work.Wait()
 	return err
 }
 
-func (g *greeter) accept() {
+func (g *tlsListener) accept() {
 	defer g.cancel()
 	for {
 		conn, err := g.Listener.Accept()
 		if err != nil {
-			return // patient: it is closed
+			return // retryListener only fails once it is closed
 		}
 		g.begin(conn)
-		g.work.Go(func() { g.greet(conn) })
+		g.work.Go(func() { g.handshake(conn) })
 	}
 }
 
-func (g *greeter) begin(conn net.Conn) {
+func (g *tlsListener) begin(conn net.Conn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(g.pending) >= maxGreetings {
+	if len(g.pending) >= maxHandshakes {
 		_ = g.pending[0].Close()
 		g.pending = g.pending[1:]
 	}
 	g.pending = append(g.pending, conn)
 }
 
-func (g *greeter) end(conn net.Conn) {
+func (g *tlsListener) end(conn net.Conn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for i := range g.pending {
@@ -154,7 +152,7 @@ func (g *greeter) end(conn net.Conn) {
 	}
 }
 
-func (g *greeter) greet(raw net.Conn) {
+func (g *tlsListener) handshake(raw net.Conn) {
 	ctx, cancel := context.WithTimeout(g.ctx, g.limit)
 	defer cancel()
 	conn := tls.Server(raw, g.settings())
@@ -166,7 +164,7 @@ func (g *greeter) greet(raw net.Conn) {
 		_ = raw.Close()
 		return
 	}
-	kept := g.keep(conn)
+	kept := g.track(conn)
 	if check := g.settings().VerifyConnection; check != nil && check(conn.ConnectionState()) != nil {
 		_ = kept.Close() // revoked since its handshake began
 		return
@@ -178,18 +176,17 @@ func (g *greeter) greet(raw net.Conn) {
 	}
 }
 
-// answerPlain tells a client that speaks HTTP in the clear what to do instead.
+// answerPlain tells a plain HTTP client to use HTTPS.
 func answerPlain(raw net.Conn, err error) {
 	var record tls.RecordHeaderError
 	if !errors.As(err, &record) || record.Conn == nil || !speaksHTTP(string(record.RecordHeader[:])) {
 		return
 	}
-	p := Problem{Code: "malformed", Detail: "this node speaks HTTPS alone: write https:// before its address, and give the client the cluster's authority (--cacert)"}
+	p := Problem{Code: "malformed", Detail: "this node only accepts HTTPS: write https:// before its address, and give the client the cluster's CA certificate (--cacert)"}
 	body := p.appendJSON(nil)
 	_ = raw.SetDeadline(time.Now().Add(plainAnswerTime))
 	fmt.Fprintf(raw, "HTTP/1.1 %d Bad Request\r\nContent-Type: %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", p.rule().status, typeProblem, len(body), body)
-	// What it has sent is taken, else the system breaks the connection before the answer
-	// is read.
+	// Read the request, or the kernel resets the connection before the client gets the response.
 	_, _ = raw.Read(make([]byte, 4<<10))
 }
 

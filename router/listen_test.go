@@ -14,7 +14,7 @@ import (
 	"lockstep/txlog/cert"
 )
 
-// secureBank is a server within TLS, and a client that trusts it.
+// secureBank starts a TLS server and a client that trusts it.
 func secureBank(t *testing.T, limit time.Duration) (addr string, c *http.Client) {
 	a := newTrusted(t)
 	own := a.signs(a.by.Node("n1", []string{"127.0.0.1"}, cert.Lasts))
@@ -28,7 +28,7 @@ func secureBank(t *testing.T, limit time.Duration) (addr string, c *http.Client)
 }
 
 // A client without TLS learns what to do, and others are served.
-func TestClientsAreServedWithinTLS(t *testing.T) {
+func TestServesTLS(t *testing.T) {
 	addr, c := secureBank(t, 0)
 	for _, start := range []string{"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n", "POST " + transactionsPath + " HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}"} {
 		conn := connect(t, addr)
@@ -47,12 +47,12 @@ func TestClientsAreServedWithinTLS(t *testing.T) {
 	}
 }
 
-// Connections that are silent before their handshake take nobody's place: of too many the oldest is given up, and
-// each when its time is over.
+// Silent connections don't block handshakes: they time out, and the oldest is dropped if there are
+// too many.
 func TestSilentConnectionsKeepNobodyFromTLS(t *testing.T) {
 	addr, c := secureBank(t, time.Minute)
 	first := connect(t, addr)
-	for range maxGreetings {
+	for range maxHandshakes {
 		connect(t, addr)
 	}
 	resp, err := c.Get("https://" + addr + "/healthz")
@@ -66,11 +66,11 @@ func TestSilentConnectionsKeepNobodyFromTLS(t *testing.T) {
 
 	addr, _ = secureBank(t, 50*time.Millisecond)
 	if _, err := connect(t, addr).Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
-		t.Errorf("one whose time is over: %v", err)
+		t.Errorf("after the timeout: %v", err)
 	}
 }
 
-// failing fails to accept now and then, as a listener does that has no file descriptors left.
+// failing is a listener that sometimes runs out of file descriptors.
 type failing struct {
 	net.Listener
 	fails int
@@ -83,14 +83,14 @@ func (l *failing) Accept() (net.Conn, error) {
 	return l.Listener.Accept()
 }
 
-// Running out of file descriptors is no reason for a node to end: whoever can connect could bring that about.
+// Running out of file descriptors must not stop a node, because any client could cause that.
 func TestAListenerOutlivesAFailedAccept(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer ln.Close()
-	patient := &patient{&failing{ln, 3}, slog.New(slog.DiscardHandler)}
+	patient := &retryListener{&failing{ln, 3}, slog.New(slog.DiscardHandler)}
 	connect(t, ln.Addr().String())
 	conn, err := patient.Accept()
 	if err != nil {
@@ -99,6 +99,6 @@ func TestAListenerOutlivesAFailedAccept(t *testing.T) {
 	_ = conn.Close()
 	_ = ln.Close()
 	if _, err := patient.Accept(); !errors.Is(err, net.ErrClosed) {
-		t.Errorf("after its end: %v", err)
+		t.Errorf("after Close: %v", err)
 	}
 }

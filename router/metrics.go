@@ -13,8 +13,8 @@ import (
 	"lockstep/engine/outcome"
 )
 
-// metrics are what the front counts. Children are looked up once: counting on
-// the path of a transaction is an addition.
+// metrics are the router's metrics. Series are looked up once, so the hot path only increments
+// them.
 type metrics struct {
 	registry  *prometheus.Registry
 	answers   [routeCount][6]prometheus.Counter // by the first digit of the status
@@ -25,7 +25,7 @@ type metrics struct {
 	rounds    prometheus.Counter
 	forwarded prometheus.Counter
 	hedged    prometheus.Counter
-	limited   *limited
+	limited   *limitMetrics
 
 	outcomes  *prometheus.CounterVec   // by group and outcome
 	durations *prometheus.HistogramVec // by group
@@ -42,7 +42,7 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster) (*metrics, error
 		Name: "lockstep_http_requests_total", Help: "Requests answered, by route and class of status.",
 	}, []string{"route", "status"})
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "lockstep_http_request_seconds", Help: "Time from a request's head to its answer.", Buckets: latencyBuckets(),
+		Name: "lockstep_http_request_seconds", Help: "Time from receiving a request's headers to its response.", Buckets: latencyBuckets(),
 	}, []string{"route"})
 	for r := range routeCount {
 		name := routeTable[r].name
@@ -52,7 +52,7 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster) (*metrics, error
 		}
 	}
 	m.refusals = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "lockstep_http_problems_total", Help: "Refusals, by code; aborts of users' codes count as aborted.",
+		Name: "lockstep_http_problems_total", Help: "Refusals, by code; aborts with user-defined codes count as aborted.",
 	}, []string{"code"})
 	inFlight := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "lockstep_http_in_flight", Help: "Requests being served.",
@@ -61,24 +61,24 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster) (*metrics, error
 		Name: "lockstep_http_stream_lines_total", Help: "Lines of streams that were answered.",
 	})
 	m.rounds = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "lockstep_read_index_rounds_total", Help: "Read-index rounds begun; many reads share one.",
+		Name: "lockstep_read_index_rounds_total", Help: "Read-index rounds started; many reads share one.",
 	})
 	m.forwarded = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "lockstep_http_forwarded_total", Help: "Requests sent on to a node with a copy.",
+		Name: "lockstep_http_forwarded_total", Help: "Requests forwarded to a node with a copy.",
 	})
 	m.hedged = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "lockstep_reads_hedged_total", Help: "Reads for which a second copy was asked, for the first was late.",
+		Name: "lockstep_reads_hedged_total", Help: "Reads that were sent to a second copy because the first was slow.",
 	})
-	m.limited = newLimited()
+	m.limited = newLimitMetrics()
 	m.outcomes = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "lockstep_transactions_total", Help: "Transactions of this node's clients that have an outcome: committed or aborted.",
 	}, []string{"group", "outcome"})
 	m.durations = prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "lockstep_transaction_seconds", Help: "Time from the head of a request with a single transaction to its outcome.", Buckets: latencyBuckets(),
+		Name: "lockstep_transaction_seconds", Help: "Time from receiving a single transaction's headers to its outcome.", Buckets: latencyBuckets(),
 	}, []string{"group"})
 	for _, c := range []prometheus.Collector{
 		answers, seconds, m.refusals, inFlight, m.lines, m.rounds, m.forwarded, m.hedged, m.limited.counts, m.outcomes, m.durations, newClusterMetrics(cluster),
-		// What the process takes, under the names that dashboards know: process_*, go_*.
+		// The standard process_* and go_* metrics.
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewGoCollector(),
 	} {
 		if err := registry.Register(c); err != nil {

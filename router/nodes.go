@@ -8,30 +8,31 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Nodes looks after the computing systems of the cluster. What waits goes on when the
-// context ends. A *Problem says why not.
+// Nodes manages the cluster's nodes. Operations continue even if ctx ends the wait for them.
+// Refusals are a *Problem.
 type Nodes interface {
-	// Nodes lists them, by name.
+	// Nodes lists the nodes, sorted by name.
 	Nodes() []NodeDetail
-	// DrainNode takes a node out of service: its primaries and tasks go elsewhere, and
-	// with partitions its copies as well.
+	// DrainNode takes a node out of service and moves its primaries and tasks. With partitions, it
+	// also moves its replicas.
 	DrainNode(ctx context.Context, node string, partitions, wait bool) (NodeDetail, error)
-	// UndrainNode puts it in service again.
+	// UndrainNode returns a node to service.
 	UndrainNode(ctx context.Context, node string) (NodeDetail, error)
-	// RemoveNode takes a node out of the cluster for good. With force it may be in use,
-	// as long as no group loses its majority or its last copy.
+	// RemoveNode removes a node permanently. With force it may be in use, as long as no group loses
+	// its majority or its last replica.
 	RemoveNode(ctx context.Context, node string, force, wait bool) (NodeDetail, error)
-	// ReplaceNode has another node take all copies of one, which then goes for good.
+	// ReplaceNode moves all replicas of a node to another one, then removes the node.
 	ReplaceNode(ctx context.Context, node, with string, wait bool) (NodeDetail, error)
-	// SetNode changes what is wished of a node.
+	// SetNode changes a node's desired state.
 	SetNode(ctx context.Context, node string, change NodeChange) (NodeDetail, error)
 }
 
-// NodeDetail is one computing system.
+// NodeDetail describes a node.
 type NodeDetail struct {
 	Name string `json:"name"`
 	ID   string `json:"id"`
-	// Status is available, unavailable, draining, drained, or, as an answer, removed.
+	// Status is available, unavailable, draining or drained, or removed in the response to a
+	// removal.
 	Status  string            `json:"status"`
 	HTTP    string            `json:"http"`
 	Raft    string            `json:"raft"`
@@ -39,38 +40,36 @@ type NodeDetail struct {
 	OS      string            `json:"os"`
 	Arch    string            `json:"arch"`
 	Labels  map[string]string `json:"labels,omitempty"`
-	// Dedicated is the only group that it is kept for.
+	// Dedicated is the group that the node is reserved for.
 	Dedicated string `json:"dedicated,omitempty"`
-	// Evacuating says that its copies go to other nodes, Removing that it then leaves
-	// the cluster, and Successor where they go, where that was said.
+	// Evacuating means that its replicas are moving to other nodes, or to Successor if that is set.
+	// Removing means that the node then leaves the cluster.
 	Evacuating bool   `json:"evacuating,omitempty"`
 	Removing   bool   `json:"removing,omitempty"`
 	Successor  string `json:"successor,omitempty"`
-	// Catalog is its part in the system group: leader, voter or follower.
+	// Catalog is its role in the system group: leader, voter or follower.
 	Catalog string `json:"catalog,omitempty"`
-	// Primaries are the groups that it is primary of, Partitions those it has a copy of.
+	// Primaries lists the groups that it leads, and Partitions those that it has a replica of.
 	Primaries  []string `json:"primaries"`
 	Partitions []string `json:"partitions"`
-	// Blocked says why draining does not get on.
+	// Blocked explains why draining makes no progress.
 	Blocked []string `json:"blocked,omitempty"`
 }
 
-// NodeChange is what to change about a node; what is nil stays.
+// NodeChange changes a node. Nil fields stay unchanged.
 type NodeChange struct {
 	Dedicated *string `json:"dedicated"`
-	// Labels are set over those of its configuration; null takes such a label away
-	// again.
+	// Labels override the configured labels. null removes an override.
 	Labels map[string]*string `json:"labels"`
 }
 
-// nodes lists the nodes.
 func (s *Server) nodes(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"nodes": s.cfg.Cluster.Nodes()})
 }
 
 func nodePath(node string) string { return "/v1/nodes/" + url.PathEscape(node) }
 
-// node shows, changes or removes one.
+// node shows, changes or removes a node.
 func (s *Server) node(rq *request) *Problem {
 	switch methodOf(&rq.ctx.Request.Header) {
 	case get:
@@ -93,7 +92,7 @@ func (s *Server) node(rq *request) *Problem {
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, n)
 	}
-	force := rq.yes("force", false)
+	force := rq.boolParam("force", false)
 	return s.remove(rq, nodePath(rq.arg), func(ctx context.Context, wait bool) (any, error) {
 		return s.cfg.Cluster.RemoveNode(ctx, rq.arg, force, wait)
 	})
@@ -122,7 +121,7 @@ func (s *Server) nodeAction(rq *request) *Problem {
 	})
 }
 
-// adminBody reads a small document into v; an empty body is one without fields.
+// adminBody decodes a small document into v. An empty body counts as an empty object.
 func (s *Server) adminBody(rq *request, v any) *Problem {
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Nodes and join tokens, as interface.md has them, and what users of other systems
-// expect beside that.
+// The routes for nodes and join tokens.
 func TestNodesOverHTTP(t *testing.T) {
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
 	c1 := clientOf(t, ln)

@@ -9,16 +9,15 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// openAPI describes the whole interface (OpenAPI 3.0). Tests hold every route and every
-// answer against it.
+// openAPI describes the API (OpenAPI 3.0). Tests validate every route and response against it.
 //
 //go:embed openapi.yaml
 var openAPI []byte
 
-// OpenAPI is the description that nodes serve at /openapi.yaml. It is not to be changed.
+// OpenAPI returns the description served at /openapi.yaml. Callers must not modify it.
 func OpenAPI() []byte { return openAPI }
 
-// describe answers with the description; as JSON where that is what the client accepts.
+// describe serves the API description, as JSON if the client asks for it.
 func (s *Server) describe(rq *request) *Problem {
 	if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept), typeJSON) {
 		var doc any

@@ -6,37 +6,39 @@ info:
   version: 0.1.0
   license: {name: Apache-2.0, url: 'https://www.apache.org/licenses/LICENSE-2.0'}
   description: |
-    Whole transactions, ordered in a replicated log and executed alike on every copy.
+    Lockstep orders whole transactions in a replicated log and executes them identically on every
+    copy.
 
-    Any node takes any request: it answers, or forwards to a node that can. Every request has a
-    deadline (`timeout` or the header `Request-Timeout`, in seconds; 30 by default). `X-Request-Id`
-    is echoed, or made. A parameter that a request does not take is refused, and so is a value of
-    another kind; only `_` is ignored, and whatever probes, scrapers and browsers add where they only
-    look (`/healthz?verbose`). Answers of a group carry `Lockstep-Revision`, the revision that they
-    reflect, and `Lockstep-Lag`, how far this copy was behind its primary as last heard.
+    Any node accepts any request, and forwards it if necessary. Every request has a deadline
+    (`timeout` or the header `Request-Timeout`, in seconds; 30 by default). `X-Request-Id` is echoed
+    or generated. Unknown parameters and invalid values are refused. The exceptions are `_`, and
+    extra parameters on the routes for probes, scrapers and browsers (`/healthz?verbose`). A group's
+    responses carry `Lockstep-Revision`, the revision that they reflect, and `Lockstep-Lag`, the
+    copy's last known lag behind its primary.
 
-    Answers are not to be cached (`Cache-Control: no-store`). Web pages of other origins are refused,
-    unless the node's setting `cors_origins` lists them.
+    Responses must not be cached (`Cache-Control: no-store`). Cross-origin requests are refused
+    unless the node's setting `cors_origins` lists the origin.
 
-    Refusals are problem documents (RFC 9457). Decide by `code`, `outcome` and `retryable`, never
-    by `detail`: `outcome` says whether a transaction was applied, was not, or may have been.
+    Refusals are problem documents (RFC 9457). Programs should use `code`, `outcome` and
+    `retryable`, never `detail`. `outcome` says whether a transaction was applied, was not, or may
+    have been.
 servers:
   - {url: /}
 tags:
   - {name: data, description: 'Transactions and reads'}
   - {name: groups, description: 'Groups, their schemas, settings and copies'}
-  - {name: recovery, description: 'What is decided by people: which copy is right, what is skipped, what is given up'}
-  - {name: nodes, description: 'Computing systems, and the tokens by which they join'}
-  - {name: tasks, description: 'Tasks and who holds them'}
+  - {name: recovery, description: 'Operator decisions: trust a copy, skip a transaction, recover a group'}
+  - {name: nodes, description: 'Nodes and join tokens'}
+  - {name: tasks, description: 'Tasks and their holders'}
   - {name: policies, description: 'Placement policies'}
-  - {name: access, description: 'Who may do what, and who did'}
-  - {name: node, description: 'The node that is asked'}
+  - {name: access, description: 'Access control and the audit log'}
+  - {name: node, description: 'The responding node'}
 paths:
   /healthz:
     get:
       tags: [node]
       operationId: getHealth
-      summary: The process lives
+      summary: Check that the process is alive
       responses:
         '200': {$ref: '#/components/responses/State'}
         default: {$ref: '#/components/responses/Problem'}
@@ -45,10 +47,11 @@ paths:
     get:
       tags: [node]
       operationId: getReadiness
-      summary: Whether the node should get requests
+      summary: Check whether the node should get requests
       description: |
-        503 with `reasons` while it should not. A group without a majority is no reason: local reads and other
-        groups go on. `/v1/groups/{group}/health` is about the updates of one group.
+        Returns 503 with `reasons` if it should not. A group without a majority doesn't count,
+        because local reads and other groups still work. Use `/v1/groups/{group}/health` to check
+        one group.
       responses:
         '200': {$ref: '#/components/responses/State'}
         default: {$ref: '#/components/responses/Problem'}
@@ -83,7 +86,7 @@ paths:
     get:
       tags: [node]
       operationId: getProblem
-      summary: What a problem document's type means, and what to do
+      summary: Explain a problem type and its fix
       parameters: [{name: code, in: path, required: true, schema: {type: string}}]
       responses:
         '200': {description: The handbook's section, content: {text/plain: {schema: {type: string}}}}
@@ -92,7 +95,7 @@ paths:
     get:
       tags: [node]
       operationId: getAlert
-      summary: What to do at an alert
+      summary: Show the runbook for an alert
       parameters: [{name: alert, in: path, required: true, schema: {type: string}}]
       responses:
         '200': {description: The handbook's section, content: {text/plain: {schema: {type: string}}}}
@@ -101,7 +104,7 @@ paths:
     get:
       tags: [node]
       operationId: getStatus
-      summary: The whole cluster at a glance, with what is wrong and what to do
+      summary: Show the cluster's status and troubles
       responses:
         '200': {description: As this node sees it, content: {application/json: {schema: {$ref: '#/components/schemas/ClusterStatus'}}}}
         default: {$ref: '#/components/responses/Problem'}
@@ -120,7 +123,7 @@ paths:
     post:
       tags: [groups]
       operationId: createGroup
-      summary: Make a group
+      summary: Create a group
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/GroupSpec'}}}}
       responses:
         '200': {$ref: '#/components/responses/Group'}
@@ -138,7 +141,7 @@ paths:
     delete:
       tags: [groups]
       operationId: deleteGroup
-      summary: Take a group away, with all its data
+      summary: Delete a group and all its data
       parameters: [{$ref: '#/components/parameters/wait'}]
       responses:
         '200': {$ref: '#/components/responses/Removal'}
@@ -149,10 +152,10 @@ paths:
     get:
       tags: [groups]
       operationId: getGroupHealth
-      summary: Whether the group takes updates through this node
+      summary: Check whether the group accepts updates through this node
       description: |
-        For health checks of proxies: it needs no token, and is answered at once by what the node knows. 503 with the
-        code of the refusal that an update would get.
+        For health checks of proxies. It needs no token and responds immediately from local state. A
+        503 has the code that an update would be refused with.
       responses:
         '200': {$ref: '#/components/responses/State'}
         default: {$ref: '#/components/responses/Problem'}
@@ -164,14 +167,14 @@ paths:
       operationId: transact
       summary: Execute a transaction, or a stream of them
       description: |
-        A commit is answered with 200, an abort with 409 and `outcome: not_applied`. Send the same
-        document under the same `id` again when the outcome is unknown: it is executed once.
+        A commit returns 200. An abort returns 409 with `outcome: not_applied`. If the outcome is
+        unknown, send the same document with the same `id` again; it is executed only once.
 
-        As `application/x-ndjson` each line is a transaction, and each answer a line: an outcome,
-        committed or aborted, or a problem. They keep the order sent.
+        With `application/x-ndjson`, each line is a transaction. The response has one line for each,
+        in order: an outcome (committed or aborted) or a problem.
       parameters:
-        - {name: ordered, in: query, schema: {type: boolean}, description: 'Of a stream: propose a line only after the one before it has its outcome, and end at the first refusal'}
-        - {name: Idempotency-Key, in: header, schema: {type: string}, description: 'The id of the transaction, where the document has none'}
+        - {name: ordered, in: query, schema: {type: boolean}, description: 'For streams: propose each line after the previous one has an outcome, and stop at the first refusal'}
+        - {name: Idempotency-Key, in: header, schema: {type: string}, description: 'The transaction id, if the document has none'}
       requestBody:
         required: true
         content:
@@ -179,7 +182,7 @@ paths:
           application/x-ndjson: {schema: {type: string}}
       responses:
         '200':
-          description: It is committed; or the lines of a stream
+          description: 'The committed transaction, or the lines of a stream'
           headers: {Lockstep-Revision: {$ref: '#/components/headers/Revision'}, Lockstep-Lag: {$ref: '#/components/headers/Lag'}}
           content:
             application/json: {schema: {$ref: '#/components/schemas/Outcome'}}
@@ -190,8 +193,8 @@ paths:
     get:
       tags: [data]
       operationId: getOutcome
-      summary: What became of a transaction
-      description: 404 with `outcome` unknown where nothing is recorded; a proposal may be under way even so.
+      summary: Get a transaction's outcome
+      description: 'Returns 404 with `outcome` unknown if nothing is recorded. A proposal may still be in flight.'
       responses:
         '200': {description: 'Committed, aborted or pending', content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
         default: {$ref: '#/components/responses/Problem'}
@@ -200,18 +203,18 @@ paths:
     post:
       tags: [data]
       operationId: query
-      summary: Run reading steps at one consistent revision
+      summary: Run read-only steps at one consistent revision
       parameters:
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/min_revision'}
         - {$ref: '#/components/parameters/max_lag_ms'}
-        - {name: explain, in: query, schema: {type: boolean}, description: Also tell what each step read}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: 'A page of so many rows of its scan'}
+        - {name: explain, in: query, schema: {type: boolean}, description: Also report what each step read}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: 'Page size of the scan'}
         - {$ref: '#/components/parameters/after'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}}
       responses:
         '200':
-          description: What it returned
+          description: The result
           headers: {Lockstep-Revision: {$ref: '#/components/headers/Revision'}, Lockstep-Lag: {$ref: '#/components/headers/Lag'}}
           content:
             application/json:
@@ -221,8 +224,8 @@ paths:
                 properties:
                   revision: {type: integer}
                   result: {nullable: true}
-                  next: {type: string, description: 'Where the next page goes on; absent at the end'}
-                  truncated: {type: array, items: {type: string}, description: 'Steps whose scan ended at its own `limit` while its range had more rows; absent where there are none'}
+                  next: {type: string, description: 'Cursor for the next page; absent at the end'}
+                  truncated: {type: array, items: {type: string}, description: 'Steps whose scan reached its own `limit` while its range had more rows; absent if there are none'}
                   explain: {type: object}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/tables/{table}/rows:
@@ -232,9 +235,9 @@ paths:
       operationId: getRows
       summary: One row by its key, or a page
       parameters:
-        - {name: key, in: query, schema: {type: array, items: {type: string}}, description: 'The columns of the key, one each, in order'}
-        - {name: prefix, in: query, schema: {type: array, items: {type: string}}, description: 'Leading columns of the order, one each'}
-        - {name: index, in: query, schema: {type: string}, description: 'The order; the key''s by default'}
+        - {name: key, in: query, schema: {type: array, items: {type: string}}, description: 'One value per key column, in order'}
+        - {name: prefix, in: query, schema: {type: array, items: {type: string}}, description: 'One value per leading column of the sort order'}
+        - {name: index, in: query, schema: {type: string}, description: 'The index to sort by; the primary key by default'}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: '#/components/parameters/after'}
         - {$ref: '#/components/parameters/consistency'}
@@ -264,20 +267,20 @@ paths:
         - {$ref: '#/components/parameters/max_lag_ms'}
       responses:
         '200':
-          description: It can be put back as it is
+          description: 'The document, in a form that PUT accepts'
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {type: object}}, application/yaml: {schema: {type: object}}}
         default: {$ref: '#/components/responses/Problem'}
     put:
       tags: [groups]
       operationId: putSchema
-      summary: Replace the schema; answered when the change is complete
+      summary: Replace the schema and wait until the change is complete
       parameters:
         - {$ref: '#/components/parameters/dry_run'}
         - {$ref: '#/components/parameters/if_match'}
         - {$ref: '#/components/parameters/if_none_match'}
-        - {name: language, in: query, schema: {type: integer, minimum: 1}, description: The version of the language that the group goes on in}
-        - {name: drops, in: query, schema: {type: string, enum: [refuse]}, description: 'refuse: with drops_data where tables or columns would be dropped; by default they are, with all their data'}
+        - {name: language, in: query, schema: {type: integer, minimum: 1}, description: The language version to switch to}
+        - {name: drops, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, dropping tables or columns fails with drops_data. By default they are dropped with all their data'}
       requestBody: {content: {application/json: {schema: {type: object}}, application/yaml: {schema: {type: object}}}}
       responses:
         '200': {$ref: '#/components/responses/SchemaResult'}
@@ -297,15 +300,15 @@ paths:
     get:
       tags: [data]
       operationId: followChanges
-      summary: 'What each committed transaction did to rows, and what it emitted, in order'
-      description: 'Server-Sent Events, whose id is the revision; with Accept: application/x-ndjson a document a line. At least every ten seconds something is written: a comment, or a document with nothing but the revision up to which everything was told. A feed without tables and topics begins with what it shows: a comment, or the members tables and messages of its first document. It ends with a problem document when its reader may no longer read it: an event named problem, or the last line, whose revision says up to where everything was told.'
+      summary: 'Stream the row changes and messages of committed transactions, in order'
+      description: 'Returns Server-Sent Events whose id is the revision, or JSON lines with Accept: application/x-ndjson. A heartbeat is sent at least every ten seconds: a comment, or a document with only the revision that the feed has reached. Without tables and topics, the feed first lists what it includes: in a comment, or in the fields tables and messages of its first document. If the caller loses its rights, the feed ends with a problem document, as an event named problem or as the last line. Its revision shows how far the feed is complete.'
       parameters:
-        - {name: from, in: query, schema: {type: string}, description: 'A revision that the group has got to: what came after it is told. By default what comes from now on'}
-        - {name: Last-Event-ID, in: header, schema: {type: string}, description: 'The same, for a client that comes back; it wins'}
-        - {name: follow, in: query, schema: {type: boolean, default: true}, description: 'False: end with what there is'}
-        - {name: tables, in: query, schema: {type: string}, description: 'Only changes of these tables, with commas between them. The reader must be allowed to read every row of them'}
+        - {name: from, in: query, schema: {type: string}, description: 'Start after this revision, which the group must have reached. By default the feed starts now'}
+        - {name: Last-Event-ID, in: header, schema: {type: string}, description: 'For reconnecting clients; overrides `from`'}
+        - {name: follow, in: query, schema: {type: boolean, default: true}, description: 'If false, stop after the existing changes'}
+        - {name: tables, in: query, schema: {type: string}, description: 'Only changes to these comma-separated tables. The caller must be allowed to read all their rows'}
         - {name: topics, in: query, schema: {type: string}, description: 'Only messages on these topics'}
-        - {name: where, in: query, schema: {type: string}, description: 'Only changes for which this expression over table, op, key, old and new is true. It names columns of the tables that the feed is of'}
+        - {name: where, in: query, schema: {type: string}, description: 'Only changes for which this expression over table, op, key, old and new is true. It may use columns of the tables in the feed'}
       responses:
         '200':
           description: The feed
@@ -316,10 +319,10 @@ paths:
     get:
       tags: [groups]
       operationId: exportGroup
-      summary: 'A recording of the group: a state, and the log from there on'
+      summary: 'Export a recording: a state and the log after it'
       parameters:
-        - {name: from, in: query, schema: {type: string, enum: [start, now]}, description: 'The group''s beginning, or its present state; by default the beginning where the log reaches back so far'}
-        - {name: follow, in: query, schema: {type: string}, description: 'For how long entries that come are recorded too, such as 30s'}
+        - {name: from, in: query, schema: {type: string, enum: [start, now]}, description: 'The group''s start or its current state; by default the start, if the log still has it'}
+        - {name: follow, in: query, schema: {type: string}, description: 'How long to keep recording new entries, such as 30s'}
       responses:
         '200': {description: For lockstep replay, content: {application/vnd.lockstep.recording: {schema: {type: string, format: binary}}}}
         default: {$ref: '#/components/responses/Problem'}
@@ -328,28 +331,28 @@ paths:
     get:
       tags: [groups]
       operationId: getHistory
-      summary: Recorded status and assignments, for trying policies on them
-      parameters: [{name: since, in: query, schema: {type: string}, description: 'An instant, as 2026-01-01T10:00:00Z, or how long ago, as 1h30m'}]
+      summary: 'Get recorded status and assignments, for testing policies'
+      parameters: [{name: since, in: query, schema: {type: string}, description: 'A time, such as 2026-01-01T10:00:00Z, or an age, such as 1h30m'}]
       responses:
-        '200': {description: 'An object a line; the header Lockstep-Missing names nodes that did not answer', content: {application/x-ndjson: {schema: {type: string}}}}
+        '200': {description: 'One object per line; the header Lockstep-Missing names nodes that did not answer', content: {application/x-ndjson: {schema: {type: string}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/restore:
     parameters: [{$ref: '#/components/parameters/group'}]
     post:
       tags: [recovery]
       operationId: restoreGroup
-      summary: Make a new group of a recording, or of another group's history
-      description: 'With the header Expect: 100-continue, what is refused is refused before the recording is sent.'
+      summary: Create a group from a recording or from another group's history
+      description: 'With the header Expect: 100-continue, the request is checked before the recording is sent.'
       parameters:
-        - {name: from, in: query, schema: {type: string}, description: 'Another group, in place of a recording as the body'}
-        - {name: at, in: query, schema: {type: string}, description: 'The last revision, or the time, that the group has of it; all by default'}
-        - {name: nodes, in: query, schema: {type: string}, description: 'Names, with commas between them'}
+        - {name: from, in: query, schema: {type: string}, description: 'A group to fork, instead of a recording in the body'}
+        - {name: at, in: query, schema: {type: string}, description: 'The last revision or time to restore; everything by default'}
+        - {name: nodes, in: query, schema: {type: string}, description: 'Comma-separated names'}
         - {name: copies, in: query, schema: {type: integer, minimum: 1}}
-        - {name: by, in: query, schema: {type: string}, description: 'Who wants it, for the record'}
+        - {name: by, in: query, schema: {type: string}, description: 'The requester, for the record'}
       requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
         '201':
-          description: The group takes updates
+          description: The group accepts updates
           content:
             application/json:
               schema:
@@ -358,25 +361,25 @@ paths:
                   - type: object
                     required: [recording, restored_revision, restored_time, transactions, digests]
                     properties:
-                      recording: {type: string, description: 'The group that it is of'}
+                      recording: {type: string, description: 'The recorded group'}
                       restored_revision: {type: integer}
                       restored_time: {type: string, format: date-time}
                       transactions: {type: integer, description: 'Executed again'}
-                      digests: {type: integer, description: 'Compared, and equal'}
+                      digests: {type: integer, description: 'Number of verified digests'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/settings:
     parameters: [{$ref: '#/components/parameters/group'}]
     get:
       tags: [groups]
       operationId: getSettings
-      summary: All settings, the defaults too
+      summary: 'Get all settings, including defaults'
       responses:
         '200': {$ref: '#/components/responses/Settings'}
         default: {$ref: '#/components/responses/Problem'}
     put:
       tags: [groups]
       operationId: putSettings
-      summary: Change the settings given; null takes one back to its default
+      summary: Change the given settings; null resets one to its default
       requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
       responses:
         '200': {$ref: '#/components/responses/Settings'}
@@ -386,10 +389,10 @@ paths:
     post:
       tags: [groups]
       operationId: handOver
-      summary: Have another copy be primary; requests wait meanwhile, and none is lost
+      summary: 'Hand over to another primary; requests wait meanwhile, and none is lost'
       requestBody: {$ref: '#/components/requestBodies/NodeName'}
       responses:
-        '200': {description: It is, content: {application/json: {schema: {$ref: '#/components/schemas/Handover'}}}}
+        '200': {description: The check passed, content: {application/json: {schema: {$ref: '#/components/schemas/Handover'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/partitions:
     parameters: [{$ref: '#/components/parameters/group'}]
@@ -399,7 +402,7 @@ paths:
       summary: A group's copies
       responses:
         '200':
-          description: One a node
+          description: One per node
           content:
             application/json:
               schema: {type: object, required: [partitions], properties: {partitions: {type: array, items: {$ref: '#/components/schemas/PartitionStatus'}}}}
@@ -407,7 +410,7 @@ paths:
     post:
       tags: [groups]
       operationId: addPartition
-      summary: Put a copy on a node
+      summary: Add a copy on a node
       parameters: [{$ref: '#/components/parameters/wait'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionSpec'}}}}
       responses:
@@ -427,7 +430,7 @@ paths:
     delete:
       tags: [groups]
       operationId: removePartition
-      summary: Take a copy out of its group, and wipe it
+      summary: Remove and wipe a copy
       parameters: [{$ref: '#/components/parameters/wait'}]
       responses:
         '200': {$ref: '#/components/responses/Removal'}
@@ -438,7 +441,7 @@ paths:
     post:
       tags: [recovery]
       operationId: trustCopy
-      summary: Take one copy for the right one, where they differ and no majority agrees
+      summary: Declare one copy correct if the copies differ and no majority agrees
       requestBody: {$ref: '#/components/requestBodies/NodeName'}
       responses:
         '200': {$ref: '#/components/responses/Group'}
@@ -448,7 +451,7 @@ paths:
     post:
       tags: [recovery]
       operationId: skipTransaction
-      summary: Pass over the transaction at which the copies stand still
+      summary: Skip the transaction that the copies are stuck at
       requestBody:
         required: true
         content:
@@ -462,17 +465,17 @@ paths:
     get:
       tags: [recovery]
       operationId: planRecovery
-      summary: What is left of a group without a majority, and what may be lost; changes nothing
+      summary: Plan the recovery of a group without a majority; changes nothing
       responses:
         '200': {description: The plan, content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryPlan'}}}}
         default: {$ref: '#/components/responses/Problem'}
     post:
       tags: [recovery]
       operationId: recoverGroup
-      summary: Rebuild the group as a plan says
+      summary: Execute a recovery plan
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryOrder'}}}}
       responses:
-        '200': {description: It takes updates, content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryResult'}}}}
+        '200': {description: The group accepts updates, content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryResult'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/nodes:
     get:
@@ -498,7 +501,7 @@ paths:
     patch:
       tags: [nodes]
       operationId: changeNode
-      summary: Change its labels, or the group that it is kept for
+      summary: Change a node's labels or the group that it is reserved for
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/NodeChange'}}}}
       responses:
         '200': {$ref: '#/components/responses/Node'}
@@ -506,10 +509,10 @@ paths:
     delete:
       tags: [nodes]
       operationId: removeNode
-      summary: Take a node out of the cluster for good
+      summary: Remove a node permanently
       parameters:
         - {$ref: '#/components/parameters/wait'}
-        - {name: force, in: query, schema: {type: boolean}, description: 'Although it has copies, as long as no group loses its majority or its last one'}
+        - {name: force, in: query, schema: {type: boolean}, description: 'Remove it even if it has copies, as long as no group loses its majority or its last copy'}
       responses:
         '200': {$ref: '#/components/responses/Node'}
         '202': {$ref: '#/components/responses/Node'}
@@ -522,7 +525,7 @@ paths:
       summary: Take a node out of service
       parameters: [{$ref: '#/components/parameters/wait'}]
       requestBody:
-        content: {application/json: {schema: {type: object, properties: {partitions: {type: boolean, description: Its copies go to other nodes as well}}}}}
+        content: {application/json: {schema: {type: object, properties: {partitions: {type: boolean, description: Also move its copies to other nodes}}}}}
       responses:
         '200': {$ref: '#/components/responses/Node'}
         '202': {$ref: '#/components/responses/Node'}
@@ -532,7 +535,7 @@ paths:
     post:
       tags: [nodes]
       operationId: undrainNode
-      summary: Put it in service again
+      summary: Return a node to service
       parameters: [{$ref: '#/components/parameters/wait'}]
       responses:
         '200': {$ref: '#/components/responses/Node'}
@@ -543,7 +546,7 @@ paths:
     post:
       tags: [nodes]
       operationId: replaceNode
-      summary: Have another node take all its copies; it then goes for good
+      summary: 'Move all copies to another node, then remove this one'
       parameters: [{$ref: '#/components/parameters/wait'}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [with], properties: {with: {type: string}}}}}}
       responses:
@@ -554,14 +557,14 @@ paths:
     get:
       tags: [nodes]
       operationId: listTokens
-      summary: The tokens by which nodes join, without their secrets
+      summary: 'List the join tokens, without their secrets'
       responses:
         '200': {$ref: '#/components/responses/Tokens'}
         default: {$ref: '#/components/responses/Problem'}
     put:
       tags: [nodes]
       operationId: requireToken
-      summary: Say whether nodes need one
+      summary: Set whether nodes need a join token
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [required], properties: {required: {type: boolean}}}}}}
       responses:
         '200': {$ref: '#/components/responses/Tokens'}
@@ -570,18 +573,18 @@ paths:
       tags: [nodes]
       operationId: createToken
       summary: Make one
-      requestBody: {content: {application/json: {schema: {type: object, properties: {ttl: {type: string, description: 'For how long nodes may join by it, such as 24h; for ever by default'}}}}}}
+      requestBody: {content: {application/json: {schema: {type: object, properties: {ttl: {type: string, description: 'How long the token is valid, such as 24h; unlimited by default'}}}}}}
       responses:
-        '201': {description: The token is told this once, content: {application/json: {schema: {$ref: '#/components/schemas/Token'}}}}
+        '201': {description: 'The token, which is shown only once', content: {application/json: {schema: {$ref: '#/components/schemas/Token'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/tokens/{id}:
     parameters: [{name: id, in: path, required: true, schema: {type: string}}]
     delete:
       tags: [nodes]
       operationId: deleteToken
-      summary: Take one away; nodes that have joined by it stay
+      summary: Revoke a join token; nodes that used it stay
       responses:
-        '200': {description: It is gone, content: {application/json: {schema: {type: object, required: [id, status], properties: {id: {type: string}, status: {type: string}}}}}}
+        '200': {description: Deleted, content: {application/json: {schema: {type: object, required: [id, status], properties: {id: {type: string}, status: {type: string}}}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/format:
     get:
@@ -594,7 +597,7 @@ paths:
     put:
       tags: [nodes]
       operationId: putFormat
-      summary: Raise it after an upgrade; there is no way back
+      summary: Raise the format after an upgrade; this is irreversible
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [version], properties: {version: {type: integer, minimum: 1}}}}}}
       responses:
         '200': {$ref: '#/components/responses/Format'}
@@ -603,15 +606,15 @@ paths:
     get:
       tags: [access]
       operationId: getAuthentication
-      summary: Whether authentication is on, and who asks
+      summary: Show the authentication mode and the caller
       responses:
         '200': {$ref: '#/components/responses/Authentication'}
         default: {$ref: '#/components/responses/Problem'}
     put:
       tags: [access]
       operationId: putAuthentication
-      summary: Turn it on or off
-      description: To turn it on there must be a token of an admin, and the request must carry it.
+      summary: Turn authentication on or off
+      description: Turning it on requires an admin token in the request.
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [enabled], properties: {enabled: {type: boolean}}}}}}
       responses:
         '200': {$ref: '#/components/responses/Authentication'}
@@ -623,7 +626,7 @@ paths:
       summary: The tokens of callers, without their secrets
       responses:
         '200':
-          description: All of them
+          description: All tokens
           content:
             application/json:
               schema: {type: object, required: [enabled, tokens], properties: {enabled: {type: boolean}, tokens: {type: array, items: {$ref: '#/components/schemas/Caller'}}}}
@@ -631,17 +634,17 @@ paths:
     post:
       tags: [access]
       operationId: createCaller
-      summary: Make a token, or have certificates of a name known
+      summary: 'Create a token, or register a certificate name'
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CallerSpec'}}}}
       responses:
-        '201': {description: The token is told this once, content: {application/json: {schema: {$ref: '#/components/schemas/NewCaller'}}}}
+        '201': {description: 'The token, which is shown only once', content: {application/json: {schema: {$ref: '#/components/schemas/NewCaller'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/auth/tokens/{name}:
     parameters: [{name: name, in: path, required: true, schema: {type: string}, description: 'A caller, for all its tokens, or the id of one token'}]
     put:
       tags: [access]
       operationId: limitCaller
-      summary: Change what a caller is held to at each node
+      summary: Change a caller's per-node limits
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CallerLimits'}}}}
       responses:
         '200': {$ref: '#/components/responses/AccessChange'}
@@ -649,7 +652,7 @@ paths:
     delete:
       tags: [access]
       operationId: revokeCaller
-      summary: Take tokens away; nothing of them commits any more
+      summary: Revoke tokens; their transactions no longer commit
       responses:
         '200': {$ref: '#/components/responses/AccessChange'}
         default: {$ref: '#/components/responses/Problem'}
@@ -657,10 +660,10 @@ paths:
     get:
       tags: [access]
       operationId: listRoles
-      summary: The roles that are built in, and those of users
+      summary: List built-in and user-defined roles
       responses:
         '200':
-          description: The names of the former, the documents of the latter
+          description: Names of built-in roles and documents of user-defined ones
           content:
             application/json:
               schema: {type: object, required: [builtin, roles], properties: {builtin: {type: array, items: {type: string}}, roles: {type: array, items: {$ref: '#/components/schemas/Role'}}}}
@@ -673,7 +676,7 @@ paths:
       summary: A role, as JSON or YAML
       responses:
         '200':
-          description: It can be put back as it is
+          description: 'The document, in a form that PUT accepts'
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Role'}}, application/yaml: {schema: {$ref: '#/components/schemas/Role'}}}
         default: {$ref: '#/components/responses/Problem'}
@@ -690,7 +693,7 @@ paths:
     delete:
       tags: [access]
       operationId: deleteRole
-      summary: Take a role away
+      summary: Delete a role
       parameters: [{$ref: '#/components/parameters/if_match'}]
       responses:
         '200': {$ref: '#/components/responses/AccessChange'}
@@ -699,13 +702,13 @@ paths:
     get:
       tags: [access]
       operationId: getAudit
-      summary: Who did what administrative thing, the last ones
+      summary: Show the audit log
       parameters: [{name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}}]
       responses:
         '200':
-          description: As one document, or a line each
+          description: 'One document, or one line per action'
           content:
-            application/json: {schema: {type: object, required: [actions], properties: {actions: {type: array, items: {$ref: '#/components/schemas/Action'}}, truncated: {type: array, items: {type: string}, description: 'It is there, and names `actions`, where there are earlier ones'}}}}
+            application/json: {schema: {type: object, required: [actions], properties: {actions: {type: array, items: {$ref: '#/components/schemas/Action'}}, truncated: {type: array, items: {type: string}, description: 'Contains `actions` if older ones were omitted; otherwise absent'}}}}
             application/x-ndjson: {schema: {type: string}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/backups:
@@ -713,7 +716,7 @@ paths:
       tags: [groups]
       operationId: listBackups
       summary: The backups that nodes keep, in folders and buckets
-      parameters: [{name: group, in: query, schema: {type: string}, description: 'Of this group alone, also one that is gone'}]
+      parameters: [{name: group, in: query, schema: {type: string}, description: 'Only this group, which may have been deleted'}]
       responses:
         '200': {description: The newest first, content: {application/json: {schema: {$ref: '#/components/schemas/BackupList'}}}}
         default: {$ref: '#/components/responses/Problem'}
@@ -722,10 +725,10 @@ paths:
     post:
       tags: [groups]
       operationId: verifyBackup
-      summary: Have a node read a backup, and check every checksum
-      description: 'A backup that is damaged, or encrypted and no node has its key, is refused with 422. `lockstep backup verify` also executes it, on any machine.'
+      summary: Read a backup on a node and verify every checksum
+      description: 'Returns 422 if the backup is damaged, or is encrypted and no node has its key. `lockstep backup verify` also replays it, on any machine.'
       responses:
-        '200': {description: It is whole, content: {application/json: {schema: {$ref: '#/components/schemas/BackupCheck'}}}}
+        '200': {description: The backup is intact, content: {application/json: {schema: {$ref: '#/components/schemas/BackupCheck'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/tasks:
     get:
@@ -745,10 +748,10 @@ paths:
     get:
       tags: [tasks]
       operationId: getTask
-      summary: Who holds a task, and who did
+      summary: Show a task and its current and past holders
       parameters:
         - {$ref: '#/components/parameters/of_group'}
-        - {name: after_epoch, in: query, schema: {type: integer, minimum: 0}, description: 'Wait until it was assigned under a later epoch, or the deadline comes. One that the group has not got to waits for the next assignment'}
+        - {name: after_epoch, in: query, schema: {type: integer, minimum: 0}, description: 'Wait for an assignment with a later epoch, or until the deadline. An epoch that the group has not reached waits for the next assignment'}
       responses:
         '200': {$ref: '#/components/responses/Task'}
         default: {$ref: '#/components/responses/Problem'}
@@ -767,18 +770,18 @@ paths:
     delete:
       tags: [tasks]
       operationId: deleteTask
-      summary: Take a task away
+      summary: Delete a task
       parameters: [{$ref: '#/components/parameters/if_match'}]
       responses:
-        '200': {description: It is gone, content: {application/json: {schema: {type: object, required: [task, deleted], properties: {task: {type: string}, deleted: {type: boolean}}}}}}
+        '200': {description: Deleted, content: {application/json: {schema: {type: object, required: [task, deleted], properties: {task: {type: string}, deleted: {type: boolean}}}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/tasks/{task}/release:
     parameters: [{$ref: '#/components/parameters/task'}, {$ref: '#/components/parameters/of_group'}]
     post:
       tags: [tasks]
       operationId: releaseTask
-      summary: Give a task back
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [epoch], properties: {epoch: {type: integer, minimum: 1, description: Under which it is held}}}}}}
+      summary: Release a task
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [epoch], properties: {epoch: {type: integer, minimum: 1, description: The epoch under which the task is held}}}}}}
       responses:
         '200': {$ref: '#/components/responses/Task'}
         default: {$ref: '#/components/responses/Problem'}
@@ -787,9 +790,9 @@ paths:
     get:
       tags: [tasks]
       operationId: getTaskLogs
-      summary: The last output of its command
+      summary: Show the latest output of a task's command
       responses:
-        '200': {description: At its holder, content: {application/json: {schema: {$ref: '#/components/schemas/TaskLogs'}}}}
+        '200': {description: The output on the holder, content: {application/json: {schema: {$ref: '#/components/schemas/TaskLogs'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/tasks/{task}/run:
     parameters: [{$ref: '#/components/parameters/task'}, {$ref: '#/components/parameters/of_group'}]
@@ -806,10 +809,10 @@ paths:
     get:
       tags: [policies]
       operationId: listPolicies
-      summary: All policies, in the order in which they decide
+      summary: List all policies in order of precedence
       responses:
         '200':
-          description: The documents, with what is known of them
+          description: The documents with their status
           content:
             application/json:
               schema: {type: object, required: [policies], properties: {policies: {type: array, items: {$ref: '#/components/schemas/Policy'}}, stale: {type: boolean}}}
@@ -822,7 +825,7 @@ paths:
       summary: A policy, as JSON or YAML
       responses:
         '200':
-          description: It can be put back as it is
+          description: 'The document, in a form that PUT accepts'
           headers: {ETag: {$ref: '#/components/headers/ETag'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Policy'}}, application/yaml: {schema: {$ref: '#/components/schemas/Policy'}}}
         default: {$ref: '#/components/responses/Problem'}
@@ -839,16 +842,16 @@ paths:
     delete:
       tags: [policies]
       operationId: deletePolicy
-      summary: Take a policy away
+      summary: Delete a policy
       parameters: [{$ref: '#/components/parameters/if_match'}]
       responses:
-        '200': {description: It is gone, content: {application/json: {schema: {type: object, required: [policy, deleted], properties: {policy: {type: string}, deleted: {type: boolean}}}}}}
+        '200': {description: Deleted, content: {application/json: {schema: {type: object, required: [policy, deleted], properties: {policy: {type: string}, deleted: {type: boolean}}}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/placements/explain:
     post:
       tags: [policies]
       operationId: explainPlacement
-      summary: Who would hold a task, and why
+      summary: Explain which node would hold a task
       requestBody:
         required: true
         content:
@@ -859,7 +862,7 @@ paths:
               properties:
                 group: {type: string}
                 task: {type: string}
-                nodes: {type: object, description: 'What would be if: members of a node''s status, by node', additionalProperties: {type: object}}
+                nodes: {type: object, description: 'Hypothetical status fields, by node', additionalProperties: {type: object}}
                 policy: {$ref: '#/components/schemas/Policy'}
       responses:
         '200': {description: Each candidate and the choice, content: {application/json: {schema: {$ref: '#/components/schemas/Explanation'}}}}
@@ -870,23 +873,23 @@ components:
     node: {name: node, in: path, required: true, schema: {type: string}}
     task: {name: task, in: path, required: true, schema: {type: string}}
     of_group: {name: group, in: query, schema: {type: string}, description: 'Needed for tasks that every group has: primary, verify, backup'}
-    wait: {name: wait, in: query, schema: {type: boolean, default: true}, description: 'false: answer at once, with 202 and a Location to follow'}
-    dry_run: {name: dry_run, in: query, schema: {type: boolean}, description: 'Check, and change nothing'}
-    if_none_match: {name: If-None-Match, in: header, schema: {type: string, enum: ['*']}, description: 'Only if there is none yet; 412 where there is one'}
-    if_match: {name: If-Match, in: header, schema: {type: string}, description: 'The ETag of the version that this replaces; 412 where it is another by now'}
+    wait: {name: wait, in: query, schema: {type: boolean, default: true}, description: 'If false, respond immediately with 202 and a Location to poll'}
+    dry_run: {name: dry_run, in: query, schema: {type: boolean}, description: 'Only check the document'}
+    if_none_match: {name: If-None-Match, in: header, schema: {type: string, enum: ['*']}, description: 'Only create; 412 if the resource exists'}
+    if_match: {name: If-Match, in: header, schema: {type: string}, description: 'The ETag of the version to replace; 412 if it is no longer current'}
     consistency: {name: consistency, in: query, schema: {type: string, enum: [linearizable, session, bounded, local], default: linearizable}}
-    min_revision: {name: min_revision, in: query, schema: {type: integer, minimum: 0}, description: 'Of session: the copy must have it'}
-    max_lag_ms: {name: max_lag_ms, in: query, schema: {type: integer, minimum: 0}, description: 'Of bounded: how old the answer may be'}
-    after: {name: after, in: query, schema: {type: string}, description: '`next` of the page before'}
+    min_revision: {name: min_revision, in: query, schema: {type: integer, minimum: 0}, description: 'For session: the revision that the copy must have'}
+    max_lag_ms: {name: max_lag_ms, in: query, schema: {type: integer, minimum: 0}, description: 'For bounded: how stale the response may be'}
+    after: {name: after, in: query, schema: {type: string}, description: '`next` from the previous page'}
   headers:
     Revision: {description: The revision that the answer reflects, schema: {type: integer}}
-    Lag: {description: Revisions that this copy was behind the primary as last heard, schema: {type: integer}}
+    Lag: {description: Last known number of revisions that this copy is behind the primary, schema: {type: integer}}
     ETag: {description: The version, schema: {type: string}}
   requestBodies:
     NodeName: {required: true, content: {application/json: {schema: {type: object, required: [node], properties: {node: {type: string}}}}}}
   responses:
     Authentication:
-      description: Whether it is on, and who asks
+      description: The authentication mode and the caller
       content:
         application/json:
           schema:
@@ -898,24 +901,24 @@ components:
               admins: {type: array, items: {type: string}}
               pending: {type: array, items: {type: string}}
     AccessChange:
-      description: What became of it
+      description: The result
       content: {application/json: {schema: {$ref: '#/components/schemas/CallersResult'}}}
     RoleResult:
-      description: What became of it
+      description: The result
       content: {application/json: {schema: {$ref: '#/components/schemas/RoleResult'}}}
     Problem: {description: A refusal, content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
-    State: {description: It is, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
+    State: {description: The check passed, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
     Group: {description: The group, content: {application/json: {schema: {$ref: '#/components/schemas/GroupStatus'}}}}
     Partition: {description: The copy, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionStatus'}}}}
-    Removal: {description: How far it is, content: {application/json: {schema: {$ref: '#/components/schemas/Removal'}}}}
+    Removal: {description: Progress of the removal, content: {application/json: {schema: {$ref: '#/components/schemas/Removal'}}}}
     Settings: {description: All settings, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
     Node: {description: The node, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
     Format: {description: The format, content: {application/json: {schema: {$ref: '#/components/schemas/Format'}}}}
-    Tokens: {description: What may be told of them, content: {application/json: {schema: {$ref: '#/components/schemas/TokenList'}}}}
+    Tokens: {description: The tokens without their secrets, content: {application/json: {schema: {$ref: '#/components/schemas/TokenList'}}}}
     Task: {description: The task, headers: {ETag: {$ref: '#/components/headers/ETag'}}, content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
-    PolicyResult: {description: What became of it, headers: {ETag: {$ref: '#/components/headers/ETag'}}, content: {application/json: {schema: {$ref: '#/components/schemas/PolicyResult'}}}}
+    PolicyResult: {description: The result, headers: {ETag: {$ref: '#/components/headers/ETag'}}, content: {application/json: {schema: {$ref: '#/components/schemas/PolicyResult'}}}}
     SchemaResult:
-      description: What became of it
+      description: The result
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content:
         application/json:
@@ -933,18 +936,18 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string, description: For people; it may change}
-        code: {type: string, description: 'What to decide by: of the server, or the abort''s own'}
+        code: {type: string, description: 'For programs: a server code, or the code of an abort'}
         outcome: {type: string, enum: [not_applied, applied, unknown]}
         retryable: {type: boolean}
         retry_after_ms: {type: integer}
-        limit: {type: string, enum: [rate, concurrency, max_bytes, cost], description: 'Of the caller, where it asks for more than it is held to'}
-        caller: {type: string, description: Whose limit it is}
-        opens_at: {type: string, format: date-time, description: When the group takes such requests again}
+        limit: {type: string, enum: [rate, concurrency, max_bytes, cost], description: 'The limit that the caller has reached'}
+        caller: {type: string, description: The caller that the limit belongs to}
+        opens_at: {type: string, format: date-time, description: When the group accepts such requests again}
         window: {type: string}
-        id: {type: string, description: Of the transaction}
+        id: {type: string, description: The transaction id}
         revision: {type: integer}
         group: {type: string}
-        step: {type: string, description: At which a transaction aborted}
+        step: {type: string, description: The step that aborted}
         explain: {type: object}
         errors:
           type: array
@@ -957,16 +960,16 @@ components:
         reasons: {type: array, items: {$ref: '#/components/schemas/Unready'}}
     Transaction:
       type: object
-      description: A procedure of the schema with its params, or steps of one's own.
+      description: 'A procedure of the schema with its params, or ad hoc steps.'
       properties:
-        id: {type: string, description: 'Under it the transaction is executed once, however often it is sent; not for queries'}
+        id: {type: string, description: 'Ensures that the transaction is executed once, however often it is sent; not for queries'}
         procedure: {type: string}
         params: {type: object}
         steps: {type: array, items: {type: object}}
         return: {}
     Outcome:
       type: object
-      description: What became of a transaction.
+      description: The outcome of a transaction.
       required: [id, group, status]
       properties:
         id: {type: string}
@@ -974,8 +977,8 @@ components:
         revision: {type: integer}
         status: {type: string, enum: [committed, aborted, pending]}
         time: {type: string, format: date-time}
-        result: {nullable: true, description: Of a commit}
-        code: {type: string, description: Of an abort}
+        result: {nullable: true, description: Set for a commit}
+        code: {type: string, description: Set for an abort}
         message: {type: string}
         step: {type: string}
     Settings:
@@ -988,11 +991,11 @@ components:
         heartbeat: {type: string}
         heartbeat_timeout: {type: string}
         heartbeat_retries: {type: integer}
-        key_retention: {type: string, description: For how long outcomes of clients' ids are kept}
+        key_retention: {type: string, description: How long the outcomes of client-supplied ids are kept}
         update_windows: {type: array, items: {type: object}}
     Policy:
       type: object
-      description: 'Where a task may be, and where it should.'
+      description: 'Requirements and preferences for placing a task.'
       required: [policy]
       properties:
         policy: {type: string}
@@ -1008,20 +1011,20 @@ components:
         enabled: {type: boolean}
         version: {type: integer, description: In lists}
         warnings: {type: array, items: {type: string}}
-        problem: {type: string, description: Why the node leaves it out}
+        problem: {type: string, description: Why the node can't use the policy}
     Caller:
       type: object
-      description: 'What may be told of a token.'
+      description: 'A token without its secret.'
       required: [id, name, roles, made]
       properties:
         id: {type: string}
         name: {type: string}
         roles: {type: array, items: {type: string}}
-        certificate: {type: boolean, description: 'Client certificates of this name are known; there is no token'}
-        rate: {type: integer, description: 'Requests, and lines of streams, that each node takes a second; absent: as many as come'}
-        concurrency: {type: integer, description: 'Requests that may be under way at each node, and lines of one stream; absent: any number'}
-        max_bytes: {type: integer, description: 'Of a request''s body, or a line of a stream; absent: what all may send'}
-        cost: {type: integer, description: 'Units that its transactions and queries may cost each node a second, of which a transaction may use 1000000; absent: any number'}
+        certificate: {type: boolean, description: 'The caller uses client certificates with this name instead of a token'}
+        rate: {type: integer, description: 'Requests and stream lines per second and node; unlimited if absent'}
+        concurrency: {type: integer, description: 'Requests in flight per node, and lines in flight per stream; unlimited if absent'}
+        max_bytes: {type: integer, description: 'Largest request body or stream line; the general limit applies if absent'}
+        cost: {type: integer, description: 'Cost units of transactions and queries per second and node (one transaction may use 1000000); unlimited if absent'}
         made: {type: string, format: date-time}
         expires: {type: string, format: date-time}
         expired: {type: boolean}
@@ -1031,7 +1034,7 @@ components:
       properties:
         name: {type: string}
         roles: {type: array, items: {type: string}, description: 'ROLE, or ROLE@GROUP for one group'}
-        expires: {type: string, description: 'For how long it counts, as 90d, 12h or 30m; for ever by default'}
+        expires: {type: string, description: 'Lifetime, such as 90d, 12h or 30m; unlimited by default'}
         certificate: {type: boolean}
         rate: {type: integer, minimum: 0}
         concurrency: {type: integer, minimum: 0}
@@ -1039,7 +1042,7 @@ components:
         cost: {type: integer, minimum: 0}
     CallerLimits:
       type: object
-      description: 'The limits that are given change; 0 takes one away.'
+      description: 'Only the given limits change; 0 removes a limit.'
       properties:
         rate: {type: integer, minimum: 0}
         concurrency: {type: integer, minimum: 0}
@@ -1082,25 +1085,25 @@ components:
         created: {type: boolean}
         changed: {type: boolean}
         dry_run: {type: boolean}
-        unchecked: {type: array, items: {type: string}, description: 'Groups whose schema is not known at the node that was asked'}
+        unchecked: {type: array, items: {type: string}, description: 'Groups whose schema the responding node does not know'}
         document: {$ref: '#/components/schemas/Role'}
         status: {type: string}
         pending: {type: array, items: {type: string}}
     Action:
       type: object
-      description: 'Something administrative that somebody did.'
+      description: 'An entry of the audit log.'
       required: [number, time, caller, from, node, action, status, request]
       properties:
         number: {type: integer}
         time: {type: string, format: date-time}
-        caller: {type: string, description: 'Empty: nobody that was known'}
+        caller: {type: string, description: 'Empty if anonymous'}
         token: {type: string}
         from: {type: string, description: 'The address of the client'}
         node: {type: string}
         action: {type: string}
         group: {type: string}
         target: {type: string}
-        status: {type: integer, description: 'Of the answer; 0: it is not known, for the node ended first'}
+        status: {type: integer, description: 'The HTTP status, or 0 if the node stopped before it responded'}
         detail: {type: string}
         request: {type: string}
     ClusterStatus:
@@ -1109,20 +1112,20 @@ components:
       required: [nodes, groups]
       properties:
         cluster: {type: string}
-        node: {type: string, description: 'The one that answers'}
+        node: {type: string, description: 'The responding node'}
         nodes: {type: array, items: {$ref: '#/components/schemas/NodeStatus'}}
         groups: {type: array, items: {$ref: '#/components/schemas/GroupStatus'}}
         catalog: {$ref: '#/components/schemas/CatalogStatus'}
-        open: {type: boolean, description: 'Other machines reach the cluster, and whoever does may do everything'}
+        open: {type: boolean, description: 'Other machines can reach the cluster, and authentication is off'}
         format: {$ref: '#/components/schemas/Format'}
-        troubles: {type: array, items: {$ref: '#/components/schemas/Trouble'}, description: 'What is wrong, the worst first'}
+        troubles: {type: array, items: {$ref: '#/components/schemas/Trouble'}, description: 'Sorted by severity, worst first'}
     Format:
       type: object
-      description: 'The format of what the cluster writes to its logs and disks.'
+      description: 'The format of the cluster''s logs and data.'
       required: [version, newest]
       properties:
         version: {type: integer}
-        newest: {type: integer, description: 'The latest that every node knows'}
+        newest: {type: integer, description: 'The latest format that all nodes support'}
         pending: {type: array, items: {type: string}, description: 'Groups that still write an earlier one'}
     NodeStatus:
       type: object
@@ -1133,29 +1136,29 @@ components:
         status: {type: string}
         http: {type: string}
         version: {type: string}
-        reason: {type: string, description: '`reason` says why `status` is what it is, `code` the same in a word, `since` when it became so'}
+        reason: {type: string, description: 'Explains `status`. `code` is the short form, and `since` is when the status changed'}
         code: {type: string}
         since: {type: string, format: date-time}
-        heartbeat_age_ms: {type: integer, description: 'How long ago it was last heard'}
+        heartbeat_age_ms: {type: integer, description: 'Time since the last heartbeat'}
         labels: {type: object, additionalProperties: {type: string}}
         os: {type: string}
         arch: {type: string}
         uptime_seconds: {type: integer}
-        cpu: {type: number, description: '`cpu`, `memory_free` and `disk_free` are shares of 1; absent while they are not known'}
+        cpu: {type: number, description: '`cpu`, `memory_free` and `disk_free` are fractions; absent if unknown'}
         memory_free: {type: number}
         disk_free: {type: number}
-        clock_ahead_ms: {type: integer, description: 'How far its clock is ahead of the time that the nodes agree on; absent where that is not known'}
-        disk_low: {type: boolean, description: '`disk_low` says that the groups with a copy there take no writes, for want of room'}
-        dedicated: {type: string, description: 'The group that the node is kept for; empty: any'}
+        clock_ahead_ms: {type: integer, description: 'How far its clock is ahead of the time that the nodes agree on; absent if unknown'}
+        disk_low: {type: boolean, description: 'The node lacks the disk space to accept writes'}
+        dedicated: {type: string, description: 'The group that the node is reserved for, if any'}
         holds: {type: array, items: {type: string}, description: 'The tasks that the node holds, as group/task'}
-        failing: {type: array, items: {$ref: '#/components/schemas/TaskFailure'}, description: 'Those of them that it can''t do, some of them where there are many'}
+        failing: {type: array, items: {$ref: '#/components/schemas/TaskFailure'}, description: 'Held tasks that fail; a long list is truncated'}
         certificate: {$ref: '#/components/schemas/CertificateStatus'}
     CertificateStatus:
       type: object
-      description: 'Until when the certificates of a node are good.'
+      description: 'The expiry of a node''s certificates.'
       required: [ends]
       properties:
-        ends: {type: string, format: date-time, description: 'Of the one that ends first'}
+        ends: {type: string, format: date-time, description: 'The earliest expiry'}
         soon: {type: boolean, description: 'It is time to replace it'}
         rejected: {type: string, description: 'Why the node rejects the certificate files that are on its disk now. It keeps using the previous ones.'}
     GroupStatus:
@@ -1166,33 +1169,33 @@ components:
         name: {type: string}
         primary: {type: string, description: 'A node''s name; empty while there is none'}
         revision: {type: integer}
-        incarnation: {type: integer, description: '`incarnation` counts how often the group was rebuilt from one of its copies'}
+        incarnation: {type: integer, description: 'How often the group was rebuilt from one of its copies'}
         schema_version: {type: integer}
         key_window_seconds: {type: integer}
-        time_ahead_ms: {type: integer, description: 'How far the time of the group (`tx.now`) is ahead of the clocks of the nodes, where it is'}
+        time_ahead_ms: {type: integer, description: 'How far the time of the group (`tx.now`) is ahead of the clocks of the nodes, if at all'}
         durability: {type: string}
-        tolerates: {type: integer, description: 'How many members, whichever they are, can fail right now while updates go on; 0 where any failure may stop them, -1 where none are taken as it is: the group has no majority or no primary, is held, or has no room'}
-        held: {type: string, description: '`held` says why the group takes no changes, and what to do; empty: it does'}
+        tolerates: {type: integer, description: 'How many arbitrary members can fail now without stopping updates; -1 if updates have already stopped because the group has no majority, no primary or no disk space, or is held'}
+        held: {type: string, description: 'If set, why the group accepts no changes and what to do'}
         fault: {$ref: '#/components/schemas/GroupFault'}
-        full: {type: array, items: {type: string}, description: 'The nodes with a copy whose disks are nearly full, where they are so many that nothing is written until there is room'}
+        full: {type: array, items: {type: string}, description: 'Nodes with a copy and a nearly full disk, if there are enough of them to block writes'}
         labels: {type: object, additionalProperties: {type: string}}
         partitions: {type: array, items: {$ref: '#/components/schemas/PartitionStatus'}}
         schema_change: {$ref: '#/components/schemas/SchemaChange'}
-        recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}, description: 'All that the group was rebuilt by, the last one first'}
+        recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}, description: 'All recoveries, newest first'}
         status: {type: string}
         reason: {type: string}
-        wanted: {type: string, description: 'The node that the policies want as primary, where that is another than the one that is, and `wanted_why` says why it is not so'}
+        wanted: {type: string, description: 'The node that the policies want as primary, if it is not the current one. `wanted_why` explains the difference'}
         wanted_why: {type: string}
-        tasks: {type: array, items: {$ref: '#/components/schemas/TaskBrief'}, description: 'Those that somebody holds, or should: a number of them at most'}
+        tasks: {type: array, items: {$ref: '#/components/schemas/TaskBrief'}, description: 'A limited number of tasks that have or need a holder'}
     GroupFault:
       type: object
-      description: 'A transaction that shows a defect of the program: copies that run it keep what comes from there on, unexecuted.'
+      description: 'A transaction that triggers a bug. Affected copies store later entries without executing them.'
       required: [id, revision, reason, nodes]
       properties:
-        id: {type: string, description: 'Of the transaction; empty: it is another entry of the log'}
+        id: {type: string, description: 'The transaction id; empty for other log entries'}
         revision: {type: integer}
         reason: {type: string}
-        nodes: {type: array, items: {type: string}, description: 'Whose copies stand there'}
+        nodes: {type: array, items: {type: string}, description: 'Nodes whose copies are stuck'}
     PartitionStatus:
       type: object
       description: 'One copy of a group.'
@@ -1203,19 +1206,19 @@ components:
         status: {type: string}
         revision: {type: integer}
         lag: {type: integer}
-        kind: {type: string, description: 'Data, or witness: it votes, and has no data'}
-        votes: {type: boolean, description: '`votes` says that it counts in majorities: it has joined, and is not replaced'}
-        leaving: {type: boolean, description: '`leaving` says that it is being taken out of its group, and wiped'}
+        kind: {type: string, description: 'Data or witness. A witness votes but has no data'}
+        votes: {type: boolean, description: 'The copy counts towards majorities: it has joined and was not replaced'}
+        leaving: {type: boolean, description: 'The copy is being removed and wiped'}
         replaces: {type: string, description: 'The node whose copy leaves when this one votes'}
         progress: {$ref: '#/components/schemas/Progress'}
-        reason: {type: string, description: '`reason` says why `status` is not available, where that is known'}
+        reason: {type: string, description: 'Why the copy is not available, if known'}
         divergence: {$ref: '#/components/schemas/Divergence'}
     Progress:
       type: object
-      description: 'How far a copy is that joins its group.'
+      description: 'How far a joining copy has caught up.'
       required: [revision, of]
       properties:
-        revision: {type: integer, description: 'What it has, `of` what the primary has'}
+        revision: {type: integer, description: 'The revision of the copy; `of` is that of the primary'}
         of: {type: integer}
     Divergence:
       type: object
@@ -1225,20 +1228,20 @@ components:
         found: {type: string, format: date-time}
         kind: {type: string, description: 'The digest that showed it: running or content'}
         reason: {type: string}
-        equal_revision: {type: integer, description: 'The copy was equal at `equal_revision`, as far as is known (0: nothing is), and differed at `revision`'}
+        equal_revision: {type: integer, description: 'The last revision at which the copy was known to be equal, or 0. It differed at `revision`'}
         revision: {type: integer}
-        replica: {type: integer, description: 'That differed; its successor has another'}
+        replica: {type: integer, description: 'The replica id; the rebuilt copy gets a new one'}
         evidence: {type: string, description: 'File on the node'}
     CatalogStatus:
       type: object
-      description: 'How the cluster''s catalog is.'
+      description: 'The health of the cluster''s catalog.'
       required: [status]
       properties:
         status: {type: string, description: 'Available, or no_quorum'}
         reason: {type: string}
         voters: {type: array, items: {type: string}, description: 'The nodes that vote on it, and `away` those of them that do not answer'}
         away: {type: array, items: {type: string}}
-        incarnation: {type: integer, description: '`incarnation` counts how often it was begun anew from one node''s copy, `recoveries` says who decided that'}
+        incarnation: {type: integer, description: 'How often the catalog was rebuilt from one copy. `recoveries` has the details'}
         recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}}
     Recovered:
       type: object
@@ -1247,13 +1250,13 @@ components:
       properties:
         time: {type: string, format: date-time}
         by: {type: string}
-        node: {type: string, description: '`node` had the copy that it was rebuilt from, and `revision` is what that one had'}
+        node: {type: string, description: '`node` and `revision` identify the copy that the group was rebuilt from'}
         revision: {type: integer}
-        backup: {type: string, description: 'The recording that the group was made of'}
+        backup: {type: string, description: 'The recording that the group was restored from'}
         may_be_lost: {type: array, items: {$ref: '#/components/schemas/LostRevisions'}}
     LostRevisions:
       type: object
-      description: 'Revisions that a copy had which is away.'
+      description: 'Revisions on an unavailable copy.'
       required: [node, from, to]
       properties:
         node: {type: string}
@@ -1261,7 +1264,7 @@ components:
         to: {type: integer}
     TaskBrief:
       type: object
-      description: 'Who holds a task.'
+      description: 'A task and its holder.'
       required: [task, epoch, since, reason]
       properties:
         task: {type: string}
@@ -1272,12 +1275,12 @@ components:
         why: {type: string}
     TaskFailure:
       type: object
-      description: 'A task that a node holds and can''t do.'
+      description: 'A task that fails on its holder.'
       required: [group, task, why]
       properties:
         group: {type: string}
         task: {type: string}
-        refused: {type: boolean, description: '`refused`: the node''s configuration does not allow it. Else its command or webhook has failed so many `times` in a row'}
+        refused: {type: boolean, description: 'The node''s configuration forbids the task. Otherwise `times` counts consecutive failures of its command or webhook'}
         times: {type: integer}
         why: {type: string}
     Trouble:
@@ -1285,7 +1288,7 @@ components:
       description: 'Something that is wrong, what it affects, and what to do.'
       required: [severity, what]
       properties:
-        severity: {type: string, description: 'Critical: something is refused; warning; notice'}
+        severity: {type: string, description: 'Critical (requests are refused), warning or notice'}
         node: {type: string}
         group: {type: string}
         what: {type: string}
@@ -1294,22 +1297,22 @@ components:
         output: {type: string, description: 'The last lines of a failed task, if the caller may read its logs'}
     SchemaChange:
       type: object
-      description: 'A schema change under way: users do not see it yet.'
+      description: 'A schema change in progress. Clients do not see the new schema yet.'
       required: [change, version, state, started, rows_done]
       properties:
         change: {type: integer, description: 'Its number in the group'}
-        version: {type: integer, description: 'Of the schema that holds meanwhile'}
+        version: {type: integer, description: 'The version of the schema that is still current'}
         state: {type: string, description: 'Building, built or failed'}
         started: {type: string, description: 'RFC 3339'}
-        rows_done: {type: integer, description: 'How many rows were looked at, of `rows_total` or about as many; 0 while they are being counted'}
+        rows_done: {type: integer, description: 'Rows scanned so far. `rows_total` is an estimate, or 0 while the rows are being counted'}
         rows_total: {type: integer}
     SchemaPlan:
       type: object
-      description: 'What a schema document does to a group, or would do, by places in the document: tables.accounts.columns.limit, procedures.transfer.'
+      description: 'The effects of a schema document by path, such as tables.accounts.columns.limit or procedures.transfer.'
       properties:
         adds: {type: array, items: {type: string}}
-        changes: {type: array, items: {type: string}, description: 'An index that is built anew, a procedure that is another'}
-        drops: {type: array, items: {type: string}, description: 'With all its data'}
+        changes: {type: array, items: {type: string}, description: 'Such as rebuilt indexes and changed procedures'}
+        drops: {type: array, items: {type: string}, description: 'Dropped with all their data'}
         lost: {type: array, items: {$ref: '#/components/schemas/SchemaLoss'}, description: 'The tables and columns among the drops'}
         passes: {type: array, items: {$ref: '#/components/schemas/SchemaPass'}}
     SchemaLoss:
@@ -1318,56 +1321,56 @@ components:
       required: [place, rows, all]
       properties:
         place: {type: string}
-        rows: {type: integer, description: 'That have it, or as many as were counted'}
-        all: {type: boolean, description: 'These are all'}
+        rows: {type: integer, description: 'Affected rows that were counted'}
+        all: {type: boolean, description: 'The count is complete'}
     Dropping:
       type: object
-      description: 'What to know of a schema that would drop data.'
+      description: 'Details about a schema that would drop data.'
       required: [schema, revision, log_from_start]
       properties:
-        schema: {type: integer, description: 'The version of the schema that it would replace, for If-Match: then nothing else is dropped than what the plan has'}
-        revision: {type: integer, description: 'The group''s, which has the data'}
-        log_from_start: {type: boolean, description: 'The copy''s log has all of the group''s history: `lockstep group fork` has any past revision'}
+        schema: {type: integer, description: 'The current schema version. Send it as If-Match to drop no more than the plan lists'}
+        revision: {type: integer, description: 'The current revision, which still has the data'}
+        log_from_start: {type: boolean, description: 'The copy''s log has the whole history, so `lockstep group fork` can restore any revision'}
     SchemaPass:
       type: object
-      description: 'A table whose rows a change must look at.'
+      description: 'A table that a change must scan.'
       required: [table, for, rows, all]
       properties:
         table: {type: string}
         for: {type: array, items: {type: string}, description: 'The new indexes and checks'}
-        rows: {type: integer, description: 'Of the table, or as many as were looked at'}
-        all: {type: boolean, description: 'These are all rows of the table'}
+        rows: {type: integer, description: 'Rows that were scanned'}
+        all: {type: boolean, description: 'The whole table was scanned'}
     Node:
       type: object
-      description: 'One computing system.'
+      description: 'One node.'
       required: [name, id, status, http, raft, version, os, arch, primaries, partitions]
       properties:
         name: {type: string}
         id: {type: string}
-        status: {type: string, description: 'Available, unavailable, draining, drained, or, as an answer, removed'}
+        status: {type: string, description: 'Available, unavailable, draining or drained; removed in the response to a removal'}
         http: {type: string}
         raft: {type: string}
         version: {type: string}
         os: {type: string}
         arch: {type: string}
         labels: {type: object, additionalProperties: {type: string}}
-        dedicated: {type: string, description: 'The only group that it is kept for'}
-        evacuating: {type: boolean, description: '`evacuating` says that its copies go to other nodes, `removing` that it then leaves the cluster, and `successor` where they go, where that was said'}
+        dedicated: {type: string, description: 'The group that the node is reserved for'}
+        evacuating: {type: boolean, description: 'Its copies are moving to other nodes, or to `successor` if that is set. With `removing`, the node then leaves the cluster'}
         removing: {type: boolean}
         successor: {type: string}
-        catalog: {type: string, description: 'Its part in the system group: leader, voter or follower'}
-        primaries: {type: array, items: {type: string}, description: 'The groups that it is primary of, `partitions` those it has a copy of'}
+        catalog: {type: string, description: 'Its role in the system group: leader, voter or follower'}
+        primaries: {type: array, items: {type: string}, description: 'The groups that it leads. `partitions` lists those that it has a copy of'}
         partitions: {type: array, items: {type: string}}
-        blocked: {type: array, items: {type: string}, description: '`blocked` says why draining does not get on'}
+        blocked: {type: array, items: {type: string}, description: 'Why draining makes no progress'}
     NodeChange:
       type: object
-      description: 'What to change about a node; what is not given stays.'
+      description: 'Changes to a node. Omitted fields stay unchanged.'
       properties:
         dedicated: {type: string, nullable: true}
-        labels: {type: object, additionalProperties: {type: string, nullable: true}, description: 'Set over those of its configuration; null takes such a label away again'}
+        labels: {type: object, additionalProperties: {type: string, nullable: true}, description: 'Overrides of the configured labels; null removes an override'}
     GroupSpec:
       type: object
-      description: 'What a client asks a new group to be.'
+      description: 'A group to create.'
       required: [name]
       properties:
         name: {type: string}
@@ -1377,7 +1380,7 @@ components:
         settings: {type: object}
     PartitionSpec:
       type: object
-      description: 'What a client asks a new copy to be.'
+      description: 'A copy to add.'
       required: [node]
       properties:
         node: {type: string}
@@ -1385,42 +1388,42 @@ components:
         from: {type: string, description: 'Another group that the node leaves'}
     Removal:
       type: object
-      description: 'How far the removal of copies is.'
+      description: 'The progress of removing copies.'
       required: [group, status]
       properties:
         group: {type: string}
         node: {type: string}
         status: {type: string, description: 'Removed, or removing'}
-        waiting: {type: array, items: {type: string}, description: 'Nodes that have not wiped their copy: those that are away do so when they are back'}
+        waiting: {type: array, items: {type: string}, description: 'Nodes that have not wiped their copy. Unavailable nodes do so when they return'}
     Handover:
       type: object
-      description: 'How a planned handover went.'
+      description: 'The result of a planned handover.'
       required: [name, primary, revision, schema_version, key_window_seconds, tolerates, partitions, from, changed, pause_ms]
       properties:
         name: {type: string}
         primary: {type: string, description: 'A node''s name; empty while there is none'}
         revision: {type: integer}
-        incarnation: {type: integer, description: '`incarnation` counts how often the group was rebuilt from one of its copies'}
+        incarnation: {type: integer, description: 'How often the group was rebuilt from one of its copies'}
         schema_version: {type: integer}
         key_window_seconds: {type: integer}
-        time_ahead_ms: {type: integer, description: 'How far the time of the group (`tx.now`) is ahead of the clocks of the nodes, where it is'}
+        time_ahead_ms: {type: integer, description: 'How far the time of the group (`tx.now`) is ahead of the clocks of the nodes, if at all'}
         durability: {type: string}
-        tolerates: {type: integer, description: 'How many members, whichever they are, can fail right now while updates go on; 0 where any failure may stop them, -1 where none are taken as it is: the group has no majority or no primary, is held, or has no room'}
-        held: {type: string, description: '`held` says why the group takes no changes, and what to do; empty: it does'}
+        tolerates: {type: integer, description: 'How many arbitrary members can fail now without stopping updates; -1 if updates have already stopped because the group has no majority, no primary or no disk space, or is held'}
+        held: {type: string, description: 'If set, why the group accepts no changes and what to do'}
         fault: {$ref: '#/components/schemas/GroupFault'}
-        full: {type: array, items: {type: string}, description: 'The nodes with a copy whose disks are nearly full, where they are so many that nothing is written until there is room'}
+        full: {type: array, items: {type: string}, description: 'Nodes with a copy and a nearly full disk, if there are enough of them to block writes'}
         labels: {type: object, additionalProperties: {type: string}}
         partitions: {type: array, items: {$ref: '#/components/schemas/PartitionStatus'}}
         schema_change: {$ref: '#/components/schemas/SchemaChange'}
-        recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}, description: 'All that the group was rebuilt by, the last one first'}
+        recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}, description: 'All recoveries, newest first'}
         status: {type: string}
         reason: {type: string}
-        wanted: {type: string, description: 'The node that the policies want as primary, where that is another than the one that is, and `wanted_why` says why it is not so'}
+        wanted: {type: string, description: 'The node that the policies want as primary, if it is not the current one. `wanted_why` explains the difference'}
         wanted_why: {type: string}
-        tasks: {type: array, items: {$ref: '#/components/schemas/TaskBrief'}, description: 'Those that somebody holds, or should: a number of them at most'}
-        from: {type: string, description: 'The primary before'}
-        changed: {type: boolean, description: 'False where the node was primary already'}
-        pause_ms: {type: number, description: 'For how long the group''s transactions waited, in milliseconds'}
+        tasks: {type: array, items: {$ref: '#/components/schemas/TaskBrief'}, description: 'A limited number of tasks that have or need a holder'}
+        from: {type: string, description: 'The previous primary'}
+        changed: {type: boolean, description: 'False if the node was already primary'}
+        pause_ms: {type: number, description: 'How long the group''s transactions waited, in milliseconds'}
     VerifyReport:
       type: object
       description: 'Compares a group''s copies at one revision.'
@@ -1441,32 +1444,32 @@ components:
         error: {type: string}
     RecoveryPlan:
       type: object
-      description: 'What an operator decides on.'
+      description: 'A proposed recovery for an operator to approve.'
       required: [group, token, node, revision, unapplied, copies, may_be_lost, warnings]
       properties:
         group: {type: string}
-        token: {type: string, description: '`token` stands for this plan: given back it has the plan carried out, unless what is known has changed'}
-        node: {type: string, description: '`node` has the copy that the group is rebuilt from: of those that answer the one that an election would choose'}
-        revision: {type: integer, description: 'What that copy has applied, `unapplied` how many entries its log has beyond, which are applied first'}
+        token: {type: string, description: 'Identifies the plan. Sending it back executes the plan, unless the facts have changed'}
+        node: {type: string, description: 'The node with the copy to rebuild from: the reachable one that would win an election'}
+        revision: {type: integer, description: 'The applied revision of that copy. `unapplied` counts its later log entries, which are applied first'}
         unapplied: {type: integer}
-        copies: {type: array, items: {$ref: '#/components/schemas/SurvivingCopy'}, description: 'All of the group''s, those that are away as they were last heard of'}
-        may_be_lost: {type: array, items: {$ref: '#/components/schemas/LostRevisions'}, description: 'Known to be on copies that are away, and on none that answers'}
-        warnings: {type: array, items: {type: string}, description: 'Sentences for whoever decides'}
+        copies: {type: array, items: {$ref: '#/components/schemas/SurvivingCopy'}, description: 'All copies. Unavailable ones have their last known state'}
+        may_be_lost: {type: array, items: {$ref: '#/components/schemas/LostRevisions'}, description: 'Revisions that only unavailable copies are known to have'}
+        warnings: {type: array, items: {type: string}, description: 'Warnings for the operator'}
     SurvivingCopy:
       type: object
       description: 'A copy of a group without a majority.'
       required: [node, status, kind, revision]
       properties:
         node: {type: string}
-        status: {type: string, description: 'Available, unavailable, diverged, replaced (while its node was away: what the group took since then it has not), or none: it has no data'}
+        status: {type: string, description: 'Available, unavailable, diverged, replaced (while its node was down, so it lacks later updates) or none (it has no data)'}
         kind: {type: string}
         revision: {type: integer}
-        last_term: {type: integer, description: '`last_term` and `last_index` are of the last entry in its log'}
+        last_term: {type: integer, description: '`last_term` and `last_index` identify its last log entry'}
         last_index: {type: integer}
-        last_heard: {type: string, format: date-time, description: 'When a copy that is away was last heard of'}
+        last_heard: {type: string, format: date-time, description: 'The last contact with an unavailable copy'}
     RecoveryOrder:
       type: object
-      description: 'The wish to have a plan carried out.'
+      description: 'The approval of a plan.'
       required: [token]
       properties:
         token: {type: string}
@@ -1479,14 +1482,14 @@ components:
         group: {type: string}
         status: {type: string, description: 'Recovered, or recovering'}
         node: {type: string}
-        incarnation: {type: integer, description: '`incarnation` counts how often the group was rebuilt: each skips a million revisions'}
+        incarnation: {type: integer, description: 'How often the group was rebuilt. Each recovery skips a million revisions'}
         revision: {type: integer}
     TokenList:
       type: object
-      description: 'What may be told of the join tokens.'
+      description: 'The join tokens without their secrets.'
       required: [required, tokens]
       properties:
-        required: {type: boolean, description: '`required` says that nodes join by a token alone'}
+        required: {type: boolean, description: 'Nodes need a token to join'}
         tokens: {type: array, items: {$ref: '#/components/schemas/TokenStatus'}}
     TokenStatus:
       type: object
@@ -1499,7 +1502,7 @@ components:
         expired: {type: boolean}
     Token:
       type: object
-      description: 'One that was just made: the token itself is told once.'
+      description: 'A new join token. Its secret is shown only once.'
       required: [token, id, made]
       properties:
         token: {type: string}
@@ -1509,36 +1512,36 @@ components:
         expired: {type: boolean}
     Task:
       type: object
-      description: 'A task, who holds it, and who did.'
+      description: 'A task and its current and past holders.'
       required: [task, group, kind, status, holder, epoch, history]
       properties:
         task: {type: string}
         group: {type: string}
         kind: {type: string, description: 'Application, or the name of a task that every group has'}
         status: {type: string, description: 'Assigned or unassigned'}
-        holder: {type: string, description: 'A node; empty: nobody'}
-        epoch: {type: integer, description: 'Of the last assignment; 0: there was none'}
-        since: {type: string, format: date-time, description: '`since`, `reason` and `why` are the last assignment''s'}
+        holder: {type: string, description: 'A node; empty if unassigned'}
+        epoch: {type: integer, description: 'The epoch of the last assignment, or 0 if there was none'}
+        since: {type: string, format: date-time, description: '`since`, `reason` and `why` describe the last assignment'}
         reason: {type: string}
         why: {type: string}
-        holders: {type: array, items: {$ref: '#/components/schemas/TaskHolder'}, description: 'All places of a task that has several'}
-        version: {type: integer, description: '`version` and the definition are an application''s task''s'}
+        holders: {type: array, items: {$ref: '#/components/schemas/TaskHolder'}, description: 'The slots of a task with several holders'}
+        version: {type: integer, description: '`version` and the definition are set for application tasks'}
         labels: {type: object, additionalProperties: {type: string}}
-        payload: {description: 'The application''s own, any JSON'}
-        run: {type: array, items: {type: string}, description: 'A command with its arguments, of those that the node''s configuration lists; `webhook` is a URL instead of it. Where there is neither, the application watches who holds the task'}
+        payload: {description: 'Any JSON, for use by the application'}
+        run: {type: array, items: {type: string}, description: 'A command and its arguments, which the node''s configuration must allow. `webhook` is the alternative. With neither, the application watches who holds the task'}
         webhook: {type: string}
-        restart: {type: string, description: '`restart` says when a command that has ended is started again: always (the default), on-failure or never'}
-        stop_timeout: {type: string, description: '`stop_timeout` lies between SIGTERM and SIGKILL; empty: 10s'}
+        restart: {type: string, description: 'When to restart a command that has exited: always (the default), on-failure or never'}
+        stop_timeout: {type: string, description: 'Time between SIGTERM and SIGKILL; 10s by default'}
         health: {$ref: '#/components/schemas/TaskHealth'}
         execution: {$ref: '#/components/schemas/TaskExecution'}
-        runs: {type: array, items: {$ref: '#/components/schemas/TaskRun'}, description: 'The last runs of verify or backup, the newest first, and `schedule` is when there is another (cron, UTC); empty: on request'}
+        runs: {type: array, items: {$ref: '#/components/schemas/TaskRun'}, description: 'The latest runs of verify or backup, newest first. `schedule` is a cron expression in UTC, or empty if the task only runs on request'}
         schedule: {type: string}
-        stale: {type: boolean, description: '`stale` says that no majority of the group could confirm this'}
-        history: {type: array, items: {$ref: '#/components/schemas/TaskAssignment'}, description: 'The assignments, oldest first, the last ones of them'}
-        truncated: {type: array, items: {type: string}, description: 'Which of `runs` and `history` may have had earlier entries than are kept'}
+        stale: {type: boolean, description: 'No majority of the group could confirm this'}
+        history: {type: array, items: {$ref: '#/components/schemas/TaskAssignment'}, description: 'The latest assignments, oldest first'}
+        truncated: {type: array, items: {type: string}, description: 'Which of `runs` and `history` may omit older entries'}
     BackupList:
       type: object
-      description: 'What there is, and where.'
+      description: 'Backups and their locations.'
       required: [cluster, backups, places]
       properties:
         cluster: {type: string, description: 'This cluster, as its backups name it'}
@@ -1554,11 +1557,11 @@ components:
         group: {type: string}
         time: {type: string, format: date-time}
         bytes: {type: integer}
-        log: {type: boolean, description: 'It leads from the backup before it to any time between them, and is nothing without that one'}
-        cluster: {type: string, description: 'The cluster that made it. Missing where that is not known: no cluster removes it then'}
-        shard: {type: integer, description: 'The group''s log in that cluster: a group that was deleted and made again has another one'}
+        log: {type: boolean, description: 'A log that can restore any time since the previous backup. It requires that backup'}
+        cluster: {type: string, description: 'The cluster that created it. If absent, no cluster deletes it'}
+        shard: {type: integer, description: 'Identifies the group''s log in that cluster. A recreated group has a different one'}
         place: {type: string, description: 'A folder of the node, or s3://BUCKET/PREFIX'}
-        node: {type: string, description: 'One that has it'}
+        node: {type: string, description: 'A node that has it'}
     BackupPlace:
       type: object
       description: 'A folder or a bucket in which nodes keep backups.'
@@ -1566,24 +1569,24 @@ components:
       properties:
         place: {type: string}
         nodes: {type: array, items: {type: string}}
-        encrypts: {type: boolean, description: 'What is written from now on is encrypted'}
-        error: {type: string, description: 'Why it can''t be looked into'}
+        encrypts: {type: boolean, description: 'New backups are encrypted'}
+        error: {type: string, description: 'Why it can''t be listed'}
     BackupCheck:
       type: object
-      description: 'What a backup was found to hold: every checksum is right.'
+      description: 'A backup whose checksums are all correct.'
       required: [name, node, group, from, to, time, transactions]
       properties:
         name: {type: string}
-        node: {type: string, description: 'That has read it'}
+        node: {type: string, description: 'The node that read it'}
         group: {type: string}
         log: {type: boolean}
-        from: {type: integer, description: '`from` and `to` are revisions, `time` is when the last one was'}
+        from: {type: integer, description: '`from` and `to` are revisions; `time` belongs to the last one'}
         to: {type: integer}
         time: {type: string, format: date-time}
         transactions: {type: integer}
     TaskHolder:
       type: object
-      description: 'One place of a task that has several holders.'
+      description: 'One slot of a task with several holders.'
       required: [slot, holder, epoch, since, reason]
       properties:
         slot: {type: string, description: 'Its name in the log and in expect_task: task, task#2 …'}
@@ -1598,8 +1601,8 @@ components:
       description: 'One assignment.'
       required: [holder, epoch, since, reason]
       properties:
-        slot: {type: string, description: 'Of a task with several holders, unless it is the first'}
-        holder: {type: string, description: 'Empty: it was taken from its holder'}
+        slot: {type: string, description: 'For a task with several holders; absent for the first slot'}
+        holder: {type: string, description: 'Empty if the task was unassigned'}
         epoch: {type: integer}
         since: {type: string, format: date-time}
         reason: {type: string}
@@ -1622,30 +1625,30 @@ components:
         text: {type: string}
     TaskDefinition:
       type: object
-      description: 'A task of an application, as a client writes it.'
+      description: 'The definition of an application task.'
       required: [group]
       properties:
         group: {type: string}
         labels: {type: object, additionalProperties: {type: string}}
-        payload: {description: 'The application''s own, any JSON'}
-        run: {type: array, items: {type: string}, description: 'A command with its arguments, of those that the node''s configuration lists; `webhook` is a URL instead of it. Where there is neither, the application watches who holds the task'}
+        payload: {description: 'Any JSON, for use by the application'}
+        run: {type: array, items: {type: string}, description: 'A command and its arguments, which the node''s configuration must allow. `webhook` is the alternative. With neither, the application watches who holds the task'}
         webhook: {type: string}
-        restart: {type: string, description: '`restart` says when a command that has ended is started again: always (the default), on-failure or never'}
-        stop_timeout: {type: string, description: '`stop_timeout` lies between SIGTERM and SIGKILL; empty: 10s'}
+        restart: {type: string, description: 'When to restart a command that has exited: always (the default), on-failure or never'}
+        stop_timeout: {type: string, description: 'Time between SIGTERM and SIGKILL; 10s by default'}
         health: {$ref: '#/components/schemas/TaskHealth'}
     TaskHealth:
       type: object
-      description: 'Says how a node finds out whether a command that runs also works.'
+      description: 'A health check for a running command.'
       properties:
-        http: {type: string, description: 'A URL that answers with 2xx or 3xx, `run` a command that exits with 0: one of the two'}
+        http: {type: string, description: 'A URL that must return 2xx or 3xx. Alternatively, `run` is a command that must exit with 0'}
         run: {type: array, items: {type: string}}
-        interval: {type: string, description: '`interval` lies between checks (5s), each takes at most `timeout` (1s), and so many `failures` (3) one after the other have the command started again. The first check is `delay` after the start (an `interval`)'}
+        interval: {type: string, description: 'Time between checks (5s). Each takes at most `timeout` (1s), and `failures` (3) consecutive failures restart the command. The first check runs after `delay` (one `interval`)'}
         timeout: {type: string}
         failures: {type: integer}
         delay: {type: string}
     TaskExecution:
       type: object
-      description: 'What a node tells of a task that it holds, or is about to let go.'
+      description: 'A node''s report on a task that it holds or is releasing.'
       required: [group, task, epoch, phase, since]
       properties:
         group: {type: string}
@@ -1656,7 +1659,7 @@ components:
         since: {type: string, format: date-time}
         pid: {type: integer}
         restarts: {type: integer, description: 'Since it was assigned'}
-        failures: {type: integer, description: 'Of the command or the webhook, in a row'}
+        failures: {type: integer, description: 'Consecutive failures of the command or webhook'}
         exit: {type: string, description: 'How the command ended last'}
         next: {type: string, format: date-time, description: 'When it is started or called again'}
         health: {type: string, description: 'Healthy or unhealthy, as last checked'}
@@ -1669,39 +1672,39 @@ components:
         group: {type: string}
         task: {type: string}
         node: {type: string}
-        epoch: {type: integer, description: 'Under which the task was held; 0: nobody held it'}
+        epoch: {type: integer, description: 'The epoch under which the task was held, or 0 if it had no holder'}
         by: {type: string}
         started: {type: string, format: date-time}
         ended: {type: string, format: date-time}
         status: {type: string}
-        detail: {type: string, description: 'Why it failed, or how far it is'}
+        detail: {type: string, description: 'The error or the progress'}
         result: {}
     PolicyResult:
       type: object
-      description: 'What became of a policy that was put.'
+      description: 'The result of storing a policy.'
       required: [policy, version, created, changed, dry_run, document]
       properties:
         policy: {type: string}
-        version: {type: integer, description: 'That holds now; 0: there is none'}
+        version: {type: integer, description: 'The current version, or 0 if there is none'}
         created: {type: boolean, description: 'There was none before'}
-        changed: {type: boolean, description: 'False where it was stored so already'}
+        changed: {type: boolean, description: 'False if the same policy was already stored'}
         dry_run: {type: boolean}
         warnings: {type: array, items: {type: string}}
-        document: {description: 'The policy with all that was left out'}
+        document: {description: 'The policy with defaults filled in'}
     Explanation:
       type: object
-      description: 'Why a decision is what it is.'
+      description: 'The reasons for a placement decision.'
       required: [task, kind, choice, reason, policy, candidates]
       properties:
         group: {type: string}
         task: {type: string}
         kind: {type: string}
         choice: {type: string, description: 'Empty: nobody'}
-        choices: {type: array, items: {type: string}, description: 'Where there are several holders, or slots'}
+        choices: {type: array, items: {type: string}, description: 'Set if there are several holders or slots'}
         holder: {type: string}
-        best: {type: string, description: 'Whom the policy likes best, whatever hold and margin say'}
+        best: {type: string, description: 'The best candidate, ignoring hold and margin'}
         reason: {type: string}
-        cause: {type: string, description: 'Of a change'}
+        cause: {type: string, description: 'The cause of a change'}
         policy: {type: string}
         hold: {type: string}
         margin: {type: number}
@@ -1709,7 +1712,7 @@ components:
         not_used: {type: array, items: {$ref: '#/components/schemas/NotUsed'}}
     CandidateExplanation:
       type: object
-      description: 'What the policy makes of one candidate.'
+      description: 'The evaluation of one candidate.'
       required: [node, eligible, score, require, prefer]
       properties:
         node: {type: string}
@@ -1720,7 +1723,7 @@ components:
         prefer: {type: array, items: {$ref: '#/components/schemas/PreferExplained'}}
     RequireExplained:
       type: object
-      description: 'What came of one expression of require.'
+      description: 'The result of one require expression.'
       required: [expr]
       properties:
         expr: {type: string}
@@ -1728,7 +1731,7 @@ components:
         error: {type: string}
     PreferExplained:
       type: object
-      description: 'What came of one expression of prefer.'
+      description: 'The result of one prefer expression.'
       required: [expr, weight, points]
       properties:
         expr: {type: string}
@@ -1745,7 +1748,7 @@ components:
         reason: {type: string}
     Unready:
       type: object
-      description: 'A reason for which a node is not ready.'
+      description: 'A reason why a node is not ready.'
       required: [code, detail]
       properties:
         code: {type: string, description: 'Starting, draining, no_primary …'}

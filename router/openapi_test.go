@@ -23,15 +23,14 @@ func description(t *testing.T) *described.Checker {
 	return c
 }
 
-// The description has every path that is served, with the methods that it takes, and
-// nothing beside.
+// openapi.yaml has exactly the paths and methods that are served.
 func TestEveryRouteIsDescribed(t *testing.T) {
 	found := [routeCount]methods{}
 	names := map[string]methods{"GET": get, "POST": post, "PUT": put, "DELETE": del, "PATCH": patch, "OPTIONS": options}
 	for path, item := range description(t).Doc().Paths.Map() {
 		to := locate([]byte(strings.NewReplacer("{", "", "}", "").Replace(path))).route
 		if to == routeUnknown {
-			t.Errorf("%s is described, and not served", path)
+			t.Errorf("%s is described but not served", path)
 		}
 		for method := range item.Operations() {
 			found[to] |= names[method]
@@ -44,8 +43,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	}
 }
 
-// Query parameters and preconditions are described as the tables have them that requests are held against:
-// neither has one more, or of another kind.
+// The parameters and preconditions in openapi.yaml match the tables that validate requests.
 func TestEveryParameterIsDescribed(t *testing.T) {
 	names := map[string]methods{"GET": get, "POST": post, "PUT": put, "DELETE": del, "PATCH": patch, "OPTIONS": options}
 	for path, item := range description(t).Doc().Paths.Map() {
@@ -101,7 +99,7 @@ func TestEveryParameterIsDescribed(t *testing.T) {
 	}
 }
 
-// Documents have the members that are described: a new one is described with it.
+// The fields in openapi.yaml match the Go types.
 func TestEveryMemberIsDescribed(t *testing.T) {
 	schemas := description(t).Doc().Components.Schemas
 	for name, of := range map[string]any{
@@ -136,7 +134,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 	}
 }
 
-// membersOf are the names of a structure's members in JSON, embedded ones included.
+// membersOf returns a struct's JSON field names, including embedded ones.
 func membersOf(t reflect.Type) (names []string) {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -154,8 +152,7 @@ func membersOf(t reflect.Type) (names []string) {
 	return names
 }
 
-// The codes of problems that README and clients know are few; what is described of a
-// problem is what it has.
+// Problem documents match their schema in openapi.yaml.
 func TestProblemsAreAsDescribed(t *testing.T) {
 	c := description(t)
 	cluster := &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}, unready: []Unready{{Code: "no_primary", Group: "bank", Detail: "not yet"}}}

@@ -9,13 +9,13 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// origins are the web pages whose requests are taken. A browser sends requests for any page
-// that it shows, also to nodes that only its own network reaches: the page does not see the
-// answer, but what was asked for is done.
+// origins lists the web origins whose requests are accepted. Any page can make a browser send
+// requests, even into a private network. The page can't read the response, but the request would
+// still take effect.
 type origins struct {
-	all    bool            // of every page
-	listed map[string]bool // beside the node's own
-	names  map[string]bool // hosts that are the node's own, beside addresses
+	all    bool            // allow every origin
+	listed map[string]bool // in addition to the node's own
+	names  map[string]bool // the node's own host names
 }
 
 // ParseOrigin reads an origin as browsers write it.
@@ -25,13 +25,13 @@ func ParseOrigin(text string) (string, error) {
 	}
 	u, err := url.Parse(strings.ToLower(text))
 	if err != nil || u.Scheme == "" || u.Host == "" || strings.Contains(u.Host, "*") || u.User != nil || u.Path != "" || u.RawQuery != "" || u.Fragment != "" {
-		return "", fmt.Errorf("%q is no origin: write scheme and host, and the port unless it is the scheme's own, such as https://app.example.org or http://localhost:3000, or * for every page", text)
+		return "", fmt.Errorf("%q is not an origin: write the scheme, the host and any non-default port, such as https://app.example.org or http://localhost:3000, or * for every page", text)
 	}
-	return u.Scheme + "://" + bare(u.Host, u.Scheme), nil
+	return u.Scheme + "://" + trimDefaultPort(u.Host, u.Scheme), nil
 }
 
-// bare leaves out the port that a scheme has anyway.
-func bare(host, scheme string) string {
+// trimDefaultPort removes the scheme's default port.
+func trimDefaultPort(host, scheme string) string {
 	switch scheme {
 	case "http":
 		return strings.TrimSuffix(host, ":80")
@@ -62,19 +62,19 @@ var (
 	headerFetchSite = []byte("Sec-Fetch-Site")
 )
 
-// foreign refuses what a page of another origin asks for. Programs send neither Origin nor
-// Sec-Fetch-Site, and are not asked where they come from.
-func (s *Server) foreign(rq *request) *Problem {
+// checkOrigin refuses cross-origin requests that aren't allowed. Clients other than browsers send
+// neither Origin nor Sec-Fetch-Site, and always pass.
+func (s *Server) checkOrigin(rq *request) *Problem {
 	h := &rq.ctx.Request.Header
 	origin := h.PeekCanonical(headerOrigin)
-	if rq.forwarded || rq.route.harmless() || origin == nil && methodOf(h) != get {
+	if rq.forwarded || rq.route.public() || origin == nil && methodOf(h) != get {
 		return nil
 	}
 	site := string(h.PeekCanonical(headerFetchSite))
 	if origin == nil {
-		// Links to a node may stand anywhere; what a page takes in by itself, it reads.
+		// Any page may link to a node, but a page that embeds a response could read it.
 		if (site == "cross-site" || site == "same-site") && string(h.Peek("Sec-Fetch-Mode")) != "navigate" {
-			return &Problem{Code: "forbidden", Detail: "a web page of another origin may not load this; by fetch() it may, where the setting cors_origins has its origin"}
+			return &Problem{Code: "forbidden", Detail: "a web page of another origin may not load this; it may use fetch() if the setting cors_origins lists its origin"}
 		}
 		return nil
 	}
@@ -84,17 +84,16 @@ func (s *Server) foreign(rq *request) *Problem {
 	scheme, host, _ := strings.Cut(string(origin), "://")
 	shown := string(origin[:min(len(origin), maxShownOrigin)])
 	if !rq.sameOrigin(site, scheme, host) {
-		return &Problem{Code: "forbidden", Detail: "a web page of " + shown + " asks, and only the node's own pages may: to allow it, add that origin to the setting cors_origins (--cors-origins)"}
+		return &Problem{Code: "forbidden", Detail: "a web page of " + shown + " sent this request, but only the node's own pages may: to allow it, add that origin to the setting cors_origins (--cors-origins)"}
 	}
 	if rq.directory != nil && rq.directory.On || rq.ctx.IsTLS() || s.origins.own(host) {
 		return nil
 	}
-	return &Problem{Code: "forbidden", Detail: "a web page of " + shown + " asks, and this node does not know that name as its own: any site could give its name this address. Use the node's address, turn authentication on, or add the origin to the setting cors_origins (--cors-origins)"}
+	return &Problem{Code: "forbidden", Detail: "a web page of " + shown + " sent this request, but this node does not know that name as its own: any site could point its name at this address. Use the node's address, turn authentication on, or add the origin to the setting cors_origins (--cors-origins)"}
 }
 
-// sameOrigin tells whether a page came from where it now sends a request. Browsers say so by
-// Sec-Fetch-Site, but for pages without TLS from other machines; a proxy may have sent the
-// request on under another name.
+// sameOrigin reports whether a request goes to its page's own origin. Browsers report that in
+// Sec-Fetch-Site, except for remote pages without TLS. A proxy may have changed the host name.
 func (rq *request) sameOrigin(site, scheme, host string) bool {
 	switch site {
 	case "same-origin":
@@ -104,14 +103,14 @@ func (rq *request) sameOrigin(site, scheme, host string) bool {
 	}
 	h := &rq.ctx.Request.Header
 	for _, asked := range [...][]byte{h.Host(), h.Peek(fasthttp.HeaderXForwardedHost)} {
-		if len(asked) > 0 && strings.EqualFold(bare(string(asked), scheme), host) {
+		if len(asked) > 0 && strings.EqualFold(trimDefaultPort(string(asked), scheme), host) {
 			return true
 		}
 	}
 	return false
 }
 
-// own tells whether only this node can have a name. An address can't be given to others.
+// own reports whether host can only mean this node. An IP address can't be rebound.
 func (o *origins) own(host string) bool {
 	if at, err := netip.ParseAddrPort(host); err == nil {
 		return at.IsValid()
@@ -123,7 +122,7 @@ func (o *origins) own(host string) bool {
 	return o.names[strings.ToLower(name)]
 }
 
-// preflight answers a browser that asks whether a page may send a request.
+// preflight answers a CORS preflight request.
 func (s *Server) preflight(rq *request) bool {
 	h := &rq.ctx.Request.Header
 	if string(h.Method()) != fasthttp.MethodOptions || len(h.Peek(fasthttp.HeaderAccessControlRequestMethod)) == 0 || !s.origins.takes(h.PeekCanonical(headerOrigin)) {
@@ -144,13 +143,12 @@ func (o *origins) takes(origin []byte) bool {
 	return origin != nil && (o.all || o.listed[string(origin)])
 }
 
-// exposed are the headers of answers that pages of other origins may read: all that tell
-// something.
+// exposed lists the response headers that pages of other origins may read.
 const exposed = "Allow, Content-Disposition, Date, Etag, Location, Lockstep-Key-Window, Lockstep-Lag, Lockstep-Majority, Lockstep-Missing, " +
 	"Lockstep-Revision, Lockstep-Served-By, Retry-After, Www-Authenticate, X-Request-Id"
 
-// admit has the browser show an answer to a page of another origin that may see it.
-func (s *Server) admit(rq *request) {
+// setCORSHeaders adds the CORS headers for an allowed origin.
+func (s *Server) setCORSHeaders(rq *request) {
 	if len(s.origins.listed) == 0 {
 		return
 	}
@@ -162,7 +160,7 @@ func (s *Server) admit(rq *request) {
 		return
 	case s.origins.listed[string(origin)]:
 		h.SetBytesV(fasthttp.HeaderAccessControlAllowOrigin, origin)
-		h.Set(fasthttp.HeaderAccessControlAllowCredentials, "true") // clients' certificates
+		h.Set(fasthttp.HeaderAccessControlAllowCredentials, "true") // for client certificates
 	default:
 		h.Set(fasthttp.HeaderAccessControlAllowOrigin, "*")
 	}

@@ -9,7 +9,7 @@ import (
 	"lockstep/router/callers"
 )
 
-// browse sends a request as a browser does, to a host that it takes for the node's.
+// browse sends a request to host as a browser would.
 func browse(t *testing.T, c *http.Client, method, path, host string, header ...string) (int, http.Header, string) {
 	t.Helper()
 	rq, err := http.NewRequest(method, "http://"+host+path, strings.NewReader(transferOfOne))
@@ -31,8 +31,8 @@ func browse(t *testing.T, c *http.Client, method, path, host string, header ...s
 	return rs.StatusCode, rs.Header, string(text)
 }
 
-// A page of another origin may have a browser send a transaction to a node: it is not done.
-// The node's own pages do what they like, at every address that is surely the node's.
+// Cross-origin transactions are refused. The node's own pages are allowed at every address that
+// certainly belongs to it.
 func TestPagesOfOtherOrigins(t *testing.T) {
 	secret, id, hash := callers.NewSecret()
 	known := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "root", Hash: hash, Grants: []callers.Grant{{Role: "admin", Group: "*"}}}}, nil)
@@ -48,16 +48,16 @@ func TestPagesOfOtherOrigins(t *testing.T) {
 		{"the same from an old browser", "127.0.0.1:7400", "Origin http://127.0.0.1:9999", false, 403},
 		{"a page without an origin", "127.0.0.1:7400", "Origin null|Sec-Fetch-Site cross-site", false, 403},
 		{"a page with a token", "127.0.0.1:7400", "Origin https://evil.example|Sec-Fetch-Site cross-site", true, 403},
-		{"a name that was given the node's address", "evil.example:7400", "Origin http://evil.example:7400", false, 403},
+		{"DNS rebinding", "evil.example:7400", "Origin http://evil.example:7400", false, 403},
 		{"the same by a proxy with TLS", "evil.example", "Origin https://evil.example|Sec-Fetch-Site same-origin", false, 403},
 		{"the console by address", "10.0.0.1:7400", "Origin http://10.0.0.1:7400", false, 200},
-		{"the console by an address of version 6", "[::1]:7400", "Origin http://[::1]:7400|Sec-Fetch-Site same-origin", false, 200},
+		{"the console by IPv6 address", "[::1]:7400", "Origin http://[::1]:7400|Sec-Fetch-Site same-origin", false, 200},
 		{"the console at port 80", "10.0.0.1:80", "Origin http://10.0.0.1", false, 200},
-		{"the console here", "localhost:7400", "Origin http://localhost:7400|Sec-Fetch-Site same-origin", false, 200},
+		{"the console on localhost", "localhost:7400", "Origin http://localhost:7400|Sec-Fetch-Site same-origin", false, 200},
 		{"the console by the node's name", "N1.example.org:7400", "Origin http://n1.example.org:7400", false, 200},
 		{"the console by another name, with a token", "db.example.org:7400", "Origin http://db.example.org:7400", true, 200},
 		{"the console behind a proxy", "db.example.org", "Origin https://db.example.org|Sec-Fetch-Site same-origin", true, 200},
-		{"the console behind a proxy that names the node anew", "10.0.0.1:7400", "Origin https://db.example.org|Sec-Fetch-Site same-origin", true, 200},
+		{"the console behind a proxy that rewrites Host", "10.0.0.1:7400", "Origin https://db.example.org|Sec-Fetch-Site same-origin", true, 200},
 		{"the same from an old browser", "10.0.0.1:7400", "Origin https://db.example.org|X-Forwarded-Host db.example.org", true, 200},
 		{"a page that is listed", "db.example.org", "Origin https://app.example.org|Sec-Fetch-Site cross-site", false, 200},
 	} {
@@ -84,7 +84,7 @@ func TestPagesOfOtherOrigins(t *testing.T) {
 			t.Errorf("%s: %d %s; done: %t", one.what, status, body, done)
 		}
 		if status == 403 && !strings.Contains(body, "cors_origins") {
-			t.Errorf("%s: the refusal does not say what helps: %s", one.what, body)
+			t.Errorf("%s: the refusal does not name the fix: %s", one.what, body)
 		}
 		if seen := head.Get("Access-Control-Allow-Origin"); (seen != "") != strings.Contains(one.headers, "app.example.org") {
 			t.Errorf("%s: the answer is shown to %q", one.what, seen)
@@ -92,8 +92,8 @@ func TestPagesOfOtherOrigins(t *testing.T) {
 	}
 }
 
-// A page whose origin is listed may send all that the interface takes and see all that it
-// answers, refusals too; caches keep apart what is for whom.
+// A listed origin may send every request and read every response, including refusals. Responses
+// vary by origin.
 func TestListedOriginsSeeEverything(t *testing.T) {
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}, func(c *Config) {
 		c.Origins = []string{"http://localhost:3000"}
@@ -104,7 +104,7 @@ func TestListedOriginsSeeEverything(t *testing.T) {
 		status, head, body := browse(t, c, "OPTIONS", "/v1/groups/bank/schema?timeout=never", "127.0.0.1", "Origin", "http://localhost:3000",
 			"Access-Control-Request-Method", method, "Access-Control-Request-Headers", "authorization,if-match")
 		if status != 204 || !strings.Contains(head.Get("Access-Control-Allow-Methods"), method) || head.Get("Access-Control-Allow-Headers") != "authorization,if-match" || body != "" {
-			t.Errorf("may it send %s: %d %v %s", method, status, head, body)
+			t.Errorf("preflight for %s: %d %v %s", method, status, head, body)
 		}
 	}
 	if status, head, _ := browse(t, c, "OPTIONS", "/v1/groups", "127.0.0.1", "Origin", "http://localhost:3001", "Access-Control-Request-Method", "POST"); status != 403 || head.Get("Access-Control-Allow-Origin") != "" {
@@ -125,19 +125,19 @@ func TestListedOriginsSeeEverything(t *testing.T) {
 	}
 	for _, text := range []string{"", "app.example.org", "https://app.example.org/", "null", "https://*.example.org", "https://u@x"} {
 		if got, err := ParseOrigin(text); err == nil {
-			t.Errorf("%q is taken for the origin %q", text, got)
+			t.Errorf("%q was parsed as the origin %q", text, got)
 		}
 	}
 }
 
-// untold are headers that browsers act on, and that tell a page nothing.
-const untold = " Connection Content-Length Content-Security-Policy Content-Type Cache-Control Referrer-Policy Server Traceparent Vary X-Accel-Buffering X-Content-Type-Options "
+// unexposed lists the headers that pages don't need to read.
+const unexposed = " Connection Content-Length Content-Security-Policy Content-Type Cache-Control Referrer-Policy Server Traceparent Vary X-Accel-Buffering X-Content-Type-Options "
 
-// checkExposed holds any test's answer against what pages of other origins are shown.
+// checkExposed checks that listed origins can read a response's headers.
 func checkExposed(t testing.TB, head http.Header) {
 	t.Helper()
 	for name := range head {
-		if !strings.Contains(untold, " "+name+" ") && !strings.HasPrefix(name, "Access-Control-") && !strings.Contains(", "+exposed+",", ", "+name+",") {
+		if !strings.Contains(unexposed, " "+name+" ") && !strings.HasPrefix(name, "Access-Control-") && !strings.Contains(", "+exposed+",", ", "+name+",") {
 			t.Errorf("the header %s is hidden from pages of other origins: add it to exposed", name)
 		}
 	}

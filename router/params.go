@@ -10,23 +10,23 @@ import (
 	"lockstep/engine/program"
 )
 
-// parameter is a query parameter of a route. A request with any other is refused, and so
-// is one with another kind of value: whoever writes dryrun=true means something.
+// parameter is a route's query parameter. Unknown parameters and invalid values are refused: a typo
+// such as dryrun=true must not be ignored.
 type parameter struct {
 	name  string
-	takes methods // the methods with which it has an effect
+	takes methods // the methods that it applies to
 	value *values
 }
 
-// values are what a parameter may be.
+// values describes a parameter's valid values.
 type values struct {
-	kind        string   // as openapi.yaml says it; an array is given as often as is wanted
+	kind        string   // type as in openapi.yaml; an array parameter may be repeated
 	least, most uint64   // of an integer
-	words       []string // all that there are, where the server knows them
+	words       []string // all valid values, if they are fixed
 }
 
 var (
-	anyText   = &values{kind: "string"} // handlers read it
+	anyText   = &values{kind: "string"} // validated by the handler
 	manyTexts = &values{kind: "array"}
 	yesOrNo   = &values{kind: "boolean"}
 	levels    = &values{kind: "string", words: []string{"linearizable", "session", "bounded", "local"}}
@@ -34,28 +34,27 @@ var (
 
 func number(least, most uint64) *values { return &values{kind: "integer", least: least, most: most} }
 
-// anyTime is a parameter of every request; uncached is one that libraries for browsers add,
-// so that no cache knows the address.
+// Every route accepts these parameters. Browser libraries add the second one to bypass caches.
 const (
-	anyTime  = "timeout"
-	uncached = "_"
+	paramTimeout     = "timeout"
+	paramCacheBuster = "_"
 )
 
-// readBy adds the parameters that say how fresh a read must be.
-func readBy(takes methods, more ...parameter) []parameter {
+// withConsistency adds the consistency parameters.
+func withConsistency(takes methods, more ...parameter) []parameter {
 	return append(more, parameter{"consistency", takes, levels},
 		parameter{"min_revision", takes, number(0, math.MaxUint64)}, parameter{"max_lag_ms", takes, number(0, math.MaxInt64)})
 }
 
-// parameterTable has the parameters of each route beside timeout. It is never written to.
+// parameterTable lists each route's parameters other than timeout. It is read-only.
 var parameterTable = [routeCount][]parameter{
 	routeGroup:        {{"wait", del, yesOrNo}},
 	routeTransactions: {{"ordered", post, yesOrNo}},
-	routeQuery: readBy(post, parameter{"explain", post, yesOrNo}, parameter{"limit", post, number(1, program.MaxScanLimit)},
+	routeQuery: withConsistency(post, parameter{"explain", post, yesOrNo}, parameter{"limit", post, number(1, program.MaxScanLimit)},
 		parameter{"after", post, anyText}),
-	routeRows: readBy(get, parameter{"key", get, manyTexts}, parameter{"prefix", get, manyTexts}, parameter{"index", get, anyText},
+	routeRows: withConsistency(get, parameter{"key", get, manyTexts}, parameter{"prefix", get, manyTexts}, parameter{"index", get, anyText},
 		parameter{"limit", get, number(1, maxPageRows)}, parameter{"after", get, anyText}),
-	routeSchema: readBy(get, parameter{"types", get, yesOrNo}, parameter{"dry_run", put, yesOrNo},
+	routeSchema: withConsistency(get, parameter{"types", get, yesOrNo}, parameter{"dry_run", put, yesOrNo},
 		parameter{"drops", put, &values{kind: "string", words: []string{"refuse"}}},
 		parameter{"language", put, number(1, math.MaxUint32)}),
 	routeExport:  {{"from", get, &values{kind: "string", words: []string{"start", "now"}}}, {"follow", get, anyText}},
@@ -80,32 +79,32 @@ var parameterTable = [routeCount][]parameter{
 	routeBackups:     {{"group", get, anyText}},
 }
 
-// parameters refuses a request with a parameter that would have no effect. Probes, scrapers
-// and browsers add some of their own where they only look (/healthz?verbose, /openapi.yaml?v=2):
-// refused, they would take the node for a broken one.
+// parameters refuses parameters that would have no effect. Routes for probes, scrapers and browsers
+// are exempt: these add their own (/healthz?verbose, /openapi.yaml?v=2), and would consider the
+// node broken if refused.
 func (rq *request) parameters() *Problem {
-	if len(rq.ctx.URI().QueryString()) == 0 || rq.route.harmless() || rq.route == routeMetrics || rq.route == routeOpenAPI {
+	if len(rq.ctx.URI().QueryString()) == 0 || rq.route.public() || rq.route == routeMetrics || rq.route == routeOpenAPI {
 		return nil
 	}
 	method := methodOf(&rq.ctx.Request.Header)
-	seen := uint64(0) // a bit for each of the table's
+	seen := uint64(0) // one bit per table entry
 	for name, value := range rq.ctx.QueryArgs().All() {
 		bit, many, wrong := uint64(0), false, ""
 		switch string(name) {
-		case uncached:
+		case paramCacheBuster:
 			continue
-		case anyTime: // prepare has read it
+		case paramTimeout: // prepare has read it
 			bit = 1 << 63
 		default:
-			at := find(rq.route, method, name)
+			at := findParameter(rq.route, method, name)
 			if at < 0 {
-				return &Problem{Code: "malformed", Detail: strange(rq.route, method, string(name))}
+				return &Problem{Code: "malformed", Detail: unknownParameter(rq.route, method, string(name))}
 			}
 			is := parameterTable[rq.route][at].value
-			bit, many, wrong = 1<<at, is.kind == manyTexts.kind, is.wrong(value)
+			bit, many, wrong = 1<<at, is.kind == manyTexts.kind, is.check(value)
 		}
 		if seen&bit != 0 && !many {
-			wrong = "it is given more than once, and can have one value"
+			wrong = "it is given more than once, but accepts only one value"
 		}
 		if wrong != "" {
 			return &Problem{Code: "malformed", Detail: string(name) + ": " + wrong}
@@ -118,9 +117,8 @@ func (rq *request) parameters() *Problem {
 	return nil
 }
 
-// find is the place of a route's parameter that has an effect with a method; below 0: there
-// is none of that name.
-func find(r route, method methods, name []byte) int {
+// findParameter returns the index of a route's parameter that applies to method, or a negative number.
+func findParameter(r route, method methods, name []byte) int {
 	for i := range parameterTable[r] {
 		if p := &parameterTable[r][i]; p.takes&method != 0 && string(name) == p.name {
 			return i
@@ -129,11 +127,11 @@ func find(r route, method methods, name []byte) int {
 	return -1
 }
 
-// wrong says what to write in place of a value; empty: it is right.
-func (v *values) wrong(value []byte) string {
+// check returns how to fix an invalid value, or "" if it is valid.
+func (v *values) check(value []byte) string {
 	switch {
 	case v.kind == yesOrNo.kind:
-		if _, ok := truth(value); !ok {
+		if _, ok := parseBool(value); !ok {
 			return "write true or false"
 		}
 	case v.most > 0:
@@ -146,13 +144,13 @@ func (v *values) wrong(value []byte) string {
 			return "write a whole number from " + strconv.FormatUint(v.least, 10) + " to " + strconv.FormatUint(v.most, 10)
 		}
 	case v.words != nil && !slices.Contains(v.words, string(value)):
-		return "write " + enumerated(v.words, "or")
+		return "write " + joinNames(v.words, "or")
 	}
 	return ""
 }
 
-// truth reads a value that is true or false, in all the ways that clients write it.
-func truth(value []byte) (is, ok bool) {
+// parseBool parses the common spellings of true and false.
+func parseBool(value []byte) (is, ok bool) {
 	switch string(bytes.ToLower(value)) {
 	case "true", "t", "1", "yes", "y":
 		return true, true
@@ -162,16 +160,16 @@ func truth(value []byte) (is, ok bool) {
 	return false, false
 }
 
-// yes is a parameter that is true or false; otherwise is what holds without it.
-func (rq *request) yes(name string, otherwise bool) bool {
-	if is, ok := truth(rq.ctx.QueryArgs().Peek(name)); ok {
+// boolParam returns a boolean parameter, or otherwise if it is absent.
+func (rq *request) boolParam(name string, otherwise bool) bool {
+	if is, ok := parseBool(rq.ctx.QueryArgs().Peek(name)); ok {
 		return is
 	}
 	return otherwise
 }
 
-// strange says what could be written in place of a parameter that a request does not take.
-func strange(r route, method methods, name string) string {
+// unknownParameter returns the message for an unknown parameter, with suggestions.
+func unknownParameter(r route, method methods, name string) string {
 	var here, elsewhere []string
 	for of := range parameterTable {
 		for _, p := range parameterTable[of] {
@@ -183,22 +181,22 @@ func strange(r route, method methods, name string) string {
 			}
 		}
 	}
-	here = append(here, anyTime)
+	here = append(here, paramTimeout)
 	if len(name) > maxShownName {
-		name = name[:maxShownName] + "…" // a secret may stand there by mistake
+		name = name[:maxShownName] + "…" // it may be a misplaced secret
 	}
-	detail := strconv.Quote(name) + " is no parameter of this request"
+	detail := strconv.Quote(name) + " is not a parameter of this request"
 	if best := nearest(name, here); best != "" {
 		return detail + ": did you mean " + best + "?"
 	}
-	if detail += ", which takes " + enumerated(here, "and"); len(elsewhere) > 0 {
-		detail += "; it is for " + enumerated(elsewhere, "and")
+	if detail += ", which takes " + joinNames(here, "and"); len(elsewhere) > 0 {
+		detail += "; it is for " + joinNames(elsewhere, "and")
 	}
 	return detail
 }
 
-// enumerated joins names for a sentence.
-func enumerated(names []string, last string) string {
+// joinNames joins names for a sentence.
+func joinNames(names []string, last string) string {
 	if len(names) < 2 {
 		return strings.Join(names, "")
 	}
@@ -206,20 +204,19 @@ func enumerated(names []string, last string) string {
 	return strings.Join(names[:n], ", ") + " " + last + " " + names[n]
 }
 
-// nearest is the name that another one was most likely meant to be; empty: none is near.
+// nearest returns the most similar of names, or "" if none is close.
 func nearest(name string, names []string) string {
 	best, distance := "", len(name)/2+1
 	for _, n := range names {
-		if d := edits(strings.ToLower(name), n); d < distance {
+		if d := editDistance(strings.ToLower(name), n); d < distance {
 			best, distance = n, d
 		}
 	}
 	return best
 }
 
-// edits is how many letters must be put in, taken out, changed or exchanged with the next
-// one to make b of a.
-func edits(a, b string) int {
+// editDistance counts the insertions, deletions, substitutions and adjacent swaps that turn a into b.
+func editDistance(a, b string) int {
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j

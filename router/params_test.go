@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// What a request does not take is refused before anything is done, and the refusal says
-// what would be taken: a misspelt dry_run changes nothing.
+// Unknown parameters are refused up front, with suggestions. A misspelled dry_run changes nothing.
 func TestParametersWithoutEffectAreRefused(t *testing.T) {
 	bank := newBank(t)
 	bank.putSchema = func(SchemaPut) (SchemaResult, error) {
@@ -17,11 +16,11 @@ func TestParametersWithoutEffectAreRefused(t *testing.T) {
 	c := clientOf(t, ln)
 	const bankPath, rows = "/v1/groups/bank", "/v1/groups/bank/tables/accounts/rows"
 	for request, says := range map[string]string{
-		"PUT " + bankPath + "/schema?dryrun=true":           `\"dryrun\" is no parameter of this request: did you mean dry_run?`,
+		"PUT " + bankPath + "/schema?dryrun=true":           `\"dryrun\" is not a parameter of this request: did you mean dry_run?`,
 		"PUT " + bankPath + "/schema?dry_run=yes%20please":  "dry_run: write true or false",
 		"PUT " + bankPath + "/schema?dry_run":               "dry_run: write true or false",
 		"PUT " + bankPath + "/schema?dry_run=0&dry_run=1":   "dry_run: it is given more than once",
-		"PUT " + bankPath + "/schema?types=true":            "is no parameter of this request, which takes dry_run, drops, language and timeout; it is for GET schema",
+		"PUT " + bankPath + "/schema?types=true":            "is not a parameter of this request, which takes dry_run, drops, language and timeout; it is for GET schema",
 		"DELETE " + bankPath + "?dry_run=true":              "which takes wait and timeout; it is for PUT schema, PUT policy and PUT role",
 		"DELETE " + bankPath + "?wait=":                     "wait: write true or false",
 		"DELETE /v1/nodes/n1?force=perhaps":                 "force: write true or false",
@@ -32,8 +31,8 @@ func TestParametersWithoutEffectAreRefused(t *testing.T) {
 		"GET " + rows + "?limit=2&limit=3":                  "limit: it is given more than once",
 		"GET " + rows + "?consistency=local&min_revision=3": "min_revision is for session",
 		"GET " + rows + "?timeout=1&timeout=2":              "timeout: it is given more than once",
-		"GET /v1/status?" + strings.Repeat("a1", 20) + "=1": `\"` + strings.Repeat("a1", 12) + `…\" is no parameter`,
-		"GET /v1/status?=1":                                 `\"\" is no parameter`,
+		"GET /v1/status?" + strings.Repeat("a1", 20) + "=1": `\"` + strings.Repeat("a1", 12) + `…\" is not a parameter`,
+		"GET /v1/status?=1":                                 `\"\" is not a parameter`,
 		"POST " + transactionsPath + "?ordered=true":        "ordered: it is for streams",
 	} {
 		method, path, _ := strings.Cut(request, " ")

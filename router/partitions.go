@@ -8,50 +8,48 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Partitions adds, moves and removes the copies of groups. All but Partitions may
-// wait, as long as the context allows; what was asked for goes on nevertheless. A
-// *Problem says why not.
+// Partitions adds, moves and removes replicas. Operations continue even if ctx ends the wait for
+// them. Refusals are a *Problem.
 type Partitions interface {
-	// Partitions lists a group's copies.
+	// Partitions lists a group's replicas.
 	Partitions(group string) ([]PartitionStatus, error)
-	// AddPartition puts a copy on a node. It is not created where it was there, or
-	// asked for, before. With wait it returns when all of it is in place.
+	// AddPartition adds a replica on a node. created is false if it already existed or was
+	// requested. With wait, it returns once the replica is complete.
 	AddPartition(ctx context.Context, group string, spec PartitionSpec, wait bool) (status PartitionStatus, created bool, err error)
-	// RemovePartition takes a copy out of its group and wipes it. With wait it
-	// returns when that is done.
+	// RemovePartition removes and wipes a replica. With wait, it returns once that is done.
 	RemovePartition(ctx context.Context, group, node string, wait bool) (Removal, error)
-	// DeleteGroup takes a group away, and wipes all its copies.
+	// DeleteGroup deletes a group and wipes all its replicas.
 	DeleteGroup(ctx context.Context, group string, wait bool) (Removal, error)
 }
 
-// PartitionSpec is what a client asks a new copy to be.
+// PartitionSpec describes a replica to add.
 type PartitionSpec struct {
 	Node string `json:"node"`
-	// Replaces is the node whose copy of the group leaves when this one votes.
+	// Replaces is the node whose replica leaves once this one votes.
 	Replaces string `json:"replaces,omitempty"`
 	// From is another group that the node leaves.
 	From string `json:"from,omitempty"`
 }
 
-// Removal is how far the removal of copies is.
+// Removal is the progress of removing replicas.
 type Removal struct {
 	Group string `json:"group"`
 	Node  string `json:"node,omitempty"`
 	// Status is removed, or removing.
 	Status string `json:"status"`
-	// Waiting are nodes that have not wiped their copy: those that are away do so when
-	// they are back.
+	// Waiting lists the nodes that haven't wiped their replica. Unavailable nodes do so when they
+	// return.
 	Waiting []string `json:"waiting,omitempty"`
 }
 
-// Progress is how far a copy is that joins its group.
+// Progress shows how far a joining replica has caught up.
 type Progress struct {
-	// Revision is what it has, Of what the primary has.
+	// Revision is the replica's revision, and Of the primary's.
 	Revision uint64 `json:"revision"`
 	Of       uint64 `json:"of"`
 }
 
-// partitions lists a group's copies, or adds one.
+// partitions lists a group's replicas or adds one.
 func (s *Server) partitions(rq *request) *Problem {
 	if methodOf(&rq.ctx.Request.Header) == get {
 		list, err := s.cfg.Cluster.Partitions(rq.group)
@@ -60,7 +58,7 @@ func (s *Server) partitions(rq *request) *Problem {
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"partitions": list})
 	}
-	wait := rq.yes("wait", true)
+	wait := rq.boolParam("wait", true)
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}
@@ -73,7 +71,7 @@ func (s *Server) partitions(rq *request) *Problem {
 	case spec.Node == "":
 		return invalidAt("/node", "name the node that gets the copy")
 	case spec.Replaces != "" && spec.From != "":
-		return invalidAt("/from", "a copy takes the place of another one of the group, or its node leaves another group, not both")
+		return invalidAt("/from", "a new copy can replace another copy of the group, or move its node from another group, but not both")
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
@@ -89,7 +87,7 @@ func partitionPath(group, node string) string {
 	return "/v1/groups/" + url.PathEscape(group) + "/partitions/" + url.PathEscape(node)
 }
 
-// doneStatus is the status of an answer to what changes nodes or copies.
+// doneStatus returns the HTTP status for a change to nodes or replicas.
 func doneStatus(wait, created bool) int {
 	switch {
 	case !wait:
@@ -100,7 +98,7 @@ func doneStatus(wait, created bool) int {
 	return fasthttp.StatusOK
 }
 
-// partition answers with one copy, or removes it.
+// partition shows or removes a replica.
 func (s *Server) partition(rq *request) *Problem {
 	if methodOf(&rq.ctx.Request.Header) == get {
 		list, err := s.cfg.Cluster.Partitions(rq.group)
@@ -119,7 +117,6 @@ func (s *Server) partition(rq *request) *Problem {
 	})
 }
 
-// deleteGroup takes a group away.
 func (s *Server) deleteGroup(rq *request) *Problem {
 	return s.remove(rq, "/v1/groups/"+url.PathEscape(rq.group), func(ctx context.Context, wait bool) (any, error) {
 		return s.cfg.Cluster.DeleteGroup(ctx, rq.group, wait)
@@ -128,7 +125,7 @@ func (s *Server) deleteGroup(rq *request) *Problem {
 
 // remove answers a DELETE whose work may take a while.
 func (s *Server) remove(rq *request, path string, do func(ctx context.Context, wait bool) (any, error)) *Problem {
-	wait := rq.yes("wait", true)
+	wait := rq.boolParam("wait", true)
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
 	doc, err := do(ctx, wait)

@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// "all three answer when the change is in place, or at once with 202 and a Location
-// to follow when ?wait=false" (interface.md).
+// Changes respond once they are complete, or with ?wait=false immediately, with 202 and a Location.
 func TestPartitionsOverHTTP(t *testing.T) {
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
 	c1 := clientOf(t, ln)

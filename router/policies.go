@@ -12,30 +12,29 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
-// Policies is what the front needs of its node for placement policies. A *Problem
-// says why not.
+// Policies manages placement policies. Refusals are a *Problem.
 type Policies interface {
 	Histories
-	// AllPolicies lists the policies of users in the order in which they decide, those
-	// that this node's program can't compile at the end.
+	// AllPolicies lists user-defined policies in order of precedence. Those that this version can't
+	// compile come last.
 	AllPolicies(ctx context.Context) ([]PolicyStatus, error)
 	// Policy finds a policy.
 	Policy(ctx context.Context, name string) (PolicyStatus, error)
-	// PutPolicy stores a policy, or finds it stored so, or only checks it.
+	// PutPolicy stores a policy, or only checks it. It is idempotent.
 	PutPolicy(ctx context.Context, put PolicyPut) (PolicyResult, error)
-	// DeletePolicy takes a policy away.
+	// DeletePolicy deletes a policy.
 	DeletePolicy(ctx context.Context, name string, only Precondition) error
 	// Explain answers a question in JSON or YAML (policy.Question) with the explanation
 	// as JSON, as the group's primary sees it.
 	Explain(ctx context.Context, question []byte) (json.RawMessage, error)
 }
 
-// PolicyPut is a wish to store a policy.
+// PolicyPut is a request to store a policy.
 type PolicyPut struct {
-	Name     string // which the document must have
+	Name     string // must match the document
 	Document []byte // YAML or JSON, as the client sent it
 	Only     Precondition
-	DryRun   bool // check, and change nothing
+	DryRun   bool // only check
 }
 
 // PolicyStatus is a stored policy.
@@ -43,23 +42,23 @@ type PolicyStatus struct {
 	Name     string
 	Version  uint64 // the revision of the catalog that wrote it
 	Document []byte // canonical JSON
-	// Warnings tell what is allowed and seldom meant.
+	// Warnings point out valid but probably unintended settings.
 	Warnings []string
-	// Problem is why the node can't understand it, and leaves it out; empty: it decides.
+	// Problem, if set, explains why this node can't use the policy.
 	Problem string
 	// Stale says that no majority of the catalog could confirm this.
 	Stale bool
 }
 
-// PolicyResult is what became of a PolicyPut.
+// PolicyResult is the result of a PolicyPut.
 type PolicyResult struct {
 	Policy   string   `json:"policy"`
-	Version  uint64   `json:"version"` // that holds now; 0: there is none
+	Version  uint64   `json:"version"` // the current version, or 0 if there is none
 	Created  bool     `json:"created"` // there was none before
-	Changed  bool     `json:"changed"` // false where it was stored so already
+	Changed  bool     `json:"changed"` // false if the same policy was already stored
 	DryRun   bool     `json:"dry_run"`
 	Warnings []string `json:"warnings,omitempty"`
-	// Document is the policy with all that was left out.
+	// Document is the policy with defaults filled in.
 	Document json.RawMessage `json:"document"`
 }
 
@@ -72,17 +71,16 @@ func locatePolicy(path string) target {
 	return target{route: routePolicy, arg: name}
 }
 
-// servePolicies does what is for policies.
 func (s *Server) servePolicies(rq *request) *Problem {
 	if s.cfg.Policies == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node keeps no policies"}
+		return &Problem{Code: "not_implemented", Detail: "this node does not serve policies"}
 	}
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
 	defer cancel()
-	go s.cutShort(ctx, cancel)
+	go s.cancelOnStop(ctx, cancel)
 	switch method := methodOf(&rq.ctx.Request.Header); {
 	case rq.route == routeExplain:
 		return s.explainPlacement(ctx, rq)
@@ -96,7 +94,7 @@ func (s *Server) servePolicies(rq *request) *Problem {
 	return s.getPolicy(ctx, rq)
 }
 
-// listPolicies answers with every policy: its document, and what is known of it.
+// listPolicies responds with every policy's document and status.
 func (s *Server) listPolicies(ctx context.Context, rq *request) *Problem {
 	list, err := s.cfg.Policies.AllPolicies(ctx)
 	if err != nil {
@@ -115,7 +113,7 @@ func (s *Server) listPolicies(ctx context.Context, rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, doc)
 }
 
-// listed is a policy in a list: the document's members, and those of the status.
+// listed merges a policy's document and status into one object.
 func (p *PolicyStatus) listed() json.RawMessage {
 	more := struct {
 		Version  uint64   `json:"version"`
@@ -124,7 +122,7 @@ func (p *PolicyStatus) listed() json.RawMessage {
 	}{p.Version, p.Warnings, p.Problem}
 	doc := strings.TrimSpace(string(p.Document))
 	if len(doc) < 3 || doc[0] != '{' || !json.Valid(p.Document) {
-		doc = `{"policy":` + strconv.Quote(p.Name) + `}` // nothing that could be shown
+		doc = `{"policy":` + strconv.Quote(p.Name) + `}` // the document is unusable
 	}
 	tail, err := json.Marshal(more)
 	if err != nil {
@@ -133,8 +131,7 @@ func (p *PolicyStatus) listed() json.RawMessage {
 	return json.RawMessage(doc[:len(doc)-1] + "," + string(tail[1:]))
 }
 
-// getPolicy answers with the document alone, as JSON or as YAML: it can be put back
-// either way.
+// getPolicy responds with only the document, as JSON or YAML. PUT accepts both.
 func (s *Server) getPolicy(ctx context.Context, rq *request) *Problem {
 	status, err := s.cfg.Policies.Policy(ctx, rq.arg)
 	if err != nil {
@@ -158,7 +155,7 @@ func (s *Server) getPolicy(ctx context.Context, rq *request) *Problem {
 }
 
 func (s *Server) putPolicy(ctx context.Context, rq *request) *Problem {
-	change := PolicyPut{Name: rq.arg, Document: []byte(string(rq.body.b)), DryRun: rq.yes("dry_run", false), Only: rq.only}
+	change := PolicyPut{Name: rq.arg, Document: []byte(string(rq.body.b)), DryRun: rq.boolParam("dry_run", false), Only: rq.precondition}
 	result, err := s.cfg.Policies.PutPolicy(ctx, change)
 	if err != nil {
 		return problemOf(err)
@@ -185,7 +182,7 @@ func (s *Server) explainPlacement(ctx context.Context, rq *request) *Problem {
 }
 
 func (s *Server) deletePolicy(ctx context.Context, rq *request) *Problem {
-	if err := s.cfg.Policies.DeletePolicy(ctx, rq.arg, rq.only); err != nil {
+	if err := s.cfg.Policies.DeletePolicy(ctx, rq.arg, rq.precondition); err != nil {
 		return problemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"policy": rq.arg, "deleted": true})

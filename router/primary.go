@@ -7,22 +7,21 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Primaries moves the primaries of groups by plan.
+// Primaries performs planned handovers.
 type Primaries interface {
-	// HandOver makes the copy on a node the group's primary and returns when it is
-	// so; at once where it is already. No request is refused or lost by it: those
-	// that come meanwhile wait. A *Problem says why it can't be.
+	// HandOver makes a node's replica the primary and waits until it is. Requests wait during the
+	// handover; none is refused or lost. Refusals are a *Problem.
 	HandOver(ctx context.Context, group, node string) (Handover, error)
 }
 
-// Handover is how a planned handover went.
+// Handover is the result of a planned handover.
 type Handover struct {
 	GroupStatus
-	// From was the primary before.
+	// From is the previous primary.
 	From string `json:"from"`
-	// Changed is false where the node was primary already.
+	// Changed is false if the node was already primary.
 	Changed bool `json:"changed"`
-	// PauseMillis is for how long the group's transactions waited, in milliseconds.
+	// PauseMillis is how long the group's transactions waited.
 	PauseMillis float64 `json:"pause_ms"`
 }
 
@@ -38,7 +37,7 @@ func (s *Server) primary(rq *request) *Problem {
 		return malformedJSON(err)
 	}
 	if rq.about = wish.Node; wish.Node == "" {
-		return invalidAt("/node", "name the node whose copy shall be primary")
+		return invalidAt("/node", "name the node that should become primary")
 	}
 	if p := s.awaitPrimary(rq); p != nil {
 		return p
@@ -52,7 +51,7 @@ func (s *Server) primary(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, h)
 }
 
-// awaitPrimary waits as long as a read does if this node's copy knows no primary. Without it, an
+// awaitPrimary waits as long as a read does if the local replica knows no primary. Without it, an
 // administrative request would wait for a lost majority until its deadline.
 func (s *Server) awaitPrimary(rq *request) *Problem {
 	f, p := s.find(rq.group)

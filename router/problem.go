@@ -11,14 +11,14 @@ import (
 	"lockstep/engine/value"
 )
 
-// What a refusal says of the transaction (interface.md, Errors).
+// Values of a problem's outcome field.
 const (
 	notApplied     = "not_applied"
 	outcomeUnknown = "unknown"
 )
 
-// Problem is a refusal, shown as application/problem+json (RFC 9457). Cluster,
-// Group and Forwarder return one as an error where they know the code.
+// Problem is a refusal, sent as application/problem+json (RFC 9457). Cluster, Group and Forwarder
+// return one as an error if they know the code.
 type Problem struct {
 	Code     string
 	Detail   string
@@ -28,34 +28,34 @@ type Problem struct {
 	Step     string                  // of an abort
 	Errors   []program.PointerDetail // places in the input
 	Reasons  []Unready               // of readyz
-	Plan     *SchemaPlan             // of a schema that rows break, or that would drop data
-	Dropping *Dropping               // of the latter
-	Broken   uint64                  // rows known to break it
-	Change   *SchemaChange           // the schema change that is under way
+	Plan     *SchemaPlan             // for a schema that rows violate, or that would drop data
+	Dropping *Dropping               // for a schema that would drop data
+	Broken   uint64                  // rows known to violate the schema
+	Change   *SchemaChange           // the schema change in progress
 
-	// Of a caller that is at one of its limits: which limit, and whose.
+	// The limit that was reached, and the caller that it belongs to.
 	limit, caller string
 
-	retryAfter time.Duration // advice when to try anew; 0: none yet
-	heavy      bool          // of a query that found too many heavy ones
+	retryAfter time.Duration // 0 if not set yet
+	heavy      bool          // the queue of heavy queries was full
 
-	// Of a request at a time when none are taken: which times those are, and when
-	// they end, RFC 3339.
+	// The closed window that refused the request, and when it opens (RFC 3339).
 	window, opens string
 
-	explained []byte // of an aborted query: how it went, JSON
+	explained []byte // trace of an aborted query, as JSON
 
-	aborted bool // Code is an abort's, not one of the table
+	aborted bool // Code comes from an abort, not from ruleTable
 	unknown bool // the outcome is unknown although the table says otherwise
 }
 
-// Dropping is what to know of a schema that would drop data.
+// Dropping has details about a schema that would drop data.
 type Dropping struct {
 	// Schema is the version of the schema that it would replace, for If-Match.
 	Schema uint64 `json:"schema"`
-	// Revision is the group's, which has the data.
+	// Revision is the group's current revision, which still has the data.
 	Revision uint64 `json:"revision"`
-	// LogFromStart tells that the copy's log has all of the group's history: lockstep group fork has any past revision.
+	// LogFromStart means that the replica's log has the whole history, so lockstep group fork can
+	// restore any revision.
 	LogFromStart bool `json:"log_from_start"`
 }
 
@@ -66,7 +66,7 @@ func (p *Problem) Error() string {
 	return p.Code + ": " + p.Detail
 }
 
-// rule is what the table says of a code.
+// rule describes a problem code.
 type rule struct {
 	code      string
 	status    int
@@ -76,12 +76,11 @@ type rule struct {
 	later     bool // Retry-After is sent
 }
 
-// ruleTable is the table of codes (interface.md, Errors), and the only place
-// where a code meets its status. Nothing writes to it.
+// ruleTable is the only place that maps codes to HTTP statuses. It is read-only.
 var ruleTable = [...]rule{
 	{"malformed", 400, "The request is malformed", false, notApplied, false},
 	{"ambiguous", 400, "The request is ambiguous", false, notApplied, false},
-	{"unauthenticated", 401, "Who is asking is not known", false, notApplied, false},
+	{"unauthenticated", 401, "The caller is not authenticated", false, notApplied, false},
 	{"forbidden", 403, "Not allowed", false, notApplied, false},
 	{"unknown_group", 404, "No such group", false, notApplied, false},
 	{"unknown_procedure", 404, "No such procedure", false, notApplied, false},
@@ -90,27 +89,27 @@ var ruleTable = [...]rule{
 	{"unknown_revision", 404, "The group has no such revision", false, notApplied, false},
 	{"not_found", 404, "Not found", false, notApplied, false},
 	{"method_not_allowed", 405, "The method is not allowed here", false, notApplied, false},
-	{"already_exists", 409, "It exists already, and is different", false, notApplied, false},
+	{"already_exists", 409, "It already exists with a different definition", false, notApplied, false},
 	{"fenced", 409, "The task is held under another epoch", false, notApplied, false},
 	{"change_in_progress", 409, "Another change is under way", true, notApplied, false},
 	{"drops_data", 409, "Data would be dropped", false, notApplied, false},
 	{"node_unavailable", 409, "The node does not answer", true, notApplied, false},
 	{"node_draining", 409, "The node is draining or drained", false, notApplied, false},
-	{"node_dedicated", 409, "The node is kept for another group", false, notApplied, false},
+	{"node_dedicated", 409, "The node is reserved for another group", false, notApplied, false},
 	{"node_in_use", 409, "The node is in use", false, notApplied, false},
 	{"quorum_present", 409, "The group has its majority", false, notApplied, false},
 	{"no_copy", 409, "No copy of the group answers", false, notApplied, false},
 	{"quorum_at_risk", 409, "The group would be left without a majority", false, notApplied, false},
 	{"last_copy", 409, "It is the group's last copy", false, notApplied, false},
 	{"too_few_nodes", 409, "There are too few nodes", false, notApplied, false},
-	{"compacted", 410, "The changes asked for are no longer kept", false, notApplied, false},
+	{"compacted", 410, "The requested changes are no longer kept", false, notApplied, false},
 	{"changed", 412, "It has changed since it was read", false, notApplied, false},
 	{"too_large", 413, "The request is too large", false, notApplied, false},
 	{"invalid", 422, "The request is not valid", false, notApplied, false},
 	{"idempotency_key_reused", 422, "The id was used with another document", false, notApplied, false},
-	{"overloaded", 429, "Too much is waiting", true, notApplied, true},
-	{"header_too_large", 431, "The head of the request is too large", false, notApplied, false},
-	{"internal", 500, "A fault of the server", false, outcomeUnknown, false},
+	{"overloaded", 429, "Too many requests are waiting", true, notApplied, true},
+	{"header_too_large", 431, "The request headers are too large", false, notApplied, false},
+	{"internal", 500, "Internal server error", false, outcomeUnknown, false},
 	{"not_implemented", 501, "Not available in this version", false, notApplied, false},
 	{"no_primary", 503, "The group has no primary at the moment", true, notApplied, true},
 	{"no_quorum", 503, "No majority of the group answers", true, notApplied, true},
@@ -121,12 +120,11 @@ var ruleTable = [...]rule{
 	{"held", 503, "The group is held", true, notApplied, true},
 	{"behind", 503, "No copy could serve the read in time", true, notApplied, true},
 	{"outcome_unknown", 504, "It was proposed, and its outcome is not known yet", true, outcomeUnknown, false},
-	{"deadline_exceeded", 504, "The deadline came first", true, notApplied, false},
+	{"deadline_exceeded", 504, "The deadline has passed", true, notApplied, false},
 	{"disk_full", 507, "The disk is nearly full", true, notApplied, true},
 }
 
-// rule finds the rule of a problem; a code that is not in the table is a fault
-// of ours.
+// rule returns a problem's rule. An unknown code is an internal error.
 func (p *Problem) rule() rule {
 	if p.aborted {
 		return rule{"aborted", 409, "The transaction was aborted", false, notApplied, false}
@@ -139,10 +137,10 @@ func (p *Problem) rule() rule {
 			return r
 		}
 	}
-	return rule{p.Code, 500, "A fault of the server", false, outcomeUnknown, false}
+	return rule{p.Code, 500, "Internal server error", false, outcomeUnknown, false}
 }
 
-// label is the code in metrics, where users' own codes would be too many.
+// label returns the code for metrics. User-defined codes share one label to limit cardinality.
 func (p *Problem) label() string {
 	if p.aborted {
 		return "aborted"
@@ -150,7 +148,7 @@ func (p *Problem) label() string {
 	return p.Code
 }
 
-// setHeaders says in an answer's headers what HTTP has headers for.
+// setHeaders sets the standard HTTP headers for a problem.
 func (p *Problem) setHeaders(h *fasthttp.ResponseHeader) {
 	if p.retryAfter > 0 {
 		h.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(ceil(p.retryAfter, time.Second), 10))
@@ -160,7 +158,7 @@ func (p *Problem) setHeaders(h *fasthttp.ResponseHeader) {
 	}
 }
 
-// Document is the problem as users see it, on one line.
+// Document returns the problem as one line of JSON.
 func (p *Problem) Document() []byte { return p.appendJSON(nil) }
 
 // appendJSON appends the document, on one line.
@@ -247,7 +245,7 @@ func ceil(d, unit time.Duration) int64 { return int64((d + unit - 1) / unit) }
 func appendMember(dst []byte, name string, v any) []byte {
 	raw, err := json.Marshal(v)
 	if err != nil {
-		return dst // structures of texts and numbers can always be written
+		return dst // unreachable for structs of strings and numbers
 	}
 	return append(append(dst, name...), raw...)
 }
@@ -259,7 +257,7 @@ func comma(dst []byte, i int) []byte {
 	return dst
 }
 
-// refused makes a problem of what a parser refused.
+// refused converts a parser's refusal to a problem.
 func refused(r *program.Refusal) *Problem {
 	return &Problem{Code: r.Code, Detail: r.Detail, Errors: r.Errors}
 }

@@ -20,7 +20,7 @@ func (s *Server) handleClient(ctx *fasthttp.RequestCtx) {
 // answerHTTP10 sends a streamed answer to a client of HTTP/1.0, and ends it by closing the
 // connection. fasthttp would send chunks, which that version doesn't have.
 func (s *Server) answerHTTP10(ctx *fasthttp.RequestCtx) {
-	defer s.guard("answering in HTTP/1.0")
+	defer s.recoverPanic("answering in HTTP/1.0")
 	// With a deadline fasthttp flushes each answer, so that a stream can't overtake an earlier one.
 	_ = ctx.SetWriteDeadline(time.Now().Add(s.cfg.WriteTimeout))
 	body, streamed := ctx.Response.BodyStream().(io.WriterTo)

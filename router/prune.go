@@ -47,15 +47,15 @@ func (p *pruned) values() map[string]bool {
 	return values
 }
 
-// forgetDeleted drops the fronts of deleted groups together with their series. A front keeps
+// forgetDeleted drops the state of deleted groups together with their series. A localGroup keeps
 // references to its series, so Pruned would detach them if the group is created again meanwhile.
 func (s *Server) forgetDeleted() {
 	s.opening.Lock()
 	defer s.opening.Unlock()
-	for key := range s.fronts.Range {
+	for key := range s.localGroups.Range {
 		name := key.(string)
 		if _, known := s.cfg.Cluster.Lookup(name); !known {
-			s.fronts.Delete(name)
+			s.localGroups.Delete(name)
 			s.metrics.outcomes.DeletePartialMatch(prometheus.Labels{"group": name})
 			s.metrics.durations.DeleteLabelValues(name)
 		}

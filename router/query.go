@@ -17,9 +17,9 @@ import (
 )
 
 // query runs a read-only document.
-func (s *Server) query(rq *request, f *front, v View) (*Problem, bool) {
+func (s *Server) query(rq *request, f *localGroup, v View) (*Problem, bool) {
 	o := queryOptions(rq)
-	turn := &queryTurn{srv: s, rq: rq, caller: rq.caller, group: f.name, deadline: rq.deadline, windows: f.Windows(), looked: rq.start}
+	turn := &runningQuery{srv: s, rq: rq, caller: rq.caller, group: f.name, deadline: rq.deadline, windows: f.Windows(), looked: rq.start}
 	defer turn.end()
 	o.Poll = turn.poll
 	began := time.Now()
@@ -42,7 +42,7 @@ func (s *Server) query(rq *request, f *front, v View) (*Problem, bool) {
 		p.explained = explained
 		return p, false
 	}
-	out := s.takeBuffer()
+	out := s.getBuffer()
 	out.b = strconv.AppendUint(append(out.b, `{"revision":`...), v.Revision(), 10)
 	out.b = value.AppendJSON(append(out.b, `,"result":`...), a.Result)
 	if a.Next != "" {
@@ -65,17 +65,16 @@ func (s *Server) query(rq *request, f *front, v View) (*Problem, bool) {
 	return nil, false
 }
 
-// queryOptions reads what the address says beside the consistency.
+// queryOptions parses the parameters other than consistency.
 func queryOptions(rq *request) (o QueryOptions) {
 	args := rq.ctx.QueryArgs()
-	o.Explain, o.After = rq.yes("explain", false), string(args.Peek("after"))
+	o.Explain, o.After = rq.boolParam("explain", false), string(args.Peek("after"))
 	if args.Has("limit") || o.After != "" {
 		o.Limit = pageLimit(args)
 	}
 	return o
 }
 
-// pageLimit is how many rows a page has.
 func pageLimit(args *fasthttp.Args) int {
 	if n, err := args.GetUint("limit"); err == nil {
 		return n
@@ -83,7 +82,7 @@ func pageLimit(args *fasthttp.Args) int {
 	return defaultPageRows
 }
 
-// explanation is a trace as users see it, with how long the query took.
+// explanation encodes a query's trace and duration.
 func explanation(t *program.Trace, took time.Duration) ([]byte, error) {
 	doc := struct {
 		*program.Trace
@@ -91,7 +90,7 @@ func explanation(t *program.Trace, took time.Duration) ([]byte, error) {
 	}{t, float64(took.Microseconds()) / 1000}
 	var text bytes.Buffer
 	enc := json.NewEncoder(&text)
-	enc.SetEscapeHTML(false) // conditions are to be read
+	enc.SetEscapeHTML(false) // keep conditions readable
 	if err := enc.Encode(doc); err != nil {
 		return nil, fmt.Errorf("write an explanation: %w", err)
 	}
@@ -111,7 +110,7 @@ func (s *Server) page(rq *request, v View) (*Problem, bool) {
 		return refusedRead(refusal)
 	}
 	s.usage.Spend(rq.caller, pageCost+rowCost*uint64(len(rows)), rq.start)
-	out := s.takeBuffer()
+	out := s.getBuffer()
 	out.b = strconv.AppendUint(append(out.b, `{"revision":`...), v.Revision(), 10)
 	out.b = append(out.b, `,"rows":[`...)
 	for i, row := range rows {
@@ -126,32 +125,32 @@ func (s *Server) page(rq *request, v View) (*Problem, bool) {
 	return nil, false
 }
 
-// queryTurn watches over one query while it runs.
-type queryTurn struct {
+// runningQuery enforces the limits of one running query.
+type runningQuery struct {
 	srv      *Server
 	rq       *request
 	caller   *callers.Token
 	group    string
-	spent    uint64 // of its cost, counted for its caller
+	spent    uint64 // cost already charged to the caller
 	deadline time.Time
 	windows  *windows.Windows
-	looked   time.Time // when its caller was last known to have the right to it
-	heavy    bool      // it has a place among the heavy ones
+	looked   time.Time // last check of the caller's rights
+	heavy    bool      // it holds a slot of the heavyGate
 	since    time.Time
 }
 
-func (t *queryTurn) poll(used uint64) error {
+func (t *runningQuery) poll(used uint64) error {
 	t.spend(used)
 	now := time.Now()
 	if !now.Before(t.deadline) {
-		return tooLate("the deadline came while the query ran: narrow what it reads, read in pages (limit=), or allow more time (timeout=)")
+		return tooLate("the deadline passed while the query ran: narrow what it reads, read in pages (limit=), or allow more time (timeout=)")
 	}
 	if t.srv.ctx.Err() != nil {
 		return &Problem{Code: "draining", Detail: "this node is stopping"}
 	}
-	if now.Sub(t.looked) >= standingLook {
+	if now.Sub(t.looked) >= grantCheckInterval {
 		t.looked = now
-		if p := t.srv.standingOf(t.rq).lost(); p != nil {
+		if p := t.srv.grantOf(t.rq).check(); p != nil {
 			return p
 		}
 	}
@@ -161,7 +160,7 @@ func (t *queryTurn) poll(used uint64) error {
 	if t.windows != nil {
 		agreed := t.srv.cfg.Now()
 		if closure, closed := t.windows.Closed(windows.HeavyQueries, agreed); closed {
-			return closedNow(&closure, windows.HeavyQueries, agreed)
+			return windowClosed(&closure, windows.HeavyQueries, agreed)
 		}
 	}
 	ctx, cancel := context.WithDeadline(t.srv.ctx, t.deadline)
@@ -173,15 +172,15 @@ func (t *queryTurn) poll(used uint64) error {
 	return nil
 }
 
-// spend counts what the query has cost by now.
-func (t *queryTurn) spend(used uint64) {
+// spend charges the query's cost so far to its caller.
+func (t *runningQuery) spend(used uint64) {
 	if used > t.spent {
 		t.srv.usage.Spend(t.caller, used-t.spent, time.Now())
 		t.spent = used
 	}
 }
 
-func (t *queryTurn) end() {
+func (t *runningQuery) end() {
 	if t.heavy {
 		t.srv.heavy.leave(time.Since(t.since))
 	}

@@ -11,11 +11,10 @@ import (
 
 const queryPath = "/v1/groups/bank/query"
 
-// heavyQuery goes on until it is stopped.
+// heavyQuery runs until it is stopped.
 const heavyQuery = `{"steps":[],"params":{"spin":true}}`
 
-// interface.md: every request has a deadline, and no call ever hangs past it. A
-// query that runs is stopped, and says so.
+// A running query is stopped at its deadline, and the problem says so.
 func TestAQueryIsStoppedAtItsDeadline(t *testing.T) {
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
 	began := time.Now()
@@ -29,8 +28,8 @@ func TestAQueryIsStoppedAtItsDeadline(t *testing.T) {
 	}
 }
 
-// Heavy queries run a few at a time, so that the node's copies go on applying; the
-// others wait until their deadline, and light ones never do.
+// Only a few heavy queries run at once, so that replicas keep applying the log. Others wait until
+// their deadline. Light queries never wait.
 func TestHeavyQueriesTakeTurns(t *testing.T) {
 	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}, func(c *Config) { c.HeavyQueries = 2 })
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -42,7 +41,7 @@ func TestHeavyQueriesTakeTurns(t *testing.T) {
 	}
 	c := clientOf(t, ln)
 	status, _, body := send(t, c, "POST", queryPath+"?timeout=0.2&consistency=local", heavyQuery)
-	if status != 504 || !strings.Contains(body, "waited for other heavy ones") {
+	if status != 504 || !strings.Contains(body, "waited for other heavy queries") {
 		t.Errorf("%d %s", status, body)
 	}
 	if status, _, body := send(t, c, "POST", queryPath, `{"steps":[],"params":{"a":1}}`); status != 200 {
@@ -51,14 +50,14 @@ func TestHeavyQueriesTakeTurns(t *testing.T) {
 	s.heavy.leave(time.Second)
 	status, _, body = send(t, c, "POST", queryPath+"?timeout=0.2&consistency=local", heavyQuery)
 	if status != 504 || !strings.Contains(body, "while the query ran") {
-		t.Errorf("where there is a place: %d %s", status, body)
+		t.Errorf("with a free slot: %d %s", status, body)
 	}
 	if s.heavy.free != 1 || s.heavy.count != 0 {
-		t.Errorf("%d places are free, %d wait, when one is held", s.heavy.free, s.heavy.count)
+		t.Errorf("with one slot held, %d are free and %d queries wait", s.heavy.free, s.heavy.count)
 	}
 }
 
-// What waits is bounded: beyond it queries are shed at once.
+// Queries are refused immediately if the queue is full.
 func TestTooManyHeavyQueriesAreShed(t *testing.T) {
 	g := newHeavyGate(1)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -71,18 +70,18 @@ func TestTooManyHeavyQueriesAreShed(t *testing.T) {
 		all.Go(func() { shed <- g.enter(ctx, "bank") })
 	}
 	if p := <-shed; p == nil || p.Code != "overloaded" {
-		t.Errorf("the one too many: %v", p)
+		t.Errorf("beyond the limit: %v", p)
 	}
 	cancel()
 	all.Wait()
 	for range maxHeavyWaiting {
 		if p := <-shed; p == nil || p.Code != "deadline_exceeded" {
-			t.Errorf("one that waited: %v", p)
+			t.Errorf("a waiting query: %v", p)
 		}
 	}
 }
 
-// The explanation stands beside the result, and beside an abort's code.
+// Both results and aborts include the explanation.
 func TestAQueryIsExplained(t *testing.T) {
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
 	c := clientOf(t, ln)
@@ -94,12 +93,11 @@ func TestAQueryIsExplained(t *testing.T) {
 		}
 	}
 	if status, _, text := send(t, c, "POST", queryPath, `{"steps":[],"params":{"a":1}}`); status != 200 || strings.Contains(text, "explain") {
-		t.Errorf("not asked for: %d %s", status, text)
+		t.Errorf("without explain: %d %s", status, text)
 	}
 }
 
-// What the address says is checked before anything runs; a transaction is never
-// mistaken for what only a query can be.
+// Parameters are checked before anything runs. Transactions refuse those that are only for queries.
 func TestQueryParametersAreChecked(t *testing.T) {
 	bank := newBank(t)
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})

@@ -15,13 +15,12 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// errBehind says that this copy did not get there in time.
+// errBehind means that the local replica didn't catch up in time.
 var errBehind = errors.New("this node's copy is behind")
 
-// linearize waits until this copy has all that was acknowledged before the
-// call: a shared read-index round, and then the copy's own progress. A round
-// may take until patience, the copy until the deadline.
-func (s *Server) linearize(f *front, deadline, patience time.Time) *Problem {
+// linearize waits until the local replica has everything that was acknowledged before the call. It
+// waits for a shared read-index round until patience, then for the replica until deadline.
+func (s *Server) linearize(f *localGroup, deadline, patience time.Time) *Problem {
 	w := s.readers.Get().(*reader)
 	index, err := f.rounds.index(w, earlier(deadline, patience))
 	s.readers.Put(w)
@@ -34,8 +33,8 @@ func (s *Server) linearize(f *front, deadline, patience time.Time) *Problem {
 	return s.reach(f, index, deadline)
 }
 
-// reach waits until this copy has applied an index.
-func (s *Server) reach(f *front, index uint64, deadline time.Time) *Problem {
+// reach waits until the local replica has applied an index.
+func (s *Server) reach(f *localGroup, index uint64, deadline time.Time) *Problem {
 	if at, _ := f.Applied(); at >= index {
 		return nil
 	}
@@ -44,9 +43,9 @@ func (s *Server) reach(f *front, index uint64, deadline time.Time) *Problem {
 	return behind(f.WaitIndex(ctx, index))
 }
 
-// reachRevision waits until this copy has a revision. One that the group has not got to is
-// refused: a copy that is behind soon asks the group's majority how far that is.
-func (s *Server) reachRevision(f *front, revision uint64, deadline time.Time) *Problem {
+// reachRevision waits until the local replica has a revision. After a short wait it checks with the
+// majority, and refuses a revision that the group hasn't reached.
+func (s *Server) reachRevision(f *localGroup, revision uint64, deadline time.Time) *Problem {
 	if _, at := f.Applied(); at >= revision {
 		return nil
 	}
@@ -62,7 +61,7 @@ func (s *Server) reachRevision(f *front, revision uint64, deadline time.Time) *P
 	defer end(nil)
 	go func() {
 		if s.linearize(f, deadline, deadline) != nil {
-			return // nobody knows: it is waited for
+			return // unknown, so keep waiting
 		}
 		if _, at := f.Applied(); at < revision {
 			end(UnknownRevision("min_revision", revision, at))
@@ -75,14 +74,13 @@ func (s *Server) reachRevision(f *front, revision uint64, deadline time.Time) *P
 	return behind(err)
 }
 
-// UnknownRevision is the problem of a request that names a revision which the group has not
-// got to; at is where it is.
+// UnknownRevision returns the problem for a revision beyond the group's current one, at.
 func UnknownRevision(field string, revision, at uint64) *Problem {
 	return &Problem{Code: "unknown_revision", Revision: at,
-		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably deleted and made again, or restored, since. Forget what you have of it, read its rows, and go on from the revision that they come with", field, revision, at)}
+		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably recreated or restored. Discard your cached data, read the rows again, and continue from their revision", field, revision, at)}
 }
 
-// behind is the problem of a copy that was waited for in vain.
+// behind returns the problem for a replica that didn't catch up.
 func behind(err error) *Problem {
 	if err == nil {
 		return nil
@@ -90,7 +88,7 @@ func behind(err error) *Problem {
 	return &Problem{Code: "behind", Detail: errBehind.Error()}
 }
 
-// consistency is how fresh a read must be (interface.md, Reads).
+// consistency is how fresh a read must be.
 type consistency struct {
 	level    string
 	revision uint64        // session
@@ -120,15 +118,15 @@ func readConsistency(rq *request) (consistency, *Problem) {
 		}
 		c.lag = time.Duration(min(millis, uint64(maxConsistencyLag.Milliseconds()))) * time.Millisecond
 	}
-	// A linearizable read has every revision, and is never late.
+	// A linearizable read satisfies any min_revision and max_lag_ms.
 	if c.level != "linearizable" && (c.level != "session" && args.Has("min_revision") || c.level != "bounded" && args.Has("max_lag_ms")) {
 		return c, &Problem{Code: "malformed", Detail: "consistency=" + c.level + ": min_revision is for session, and max_lag_ms for bounded; leave out what has no effect"}
 	}
 	return c, nil
 }
 
-// await brings this copy to where the read wants it.
-func (s *Server) await(rq *request, f *front, c consistency, deadline time.Time) *Problem {
+// await waits until the local replica is fresh enough for the read.
+func (s *Server) await(rq *request, f *localGroup, c consistency, deadline time.Time) *Problem {
 	switch c.level {
 	case "local":
 		return nil
@@ -142,23 +140,22 @@ func (s *Server) await(rq *request, f *front, c consistency, deadline time.Time)
 	return s.linearize(f, deadline, earlier(rq.deadline, rq.start.Add(s.cfg.ReadPatience)))
 }
 
-// patience returns when a wait for a majority ends that begins now.
+// patience returns the deadline of a wait for a majority that starts now.
 func (s *Server) patience(deadline time.Time) time.Time {
 	return earlier(deadline, time.Now().Add(s.cfg.ReadPatience))
 }
 
-// reading answers a read from a snapshot. Where it refuses for a reason that
-// another schema might not have, schemaBound is true.
-type reading func(rq *request, f *front, v View) (p *Problem, schemaBound bool)
+// readFunc answers a read from a snapshot. schemaBound reports that a refusal depends on the schema.
+type readFunc func(rq *request, f *localGroup, v View) (p *Problem, schemaBound bool)
 
-// read serves a read: here once the copy is fresh enough, else by another copy.
-func (s *Server) read(rq *request, f *front, answer reading) *Problem {
+// read serves a read from the local replica once it is fresh enough, or from another.
+func (s *Server) read(rq *request, f *localGroup, answer readFunc) *Problem {
 	level, p := readConsistency(rq)
 	if p != nil {
 		return p
 	}
-	set := s.otherCopies(rq)
-	if answered, p := s.bring(rq, f, set, level); answered || p != nil {
+	set := s.otherReplicas(rq)
+	if answered, p := s.prepareRead(rq, f, set, level); answered || p != nil {
 		return p
 	}
 	if set != nil && rq.route == routeQuery {
@@ -169,7 +166,7 @@ func (s *Server) read(rq *request, f *front, answer reading) *Problem {
 	caught := level.level == "linearizable"
 	for {
 		if !time.Now().Before(rq.deadline) {
-			return &Problem{Code: "deadline_exceeded", Detail: "the deadline came before the read"}
+			return &Problem{Code: "deadline_exceeded", Detail: "the deadline passed before the read"}
 		}
 		p, schemaBound := s.answerFrom(rq, f, answer)
 		if p == nil || !schemaBound || caught {
@@ -182,22 +179,22 @@ func (s *Server) read(rq *request, f *front, answer reading) *Problem {
 	}
 }
 
-// bring brings this copy to where the read wants it; answered: another copy has
-// answered in its place.
-func (s *Server) bring(rq *request, f *front, set *spread.Set, level consistency) (answered bool, p *Problem) {
+// prepareRead waits until the local replica is fresh enough. answered reports that another replica served
+// the read instead.
+func (s *Server) prepareRead(rq *request, f *localGroup, set *spread.Set, level consistency) (answered bool, p *Problem) {
 	if set != nil {
-		if s.sendsAway(rq, set, level.level) {
+		if s.prefersRemote(rq, set, level.level) {
 			if done, _ := s.readElsewhere(rq, set, level); done {
 				return true, nil
 			}
 		}
-		if ready, done := s.hedgeOwn(rq, f, set, level); ready || done {
+		if ready, done := s.hedgeLocal(rq, f, set, level); ready || done {
 			return done, nil
 		}
 	}
 	local := rq.deadline
 	if s.cfg.Forwarder != nil && !rq.forwarded && level.level != "local" {
-		// Another copy needs time as well.
+		// Leave time for another replica.
 		half := rq.start.Add(rq.timeout / 2)
 		local = earlier(half, rq.start.Add(max(localPatience, rq.timeout/10)))
 	}
@@ -214,19 +211,18 @@ func (s *Server) bring(rq *request, f *front, set *spread.Set, level consistency
 }
 
 // answerFrom takes a snapshot for one answer.
-func (s *Server) answerFrom(rq *request, f *front, answer reading) (*Problem, bool) {
+func (s *Server) answerFrom(rq *request, f *localGroup, answer readFunc) (*Problem, bool) {
 	v, err := f.View(rq.caller.Who())
 	if err != nil {
-		return copyClosed(err), false
+		return replicaClosed(err), false
 	}
 	defer v.Close()
 	s.stamp(rq, v.Revision())
 	return answer(rq, f, v)
 }
 
-// copyClosed is the problem of a copy that can't be read: it is starting, or
-// has stopped.
-func copyClosed(err error) *Problem {
+// replicaClosed returns the problem for a replica that is starting or has stopped.
+func replicaClosed(err error) *Problem {
 	p := problemOf(err)
 	if p.Code == "internal" {
 		p.Code = "starting"
@@ -234,7 +230,7 @@ func copyClosed(err error) *Problem {
 	return p
 }
 
-// readFailed is the problem of a read that met an error of the store.
+// readFailed returns the problem for a storage error.
 func readFailed(err error) *Problem {
 	p := problemOf(err)
 	if p.Code == "internal" {
@@ -249,7 +245,7 @@ func refusedRead(r *program.Refusal) (*Problem, bool) {
 }
 
 // rows answers one row by its key, or a page.
-func (s *Server) rows(rq *request, f *front, v View) (*Problem, bool) {
+func (s *Server) rows(rq *request, f *localGroup, v View) (*Problem, bool) {
 	args := rq.ctx.QueryArgs()
 	if !args.Has("key") {
 		return s.page(rq, v)
@@ -267,13 +263,13 @@ func (s *Server) rows(rq *request, f *front, v View) (*Problem, bool) {
 		return &Problem{Code: "not_found", Detail: "there is no row with this key", Revision: v.Revision()}, false
 	}
 	s.usage.Spend(rq.caller, rowCost, rq.start)
-	out := s.takeBuffer()
+	out := s.getBuffer()
 	out.b = value.AppendJSON(out.b, row)
 	s.answerJSON(rq, out)
 	return nil, false
 }
 
-// texts are all values of a query parameter, in the order given.
+// texts returns all values of a query parameter in order.
 func texts(args *fasthttp.Args, name string) []string {
 	var all []string
 	for _, b := range args.PeekMulti(name) {
@@ -282,8 +278,8 @@ func texts(args *fasthttp.Args, name string) []string {
 	return all
 }
 
-// getOutcome answers what became of a transaction, by a linearizable read.
-func (s *Server) getOutcome(rq *request, f *front) *Problem {
+// getOutcome looks up a transaction's outcome with a linearizable read.
+func (s *Server) getOutcome(rq *request, f *localGroup) *Problem {
 	if wrong := entry.CheckKey(rq.arg); wrong != "" {
 		return &Problem{Code: "malformed", Detail: wrong, ID: rq.arg}
 	}
@@ -292,8 +288,8 @@ func (s *Server) getOutcome(rq *request, f *front) *Problem {
 	if id.Key != "" {
 		s.keyWindow(rq, f)
 	}
-	// Whether it is under way is asked before the read: what was ordered in
-	// between is then found, or was never proposed.
+	// Check for a pending transaction before the read, so that one that finishes in between isn't
+	// missed.
 	pending := f.Pending(id)
 	for {
 		if p := s.linearize(f, rq.deadline, earlier(rq.deadline, rq.start.Add(s.cfg.ReadPatience))); p != nil {
@@ -310,12 +306,12 @@ func (s *Server) getOutcome(rq *request, f *front) *Problem {
 			pending = still
 			break
 		}
-		pending = false // it ended meanwhile: look once more
+		pending = false // it finished meanwhile, so look again
 	}
 	if !pending {
-		return &Problem{Code: "unknown_transaction", ID: rq.arg, Detail: "no outcome of this id is recorded; a proposal may be under way, and only the same document under the same id settles it"}
+		return &Problem{Code: "unknown_transaction", ID: rq.arg, Detail: "no outcome is recorded for this id, but a proposal may be in flight; to be sure, send the same document under the same id again"}
 	}
-	out := s.takeBuffer()
+	out := s.getBuffer()
 	out.b = value.AppendJSONString(append(out.b, `{"id":`...), rq.arg)
 	out.b = value.AppendJSONString(append(out.b, `,"group":`...), f.name)
 	out.b = append(out.b, `,"status":"pending"}`...)
@@ -324,14 +320,14 @@ func (s *Server) getOutcome(rq *request, f *front) *Problem {
 }
 
 // recordedOutcome answers with the outcome, if there is one.
-func (s *Server) recordedOutcome(rq *request, f *front, id entry.ID) (bool, *Problem) {
+func (s *Server) recordedOutcome(rq *request, f *localGroup, id entry.ID) (bool, *Problem) {
 	v, err := f.View(rq.caller.Who())
 	if err != nil {
-		return false, copyClosed(err)
+		return false, replicaClosed(err)
 	}
 	defer v.Close()
 	o, found, err := v.Outcome(id)
-	if err == nil && !found && id.Caller != "" { // sent before callers were known
+	if err == nil && !found && id.Caller != "" { // it may predate authentication
 		id.Caller = ""
 		o, found, err = v.Outcome(id)
 	}
@@ -342,15 +338,15 @@ func (s *Server) recordedOutcome(rq *request, f *front, id entry.ID) (bool, *Pro
 	if !found {
 		return false, nil
 	}
-	out := s.takeBuffer()
+	out := s.getBuffer()
 	out.b = o.AppendJSON(out.b, f.name)
 	s.answerJSON(rq, out)
 	return true, nil
 }
 
-// answerJSON answers 200 with a document, and gives its buffer back.
+// answerJSON responds with 200 and returns out to the pool.
 func (s *Server) answerJSON(rq *request, out *buffer) {
 	rq.ctx.SetContentTypeBytes(typeJSON)
 	rq.ctx.SetBody(out.b)
-	s.giveBuffer(out)
+	s.putBuffer(out)
 }

@@ -10,27 +10,26 @@ import (
 	"lockstep/router/spread"
 )
 
-// Readers knows which copies may serve the reads of a group, and asks them.
+// Readers finds and contacts the replicas that may serve a group's reads.
 type Readers interface {
-	// Readers are the copies that may serve a group's reads at present: by the policy
-	// reader, available, not draining, not different from the majority, not far
-	// behind. It is asked at every read: it must neither block nor make anything. nil:
-	// nothing is known.
+	// Readers returns the replicas that the reader policy allows and that are available, not
+	// draining, not diverged and not far behind, or nil if unknown. It is called for every read, so
+	// it must not block or allocate.
 	Readers(group string) *spread.Set
-	// Read asks a node, once. The bytes are for Server.ServeForwarded there.
+	// Read sends a request to a node's Server.ServeForwarded, without retries.
 	Read(ctx context.Context, node uint64, request []byte) (answer []byte, err error)
 }
 
-// headerSession names a client's session: its reads go to the same copy, as long as
-// that is good, through whichever node they come.
+// headerSession names a client session. Its reads go to the same replica through any node, as long
+// as that replica is healthy.
 const headerSession = "Lockstep-Session"
 
-// headerServedBy names the node whose copy answered, where it is not this one.
+// headerServedBy names the node that served a forwarded read.
 const headerServedBy = "Lockstep-Served-By"
 
-// otherCopies are the copies that may serve a read in this node's place; nil where it
-// must be served here.
-func (s *Server) otherCopies(rq *request) *spread.Set {
+// otherReplicas returns the replicas that may serve a read instead, or nil if it must be served
+// locally.
+func (s *Server) otherReplicas(rq *request) *spread.Set {
 	if s.cfg.Readers == nil || rq.forwarded {
 		return nil
 	}
@@ -41,10 +40,9 @@ func (s *Server) otherCopies(rq *request) *spread.Set {
 	return set
 }
 
-// sendsAway tells whether another copy shall serve a read although there is one here:
-// where this one may not, where the client's session keeps to another, and where many
-// queries are open here.
-func (s *Server) sendsAway(rq *request, set *spread.Set, level string) bool {
+// prefersRemote reports whether a read should bypass the local replica: it may not serve reads, the
+// session is pinned to another, or many queries are open here.
+func (s *Server) prefersRemote(rq *request, set *spread.Set, level string) bool {
 	if set.Own.Node == 0 {
 		return true
 	}
@@ -63,38 +61,38 @@ func (s *Server) sendsAway(rq *request, set *spread.Set, level string) bool {
 	return ok && c.Node != set.Own.Node
 }
 
-// attempt is one copy's answer to a read.
+// attempt is one replica's response to a read.
 type attempt struct {
 	copy spread.Copy
 	raw  []byte
 	err  error
 }
 
-// elsewhere is a read that other copies are asked for.
-type elsewhere struct {
+// remoteRead is a read that is sent to other replicas.
+type remoteRead struct {
 	srv     *Server
 	rq      *request
 	level   consistency
-	set     *spread.Set // as of the last look
+	set     *spread.Set // as of the last refresh
 	tried   []uint64    // nodes that were asked
 	open    []uint64    // those of them that have not answered yet
 	results chan attempt
 }
 
-// ask asks the next copy; false where there is none, or no time.
-func (e *elsewhere) ask(ctx context.Context) bool {
+// ask tries the next replica. It returns false if no replica or no time is left.
+func (e *remoteRead) ask(ctx context.Context) bool {
 	s, rq := e.srv, e.rq
 	if len(e.tried) == maxReadAttempts || !time.Now().Before(rq.deadline) {
 		return false
 	}
-	c, ok := s.nextCopy(rq, e.set, e.level, e.tried)
+	c, ok := s.nextReplica(rq, e.set, e.level, e.tried)
 	if !ok {
 		return false
 	}
 	e.tried = append(e.tried, c.Node)
-	// The next one needs time as well. Even the only one does not get all of it: it may
-	// hang, and a copy that the policies don't want as a reader is better than none. A
-	// query may need all the time that it has; whether its node is there is looked after.
+	// Leave time for another attempt, even if this is the only reader: it may hang, and a replica
+	// that the policies don't prefer is better than none. A query may need all its time, so its
+	// node's availability is watched instead.
 	until := rq.deadline
 	if rq.route != routeQuery || len(e.tried) < len(e.set.Others) {
 		until = earlier(until, time.Now().Add(s.attemptTime(rq)))
@@ -108,26 +106,25 @@ func (e *elsewhere) ask(ctx context.Context) bool {
 	return true
 }
 
-// look finds out which copies may serve by now.
-func (e *elsewhere) look() {
-	if set := e.srv.otherCopies(e.rq); set != nil {
+// refresh refreshes the set of readers.
+func (e *remoteRead) refresh() {
+	if set := e.srv.otherReplicas(e.rq); set != nil {
 		e.set = set
 	}
 }
 
-// lost tells whether none of the copies that are waited for may serve any more.
-func (e *elsewhere) lost() bool {
+// lost reports whether all awaited replicas have stopped being readers.
+func (e *remoteRead) lost() bool {
 	return !slices.ContainsFunc(e.set.Others, func(c spread.Copy) bool { return slices.Contains(e.open, c.Node) })
 }
 
-// readElsewhere has other copies answer a read: one, a second one where the first is
-// late, the next where one can't or is taken for away meanwhile. The first good answer
-// wins, and nobody waits for the others any more. It reports false where none can
-// serve; last is then what one of them said, if any did.
+// readElsewhere sends a read to another replica. It hedges with a second one if the first is slow,
+// and tries the next if one fails or becomes unavailable. The first good response wins. It returns
+// false if none can serve the read; last is then the last response, if any.
 func (s *Server) readElsewhere(rq *request, set *spread.Set, level consistency) (done bool, last []byte) {
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
-	e := &elsewhere{srv: s, rq: rq, level: level, set: set, results: make(chan attempt, maxReadAttempts)}
+	e := &remoteRead{srv: s, rq: rq, level: level, set: set, results: make(chan attempt, maxReadAttempts)}
 	if !e.ask(ctx) {
 		return false, nil
 	}
@@ -146,19 +143,19 @@ func (s *Server) readElsewhere(rq *request, set *spread.Set, level consistency) 
 			if a.err == nil {
 				last = a.raw
 			}
-			e.look()
+			e.refresh()
 			e.ask(ctx)
 		case <-late.C:
 			if !hedged {
 				hedged = true
-				s.hedge.Note(time.Since(began)) // a late one counts, however late it is
+				s.hedge.Note(time.Since(began)) // slow reads count too
 				if s.hedge.Spend() && e.ask(ctx) {
 					s.metrics.hedged.Inc()
 				}
-			} else if e.look(); e.lost() {
+			} else if e.refresh(); e.lost() {
 				e.ask(ctx)
 			}
-			late.Reset(readersLook)
+			late.Reset(readersInterval)
 		case <-ctx.Done():
 			return false, last
 		}
@@ -166,11 +163,11 @@ func (s *Server) readElsewhere(rq *request, set *spread.Set, level consistency) 
 	return false, last
 }
 
-// nextCopy is the copy that is asked next.
-func (s *Server) nextCopy(rq *request, set *spread.Set, level consistency, tried []uint64) (spread.Copy, bool) {
+// nextReplica chooses the replica to try next.
+func (s *Server) nextReplica(rq *request, set *spread.Set, level consistency, tried []uint64) (spread.Copy, bool) {
 	copies := set.Others
 	if level.level == "session" {
-		// Those that had the revision when they were last heard of need not be waited for.
+		// Prefer replicas that are known to have the revision.
 		var have []spread.Copy
 		for _, c := range copies {
 			if c.Revision >= level.revision {
@@ -193,7 +190,7 @@ func (s *Server) nextCopy(rq *request, set *spread.Set, level consistency, tried
 	return s.spread.Choose(copies, "", tried)
 }
 
-// sessionOf names the client's session: by its header, else by its connection.
+// sessionOf identifies the client's session by its header, or else by its connection.
 func (s *Server) sessionOf(rq *request) string {
 	if session := rq.ctx.Request.Header.Peek(headerSession); len(session) > 0 {
 		return string(session)
@@ -208,17 +205,17 @@ func (s *Server) sessionOf(rq *request) string {
 	return s.idPrefix + string(id[:])
 }
 
-// attemptTime is how long one copy gets.
+// attemptTime returns the timeout for one replica.
 func (s *Server) attemptTime(rq *request) time.Duration {
 	if rq.route == routeQuery {
-		return rq.timeout / 2 // it may well run for long
+		return rq.timeout / 2 // queries may be slow
 	}
 	return max(localPatience, rq.timeout/10)
 }
 
-// ask asks one copy, on a goroutine of its own.
+// ask sends a read to one replica. It runs on its own goroutine.
 func (s *Server) ask(ctx context.Context, until time.Time, c spread.Copy, raw []byte, results chan<- attempt) {
-	defer s.guard("asking another copy")
+	defer s.recoverPanic("asking another copy")
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	node := s.spread.Node(c.Node)
@@ -230,7 +227,7 @@ func (s *Server) ask(ctx context.Context, until time.Time, c spread.Copy, raw []
 	results <- attempt{copy: c, raw: answer, err: err}
 }
 
-// takeAnswer answers with what another copy said, unless another one may do better.
+// takeAnswer relays a replica's response, unless another replica may do better.
 func (s *Server) takeAnswer(rq *request, a *attempt) bool {
 	answer := fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseResponse(answer)
@@ -255,9 +252,9 @@ func (rq *request) bodyBytes() []byte {
 	return rq.body.b
 }
 
-// readWithoutCopy serves a read at a node that has no copy of the group.
-func (s *Server) readWithoutCopy(rq *request, otherwise *Problem) *Problem {
-	set := s.otherCopies(rq)
+// readWithoutReplica serves a read on a node that has no replica of the group.
+func (s *Server) readWithoutReplica(rq *request, otherwise *Problem) *Problem {
+	set := s.otherReplicas(rq)
 	if set == nil {
 		return s.forward(rq, otherwise)
 	}
@@ -275,10 +272,10 @@ func (s *Server) readWithoutCopy(rq *request, otherwise *Problem) *Problem {
 	return s.forward(rq, otherwise)
 }
 
-// hedgeOwn waits for this node's copy as long as a read usually takes, and then has
-// another one answer. ready: this copy is where the read wants it; done: another one
-// has answered. With neither this copy goes on to be waited for.
-func (s *Server) hedgeOwn(rq *request, f *front, set *spread.Set, level consistency) (ready, done bool) {
+// hedgeLocal waits for the local replica as long as a read usually takes, then tries another. ready
+// means that the local replica is fresh enough, and done that another has answered. If both are
+// false, the caller keeps waiting.
+func (s *Server) hedgeLocal(rq *request, f *localGroup, set *spread.Set, level consistency) (ready, done bool) {
 	if level.level == "local" {
 		return true, false
 	}
@@ -287,7 +284,7 @@ func (s *Server) hedgeOwn(rq *request, f *front, set *spread.Set, level consiste
 		s.hedge.Note(time.Since(rq.start))
 		return true, false
 	}
-	s.hedge.Note(time.Since(rq.start)) // a late one counts, however late it is
+	s.hedge.Note(time.Since(rq.start)) // slow reads count too
 	if !s.hedge.Spend() {
 		return false, false
 	}

@@ -19,16 +19,16 @@ import (
 
 const alicesRow = "/v1/groups/bank/tables/accounts/rows?key=alice"
 
-// mesh are nodes with a copy of the bank, as a router reaches them.
+// mesh is a set of nodes with a replica of the bank.
 type mesh struct {
 	mu    sync.Mutex
 	nodes map[uint64]*Server
 	banks map[uint64]*fakeGroup
 	set   spread.Set
-	hang  map[uint64]bool // it answers nothing
-	gone  map[uint64]bool // nobody listens
+	hang  map[uint64]bool // nodes that never answer
+	gone  map[uint64]bool // unreachable nodes
 	asked map[uint64]int
-	cut   atomic.Int64 // questions that were waited for no more
+	cut   atomic.Int64 // canceled requests
 }
 
 // newMesh has nodes 1 to n, named n1 and so on.
@@ -71,14 +71,14 @@ func (m *mesh) put(f func()) {
 	f()
 }
 
-// without starts a node that has no copy of the bank.
+// without starts a node that has no replica of the bank.
 func (m *mesh) without(t *testing.T) (*Server, *http.Client) {
 	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Readers, c.Forwarder = m, &wire{err: ErrNotForwarded} })
 	return s, clientOf(t, ln)
 }
 
-// Patent, paragraph 41: request-level load balancing. Reads of a node that has no copy
-// are spread over those that have one, each an answer of one consistent copy.
+// A node without a replica spreads reads over those that have one (patent, paragraph 41:
+// request-level load balancing).
 func TestReadsAreSpread(t *testing.T) {
 	m := newMesh(t, 3)
 	_, c := m.without(t)
@@ -95,9 +95,8 @@ func TestReadsAreSpread(t *testing.T) {
 	}
 }
 
-// A copy that hangs is hedged: another one is asked after a while, and the first
-// answer wins. It is left alone soon, and few reads are asked twice.
-func TestASlowCopyIsHedged(t *testing.T) {
+// Reads to a hanging replica are hedged. The replica is soon avoided, so few reads are sent twice.
+func TestSlowReplicaIsHedged(t *testing.T) {
 	m := newMesh(t, 3)
 	_, c := m.without(t)
 	for range 200 {
@@ -111,25 +110,24 @@ func TestASlowCopyIsHedged(t *testing.T) {
 			t.Fatalf("%d by %s: %s", status, h.Get("Lockstep-Served-By"), body)
 		}
 		if took := time.Since(began); took > 30*time.Second {
-			t.Errorf("a read took %v, as if it had waited for the copy that hangs", took)
+			t.Errorf("a read took %v, as if it had waited for the hanging replica", took)
 		}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.asked[2] > 30 {
-		t.Errorf("the copy that hangs was asked %d times of 400", m.asked[2])
+		t.Errorf("the hanging replica got %d of 400 reads", m.asked[2])
 	}
 	if extra := m.asked[1] + m.asked[2] + m.asked[3] - 400; extra > 400/20+10 {
-		t.Errorf("%d of 400 reads were asked twice", extra)
+		t.Errorf("%d of 400 reads were sent twice", extra)
 	}
 	if m.cut.Load() == 0 {
-		t.Error("nobody stopped waiting for the copy that hangs")
+		t.Error("no request to the hanging replica was canceled")
 	}
 }
 
-// Another copy is tried where one can't serve; where none can, the read is refused and
-// may be repeated.
-func TestTheNextCopyIsTried(t *testing.T) {
+// If a replica fails, the next is tried. If all fail, the refusal is retryable.
+func TestNextReplicaIsTried(t *testing.T) {
 	m := newMesh(t, 3)
 	_, c := m.without(t)
 	m.put(func() { m.gone[1] = true })
@@ -142,25 +140,24 @@ func TestTheNextCopyIsTried(t *testing.T) {
 	m.put(func() { m.gone[3] = true })
 	status, h, body := send(t, c, "GET", alicesRow+"&timeout=0.5", "")
 	if status != 503 || !strings.Contains(body, `"retryable":true`) || h.Get("Retry-After") == "" {
-		t.Errorf("when no copy can serve: %d %s", status, body)
+		t.Errorf("when no replica can serve: %d %s", status, body)
 	}
-	// A read that needs no majority is served by the copy that is cut off.
+	// An isolated replica serves reads that need no majority.
 	if status, h, _ := send(t, c, "GET", alicesRow+"&consistency=local", ""); status != 200 || h.Get("Lockstep-Served-By") != "n2" {
 		t.Errorf("a local read: %d by %s", status, h.Get("Lockstep-Served-By"))
 	}
-	// What is refused for what it is, is not asked of everybody.
+	// A final refusal isn't retried on other replicas.
 	m.put(func() { m.gone = map[uint64]bool{}; clear(m.asked) })
 	if status, _, body := send(t, c, "GET", "/v1/groups/bank/tables/accounts/rows?key=x&consistency=local", ""); status != 404 {
 		t.Errorf("%d %s", status, body)
 	}
 	if n := m.asked[1] + m.asked[2] + m.asked[3]; n != 1 {
-		t.Errorf("a row that is not there was looked for by %d copies", n)
+		t.Errorf("%d replicas were asked for a missing row", n)
 	}
 }
 
-// Where the policies want one reader and that one hangs, a read does not wait for it
-// until its deadline: another copy answers as soon as the reader is taken for away, and
-// after a while in any case.
+// If the only reader hangs, another replica answers once the reader is marked unavailable, or after
+// a timeout.
 func TestTheOnlyReaderHangs(t *testing.T) {
 	m := newMesh(t, 3)
 	only := spread.Set{Others: m.set.Others[1:2]}
@@ -171,9 +168,9 @@ func TestTheOnlyReaderHangs(t *testing.T) {
 	c := clientOf(t, ln)
 	began := time.Now()
 	if status, _, body := send(t, c, "GET", alicesRow+"&timeout=60", ""); status != 200 || time.Since(began) > 30*time.Second {
-		t.Errorf("a row, the reader being taken for there: %d after %v: %s", status, time.Since(began), body)
+		t.Errorf("a row, while the reader counts as available: %d after %v: %s", status, time.Since(began), body)
 	}
-	// A query may run for half its time, but not at a node that is away.
+	// A query gets half its timeout, unless its node becomes unavailable.
 	answered := make(chan string, 1)
 	go func() {
 		status, h, body := send(t, c, "POST", "/v1/groups/bank/query?timeout=60", `{"steps": [{"let": {"x": "1"}}], "return": "x"}`)
@@ -181,17 +178,16 @@ func TestTheOnlyReaderHangs(t *testing.T) {
 	}()
 	wait.Until(t, "the reader is asked for the query", func() (int, bool) { m.mu.Lock(); defer m.mu.Unlock(); return m.asked[2], m.asked[2] == 2 })
 	m.put(func() { m.set.Others = []spread.Copy{all.Others[0], all.Others[2]} })
-	text := wait.For(t, "the answer to a query whose reader is known to be away", answered)
+	text := wait.For(t, "the answer to a query whose reader is unavailable", answered)
 	if !strings.HasPrefix(text, "200 by n1") && !strings.HasPrefix(text, "200 by n3") {
-		t.Errorf("a query, the reader being known to be away: %s", text)
+		t.Errorf("a query, while the reader is unavailable: %s", text)
 	}
 }
 
-// A session keeps to one copy, through whichever node it comes, as long as the copy
-// is good.
-func TestASessionKeepsToItsCopy(t *testing.T) {
+// A session stays on one healthy replica, whichever node it uses.
+func TestSessionStaysOnItsReplica(t *testing.T) {
 	m := newMesh(t, 4)
-	// However slow the machine is, no second copy is asked.
+	// Prevent hedging, even on a slow machine.
 	patient := func(s *Server) {
 		for range 100 {
 			s.hedge.Note(time.Minute)
@@ -201,7 +197,7 @@ func TestASessionKeepsToItsCopy(t *testing.T) {
 	two, second := m.without(t)
 	patient(one)
 	patient(two)
-	// A node with a copy of its own sends the session to the same one.
+	// A node with its own replica makes the same choice.
 	own := m.set
 	own.Own, own.Others = own.Others[3], own.Others[:3]
 	three, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": m.banks[4]}}, func(c *Config) { c.Readers = withOwn{m, &own} })
@@ -218,7 +214,7 @@ func TestASessionKeepsToItsCopy(t *testing.T) {
 				}
 				at := h.Get("Lockstep-Served-By")
 				if at == "" {
-					at = "n4" // the node's own
+					at = "n4" // the local replica
 				}
 				if by == "" {
 					by = at
@@ -233,7 +229,7 @@ func TestASessionKeepsToItsCopy(t *testing.T) {
 	if len(used) < 3 {
 		t.Errorf("20 sessions were served by %v", used)
 	}
-	// Without a name it is the connection's session.
+	// Without the header, the connection identifies the session.
 	_, h, _ := send(t, first, "GET", alicesRow+"&consistency=session&min_revision=3", "")
 	by := h.Get("Lockstep-Served-By")
 	for range 10 {
@@ -250,10 +246,9 @@ type withOwn struct {
 
 func (w withOwn) Readers(string) *spread.Set { return w.set }
 
-// A node whose own copy is cut off has another one answer, long before it gives up;
-// where the policy takes it from the readers, at once; and what it can serve, it
-// serves itself.
-func TestOwnCopyFirst(t *testing.T) {
+// A node prefers its own replica. It soon uses another if its own is isolated, and immediately if
+// the policy excludes its own.
+func TestLocalReplicaFirst(t *testing.T) {
 	m := newMesh(t, 2)
 	set := spread.Set{Own: spread.Copy{Node: 9, Name: "n9", Revision: 3}, Others: m.set.Others}
 	bank := newBank(t)
@@ -261,7 +256,7 @@ func TestOwnCopyFirst(t *testing.T) {
 	c := clientOf(t, ln)
 	for range 100 {
 		if _, h, body := send(t, c, "GET", alicesRow, ""); h.Get("Lockstep-Served-By") != "" {
-			t.Fatalf("a read that the own copy can serve was served by %s: %s", h.Get("Lockstep-Served-By"), body)
+			t.Fatalf("a read that the local replica can serve was served by %s: %s", h.Get("Lockstep-Served-By"), body)
 		}
 	}
 	bank.advance(func() {
@@ -273,19 +268,19 @@ func TestOwnCopyFirst(t *testing.T) {
 		t.Errorf("cut off: %d by %q after %v: %s", status, h.Get("Lockstep-Served-By"), time.Since(began), body)
 	}
 	if _, h, _ := send(t, c, "GET", alicesRow+"&consistency=local", ""); h.Get("Lockstep-Served-By") != "" {
-		t.Error("a local read needs nobody else")
+		t.Error("a local read must not need another node")
 	}
 	set.Own = spread.Copy{}
 	if status, h, _ := send(t, c, "GET", alicesRow+"&consistency=bounded&max_lag_ms=1000", ""); status != 200 || h.Get("Lockstep-Served-By") == "" {
 		t.Errorf("no reader: %d by %q", status, h.Get("Lockstep-Served-By"))
 	}
 	if s.spread.Node(9).Open() != 0 {
-		t.Error("reads are counted as open that are not")
+		t.Error("finished reads still count as open")
 	}
 }
 
-// BenchmarkLocalRow is a row read from this node's own copy, where there are no others
-// and where there are: what other copies can do costs nothing that can be measured.
+// BenchmarkLocalRow reads a local row with and without other replicas. There should be no
+// measurable difference.
 func BenchmarkLocalRow(b *testing.B) {
 	for _, others := range []int{0, 2} {
 		b.Run(fmt.Sprintf("others=%d", others), func(b *testing.B) {

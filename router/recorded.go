@@ -9,15 +9,13 @@ import (
 	"lockstep/router/order"
 )
 
-// A document that can't be taken now may have been executed before: the schema has
-// changed since, and the client, which never got its answer, sends it again. So no
-// refusal that lasts is given before the id was looked up in the group's state. One
-// that passes (overloaded, no_primary and so on) is about this request alone: the same
-// document under the same id comes again, and then finds what there is.
+// A document that is refused now may have been executed under an earlier schema, and its client may
+// be retrying after a lost response. So the id is looked up before any permanent refusal. Temporary
+// refusals (overloaded, no_primary and so on) only concern one request: the next retry finds the
+// outcome.
 
-// dependsOnSchema tells whether another schema could have led to another answer
-// (transactions.md, Exactly once). That is so of a malformed param too: the largest
-// uint, say, is no number that a param of type json can hold.
+// dependsOnSchema reports whether another schema might accept the document. That includes malformed
+// params: for example, the largest uint doesn't fit in a param of type json.
 func dependsOnSchema(r *program.Refusal) bool {
 	switch r.Code {
 	case program.CodeUnknownProcedure, program.CodeUnknownTable, program.CodeInvalid:
@@ -28,36 +26,34 @@ func dependsOnSchema(r *program.Refusal) bool {
 	return false
 }
 
-// untyped ends a call whose document the schema does not take: with the outcome that
-// its id has already, else with the refusal.
+// refuseBySchema ends a call whose document the schema refuses, with the id's recorded outcome or else
+// with the refusal.
 //
-// That nothing happened under the id, and nothing will, is then certain, also of an
-// attempt that was proposed earlier and is not applied yet. Let V be the schema that
-// refused. What is looked into is opened after V was seen here, so it holds V's own
-// entry and all before it. An attempt before V's entry has its outcome there. One
-// after it was typed against another schema than V, for V does not take the document;
-// its entry says so, and is skipped. Only a schema after V could take the document
-// again, and only from a request that is still open then.
-func (c *call) untyped(r *program.Refusal) step {
+// The refusal is final, even for an earlier attempt that was proposed but isn't applied yet. Let V
+// be the refusing schema. The snapshot is opened after V was seen, so it contains V's entry and the
+// outcomes of all attempts before it. An attempt after V's entry was checked against another
+// schema, because V refuses the document; its entry records that and is skipped. Only a later
+// schema could accept the document, and only from a request that is still open then.
+func (c *call) refuseBySchema(r *program.Refusal) step {
 	if !dependsOnSchema(r) {
-		return c.refuse(refused(r)) // no schema ever took it
+		return c.refuse(refused(r)) // no schema could have accepted it
 	}
 	id := c.req.Item.ID
 	if id.IsZero() {
 		var wrong *Problem
 		if id, wrong = c.identify(documentID(c.raw)); wrong != nil {
 			if r.Code == program.CodeMalformed {
-				wrong = refused(r) // which names the place
+				wrong = refused(r) // it has the position
 			}
 			return c.refuse(wrong)
 		}
 	}
-	if !c.caught {
-		return mustCatch
+	if !c.caughtUp {
+		return mustCatchUp
 	}
 	c.req.Item.ID = id
 	if !c.keyed && !c.req.Attempted {
-		return c.refuse(refused(r)) // nobody has sent it before
+		return c.refuse(refused(r)) // it can't be a retry
 	}
 	found, p := c.recorded()
 	switch {
@@ -67,47 +63,45 @@ func (c *call) untyped(r *program.Refusal) step {
 		return ended
 	}
 	c.problem = refused(r)
-	// Of a router's id only the log can tell whether it is new or forgotten.
+	// Only the log knows whether a router id is new or expired.
 	c.problem.unknown = c.keyed && id.Session != 0
 	return ended
 }
 
-// lasting tells whether the orderer refuses for a reason that will not pass by itself.
-// How large a transaction is depends on the types of its params: under an earlier schema
-// it may have been small enough. And a group may be held for hours.
-func lasting(err error) bool {
+// isPermanent reports whether the orderer's refusal is permanent. A transaction's size depends on the
+// types of its params, so it may have fit under an earlier schema. A group may be held for hours.
+func isPermanent(err error) bool {
 	return errors.Is(err, order.ErrTooLarge) || errors.Is(err, order.ErrDiverged) || errors.Is(err, order.ErrDiskFull) || errors.Is(err, order.ErrHeld)
 }
 
-// denied ends a call that the orderer refuses for such a reason: with the outcome that
-// its id has already, else with the refusal.
-func (c *call) denied() {
+// refusePermanently ends a permanently refused call with the id's recorded outcome, or else with the refusal.
+func (c *call) refusePermanently() {
 	var p *Problem
-	if !c.caught {
+	if !c.caughtUp {
 		p = c.catchUp()
 	}
 	if p == nil {
 		_, p = c.recorded()
 	}
 	if p != nil && errors.Is(c.answer.Err, order.ErrTooLarge) {
-		c.problem = p // too large is for good, and that is not known yet
+		c.problem = p // too_large is final, so it can't be reported yet
 	}
 }
 
-// recorded looks the call's id up in this node's copy, which has caught up. An outcome
-// that is found becomes the answer, as where the log finds one.
+// recorded looks up the call's id in the local replica, which must have caught up. An outcome that
+// it finds becomes the response.
 func (c *call) recorded() (bool, *Problem) {
-	v, err := c.front.View(c.who)
+	v, err := c.group.View(c.who)
 	if err != nil {
-		return false, copyClosed(err)
+		return false, replicaClosed(err)
 	}
 	defer v.Close()
 	id := c.req.Item.ID
 	o, found, err := v.Outcome(id)
-	if err == nil && !found && id.Caller != "" { // sent before callers were known
+	if err == nil && !found && id.Caller != "" { // it may predate authentication
 		id.Caller = ""
 		o, found, err = v.Outcome(id)
-		found = found && o.Fingerprint == c.req.Item.Fingerprint && !barred(&o)
+		found = found && o.Fingerprint == c.req.Item.Fingerprint && !abortedAsForbidden(&o)
 	}
 	switch {
 	case err != nil:

@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	// withoutTransfer is a schema that takes none of the bank's transfers.
+	// withoutTransfer is a schema that refuses the bank's transfers.
 	withoutTransfer = "tables: {accounts: {columns: {id: {type: string}, balance: {type: int}}, key: [id]}}"
 	keyedTransfer   = `{"id":"k","procedure":"transfer","params":{"from":"alice","to":"bob","amount":1}}`
 )
 
-// executedElsewhere has the group execute keyedTransfer, as sent through another node.
+// executedElsewhere executes keyedTransfer as if another node had sent it.
 func executedElsewhere(t *testing.T, g *fakeGroup) {
 	t.Helper()
 	print, err := value.Fingerprint([]byte(keyedTransfer), "id")
@@ -28,10 +28,9 @@ func executedElsewhere(t *testing.T, g *fakeGroup) {
 	g.execute(&entry.Item{ID: entry.ParseID("k"), Fingerprint: print, Proc: -1}, g.schema.version)
 }
 
-// "The same id again returns it, after any failover." (transactions.md, Exactly once)
-// The copy that is asked now has yet to hear of the schema that took the transaction, of
-// the transaction, and of the schema that takes it no more.
-func TestALateCopyCatchesUpBeforeItDenies(t *testing.T) {
+// A retry returns the recorded outcome after any failover. Here the replica has seen neither the
+// transaction nor the schemas before and after it.
+func TestReplicaCatchesUpBeforeRefusing(t *testing.T) {
 	for _, kind := range []string{"application/json", "application/x-ndjson"} {
 		bank := newBank(t)
 		took, last := bank.schema, catalogOf(t, withoutTransfer, 9)
@@ -49,9 +48,9 @@ func TestALateCopyCatchesUpBeforeItDenies(t *testing.T) {
 	}
 }
 
-// How large a transaction is in the log depends on the types of its params, and a group
-// whose copies differ may be held for hours: neither may hide what happened before.
-func TestARefusalThatLastsLooksTheIDUp(t *testing.T) {
+// Permanent refusals must not hide an earlier outcome. A transaction's size depends on the schema,
+// and a diverged group may be held for hours.
+func TestPermanentRefusalLooksUpID(t *testing.T) {
 	for code, err := range map[string]error{"too_large": order.ErrTooLarge, "diverged": order.ErrDiverged, "disk_full": order.ErrDiskFull, "held": order.ErrHeld} {
 		for _, kind := range []string{"application/json", "application/x-ndjson"} {
 			bank := newBank(t)
@@ -69,11 +68,9 @@ func TestARefusalThatLastsLooksTheIDUp(t *testing.T) {
 	}
 }
 
-// "In doubt" an outcome is unknown: an attempt may have been proposed, the schema has
-// changed, and no majority tells what is in the log. Once one does, it is certain that
-// nothing happened. Of an id that a router gave, and whose outcome may have been
-// forgotten, it is not.
-func TestWhatADenialIsSureOf(t *testing.T) {
+// If the schema has changed and there is no majority, an earlier attempt's outcome is unknown. With
+// a majority, not_applied is certain, except for a router id, whose outcome may have expired.
+func TestOutcomeOfSchemaRefusal(t *testing.T) {
 	bank := newBank(t)
 	next := catalogOf(t, withoutTransfer, 9)
 	bank.submit = func(r *order.Request) bool {

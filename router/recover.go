@@ -8,61 +8,59 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Recovery rebuilds groups that lost their majority. Its methods may wait, as long as
-// the context allows. A *Problem says why not.
+// Recovery rebuilds groups that lost their majority. Its methods may block until ctx ends. Refusals
+// are a *Problem.
 type Recovery interface {
-	// RecoveryPlan tells what is left of a group that lost its majority, which copy it
-	// would be rebuilt from, and what may be lost by that. It changes nothing.
+	// RecoveryPlan reports which replicas survive, which one the group would be rebuilt from, and
+	// what may be lost. It changes nothing.
 	RecoveryPlan(ctx context.Context, group string) (RecoveryPlan, error)
-	// Recover rebuilds the group as the plan of that token says, and waits until it
-	// takes updates. Asked for again it waits again.
+	// Recover executes the plan with the given token and waits until the group accepts updates.
+	// Repeating the call only waits again.
 	Recover(ctx context.Context, group string, order RecoveryOrder) (RecoveryResult, error)
 }
 
-// RecoveryPlan is what an operator decides on.
+// RecoveryPlan is a proposed recovery for an operator to approve.
 type RecoveryPlan struct {
 	Group string `json:"group"`
-	// Token stands for this plan: given back it has the plan carried out, unless what
-	// is known has changed.
+	// Token identifies the plan. Sending it back executes the plan, unless the facts have changed.
 	Token string `json:"token"`
-	// Node has the copy that the group is rebuilt from: of those that answer the one
-	// that an election would choose.
+	// Node has the replica to rebuild from: the reachable one that would win an election.
 	Node string `json:"node"`
-	// Revision is what that copy has applied, Unapplied how many entries its log has
-	// beyond, which are applied first.
+	// Revision is that replica's applied revision. Unapplied counts its later log entries, which
+	// are applied first.
 	Revision  uint64 `json:"revision"`
 	Unapplied uint64 `json:"unapplied"`
-	// Copies are all of the group's, those that are away as they were last heard of.
+	// Copies lists all replicas. Unavailable ones have their last known state.
 	Copies []SurvivingCopy `json:"copies"`
-	// MayBeLost is known to be on copies that are away, and on none that answers.
+	// MayBeLost lists revisions that only unavailable replicas are known to have.
 	MayBeLost []LostRevisions `json:"may_be_lost"`
-	// Warnings are sentences for whoever decides.
+	// Warnings are shown to the operator.
 	Warnings []string `json:"warnings"`
 }
 
-// SurvivingCopy is a copy of a group without a majority.
+// SurvivingCopy is a replica of a group without a majority.
 type SurvivingCopy struct {
 	Node string `json:"node"`
-	// Status is available, unavailable, diverged, replaced (while its node was away: what
-	// the group took since then it has not), or none: it has no data.
+	// Status is available, unavailable, diverged, replaced (while its node was down, so it lacks
+	// later updates) or none (it has no data).
 	Status   string `json:"status"`
 	Kind     string `json:"kind"`
 	Revision uint64 `json:"revision"`
-	// LastTerm and LastIndex are of the last entry in its log.
+	// LastTerm and LastIndex identify its last log entry.
 	LastTerm  uint64 `json:"last_term,omitempty"`
 	LastIndex uint64 `json:"last_index,omitempty"`
-	// LastHeard is when a copy that is away was last heard of.
+	// LastHeard is the last contact with an unavailable replica.
 	LastHeard *time.Time `json:"last_heard,omitempty"`
 }
 
-// LostRevisions are revisions that a copy had which is away.
+// LostRevisions are revisions on an unavailable replica.
 type LostRevisions struct {
 	Node string `json:"node"`
 	From uint64 `json:"from"`
 	To   uint64 `json:"to"`
 }
 
-// RecoveryOrder has a plan carried out.
+// RecoveryOrder approves a plan.
 type RecoveryOrder struct {
 	Token string `json:"token"`
 	// By is who decided, for the record.
@@ -84,16 +82,16 @@ type RecoveryResult struct {
 type Recovered struct {
 	Time time.Time `json:"time"`
 	By   string    `json:"by,omitempty"`
-	// Node had the copy that it was rebuilt from, and Revision is what that one had.
+	// Node and Revision identify the replica that the group was rebuilt from.
 	Node     string `json:"node"`
 	Revision uint64 `json:"revision"`
-	// Backup says of which recording the group was made; empty: it was there before, and
-	// was rebuilt from a copy.
+	// Backup names the recording that the group was restored from. It is empty if the group was
+	// rebuilt from a replica.
 	Backup    string          `json:"backup,omitempty"`
 	MayBeLost []LostRevisions `json:"may_be_lost,omitempty"`
 }
 
-// recover answers with the plan of a recovery, or has it carried out.
+// recover shows or executes a recovery plan.
 func (s *Server) recover(rq *request) *Problem {
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
@@ -124,5 +122,5 @@ func (s *Server) recover(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, result)
 }
 
-// maxRecoveryBy bounds the text that says who decided on a recovery, in bytes.
+// maxRecoveryBy limits RecoveryOrder.By, in bytes.
 const maxRecoveryBy = 200

@@ -19,35 +19,35 @@ import (
 // headerRequestID names a request in logs, on all nodes that it passes.
 const headerRequestID = "X-Request-Id"
 
-// request is what the front knows of the request that it is serving.
+// request is the state of a request that is being served.
 type request struct {
 	target
-	ctx       *fasthttp.RequestCtx
-	start     time.Time
-	deadline  time.Time
-	timeout   time.Duration
-	directory *callers.Directory // who may do what, when it came
-	caller    *callers.Token     // who asks; nil: nobody that is known
-	about     string             // what it is about, where the path does not say
-	only      Precondition       // under which it changes something
-	entered   bool               // it counts for its caller until it leaves
-	forwarded bool               // another node sent it here; it goes no further
-	body      *buffer            // read by readBody, returned to the pool after the answer
-	traced    *traced            // nil: it is not
-	stream    bool               // the answer is still being written when the handler returns
+	ctx          *fasthttp.RequestCtx
+	start        time.Time
+	deadline     time.Time
+	timeout      time.Duration
+	directory    *callers.Directory // access rights when it arrived
+	caller       *callers.Token     // nil if anonymous
+	about        string             // its subject, if the path doesn't name it
+	precondition Precondition
+	entered      bool    // it counts towards its caller's limits until leave
+	forwarded    bool    // sent by another node, so it isn't forwarded again
+	body         *buffer // read by readBody, returned to the pool after the answer
+	traced       *traced // nil if not traced
+	stream       bool    // the answer is still being written when the handler returns
 }
 
 // buffer is a body's bytes, kept for the next request unless it grew large.
 type buffer struct{ b []byte }
 
-// maxKeptBytes of a buffer go back to the pool.
+// maxKeptBytes is the largest buffer that returns to the pool.
 const maxKeptBytes = 64 << 10
 
-func (s *Server) takeBuffer() *buffer {
+func (s *Server) getBuffer() *buffer {
 	return s.buffers.Get().(*buffer)
 }
 
-func (s *Server) giveBuffer(b *buffer) {
+func (s *Server) putBuffer(b *buffer) {
 	if b != nil && cap(b.b) <= maxKeptBytes {
 		b.b = b.b[:0]
 		s.buffers.Put(b)
@@ -69,12 +69,12 @@ func (s *Server) prepare(rq *request) *Problem {
 		return p
 	}
 	if len(rq.ctx.URI().QueryString()) > 0 {
-		return rq.timeLimit(anyTime, rq.ctx.QueryArgs().Peek(anyTime)) // it goes before the header
+		return rq.timeLimit(paramTimeout, rq.ctx.QueryArgs().Peek(paramTimeout)) // overrides the header
 	}
 	return nil
 }
 
-// timeLimit takes the time that a client gives a request, where it gives one.
+// timeLimit applies the client's timeout, if any.
 func (rq *request) timeLimit(name string, text []byte) *Problem {
 	if text == nil {
 		return nil
@@ -103,7 +103,7 @@ func parseTimeout(text string) (time.Duration, bool) {
 	return max(time.Duration(seconds*float64(time.Second)), 1), true
 }
 
-// echoable tells whether a client's request id may be sent back as it is.
+// echoable reports whether a client's request id is safe to send back.
 func echoable(id []byte) bool {
 	if len(id) == 0 || len(id) > maxRequestIDBytes {
 		return false
@@ -116,8 +116,7 @@ func echoable(id []byte) bool {
 	return true
 }
 
-// makeRequestID gives a request that came without an id one that is unique
-// among all nodes: a random part of this process and a count.
+// makeRequestID returns a cluster-wide unique id: a random prefix per process and a counter.
 func (s *Server) makeRequestID() []byte {
 	id := append(make([]byte, 0, 32), s.idPrefix...)
 	return strconv.AppendUint(append(id, '-'), s.requests.Add(1), 36)
@@ -132,10 +131,10 @@ func randomHex(n int) string {
 
 // readBody reads the whole body, at most limit bytes, into rq.body.
 func (s *Server) readBody(rq *request, all int) *Problem {
-	limit := rq.most(all)
-	rq.body = s.takeBuffer()
+	limit := rq.sizeLimit(all)
+	rq.body = s.getBuffer()
 	stream := rq.ctx.RequestBodyStream()
-	if stream == nil { // a forwarded request, or none was sent
+	if stream == nil { // forwarded, or without a body
 		if rq.forwarded {
 			rq.body.b = append(rq.body.b, rq.ctx.Request.Body()...)
 		}
@@ -150,8 +149,7 @@ func (s *Server) readBody(rq *request, all int) *Problem {
 		return s.tooLarge(rq, "the body", all)
 	}
 	if length > prefetchedBytes || length < 0 {
-		// The rest is still on the wire: it must come within the request's own
-		// deadline as well.
+		// The rest of the body must also arrive before the request's deadline.
 		_ = rq.ctx.SetReadDeadline(earlier(rq.deadline, rq.start.Add(s.cfg.ReadTimeout)))
 	}
 	var err error
@@ -170,7 +168,7 @@ func (s *Server) readBody(rq *request, all int) *Problem {
 func brokenBody(rq *request, err error) *Problem {
 	rq.ctx.SetConnectionClose()
 	if isTimeout(err) {
-		return &Problem{Code: "deadline_exceeded", Detail: "the body did not come in time"}
+		return &Problem{Code: "deadline_exceeded", Detail: "the body did not arrive in time"}
 	}
 	return &Problem{Code: "malformed", Detail: "the body broke off: " + err.Error()}
 }
@@ -231,21 +229,21 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
-// idempotencyKey reads the key from its header, bare or as a quoted string (the
-// IETF draft's form). present is false where there is no such header.
+// idempotencyKey parses the header, bare or quoted as in the IETF draft. present reports whether
+// the header exists.
 func idempotencyKey(h *fasthttp.RequestHeader) (key string, present bool, problem *Problem) {
 	raw := h.Peek("Idempotency-Key")
 	if raw == nil {
 		return "", false, nil
 	}
 	if len(h.PeekAll("Idempotency-Key")) > 1 {
-		return "", true, badKey("Idempotency-Key: it is given more than once, and names one transaction")
+		return "", true, badKey("Idempotency-Key: it is given more than once, but a transaction has only one key")
 	}
 	raw = bytes.TrimSpace(raw)
 	if len(raw) > 0 && raw[0] == '"' {
 		text, ok := unquote(raw)
 		if !ok {
-			return "", true, badKey("Idempotency-Key: the quoted text does not end, or goes on after its end")
+			return "", true, badKey("Idempotency-Key: the closing quote is missing, or text follows it")
 		}
 		raw = text
 	}
@@ -275,7 +273,6 @@ func unquote(raw []byte) ([]byte, bool) {
 	return nil, false
 }
 
-// isTimeout tells whether an error is a connection's deadline.
 func isTimeout(err error) bool {
 	var ne net.Error
 	return errors.As(err, &ne) && ne.Timeout()

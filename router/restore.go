@@ -13,49 +13,46 @@ import (
 	"lockstep/router/callers"
 )
 
-// Restores makes groups of recordings.
+// Restores creates groups from recordings. Refusals are a *Problem.
 type Restores interface {
-	// MayRestore says by a *Problem why Restore would be in vain, before the recording is sent.
+	// MayRestore checks whether Restore can succeed, before the recording is uploaded.
 	MayRestore(ctx context.Context, spec RestoreSpec) error
-	// Restore makes a new group with the state that a recording has at a point, and waits
-	// until it takes updates, from when the recording was read on as long as the spec
-	// says. A group that exists is never touched, and what breaks off leaves nothing. A
-	// *Problem says why not.
+	// Restore creates a group with a recording's state at some point, and waits until it accepts
+	// updates. The spec's timeout starts once the recording is read. Restore never changes an
+	// existing group, and leaves nothing behind if it is interrupted.
 	Restore(ctx context.Context, spec RestoreSpec, recording io.Reader) (Restored, error)
-	// Fork is Restore where the recording is what is left of another group's history.
+	// Fork is like Restore, but reads another group's remaining history.
 	Fork(ctx context.Context, spec RestoreSpec, group string) (Restored, error)
 }
 
-// RestoreSpec is what a client asks a restored group to be.
+// RestoreSpec describes a group to restore.
 type RestoreSpec struct {
-	GroupSpec // without nodes and copies, Lockstep chooses
-	// AtRevision is the last revision that the group has of the recording, AtMillis until
-	// when what was ordered is in it. 0: all.
+	GroupSpec // placed automatically if Nodes and Copies are unset
+	// AtRevision and AtMillis are the last revision or time to restore. 0 means everything.
 	AtRevision uint64
 	AtMillis   int64
-	// Bytes is how long the recording is; not above 0: nobody says.
+	// Bytes is the recording's size, if positive.
 	Bytes int64
 	// By is who asked for it, for the record.
 	By   string
 	Wait time.Duration
 }
 
-// Restored is a group that was made of a recording.
+// Restored describes a restored group.
 type Restored struct {
 	GroupStatus
-	// Recording is the group that the recording is of, Restored the revision of it that
-	// this one begins with, and Time that one's: from there on its own revisions go on, a
-	// million or more further.
+	// Recording names the recorded group. Restored and Time identify the last restored revision.
+	// The new group's revisions continue at least a million higher.
 	Recording string    `json:"recording"`
 	Restored  uint64    `json:"restored_revision"`
 	Time      time.Time `json:"restored_time"`
-	// Transactions were executed again; Digests were compared, and are equal.
+	// Transactions counts the replayed transactions, and Digests the verified digests.
 	Transactions uint64 `json:"transactions"`
 	Digests      uint64 `json:"digests"`
 	Incarnation  uint64 `json:"incarnation"`
 }
 
-// restore makes a group of the recording that is the body, or of another group's history.
+// restore creates a group from the recording in the body, or from another group's history.
 func (s *Server) restore(rq *request) *Problem {
 	spec, from, p := s.restoreSpec(rq)
 	body := rq.ctx.RequestBodyStream()
@@ -73,20 +70,20 @@ func (s *Server) restore(rq *request) *Problem {
 	if from != "" {
 		done, err = s.cfg.Cluster.Fork(ctx, spec, from)
 	} else {
-		done, err = s.cfg.Cluster.Restore(ctx, spec, &patientReader{body: body, conn: rq.ctx.Conn(), idle: s.cfg.StreamIdle, last: s.stopping})
+		done, err = s.cfg.Cluster.Restore(ctx, spec, &idleTimeoutReader{body: body, conn: rq.ctx.Conn(), idle: s.cfg.StreamIdle, last: s.stopping})
 	}
 	if err != nil {
 		s.drainAll(rq, body)
 		if isTimeout(err) && !errors.Is(err, context.DeadlineExceeded) {
-			return &Problem{Code: "deadline_exceeded", Detail: "nothing more of the recording came in time, and nothing was made"}
+			return &Problem{Code: "deadline_exceeded", Detail: "the rest of the recording did not arrive in time; nothing was created"}
 		}
 		return problemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusCreated, done)
 }
 
-// drainAll reads what is left of a recording that is refused: who is still sending it
-// would meet a reset connection instead of the answer.
+// drainAll discards the rest of a refused recording. Otherwise the client would get a connection
+// reset instead of the response.
 func (s *Server) drainAll(rq *request, body io.Reader) {
 	if body == nil {
 		return
@@ -96,7 +93,6 @@ func (s *Server) drainAll(rq *request, body io.Reader) {
 	_, _ = io.Copy(io.Discard, body)
 }
 
-// restoreSpec reads what is asked for.
 func (s *Server) restoreSpec(rq *request) (spec RestoreSpec, from string, p *Problem) {
 	args := rq.ctx.QueryArgs()
 	spec.Bytes = int64(rq.ctx.Request.Header.ContentLength())
@@ -110,7 +106,7 @@ func (s *Server) restoreSpec(rq *request) (spec RestoreSpec, from string, p *Pro
 	if text := string(args.Peek("copies")); text != "" {
 		var err error
 		if spec.Copies, err = strconv.Atoi(text); err != nil || spec.Copies < 1 || spec.Nodes != nil {
-			return wrong("copies: write a number from 1 on, or name the nodes, not both")
+			return wrong("copies: write a positive number, or name the nodes, not both")
 		}
 	}
 	if text := string(args.Peek("at")); text != "" {
@@ -124,12 +120,12 @@ func (s *Server) restoreSpec(rq *request) (spec RestoreSpec, from string, p *Pro
 	if len(spec.By) > maxRecoveryBy {
 		return wrong("by: it is too long")
 	}
-	if !groupName(rq.group) {
-		return spec, from, invalidAt("/name", "a group's name begins with a letter and has at most "+strconv.Itoa(maxGroupName)+" lower-case letters, digits, '-' and '_'")
+	if !validGroupName(rq.group) {
+		return spec, from, invalidGroupName()
 	}
-	// Whoever forks a group reads all of it, as with an export.
-	if from != "" && s.cfg.Callers != nil && s.cfg.Callers.Directory().On && !rq.caller.May(callers.Administer, from) {
-		return spec, from, &Problem{Code: "forbidden", Detail: rq.caller.Name + " may not do this: it needs the role " + callers.Administer.String() + " in the group " + from}
+	// A fork reads the whole group, like an export.
+	if from != "" && s.cfg.Callers != nil && s.cfg.Callers.Directory().On {
+		return spec, from, permitted(rq.caller, callers.Administer, from)
 	}
 	return spec, from, nil
 }

@@ -11,32 +11,29 @@ import (
 // errNoRound says that no read-index round was answered in time.
 var errNoRound = errors.New("no majority confirmed the group's primary in time")
 
-// rounds shares read-index rounds among all the reads of a group that wait
-// (architecture.md, Reads). A read is served by any round that began after it
-// arrived; while one is under way, those that arrive gather for the next. A
-// round without an answer for ten ticks, or one before a change of the leader,
-// is not waited for: another one starts beside it, and whichever answers first
-// serves all that had arrived when it began.
+// rounds shares read-index rounds among a group's waiting reads. Any round that started after a
+// read arrived can serve it. Reads that arrive during a round wait for the next. If a round takes
+// ten ticks or the leader changes, another starts in parallel. The first to finish serves all reads
+// that arrived before it started.
 type rounds struct {
 	source func(context.Context) (uint64, error)
 	tick   time.Duration
 	count  func() // counts rounds for the metrics
 
-	ctx  context.Context // ends with the front
-	mu   sync.Mutex
-	wait []*reader   // in the order of arrival
-	came uint64      // readers that ever arrived
-	fly  int         // rounds under way
-	next uint64      // number of the newest round
-	busy bool        // the newest round is under way
-	late *time.Timer // begins another round
-	last served
+	ctx      context.Context // ends when the server closes
+	mu       sync.Mutex
+	wait     []*reader   // in the order of arrival
+	arrived  uint64      // total arrivals
+	inFlight int         // rounds in flight
+	next     uint64      // number of the newest round
+	busy     bool        // the newest round is in flight
+	late     *time.Timer // begins another round
+	last     served
 }
 
-// While somebody waits, the newest round is under way or late is set.
+// Invariant: while a read waits, the newest round is in flight or late is set.
 
-// served is a round that was answered: all that was acknowledged before began
-// lies at or below index.
+// served is a completed round. index covers everything that was acknowledged before began.
 type served struct {
 	began time.Time
 	index uint64
@@ -44,13 +41,13 @@ type served struct {
 
 // reader is one read that waits for a round. Readers are reused.
 type reader struct {
-	came  uint64
-	index uint64
-	ready chan struct{} // holds one
-	timer *time.Timer
+	arrived uint64
+	index   uint64
+	ready   chan struct{} // capacity 1
+	timer   *time.Timer
 }
 
-// newRounds makes the rounds of one group, until the context ends.
+// newRounds returns a group's rounds, which run until ctx ends.
 func newRounds(ctx context.Context, source func(context.Context) (uint64, error), tick time.Duration, count func()) *rounds {
 	r := &rounds{ctx: ctx, source: source, tick: tick, count: count}
 	r.late = time.AfterFunc(time.Hour, r.overdue)
@@ -67,8 +64,8 @@ func newReader() *reader {
 // index waits for a round that begins after this call.
 func (r *rounds) index(w *reader, deadline time.Time) (uint64, error) {
 	r.mu.Lock()
-	r.came++
-	w.came = r.came
+	r.arrived++
+	w.arrived = r.arrived
 	r.wait = append(r.wait, w)
 	if len(r.wait) == 1 && !r.busy {
 		r.begin()
@@ -96,36 +93,36 @@ func (r *rounds) index(w *reader, deadline time.Time) (uint64, error) {
 	return 0, errNoRound
 }
 
-// recent is the index of a round that began no longer ago than lag.
+// recent returns the index of a round that started at most lag ago.
 func (r *rounds) recent(lag time.Duration) (uint64, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.last.index, !r.last.began.IsZero() && time.Since(r.last.began) <= lag
 }
 
-// begin starts a round for all that wait; the lock is held.
+// begin starts a round for all waiting reads. The caller holds the lock.
 func (r *rounds) begin() {
-	r.fly++
+	r.inFlight++
 	r.next++
 	r.busy = true
 	r.late.Reset(roundTicks * r.tick)
 	r.count()
-	go r.run(r.next, r.came, time.Now())
+	go r.run(r.next, r.arrived, time.Now())
 }
 
-// run is one round. Those who had come when it began are the first to came.
-func (r *rounds) run(number, came uint64, began time.Time) {
+// run performs a round for the reads numbered up to arrived.
+func (r *rounds) run(number, arrived uint64, began time.Time) {
 	ctx, cancel := context.WithTimeout(r.ctx, roundTime)
 	index, err := r.source(ctx)
 	cancel()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.fly--
+	r.inFlight--
 	if err == nil {
-		r.serve(came, served{began: began, index: index})
+		r.serve(arrived, served{began: began, index: index})
 	}
 	if number != r.next {
-		return // the newest round sees to those who still wait
+		return // the newest round serves the remaining reads
 	}
 	r.busy = false
 	switch {
@@ -133,15 +130,15 @@ func (r *rounds) run(number, came uint64, began time.Time) {
 		r.late.Stop()
 	case err == nil:
 		r.begin()
-	default: // no primary, say: again after a tick, unless its change comes first
+	default: // no primary, for example: retry after a tick or a change of leader
 		r.late.Reset(r.tick)
 	}
 }
 
-// serve lets go all who arrived before the round began; the lock is held.
-func (r *rounds) serve(came uint64, by served) {
+// serve releases the reads that arrived before the round started. The caller holds the lock.
+func (r *rounds) serve(arrived uint64, by served) {
 	n := 0
-	for n < len(r.wait) && r.wait[n].came <= came {
+	for n < len(r.wait) && r.wait[n].arrived <= arrived {
 		r.wait[n].index = by.index
 		r.wait[n].ready <- struct{}{}
 		n++
@@ -152,14 +149,14 @@ func (r *rounds) serve(came uint64, by served) {
 	}
 }
 
-// overdue starts another round where the newest has no answer yet.
+// overdue starts another round if the newest is still unanswered.
 func (r *rounds) overdue() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.wait) == 0 || r.ctx.Err() != nil {
 		return
 	}
-	if r.fly < maxConcurrentRounds {
+	if r.inFlight < maxConcurrentRounds {
 		r.begin()
 	} else {
 		r.late.Reset(roundTicks * r.tick)

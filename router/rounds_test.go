@@ -42,7 +42,7 @@ func (r *scriptedRound) reply(index uint64, err error) {
 	r.answer <- err
 }
 
-// read starts a read and tells its index, 0 where it failed.
+// read starts a read. The channel gets its index, or 0 on failure.
 func read(r *rounds, patience time.Duration) chan uint64 {
 	got := make(chan uint64, 1)
 	go func() {
@@ -68,8 +68,7 @@ func untilWaiting(t *testing.T, r *rounds, reads int) {
 
 const long = wait.Patience
 
-// A router shares one read-index round among all that wait (architecture.md,
-// Reads): those that come while one is under way share the next.
+// Reads that arrive during a round share the next one.
 func TestRoundsAreShared(t *testing.T) {
 	src := newScripted()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -98,8 +97,7 @@ func TestRoundsAreShared(t *testing.T) {
 	}
 }
 
-// A round without an answer for ten ticks is not waited for (architecture.md,
-// Reads): forwarded to a leader that has just been elected it can be lost.
+// A round is replaced after ten ticks, because a request to a newly elected leader can be lost.
 func TestLostRoundIsReplaced(t *testing.T) {
 	src := newScripted()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -114,7 +112,6 @@ func TestLostRoundIsReplaced(t *testing.T) {
 	lost.reply(0, errors.New("too late"))
 }
 
-// Another round starts when the leader changes (architecture.md, Reads).
 func TestLeaderChangeBeginsAnotherRound(t *testing.T) {
 	src := newScripted()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -129,8 +126,8 @@ func TestLeaderChangeBeginsAnotherRound(t *testing.T) {
 	}
 }
 
-// Without a primary the round is tried again each tick, and a read leaves at
-// its deadline; the front's end lets all go.
+// Without a primary, rounds are retried every tick. Reads end at their deadline or when the server
+// closes.
 func TestReadsLeaveWithoutPrimary(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := newRounds(ctx, func(context.Context) (uint64, error) { return 0, errors.New("no leader") }, time.Millisecond, func() {})
@@ -145,9 +142,8 @@ func TestReadsLeaveWithoutPrimary(t *testing.T) {
 	}
 }
 
-// No read is served by a round that began before it came: else it could miss
-// what was acknowledged in between (interface.md, linearizable). Whatever the
-// rounds' delays, failures and losses.
+// A round that started before a read could miss acknowledged transactions. It never serves that
+// read, whatever delays, failures and losses occur.
 func TestNoReadIsServedByAnOlderRound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		delays := rapid.SliceOfN(rapid.IntRange(0, 600), 8, 8).Draw(t, "delays")
@@ -156,7 +152,7 @@ func TestNoReadIsServedByAnOlderRound(t *testing.T) {
 		defer cancel()
 		var acknowledged, asked atomic.Uint64
 		r := newRounds(ctx, func(context.Context) (uint64, error) {
-			index := acknowledged.Load() // what the primary had when the round came to it
+			index := acknowledged.Load() // the primary's index when the round reaches it
 			n := asked.Add(1) % 8
 			<-time.After(time.Duration(delays[n]) * time.Microsecond)
 			if fails[n] && asked.Load() < 40 {
@@ -180,8 +176,7 @@ func TestNoReadIsServedByAnOlderRound(t *testing.T) {
 	})
 }
 
-// bounded: the copy has applied all that a read-index round, begun no longer ago
-// than this, returned (interface.md, Reads).
+// A bounded read may reuse a round that started within its allowed lag.
 func TestRecentRound(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -198,8 +193,7 @@ func TestRecentRound(t *testing.T) {
 	}
 }
 
-// A read that comes when a newer round has served everybody, while an older one
-// is still under way, gets a round of its own.
+// A read gets a new round if the newest one has finished and an older one is still in flight.
 func TestReadAfterALostRound(t *testing.T) {
 	src := newScripted()
 	ctx, cancel := context.WithCancel(context.Background())

@@ -7,7 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// route names what a path is for; metrics are labelled by it.
+// route identifies an endpoint. Metrics use it as a label.
 type route int
 
 const (
@@ -78,14 +78,13 @@ const (
 	options
 )
 
-// routeSpec is a route's name in metrics and the methods it takes; the place in
-// the table is the route.
+// routeSpec has a route's metric label and allowed methods.
 type routeSpec struct {
 	name  string
 	takes methods
 }
 
-// routeTable is never written to.
+// routeTable is indexed by route. It is read-only.
 var routeTable = [routeCount]routeSpec{
 	routeUnknown:      {"unknown", 0},
 	routeHealth:       {"healthz", get | options},
@@ -148,8 +147,7 @@ type target struct {
 	arg   string // a transaction's id, a table's, a node's or a task's name
 }
 
-// locate finds the target of a path as it was sent: segments are taken apart
-// before they are unescaped, so that an id may hold a slash.
+// locate resolves a raw path. It splits before unescaping, so an id may contain a slash.
 func locate(path []byte) target {
 	switch string(path) {
 	case "/healthz":
@@ -192,7 +190,7 @@ func locate(path []byte) target {
 	return target{route: routeWithin(segments[1:n]), group: segments[0], arg: segments[2]}
 }
 
-// split takes the rest of a path apart, and unescapes what it finds.
+// split returns a path's unescaped segments.
 func split(path []byte) (segments [4]string, n int, ok bool) {
 	rest := string(path)
 	for more := true; more; n++ {
@@ -208,7 +206,6 @@ func split(path []byte) (segments [4]string, n int, ok bool) {
 	return segments, n, true
 }
 
-// locateNode finds what is about the nodes of the cluster.
 func locateNode(path []byte) target {
 	switch string(path) {
 	case "/v1/nodes":
@@ -307,7 +304,7 @@ func routeWithin(segments []string) route {
 	return routeUnknown
 }
 
-// unescape undoes percent-encoding; ok is false where it is broken.
+// unescape decodes percent-encoding, and reports whether it was valid.
 func unescape(s string) (string, bool) {
 	if strings.IndexByte(s, '%') < 0 {
 		return s, true
@@ -343,8 +340,7 @@ func unhex(c byte) byte {
 	return 255
 }
 
-// methodOf is the method as a member of the sets above; HEAD is a GET without
-// its body, which the server leaves out by itself.
+// methodOf returns the request's method. HEAD counts as GET, because the server omits the body.
 func methodOf(h *fasthttp.RequestHeader) methods {
 	switch string(h.Method()) {
 	case fasthttp.MethodGet, fasthttp.MethodHead:
@@ -363,7 +359,7 @@ func methodOf(h *fasthttp.RequestHeader) methods {
 	return 0
 }
 
-// reads tells whether a request with the method changes nothing, whatever it is for.
+// reads reports whether the method is read-only on every route.
 func (m methods) reads() bool { return m&(get|options) != 0 }
 
 // allow lists the methods of a route for the Allow header.

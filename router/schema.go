@@ -16,9 +16,9 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
-// getSchema answers with the schema, as JSON or as YAML, and unless types=false
-// with what compiling it found out. The answer can be put back either way.
-func (s *Server) getSchema(rq *request, f *front, v View) (*Problem, bool) {
+// getSchema responds with the schema as JSON or YAML, including derived types unless types=false.
+// PUT accepts all these forms.
+func (s *Server) getSchema(rq *request, f *localGroup, v View) (*Problem, bool) {
 	catalog := f.catalog()
 	if catalog.Version() == 0 {
 		return &Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
@@ -28,7 +28,7 @@ func (s *Server) getSchema(rq *request, f *front, v View) (*Problem, bool) {
 	h.Set(fasthttp.HeaderETag, etag(catalog.Version()))
 	h.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
 	doc := catalog.Document()
-	if rq.yes("types", true) {
+	if rq.boolParam("types", true) {
 		doc = withDerived(doc, catalog)
 	}
 	if !wantsYAML(&rq.ctx.Request.Header) {
@@ -45,7 +45,7 @@ func (s *Server) getSchema(rq *request, f *front, v View) (*Problem, bool) {
 	return nil, false
 }
 
-// withDerived puts what was found out before the document's own members.
+// withDerived inserts the derived fields before the document's own.
 func withDerived(doc []byte, catalog Catalog) []byte {
 	out := append([]byte(`{"`+schema.Derived+`":`), catalog.AppendDerived(nil)...)
 	if rest := doc[1:]; len(rest) > 1 {
@@ -56,20 +56,20 @@ func withDerived(doc []byte, catalog Catalog) []byte {
 }
 
 // putSchema replaces the schema, or only checks it.
-func (s *Server) putSchema(rq *request, f *front) *Problem {
-	change := SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.yes("dry_run", false), RefuseDrops: rq.ctx.QueryArgs().Has("drops")}
+func (s *Server) putSchema(rq *request, f *localGroup) *Problem {
+	change := SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.boolParam("dry_run", false), RefuseDrops: rq.ctx.QueryArgs().Has("drops")}
 	if p := language(rq, &change); p != nil {
 		return p
 	}
 	if p := s.awaitPrimary(rq); p != nil {
 		return p
 	}
-	if p := s.onlyIf(rq, f, &change); p != nil {
+	if p := s.applyPrecondition(rq, f, &change); p != nil {
 		return p
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
-	go s.cutShort(ctx, cancel)
+	go s.cancelOnStop(ctx, cancel)
 	result, err := f.PutSchema(ctx, change)
 	if err != nil {
 		return problemOf(err)
@@ -78,7 +78,7 @@ func (s *Server) putSchema(rq *request, f *front) *Problem {
 	if !change.DryRun {
 		s.stamp(rq, max(result.Version, revisionOf(f)))
 	}
-	out := s.takeBuffer()
+	out := s.getBuffer()
 	out.b = fmt.Appendf(out.b, `{"group":%q,"version":%d,"created":%t,"changed":%t,"dry_run":%t`,
 		f.name, result.Version, result.Created, result.Changed, change.DryRun)
 	if !result.Plan.empty() {
@@ -92,9 +92,9 @@ func (s *Server) putSchema(rq *request, f *front) *Problem {
 	return nil
 }
 
-// cutShort ends what waits for a schema change when the server stops: the change
-// goes on without this node.
-func (s *Server) cutShort(ctx context.Context, cancel context.CancelFunc) {
+// cancelOnStop cancels the wait for a schema change when the server stops. The change continues without
+// this node.
+func (s *Server) cancelOnStop(ctx context.Context, cancel context.CancelFunc) {
 	select {
 	case <-s.stopping:
 	case <-ctx.Done():
@@ -109,14 +109,14 @@ func (s *Server) cutShort(ctx context.Context, cancel context.CancelFunc) {
 	}
 }
 
-// language takes the version of the language that the group is to go on in.
+// language parses the language version to switch to.
 func language(rq *request, change *SchemaPut) *Problem {
 	text := rq.ctx.QueryArgs().Peek("language")
 	if text == nil {
 		return nil
 	}
 	if change.DryRun {
-		return &Problem{Code: "malformed", Detail: "language: a dry run tries the document in the group's present language; leave one of the two out"}
+		return &Problem{Code: "malformed", Detail: "language: a dry run checks the document in the group's current language; use only one of the two"}
 	}
 	n, err := strconv.ParseUint(string(text), 10, 32)
 	if err != nil {
@@ -126,37 +126,37 @@ func language(rq *request, change *SchemaPut) *Problem {
 	return nil
 }
 
-func revisionOf(f *front) uint64 {
+func revisionOf(f *localGroup) uint64 {
 	_, revision := f.Applied()
 	return revision
 }
 
-// onlyIf has a schema replaced only under the request's precondition. Whether there is one
-// at all is asked here as well, for who puts the same again is answered that it is so.
-func (s *Server) onlyIf(rq *request, f *front, change *SchemaPut) *Problem {
-	change.IfMatch = rq.only.Version
-	if rq.only.None {
+// applyPrecondition applies the request's precondition to a schema change. It also checks existence here,
+// because putting an identical schema always succeeds.
+func (s *Server) applyPrecondition(rq *request, f *localGroup, change *SchemaPut) *Problem {
+	change.IfMatch = rq.precondition.Version
+	if rq.precondition.None {
 		change.IfMatch = entry.NoSchema
 	}
-	if !rq.only.Any && !rq.only.None {
+	if !rq.precondition.Any && !rq.precondition.None {
 		return nil
 	}
 	if p := s.linearize(f, rq.deadline, s.patience(rq.deadline)); p != nil {
 		return p
 	}
 	switch version := f.catalog().Version(); {
-	case rq.only.Holds(version):
+	case rq.precondition.Holds(version):
 		return nil
 	case version == 0:
-		return &Problem{Code: "changed", Detail: "the group has no schema, and If-Match wants one"}
+		return &Problem{Code: "changed", Detail: "the group has no schema, but If-Match requires one"}
 	default:
-		return &Problem{Code: "changed", Revision: version, Detail: "the group has a schema, and If-None-Match wants none"}
+		return &Problem{Code: "changed", Revision: version, Detail: "the group has a schema, but If-None-Match requires that it has none"}
 	}
 }
 
 func etag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }
 
-// wantsYAML tells whether the client asks for YAML before JSON.
+// wantsYAML reports whether the client prefers YAML to JSON.
 func wantsYAML(h *fasthttp.RequestHeader) bool {
 	for part := range strings.SplitSeq(string(h.Peek(fasthttp.HeaderAccept)), ",") {
 		kind, _, _ := strings.Cut(part, ";")
@@ -170,8 +170,8 @@ func wantsYAML(h *fasthttp.RequestHeader) bool {
 	return false
 }
 
-// catalog is the schema that the copy has reached, or the empty one.
-func (f *front) catalog() Catalog {
+// catalog returns the replica's current schema, or an empty one.
+func (f *localGroup) catalog() Catalog {
 	if c := f.Catalog(); c != nil {
 		return c
 	}

@@ -9,7 +9,7 @@ import (
 	"lockstep/txlog/cert"
 )
 
-// trusted is an authority for tests, with what it signs.
+// trusted is a test CA with its certificates.
 type trusted struct {
 	t     *testing.T
 	by    *cert.Authority
@@ -39,8 +39,7 @@ func (a *trusted) signs(pair cert.Pair, err error) []tls.Certificate {
 	return []tls.Certificate{both}
 }
 
-// The status tells of a certificate that ends soon, and what to do.
-func TestACertificateThatEndsSoonIsATrouble(t *testing.T) {
+func TestExpiringCertificateIsReported(t *testing.T) {
 	n := NodeStatus{Name: "n2", Status: "available"}
 	n.Certificate = &CertificateStatus{Ends: time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)}
 	if found := Diagnose(&ClusterStatus{Nodes: []NodeStatus{n}}); len(found) != 0 {
@@ -48,12 +47,12 @@ func TestACertificateThatEndsSoonIsATrouble(t *testing.T) {
 	}
 	n.Certificate.Soon = true
 	found := Diagnose(&ClusterStatus{Nodes: []NodeStatus{n}})
-	if len(found) != 1 || found[0].What != "the certificate of n2 ends at 2027-01-02T03:04:05Z" {
+	if len(found) != 1 || found[0].What != "the certificate of n2 expires at 2027-01-02T03:04:05Z" {
 		t.Errorf("%+v", found)
 	}
 }
 
-// A cluster that others reach while everybody may do everything says so.
+// The status warns if other machines can reach the cluster and authentication is off.
 func TestAnOpenClusterIsATrouble(t *testing.T) {
 	if found := Diagnose(&ClusterStatus{Open: true}); len(found) != 1 || found[0].Severity != Warning {
 		t.Errorf("%+v", found)

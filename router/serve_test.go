@@ -25,8 +25,8 @@ import (
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m,
-		// The server's clock of dates runs as long as the process, and what
-		// clears idle workers notices the end of a server seconds later.
+		// fasthttp's date updater never stops, and its worker cleanup stops seconds after the
+		// server.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
 }
@@ -91,7 +91,7 @@ func clientOf(t testing.TB, ln *fasthttputil.InmemoryListener) *http.Client {
 	return &http.Client{Transport: tr, Timeout: wait.Patience}
 }
 
-// send sends a request and gives status and body.
+// send sends a request and returns the response.
 func send(t testing.TB, c *http.Client, method, path, body string, header ...string) (int, http.Header, string) {
 	t.Helper()
 	req, err := http.NewRequest(method, "http://lockstep"+path, strings.NewReader(body))
@@ -114,9 +114,8 @@ func send(t testing.TB, c *http.Client, method, path, body string, header ...str
 	return resp.StatusCode, resp.Header, string(text)
 }
 
-// TestTranscripts shows requests as they are sent and answers as they come
-// (interface.md). In the transcripts a line "order ERROR" makes the orderer
-// answer the next transactions so.
+// TestTranscripts compares raw requests and responses. The line "order ERROR" makes the orderer
+// fail the next transactions with that error.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/http", func(t *testing.T, path string) {
 		bank := newBank(t)
@@ -197,8 +196,7 @@ func scriptedCreate() func(GroupSpec) (bool, error) {
 	}
 }
 
-// exchange sends a request as it is written (without the lengths, which are
-// added) and shows the answer.
+// exchange sends a raw request, adding its length, and returns the response.
 func exchange(t *testing.T, ln *fasthttputil.InmemoryListener, input string) string {
 	head, body, _ := strings.Cut(input, "\n\n")
 	lines := strings.Split(head, "\n")
@@ -251,8 +249,8 @@ func postOf(path, body string) *fasthttp.RequestCtx {
 	return ctx
 }
 
-// interface.md: /console/, the web console, at every node, and under a policy by which a
-// browser loads nothing of others and runs nothing inline.
+// Every node serves /console/, with a Content-Security-Policy that forbids inline scripts and other
+// origins.
 func TestTheConsoleIsServed(t *testing.T) {
 	_, ln := startServer(t, &fakeCluster{})
 	c := clientOf(t, ln)
@@ -267,10 +265,10 @@ func TestTheConsoleIsServed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = answer.Body.Close() // the heads tell enough
+		_ = answer.Body.Close() // only the headers matter
 		return answer
 	}
-	page := get("/", "") // the client follows
+	page := get("/", "") // the client follows the redirect
 	if page.StatusCode != http.StatusOK || page.Request.URL.Path != "/console/" || !strings.HasPrefix(page.Header.Get("Content-Type"), "text/html") {
 		t.Fatalf("the node's address leads to %s: %s, %s", page.Request.URL, page.Status, page.Header.Get("Content-Type"))
 	}
@@ -278,9 +276,9 @@ func TestTheConsoleIsServed(t *testing.T) {
 		t.Errorf("its policy is %q", policy)
 	}
 	if again := get("/console/", page.Header.Get("ETag")); again.StatusCode != http.StatusNotModified {
-		t.Errorf("what the browser has is sent again: %s", again.Status)
+		t.Errorf("a cached file was sent again: %s", again.Status)
 	}
 	if none := get("/console/doc.go", ""); none.StatusCode != http.StatusNotFound {
-		t.Errorf("a file that is none of the page's: %s", none.Status)
+		t.Errorf("an unknown file: %s", none.Status)
 	}
 }

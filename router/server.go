@@ -22,7 +22,7 @@ import (
 	"lockstep/router/spread"
 )
 
-// Server is the HTTP front of a node.
+// Server serves a node's HTTP API.
 type Server struct {
 	cfg     Config
 	log     *slog.Logger
@@ -31,11 +31,11 @@ type Server struct {
 	console *console.Console
 	origins origins
 
-	ctx    context.Context // ends when the front closes
-	cancel context.CancelFunc
-	fronts sync.Map // group's name → *front
+	ctx         context.Context // ends when the server closes
+	cancel      context.CancelFunc
+	localGroups sync.Map // group name → *localGroup
 
-	opening sync.Mutex // held while a front is added to fronts
+	opening sync.Mutex // held while adding to localGroups
 
 	idPrefix string
 	requests atomic.Uint64
@@ -44,23 +44,23 @@ type Server struct {
 	buffers sync.Pool // *buffer
 	readers sync.Pool // *reader
 
-	greeter atomic.Pointer[greeter] // nil without TLS
-	conns   connections
+	tlsListener atomic.Pointer[tlsListener] // nil without TLS
+	conns       connections
 
 	heavy  *heavyGate
 	usage  callers.Usage
-	spread spread.Spread // what is seen of other nodes as readers
+	spread spread.Spread // observations of other nodes as readers
 	hedge  spread.Hedge
 
 	lineBuffers sync.Pool // *bufio.Reader
 
 	streams  sync.Map      // *stream being served
-	stopping chan struct{} // closed when the front takes no more
+	stopping chan struct{} // closed when shutdown starts
 	once     sync.Once
 }
 
-// front is a group with what the router keeps for it.
-type front struct {
+// localGroup is a Group with the router's state for it.
+type localGroup struct {
 	Group
 	name       string
 	rounds     *rounds
@@ -68,7 +68,7 @@ type front struct {
 	tally      tally
 }
 
-// New makes a front; Serve starts it.
+// New creates a server. Serve starts it.
 func New(cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -98,11 +98,11 @@ func New(cfg Config) (*Server, error) {
 		Handler:                      s.handleClient,
 		ConnState:                    s.connState,
 		ErrorHandler:                 s.brokenRequest,
-		ExpectHandler:                s.expected,
+		ExpectHandler:                s.handleExpect,
 		Name:                         "lockstep",
-		SecureErrorLogMessage:        true, // a request that breaks off may have a token in it
-		Logger:                       quiet{s.log},
-		ReadTimeout:                  min(cfg.HeadTimeout, cfg.ReadTimeout), // of a body: readBody
+		SecureErrorLogMessage:        true, // a broken request may contain a token
+		Logger:                       redactingLogger{s.log},
+		ReadTimeout:                  min(cfg.HeadTimeout, cfg.ReadTimeout), // readBody sets the deadline for bodies
 		WriteTimeout:                 cfg.WriteTimeout,
 		IdleTimeout:                  cfg.IdleTimeout,
 		Concurrency:                  math.MaxInt32, // limitedListener has the limits
@@ -117,12 +117,12 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// Serve takes connections until the listener closes or Shutdown.
+// Serve accepts connections until ln closes or Shutdown is called.
 func (s *Server) Serve(ln net.Listener) error {
-	ln = lingeringListener{&patient{ln, s.log}}
+	ln = lingeringListener{&retryListener{ln, s.log}}
 	if s.cfg.TLS != nil {
-		g := newGreeter(ln, s.cfg.TLS, s.cfg.HeadTimeout, s.log)
-		s.greeter.Store(g)
+		g := newTLSListener(ln, s.cfg.TLS, s.cfg.HeadTimeout, s.log)
+		s.tlsListener.Store(g)
 		ln = g
 	}
 	if err := s.http.Serve(limitedListener{ln, s}); err != nil {
@@ -133,14 +133,13 @@ func (s *Server) Serve(ln net.Listener) error {
 
 // Recheck ends the connections of clients whose certificates were revoked.
 func (s *Server) Recheck() {
-	if g := s.greeter.Load(); g != nil {
+	if g := s.tlsListener.Load(); g != nil {
 		g.recheck()
 	}
 }
 
-// Shutdown takes no more connections and no more lines of streams, and waits for
-// requests under way until the context ends; then those that still wait are let
-// go.
+// Shutdown stops accepting connections and stream lines. It waits for running requests until ctx
+// ends, then cancels them.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.once.Do(func() { close(s.stopping) })
 	s.streams.Range(func(st, _ any) bool {
@@ -155,7 +154,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// handle serves one request, whatever happens.
+// handle serves one request and always responds.
 func (s *Server) handle(ctx *fasthttp.RequestCtx, forwarded bool) {
 	rq := &request{ctx: ctx, start: ctx.Time(), forwarded: forwarded}
 	s.metrics.inFlight.Add(1)
@@ -164,25 +163,25 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx, forwarded bool) {
 		s.refuse(rq, p)
 	}
 	select {
-	case <-s.stopping: // its client finds another node, also where Shutdown has not waited for it
+	case <-s.stopping: // send the client to another node, even if Shutdown didn't wait for it
 		ctx.SetConnectionClose()
 	default:
 	}
 }
 
-// finish ends a request: a panic becomes a problem, for it would end the
-// process (traps.md, 27).
+// finish completes a request. It turns a panic into a problem, because fasthttp would let it end
+// the process.
 func (s *Server) finish(rq *request) {
 	if fault := recover(); fault != nil {
 		s.log.Error("panic while serving a request", "path", string(rq.ctx.Path()), "request", string(rq.ctx.Response.Header.Peek(headerRequestID)), "fault", fault, "stack", string(debug.Stack()))
 		rq.ctx.Response.Reset()
 		rq.ctx.SetConnectionClose()
 		rq.stream, rq.body = false, nil
-		s.refuse(rq, &Problem{Code: "internal", Detail: "a fault was met and logged"})
+		s.refuse(rq, &Problem{Code: "internal", Detail: "an internal error occurred; see the node's log"})
 	}
 	s.complete(rq)
 	if rq.body != nil {
-		s.giveBuffer(rq.body)
+		s.putBuffer(rq.body)
 	}
 	s.metrics.inFlight.Add(-1)
 	if !rq.stream {
@@ -195,14 +194,14 @@ func (s *Server) finish(rq *request) {
 	}
 }
 
-// guard keeps a panic on a goroutine of ours from ending the process.
-func (s *Server) guard(doing string) {
+// recoverPanic keeps a panic in a background goroutine from ending the process.
+func (s *Server) recoverPanic(doing string) {
 	if fault := recover(); fault != nil {
 		s.log.Error("panic", "doing", doing, "fault", fault, "stack", string(debug.Stack()))
 	}
 }
 
-// serve finds what a request is for and does it.
+// serve routes, checks and executes a request.
 func (s *Server) serve(rq *request) *Problem {
 	rq.target = locate(rq.ctx.URI().PathOriginal())
 	if s.cfg.Tracer != nil {
@@ -213,7 +212,7 @@ func (s *Server) serve(rq *request) *Problem {
 		return nil
 	}
 	if p == nil {
-		p = s.judge(rq)
+		p = s.checkRequest(rq)
 	}
 	if p != nil {
 		return s.unread(rq, p)
@@ -224,15 +223,15 @@ func (s *Server) serve(rq *request) *Problem {
 	return s.record(rq, s.answer)
 }
 
-// judge refuses what can be refused by a request's head.
-func (s *Server) judge(rq *request) *Problem {
-	if p := s.informed(rq); p != nil {
+// checkRequest runs the checks that don't need the body.
+func (s *Server) checkRequest(rq *request) *Problem {
+	if p := s.awaitDirectory(rq); p != nil {
 		return p
 	}
-	if p := s.foreign(rq); p != nil {
+	if p := s.checkOrigin(rq); p != nil {
 		return p
 	}
-	if p := s.identify(rq); p != nil && needs(rq.route, methodOf(&rq.ctx.Request.Header)) != open {
+	if p := s.identify(rq); p != nil && needs(rq.route, methodOf(&rq.ctx.Request.Header)) != needsNothing {
 		return p
 	}
 	spec := routeTable[rq.route]
@@ -255,7 +254,7 @@ func (s *Server) judge(rq *request) *Problem {
 	return rq.conditions()
 }
 
-// serveRoute does what a request is for that may be done.
+// serveRoute dispatches an authorized request.
 func (s *Server) serveRoute(rq *request) *Problem {
 	switch rq.route {
 	case routeHealth:
@@ -274,7 +273,7 @@ func (s *Server) serveRoute(rq *request) *Problem {
 		return s.handbook(rq)
 	case routeStatus:
 		status := s.cfg.Cluster.Status()
-		status.Groups = s.sees(rq, status.Groups)
+		status.Groups = s.visibleGroups(rq, status.Groups)
 		hideOutput(rq, status.Troubles)
 		return s.answerDocument(rq, fasthttp.StatusOK, status)
 	case routeGroups:
@@ -297,17 +296,17 @@ func (s *Server) serveRoute(rq *request) *Problem {
 		return s.serveCallers(rq)
 	case routeAudit:
 		return s.audit(rq)
-	case routeBackups, routeBackupVerify: // also of groups that are gone
+	case routeBackups, routeBackupVerify: // includes deleted groups
 		return s.backups(rq)
-	case routeRecover: // the catalog's own group as well, without which no group is found
+	case routeRecover: // includes the catalog, which group lookups depend on
 		return s.recover(rq)
-	case routeRestore: // of a group that is not there yet
+	case routeRestore: // the group doesn't exist yet
 		return s.restore(rq)
 	}
 	return s.serveGroup(rq)
 }
 
-// serveGroup does what is for one group, here or where a copy is.
+// serveGroup serves a group's request locally or on a node with a replica.
 func (s *Server) serveGroup(rq *request) *Problem {
 	if p := s.exists(rq); p != nil {
 		return p
@@ -338,7 +337,7 @@ func (s *Server) serveGroup(rq *request) *Problem {
 		return p
 	}
 	if f == nil && rq.forwarded {
-		return rq.hasNoCopy()
+		return rq.noReplica()
 	}
 	if rq.route == routeTransactions && isLines(&rq.ctx.Request.Header) {
 		return s.transactions(rq, f)
@@ -380,13 +379,13 @@ func (s *Server) serveGroup(rq *request) *Problem {
 	}
 }
 
-// exists refuses a group that there is none of. A node that has just started,
-// or has not heard yet of a group made through another, asks before it says so.
+// exists refuses an unknown group. It catches up first, because this node may have just started, or
+// the group may have just been created elsewhere.
 func (s *Server) exists(rq *request) *Problem {
 	if _, known := s.cfg.Cluster.Lookup(rq.group); known {
 		return nil
 	}
-	if err := s.hear(rq); err != nil {
+	if err := s.syncCatalog(rq); err != nil {
 		return problemOf(err)
 	}
 	if _, known := s.cfg.Cluster.Lookup(rq.group); !known {
@@ -395,15 +394,15 @@ func (s *Server) exists(rq *request) *Problem {
 	return nil
 }
 
-// hear waits until this node knows what the cluster did when a request came.
-func (s *Server) hear(rq *request) error {
+// syncCatalog waits until this node knows all catalog changes from before the request.
+func (s *Server) syncCatalog(rq *request) error {
 	ctx, cancel := context.WithDeadline(s.ctx, s.patience(rq.deadline))
 	defer cancel()
 	return s.cfg.Cluster.CatchUp(ctx)
 }
 
-// find is the group's front; nil where this node has no copy of it.
-func (s *Server) find(name string) (*front, *Problem) {
+// find returns a group, or nil if it has no local replica.
+func (s *Server) find(name string) (*localGroup, *Problem) {
 	g, known := s.cfg.Cluster.Lookup(name)
 	if !known {
 		return nil, unknownGroup(name)
@@ -411,25 +410,25 @@ func (s *Server) find(name string) (*front, *Problem) {
 	if g == nil {
 		return nil, nil
 	}
-	if f := s.heldFront(name, g); f != nil {
+	if f := s.cachedGroup(name, g); f != nil {
 		return f, nil
 	}
 	s.opening.Lock()
 	defer s.opening.Unlock()
-	if f := s.heldFront(name, g); f != nil {
+	if f := s.cachedGroup(name, g); f != nil {
 		return f, nil
 	}
-	f := &front{Group: g, name: name, contention: newContention(), tally: s.metrics.tallyOf(name)}
+	f := &localGroup{Group: g, name: name, contention: newContention(), tally: s.metrics.tallyOf(name)}
 	f.rounds = newRounds(s.ctx, g.ReadIndex, s.cfg.Tick, s.metrics.rounds.Inc)
 	g.Watch(f.rounds.overdue)
-	s.fronts.Store(name, f)
+	s.localGroups.Store(name, f)
 	return f, nil
 }
 
-// heldFront is the front of a group, unless its copy was opened anew since.
-func (s *Server) heldFront(name string, g Group) *front {
-	if held, ok := s.fronts.Load(name); ok && held.(*front).Group == g {
-		return held.(*front)
+// cachedGroup returns the cached state of a group, unless its replica has been reopened.
+func (s *Server) cachedGroup(name string, g Group) *localGroup {
+	if held, ok := s.localGroups.Load(name); ok && held.(*localGroup).Group == g {
+		return held.(*localGroup)
 	}
 	return nil
 }
@@ -441,11 +440,11 @@ func (s *Server) refuse(rq *request, p *Problem) {
 		p.Group = rq.group
 	}
 	if r.later && p.retryAfter == 0 {
-		var f *front
-		if held, ok := s.fronts.Load(rq.group); ok {
-			f = held.(*front)
+		var f *localGroup
+		if held, ok := s.localGroups.Load(rq.group); ok {
+			f = held.(*localGroup)
 		}
-		s.advise(p, f)
+		s.setRetryAfter(p, f)
 	}
 	p.setHeaders(&rq.ctx.Response.Header)
 	if p.Revision != 0 {
@@ -453,30 +452,30 @@ func (s *Server) refuse(rq *request, p *Problem) {
 	}
 	s.metrics.refusals.WithLabelValues(p.label()).Inc()
 	rq.traced.refused(p)
-	out := s.takeBuffer()
+	out := s.getBuffer()
 	out.b = p.appendJSON(out.b)
 	rq.ctx.SetStatusCode(r.status)
 	rq.ctx.SetContentTypeBytes(typeProblem)
 	rq.ctx.SetBody(out.b)
-	s.giveBuffer(out)
+	s.putBuffer(out)
 }
 
-// brokenRequest answers what is no request at all.
+// brokenRequest responds to input that can't be read as HTTP.
 func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
-	if _, bare := err.(net.Error); bare { // fasthttp wraps what goes wrong within a head
-		// Nothing was asked. Browsers and proxies open connections in advance: an answer to
-		// nobody would be taken for that to the request which is on its way. Who was told to
-		// continue and sends no body looks the same here, and is let go alike.
+	if _, bare := err.(net.Error); bare { // fasthttp wraps errors that occur inside the headers
+		// No request arrived, so close without a response. Browsers and proxies open connections in
+		// advance, and would mistake it for the response to their next request. A client that sends
+		// no body after 100 Continue looks the same.
 		_ = ctx.Conn().SetWriteDeadline(time.Unix(1, 0))
 		return
 	}
-	p := &Problem{Code: "malformed", Detail: "this is no HTTP request that the server understands"}
+	p := &Problem{Code: "malformed", Detail: "this is not a valid HTTP request"}
 	var small *fasthttp.ErrSmallBuffer
 	switch {
 	case errors.As(err, &small):
-		p = &Problem{Code: "header_too_large", Detail: "the head of the request is over " + strconv.Itoa(s.cfg.HeaderBytes) + " bytes"}
+		p = &Problem{Code: "header_too_large", Detail: "the request headers are over " + strconv.Itoa(s.cfg.HeaderBytes) + " bytes"}
 	case isTimeout(err):
-		p = &Problem{Code: "deadline_exceeded", Detail: "the request did not come in time"}
+		p = &Problem{Code: "deadline_exceeded", Detail: "the request did not arrive in time"}
 	}
 	setLinger(ctx.Conn(), !isTimeout(err)) // a slow client has had its time
 	rq := &request{ctx: ctx, start: ctx.Time()}
@@ -485,11 +484,11 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 	s.metrics.observe(routeUnknown, ctx.Response.StatusCode(), 0)
 }
 
-// quiet passes what fasthttp logs on: it is about single connections. What they have sent is
-// left out, for there may be a token in it.
-type quiet struct{ log *slog.Logger }
+// redactingLogger logs fasthttp's messages about single connections. It omits the received data, which may
+// contain a token.
+type redactingLogger struct{ log *slog.Logger }
 
-func (q quiet) Printf(format string, args ...any) {
+func (q redactingLogger) Printf(format string, args ...any) {
 	detail, _, _ := strings.Cut(fmt.Sprintf(format, args...), ` in "`)
 	q.log.Debug("http", "detail", detail)
 }

@@ -8,19 +8,18 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Settings is what the front needs of its node for groups' settings. A *Problem
-// says why not.
+// Settings manages group settings. Refusals are a *Problem.
 type Settings interface {
-	// GroupSettings are all settings of a group, the defaults too.
+	// GroupSettings returns all settings of a group, including defaults.
 	GroupSettings(ctx context.Context, group string) (settings.Settings, error)
-	// PutGroupSettings changes the keys that a JSON object gives, and leaves the rest.
+	// PutGroupSettings changes only the keys in a JSON object.
 	PutGroupSettings(ctx context.Context, group string, change []byte) (settings.Settings, error)
 }
 
 // groupSettings answers GET and PUT /v1/groups/{group}/settings.
 func (s *Server) groupSettings(rq *request) *Problem {
 	if s.cfg.Settings == nil {
-		return &Problem{Code: "not_implemented", Group: rq.group, Detail: "this node keeps no settings"}
+		return &Problem{Code: "not_implemented", Group: rq.group, Detail: "this node does not serve settings"}
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()

@@ -8,9 +8,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// "find a failure's scope and the recovery procedure" (patent, paragraph 39): a
-// reader checks by eye that each trouble says what is wrong, what it affects and
-// what to do.
+// Each trouble says what is wrong, what it affects and what to do (patent, paragraph 39).
+// The input format is:
 //
 //	nodes: NAME STATUS [REASON]   a line each; then an empty line
 //	then a line for each task that the node fails at: fails GROUP/TASK TIMES|refused WHY

@@ -16,21 +16,18 @@ import (
 	"lockstep/engine/outcome"
 )
 
-// stream is a request of many transactions, one a line, and its answer, a line
-// each in the order sent.
+// stream is a request with one transaction per line. The response has one line for each, in order.
 //
-// The connection's goroutine writes answers (WriteTo, called by the server when
-// the handler has returned); a second goroutine, the pump, reads lines, types
-// them and hands them over. Between them is a queue of calls in the order of
-// the lines. Its length, and the bytes of lines and answers in it, are bounded:
-// where answers are not taken, lines are not read, and TCP tells the client.
+// The connection's goroutine writes responses in WriteTo, after the handler has returned. A second
+// goroutine, the pump, reads, type-checks and submits lines. The queue between them is limited in
+// calls and bytes. If the client stops reading, the pump stops too, and TCP applies backpressure.
 type stream struct {
 	srv     *Server
-	front   *front // nil: lines are sent to a node that has a copy
+	group   *localGroup // nil if lines are forwarded
 	rq      *request
 	ordered bool
-	conn    net.Conn // nil: the body is here wholly (a forwarded request)
-	spare   string   // stem of ids for lines without one, made by the node that forwarded them
+	conn    net.Conn // nil for a forwarded request, whose body is in memory
+	spare   string   // the forwarding node's id prefix for lines without an id
 
 	lines  lineReader
 	queue  chan *call
@@ -38,18 +35,18 @@ type stream struct {
 	stop   chan struct{} // closed when answers can't be written any more
 	pumped chan struct{} // closed when the pump has ended
 
-	standing *standing
-	while    context.Context // ends when the caller may send no more
-	leave    context.CancelFunc
+	grant *grant
+	while context.Context // ends when the caller loses its rights
+	leave context.CancelFunc
 
 	out   []byte
 	timer *time.Timer
 }
 
-// window bounds what is under way. The pump waits in it, the writer opens it.
+// window limits the lines in flight. The pump waits for it, and the writer opens it.
 type window struct {
-	sent     int          // lines handed over; the pump's own
-	most     int64        // lines under way
+	sent     int          // lines submitted; only used by the pump
+	most     int64        // limit of lines in flight
 	answered atomic.Int64 // lines answered
 	bytes    atomic.Int64 // of lines and answers held
 	largest  atomic.Int64 // the largest answer seen
@@ -57,7 +54,7 @@ type window struct {
 }
 
 // transactions serves a stream.
-func (s *Server) transactions(rq *request, f *front) *Problem {
+func (s *Server) transactions(rq *request, f *localGroup) *Problem {
 	h := &rq.ctx.Request.Header
 	if h.Peek("Idempotency-Key") != nil {
 		return badKey("Idempotency-Key: it names one transaction; give each line of a stream its own \"id\"")
@@ -66,11 +63,11 @@ func (s *Server) transactions(rq *request, f *front) *Problem {
 		return &Problem{Code: "no_primary", Detail: "this node has no copy of the group"}
 	}
 	st := &stream{
-		srv: s, front: f, rq: rq,
-		ordered: rq.yes("ordered", false),
+		srv: s, group: f, rq: rq,
+		ordered: rq.boolParam("ordered", false),
 		queue:   make(chan *call, depth(h.ContentLength())),
 		stop:    make(chan struct{}), pumped: make(chan struct{}),
-		timer: time.NewTimer(time.Hour), standing: s.standingOf(rq),
+		timer: time.NewTimer(time.Hour), grant: s.grantOf(rq),
 	}
 	st.timer.Stop()
 	st.window.open, st.window.most = make(chan struct{}, 1), int64(st.lineLimit(maxStreamLines))
@@ -81,7 +78,7 @@ func (s *Server) transactions(rq *request, f *front) *Problem {
 	if rq.forwarded {
 		st.spare = string(h.Peek(headerSpareIDs))
 	}
-	st.while, st.leave = st.standing.while(s.ctx)
+	st.while, st.leave = st.grant.while(s.ctx)
 	if p := st.attach(); p != nil {
 		st.leave()
 		return p
@@ -92,7 +89,7 @@ func (s *Server) transactions(rq *request, f *front) *Problem {
 		return nil
 	}
 	rq.stream = true
-	// Who sends slowly wants to know early that the stream is taken.
+	// Send the headers early, so that a slow sender knows that the stream was accepted.
 	rq.ctx.Response.ImmediateHeaderFlush = h.ContentLength() < 0 || h.ContentLength() > prefetchedBytes
 	rq.ctx.SetBodyStream(st, -1)
 	return nil
@@ -115,13 +112,13 @@ func (st *stream) attach() *Problem {
 		}
 		body = bytes.NewReader(st.rq.body.b)
 	}
-	from := &patientReader{body: body, conn: st.conn, idle: st.srv.cfg.StreamIdle, stop: st.stop, last: st.srv.stopping, over: st.while.Done()}
+	from := &idleTimeoutReader{body: body, conn: st.conn, idle: st.srv.cfg.StreamIdle, stop: st.stop, last: st.srv.stopping, over: st.while.Done()}
 	st.lines.from = st.srv.lineBuffers.Get().(*bufio.Reader)
 	st.lines.from.Reset(from)
 	return nil
 }
 
-// depth is how many lines the queue must hold: a body of n bytes has no more.
+// depth returns the queue length needed for a body of n bytes.
 func depth(n int) int {
 	if n < 0 {
 		return maxStreamLines
@@ -129,13 +126,13 @@ func depth(n int) int {
 	return min(maxStreamLines, n/2+1)
 }
 
-// Read is not used: the server writes the answer by WriteTo.
+// Read is unused, because the server calls WriteTo.
 func (st *stream) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
 // SupportsBodyWriteTo tells the server to use WriteTo.
 func (st *stream) SupportsBodyWriteTo() bool { return true }
 
-// Close is called by the server when the answer has ended, however it did.
+// Close is called by the server after the response, even a failed one.
 func (st *stream) Close() error {
 	st.leave()
 	st.srv.leave(st.rq)
@@ -150,7 +147,7 @@ func (st *stream) WriteTo(w io.Writer) (int64, error) {
 	defer context.AfterFunc(st.while, st.cut)()
 	count := &counter{w: w}
 	var err error
-	if st.front == nil {
+	if st.group == nil {
 		close(st.pumped)
 		err = st.relay(count)
 	} else {
@@ -177,7 +174,7 @@ func (st *stream) end() {
 	st.cut()
 	<-st.pumped
 	if st.conn != nil {
-		// What is left of the body is passed over by the server.
+		// The server discards the rest of the body.
 		_ = st.conn.SetReadDeadline(time.Now().Add(drainTime))
 	}
 	st.lines.from.Reset(nil)
@@ -188,13 +185,13 @@ func (st *stream) end() {
 	}
 }
 
-// pump reads lines and hands them over, until the body ends.
+// pump reads and submits lines until the body ends.
 func (st *stream) pump() {
 	defer close(st.pumped)
 	defer close(st.queue)
-	defer st.srv.guard("reading a stream of transactions")
+	defer st.srv.recoverPanic("reading a stream of transactions")
 	for number := 1; ; number++ {
-		line, err := st.lines.next(st.rq.most(maxDocumentBytes))
+		line, err := st.lines.next(st.rq.sizeLimit(maxDocumentBytes))
 		var c *call
 		switch {
 		case err == io.EOF:
@@ -208,7 +205,7 @@ func (st *stream) pump() {
 			if !st.window.wait(len(line), st.stop) {
 				return
 			}
-			if p := st.barred(number); p != nil { // seen sooner than by looking now and then
+			if p := st.checkGrant(number); p != nil { // faster than the periodic check
 				st.push(st.refusedLine(p))
 				return
 			}
@@ -225,12 +222,12 @@ func (st *stream) pump() {
 	}
 }
 
-// begin hands a line over. In an ordered stream it waits for its end.
+// begin submits a line. In an ordered stream it waits for the result.
 func (st *stream) begin(line []byte, number int) *call {
-	c := st.srv.takeCall(st.front, nil, time.Now().Add(st.rq.timeout))
+	c := st.srv.getCall(st.group, nil, time.Now().Add(st.rq.timeout))
 	c.who = st.rq.caller.Who()
 	c.own = append(c.own[:0], line...)
-	c.raw, c.patient, c.cost = c.own, true, len(line)
+	c.raw, c.retryIfFull, c.cost = c.own, true, len(line)
 	if st.spare != "" {
 		c.spare = st.spare + "-" + strconv.Itoa(number)
 	}
@@ -243,9 +240,9 @@ func (st *stream) begin(line []byte, number int) *call {
 	return c
 }
 
-// refusedLine is a call that ends with a problem before it begins.
+// refusedLine returns a call that has already failed with p.
 func (st *stream) refusedLine(p *Problem) *call {
-	c := st.srv.takeCall(st.front, nil, time.Now())
+	c := st.srv.getCall(st.group, nil, time.Now())
 	c.problem = p
 	c.settled <- struct{}{}
 	return c
@@ -262,7 +259,7 @@ func (st *stream) push(c *call) bool {
 	}
 }
 
-// broken is the last line of a stream that did not end well.
+// broken returns the last line of an interrupted stream.
 func (st *stream) broken(err error, number int) *Problem {
 	at := " at line " + strconv.Itoa(number)
 	select {
@@ -270,25 +267,25 @@ func (st *stream) broken(err error, number int) *Problem {
 		return &Problem{Code: "draining", Detail: "the node is stopping; send the rest, from line " + strconv.Itoa(number) + " on, to another"}
 	default:
 	}
-	if p := st.barred(number); p != nil {
+	if p := st.checkGrant(number); p != nil {
 		return p
 	}
 	if isTimeout(err) {
-		return &Problem{Code: "deadline_exceeded", Detail: "no further line came in time," + at}
+		return &Problem{Code: "deadline_exceeded", Detail: "the next line did not arrive in time," + at}
 	}
 	return &Problem{Code: "malformed", Detail: "the stream broke off" + at}
 }
 
-// barred is the last line of a stream whose caller may send no more; nil: it may.
-func (st *stream) barred(number int) *Problem {
-	p := st.standing.lost()
+// checkGrant returns the stream's last line if the caller has lost its rights, or nil.
+func (st *stream) checkGrant(number int) *Problem {
+	p := st.grant.check()
 	if p == nil {
-		if p = lostBy(st.while); p == nil {
+		if p = revocationCause(st.while); p == nil {
 			return nil
 		}
 	}
 	last := *p
-	last.Detail += "; line " + strconv.Itoa(number) + " and what came after it were not done"
+	last.Detail += "; line " + strconv.Itoa(number) + " and all later lines were not executed"
 	return &last
 }
 
@@ -312,7 +309,7 @@ func (w *window) wait(n int, stop <-chan struct{}) bool {
 	return true
 }
 
-// room tells whether another line may be under way.
+// room reports whether another line fits in the window.
 func (w *window) room() bool {
 	answered := w.answered.Load()
 	under := int64(w.sent) - answered
@@ -357,9 +354,9 @@ func (st *stream) answers(w io.Writer) error {
 		if answered {
 			st.out = append(c.appendLine(st.out), '\n')
 			st.window.done(c.cost, len(st.out)-before)
-			st.srv.giveCall(c)
+			st.srv.putCall(c)
 		} else { // the orderer keeps the call
-			st.out = append(c.silence().appendJSON(st.out), '\n')
+			st.out = append(c.unanswered().appendJSON(st.out), '\n')
 			st.window.done(c.cost, len(st.out)-before)
 		}
 		st.srv.metrics.lines.Inc()
@@ -371,8 +368,7 @@ func (st *stream) answers(w io.Writer) error {
 	}
 }
 
-// nextCall takes the next call; where there is none yet, what is finished goes
-// out first. It is nil at the end.
+// nextCall returns the next call, or nil at the end. It flushes before it waits.
 func (st *stream) nextCall(w io.Writer) (*call, error) {
 	select {
 	case c := <-st.queue:
@@ -385,8 +381,8 @@ func (st *stream) nextCall(w io.Writer) (*call, error) {
 	return <-st.queue, nil
 }
 
-// waitFor waits for a call's end, and tells whether it came. Finished answers
-// wait with it for a moment.
+// waitFor waits for a call and reports whether it finished. Buffered responses are held back
+// briefly meanwhile.
 func (st *stream) waitFor(c *call, w io.Writer) (bool, error) {
 	select {
 	case <-c.settled:
@@ -415,8 +411,7 @@ func (st *stream) waitFor(c *call, w io.Writer) (bool, error) {
 	}
 }
 
-// flush sends what is finished. A client that does not take it in time is let
-// go.
+// flush sends the buffered responses. A client that doesn't read them in time is disconnected.
 func (st *stream) flush(w io.Writer) error {
 	if len(st.out) == 0 {
 		return nil
@@ -439,11 +434,11 @@ func (c *call) appendLine(dst []byte) []byte {
 	if p := c.end(); p != nil {
 		return p.appendJSON(dst)
 	}
-	c.front.tally.add(c.outcome())
+	c.group.tally.add(c.outcome())
 	if c.answer.Verdict.Kind == outcome.Executed {
-		c.front.contention.answered.Add(1)
+		c.group.contention.answered.Add(1)
 	}
-	return c.outcome().AppendJSON(dst, c.front.name)
+	return c.outcome().AppendJSON(dst, c.group.name)
 }
 
 // counter counts what is written.

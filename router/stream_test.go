@@ -19,8 +19,8 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// lateOrder answers transactions on a goroutine of its own, in batches, as a
-// log does, and counts how many were under way at most.
+// lateOrder answers transactions asynchronously in batches, like a log, and records the maximum in
+// flight.
 type lateOrder struct {
 	mu      sync.Mutex
 	waiting []*order.Request
@@ -57,7 +57,7 @@ func newLateOrder(t testing.TB, bank *fakeGroup) *lateOrder {
 			batch := l.waiting
 			l.waiting = nil
 			l.mu.Unlock()
-			// Backwards: the order in which outcomes come is not that of the lines.
+			// Answer in reverse, because outcomes may arrive out of order.
 			for i := len(batch) - 1; i >= 0; i-- {
 				r := batch[i]
 				revision++
@@ -71,9 +71,8 @@ func newLateOrder(t testing.TB, bank *fakeGroup) *lateOrder {
 	return l
 }
 
-// A stream of any length flows with bounded memory, and answers keep the order
-// sent (interface.md, Errors; goals.md, Memory). Held at once, the lines of this
-// one and what is made of them would take several times what is allowed.
+// A stream of any length uses bounded memory and keeps its order. Buffering this one would take
+// several times the allowed memory.
 func TestLongStreamTakesBoundedMemory(t *testing.T) {
 	lines := 200_000
 	if raceEnabled {
@@ -120,15 +119,14 @@ func TestLongStreamTakesBoundedMemory(t *testing.T) {
 		t.Fatalf("%d answers of %d: %v", n, lines, answers.Err())
 	}
 	if most := late.most.Load(); most > maxStreamLines {
-		t.Errorf("%d lines were under way at once, more than %d", most, maxStreamLines)
+		t.Errorf("%d lines were in flight at once, more than %d", most, maxStreamLines)
 	}
 	if peak > 64<<20 {
 		t.Errorf("the heap reached %d MiB", peak>>20)
 	}
 }
 
-// Answers stream back as they finish: a client that sends a line and waits for
-// its answer before it sends the next gets it.
+// A client may wait for each response before it sends the next line.
 func TestStreamAnswersBeforeTheNextLine(t *testing.T) {
 	bank := newBank(t)
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
@@ -158,8 +156,7 @@ func TestStreamAnswersBeforeTheNextLine(t *testing.T) {
 	}
 }
 
-// With ?ordered=true a line is proposed only after the one before it has its
-// outcome (interface.md, Errors).
+// With ?ordered=true, a line is proposed only after the previous one has an outcome.
 func TestOrderedStreamProposesOneAtATime(t *testing.T) {
 	bank := newBank(t)
 	late := newLateOrder(t, bank)
@@ -170,12 +167,11 @@ func TestOrderedStreamProposesOneAtATime(t *testing.T) {
 		t.Errorf("%d answers", n)
 	}
 	if most := late.most.Load(); most != 1 {
-		t.Errorf("%d lines were under way at once", most)
+		t.Errorf("%d lines were in flight at once", most)
 	}
 }
 
-// A stream is slowed down by a full queue, not refused line by line: it has
-// somewhere to wait.
+// A full queue slows a stream down instead of refusing its lines.
 func TestStreamWaitsForAFullQueue(t *testing.T) {
 	bank := newBank(t)
 	var tries atomic.Int64
@@ -199,8 +195,7 @@ func TestStreamWaitsForAFullQueue(t *testing.T) {
 	}
 }
 
-// A line over the limit is refused and passed over; the stream goes on
-// (interface.md, Errors: one bad line does not end the stream).
+// A line over the limit is refused, and the stream continues.
 func TestOverlongLine(t *testing.T) {
 	bank := newBank(t)
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
@@ -212,8 +207,7 @@ func TestOverlongLine(t *testing.T) {
 	}
 }
 
-// Several streams follow each other on one connection: what one leaves unread
-// is not taken for the next request.
+// The unread rest of a stream is not mistaken for the connection's next request.
 func TestStreamsShareAConnection(t *testing.T) {
 	bank := newBank(t)
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
@@ -233,8 +227,8 @@ func TestStreamsShareAConnection(t *testing.T) {
 	}
 }
 
-// A client that vanishes, in the middle of a line or of its answers, leaves
-// nothing behind: the test's end checks for goroutines that stay.
+// A client that disconnects during a line or a response leaks no goroutines. The leak check
+// verifies that.
 func TestClientVanishesDuringStream(t *testing.T) {
 	bank := newBank(t)
 	newLateOrder(t, bank)
@@ -254,8 +248,7 @@ func TestClientVanishesDuringStream(t *testing.T) {
 	s.untilIdle(t)
 }
 
-// A client that reads no answers is not read from, and let go when a write has
-// waited for WriteTimeout.
+// If a client doesn't read, the server stops reading too, and disconnects after WriteTimeout.
 func TestClientThatDoesNotRead(t *testing.T) {
 	bank := newBank(t)
 	late := newLateOrder(t, bank)
@@ -272,20 +265,19 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	for err == nil {
 		_, err = conn.Write(block)
 	}
-	// The server's side tells whether the connection has ended: this one, whose window is
-	// closed, may hear of it only when it asks again, some seconds later.
+	// Check on the server's side. With a closed TCP window, the client may only notice seconds
+	// later.
 	wait.Until(t, "the connection has ended", func() (string, bool) {
 		n := s.http.GetOpenConnectionsCount()
 		return fmt.Sprint(n, " connections"), n == 0
 	})
 	if most := late.most.Load(); most > maxStreamLines {
-		t.Errorf("%d lines under way", most)
+		t.Errorf("%d lines in flight", most)
 	}
 }
 
-// A stream may pause, but must not stand still: after StreamIdle it ends with a
-// line that says so.
-func TestStreamThatStandsStill(t *testing.T) {
+// A stalled stream ends after StreamIdle, with a line that explains why.
+func TestStalledStream(t *testing.T) {
 	bank := newBank(t)
 	_, addr := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.StreamIdle = 50 * time.Millisecond })
 	conn, err := net.Dial("tcp", addr)
@@ -305,17 +297,17 @@ func TestStreamThatStandsStill(t *testing.T) {
 	}
 }
 
-// untilIdle waits until the server has no request under way.
+// untilIdle waits until the server has no request in flight.
 func (s *Server) untilIdle(t *testing.T) {
 	t.Helper()
 	wait.Until(t, "all requests are over", func() (string, bool) {
 		n := s.metrics.inFlight.Load()
-		return fmt.Sprint(n, " requests under way"), n == 0
+		return fmt.Sprint(n, " requests in flight"), n == 0
 	})
 }
 
-// A node that stops gives the answers that are due, and tells a stream that
-// would go on for ever where to go on elsewhere.
+// A stopping node sends the outstanding responses, and reports the line at which to resume on
+// another node.
 func TestShutdownEndsStreams(t *testing.T) {
 	bank := newBank(t)
 	s, addr := startLoopback(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
@@ -340,7 +332,7 @@ func TestShutdownEndsStreams(t *testing.T) {
 	}
 }
 
-// Who waits for a schema change that takes hours does not hold up a node's stop.
+// Waiting for a long schema change doesn't delay shutdown.
 func TestShutdownEndsAWaitForASchemaChange(t *testing.T) {
 	bank := newBank(t)
 	bank.schemaWait = make(chan struct{})

@@ -16,70 +16,70 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Tasks is what the front needs of its node for tasks. A *Problem says why not.
+// Tasks manages tasks. Refusals are a *Problem.
 type Tasks interface {
 	// TaskGroup finds the group of an application's task, as far as this node knows.
 	TaskGroup(name string) (group string, known bool)
-	// Task tells of a task. With after it waits until the task was assigned under a
-	// later epoch, or the context ends, and then tells what is.
+	// Task returns a task's status. If after is set, it first waits for an assignment with a later
+	// epoch, or until ctx ends.
 	Task(ctx context.Context, group, name string, after *uint64) (TaskStatus, error)
-	// AllTasks tells of the tasks of a group, or of all groups, by group and name.
+	// AllTasks lists the tasks of one or all groups, sorted by group and name.
 	AllTasks(ctx context.Context, group string) ([]TaskStatus, error)
-	// PutTask defines a task, or finds it defined so.
+	// PutTask defines a task. It is idempotent.
 	PutTask(ctx context.Context, put TaskPut) (status TaskStatus, created bool, err error)
-	// DeleteTask takes a task away.
+	// DeleteTask deletes a task.
 	DeleteTask(ctx context.Context, name string, only Precondition) error
-	// ReleaseTask gives a task back that is held under an epoch.
+	// ReleaseTask releases a task that is held under epoch.
 	ReleaseTask(ctx context.Context, group, name string, epoch uint64) (TaskStatus, error)
-	// RunTask runs verify or backup now, or finds it running, and waits for its end where
-	// that is wanted, as far as the context allows.
+	// RunTask starts verify or backup unless it is running. With wait, it waits until the run or
+	// ctx ends.
 	RunTask(ctx context.Context, group, name string, wait bool) (TaskRun, error)
-	// TaskLogs gives the last output of a task's command, at its holder.
+	// TaskLogs fetches the latest output of a task's command from its holder.
 	TaskLogs(ctx context.Context, group, name string) (TaskLogs, error)
 }
 
 // TaskRun is one run of verify or backup.
 type TaskRun = jobs.Run
 
-// TaskPut is a wish to define a task.
+// TaskPut is a request to define a task.
 type TaskPut struct {
 	Name       string
 	Definition *tasks.Definition
 	Only       Precondition
 }
 
-// TaskStatus is a task, who holds it, and who did.
+// TaskStatus describes a task and its current and past holders.
 type TaskStatus struct {
 	Task   string `json:"task"`
 	Group  string `json:"group"`
 	Kind   string `json:"kind"`   // application, or the name of a task that every group has
 	Status string `json:"status"` // assigned or unassigned
-	Holder string `json:"holder"` // a node; empty: nobody
+	Holder string `json:"holder"` // a node; empty if unassigned
 	Epoch  uint64 `json:"epoch"`  // of the last assignment; 0: there was none
-	// Since, Reason and Why are the last assignment's.
+	// Since, Reason and Why describe the last assignment.
 	Since  time.Time `json:"since,omitzero"`
 	Reason string    `json:"reason,omitempty"`
 	Why    string    `json:"why,omitempty"`
-	// Holders are all places of a task that has several.
+	// Holders lists the slots of a task with several holders.
 	Holders []TaskHolder `json:"holders,omitempty"`
-	// Version and Definition are an application's task's.
+	// Version and Definition are set for application tasks.
 	Version           uint64 `json:"version,omitempty"`
 	*tasks.Definition `json:",omitempty"`
-	// Execution is what the holder says of the command or the webhook.
+	// Execution is the holder's report on the command or webhook.
 	Execution *tasks.State `json:"execution,omitempty"`
-	// Runs are the last runs of verify or backup, the newest first, and Schedule is when
-	// there is another (cron, UTC); empty: on request.
+	// Runs lists the latest runs of verify or backup, newest first. Schedule is a cron expression
+	// in UTC, or empty if the task only runs on request.
 	Runs     []TaskRun `json:"runs,omitempty"`
 	Schedule string    `json:"schedule,omitempty"`
 	// Stale says that no majority of the group could confirm this.
 	Stale bool `json:"stale,omitempty"`
-	// History are the assignments, oldest first, the last ones of them.
+	// History lists the latest assignments, oldest first.
 	History []TaskAssignment `json:"history"`
-	// Truncated names those of the lists above that have had earlier entries.
+	// Truncated names the lists above that omit older entries.
 	Truncated []string `json:"truncated,omitempty"`
 }
 
-// TaskHolder is one place of a task that has several holders.
+// TaskHolder is one slot of a task with several holders.
 type TaskHolder struct {
 	Slot   string `json:"slot"` // its name in the log and in expect_task: task, task#2 …
 	Holder string `json:"holder"`
@@ -89,8 +89,8 @@ type TaskHolder struct {
 
 // TaskAssignment is one assignment.
 type TaskAssignment struct {
-	Slot   string    `json:"slot,omitempty"` // of a task with several holders, unless it is the first
-	Holder string    `json:"holder"`         // empty: it was taken from its holder
+	Slot   string    `json:"slot,omitempty"` // empty for the first slot
+	Holder string    `json:"holder"`         // empty if the task was unassigned
 	Epoch  uint64    `json:"epoch"`
 	Since  time.Time `json:"since"`
 	Reason string    `json:"reason"`
@@ -129,18 +129,17 @@ func locateTask(path string) target {
 	return t
 }
 
-// serveTasks does what is for tasks.
 func (s *Server) serveTasks(rq *request) *Problem {
 	if s.cfg.Tasks == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node keeps no tasks"}
+		return &Problem{Code: "not_implemented", Detail: "this node does not serve tasks"}
 	}
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}
-	// What waits for a change answers in time to be heard, with what is.
+	// End a long poll early enough to return the current state before the deadline.
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
 	defer cancel()
-	go s.cutShort(ctx, cancel)
+	go s.cancelOnStop(ctx, cancel)
 	method := methodOf(&rq.ctx.Request.Header)
 	switch {
 	case rq.route == routeTasks:
@@ -194,8 +193,7 @@ func (s *Server) findTask(ctx context.Context, rq *request) *Problem {
 	return nil
 }
 
-// catchUp has this node know of the tasks that were defined and deleted before the
-// call, as far as that can be had soon.
+// catchUp waits briefly until this node knows all task changes from before the call.
 func (s *Server) catchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, localPatience)
 	defer cancel()
@@ -216,7 +214,7 @@ func (s *Server) listTasks(ctx context.Context, rq *request) *Problem {
 			return p
 		}
 	}
-	_ = s.catchUp(ctx) // else they are told as this node knows them
+	_ = s.catchUp(ctx) // on failure, use the local view
 	list, err := s.cfg.Tasks.AllTasks(ctx, rq.group)
 	if err != nil {
 		return problemOf(err)
@@ -236,10 +234,10 @@ func (s *Server) getTask(ctx context.Context, rq *request) *Problem {
 		}
 		after = &n
 	}
-	ctx, cancel := s.standingOf(rq).while(ctx)
+	ctx, cancel := s.grantOf(rq).while(ctx)
 	defer cancel()
 	status, err := s.cfg.Tasks.Task(ctx, rq.group, rq.arg, after)
-	if p := lostBy(ctx); p != nil {
+	if p := revocationCause(ctx); p != nil {
 		return p
 	}
 	if err != nil {
@@ -266,10 +264,10 @@ func (s *Server) putTask(ctx context.Context, rq *request) *Problem {
 	if p != nil {
 		return p
 	}
-	put := TaskPut{Name: rq.arg, Only: rq.only}
+	put := TaskPut{Name: rq.arg, Only: rq.precondition}
 	var err error
 	if put.Definition, err = tasks.Parse(raw); err != nil {
-		return wrongTask(err)
+		return invalidTask(err)
 	}
 	rq.group = put.Definition.Group
 	if p := s.exists(rq); p != nil {
@@ -285,7 +283,7 @@ func (s *Server) putTask(ctx context.Context, rq *request) *Problem {
 	return s.answerTask(rq, fasthttp.StatusOK, status)
 }
 
-// jsonOf is a document, that may be YAML, as JSON.
+// jsonOf converts a YAML or JSON document to JSON.
 func jsonOf(raw []byte) ([]byte, *Problem) {
 	if text := strings.TrimLeft(string(raw), " \t\r\n"); text == "" || text[0] == '{' {
 		return raw, nil
@@ -297,7 +295,7 @@ func jsonOf(raw []byte) ([]byte, *Problem) {
 	return out, nil
 }
 
-func wrongTask(err error) *Problem {
+func invalidTask(err error) *Problem {
 	w, ok := err.(*tasks.Wrong)
 	if !ok {
 		return &Problem{Code: "invalid", Detail: err.Error()}
@@ -313,25 +311,24 @@ func (s *Server) deleteTask(ctx context.Context, rq *request) *Problem {
 	if tasks.BuiltIn(rq.arg) {
 		detail := rq.arg + " is a task that every group has, and can't be deleted: "
 		if rq.arg == "verify" || rq.arg == "backup" {
-			detail += "its holder does nothing until it is asked to (lockstep task run), or a policy's schedule says so; to end that, store that policy without its schedule, or delete it (lockstep policy list)"
+			detail += "it only runs on request (lockstep task run) or on a policy's schedule; to stop scheduled runs, store that policy without its schedule, or delete it (lockstep policy list)"
 		} else {
-			detail += "who has it is for policies to say"
+			detail += "policies decide which node holds it"
 		}
 		return &Problem{Code: "invalid", Detail: detail}
 	}
-	if err := s.cfg.Tasks.DeleteTask(ctx, rq.arg, rq.only); err != nil {
+	if err := s.cfg.Tasks.DeleteTask(ctx, rq.arg, rq.precondition); err != nil {
 		return problemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"task": rq.arg, "deleted": true})
 }
 
-// runTask runs verify or backup. A run that has not ended by the deadline goes on, and
-// is answered with 202.
+// runTask runs verify or backup. If the deadline passes, the run continues and the response is 202.
 func (s *Server) runTask(ctx context.Context, rq *request) *Problem {
 	if rq.arg != "verify" && rq.arg != "backup" {
-		return &Problem{Code: "invalid", Group: rq.group, Detail: "only verify and backup are run: other tasks are held"}
+		return &Problem{Code: "invalid", Group: rq.group, Detail: "only verify and backup can be run on request"}
 	}
-	run, err := s.cfg.Tasks.RunTask(ctx, rq.group, rq.arg, rq.yes("wait", true))
+	run, err := s.cfg.Tasks.RunTask(ctx, rq.group, rq.arg, rq.boolParam("wait", true))
 	if err != nil {
 		return problemOf(err)
 	}
@@ -353,7 +350,7 @@ func (s *Server) releaseTask(ctx context.Context, rq *request) *Problem {
 		return invalidAt("/epoch", "give the epoch under which the task is held, from GET /v1/tasks/"+rq.arg)
 	}
 	if rq.arg == "primary" {
-		return &Problem{Code: "invalid", Group: rq.group, Detail: "the holder of primary is the group's leader: have another node lead (POST /v1/groups/" + rq.group + "/primary)"}
+		return &Problem{Code: "invalid", Group: rq.group, Detail: "the holder of primary is the group's leader: hand over to another node (POST /v1/groups/" + rq.group + "/primary)"}
 	}
 	status, err := s.cfg.Tasks.ReleaseTask(ctx, rq.group, rq.arg, ask.Epoch)
 	if err != nil {

@@ -31,14 +31,14 @@ func failedTaskTroubles(n *NodeStatus) (out []Trouble) {
 func failingTrouble(node string, f TaskFailure) Trouble {
 	t := Trouble{Severity: Warning, Node: node, Group: f.Group}
 	if f.Refused {
-		t.What = fmt.Sprintf("%s holds the task %s of %s, and does not do it: %s", node, f.Task, f.Group, f.Why)
-		t.Affects = "what it does is not done"
-		t.Do = fmt.Sprintf("allow it there, or define it otherwise: lockstep task get %s shows what it is", f.Task)
+		t.What = fmt.Sprintf("%s holds the task %s of %s, but can't run it: %s", node, f.Task, f.Group, f.Why)
+		t.Affects = "the task is not running"
+		t.Do = fmt.Sprintf("allow it on that node, or change the task: lockstep task get %s shows its definition", f.Task)
 		return t
 	}
 	t.What = fmt.Sprintf("the task %s of %s fails on %s, %d times in a row: %s", f.Task, f.Group, node, f.Times, f.Why)
-	t.Affects = "what it does is not done; it is tried again, once a minute in the end"
-	t.Do = fmt.Sprintf("lockstep task logs %s shows what it wrote last; mend that, or define it otherwise", f.Task)
+	t.Affects = "the task is not running; it is retried with a backoff of up to a minute"
+	t.Do = fmt.Sprintf("lockstep task logs %s shows its latest output; fix the cause, or change the task", f.Task)
 	return t
 }
 

@@ -8,19 +8,19 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Tokens looks after the tokens by which nodes join. A *Problem says why not.
+// Tokens manages join tokens. Refusals are a *Problem.
 type Tokens interface {
 	Tokens() TokenList
-	// CreateToken makes one, for a time or, where that is 0, for ever.
+	// CreateToken creates a token. If ttl is 0, it never expires.
 	CreateToken(ctx context.Context, ttl time.Duration) (Token, error)
 	DeleteToken(ctx context.Context, id string) error
-	// RequireToken says whether nodes need one to join.
+	// RequireToken sets whether nodes need a token to join.
 	RequireToken(ctx context.Context, required bool) error
 }
 
-// TokenList is what may be told of the join tokens.
+// TokenList lists the join tokens without their secrets.
 type TokenList struct {
-	// Required says that nodes join by a token alone.
+	// Required means that nodes need a token to join.
 	Required bool          `json:"required"`
 	Tokens   []TokenStatus `json:"tokens"`
 }
@@ -33,13 +33,13 @@ type TokenStatus struct {
 	Expired bool       `json:"expired,omitempty"`
 }
 
-// Token is one that was just made: the token itself is told once.
+// Token is a new join token. Its secret is shown only once.
 type Token struct {
 	Token string `json:"token"`
 	TokenStatus
 }
 
-// tokens lists join tokens, makes one, says whether they are needed, or takes one away.
+// tokens lists or creates join tokens, or sets whether they are required.
 func (s *Server) tokens(rq *request) *Problem {
 	if rq.route == routeToken {
 		return s.token(rq)
@@ -74,7 +74,7 @@ func (s *Server) tokens(rq *request) *Problem {
 	if o.TTL != "" {
 		var err error
 		if ttl, err = time.ParseDuration(o.TTL); err != nil || ttl <= 0 {
-			return invalidAt("/ttl", "write for how long nodes may join by it, such as 24h; without it there is no end")
+			return invalidAt("/ttl", "write how long the token is valid, such as 24h; by default it never expires")
 		}
 	}
 	t, err := s.cfg.Cluster.CreateToken(ctx, ttl)
@@ -85,7 +85,7 @@ func (s *Server) tokens(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusCreated, t)
 }
 
-// token takes a join token away.
+// token revokes a join token.
 func (s *Server) token(rq *request) *Problem {
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()

@@ -15,35 +15,34 @@ import (
 	"lockstep/router/windows"
 )
 
-// call is one transaction on its way: typed, handed over, answered. It is used
-// by the handler of a single transaction and for each line of a stream, and
-// reused afterwards.
+// call tracks one transaction from parsing to response, for a single request or a stream line.
+// Calls are pooled.
 type call struct {
-	srv      *Server
-	front    *front
-	raw      []byte     // the document; it is needed again where the schema changed
-	own      []byte     // room for raw where nobody else keeps it
-	key      string     // from the request's header; empty: the document's, or none
-	who      access.Who // who asks
-	spare    string     // the id where the client gave none; empty: the orderer makes one
-	deadline time.Time
-	keyed    bool // a client's id
-	caught   bool // this copy has caught up for this call already
-	begun    bool // it was handed over once
-	patient  bool // a full queue is waited for: a line of a stream
-	waiting  bool // somebody waits for answered; else the answer is settled by itself
-	gone     bool // never answered: it belongs to the orderer for ever
+	srv         *Server
+	group       *localGroup
+	raw         []byte // the document, parsed again if the schema changes
+	own         []byte // buffer for raw if the call must own it
+	key         string // from the Idempotency-Key header, if any
+	who         access.Who
+	spare       string // fallback id; if empty, the orderer generates one
+	deadline    time.Time
+	keyed       bool // the client supplied the id
+	caughtUp    bool // the replica has already caught up for this call
+	begun       bool // submitted at least once
+	retryIfFull bool // retry if the queue is full (stream lines)
+	waiting     bool // a goroutine waits on answered; otherwise done settles the call
+	abandoned   bool // never answered, so the orderer owns it forever
 
-	canonical value.Canonicalizer // its room is kept from one call to the next
+	canonical value.Canonicalizer // its buffers are reused
 
 	req      order.Request
 	answer   order.Answer
-	answered chan struct{} // the orderer has answered; holds one
+	answered chan struct{} // signals the orderer's answer; capacity 1
 	timer    *time.Timer
 
-	problem *Problem      // the end, where the transaction was refused
-	settled chan struct{} // the end is known; holds one; for lines alone
-	cost    int           // bytes that a stream counts it for
+	problem *Problem      // set if the transaction was refused
+	settled chan struct{} // signals a stream line's final result; capacity 1
+	cost    int           // bytes charged to the stream's window
 }
 
 func newCall(s *Server) *call {
@@ -54,52 +53,52 @@ func newCall(s *Server) *call {
 	return c
 }
 
-// takeCall takes a call for a document; raw stays the caller's.
-func (s *Server) takeCall(f *front, raw []byte, deadline time.Time) *call {
+// getCall returns a pooled call. The caller still owns raw.
+func (s *Server) getCall(f *localGroup, raw []byte, deadline time.Time) *call {
 	c := s.calls.Get().(*call)
-	c.front, c.raw, c.deadline = f, raw, deadline
+	c.group, c.raw, c.deadline = f, raw, deadline
 	return c
 }
 
-// giveCall puts a call back that has ended.
-func (s *Server) giveCall(c *call) {
-	if c.gone {
+// putCall returns a finished call to the pool.
+func (s *Server) putCall(c *call) {
+	if c.abandoned {
 		return
 	}
 	if cap(c.own) > maxKeptBytes {
 		c.own = nil
 	}
-	c.front, c.raw, c.key, c.spare, c.problem, c.who = nil, nil, "", "", nil, access.Who{}
-	c.keyed, c.caught, c.begun, c.patient, c.waiting, c.cost = false, false, false, false, false, 0
+	c.group, c.raw, c.key, c.spare, c.problem, c.who = nil, nil, "", "", nil, access.Who{}
+	c.keyed, c.caughtUp, c.begun, c.retryIfFull, c.waiting, c.cost = false, false, false, false, false, 0
 	c.answer = order.Answer{}
 	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
 	s.calls.Put(c)
 }
 
-// step is how far a call has come.
+// step is the state of a call.
 type step int
 
 const (
-	ended     step = iota // problem or answer is the end
-	ordering              // done will be called
-	mustCatch             // the refusal depends on the group's state: this copy must catch up first
+	ended       step = iota // problem or answer is final
+	ordering                // done will be called
+	mustCatchUp             // the refusal depends on the group's state, so the replica must catch up first
 )
 
-// begin types the document and hands it over.
+// begin type-checks and submits the document.
 func (c *call) begin() step {
-	catalog := c.front.catalog()
+	catalog := c.group.catalog()
 	typed, refusal := catalog.ParseTransaction(c.raw)
 	if refusal != nil {
-		return c.untyped(refusal)
+		return c.refuseBySchema(refusal)
 	}
 	if c.req.Item.ID.IsZero() {
 		id, p := c.identify(typed.Keyed)
 		if p != nil {
 			return c.refuse(p)
 		}
-		if p := c.trust(id); p != nil {
-			if !c.caught {
-				return mustCatch
+		if p := c.checkRouterID(id); p != nil {
+			if !c.caughtUp {
+				return mustCatchUp
 			}
 			return c.refuse(p)
 		}
@@ -107,27 +106,26 @@ func (c *call) begin() step {
 	}
 	c.req.Item.Proc, c.req.Item.Params, c.req.Item.Source = int32(typed.Proc), typed.Params, typed.Source
 	c.req.SchemaVersion, c.req.Deadline = catalog.Version(), c.deadline
-	if at, stop := c.judged(&typed); stop {
+	if at, stop := c.checkRights(&typed); stop {
 		return at
 	}
-	if w := c.front.Windows(); w != nil && !c.begun {
+	if w := c.group.Windows(); w != nil && !c.begun {
 		now := c.srv.cfg.Now()
 		if closure, closed := w.Closed(windows.Updates, now); closed {
-			return c.shut(&closure, now)
+			return c.refuseByWindow(&closure, now)
 		}
 	}
 	return c.submit()
 }
 
-// identify finds the transaction's id, zero where the orderer shall make one, and
-// notes the document's fingerprint: whatever the id, sent again with another
-// document it must be refused.
+// identify returns the transaction's id, or zero if the orderer should generate one. It also
+// records the document's fingerprint, so that reusing any id with another document is refused.
 func (c *call) identify(inDocument string) (entry.ID, *Problem) {
 	text := c.key
 	if text == "" {
 		text = inDocument
 	} else if inDocument != "" && inDocument != text {
-		return entry.ID{}, badKey("the id in the document is another one than the Idempotency-Key")
+		return entry.ID{}, badKey("the id in the document differs from the Idempotency-Key")
 	}
 	if text == "" {
 		text = c.spare
@@ -149,21 +147,21 @@ func (c *call) identify(inDocument string) (entry.ID, *Problem) {
 	return entry.ParseID(text), nil
 }
 
-// trust refuses an id that has the form of a router's and is not known to be
-// one's: ids are what keeps transactions apart, so nobody may make up another's.
-func (c *call) trust(id entry.ID) *Problem {
+// checkRouterID refuses an id in the routers' format unless it is known to have been issued. A made-up id
+// could collide with another client's transaction.
+func (c *call) checkRouterID(id entry.ID) *Problem {
 	if id.Session == 0 {
 		return nil
 	}
-	given, err := c.front.Given(id)
+	given, err := c.group.Given(id)
 	switch {
 	case err != nil:
 		return problemOf(err)
 	case given:
 		return nil
 	}
-	return &Problem{Code: "invalid", unknown: true, Group: c.front.name, ID: id.String(),
-		Detail: "ids that begin with ls- are given by routers, and this one is not known to have been given: send the document again to the node that named the id, or use an id of your own"}
+	return &Problem{Code: "invalid", unknown: true, Group: c.group.name, ID: id.String(),
+		Detail: "ids that begin with ls- are issued by routers, and this one is unknown: send the document again to the node that issued the id, or use an id of your own"}
 }
 
 func (c *call) refuse(p *Problem) step {
@@ -172,8 +170,7 @@ func (c *call) refuse(p *Problem) step {
 	return ended
 }
 
-// done is the orderer's answer. It runs on the orderer's goroutine and does not
-// block.
+// done receives the orderer's answer. It runs on the orderer's goroutine and must not block.
 func (c *call) done(a order.Answer) {
 	c.answer = a
 	switch {
@@ -186,26 +183,26 @@ func (c *call) done(a order.Answer) {
 	}
 }
 
-// unsettled tells whether the answer is not yet the end.
+// unsettled reports whether the answer requires another attempt or a lookup.
 func (c *call) unsettled() bool {
 	if c.answer.Err != nil {
-		return c.patient && errors.Is(c.answer.Err, order.ErrOverloaded) || c.keyed && lasting(c.answer.Err)
+		return c.retryIfFull && errors.Is(c.answer.Err, order.ErrOverloaded) || c.keyed && isPermanent(c.answer.Err)
 	}
 	return c.answer.Verdict.Kind == outcome.StaleSchema
 }
 
-// run brings the call to its end on the caller's goroutine.
+// run completes the call on the caller's goroutine.
 func (c *call) run() {
 	c.waiting = true
 	c.follow(c.begin())
 }
 
-// follow goes on from a step to the end.
+// follow completes the call from the given step.
 func (c *call) follow(at step) {
 	pause := retryPauseMin
 	for {
 		switch at {
-		case mustCatch:
+		case mustCatchUp:
 			if p := c.catchUp(); p != nil {
 				c.problem = p
 				return
@@ -221,13 +218,13 @@ func (c *call) follow(at step) {
 				return
 			}
 			switch {
-			case lasting(c.answer.Err):
-				c.denied()
+			case isPermanent(c.answer.Err):
+				c.refusePermanently()
 				return
 			case c.answer.Err != nil:
-				pause = c.rest(pause)
+				pause = c.backOff(pause)
 			default:
-				if c.problem = c.renew(); c.problem != nil {
+				if c.problem = c.awaitNewSchema(); c.problem != nil {
 					return
 				}
 			}
@@ -241,27 +238,26 @@ func (c *call) follow(at step) {
 	}
 }
 
-// settle brings a line of a stream to its end on a goroutine of its own, for
-// what is rare: the copy must catch up, the schema changed, the queue is full.
+// settle completes a stream line on its own goroutine. It handles the rare cases: the replica must
+// catch up, the schema changed, or the queue is full.
 func (c *call) settle(at step) {
-	defer c.srv.guard("a transaction of a stream")
+	defer c.srv.recoverPanic("a transaction of a stream")
 	c.waiting = true
 	c.follow(at)
 	c.settled <- struct{}{}
 }
 
-// start begins a line of a stream; settled tells the end.
+// start starts a stream line. settled signals its result.
 func (c *call) start() {
 	switch at := c.begin(); at {
 	case ended:
 		c.settled <- struct{}{}
-	case mustCatch:
+	case mustCatchUp:
 		go c.settle(at)
 	}
 }
 
-// await waits for the orderer's answer. The orderer keeps the deadline; should
-// it not, the call is abandoned.
+// await waits for the orderer's answer. If the orderer misses the deadline, the call is abandoned.
 func (c *call) await() bool {
 	c.timer.Reset(time.Until(c.deadline) + answerGrace)
 	select {
@@ -269,47 +265,46 @@ func (c *call) await() bool {
 		c.timer.Stop()
 		return true
 	case <-c.timer.C:
-		c.gone, c.problem = true, c.silence()
+		c.abandoned, c.problem = true, c.unanswered()
 		return false
 	}
 }
 
-// silence is the end of a call that the orderer does not answer.
-func (c *call) silence() *Problem {
-	return &Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.front.name, ID: c.req.Item.ID.String()}
+// unanswered returns the problem for a call that the orderer never answered.
+func (c *call) unanswered() *Problem {
+	return &Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.group.name, ID: c.req.Item.ID.String()}
 }
 
-// catchUp brings this node's copy up to all that was acknowledged before now. Where it
-// can't, that is no answer for a transaction of which an attempt may have been proposed.
+// catchUp waits until the local replica has everything that was acknowledged so far. If that fails
+// and an attempt may have been proposed, the outcome is unknown.
 func (c *call) catchUp() *Problem {
-	c.caught = true
-	p := c.srv.linearize(c.front, c.deadline, c.srv.patience(c.deadline))
+	c.caughtUp = true
+	p := c.srv.linearize(c.group, c.deadline, c.srv.patience(c.deadline))
 	if p != nil && c.req.Attempted {
 		return problemOf(order.ErrOutcomeUnknown)
 	}
 	return p
 }
 
-// renew waits, after the log found the document typed against an old schema,
-// until this copy has a newer one.
-func (c *call) renew() *Problem {
-	if c.front.catalog().Version() > c.req.SchemaVersion {
+// awaitNewSchema waits for a newer schema after the log reported that the document's was stale.
+func (c *call) awaitNewSchema() *Problem {
+	if c.group.catalog().Version() > c.req.SchemaVersion {
 		return nil
 	}
 	return c.catchUp()
 }
 
-// rest pauses before a full queue is tried again, and returns the next pause.
-func (c *call) rest(pause time.Duration) time.Duration {
+// backOff pauses before a full queue is tried again, and returns the next pause.
+func (c *call) backOff(pause time.Duration) time.Duration {
 	c.timer.Reset(min(pause, time.Until(c.deadline)))
 	<-c.timer.C
 	return min(2*pause, retryPauseMax)
 }
 
-// giveUp ends a call whose deadline came between two attempts.
+// giveUp ends a call whose deadline passed between two attempts.
 func (c *call) giveUp() {
 	if c.answer.Err != nil {
-		return // still overloaded: that is the answer
+		return // report the overload
 	}
 	if c.req.Attempted {
 		c.answer = order.Answer{Err: order.ErrOutcomeUnknown}
@@ -318,11 +313,11 @@ func (c *call) giveUp() {
 	c.answer = order.Answer{Err: order.ErrDeadline}
 }
 
-// end is the problem that a call ended with; nil where there is an outcome.
+// end returns the call's final problem, or nil if it has an outcome.
 func (c *call) end() *Problem {
 	p := c.problem
 	switch {
-	case c.gone:
+	case c.abandoned:
 		return p
 	case p != nil:
 	case c.answer.Err != nil:
@@ -330,22 +325,22 @@ func (c *call) end() *Problem {
 	case c.answer.Verdict.Kind == outcome.KeyReused:
 		p = &Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
 	case c.answer.Verdict.Kind == outcome.Expired:
-		p = &Problem{Code: "unknown_transaction", Detail: "the id is too old: whether it was executed is no longer known, and it never will be now"}
+		p = &Problem{Code: "unknown_transaction", Detail: "the id is too old: its outcome is no longer known, and it won't be executed now"}
 	default:
 		return nil
 	}
-	p.Group = c.front.name
-	c.srv.advise(p, c.front)
+	p.Group = c.group.name
+	c.srv.setRetryAfter(p, c.group)
 	if p.ID == "" && !c.req.Item.ID.IsZero() {
 		p.ID = c.req.Item.ID.String()
 	}
 	return p
 }
 
-// outcome is what the log recorded, where end is nil.
+// outcome returns the recorded outcome. It is valid if end returns nil.
 func (c *call) outcome() *outcome.Outcome { return &c.answer.Verdict.Outcome }
 
-// problemOf makes a problem of an error of the orderer or of the group.
+// problemOf converts an error from the orderer or the group to a problem.
 func problemOf(err error) *Problem {
 	var p *Problem
 	if errors.As(err, &p) {
@@ -380,7 +375,7 @@ func problemOf(err error) *Problem {
 }
 
 // transact serves one transaction.
-func (s *Server) transact(rq *request, f *front) *Problem {
+func (s *Server) transact(rq *request, f *localGroup) *Problem {
 	key, present, p := idempotencyKey(&rq.ctx.Request.Header)
 	if p == nil && present {
 		if wrong := entry.CheckKey(key); wrong != "" {
@@ -396,34 +391,34 @@ func (s *Server) transact(rq *request, f *front) *Problem {
 		}
 		p := problemOf(order.ErrOverloaded)
 		p.Group = f.name
-		s.advise(p, f)
+		s.setRetryAfter(p, f)
 		return p
 	}
-	c := s.takeCall(f, rq.body.b, rq.deadline)
+	c := s.getCall(f, rq.body.b, rq.deadline)
 	c.key, c.who = key, rq.caller.Who()
 	if rq.traced != nil {
 		c.req.Trace = &rq.traced.order
 	}
 	c.run()
-	if c.gone {
+	if c.abandoned {
 		rq.traced = rq.traced.without() // the orderer may still write to it
-		rq.body = nil                   // the orderer may still hold what was made of it
+		rq.body = nil                   // the orderer may still reference it
 		return c.problem
 	}
 	if p := c.end(); p != nil {
 		if c.keyed {
 			s.keyWindow(rq, f)
 		}
-		s.giveCall(c)
+		s.putCall(c)
 		return p
 	}
 	s.answerOutcome(rq, f, &c.answer.Verdict, c.keyed)
-	s.giveCall(c)
+	s.putCall(c)
 	return nil
 }
 
 // answerOutcome answers with an outcome: 200 for a commit, 409 for an abort.
-func (s *Server) answerOutcome(rq *request, f *front, v *outcome.Verdict, keyed bool) {
+func (s *Server) answerOutcome(rq *request, f *localGroup, v *outcome.Verdict, keyed bool) {
 	o := &v.Outcome
 	s.stamp(rq, o.Revision)
 	if keyed {
@@ -432,21 +427,21 @@ func (s *Server) answerOutcome(rq *request, f *front, v *outcome.Verdict, keyed 
 	now := time.Now()
 	f.tally.add(o)
 	f.tally.took.Observe(now.Sub(rq.start).Seconds())
-	if v.Kind == outcome.Executed { // what is in the record is answered sooner
+	if v.Kind == outcome.Executed { // duplicates are faster and would skew the median
 		f.contention.note(now.Sub(rq.start))
 	}
 	if !o.Committed {
 		p := abortedBy(o, f.name)
-		p.aborted = !barred(o)
+		p.aborted = !abortedAsForbidden(o)
 		f.contention.adviseOn(p, o, now)
 		s.refuse(rq, p)
 		return
 	}
-	out := s.takeBuffer()
+	out := s.getBuffer()
 	out.b = o.AppendJSON(out.b, f.name)
 	rq.ctx.SetContentTypeBytes(typeJSON)
 	rq.ctx.SetBody(out.b)
-	s.giveBuffer(out)
+	s.putBuffer(out)
 }
 
 // abortedBy is an abort as a problem.
@@ -462,8 +457,8 @@ func abortOf(a *program.Abort, group string, revision uint64) *Problem {
 	return &Problem{aborted: true, Code: a.Code, Detail: a.Message, Step: a.Step, Group: group, Revision: revision}
 }
 
-// keyWindow tells how long clients' keys are really kept.
-func (s *Server) keyWindow(rq *request, f *front) {
+// keyWindow sets the header that reports how long idempotency keys are actually kept.
+func (s *Server) keyWindow(rq *request, f *localGroup) {
 	var b [20]byte
 	rq.ctx.Response.Header.SetCanonical(headerKeyWindow, strconv.AppendInt(b[:0], f.KeyWindowSeconds(), 10))
 }

@@ -33,10 +33,8 @@ func withDeposit(t *testing.T, version uint64) *fakeCatalog {
 `, version)
 }
 
-// A refusal that depends on the schema is given only by a schema at least as
-// new as every change acknowledged before the request came (transactions.md,
-// Exactly once): the copy here has not applied the change yet that made the
-// procedure, which a client was told of by another node.
+// A schema may only refuse a request if it includes every change that was acknowledged before. Here
+// another node has acknowledged a new procedure that the local replica doesn't have yet.
 func TestRefusalBySchemaWaitsForAcknowledgedChange(t *testing.T) {
 	bank := newBank(t)
 	next := withDeposit(t, 8)
@@ -61,8 +59,7 @@ func TestRefusalBySchemaWaitsForAcknowledgedChange(t *testing.T) {
 	}
 }
 
-// Where the copy can't find out whether its schema is the present one, it must
-// not refuse by it: 503, and nothing happened.
+// A replica that can't confirm that its schema is current responds with 503 and not_applied.
 func TestRefusalBySchemaNeedsQuorum(t *testing.T) {
 	bank := newBank(t)
 	bank.readIndex = func(context.Context) (uint64, error) { return 0, errors.New("no leader") }
@@ -73,10 +70,9 @@ func TestRefusalBySchemaNeedsQuorum(t *testing.T) {
 	}
 }
 
-// An entry typed against a schema that is no longer the present one is skipped;
-// the document is typed anew and ordered again under the same id
-// (transactions.md, Exactly once).
-func TestStaleSchemaIsTypedAnewUnderTheSameID(t *testing.T) {
+// The log skips an entry with a stale schema. The document is then checked and submitted again
+// under the same id.
+func TestStaleSchemaRetriesWithSameID(t *testing.T) {
 	for _, kind := range []string{"single", "stream"} {
 		t.Run(kind, func(t *testing.T) {
 			bank := newBank(t)
@@ -114,8 +110,7 @@ func TestStaleSchemaIsTypedAnewUnderTheSameID(t *testing.T) {
 	}
 }
 
-// Every request has a deadline, and no call ever hangs past it (interface.md,
-// Errors), even should the orderer never answer: then the outcome is unknown.
+// If the orderer never answers, the request still ends at its deadline, with an unknown outcome.
 func TestSilentOrdererEndsInUnknownOutcome(t *testing.T) {
 	bank := newBank(t)
 	bank.submit = func(*order.Request) bool { return true }
@@ -128,8 +123,7 @@ func TestSilentOrdererEndsInUnknownOutcome(t *testing.T) {
 	}
 }
 
-// A second request with the key of one still running waits for the same outcome
-// (interface.md, Errors): both are handed over, and the orderer joins them.
+// Concurrent requests with one key are both submitted, and the orderer merges them.
 func TestTwoRequestsWithOneKeyGetOneOutcome(t *testing.T) {
 	bank := newBank(t)
 	both := make(chan *order.Request, 2)
@@ -152,8 +146,7 @@ func TestTwoRequestsWithOneKeyGetOneOutcome(t *testing.T) {
 	}
 }
 
-// A panic in a handler would end the process (traps.md, 27): it becomes a
-// problem, and the server goes on.
+// fasthttp doesn't recover from panics, so the router must.
 func TestPanicBecomesAProblem(t *testing.T) {
 	bank := newBank(t)
 	bank.submit = func(*order.Request) bool { panic("a fault") }
@@ -168,8 +161,8 @@ func TestPanicBecomesAProblem(t *testing.T) {
 	}
 }
 
-// Linearizable without a quorum is 503 no_quorum (architecture.md, Reads), and
-// said after a few seconds rather than at a far deadline.
+// Without a quorum, a linearizable read fails with 503 no_quorum after ReadPatience, even if its
+// deadline is later.
 func TestLinearizableReadWithoutQuorum(t *testing.T) {
 	bank := newBank(t)
 	bank.readIndex = func(ctx context.Context) (uint64, error) { <-ctx.Done(); return 0, ctx.Err() }
@@ -184,8 +177,7 @@ func TestLinearizableReadWithoutQuorum(t *testing.T) {
 	}
 }
 
-// A read that was given a min_revision waits until the copy has it
-// (interface.md, session).
+// A read with min_revision waits until the replica has that revision.
 func TestSessionReadWaits(t *testing.T) {
 	bank := newBank(t)
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
@@ -202,8 +194,7 @@ func TestSessionReadWaits(t *testing.T) {
 	}
 }
 
-// The single path is what throughput hangs on: what it allocates is bounded
-// here so that a change that costs much is seen.
+// The measures time and allocations on the hot path of a single transaction.
 func BenchmarkTransaction(b *testing.B) {
 	s, _ := startServer(b, &fakeCluster{groups: map[string]*fakeGroup{"bank": promptBank(b)}})
 	ctx := postOf(transactionsPath, transferOfOne)
@@ -217,7 +208,7 @@ func BenchmarkTransaction(b *testing.B) {
 	}
 }
 
-// promptBank has an outcome for everything at once.
+// promptBank answers every transaction immediately.
 func promptBank(b *testing.B) *fakeGroup {
 	bank := newBank(b)
 	bank.submit = func(r *order.Request) bool {
@@ -227,7 +218,7 @@ func promptBank(b *testing.B) *fakeGroup {
 	return bank
 }
 
-// From the request's first byte to the answer's last, on a connection in memory.
+// From measures a whole request on an in-memory connection.
 func BenchmarkRequest(b *testing.B) {
 	_, ln := startServer(b, &fakeCluster{groups: map[string]*fakeGroup{"bank": promptBank(b)}})
 	conn, err := ln.Dial()

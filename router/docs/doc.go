@@ -1,11 +1,9 @@
-// Package docs holds the project's documents, and the handbook for the node to serve:
-// who gets a problem document or an alert finds what to do at the very node that told
-// of it, with no network but the cluster's own.
+// Package docs contains the documentation and embeds the handbook. Nodes serve the handbook, so
+// operators can look up a problem or an alert without internet access.
 //
-// Its one idea is that a section of the handbook is an answer. Section takes it by its
-// heading, the code of a problem or the name of an alert, and puts behind it whatever
-// sections it refers to, so that nothing has to be looked up at night.
+// Section finds a section by its heading (a problem code or an alert name) and appends the sections
+// that it links to. The package never reads files or the network at run time.
 //
-// A test of cmd/lockstep runs every command that the documents show; tests of this
-// package and of router see that no problem and no alert is without its section.
+// A test in cmd/lockstep runs every documented command. Tests here and in router check that every
+// problem and alert has a section.
 package docs

@@ -15,7 +15,7 @@ var (
 	hidden    = regexp.MustCompile(`(?s)<!--.*?-->\n`)
 )
 
-// Section gives the part of the handbook under a heading, with those that it refers to.
+// Section returns the handbook section with this heading, followed by those that it links to.
 func Section(name string) (string, bool) {
 	text, ok := section(name)
 	if !ok {
@@ -31,7 +31,7 @@ func Section(name string) (string, bool) {
 	return hidden.ReplaceAllString(plain, ""), true
 }
 
-// section is the text from a heading to the next one that is not below it.
+// section returns the text from a heading to the next one of the same or a higher level.
 func section(name string) (string, bool) {
 	headings := heading.FindAllStringSubmatchIndex(handbook, -1)
 	for i, h := range headings {

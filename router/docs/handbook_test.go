@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Who is woken by an alert finds what to do: each has a section, and its runbook_url
-// leads there, at a node that Prometheus hears.
+// Each alert has a handbook section, and its runbook_url points to it on a node that Prometheus can
+// reach.
 func TestEveryAlertHasItsSection(t *testing.T) {
 	text, err := os.ReadFile("../../testdata/monitoring/alerts.yaml")
 	if err != nil {
@@ -51,6 +51,6 @@ func TestASectionBringsWhatItRefersTo(t *testing.T) {
 		t.Errorf("%v\n%s", ok, text)
 	}
 	if _, ok := Section("no_such_thing"); ok {
-		t.Error("a section was made up")
+		t.Error("found a section that doesn't exist")
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// "from traceparent through router, wait for the log, execution and answer": also where
-// another node answers.
+// A trace continues from traceparent through the router, the log, execution and the response, even
+// if the request is forwarded.
 func TestARequestIsTraced(t *testing.T) {
 	spans := tracetest.NewInMemoryExporter()
 	provider := sdk.NewTracerProvider(sdk.WithSyncer(spans))
@@ -23,7 +23,7 @@ func TestARequestIsTraced(t *testing.T) {
 	submit := bank.submit
 	bank.submit = func(r *order.Request) bool {
 		if r.Trace == nil || r.Trace.Handed.IsZero() {
-			t.Error("the orderer is asked to trace nothing")
+			t.Error("the orderer got no trace")
 			return submit != nil && submit(r)
 		}
 		at := r.Trace.Handed
@@ -44,7 +44,7 @@ func TestARequestIsTraced(t *testing.T) {
 	})
 	for _, s := range spans.GetSpans() {
 		if s.SpanContext.TraceID().String() != "0af7651916cd43dd8448eb211c80319c" {
-			t.Errorf("%s is of another trace", s.Name)
+			t.Errorf("%s belongs to another trace", s.Name)
 		}
 		parents[s.SpanContext.SpanID().String()] = s.Parent.SpanID().String()
 		names = append(names, s.Name)
@@ -55,6 +55,6 @@ func TestARequestIsTraced(t *testing.T) {
 	all := spans.GetSpans()
 	outer, inner := all[6].SpanContext.SpanID().String(), all[5].SpanContext.SpanID().String()
 	if parents[outer] != "b7ad6b7169203331" || parents[inner] != outer || parents[all[0].SpanContext.SpanID().String()] != inner {
-		t.Errorf("one within the other: %v", parents)
+		t.Errorf("span nesting: %v", parents)
 	}
 }

@@ -12,8 +12,9 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// held is a node whose only caller, till, is held to limits: what is returned asks as it.
-func held(t *testing.T, l callers.Limits) func(method, path, kind string, body io.Reader) (*http.Response, string) {
+// limitedCaller starts a node whose only caller, till, has the limits l. The returned function sends
+// requests as till.
+func limitedCaller(t *testing.T, l callers.Limits) func(method, path, kind string, body io.Reader) (*http.Response, string) {
 	t.Helper()
 	secret, id, hash := callers.NewSecret()
 	directory := callers.NewDirectory(true, []callers.Token{{ID: id, Name: "till", Hash: hash, Limits: l, Grants: []callers.Grant{{Role: "operator", Group: "*"}, {Role: "writer", Group: "*"}}}}, nil)
@@ -40,10 +41,9 @@ func held(t *testing.T, l callers.Limits) func(method, path, kind string, body i
 
 const oneTransfer = `{"procedure":"transfer","params":{"from":"alice","to":"bob","amount":1}}`
 
-// A caller that asks for more than it may is told when to come again; the lines of a stream
-// are taken at its pace, and none is lost.
-func TestACallerIsHeldToItsRate(t *testing.T) {
-	ask := held(t, callers.Limits{Rate: 5})
+// A caller over its rate gets Retry-After. Its stream lines are slowed down, and none is lost.
+func TestCallerRateLimit(t *testing.T) {
+	ask := limitedCaller(t, callers.Limits{Rate: 5})
 	began := time.Now()
 	rs, text := ask("POST", transactionsPath, "application/x-ndjson", strings.NewReader(strings.Repeat(oneTransfer+"\n", 8)))
 	if took := time.Since(began); rs.StatusCode != 200 || strings.Count(text, `"committed"`) != 8 || took < 700*time.Millisecond {
@@ -59,10 +59,9 @@ func TestACallerIsHeldToItsRate(t *testing.T) {
 	}
 }
 
-// "Each refused with a clear problem document that names the limit, the caller and the
-// remedy": for what is sent at once.
-func TestACallerIsHeldToItsSizeOfRequests(t *testing.T) {
-	ask := held(t, callers.Limits{MaxBytes: 100})
+// The problem names the limit, the caller and the fix.
+func TestCallerSizeLimit(t *testing.T) {
+	ask := limitedCaller(t, callers.Limits{MaxBytes: 100})
 	long := strings.Replace(oneTransfer, `"amount"`, strings.Repeat(" ", 100)+`"amount"`, 1)
 	for _, c := range []struct {
 		kind, body string
@@ -82,17 +81,16 @@ func TestACallerIsHeldToItsSizeOfRequests(t *testing.T) {
 	}
 }
 
-// The same for what is under way at once, of which a stream is one while it lasts; and for
-// what queries cost.
-func TestACallerIsHeldToWhatItHasUnderWay(t *testing.T) {
-	ask := held(t, callers.Limits{Concurrency: 1})
+// An open stream counts as one request in flight.
+func TestCallerConcurrencyLimit(t *testing.T) {
+	ask := limitedCaller(t, callers.Limits{Concurrency: 1})
 	body, lines := io.Pipe()
 	over := make(chan string, 1)
 	go func() {
 		_, text := ask("POST", transactionsPath, "application/x-ndjson", body)
 		over <- text
 	}()
-	fmt.Fprintln(lines, oneTransfer) // read: the stream is being served
+	fmt.Fprintln(lines, oneTransfer) // once this is read, the stream is being served
 	var rs *http.Response
 	var text string
 	wait.Until(t, "a second request is refused", func() (string, bool) {
@@ -106,17 +104,17 @@ func TestACallerIsHeldToWhatItHasUnderWay(t *testing.T) {
 	if text := <-over; strings.Count(text, `"committed"`) != 1 {
 		t.Errorf("the stream ends with %s", text)
 	}
-	wait.Until(t, "the stream is over, and another request taken", func() (string, bool) {
+	wait.Until(t, "a request is accepted after the stream has ended", func() (string, bool) {
 		rs, text = ask("GET", "/metrics", "", nil)
 		return rs.Status + " " + text, rs.StatusCode == 200
 	})
 	if !strings.Contains(text, `lockstep_caller_limited_total{caller="till",limit="concurrency"}`) {
-		t.Error("the metrics do not tell of it")
+		t.Error("the metrics don't count the refusal")
 	}
 }
 
-func TestACallerIsHeldToWhatItCosts(t *testing.T) {
-	ask := held(t, callers.Limits{Cost: 10})
+func TestCallerCostLimit(t *testing.T) {
+	ask := limitedCaller(t, callers.Limits{Cost: 10})
 	query := func() (*http.Response, string) {
 		return ask("POST", "/v1/groups/bank/query", "application/json", strings.NewReader(`{"steps": [], "return": "1"}`))
 	}
@@ -129,9 +127,8 @@ func TestACallerIsHeldToWhatItCosts(t *testing.T) {
 	}
 }
 
-// "Metrics with bounded cardinality", however many callers there are.
 func TestSeriesOfCallersAreBounded(t *testing.T) {
-	l := newLimited()
+	l := newLimitMetrics()
 	for i := range 10 * namedCallers {
 		l.add(fmt.Sprint("caller-", i), callers.LimitRate)
 	}

@@ -12,23 +12,22 @@ import (
 // Timed is a group that may have times at which it refuses updates or heavy queries
 // (patent, paragraph 59).
 type Timed interface {
-	// Windows are those times; nil: there are none.
+	// Windows returns those times, or nil.
 	Windows() *windows.Windows
 }
 
-// shut refuses a transaction that comes at a time when the group takes none, and is
-// not under way already. One that has an outcome is answered with it: so the copy
-// must have caught up first.
-func (c *call) shut(closure *windows.Closure, now time.Time) step {
+// refuseByWindow refuses a transaction during a closed window, unless it is already in flight or has an
+// outcome. The replica must catch up first to find that outcome.
+func (c *call) refuseByWindow(closure *windows.Closure, now time.Time) step {
 	id := c.req.Item.ID
-	if !c.keyed || c.front.Pending(id) {
+	if !c.keyed || c.group.Pending(id) {
 		if c.keyed {
-			return c.submit() // it joins the one that is under way
+			return c.submit() // it joins the attempt in flight
 		}
-		return c.refuse(closedNow(closure, windows.Updates, now))
+		return c.refuse(windowClosed(closure, windows.Updates, now))
 	}
-	if !c.caught {
-		return mustCatch
+	if !c.caughtUp {
+		return mustCatchUp
 	}
 	found, p := c.recorded()
 	switch {
@@ -37,21 +36,21 @@ func (c *call) shut(closure *windows.Closure, now time.Time) step {
 	case found:
 		return ended
 	}
-	return c.refuse(closedNow(closure, windows.Updates, now))
+	return c.refuse(windowClosed(closure, windows.Updates, now))
 }
 
-// submit hands the call over. Once it is, no window concerns it any more.
+// submit passes the call to the orderer. Windows no longer apply after that.
 func (c *call) submit() step {
 	c.begun = true
 	if c.req.Trace != nil {
 		*c.req.Trace = order.Trace{Handed: time.Now()}
 	}
-	c.front.Submit(&c.req)
+	c.group.Submit(&c.req)
 	return ordering
 }
 
-// closedNow is the problem of a request that comes at a time when none are taken.
-func closedNow(closure *windows.Closure, kind windows.Kind, now time.Time) *Problem {
+// windowClosed returns the problem for a request during a closed window.
+func windowClosed(closure *windows.Closure, kind windows.Kind, now time.Time) *Problem {
 	what := "transactions"
 	if kind == windows.HeavyQueries {
 		what = "queries that use more than a transaction may"
@@ -59,14 +58,14 @@ func closedNow(closure *windows.Closure, kind windows.Kind, now time.Time) *Prob
 	opens := closure.Opens.UTC().Format(time.RFC3339)
 	return &Problem{
 		Code:   "held",
-		Detail: "the group takes no " + what + " at this time (" + closure.Window + "): they are taken again at " + opens,
+		Detail: "the group takes no " + what + " at this time (" + closure.Window + "): they are accepted again at " + opens,
 		window: closure.Window, opens: opens,
 		retryAfter: (closure.Opens.Sub(now) + time.Second - 1).Truncate(time.Second),
 	}
 }
 
-// wrongWindows is what is wrong with the update windows among a new group's settings.
-func wrongWindows(settings map[string]any) *Problem {
+// checkWindows validates the update windows in a new group's settings.
+func checkWindows(settings map[string]any) *Problem {
 	setting, ok := settings["update_windows"]
 	if !ok {
 		return nil

@@ -25,9 +25,8 @@ func closedNowFor(t *testing.T, kind windows.Kind) *windows.Windows {
 	return w
 }
 
-// Patent, paragraph 59: update windows. A transaction that comes at a time when none
-// are taken is refused and told when to come again. One that is under way goes on, and
-// the same id sent again is answered with its outcome.
+// A closed update window (patent, paragraph 59) refuses new transactions and reports when it opens.
+// Transactions in flight continue, and retries get their recorded outcome.
 func TestTransactionsWaitForTheirWindow(t *testing.T) {
 	bank := newBank(t)
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
@@ -69,7 +68,7 @@ func TestTransactionsWaitForTheirWindow(t *testing.T) {
 	}
 	bank.advance(func() { bank.pending[entry.ParseID("going")] = true })
 	if status, _, body := send(t, c, "POST", transactionsPath, keyed("going", 1)); status != 200 {
-		t.Errorf("under way: %d %s", status, body)
+		t.Errorf("in flight: %d %s", status, body)
 	}
 	lines := keyed("before", 1) + "\n" + keyed("line", 1) + "\n"
 	_, _, body := send(t, c, "POST", transactionsPath, lines, "Content-Type", "application/x-ndjson")
@@ -86,8 +85,7 @@ func TestTransactionsWaitForTheirWindow(t *testing.T) {
 	}
 }
 
-// A query is heavy once it has used what a transaction may: then the window concerns
-// it, and light ones go on.
+// The window only affects queries that exceed a transaction's cost limit.
 func TestHeavyQueriesWaitForTheirWindow(t *testing.T) {
 	bank := newBank(t)
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
@@ -105,7 +103,7 @@ func TestHeavyQueriesWaitForTheirWindow(t *testing.T) {
 	}
 }
 
-// What can't be satisfied is refused when it is written, with the place.
+// Unsatisfiable windows are refused, with their position in the document.
 func TestWindowsOfANewGroupAreChecked(t *testing.T) {
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{}, create: func(GroupSpec) (bool, error) { return true, nil }})
 	c := clientOf(t, ln)
@@ -124,9 +122,8 @@ func TestWindowsOfANewGroupAreChecked(t *testing.T) {
 	}
 }
 
-// Retry-After is about what is in the way: a queue that is too long, by its length and
-// its pace. Whole seconds in the header, milliseconds in the document where they say
-// more.
+// Retry-After reflects the time to drain the queue. The header has whole seconds; the document adds
+// milliseconds if they are more precise.
 func TestRetryAfterIsAboutTheQueue(t *testing.T) {
 	bank := newBank(t)
 	bank.submit = scriptedOrder("overloaded")
@@ -139,7 +136,7 @@ func TestRetryAfterIsAboutTheQueue(t *testing.T) {
 	}{
 		{1500 * time.Millisecond, "2", 1500.0},
 		{90 * time.Millisecond, "1", 90.0},
-		{0, "1", nil}, // nothing is known: a second
+		{0, "1", nil}, // unknown backlog
 		{time.Hour, "30", nil},
 	} {
 		bank.advance(func() { bank.backlog = q.backlog })

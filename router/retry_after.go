@@ -1,9 +1,8 @@
 package router
 
-// advise tells a client when to come again (Retry-After), where its refusal is one
-// that passes, and nobody knows better: what is overloaded when the present queue is
-// done, what lacks a primary when one can have been elected.
-func (s *Server) advise(p *Problem, f *front) {
+// setRetryAfter sets Retry-After on a temporary refusal that has none yet: the time to drain the queue
+// after an overload, or to elect a primary if there is none.
+func (s *Server) setRetryAfter(p *Problem, f *localGroup) {
 	if p.retryAfter != 0 || !p.rule().later {
 		return
 	}
@@ -14,7 +13,7 @@ func (s *Server) advise(p *Problem, f *front) {
 		}
 		p.retryAfter = min(p.retryAfter, maxBacklogAdvice)
 	case "no_primary", "no_quorum":
-		p.retryAfter = 2 * s.cfg.Election // the first may end without a winner
+		p.retryAfter = 2 * s.cfg.Election // the first election may have no winner
 	case "diverged":
 		p.retryAfter = divergedAdvice
 	case "disk_full":

@@ -14,33 +14,33 @@ import (
 	"lockstep/router/callers"
 )
 
-// movingCallers are callers that change while a test runs.
-type movingCallers struct {
+// changingCallers are callers that change while a test runs.
+type changingCallers struct {
 	Callers
 	now atomic.Pointer[callers.Directory]
 }
 
-func (m *movingCallers) Directory() *callers.Directory { return m.now.Load() }
-func (m *movingCallers) Identify(token string) (*callers.Token, error) {
+func (m *changingCallers) Directory() *callers.Directory { return m.now.Load() }
+func (m *changingCallers) Identify(token string) (*callers.Token, error) {
 	return m.now.Load().Identify(token, time.Now())
 }
 
-// lastingCluster has recordings, feeds and tasks that go on until their context ends.
-type lastingCluster struct {
+// streamingCluster has recordings, feeds and tasks that run until their context ends.
+type streamingCluster struct {
 	*fakeCluster
 	Tasks
 }
 
-func (c *lastingCluster) Export(context.Context, string, ExportOptions) (Recording, error) {
+func (c *streamingCluster) Export(context.Context, string, ExportOptions) (Recording, error) {
 	return endless{}, nil
 }
 
-func (c *lastingCluster) Changes(context.Context, string, ChangesOptions) (Recording, error) {
+func (c *streamingCluster) Changes(context.Context, string, ChangesOptions) (Recording, error) {
 	return endless{}, nil
 }
 
-func (c *lastingCluster) TaskGroup(string) (string, bool) { return "bank", true }
-func (c *lastingCluster) Task(ctx context.Context, _, name string, _ *uint64) (TaskStatus, error) {
+func (c *streamingCluster) TaskGroup(string) (string, bool) { return "bank", true }
+func (c *streamingCluster) Task(ctx context.Context, _, name string, _ *uint64) (TaskStatus, error) {
 	<-ctx.Done()
 	return TaskStatus{Task: name}, nil
 }
@@ -57,8 +57,8 @@ func (endless) Write(ctx context.Context, w io.Writer) error {
 	return errors.Join(context.Cause(ctx), err)
 }
 
-// Every answer that lasts ends with the right to it: when the token is revoked or expires,
-// when its caller loses a role, and when authentication is switched on.
+// Long responses end when the token is revoked or expires, the caller loses a role, or
+// authentication is turned on.
 func TestLastingAnswersEndWithTheRightToThem(t *testing.T) {
 	secret, id, hash := callers.NewSecret()
 	token := func(role string, expires int64) []callers.Token {
@@ -70,7 +70,7 @@ func TestLastingAnswersEndWithTheRightToThem(t *testing.T) {
 		after       func() *callers.Directory
 		anonymous   bool
 		code        string
-		dataAsWell  bool // feeds and streams of transactions end as well; there rows are judged, not roles
+		dataAsWell  bool // feeds and transaction streams also end; they check rows, not roles
 		description string
 	}{
 		{"revoked", callers.NewDirectory(true, token("admin", 0), nil), func() *callers.Directory { return callers.NewDirectory(true, nil, nil) }, false, "unauthenticated", true, "revoked"},
@@ -82,7 +82,7 @@ func TestLastingAnswersEndWithTheRightToThem(t *testing.T) {
 	} {
 		t.Run(end.how, func(t *testing.T) {
 			t.Parallel()
-			who := &movingCallers{}
+			who := &changingCallers{}
 			who.now.Store(end.before)
 			bank := newBank(t)
 			var slow atomic.Bool
@@ -90,11 +90,11 @@ func TestLastingAnswersEndWithTheRightToThem(t *testing.T) {
 			bank.readIndex = func(ctx context.Context) (uint64, error) {
 				if slow.Load() {
 					reading <- struct{}{}
-					<-time.After(standingLook + 100*time.Millisecond) // the answer is long in coming
+					<-time.After(grantCheckInterval + 100*time.Millisecond) // a slow response
 				}
 				return 7, nil
 			}
-			cluster := &lastingCluster{fakeCluster: &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}}
+			cluster := &streamingCluster{fakeCluster: &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}}
 			_, address := startLoopback(t, cluster.fakeCluster, func(c *Config) { c.Cluster, c.Tasks, c.Callers = cluster, cluster, who })
 			ask := func(method, path, kind string, body io.Reader) *http.Response {
 				rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+address+path, body)
@@ -120,7 +120,7 @@ func TestLastingAnswersEndWithTheRightToThem(t *testing.T) {
 					t.Fatalf("%s begins with %q, %v", what, line, err)
 				}
 				go func() {
-					rest, _ := io.ReadAll(lines) // how it breaks off is seen in what came
+					rest, _ := io.ReadAll(lines) // the content shows how it ended
 					_ = rs.Body.Close()
 					over <- string(rest)
 				}()

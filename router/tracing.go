@@ -13,8 +13,8 @@ import (
 	"lockstep/router/order"
 )
 
-// traced is what is remembered of a request for its trace. Where nobody wants one it is
-// nil, and its methods do nothing.
+// traced is a request's tracing state. It is nil if tracing is off, and its methods then do
+// nothing.
 type traced struct {
 	tracer trace.Tracer
 	ctx    context.Context // has the span
@@ -23,11 +23,11 @@ type traced struct {
 	order  order.Trace // of a transaction
 }
 
-// trace begins a request's span, below the one that its client names (traceparent).
+// trace starts a request's span as a child of the client's traceparent.
 func (s *Server) trace(rq *request) {
 	switch rq.route {
 	case routeHealth, routeReady, routeMetrics, routeConsole, routeUnknown:
-		return // what is asked for every few seconds by machines, and files
+		return // don't trace probes, scrapes and static files
 	}
 	h := &rq.ctx.Request.Header
 	t := &traced{tracer: s.cfg.Tracer, start: rq.start}
@@ -41,21 +41,21 @@ func (s *Server) trace(rq *request) {
 	rq.traced = t
 }
 
-// refused notes why.
+// refused adds a refusal to the span.
 func (t *traced) refused(p *Problem) {
 	if t != nil {
 		t.span.SetAttributes(attribute.String("error.type", p.Code))
 	}
 }
 
-// pass has the node that a request is forwarded to go on with the trace.
+// pass propagates the trace to a forwarded request.
 func (t *traced) pass(h *fasthttp.RequestHeader) {
 	if t != nil {
 		propagation.TraceContext{}.Inject(t.ctx, carrier{h})
 	}
 }
 
-// without is the trace without what the orderer notes.
+// without returns the trace without the orderer's timestamps.
 func (t *traced) without() *traced {
 	if t == nil {
 		return nil
@@ -63,8 +63,8 @@ func (t *traced) without() *traced {
 	return &traced{tracer: t.tracer, ctx: t.ctx, span: t.span, start: t.start}
 }
 
-// end ends the span, and tells where a transaction's time went: until it was typed and
-// handed over, until an entry took it, in the log, in execution, and until it was answered.
+// end ends the span, and adds a child for each phase of a transaction: type-checking, batching,
+// replication, execution and response.
 func (t *traced) end(status int) {
 	if t == nil {
 		return
@@ -88,7 +88,7 @@ func (t *traced) end(status int) {
 	t.span.End(trace.WithTimestamp(now))
 }
 
-// part is a span within the request's; one of which an end is not known is left out.
+// part adds a child span, unless its start or end is unknown.
 func (t *traced) part(name string, from, to time.Time) {
 	if from.IsZero() || to.IsZero() {
 		return
@@ -97,9 +97,9 @@ func (t *traced) part(name string, from, to time.Time) {
 	span.End(trace.WithTimestamp(to))
 }
 
-// carrier has the headers that carry a trace.
+// carrier adapts request headers for trace propagation.
 type carrier struct{ h *fasthttp.RequestHeader }
 
 func (c carrier) Get(key string) string { return string(c.h.Peek(key)) }
 func (c carrier) Set(key, value string) { c.h.Set(key, value) }
-func (c carrier) Keys() []string        { return nil } // nobody asks
+func (c carrier) Keys() []string        { return nil } // unused

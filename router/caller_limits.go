@@ -1,0 +1,127 @@
+package router
+
+import (
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/router/callers"
+)
+
+// enter admits a request unless its caller has reached a limit. A forwarded request was counted by
+// the first node, so only its cost counts here.
+func (s *Server) enter(rq *request) *Problem {
+	var over callers.Over
+	if rq.forwarded {
+		over = s.usage.Owes(rq.caller, rq.start)
+	} else {
+		over = s.usage.Enter(rq.caller, rq.start)
+		rq.entered = over.Limit == ""
+	}
+	if over.Limit == "" {
+		return nil
+	}
+	t, why := rq.caller, ""
+	switch over.Limit {
+	case callers.LimitRate:
+		why = fmt.Sprintf("%s may send each node %d requests a second, and has exceeded that: send several transactions in one stream, or slow down", t.Name, t.Rate)
+	case callers.LimitConcurrency:
+		why = fmt.Sprintf("%s may have %d requests in flight at each node, and has reached that: wait for a response before sending the next", t.Name, t.Concurrency)
+	case callers.LimitCost:
+		why = fmt.Sprintf("requests of %s may cost each node %d units a second, and have exceeded that: read less, or use an index (explain=true shows what a query costs)", t.Name, t.Cost)
+	}
+	p := s.limitReached(t, over.Limit, "overloaded", why)
+	p.retryAfter = over.Wait
+	return p
+}
+
+// Spent charges a transaction's cost on this node to a token.
+func (s *Server) Spent(t *callers.Token, cost uint64) { s.usage.Spend(t, cost, time.Now()) }
+
+// leave releases an admitted request. It is idempotent.
+func (s *Server) leave(rq *request) {
+	if rq.entered {
+		rq.entered = false
+		s.usage.Leave(rq.caller)
+	}
+}
+
+// limitReached returns the problem for a caller that has reached a limit.
+func (s *Server) limitReached(t *callers.Token, limit, code, why string) *Problem {
+	s.metrics.limited.add(t.Name, limit)
+	return &Problem{Code: code, limit: limit, caller: t.Name, Detail: why + "; an administrator can allow more: lockstep token limit " + t.Name}
+}
+
+// sizeLimit returns the size limit of a body or line: limit, or the caller's own if that is lower.
+func (rq *request) sizeLimit(limit int) int {
+	if rq.caller != nil && rq.caller.MaxBytes > 0 && !rq.forwarded {
+		return min(limit, rq.caller.MaxBytes)
+	}
+	return limit
+}
+
+// tooLarge returns the problem for input that exceeds rq.sizeLimit(limit).
+func (s *Server) tooLarge(rq *request, what string, limit int) *Problem {
+	if most := rq.sizeLimit(limit); most < limit {
+		return s.limitReached(rq.caller, callers.LimitBytes, "too_large", fmt.Sprintf("%s is over the %d bytes that %s may send at once: send less with each request", what, most, rq.caller.Name))
+	}
+	return &Problem{Code: "too_large", Detail: what + " is over the limit of " + strconv.Itoa(limit) + " bytes"}
+}
+
+// pace charges lines to the caller's rate limit and waits if necessary. Streams are slowed down,
+// not refused.
+func (st *stream) pace(lines int) {
+	if st.rq.forwarded {
+		return
+	}
+	wait := st.srv.usage.Pace(st.rq.caller, lines, time.Now())
+	if wait == 0 {
+		return
+	}
+	rest := time.NewTimer(wait)
+	defer rest.Stop()
+	select {
+	case <-rest.C:
+	case <-st.stop:
+	case <-st.srv.stopping:
+	}
+}
+
+// lineLimit returns how many lines the caller may have in flight, up to most.
+func (st *stream) lineLimit(most int) int {
+	if t := st.rq.caller; t != nil && t.Concurrency > 0 {
+		return min(most, t.Concurrency)
+	}
+	return most
+}
+
+// limitMetrics counts refusals caused by callers' limits. There may be thousands of callers, so only the
+// first namedCallers get their own series.
+type limitMetrics struct {
+	counts *prometheus.CounterVec
+
+	mu    sync.Mutex
+	named map[string]bool
+}
+
+func newLimitMetrics() *limitMetrics {
+	return &limitMetrics{named: map[string]bool{}, counts: prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "lockstep_caller_limited_total", Help: "Requests and lines refused by a caller's limit, by limit; if there are many callers, later ones count as (other).",
+	}, []string{"caller", "limit"})}
+}
+
+func (l *limitMetrics) add(caller, limit string) {
+	l.mu.Lock()
+	if !l.named[caller] {
+		if len(l.named) < namedCallers {
+			l.named[caller] = true
+		} else {
+			caller = "(other)"
+		}
+	}
+	l.mu.Unlock()
+	l.counts.WithLabelValues(caller, limit).Inc()
+}

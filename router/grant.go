@@ -1,0 +1,96 @@
+package router
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"lockstep/router/callers"
+)
+
+// grant records how a request was authorized. A long response rechecks it regularly, and ends if
+// the token has expired or was revoked, the caller has lost a role, or authentication was turned
+// on.
+type grant struct {
+	srv   *Server
+	by    credentials
+	right callers.Right
+	group string
+	// settled is a directory that allows the request for as long as it is current.
+	settled atomic.Pointer[callers.Directory]
+}
+
+// grantOf must be called from the handler. Its result is safe for concurrent use.
+func (s *Server) grantOf(rq *request) *grant {
+	return &grant{srv: s, by: credentialsOf(rq), right: needs(rq.route, methodOf(&rq.ctx.Request.Header)), group: rq.group}
+}
+
+// check returns why the request would be refused now, or nil.
+func (st *grant) check() *Problem {
+	if st.srv.cfg.Callers == nil || st.right == needsNothing {
+		return nil
+	}
+	d := st.srv.cfg.Callers.Directory()
+	if d == nil || d == st.settled.Load() {
+		return nil
+	}
+	who, err := st.srv.authenticate(st.by, d)
+	if d.On {
+		if err != nil {
+			return Unauthenticated(err.Error())
+		}
+		if p := permitted(who, st.right, st.group); p != nil {
+			return p
+		}
+	}
+	if !d.On || who.Expires == 0 && st.by.certificate == "" {
+		st.settled.Store(d)
+	}
+	return nil
+}
+
+// while returns a context that ends when the caller loses its rights, with a *Problem as the cause.
+func (st *grant) while(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	if st.srv.cfg.Callers != nil {
+		go func() {
+			tick := time.NewTicker(grantCheckInterval)
+			defer tick.Stop()
+			for {
+				select {
+				case <-ctx.Done():
+					return
+				case <-tick.C:
+				}
+				if p := st.check(); p != nil {
+					cancel(p)
+					return
+				}
+			}
+		}()
+	}
+	return ctx, func() { cancel(nil) }
+}
+
+// revocationCause returns the problem that canceled a context from grant.while, or nil.
+func revocationCause(ctx context.Context) *Problem {
+	if p, ok := context.Cause(ctx).(*Problem); ok {
+		return p
+	}
+	return nil
+}
+
+// answer executes a request. It withholds the result of a slow read if the caller has lost its
+// rights meanwhile. The result of a write is always returned.
+func (s *Server) answer(rq *request) *Problem {
+	p := s.serveRoute(rq)
+	reads := methodOf(&rq.ctx.Request.Header) == get
+	switch rq.route {
+	case routeQuery, routeExplain, routeVerify, routeBackupVerify:
+		reads = true
+	}
+	if p != nil || rq.stream || !reads || time.Since(rq.start) < grantCheckInterval {
+		return p
+	}
+	return s.grantOf(rq).check()
+}
