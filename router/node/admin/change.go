@@ -11,9 +11,8 @@ import (
 	"lockstep/router/node/process"
 )
 
-// Change judges a change of the catalog and makes it; what has changed between the
-// two is judged anew. decide returns the transaction, or nil where nothing is to be
-// done.
+// Change checks a change against the current catalog and commits it. If the catalog changes in
+// between, it checks again. decide returns the transaction, or nil if there is nothing to do.
 func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) (doc map[string]any, err error)) (changed bool, err error) {
 	if err := adm.Catalog.CatchUp(ctx); err != nil {
 		return false, err
@@ -38,11 +37,10 @@ func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) 
 			return false, err
 		}
 	}
-	return false, &router.Problem{Code: plan.InProgress, Detail: "others keep changing the same nodes and copies: try again"}
+	return false, &router.Problem{Code: plan.InProgress, Detail: "other requests keep changing the same nodes and copies: try again"}
 }
 
-// changeWhenFree makes a change, and waits for as long as the context allows while
-// what is in its way passes by itself.
+// changeWhenFree is like Change, but waits for conflicting changes to finish until ctx ends.
 func (adm *Admin) changeWhenFree(ctx context.Context, decide func(cat *catalog.Catalog) (doc map[string]any, err error)) (changed bool, err error) {
 	var refused error
 	_, _ = process.Await(ctx, adm.Self, func() (struct{}, bool) {
@@ -53,7 +51,7 @@ func (adm *Admin) changeWhenFree(ctx context.Context, decide func(cat *catalog.C
 			return doc, err
 		})
 		if err != nil && !proposed && ctx.Err() != nil && refused != nil {
-			err = refused // time was up while it asked once more: what it waited for says more
+			err = refused // more useful than a timeout during the last check
 		}
 		var p *router.Problem
 		busy := errors.As(err, &p) && p.Code == plan.InProgress
@@ -65,7 +63,7 @@ func (adm *Admin) changeWhenFree(ctx context.Context, decide func(cat *catalog.C
 	return changed, err
 }
 
-// problemOf makes a refusal what clients are told.
+// problemOf converts a plan.Refusal to an API problem.
 func problemOf(err error) error {
 	var r *plan.Refusal
 	if errors.As(err, &r) {
@@ -74,7 +72,7 @@ func problemOf(err error) error {
 	return err
 }
 
-// orNil is an error only where there is one: a nil *Refusal is none.
+// orNil avoids a non-nil error that holds a nil *Refusal.
 func orNil(r *plan.Refusal) error {
 	if r == nil {
 		return nil

@@ -14,8 +14,8 @@ import (
 	"lockstep/txlog"
 )
 
-// ReconcileNodes is what the system group's leader does for nodes that drain or leave: the
-// next step of each. What can't be done is told by status, and tried again.
+// ReconcileNodes takes the next step for each draining or leaving node. It runs on the system
+// group's leader. Blocked steps appear in status and are retried.
 func (adm *Admin) ReconcileNodes(ctx context.Context, sys *replica.Replica) error {
 	blocked := map[string][]string{}
 	defer func() {
@@ -28,7 +28,7 @@ func (adm *Admin) ReconcileNodes(ctx context.Context, sys *replica.Replica) erro
 		if row.State != catalog.StateDraining && !row.Leaving {
 			continue
 		}
-		reasons, err := adm.tendNode(ctx, sys, row)
+		reasons, err := adm.reconcileNode(ctx, sys, row)
 		if err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func (adm *Admin) ReconcileNodes(ctx context.Context, sys *replica.Replica) erro
 	return nil
 }
 
-func (adm *Admin) tendNode(ctx context.Context, sys *replica.Replica, row catalog.Node) (reasons []string, err error) {
+func (adm *Admin) reconcileNode(ctx context.Context, sys *replica.Replica, row catalog.Node) (reasons []string, err error) {
 	cat := adm.Catalog.Current()
 	left, leads := 0, 0
 	for _, g := range cat.Groups {
@@ -69,8 +69,8 @@ func (adm *Admin) tendNode(ctx context.Context, sys *replica.Replica, row catalo
 	return reasons, nil
 }
 
-// idle tells whether a node leads nothing any more, as it says itself (one that is away
-// does not), and holds no task, as the primaries say.
+// idle reports whether a node leads no group, by its own report, and holds no task, by the
+// primaries' reports. An unreachable node leads nothing.
 func (adm *Admin) idle(cat *catalog.Catalog, id txlog.NodeID) bool {
 	if r, ok := adm.Monitor.ReportOf(id); ok {
 		for _, c := range r.Groups {
@@ -90,13 +90,12 @@ func (adm *Admin) idle(cat *catalog.Catalog, id txlog.NodeID) bool {
 	return true
 }
 
-// evacuate has a copy go from a node that drains to where it belongs. The reason says
-// why it can't, for now.
+// evacuate starts to move a replica off a draining node, or returns the reason why it can't yet.
 func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.Group, row catalog.Node) (reason string, err error) {
 	cat := adm.Catalog.Current()
 	for _, p := range cat.Replicas(g.Name) {
 		if p.Replaces == row.ID && !p.Leaving {
-			return "", nil // under way
+			return "", nil // already moving
 		}
 	}
 	c := adm.Placer.RankedCluster(cat, nil)
@@ -104,7 +103,7 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 	if row.Successor != 0 {
 		next, ok := cat.Node(row.Successor)
 		if !ok {
-			return fmt.Sprintf("the node that was to take its place is gone: lockstep node replace %s --with NODE names another", row.Name), nil
+			return fmt.Sprintf("the replacement node is gone: name another with lockstep node replace %s --with NODE", row.Name), nil
 		}
 		to = plan.Node{ID: uint64(next.ID), Name: next.Name}
 	} else {
@@ -118,7 +117,7 @@ func (adm *Admin) evacuate(ctx context.Context, sys *replica.Replica, g catalog.
 	})
 	refused := c.Move(g.Name, row.Name, to.Name)
 	if _, has := cat.Replica(g.Name, txlog.NodeID(to.ID)); has {
-		// The successor has a copy by now: this one just leaves.
+		// The successor already has a replica, so this one only has to leave.
 		refused = c.Remove(g.Name, row.Name)
 		doc = catalog.Call("leave_partition", map[string]any{"group": g.Name, "node": row.ID.String()})
 	}

@@ -11,13 +11,14 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// SetFormat has the cluster write a later format from now on.
+// SetFormat raises the cluster's format if all nodes support it. It then waits briefly for the
+// groups to follow.
 func (adm *Admin) SetFormat(ctx context.Context, version uint32) error {
 	refuse := func(code, detail string) error { return &router.Problem{Code: code, Detail: detail} }
 	has := adm.Catalog.ClusterFormat()
 	switch {
 	case version > adm.Self.Config.Overrides.NewestFormat:
-		return refuse("invalid", fmt.Sprintf("this program knows formats up to %d, not %d", adm.Self.Config.Overrides.NewestFormat, version))
+		return refuse("invalid", fmt.Sprintf("this version supports formats up to %d, not %d", adm.Self.Config.Overrides.NewestFormat, version))
 	case version < has:
 		return refuse("invalid", fmt.Sprintf("the cluster writes format %d already, and there is no way back to %d", has, version))
 	case version > has:
@@ -25,19 +26,19 @@ func (adm *Admin) SetFormat(ctx context.Context, version uint32) error {
 			return err
 		}
 		cat := adm.Catalog.Current()
-		var not []string
+		var unsupported []string
 		for _, row := range cat.Nodes {
 			if r, ok := adm.Monitor.ReportOf(row.ID); !ok || max(engine.FirstFormat, r.Format) < version {
-				not = append(not, row.Name)
+				unsupported = append(unsupported, row.Name)
 			}
 		}
-		if len(not) > 0 {
-			return refuse("invalid", fmt.Sprintf("the cluster can't write format %d yet: %s did not say that they know it; upgrade and start them first, or remove them from the cluster", version, strings.Join(not, ", ")))
+		if len(unsupported) > 0 {
+			return refuse("invalid", fmt.Sprintf("the cluster can't write format %d yet: %s did not report support for it; upgrade and start them first, or remove them from the cluster", version, strings.Join(unsupported, ", ")))
 		}
 		if err := adm.Replicas.System().RaiseFormat(ctx, version); err != nil {
 			return err
 		}
-		adm.Self.Log.Info("the cluster writes another format from now on", "format", version)
+		adm.Self.Log.Info("the cluster's format was raised", "format", version)
 	}
 	adm.Supervisor.Reassess()
 	ctx, cancel := context.WithTimeout(ctx, timing.PropagateWait)

@@ -18,10 +18,10 @@ import (
 	"lockstep/txlog"
 )
 
-// CreateGroup makes a group and waits until it works.
+// CreateGroup creates a group and waits until it is available. It reports whether the group is new.
 func (adm *Admin) CreateGroup(ctx context.Context, spec router.GroupSpec) (router.GroupStatus, bool, error) {
 
-	// What is asked for may have been made a moment ago through another node.
+	// Another node may have just created the group.
 	if err := adm.Catalog.CatchUp(ctx); err != nil {
 		return router.GroupStatus{}, false, err
 	}
@@ -54,20 +54,20 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec router.GroupSpec) (route
 	return status, true, err
 }
 
-// CheckSpec refuses what can't be a group in any cluster. It normalizes the settings in place.
+// CheckSpec rejects a spec that is invalid in any cluster. It normalizes the settings in place.
 func CheckSpec(spec router.GroupSpec) error {
 	invalid := func(format string, args ...any) error {
 		return &router.Problem{Code: "invalid", Group: spec.Name, Detail: fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case !config.ValidName(spec.Name) || spec.Name == catalog.SystemGroup:
-		return invalid("%q can't be the name of a group: it begins with a letter and has lower-case letters, digits, '-' and '_'; %s is taken", spec.Name, catalog.SystemGroup)
+		return invalid("%q can't be the name of a group: start with a letter and use lower-case letters, digits, '-' and '_'; %s is reserved", spec.Name, catalog.SystemGroup)
 	case len(spec.Nodes) > 0 && spec.Copies != 0 && spec.Copies != len(spec.Nodes):
-		return invalid("%d nodes and %d copies are asked for: leave out copies", len(spec.Nodes), spec.Copies)
+		return invalid("the request has %d nodes and %d copies: leave out copies", len(spec.Nodes), spec.Copies)
 	case len(spec.Nodes) == 0 && spec.Copies == 0:
 		return invalid("give the names of nodes, or a number of copies")
-	case max(len(spec.Nodes), spec.Copies) > maxCopies || spec.Copies < 0:
-		return invalid("a group has 1 to %d copies", maxCopies)
+	case max(len(spec.Nodes), spec.Copies) > maxReplicas || spec.Copies < 0:
+		return invalid("a group has 1 to %d copies", maxReplicas)
 	}
 	if len(spec.Settings) > 0 {
 		settings.Normalize(spec.Settings)
@@ -76,7 +76,7 @@ func CheckSpec(spec router.GroupSpec) error {
 			return err
 		}
 		if _, problems := settings.Parse(raw); problems != nil {
-			return under(settingsProblem(spec.Name, problems), "/settings")
+			return prefixPointers(settingsProblem(spec.Name, problems), "/settings")
 		}
 	}
 	for i, name := range spec.Nodes {
@@ -87,7 +87,7 @@ func CheckSpec(spec router.GroupSpec) error {
 	return nil
 }
 
-// ChooseNodes finds the nodes that a new group's copies go to.
+// ChooseNodes returns the nodes for a new group's replicas.
 func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]catalog.Node, error) {
 	c := adm.Placer.RankedCluster(cat, spec.Labels)
 	chosen, refusal := c.On(spec.Name, spec.Nodes)
@@ -96,7 +96,7 @@ func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]ca
 	}
 	switch {
 	case refusal != nil && (refusal.Code == plan.NotFound || spec.Copies > len(cat.Nodes)):
-		return nil, &router.Problem{Code: "invalid", Group: spec.Name, Detail: refusal.Detail} // whatever becomes of the nodes
+		return nil, &router.Problem{Code: "invalid", Group: spec.Name, Detail: refusal.Detail} // retrying won't help
 	case refusal != nil:
 		return nil, problemOf(refusal)
 	}
@@ -108,26 +108,26 @@ func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]ca
 	return nodes, nil
 }
 
-// existing answers for a group that is there already: granted if it is what was
-// asked for.
+// existing handles a request to create an existing group. It succeeds if the group matches the
+// spec.
 func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec router.GroupSpec) (router.GroupStatus, bool, error) {
 	g, _ := cat.Group(spec.Name)
-	copies := cat.Members(spec.Name)
-	same := len(copies) == len(spec.Nodes)
-	for _, p := range copies {
+	replicas := cat.Members(spec.Name)
+	same := len(replicas) == len(spec.Nodes)
+	for _, p := range replicas {
 		same = same && slices.Contains(spec.Nodes, cat.NodeName(p.Node))
 	}
 	if !same && (len(spec.Nodes) > 0 || g.Copies != spec.Copies) {
 		return router.GroupStatus{}, false, &router.Problem{Code: "already_exists", Group: spec.Name, Detail: "the group exists with other copies"}
 	}
-	if err := differs(&g, spec); err != nil {
+	if err := checkSameSpec(&g, spec); err != nil {
 		return router.GroupStatus{}, false, err
 	}
 	status, err := adm.waitForGroup(ctx, spec.Name)
 	return status, false, err
 }
 
-// waitForGroup waits until every copy of a group is open and has a primary.
+// waitForGroup waits until the group has a primary and all its replicas are open.
 func (adm *Admin) waitForGroup(ctx context.Context, name string) (router.GroupStatus, error) {
 	tick := time.NewTicker(timing.Poll)
 	defer tick.Stop()
@@ -147,13 +147,13 @@ func (adm *Admin) waitForGroup(ctx context.Context, name string) (router.GroupSt
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return router.GroupStatus{}, &router.Problem{Code: "outcome_unknown", Group: name, Detail: "the group is being made; not all of its copies are open yet"}
+			return router.GroupStatus{}, &router.Problem{Code: "outcome_unknown", Group: name, Detail: "the group is being created; not all of its copies are open yet"}
 		}
 	}
 }
 
-// createGroup is the transaction that makes a group with its copies, in a catalog of
-// the given version.
+// createGroup returns the transaction that creates a group and its replicas in a catalog of the
+// given version.
 func createGroup(version int64, name string, nodes []catalog.Node, labels map[string]string, settings map[string]any) ([]byte, error) {
 	type step map[string]any
 	params := map[string]any{"name": name, "labels": labels, "settings": settings}
@@ -189,7 +189,7 @@ func createGroup(version int64, name string, nodes []catalog.Node, labels map[st
 	return json.Marshal(map[string]any{"steps": steps, "params": params, "return": "shard"})
 }
 
-// DeleteGroup takes a group away with all its copies.
+// DeleteGroup deletes a group with all its replicas.
 func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (router.Removal, error) {
 	var shard uint64
 	var at []txlog.NodeID
@@ -197,7 +197,7 @@ func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (rou
 		return router.Removal{}, err
 	}
 	adm.Monitor.AskSilent(adm.Catalog.Current())
-	if err := adm.noteReached(ctx, group); err != nil {
+	if err := adm.saveProgress(ctx, group); err != nil {
 		return router.Removal{}, err
 	}
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
@@ -222,8 +222,8 @@ func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (rou
 	return adm.awaitRemoved(ctx, r, shard, at)
 }
 
-// reachedBy is how far a group is known to have got.
-func (adm *Admin) reachedBy(cat *catalog.Catalog, group string) (r catalog.Progress) {
+// progressOf returns the highest known revision and epoch of a group.
+func (adm *Admin) progressOf(cat *catalog.Catalog, group string) (r catalog.Progress) {
 	if c := adm.Replicas.Get(group); c != nil {
 		r.Raise(c.State.Position().Revision, c.State.Tasks().Epoch)
 	}
@@ -239,19 +239,20 @@ func (adm *Admin) reachedBy(cat *catalog.Catalog, group string) (r catalog.Progr
 		}
 	}
 	if r.Revision == 0 && silent {
-		adm.Self.Log.Warn("no node knows how far a group has got that is deleted: the next one of its name begins far beyond", "group", group, "after", uint64(catalog.UnknownRevision))
+		adm.Self.Log.Warn("no node knows the last revision of a deleted group; the next group with its name starts at a much higher one", "group", group, "after", uint64(catalog.UnknownRevision))
 		r.Revision = catalog.UnknownRevision
 	}
 	return r
 }
 
-// noteReached keeps how far a group has got that is about to be deleted.
-func (adm *Admin) noteReached(ctx context.Context, group string) error {
+// saveProgress stores a group's revision and epoch before it is deleted, so that a new group with
+// its name starts after them.
+func (adm *Admin) saveProgress(ctx context.Context, group string) error {
 	cat := adm.Catalog.Current()
 	if _, ok := cat.Group(group); !ok {
-		return nil // whoever deletes it is told
+		return nil // DeleteGroup reports the unknown group
 	}
-	r := adm.reachedBy(cat, group)
+	r := adm.progressOf(cat, group)
 	type step map[string]any
 	raise := func(name, known string) []step {
 		return []step{
@@ -267,7 +268,7 @@ func (adm *Admin) noteReached(ctx context.Context, group string) error {
 		return err
 	}
 	if _, err := adm.Catalog.Execute(ctx, doc); err != nil {
-		return fmt.Errorf("keep how far group %s has got: %w", group, err)
+		return fmt.Errorf("save the last revision of group %s: %w", group, err)
 	}
 	return nil
 }

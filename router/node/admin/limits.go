@@ -1,12 +1,11 @@
 package admin
 
 const (
-	// changeAttempts bounds how often a change of nodes or copies is judged anew where
-	// the catalog changed between the judgement and the change.
+	// changeAttempts limits how often Change tries if the catalog keeps changing.
 	changeAttempts = 5
 	// maxLabels is how many labels an operator can set on a node.
 	maxLabels = 64
-	// maxCopies is how many copies a group can be made with: each transaction is
-	// executed by all, and a majority waits for the disk.
-	maxCopies = 16
+	// maxReplicas limits the replicas of a group. All of them execute every transaction, and a
+	// majority must write it to disk.
+	maxReplicas = 16
 )

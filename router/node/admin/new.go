@@ -19,7 +19,7 @@ type Admin struct {
 	Deps
 
 	mu      sync.Mutex
-	blocked map[string][]string // as leader of the system group: why nodes can't drain, by their ids
+	blocked map[string][]string // see BlockedDrains
 }
 
 // New returns the node's Admin.

@@ -32,7 +32,7 @@ func (adm *Admin) DrainNode(ctx context.Context, node string, partitions, wait b
 	return adm.awaitNode(ctx, node, func(row catalog.Node, ok bool) bool { return !ok || row.State != catalog.StateDraining })
 }
 
-// awaitNode waits for what a node's row becomes.
+// awaitNode waits until done accepts the node's catalog row.
 func (adm *Admin) awaitNode(ctx context.Context, node string, done func(row catalog.Node, ok bool) bool) (router.NodeDetail, error) {
 	d, err := process.Await(ctx, adm.Self, func() (router.NodeDetail, bool) {
 		row, ok := adm.Catalog.Current().NodeNamed(node)
@@ -45,7 +45,7 @@ func (adm *Admin) awaitNode(ctx context.Context, node string, done func(row cata
 	if len(d.Blocked) > 0 {
 		detail += "; " + strings.Join(d.Blocked, "; ")
 	}
-	return d, &router.Problem{Code: "outcome_unknown", Detail: detail + "; it goes on, and asking again waits for its end"}
+	return d, &router.Problem{Code: "outcome_unknown", Detail: detail + "; the change continues: repeat the request to wait for it"}
 }
 
 // UndrainNode puts a node in service again.
@@ -67,7 +67,7 @@ func unknownNode(node string) *router.Problem {
 	return &router.Problem{Code: "not_found", Detail: fmt.Sprintf("the cluster has no node %q", node)}
 }
 
-// RemoveNode takes a node out of the cluster for good.
+// RemoveNode removes a node from the cluster permanently.
 func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool) (router.NodeDetail, error) {
 	return adm.depart(ctx, node, wait, func(cat *catalog.Catalog) (map[string]any, error) {
 		if err := orNil(adm.Placer.Cluster(cat).RemoveNode(node, force)); err != nil {
@@ -78,7 +78,7 @@ func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool)
 	})
 }
 
-// ReplaceNode has another node take all copies of one, which then goes for good.
+// ReplaceNode moves all replicas of a node to another one, then removes the node.
 func (adm *Admin) ReplaceNode(ctx context.Context, node, with string, wait bool) (router.NodeDetail, error) {
 	return adm.depart(ctx, node, wait, func(cat *catalog.Catalog) (map[string]any, error) {
 		if err := orNil(adm.Placer.Cluster(cat).ReplaceNode(node, with)); err != nil {
@@ -90,7 +90,7 @@ func (adm *Admin) ReplaceNode(ctx context.Context, node, with string, wait bool)
 	})
 }
 
-// depart has a node go for good, and waits until it is no part of the cluster.
+// depart starts the removal of a node. If wait is set, it waits until the node has left.
 func (adm *Admin) depart(ctx context.Context, node string, wait bool, decide func(cat *catalog.Catalog) (map[string]any, error)) (router.NodeDetail, error) {
 	var id txlog.NodeID
 	var replica uint64
@@ -109,8 +109,8 @@ func (adm *Admin) depart(ctx context.Context, node string, wait bool, decide fun
 	if err != nil || !wait {
 		return adm.Monitor.NodeDetail(node), err
 	}
-	// Another node may come under the same name. As long as this one votes on the catalog,
-	// the next failure may be one too many.
+	// Compare ids, because a new node may take the name. Also wait for the catalog vote to go:
+	// until then the cluster may not survive another failure.
 	return adm.awaitNode(ctx, node, func(row catalog.Node, ok bool) bool {
 		voters := adm.Monitor.CatalogVoters()
 		return (!ok || row.ID != id) && voters != nil && !slices.Contains(voters, replica)
@@ -124,7 +124,7 @@ func successorText(row catalog.Node) string {
 	return row.Successor.String()
 }
 
-// SetNode changes what is wished of a node.
+// SetNode changes a node's labels or the group that it is dedicated to.
 func (adm *Admin) SetNode(ctx context.Context, node string, change router.NodeChange) (router.NodeDetail, error) {
 	if len(change.Labels) > maxLabels {
 		return router.NodeDetail{}, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("a node has at most %d labels", maxLabels)}

@@ -13,22 +13,22 @@ import (
 	"lockstep/txlog"
 )
 
-// AddPartition puts a copy of a group on a node.
+// AddPartition adds a replica of a group to a node. It reports whether the replica is new.
 func (adm *Admin) AddPartition(ctx context.Context, group string, spec router.PartitionSpec, wait bool) (router.PartitionStatus, bool, error) {
 	change := adm.Change
 	if wait {
 		change = adm.changeWhenFree
 	}
 	created, err := change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
-		if err := orNil(judgeAdd(adm.Placer.Cluster(cat), group, spec)); err != nil {
+		if err := orNil(checkAdd(adm.Placer.Cluster(cat), group, spec)); err != nil {
 			return nil, err
 		}
 		at, _ := cat.NodeNamed(spec.Node)
 		if p, ok := cat.Replica(group, at.ID); ok && !p.Leaving {
 			return nil, nil
 		}
-		if len(cat.Members(group)) >= maxCopies {
-			return nil, &router.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("a group has 1 to %d copies", maxCopies)}
+		if len(cat.Members(group)) >= maxReplicas {
+			return nil, &router.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("a group has 1 to %d copies", maxReplicas)}
 		}
 		replaces := ""
 		if old, ok := cat.NodeNamed(spec.Replaces); ok {
@@ -51,14 +51,14 @@ func (adm *Admin) AddPartition(ctx context.Context, group string, spec router.Pa
 		}
 		cat := adm.Catalog.Current()
 		if g, ok := cat.Group(group); ok && adm.Monitor.ReportedVoters(cat, g) == nil {
-			detail += ", and group " + group + " has no primary that could let it in: bring back nodes that are away (lockstep status says how)"
+			detail += ", and group " + group + " has no primary that could add it: bring back nodes that are away (lockstep status says how)"
 		}
-		return s, created, &router.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; it goes on, and asking again waits for its end"}
+		return s, created, &router.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; the change continues: repeat the request to wait for it"}
 	}
 	return s, created, nil
 }
 
-func judgeAdd(c *plan.Cluster, group string, spec router.PartitionSpec) *plan.Refusal {
+func checkAdd(c *plan.Cluster, group string, spec router.PartitionSpec) *plan.Refusal {
 	switch {
 	case spec.Replaces != "":
 		return c.Move(group, spec.Replaces, spec.Node)
@@ -68,8 +68,8 @@ func judgeAdd(c *plan.Cluster, group string, spec router.PartitionSpec) *plan.Re
 	return c.Add(group, spec.Node)
 }
 
-// addedStatus is a copy that was asked for, and whether all of it is in place: only a
-// primary can tell that it votes, which it does once it has caught up.
+// addedStatus returns the status of a new replica and whether the change is complete. The replica
+// votes once it has caught up, and only the primary can confirm that.
 func (adm *Admin) addedStatus(group string, spec router.PartitionSpec) (s router.PartitionStatus, done bool) {
 	cat := adm.Catalog.Current()
 	at, _ := cat.NodeNamed(spec.Node)
@@ -89,7 +89,7 @@ func (adm *Admin) addedStatus(group string, spec router.PartitionSpec) (s router
 	return s, s.Status == "available" && s.Role != monitor.RoleJoining && slices.Contains(adm.Monitor.ReportedVoters(cat, g), p.ID) && !source && !replaced
 }
 
-// RemovePartition takes a node's copy out of its group.
+// RemovePartition removes a node's replica from its group.
 func (adm *Admin) RemovePartition(ctx context.Context, group, node string, wait bool) (router.Removal, error) {
 	var shard uint64
 	var at txlog.NodeID
@@ -115,8 +115,8 @@ func (adm *Admin) RemovePartition(ctx context.Context, group, node string, wait 
 	return adm.awaitRemoved(ctx, r, shard, []txlog.NodeID{at})
 }
 
-// awaitRemoved waits until the nodes that answer have wiped their copies of a shard.
-// Those that are away do so when they are back.
+// awaitRemoved waits until the reachable nodes have wiped their replicas of a shard. The other
+// nodes wipe theirs when they return.
 func (adm *Admin) awaitRemoved(ctx context.Context, r router.Removal, shard uint64, at []txlog.NodeID) (router.Removal, error) {
 	waiting, err := process.Await(ctx, adm.Self, func() (waiting []string, done bool) {
 		cat := adm.Catalog.Current()
@@ -134,7 +134,7 @@ func (adm *Admin) awaitRemoved(ctx context.Context, r router.Removal, shard uint
 		return waiting, done
 	})
 	if err != nil {
-		return r, &router.Problem{Code: "outcome_unknown", Group: r.Group, Detail: fmt.Sprintf("not all copies are gone yet (%v); it goes on, and asking again waits for its end", waiting)}
+		return r, &router.Problem{Code: "outcome_unknown", Group: r.Group, Detail: fmt.Sprintf("not all copies are gone yet (%v); the change continues: repeat the request to wait for it", waiting)}
 	}
 	r.Status, r.Waiting = "removed", waiting
 	return r, nil

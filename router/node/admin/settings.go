@@ -15,24 +15,23 @@ import (
 	"lockstep/router/settings"
 )
 
-// abortSettings is why a change of settings is aborted that was made of others than
-// the present ones.
+// abortSettings is the abort code for a change that is based on outdated settings.
 const abortSettings = "changed_meanwhile"
 
+// GroupSettings returns all settings of a group.
+func (adm *Admin) GroupSettings(ctx context.Context, group string) (settings.Settings, error) {
+	g, err := adm.groupRow(ctx, group)
+	return g.Settings(), err
+}
+
 func (adm *Admin) groupRow(ctx context.Context, group string) (catalog.Group, error) {
-	// Without a majority it is what is known here.
+	// If the catalog has no majority, use the local one.
 	_ = adm.Catalog.CatchUp(ctx)
 	g, ok := adm.Catalog.Current().Group(group)
 	if !ok {
 		return g, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	return g, nil
-}
-
-// GroupSettings are all settings of a group.
-func (adm *Admin) GroupSettings(ctx context.Context, group string) (settings.Settings, error) {
-	g, err := adm.groupRow(ctx, group)
-	return g.Settings(), err
 }
 
 // PutGroupSettings changes some settings of a group in the catalog.
@@ -50,7 +49,7 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 			return settings.Settings{}, settingsProblem(group, problems)
 		}
 		if all, _ := settings.Parse(next); g.LastCopy.Serve && all.LastCopy == settings.LastCopyStop {
-			if err := adm.mayStop(g); err != nil {
+			if err := adm.checkStop(g); err != nil {
 				return settings.Settings{}, err
 			}
 		}
@@ -59,7 +58,7 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 		}
 		var p *router.Problem
 		if errors.As(err, &p) && p.Code == abortSettings && ctx.Err() == nil {
-			continue // somebody else changed them: on top of that
+			continue // merge again with the concurrent change
 		}
 		if err != nil {
 			return settings.Settings{}, err
@@ -71,9 +70,9 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 	}
 }
 
-// mayStop refuses last_copy=stop while witnesses vote in the place of copies: updates
-// would go on without the majority of the copies that the setting promises.
-func (adm *Admin) mayStop(g catalog.Group) error {
+// checkStop rejects last_copy=stop while witnesses replace replicas. Updates would continue without
+// the majority of data replicas that the setting promises.
+func (adm *Admin) checkStop(g catalog.Group) error {
 	cat := adm.Catalog.Current()
 	var away []string
 	chosen, there, witnesses := 0, 0, 0
@@ -93,14 +92,14 @@ func (adm *Admin) mayStop(g catalog.Group) error {
 	}
 	replaced := slices.ContainsFunc(cat.Replicas(g.Name), func(p catalog.Replica) bool { return p.Away })
 	if !replaced && (witnesses == 0 || 2*there > chosen) {
-		return nil // what witnesses there are go at once
+		return nil // any witnesses leave at once
 	}
 	names := strings.Join(away, ", ")
-	return &router.Problem{Code: "quorum_at_risk", Group: g.Name, Detail: fmt.Sprintf("witnesses vote in the place of copies, and with last_copy=stop updates need a majority of the %d copies with data, of which %d are there: "+
+	return &router.Problem{Code: "quorum_at_risk", Group: g.Name, Detail: fmt.Sprintf("witnesses vote in the place of copies, and with last_copy=stop updates need a majority of the %d copies with data, of which %d are available: "+
 		"start %s again and wait until the witnesses have gone (lockstep group get %s), or remove the copies that are lost (lockstep partition remove %s NODE); then ask again", chosen, there, names, g.Name, g.Name)}
 }
 
-// writeSettings puts the settings in the group's row, if it is what they were made of.
+// writeSettings stores the settings if the group's row has not changed since it was read.
 func (adm *Admin) writeSettings(ctx context.Context, g catalog.Group, next []byte) error {
 	type step map[string]any
 	doc, err := json.Marshal(map[string]any{
@@ -118,7 +117,7 @@ func (adm *Admin) writeSettings(ctx context.Context, g catalog.Group, next []byt
 	return err
 }
 
-// settingsProblem tells of each key that is wrong.
+// settingsProblem returns a problem that lists every invalid key.
 func settingsProblem(group string, list []settings.Problem) error {
 	p := &router.Problem{Code: "invalid", Group: group}
 	var texts []string
@@ -130,15 +129,14 @@ func settingsProblem(group string, list []settings.Problem) error {
 	return p
 }
 
-// differs refuses a definition of a group that says something else than the present one:
-// other labels, which stay as they were given, or another value of a setting that it
-// names. Settings that it does not name may have been given since.
-func differs(g *catalog.Group, spec router.GroupSpec) error {
+// checkSameSpec rejects a spec whose labels or settings differ from the existing group's. Labels
+// never change. Settings that the spec omits are ignored, because they may have been set later.
+func checkSameSpec(g *catalog.Group, spec router.GroupSpec) error {
 	exists := func(what, remedy string) error {
 		return &router.Problem{Code: "already_exists", Group: spec.Name, Detail: "the group exists with other " + what + ": " + remedy}
 	}
 	if !maps.Equal(g.Labels, spec.Labels) {
-		return exists("labels", "ask for the same, or choose another name")
+		return exists("labels", "use the same labels, or choose another name")
 	}
 	if len(spec.Settings) == 0 {
 		return nil
@@ -149,7 +147,7 @@ func differs(g *catalog.Group, spec router.GroupSpec) error {
 	}
 	merged, problems := settings.Merge(g.RawSettings, raw)
 	if problems != nil {
-		return under(settingsProblem(spec.Name, problems), "/settings")
+		return prefixPointers(settingsProblem(spec.Name, problems), "/settings")
 	}
 	asked, _ := settings.Parse(merged)
 	if other := settings.Differences(g.Settings(), asked); len(other) > 0 {
@@ -158,8 +156,8 @@ func differs(g *catalog.Group, spec router.GroupSpec) error {
 	return nil
 }
 
-// under puts what is wrong with a part of a document in its place in the whole.
-func under(err error, pointer string) error {
+// prefixPointers makes a problem's JSON pointers relative to the enclosing document.
+func prefixPointers(err error, pointer string) error {
 	var p *router.Problem
 	if errors.As(err, &p) {
 		for i := range p.Errors {

@@ -13,11 +13,13 @@ import (
 	"lockstep/txlog/cert"
 )
 
-// Certificates are what a node shows; without TLS there are none.
+// Certificates has the certificates that a node presents to nodes and clients. Both are nil without
+// TLS.
 type Certificates struct {
 	Nodes, Clients *cert.Source
 }
 
+// Open loads the certificates of the named node. It returns none if TLS is off.
 func Open(s *config.Security, name string) (c Certificates, err error) {
 	if !s.Enabled() {
 		return c, nil
@@ -37,7 +39,7 @@ func Open(s *config.Security, name string) (c Certificates, err error) {
 	return c, nil
 }
 
-// Ends is when the first of them does; zero where there are none.
+// Ends returns the earliest expiry, or the zero time without TLS.
 func (c *Certificates) Ends() (at time.Time) {
 	if c.Nodes == nil {
 		return at
@@ -48,18 +50,19 @@ func (c *Certificates) Ends() (at time.Time) {
 	return at
 }
 
-// Run takes in certificates that were replaced, and warns before they end.
+// Run reloads replaced certificates and warns before they expire, until the node stops. It requires
+// TLS.
 func (cw *Watcher) Run() {
-	tick := time.NewTicker(certEvery)
+	tick := time.NewTicker(reloadEvery)
 	defer tick.Stop()
 	var warned time.Time
 	for {
-		if cw.lookAtCertificates() {
+		if cw.reload() {
 			warned = time.Time{}
 		}
-		if at := cw.certs.Ends(); time.Until(at) < cert.Soon && time.Since(warned) > certWarnEvery {
+		if at := cw.certs.Ends(); time.Until(at) < cert.Soon && time.Since(warned) > warnEvery {
 			warned = time.Now()
-			cw.Self.Log.Warn("the node's certificate ends soon: then no other node talks to it, and no client; lockstep cert node makes another, which is taken in without a restart", "ends", at)
+			cw.Self.Log.Warn("the node's certificate expires soon, and nodes and clients will then reject it; create a new one with lockstep cert node (no restart is needed)", "ends", at)
 		}
 		select {
 		case <-tick.C:
@@ -69,14 +72,14 @@ func (cw *Watcher) Run() {
 	}
 }
 
-// lookAtCertificates uses the certificates that were replaced, if any.
-func (cw *Watcher) lookAtCertificates() (replaced bool) {
+// reload loads the certificate files that have changed.
+func (cw *Watcher) reload() (replaced bool) {
 	for _, s := range slices.Compact([]*cert.Source{cw.certs.Nodes, cw.certs.Clients}) {
 		switch changed, err := s.Look(); {
 		case err != nil:
 			cw.Self.Log.Error("certificates", "error", err)
 		case changed:
-			cw.Self.Log.Info("certificates were replaced: new connections have the new ones", "of", s.Held().Whose.String(), "ends", s.Held().Ends)
+			cw.Self.Log.Info("certificates were replaced: new connections use the new ones", "of", s.Held().Whose.String(), "ends", s.Held().Ends)
 			replaced = true
 			cw.Hooks.CertificatesReplaced()
 		}
@@ -84,17 +87,17 @@ func (cw *Watcher) lookAtCertificates() (replaced bool) {
 	return replaced
 }
 
-// ReloadCertificates reads the certificates' files at once, which happens every second anyway. The
-// error says why they can't be used; the node then keeps those that it has.
+// ReloadCertificates reads the files now instead of waiting for Run. If they are unusable, it
+// returns the reason and the node keeps its certificates.
 func (cw *Watcher) ReloadCertificates() (replaced bool, err error) {
 	if cw.certs.Nodes == nil {
 		return false, nil
 	}
-	replaced = cw.lookAtCertificates()
+	replaced = cw.reload()
 	return replaced, errors.Join(cw.certs.Nodes.Usable(), cw.certs.Clients.Usable())
 }
 
-// AddToReport says in a report when the node's certificate ends, and whether its files were rejected.
+// AddToReport reports when the node's certificate expires, and whether its files were rejected.
 func (cw *Watcher) AddToReport(r *monitor.NodeReport) {
 	if at := cw.certs.Ends(); !at.IsZero() {
 		at = at.UTC()

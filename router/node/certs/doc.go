@@ -1,2 +1,11 @@
-// Package certs reloads a node's certificates.
+// Package certs loads a node's TLS certificates and reloads them when their files change.
+//
+// With certificates (config.Security), all connections use TLS and a certificate determines a
+// node's name. Without them, anyone who can reach an address is trusted, so the configuration by
+// default rejects addresses that other machines can reach.
+//
+// Open reads the files at startup. A Watcher checks them every second, calls Hooks after a change,
+// and warns before they expire.
+//
+// The package never issues certificates, and never replaces a working one with unusable files.
 package certs

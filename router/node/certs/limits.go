@@ -3,8 +3,8 @@ package certs
 import "time"
 
 const (
-	// certEvery is how often a node looks whether its certificates were replaced, and
-	// certWarnEvery how often its log says that they end soon.
-	certEvery     = time.Second
-	certWarnEvery = 24 * time.Hour
+	// reloadEvery is how often the certificate files are checked.
+	reloadEvery = time.Second
+	// warnEvery is how often the log warns that a certificate expires soon.
+	warnEvery = 24 * time.Hour
 )

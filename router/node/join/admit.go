@@ -16,34 +16,25 @@ import (
 	"lockstep/txlog/peer"
 )
 
-// formatRefusal tells why a node's program can't take part in the cluster; empty: it can.
-func (jn *Joiner) formatRefusal(ask *joinRequest) string {
-	if has := jn.Catalog.ClusterFormat(); max(engine.FirstFormat, ask.Format) < has {
-		return fmt.Sprintf("the cluster writes format %d, which this node's program does not know: start it with the program that the other nodes run", has)
-	}
-	return ""
-}
-
-// AnswerJoin enters a node in the catalog and adds its copy of the system group.
-// All of it can be repeated.
+// AnswerJoin registers a node in the catalog and adds it to the system group. It is idempotent.
 func (jn *Joiner) AnswerJoin(ctx context.Context, from uint64, raw []byte) ([]byte, error) {
-	var ask joinRequest
-	if err := json.Unmarshal(raw, &ask); err != nil {
+	var req joinRequest
+	if err := json.Unmarshal(raw, &req); err != nil {
 		return nil, fmt.Errorf("the request can't be read: %w", err)
 	}
-	if ask.Begins && jn.Peers.Cluster().IsZero() {
+	if req.Begins && jn.Peers.Cluster().IsZero() {
 		return json.Marshal(joinAnswer{Alone: true, Begins: jn.Self.Config.Bootstrap})
 	}
-	refused := jn.checkJoin(&ask)
+	refused := jn.checkJoin(&req)
 	if refused == "" {
-		refused = jn.certifiedAs(ctx, from, &ask)
+		refused = jn.certificateRefusal(ctx, from, &req)
 	}
 	if refused != "" {
 		return json.Marshal(joinAnswer{Refused: refused})
 	}
 	sys := jn.Replicas.System()
 	if sys == nil && jn.Peers.Cluster().IsZero() {
-		return nil, errors.New("this node belongs to no cluster either; if none of them does, start each with --bootstrap too, and they begin one together")
+		return nil, errors.New("this node belongs to no cluster either; to create one, start each node with --bootstrap too")
 	}
 	if sys == nil {
 		return nil, errors.New("this member is starting")
@@ -53,27 +44,27 @@ func (jn *Joiner) AnswerJoin(ctx context.Context, from uint64, raw []byte) ([]by
 		return nil, errors.New("the cluster has no leader at the moment")
 	}
 	if leader != jn.Self.ID {
-		if ask.Relayed {
+		if req.Relayed {
 			return nil, errors.New("the leader has just changed")
 		}
-		ask.Relayed = true
-		raw, err := json.Marshal(&ask)
+		req.Relayed = true
+		raw, err := json.Marshal(&req)
 		if err != nil {
 			return nil, err
 		}
 		return jn.Peers.Call(ctx, uint64(leader), service.Join, raw)
 	}
-	return jn.admit(ctx, sys, &ask)
+	return jn.admit(ctx, sys, &req)
 }
 
-func (jn *Joiner) checkJoin(ask *joinRequest) string {
-	if _, err := txlog.ParseNodeID(ask.ID); err != nil {
+func (jn *Joiner) checkJoin(req *joinRequest) string {
+	if _, err := txlog.ParseNodeID(req.ID); err != nil {
 		return err.Error()
 	}
-	if !config.ValidName(ask.Name) {
-		return fmt.Sprintf("%q is no name of a node", ask.Name)
+	if !config.ValidName(req.Name) {
+		return fmt.Sprintf("%q is not a valid node name", req.Name)
 	}
-	for _, addr := range []string{ask.HTTP, ask.Raft} {
+	for _, addr := range []string{req.HTTP, req.Raft} {
 		if err := config.CheckAddress(addr); err != nil {
 			return fmt.Sprintf("%q: %v", addr, err)
 		}
@@ -81,34 +72,34 @@ func (jn *Joiner) checkJoin(ask *joinRequest) string {
 	return ""
 }
 
-func (jn *Joiner) admit(ctx context.Context, sys *replica.Replica, ask *joinRequest) ([]byte, error) {
+func (jn *Joiner) admit(ctx context.Context, sys *replica.Replica, req *joinRequest) ([]byte, error) {
 	cat, err := catalog.Read(sys.State)
 	if err != nil {
 		return nil, err
 	}
-	// The one that began the cluster has the first replica: it enters first.
+	// The founding node must register first, because it has replica id 1.
 	if _, ok := cat.Node(jn.Self.ID); !ok || jn.Catalog.PendingRenewal() != nil {
 		return nil, errors.New("this member is starting")
 	}
 	if jn.Dir.Identity.First && jn.Self.Config.Overrides.CatalogVersion >= catalog.LifecycleVersion && !cat.TokenDecided {
-		return nil, errors.New("the cluster is beginning, and has not said yet whether nodes need a token")
+		return nil, errors.New("the cluster is starting and has not yet decided whether nodes need a token")
 	}
-	id, _ := txlog.ParseNodeID(ask.ID) // checkJoin has read it
-	if refused := jn.formatRefusal(ask); refused != "" {
+	id, _ := txlog.ParseNodeID(req.ID) // checkJoin has validated it
+	if refused := jn.formatRefusal(req); refused != "" {
 		return json.Marshal(joinAnswer{Refused: refused})
 	}
-	if refused, err := jn.mayEnter(cat, id, ask); err != nil {
-		return nil, err // it asks again
+	if refused, err := jn.admissionRefusal(cat, id, req); err != nil {
+		return nil, err // the node retries
 	} else if refused != "" {
 		return json.Marshal(joinAnswer{Refused: refused})
 	}
-	replicaID, err := jn.register(ctx, sys, ask)
+	replicaID, err := jn.register(ctx, sys, req)
 	if err != nil {
 		return nil, err
 	}
-	jn.Peers.Learn(uint64(id), ask.Raft)
+	jn.Peers.Learn(uint64(id), req.Raft)
 	if err := sys.Log.AddNonVoting(ctx, replicaID, id); err != nil {
-		return nil, fmt.Errorf("add node %s to the system group: %w", ask.Name, err)
+		return nil, fmt.Errorf("add node %s to the system group: %w", req.Name, err)
 	}
 	if cat, err = catalog.Read(sys.State); err != nil {
 		return nil, err
@@ -117,68 +108,75 @@ func (jn *Joiner) admit(ctx context.Context, sys *replica.Replica, ask *joinRequ
 	for _, row := range cat.Nodes {
 		answer.Nodes[row.ID.String()] = row.Raft
 	}
-	jn.Self.Log.Info("a node joins", "name", ask.Name, "raft", ask.Raft)
+	jn.Self.Log.Info("a node joins", "name", req.Name, "raft", req.Raft)
 	return json.Marshal(&answer)
 }
 
-// mayEnter tells why a node may not enter the catalog; empty: it may.
-func (jn *Joiner) mayEnter(cat *catalog.Catalog, id txlog.NodeID, ask *joinRequest) (refused string, err error) {
-	if _, known := cat.Node(id); known {
-		return "", nil // it asks again, or something about it has changed
-	}
-	if _, removed := cat.Removed[id]; removed {
-		return "the node was removed from this cluster: give it an empty data folder to join anew", nil
-	}
-	if refused := cat.JoinRefusal(ask.Token, jn.Self.Clock.Now()); refused != "" {
-		return refused, nil
-	}
-	other, taken := cat.NodeNamed(ask.Name)
-	switch {
-	case !taken:
-		return "", nil
-	case other.ID == jn.Self.ID || jn.Monitor.AskStatus(other.ID): // what was heard of it may be of before its end
-		return fmt.Sprintf("the cluster has a node named %s already, which answers: give this one another name", ask.Name), nil
-	case !ask.Replace:
-		return fmt.Sprintf("the cluster has a node named %s already, with other data: start that node with its own data folder, or give this one another name; if its data is lost, --replace has this one take its place", ask.Name), nil
-	case jn.Monitor.Reachable(other.ID):
-		return "", fmt.Errorf("the cluster's node named %s was heard a moment ago and does not answer now: it is replaced when it has been silent for %v", ask.Name, timing.StaleAfter)
-	}
-	return "", nil
-}
-
-// certifiedAs tells why a node that asks to join may not call itself what it does;
-// empty: it may, by its certificate or for want of TLS. A member that passes a request
-// on has asked this itself.
-func (jn *Joiner) certifiedAs(ctx context.Context, from uint64, ask *joinRequest) (refused string) {
-	who, ok := peer.Certified(ctx)
-	if !ok {
-		return ""
-	}
-	if ask.Relayed {
-		if _, member := jn.Catalog.NameOf(from); !member {
-			return "only members pass on that a node wants to join"
-		}
-		return ""
-	}
-	if who.Name != ask.Name || ask.ID != txlog.NodeID(from).String() {
-		return fmt.Sprintf("its certificate is that of %s, and it calls itself %s: lockstep cert node %s makes the right one", who, ask.Name, ask.Name)
+// formatRefusal returns a reason if the node's version is too old for the cluster's format.
+func (jn *Joiner) formatRefusal(req *joinRequest) string {
+	if has := jn.Catalog.ClusterFormat(); max(engine.FirstFormat, req.Format) < has {
+		return fmt.Sprintf("the cluster writes format %d, which this node's version does not support: upgrade it to the version of the other nodes", has)
 	}
 	return ""
 }
 
-// register enters a node in the catalog and returns its replica of the system
-// group.
-func (jn *Joiner) register(ctx context.Context, sys *replica.Replica, ask *joinRequest) (uint64, error) {
-	labels := ask.Labels
+// admissionRefusal returns why a node can't join, or "" if it can. An error means that it should
+// retry.
+func (jn *Joiner) admissionRefusal(cat *catalog.Catalog, id txlog.NodeID, req *joinRequest) (refused string, err error) {
+	if _, known := cat.Node(id); known {
+		return "", nil // a retry or an update
+	}
+	if _, removed := cat.Removed[id]; removed {
+		return "the node was removed from this cluster: give it an empty data folder to join again", nil
+	}
+	if refused := cat.JoinRefusal(req.Token, jn.Self.Clock.Now()); refused != "" {
+		return refused, nil
+	}
+	other, taken := cat.NodeNamed(req.Name)
+	switch {
+	case !taken:
+		return "", nil
+	case other.ID == jn.Self.ID || jn.Monitor.AskStatus(other.ID): // ask now: it may have died since its last heartbeat
+		return fmt.Sprintf("the cluster has a node named %s already, which answers: give this one another name", req.Name), nil
+	case !req.Replace:
+		return fmt.Sprintf("the cluster has a node named %s already, with other data: start that node with its own data folder, or give this one another name; if its data is lost, use --replace to take its place", req.Name), nil
+	case jn.Monitor.Reachable(other.ID):
+		return "", fmt.Errorf("the cluster's node named %s has only just stopped answering: it is replaced when it has been silent for %v", req.Name, timing.StaleAfter)
+	}
+	return "", nil
+}
+
+// certificateRefusal returns a reason if a joining node's name or id doesn't match its TLS
+// connection. A member that relays a request has already checked this.
+func (jn *Joiner) certificateRefusal(ctx context.Context, from uint64, req *joinRequest) (refused string) {
+	who, ok := peer.Certified(ctx)
+	if !ok {
+		return ""
+	}
+	if req.Relayed {
+		if _, member := jn.Catalog.NameOf(from); !member {
+			return "only members may relay a join request"
+		}
+		return ""
+	}
+	if who.Name != req.Name || req.ID != txlog.NodeID(from).String() {
+		return fmt.Sprintf("its certificate is that of %s, and it calls itself %s: lockstep cert node %s makes the right one", who, req.Name, req.Name)
+	}
+	return ""
+}
+
+// register writes a node to the catalog and returns its replica id in the system group.
+func (jn *Joiner) register(ctx context.Context, sys *replica.Replica, req *joinRequest) (uint64, error) {
+	labels := req.Labels
 	if labels == nil {
 		labels = map[string]string{}
 	}
 	params := map[string]any{
-		"id": ask.ID, "name": ask.Name, "http": ask.HTTP, "raft": ask.Raft,
-		"version": ask.Version, "os": ask.OS, "arch": ask.Arch, "labels": labels,
+		"id": req.ID, "name": req.Name, "http": req.HTTP, "raft": req.Raft,
+		"version": req.Version, "os": req.OS, "arch": req.Arch, "labels": labels,
 	}
 	procedure := "register_node"
-	if other, taken := jn.Catalog.Current().NodeNamed(ask.Name); taken && ask.Replace && other.ID.String() != ask.ID {
+	if other, taken := jn.Catalog.Current().NodeNamed(req.Name); taken && req.Replace && other.ID.String() != req.ID {
 		procedure = "take_place"
 		params["old"], params["old_name"] = other.ID.String(), lostName(other)
 	}
@@ -188,16 +186,16 @@ func (jn *Joiner) register(ctx context.Context, sys *replica.Replica, ask *joinR
 	}
 	o, err := sys.Execute(ctx, doc)
 	if err != nil {
-		return 0, fmt.Errorf("enter node %s in the catalog: %w", ask.Name, err)
+		return 0, fmt.Errorf("register node %s in the catalog: %w", req.Name, err)
 	}
 	var replicaID uint64
 	if err := json.Unmarshal(o.Result, &replicaID); err != nil || replicaID == 0 {
-		return 0, fmt.Errorf("enter node %s in the catalog: it gave no replica (%s)", ask.Name, o.Result)
+		return 0, fmt.Errorf("register node %s in the catalog: the result is not a replica id (%s)", req.Name, o.Result)
 	}
 	return replicaID, nil
 }
 
-// lostName is the name of a node whose own was taken by another: its data is lost.
+// lostName returns the new name for a node that lost its data and whose replacement takes its name.
 func lostName(row catalog.Node) string {
 	const keep = 40
 	return fmt.Sprintf("%.*s-lost-%s", keep, row.Name, row.ID.String()[:8])

@@ -20,8 +20,7 @@ import (
 	"lockstep/txlog/peer"
 )
 
-// joinRequest asks a member to be entered in its cluster's catalog, or to have
-// the entry brought up to date.
+// joinRequest asks a member to add a node to the catalog, or to update its row.
 type joinRequest struct {
 	ID      string            `json:"id"`
 	Name    string            `json:"name"`
@@ -32,26 +31,26 @@ type joinRequest struct {
 	Arch    string            `json:"arch"`
 	Labels  map[string]string `json:"labels"`
 	Token   string            `json:"token,omitempty"`
-	// Replace says that the data of the node of this name is lost.
+	// Replace means that the existing node with this name has lost its data.
 	Replace bool `json:"replace,omitempty"`
-	// Begins says that this node begins a cluster if nobody that it asks belongs to one.
+	// Begins means that the sender creates a cluster if none of the nodes it asks belongs to one.
 	Begins bool `json:"begins,omitempty"`
 	// Relayed requests are not relayed again: one hop.
 	Relayed bool `json:"relayed,omitempty"`
-	// Format is the latest that the node's program knows; 0: the first one.
+	// Format is the newest format that the node supports. 0 means the first.
 	Format uint32 `json:"format,omitempty"`
 }
 
-// joinAnswer is what a node needs to begin.
+// joinAnswer is the reply to a joinRequest.
 type joinAnswer struct {
 	Cluster string            `json:"cluster"`
-	Replica uint64            `json:"replica"` // of the system group
+	Replica uint64            `json:"replica"` // the replica id in the system group
 	Catalog uint64            `json:"catalog,omitempty"`
 	Shard   uint64            `json:"catalog_shard,omitempty"`
 	Nodes   map[string]string `json:"nodes"` // id to raft address
 	Refused string            `json:"refused,omitempty"`
-	// Alone is the answer of one that belongs to no cluster itself, to a node that Begins one;
-	// Begins then says that this one does so too.
+	// Alone answers a request with Begins: the responder belongs to no cluster. Begins then means
+	// that it would also create one.
 	Alone  bool `json:"alone,omitempty"`
 	Begins bool `json:"begins,omitempty"`
 }
@@ -61,8 +60,8 @@ var (
 	errAlone   = errors.New("it belongs to no cluster either")
 )
 
-// Enter sees to it that the node belongs to a cluster: one it was in before, a
-// new one, or the one that it was told to join.
+// Enter makes sure that the node belongs to a cluster: its previous one, the one it is configured
+// to join, or a new one.
 func (jn *Joiner) Enter(ctx context.Context) error {
 	id := &jn.Dir.Identity
 	switch {
@@ -71,13 +70,13 @@ func (jn *Joiner) Enter(ctx context.Context) error {
 	case len(jn.Self.Config.Join) > 0:
 		return jn.join(ctx)
 	case jn.Self.Config.Bootstrap || id.First:
-		return jn.begin()
+		return jn.bootstrap()
 	}
 	return jn.Self.Config.NoClusterError()
 }
 
-// begin makes a new cluster of this node alone.
-func (jn *Joiner) begin() error {
+// bootstrap creates a cluster with only this node.
+func (jn *Joiner) bootstrap() error {
 	id := &jn.Dir.Identity
 	if !id.First {
 		var raw peer.ClusterID
@@ -93,15 +92,14 @@ func (jn *Joiner) begin() error {
 
 func (jn *Joiner) setCluster() error {
 	if err := jn.Peers.SetCluster(jn.Dir.Cluster()); err != nil {
-		return fmt.Errorf("take the cluster's id: %w", err)
+		return fmt.Errorf("set the cluster id: %w", err)
 	}
 	return nil
 }
 
-// greet asks the members that were named whether they are of this cluster, so
-// that a folder of another one is told at once. Silence is no answer, nor is
-// that one belongs to none: the others may be starting, wait for this one, or have lost
-// their data.
+// greet checks that the configured members belong to this node's cluster, so that a wrong data
+// directory is reported at once. It ignores nodes that are silent or have no cluster: they may be
+// starting, waiting for this node, or have lost their data.
 func (jn *Joiner) greet(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, greetWait)
 	defer cancel()
@@ -120,7 +118,7 @@ func (jn *Joiner) greet(ctx context.Context) error {
 				jn.Monitor.SuggestAddresses(r.Where)
 			}
 			if errors.Is(err, peer.ErrWrongCluster) && !errors.Is(err, peer.ErrNoCluster) {
-				answers <- fmt.Errorf("the data folder %s belongs to cluster %s and the node at %s to another: give the node the folder of the right cluster, or an empty one to join anew (%w)", jn.Dir.Path, jn.Dir.Identity.Cluster, addr, err)
+				answers <- fmt.Errorf("the data folder %s belongs to cluster %s and the node at %s to another: give the node the folder of the right cluster, or an empty one to join again (%w)", jn.Dir.Path, jn.Dir.Identity.Cluster, addr, err)
 				return
 			}
 			answers <- nil
@@ -134,11 +132,11 @@ func (jn *Joiner) greet(ctx context.Context) error {
 	return nil
 }
 
-// join asks the named members in turn until one enters this node. Where none of them belongs to a cluster, a
-// node with Bootstrap begins one. Silence is no answer there either: it could be a cluster that this node was in
-// before its data was lost.
+// join asks the configured members in turn until one admits this node. With Bootstrap, it creates a
+// cluster if all answer that they have none. Silence isn't enough: this node may have belonged to
+// their cluster before it lost its data.
 func (jn *Joiner) join(ctx context.Context) error {
-	told := map[string]string{} // of each member, why it did not let the node in
+	lastError := map[string]string{} // by address
 	for {
 		begins := jn.Self.Config.Bootstrap
 		for _, addr := range jn.Self.Config.Join {
@@ -148,18 +146,18 @@ func (jn *Joiner) join(ctx context.Context) error {
 			}
 			begins = begins && errors.Is(err, errAlone)
 			if errors.Is(err, errRefused) || errors.Is(err, peer.ErrWrongCluster) {
-				return fmt.Errorf("join by the member at %s: %w", addr, err)
+				return fmt.Errorf("join through the member at %s: %w", addr, err)
 			}
-			if told[addr] != "" && ctx.Err() != nil {
-				continue // that time ran out in the middle tells nothing
+			if lastError[addr] != "" && ctx.Err() != nil {
+				continue // the earlier reason is more useful than the timeout
 			}
-			if told[addr] != err.Error() {
-				told[addr] = err.Error()
+			if lastError[addr] != err.Error() {
+				lastError[addr] = err.Error()
 				jn.Self.Log.Info("waiting to join", "member", addr, "reason", err)
 			}
 		}
 		if begins {
-			return jn.begin()
+			return jn.bootstrap()
 		}
 		pause := time.NewTimer(joinPause)
 		select {
@@ -168,7 +166,7 @@ func (jn *Joiner) join(ctx context.Context) error {
 			pause.Stop()
 			var reasons []string
 			for _, addr := range jn.Self.Config.Join {
-				reasons = append(reasons, addr+": "+told[addr])
+				reasons = append(reasons, addr+": "+lastError[addr])
 			}
 			return fmt.Errorf("join the cluster: %w (%s)", ctx.Err(), strings.Join(reasons, "; "))
 		}
@@ -178,11 +176,11 @@ func (jn *Joiner) join(ctx context.Context) error {
 func (jn *Joiner) askToJoin(ctx context.Context, addr string) (joinAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinWait)
 	defer cancel()
-	ask, err := json.Marshal(jn.introduction())
+	req, err := json.Marshal(jn.introduction())
 	if err != nil {
 		return joinAnswer{}, err
 	}
-	raw, from, err := jn.Peers.CallAddr(ctx, addr, service.Join, ask)
+	raw, from, err := jn.Peers.CallAddr(ctx, addr, service.Join, req)
 	if err != nil {
 		return joinAnswer{}, err
 	}
@@ -195,7 +193,7 @@ func (jn *Joiner) askToJoin(ctx context.Context, addr string) (joinAnswer, error
 	}
 	switch {
 	case answer.Alone && answer.Begins && from < uint64(jn.Self.ID):
-		return joinAnswer{}, fmt.Errorf("it begins the cluster once those that it waits for have answered")
+		return joinAnswer{}, fmt.Errorf("it will create the cluster once the other nodes have answered")
 	case answer.Alone:
 		return joinAnswer{}, errAlone
 	}
@@ -203,7 +201,7 @@ func (jn *Joiner) askToJoin(ctx context.Context, addr string) (joinAnswer, error
 	return answer, nil
 }
 
-// introduction is what this node has to say of itself.
+// introduction returns this node's join request.
 func (jn *Joiner) introduction() joinRequest {
 	return joinRequest{
 		ID: jn.Self.ID.String(), Name: jn.Self.Config.Name, HTTP: jn.Self.Config.HTTP, Raft: jn.Self.Config.Raft, Version: version.String(),
@@ -237,9 +235,8 @@ func (jn *Joiner) learn(nodes map[string]string) {
 	}
 }
 
-// FindPeers asks the members that were named where they are until the node is ready: when
-// several nodes are started under other addresses, what they know of each other is of
-// the past.
+// FindPeers asks the configured members for addresses until the node is ready. If several nodes
+// restart with new addresses, their stored addresses of each other are stale.
 func (jn *Joiner) FindPeers(ready <-chan struct{}) {
 	for {
 		select {
@@ -247,7 +244,7 @@ func (jn *Joiner) FindPeers(ready <-chan struct{}) {
 			return
 		case <-jn.Self.Ctx.Done():
 			return
-		case <-time.After(seekEvery):
+		case <-time.After(findPeersEvery):
 		}
 		if err := jn.greet(jn.Self.Ctx); err != nil {
 			jn.Self.Fatal(err)
@@ -259,19 +256,19 @@ func (jn *Joiner) FindPeers(ready <-chan struct{}) {
 // UpdateSelf keeps this node's own entry up to date: its addresses, version and
 // labels may have changed since the last start.
 func (jn *Joiner) UpdateSelf(ctx context.Context, sys *replica.Replica) error {
-	ask := jn.introduction()
-	ask.Replace = false // that was for joining
+	req := jn.introduction()
+	req.Replace = false // applies only to joining
 	row, ok := jn.Catalog.Current().Node(jn.Self.ID)
-	if ok && row.Name == ask.Name && row.HTTP == ask.HTTP &&
-		row.Raft == ask.Raft && row.Version == ask.Version && maps.Equal(row.Configured, ask.Labels) {
+	if ok && row.Name == req.Name && row.HTTP == req.HTTP &&
+		row.Raft == req.Raft && row.Version == req.Version && maps.Equal(row.Configured, req.Labels) {
 		return nil
 	}
-	if ok && row.Leaving && row.Name != ask.Name {
-		return nil // another has taken its place, and its name with it
+	if ok && row.Leaving && row.Name != req.Name {
+		return nil // its replacement has taken its name
 	}
 	if sys.State.Compiled() == nil {
-		return nil // the leader applies it first
+		return nil // the leader has not applied the catalog's schema yet
 	}
-	_, err := jn.register(ctx, sys, &ask)
+	_, err := jn.register(ctx, sys, &req)
 	return err
 }

@@ -12,8 +12,8 @@ import (
 	"lockstep/router/node/replica"
 )
 
-// DecideToken has the node that began the cluster say, once, whether others need a token
-// to join: they do if it was given one.
+// DecideToken lets the founding node decide, once, whether joining needs a token. It does if that
+// node was started with one.
 func (jn *Joiner) DecideToken(ctx context.Context, sys *replica.Replica) error {
 	jn.Catalog.Refresh()
 	cat := jn.Catalog.Current()
@@ -27,7 +27,7 @@ func (jn *Joiner) DecideToken(ctx context.Context, sys *replica.Replica) error {
 	return jn.Catalog.Apply(ctx, sys, catalog.Call("add_token", map[string]any{"id": id, "hash": hash, "expires": 0}))
 }
 
-// Tokens lists the join tokens, by what may be told of them.
+// Tokens lists the join tokens without their secrets.
 func (jn *Joiner) Tokens() router.TokenList {
 	cat := jn.Catalog.Current()
 	list := router.TokenList{Required: cat.TokenRequired, Tokens: []router.TokenStatus{}}
@@ -43,7 +43,7 @@ func (jn *Joiner) Tokens() router.TokenList {
 	return list
 }
 
-// CreateToken makes a join token, which is told once.
+// CreateToken creates a join token. Only its hash is stored, so it is shown only once.
 func (jn *Joiner) CreateToken(ctx context.Context, ttl time.Duration) (router.Token, error) {
 	var raw [tokenBytes]byte
 	_, _ = rand.Read(raw[:]) // never fails: crypto/rand ends the process instead
@@ -58,14 +58,14 @@ func (jn *Joiner) CreateToken(ctx context.Context, ttl time.Duration) (router.To
 	}
 	_, err := jn.Admin.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if len(cat.Tokens) >= maxTokens {
-			return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the cluster has %d join tokens, which is the most: lockstep node token delete ID takes one away", maxTokens)}
+			return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the limit of %d join tokens is reached: delete one with lockstep node token delete ID", maxTokens)}
 		}
 		return catalog.Call("add_token", map[string]any{"id": id, "hash": hash, "expires": expires}), nil
 	})
 	return t, err
 }
 
-// DeleteToken takes a token away: nobody joins by it any more. Nodes that did stay.
+// DeleteToken revokes a join token. Nodes that joined with it stay.
 func (jn *Joiner) DeleteToken(ctx context.Context, id string) error {
 	_, err := jn.Admin.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		for i := range cat.Tokens {
@@ -78,7 +78,7 @@ func (jn *Joiner) DeleteToken(ctx context.Context, id string) error {
 	return err
 }
 
-// RequireToken says whether nodes need a token to join.
+// RequireToken sets whether nodes need a token to join.
 func (jn *Joiner) RequireToken(ctx context.Context, required bool) error {
 	_, err := jn.Admin.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if cat.TokenDecided && cat.TokenRequired == required {

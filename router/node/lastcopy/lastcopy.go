@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// Copy is a group's copy or witness on a node.
-type Copy struct {
+// Replica is a group's data replica or witness on a node.
+type Replica struct {
 	Node    uint64
 	Name    string // of the node
 	Witness bool
-	// Away: it was replaced by a witness, and its node has not come back.
+	// Away means that a witness replaced it and its node has not returned.
 	Away bool
-	// Leaving: it is on its way out.
+	// Leaving means that it is being removed.
 	Leaving bool
-	// Member and Votes are as the group's members have it.
+	// Member and Votes reflect the group's Raft membership.
 	Member, Votes bool
-	// Silent is for how long its node has not been heard of; 0 while it answers.
+	// Silent is how long its node has been unreachable, or 0.
 	Silent time.Duration
 }
 
@@ -27,49 +27,48 @@ type Candidate struct {
 	Node uint64
 	Name string
 	Zone string
-	Held int // copies of any group that it has
+	Held int // its replicas, of all groups
 }
 
-// Group is a group as it is.
+// Group is the current state of a group.
 type Group struct {
-	// Serve is whether copies are replaced at all, ReplaceAfter how long a node is
-	// silent before its copy is.
+	// Serve enables witnesses. One replaces a replica whose node has been silent for ReplaceAfter.
 	Serve        bool
 	ReplaceAfter time.Duration
-	Copies       []Copy
+	Replicas     []Replica
 	Free         []Candidate
-	// Zones tells in which zone nodes are, for those that have copies.
+	// Zones has the zone of each node with a replica.
 	Zones map[uint64]string
 }
 
-// Action is what a step does.
+// Action is the kind of a Step.
 type Action string
 
 // The actions.
 const (
 	Nothing  Action = ""
-	Return   Action = "return"   // a copy that was replaced joins again, under a new replica id
-	Exchange Action = "exchange" // a witness that is away makes room for another
-	Drop     Action = "drop"     // a witness that is not needed any more goes
-	Replace  Action = "replace"  // a copy that is away is replaced by a witness
-	Add      Action = "add"      // a witness that makes the number of voters odd
+	Return   Action = "return"   // a replaced replica rejoins under a new replica id
+	Exchange Action = "exchange" // a new witness replaces a silent one
+	Drop     Action = "drop"     // an unneeded witness leaves
+	Replace  Action = "replace"  // a witness replaces a silent replica
+	Add      Action = "add"      // a witness joins to make the number of voters odd
 )
 
-// Step is what is due. Node has the copy that it is about, On takes a witness.
+// Step is one change. Node has the affected replica, and On gets the new witness.
 type Step struct {
 	Do       Action
 	Node, On uint64
 	Why      string
 }
 
-// Next names the step that is due.
+// Next returns the step that is due.
 func Next(g *Group) Step {
-	for _, c := range g.Copies {
-		if c.Away && c.Silent == 0 && !c.Member { // as long as it is one its data must stay
+	for _, c := range g.Replicas {
+		if c.Away && c.Silent == 0 && !c.Member { // a member must keep its data
 			return Step{Do: Return, Node: c.Node, Why: fmt.Sprintf("node %s is back", c.Name)}
 		}
 	}
-	if g.underWay() {
+	if g.inProgress() {
 		return Step{}
 	}
 	for _, next := range []func() Step{g.exchange, g.drop, g.replace, g.add} {
@@ -80,17 +79,17 @@ func Next(g *Group) Step {
 	return Step{}
 }
 
-// underWay tells whether the last step is still being taken. Copies that join are not
-// waited for: that may take hours.
-func (g *Group) underWay() bool {
-	return slices.ContainsFunc(g.Copies, func(c Copy) bool {
+// inProgress reports whether the previous step is unfinished. It ignores joining replicas, which
+// may take hours.
+func (g *Group) inProgress() bool {
+	return slices.ContainsFunc(g.Replicas, func(c Replica) bool {
 		return (c.Away || c.Leaving) && c.Member || c.Witness && !c.Leaving && !c.Votes
 	})
 }
 
-func (g *Group) count(is func(c *Copy) bool) (n int) {
-	for i := range g.Copies {
-		if is(&g.Copies[i]) {
+func (g *Group) count(is func(c *Replica) bool) (n int) {
+	for i := range g.Replicas {
+		if is(&g.Replicas[i]) {
 			n++
 		}
 	}
@@ -98,22 +97,20 @@ func (g *Group) count(is func(c *Copy) bool) (n int) {
 }
 
 func (g *Group) witnesses() int {
-	return g.count(func(c *Copy) bool { return c.Witness && !c.Leaving })
+	return g.count(func(c *Replica) bool { return c.Witness && !c.Leaving })
 }
 
-// voters counts the copies with data that vote, away those that were replaced, and
-// joining those that wait for their vote.
+// voters counts the data replicas that vote.
 func (g *Group) voters() int {
-	return g.count(func(c *Copy) bool { return !c.Witness && !c.Leaving && !c.Away && c.Votes })
+	return g.count(func(c *Replica) bool { return !c.Witness && !c.Leaving && !c.Away && c.Votes })
 }
-func (g *Group) away() int { return g.count(func(c *Copy) bool { return c.Away && !c.Leaving }) }
+func (g *Group) away() int { return g.count(func(c *Replica) bool { return c.Away && !c.Leaving }) }
 func (g *Group) joining() int {
-	return g.count(func(c *Copy) bool { return !c.Witness && !c.Leaving && !c.Away && !c.Votes })
+	return g.count(func(c *Replica) bool { return !c.Witness && !c.Leaving && !c.Away && !c.Votes })
 }
 
-// odd is the least number of witnesses, at least so many, with which the number of
-// voters is odd.
-func odd(voters, least int) int {
+// witnessesNeeded rounds least up so that the total number of voters is odd.
+func witnessesNeeded(voters, least int) int {
 	if (voters+least)%2 == 0 {
 		return least + 1
 	}
@@ -125,7 +122,7 @@ func (g *Group) exchange() Step {
 	if !g.Serve || !free {
 		return Step{}
 	}
-	for _, c := range g.Copies {
+	for _, c := range g.Replicas {
 		if c.Witness && !c.Leaving && c.Silent >= g.ReplaceAfter {
 			return Step{Do: Exchange, Node: c.Node, On: on.Node, Why: fmt.Sprintf("the witness on node %s has been away for %s: one on node %s takes its place", c.Name, c.Silent.Round(time.Second), on.Name)}
 		}
@@ -134,18 +131,18 @@ func (g *Group) exchange() Step {
 }
 
 func (g *Group) drop() Step {
-	// A copy that joins had a witness in its place: that one stays until the copy votes.
+	// A witness stays until the returning replica votes.
 	missing := g.away() + g.joining()
-	needed := odd(g.voters(), missing)
+	needed := witnessesNeeded(g.voters(), missing)
 	if !g.Serve && missing == 0 {
-		needed = 0 // "updates need a majority of the data copies that were chosen"
+		needed = 0 // updates need a majority of the data replicas
 	}
 	if g.witnesses() <= needed {
 		return Step{}
 	}
-	var found *Copy
-	for i := range g.Copies {
-		c := &g.Copies[i]
+	var found *Replica
+	for i := range g.Replicas {
+		c := &g.Replicas[i]
 		if c.Witness && !c.Leaving && (found == nil || c.Silent > found.Silent || c.Silent == found.Silent && c.Name > found.Name) {
 			found = c
 		}
@@ -158,9 +155,9 @@ func (g *Group) replace() Step {
 	if !g.Serve || !free || g.voters() < 2 {
 		return Step{}
 	}
-	var longest *Copy
-	for i := range g.Copies {
-		c := &g.Copies[i]
+	var longest *Replica
+	for i := range g.Replicas {
+		c := &g.Replicas[i]
 		if !c.Witness && !c.Leaving && !c.Away && c.Votes && c.Silent >= g.ReplaceAfter && (longest == nil || c.Silent > longest.Silent) {
 			longest = c
 		}
@@ -173,20 +170,20 @@ func (g *Group) replace() Step {
 
 func (g *Group) add() Step {
 	on, free := g.place()
-	if !g.Serve || !free || g.witnesses() >= odd(g.voters(), g.away()) {
+	if !g.Serve || !free || g.witnesses() >= witnessesNeeded(g.voters(), g.away()) {
 		return Step{}
 	}
-	return Step{Do: Add, On: on.Node, Why: fmt.Sprintf("%d voters survive the loss of no more than %d do: a witness on node %s makes them odd", g.voters()+g.witnesses(), g.voters()+g.witnesses()-1, on.Name)}
+	return Step{Do: Add, On: on.Node, Why: fmt.Sprintf("%d voters tolerate no more failures than %d: a witness on node %s makes the number odd", g.voters()+g.witnesses(), g.voters()+g.witnesses()-1, on.Name)}
 }
 
-// place chooses the node for a witness: in the zone that has the fewest of the group's,
-// then the one with the fewest copies, then by name.
+// place chooses the node for a witness. It prefers the zone with the fewest of the group's members,
+// then the node with the fewest replicas, then the first name.
 func (g *Group) place() (Candidate, bool) {
 	if len(g.Free) == 0 {
 		return Candidate{}, false
 	}
 	zones := map[string]int{}
-	for _, c := range g.Copies {
+	for _, c := range g.Replicas {
 		if c.Member && !c.Away && !c.Leaving {
 			zones[g.Zones[c.Node]]++
 		}

@@ -12,7 +12,7 @@ import (
 	"lockstep/router/node/lastcopy"
 )
 
-// world is a group and nodes, to which steps are done as a node does them.
+// world simulates a group and its nodes.
 type world struct {
 	g     lastcopy.Group
 	nodes []string
@@ -24,22 +24,22 @@ type world struct {
 func (w *world) refresh() {
 	w.g.Free = nil
 	for i, name := range w.nodes {
-		if !w.dead[name] && !slices.ContainsFunc(w.g.Copies, func(c lastcopy.Copy) bool { return c.Name == name }) {
+		if !w.dead[name] && !slices.ContainsFunc(w.g.Replicas, func(c lastcopy.Replica) bool { return c.Name == name }) {
 			w.g.Free = append(w.g.Free, lastcopy.Candidate{Node: uint64(i + 1), Name: name})
 		}
 	}
-	for i := range w.g.Copies {
-		c := &w.g.Copies[i]
+	for i := range w.g.Replicas {
+		c := &w.g.Replicas[i]
 		if c.Silent = 0; w.dead[c.Name] {
 			c.Silent = w.now - w.since[c.Name] + time.Millisecond
 		}
 	}
 }
 
-// majority tells whether enough voters answer, a copy with data among them.
+// majority reports whether a majority of voters is live, including a data replica.
 func (w *world) majority() bool {
 	voters, live, data := 0, 0, 0
-	for _, c := range w.g.Copies {
+	for _, c := range w.g.Replicas {
 		if !c.Member || !c.Votes {
 			continue
 		}
@@ -54,32 +54,31 @@ func (w *world) majority() bool {
 	return 2*live > voters && data > 0
 }
 
-// do is what a step does to the catalog, and the group's primary to its members, in
-// this order: out first, then in.
+// do applies a step as the catalog and the primary would: it removes before it adds.
 func (w *world) do(s lastcopy.Step) {
-	witness := lastcopy.Copy{Node: s.On, Witness: true, Member: true, Votes: true}
+	witness := lastcopy.Replica{Node: s.On, Witness: true, Member: true, Votes: true}
 	if s.On != 0 {
 		witness.Name = w.nodes[s.On-1]
 	}
-	at := slices.IndexFunc(w.g.Copies, func(c lastcopy.Copy) bool { return c.Node == s.Node })
+	at := slices.IndexFunc(w.g.Replicas, func(c lastcopy.Replica) bool { return c.Node == s.Node })
 	switch s.Do {
 	case lastcopy.Replace:
-		w.g.Copies[at].Away, w.g.Copies[at].Member, w.g.Copies[at].Votes = true, false, false
-		w.g.Copies = append(w.g.Copies, witness)
+		w.g.Replicas[at].Away, w.g.Replicas[at].Member, w.g.Replicas[at].Votes = true, false, false
+		w.g.Replicas = append(w.g.Replicas, witness)
 	case lastcopy.Return:
-		w.g.Copies[at].Away, w.g.Copies[at].Member = false, true
+		w.g.Replicas[at].Away, w.g.Replicas[at].Member = false, true
 	case lastcopy.Exchange:
-		w.g.Copies[at] = witness
+		w.g.Replicas[at] = witness
 	case lastcopy.Add:
-		w.g.Copies = append(w.g.Copies, witness)
+		w.g.Replicas = append(w.g.Replicas, witness)
 	case lastcopy.Drop:
-		w.g.Copies = slices.Delete(w.g.Copies, at, at+1)
+		w.g.Replicas = slices.Delete(w.g.Replicas, at, at+1)
 	}
 }
 
 func (w *world) String() string {
 	var parts []string
-	for _, c := range w.g.Copies {
+	for _, c := range w.g.Replicas {
 		kind := "copy"
 		switch {
 		case c.Witness:
@@ -101,7 +100,7 @@ func (w *world) String() string {
 	return strings.Join(parts, ", ") + ": " + answer
 }
 
-// doc.go, What is counted, as transcripts.
+// The transcripts show the rules of the package comment.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		w := &world{}
@@ -112,13 +111,13 @@ func TestTranscripts(t *testing.T) {
 				w = &world{dead: map[string]bool{}, since: map[string]time.Duration{}}
 				w.g.ReplaceAfter = time.Minute
 				w.g.Serve = !d.HasArg("stop")
-				var copies, nodes int
-				d.ScanArgs(t, "copies", &copies)
+				var replicas, nodes int
+				d.ScanArgs(t, "copies", &replicas)
 				d.ScanArgs(t, "nodes", &nodes)
 				for i := range nodes {
 					w.nodes = append(w.nodes, fmt.Sprintf("n%d", i+1))
-					if i < copies {
-						w.g.Copies = append(w.g.Copies, lastcopy.Copy{Node: uint64(i + 1), Name: w.nodes[i], Member: true, Votes: true})
+					if i < replicas {
+						w.g.Replicas = append(w.g.Replicas, lastcopy.Replica{Node: uint64(i + 1), Name: w.nodes[i], Member: true, Votes: true})
 					}
 				}
 			case "kill", "start":
@@ -126,9 +125,9 @@ func TestTranscripts(t *testing.T) {
 					w.dead[a.Key], w.since[a.Key] = d.Cmd == "kill", w.now
 				}
 			case "vote":
-				for i := range w.g.Copies {
-					if w.g.Copies[i].Name == d.CmdArgs[0].Key {
-						w.g.Copies[i].Votes = true
+				for i := range w.g.Replicas {
+					if w.g.Replicas[i].Name == d.CmdArgs[0].Key {
+						w.g.Replicas[i].Votes = true
 					}
 				}
 			case "wait":
@@ -145,7 +144,7 @@ func TestTranscripts(t *testing.T) {
 			for range 20 {
 				w.refresh()
 				if !w.majority() {
-					break // nobody decides
+					break // steps need a majority
 				}
 				s := lastcopy.Next(&w.g)
 				if s.Do == lastcopy.Nothing {
@@ -161,30 +160,30 @@ func TestTranscripts(t *testing.T) {
 	})
 }
 
-// doc.go: a step is waited for before the next is named.
+// Next returns no step until the previous one is complete.
 func TestOneStepAtATime(t *testing.T) {
-	g := lastcopy.Group{Serve: true, ReplaceAfter: time.Minute, Free: []lastcopy.Candidate{{Node: 5, Name: "n5"}}, Copies: []lastcopy.Copy{
+	g := lastcopy.Group{Serve: true, ReplaceAfter: time.Minute, Free: []lastcopy.Candidate{{Node: 5, Name: "n5"}}, Replicas: []lastcopy.Replica{
 		{Node: 1, Name: "n1", Member: true, Votes: true},
 		{Node: 2, Name: "n2", Member: true, Votes: true, Silent: time.Hour},
 		{Node: 3, Name: "n3", Away: true, Silent: time.Hour, Member: true, Votes: true},
 		{Node: 4, Name: "n4", Witness: true, Member: true, Votes: true},
 	}}
 	if s := lastcopy.Next(&g); s.Do != lastcopy.Nothing {
-		t.Errorf("a copy that was replaced is still a member: %+v", s)
+		t.Errorf("a replaced replica is still a member: %+v", s)
 	}
-	g.Copies[2].Silent = 0
+	g.Replicas[2].Silent = 0
 	if s := lastcopy.Next(&g); s.Do != lastcopy.Nothing {
-		t.Errorf("it is back, and still a member: its data must stay until it is none: %+v", s)
+		t.Errorf("a returned replica must keep its data while it is a member: %+v", s)
 	}
-	g.Copies[2].Silent = time.Hour
-	g.Copies[2].Member, g.Copies[2].Votes = false, false
-	g.Copies[3].Member, g.Copies[3].Votes = false, false
+	g.Replicas[2].Silent = time.Hour
+	g.Replicas[2].Member, g.Replicas[2].Votes = false, false
+	g.Replicas[3].Member, g.Replicas[3].Votes = false, false
 	if s := lastcopy.Next(&g); s.Do != lastcopy.Nothing {
 		t.Errorf("the witness does not vote yet: %+v", s)
 	}
-	g.Copies[3].Member, g.Copies[3].Votes = true, true
+	g.Replicas[3].Member, g.Replicas[3].Votes = true, true
 	if s := lastcopy.Next(&g); s.Do != lastcopy.Replace || s.Node != 2 || s.On != 5 {
-		t.Errorf("then the next is replaced: %+v", s)
+		t.Errorf("got %+v, want n2 replaced by a witness on n5", s)
 	}
 }
 
@@ -199,7 +198,7 @@ func TestSettings(t *testing.T) {
 			got = err.Error()
 		}
 		if !strings.HasPrefix(got, c.want) {
-			t.Errorf("%q %q: %s, not %s", c.last, c.after, got, c.want)
+			t.Errorf("%q %q: %s, want %s", c.last, c.after, got, c.want)
 		}
 	}
 }

@@ -18,22 +18,16 @@ import (
 	"lockstep/txlog"
 )
 
-// A planned handover (HandOver): the primary looks whether the other copy may and
-// can lead, lets it catch up, stops proposing, waits for the outcome of what is in
-// flight, and asks Raft to elect the other. Requests wait at the routers meanwhile
-// and go to the new primary at once (order.Orderer.Pause): none is refused, and none
-// is in doubt, for nothing is under way while the primary changes.
-
-// handoverWish is what a node asks the primary for, and its answer.
+// handoverRequest asks the primary for a handover. handoverAnswer is its reply.
 type (
-	handoverWish struct {
+	handoverRequest struct {
 		Group string       `json:"group"`
 		To    txlog.NodeID `json:"to"`
-		// Millis is how long the asker waits.
+		// Millis is how long the caller waits.
 		Millis int64 `json:"timeout_ms"`
 	}
 	handoverAnswer struct {
-		// Elsewhere: the node that was asked is not the primary.
+		// Elsewhere means that the node is not the primary.
 		Elsewhere bool    `json:"elsewhere,omitempty"`
 		Changed   bool    `json:"changed,omitempty"`
 		Pause     float64 `json:"pause_ms,omitempty"`
@@ -42,7 +36,7 @@ type (
 	}
 )
 
-// HandOver makes the copy on a node the group's primary.
+// HandOver makes the named node the group's primary. It can be called on any node.
 func (ld *Leadership) HandOver(ctx context.Context, group, name string) (router.Handover, error) {
 	row, ok := ld.Catalog.Current().NodeNamed(name)
 	if !ok {
@@ -56,10 +50,10 @@ func (ld *Leadership) HandOver(ctx context.Context, group, name string) (router.
 	for {
 		leader, known := ld.Monitor.LeaderOf(group)
 		if known {
-			a, err := ld.askHandOver(ctx, leader, handoverWish{Group: group, To: row.ID})
+			a, err := ld.askHandOver(ctx, leader, handoverRequest{Group: group, To: row.ID})
 			switch {
 			case err != nil:
-				ld.Self.Log.Debug("the primary was asked for a handover and did not answer", "group", group, "peer", leader.String(), "error", err)
+				ld.Self.Log.Debug("the primary did not answer a handover request", "group", group, "peer", leader.String(), "error", err)
 			case a.Code != "":
 				return router.Handover{}, &router.Problem{Code: a.Code, Group: group, Detail: a.Detail}
 			case !a.Elsewhere:
@@ -67,24 +61,24 @@ func (ld *Leadership) HandOver(ctx context.Context, group, name string) (router.
 			}
 		}
 		if process.Sleep(ctx, handOverAsk); ctx.Err() != nil {
-			return router.Handover{}, ld.noHandOver(ctx, group, name, known)
+			return router.Handover{}, ld.timeoutError(ctx, group, name, known)
 		}
 	}
 }
 
-// noHandOver is the problem of a handover whose deadline came. Whoever was asked may
-// still be at it: asking again finds out.
-func (ld *Leadership) noHandOver(ctx context.Context, group, name string, known bool) error {
+// timeoutError returns the error for a handover that timed out. The primary may still complete it;
+// repeating the request shows the result.
+func (ld *Leadership) timeoutError(ctx context.Context, group, name string, known bool) error {
 	if ld.Self.Ctx.Err() != nil {
 		return &router.Problem{Code: "draining", Group: group, Detail: "this node is stopping"}
 	}
 	if !known {
-		return &router.Problem{Code: "no_primary", Group: group, Detail: "the group has no primary that could hand over: ask again when it has one"}
+		return &router.Problem{Code: "no_primary", Group: group, Detail: "the group has no primary that could hand over: try again when it has one"}
 	}
 	return fmt.Errorf("hand group %s over to node %s: %w", group, name, context.Cause(ctx))
 }
 
-// handedOver is the answer to whoever asked; the group's status is that of after.
+// handedOver builds the response, with the group's status after the handover.
 func (ld *Leadership) handedOver(group string, from txlog.NodeID, to catalog.Node, a *handoverAnswer) router.Handover {
 	if to.ID != ld.Self.ID {
 		ld.Monitor.AskStatus(to.ID)
@@ -106,7 +100,7 @@ func (ld *Leadership) handedOver(group string, from txlog.NodeID, to catalog.Nod
 }
 
 // askHandOver asks a node, which may be this one, to hand a group over.
-func (ld *Leadership) askHandOver(ctx context.Context, at txlog.NodeID, w handoverWish) (a handoverAnswer, err error) {
+func (ld *Leadership) askHandOver(ctx context.Context, at txlog.NodeID, w handoverRequest) (a handoverAnswer, err error) {
 	if at == ld.Self.ID {
 		return ld.handOverHere(ctx, w), nil
 	}
@@ -122,10 +116,11 @@ func (ld *Leadership) askHandOver(ctx context.Context, at txlog.NodeID, w handov
 	return a, json.Unmarshal(raw, &a)
 }
 
+// AnswerHandOver handles another node's request for a handover.
 func (ld *Leadership) AnswerHandOver(ctx context.Context, _ uint64, raw []byte) ([]byte, error) {
-	var w handoverWish
+	var w handoverRequest
 	if err := json.Unmarshal(raw, &w); err != nil {
-		return nil, fmt.Errorf("read what is asked for: %w", err)
+		return nil, fmt.Errorf("read the handover request: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(w.Millis)*time.Millisecond)
 	defer cancel()
@@ -133,19 +128,19 @@ func (ld *Leadership) AnswerHandOver(ctx context.Context, _ uint64, raw []byte) 
 }
 
 // handOverHere hands a group over that this node leads.
-func (ld *Leadership) handOverHere(ctx context.Context, w handoverWish) (a handoverAnswer) {
+func (ld *Leadership) handOverHere(ctx context.Context, w handoverRequest) (a handoverAnswer) {
 	c := ld.Replicas.Get(w.Group)
 	if c == nil || !c.Log.IsLeader() {
 		return handoverAnswer{Elsewhere: true}
 	}
 	if w.To == ld.Self.ID {
-		// It is so only if the others think so too.
+		// Confirm with a majority that this node still leads.
 		if _, err := c.Log.ReadIndex(ctx); err != nil || !c.Log.IsLeader() {
 			return handoverAnswer{Elsewhere: true}
 		}
 		return a
 	}
-	if err := ld.inService(ctx, w.To, w.Group); err != nil {
+	if err := ld.checkInService(ctx, w.To, w.Group); err != nil {
 		return handoverAnswer{Code: err.Code, Detail: err.Detail}
 	}
 	paused, err := ld.MakePrimary(ctx, c, w.To)
@@ -161,13 +156,13 @@ func (ld *Leadership) handOverHere(ctx context.Context, w handoverWish) (a hando
 	return handoverAnswer{Code: "unavailable", Detail: err.Error()}
 }
 
-// inService refuses a node that drains or is drained: it would give the group away
-// again at once. Where the catalog has no majority, what is known of it here counts.
-func (ld *Leadership) inService(ctx context.Context, to txlog.NodeID, group string) *router.Problem {
+// checkInService rejects a draining or drained node, which would hand the group over again at once.
+// If the catalog has no majority, the local catalog decides.
+func (ld *Leadership) checkInService(ctx context.Context, to txlog.NodeID, group string) *router.Problem {
 	ctx, cancel := context.WithTimeout(ctx, timing.StatusWait)
 	defer cancel()
 	if err := ld.Catalog.CatchUp(ctx); err != nil {
-		ld.Self.Log.Debug("whether a node is drained is judged by what was known of it last", "peer", to.String(), "error", err)
+		ld.Self.Log.Debug("using the last known drain state of a node", "peer", to.String(), "error", err)
 	}
 	if !ld.Catalog.IsDraining(to) {
 		return nil
@@ -176,13 +171,11 @@ func (ld *Leadership) inService(ctx context.Context, to txlog.NodeID, group stri
 	return &router.Problem{Code: plan.Draining, Group: group, Detail: fmt.Sprintf("node %s can't be primary: it is drained or draining, and would give the group away at once; lockstep node undrain %s, or choose another node", name, name)}
 }
 
-// ErrNotPrimary says that this node leads the group no more: somebody else was
-// elected.
+// ErrNotPrimary means that another node has been elected.
 var ErrNotPrimary = errors.New("this node is not the group's primary")
 
-// MakePrimary has the copy on another node lead a group that this node leads, and
-// tells for how long transactions waited. A *router.Problem says why it may not lead.
-// Whoever gives a group away, for whatever reason, does it by this.
+// MakePrimary hands a group that this node leads to another node, and returns how long transactions
+// waited. A *router.Problem explains why that node can't lead. Every handover uses this function.
 func (ld *Leadership) MakePrimary(ctx context.Context, c *replica.Replica, to txlog.NodeID) (paused time.Duration, err error) {
 	slot := replica.Local[handoverSlot](c).channel()
 	select {
@@ -196,40 +189,49 @@ func (ld *Leadership) MakePrimary(ctx context.Context, c *replica.Replica, to tx
 		if !c.Log.IsLeader() {
 			return 0, ErrNotPrimary
 		}
-		if err := ld.mayLead(ctx, c, to); err != nil {
+		if err := ld.checkSuccessor(ctx, c, to); err != nil {
 			return 0, err
 		}
 		ld.announce(ctx, c, to)
-		if paused, err = ld.passOn(ctx, c, to); err == nil {
+		if paused, err = ld.transfer(ctx, c, to); err == nil {
 			ld.Self.Log.Info("a group was handed over", "group", c.Group, "to", name, "milliseconds", float64(paused.Microseconds())/1000)
 			return paused, nil
 		}
-		ld.Self.Log.Warn("a group was not handed over at once", "group", c.Group, "to", name, "error", err)
-		// Those who waited go first.
+		ld.Self.Log.Warn("a handover attempt failed", "group", c.Group, "to", name, "error", err)
 		if try == handOverTries || ctx.Err() != nil {
-			return 0, &router.Problem{Code: "unavailable", Group: c.Group, Detail: fmt.Sprintf("the copy on node %s did not take over in time, and the primary stays where it is: %v", name, err)}
+			return 0, &router.Problem{Code: "unavailable", Group: c.Group, Detail: fmt.Sprintf("the copy on node %s did not take over in time, so the primary is unchanged: %v", name, err)}
 		}
 		process.Sleep(ctx, handOverPause)
 	}
 }
 
-// passOn is one attempt. Transactions wait for no longer than it may take.
-func (ld *Leadership) passOn(ctx context.Context, c *replica.Replica, to txlog.NodeID) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, roundOf(ld.Self.Config.Profile))
+// handoverSlot allows one handover of a group at a time.
+type handoverSlot struct {
+	once  sync.Once
+	taken chan struct{}
+}
+
+func (s *handoverSlot) channel() chan struct{} {
+	s.once.Do(func() { s.taken = make(chan struct{}, 1) })
+	return s.taken
+}
+
+// transfer makes one attempt. Its timeout limits how long transactions wait.
+func (ld *Leadership) transfer(ctx context.Context, c *replica.Replica, to txlog.NodeID) (time.Duration, error) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout(ld.Self.Config.Profile))
 	defer cancel()
 	began := time.Now()
 	resume, err := c.Orderer().Pause(ctx)
 	if err != nil {
-		return 0, fmt.Errorf("wait for what is in flight: %w", err)
+		return 0, fmt.Errorf("wait for transactions in flight: %w", err)
 	}
 	defer resume()
 	err = c.Log.Transfer(ctx, to)
 	return time.Since(began), err
 }
 
-// roundOf is how long one attempt gets in a profile: it has some round trips, between
-// the ticks of the log.
-func roundOf(profile string) time.Duration {
+// attemptTimeout returns the time for one attempt, which needs several round trips and log ticks.
+func attemptTimeout(profile string) time.Duration {
 	p, err := txlog.ProfileByName(profile)
 	if err != nil {
 		return handOverRound
@@ -237,9 +239,9 @@ func roundOf(profile string) time.Duration {
 	return max(handOverRound, time.Duration(p.ElectionTicks)*p.Tick)
 }
 
-// mayLead says why the copy on a node may not lead now, after it had a while to
-// catch up.
-func (ld *Leadership) mayLead(ctx context.Context, c *replica.Replica, to txlog.NodeID) error {
+// checkSuccessor returns an error if the node's replica can't lead. It gives the replica some time
+// to catch up.
+func (ld *Leadership) checkSuccessor(ctx context.Context, c *replica.Replica, to txlog.NodeID) error {
 	members, err := c.Log.Members(ctx)
 	if err != nil {
 		return err
@@ -259,39 +261,39 @@ func (ld *Leadership) mayLead(ctx context.Context, c *replica.Replica, to txlog.
 	case at < 0:
 		return refused("invalid", "it has no copy of the group; lockstep partition add %s %s, or choose another node", c.Group, name)
 	case members.Members[at].Witness:
-		return refused("invalid", "it has a witness of the group, which votes, has no data and leads nothing; choose a node with a copy (lockstep partition list %s)", c.Group)
+		return refused("invalid", "it has a witness of the group, which votes but has no data; choose a node with a copy (lockstep partition list %s)", c.Group)
 	case !members.Members[at].Voting:
-		return refused("behind", "its copy is joining and has no vote yet; ask again when it has caught up")
+		return refused("behind", "its copy is joining and has no vote yet; try again when it has caught up")
 	}
 	until := time.Now().Add(handOverPatience)
 	for {
 		r, ok := ld.Monitor.AskReport(ctx, to)
-		copied, open := r.Groups[c.Group]
-		lag := c.State.Position().Revision - min(copied.Revision, c.State.Position().Revision)
+		reported, open := r.Groups[c.Group]
+		lag := c.State.Position().Revision - min(reported.Revision, c.State.Position().Revision)
 		switch {
 		case !ok:
 			return refused("unavailable", "it does not answer; bring it back, or choose another node")
 		case r.Status == "draining":
 			return refused("draining", "it is draining; undrain it, or choose another node")
 		case !open:
-			return refused("unavailable", "its copy is not open; ask again when it is")
-		case copied.Diverged != nil:
-			return refused("diverged", "its copy differs from the majority's and is being replaced: %s", copied.Diverged.Reason)
+			return refused("unavailable", "its copy is not open yet; try again later")
+		case reported.Diverged != nil:
+			return refused("diverged", "its copy differs from the majority's and is being replaced: %s", reported.Diverged.Reason)
 		case lag <= handOverLag:
 			return nil
 		case ctx.Err() != nil || time.Now().After(until):
-			return refused("behind", "its copy is %d revisions behind, and did not catch up in time; ask again when it has", lag)
+			return refused("behind", "its copy is %d revisions behind and did not catch up in time; try again later", lag)
 		}
 		process.Sleep(ctx, handOverAsk)
 	}
 }
 
-// HandOverAll gives the groups that this node leads to others, most caught-up first, so
-// that clients meet no gap.
+// HandOverAll hands over every group that this node leads, so that clients see no outage when it
+// stops.
 func (ld *Leadership) HandOverAll(ctx context.Context) {
 	done := make(chan struct{})
-	copies := ld.Replicas.All()
-	for _, c := range copies {
+	replicas := ld.Replicas.All()
+	for _, c := range replicas {
 		go func() {
 			defer func() { done <- struct{}{} }()
 			if !c.Log.IsLeader() {
@@ -304,57 +306,12 @@ func (ld *Leadership) HandOverAll(ctx context.Context) {
 			}
 		}()
 	}
-	for range copies {
+	for range replicas {
 		<-done
 	}
 }
 
-// HandOverGroup gives a group to the best of those that may lead; to nobody where
-// there is none.
-func (ld *Leadership) HandOverGroup(ctx context.Context, c *replica.Replica) error {
-	members, err := c.Log.Members(ctx)
-	if err != nil {
-		return err
-	}
-	var last error
-	tried := map[txlog.NodeID]bool{ld.Self.ID: true}
-	for c.Log.IsLeader() && ctx.Err() == nil {
-		var best txlog.NodeID
-		var most uint64
-		bestDrains := false
-		for _, m := range members.Members {
-			r, ok := ld.Monitor.PeerReport(m.Node)
-			drains := ld.Catalog.IsDraining(m.Node)
-			if tried[m.Node] || !m.Voting || m.Witness || !ok || r.Status == "draining" || r.Groups[c.Group].Diverged != nil || drains && ld.Catalog.IsDraining(ld.Self.ID) {
-				continue // two that drain would hand it to each other for ever
-			}
-			if at := r.Groups[c.Group].Revision; best == 0 || bestDrains && !drains || bestDrains == drains && at > most {
-				best, most, bestDrains = m.Node, at, drains
-			}
-		}
-		if best == 0 {
-			return last
-		}
-		tried[best] = true
-		if _, err := ld.MakePrimary(ctx, c, best); err != nil && !errors.Is(err, ErrNotPrimary) {
-			last = err
-		}
-	}
-	return nil
-}
-
-// handoverSlot allows one handover of a group at a time.
-type handoverSlot struct {
-	once  sync.Once
-	taken chan struct{}
-}
-
-func (s *handoverSlot) channel() chan struct{} {
-	s.once.Do(func() { s.taken = make(chan struct{}, 1) })
-	return s.taken
-}
-
-// HandOverIfDraining has a node that drains give up what it leads.
+// HandOverIfDraining hands over the groups that this node leads if it is draining or drained.
 func (ld *Leadership) HandOverIfDraining(ctx context.Context) {
 	row, ok := ld.Catalog.Current().Node(ld.Self.ID)
 	if !ok || row.State == "" {
@@ -373,4 +330,38 @@ func (ld *Leadership) HandOverIfDraining(ctx context.Context) {
 		}
 		cancel()
 	}
+}
+
+// HandOverGroup hands a group to the eligible replica with the highest revision, preferring nodes
+// that aren't draining. It does nothing if no replica is eligible.
+func (ld *Leadership) HandOverGroup(ctx context.Context, c *replica.Replica) error {
+	members, err := c.Log.Members(ctx)
+	if err != nil {
+		return err
+	}
+	var last error
+	tried := map[txlog.NodeID]bool{ld.Self.ID: true}
+	for c.Log.IsLeader() && ctx.Err() == nil {
+		var best txlog.NodeID
+		var most uint64
+		bestDrains := false
+		for _, m := range members.Members {
+			r, ok := ld.Monitor.PeerReport(m.Node)
+			drains := ld.Catalog.IsDraining(m.Node)
+			if tried[m.Node] || !m.Voting || m.Witness || !ok || r.Status == "draining" || r.Groups[c.Group].Diverged != nil || drains && ld.Catalog.IsDraining(ld.Self.ID) {
+				continue // two draining nodes would pass the group back and forth forever
+			}
+			if at := r.Groups[c.Group].Revision; best == 0 || bestDrains && !drains || bestDrains == drains && at > most {
+				best, most, bestDrains = m.Node, at, drains
+			}
+		}
+		if best == 0 {
+			return last
+		}
+		tried[best] = true
+		if _, err := ld.MakePrimary(ctx, c, best); err != nil && !errors.Is(err, ErrNotPrimary) {
+			last = err
+		}
+	}
+	return nil
 }

@@ -5,13 +5,12 @@ import (
 	"time"
 )
 
-// A handover takes about 450 ms where a round trip takes 100 ms; in one network it is
-// given up as soon as ever.
+// A handover takes about 450 ms if a round trip takes 100 ms. On a LAN the timeout stays short.
 func TestAHandoverHasTimeInEachProfile(t *testing.T) {
-	if lan := roundOf("lan"); lan != handOverRound {
+	if lan := attemptTimeout("lan"); lan != handOverRound {
 		t.Errorf("lan: %v", lan)
 	}
-	if wan := roundOf("wan"); wan < time.Second || 2*wan > handOverWait {
+	if wan := attemptTimeout("wan"); wan < time.Second || 2*wan > handOverWait {
 		t.Errorf("wan: %v", wan)
 	}
 }

@@ -13,12 +13,11 @@ import (
 	"lockstep/txlog"
 )
 
-// reconcileMembers brings a group's members closer to what the catalog says: who is not in
-// it any more is taken out, who is new follows without a vote, and gets one when it
-// has caught up. It returns the catalog's revision if all is as it says, else 0.
+// reconcileMembers moves a group's members towards the catalog. It returns the catalog's revision
+// if they match, and 0 otherwise.
 //
-// The members are read before the catalog: a member that is missing there was
-// replaced, for nobody becomes one who is not in the catalog first.
+// It reads the members before the catalog. A replica enters the catalog before it becomes a member,
+// so a member that the catalog lacks must have been replaced.
 func (mem *Membership) reconcileMembers(c *replica.Replica, g *ledGroup) (settled uint64, err error) {
 	ctx, cancel := context.WithTimeout(mem.Self.Ctx, timing.MembersWait)
 	defer cancel()
@@ -27,61 +26,61 @@ func (mem *Membership) reconcileMembers(c *replica.Replica, g *ledGroup) (settle
 		return 0, err
 	}
 	cat := mem.Catalog.Current()
-	if c.IsIn(cat) && mem.asWished(cat, c.Group, &members) {
+	if c.IsIn(cat) && mem.matchesCatalog(cat, c.Group, &members) {
 		return cat.Revision, nil
 	}
 	if err := mem.Catalog.CatchUp(ctx); err != nil {
 		return 0, err
 	}
 	if cat = mem.Catalog.Current(); !c.IsIn(cat) {
-		return 0, nil // the group is going
+		return 0, nil // the group is being deleted
 	}
-	if mem.asWished(cat, c.Group, &members) {
+	if mem.matchesCatalog(cat, c.Group, &members) {
 		return cat.Revision, nil
 	}
 	return 0, mem.changeMembers(ctx, c, g, cat, &members)
 }
 
-// asWished tells whether exactly the catalog's copies are members, and vote, and none
-// is to make room.
-func (mem *Membership) asWished(cat *catalog.Catalog, group string, members *txlog.Membership) bool {
-	copies := slices.DeleteFunc(cat.Replicas(group), func(p catalog.Replica) bool { return p.Away })
-	return len(copies) == len(members.Members) && !slices.ContainsFunc(copies, func(p catalog.Replica) bool {
+// matchesCatalog reports whether the members are exactly the catalog's replicas, all of them vote,
+// and none is leaving or replacing another.
+func (mem *Membership) matchesCatalog(cat *catalog.Catalog, group string, members *txlog.Membership) bool {
+	replicas := slices.DeleteFunc(cat.Replicas(group), func(p catalog.Replica) bool { return p.Away })
+	return len(replicas) == len(members.Members) && !slices.ContainsFunc(replicas, func(p catalog.Replica) bool {
 		m, ok := members.Find(p.ID)
 		return !ok || !m.Voting || m.Node != p.Node || p.Leaving || p.Replaces != 0
 	})
 }
 
-// changeMembers takes the steps that are possible now. Voters are taken out one at
-// a time. Where that would leave one alone, newcomers are waited for: a group that
-// was left to one voter would be lost with it.
+// changeMembers takes the steps that are possible now. It removes voters one at a time. If only one
+// would remain, it waits for joining replicas first, because losing that voter would lose the
+// group.
 func (mem *Membership) changeMembers(ctx context.Context, c *replica.Replica, g *ledGroup, cat *catalog.Catalog, members *txlog.Membership) error {
 	if out, err := mem.makeRoom(ctx, c, cat, members); err != nil || out {
 		return err
 	}
-	copies := cat.Members(c.Group)
+	replicas := cat.Members(c.Group)
 	var leaving []txlog.Member
 	joining, voters := false, 0
 	for _, m := range members.Members {
-		wished := slices.ContainsFunc(copies, func(p catalog.Replica) bool { return p.ID == m.Replica })
+		wanted := slices.ContainsFunc(replicas, func(p catalog.Replica) bool { return p.ID == m.Replica })
 		if m.Voting {
 			voters++
 		}
 		switch {
-		case wished:
+		case wanted:
 			joining = joining || !m.Voting
 		case m.Voting:
 			leaving = append(leaving, m)
 		default:
-			if err := mem.takeOut(ctx, c, m); err != nil {
+			if err := mem.removeMember(ctx, c, m); err != nil {
 				return err
 			}
 		}
 	}
-	if err := mem.settleRows(ctx, c, cat, members); err != nil {
+	if err := mem.recordProgress(ctx, c, cat, members); err != nil {
 		return err
 	}
-	added, err := mem.addMissing(ctx, c, copies, members)
+	added, err := mem.addMissing(ctx, c, replicas, members)
 	if err != nil || added {
 		return err
 	}
@@ -90,29 +89,29 @@ func (mem *Membership) changeMembers(ctx context.Context, c *replica.Replica, g 
 			return err
 		}
 	}
-	return mem.takeOutOne(ctx, c, members, leaving)
+	return mem.removeOneVoter(ctx, c, members, leaving)
 }
 
-// takeOutOne takes one voter out of the group, those that are away first: those that
-// are there can still vote on it. It was judged when it was asked for, and others may
-// have failed since: where too few of the rest answer, this one stays until they do.
-func (mem *Membership) takeOutOne(ctx context.Context, c *replica.Replica, members *txlog.Membership, leaving []txlog.Member) error {
+// removeOneVoter removes one leaving voter. Unreachable ones go first, so that the others can still
+// vote on the change. Nodes may have failed since the removal was approved, so the voter stays
+// until a majority of the rest is reachable.
+func (mem *Membership) removeOneVoter(ctx context.Context, c *replica.Replica, members *txlog.Membership, leaving []txlog.Member) error {
 	if len(leaving) == 0 || mem.Self.Halted("take out of "+c.Group) {
 		return nil
 	}
 	slices.SortStableFunc(leaving, func(a, b txlog.Member) int {
-		return place(mem.Monitor.Reachable(a.Node) || a.Node == mem.Self.ID) - place(mem.Monitor.Reachable(b.Node) || b.Node == mem.Self.ID)
+		return boolToInt(mem.Monitor.Reachable(a.Node) || a.Node == mem.Self.ID) - boolToInt(mem.Monitor.Reachable(b.Node) || b.Node == mem.Self.ID)
 	})
 	if !mem.majorityWithout(members, leaving[0].Replica) {
 		return nil
 	}
 	if leaving[0].Node == mem.Self.ID {
-		return mem.Leadership.HandOverGroup(ctx, c) // another primary takes this one out
+		return mem.Leadership.HandOverGroup(ctx, c) // the next primary removes this replica
 	}
-	return mem.takeOut(ctx, c, leaving[0])
+	return mem.removeMember(ctx, c, leaving[0])
 }
 
-// majorityWithout tells whether most of a group's voters answer when one is left out.
+// majorityWithout reports whether a majority of the other voters is reachable.
 func (mem *Membership) majorityWithout(members *txlog.Membership, replica uint64) bool {
 	voters, live := 0, 0
 	for _, m := range members.Members {
@@ -127,10 +126,9 @@ func (mem *Membership) majorityWithout(members *txlog.Membership, replica uint64
 	return 2*live > voters
 }
 
-// settleRows notes in the catalog what has come true of it: a copy that was to leave
-// is no member, so that its node wipes it, and one in another's place votes, so that
-// the other leaves.
-func (mem *Membership) settleRows(ctx context.Context, c *replica.Replica, cat *catalog.Catalog, members *txlog.Membership) error {
+// recordProgress writes finished steps to the catalog. If a leaving replica is no longer a member,
+// its node may wipe it. If a replacement votes, the old replica may leave.
+func (mem *Membership) recordProgress(ctx context.Context, c *replica.Replica, cat *catalog.Catalog, members *txlog.Membership) error {
 	for _, p := range cat.Replicas(c.Group) {
 		m, member := members.Find(p.ID)
 		procedure := ""
@@ -148,36 +146,36 @@ func (mem *Membership) settleRows(ctx context.Context, c *replica.Replica, cat *
 			return err
 		}
 		if _, err := mem.Catalog.Execute(ctx, doc); err != nil {
-			return fmt.Errorf("note in the catalog that a copy has come or gone: %w", err)
+			return fmt.Errorf("record an added or removed copy in the catalog: %w", err)
 		}
 		mem.Catalog.Refresh()
 	}
 	return nil
 }
 
-func place(later bool) int {
-	if later {
+func boolToInt(b bool) int {
+	if b {
 		return 1
 	}
 	return 0
 }
 
-func (mem *Membership) takeOut(ctx context.Context, c *replica.Replica, m txlog.Member) error {
+func (mem *Membership) removeMember(ctx context.Context, c *replica.Replica, m txlog.Member) error {
 	if err := mem.alter(ctx, c, func() error { return c.Log.Remove(ctx, m.Replica) }); err != nil {
 		return err
 	}
-	mem.Self.Log.Info("a copy was taken out of its group", "group", c.Group, "replica", m.Replica, "at", mem.Catalog.Current().NodeName(m.Node))
+	mem.Self.Log.Info("a copy was removed from its group", "group", c.Group, "replica", m.Replica, "at", mem.Catalog.Current().NodeName(m.Node))
 	return nil
 }
 
-// addMissing lets in those whose node has no other replica in the group any more.
-func (mem *Membership) addMissing(ctx context.Context, c *replica.Replica, copies []catalog.Replica, members *txlog.Membership) (added bool, err error) {
-	for _, p := range copies {
+// addMissing adds the catalog's replicas whose nodes have no member in the group.
+func (mem *Membership) addMissing(ctx context.Context, c *replica.Replica, replicas []catalog.Replica, members *txlog.Membership) (added bool, err error) {
+	for _, p := range replicas {
 		if slices.ContainsFunc(members.Members, func(m txlog.Member) bool { return m.Replica == p.ID || m.Node == p.Node }) {
 			continue
 		}
 		if slices.Contains(members.Removed, p.ID) {
-			// It can't come back under that id.
+			// A removed replica id can't be reused.
 			if _, err := mem.Catalog.ReplaceReplica(ctx, mem.Replicas.System(), c.Group, p.Node, p.ID); err != nil {
 				return added, err
 			}
@@ -186,7 +184,7 @@ func (mem *Membership) addMissing(ctx context.Context, c *replica.Replica, copie
 		if mem.Self.Halted("let in to " + c.Group) {
 			continue
 		}
-		if err := mem.letIn(ctx, c, p); err != nil {
+		if err := mem.addMember(ctx, c, p); err != nil {
 			return added, err
 		}
 		added = true
@@ -195,8 +193,8 @@ func (mem *Membership) addMissing(ctx context.Context, c *replica.Replica, copie
 	return added, nil
 }
 
-// letIn makes a copy a member.
-func (mem *Membership) letIn(ctx context.Context, c *replica.Replica, p catalog.Replica) error {
+// addMember adds a replica as a witness or a non-voting member.
+func (mem *Membership) addMember(ctx context.Context, c *replica.Replica, p catalog.Replica) error {
 	return mem.alter(ctx, c, func() error {
 		if p.Kind == catalog.KindWitness {
 			return c.Log.AddWitness(ctx, p.ID, p.Node)
@@ -205,10 +203,9 @@ func (mem *Membership) letIn(ctx context.Context, c *replica.Replica, p catalog.
 	})
 }
 
-// promote gives their vote to those who have reached what this copy had a while
-// ago.
+// promote gives a vote to members that have reached the primary's revision of the previous round.
 func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGroup, cat *catalog.Catalog, members *txlog.Membership) error {
-	sent := mem.isSent(c, members)
+	sent := mem.snapshotInProgress(c, members)
 	mem.mu.Lock()
 	mark, marked := g.mark, g.marked
 	g.mark, g.marked = c.State.Position().Revision, true
@@ -219,12 +216,12 @@ func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGr
 	mem.mu.Unlock()
 	for _, m := range members.Members {
 		report, ok := mem.Monitor.ReportOf(m.Node)
-		copied := report.Groups[c.Group]
-		if m.Voting || !marked || !ok || copied.Replica != m.Replica || copied.Diverged != nil {
+		reported := report.Groups[c.Group]
+		if m.Voting || !marked || !ok || reported.Replica != m.Replica || reported.Diverged != nil {
 			continue
 		}
-		if copied.Revision < mark {
-			if alone && copied.Revision == 0 {
+		if reported.Revision < mark {
+			if alone && reported.Revision == 0 {
 				return mem.reopen(ctx, c)
 			}
 			continue
@@ -237,16 +234,16 @@ func (mem *Membership) promote(ctx context.Context, c *replica.Replica, g *ledGr
 		}
 		mem.Self.Log.Info("a copy has its vote", "group", c.Group, "replica", m.Replica, "at", cat.NodeName(m.Node))
 		mem.mu.Lock()
-		g.marked = false // the next one begins anew
+		g.marked = false // the next member gets a new target
 		mem.mu.Unlock()
 	}
 	return nil
 }
 
-// reopen stops this node's copy of a group, which is opened again like any that is
-// missing. It is for a primary that has become the only voter: reads that were being
-// confirmed by the others then never are, and while the library remembers them it
-// sends nobody without a vote a heartbeat, so that a newcomer may wait for ever.
+// reopen stops the local replica; package reconcile then opens it again. A primary needs this when
+// it has become the only voter. Reads that waited for the other voters are never confirmed, and
+// while they are pending the Raft library sends no heartbeats to non-voting members. A new member
+// could then wait forever.
 func (mem *Membership) reopen(ctx context.Context, c *replica.Replica) error {
 	mem.Replicas.Remove(c)
 	if err := c.Orderer().Close(ctx); err != nil {
@@ -255,14 +252,13 @@ func (mem *Membership) reopen(ctx context.Context, c *replica.Replica) error {
 	if err := mem.Replicas.Logs().StopGroup(ctx, c.Shard); err != nil {
 		return fmt.Errorf("reopen the copy: %w", err)
 	}
-	mem.Self.Log.Info("the only copy left that votes is opened anew", "group", c.Group)
+	mem.Self.Log.Info("reopening the only remaining voting copy", "group", c.Group)
 	return nil
 }
 
-// isSent tells whether a snapshot is on its way from this copy to a member without a
-// vote, or is being taken in there. It may take hours, and until it is in, the member
-// says that it has nothing.
-func (mem *Membership) isSent(c *replica.Replica, members *txlog.Membership) bool {
+// snapshotInProgress reports whether a snapshot is being sent to a non-voting member or loaded
+// there. That can take hours, and the member reports revision 0 until it ends.
+func (mem *Membership) snapshotInProgress(c *replica.Replica, members *txlog.Membership) bool {
 	if c.SendingSnapshot() {
 		return true
 	}

@@ -11,19 +11,18 @@ import (
 
 // ledGroup is what this node knows about the members of a group that it leads.
 type ledGroup struct {
-	term    uint64
-	tending bool
+	term        uint64
+	reconciling bool
 
-	// Of the members: the catalog's revision at which all was as it says, who they are,
-	// and the revision that a newcomer must have reached.
+	// settled is the catalog revision that the members last matched.
 	settled uint64
-	seats
+	roster
 	mark    uint64
-	marked  bool      // mark is set
-	waiting time.Time // since when somebody waits for a vote
+	marked  bool      // whether mark, the revision that a new member must reach, is set
+	waiting time.Time // when a member started to wait for its vote
 
-	// away is since when a node with a copy or witness has been silent, stepping that
-	// the next step of the last copy is being taken.
+	// away has the time at which each node with a replica or witness went silent. stepping is set
+	// while a lastcopy step runs.
 	away     map[txlog.NodeID]time.Time
 	stepping bool
 }
@@ -34,7 +33,7 @@ func (mem *Membership) Reconcile(c *replica.Replica) {
 	mem.mu.Lock()
 	defer mem.mu.Unlock()
 	g := mem.led[c.Group]
-	if g == nil || g.term != term && !g.tending {
+	if g == nil || g.term != term && !g.reconciling {
 		old := g
 		g = &ledGroup{term: term}
 		if old != nil {
@@ -42,16 +41,16 @@ func (mem *Membership) Reconcile(c *replica.Replica) {
 		}
 		mem.led[c.Group] = g
 	}
-	mem.watchAway(c, g)
-	if g.settled != mem.Catalog.Current().Revision && !g.tending {
-		g.tending = true
+	mem.reconcileWitnesses(c, g)
+	if g.settled != mem.Catalog.Current().Revision && !g.reconciling {
+		g.reconciling = true
 		mem.Self.Go(func() {
 			revision, err := mem.reconcileMembers(c, g)
 			mem.mu.Lock()
-			g.tending, g.settled = false, revision
+			g.reconciling, g.settled = false, revision
 			mem.mu.Unlock()
 			if err != nil && mem.Self.Ctx.Err() == nil {
-				mem.Self.Log.Info("the members of a group are not yet as the catalog says", "group", c.Group, "reason", err)
+				mem.Self.Log.Info("the members of a group do not match the catalog yet", "group", c.Group, "reason", err)
 			}
 		})
 	}
@@ -67,7 +66,7 @@ func (mem *Membership) Forget(group string) {
 // Busy reports whether the catalog's leader has more to do soon.
 func (mem *Membership) Busy() bool { return mem.busy.Load() }
 
-// Votes tells whether a copy has a vote, as far as its group's primary has said.
+// Votes reports whether a replica votes. It assumes so if this node has never led the group.
 func (mem *Membership) Votes(p catalog.Replica) bool {
 	mem.mu.Lock()
 	g := mem.led[p.Group]

@@ -18,11 +18,11 @@ import (
 type Membership struct {
 	Deps
 
-	busy atomic.Bool // as leader of the system group: there is more to do soon
+	busy atomic.Bool // see Busy
 
-	mu           sync.Mutex
-	led          map[string]*ledGroup // by group
-	catalogSeats seats                // the members of the system group
+	mu            sync.Mutex
+	led           map[string]*ledGroup // by group
+	catalogRoster roster               // the members of the system group
 }
 
 // New returns the node's Membership.

@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"sync"
-	"time"
 
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
@@ -12,33 +11,32 @@ import (
 	"lockstep/txlog"
 )
 
-// A change of a group's members counts for each copy from when that copy has applied it.
-// Were the primary lost before, a copy that has not would ask the former members for their
-// votes, and never get a majority. So a change is complete, and told of, only when the other
-// copies have applied it.
+// A replica uses a membership change only after applying it. If the primary were lost before that,
+// the replica would ask the former members for votes and never get a majority. So a change is
+// complete, and reported, only when the other replicas have applied it.
 
-// alter makes a change of a group's members and settles it. That the members change is said
-// before, so that nobody relies on what was said of them (tolerates).
+// alter changes a group's members and waits until the change is applied. It announces the change
+// first, so that status doesn't compute the tolerated failures from the old members.
 func (mem *Membership) alter(ctx context.Context, c *replica.Replica, change func() error) error {
 	mem.altering(c, true)
 	mem.Monitor.Broadcast(ctx)
 	if err := change(); err != nil {
-		return err // it may have come about: the next round settles it
+		return err // the change may have committed; the next round settles it
 	}
 	_, err := mem.settleMembers(ctx, c)
 	return err
 }
 
-// settleMembers reads the members of a group that this node leads. Where they have changed,
-// it waits until the other copies have applied that, and notes them then.
+// settleMembers reads and stores the members of a group that this node leads. If they have changed,
+// it first waits for the other replicas to apply the change.
 func (mem *Membership) settleMembers(ctx context.Context, c *replica.Replica) (txlog.Membership, error) {
 	members, err := c.Log.Members(ctx)
 	if err != nil {
 		return members, err
 	}
-	s := mem.seatsOf(c)
+	s := mem.rosterOf(c)
 	if members.Version != s.sealed {
-		// One that has just been elected says at once who votes: others need to know.
+		// A new leader reports the voters at once, because other nodes need them.
 		if s.members.Version == 0 {
 			mem.noteMembers(c, &members, 0)
 		}
@@ -51,9 +49,8 @@ func (mem *Membership) settleMembers(ctx context.Context, c *replica.Replica) (t
 	return members, nil
 }
 
-// awaitApplied waits until the copies that vote have applied the last change of members.
-// One that is away, or far behind, is not waited for long: it may be what the change is to
-// replace.
+// awaitApplied waits until the voting replicas have applied the last membership change. The wait is
+// short, because the change may be meant to replace an unreachable or slow replica.
 func (mem *Membership) awaitApplied(ctx context.Context, c *replica.Replica, members *txlog.Membership) {
 	ctx, cancel := context.WithTimeout(ctx, appliedWait)
 	defer cancel()
@@ -69,7 +66,7 @@ func (mem *Membership) awaitApplied(ctx context.Context, c *replica.Replica, mem
 				if at := r.Groups[c.Group]; ok && at.Replica == m.Replica && at.KnownAt >= members.Version {
 					return
 				}
-				process.Sleep(ctx, appliedLook)
+				process.Sleep(ctx, appliedPoll)
 			}
 		})
 	}
@@ -79,35 +76,33 @@ func (mem *Membership) awaitApplied(ctx context.Context, c *replica.Replica, mem
 	}
 }
 
-// seats are the members of a group as its primary has them.
-type seats struct {
+// roster is the primary's view of a group's members.
+type roster struct {
 	members txlog.Membership
 	voters  []uint64
-	// sealed is the version of the members that the other copies have applied, as far as
-	// they answered.
+	// sealed is the membership version that the reachable replicas have applied.
 	sealed uint64
-	// altering is set while a change is made that not all have applied.
+	// altering is set from the start of a change until the replicas have applied it.
 	altering bool
 }
 
-// seatsOf is what this node has noted of a group that it leads.
-func (mem *Membership) seatsOf(c *replica.Replica) seats {
+// rosterOf returns a snapshot of the group's roster.
+func (mem *Membership) rosterOf(c *replica.Replica) roster {
 	mem.mu.Lock()
 	defer mem.mu.Unlock()
-	if s := mem.seats(c); s != nil {
+	if s := mem.roster(c); s != nil {
 		return *s
 	}
-	return seats{}
+	return roster{}
 }
 
-// seats is where the members of a group are noted; nil before this node has looked after
-// it. n.mu is held.
-func (mem *Membership) seats(c *replica.Replica) *seats {
+// roster returns the group's roster, or nil before the first Reconcile. The caller holds mem.mu.
+func (mem *Membership) roster(c *replica.Replica) *roster {
 	if c.Group == catalog.SystemGroup {
-		return &mem.catalogSeats
+		return &mem.catalogRoster
 	}
 	if g := mem.led[c.Group]; g != nil {
-		return &g.seats
+		return &g.roster
 	}
 	return nil
 }
@@ -115,13 +110,13 @@ func (mem *Membership) seats(c *replica.Replica) *seats {
 func (mem *Membership) altering(c *replica.Replica, is bool) {
 	mem.mu.Lock()
 	defer mem.mu.Unlock()
-	if s := mem.seats(c); s != nil {
+	if s := mem.roster(c); s != nil {
 		s.altering = is
 	}
 }
 
-// noteMembers notes the members that were read; sealed is their version where that is
-// settled, else 0.
+// noteMembers stores the members. sealed is their version if the change is complete, and 0
+// otherwise.
 func (mem *Membership) noteMembers(c *replica.Replica, members *txlog.Membership, sealed uint64) {
 	voters := []uint64{}
 	for _, m := range members.Members {
@@ -131,21 +126,14 @@ func (mem *Membership) noteMembers(c *replica.Replica, members *txlog.Membership
 	}
 	mem.mu.Lock()
 	defer mem.mu.Unlock()
-	if s := mem.seats(c); s != nil {
-		*s = seats{members: *members, voters: voters, sealed: sealed, altering: sealed == 0}
+	if s := mem.roster(c); s != nil {
+		*s = roster{members: *members, voters: voters, sealed: sealed, altering: sealed == 0}
 	}
 }
 
-// AddToReport adds what a primary says of its group's members.
+// AddToReport adds the group's voters to the primary's report.
 func (mem *Membership) AddToReport(c *replica.Replica, r *monitor.ReplicaReport) {
-	s := mem.seatsOf(c)
+	s := mem.rosterOf(c)
 	r.Voters, r.VotersAt, r.Altering = s.voters, s.members.Version, s.altering || s.members.Version == 0
 	r.KeepingUp = c.Log.KeepingUp(&s.members)
 }
-
-const (
-	// appliedWait bounds how long copies are waited for that have not applied a change of
-	// members; appliedLook lies between two questions.
-	appliedWait = time.Second
-	appliedLook = 5 * time.Millisecond
-)

@@ -11,29 +11,29 @@ import (
 	"lockstep/txlog"
 )
 
-// ReconcileVoters takes the next step of the system group's members, as its leader: every
-// node of the catalog follows it, up to maxSystemVoters vote, and nodes that were
-// removed are no members. One step at a time; each can be repeated.
+// ReconcileVoters makes the next change to the system group's members. It runs on that group's
+// leader. Every node in the catalog becomes a member, up to maxSystemVoters vote, and removed nodes
+// leave. Each step is idempotent.
 func (mem *Membership) ReconcileVoters(ctx context.Context, sys *replica.Replica) error {
 	members, err := mem.settleMembers(ctx, sys)
 	if err != nil {
 		return err
 	}
-	// The members are read before the catalog: who is missing there was removed.
+	// Read the members before the catalog: a member that the catalog lacks was then removed.
 	if err := mem.Catalog.CatchUp(ctx); err != nil {
 		return err
 	}
 	cat := mem.Catalog.Current()
 	all := mem.catalogMembers(cat, sys, &members)
 	step := plan.NextMember(all, maxSystemVoters)
-	mem.busy.Store(step.Kind != plan.Nothing || mem.moreSoon(cat, all))
+	mem.busy.Store(step.Kind != plan.Nothing || mem.hasPendingWork(cat, all))
 	if step.Kind != plan.Nothing && mem.Self.Halted("catalog "+cat.NodeName(txlog.NodeID(step.Node))) {
 		return nil
 	}
 	at := cat.NodeName(txlog.NodeID(step.Node))
 	switch step.Kind {
 	case plan.TakeOut:
-		mem.Self.Log.Info("a copy of the catalog is taken out of the system group", "replica", step.Replica, "at", at)
+		mem.Self.Log.Info("removing a copy of the catalog from the system group", "replica", step.Replica, "at", at)
 		return mem.alter(ctx, sys, func() error { return sys.Log.Remove(ctx, step.Replica) })
 	case plan.HandOver:
 		return mem.Leadership.HandOverGroup(ctx, sys)
@@ -44,14 +44,14 @@ func (mem *Membership) ReconcileVoters(ctx context.Context, sys *replica.Replica
 		mem.Self.Log.Info("a node has its vote in the system group", "peer", at)
 		return nil
 	case plan.Demote:
-		mem.Self.Log.Info("a node is to follow the system group without a vote, for another votes in its place", "peer", at)
+		mem.Self.Log.Info("a node loses its vote in the system group to another node", "peer", at)
 		return mem.Catalog.Apply(ctx, sys, catalog.Call("replace_system", map[string]any{"id": txlog.NodeID(step.Node).String(), "replica": step.Replica}))
 	}
 	return mem.addFollowers(ctx, sys, cat, &members)
 }
 
-// moreSoon tells whether somebody waits for a vote, or drains.
-func (mem *Membership) moreSoon(cat *catalog.Catalog, members []plan.Member) bool {
+// hasPendingWork reports whether a node is joining, waiting for a vote, draining or leaving.
+func (mem *Membership) hasPendingWork(cat *catalog.Catalog, members []plan.Member) bool {
 	soon := slices.Clone(members)
 	for i := range soon {
 		soon[i].CaughtUp = true
@@ -60,8 +60,8 @@ func (mem *Membership) moreSoon(cat *catalog.Catalog, members []plan.Member) boo
 		slices.ContainsFunc(cat.Nodes, func(row catalog.Node) bool { return row.State == catalog.StateDraining || row.Leaving })
 }
 
-// addFollowers lets in nodes of the catalog that are no members: their former replica
-// was taken out, or whoever let them join was stopped in the middle.
+// addFollowers adds the catalog's nodes that aren't members. That happens if their former replica
+// was removed, or if the node that admitted them stopped halfway.
 func (mem *Membership) addFollowers(ctx context.Context, sys *replica.Replica, cat *catalog.Catalog, members *txlog.Membership) error {
 	for _, row := range cat.Nodes {
 		if slices.ContainsFunc(members.Members, func(m txlog.Member) bool { return m.Node == row.ID }) {
@@ -78,7 +78,7 @@ func (mem *Membership) addFollowers(ctx context.Context, sys *replica.Replica, c
 	return nil
 }
 
-// catalogMembers are the system group's members as package plan sees them.
+// catalogMembers converts the system group's members for package plan.
 func (mem *Membership) catalogMembers(cat *catalog.Catalog, sys *replica.Replica, members *txlog.Membership) []plan.Member {
 	own := sys.State.Position().Revision
 	var out []plan.Member

@@ -14,40 +14,39 @@ import (
 	"lockstep/txlog"
 )
 
-// watchAway has the step taken that is due for a group whose copies, or witnesses, are
-// away (package lastcopy). n.mu is held.
-func (mem *Membership) watchAway(c *replica.Replica, g *ledGroup) {
+// reconcileWitnesses starts the step that package lastcopy asks for. The caller holds mem.mu.
+func (mem *Membership) reconcileWitnesses(c *replica.Replica, g *ledGroup) {
 	cat := mem.Catalog.Current()
 	row, ok := cat.Group(c.Group)
 	if !ok || row.Shard != c.Shard || g.stepping || len(g.members.Members) == 0 || cat.Version < 2 {
 		return
 	}
-	s := lastcopy.Next(mem.groupAway(cat, row, g))
+	s := lastcopy.Next(mem.lastCopyInput(cat, row, g))
 	if s.Do == lastcopy.Nothing || mem.Self.Halted(string(s.Do)+" in "+c.Group) {
 		return
 	}
 	g.stepping = true
 	mem.Self.Go(func() {
-		err := mem.stepAway(c, cat, s)
+		err := mem.applyStep(c, cat, s)
 		mem.mu.Lock()
 		g.stepping = false
 		mem.mu.Unlock()
 		if err != nil && mem.Self.Ctx.Err() == nil {
-			mem.Self.Log.Info("a copy that is away, or back, has not changed its place yet; trying again", "group", c.Group, "reason", err)
+			mem.Self.Log.Info("could not exchange a copy or witness yet; retrying", "group", c.Group, "reason", err)
 		}
 	})
 }
 
-// groupAway is a group as package lastcopy sees it. A node's silence begins when this
-// primary first notes it: one that has just been elected knows of none.
-func (mem *Membership) groupAway(cat *catalog.Catalog, row catalog.Group, g *ledGroup) *lastcopy.Group {
+// lastCopyInput describes a group for package lastcopy. Silence counts from when this primary first
+// notices it, so it restarts after an election.
+func (mem *Membership) lastCopyInput(cat *catalog.Catalog, row catalog.Group, g *ledGroup) *lastcopy.Group {
 	now := time.Now()
 	out := &lastcopy.Group{Serve: row.LastCopy.Serve, ReplaceAfter: row.LastCopy.ReplaceAfter, Zones: map[uint64]string{}}
 	away := map[txlog.NodeID]time.Time{}
-	copies := cat.Replicas(row.Name)
-	for _, p := range copies {
+	replicas := cat.Replicas(row.Name)
+	for _, p := range replicas {
 		m, member := g.members.Find(p.ID)
-		held := lastcopy.Copy{
+		held := lastcopy.Replica{
 			Node: uint64(p.Node), Name: cat.NodeName(p.Node), Witness: p.Kind == catalog.KindWitness, Away: p.Away, Leaving: p.Leaving,
 			Member: member, Votes: member && m.Voting,
 		}
@@ -59,14 +58,14 @@ func (mem *Membership) groupAway(cat *catalog.Catalog, row catalog.Group, g *led
 			away[p.Node] = since
 			held.Silent = max(now.Sub(since), 1)
 		}
-		out.Copies = append(out.Copies, held)
+		out.Replicas = append(out.Replicas, held)
 		at, _ := cat.Node(p.Node)
 		out.Zones[uint64(p.Node)] = at.Labels["zone"]
 	}
 	g.away = away
 	for _, node := range cat.Nodes {
 		fits := node.State == "" && !node.Leaving && (node.Dedicated == "" || node.Dedicated == row.Name)
-		if !fits || node.ID != mem.Self.ID && !mem.Monitor.Reachable(node.ID) || slices.ContainsFunc(copies, func(p catalog.Replica) bool { return p.Node == node.ID }) {
+		if !fits || node.ID != mem.Self.ID && !mem.Monitor.Reachable(node.ID) || slices.ContainsFunc(replicas, func(p catalog.Replica) bool { return p.Node == node.ID }) {
 			continue
 		}
 		held := 0
@@ -80,12 +79,12 @@ func (mem *Membership) groupAway(cat *catalog.Catalog, row catalog.Group, g *led
 	return out
 }
 
-// stepAway takes a step in the catalog. Its members are changed as ever (tend.go).
-func (mem *Membership) stepAway(c *replica.Replica, cat *catalog.Catalog, s lastcopy.Step) error {
+// applyStep writes a step to the catalog. reconcileMembers then changes the members.
+func (mem *Membership) applyStep(c *replica.Replica, cat *catalog.Catalog, s lastcopy.Step) error {
 	ctx, cancel := context.WithTimeout(mem.Self.Ctx, timing.MembersWait)
 	defer cancel()
 	if _, err := c.Log.ReadIndex(ctx); err != nil {
-		return err // without a majority nothing would come of it
+		return err // the step needs a majority
 	}
 	at, node := txlog.NodeID(s.On).String(), txlog.NodeID(s.Node)
 	p, _ := cat.Replica(c.Group, node)
@@ -112,9 +111,8 @@ func (mem *Membership) stepAway(c *replica.Replica, cat *catalog.Catalog, s last
 	return nil
 }
 
-// makeRoom takes a member out whose place a witness gets, before that one is let in:
-// to remove who is away never costs a vote, while a newcomer that has not started is
-// one more that a majority needs.
+// makeRoom removes a member before a witness takes its place. Removing an unreachable member never
+// costs a vote, but adding one that hasn't started can raise the majority.
 func (mem *Membership) makeRoom(ctx context.Context, c *replica.Replica, cat *catalog.Catalog, members *txlog.Membership) (out bool, err error) {
 	for _, p := range cat.Replicas(c.Group) {
 		m, member := members.Find(p.ID)
@@ -124,7 +122,7 @@ func (mem *Membership) makeRoom(ctx context.Context, c *replica.Replica, cat *ca
 		if mem.Self.Halted("make room in " + c.Group) {
 			return true, nil
 		}
-		return true, mem.takeOut(ctx, c, m)
+		return true, mem.removeMember(ctx, c, m)
 	}
 	return false, nil
 }

@@ -15,12 +15,8 @@ import (
 	"lockstep/txlog"
 )
 
-// What policies are asked with: the nodes of a group and their copies, as this node
-// has heard of them. What the group's leader knows is what counts, for it sees how far
-// behind the others are, and its watch is the one that assignments go by.
-
-// TaskInput is what is known here of a task: its group, its holders and its
-// candidates, which for copy are the nodes that have none.
+// TaskInput returns the policy input for a task: its group, holders and candidates. The candidates
+// for the task "copy" are the nodes without a replica.
 func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 	cat := pl.Catalog.Current()
 	if _, ok := cat.Group(group); !ok {
@@ -31,12 +27,12 @@ func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 	if c := pl.Replicas.Get(group); c != nil && c.Log != nil {
 		in, held = pl.GroupInput(cat, c), pl.HeldSlots(cat, c.State.Tasks().List)
 	} else {
-		in, held = pl.foreignInput(cat, group)
+		in, held = pl.remoteInput(cat, group)
 	}
 	in.Task, in.Holders = policy.Task{Name: task}, placement.Holders(in.Now, task, held)
 	switch task {
 	case policy.TaskCopy:
-		in.Candidates, in.Holders = pl.newPlaces(cat, group), nil
+		in.Candidates, in.Holders = pl.freeNodes(cat, group), nil
 	case policy.TaskPrimary:
 		in.Holders = PresentPrimary(in)
 	}
@@ -60,7 +56,7 @@ func (pl *Placer) TaskToPlace(cat *catalog.Catalog, t catalog.Task) placement.Ta
 	return out
 }
 
-// PresentPrimary is the leader as the holder of primary, since it is recorded as such.
+// PresentPrimary returns the leader as the holder of the primary task, with its recorded tenure.
 func PresentPrimary(in *policy.Input) []policy.Holder {
 	for _, x := range in.Candidates {
 		if x.Partition == nil || x.Partition.Role != policy.RolePrimary {
@@ -77,9 +73,8 @@ func PresentPrimary(in *policy.Input) []policy.Holder {
 	return nil
 }
 
-// foreignInput is what is known of a group that has no copy here: what the nodes of
-// its copies say.
-func (pl *Placer) foreignInput(cat *catalog.Catalog, group string) (*policy.Input, []placement.Held) {
+// remoteInput builds the input for a group without a local replica from other nodes' reports.
+func (pl *Placer) remoteInput(cat *catalog.Catalog, group string) (*policy.Input, []placement.Held) {
 	g, _ := cat.Group(group)
 	in := &policy.Input{Now: pl.Self.Clock.Now().UTC(), Group: policy.Group{Name: group, Labels: g.Labels}}
 	status := pl.Monitor.GroupStatus(cat, g)
@@ -100,8 +95,8 @@ func (pl *Placer) foreignInput(cat *catalog.Catalog, group string) (*policy.Inpu
 	return in, held
 }
 
-// newPlaces are the nodes without a copy of a group: where one could go.
-func (pl *Placer) newPlaces(cat *catalog.Catalog, group string) (out []policy.Candidate) {
+// freeNodes returns the nodes without a replica of the group.
+func (pl *Placer) freeNodes(cat *catalog.Catalog, group string) (out []policy.Candidate) {
 	states := pl.Monitor.States(catalog.SystemGroup)
 	for _, row := range cat.Nodes {
 		if !slices.ContainsFunc(cat.Replicas(group), func(p catalog.Replica) bool { return p.Node == row.ID }) {
@@ -111,7 +106,7 @@ func (pl *Placer) newPlaces(cat *catalog.Catalog, group string) (out []policy.Ca
 	return out
 }
 
-// HeldSlots are the slots of a group's log, by the names of nodes.
+// HeldSlots converts the assignments in a group's log to slots with node names.
 func (pl *Placer) HeldSlots(cat *catalog.Catalog, list []engine.Task) []placement.Held {
 	out := make([]placement.Held, 0, len(list))
 	for i := range list {
@@ -121,7 +116,7 @@ func (pl *Placer) HeldSlots(cat *catalog.Catalog, list []engine.Task) []placemen
 	return out
 }
 
-// GroupInput is what is known of the nodes of a group that has a copy here.
+// GroupInput returns the policy input for a group with a local replica.
 func (pl *Placer) GroupInput(cat *catalog.Catalog, c *replica.Replica) *policy.Input {
 	g, _ := cat.Group(c.Group)
 	in := &policy.Input{Now: pl.Self.Clock.Now().UTC(), Group: policy.Group{Name: c.Group, Labels: g.Labels}}
@@ -139,7 +134,7 @@ func (pl *Placer) GroupInput(cat *catalog.Catalog, c *replica.Replica) *policy.I
 			x.Partition.Revision, x.Partition.Lag = int64(own), 0
 		}
 		if p.Node != leader && x.Partition.Lag > 0 {
-			x.Partition.LagTime = replica.Local[paceLog](c).behind(uint64(x.Partition.Revision))
+			x.Partition.LagTime = replica.Local[revisionLog](c).behind(uint64(x.Partition.Revision))
 		}
 		in.Candidates = append(in.Candidates, x)
 	}
@@ -147,7 +142,7 @@ func (pl *Placer) GroupInput(cat *catalog.Catalog, c *replica.Replica) *policy.I
 	return in
 }
 
-// candidate is what is known of a node.
+// candidate describes a node for the policies.
 func (pl *Placer) candidate(row catalog.Node, states map[string]supervision.Status) policy.Candidate {
 	x := policy.Candidate{Node: policy.Node{
 		Name: row.Name, Status: policy.Unavailable, Labels: row.Labels, Version: row.Version, OS: row.OS, Arch: row.Arch,
@@ -159,7 +154,7 @@ func (pl *Placer) candidate(row catalog.Node, states map[string]supervision.Stat
 	r, ok := pl.Monitor.CachedReport(row.ID)
 	if !ok {
 		if x.Node.Status == policy.Available {
-			x.Node.Status = policy.Suspect // somebody said that nobody listens there
+			x.Node.Status = policy.Suspect // a peer reported that nothing listens at its address
 		}
 		return x
 	}
@@ -173,7 +168,7 @@ func (pl *Placer) candidate(row catalog.Node, states map[string]supervision.Stat
 	return x
 }
 
-// candidatePart is what is known of a copy; own is the revision of this node's.
+// candidatePart describes a replica for the policies. Its lag is relative to the revision own.
 func (pl *Placer) candidatePart(p catalog.Replica, leader txlog.NodeID, own uint64) *policy.Partition {
 	part := &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Unavailable}
 	r, ok := pl.Monitor.CachedReport(p.Node)

@@ -9,8 +9,8 @@ import (
 	"lockstep/router/node/nodetest"
 )
 
-// A set is another one only where a policy is; one that can't be compiled is left out
-// with the reason, and the others decide.
+// The set changes only if a policy does. A policy that doesn't compile is left out, with the
+// reason, and the others still apply.
 func TestStoredPolicies(t *testing.T) {
 	pl, err := New(Deps{Self: nodetest.Process(t)})
 	if err != nil {
@@ -33,11 +33,11 @@ func TestStoredPolicies(t *testing.T) {
 	}
 	pl.Catalog = fixedCatalog{current: &catalog.Catalog{Revision: 9, Policies: []catalog.Policy{later, near, other}}}
 	if pl.PolicySet() != set {
-		t.Error("another set of the same policies")
+		t.Error("unchanged policies produced a new set")
 	}
 	pl.Catalog = fixedCatalog{current: &catalog.Catalog{Revision: 10, Policies: []catalog.Policy{later}}}
 	if again, _, more := pl.compiledPolicies(); again == set || len(again.Policies()) != 0 || more[0] != list[0] {
-		t.Error("the policy that is gone decides, or one was compiled again")
+		t.Error("a deleted policy still applies, or an unchanged one was recompiled")
 	}
 }
 

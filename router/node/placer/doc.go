@@ -1,2 +1,17 @@
-// Package placer stores and evaluates placement policies.
+// Package placer stores placement policies and evaluates them with the cluster's status.
+//
+// Policies are rows of the catalog's table "policies" (policies.go). A policy is rejected if it
+// would leave a task without candidates even with all nodes available. Each node compiles each
+// policy once, and leaves out those of a newer version that it can't compile (compile.go).
+//
+// The catalog and the nodes' reports become a policy.Input (candidates.go). For assignments the
+// leader's input counts, because the leader knows how far the others lag and its failure detector
+// decides. So any node forwards a request for an explanation to the primary (explain.go). Policies
+// also rank the nodes for new replicas (replicas.go).
+//
+// Readers are not assigned through the log. Each node computes them periodically from the reports
+// and the policies for the task "reader" (readers.go). The router picks among them by the load it
+// observes.
+//
+// The package never assigns a task or moves a replica. Packages supervisor and admin do that.
 package placer

@@ -12,17 +12,17 @@ import (
 	"lockstep/router/node/remote"
 )
 
-// explained is an explanation with where it comes from.
+// explained is an explanation with its source.
 type explained struct {
 	*policy.Explanation
-	// Seen is the node whose view of status it is: the group's primary, if it answers.
+	// Seen is the node whose view was used: the group's primary, if it answers.
 	Seen string `json:"seen_by"`
 	Note string `json:"note,omitempty"`
 }
 
-// Explain tells who would hold a task and why, by what the group's primary knows: it
-// is the one that decides. Where none answers, this node tells what it knows itself,
-// for then the question matters most.
+// Explain reports which node would hold a task, and why. It asks the group's primary, which makes
+// that decision. If no primary answers, it uses the local view, because the question matters most
+// during an outage.
 func (pl *Placer) Explain(ctx context.Context, question []byte) (json.RawMessage, error) {
 	fresh := pl.Catalog.TryCatchUp(ctx)
 	q, in, err := pl.question(question)
@@ -50,14 +50,14 @@ func (pl *Placer) Explain(ctx context.Context, question []byte) (json.RawMessage
 		note += ": this is how the node " + pl.Self.Config.Name + " sees it"
 	}
 	if !fresh {
-		note = "no majority of the cluster's catalog answers, so that policies may have changed; " + note
+		note = "no majority of the cluster's catalog answers, so policies may have changed; " + note
 	}
 	return pl.explain(q, in, note)
 }
 
 // ExplainLocal answers another node's question.
 func (pl *Placer) ExplainLocal(ctx context.Context, question []byte) (json.RawMessage, error) {
-	pl.Catalog.TryCatchUp(ctx) // what the asker has written is to count
+	pl.Catalog.TryCatchUp(ctx) // include the caller's latest writes
 	q, in, err := pl.question(question)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (pl *Placer) explain(q *policy.Question, in *policy.Input, note string) (js
 	return json.Marshal(explained{e, pl.Self.Config.Name, note})
 }
 
-// question reads a question, and what is known here of what it asks for.
+// question parses a question and returns it with the local input for its task.
 func (pl *Placer) question(text []byte) (*policy.Question, *policy.Input, error) {
 	q, problems := pl.policies.compiler.ReadQuestion(text)
 	if problems != nil {

@@ -8,46 +8,47 @@ import (
 	"lockstep/router/node/replica"
 )
 
-// paceLog has the recent revisions of a primary with their times, oldest first.
-type paceLog struct {
-	mu   sync.Mutex
-	term uint64
-	pace []paceAt
+// revisionLog has the recent revisions of a primary with their times, oldest first.
+type revisionLog struct {
+	mu      sync.Mutex
+	term    uint64
+	samples []revisionTime
 }
 
-// paceAt is when the primary was seen at a revision first.
-type paceAt struct {
+// revisionTime is the time at which the primary was first seen at a revision.
+type revisionTime struct {
 	at       time.Time
 	revision uint64
 }
 
-// NoteRevision notes the primary's revision, for how long others are behind.
+// NoteRevision samples the primary's revision, to measure lag in time. It reports whether a new
+// term has started.
 func NoteRevision(c *replica.Replica) (newTerm bool) {
-	s := replica.Local[paceLog](c)
+	s := replica.Local[revisionLog](c)
 	_, term, _ := c.Log.Leader()
 	revision := c.State.Position().Revision
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if newTerm = s.term != term; newTerm {
-		s.term, s.pace = term, nil
+		s.term, s.samples = term, nil
 	}
-	if k := len(s.pace); k > 0 && s.pace[k-1].revision == revision {
+	if k := len(s.samples); k > 0 && s.samples[k-1].revision == revision {
 		return newTerm
 	}
-	if len(s.pace) == paceKept {
-		s.pace = slices.Delete(s.pace, 0, 1)
+	if len(s.samples) == revisionSamples {
+		s.samples = slices.Delete(s.samples, 0, 1)
 	}
-	s.pace = append(s.pace, paceAt{time.Now(), revision})
+	s.samples = append(s.samples, revisionTime{time.Now(), revision})
 	return newTerm
 }
 
-// behind is for how long the primary has had more than a revision.
-func (s *paceLog) behind(revision uint64) time.Duration {
+// behind returns how long the primary has been past a revision.
+func (s *revisionLog) behind(revision uint64) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := range s.pace {
-		if s.pace[i].revision > revision {
-			return time.Since(s.pace[i].at)
+	for i := range s.samples {
+		if s.samples[i].revision > revision {
+			return time.Since(s.samples[i].at)
 		}
 	}
 	return 0

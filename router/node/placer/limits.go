@@ -3,12 +3,11 @@ package placer
 import "time"
 
 const (
-	// readersEvery is how often a node looks which copies may serve reads; how loaded
-	// they are, a router sees for itself.
+	// readersEvery is how often a node recomputes the readers. The router measures their load
+	// itself.
 	readersEvery = 100 * time.Millisecond
-	// explainWait bounds how long a group's primary is asked for an explanation.
+	// explainWait limits the wait for an explanation from the primary.
 	explainWait = 3 * time.Second
-	// paceKept is how many of its revisions a primary remembers with their times: of a
-	// minute under load.
-	paceKept = 300
+	// revisionSamples is how many samples a primary keeps: one minute's worth under load.
+	revisionSamples = 300
 )

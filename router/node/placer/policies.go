@@ -17,50 +17,13 @@ import (
 // policyCatalog is the first version of the catalog's schema that has policies.
 const policyCatalog = 5
 
-// Why a transaction on policies is aborted; policyRefusal has the words for it.
+// Abort codes of policy transactions. policyRefusal translates them for clients.
 const (
 	abortNoPolicy     = "no_such_policy"
 	abortManyPolicies = "many_policies"
 )
 
-// putPolicy is the transaction that stores a policy.
-func putPolicy(name, document string, only router.Precondition) ([]byte, error) {
-	type step map[string]any
-	expr, version := catalog.Precondition(only)
-	return json.Marshal(map[string]any{
-		"steps": []step{
-			{"get": step{"table": "policies", "key": []string{"params.name"}, "as": "t", "optional": true}},
-			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
-			{"scan": step{"table": "policies", "count": true, "as": "policies_there", "limit": policy.MaxPolicies + 1}},
-			{"require": step{"expr": fmt.Sprintf("t != null || policies_there < %d", policy.MaxPolicies), "code": abortManyPolicies}},
-			{"if": step{
-				"expr": "t == null || t.document != params.document",
-				"then": []step{{"upsert": step{"table": "policies", "row": step{
-					"name": "params.name", "document": "params.document", "version": "tx.revision",
-				}}}},
-			}},
-		},
-		"params": map[string]any{"name": name, "document": document, "match": version},
-		"return": "{'created': t == null, 'changed': t == null || t.document != params.document}",
-	})
-}
-
-// deletePolicy is the transaction that takes a policy away.
-func deletePolicy(name string, only router.Precondition) ([]byte, error) {
-	type step map[string]any
-	expr, version := catalog.Precondition(only)
-	return json.Marshal(map[string]any{
-		"steps": []step{
-			{"get": step{"table": "policies", "key": []string{"params.name"}, "as": "t", "optional": true}},
-			{"require": step{"expr": "t != null", "code": abortNoPolicy}},
-			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
-			{"delete": step{"table": "policies", "key": []string{"params.name"}}},
-		},
-		"params": map[string]any{"name": name, "match": version},
-	})
-}
-
-// AllPolicies lists the policies of users, as they decide.
+// AllPolicies lists the users' policies in order of precedence.
 func (pl *Placer) AllPolicies(ctx context.Context) ([]router.PolicyStatus, error) {
 	stale := !pl.Catalog.TryCatchUp(ctx)
 	set, rows, list := pl.compiledPolicies()
@@ -75,14 +38,14 @@ func (pl *Placer) AllPolicies(ctx context.Context) ([]router.PolicyStatus, error
 	slices.SortStableFunc(out, func(a, b router.PolicyStatus) int {
 		x, y := place[a.Name], place[b.Name]
 		if x == 0 || y == 0 {
-			x, y = -x, -y // what is left out comes last
+			x, y = -x, -y // policies that don't compile come last
 		}
 		return x - y
 	})
 	return out, nil
 }
 
-// Policy finds a policy.
+// Policy returns the policy with this name.
 func (pl *Placer) Policy(ctx context.Context, name string) (router.PolicyStatus, error) {
 	stale := !pl.Catalog.TryCatchUp(ctx)
 	_, rows, list := pl.compiledPolicies()
@@ -109,7 +72,7 @@ func policyStatus(row catalog.Policy, c *compiled, stale bool) router.PolicyStat
 	return s
 }
 
-// PutPolicy stores a policy in the catalog, unless something is wrong with it.
+// PutPolicy validates a policy and stores it in the catalog.
 func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.PolicyResult, error) {
 	result := router.PolicyResult{Policy: put.Name, DryRun: put.DryRun}
 	p, problems := pl.policies.compiler.Read(put.Document)
@@ -130,7 +93,7 @@ func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.P
 	}
 	cat := pl.Catalog.Current()
 	if cat.Version < policyCatalog {
-		return result, &router.Problem{Code: "unavailable", Detail: "the cluster's catalog is still that of an earlier program, which has no policies: it takes them when all nodes run this one"}
+		return result, &router.Problem{Code: "unavailable", Detail: "the cluster's catalog is from an older version without policies: upgrade all nodes first"}
 	}
 	if p.ReadsFailures() && pl.Catalog.ClusterFormat() == engine.FirstFormat {
 		return result, &router.Problem{Code: "invalid", Detail: "task.failures needs format 2, because older nodes would ignore the policy: upgrade all nodes and raise the cluster's format"}
@@ -138,13 +101,13 @@ func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.P
 	row, there := cat.Policy(put.Name)
 	same := there && row.Document == string(doc)
 	if !same {
-		if err := pl.satisfiable(cat, p); err != nil {
+		if err := pl.checkSatisfiable(cat, p); err != nil {
 			return result, err
 		}
 	}
 	if put.DryRun || same {
 		if !put.Only.Holds(row.Version) {
-			return result, otherPolicy(put.Name)
+			return result, policyChanged(put.Name)
 		}
 		result.Version, result.Created, result.Changed = row.Version, !there, !same
 		return result, nil
@@ -169,7 +132,7 @@ func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.P
 	return result, nil
 }
 
-// DeletePolicy takes a policy from the catalog.
+// DeletePolicy deletes a policy from the catalog.
 func (pl *Placer) DeletePolicy(ctx context.Context, name string, only router.Precondition) error {
 	if pl.Catalog.Current().Version < policyCatalog {
 		return noPolicy(name)
@@ -185,12 +148,48 @@ func (pl *Placer) DeletePolicy(ctx context.Context, name string, only router.Pre
 	return nil
 }
 
-func otherPolicy(name string) *router.Problem {
-	return &router.Problem{Code: "changed", Detail: fmt.Sprintf("the policy %s is not as If-Match or If-None-Match wants it: read it again", name)}
+// putPolicy returns the transaction that stores a policy.
+func putPolicy(name, document string, only router.Precondition) ([]byte, error) {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	return json.Marshal(map[string]any{
+		"steps": []step{
+			{"get": step{"table": "policies", "key": []string{"params.name"}, "as": "t", "optional": true}},
+			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"scan": step{"table": "policies", "count": true, "as": "policies_there", "limit": policy.MaxPolicies + 1}},
+			{"require": step{"expr": fmt.Sprintf("t != null || policies_there < %d", policy.MaxPolicies), "code": abortManyPolicies}},
+			{"if": step{
+				"expr": "t == null || t.document != params.document",
+				"then": []step{{"upsert": step{"table": "policies", "row": step{
+					"name": "params.name", "document": "params.document", "version": "tx.revision",
+				}}}},
+			}},
+		},
+		"params": map[string]any{"name": name, "document": document, "match": version},
+		"return": "{'created': t == null, 'changed': t == null || t.document != params.document}",
+	})
 }
 
-// policyRefusal says in the interface's words why a transaction on policies was
-// aborted.
+// deletePolicy returns the transaction that deletes a policy.
+func deletePolicy(name string, only router.Precondition) ([]byte, error) {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	return json.Marshal(map[string]any{
+		"steps": []step{
+			{"get": step{"table": "policies", "key": []string{"params.name"}, "as": "t", "optional": true}},
+			{"require": step{"expr": "t != null", "code": abortNoPolicy}},
+			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"delete": step{"table": "policies", "key": []string{"params.name"}}},
+		},
+		"params": map[string]any{"name": name, "match": version},
+	})
+}
+
+func policyChanged(name string) *router.Problem {
+	return &router.Problem{Code: "changed", Detail: fmt.Sprintf("the policy %s does not satisfy If-Match or If-None-Match: read it again", name)}
+}
+
+// policyRefusal translates the abort code of a policy transaction into an API problem.
 func policyRefusal(err error, name string) error {
 	var p *router.Problem
 	if !errors.As(err, &p) {
@@ -200,17 +199,16 @@ func policyRefusal(err error, name string) error {
 	case abortNoPolicy:
 		return noPolicy(name)
 	case catalog.AbortOtherVersion:
-		return otherPolicy(name)
+		return policyChanged(name)
 	case abortManyPolicies:
-		return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("there are %d policies already, and there can be no more: delete one that decides nothing", policy.MaxPolicies)}
+		return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the limit of %d policies is reached: delete an unused one", policy.MaxPolicies)}
 	}
 	return err
 }
 
-// satisfiable refuses a policy that would leave a task without any candidate even if
-// every node were available (interface.md: what can't be satisfied is refused when it
-// is written).
-func (pl *Placer) satisfiable(cat *catalog.Catalog, p *policy.Policy) error {
+// checkSatisfiable rejects a policy that would leave a task without candidates even if every node
+// were available. The author then learns of the mistake at once.
+func (pl *Placer) checkSatisfiable(cat *catalog.Catalog, p *policy.Policy) error {
 	list := pl.PolicySet().With(p).Unsatisfied(p.Name, pl.everyTask(cat))
 	if len(list) == 0 {
 		return nil
@@ -223,16 +221,16 @@ func (pl *Placer) satisfiable(cat *catalog.Catalog, p *policy.Policy) error {
 	if len(list) > 1 {
 		refusal.Detail += fmt.Sprintf(", and %d more", len(list)-1)
 	}
-	refusal.Detail += "; ask for less, or leave the group out (groups), or give a node what is asked for first"
+	refusal.Detail += "; relax the requirements, exclude the group (groups), or first make a node meet them"
 	return refusal
 }
 
-// everyTask is what there is to be placed, group by group, as the catalog has it: what
-// a node measures is taken at its best anyway.
+// everyTask returns an input for every task of every group. It assumes the best measurements for
+// each node.
 func (pl *Placer) everyTask(cat *catalog.Catalog) (list []*policy.Input) {
 	now := pl.Self.Clock.Now().UTC()
 	for _, g := range cat.Groups {
-		there, free := pl.places(cat, g.Name)
+		there, free := pl.idealCandidates(cat, g.Name)
 		names := []string{policy.TaskPrimary, policy.TaskReader, policy.TaskBackup, policy.TaskVerify}
 		for _, t := range cat.Tasks {
 			if t.Group == g.Name {
@@ -247,14 +245,15 @@ func (pl *Placer) everyTask(cat *catalog.Catalog) (list []*policy.Input) {
 			in.Recount()
 			list = append(list, in)
 		}
-		copies := &policy.Input{Now: now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskCopy}, Candidates: free}
-		list = append(list, copies)
+		replicas := &policy.Input{Now: now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskCopy}, Candidates: free}
+		list = append(list, replicas)
 	}
 	return list
 }
 
-// places are the nodes with a copy of a group, and those without.
-func (pl *Placer) places(cat *catalog.Catalog, group string) (there, free []policy.Candidate) {
+// idealCandidates returns the nodes with and without a replica of the group, as if all were
+// healthy.
+func (pl *Placer) idealCandidates(cat *catalog.Catalog, group string) (there, free []policy.Candidate) {
 	for _, row := range cat.Nodes {
 		c := policy.Candidate{Node: policy.Node{Name: row.Name, Status: policy.Available, Labels: row.Labels, Version: row.Version,
 			OS: row.OS, Arch: row.Arch, MemoryFree: 1, DiskFree: 1, Dedicated: row.Dedicated}}

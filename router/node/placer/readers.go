@@ -13,15 +13,82 @@ import (
 	"lockstep/txlog"
 )
 
-// Readers are not assigned through the log: each router works out for itself which
-// copies the policy reader chooses (interface.md), from what its node has heard.
+// Readers returns the replicas that may serve a group's reads, as last computed by ReadersLoop.
+func (pl *Placer) Readers(group string) *spread.Set {
+	sets := pl.readers.Load()
+	if sets == nil {
+		return nil
+	}
+	return (*sets)[group]
+}
 
-// chosen are the nodes that the policies chose as readers of a group, since when.
+// ReadersLoop recomputes the readers of all groups until the node stops.
+func (pl *Placer) ReadersLoop() {
+	tick := time.NewTicker(readersEvery)
+	defer tick.Stop()
+	choices := map[string]chosen{}
+	for {
+		cat := pl.Catalog.Current()
+		reports := map[txlog.NodeID]monitor.NodeReport{pl.Self.ID: pl.Monitor.OwnReport()}
+		for _, row := range cat.Nodes {
+			if r, ok := pl.Monitor.PeerReport(row.ID); ok && row.ID != pl.Self.ID {
+				reports[row.ID] = r
+			}
+		}
+		sets, chose := map[string]*spread.Set{}, map[string]chosen{}
+		for _, g := range cat.Groups {
+			states := pl.Monitor.States(g.Name)
+			set := pl.readersOf(cat, g.Name, reports, states)
+			if now := pl.keepChosen(set, pl.readerInput(time.Now(), cat, g, reports, states), choices[g.Name]); now != nil {
+				chose[g.Name] = now
+			}
+			sets[g.Name] = set
+		}
+		choices = chose
+		pl.readers.Store(&sets)
+		select {
+		case <-tick.C:
+		case <-pl.Self.Ctx.Done():
+			return
+		}
+	}
+}
+
+// readersOf returns the data replicas that vote, are open and reachable, and are not draining,
+// diverged or far behind. Suspect ones are marked as a last resort. A non-voting replica is joining
+// or was replaced, so it can be arbitrarily stale whatever it reports.
+func (pl *Placer) readersOf(cat *catalog.Catalog, group string, reports map[txlog.NodeID]monitor.NodeReport, states map[string]supervision.Status) *spread.Set {
+	set := &spread.Set{}
+	var ahead uint64
+	for _, p := range cat.Replicas(group) {
+		ahead = max(ahead, reports[p.Node].Groups[group].Revision)
+	}
+	voters := reportedVoters(cat.Replicas(group), reports)
+	for _, p := range cat.Replicas(group) {
+		row, _ := cat.Node(p.Node)
+		r, state := reports[p.Node], states[row.Name].State
+		report, open := r.Groups[group]
+		if p.Kind == catalog.KindWitness || p.Leaving || !votesAmong(voters, p) || !open || state == supervision.Unavailable || report.Diverged != nil || report.Fault != nil && report.Revision < ahead || ahead-min(ahead, report.Revision) > timing.ReadyLag {
+			continue
+		}
+		c := spread.Copy{Node: uint64(p.Node), Name: row.Name, Revision: report.Revision, Load: r.CPU, Suspect: state == supervision.Suspect}
+		if p.Node == pl.Self.ID {
+			set.Own = c // even while stopping: no other may be ready yet
+			continue
+		}
+		if r.Status == "draining" || row.State != "" {
+			continue
+		}
+		set.Others = append(set.Others, c)
+	}
+	return set
+}
+
+// chosen maps the readers that the policies chose to the time when they were first chosen.
 type chosen map[string]time.Time
 
-// keepChosen leaves in a set whom the policies choose, and answers who that is. Where
-// no policy is about readers, and where one leaves none, all stay: a read is better
-// served by any copy than by none.
+// keepChosen reduces a set to the readers that the policies choose, and returns them. The set stays
+// whole if no policy applies or if none would remain: any replica is better than none.
 func (pl *Placer) keepChosen(set *spread.Set, in *policy.Input, before chosen) chosen {
 	policies := pl.PolicySet()
 	if policies.Deciding(in).Name == policy.DefaultPolicy {
@@ -57,22 +124,22 @@ func (pl *Placer) keepChosen(set *spread.Set, in *policy.Input, before chosen) c
 	return now
 }
 
-// readerInput is what policies are asked with about a group's readers.
+// readerInput returns the policy input for a group's readers.
 func (pl *Placer) readerInput(now time.Time, cat *catalog.Catalog, g catalog.Group, reports map[txlog.NodeID]monitor.NodeReport, states map[string]supervision.Status) *policy.Input {
 	in := &policy.Input{Now: now, Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: policy.TaskReader}}
 	var ahead uint64
 	var leader string
 	var term uint64
-	copies := cat.Replicas(g.Name)
-	for _, p := range copies {
+	replicas := cat.Replicas(g.Name)
+	for _, p := range replicas {
 		r := reports[p.Node].Groups[g.Name]
 		ahead = max(ahead, r.Revision)
 		if r.Term >= term && r.Leader != "" {
 			leader, term = r.Leader, r.Term
 		}
 	}
-	voters := votersHeard(copies, reports)
-	for _, p := range copies {
+	voters := reportedVoters(replicas, reports)
+	for _, p := range replicas {
 		row, ok := cat.Node(p.Node)
 		if !ok {
 			continue
@@ -91,10 +158,10 @@ func (pl *Placer) readerInput(now time.Time, cat *catalog.Catalog, g catalog.Gro
 		}
 		x.Node.Primaries = r.Primaries
 		part := &policy.Partition{Role: policy.RoleSubscriber, Status: policy.Unavailable}
-		if copied, open := r.Groups[g.Name]; heard && open {
-			part.Status, part.Diverged = policy.Available, copied.Diverged != nil
-			part.Revision, part.Lag = int64(copied.Revision), int64(ahead-copied.Revision)
-			part.ApplyRate, part.SizeBytes = copied.ApplyRate, copied.SizeBytes
+		if reported, open := r.Groups[g.Name]; heard && open {
+			part.Status, part.Diverged = policy.Available, reported.Diverged != nil
+			part.Revision, part.Lag = int64(reported.Revision), int64(ahead-reported.Revision)
+			part.ApplyRate, part.SizeBytes = reported.ApplyRate, reported.SizeBytes
 			if part.Lag > 0 && part.ApplyRate > 0 {
 				part.LagTime = time.Duration(float64(part.Lag) / part.ApplyRate * float64(time.Second))
 			}
@@ -114,84 +181,10 @@ func (pl *Placer) readerInput(now time.Time, cat *catalog.Catalog, g catalog.Gro
 	return in
 }
 
-// Readers are the copies that may serve a group's reads, as of the last look.
-func (pl *Placer) Readers(group string) *spread.Set {
-	sets := pl.readers.Load()
-	if sets == nil {
-		return nil
-	}
-	return (*sets)[group]
-}
-
-// ReadersLoop looks which copies may serve reads, again and again.
-func (pl *Placer) ReadersLoop() {
-	tick := time.NewTicker(readersEvery)
-	defer tick.Stop()
-	choices := map[string]chosen{}
-	for {
-		cat := pl.Catalog.Current()
-		reports := map[txlog.NodeID]monitor.NodeReport{pl.Self.ID: pl.Monitor.OwnReport()}
-		for _, row := range cat.Nodes {
-			if r, ok := pl.Monitor.PeerReport(row.ID); ok && row.ID != pl.Self.ID {
-				reports[row.ID] = r
-			}
-		}
-		sets, chose := map[string]*spread.Set{}, map[string]chosen{}
-		for _, g := range cat.Groups {
-			states := pl.Monitor.States(g.Name)
-			set := pl.readersOf(cat, g.Name, reports, states)
-			if now := pl.keepChosen(set, pl.readerInput(time.Now(), cat, g, reports, states), choices[g.Name]); now != nil {
-				chose[g.Name] = now
-			}
-			sets[g.Name] = set
-		}
-		choices = chose
-		pl.readers.Store(&sets)
-		select {
-		case <-tick.C:
-		case <-pl.Self.Ctx.Done():
-			return
-		}
-	}
-}
-
-// readersOf finds the data copies of a group that have a vote, are open, not draining,
-// not different from the majority and not far behind, on nodes that are there; suspects
-// are for where no other can be asked. A copy without a vote is still being fed, or was
-// replaced, and may be any distance behind whatever it says (interface.md: "never a
-// non-voting copy").
-func (pl *Placer) readersOf(cat *catalog.Catalog, group string, reports map[txlog.NodeID]monitor.NodeReport, states map[string]supervision.Status) *spread.Set {
-	set := &spread.Set{}
-	var ahead uint64
-	for _, p := range cat.Replicas(group) {
-		ahead = max(ahead, reports[p.Node].Groups[group].Revision)
-	}
-	voters := votersHeard(cat.Replicas(group), reports)
-	for _, p := range cat.Replicas(group) {
-		row, _ := cat.Node(p.Node)
-		r, state := reports[p.Node], states[row.Name].State
-		report, open := r.Groups[group]
-		if p.Kind == catalog.KindWitness || p.Leaving || !votesAmong(voters, p) || !open || state == supervision.Unavailable || report.Diverged != nil || report.Fault != nil && report.Revision < ahead || ahead-min(ahead, report.Revision) > timing.ReadyLag {
-			continue
-		}
-		c := spread.Copy{Node: uint64(p.Node), Name: row.Name, Revision: report.Revision, Load: r.CPU, Suspect: state == supervision.Suspect}
-		if p.Node == pl.Self.ID {
-			set.Own = c // while it stops, too: others may not be there yet
-			continue
-		}
-		if r.Status == "draining" || row.State != "" {
-			continue
-		}
-		set.Others = append(set.Others, c)
-	}
-	return set
-}
-
-// votersHeard are the replicas that vote in the group of some copies, as its primary has
-// said; nil where none has.
-func votersHeard(copies []catalog.Replica, reports map[txlog.NodeID]monitor.NodeReport) (voters []uint64) {
+// reportedVoters returns the voters that the latest primary reported, or nil.
+func reportedVoters(replicas []catalog.Replica, reports map[txlog.NodeID]monitor.NodeReport) (voters []uint64) {
 	var term uint64
-	for _, p := range copies {
+	for _, p := range replicas {
 		if r := reports[p.Node].Groups[p.Group]; r.Voters != nil && r.Term >= term {
 			voters, term = r.Voters, r.Term
 		}
@@ -199,7 +192,7 @@ func votersHeard(copies []catalog.Replica, reports map[txlog.NodeID]monitor.Node
 	return voters
 }
 
-// votesAmong tells whether a copy has a vote, as far as is known.
+// votesAmong reports whether a replica votes. If the voters are unknown, it assumes so.
 func votesAmong(voters []uint64, p catalog.Replica) bool {
 	return !p.Away && (voters == nil || slices.Contains(voters, p.ID))
 }

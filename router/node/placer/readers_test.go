@@ -16,10 +16,8 @@ import (
 	"lockstep/txlog"
 )
 
-// interface.md: "reader is worked out by each router and never logged". What a policy
-// requires of readers holds for this node's copy as for others; where it leaves none,
-// reads go on as without it. Diverged, far behind, silent and draining copies are no
-// readers under any.
+// A reader policy applies to the local replica like to any other. If it leaves no reader, it is
+// ignored. Diverged, lagging, silent and draining replicas are never readers.
 func TestReadersByPolicy(t *testing.T) {
 	pl, err := New(Deps{Self: nodetest.Process(t)})
 	if err != nil {
@@ -44,7 +42,7 @@ func TestReadersByPolicy(t *testing.T) {
 		pl.Catalog = fixedCatalog{current: &next}
 		set := pl.readersOf(&next, "bank", reports, states)
 		before = pl.keepChosen(set, pl.readerInput(time.Now(), &next, next.Groups[0], reports, states), before)
-		return shown(set)
+		return describe(set)
 	}
 	if got := readers(); got != "own n1, n2 n3 n4 n5" {
 		t.Errorf("without a policy: %s", got)
@@ -58,17 +56,17 @@ func TestReadersByPolicy(t *testing.T) {
 	if got := readers(`"require": ["node.labels.zone == 'moon'"]`); got != "own n1, n2 n3 n4 n5" {
 		t.Errorf("a policy that leaves none: %s", got)
 	}
-	// "A failing require excludes the candidate, a failing prefer counts 0, and both are
-	// shown in the explanation and a metric."
+	// A failing require excludes the candidate, a failing prefer counts 0, and a metric counts
+	// both.
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(pl.policies.failures)
 	if got := readers(`"require": ["node.name != 'n5'"], "prefer": [{"expr": "1 / node.tasks == 1", "weight": 2}], "count": 9`); got != "own n1, n2 n3 n4" {
 		t.Errorf("a prefer that fails: %s", got)
 	}
 	if found, err := metrics.Gather(); err != nil || len(found) != 1 || found[0].GetName() != "lockstep_policy_failures_total" || found[0].Metric[0].Counter.GetValue() != 4 {
-		t.Errorf("the prefer failed for four nodes, and the metrics are %v (%v)", found, err)
+		t.Errorf("metrics: %v (%v), want 4 failures", found, err)
 	}
-	// "Who may be chosen: never a non-voting copy": n1, the primary, says who votes.
+	// A non-voting replica is never chosen. The primary, n1, reports the voters.
 	for i := range cat.AllReplicas {
 		cat.AllReplicas[i].ID = uint64(i + 1)
 	}
@@ -78,13 +76,13 @@ func TestReadersByPolicy(t *testing.T) {
 	cat.AllReplicas[4].Away = true
 	for _, policies := range [][]string{nil, {`"require": ["node.labels.zone != 'moon'"], "count": 9`}} {
 		if got := readers(policies...); got != "own n1, n2 n4" {
-			t.Errorf("n3 has no vote, and a witness has n5's place: %s", got)
+			t.Errorf("n3 has no vote, and a witness replaced n5: %s", got)
 		}
 	}
 	bank.Voters = []uint64{2, 3, 4, 5}
 	reports[1].Groups["bank"] = bank
 	if got := readers(); got != "n2 n3 n4" {
-		t.Errorf("this node's copy has no vote: %s", got)
+		t.Errorf("the local replica has no vote: %s", got)
 	}
 	bank.Voters, cat.AllReplicas[4].Away = nil, false
 	reports[1].Groups["bank"] = bank
@@ -99,8 +97,8 @@ func TestReadersByPolicy(t *testing.T) {
 	}
 }
 
-// shown is a set of readers as text; suspects with a question mark.
-func shown(set *spread.Set) string {
+// describe formats a set of readers. Suspects get a question mark.
+func describe(set *spread.Set) string {
 	var names []string
 	for _, c := range set.Others {
 		if c.Suspect {

@@ -1,14 +1,11 @@
-// Package plan judges changes of nodes and copies before they are made: whether one
-// may be made at all, and where a copy goes.
+// Package plan checks changes of nodes and replicas, and chooses nodes for new replicas.
 //
-// A Cluster is what is wished (the catalog) with what is known of it (who is
-// available, who votes), as values. Each judgement is a function of that alone; its
-// Refusal names the reason and the remedy. What may never happen is that a change
-// takes a group's last copy, or leaves it without a majority that answers. How a
-// change is then made, step by step, is not known here.
+// A Cluster is a value that combines the catalog with the known status: which nodes are available
+// and which replicas vote. Each check depends only on it. A Refusal names the reason and the fix.
+// No change may remove a group's last replica or leave it without a reachable majority.
 //
-// Where a copy goes that nobody named a node for is for policies to say first
-// (Cluster.Rank); among nodes of one score, for the zones.
+// If the operator names no node, the policies choose one (Cluster.Rank), and zones break ties.
+// NextMember chooses the voters of the system group.
 //
-// It never changes anything, asks nobody but Rank, and has no clock.
+// The package never carries out a change, calls nothing but Rank, and has no clock.
 package plan

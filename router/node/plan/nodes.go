@@ -2,8 +2,8 @@ package plan
 
 import "strings"
 
-// copiesOn are the groups that have a copy on a node which does not leave already.
-func (c *Cluster) copiesOn(node uint64) (groups []*Group, names []string) {
+// groupsOn returns the groups that have a replica on a node, except replicas that are leaving.
+func (c *Cluster) groupsOn(node uint64) (groups []*Group, names []string) {
 	for i := range c.Groups {
 		if o := c.Groups[i].on(node); o != nil && !o.Leaving {
 			groups, names = append(groups, &c.Groups[i]), append(names, c.Groups[i].Name)
@@ -12,16 +12,16 @@ func (c *Cluster) copiesOn(node uint64) (groups []*Group, names []string) {
 	return groups, names
 }
 
-// Drain judges that a node gives up its primaries, and with evacuate its copies.
+// Drain checks that a node can give up its primaries and, with evacuate, its replicas.
 func (c *Cluster) Drain(node string, evacuate bool) *Refusal {
 	n, r := c.node(node)
 	if r != nil {
 		return r
 	}
-	groups, _ := c.copiesOn(n.ID)
+	groups, _ := c.groupsOn(n.ID)
 	for _, g := range groups {
 		if evacuate {
-			if g.instead(n.ID) != nil {
+			if g.replacement(n.ID) != nil {
 				continue
 			}
 			if _, r := c.Place(g.Name, n.ID); r != nil {
@@ -29,16 +29,16 @@ func (c *Cluster) Drain(node string, evacuate bool) *Refusal {
 			}
 			continue
 		}
-		if !c.others(g, n.ID) {
-			return refuse(LastCopy, "nobody could be primary of group %s without node %s: lockstep node drain %s --partitions moves its copy to another node, or lockstep partition add %s NODE adds one", g.Name, node, node, g.Name)
+		if !c.canLeadElsewhere(g, n.ID) {
+			return refuse(LastCopy, "no node could be primary of group %s without node %s: lockstep node drain %s --partitions moves its copy to another node, or lockstep partition add %s NODE adds one", g.Name, node, node, g.Name)
 		}
 	}
 	return nil
 }
 
-// others tells whether a group could have its primary on another node.
-func (c *Cluster) others(g *Group, node uint64) bool {
-	for _, o := range g.Copies {
+// canLeadElsewhere reports whether another node could be the group's primary.
+func (c *Cluster) canLeadElsewhere(g *Group, node uint64) bool {
+	for _, o := range g.Replicas {
 		if at := c.byID(o.Node); o.Node != node && o.Votes && !o.Witness && !o.Leaving && o.Available && !at.Draining {
 			return true
 		}
@@ -46,7 +46,7 @@ func (c *Cluster) others(g *Group, node uint64) bool {
 	return false
 }
 
-// RemoveNode judges that a node goes for good, with the copies that it still has.
+// RemoveNode checks that a node can be removed together with its remaining replicas.
 func (c *Cluster) RemoveNode(node string, force bool) *Refusal {
 	n, r := c.node(node)
 	if r != nil {
@@ -58,7 +58,7 @@ func (c *Cluster) RemoveNode(node string, force bool) *Refusal {
 	if len(c.Nodes) == 1 {
 		return refuse(LastCopy, "node %s is the last of the cluster: to end the cluster, stop it and remove its data folder", node)
 	}
-	groups, names := c.copiesOn(n.ID)
+	groups, names := c.groupsOn(n.ID)
 	if len(groups) > 0 && n.Available && !n.Draining && !force {
 		return refuse(InUse, "node %s has copies of %s: lockstep node drain %s --partitions moves them to other nodes, lockstep node replace %s --with NODE to that one; --force removes them with the node", node, strings.Join(names, ", "), node, node)
 	}
@@ -70,7 +70,7 @@ func (c *Cluster) RemoveNode(node string, force bool) *Refusal {
 	return c.withoutCatalog(n)
 }
 
-// withoutCatalog judges the catalog's voters without a node.
+// withoutCatalog checks that the catalog keeps a reachable majority without the node.
 func (c *Cluster) withoutCatalog(n *Node) *Refusal {
 	voters, live := 0, 0
 	for _, o := range c.Catalog {
@@ -88,7 +88,7 @@ func (c *Cluster) withoutCatalog(n *Node) *Refusal {
 	return nil
 }
 
-// ReplaceNode judges that one node takes all copies of another, which then goes.
+// ReplaceNode checks that the node named with can take all replicas of a node, which then leaves.
 func (c *Cluster) ReplaceNode(node, with string) *Refusal {
 	n, r := c.node(node)
 	if r != nil {
@@ -99,45 +99,45 @@ func (c *Cluster) ReplaceNode(node, with string) *Refusal {
 		return r
 	}
 	if n == next {
-		return refuse(InUse, "node %s can't take its own place: name another", node)
+		return refuse(InUse, "node %s can't replace itself: name another node", node)
 	}
-	groups, _ := c.copiesOn(n.ID)
+	groups, _ := c.groupsOn(n.ID)
 	for _, g := range groups {
-		if g.instead(n.ID) != nil {
+		if g.replacement(n.ID) != nil {
 			continue
 		}
-		if r := besideAnother(g, next); r != nil && r.Code == InProgress {
+		if r := checkOccupied(g, next); r != nil && r.Code == InProgress {
 			return r
 		}
 		if g.on(next.ID) != nil {
 			return refuse(InUse, "node %s has a copy of group %s itself, and can't have that of %s as well: choose another node, or lockstep partition remove %s %s", with, g.Name, node, g.Name, node)
 		}
-		if r := c.fit(g, next); r != nil && (r.Code != Dedicated || next.Dedicated != n.Dedicated) {
+		if r := c.checkEligible(g, next); r != nil && (r.Code != Dedicated || next.Dedicated != n.Dedicated) {
 			return r
 		}
-		if r := c.majority(g); r != nil {
+		if r := c.checkMajority(g); r != nil {
 			return r
 		}
 	}
 	if next.Leaving || next.Draining {
-		return c.fit(&Group{}, next)
+		return c.checkEligible(&Group{}, next)
 	}
 	return c.withoutCatalog(n)
 }
 
-// Dedicate judges that a node is kept for one group, which exists.
+// Dedicate checks that a node can be dedicated to an existing group.
 func (c *Cluster) Dedicate(node, group string) *Refusal {
 	n, r := c.node(node)
 	if r != nil || group == "" {
 		return r
 	}
 	if _, r := c.group(group); r != nil && n.Dedicated != group {
-		return refuse(UnknownGroup, "%s: make it first (lockstep group create %s), or see lockstep group list", r.Detail, group)
+		return refuse(UnknownGroup, "%s: create it first (lockstep group create %s), or see lockstep group list", r.Detail, group)
 	}
-	groups, _ := c.copiesOn(n.ID)
+	groups, _ := c.groupsOn(n.ID)
 	for _, g := range groups {
 		if g.Name != group {
-			return refuse(InUse, "node %s has a copy of group %s, so it can't be kept for %s: lockstep partition move %s --from %s --to NODE first", node, g.Name, group, g.Name, node)
+			return refuse(InUse, "node %s has a copy of group %s, so it can't be dedicated to %s: lockstep partition move %s --from %s --to NODE first", node, g.Name, group, g.Name, node)
 		}
 	}
 	return nil

@@ -7,22 +7,22 @@ import (
 	"strings"
 )
 
-// New chooses the nodes of a new group's copies.
-func (c *Cluster) New(group string, copies int) ([]Node, *Refusal) {
+// New chooses the nodes for a new group's replicas.
+func (c *Cluster) New(group string, replicas int) ([]Node, *Refusal) {
 	g := &Group{Name: group}
 	var chosen []Node
-	for len(chosen) < copies {
+	for len(chosen) < replicas {
 		n, refused := c.best(g, 0)
 		if n == nil {
-			return nil, refuse(TooFewNodes, "%d copies need as many nodes, and %d of the cluster's %d may have one: those that are away, draining or kept for another group may not%s", copies, len(chosen), len(c.Nodes), refused)
+			return nil, refuse(TooFewNodes, "%d copies need as many nodes, but only %d of the cluster's %d are eligible: a node must not be away, draining or dedicated to another group%s", replicas, len(chosen), len(c.Nodes), refused)
 		}
-		g.Copies = append(g.Copies, Copy{Node: n.ID})
+		g.Replicas = append(g.Replicas, Replica{Node: n.ID})
 		chosen = append(chosen, *n)
 	}
 	return chosen, nil
 }
 
-// On judges the nodes that somebody chose for a new group's copies.
+// On checks the nodes that an operator chose for a new group's replicas.
 func (c *Cluster) On(group string, nodes []string) ([]Node, *Refusal) {
 	g := &Group{Name: group}
 	var chosen []Node
@@ -31,7 +31,7 @@ func (c *Cluster) On(group string, nodes []string) ([]Node, *Refusal) {
 		if r != nil {
 			return nil, r
 		}
-		if r := c.fit(g, n); r != nil {
+		if r := c.checkEligible(g, n); r != nil {
 			return nil, r
 		}
 		chosen = append(chosen, *n)
@@ -39,7 +39,7 @@ func (c *Cluster) On(group string, nodes []string) ([]Node, *Refusal) {
 	return chosen, nil
 }
 
-// Place chooses where a group's copy on a node goes.
+// Place chooses a new node for the group's replica on the node from.
 func (c *Cluster) Place(group string, from uint64) (Node, *Refusal) {
 	g, r := c.group(group)
 	if r != nil {
@@ -52,15 +52,15 @@ func (c *Cluster) Place(group string, from uint64) (Node, *Refusal) {
 	return *n, nil
 }
 
-// best is the node that a group's next copy goes to, where the one on from does not
-// count: where the policies want it most, then in the zone where the group has the fewest,
-// then where the fewest copies of any group are, then by name. Nil: none may have it;
-// refused tells of those that might, if policies let them.
+// best returns the node for a group's next replica, ignoring the replica on the node from. It
+// prefers the highest policy score, then the zone with the fewest of the group's replicas, then the
+// node with the fewest replicas, then the first name. If no node is eligible, it returns nil and
+// describes the nodes that only the policies exclude.
 func (c *Cluster) best(g *Group, from uint64) (best *Node, refused string) {
 	var candidates []*Node
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		if g.on(n.ID) == nil && c.fit(g, n) == nil {
+		if g.on(n.ID) == nil && c.checkEligible(g, n) == nil {
 			candidates = append(candidates, n)
 		}
 	}
@@ -73,14 +73,14 @@ func (c *Cluster) best(g *Group, from uint64) (best *Node, refused string) {
 		return nil, refused
 	}
 	zones := map[string]int{}
-	for _, o := range g.Copies {
+	for _, o := range g.Replicas {
 		if o.Node != from && !o.Leaving {
 			zones[c.byID(o.Node).Zone]++
 		}
 	}
 	held := map[uint64]int{}
 	for _, other := range c.Groups {
-		for _, o := range other.Copies {
+		for _, o := range other.Replicas {
 			held[o.Node]++
 		}
 	}
@@ -89,16 +89,16 @@ func (c *Cluster) best(g *Group, from uint64) (best *Node, refused string) {
 	}), ""
 }
 
-// maxReasons is how many nodes a refusal tells of.
+// maxReasons limits the nodes that a refusal lists.
 const maxReasons = 8
 
-// allowed leaves the nodes that the policies do not refuse, and tells of the others.
+// allowed returns the nodes that the policies accept, and the reasons against the others.
 func (r *Ranking) allowed(nodes []*Node) (left []*Node, refused string) {
 	var reasons []string
 	for _, n := range nodes {
-		why, not := r.Refused[n.ID]
+		why, excluded := r.Refused[n.ID]
 		switch {
-		case !not:
+		case !excluded:
 			left = append(left, n)
 		case len(reasons) < maxReasons:
 			reasons = append(reasons, n.Name+": "+why)

@@ -6,54 +6,54 @@ import (
 	"strings"
 )
 
-// Node is a computing system.
+// Node is a node of the cluster.
 type Node struct {
 	ID        uint64
 	Name      string
-	Zone      string // its label zone
+	Zone      string // its "zone" label
 	Available bool
 	Draining  bool   // or drained
-	Leaving   bool   // it goes for good
-	Dedicated string // the only group that it is kept for; empty: any
+	Leaving   bool   // it is being removed
+	Dedicated string // the only group that it accepts; empty means any
 }
 
-// Copy is a group's copy on a node.
-type Copy struct {
+// Replica is a group's replica on a node.
+type Replica struct {
 	Node      uint64
 	Witness   bool // it votes and has no data
 	Leaving   bool
 	Votes     bool // it counts in majorities now
 	Available bool
-	Replaces  uint64 // the node whose copy leaves when this one votes; 0: none
+	Replaces  uint64 // the node whose replica leaves when this one votes, or 0
 }
 
 // Group is a redundancy group.
 type Group struct {
-	Name   string
-	Copies []Copy
+	Name     string
+	Replicas []Replica
 }
 
-// Cluster is all of it.
+// Cluster combines the catalog with the known status of nodes and replicas.
 type Cluster struct {
 	Nodes   []Node
 	Groups  []Group
-	Catalog []Copy // of the system group
+	Catalog []Replica // of the system group
 
-	// Rank asks the policies where a group's next copy goes, in whose stead the one on
-	// from is (0: none). Nil: all nodes are alike.
+	// Rank ranks the nodes for a group's next replica, which replaces the one on the node from (0
+	// for none). If Rank is nil, all nodes rank equally.
 	Rank func(g *Group, from uint64) Ranking
 }
 
-// Ranking is what the policies say of the nodes that a group's next copy may go to.
+// Ranking is the policies' rating of the nodes for a group's next replica.
 type Ranking struct {
-	Policy  string             // the one that decides
+	Policy  string             // the deciding policy
 	Scores  map[uint64]float64 // by node: the highest comes first
-	Refused map[uint64]string  // why a node may have none
+	Refused map[uint64]string  // why a node is excluded
 }
 
 // Refusal says why a change is not made, and what to do instead.
 type Refusal struct {
-	Code   string // as clients are told
+	Code   string // the API's problem code
 	Detail string
 }
 
@@ -67,11 +67,11 @@ const (
 	Unavailable   = "node_unavailable" // the node does not answer
 	Draining      = "node_draining"
 	Dedicated     = "node_dedicated"
-	NoMajority    = "quorum_at_risk" // the group would have no majority that answers
+	NoMajority    = "quorum_at_risk" // the group would have no reachable majority
 	LastCopy      = "last_copy"
 	TooFewNodes   = "too_few_nodes"
 	InUse         = "node_in_use"
-	InProgress    = "change_in_progress" // asking again later may succeed
+	InProgress    = "change_in_progress" // a later retry may succeed
 )
 
 func refuse(code, format string, args ...any) *Refusal {
@@ -105,17 +105,16 @@ func (c *Cluster) byID(id uint64) *Node {
 	return &Node{ID: id, Name: fmt.Sprintf("%016x", id)}
 }
 
-func (g *Group) on(node uint64) *Copy {
-	for i := range g.Copies {
-		if g.Copies[i].Node == node {
-			return &g.Copies[i]
+func (g *Group) on(node uint64) *Replica {
+	for i := range g.Replicas {
+		if g.Replicas[i].Node == node {
+			return &g.Replicas[i]
 		}
 	}
 	return nil
 }
 
-// Add judges a new copy of a group on a node. It is not refused where that node has
-// one already: that is what was asked for.
+// Add checks that a node can take a replica of a group. It succeeds if the node already has one.
 func (c *Cluster) Add(group, node string) *Refusal {
 	g, r := c.group(group)
 	if r != nil {
@@ -125,64 +124,63 @@ func (c *Cluster) Add(group, node string) *Refusal {
 	if r != nil {
 		return r
 	}
-	if r := besideAnother(g, n); r != nil || g.on(n.ID) != nil {
+	if r := checkOccupied(g, n); r != nil || g.on(n.ID) != nil {
 		return r
 	}
-	if r := c.fit(g, n); r != nil {
+	if r := c.checkEligible(g, n); r != nil {
 		return r
 	}
-	return c.majority(g)
+	return c.checkMajority(g)
 }
 
-// besideAnother refuses a copy where the group has a witness, or one that is not gone
-// yet.
-func besideAnother(g *Group, n *Node) *Refusal {
+// checkOccupied rejects a node that has a witness or a leaving replica of the group.
+func checkOccupied(g *Group, n *Node) *Refusal {
 	have := g.on(n.ID)
 	switch {
 	case have == nil:
 		return nil
 	case have.Leaving:
-		return refuse(InProgress, "node %s is still removing what it had of group %s: ask again when it is gone (lockstep partition list %s)", n.Name, g.Name, g.Name)
+		return refuse(InProgress, "node %s is still removing its data of group %s: ask again when it is gone (lockstep partition list %s)", n.Name, g.Name, g.Name)
 	case !have.Witness:
 		return nil
 	}
-	return refuse(AlreadyExists, "node %s has a witness of group %s, and can't have a copy beside it: choose another node, or ask again when the witness is gone; %s", n.Name, g.Name, witnessGoes(g.Name))
+	return refuse(AlreadyExists, "node %s has a witness of group %s, and can't have a copy beside it: choose another node, or ask again when the witness is gone; %s", n.Name, g.Name, witnessHint(g.Name))
 }
 
-// witnessGoes tells when witnesses go (package lastcopy).
-func witnessGoes(group string) string {
-	return fmt.Sprintf("witnesses come and go by themselves: one goes when the copies that are away are back, or removed, and an odd number of copies vote without it; then lockstep group settings %s last_copy=stop has none come again", group)
+// witnessHint explains when witnesses leave (package lastcopy).
+func witnessHint(group string) string {
+	return fmt.Sprintf("witnesses come and go by themselves: one leaves when the missing copies are back or removed, and an odd number of copies vote without it; after that, lockstep group settings %s last_copy=stop prevents new ones", group)
 }
 
-// fit tells why a node may have no copy of a group.
-func (c *Cluster) fit(g *Group, n *Node) *Refusal {
+// checkEligible rejects a node that can't take a replica of the group.
+func (c *Cluster) checkEligible(g *Group, n *Node) *Refusal {
 	switch {
 	case n.Leaving:
 		return refuse(Draining, "node %s is being removed from the cluster: choose another", n.Name)
 	case n.Draining:
 		return refuse(Draining, "node %s is drained or draining: lockstep node undrain %s, or choose another", n.Name, n.Name)
 	case n.Dedicated != "" && n.Dedicated != g.Name:
-		return refuse(Dedicated, "node %s is kept for group %s: choose another, or lockstep node set %s --dedicated ''", n.Name, n.Dedicated, n.Name)
+		return refuse(Dedicated, "node %s is dedicated to group %s: choose another, or lockstep node set %s --dedicated ''", n.Name, n.Dedicated, n.Name)
 	case !n.Available:
 		return refuse(Unavailable, "node %s does not answer: start it, or choose another", n.Name)
 	}
 	return nil
 }
 
-// TakeOut judges that an operator has a node's copy leave its group: as Remove, but a
-// witness would only come back on another node.
+// TakeOut is Remove for an operator's request. It also rejects removing a witness, which would only
+// reappear on another node.
 func (c *Cluster) TakeOut(group, node string) *Refusal {
 	if g, r := c.group(group); r == nil {
 		if n, r := c.node(node); r == nil {
 			if have := g.on(n.ID); have != nil && have.Witness && !have.Leaving {
-				return refuse(InUse, "node %s has a witness of group %s, not a copy, and it would only go to another node: %s", node, group, witnessGoes(group))
+				return refuse(InUse, "node %s has a witness of group %s, not a copy, and it would only go to another node: %s", node, group, witnessHint(group))
 			}
 		}
 	}
 	return c.Remove(group, node)
 }
 
-// Remove judges that a node's copy leaves its group.
+// Remove checks that a node's replica can leave its group.
 func (c *Cluster) Remove(group, node string) *Refusal {
 	g, r := c.group(group)
 	if r != nil {
@@ -201,26 +199,21 @@ func (c *Cluster) Remove(group, node string) *Refusal {
 	return c.without(g, n.ID)
 }
 
-// without judges a group from which the copy on a node is taken.
+// without checks that the group keeps its data and its majority without the node's replica.
 func (c *Cluster) without(g *Group, gone uint64) *Refusal {
 	leaving := g.on(gone)
 	name := c.byID(gone).Name
 	if !leaving.Votes {
-		if !slices.ContainsFunc(g.Copies, func(o Copy) bool { return o.Node != gone && !o.Witness && !o.Leaving }) {
-			return refuse(LastCopy, "the copy on node %s is the last of group %s: lockstep group delete %s takes the whole group away", name, g.Name, g.Name)
+		if !slices.ContainsFunc(g.Replicas, func(o Replica) bool { return o.Node != gone && !o.Witness && !o.Leaving }) {
+			return refuse(LastCopy, "the copy on node %s is the last of group %s: lockstep group delete %s deletes the whole group", name, g.Name, g.Name)
 		}
-		return nil // nobody relies on it
+		return nil // the group doesn't depend on a non-voting replica
 	}
 	data, voters, live := 0, 0, 0
-	now, nowLive := 0, 0
 	var away []string
-	for _, o := range g.Copies {
+	for _, o := range g.Replicas {
 		if !o.Votes {
 			continue
-		}
-		now++
-		if o.Available {
-			nowLive++
 		}
 		if o.Node == gone || o.Leaving {
 			continue
@@ -237,19 +230,21 @@ func (c *Cluster) without(g *Group, gone uint64) *Refusal {
 	}
 	switch {
 	case data == 0 && len(away) == 0:
-		return refuse(LastCopy, "the copy on node %s is the last of group %s that is complete: add another first (lockstep partition add %s NODE), or lockstep group delete %s takes the whole group away", name, g.Name, g.Name, g.Name)
+		return refuse(LastCopy, "the copy on node %s is the last of group %s that is complete: add another first (lockstep partition add %s NODE), or lockstep group delete %s deletes the whole group", name, g.Name, g.Name, g.Name)
 	case data == 0:
 		return refuse(LastCopy, "without the copy on node %s group %s would have no complete copy that answers: bring back %s, or add another first (lockstep partition add %s NODE)", name, g.Name, strings.Join(away, ", "), g.Name)
-	case 2*nowLive <= now:
-		return refuse(NoMajority, "only %d of the %d voting copies of group %s answer, and a change of them needs a majority: bring back nodes that are away (lockstep status says how)", nowLive, now, g.Name)
-	case 2*live <= voters:
+	}
+	if r := c.checkMajority(g); r != nil {
+		return r
+	}
+	if 2*live <= voters {
 		return refuse(NoMajority, "without the copy on node %s only %d of the %d voting copies of group %s would answer, which is no majority: bring back %s, or add another copy first (lockstep partition add %s NODE)", name, live, voters, g.Name, strings.Join(away, ", "), g.Name)
 	}
 	return nil
 }
 
-// Move judges that a group's copy goes from one node to another: it is added there,
-// and leaves when that one votes.
+// Move checks that a replica can move to another node. The old replica leaves when the new one
+// votes.
 func (c *Cluster) Move(group, from, to string) *Refusal {
 	g, r := c.group(group)
 	if r != nil {
@@ -263,7 +258,7 @@ func (c *Cluster) Move(group, from, to string) *Refusal {
 	if r != nil {
 		return r
 	}
-	if r := besideAnother(g, next); r != nil && old != next {
+	if r := checkOccupied(g, next); r != nil && old != next {
 		return r
 	}
 	have, there := g.on(old.ID), g.on(next.ID)
@@ -271,7 +266,7 @@ func (c *Cluster) Move(group, from, to string) *Refusal {
 	case old == next:
 		return refuse(AlreadyExists, "the copy is on node %s already", to)
 	case there != nil && (have == nil || have.Leaving || there.Replaces == old.ID):
-		return nil // it is under way, or done
+		return nil // in progress or done
 	case there != nil:
 		return refuse(AlreadyExists, "node %s has a copy of group %s already: choose another node, or lockstep partition remove %s %s", to, group, group, from)
 	case have == nil:
@@ -279,30 +274,30 @@ func (c *Cluster) Move(group, from, to string) *Refusal {
 	case have.Leaving:
 		return refuse(NotFound, "the copy of group %s on node %s is being removed already: lockstep partition add %s %s", group, from, group, to)
 	}
-	if other := g.instead(old.ID); other != nil { // the second would stay as one more
+	if other := g.replacement(old.ID); other != nil { // a second move would leave an extra replica
 		at := c.byID(other.Node).Name
-		return refuse(AlreadyExists, "the copy of group %s on node %s is on its way to node %s already: lockstep partition remove %s %s gives that up; or move it on when it is there", group, from, at, group, at)
+		return refuse(AlreadyExists, "the copy of group %s on node %s is on its way to node %s already: cancel that with lockstep partition remove %s %s, or move it again when it has arrived", group, from, at, group, at)
 	}
-	if r := c.fit(g, next); r != nil {
+	if r := c.checkEligible(g, next); r != nil {
 		return r
 	}
-	return c.majority(g)
+	return c.checkMajority(g)
 }
 
-// instead is the copy that takes the place of the one on a node; nil: none does.
-func (g *Group) instead(node uint64) *Copy {
-	for i := range g.Copies {
-		if o := &g.Copies[i]; o.Replaces == node && !o.Leaving {
+// replacement returns the replica that replaces the one on a node, or nil.
+func (g *Group) replacement(node uint64) *Replica {
+	for i := range g.Replicas {
+		if o := &g.Replicas[i]; o.Replaces == node && !o.Leaving {
 			return o
 		}
 	}
 	return nil
 }
 
-// majority refuses to begin what the group's present voters can't agree to.
-func (c *Cluster) majority(g *Group) *Refusal {
+// checkMajority rejects a change if too few voters are reachable to commit it.
+func (c *Cluster) checkMajority(g *Group) *Refusal {
 	voters, live := 0, 0
-	for _, o := range g.Copies {
+	for _, o := range g.Replicas {
 		if o.Votes {
 			voters++
 			if o.Available {
@@ -311,12 +306,12 @@ func (c *Cluster) majority(g *Group) *Refusal {
 		}
 	}
 	if 2*live <= voters {
-		return refuse(NoMajority, "only %d of the %d voting copies of group %s answer, and a change of them needs a majority: bring back nodes that are away (lockstep status says how)", live, voters, g.Name)
+		return refuse(NoMajority, "only %d of the %d voting copies of group %s answer, and changing them needs a majority: bring back nodes that are away (lockstep status says how)", live, voters, g.Name)
 	}
 	return nil
 }
 
-// Across judges that a node leaves one group and joins another (claims 6 and 7).
+// Across checks that a node can leave one group and join another (patent claims 6 and 7).
 func (c *Cluster) Across(from, to, node string) *Refusal {
 	if from == to {
 		return refuse(AlreadyExists, "name two groups: the one that node %s leaves, and the one that it joins", node)
@@ -333,22 +328,22 @@ func (c *Cluster) Across(from, to, node string) *Refusal {
 	if r != nil {
 		return r
 	}
-	if r := besideAnother(g, n); r != nil {
+	if r := checkOccupied(g, n); r != nil {
 		return r
 	}
 	old, there := source.on(n.ID), g.on(n.ID)
 	switch {
 	case there != nil && (old == nil || old.Leaving):
-		return nil // it is under way, or done
+		return nil // in progress or done
 	case there != nil:
 		return refuse(AlreadyExists, "node %s has a copy of group %s already: lockstep partition remove %s %s", node, to, from, node)
 	case old == nil:
 		return refuse(NotFound, "group %s has no copy on node %s: lockstep partition add %s %s", from, node, to, node)
 	}
-	if r := c.fit(g, n); r != nil {
+	if r := c.checkEligible(g, n); r != nil {
 		return r
 	}
-	if r := c.majority(g); r != nil {
+	if r := c.checkMajority(g); r != nil {
 		return r
 	}
 	return c.Remove(from, node)

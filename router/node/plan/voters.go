@@ -6,18 +6,17 @@ import (
 	"slices"
 )
 
-// Member is a node's copy of the catalog, as a member of the system group.
+// Member is a member of the system group: one node's replica of the catalog.
 type Member struct {
 	Replica, Node uint64
 	Zone          string
 	Votes         bool
 	Self          bool // it leads the group
 	Available     bool // it answers
-	Away          bool // it has not answered for so long that another may vote in its place
+	Away          bool // silent for long enough to lose its vote
 	CaughtUp      bool
 	Draining      bool
-	// Gone says that its node is no part of the cluster any more, or has another replica
-	// of the group by now.
+	// Gone means that its node has left the cluster or has a newer replica id.
 	Gone bool
 }
 
@@ -27,26 +26,25 @@ type Step struct {
 	Member
 }
 
-// StepKind is what to do.
+// StepKind is the action of a Step.
 type StepKind int
 
+// The kinds of steps.
 const (
 	Nothing  StepKind = iota
-	TakeOut           // take the member out
-	HandOver          // have another lead, which then goes on
+	TakeOut           // remove the member
+	HandOver          // let another leader continue
 	Promote           // give the member its vote
-	Demote            // have its node follow without a vote, as another replica
+	Demote            // let its node rejoin without a vote, under a new replica id
 )
 
-// NextMember finds what to do next for the voters of the system group to be up to most
-// nodes that answer, spread over zones, one step at a time; never so that those who
-// vote and answer are no majority.
+// NextMember returns the next step towards at most limit reachable voters, spread over zones. No
+// step leaves the system group without a reachable majority.
 //
-// The number of voters is to be odd, for one more that makes it even tolerates no further
-// failure, and costs one if it fails. So a newcomer beside three voters follows, until a
-// second one comes, or one of the three stays away and loses its vote to it. Two alone
-// both vote: what one of them acknowledges, the other has.
-func NextMember(members []Member, most int) Step {
+// It aims for an odd number of voters, because an even one tolerates no more failures and has one
+// more node that can fail. So a fourth node doesn't vote until a fifth joins or a voter stays away.
+// In a cluster of two, both vote, so that both have every acknowledged change.
+func NextMember(members []Member, limit int) Step {
 	voters, live, away := 0, 0, 0
 	zones := map[string]int{}
 	for _, m := range members {
@@ -57,7 +55,7 @@ func NextMember(members []Member, most int) Step {
 			zones[m.Zone]++
 		}
 	}
-	// safe tells whether a voter may be taken out.
+	// safe reports whether a voter can be removed.
 	safe := func(m Member) bool { return voters > 1 && 2*(live-count(m.Available)) > voters-1 && 2*live > voters }
 	for _, m := range members {
 		switch {
@@ -68,11 +66,11 @@ func NextMember(members []Member, most int) Step {
 			return Step{HandOver, m}
 		}
 	}
-	able := newcomers(members, zones)
-	old, unfit := unfittest(members, zones, able, safe)
+	able := promotable(members, zones)
+	old, unfit := worstVoter(members, zones, able, safe)
 	odd := voters > 1 && voters%2 == 1
 	switch {
-	case len(able) > 0 && voters < most && (!odd || len(able) > 1 || unfit && old.Available):
+	case len(able) > 0 && voters < limit && (!odd || len(able) > 1 || unfit && old.Available):
 		return Step{Promote, able[0]}
 	case unfit && (len(able) > 0 || !odd && voters > 2 || old.Away && away > 1):
 		return Step{Demote, old}
@@ -87,9 +85,8 @@ func count(is bool) int {
 	return 0
 }
 
-// newcomers are those who could have a vote, the best first: one that has caught up, in the
-// zone that has the fewest.
-func newcomers(members []Member, zones map[string]int) []Member {
+// promotable returns the members that could vote, those in the zones with the fewest voters first.
+func promotable(members []Member, zones map[string]int) []Member {
 	able := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
 		return m.Votes || m.Gone || !m.Available || !m.CaughtUp || m.Draining
 	})
@@ -99,9 +96,9 @@ func newcomers(members []Member, zones map[string]int) []Member {
 	return able
 }
 
-// unfittest is the voter that should lose its vote first: one that stays away, then one that
-// drains, then one in a zone that has too many.
-func unfittest(members []Member, zones map[string]int, able []Member, safe func(Member) bool) (Member, bool) {
+// worstVoter returns the voter to demote first: one that is away, then a draining one, then one in
+// a zone with too many voters.
+func worstVoter(members []Member, zones map[string]int, able []Member, safe func(Member) bool) (Member, bool) {
 	fewest := 0
 	if len(able) > 0 {
 		fewest = zones[able[0].Zone]

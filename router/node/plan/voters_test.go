@@ -31,8 +31,7 @@ func draining(replica int) plan.Member {
 	return m
 }
 
-// "up to five voters, the rest non-voting, chosen and replaced by itself as nodes come
-// and go".
+// Up to five members vote. Voters are chosen and replaced automatically as nodes join and leave.
 func TestNextMember(t *testing.T) {
 	five := func(change func(m []plan.Member)) []plan.Member {
 		var m []plan.Member
@@ -53,10 +52,10 @@ func TestNextMember(t *testing.T) {
 		{"five vote", five(func([]plan.Member) {}), "0 0"},
 		{"one is away for a moment", five(func(m []plan.Member) { m[3].Available = false }), "0 0"},
 		{"one stays away", five(func(m []plan.Member) { m[3].Available, m[3].Away = false, true }), "4 4"},
-		{"one stays away, and nobody is there in its place", five(func(m []plan.Member) {
+		{"one stays away without a substitute", five(func(m []plan.Member) {
 			m[3].Available, m[3].Away, m[5].Available = false, true, false
 		}), "0 0"},
-		{"one that stays away is another replica by now", five(func(m []plan.Member) { m[3].Available, m[3].Gone = false, true }), "1 4"},
+		{"one that stays away has a new replica id", five(func(m []plan.Member) { m[3].Available, m[3].Gone = false, true }), "1 4"},
 		{"three are away", five(func(m []plan.Member) {
 			for i := 2; i < 5; i++ {
 				m[i].Available, m[i].Away = false, true
@@ -91,8 +90,7 @@ func TestNextMember(t *testing.T) {
 	}
 }
 
-// "Never below a majority of live voters", and it comes to an end: whoever is there,
-// whatever is done next, step by step.
+// From any state the steps end, and none leaves the group without a reachable majority.
 func TestVotersComeToRest(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var members []plan.Member
@@ -117,7 +115,7 @@ func TestVotersComeToRest(t *testing.T) {
 		for range 100 {
 			s := plan.NextMember(members, 5)
 			if s.Kind == plan.Nothing {
-				restsWell(t, members)
+				checkTolerance(t, members)
 				return
 			}
 			voters, live := 0, 0
@@ -136,7 +134,7 @@ func TestVotersComeToRest(t *testing.T) {
 			switch s.Kind {
 			case plan.TakeOut:
 				if s.Votes && 2*live <= voters {
-					t.Fatalf("taking out %d leaves %d of %d", s.Replica, live, voters)
+					t.Fatalf("removing %d leaves %d of %d", s.Replica, live, voters)
 				}
 				members = append(members[:at:at], members[at+1:]...)
 			case plan.Demote:
@@ -160,12 +158,12 @@ func TestVotersComeToRest(t *testing.T) {
 				}
 			}
 		}
-		t.Fatalf("it never comes to rest: %+v", members)
+		t.Fatalf("the steps never end: %+v", members)
 	})
 }
 
-// restsWell checks that no more failures would be tolerated if votes of dead nodes did not count.
-func restsWell(t *rapid.T, members []plan.Member) {
+// checkTolerance checks that demoting dead voters would not let the group tolerate more failures.
+func checkTolerance(t *rapid.T, members []plan.Member) {
 	voters, live, gone := 0, 0, false
 	for _, m := range members {
 		gone = gone || m.Gone
@@ -177,6 +175,6 @@ func restsWell(t *rapid.T, members []plan.Member) {
 		}
 	}
 	if spare := live - voters/2 - 1; 2*live > voters && !gone && live-live/2-1 > spare {
-		t.Fatalf("%d of %d voters are there, so that %d more may fail; without the dead ones it would be %d", live, voters, spare, live-live/2-1)
+		t.Fatalf("%d of %d voters are live, so %d more may fail; without the dead ones it would be %d", live, voters, spare, live-live/2-1)
 	}
 }

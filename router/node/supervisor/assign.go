@@ -23,28 +23,27 @@ import (
 	"lockstep/txlog"
 )
 
-// The supervisor of a group is on its leader: it lays the status that it hears before
-// the policies, and orders the assignments that have to change (package placement).
-// Whatever it does not do, for it is gone or wrong, transactions go on.
-
-// supervisor is one group's, at this node; it is used while the node leads.
-type supervisor struct {
+// groupState is the supervisor's state for one group. It is used while this node leads the group.
+type groupState struct {
 	vacant atomic.Pointer[[]engine.Task] // tasks that no node may hold
 
-	assigning atomic.Bool  // assignments are being ordered
-	moving    atomic.Bool  // the group is being handed over
-	telling   atomic.Bool  // the group's settings are being ordered
-	naming    atomic.Bool  // who may do what in it is
-	feeding   atomic.Bool  // that its feed tells of rows is
-	beginning atomic.Bool  // after what it begins is
-	reforming atomic.Bool  // its format is
-	named     atomic.Value // named: what was found in the log
+	// Each flag is set while its background job runs.
+	assigning       atomic.Bool
+	moving          atomic.Bool
+	writingSettings atomic.Bool
+	writingAccess   atomic.Bool
+	enablingFeed    atomic.Bool
+	beginning       atomic.Bool
+	raisingFormat   atomic.Bool
+
+	accessVersion atomic.Value // the last accessVersion that needed no update
 
 	mu      sync.Mutex
-	retry   time.Time // not before this is another handover tried
+	retry   time.Time // the earliest time for the next handover attempt
 	backoff time.Duration
 }
 
+// Run supervises the groups that this node leads, until the node stops.
 func (sup *Supervisor) Run() {
 	tick := time.NewTicker(superviseEvery)
 	defer tick.Stop()
@@ -52,43 +51,43 @@ func (sup *Supervisor) Run() {
 		if !sup.Self.Draining.Load() {
 			for _, c := range sup.Replicas.All() {
 				if c.Group != catalog.SystemGroup && c.Log != nil && c.Log.IsLeader() && c.Orderer() != nil {
-					if sup.tellBeginning(c) {
-						continue // nothing is assigned before
+					if sup.propagateBegin(c) {
+						continue // assignments must follow the Begin entry
 					}
-					sup.tellSettings(c)
-					sup.tellCallers(c)
-					sup.tellFeed(c)
-					sup.tellFormat(c)
+					sup.propagateSettings(c)
+					sup.propagateAccess(c)
+					sup.propagateFeed(c)
+					sup.propagateFormat(c)
 					sup.supervise(c)
 				} else {
 					leadership.SetPreference(c, nil)
-					replica.Local[supervisor](c).vacant.Store(nil)
+					replica.Local[groupState](c).vacant.Store(nil)
 				}
 			}
 		}
 		select {
 		case <-tick.C:
-		case <-sup.rejudge:
+		case <-sup.wake:
 		case <-sup.Self.Ctx.Done():
 			return
 		}
 	}
 }
 
-// Reassess has the supervisor look at once.
+// Reassess starts the next round at once.
 func (sup *Supervisor) Reassess() {
 	select {
-	case sup.rejudge <- struct{}{}:
+	case sup.wake <- struct{}{}:
 	default:
 	}
 }
 
-// supervise looks at one group that this node leads.
+// supervise applies the policies to one group that this node leads.
 func (sup *Supervisor) supervise(c *replica.Replica) {
 	if newTerm := placer.NoteRevision(c); newTerm {
-		replica.Local[supervisor](c).settle()
+		replica.Local[groupState](c).resetBackoff()
 	}
-	// Before its watch has seen a full timeout a new leader decides nothing.
+	// A new leader decides nothing until it has watched the nodes for a full timeout.
 	if !sup.Monitor.Settled(c.Group) {
 		return
 	}
@@ -109,19 +108,18 @@ func (sup *Supervisor) supervise(c *replica.Replica) {
 	}
 	noteVacant(c, in.Now, plan.Vacant)
 	plan.Assign = sup.dueAssignments(c, in, plan.Assign)
-	if len(plan.Assign) > 0 && replica.Local[supervisor](c).assigning.CompareAndSwap(false, true) {
+	if len(plan.Assign) > 0 && replica.Local[groupState](c).assigning.CompareAndSwap(false, true) {
 		sup.Self.Go(func() {
-			defer replica.Local[supervisor](c).assigning.Store(false)
+			defer replica.Local[groupState](c).assigning.Store(false)
 			sup.orderAssignments(c, tasks.Epoch, plan.Assign)
 		})
 	}
-	sup.wishPrimary(cat, c, in, plan.Primary)
+	sup.movePrimary(cat, c, in, plan.Primary)
 }
 
-// dueAssignments leaves out what has to wait. A node that stops gives its tasks back
-// itself, when their commands have ended. And one that is silent may be running them:
-// its lease has to be over first (package router/tasks), unless nobody listens at its
-// address any more.
+// dueAssignments drops the assignments that must wait. A stopping node releases its tasks itself
+// when their commands have ended. A silent node may still run them, so its lease must expire first
+// (package router/tasks), unless nothing listens at its address.
 func (sup *Supervisor) dueAssignments(c *replica.Replica, in *policy.Input, list []placement.Assign) []placement.Assign {
 	tasks := c.State.Tasks()
 	states := sup.Monitor.States(c.Group)
@@ -132,8 +130,8 @@ func (sup *Supervisor) dueAssignments(c *replica.Replica, in *policy.Input, list
 			return false
 		}
 		if t.Holder == 0 {
-			// Who has just given it back, because it stops, is not given it again: that it
-			// stops may not have been heard here yet.
+			// Don't return a task to a node that just released it to shut down. The news of the
+			// shutdown may not have arrived yet.
 			k := len(t.History)
 			return t.Reason == entry.ReasonShutdown && t.Text != catalog.TaskDeleted && k > 0 && in.Now.Sub(time.UnixMilli(t.SinceMillis)) < timing.StaleAfter &&
 				a.Holder == cat.HolderName(txlog.NodeID(t.History[k-1].Holder))
@@ -148,19 +146,19 @@ func (sup *Supervisor) dueAssignments(c *replica.Replica, in *policy.Input, list
 		name, _ := placement.TaskOf(a.Slot)
 		s := states[row.Name]
 		return a.Cause == policy.Recovery && policy.KindOf(name) == policy.KindApplication &&
-			s.Code != supervision.CodeDown && s.State != supervision.Available && s.Age < sup.leaseOver()
+			s.Code != supervision.CodeDown && s.State != supervision.Available && s.Age < sup.leaseTimeout()
 	})
 }
 
-// leaseOver is the silence after which a node has stopped the commands of its tasks.
-func (sup *Supervisor) leaseOver() time.Duration {
+// leaseTimeout returns the silence after which a node has stopped the commands of its tasks.
+func (sup *Supervisor) leaseTimeout() time.Duration {
 	if sup.Self.Config.Profile == "wan" {
 		return timing.WANLease + timing.StaleAfter
 	}
 	return timing.StaleAfter
 }
 
-// groupTasks are the tasks that shall be held in a group, but primary.
+// groupTasks returns the group's tasks that need a holder, except primary.
 func (sup *Supervisor) groupTasks(cat *catalog.Catalog, group string) []placement.Task {
 	out := []placement.Task{{Name: policy.TaskVerify}, {Name: policy.TaskBackup}}
 	for _, t := range cat.Tasks {
@@ -171,8 +169,8 @@ func (sup *Supervisor) groupTasks(cat *catalog.Catalog, group string) []placemen
 	return out
 }
 
-// orderAssignments orders what a plan says, one after the other, for each takes the
-// next epoch. The first that comes to nothing ends it: the next look decides anew.
+// orderAssignments orders assignments one by one, because each takes the next epoch. It stops at
+// the first failure, and the next round decides again.
 func (sup *Supervisor) orderAssignments(c *replica.Replica, epoch uint64, list []placement.Assign) {
 	cat := sup.Catalog.Current()
 	for _, x := range list {
@@ -189,7 +187,7 @@ func (sup *Supervisor) orderAssignments(c *replica.Replica, epoch uint64, list [
 		cancel()
 		if err != nil || !v.Outcome.Committed {
 			if sup.Self.Ctx.Err() == nil {
-				sup.Self.Log.Debug("an assignment was not ordered; it is decided anew", "group", c.Group, "task", x.Slot, "error", err, "reason", v.Outcome.Message)
+				sup.Self.Log.Debug("could not order an assignment; retrying in the next round", "group", c.Group, "task", x.Slot, "error", err, "reason", v.Outcome.Message)
 			}
 			return
 		}
@@ -198,8 +196,8 @@ func (sup *Supervisor) orderAssignments(c *replica.Replica, epoch uint64, list [
 	}
 }
 
-// newReason is what a new holder is told. Who follows one that gave the task back is
-// told why that one did.
+// newReason returns the reason to give a new holder. If the previous holder released the task to
+// shut down, that is the reason.
 func (sup *Supervisor) newReason(c *replica.Replica, x placement.Assign) entry.Reason {
 	tasks := c.State.Tasks()
 	if t, ok := tasks.Find(x.Slot); ok && t.Holder == 0 && t.Reason == entry.ReasonShutdown && x.Cause == policy.Normal {
@@ -208,7 +206,7 @@ func (sup *Supervisor) newReason(c *replica.Replica, x placement.Assign) entry.R
 	return reasonOf(x.Cause)
 }
 
-// reasonOf is how the log calls what a policy decided.
+// reasonOf converts a policy's cause to the reason in the log.
 func reasonOf(c policy.Cause) entry.Reason {
 	switch c {
 	case policy.Recovery:
@@ -219,13 +217,13 @@ func reasonOf(c policy.Cause) entry.Reason {
 	return entry.ReasonNormal
 }
 
-// wishPrimary hands the group over to the primary that is wanted, again until it is
-// so; w is nil where the present one is.
-func (sup *Supervisor) wishPrimary(cat *catalog.Catalog, c *replica.Replica, in *policy.Input, w *placement.Wish) {
-	s := replica.Local[supervisor](c)
+// movePrimary starts a handover to the preferred primary, with backoff after failures. w is nil if
+// the current primary should stay.
+func (sup *Supervisor) movePrimary(cat *catalog.Catalog, c *replica.Replica, in *policy.Input, w *placement.Wish) {
+	s := replica.Local[groupState](c)
 	if w == nil {
 		leadership.SetPreference(c, nil)
-		s.settle()
+		s.resetBackoff()
 		return
 	}
 	row, ok := cat.NodeNamed(w.Node)
@@ -236,25 +234,22 @@ func (sup *Supervisor) wishPrimary(cat *catalog.Catalog, c *replica.Replica, in 
 	if before := leadership.PreferenceOf(c); before != nil && before.Node == next.Node {
 		next.Delay = before.Delay
 	}
-	if why := mayTakeOver(in, w.Node); why != "" {
+	if why := takeOverBlocker(in, w.Node); why != "" {
 		next.Delay = why
 		leadership.SetPreference(c, next)
 		return
 	}
 	leadership.SetPreference(c, next)
-	if !s.due() || !s.moving.CompareAndSwap(false, true) {
+	if !s.due() {
 		return
 	}
-	sup.Self.Go(func() {
-		defer s.moving.Store(false)
-		ctx, cancel := context.WithTimeout(sup.Self.Ctx, moveWait)
-		defer cancel()
+	sup.startJob(&s.moving, moveWait, func(ctx context.Context) {
 		_, err := sup.Leadership.MakePrimary(ctx, c, next.Node)
 		if err == nil || errors.Is(err, leadership.ErrNotPrimary) {
 			return
 		}
 		failed := *next
-		failed.Delay = "it was asked to take over, and did not: " + err.Error()
+		failed.Delay = "the handover failed: " + err.Error()
 		var p *router.Problem
 		if errors.As(err, &p) {
 			failed.Delay = p.Detail
@@ -264,8 +259,8 @@ func (sup *Supervisor) wishPrimary(cat *catalog.Catalog, c *replica.Replica, in 
 	})
 }
 
-// mayTakeOver says why a copy is not asked to lead yet; empty: it is.
-func mayTakeOver(in *policy.Input, node string) string {
+// takeOverBlocker returns why a node can't lead yet, or "" if it can.
+func takeOverBlocker(in *policy.Input, node string) string {
 	for i := range in.Candidates {
 		x := &in.Candidates[i]
 		if x.Node.Name != node {
@@ -284,22 +279,22 @@ func mayTakeOver(in *policy.Input, node string) string {
 	return "the node is not known"
 }
 
-// due tells whether a handover may be tried now.
-func (s *supervisor) due() bool {
+// due reports whether a handover may be tried now.
+func (s *groupState) due() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !time.Now().Before(s.retry)
 }
 
-// postpone lets a while pass before the next try, longer each time.
-func (s *supervisor) postpone() {
+// postpone doubles the delay before the next attempt.
+func (s *groupState) postpone() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.backoff = min(max(2*s.backoff, moveRetry), moveRetryMost)
+	s.backoff = min(max(2*s.backoff, moveRetry), maxMoveRetry)
 	s.retry = time.Now().Add(s.backoff)
 }
 
-func (s *supervisor) settle() {
+func (s *groupState) resetBackoff() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.backoff, s.retry = 0, time.Time{}

@@ -24,25 +24,25 @@ import (
 	"lockstep/txlog"
 )
 
-// historyDir is where a node keeps what it recorded of the groups that it led.
+// historyDir is the directory, inside the data directory, for the history of groups.
 const historyDir = "history"
 
-// chroniclers record the groups that this node leads; only HistoryLoop uses them.
-type chroniclers map[string]*chronicler
+// historyWriters has the writers by group. Only HistoryLoop uses them.
+type historyWriters map[string]*historyWriter
 
-// chronicler records one group, for as long as this node leads it.
-type chronicler struct {
+// historyWriter records one group while this node leads it.
+type historyWriter struct {
 	shard    uint64
 	recorder *history.Recorder
 	file     *chronicle.File
-	looked   time.Time // when it was last fed
-	broken   bool      // the last append failed, and that was said
+	sampled  time.Time // the time of the last sample
+	broken   bool      // the last append failed, and the failure was logged
 }
 
-// HistoryLoop records the status and the assignments of the groups that this node
-// leads, for the leader's view is what the policies decide by.
+// HistoryLoop records the status and assignments of the groups that this node leads, until it
+// stops. The leader records them because the policies use its view.
 func (sup *Supervisor) HistoryLoop() {
-	led := chroniclers{}
+	led := historyWriters{}
 	tick := time.NewTicker(historyEvery)
 	defer tick.Stop()
 	swept := uint64(0)
@@ -57,7 +57,7 @@ func (sup *Supervisor) HistoryLoop() {
 		}
 		for _, c := range sup.Replicas.All() {
 			if c.Group != catalog.SystemGroup && c.Log != nil && c.Log.IsLeader() {
-				sup.chronicle(led, c)
+				sup.recordHistory(led, c)
 			} else if x := led[c.Group]; x != nil {
 				_ = x.file.Close()
 				delete(led, c.Group)
@@ -70,20 +70,20 @@ func (sup *Supervisor) HistoryLoop() {
 	}
 }
 
-// chronicle records what is new of one group.
-func (sup *Supervisor) chronicle(led chroniclers, c *replica.Replica) {
+// recordHistory appends the changes of one group.
+func (sup *Supervisor) recordHistory(led historyWriters, c *replica.Replica) {
 	x := led[c.Group]
 	if x == nil || x.shard != c.Shard {
-		x = &chronicler{shard: c.Shard, file: chronicle.New(sup.historyPath(c.Shard), historyBytes)}
+		x = &historyWriter{shard: c.Shard, file: chronicle.New(sup.historyPath(c.Shard), historyBytes)}
 		led[c.Group] = x
 	}
 	in, err := sup.Placer.TaskInput(c.Group, policy.TaskPrimary)
 	if err != nil {
-		return // the catalog read here does not have the group any more, or not yet
+		return // the group is not in the local catalog
 	}
 	if x.recorder != nil && x.file.Full() {
 		if err = x.file.Turn(); err == nil {
-			x.recorder = nil // what begins a file is readable for itself
+			x.recorder = nil // each file starts with a full record
 		}
 	}
 	if x.recorder == nil {
@@ -97,23 +97,23 @@ func (sup *Supervisor) chronicle(led chroniclers, c *replica.Replica) {
 		err = x.file.Append(lines)
 	}
 	if err != nil {
-		x.recorder = nil // there is a gap: what comes after it begins anew
+		x.recorder = nil // start with a full record after the gap
 		if !x.broken {
-			sup.Self.Log.Warn("the status of a group can't be recorded; it is tried again", "group", c.Group, "error", err)
+			sup.Self.Log.Warn("could not record the status of a group; retrying", "group", c.Group, "error", err)
 		}
 	}
 	x.broken = err != nil
 }
 
-// lines are what is to be appended.
-func (x *chronicler) lines(in *policy.Input, cat *catalog.Catalog, c *replica.Replica) (out []byte, err error) {
+// lines returns the encoded records to append.
+func (x *historyWriter) lines(in *policy.Input, cat *catalog.Catalog, c *replica.Replica) (out []byte, err error) {
 	records := x.recorder.Status(in.Now, in.Group.Labels, in.Candidates)
-	from := x.looked
+	from := x.sampled
 	if from.IsZero() {
-		from = in.Now.Add(-historyOverlap) // whoever led before may not have seen its last
+		from = in.Now.Add(-historyOverlap) // the previous leader may have missed its last assignments
 	}
 	for _, t := range c.State.Tasks().List {
-		for _, a := range t.History { // those that came and went since
+		for _, a := range t.History { // assignments that were replaced since the last sample
 			if at := time.UnixMilli(a.SinceMillis).UTC(); at.After(from) {
 				passed := engine.Task{Name: t.Name, Assignment: a}
 				rec := x.assigned(in.Now, cat, &passed)
@@ -127,7 +127,7 @@ func (x *chronicler) lines(in *policy.Input, cat *catalog.Catalog, c *replica.Re
 		}
 		records = append(records, x.recorder.Assigned(rec)...)
 	}
-	x.looked = in.Now
+	x.sampled = in.Now
 	for i := range records {
 		if out, err = records[i].Append(out); err != nil {
 			return nil, err
@@ -136,9 +136,9 @@ func (x *chronicler) lines(in *policy.Input, cat *catalog.Catalog, c *replica.Re
 	return out, nil
 }
 
-// assigned is the record of who holds a slot now. One that was assigned since the last
-// look has its own time.
-func (x *chronicler) assigned(now time.Time, cat *catalog.Catalog, t *engine.Task) history.Record {
+// assigned returns the record of a slot's holder. An assignment made since the last sample keeps
+// its own time.
+func (x *historyWriter) assigned(now time.Time, cat *catalog.Catalog, t *engine.Task) history.Record {
 	rec := history.Record{At: now, Task: tasks.SlotOf(t.Name), Epoch: t.Epoch, Cause: policy.Cause(t.Reason.String()), Why: t.Text}
 	if _, number, several := strings.Cut(t.Name, "#"); several {
 		slot, _ := strconv.Atoi(number)
@@ -147,7 +147,7 @@ func (x *chronicler) assigned(now time.Time, cat *catalog.Catalog, t *engine.Tas
 	if t.Holder != 0 {
 		rec.Holder = cat.NodeName(txlog.NodeID(t.Holder))
 	}
-	if at := time.UnixMilli(t.SinceMillis).UTC(); !x.looked.IsZero() && at.After(x.looked) && at.Before(now) {
+	if at := time.UnixMilli(t.SinceMillis).UTC(); !x.sampled.IsZero() && at.After(x.sampled) && at.Before(now) {
 		rec.At = at
 	}
 	if row, ok := cat.TaskOf(cat.GroupOf(x.shard), rec.Task); ok {
@@ -160,11 +160,11 @@ func (sup *Supervisor) historyPath(shard uint64) string {
 	return filepath.Join(sup.Dir.Path, historyDir, strconv.FormatUint(shard, 10)+".ndjson")
 }
 
-// sweepHistory removes what was recorded of groups that are gone.
-func (sup *Supervisor) sweepHistory(cat *catalog.Catalog, led chroniclers) {
+// sweepHistory removes the history of deleted groups.
+func (sup *Supervisor) sweepHistory(cat *catalog.Catalog, led historyWriters) {
 	list, err := os.ReadDir(filepath.Join(sup.Dir.Path, historyDir))
 	if err != nil || cat.Version == 0 {
-		return // there is none, or the catalog has not been read yet
+		return // no history exists, or the catalog has not been read yet
 	}
 	for _, e := range list {
 		text, _, _ := strings.Cut(e.Name(), ".")
@@ -179,13 +179,13 @@ func (sup *Supervisor) sweepHistory(cat *catalog.Catalog, led chroniclers) {
 			}
 		}
 		if err := chronicle.Remove(sup.historyPath(shard)); err != nil {
-			sup.Self.Log.Warn("what was recorded of a group that is gone can't be removed", "error", err)
+			sup.Self.Log.Warn("could not remove the history of a deleted group", "error", err)
 		}
 	}
 }
 
-// ownHistory is what this node has recorded of a group, from a while before an instant
-// on: within that while everything was recorded anew.
+// ownHistory returns the local history of a group. It starts early enough before since to include a
+// full record.
 func (sup *Supervisor) ownHistory(group string, since time.Time) (string, error) {
 	g, ok := sup.Catalog.Current().Group(group)
 	if !ok {
@@ -206,9 +206,8 @@ func (sup *Supervisor) ownHistory(group string, since time.Time) (string, error)
 	return "", nil
 }
 
-// History is the recorded status and assignments of a group from an instant on, put
-// together of what each node has recorded while it led the group. missing are nodes
-// that did not answer.
+// History returns a group's status and assignments since a time. It merges the parts that the nodes
+// recorded while they led the group. missing lists the nodes that did not answer.
 func (sup *Supervisor) History(ctx context.Context, group string, since time.Time) (lines []byte, missing []string, err error) {
 	var mu sync.Mutex
 	var asking sync.WaitGroup
@@ -244,7 +243,7 @@ func (sup *Supervisor) History(ctx context.Context, group string, since time.Tim
 	slices.Sort(missing)
 	rec, err := history.Read(&all)
 	if err != nil {
-		return nil, missing, &router.Problem{Code: "internal", Group: group, Detail: "what was recorded can't be read: " + err.Error()}
+		return nil, missing, &router.Problem{Code: "internal", Group: group, Detail: "the history can't be read: " + err.Error()}
 	}
 	records := rec.Records
 	if !since.IsZero() {
@@ -258,7 +257,7 @@ func (sup *Supervisor) History(ctx context.Context, group string, since time.Tim
 	return lines, missing, nil
 }
 
-// AnswerHistory answers another node's question for what was recorded here.
+// AnswerHistory returns the local history to another node.
 func (sup *Supervisor) AnswerHistory(q remote.Question) (string, error) {
 	if q.After == nil {
 		return "", errors.New("the time is missing")

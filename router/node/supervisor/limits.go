@@ -3,25 +3,25 @@ package supervisor
 import "time"
 
 const (
-	// historyEvery is how often a leader looks at what is to be recorded, historyBytes
-	// how much of it a node keeps of a group (some days of a small cluster), and
-	// historyWait how long another node is asked for its part. historyOverlap is how far
-	// back a new leader records assignments, for the one before may not have seen its last.
-	historyEvery   = time.Second
+	// historyEvery is how often a leader samples its groups.
+	historyEvery = time.Second
+	// historyOverlap is how far back a new leader records assignments, in case the previous
+	// leader missed them.
 	historyOverlap = time.Minute
-	historyBytes   = 16 << 20
-	historyWait    = 5 * time.Second
-	// superviseEvery is how often a leader lays the status of its group's nodes before
-	// the policies; some 30 µs a group.
+	// historyBytes limits a node's history of one group: several days for a small cluster.
+	historyBytes = 16 << 20
+	// historyWait limits the wait for another node's history.
+	historyWait = 5 * time.Second
+	// superviseEvery is how often a leader evaluates the policies. That takes about 30 µs per
+	// group.
 	superviseEvery = 200 * time.Millisecond
-	// moveWait bounds one handover that a policy wants; moveRetry and moveRetryMost lie
-	// between tries. A copy that is maxTakeOverLag behind is not asked.
+	// moveWait limits a handover that a policy asks for. The backoff between attempts grows from
+	// moveRetry to maxMoveRetry. A replica that lags more than maxTakeOverLag isn't asked to lead.
 	moveWait       = 5 * time.Second
 	moveRetry      = time.Second
-	moveRetryMost  = 30 * time.Second
+	maxMoveRetry   = 30 * time.Second
 	maxTakeOverLag = 2 * time.Second
-	// feedSettled is for how long every copy's program must have known how the feed
-	// tells of rows before a group from before begins it: until then an upgrade can be
-	// taken back.
+	// feedSettled is how long all replicas must support row changes in the feed before an older
+	// group enables them. Until then the upgrade can be rolled back.
 	feedSettled = time.Hour
 )

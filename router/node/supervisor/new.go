@@ -22,11 +22,11 @@ import (
 type Supervisor struct {
 	Deps
 
-	rejudge chan struct{} // wakes Run
+	wake chan struct{} // wakes Run
 }
 
 // New returns the node's Supervisor.
-func New(d Deps) *Supervisor { return &Supervisor{Deps: d, rejudge: make(chan struct{}, 1)} }
+func New(d Deps) *Supervisor { return &Supervisor{Deps: d, wake: make(chan struct{}, 1)} }
 
 // Deps has the other parts that this package uses.
 type Deps struct {

@@ -11,13 +11,10 @@ import (
 	"lockstep/router/tasks"
 )
 
-// What a node tells of tasks in its heartbeats: of those in the groups that it leads who
-// holds them, or why nobody can; of those that it holds, which it can't do.
-
-// noteVacant keeps what the policies give to nobody, since when.
+// noteVacant stores the tasks that the policies can't assign, and since when.
 func noteVacant(c *replica.Replica, now time.Time, list []placement.Vacant) {
 	var before []engine.Task
-	if p := replica.Local[supervisor](c).vacant.Load(); p != nil {
+	if p := replica.Local[groupState](c).vacant.Load(); p != nil {
 		before = *p
 	}
 	log := c.State.Tasks()
@@ -32,14 +29,13 @@ func noteVacant(c *replica.Replica, now time.Time, list []placement.Vacant) {
 		}
 		out = append(out, t)
 	}
-	replica.Local[supervisor](c).vacant.Store(&out)
+	replica.Local[groupState](c).vacant.Store(&out)
 }
 
-// TasksToReport are the group's tasks that somebody holds or should, those that every
-// group has first, then those that nobody can be given. The log remembers others, that
-// were deleted or have fewer holders than before.
+// TasksToReport returns the held and vacant tasks for the leader's heartbeat, built-in tasks first.
+// It omits slots that remain in the log after a task was deleted or its count was lowered.
 func TasksToReport(c *replica.Replica) (out []engine.Task) {
-	if vacant := replica.Local[supervisor](c).vacant.Load(); vacant != nil {
+	if vacant := replica.Local[groupState](c).vacant.Load(); vacant != nil {
 		out = slices.Clone(*vacant)
 	}
 	for _, t := range c.State.Tasks().List {

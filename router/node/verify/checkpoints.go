@@ -16,13 +16,12 @@ import (
 	"lockstep/txlog"
 )
 
-// schedule is what this node knows of a group of which it is primary, to have its
-// copies checked.
+// schedule tracks the checks of a group that this node leads.
 type schedule struct {
 	term uint64
 
-	// A scrub takes as long as thousands of checks of running digests, which go on
-	// beside it. What is found is ordered one at a time. All ends with the term.
+	// A scrub takes as long as thousands of comparisons of running digests, so the two run
+	// concurrently. Verdicts are ordered one at a time. ctx ends with the term.
 	comparing, scrubbing bool
 	ordering             sync.Mutex
 	ctx                  context.Context
@@ -30,18 +29,18 @@ type schedule struct {
 
 	// at is when the last checkpoint was ordered.
 	at time.Time
-	// scrubAt is when the next scrub is due, as far as this primary decides.
+	// scrubAt is the earliest time for this primary's next scrub.
 	scrubAt time.Time
 }
 
-// CheckIfDue begins what is due for a group.
+// CheckIfDue starts a check of a group that this node leads, if one is due.
 func (ver *Verifier) CheckIfDue(c *replica.Replica) {
 	_, term, _ := c.Log.Leader()
 	ver.mu.Lock()
 	defer ver.mu.Unlock()
 	g := ver.schedules[c.Group]
 	if g == nil || g.term != term {
-		// A new primary's first checkpoint comes after an interval, like any other.
+		// A new primary also waits one interval before its first checkpoint.
 		old := g
 		g = &schedule{term: term, at: time.Now()}
 		g.ctx, g.end = context.WithCancel(ver.Self.Ctx)
@@ -51,12 +50,12 @@ func (ver *Verifier) CheckIfDue(c *replica.Replica) {
 		ver.schedules[c.Group] = g
 	}
 	if contents, due := ver.checkDue(c, g); due {
-		under := g.underWay(contents)
-		*under = true
+		running := g.runningFlag(contents)
+		*running = true
 		ver.Self.Go(func() {
 			err := ver.check(c, g, contents)
 			ver.mu.Lock()
-			*under = false
+			*running = false
 			ver.mu.Unlock()
 			if err != nil && g.ctx.Err() == nil {
 				ver.Self.Log.Info("a checkpoint had no verdict", "group", c.Group, "reason", err)
@@ -65,20 +64,20 @@ func (ver *Verifier) CheckIfDue(c *replica.Replica) {
 	}
 }
 
-// underWay is the flag of checks of a kind.
-func (g *schedule) underWay(contents entry.Contents) *bool {
+// runningFlag returns the flag that is set while a check of this kind runs.
+func (g *schedule) runningFlag(contents entry.Contents) *bool {
 	if contents == entry.ContentsNone {
 		return &g.comparing
 	}
 	return &g.scrubbing
 }
 
-// checkDue tells whether a checkpoint is due, and what is to be digested at it: of
-// a kind of which none is under way. n.mu is held.
+// checkDue reports whether a checkpoint is due, and of which kind. Only one check of each kind runs
+// at a time. The caller holds ver.mu.
 func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, bool) {
 	now, j := time.Now(), c.State.Judged()
 	if j.Held != nil {
-		// Until a majority agrees nothing is written: look again soon.
+		// Writes are blocked until a majority agrees, so check again soon.
 		contents, pause := entry.ContentsNone, min(ver.Self.Config.CheckEvery, heldPause)
 		if j.Held.HasContent {
 			contents, pause = entry.ContentsScrubbed, heldScrubPause
@@ -86,7 +85,7 @@ func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, 
 				pause = min(every, pause)
 			}
 		}
-		return contents, now.Sub(g.at) >= pause && !*g.underWay(contents)
+		return contents, now.Sub(g.at) >= pause && !*g.runningFlag(contents)
 	}
 	var scrubbed time.Time
 	if j.Content != nil {
@@ -95,7 +94,7 @@ func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, 
 	if ver.Self.Config.ScrubEvery > 0 && !g.scrubbing && now.Sub(scrubbed) >= ver.Self.Config.ScrubEvery && !now.Before(g.scrubAt) && now.Sub(g.at) >= min(ver.Self.Config.CheckEvery, ver.Self.Config.ScrubEvery) {
 		return entry.ContentsScrubbed, true
 	}
-	// What no verdict covers yet is due, whoever was primary when it was written.
+	// Every revision after the last verdict needs a check, even if another primary wrote it.
 	var judged uint64
 	if j.Last != nil {
 		judged = j.Last.Revision
@@ -104,7 +103,7 @@ func (ver *Verifier) checkDue(c *replica.Replica, g *schedule) (entry.Contents, 
 	return entry.ContentsNone, !g.comparing && (due > 0 && since >= ver.Self.Config.CheckEvery || due >= ver.Self.Config.CheckRevisions && since >= timing.MinCheckEvery)
 }
 
-// check orders a checkpoint, hears the copies, and orders the verdict.
+// check orders a checkpoint, collects the digests and orders the verdict.
 func (ver *Verifier) check(c *replica.Replica, g *schedule, contents entry.Contents) error {
 	ver.mu.Lock()
 	g.at = time.Now()
@@ -126,9 +125,9 @@ func (ver *Verifier) check(c *replica.Replica, g *schedule, contents entry.Conte
 	switch held := c.State.Judged().Held; {
 	case held == nil:
 	case v.Held() && slices.Equal(held.Differed, v.Differed):
-		return nil // as before
+		return nil // unchanged
 	case !v.Held() && v.Revision < held.Revision:
-		return nil // a scrub that was begun before the copies differed does not say that they agree
+		return nil // a scrub that started before the divergence doesn't prove agreement
 	}
 	v.Checkpoint = p.checkpoint
 	return ver.orderVerdict(g.ctx, c, &v)
@@ -153,30 +152,30 @@ func (ver *Verifier) orderVerdict(ctx context.Context, c *replica.Replica, v *en
 	return nil
 }
 
-// poll is a checkpoint at which the voters' copies were asked.
+// poll has the voters' answers for one checkpoint.
 type poll struct {
 	checkpoint uint64
 	voters     []txlog.Member
-	answers    []answered
+	answers    []vote
 	silent     []error
 }
 
-// answered is a copy's answer.
-type answered struct {
+// vote is one replica's answer.
+type vote struct {
 	replica uint64
 	node    txlog.NodeID
-	digests answeredDigests
+	digests digestSet
 }
 
-// answeredDigests can be compared: equal copies answer equally.
-type answeredDigests struct {
+// digestSet is equal for equal replicas.
+type digestSet struct {
 	revision         uint64
 	running, content string
 	unreadable       string
 }
 
-// poll orders a checkpoint and asks every voter's copy for its digests, until all
-// have answered or there is no point in waiting longer.
+// poll orders a checkpoint and asks every voter for its digests. It returns when all have answered
+// or failed, or shortly after a majority agrees.
 func (ver *Verifier) poll(ctx context.Context, c *replica.Replica, contents entry.Contents) (*poll, error) {
 	p := &poll{checkpoint: checkpointID()}
 	ordering, cancel := context.WithTimeout(ctx, timing.CatalogWait)
@@ -196,14 +195,14 @@ func (ver *Verifier) poll(ctx context.Context, c *replica.Replica, contents entr
 	asking, stop := context.WithTimeout(ctx, scrubLimit)
 	defer stop()
 	type result struct {
-		answered
+		vote
 		err error
 	}
-	results := make(chan result, len(p.voters)) // room for all: none is left behind
+	results := make(chan result, len(p.voters)) // buffered, so that no sender blocks
 	for _, m := range p.voters {
 		ver.Self.Go(func() {
 			d, err := ver.askDigests(asking, m.Node, digestQuestion{Group: c.Group, Checkpoint: p.checkpoint, Replica: m.Replica, Soon: true})
-			results <- result{answered{m.Replica, m.Node, d}, err}
+			results <- result{vote{m.Replica, m.Node, d}, err}
 		})
 	}
 	var late <-chan time.Time
@@ -213,20 +212,20 @@ func (ver *Verifier) poll(ctx context.Context, c *replica.Replica, contents entr
 			if r.err != nil {
 				p.silent = append(p.silent, fmt.Errorf("replica %d: %w", r.replica, r.err))
 			} else {
-				p.answers = append(p.answers, r.answered)
+				p.answers = append(p.answers, r.vote)
 			}
 		case <-late:
 			return p, nil
 		}
 		if v, ok := tally(p.answers, len(p.voters)); ok && !v.Held() && late == nil {
-			late = time.After(stragglers) // a majority agrees: the others compare for themselves
+			late = time.After(stragglerWait) // the others compare themselves with the verdict
 		}
 	}
 	return p, nil
 }
 
 // askDigests asks a node until it has the digests, or is silent for too long.
-func (ver *Verifier) askDigests(ctx context.Context, at txlog.NodeID, q digestQuestion) (answeredDigests, error) {
+func (ver *Verifier) askDigests(ctx context.Context, at txlog.NodeID, q digestQuestion) (digestSet, error) {
 	heard := time.Now()
 	for {
 		once, cancel := context.WithTimeout(ctx, timing.AskWait)
@@ -234,29 +233,28 @@ func (ver *Verifier) askDigests(ctx context.Context, at txlog.NodeID, q digestQu
 		cancel()
 		switch {
 		case err == nil && !a.Pending:
-			return answeredDigests{a.Revision, a.Running, a.Content, a.Unreadable}, nil
+			return digestSet{a.Revision, a.Running, a.Content, a.Unreadable}, nil
 		case err == nil:
 			heard = time.Now()
 		case time.Since(heard) > silenceLimit:
-			return answeredDigests{}, err
+			return digestSet{}, err
 		}
 		pause := time.NewTimer(askPause)
 		select {
 		case <-pause.C:
 		case <-ctx.Done():
 			pause.Stop()
-			return answeredDigests{}, ctx.Err()
+			return digestSet{}, ctx.Err()
 		}
 	}
 }
 
-// tally finds what a majority of the group's copies answered. Where copies differ
-// and no majority agrees, the verdict is that. It is not ok where too few answered
-// to tell.
-func tally(answers []answered, copies int) (v entry.Verdict, ok bool) {
+// tally returns the verdict of the majority. If replicas differ and no majority agrees, the verdict
+// says so. ok is false if too few answered to decide.
+func tally(answers []vote, replicas int) (v entry.Verdict, ok bool) {
 	answers = slices.Clone(answers)
-	slices.SortFunc(answers, func(a, b answered) int { return int(int64(a.replica) - int64(b.replica)) })
-	var best *answered
+	slices.SortFunc(answers, func(a, b vote) int { return int(int64(a.replica) - int64(b.replica)) })
+	var best *vote
 	most, same := 0, true
 	for i := range answers {
 		count := 0
@@ -270,7 +268,7 @@ func tally(answers []answered, copies int) (v entry.Verdict, ok bool) {
 			best, most = &answers[i], count
 		}
 	}
-	if best != nil && 2*most > copies {
+	if best != nil && 2*most > replicas {
 		return verdictFor(best, answers), true
 	}
 	if same {
@@ -284,10 +282,10 @@ func tally(answers []answered, copies int) (v entry.Verdict, ok bool) {
 	return v, true
 }
 
-// verdictFor is the verdict that one copy is right.
-func verdictFor(right *answered, answers []answered) entry.Verdict {
+// verdictFor returns the verdict that declares one replica correct.
+func verdictFor(right *vote, answers []vote) entry.Verdict {
 	d := &right.digests
-	v := entry.Verdict{Revision: d.revision, Running: digestOfText(d.running), HasContent: d.content != "", Content: digestOfText(d.content)}
+	v := entry.Verdict{Revision: d.revision, Running: parseDigest(d.running), HasContent: d.content != "", Content: parseDigest(d.content)}
 	for i := range answers {
 		if answers[i].digests == *d {
 			v.Agreed = append(v.Agreed, answers[i].replica)
@@ -298,8 +296,8 @@ func verdictFor(right *answered, answers []answered) entry.Verdict {
 	return v
 }
 
-// Trust has an operator say which copy of a group is right where no majority
-// agrees: the others are built anew from it.
+// Trust lets an operator choose the correct replica if no majority agrees. Replicas that differ are
+// rebuilt from it.
 func (ver *Verifier) Trust(ctx context.Context, group, node string) (router.GroupStatus, error) {
 	cat := ver.Catalog.Current()
 	g, ok := cat.Group(group)
@@ -312,7 +310,7 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (router.Grou
 	case !ok:
 		return router.GroupStatus{}, &router.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("the cluster has no node %q", node)}
 	case c == nil:
-		return router.GroupStatus{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask one that has"}
+		return router.GroupStatus{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
 	case c.State.Judged().Held == nil:
 		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group, Detail: "a majority of the group's copies agrees: there is nothing to choose"}
 	}
@@ -324,7 +322,7 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (router.Grou
 	if err != nil {
 		return router.GroupStatus{}, err
 	}
-	i := slices.IndexFunc(p.answers, func(a answered) bool { return a.node == row.ID && a.digests.unreadable == "" })
+	i := slices.IndexFunc(p.answers, func(a vote) bool { return a.node == row.ID && a.digests.unreadable == "" })
 	if i < 0 {
 		return router.GroupStatus{}, &router.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the copy on node %s did not answer with its digests: %v", node, errors.Join(p.silent...))}
 	}
@@ -333,7 +331,7 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (router.Grou
 	if err := ver.orderVerdict(ver.Self.Ctx, c, &v); err != nil {
 		return router.GroupStatus{}, err
 	}
-	ver.Self.Log.Warn("an operator chose the copy that is right", "group", group, "node", node)
+	ver.Self.Log.Warn("an operator chose the copy to trust", "group", group, "node", node)
 	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil
 }
 

@@ -21,33 +21,33 @@ import (
 	"lockstep/txlog"
 )
 
-// digestQuestion asks a node for its copy's digests at a checkpoint.
+// digestQuestion asks a node for its replica's digests at a checkpoint.
 type digestQuestion struct {
 	Group      string `json:"group"`
 	Checkpoint uint64 `json:"checkpoint"`
-	Replica    uint64 `json:"replica,omitempty"` // of this replica only; 0: whichever is there
+	Replica    uint64 `json:"replica,omitempty"` // the expected replica id; 0 accepts any
 	Soon       bool   `json:"soon,omitempty"`    // don't wait for a scrub to end
 }
 
-// digestAnswer is the copy's.
+// digestAnswer is the reply to a digestQuestion.
 type digestAnswer struct {
 	Revision uint64 `json:"revision"`
-	Digest   string `json:"digest,omitempty"` // over both, to compare
+	Digest   string `json:"digest,omitempty"` // the hash of Content and Running
 	Running  string `json:"running"`
 	Content  string `json:"content,omitempty"`
 	Pending  bool   `json:"pending,omitempty"` // the scrub has not ended
-	// Unreadable is why the copy can't read its own content.
+	// Unreadable says why the replica can't read its content.
 	Unreadable string `json:"unreadable,omitempty"`
 }
 
-// Verify has every copy of a group digest its content at one point of the order,
-// a checkpoint that is ordered like a transaction, and compares.
+// Verify compares the contents of all replicas at one checkpoint, which is ordered like a
+// transaction.
 func (ver *Verifier) Verify(ctx context.Context, group string) (router.VerifyReport, error) {
 	c := ver.Replicas.Get(group)
 	cat := ver.Catalog.Current()
 	if c == nil || group == catalog.SystemGroup {
 		if _, ok := cat.Group(group); ok {
-			return router.VerifyReport{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask one that has"}
+			return router.VerifyReport{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
 		}
 		return router.VerifyReport{}, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
@@ -57,12 +57,12 @@ func (ver *Verifier) Verify(ctx context.Context, group string) (router.VerifyRep
 		return router.VerifyReport{}, err
 	}
 	report := router.VerifyReport{Group: group, Revision: v.Outcome.Revision}
-	copies := cat.DataReplicas(group)
-	report.Partitions = make([]router.VerifiedCopy, len(copies))
+	replicas := cat.DataReplicas(group)
+	report.Partitions = make([]router.VerifiedCopy, len(replicas))
 	var asking sync.WaitGroup
-	for i, p := range copies {
+	for i, p := range replicas {
 		asking.Go(func() {
-			report.Partitions[i] = ver.verifyCopy(ctx, cat, p, digestQuestion{Group: group, Checkpoint: id})
+			report.Partitions[i] = ver.verifyReplica(ctx, cat, p, digestQuestion{Group: group, Checkpoint: id})
 		})
 	}
 	asking.Wait()
@@ -76,16 +76,16 @@ func checkpointID() uint64 {
 	return binary.BigEndian.Uint64(raw[:])
 }
 
-func allEqual(copies []router.VerifiedCopy) bool {
-	for _, c := range copies {
-		if c.Error != "" || c.Digest != copies[0].Digest || c.Revision != copies[0].Revision {
+func allEqual(replicas []router.VerifiedCopy) bool {
+	for _, c := range replicas {
+		if c.Error != "" || c.Digest != replicas[0].Digest || c.Revision != replicas[0].Revision {
 			return false
 		}
 	}
-	return len(copies) > 0
+	return len(replicas) > 0
 }
 
-func (ver *Verifier) verifyCopy(ctx context.Context, cat *catalog.Catalog, p catalog.Replica, q digestQuestion) router.VerifiedCopy {
+func (ver *Verifier) verifyReplica(ctx context.Context, cat *catalog.Catalog, p catalog.Replica, q digestQuestion) router.VerifiedCopy {
 	out := router.VerifiedCopy{Node: cat.NodeName(p.Node)}
 	answer, err := ver.digestOf(ctx, p.Node, q)
 	if err != nil {
@@ -115,10 +115,11 @@ func (ver *Verifier) digestOf(ctx context.Context, at txlog.NodeID, q digestQues
 	return a, nil
 }
 
+// AnswerDigest handles another node's request for the digests at a checkpoint.
 func (ver *Verifier) AnswerDigest(ctx context.Context, _ uint64, raw []byte) ([]byte, error) {
 	var q digestQuestion
 	if err := json.Unmarshal(raw, &q); err != nil {
-		return nil, fmt.Errorf("the question can't be read: %w", err)
+		return nil, fmt.Errorf("the request can't be read: %w", err)
 	}
 	a, err := ver.ownDigest(ctx, q)
 	if err != nil {
@@ -145,8 +146,7 @@ func (ver *Verifier) ownDigest(ctx context.Context, q digestQuestion) (digestAns
 	return answerOf(c.State.Digests(ctx, q.Checkpoint))
 }
 
-// answerOf tells digests that a copy computed. That it can't read its own content
-// is an answer too.
+// answerOf encodes a replica's digests. Corrupt content is an answer, not an error.
 func answerOf(d partition.Digests, err error) (digestAnswer, error) {
 	if err != nil && !errors.Is(err, store.ErrCorrupt) {
 		return digestAnswer{}, err
@@ -165,8 +165,8 @@ func answerOf(d partition.Digests, err error) (digestAnswer, error) {
 	return a, nil
 }
 
-// digestOfText reads what answerOf wrote.
-func digestOfText(text string) (d [32]byte) {
+// parseDigest decodes a digest that answerOf encoded.
+func parseDigest(text string) (d [32]byte) {
 	raw, err := hex.DecodeString(text)
 	if err == nil && len(raw) == len(d) {
 		copy(d[:], raw)

@@ -9,15 +9,15 @@ import (
 	"lockstep/router/node/replica"
 )
 
-// WatchReplicas looks after what may have groups take no changes: disks that are nearly
-// full, and copies that stand still.
+// WatchReplicas watches for the two conditions that block writes: nearly full disks and stalled
+// replicas. It runs until the node stops.
 func (ver *Verifier) WatchReplicas() {
 	tick := time.NewTicker(measure.Every)
 	defer tick.Stop()
 	for {
 		cat := ver.Catalog.Current()
 		for _, c := range ver.Replicas.All() {
-			ver.judgeFault(cat, c)
+			ver.handleFault(cat, c)
 			ver.noteDisks(cat, c)
 		}
 		select {
@@ -28,10 +28,9 @@ func (ver *Verifier) WatchReplicas() {
 	}
 }
 
-// noteDisks notes whether a group has room. While a majority of its copies has some,
-// writes go on: a node whose disk is full stops, as one that fails. Where none would be
-// left nobody's writes are ordered any more, until there is room again. The catalog goes
-// on in any case, for to move a copy elsewhere may be what makes room.
+// noteDisks blocks a group's writes while no majority of its replicas has disk space. Until then
+// writes continue, and a node with a full disk stops like any failed node. The catalog is never
+// blocked, because moving a replica may be the way to free space.
 func (ver *Verifier) noteDisks(cat *catalog.Catalog, c *replica.Replica) {
 	low, few := ver.Monitor.LowDisks(cat, c.Group)
 	switch {

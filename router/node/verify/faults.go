@@ -13,14 +13,13 @@ import (
 	"lockstep/router/order"
 )
 
-// retryEvery is how often a copy tries again that was built anew and fails at the same
-// transaction as before.
+// retryEvery is how often a rebuilt replica retries the transaction that its predecessor failed at.
 const retryEvery = 10 * time.Second
 
-// judgeFault gives this node's copy up where a majority has executed what it fails at. If
-// its successor fails there too, it is the program, an older one than the others': then it
-// waits for another, and tries now and then.
-func (ver *Verifier) judgeFault(cat *catalog.Catalog, c *replica.Replica) {
+// handleFault gives up the local replica if a majority has executed the transaction that it fails
+// at. If the rebuilt replica fails there too, this node runs an older version than the others. It
+// then waits for an upgrade and retries periodically.
+func (ver *Verifier) handleFault(cat *catalog.Catalog, c *replica.Replica) {
 	f := c.State.Fault()
 	if f == nil {
 		return
@@ -35,12 +34,12 @@ func (ver *Verifier) judgeFault(cat *catalog.Catalog, c *replica.Replica) {
 	}
 	if now := time.Now(); now.Sub(replica.Local[faultRetry](c).last) >= retryEvery {
 		replica.Local[faultRetry](c).last = now
-		_ = c.State.Retry() // the copy has told what went wrong
+		_ = c.State.Retry() // the replica has logged the error
 	}
 }
 
-// Skip has an operator have a group's copies pass over the transaction at which they stand
-// still. A majority must stand there: others have its outcome, and may have told it.
+// Skip lets an operator skip the transaction at which a group is stalled. A majority must be
+// stalled there. Otherwise other replicas may have executed it and reported its outcome.
 func (ver *Verifier) Skip(ctx context.Context, group string, revision uint64, reason string) (router.GroupStatus, error) {
 	cat := ver.Catalog.Current()
 	g, ok := cat.Group(group)
@@ -49,20 +48,20 @@ func (ver *Verifier) Skip(ctx context.Context, group string, revision uint64, re
 	case !ok:
 		return router.GroupStatus{}, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	case c == nil:
-		return router.GroupStatus{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask one that has"}
+		return router.GroupStatus{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
 	}
 	f := c.State.Fault()
 	if f == nil {
-		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group, Detail: "the copy on this node does not stand still: there is nothing to pass over"}
+		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group, Detail: "the copy on this node is not stalled: there is nothing to skip"}
 	}
 	if f.Revision != revision {
-		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group, Revision: f.Revision, Detail: fmt.Sprintf("the copy stands still before %s@%d, not %s@%d", group, f.Revision, group, revision)}
+		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group, Revision: f.Revision, Detail: fmt.Sprintf("the copy is stalled before %s@%d, not %s@%d", group, f.Revision, group, revision)}
 	}
 	if s := ver.Monitor.Stall(cat, group, f); 2*len(s.Stalled) <= s.All {
 		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group,
-			Detail: fmt.Sprintf("%d of %d copies are known to stand still there, which is no majority: others may have executed it; bring back the nodes that are away", len(s.Stalled), s.All)}
+			Detail: fmt.Sprintf("only %d of %d copies are known to be stalled there, which is not a majority: others may have executed the transaction; bring back the nodes that are away", len(s.Stalled), s.All)}
 	}
-	ver.Self.Log.Warn("an operator has a transaction passed over", "group", group, "revision", revision, "transaction", f.ID, "reason", reason)
+	ver.Self.Log.Warn("an operator skips a transaction", "group", group, "revision", revision, "transaction", f.ID, "reason", reason)
 	if _, err := c.Order(ctx, &order.Request{Skip: &entry.Skip{Index: f.Index, Item: f.Item, Reason: reason}}); err != nil {
 		return router.GroupStatus{}, err
 	}

@@ -7,7 +7,7 @@ import (
 	"lockstep/router/node/catalog"
 )
 
-// checkMetrics count checkpoints and what came of them at this node.
+// checkMetrics counts the checkpoints and verdicts that this node ordered.
 type checkMetrics struct {
 	checkpoints *prometheus.CounterVec
 	verdicts    *prometheus.CounterVec
@@ -18,12 +18,12 @@ func newCheckMetrics() checkMetrics {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_" + name, Help: help}, labels)
 	}
 	return checkMetrics{
-		checkpoints: counter("checkpoints_total", "Checkpoints that this node ordered as primary, by what was digested: running, or scrub for whole contents.", "group", "digest"),
-		verdicts:    counter("verdicts_total", "Verdicts that this node ordered as primary: agreed, or none where no majority agreed.", "group", "result"),
+		checkpoints: counter("checkpoints_total", "Checkpoints that this node ordered as primary, by digest: running, or scrub for whole contents.", "group", "digest"),
+		verdicts:    counter("verdicts_total", "Verdicts that this node ordered as primary: agreed, or none if no majority agreed.", "group", "result"),
 	}
 }
 
-// scrubMetrics show how far this node's copies are checked, when it is asked for.
+// scrubMetrics reports how far the local replicas are verified.
 type scrubMetrics struct {
 	node                    *Verifier
 	verified, read, scrubAt *prometheus.Desc
@@ -33,19 +33,19 @@ func newScrubMetrics(ver *Verifier) *scrubMetrics {
 	return &scrubMetrics{
 		node:     ver,
 		verified: prometheus.NewDesc("lockstep_verified_revision", "Revision of the last verdict that a majority agreed on, by digest: running or content.", []string{"group", "digest"}, nil),
-		read:     prometheus.NewDesc("lockstep_scrub_read_bytes", "Bytes that the scrub under way at this node has read; absent where none is.", []string{"group"}, nil),
+		read:     prometheus.NewDesc("lockstep_scrub_read_bytes", "Bytes that the running scrub on this node has read; absent if none is running.", []string{"group"}, nil),
 		scrubAt:  prometheus.NewDesc("lockstep_scrub_verdict_time_seconds", "When the last verdict on whole contents was ordered, Unix time.", []string{"group"}, nil),
 	}
 }
 
-// Describe is for the registry.
+// Describe implements prometheus.Collector.
 func (s *scrubMetrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{s.verified, s.read, s.scrubAt} {
 		ch <- d
 	}
 }
 
-// Collect is for the registry.
+// Collect implements prometheus.Collector.
 func (s *scrubMetrics) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)

@@ -1,0 +1,71 @@
+package membership
+
+import (
+	"testing"
+	"time"
+
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/lastcopy"
+	"lockstep/router/node/nodetest"
+	"lockstep/txlog"
+)
+
+// threeVoters returns a group on the nodes 1 to 3. Node 3 is unreachable.
+func threeVoters(t *testing.T) (*Membership, *catalog.Catalog, *txlog.Membership) {
+	cat, members := &catalog.Catalog{}, &txlog.Membership{}
+	for id := txlog.NodeID(1); id <= 3; id++ {
+		cat.Nodes = append(cat.Nodes, catalog.Node{ID: id})
+		cat.AllReplicas = append(cat.AllReplicas, catalog.Replica{Group: "bank", Node: id, ID: uint64(id), Kind: catalog.KindData})
+		members.Members = append(members.Members, txlog.Member{Replica: uint64(id), Node: id, Voting: true})
+	}
+	return New(Deps{Self: nodetest.Process(t), Monitor: oneDown{down: 3}}), cat, members
+}
+
+func TestDifferencesFromTheCatalogAreFound(t *testing.T) {
+	for name, change := range map[string]func(*catalog.Replica, *txlog.Member){
+		"joining": func(_ *catalog.Replica, m *txlog.Member) { m.Voting = false },
+		"leaving": func(r *catalog.Replica, _ *txlog.Member) { r.Leaving = true },
+		"away":    func(r *catalog.Replica, _ *txlog.Member) { r.Away = true },
+		"rebuilt": func(r *catalog.Replica, _ *txlog.Member) { r.ID = 4 },
+		"moving":  func(r *catalog.Replica, _ *txlog.Member) { r.Replaces = 2 },
+	} {
+		mem, cat, members := threeVoters(t)
+		if !mem.matchesCatalog(cat, "bank", members) {
+			t.Fatal("an unchanged group does not match")
+		}
+		change(&cat.AllReplicas[2], &members.Members[2])
+		if mem.matchesCatalog(cat, "bank", members) {
+			t.Errorf("%s: the group still matches", name)
+		}
+	}
+}
+
+func TestRemovalKeepsAReachableMajority(t *testing.T) {
+	mem, _, members := threeVoters(t)
+	for id, want := range map[uint64]bool{1: false, 2: false, 3: true} {
+		if got := mem.majorityWithout(members, id); got != want {
+			t.Errorf("majority without replica %d: %v, want %v", id, got, want)
+		}
+	}
+}
+
+func TestAWitnessGoesToAFreeNodeAfterTheDelay(t *testing.T) {
+	mem, cat, members := threeVoters(t)
+	cat.Nodes = append(cat.Nodes, catalog.Node{ID: 4, State: catalog.StateDraining}, catalog.Node{ID: 5, Dedicated: "shop"}, catalog.Node{ID: 6})
+	row := catalog.Group{Name: "bank", LastCopy: lastcopy.Settings{Serve: true, ReplaceAfter: time.Hour}}
+	g := &ledGroup{roster: roster{members: *members}}
+	if s := lastcopy.Next(mem.lastCopyInput(cat, row, g)); s.Do != lastcopy.Nothing {
+		t.Fatalf("a new primary did not wait: %+v", s)
+	}
+	g.away[3] = g.away[3].Add(-time.Hour)
+	if s := lastcopy.Next(mem.lastCopyInput(cat, row, g)); s.Do != lastcopy.Replace || s.Node != 3 || s.On != 6 {
+		t.Errorf("got %+v, want node 3 replaced by a witness on node 6", s)
+	}
+}
+
+type oneDown struct {
+	Monitor
+	down txlog.NodeID
+}
+
+func (m oneDown) Reachable(id txlog.NodeID) bool { return id != m.down }

@@ -1,0 +1,57 @@
+package verify
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"lockstep/router/node/nodetest"
+)
+
+// Each letter is the digest of one of three replicas. "!" is a replica that can't read its data.
+func TestTally(t *testing.T) {
+	for digests, want := range map[string]string{
+		"aaa": "agreed [1 2 3], differed []",
+		"aa":  "agreed [1 2], differed []",
+		"baa": "agreed [2 3], differed [1]",
+		"a!a": "agreed [1 3], differed [2]",
+		"abc": "agreed [], differed [1 2 3]",
+		"ab":  "agreed [], differed [1 2]",
+		"!!a": "agreed [], differed [1 2 3]",
+		"a":   "no verdict",
+		"":    "no verdict",
+	} {
+		var votes []vote
+		for i, d := range digests {
+			v := vote{replica: uint64(i + 1), digests: digestSet{running: string(d)}}
+			if d == '!' {
+				v.digests.unreadable = "corrupt"
+			}
+			votes = append(votes, v)
+		}
+		got := "no verdict"
+		if v, ok := tally(votes, 3); ok {
+			got = fmt.Sprintf("agreed %v, differed %v", v.Agreed, v.Differed)
+		}
+		if got != want {
+			t.Errorf("%q: %s, want %s", digests, got, want)
+		}
+	}
+}
+
+func TestARunningScrubIsAwaited(t *testing.T) {
+	peers := &scriptedPeers{[]string{`{"pending": true}`, `{"revision": 7, "running": "aa", "content": "bb"}`}}
+	ver := New(Deps{Self: nodetest.Process(t), Peers: peers})
+	got, err := ver.askDigests(t.Context(), 2, digestQuestion{Group: "bank"})
+	if want := (digestSet{revision: 7, running: "aa", content: "bb"}); err != nil || got != want {
+		t.Errorf("got %+v (%v), want %+v", got, err, want)
+	}
+}
+
+type scriptedPeers struct{ answers []string }
+
+func (p *scriptedPeers) Call(context.Context, uint64, byte, []byte) ([]byte, error) {
+	next := p.answers[0]
+	p.answers = p.answers[1:]
+	return []byte(next), nil
+}
