@@ -25,7 +25,7 @@ func store(t *testing.T, cfg Config) *Store {
 	return s
 }
 
-// write makes a backup of a text; one that is whole begins so.
+// write backs up a text. The check passes if the text starts with "whole".
 func (s *Store) write(t *testing.T, group string, at time.Time, text string, owner ...Owner) error {
 	t.Helper()
 	var of Owner
@@ -41,13 +41,13 @@ func (s *Store) write(t *testing.T, group string, at time.Time, text string, own
 			}
 			return err
 		},
-		Note: func(int64) any { return text[:5] },
-		Far:  func(int64, int64) {},
+		Note:     func(int64) any { return text[:5] },
+		Progress: func(int64, int64) {},
 	})
 	return err
 }
 
-// mine knows the backups of one log, and those of the same cluster's other logs.
+// mine recognizes one cluster's backups, with one series per shard.
 func mine(o Owner) func(Backup) (string, bool) {
 	return func(b Backup) (string, bool) { return fmt.Sprint(b.Shard), b.Cluster == o.Cluster }
 }
@@ -65,8 +65,8 @@ func names(t *testing.T, dir string) string {
 	return strings.Join(out, " ")
 }
 
-// A backup appears under its name when it is whole; what fails leaves nothing; what a
-// crash left goes with the next one, and other groups' and nodes' files stay.
+// A backup gets its name only when it is complete. The next run removes a crash's leftovers, but
+// not those of other groups or nodes.
 func TestABackupIsWholeOrNotThere(t *testing.T) {
 	s := store(t, Config{Keep: 2})
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -78,8 +78,8 @@ func TestABackupIsWholeOrNotThere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := s.write(t, "bank", at.Add(time.Second), "cut off"); err == nil || err.Error() != "what was written is no whole backup: it is cut off" {
-		t.Errorf("what is not whole: %v", err)
+	if err := s.write(t, "bank", at.Add(time.Second), "cut off"); err == nil || err.Error() != "the written backup is incomplete: it is cut off" {
+		t.Errorf("incomplete backup: %v", err)
 	}
 	want := "bank-20260102T000000Z-e7-r12.lockstep.partial-n2 bank-20260102T030405Z-e7-r12.lockstep bank-two-20260102T000000Z-e7-r12.lockstep.partial-n1 notes.txt"
 	if got := names(t, s.cfg.Place); got != want {
@@ -87,9 +87,8 @@ func TestABackupIsWholeOrNotThere(t *testing.T) {
 	}
 }
 
-// So many backups stay, and none that is too old but the last one; in a folder and in a
-// bucket alike.
-func TestOldBackupsGo(t *testing.T) {
+// Keep and MaxAge apply to folders and buckets. The newest backup always stays.
+func TestOldBackupsArePruned(t *testing.T) {
 	for _, place := range []string{"", bucketOf(t).place} {
 		s := store(t, Config{Place: place, Spool: t.TempDir(), Keep: 2})
 		at := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
@@ -105,20 +104,20 @@ func TestOldBackupsGo(t *testing.T) {
 			t.Fatalf("%v %v", removed, err)
 		}
 		if list, err := s.List(t.Context(), "bank"); err != nil || len(list) != 2 || !list[0].Time.Equal(at.Add(3*time.Hour)) || list[1].Bytes != 5 {
-			t.Errorf("there is %v %v", list, err)
+			t.Errorf("got %v %v", list, err)
 		}
 		s.cfg.Keep, s.cfg.MaxAge = 0, time.Hour
 		if removed, err := s.Prune(t.Context(), "bank", mine(Owner{}), at.Add(100*time.Hour)); err != nil || len(removed) != 1 {
 			t.Errorf("%v %v", removed, err)
 		}
 		if list, err := s.List(t.Context(), "bank-two"); err != nil || len(list) != 1 {
-			t.Errorf("of the other group there is %v %v", list, err)
+			t.Errorf("the other group has %v %v", list, err)
 		}
 	}
 }
 
-// Clusters that share a place, and groups that had one name after the other, keep theirs.
-func TestOnlyOwnBackupsGo(t *testing.T) {
+// Pruning spares other clusters, and former groups with the same name.
+func TestOnlyOwnBackupsArePruned(t *testing.T) {
 	s := store(t, Config{Keep: 1})
 	own, before, other := Owner{"0123456789abcdef", 7}, Owner{"0123456789abcdef", 2}, Owner{"fedcba9876543210", 7}
 	at := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
@@ -129,21 +128,21 @@ func TestOnlyOwnBackupsGo(t *testing.T) {
 	}
 	removed, err := s.Prune(t.Context(), "bank", mine(own), at.Add(100*time.Hour))
 	if want := FileName(own, "bank", at.Add(3*time.Hour), 7, 12); err != nil || len(removed) != 1 || removed[0] != want {
-		t.Errorf("removed are %v %v, not %s", removed, err, want)
+		t.Errorf("removed %v %v, want %s", removed, err, want)
 	}
 	if list, err := s.List(t.Context(), "bank"); err != nil || len(list) != 6 || list[5].Owner != (Owner{}) || list[2].Owner != own || list[4].Owner != before || list[2].Log {
-		t.Errorf("there is %+v %v", list, err)
+		t.Errorf("got %+v %v", list, err)
 	}
 	if of := OwnerOf(LogName(own, "bank", at, 7, 12)); of != own {
-		t.Errorf("a log is of %+v", of)
+		t.Errorf("the log's owner is %+v", of)
 	}
-	// Earlier programs gave two clusters' backups the same name: the first one stays.
+	// Older versions could give two clusters' backups the same name. The first one stays.
 	if err := s.write(t, "bank", at, "whole"); err == nil || !strings.Contains(err.Error(), "already") {
-		t.Errorf("a backup takes another one's place: %v", err)
+		t.Errorf("a backup overwrote another: %v", err)
 	}
 }
 
-// Of two backups of one second the later run's is the newer one, and stays.
+// Within one second, the run's id decides which backup is newer.
 func TestTheNewerOfOneSecondStays(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	older, newer := FileName(Owner{}, "bank", at, 3, 9), FileName(Owner{}, "bank", at, 3, 12)
@@ -160,7 +159,7 @@ func TestBackupsOfTwoRunsHaveTwoNames(t *testing.T) {
 	}
 }
 
-// Who has the folder and the node can't read a backup; who has the key can.
+// Reading a backup takes the key. Access to the folder or the node is not enough.
 func TestAnEncryptedBackupWantsItsKey(t *testing.T) {
 	key := func() (file, public string) {
 		secret, public, err := NewKey()
@@ -182,7 +181,7 @@ func TestAnEncryptedBackupWantsItsKey(t *testing.T) {
 	}
 	name := filepath.Join(s.cfg.Place, FileName(Owner{}, "bank", at, 7, 12))
 	if raw, err := os.ReadFile(name); err != nil || strings.Contains(string(raw), "alice") {
-		t.Errorf("there is %q %v", raw, err)
+		t.Errorf("got %q %v", raw, err)
 	}
 	files, err := Files(t.Context(), Server{}, own, name)
 	if err != nil {
@@ -205,8 +204,8 @@ func TestAnEncryptedBackupWantsItsKey(t *testing.T) {
 	}
 }
 
-// Secrets stand in no error, wherever they were put by mistake.
-func TestNoErrorTellsASecret(t *testing.T) {
+// Errors never contain a secret, even a misplaced one.
+func TestErrorsContainNoSecrets(t *testing.T) {
 	secret, _, err := NewKey()
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
@@ -18,21 +19,21 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// bucket is where backups are kept in a store that speaks S3.
+// bucket stores backups on an S3 server.
 type bucket struct {
 	core   minio.Core
 	name   string
-	prefix string // of all keys, with its last slash; or empty
-	// patience is for how long a download that broke off is tried again.
+	prefix string // of all keys; empty or ending in a slash
+	// patience is how long an interrupted download is retried.
 	patience time.Duration
 }
 
-// newBucket reads s3://BUCKET/PREFIX?endpoint=URL&region=NAME. What the address says goes before
-// the settings.
+// newBucket parses s3://BUCKET/PREFIX?endpoint=URL&region=NAME. The address overrides the
+// settings.
 func newBucket(place string, on Server) (*bucket, error) {
 	u, err := url.Parse(place)
 	switch {
-	case err != nil: // it may hold a secret, and is not repeated
+	case err != nil: // the error may quote a secret
 		return nil, errors.New("the place for backups begins with s3:// and can't be read: write s3://BUCKET/PREFIX")
 	case u.User != nil || strings.Contains(u.Host, ":"):
 		return nil, errors.New("the place for backups has a password in its address: write s3://BUCKET/PREFIX, and give the keys in the file that backup.credentials names")
@@ -41,10 +42,10 @@ func newBucket(place string, on Server) (*bucket, error) {
 	}
 	for name := range u.Query() {
 		if name != "endpoint" && name != "region" {
-			return nil, errors.New("the address s3://… has a parameter that is unknown after its ?: endpoint and region are known")
+			return nil, errors.New("the s3:// address has an unknown parameter: only endpoint and region are known")
 		}
 	}
-	on.Endpoint, on.Region = first(u.Query().Get("endpoint"), on.Endpoint), first(u.Query().Get("region"), on.Region)
+	on.Endpoint, on.Region = cmp.Or(u.Query().Get("endpoint"), on.Endpoint), cmp.Or(u.Query().Get("region"), on.Region)
 	client, err := connect(on)
 	if err != nil {
 		return nil, err
@@ -57,7 +58,7 @@ func newBucket(place string, on Server) (*bucket, error) {
 }
 
 func (b *bucket) list(ctx context.Context, prefix string) (out []Backup, err error) {
-	ctx, cancel := context.WithCancel(ctx) // ends the listing where it is left
+	ctx, cancel := context.WithCancel(ctx) // stops the listing on an early return
 	defer cancel()
 	for o := range b.core.Client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {
 		if o.Err != nil {
@@ -72,8 +73,8 @@ func (b *bucket) remove(ctx context.Context, name string) error {
 	return b.core.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
 }
 
-// take sends a file. The bucket has it when all parts are there, and none of it before.
-func (b *bucket) take(ctx context.Context, file, name string, far func(sent, all int64)) error {
+// put uploads a file. It appears in the bucket only after all parts have arrived.
+func (b *bucket) put(ctx context.Context, file, name string, progress func(sent, all int64)) error {
 	f, err := os.Open(file)
 	if err != nil {
 		return err
@@ -88,7 +89,7 @@ func (b *bucket) take(ctx context.Context, file, name string, far func(sent, all
 	if err != nil {
 		return err
 	}
-	each := max(leastPart, (size/maxParts+1<<20)&^(1<<20-1))
+	each := max(minPartBytes, (size/maxParts+1<<20)&^(1<<20-1))
 	var parts []minio.CompletePart
 	for at := int64(0); at < size; at += each {
 		piece := io.NewSectionReader(f, at, min(each, size-at))
@@ -112,10 +113,10 @@ func (b *bucket) take(ctx context.Context, file, name string, far func(sent, all
 			part.ETag = sent.ETag
 		}
 		parts = append(parts, part)
-		far(at+piece.Size(), size)
+		progress(at+piece.Size(), size)
 	}
 	if _, err := b.core.CompleteMultipartUpload(ctx, b.name, b.prefix+name, id, parts, minio.PutObjectOptions{}); err != nil {
-		return fmt.Errorf("have the parts become a file: %w", err)
+		return fmt.Errorf("complete the upload: %w", err)
 	}
 	had, err := b.core.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
 	if err == nil && had.Size != size {
@@ -124,8 +125,7 @@ func (b *bucket) take(ctx context.Context, file, name string, far func(sent, all
 	return err
 }
 
-// upload finds the upload of a file that was begun, with the checksums of its parts, or
-// begins one.
+// upload returns a file's unfinished upload with the checksums of its parts, or starts a new one.
 func (b *bucket) upload(ctx context.Context, name string) (id string, parts map[int]string, err error) {
 	begun, err := b.uploads(ctx, name)
 	if err != nil {
@@ -139,7 +139,7 @@ func (b *bucket) upload(ctx context.Context, name string) (id string, parts map[
 		for from := 0; ; {
 			page, err := b.core.ListObjectParts(ctx, b.name, u.Key, u.UploadID, from, 1000)
 			if err != nil {
-				return "", nil, fmt.Errorf("find what was sent already: %w", err)
+				return "", nil, fmt.Errorf("list the uploaded parts: %w", err)
 			}
 			for _, p := range page.ObjectParts {
 				parts[p.PartNumber] = strings.Trim(p.ETag, `"`)
@@ -157,15 +157,15 @@ func (b *bucket) upload(ctx context.Context, name string) (id string, parts map[
 	return id, parts, nil
 }
 
-// uploads are those under way of files whose names begin with a prefix.
+// uploads lists the unfinished uploads with a prefix.
 func (b *bucket) uploads(ctx context.Context, prefix string) (out []minio.ObjectMultipartInfo, err error) {
 	for key, id := "", ""; ; {
 		page, err := b.core.ListMultipartUploads(ctx, b.name, b.prefix+prefix, key, id, "", 1000)
 		if minio.ToErrorResponse(err).Code == minio.NoSuchUpload {
-			return out, nil // some servers say so of a bucket that never had one
+			return out, nil // some servers return this if the bucket never had an upload
 		}
 		if err != nil {
-			return nil, fmt.Errorf("find what was begun in the bucket %s: %w", b.name, err)
+			return nil, fmt.Errorf("list unfinished uploads in the bucket %s: %w", b.name, err)
 		}
 		out = append(out, page.Uploads...)
 		if !page.IsTruncated || page.NextKeyMarker == key && page.NextUploadIDMarker == id {
@@ -175,7 +175,7 @@ func (b *bucket) uploads(ctx context.Context, prefix string) (out []minio.Object
 	}
 }
 
-// sweep removes uploads that nobody goes on with.
+// sweep removes abandoned uploads.
 func (b *bucket) sweep(ctx context.Context, prefix string, now time.Time) error {
 	begun, err := b.uploads(ctx, prefix)
 	for _, u := range begun {

@@ -19,10 +19,10 @@ import (
 type served struct {
 	place string
 	mu    sync.Mutex
-	parts int                      // that were sent
-	fail  func(*http.Request) bool // answered with a refusal
-	// cut is after how many bytes of an answer the connection is closed; 0: never, -1: after its head. downloads
-	// are those of files that were asked for, and most how many were open at a time.
+	parts int                      // number of uploaded parts
+	fail  func(*http.Request) bool // selects requests to refuse
+	// cut closes a response after this many bytes (0: never, -1: after the header). downloads
+	// counts the requests, and most is the peak of open.
 	cut, downloads, open, most int
 }
 
@@ -62,15 +62,14 @@ func bucketOf(t *testing.T) *served {
 	return b
 }
 
-// The issue: "resumable … killed halfway nothing is left half". The node ends while the
-// second of three parts is sent: the bucket shows nothing, and the next run sends what is
-// missing, whatever process it is in.
-func TestABackupOnItsWayToABucketIsSentOn(t *testing.T) {
+// The upload fails at the second of three parts. The bucket shows nothing, and a new process sends
+// only the missing parts.
+func TestAnInterruptedUploadResumes(t *testing.T) {
 	b := bucketOf(t)
 	cfg := Config{Place: b.place, Spool: t.TempDir()}
 	s := store(t, cfg)
 	at := time.Now()
-	text := "whole" + strings.Repeat("0123456789abcdef", 2*leastPart/16+1)
+	text := "whole" + strings.Repeat("0123456789abcdef", 2*minPartBytes/16+1)
 	b.fail = func(r *http.Request) bool { return r.URL.Query().Get("partNumber") == "2" }
 	if err := s.write(t, "bank", at, text); err == nil || !strings.Contains(err.Error(), "part 2") || strings.Contains(err.Error(), "s3cret") {
 		t.Fatalf("a part that is refused: %v", err)
@@ -94,7 +93,7 @@ func TestABackupOnItsWayToABucketIsSentOn(t *testing.T) {
 		t.Errorf("the bucket has %d bytes of %d: %v", len(got), len(text), err)
 	}
 	if left := names(t, cfg.Spool); left != "" {
-		t.Errorf("left here is %s", left)
+		t.Errorf("left in the spool: %s", left)
 	}
 	if found, err := s.Resume(t.Context(), "bank", &note, nil); err != nil || found {
 		t.Errorf("sent once more: %v %v", found, err)
@@ -108,16 +107,15 @@ func TestABackupOnItsWayToABucketIsSentOn(t *testing.T) {
 		}
 	}
 	if _, err := Files(t.Context(), Server{}, "", where+"/shop-*?"+query); err == nil {
-		t.Error("a pattern that nothing matches is no error")
+		t.Error("no error for a pattern without matches")
 	}
 	if _, err := os.Stat(filepath.Join(cfg.Spool, name)); err == nil {
 		t.Error("the file is still here")
 	}
 }
 
-// A store that closes each download after a while gives all of every file nevertheless, and has
-// one open at a time however many are read.
-func TestDownloadsThatBreakOffGoOn(t *testing.T) {
+// Files arrive complete even if the server cuts every download. Only one is open at a time.
+func TestInterruptedDownloadsResume(t *testing.T) {
 	b := bucketOf(t)
 	s := store(t, Config{Place: b.place, Spool: t.TempDir()})
 	at := time.Now()
@@ -143,7 +141,7 @@ func TestDownloadsThatBreakOffGoOn(t *testing.T) {
 	}
 }
 
-// What has changed since it was checked, or since half of it was read, is not taken for the same.
+// A file that changes between reads, or during one, is an error.
 func TestAFileThatIsReplacedMeanwhileIsNoticed(t *testing.T) {
 	b := bucketOf(t)
 	s := store(t, Config{Place: b.place, Spool: t.TempDir()})
@@ -175,7 +173,7 @@ func TestAFileThatIsReplacedMeanwhileIsNoticed(t *testing.T) {
 	}
 }
 
-// A store that is gone for good is reported, and not as a damaged file.
+// A lost server is not reported as a damaged file.
 func TestADownloadIsGivenUp(t *testing.T) {
 	b := bucketOf(t)
 	s := store(t, Config{Place: b.place, Spool: t.TempDir()})
@@ -192,7 +190,7 @@ func TestADownloadIsGivenUp(t *testing.T) {
 	b.mu.Lock()
 	b.cut = -1
 	b.mu.Unlock()
-	if _, err := io.ReadAll(f); err == nil || errors.Is(err, io.ErrUnexpectedEOF) || !strings.Contains(err.Error(), "nothing more comes from the bucket backups after") {
+	if _, err := io.ReadAll(f); err == nil || errors.Is(err, io.ErrUnexpectedEOF) || !strings.Contains(err.Error(), "the download from the bucket backups stalled after") {
 		t.Error(err)
 	}
 }

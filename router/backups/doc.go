@@ -1,34 +1,27 @@
-// Package backups keeps the backups of groups: in a folder, or in a bucket of a store that
-// speaks S3; encrypted where a key is given.
+// Package backups stores backup files in a folder or an S3 bucket, optionally encrypted.
 //
-// # One idea
+// # How data flows
 //
-// A backup is a file that is whole under its name, or not there. It is put together in a
-// folder, checked, and only then gets its name: by renaming it, or, in a bucket, as an
-// upload that the server takes as one when its last part is there.
+// A file is staged in a folder and checked. Only then does it get its name, by a rename or by
+// completing a multipart upload. So a backup is either complete or absent.
 //
-//	write ─► check ─┬─► [encrypt] ─► file, on disk and read back ─► name in the folder
-//	                                                            └─► parts ─► name in the bucket
+//	write ─► check ─► [encrypt] ─► sync, read back ─┬─► name in the folder
+//	                                                └─► parts ─► name in the bucket
 //
-// What was on its way to a bucket when its node died is sent on by the next run (Resume):
-// parts that the bucket has, by their checksums, are not sent again.
+// Resume finishes an interrupted upload and skips the parts whose checksums match. An interrupted
+// download continues at its offset, unless the file was replaced.
 //
-// A file is opened when it is read, and closed at its end. A download that breaks off goes on
-// where it was, unless the file was replaced (download.go).
-//
-// Files are named after their group, their time, the epoch under which they were made and
-// their run, so that two nodes never write the same one. What leads from one whole backup
-// to the next is the log between them, a file too; Prune removes what need not be kept.
+// A name contains the group, time, epoch and run, so two nodes never write the same file. Log
+// files connect the full backups. Prune removes expired files.
 //
 // # Keys
 //
-// Backups are encrypted by age (age-encryption.org), for public keys: a node that makes
-// them can't read them, and holds nothing worth stealing. Who restores has the identity.
-// Credentials of a bucket are in a file that the settings name, or where the tools of S3 have
-// theirs; a cloud's metadata address is asked only if the settings say so (login.go).
+// Files are encrypted to public keys with age (age-encryption.org), so a node needs no secret to
+// write them. A restore needs the identity. Bucket credentials come from a configured file or the
+// usual AWS locations. A cloud's metadata address is used only if the settings say so.
 //
 // # What it never does
 //
-// It knows no log and no recording: who writes and who checks is passed in. It tells no
-// secret, in no error.
+// It never interprets a file; the caller writes and checks the content. It never puts a secret in
+// an error.
 package backups

@@ -12,23 +12,23 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// errReplaced says that a file is not the one any more that was read before.
+// errReplaced means that a file has changed since it was first read.
 var errReplaced = errors.New("the file was replaced in the bucket while it was read: begin again")
 
-// download reads a file of a bucket from its beginning to its end. Servers close downloads
-// that are slow or idle: one that breaks off goes on with a request for what is missing.
+// download reads a file from a bucket. Servers close slow or idle connections, so it resumes with
+// range requests.
 type download struct {
 	ctx  context.Context
 	from *bucket
 	key  string
-	etag *string // the version that is read, here and by later downloads; empty: not known yet
+	etag *string // shared with later downloads of the file; empty until known
 
-	body     io.ReadCloser // nil: it broke off
-	at, size int64         // size is below 0 where the server doesn't say it
-	broken   time.Time     // since when nothing comes; zero: something does
+	body     io.ReadCloser // nil after an interruption
+	at, size int64         // size is negative if unknown
+	broken   time.Time     // when the download stalled, or zero
 }
 
-// opener gives what begins to read a file, any number of times: always the same version.
+// opener returns a function that opens the same version of the file at each call.
 func (b *bucket) opener(ctx context.Context, name string) func() (io.ReadCloser, error) {
 	etag := new(string)
 	return func() (io.ReadCloser, error) {
@@ -55,14 +55,14 @@ func (d *download) Read(p []byte) (n int, err error) {
 				return n, nil
 			}
 		}
-		if err := d.goOn(err); err != nil {
+		if err := d.resume(err); err != nil {
 			return 0, err
 		}
 	}
 }
 
-// goOn asks for what is missing, again and again for as long as the bucket is patient.
-func (d *download) goOn(why error) error {
+// resume requests the rest of the file, and retries for bucket.patience.
+func (d *download) resume(why error) error {
 	for {
 		if d.broken.IsZero() {
 			d.broken = time.Now()
@@ -75,8 +75,8 @@ func (d *download) goOn(why error) error {
 		if d.ctx.Err() != nil {
 			return d.ctx.Err()
 		}
-		if time.Since(d.broken) > d.from.patience { // why may be an early end, which is no damage of the file
-			return fmt.Errorf("nothing more comes from the bucket %s after %d bytes: %v", d.from.name, d.at, why)
+		if time.Since(d.broken) > d.from.patience { // don't wrap why: an early EOF would look like a damaged file
+			return fmt.Errorf("the download from the bucket %s stalled after %d bytes: %v", d.from.name, d.at, why)
 		}
 		why = d.request()
 		if why == nil || errors.Is(why, errReplaced) || refused(why) {
@@ -85,14 +85,14 @@ func (d *download) goOn(why error) error {
 	}
 }
 
-// refused tells whether a request is refused for good.
+// refused reports whether an error is permanent.
 func refused(err error) bool {
-	var said minio.ErrorResponse
-	return errors.As(err, &said) && said.StatusCode >= 400 && said.StatusCode < 500 &&
-		said.StatusCode != http.StatusRequestTimeout && said.StatusCode != http.StatusTooManyRequests
+	var response minio.ErrorResponse
+	return errors.As(err, &response) && response.StatusCode >= 400 && response.StatusCode < 500 &&
+		response.StatusCode != http.StatusRequestTimeout && response.StatusCode != http.StatusTooManyRequests
 }
 
-// request asks for the file from where the download is.
+// request requests the file from the current offset.
 func (d *download) request() error {
 	var opt minio.GetObjectOptions
 	if *d.etag != "" {
@@ -108,16 +108,16 @@ func (d *download) request() error {
 	if err != nil {
 		return fmt.Errorf("read from the bucket %s: %w", d.from.name, err)
 	}
-	if *d.etag != "" && info.ETag != *d.etag { // some servers don't know If-Match
+	if *d.etag != "" && info.ETag != *d.etag { // some servers ignore If-Match
 		body.Close()
 		return errReplaced
 	}
 	if d.at == 0 {
 		d.size = info.Size
-	} else if !strings.HasPrefix(head.Get("Content-Range"), fmt.Sprintf("bytes %d-", d.at)) { // nor Range
+	} else if !strings.HasPrefix(head.Get("Content-Range"), fmt.Sprintf("bytes %d-", d.at)) { // some servers ignore Range
 		if _, err := io.CopyN(io.Discard, body, d.at); err != nil {
 			body.Close()
-			return fmt.Errorf("read on from the bucket %s, which sends all of the file again: %w", d.from.name, err)
+			return fmt.Errorf("resume the download from the bucket %s, which resends the whole file: %w", d.from.name, err)
 		}
 	}
 	*d.etag, d.body = info.ETag, body

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"io"
@@ -15,23 +16,23 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 )
 
-// amazon is where buckets are unless an endpoint is given.
+// amazon is the default endpoint.
 const amazon = "https://s3.amazonaws.com"
 
-// connect makes a client for a store; it asks nobody yet. The library knows no endpoints with a
-// path, so that its requests get it here.
+// connect creates a client without contacting the server. The library does not support endpoints
+// with a path, so our transport adds it.
 func connect(to Server) (*minio.Client, error) {
-	address := first(to.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), amazon)
+	address := cmp.Or(to.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), amazon)
 	at, err := url.Parse(address)
 	if err != nil || at.Host == "" || at.User != nil || at.RawQuery != "" || at.Fragment != "" || at.Scheme != "http" && at.Scheme != "https" {
-		return nil, errors.New("the endpoint for backups is no address such as https://s3.example.org")
+		return nil, errors.New("the endpoint for backups must be an address such as https://s3.example.org")
 	}
 	secure := at.Scheme == "https"
 	next, err := minio.DefaultTransport(secure)
 	if err != nil {
 		return nil, err
 	}
-	to.Region = first(to.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+	to.Region = cmp.Or(to.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
 	keys := credentials.New(&login{from: to, amazon: address == amazon})
 	return minio.New(at.Host, &minio.Options{
 		Creds: keys, Secure: secure, Region: to.Region,
@@ -42,11 +43,11 @@ func connect(to Server) (*minio.Client, error) {
 // endpoint sends requests to a store.
 type endpoint struct {
 	next http.RoundTripper
-	path string // that comes before a bucket's; without its last slash
+	path string // precedes the bucket; no trailing slash
 	keys *credentials.Credentials
 }
 
-// RoundTrip sends a request below the endpoint's path, and signs it again for that.
+// RoundTrip prepends the endpoint's path and signs the request again.
 func (e *endpoint) RoundTrip(r *http.Request) (*http.Response, error) {
 	signed := r.Header.Get("Authorization")
 	if e.path != "" {
@@ -71,7 +72,7 @@ func (e *endpoint) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer, err
 }
 
-// regionOf is for which region a request is signed: Credential=KEY/DATE/REGION/s3/aws4_request.
+// regionOf extracts the region from Credential=KEY/DATE/REGION/s3/aws4_request.
 func regionOf(authorization string) string {
 	_, scope, _ := strings.Cut(authorization, "Credential=")
 	scope, _, _ = strings.Cut(scope, ",")
@@ -81,23 +82,14 @@ func regionOf(authorization string) string {
 	return ""
 }
 
-// explain has a refusal say that the request had no credentials.
+// explain rewrites a refusal to say that the request had no credentials.
 func explain(answer *http.Response) error {
-	said := minio.ErrorResponse{Code: minio.AccessDenied, Message: "access denied, and there are no credentials: give backup.credentials, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or backup.machine_role where a cloud gives this machine a role"}
-	text, err := xml.Marshal(said)
+	response := minio.ErrorResponse{Code: minio.AccessDenied, Message: "access denied, and there are no credentials: give backup.credentials, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or backup.machine_role where a cloud gives this machine a role"}
+	text, err := xml.Marshal(response)
 	if err != nil {
 		return err
 	}
 	answer.Body.Close()
 	answer.Body, answer.ContentLength = io.NopCloser(bytes.NewReader(text)), int64(len(text))
 	return nil
-}
-
-func first(texts ...string) string {
-	for _, t := range texts {
-		if t != "" {
-			return t
-		}
-	}
-	return ""
 }

@@ -21,14 +21,14 @@ type File struct {
 	keys []age.Identity
 	raw  io.ReadCloser // nil: it is closed
 	in   io.Reader
-	end  error // of the present reading
+	end  error // the error that ended this pass
 
 	matched bool   // a pattern found it
 	prefix  string // the last part of that pattern, up to its first wildcard
 }
 
-// Files finds files by their names; the last part may be a pattern, as in a
-// shell. What is encrypted is read with the identity.
+// Files finds files by name. The last path element may be a shell pattern. identity is the key
+// file for encrypted backups.
 func Files(ctx context.Context, on Server, identity string, names ...string) (files []*File, err error) {
 	keys, err := identitiesOf(identity)
 	if err != nil {
@@ -77,7 +77,7 @@ func (f *File) matching(prefix string) *File {
 	return f
 }
 
-// inBucket finds the files of a bucket that a name means.
+// inBucket finds the files in a bucket that match a name or pattern.
 func inBucket(ctx context.Context, on Server, name string) (files []*File, err error) {
 	address, query, _ := strings.Cut(name, "?")
 	dir, last := path.Split(address)
@@ -111,10 +111,10 @@ func inBucket(ctx context.Context, on Server, name string) (files []*File, err e
 	return files, nil
 }
 
-// Name is how the file was called.
+// Name returns the file's name or address.
 func (f *File) Name() string { return f.name }
 
-// Read reads what the file holds, encrypted or not.
+// Read reads the content, decrypting it if needed.
 func (f *File) Read(b []byte) (n int, err error) {
 	if f.end == nil && f.raw == nil {
 		f.end = f.begin()
@@ -146,8 +146,8 @@ func (f *File) Rewind() {
 	f.end = nil
 }
 
-// Close lets go of the file. It can be called again, and has nothing to report: nothing is
-// written.
+// Close releases the file. It can be called again. The file is read-only, so there is no error to
+// report.
 func (f *File) Close() {
 	if f.raw != nil {
 		_ = f.raw.Close()

@@ -13,7 +13,7 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-// folder is where backups are kept on a disk, and put together for a bucket.
+// folder stores backups on disk, or stages them for a bucket.
 type folder struct {
 	dir  string
 	node string
@@ -46,13 +46,13 @@ func (f *folder) remove(_ context.Context, name string) error {
 	return nil
 }
 
-// make puts a file together: it has its name when it is whole and on disk. What a former
-// run of this node left of the group is removed.
+// make writes a file and names it once it is complete and synced. It first removes the group's
+// leftovers.
 func (f *folder) make(group, name string, fill func(*os.File) error) error {
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return fmt.Errorf("make the backup folder: %w", err)
 	}
-	f.removeLeft(group)
+	f.removeLeftovers(group)
 	file, err := outfile.CreateBy(f.path(name+f.partial()), f.path(name), outfile.Private)
 	if err != nil {
 		return fmt.Errorf("make the backup's file: %w", err)
@@ -61,7 +61,7 @@ func (f *folder) make(group, name string, fill func(*os.File) error) error {
 	if err := fill(file.File); err != nil {
 		return err
 	}
-	if _, err := os.Lstat(f.path(name)); err == nil { // of another cluster, which does not tell its name
+	if _, err := os.Lstat(f.path(name)); err == nil { // another cluster's backup without an owner in its name
 		return fmt.Errorf("give the backup its name: there is a file %s already, and it stays", f.path(name))
 	}
 	if err := file.Commit(); err != nil {
@@ -74,9 +74,9 @@ const partialSuffix = ".partial-"
 
 func (f *folder) partial() string { return partialSuffix + f.node }
 
-// removeLeft removes what runs of this node left that did not end: a node makes one
-// backup of a group at a time. What other nodes left goes when nobody can be writing it.
-func (f *folder) removeLeft(group string) {
+// removeLeftovers removes the files of unfinished runs. That is safe because a node makes one backup of
+// a group at a time. Other nodes' files are removed only once they are abandoned.
+func (f *folder) removeLeftovers(group string) {
 	entries, err := os.ReadDir(f.dir)
 	if err != nil {
 		return

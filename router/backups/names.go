@@ -9,28 +9,27 @@ import (
 	"time"
 )
 
-// suffix of backups: they are recordings (engine/recording).
+// suffix ends every backup's name. Backups are recordings (engine/recording).
 const suffix = ".lockstep"
 
-// logSuffix is that of the logs between backups.
+// logSuffix ends the names of the logs between full backups.
 const logSuffix = "-log" + suffix
 
 // stamp is a backup's time in its name, in UTC.
 const stamp = "20060102T150405Z"
 
-// Owner is the log that a backup is of. Clusters may share a place, and a group that was
-// deleted and made again, or rebuilt, has another log under the same name.
+// Owner identifies the log that a backup came from. Clusters can share a place, and a recreated or
+// rebuilt group has a new log under the same name.
 type Owner struct {
-	// Cluster stands for the cluster, by 16 hexadecimal digits of its id. It is empty where
-	// the name does not tell: earlier programs did not write it.
+	// Cluster is 16 hexadecimal digits of the cluster id. It is empty in names from older
+	// versions.
 	Cluster string `json:"cluster,omitempty"`
-	// Shard is the log's number in that cluster, where no other ever has it.
+	// Shard is the log's number, which the cluster never reuses.
 	Shard uint64 `json:"shard,omitempty"`
 }
 
-// FileName names a backup after its group, its time, the epoch under which the task was
-// held that made it, and the run: two by request, of nodes that don't hold the task,
-// have the same epoch, and may have the same second. Then comes whose it is, if that is told.
+// FileName names a backup by group, time, task epoch, run and, if given, owner. The run is needed
+// because two requested backups can share the epoch and the second.
 func FileName(of Owner, group string, at time.Time, epoch, run uint64) string {
 	name := group + "-" + at.UTC().Format(stamp) + "-e" + strconv.FormatUint(epoch, 10) + "-r" + strconv.FormatUint(run, 10)
 	if of.Cluster != "" {
@@ -44,7 +43,7 @@ func LogName(of Owner, group string, at time.Time, epoch, run uint64) string {
 	return strings.TrimSuffix(FileName(of, group, at, epoch, run), suffix) + logSuffix
 }
 
-// Backup is a backup that is whole, or the log between two.
+// Backup is a full backup or the log between two.
 type Backup struct {
 	Name  string    `json:"name"`
 	Group string    `json:"group"`
@@ -52,18 +51,18 @@ type Backup struct {
 	Bytes int64     `json:"bytes"`
 	Log   bool      `json:"log,omitempty"`
 	Owner
-	run uint64 // tells which of one second is the newer one
+	run uint64 // orders backups within one second
 }
 
 var form = regexp.MustCompile(`^(.+)-(\d{8}T\d{6}Z)-e\d+-r(\d+)(?:-c([0-9a-f]{16})-s(\d{1,19}))?(-log)?` + regexp.QuoteMeta(suffix) + "$")
 
-// OwnerOf is whose backup a file is, as far as its name tells.
+// OwnerOf returns the owner in a file's name, if any.
 func OwnerOf(name string) Owner {
 	b, _ := read(name)
 	return b.Owner
 }
 
-// read reads a backup's name; not ok where it is none.
+// read parses a backup's name. ok is false for other files.
 func read(name string) (b Backup, ok bool) {
 	m := form.FindStringSubmatch(name)
 	if m == nil {
@@ -79,8 +78,7 @@ func read(name string) (b Backup, ok bool) {
 	return b, err == nil
 }
 
-// named are those of some files that are a group's backups, the newest first; without a
-// group they are all groups'.
+// named selects a group's backups, newest first. An empty group selects all.
 func named(group string, files []Backup) (out []Backup) {
 	for _, f := range files {
 		if b, ok := read(f.Name); ok && (group == "" || group == b.Group) {

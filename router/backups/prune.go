@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Prune removes backups of a group that need not be kept, and logs that lead from none that
-// is, and tells which. Those of one name may be of several groups: series tells them apart,
-// and each is pruned for itself. Those that it does not know stay.
+// Prune removes a group's expired backups and the logs before the oldest remaining one, and
+// returns their names. series separates groups that had the same name. Each series is pruned
+// separately, and unknown files stay.
 func (s *Store) Prune(ctx context.Context, group string, series func(Backup) (name string, known bool), now time.Time) (removed []string, err error) {
 	list, err := s.List(ctx, group)
 	if err != nil {
@@ -21,7 +21,7 @@ func (s *Store) Prune(ctx context.Context, group string, series func(Backup) (na
 		}
 	}
 	for _, list := range of {
-		for _, b := range s.old(list, now) {
+		for _, b := range s.expired(list, now) {
 			if err := s.place.remove(ctx, b.Name); err != nil {
 				return removed, fmt.Errorf("remove an old backup: %w", err)
 			}
@@ -34,9 +34,9 @@ func (s *Store) Prune(ctx context.Context, group string, series func(Backup) (na
 	return removed, nil
 }
 
-// old are those of one group's backups, the newest first, that need not be kept.
-func (s *Store) old(list []Backup, now time.Time) (drop []Backup) {
-	var oldest time.Time // of those that are whole and stay
+// expired returns the expired files of one series, which is sorted newest first.
+func (s *Store) expired(list []Backup, now time.Time) (drop []Backup) {
+	var oldest time.Time // of the full backups that stay
 	whole := 0
 	for _, b := range list {
 		if b.Log {

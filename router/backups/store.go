@@ -19,26 +19,25 @@ import (
 
 // Config says where a node keeps backups.
 type Config struct {
-	// Place is a folder, or s3://BUCKET/PREFIX. Spool is the folder where those for a bucket
-	// are put together.
+	// Place is a folder or s3://BUCKET/PREFIX. Spool is the staging folder for a bucket.
 	Place string
 	Spool string
 	Server
-	Node string // its id: names may be those of another cluster's nodes as well
-	// Keep is how many whole backups of a group stay, the newest ones; 0: all. MaxAge
-	// is how old they may become; 0: any age. The newest one stays whatever its age.
+	Node string // the node's id, because names can repeat across clusters
+	// Keep limits the number of a group's full backups, and MaxAge their age. Zero means no limit.
+	// The newest one always stays.
 	Keep   int
 	MaxAge time.Duration
-	// Recipients are the public keys for which backups are encrypted; none: they are not.
-	// Identity is the file with a secret key, for those that are read here; empty: none.
+	// Recipients are the public keys to encrypt to. Identity is the secret key file for reading on
+	// this node. Both are optional.
 	Recipients []string
 	Identity   string
 }
 
-// place keeps files that are whole.
+// place stores complete files.
 type place interface {
 	list(ctx context.Context, prefix string) ([]Backup, error)
-	// opener gives what begins to read a file, any number of times.
+	// opener returns a function that opens the file at each call.
 	opener(ctx context.Context, name string) func() (io.ReadCloser, error)
 	remove(ctx context.Context, name string) error
 }
@@ -53,7 +52,7 @@ type Store struct {
 	bucket *bucket // nil: it is a folder
 }
 
-// New opens a place for backups. It asks nobody yet.
+// New returns a store. It does not contact a server.
 func New(cfg Config) (*Store, error) {
 	s := &Store{cfg: cfg, spool: folder{dir: cfg.Place, node: cfg.Node}}
 	s.place = &s.spool
@@ -74,14 +73,13 @@ func New(cfg Config) (*Store, error) {
 	return s, nil
 }
 
-// Shared tells whether other nodes see the same files.
+// Shared reports whether the store is a bucket, which other nodes can read too.
 func (s *Store) Shared() bool { return s.bucket != nil }
 
-// Encrypts tells whether what is made from now on is encrypted.
+// Encrypts reports whether new backups are encrypted.
 func (s *Store) Encrypts() bool { return len(s.to) > 0 }
 
-// Place is where the backups are, in the words of its owner, without what else an address
-// may have.
+// Place returns the configured location without its query parameters.
 func (s *Store) Place() string {
 	if s.bucket == nil {
 		return s.cfg.Place
@@ -90,8 +88,8 @@ func (s *Store) Place() string {
 	return address
 }
 
-// List finds a group's backups and the logs between them, the newest first; without a
-// group all groups'. Other files are passed over.
+// List returns a group's backups and logs, newest first. An empty group lists all. Other files are
+// ignored.
 func (s *Store) List(ctx context.Context, group string) ([]Backup, error) {
 	prefix := ""
 	if group != "" {
@@ -101,26 +99,25 @@ func (s *Store) List(ctx context.Context, group string) ([]Backup, error) {
 	return named(group, files), err
 }
 
-// File is a backup that is to be read.
+// File returns a backup for reading.
 func (s *Store) File(ctx context.Context, name string) *File {
 	return &File{name: name, open: s.place.opener(ctx, name), keys: s.keys}
 }
 
-// Writing is a backup to be made.
+// Writing describes a backup to write.
 type Writing struct {
 	Group, Name string
 	Write       func(io.Writer) error
-	// Check reads along, and says what is wrong with what is written.
+	// Check validates the content while it is written.
 	Check func(io.Reader) error
-	// Note is told when the file is whole, and gives what Resume gives back if the node ends
-	// before it has arrived in a bucket.
+	// Note is called when the file is complete. Resume returns its value after an interrupted
+	// upload.
 	Note func(bytes int64) any
-	// Far is told how far its way to a bucket is.
-	Far func(sent, all int64)
+	// Progress receives the upload's progress.
+	Progress func(sent, all int64)
 }
 
-// Write makes a backup. With an error there is none under its name; but in a bucket it may
-// still appear, by Resume.
+// Write makes a backup. After an error no file has its name, but Resume may still upload it.
 func (s *Store) Write(ctx context.Context, w Writing) (bytes int64, err error) {
 	err = s.spool.make(w.Group, w.Name, func(f *os.File) (err error) {
 		if bytes, err = s.fill(f, &w); err != nil {
@@ -139,10 +136,10 @@ func (s *Store) Write(ctx context.Context, w Writing) (bytes int64, err error) {
 	if err != nil || s.bucket == nil {
 		return bytes, err
 	}
-	return bytes, s.send(ctx, w.Name, w.Far)
+	return bytes, s.send(ctx, w.Name, w.Progress)
 }
 
-// fill writes the file, has it checked, and reads it back.
+// fill writes the file, checks it and reads it back.
 func (s *Store) fill(f *os.File, w *Writing) (int64, error) {
 	sum := sha256.New()
 	out, err := sealed(io.MultiWriter(f, sum), s.to)
@@ -155,7 +152,7 @@ func (s *Store) fill(f *os.File, w *Writing) (int64, error) {
 		err := w.Check(read)
 		if err != nil {
 			err = &refusal{err}
-			read.CloseWithError(err) // nobody reads on
+			read.CloseWithError(err) // stops the writer
 		}
 		_, _ = io.Copy(io.Discard, read)
 		checked <- err
@@ -172,7 +169,7 @@ func (s *Store) fill(f *os.File, w *Writing) (int64, error) {
 		return 0, err
 	}
 	if err := f.Sync(); err != nil {
-		return 0, fmt.Errorf("have the backup on disk: %w", err)
+		return 0, fmt.Errorf("sync the backup: %w", err)
 	}
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return 0, fmt.Errorf("read the backup back: %w", err)
@@ -180,7 +177,7 @@ func (s *Store) fill(f *os.File, w *Writing) (int64, error) {
 	back := sha256.New()
 	size, err := io.Copy(back, f)
 	if err == nil && !bytes.Equal(back.Sum(nil), sum.Sum(nil)) {
-		err = errors.New("it reads back as something else than was written: look after the disk")
+		err = errors.New("the content differs from what was written: check the disk")
 	}
 	if err != nil {
 		return size, fmt.Errorf("read the backup back: %w", err)
@@ -188,18 +185,18 @@ func (s *Store) fill(f *os.File, w *Writing) (int64, error) {
 	return size, nil
 }
 
-// refusal is what Check says: the writer gets it too, and it is told once.
+// refusal wraps an error from Check. The writer gets the same error, so it is reported once.
 type refusal struct{ why error }
 
-func (r *refusal) Error() string { return "what was written is no whole backup: " + r.why.Error() }
+func (r *refusal) Error() string { return "the written backup is incomplete: " + r.why.Error() }
 func (r *refusal) Unwrap() error { return r.why }
 
-// noteSuffix is that of what is remembered of a file on its way to a bucket.
+// noteSuffix marks the file that stores Writing.Note during an upload.
 const noteSuffix = ".note"
 
-// send has the bucket take a file that was put together, which goes then.
-func (s *Store) send(ctx context.Context, name string, far func(sent, all int64)) error {
-	if err := s.bucket.take(ctx, s.spool.path(name), name, far); err != nil {
+// send uploads a staged file and then removes it.
+func (s *Store) send(ctx context.Context, name string, progress func(sent, all int64)) error {
+	if err := s.bucket.put(ctx, s.spool.path(name), name, progress); err != nil {
 		return fmt.Errorf("send the backup: %w", err)
 	}
 	return s.forget(name)
@@ -209,9 +206,9 @@ func (s *Store) forget(name string) error {
 	return errors.Join(s.spool.remove(context.Background(), name), s.spool.remove(context.Background(), name+noteSuffix))
 }
 
-// Resume sends a backup of a group that was made here and has not arrived, and gives what
-// was noted of it; false: there is none. What is too old is made anew by who asks.
-func (s *Store) Resume(ctx context.Context, group string, note any, far func(sent, all int64)) (bool, error) {
+// Resume finishes a group's interrupted upload and decodes its note. It returns false if there is
+// none. It discards stale files, so the caller makes a new backup.
+func (s *Store) Resume(ctx context.Context, group string, note any, progress func(sent, all int64)) (bool, error) {
 	if s.bucket == nil {
 		return false, nil
 	}
@@ -228,7 +225,7 @@ func (s *Store) Resume(ctx context.Context, group string, note any, far func(sen
 			}
 			continue
 		}
-		if err := s.send(ctx, f.Name, far); err != nil {
+		if err := s.send(ctx, f.Name, progress); err != nil {
 			return false, err
 		}
 		found = true
@@ -236,5 +233,5 @@ func (s *Store) Resume(ctx context.Context, group string, note any, far func(sen
 	return found, nil
 }
 
-// remote tells whether a place is a bucket.
+// remote reports whether a place is a bucket.
 func remote(name string) bool { return strings.HasPrefix(name, "s3://") }

@@ -21,8 +21,7 @@ func grants(t *testing.T, list ...string) (out []callers.Grant) {
 	return out
 }
 
-// A group's log is told what concerns it: the callers with a role there, and the documents
-// of these roles.
+// A group's table has only the callers with a role in it, and those roles' documents.
 func TestTableOfAGroup(t *testing.T) {
 	d := callers.NewDirectory(true, []callers.Token{
 		{ID: "2", Name: "ann", Grants: grants(t, "teller", "reader@shop")},
@@ -46,8 +45,8 @@ func TestTableOfAGroup(t *testing.T) {
 	}
 }
 
-// Each right has the ones before it, within its groups; the cluster is nobody's who has a
-// role in one group, but to be seen.
+// Each right includes the lower ones within its groups. A role in one group only allows viewing
+// the cluster.
 func TestRights(t *testing.T) {
 	token := func(list ...string) *callers.Token { return &callers.Token{Grants: grants(t, list...)} }
 	for _, c := range []struct {
@@ -68,8 +67,8 @@ func TestRights(t *testing.T) {
 	}
 }
 
-// "Limits per caller": at its rate, with a second's worth at once; who is refused is told
-// when to come again, and one caller does not count for another.
+// A caller can send one second's requests at once. A refusal says when to retry. Callers don't
+// affect each other.
 func TestRates(t *testing.T) {
 	var u callers.Usage
 	slow, free, now := &callers.Token{ID: "1", Limits: callers.Limits{Rate: 10}}, &callers.Token{ID: "2"}, time.Unix(1000, 0)
@@ -80,14 +79,14 @@ func TestRates(t *testing.T) {
 		}
 	}
 	if now = now.Add(100 * time.Millisecond); u.Enter(slow, now).Limit != "" || u.Enter(slow, now).Limit == "" {
-		t.Error("after its wait one is taken, and one alone")
+		t.Error("want exactly one request admitted after the wait")
 	}
 	if wait := u.Pace(slow, 20, now); wait != 2*time.Second {
-		t.Errorf("a stream reads no more for %v after 20 lines, want 2s", wait)
+		t.Errorf("a stream pauses for %v after 20 lines, want 2s", wait)
 	}
 }
 
-// "Limits per caller": no more requests under way than it may have, until one has ended.
+// A caller at its concurrency limit is refused until a request ends.
 func TestConcurrency(t *testing.T) {
 	var u callers.Usage
 	till, now := &callers.Token{ID: "1", Limits: callers.Limits{Concurrency: 2}}, time.Unix(1000, 0)
@@ -98,12 +97,11 @@ func TestConcurrency(t *testing.T) {
 	}
 	u.Leave(till)
 	if u.Enter(till, now).Limit != "" || u.Enter(till, now).Limit == "" {
-		t.Error("after one has ended one is taken, and one alone")
+		t.Error("want exactly one request admitted after one has ended")
 	}
 }
 
-// "Limits per caller": what its transactions and queries cost is counted when it is known,
-// and waited for before the next; one that cost hours holds nobody up for hours.
+// Cost is charged afterwards and delays the next request. The delay has a limit.
 func TestCost(t *testing.T) {
 	var u callers.Usage
 	till, now := &callers.Token{ID: "1", Limits: callers.Limits{Cost: 1000}}, time.Unix(1000, 0)
@@ -120,6 +118,6 @@ func TestCost(t *testing.T) {
 	}
 	u.Spend(till, 1<<60, now)
 	if over := u.Enter(till, now); over.Wait != time.Minute {
-		t.Errorf("the most that one waits is %v, want a minute", over.Wait)
+		t.Errorf("the longest wait is %v, want a minute", over.Wait)
 	}
 }

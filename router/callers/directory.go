@@ -8,24 +8,23 @@ import (
 	"lockstep/engine/access"
 )
 
-// Directory is who may do what in the cluster.
+// Directory has the cluster's tokens and roles.
 type Directory struct {
-	On     bool    // who asks has to be known; else everybody may do everything
+	On     bool    // authentication is on; otherwise everybody may do everything
 	Tokens []Token // by name, then id
-	Roles  []Role  // of users, by name
+	Roles  []Role  // user-defined, by name
 
 	byID map[string]*Token
 }
 
-// Role is a document of a user, as canonical JSON.
+// Role is a user-defined role. Its document is canonical JSON.
 type Role struct {
 	Name, Group string
 	Document    string
 	Version     uint64 // the revision of the catalog that wrote it
 }
 
-// NewDirectory puts tokens and roles in order. Whether a role can be read is for the groups
-// to find out that it is for.
+// NewDirectory sorts and indexes tokens and roles. Each group validates its own roles.
 func NewDirectory(on bool, tokens []Token, roles []Role) *Directory {
 	d := &Directory{On: on, Tokens: tokens, Roles: roles, byID: make(map[string]*Token, len(tokens))}
 	slices.SortFunc(d.Tokens, func(a, b Token) int {
@@ -41,7 +40,7 @@ func NewDirectory(on bool, tokens []Token, roles []Role) *Directory {
 	return d
 }
 
-// Role finds a role of users.
+// Role finds a user-defined role.
 func (d *Directory) Role(name string) (Role, bool) {
 	i, ok := slices.BinarySearchFunc(d.Roles, name, func(r Role, name string) int { return strings.Compare(r.Name, name) })
 	if !ok {
@@ -50,8 +49,7 @@ func (d *Directory) Role(name string) (Role, bool) {
 	return d.Roles[i], true
 }
 
-// Table is what a group's log has to know: the callers with roles in it, and the
-// documents of these.
+// Table returns a group's access table: the callers with roles in it, and those roles' documents.
 func (d *Directory) Table(group string) access.Table {
 	t := access.Table{On: d.On}
 	used := map[string]string{}
@@ -83,12 +81,12 @@ func (d *Directory) Table(group string) access.Table {
 	return t
 }
 
-// Right is what a request needs beside rows and procedures.
+// Right is a permission that is not about rows or procedures.
 type Right int
 
-// The rights, each of which has the ones before it.
+// Each right up to Administer includes the ones before it.
 const (
-	View       Right = iota // to see how the cluster and its groups are
+	View       Right = iota // to see the status of the cluster and its groups
 	Work                    // to give back a task
 	Operate                 // to keep nodes and groups running
 	Administer              // everything else
@@ -97,14 +95,14 @@ const (
 	Measure
 )
 
-// Metrics is the role of monitoring systems: it has the right to Measure and nothing else.
-// To groups it is no role at all, so that their logs know nothing of it.
+// Metrics is the role for monitoring systems. It has only the right Measure, and grants nothing in
+// a group.
 const Metrics = "metrics"
 
 // Builtins are the names of the roles that every cluster has.
 func Builtins() []string { return append(access.Builtins(), Metrics) }
 
-// String is the role that is wanted, for people.
+// String returns the name of the role that grants the right.
 func (r Right) String() string {
 	return [...]string{access.Reader, access.Writer, access.Operator, access.Admin, Metrics}[r]
 }
@@ -120,11 +118,11 @@ func rightOf(role string) Right {
 	case access.Admin:
 		return Administer
 	}
-	return -1 // a role of users has to do with rows and procedures alone
+	return -1 // user-defined roles cover only rows and procedures
 }
 
-// May tells whether a caller has a right in a group, or, without one, in the cluster,
-// which may be seen by whoever may see any of its groups. Nobody (nil) has none.
+// May reports whether the caller has a right in a group, or in the cluster if group is empty. A
+// caller that may view any group may view the cluster. A nil token has no rights.
 func (t *Token) May(r Right, group string) bool {
 	if t == nil {
 		return false
@@ -141,7 +139,7 @@ func (t *Token) May(r Right, group string) bool {
 	})
 }
 
-// Admins are the names of those who may do everything, now.
+// Admins returns the names of the cluster's admins whose tokens have not expired.
 func (d *Directory) Admins(now time.Time) (names []string) {
 	for i := range d.Tokens {
 		if t := &d.Tokens[i]; t.May(Administer, "") && !t.Expired(now) && !slices.Contains(names, t.Name) {

@@ -1,13 +1,8 @@
-// Package callers knows who may ask a cluster for what: tokens, the roles that they
-// carry, and what roles may do beside reading and writing rows.
+// Package callers identifies callers and checks their rights and limits.
 //
-// # One idea
-//
-// A [Directory] is all of it as one revision of the catalog has it, and is never changed:
-// a router asks it for each request and needs no lock, and a revocation is another
-// Directory. What callers may do with rows and procedures is package engine/access's
-// affair, to which Directory.Table gives the part that concerns a group; the same part
-// goes into the group's log, so that execution judges by it too.
+// A [Directory] has the tokens and roles of one catalog revision. It is immutable, so routers use
+// it without a lock. Package engine/access checks access to rows and procedures against
+// Directory.Table. That table also goes into the group's log, so that execution enforces it too.
 //
 // # How data flows
 //
@@ -15,13 +10,12 @@
 //	a client certificate's name ──────────────► Certificate ─┘
 //	catalog ─► Directory.Table(group) ─► entry of the group's log
 //
-// What a caller has of a node is counted beside (Usage), and held against the limits that
-// its token has; each node counts for itself.
+// Each node counts a caller's [Usage] separately and compares it with the token's limits.
 //
-// A token is shown once, when it is made (NewSecret). What is kept is its hash; its id,
-// which stands in it, finds the hash, which is compared in constant time.
+// A token is shown once, when it is created. The id inside it finds the stored hash, which is
+// compared in constant time.
 //
 // # What it never does
 //
-// It keeps no token, only hashes, reads no clock and writes nothing.
+// It never stores a secret, reads a clock or writes anything.
 package callers

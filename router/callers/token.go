@@ -39,11 +39,11 @@ func (g Grant) String() string {
 	return g.Role + "@" + g.Group
 }
 
-// Token is what one token, or the certificates of one name, may do. The token itself is
-// known to whoever it was given to.
+// Token has the rights of one secret, or of the certificates with one name. It does not contain
+// the secret.
 type Token struct {
 	ID, Name string
-	// Hash is the token's; empty: certificates with this name are meant.
+	// Hash is the secret's hash. It is empty if the caller uses a certificate.
 	Hash    string
 	Grants  []Grant
 	Made    time.Time
@@ -51,10 +51,10 @@ type Token struct {
 	Limits
 }
 
-// Expired tells whether its time is over. Execution asks the log's time instead.
+// Expired reports whether the token has expired. Execution uses the log's time instead.
 func (t *Token) Expired(now time.Time) bool { return t.Expires != 0 && now.UnixMilli() >= t.Expires }
 
-// Who is the caller as the log names it; a nil token is nobody.
+// Who returns the caller's identity for the log. A nil token is anonymous.
 func (t *Token) Who() access.Who {
 	if t == nil {
 		return access.Who{}
@@ -65,10 +65,10 @@ func (t *Token) Who() access.Who {
 const (
 	secretPrefix = "lockstep_"
 	idBytes      = 6
-	secretBytes  = 20 // 160 random bits: no hash of them can be turned back
+	secretBytes  = 20 // 160 random bits, too many to guess from the hash
 )
 
-// NewSecret makes a token, with what is kept of it.
+// NewSecret generates a token's secret, and the id and hash to store.
 func NewSecret() (secret, id, hash string) {
 	var raw [idBytes + secretBytes]byte
 	_, _ = rand.Read(raw[:]) // never fails: crypto/rand ends the process instead
@@ -77,19 +77,19 @@ func NewSecret() (secret, id, hash string) {
 	return secret, id, HashOf(secret)
 }
 
-// NewID names what has no secret.
+// NewID generates an id for a caller without a secret.
 func NewID() string {
 	_, id, _ := NewSecret()
 	return id
 }
 
-// HashOf is what is kept of a token.
+// HashOf returns the stored hash of a secret.
 func HashOf(secret string) string {
 	sum := sha256.Sum256([]byte("client token\n" + secret))
 	return hex.EncodeToString(sum[:])
 }
 
-// IDOf is the id that stands in a token; empty where it is none.
+// IDOf returns the id inside a secret, or "" if it is malformed.
 func IDOf(secret string) string {
 	rest, ok := strings.CutPrefix(secret, secretPrefix)
 	id, _, more := strings.Cut(rest, "_")
@@ -104,14 +104,14 @@ func Matches(secret, hash string) bool {
 	return subtle.ConstantTimeCompare([]byte(HashOf(secret)), []byte(hash)) == 1
 }
 
-// Why a caller is not taken. None says anything of its token.
+// Reasons to reject a caller. None reveals the token.
 var (
 	ErrNobody  = errors.New("authentication is on, and the request names no caller")
 	ErrUnknown = errors.New("the token is not one of this cluster's, or was revoked")
-	ErrExpired = errors.New("the time of the token is over")
+	ErrExpired = errors.New("the token's lifetime is over")
 )
 
-// Identify finds who presents a token.
+// Identify returns the caller that a secret belongs to.
 func (d *Directory) Identify(secret string, now time.Time) (*Token, error) {
 	t := d.byID[IDOf(secret)]
 	if t == nil || t.Hash == "" || !Matches(secret, t.Hash) {
@@ -123,8 +123,7 @@ func (d *Directory) Identify(secret string, now time.Time) (*Token, error) {
 	return t, nil
 }
 
-// Certificate finds who presents a certificate, by its name. The certificate was
-// verified.
+// Certificate returns the caller for the name in a verified certificate.
 func (d *Directory) Certificate(name string, now time.Time) (*Token, error) {
 	for i := range d.Tokens {
 		if t := &d.Tokens[i]; t.Hash == "" && t.Name == name && !t.Expired(now) {
@@ -142,7 +141,7 @@ func (d *Directory) Find(who access.Who) *Token {
 	return nil
 }
 
-// Knows tells why a caller that was identified before no longer counts; nil: it does.
+// Knows returns an error if a caller that was identified earlier is no longer valid.
 func (d *Directory) Knows(who access.Who, now time.Time) error {
 	switch t := d.Find(who); {
 	case who.Name == "":
@@ -158,7 +157,7 @@ func (d *Directory) Knows(who access.Who, now time.Time) error {
 // ByID finds a token by its id.
 func (d *Directory) ByID(id string) *Token { return d.byID[id] }
 
-// Named are the tokens of a name, or the one that has it as its id.
+// Named returns the ids of the tokens with this name or id.
 func (d *Directory) Named(name string) (ids []string) {
 	for i := range d.Tokens {
 		if t := &d.Tokens[i]; t.Name == name || t.ID == name {

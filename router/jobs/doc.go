@@ -1,24 +1,19 @@
-// Package jobs runs what every group has done now and then, verify and backup, at
-// the node that holds the task.
+// Package jobs runs a group's periodic tasks, verify and backup, on the node that holds them.
 //
-// # One idea
-//
-// Who holds the task is decided in the group's log; when it is time is found out by
-// the holder alone, from a schedule and the start of the last run, whichever node that
-// was on. A time that came while nobody could run is made up for once, not as often as
-// it came.
+// The group's log names the holder. The holder computes the next run from the schedule and the
+// start of the last run on any node. Any number of missed times causes one run.
 //
 // # How data flows
 //
-//	assignments, schedules ─► Runner.Hold ─► it is time ─► Config.Do ─► result
-//	request ───────────────► Runner.Start ──┘       └─► Config.Record ─► history
+//	assignments, schedules ─► Runner.Hold ─► due ─► Config.Do ─► result
+//	request ───────────────► Runner.Start ───┘          └─► Config.Record ─► history
 //
-// A job runs once at a time here; who asks for one that runs joins it. A run is
-// recorded when it begins and when it ends, so that one whose node has died can be
-// told. When a task is lost, a run that its schedule began is broken off; one that
-// somebody asked for goes on.
+// A request for a running job joins that run. Both the start and the end of a run are recorded, so
+// a run whose node died can be recognized. If the node loses the task, a scheduled run is
+// cancelled and a requested run continues.
 //
 // # What it never does
 //
-// It knows no log, and what a job does is passed in.
+// It never reads a log, and never runs the same job twice at once on a node. The caller supplies
+// the work.
 package jobs

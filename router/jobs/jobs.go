@@ -23,7 +23,7 @@ type Assignment struct {
 	Last     time.Time // when the last run began, on any node; zero: there was none
 }
 
-// What a run was begun by, and how far it is.
+// Values of Run.By and Run.Status.
 const (
 	BySchedule = "schedule"
 	ByRequest  = "request"
@@ -45,21 +45,20 @@ type Run struct {
 	Started time.Time       `json:"started"`
 	Ended   time.Time       `json:"ended,omitzero"`
 	Status  string          `json:"status"`
-	Detail  string          `json:"detail,omitempty"` // why it failed, or how far it is
+	Detail  string          `json:"detail,omitempty"` // the error or the progress
 	Result  json.RawMessage `json:"result,omitempty"`
 }
 
 // Config says how jobs are run.
 type Config struct {
 	Node string
-	// Do does the job until its context ends. It tells how far it is, and gives the
-	// result, also beside an error where there is one.
-	Do func(ctx context.Context, run Run, far func(text string)) (result any, err error)
-	// Record keeps a run; the first time it has no id, and Record gives it one.
+	// Do runs the job until it is done or ctx ends. It may return a result together with an error.
+	Do func(ctx context.Context, run Run, progress func(text string)) (result any, err error)
+	// Record stores a run. The first call assigns its id.
 	Record func(ctx context.Context, run *Run) error
-	// Next is the first time after an instant that a schedule names.
+	// Next returns the first scheduled time after an instant.
 	Next func(schedule string, after time.Time) (time.Time, bool)
-	// Now is the time that schedules go by; nil: time.Now.
+	// Now is the clock for schedules. The default is time.Now.
 	Now func() time.Time
 	Log *slog.Logger
 }
@@ -72,9 +71,9 @@ type Runner struct {
 	mu      sync.Mutex
 	held    map[Key]Assignment
 	running map[Key]*running
-	// notUntil is when a run is tried again whose beginning could not be recorded.
-	notUntil map[Key]time.Time
-	over     bool
+	// notBefore has the retry times of runs whose start could not be recorded.
+	notBefore map[Key]time.Time
+	stopped   bool
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -91,7 +90,7 @@ type running struct {
 
 var (
 	errStopping = errors.New("the node is stopping")
-	errLost     = errors.New("the task is held no longer")
+	errLost     = errors.New("the task is no longer held")
 )
 
 // New makes a runner and starts it.
@@ -102,16 +101,16 @@ func New(cfg Config) *Runner {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	r := &Runner{cfg: cfg, wake: make(chan struct{}, 1), held: map[Key]Assignment{}, running: map[Key]*running{}, notUntil: map[Key]time.Time{}}
+	r := &Runner{cfg: cfg, wake: make(chan struct{}, 1), held: map[Key]Assignment{}, running: map[Key]*running{}, notBefore: map[Key]time.Time{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.work.Go(r.loop)
 	return r
 }
 
-// Stop breaks off what runs, and waits for that.
+// Stop cancels all runs and waits for them.
 func (r *Runner) Stop() {
 	r.mu.Lock()
-	r.over = true
+	r.stopped = true
 	for _, x := range r.running {
 		x.cancel(errStopping)
 	}
@@ -120,14 +119,14 @@ func (r *Runner) Stop() {
 	r.work.Wait()
 }
 
-// Hold says what this node holds now, all of it.
+// Hold replaces the set of held tasks.
 func (r *Runner) Hold(list []Assignment) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	held := map[Key]Assignment{}
 	for _, a := range list {
 		if before, ok := r.held[a.Key]; ok && before.Last.After(a.Last) {
-			a.Last = before.Last // what is known here may not have arrived where it is kept
+			a.Last = before.Last // the stored history may be behind
 		}
 		held[a.Key] = a
 	}
@@ -163,7 +162,7 @@ func (r *Runner) Start(ctx context.Context, key Key, by string) (Run, error) {
 	return x.run, nil
 }
 
-// Running tells of the runs under way, with how far they are.
+// Running returns the current runs with their progress.
 func (r *Runner) Running() []Run {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -177,7 +176,7 @@ func (r *Runner) Running() []Run {
 func (r *Runner) begin(key Key, by string) (*running, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.over {
+	if r.stopped {
 		return nil, errStopping
 	}
 	if x := r.running[key]; x != nil {
@@ -195,7 +194,7 @@ func (r *Runner) begin(key Key, by string) (*running, error) {
 	return x, nil
 }
 
-// do is one run from its beginning to its end.
+// do performs and records one run.
 func (r *Runner) do(ctx context.Context, key Key, x *running) {
 	defer x.cancel(nil)
 	run := x.run
@@ -237,11 +236,11 @@ func (r *Runner) do(ctx context.Context, key Key, x *running) {
 	}
 }
 
-// ended has a run that came to nothing made up for. r.mu is held.
+// ended schedules a retry if the run never started or was interrupted. r.mu is held.
 func (r *Runner) ended(key Key, x *running) {
-	delete(r.notUntil, key)
+	delete(r.notBefore, key)
 	if x.run.ID == 0 { // it could not be recorded, and was not begun
-		r.notUntil[key] = r.cfg.Now().Add(startPause)
+		r.notBefore[key] = r.cfg.Now().Add(startPause)
 	}
 	if a, ok := r.held[key]; ok && x.run.Status == Interrupted && a.Last.Equal(x.run.Started) {
 		a.Last = x.last
@@ -249,10 +248,9 @@ func (r *Runner) ended(key Key, x *running) {
 	}
 }
 
-// Last is when the run began that a schedule goes on from, of runs that are remembered,
-// the newest first: not one that was interrupted, or that counts as running and is none
-// of those that run here, where its schedule began it; but after maxRedone of them in a
-// row nothing speaks for another try before the next time of the schedule.
+// Last returns the start of the run from which the schedule counts. runs is sorted newest first.
+// It skips interrupted runs, and scheduled runs that are marked as running but are not in here. It
+// skips at most maxRedone runs; then the job waits for its next scheduled time.
 func Last(runs, here []Run) time.Time {
 	for i, run := range runs {
 		lost := run.Status == Interrupted
@@ -266,11 +264,11 @@ func Last(runs, here []Run) time.Time {
 	return time.Time{}
 }
 
-// attempt does the job; a fault in it is the job's.
+// attempt runs the job and turns a panic into an error.
 func (r *Runner) attempt(ctx context.Context, run Run, x *running) (result any, err error) {
 	defer func() {
 		if fault := recover(); fault != nil {
-			err = fmt.Errorf("a fault: %v", fault)
+			err = fmt.Errorf("internal error: %v", fault)
 			r.cfg.Log.Error("panic in a job", "group", run.Group, "task", run.Task, "fault", fault)
 		}
 	}()
@@ -281,7 +279,7 @@ func (r *Runner) attempt(ctx context.Context, run Run, x *running) (result any, 
 	})
 }
 
-// recordEnd keeps a run's end, trying for a while: the job is done, whoever hears of it.
+// recordEnd stores a run's end, retrying for recordTime. A failure does not undo the job.
 func (r *Runner) recordEnd(run *Run) {
 	ctx, cancel := context.WithTimeout(context.Background(), recordTime)
 	defer cancel()
@@ -293,7 +291,7 @@ func (r *Runner) recordEnd(run *Run) {
 		pause := time.NewTimer(recordPause)
 		select {
 		case <-pause.C:
-		case <-r.ctx.Done(): // once was tried
+		case <-r.ctx.Done(): // a stopping node tries only once
 			pause.Stop()
 			return
 		case <-ctx.Done():
@@ -319,14 +317,14 @@ func (r *Runner) loop() {
 	}
 }
 
-// startDue starts what is due, and tells how long nothing more is.
+// startDue starts the due jobs and returns the time until the next one.
 func (r *Runner) startDue(now time.Time) time.Duration {
 	r.mu.Lock()
 	var due []Key
 	wait := longestWait
 	for key, a := range r.held {
 		at, ok := r.dueAt(a)
-		if again := r.notUntil[key]; again.After(at) {
+		if again := r.notBefore[key]; again.After(at) {
 			at = again
 		}
 		switch {
@@ -346,9 +344,8 @@ func (r *Runner) startDue(now time.Time) time.Duration {
 	return wait
 }
 
-// dueAt is when a task is to run next: the first time of its schedule after the last
-// run began. A task that has never run begins with the first time after it was
-// assigned.
+// dueAt returns the first scheduled time after the last run's start, or after the assignment if
+// there was no run.
 func (r *Runner) dueAt(a Assignment) (time.Time, bool) {
 	if a.Schedule == "" {
 		return time.Time{}, false

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// book keeps runs as a catalog would.
-type book struct {
+// history keeps runs as a catalog would.
+type history struct {
 	mu   sync.Mutex
 	runs []Run
 	fail bool
 }
 
-func (b *book) record(_ context.Context, run *Run) error {
+func (b *history) record(_ context.Context, run *Run) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.fail {
@@ -31,7 +31,7 @@ func (b *book) record(_ context.Context, run *Run) error {
 	return nil
 }
 
-func (b *book) all() []Run {
+func (b *history) all() []Run {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return append([]Run(nil), b.runs...)
@@ -42,17 +42,16 @@ func hourly(_ string, after time.Time) (time.Time, bool) {
 	return after.Truncate(time.Hour).Add(time.Hour), true
 }
 
-func runner(b *book, do func(ctx context.Context) (any, error)) *Runner {
+func runner(b *history, do func(ctx context.Context) (any, error)) *Runner {
 	return New(Config{Node: "n1", Record: b.record, Next: hourly, Do: func(ctx context.Context, _ Run, _ func(string)) (any, error) { return do(ctx) }})
 }
 
 var verify = Key{"bank", "verify"}
 
-// "Run on a subscriber, on schedule, progress, result, history": the holder runs the
-// job at each time of its schedule, and makes up for missed times once.
+// The holder runs the job at each scheduled time, and once for all missed times.
 func TestAJobRunsOnItsSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &book{}
+		b := &history{}
 		r := runner(b, func(context.Context) (any, error) { return map[string]bool{"equal": true}, nil })
 		defer r.Stop()
 		begin := time.Now() // midnight of 2000-01-01
@@ -72,10 +71,10 @@ func TestAJobRunsOnItsSchedule(t *testing.T) {
 	})
 }
 
-// Who asks for a job that runs joins it; and it needs neither holder nor schedule.
+// A request joins a running job. It needs no holder or schedule.
 func TestAJobRunsOnceAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &book{}
+		b := &history{}
 		gate := make(chan struct{})
 		r := runner(b, func(ctx context.Context) (any, error) { <-gate; return nil, errors.New("n3 differs") })
 		defer r.Stop()
@@ -94,11 +93,10 @@ func TestAJobRunsOnceAtATime(t *testing.T) {
 	})
 }
 
-// A run that its schedule began ends with the assignment; one that somebody asked for
-// goes on.
+// A scheduled run ends with its assignment. A requested run continues.
 func TestARunEndsWithItsAssignment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &book{}
+		b := &history{}
 		r := runner(b, func(ctx context.Context) (any, error) { <-ctx.Done(); return nil, ctx.Err() })
 		backup := Key{"bank", "backup"}
 		r.Hold([]Assignment{{Key: verify, Epoch: 7, Since: time.Now(), Schedule: "0 * * * *"}, {Key: backup, Epoch: 8}})
@@ -116,15 +114,14 @@ func TestARunEndsWithItsAssignment(t *testing.T) {
 			t.Errorf("%+v", runs)
 		}
 		if _, err := r.Start(context.Background(), verify, ByRequest); err == nil {
-			t.Error("it begins after the end")
+			t.Error("a run started after Stop")
 		}
 	})
 }
 
-// A run that can't be recorded is not begun.
 func TestARunThatCannotBeRecordedIsNotBegun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &book{fail: true}
+		b := &history{fail: true}
 		begun := false
 		r := runner(b, func(context.Context) (any, error) { begun = true; return nil, nil })
 		defer r.Stop()
@@ -134,11 +131,10 @@ func TestARunThatCannotBeRecordedIsNotBegun(t *testing.T) {
 	})
 }
 
-// A time of the schedule is not lost with the catalog's majority: the run is begun when
-// it can be recorded.
+// If the catalog has no majority, a scheduled run starts as soon as it can be recorded.
 func TestARunThatCouldNotBeRecordedIsTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &book{fail: true}
+		b := &history{fail: true}
 		r := runner(b, func(context.Context) (any, error) { return nil, nil })
 		defer r.Stop()
 		r.Hold([]Assignment{{Key: verify, Epoch: 7, Since: time.Now(), Schedule: "0 * * * *"}})
@@ -153,10 +149,10 @@ func TestARunThatCouldNotBeRecordedIsTriedAgain(t *testing.T) {
 	})
 }
 
-// A run goes on while its history can't be read, and nothing is begun by schedule.
+// If the history is unreadable, the current run continues and no new one is scheduled.
 func TestARunOutlivesAHistoryThatCannotBeRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &book{}
+		b := &history{}
 		r := runner(b, func(ctx context.Context) (any, error) { <-ctx.Done(); return nil, ctx.Err() })
 		defer r.Stop()
 		r.Hold([]Assignment{{Key: verify, Epoch: 7, Since: time.Now(), Schedule: "0 * * * *"}})
@@ -169,8 +165,8 @@ func TestARunOutlivesAHistoryThatCannotBeRead(t *testing.T) {
 	})
 }
 
-// A run that was interrupted is made up for, some times.
-func TestAnInterruptedRunIsMadeUpFor(t *testing.T) {
+// An interrupted run is repeated a limited number of times.
+func TestAnInterruptedRunIsRepeated(t *testing.T) {
 	at := func(h int) time.Time { return time.Date(2026, 1, 2, h, 0, 0, 0, time.UTC) }
 	run := func(h int, status, by string) Run { return Run{ID: uint64(h), Started: at(h), Status: status, By: by} }
 	done, lost := run(1, Done, BySchedule), func(h int) Run { return run(h, Interrupted, BySchedule) }

@@ -6,5 +6,4 @@ import (
 	"go.uber.org/goleak"
 )
 
-// No goroutine outlives what started it.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

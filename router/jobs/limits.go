@@ -3,16 +3,15 @@ package jobs
 import "time"
 
 const (
-	// longestWait is how long the runner sleeps at the most: a clock that was set finds
-	// its time soon enough.
+	// longestWait limits the runner's sleep, so that it notices clock changes.
 	longestWait = time.Minute
-	// recordTime bounds how long it is tried to record a run's end: a group without a
-	// majority is back by then, or has other worries. recordPause lies between.
+	// recordTime limits the retries to record a run's end; most outages are shorter. recordPause
+	// is the time between them.
 	recordTime  = 5 * time.Minute
 	recordPause = 2 * time.Second
-	// startPause is when a run is tried again whose beginning could not be recorded.
+	// startPause is the retry delay if a run's start could not be recorded.
 	startPause = 10 * time.Second
-	// maxRedone is how often in a row a run is made up for that was interrupted: it may
-	// be what its nodes die of.
+	// maxRedone limits how often in a row an interrupted run is repeated. The job itself may be
+	// crashing the nodes.
 	maxRedone = 3
 )

@@ -8,18 +8,16 @@ import (
 	"strings"
 )
 
-// Allow is what a node's owner lets tasks do: whoever can write a task can't make
-// a node run or call anything else.
+// Allow lists the commands and hosts that the node's owner permits. A task can't use any others.
 type Allow struct {
-	// Commands are the programs that may be run, as absolute paths, or NAME=PATH for
-	// one that tasks call by another name than its file's.
+	// Commands lists absolute paths of programs. NAME=PATH gives a program another name.
 	Commands []string
 	// Hosts may be called by webhooks and health checks: "example.org" (any port),
 	// "example.org:8443", "*.example.org".
 	Hosts []string
 }
 
-// Valid names the first entry that can't work, and the remedy.
+// Valid returns an error for the first invalid entry.
 func (a *Allow) Valid() error {
 	seen := map[string]bool{}
 	for _, c := range a.Commands {
@@ -40,7 +38,7 @@ func (a *Allow) Valid() error {
 	return nil
 }
 
-// Paths are where the programs are.
+// Paths returns the paths of the programs.
 func (a *Allow) Paths() (paths []string) {
 	for _, c := range a.Commands {
 		_, path := command(c)
@@ -49,7 +47,7 @@ func (a *Allow) Paths() (paths []string) {
 	return paths
 }
 
-// command takes an entry of Commands apart.
+// command splits an entry of Commands.
 func command(entry string) (name, path string) {
 	if name, path, ok := strings.Cut(entry, "="); ok && !strings.Contains(name, "/") {
 		return name, path
@@ -57,8 +55,7 @@ func command(entry string) (name, path string) {
 	return filepath.Base(entry), entry
 }
 
-// Program finds the program of a command: by the name that is listed for it or by
-// its whole path. The error names the remedy.
+// Program finds an allowed program by its name or its full path.
 func (a *Allow) Program(word string) (path string, err error) {
 	for _, c := range a.Commands {
 		if name, path := command(c); word == name || word == path {
@@ -68,11 +65,11 @@ func (a *Allow) Program(word string) (path string, err error) {
 	return "", fmt.Errorf("this node's configuration does not list the command %q: add its absolute path to tasks.commands and restart the node, or have a policy choose nodes that list it", word)
 }
 
-// Host tells why a URL must not be called.
+// Host returns an error if the URL's host is not allowed.
 func (a *Allow) Host(raw string) error {
 	u, err := url.Parse(raw)
 	if err != nil {
-		return fmt.Errorf("%q is no URL", raw)
+		return fmt.Errorf("%q is not a URL", raw)
 	}
 	host, port := strings.ToLower(u.Hostname()), u.Port()
 	if port == "" {
@@ -94,7 +91,7 @@ func (a *Allow) Host(raw string) error {
 	return fmt.Errorf("this node's configuration does not list the host %q: add it to tasks.webhook_hosts and restart the node", u.Host)
 }
 
-// Refuse tells why this node can't do what a task says; nil: it can.
+// Refuse returns an error if the task needs a command or host that is not allowed.
 func (a *Allow) Refuse(d *Definition) error {
 	if len(d.Run) > 0 {
 		if _, err := a.Program(d.Run[0]); err != nil {

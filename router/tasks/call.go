@@ -31,8 +31,8 @@ type notice struct {
 	Payload stdjson.RawMessage `json:"payload"`
 }
 
-// newHTTP makes the client of webhooks and health checks: it follows no redirects,
-// which would lead it to hosts that nobody listed, and uses no proxy.
+// newHTTP returns the client for webhooks and health checks. It uses no proxy and follows no
+// redirects, which could lead to unlisted hosts.
 func newHTTP() *http.Client {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.Proxy = nil
@@ -43,7 +43,7 @@ func newHTTP() *http.Client {
 	}
 }
 
-// callWebhook makes one call; the text is empty where it was answered with 2xx.
+// callWebhook makes one call. It returns the failure, or "" for a 2xx response.
 func (r *Runner) callWebhook(ctx context.Context, c *Call) string {
 	d := c.Held.Definition
 	if err := r.cfg.Allow.Host(d.Webhook); err != nil {
@@ -70,7 +70,7 @@ func (r *Runner) callWebhook(ctx context.Context, c *Call) string {
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "lockstep")
 	req.Header.Set("X-Lockstep-Event", c.Event)
-	// The same in each attempt, so that who was told twice can know it.
+	// Every attempt has the same value, so that receivers can detect duplicates.
 	req.Header.Set("X-Lockstep-Delivery", c.Held.Group+"/"+c.Held.Task+"/"+strconv.FormatUint(c.Held.Epoch, 10)+"/"+c.Event)
 	if len(r.cfg.Secret) > 0 {
 		req.Header.Set("X-Lockstep-Signature-256", Sign(r.cfg.Secret, body))
@@ -86,8 +86,7 @@ func Sign(secret, body []byte) string {
 	return "sha256=" + hex.EncodeToString(h.Sum(nil))
 }
 
-// ask sends a request and says what was wrong; empty where the answer's status is
-// within bounds.
+// ask sends a request. It returns the failure, or "" if the status is in range.
 func (r *Runner) ask(req *http.Request, least, most int) string {
 	resp, err := r.http.Do(req)
 	if err != nil {

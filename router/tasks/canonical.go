@@ -9,10 +9,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// canonical is a document as it is kept: its members in order, no white space, each
-// text and each number in one form (RFC 8785), as far as that is the same number. The
-// RFC's numbers are double precision, and a client's need not be: 9007199254740993 is
-// kept as it stands, and what only looks different is all that may be lost.
+// canonical returns a document's stored form (RFC 8785). Unlike the RFC, it never rounds a number
+// to double precision: 9007199254740993 stays as it is.
 func canonical(raw []byte) ([]byte, error) {
 	v := jsontext.Value(bytes.Clone(raw))
 	if err := v.Canonicalize(jsontext.CanonicalizeRawInts(false), jsontext.CanonicalizeRawFloats(false)); err != nil {
@@ -43,7 +41,7 @@ func canonical(raw []byte) ([]byte, error) {
 	return out, nil
 }
 
-// number is a number's form by RFC 8785, where that is the same number and not longer.
+// number returns the RFC 8785 form if that has the same value and is not longer.
 func number(text jsontext.Value) []byte {
 	if !bytes.ContainsAny(text, ".eE") {
 		return text
@@ -60,7 +58,7 @@ type decimal struct {
 	negative bool
 	digits   string
 	exponent int
-	strange  string // what is no such number
+	unparsed string // the original text, if it can't be parsed
 }
 
 func decimalOf(text []byte) (d decimal) {
@@ -69,7 +67,7 @@ func decimalOf(text []byte) (d decimal) {
 	if at := strings.IndexAny(s, "eE"); at >= 0 {
 		e, err := strconv.ParseInt(s[at+1:], 10, 32) // far more than a double has
 		if err != nil {
-			return decimal{strange: string(text)}
+			return decimal{unparsed: string(text)}
 		}
 		d.exponent, s = int(e), s[:at]
 	}

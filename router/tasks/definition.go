@@ -17,48 +17,46 @@ import (
 type Definition struct {
 	Group  string            `json:"group"`
 	Labels map[string]string `json:"labels,omitzero"`
-	// Payload is the application's own, any JSON.
+	// Payload is any JSON. Only the application interprets it.
 	Payload jsontext.Value `json:"payload,omitempty"`
-	// Run is a command with its arguments, of those that the node's configuration
-	// lists; Webhook is a URL instead of it. Where there is neither, the application
-	// watches who holds the task.
+	// Run is an allowed command with its arguments. Webhook is a URL to call instead. If both are
+	// empty, the application watches the assignment itself.
 	Run     []string `json:"run,omitempty"`
 	Webhook string   `json:"webhook,omitempty"`
 	// Restart says when a command that has ended is started again: always (the
 	// default), on-failure or never.
 	Restart string `json:"restart,omitempty"`
-	// StopTimeout lies between SIGTERM and SIGKILL; empty: 10s.
+	// StopTimeout is the time between SIGTERM and SIGKILL. The default is 10s.
 	StopTimeout string  `json:"stop_timeout,omitempty"`
 	Health      *Health `json:"health,omitempty"`
 }
 
-// Health says how a node finds out whether a command that runs also works.
+// Health configures the health check of a running command.
 type Health struct {
 	// HTTP is a URL that answers with 2xx or 3xx, Run a command that exits with 0:
 	// one of the two.
 	HTTP string   `json:"http,omitempty"`
 	Run  []string `json:"run,omitempty"`
-	// Interval lies between checks (5s), each takes at most Timeout (1s), and so many
-	// Failures (3) one after the other have the command started again. The first
-	// check is Delay after the start (an Interval).
+	// Interval is the time between checks (5s), and Timeout limits each (1s). The command restarts
+	// after Failures (3) in a row. The first check runs after Delay (one Interval).
 	Interval string `json:"interval,omitempty"`
 	Timeout  string `json:"timeout,omitempty"`
 	Failures int    `json:"failures,omitempty"`
 	Delay    string `json:"delay,omitempty"`
 }
 
-// Restart says when a command that has ended is started again.
+// Values of Definition.Restart.
 const (
 	RestartAlways    = "always"
 	RestartOnFailure = "on-failure"
 	RestartNever     = "never"
 )
 
-// Wrong is what is wrong with a definition, and where.
+// Wrong is an error in a definition.
 type Wrong struct {
 	Pointer string // a JSON pointer; empty: the whole document
-	Detail  string // what is wrong, and the remedy
-	Shape   bool   // it is not a document of this kind at all
+	Detail  string // the problem and its fix
+	Shape   bool   // the document could not be decoded
 }
 
 func (w *Wrong) Error() string {
@@ -175,7 +173,7 @@ func validCommand(pointer string, words []string) *Wrong {
 	}
 	for _, w := range words {
 		if len(w) > maxArgumentBytes || strings.ContainsRune(w, 0) || !utf8.ValidString(w) {
-			return wrong(pointer, "an argument is text of at most %d bytes without a zero", maxArgumentBytes)
+			return wrong(pointer, "an argument must be text of at most %d bytes without a NUL byte", maxArgumentBytes)
 		}
 	}
 	return nil
@@ -199,13 +197,14 @@ func validTime(pointer, text string, least time.Duration) *Wrong {
 	return nil
 }
 
-// plainText has no control characters, which have no place in a table or a header.
+// plainText reports whether text is UTF-8 without control characters, which would break tables and
+// headers.
 func plainText(text string) bool {
 	return utf8.ValidString(text) && strings.IndexFunc(text, func(r rune) bool { return r < 0x20 || r == 0x7f }) < 0
 }
 
-// ValidName tells whether a task of an application may have this name. Names of
-// built-in tasks, and those of a task's further holders, are others.
+// ValidName checks the name of an application task. Names of built-in tasks and of slots are
+// reserved.
 func ValidName(name string) error {
 	if name == "" || len(name) > MaxName || name[0] < 'a' || name[0] > 'z' {
 		return wrong("", "a task's name begins with a letter a-z and has at most %d letters, digits, '-', '_' and '.'", MaxName)
@@ -222,8 +221,7 @@ func ValidName(name string) error {
 	return nil
 }
 
-// BuiltIn tells whether every group has a task of this name; copy is a name of
-// policies.
+// BuiltIn reports whether every group has a task of this name. Policies use the name "copy".
 func BuiltIn(name string) bool {
 	switch name {
 	case "primary", "reader", "verify", "backup", "copy":
@@ -232,14 +230,13 @@ func BuiltIn(name string) bool {
 	return false
 }
 
-// SlotOf is the task that a name in a log belongs to: further holders of a task
-// have "#2", "#3" … behind its name.
+// SlotOf returns the task that a slot belongs to. Additional slots end in "#2", "#3" and so on.
 func SlotOf(name string) string {
 	task, _, _ := strings.Cut(name, "#")
 	return task
 }
 
-// Parse reads a definition, JSON or YAML that was made JSON. The error is a *Wrong.
+// Parse decodes and validates a JSON definition. The error is a *Wrong.
 func Parse(raw []byte) (*Definition, error) {
 	var d Definition
 	if err := json.Unmarshal(raw, &d, json.RejectUnknownMembers(true)); err != nil {
@@ -251,17 +248,16 @@ func Parse(raw []byte) (*Definition, error) {
 	return &d, nil
 }
 
-// Stored reads a definition that was kept. Fields that a later program has added are
-// passed over: until this one is replaced, it does what it knows.
+// Stored decodes a stored definition. It ignores fields that a newer version added.
 func Stored(raw []byte) (*Definition, error) {
 	var d Definition
 	if err := json.Unmarshal(raw, &d); err != nil {
-		return nil, fmt.Errorf("read a task that was kept: %w", err)
+		return nil, fmt.Errorf("read a stored task: %w", err)
 	}
 	return &d, nil
 }
 
-// Canonical is the definition as it is kept: two that mean the same have the same.
+// Canonical returns the stored form. Equivalent definitions have the same bytes.
 func (d *Definition) Canonical() ([]byte, error) {
 	raw, err := json.Marshal(d, json.Deterministic(true))
 	if err != nil {
@@ -270,7 +266,7 @@ func (d *Definition) Canonical() ([]byte, error) {
 	return canonical(raw)
 }
 
-// compact is a payload on one line, null where there is none.
+// compact returns the payload on one line, or "null" if it is empty.
 func compact(payload []byte) string {
 	var b bytes.Buffer
 	if len(payload) == 0 || stdjson.Compact(&b, payload) != nil {
@@ -279,7 +275,7 @@ func compact(payload []byte) string {
 	return b.String()
 }
 
-// timeOf reads a time that Valid has seen.
+// timeOf parses a duration that Valid has checked.
 func timeOf(text string, otherwise time.Duration) time.Duration {
 	t, err := time.ParseDuration(text)
 	if text == "" || err != nil {
@@ -290,7 +286,7 @@ func timeOf(text string, otherwise time.Duration) time.Duration {
 
 func (d *Definition) stopTimeout() time.Duration { return timeOf(d.StopTimeout, defaultStopTimeout) }
 
-// restarts tells whether a command that has ended is started again.
+// restarts reports whether the command is restarted after it exits.
 func (d *Definition) restarts(failed bool) bool {
 	switch d.Restart {
 	case RestartNever:

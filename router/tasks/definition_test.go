@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What is wrong with a task is told with its place and the remedy.
+// An error names the place and the fix.
 func TestADefinitionThatIsWrongSaysWhere(t *testing.T) {
 	for _, c := range []struct{ doc, pointer, detail string }{
 		{`{`, "", "not JSON"},
@@ -47,7 +47,7 @@ func TestTwoDefinitionsThatMeanTheSameAreKeptAlike(t *testing.T) {
 	}
 }
 
-// "Payload is the application's own, any JSON": its numbers are kept as they are.
+// A payload belongs to the application, so its numbers keep their exact values.
 func TestAPayloadsNumbersAreKept(t *testing.T) {
 	for given, kept := range map[string]string{
 		`9007199254740993`: `9007199254740993`, `[1.0, -0.50, 1E2, 1.5e-7]`: `[1,-0.5,100,1.5e-7]`, `-0.0`: `-0.0`,
@@ -108,7 +108,7 @@ func TestWhatANodeAllows(t *testing.T) {
 	}
 }
 
-// FuzzParse: no document panics, and what is accepted is accepted again as it is kept.
+// No document causes a panic, and the stored form of a valid one is valid and stable.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(`{"group": "bank", "run": ["x"], "health": {"http": "http://a", "failures": 2}, "payload": [1, null]}`))
 	f.Add([]byte(`{"group": "bank", "webhook": "https://a.example/%zz"}`))

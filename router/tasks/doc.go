@@ -1,14 +1,9 @@
-// Package tasks is what an application's task is, and what a node does for those
-// that it holds (interface.md, PUT /v1/tasks; patent, paragraphs 43 and 44).
+// Package tasks defines application tasks and runs those that a node holds (patent, paragraphs 43
+// and 44).
 //
-// # One idea
-//
-// Who holds a task is decided elsewhere and stands in a group's log. A node reads
-// there what it holds and under which epoch, and makes what runs on it agree with
-// that, again and again. What runs can be late: a node may be cut off, paused or
-// slow, and then two nodes run the same task for a while. So nothing here is what
-// keeps a task's writes in order; that is the epoch, which a transaction requires
-// (expect_task) and the group's log checks. What is done here keeps the time short.
+// A group's log names each task's holder and epoch. A node can be cut off, paused or slow, so two
+// nodes may briefly run the same task. This package only keeps that time short. Writes are safe
+// because transactions require the epoch (expect_task).
 //
 // # How data flows
 //
@@ -16,36 +11,27 @@
 //	                         ▲                          │
 //	                         └── exits, answers, time ──┘
 //
-// Machine (machine.go, slot.go, webhook.go) is pure: it is told what happened and
-// what time it is, and says what has to be done. Runner does that, and has one
-// goroutine which feeds the machine.
+// Machine is pure: it takes events and the time, and returns effects. Runner drives it from one
+// goroutine and performs the effects.
 //
 // # Commands
 //
-// A task's command is started only if the node's own configuration lists it
-// (Allow), never through a shell and never found by PATH. It does not hang on the
-// node directly: between the two stands a keeper (Keep), a small process that
-// starts the command in a process group of its own, and kills that group when the
-// node says so, when the node dies, and when the node has not confirmed for a
-// lease's time that it reaches a majority of the group. So a command ends even
-// where its node is stopped with SIGSTOP. Where the keeper itself is killed, the
-// kernel kills the command (Linux). What leaves the process group on purpose
-// (setsid) is out of reach.
+// A small keeper process (Keep) starts each command in its own process group. It kills the group
+// if the node orders it, dies, or fails to confirm a majority within the lease. So a command ends
+// even if its node gets SIGSTOP. On Linux the kernel kills the command if the keeper dies. A
+// process that leaves the group (setsid) is out of reach.
 //
-// A command is started with its reason, epoch, labels and payload in the
-// environment. It is stopped with SIGTERM, and after a time with SIGKILL. One that
-// ends is started again after a pause that doubles. The node reports recent
-// failures (failures.go), so that policies can move the task.
+// The environment has the reason, epoch, labels and payload. A command is stopped with SIGTERM,
+// then SIGKILL. It is restarted with exponential backoff. The node reports recent failures, so
+// that policies can move the task.
 //
 // # Webhooks
 //
-// Who holds a task can also be told by HTTP: a POST when the node gets the task
-// and one when it loses it, in this order, each repeated until it is answered with
-// 2xx. They are signed (X-Lockstep-Signature-256) in the form that GitHub uses, if
-// the node has a secret.
+// The node sends a POST when it gets the task and another when it loses it, in that order. It
+// retries until the response is 2xx. If it has a secret, it signs the body as GitHub does.
 //
 // # What it never does
 //
-// It decides nothing about who holds what, knows no log, and never runs what the
-// node's owner did not list, whoever writes the task.
+// It never chooses holders or reads a log. It never uses a shell or PATH, and it never runs
+// anything that the node's owner did not list (Allow).
 package tasks

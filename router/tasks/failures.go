@@ -67,7 +67,7 @@ func (m *Machine) expire(now time.Time, f *failureRecord) bool {
 // forgetFailures removes the records that have expired, and those of tasks that work again.
 func (m *Machine) forgetFailures(now time.Time) {
 	for _, s := range m.slots {
-		steady := s.run != nil && s.run.unwell == 0 && now.Sub(s.run.began) >= m.times.Steady
+		steady := s.run != nil && s.run.failedChecks == 0 && now.Sub(s.run.began) >= m.times.Steady
 		if steady || s.phase == PhaseTold {
 			delete(m.failures, taskKey(s.key))
 		}

@@ -13,16 +13,16 @@ import (
 	"time"
 )
 
-// What a node tells a keeper, a line each. The end of the input is the node's
-// death: the command is killed.
+// Orders from a node to a keeper, one per line. The end of the input means that the node died, and
+// the command is killed.
 const (
-	keepHold = "hold" // a majority was reached a moment ago: another lease
-	keepTerm = "term" // end the command, SIGTERM
-	keepKill = "kill" // end it at once, SIGKILL to its process group
+	keepHold = "hold" // renew the lease
+	keepTerm = "term" // send SIGTERM
+	keepKill = "kill" // send SIGKILL to the process group
 )
 
-// What a keeper tells its node, a line each: "pid 123", then "exit" with how the
-// command ended, empty for exit code 0.
+// Reports from a keeper to its node, one per line: "pid 123", then "exit " and the exit text,
+// which is empty for exit code 0.
 const (
 	keptPID  = "pid "
 	keptExit = "exit "
@@ -31,15 +31,14 @@ const (
 // notStarted begins the exit text of a command that could not be started.
 const notStarted = "it can't be started: "
 
-// Keep runs a command for a node and ends with it. It is the whole work of a
-// process of its own, whose input is the node's orders, whose output is for the
-// node, and whose standard error is the command's output. lease is how long it goes
-// on without an order to hold; 0: until it is told to end.
+// Keep is the main function of a keeper process. It runs a command until it exits, reading the
+// node's orders and writing reports. It kills the command if the lease is not renewed in time. A
+// lease of 0 never expires.
 func Keep(argv []string, lease time.Duration, orders io.Reader, reports, output *os.File) {
 	// The kernel ties the command to the thread that starts it (Pdeathsig).
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	discardSignals() // those of a terminal are the node's to obey
+	discardSignals() // the node handles the terminal's signals
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.SysProcAttr = keptAttributes()
@@ -53,7 +52,7 @@ func Keep(argv []string, lease time.Duration, orders io.Reader, reports, output 
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	err := k.watch(ended)
-	killGroup(k.pid) // what it has left behind
+	killGroup(k.pid) // leftover children
 	how := exitText(err)
 	if k.why != "" {
 		how = strings.TrimSuffix(k.why+"; "+how, "; ")
@@ -65,10 +64,10 @@ type keeper struct {
 	pid   int
 	lease time.Duration
 	told  chan string
-	why   string // it killed the command by itself
+	why   string // set if the keeper killed the command without an order
 }
 
-// listen reads the node's orders; the channel closes with them.
+// listen forwards the node's orders and closes the channel at their end.
 func (k *keeper) listen(orders io.Reader) {
 	lines := bufio.NewScanner(orders)
 	for lines.Scan() {
@@ -77,7 +76,7 @@ func (k *keeper) listen(orders io.Reader) {
 	close(k.told)
 }
 
-// watch obeys until the command has ended, and says how.
+// watch follows orders until the command exits, and returns its error.
 func (k *keeper) watch(ended <-chan error) error {
 	var out <-chan time.Time
 	var timer *time.Timer
@@ -124,21 +123,21 @@ func exitText(err error) string {
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// kept is a keeper as its node sees it.
+// kept is the node's handle on a keeper.
 type kept struct {
 	cmd   *exec.Cmd
-	ended chan struct{} // closed when it has
+	ended chan struct{} // closed when the keeper has exited
 
 	mu     sync.Mutex
 	orders *os.File // nil once the keeper has ended
 }
 
-// startKept starts a keeper with its command. report is called with each of the
-// keeper's lines, and once at its end, by a goroutine of its own.
-func startKept(keeper, argv, env []string, lease time.Duration, output io.Writer, report func(line string), done func()) (*kept, error) {
+// startKeeper starts a keeper with its command. A goroutine calls report for each of its lines, and
+// done after it exits.
+func startKeeper(keeper, argv, env []string, lease time.Duration, output io.Writer, report func(line string), done func()) (*kept, error) {
 	words := append(append([]string{}, keeper[1:]...), lease.String())
 	cmd := exec.Command(keeper[0], append(words, argv...)...)
-	cmd.Args[0] = os.Args[0] // what people see in a list of processes
+	cmd.Args[0] = os.Args[0] // the name in process listings
 	cmd.Env = env
 	cmd.Stderr = output
 	cmd.SysProcAttr = keeperAttributes()
@@ -173,9 +172,8 @@ func startKept(keeper, argv, env []string, lease time.Duration, output io.Writer
 	return k, nil
 }
 
-// tell gives a keeper an order. One that takes none (it was stopped, or is ending)
-// is not waited for.
-func (k *kept) tell(order string) {
+// send sends an order. It does not wait for a keeper that is stopped or exiting.
+func (k *kept) send(order string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.orders != nil {
@@ -184,8 +182,17 @@ func (k *kept) tell(order string) {
 	}
 }
 
-// environment is what a command finds: the node's own environment without what is
-// the node's business (addresses, tokens), and the task.
+// awaitKill kills the keeper if it does not exit in time. The kernel then kills its command.
+func (k *kept) awaitKill() {
+	select {
+	case <-time.After(killWait):
+		_ = k.cmd.Process.Kill()
+	case <-k.ended:
+	}
+}
+
+// environment returns a command's environment: the node's, without its LOCKSTEP_ settings
+// (addresses, tokens), plus the task's variables.
 func environment(own []string, task map[string]string) []string {
 	var env []string
 	for _, pair := range own {

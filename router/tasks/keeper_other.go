@@ -7,8 +7,7 @@ import (
 	"syscall"
 )
 
-// Where there are no process groups, a keeper ends the command itself and nothing
-// that it has started.
+// Without process groups, a keeper can kill only the command and not its children.
 
 func keeperAttributes() *syscall.SysProcAttr { return nil }
 func keptAttributes() *syscall.SysProcAttr   { return nil }

@@ -7,38 +7,36 @@ import (
 	"time"
 )
 
-// Key names one holder's place of a task: a task with several holders has one for
-// each ("sweep", "sweep#2").
+// Key names a slot. A task has one for each holder ("sweep", "sweep#2").
 type Key struct{ Group, Task string }
 
-// Held is an assignment of this node's, as a group's log has it.
+// Held is an assignment to this node.
 type Held struct {
 	Key
 	Epoch  uint64
 	Reason string // normal, recovery, maintenance, shutdown
-	// Definition is what the catalog says of the task, and Version which of its
-	// versions that is.
+	// Definition and Version come from the catalog.
 	Definition *Definition
 	Version    uint64
 }
 
-// Phase is how far a node is with a task that it holds.
+// Phase is the state of a task on its holder.
 type Phase string
 
 // The phases of a task at its holder.
 const (
 	PhaseWatched  Phase = "watched"  // nothing to do: the application watches
 	PhaseRefused  Phase = "refused"  // the node's configuration does not allow it
-	PhasePaused   Phase = "paused"   // no majority of the group is in reach
-	PhaseWaiting  Phase = "waiting"  // for the next start, after one that ended
+	PhasePaused   Phase = "paused"   // no majority of the group is reachable
+	PhaseWaiting  Phase = "waiting"  // waiting for a restart
 	PhaseRunning  Phase = "running"  // the command runs
-	PhaseStopping Phase = "stopping" // it was told to end
+	PhaseStopping Phase = "stopping" // it was asked to stop
 	PhaseFinished Phase = "finished" // it has ended and is not started again
 	PhaseCalling  Phase = "calling"  // a webhook has not answered yet
-	PhaseTold     Phase = "told"     // it has
+	PhaseTold     Phase = "told"     // the webhook has answered
 )
 
-// State is what a node tells of a task that it holds, or is about to let go.
+// State describes a task that this node holds or is releasing.
 type State struct {
 	Group    string    `json:"group"`
 	Task     string    `json:"task"`
@@ -65,7 +63,7 @@ type Effect struct {
 
 // Start starts a command.
 type Start struct {
-	Run  uint64 // a number of its own
+	Run  uint64 // unique id
 	Held Held
 }
 
@@ -84,7 +82,7 @@ type Probe struct {
 
 // Call tells a webhook that the task is held, or no longer held.
 type Call struct {
-	Call   uint64 // a number of its own
+	Call   uint64 // unique id
 	Held   Held
 	Event  string // assigned or released
 	Reason string
@@ -99,21 +97,20 @@ const (
 // Renew tells a command's keeper that a majority was reached.
 type Renew struct{ Run uint64 }
 
-// Machine makes what a node does agree with what it holds. It is pure: time is
-// passed in and never goes back. It is used by one goroutine.
+// Machine decides what a node must do for its tasks. It is pure: callers pass in the time, which
+// never goes back. It is not safe for concurrent use.
 type Machine struct {
 	times   Times
 	refuse  func(*Definition) error
 	slots   map[Key]*slot
-	reached map[string]time.Time // by group: when a majority was known to be in reach
+	reached map[string]time.Time // by group: when a majority was last reached
 	last    uint64               // number of the last run or call
 	effects []Effect
 
 	failures map[Key]*failureRecord // by task, not by slot
 }
 
-// NewMachine makes one. refuse tells why this node can't do what a task says; nil:
-// it can.
+// NewMachine returns an idle machine. refuse returns an error if this node can't run a task.
 func NewMachine(times Times, refuse func(*Definition) error) *Machine {
 	return &Machine{times: times.withDefaults(), refuse: refuse, slots: map[Key]*slot{}, reached: map[string]time.Time{}, failures: map[Key]*failureRecord{}}
 }
@@ -129,8 +126,7 @@ func (t Times) withDefaults() Times {
 	return t
 }
 
-// Hold says what this node holds now, all of it. lost has the reason of what it
-// held and holds no longer, as far as that is known.
+// Hold replaces the set of held tasks. lost has the known reasons for tasks that were removed.
 func (m *Machine) Hold(now time.Time, held []Held, lost map[Key]string) {
 	wanted := map[Key]*Held{}
 	for i := range held {
@@ -155,7 +151,7 @@ func (m *Machine) Hold(now time.Time, held []Held, lost map[Key]string) {
 	m.settle(now)
 }
 
-// Confirmed says that at a time a majority of a group was in reach.
+// Confirmed records that a majority of the group was reachable at the time at.
 func (m *Machine) Confirmed(now, at time.Time, group string) {
 	if at.After(m.reached[group]) {
 		m.reached[group] = at
@@ -168,14 +164,14 @@ func (m *Machine) Confirmed(now, at time.Time, group string) {
 	m.settle(now)
 }
 
-// Started says which process a run is.
+// Started records a run's process id.
 func (m *Machine) Started(now time.Time, run uint64, pid int) {
 	if s := m.running(run); s != nil {
 		s.run.pid = pid
 	}
 }
 
-// Exited says that a run has ended, and how: empty for exit code 0.
+// Exited records the end of a run. how is empty for exit code 0.
 func (m *Machine) Exited(now time.Time, run uint64, how string) {
 	if s := m.running(run); s != nil {
 		m.ended(now, s, how)
@@ -183,7 +179,7 @@ func (m *Machine) Exited(now time.Time, run uint64, how string) {
 	}
 }
 
-// Probed says how a health check went: empty where it was well.
+// Probed records a health check. how is empty if it passed.
 func (m *Machine) Probed(now time.Time, run uint64, how string) {
 	if s := m.running(run); s != nil {
 		s.probed(now, how)
@@ -191,7 +187,7 @@ func (m *Machine) Probed(now time.Time, run uint64, how string) {
 	}
 }
 
-// Called says how a webhook answered: empty for 2xx.
+// Called records a webhook's response. how is empty for 2xx.
 func (m *Machine) Called(now time.Time, call uint64, how string) {
 	for _, s := range m.slots {
 		if s.hook.call == call && call != 0 {
@@ -205,7 +201,7 @@ func (m *Machine) Called(now time.Time, call uint64, how string) {
 // Tick lets time pass.
 func (m *Machine) Tick(now time.Time) { m.settle(now) }
 
-// Effects takes what is to be done, in order.
+// Effects returns and clears the pending effects, in order.
 func (m *Machine) Effects() []Effect {
 	out := m.effects
 	m.effects = nil
@@ -219,10 +215,10 @@ func (m *Machine) number() uint64 {
 	return m.last
 }
 
-// Idle tells whether nothing runs and nobody is to be told anything.
+// Idle reports whether no task, command or call is left.
 func (m *Machine) Idle() bool { return len(m.slots) == 0 }
 
-// Groups are those whose majority has to be in reach, by name.
+// Groups returns the sorted names of the groups that need a lease.
 func (m *Machine) Groups() []string {
 	seen := map[string]bool{}
 	for _, s := range m.slots {
@@ -233,8 +229,7 @@ func (m *Machine) Groups() []string {
 	return slices.Sorted(maps.Keys(seen))
 }
 
-// Next is when Tick has something to do; zero: never. What was due before now has
-// been done, or waits for something else.
+// Next returns the next time after now at which Tick has work, or zero if there is none.
 func (m *Machine) Next(now time.Time) time.Time {
 	var next time.Time
 	for _, s := range m.slots {
@@ -247,7 +242,7 @@ func (m *Machine) Next(now time.Time) time.Time {
 	return next
 }
 
-// States tells of every task, by group and name.
+// States returns all tasks, sorted by group and name.
 func (m *Machine) States() []State {
 	out := make([]State, 0, len(m.slots))
 	for _, s := range m.inOrder() {
@@ -283,7 +278,7 @@ func (m *Machine) settle(now time.Time) {
 	m.forgetFailures(now)
 }
 
-// leased tells whether a majority of a group was in reach a moment ago.
+// leased reports whether the group's lease is valid.
 func (m *Machine) leased(now time.Time, group string) bool {
 	return now.Before(m.lease(group))
 }
@@ -295,7 +290,7 @@ func (m *Machine) lease(group string) time.Time {
 	return time.Time{}
 }
 
-// pause is how long is waited after so many failures in a row.
+// pause returns the backoff after this many failures in a row.
 func (m *Machine) pause(failures int) time.Duration {
 	p := m.times.FirstPause
 	for i := 1; i < failures && p < m.times.LongestPause; i++ {
@@ -304,10 +299,10 @@ func (m *Machine) pause(failures int) time.Duration {
 	return min(p, m.times.LongestPause)
 }
 
-// acts tells whether the node has something to do for a task that it holds.
+// acts reports whether the task has a command or a webhook.
 func (h *Held) acts() bool { return len(h.Definition.Run) > 0 || h.Definition.Webhook != "" }
 
-// same tells whether two are one assignment of one definition.
+// same reports whether both have the same epoch and definition.
 func (h *Held) same(other *Held) bool {
 	return other != nil && h.Epoch == other.Epoch && h.Version == other.Version
 }

@@ -10,23 +10,23 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// TestTranscripts tells stories of tasks at their holder, seconds in place of time.
+// TestTranscripts runs the machine on a simulated clock.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
-		s := &story{now: time.Unix(0, 0)}
+		s := &transcript{now: time.Unix(0, 0)}
 		allow := Allow{Commands: []string{"/bin/sweep", "/bin/check"}, Hosts: []string{"hooks.example.org"}}
 		s.machine = NewMachine(Times{Lease: 3 * time.Second, LeaseStop: time.Second}, allow.Refuse)
 		datadriven.RunTest(t, path, s.command)
 	})
 }
 
-type story struct {
+type transcript struct {
 	now     time.Time
 	machine *Machine
 	held    []Held
 }
 
-func (s *story) at(seconds string) time.Time {
+func (s *transcript) at(seconds string) time.Time {
 	f, err := strconv.ParseFloat(seconds, 64)
 	if err != nil {
 		panic(err)
@@ -34,7 +34,7 @@ func (s *story) at(seconds string) time.Time {
 	return time.Unix(0, 0).Add(time.Duration(f * float64(time.Second)))
 }
 
-func (s *story) command(t *testing.T, d *datadriven.TestData) string {
+func (s *transcript) command(t *testing.T, d *datadriven.TestData) string {
 	var number uint64
 	var text string
 	d.MaybeScanArgs(t, "id", &number)
@@ -66,7 +66,7 @@ func (s *story) command(t *testing.T, d *datadriven.TestData) string {
 		s.machine.Probed(s.now, number, text)
 	case "called":
 		s.machine.Called(s.now, number, text)
-	case "until": // time passes, a majority in reach or not
+	case "until": // time passes, with or without a majority
 		return s.until(t, d)
 	default:
 		t.Fatalf("unknown command %s", d.Cmd)
@@ -74,7 +74,7 @@ func (s *story) command(t *testing.T, d *datadriven.TestData) string {
 	return s.show()
 }
 
-func (s *story) hold(t *testing.T, d *datadriven.TestData) {
+func (s *transcript) hold(t *testing.T, d *datadriven.TestData) {
 	h := Held{Key: Key{Group: "bank"}, Reason: "normal", Version: 1}
 	d.ScanArgs(t, "task", &h.Task)
 	d.ScanArgs(t, "epoch", &h.Epoch)
@@ -89,7 +89,7 @@ func (s *story) hold(t *testing.T, d *datadriven.TestData) {
 	s.machine.Hold(s.now, s.held, nil)
 }
 
-func (s *story) until(t *testing.T, d *datadriven.TestData) string {
+func (s *transcript) until(t *testing.T, d *datadriven.TestData) string {
 	var seconds string
 	d.ScanArgs(t, "time", &seconds)
 	end := s.at(seconds)
@@ -116,11 +116,11 @@ func (s *story) until(t *testing.T, d *datadriven.TestData) string {
 	return out.String()
 }
 
-func (s *story) clock(t time.Time) string {
+func (s *transcript) clock(t time.Time) string {
 	return strconv.FormatFloat(t.Sub(time.Unix(0, 0)).Seconds(), 'f', -1, 64) + "s"
 }
 
-func (s *story) effects(out *strings.Builder) {
+func (s *transcript) effects(out *strings.Builder) {
 	for _, e := range s.machine.Effects() {
 		switch {
 		case e.Start != nil:
@@ -137,7 +137,7 @@ func (s *story) effects(out *strings.Builder) {
 	}
 }
 
-func (s *story) show() string {
+func (s *transcript) show() string {
 	var out strings.Builder
 	s.effects(&out)
 	for _, st := range s.machine.States() {

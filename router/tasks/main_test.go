@@ -18,8 +18,7 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// TestMain lets the test's own program be a keeper, a command of a task, and a
-// node that is killed.
+// TestMain lets the test binary act as a keeper, a command or a node.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 2 {
 		switch os.Args[1] {
@@ -38,7 +37,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// be does what a command of a test does.
+// be implements the tests' commands.
 func be(what string, args []string) {
 	switch what {
 	case "polite": // ends at SIGTERM
@@ -49,7 +48,7 @@ func be(what string, args []string) {
 		}
 		<-asked
 		fmt.Println("asked to end")
-	case "stubborn": // does not, and has started another that does not either
+	case "stubborn": // ignores SIGTERM, as does its child
 		signal.Ignore(syscall.SIGTERM)
 		if len(args) > 0 {
 			self, _ := os.Executable()
@@ -91,7 +90,7 @@ func testConfig(times Times) Config {
 	}
 }
 
-// heldOf is a task that runs the test's own program.
+// heldOf returns a task that runs the test binary.
 func heldOf(task string, epoch uint64, run ...string) Held {
 	words := append([]string{"be", "be"}, run...)
 	stop := "10s"
@@ -103,7 +102,7 @@ func heldOf(task string, epoch uint64, run ...string) Held {
 	}}
 }
 
-// until waits until something holds of the runner.
+// until waits for a condition, and shows the runner's state on failure.
 func (r *Runner) until(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	wait.Until(t, what, func() (string, bool) {
@@ -143,8 +142,7 @@ func pids(t *testing.T, file string) (list []int) {
 	return list
 }
 
-// alive tells whether a process runs; one that has ended and was not waited for
-// does not.
+// alive reports whether a process is running. A zombie is not.
 func alive(pid int) bool {
 	if syscall.Kill(pid, 0) != nil {
 		return false

@@ -17,19 +17,18 @@ type Line struct {
 	note bool // written by the node, not by the command
 }
 
-// output keeps the last lines of a command, over its restarts.
+// output keeps a command's last lines across restarts.
 type output struct {
 	mu    sync.Mutex
 	lines []Line
 	bytes int
-	part  []byte // the line that has not ended
-	cut   bool   // it is longer than what is kept of it
+	part  []byte // the incomplete line
+	cut   bool   // part was truncated
 	more  bool   // there were earlier lines
 	now   func() time.Time
 }
 
-// Write takes what a command writes. It never fails: a command does not end because
-// nobody keeps its words.
+// Write never fails, so that dropped output can't end a command.
 func (o *output) Write(b []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -46,14 +45,14 @@ func (o *output) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// end makes the line that has not ended one of the others.
+// end completes the current line.
 func (o *output) end() {
-	o.add(o.unended())
+	o.add(o.partialLine())
 	o.part, o.cut = o.part[:0], false
 }
 
-// unended is the line that has not ended, as it is shown.
-func (o *output) unended() string {
+// partialLine formats the incomplete line.
+func (o *output) partialLine() string {
 	text := strings.ToValidUTF8(strings.TrimRight(string(o.part), "\r"), "\uFFFD")
 	if o.cut {
 		text += "…"
@@ -61,7 +60,7 @@ func (o *output) unended() string {
 	return text
 }
 
-// note adds a line of the node's own.
+// note adds a line from the node.
 func (o *output) note(text string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -92,7 +91,7 @@ func (o *output) last() []Line {
 	}
 	out = append(out, o.lines...)
 	if len(o.part) > 0 {
-		out = append(out, Line{Time: o.now(), Text: o.unended()})
+		out = append(out, Line{Time: o.now(), Text: o.partialLine()})
 	}
 	return out
 }

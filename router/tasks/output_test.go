@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// What is no longer kept of a command's output is said, line by line and as a whole.
+// Truncated lines and dropped lines are marked.
 func TestCutOutputSaysSo(t *testing.T) {
 	o := &output{now: func() time.Time { return time.Unix(1, 0) }}
 	write := func(text string) {

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -14,45 +15,44 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// Config says how a node runs what it holds.
+// Config configures a Runner.
 type Config struct {
-	// Node is the node's name, and Server its HTTP address: what a task is told.
+	// Node is the node's name and Server its HTTP address. Tasks receive both.
 	Node, Server string
-	// CACert is the file with the authority that Server is known by; empty: none is needed.
+	// CACert is the CA file that verifies Server, if one is needed.
 	CACert string
-	// Keeper is the command line that runs Keep with what follows it: the lease, then
-	// the command. Without one no command can be run.
+	// Keeper is the command line that runs Keep. The lease and the command are appended. If it is
+	// empty, no command can run.
 	Keeper []string
 	Allow  Allow
 	// Secret signs webhooks; empty: they are not signed.
 	Secret []byte
 	Times  Times
-	// Reach asks a majority of a group for a sign of life.
+	// Reach checks that a majority of the group is reachable.
 	Reach func(ctx context.Context, group string) error
 	Log   *slog.Logger
 }
 
-// Runner does what the tasks that a node holds want done.
+// Runner runs the commands and webhooks of a node's tasks.
 type Runner struct {
 	cfg    Config
 	http   *http.Client
 	events chan func(now time.Time)
 
-	// Of the loop alone: the machine, and which groups were asked for a sign of life
-	// when, and still are being asked.
+	// Only loop uses these. asked and asking track each group's majority check.
 	machine  *Machine
 	asked    map[string]time.Time
 	asking   map[string]bool
-	stopping bool // nothing is held any more, whatever Hold says
+	stopping bool // Hold is ignored
 
 	mu       sync.Mutex
 	states   []State
 	failures []failureRecord
 	runs     map[uint64]*kept
 	outputs  map[Key]*output
-	changed  chan struct{} // closed and made anew with every change of states
+	changed  chan struct{} // closed and replaced when states changes
 
-	ctx    context.Context // ends when the runner is to do nothing more
+	ctx    context.Context // ends when the runner stops
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 	doing  sync.WaitGroup // effects
@@ -81,25 +81,24 @@ func (r *Runner) refuse(d *Definition) error {
 	return r.cfg.Allow.Refuse(d)
 }
 
-// Hold says what this node holds now, all of it; lost has the reason of what it
-// holds no longer. Once the runner is being stopped it is not heeded any more.
+// Hold replaces the set of held tasks. lost has the reasons for tasks that were removed. Calls
+// after Stop are ignored.
 func (r *Runner) Hold(held []Held, lost map[Key]string) {
-	r.tell(func(now time.Time) {
+	r.send(func(now time.Time) {
 		if !r.stopping {
 			r.machine.Hold(now, held, lost)
 		}
 	})
 }
 
-// States tells of every task here, by group and name.
+// States returns all tasks, sorted by group and name.
 func (r *Runner) States() []State {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.states
 }
 
-// Failing are the tasks held here that are not done: the node's configuration does not
-// allow them, or their command or webhook has failed several times in a row.
+// Failing returns the held tasks that are not allowed here or have failed several times in a row.
 func (r *Runner) Failing() (out []State) {
 	for _, s := range r.States() {
 		steady := s.Phase == PhaseRunning && time.Since(s.Since) >= r.cfg.Times.Steady
@@ -110,14 +109,14 @@ func (r *Runner) Failing() (out []State) {
 	return out
 }
 
-// Changed is closed at the next change of what States tells.
+// Changed returns a channel that is closed when States changes.
 func (r *Runner) Changed() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.changed
 }
 
-// Output gives the last lines of a task's command here, over its restarts.
+// Output returns a command's last lines across restarts.
 func (r *Runner) Output(k Key) []Line {
 	r.mu.Lock()
 	o := r.outputs[k]
@@ -128,14 +127,13 @@ func (r *Runner) Output(k Key) []Line {
 	return o.last()
 }
 
-// Stop lets go of everything, commands ending in their time, as far as ctx allows;
-// what still runs then is killed.
+// Stop ends all tasks gracefully. It kills the commands that still run when ctx ends.
 func (r *Runner) Stop(ctx context.Context) {
 	lost := map[Key]string{}
 	for _, s := range r.States() {
 		lost[Key{s.Group, s.Task}] = "shutdown"
 	}
-	r.tell(func(now time.Time) {
+	r.send(func(now time.Time) {
 		r.stopping = true
 		r.machine.Hold(now, nil, lost)
 	})
@@ -152,27 +150,21 @@ func (r *Runner) Stop(ctx context.Context) {
 	r.http.CloseIdleConnections()
 }
 
-// killAll ends what still runs: by its keeper, or the keeper with it.
+// killAll kills all remaining commands.
 func (r *Runner) killAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for run, k := range r.runs {
-		k.tell(keepKill)
+		k.send(keepKill)
 		r.effect(func() {
-			t := time.NewTimer(killWait)
-			defer t.Stop()
-			select {
-			case <-t.C:
-				_ = k.cmd.Process.Kill()
-			case <-k.ended:
-			}
-			r.cfg.Log.Warn("a task's command was killed, for it did not end in time", "run", run)
+			k.awaitKill()
+			r.cfg.Log.Warn("killed a task's command because it did not stop in time", "run", run)
 		})
 	}
 }
 
-// tell hands an event to the loop; after the runner's end it is lost.
-func (r *Runner) tell(event func(now time.Time)) {
+// send queues an event for the loop. It drops the event if the runner has stopped.
+func (r *Runner) send(event func(now time.Time)) {
 	select {
 	case r.events <- event:
 	case <-r.ctx.Done():
@@ -195,13 +187,13 @@ func (r *Runner) loop() {
 		for _, e := range r.machine.Effects() {
 			r.perform(e)
 		}
-		r.reachOut()
+		r.renewLeases()
 		r.publish()
 		timer.Reset(r.wait(time.Now()))
 	}
 }
 
-// wait is how long nothing is due.
+// wait returns the time until the loop has work.
 func (r *Runner) wait(now time.Time) time.Duration {
 	wait := time.Hour
 	if len(r.machine.failures) > 0 {
@@ -218,9 +210,8 @@ func (r *Runner) wait(now time.Time) time.Duration {
 	return max(wait, time.Millisecond)
 }
 
-// reachOut asks for a sign of life of every group whose majority has to be in
-// reach, several times within a lease.
-func (r *Runner) reachOut() {
+// renewLeases checks the majority of each group that needs a lease, several times per lease.
+func (r *Runner) renewLeases() {
 	now := time.Now()
 	for _, group := range r.machine.Groups() {
 		if r.asking[group] || now.Sub(r.asked[group]) < r.cfg.Times.Lease/confirms {
@@ -231,7 +222,7 @@ func (r *Runner) reachOut() {
 			ctx, cancel := context.WithTimeout(r.ctx, r.cfg.Times.Lease/2)
 			defer cancel()
 			err := r.cfg.Reach(ctx, group)
-			r.tell(func(later time.Time) {
+			r.send(func(later time.Time) {
 				delete(r.asking, group)
 				if err == nil {
 					r.machine.Confirmed(later, now, group)
@@ -246,23 +237,11 @@ func (r *Runner) publish() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.failures = r.machine.recentFailures()
-	if !sameStates(states, r.states) {
+	if !slices.Equal(states, r.states) {
 		r.states = states
 		close(r.changed)
 		r.changed = make(chan struct{})
 	}
-}
-
-func sameStates(a, b []State) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if a[i] != b[i] {
-			return false
-		}
-	}
-	return true
 }
 
 func (r *Runner) effect(f func()) { r.doing.Go(f) }
@@ -275,20 +254,20 @@ func (r *Runner) perform(e Effect) {
 		r.signal(e.Signal)
 	case e.Renew != nil:
 		if k := r.runOf(e.Renew.Run); k != nil {
-			k.tell(keepHold)
+			k.send(keepHold)
 		}
 	case e.Probe != nil:
 		r.effect(func() {
 			how := r.probe(e.Probe)
-			r.tell(func(now time.Time) { r.machine.Probed(now, e.Probe.Run, how) })
+			r.send(func(now time.Time) { r.machine.Probed(now, e.Probe.Run, how) })
 		})
 	case e.Call != nil:
 		r.effect(func() {
 			how := r.callWebhook(r.ctx, e.Call)
 			if how != "" && r.ctx.Err() == nil {
-				r.cfg.Log.Info("a webhook was not told of a task; trying again", "task", e.Call.Held.Task, "event", e.Call.Event, "reason", how)
+				r.cfg.Log.Info("a task's webhook failed; retrying", "task", e.Call.Held.Task, "event", e.Call.Event, "reason", how)
 			}
-			r.tell(func(now time.Time) { r.machine.Called(now, e.Call.Call, how) })
+			r.send(func(now time.Time) { r.machine.Called(now, e.Call.Call, how) })
 		})
 	}
 }
@@ -299,13 +278,12 @@ func (r *Runner) runOf(run uint64) *kept {
 	return r.runs[run]
 }
 
-// start starts a command.
 func (r *Runner) start(s *Start) {
 	h := &s.Held
 	exited := func(how string) {
-		r.tell(func(now time.Time) { r.machine.Exited(now, s.Run, how) })
+		r.send(func(now time.Time) { r.machine.Exited(now, s.Run, how) })
 	}
-	// The loop never waits for itself: what fails here is told from elsewhere.
+	// Report failures from another goroutine, because the loop must not wait for its own queue.
 	failed := func(how string) { r.effect(func() { exited(how) }) }
 	argv, err := r.command(h.Definition.Run)
 	if err != nil {
@@ -314,13 +292,13 @@ func (r *Runner) start(s *Start) {
 	}
 	out := r.outputOf(h.Key)
 	out.note(fmt.Sprintf("lockstep: %s is started on %s, epoch %d, %s", strings.Join(h.Definition.Run, " "), r.cfg.Node, h.Epoch, h.Reason))
-	exit := "it is not known how: its keeper was killed"
+	exit := "unknown exit status: its keeper was killed"
 	r.doing.Add(1)
-	k, err := startKept(r.cfg.Keeper, argv, r.environment(h), r.cfg.Times.Lease, out,
+	k, err := startKeeper(r.cfg.Keeper, argv, r.environment(h), r.cfg.Times.Lease, out,
 		func(line string) {
 			if pid, ok := strings.CutPrefix(line, keptPID); ok {
 				n, _ := strconv.Atoi(pid)
-				r.tell(func(now time.Time) { r.machine.Started(now, s.Run, n) })
+				r.send(func(now time.Time) { r.machine.Started(now, s.Run, n) })
 			}
 			if how, ok := strings.CutPrefix(line, keptExit); ok {
 				exit = how
@@ -351,8 +329,7 @@ func (r *Runner) start(s *Start) {
 	r.cfg.Log.Info("a task's command was started", "group", h.Group, "task", h.Task, "epoch", h.Epoch, "reason", h.Reason)
 }
 
-// command is a command of a definition as it is run: the program that the node's
-// configuration has for its name.
+// command replaces the command's name with its configured path.
 func (r *Runner) command(words []string) ([]string, error) {
 	path, err := r.cfg.Allow.Program(words[0])
 	if err != nil {
@@ -362,7 +339,7 @@ func (r *Runner) command(words []string) ([]string, error) {
 }
 
 func (r *Runner) environment(h *Held) []string {
-	// No escapes for HTML: they have six bytes, and the environment takes 128 KiB.
+	// Don't escape HTML: each escape takes six bytes, and a variable is limited to 128 KiB.
 	labels, err := json.Marshal(h.Definition.Labels, json.Deterministic(true))
 	if err != nil || h.Definition.Labels == nil {
 		labels = []byte("{}")
@@ -391,8 +368,7 @@ func (r *Runner) outputOf(k Key) *output {
 	return o
 }
 
-// forgetOutputs makes room for one more, at the cost of tasks that are not here any
-// more.
+// forgetOutputs drops the output of former tasks if the limit is reached.
 func (r *Runner) forgetOutputs() {
 	if len(r.outputs) < maxOutputs {
 		return
@@ -408,30 +384,21 @@ func (r *Runner) forgetOutputs() {
 	}
 }
 
-// signal ends a command. A keeper that does not obey is killed itself, and the
-// kernel kills its command.
+// signal ends a command.
 func (r *Runner) signal(s *Signal) {
 	k := r.runOf(s.Run)
 	if k == nil {
 		return
 	}
 	if !s.Kill {
-		k.tell(keepTerm)
+		k.send(keepTerm)
 		return
 	}
-	k.tell(keepKill)
-	r.effect(func() {
-		t := time.NewTimer(killWait)
-		defer t.Stop()
-		select {
-		case <-t.C:
-			_ = k.cmd.Process.Kill()
-		case <-k.ended:
-		}
-	})
+	k.send(keepKill)
+	r.effect(k.awaitKill)
 }
 
-// probe checks a command's health: empty where it is well.
+// probe runs a health check. It returns the failure, or "".
 func (r *Runner) probe(p *Probe) string {
 	ctx, cancel := context.WithTimeout(r.ctx, p.Timeout)
 	defer cancel()
@@ -445,7 +412,7 @@ func (r *Runner) probe(p *Probe) string {
 	}
 	out := &output{now: time.Now}
 	done, exit := make(chan struct{}), ""
-	k, err := startKept(r.cfg.Keeper, argv, r.environment(&p.Held), 0, out,
+	k, err := startKeeper(r.cfg.Keeper, argv, r.environment(&p.Held), 0, out,
 		func(line string) {
 			if how, ok := strings.CutPrefix(line, keptExit); ok {
 				exit = how
@@ -458,7 +425,7 @@ func (r *Runner) probe(p *Probe) string {
 	select {
 	case <-done:
 	case <-ctx.Done():
-		k.tell(keepKill)
+		k.send(keepKill)
 		<-done
 		return fmt.Sprintf("the check took longer than %v", p.Timeout)
 	}

@@ -46,9 +46,7 @@ func texts(lines []Line) string {
 	return strings.Join(out, "\n")
 }
 
-// The application is told what it is started for: "whether a request is normal,
-// recovery, start-up or shut-down" (patent, paragraph 43), and nothing of the node's
-// own settings.
+// A command learns why it was started (patent, paragraph 43), but none of the node's settings.
 func TestACommandFindsItsTaskInTheEnvironment(t *testing.T) {
 	t.Setenv("LOCKSTEP_JOIN", "secret")
 	r := runnerOf(t, testConfig(Times{}))
@@ -73,7 +71,7 @@ func TestACommandFindsItsTaskInTheEnvironment(t *testing.T) {
 	}
 }
 
-// Labels that may be given keep no command from being started: Linux takes 128 KiB.
+// The largest valid labels fit into Linux's 128 KiB per variable.
 func TestTheLongestLabelsFitIntoTheEnvironment(t *testing.T) {
 	for _, letter := range []string{"<", "\"", "\u2028"} {
 		r := runnerOf(t, testConfig(Times{}))
@@ -91,20 +89,20 @@ func TestTheLongestLabelsFitIntoTheEnvironment(t *testing.T) {
 	}
 }
 
-// What is heard of assignments while the node stops starts no command again.
+// Assignments that arrive during Stop don't restart a command.
 func TestNothingIsStartedDuringAStop(t *testing.T) {
 	r := runnerOf(t, testConfig(Times{}))
 	file := filepath.Join(t.TempDir(), "pids")
 	h := heldOf("sweep", 7, "stubborn", file)
 	h.Definition.StopTimeout = "3s" // time to see it stopping, on a busy machine
 	r.Hold([]Held{h}, nil)
-	pids(t, file) // from here on it heeds no SIGTERM
+	pids(t, file) // it now ignores SIGTERM
 	ended := make(chan struct{})
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	defer cancel()
 	go func() { defer close(ended); r.Stop(ctx) }()
 	r.until(t, "it is told to end", func() bool { return r.only().Phase == PhaseStopping })
-	r.Hold([]Held{h}, nil) // the log says so, until it is given back
+	r.Hold([]Held{h}, nil) // the log has the assignment until it is released
 	<-ended
 	if ctx.Err() != nil {
 		t.Error("it was started again")
@@ -120,22 +118,22 @@ func TestACommandThatFailsIsStartedAgainLaterAndLater(t *testing.T) {
 		t.Errorf("it ended with %q", s.Exit)
 	}
 	if out := texts(r.Output(h.Key)); !strings.Contains(out, "no such account") {
-		t.Errorf("its words were not kept:\n%s", out)
+		t.Errorf("its output was not kept:\n%s", out)
 	}
 }
 
-// A command ends with its process group, whether it wants to or not.
+// The whole process group is killed, even if it ignores SIGTERM.
 func TestACommandThatDoesNotEndIsKilledWithAllItHasStarted(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pids")
 	r := runnerOf(t, testConfig(Times{}))
 	r.Hold([]Held{heldOf("sweep", 1, "stubborn", file)}, nil)
 	list := pids(t, file)
 	r.Hold(nil, nil)
-	r.until(t, "the task is let go", func() bool { return len(r.States()) == 0 })
+	r.until(t, "the task is released", func() bool { return len(r.States()) == 0 })
 	untilGone(t, list)
 }
 
-// No process outlives its node, however that dies.
+// No process outlives its node, even after SIGKILL.
 func TestACommandDiesWithItsNode(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pids")
 	self, err := os.Executable()
@@ -154,9 +152,8 @@ func TestACommandDiesWithItsNode(t *testing.T) {
 	untilGone(t, list)
 }
 
-// A node that is stopped for longer than a lease may have lost the task: its command
-// must not go on meanwhile.
-func TestACommandEndsWhereItsNodeStandsStill(t *testing.T) {
+// A node that is paused for longer than a lease may have lost the task, so its command must end.
+func TestACommandEndsIfItsNodeIsPaused(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pids")
 	self, err := os.Executable()
 	if err != nil {
@@ -180,7 +177,7 @@ func TestACommandEndsWhereItsNodeStandsStill(t *testing.T) {
 	}
 }
 
-func TestACommandEndsWhereNoMajorityIsInReachAndComesBackWithIt(t *testing.T) {
+func TestACommandRunsOnlyWithAMajority(t *testing.T) {
 	var cut atomic.Bool
 	cfg := testConfig(Times{Lease: 200 * time.Millisecond, LeaseStop: 50 * time.Millisecond})
 	cfg.Reach = func(context.Context, string) error {
@@ -200,7 +197,7 @@ func TestACommandEndsWhereNoMajorityIsInReachAndComesBackWithIt(t *testing.T) {
 	r.until(t, "it runs again", func() bool { return r.only().PID != 0 && r.only().Phase == PhaseRunning })
 }
 
-// "A node runs only commands that its own configuration lists" (interface.md).
+// A node runs only commands that its configuration lists.
 func TestACommandThatIsNotListedIsNotRun(t *testing.T) {
 	r := runnerOf(t, testConfig(Times{}))
 	file := filepath.Join(t.TempDir(), "made")
@@ -274,14 +271,14 @@ func TestAWebhookIsSignedAndRepeated(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n.Event != event || n.Epoch != 7 || n.Task != "sweep" || n.Reason != reason || string(n.Payload) != `{"every":3}` {
-			t.Errorf("it was told %s", got.body)
+			t.Errorf("the webhook received %s", got.body)
 		}
 		if got.header.Get("X-Lockstep-Signature-256") != Sign(cfg.Secret, got.body) || got.header.Get("X-Lockstep-Delivery") != "bank/sweep/7/"+event {
 			t.Errorf("headers are %v", got.header)
 		}
 	}
 	check(EventAssigned, "recovery")
-	r.until(t, "it has been told", func() bool { return r.only().Phase == PhaseTold })
+	r.until(t, "the webhook has answered", func() bool { return r.only().Phase == PhaseTold })
 	r.Hold(nil, map[Key]string{h.Key: "maintenance"})
 	check(EventReleased, "maintenance")
 	r.until(t, "nothing is left", func() bool { return len(r.States()) == 0 })

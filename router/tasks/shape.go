@@ -7,8 +7,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// pointerOf and shapeOf tell what is wrong with a document's shape in words of our
-// own: the library's change.
+// pointerOf and shapeOf describe a decoding error in our own words, because the library's messages
+// can change.
 func pointerOf(err error) string {
 	var semantic *json.SemanticError
 	var syntactic *jsontext.SyntacticError
@@ -27,9 +27,9 @@ func shapeOf(err error) string {
 	case errors.Is(err, json.ErrUnknownName):
 		return "unknown field; a task has group, labels, payload, run or webhook, restart, stop_timeout and health"
 	case errors.Is(err, jsontext.ErrDuplicateName):
-		return "the field stands twice"
+		return "the field appears twice"
 	case errors.As(err, &semantic):
-		return "JSON of another kind is wanted here"
+		return "the value has the wrong JSON type"
 	}
 	return "this is not JSON"
 }

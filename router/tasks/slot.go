@@ -6,45 +6,45 @@ import (
 	"time"
 )
 
-// slot is one task at its holder: what is wanted, and what is.
+// slot has the desired and the actual state of one task on its holder.
 type slot struct {
 	key    Key
-	wanted *Held  // nil: this node holds it no longer
-	lost   string // why not, as far as that is known
-	run    *run   // the command that runs; nil: none does
+	wanted *Held  // nil if this node no longer holds the task
+	lost   string // why it was lost, if known
+	run    *run   // nil if no command is running
 	hook   hook
 
-	phase    Phase
-	detail   string
-	since    time.Time // of the phase
-	restarts int
-	failures int       // in a row, for the pause
-	notUntil time.Time // no start before
-	finished bool      // the command has ended for good
-	exit     string
-	health   string
+	phase     Phase
+	detail    string
+	since     time.Time // of the phase
+	restarts  int
+	failures  int       // in a row, for the pause
+	notBefore time.Time // no start before
+	finished  bool      // the command has ended for good
+	exit      string
+	health    string
 }
 
 // run is a command that was started and has not ended.
 type run struct {
-	id      uint64
-	held    Held
-	began   time.Time
-	pid     int
-	ending  string    // why it was told to end; empty: it was not
-	killAt  time.Time // when it is killed; zero: it was, or it is not ending
-	probeAt time.Time // of the next health check; zero: one is under way, or none is wanted
-	unwell  int       // checks in a row that failed
+	id           uint64
+	held         Held
+	began        time.Time
+	pid          int
+	ending       string    // why it is being stopped, or empty
+	killAt       time.Time // when SIGKILL is due, or zero
+	probeAt      time.Time // the next health check; zero if one is running or none is needed
+	failedChecks int       // checks in a row that failed
 }
 
 // unhealthy is why a command is stopped after its health checks have failed.
 const unhealthy = "it is not healthy"
 
-// assigned begins anew: another epoch, or another definition.
+// assigned resets the slot for a new epoch or definition.
 func (s *slot) assigned(now time.Time) {
 	s.restarts, s.failures, s.finished = 0, 0, false
-	s.notUntil, s.exit, s.health = time.Time{}, "", ""
-	s.hook.failures, s.hook.notUntil = 0, time.Time{}
+	s.notBefore, s.exit, s.health = time.Time{}, "", ""
+	s.hook.failures, s.hook.notBefore = 0, time.Time{}
 }
 
 func (s *slot) enter(now time.Time, p Phase, detail string) {
@@ -54,7 +54,7 @@ func (s *slot) enter(now time.Time, p Phase, detail string) {
 	s.detail = detail
 }
 
-// settleRun takes the steps that are due about a task's command.
+// settleRun takes the steps that are due for a task's command.
 func (m *Machine) settleRun(now time.Time, s *slot) {
 	if s.run != nil {
 		m.settleRunning(now, s)
@@ -72,7 +72,7 @@ func (m *Machine) settleRun(now time.Time, s *slot) {
 		s.enter(now, PhaseFinished, "restart is "+w.Definition.Restart)
 	case !m.leased(now, s.key.Group):
 		s.enter(now, PhasePaused, "no majority of the group can be reached from this node")
-	case now.Before(s.notUntil):
+	case now.Before(s.notBefore):
 		s.enter(now, PhaseWaiting, "")
 	default:
 		m.start(now, s)
@@ -99,7 +99,7 @@ func (m *Machine) settleRunning(now time.Time, s *slot) {
 			m.do(Effect{Signal: &Signal{Run: r.id}})
 		}
 	} else if grace := m.times.LeaseStop; r.killAt.After(now.Add(grace)) && !m.leased(now, s.key.Group) {
-		r.killAt = now.Add(grace) // it has no more time than that
+		r.killAt = now.Add(grace) // an expired lease shortens the grace period
 	}
 	if !r.killAt.IsZero() && !now.Before(r.killAt) {
 		r.killAt = time.Time{}
@@ -111,26 +111,26 @@ func (m *Machine) settleRunning(now time.Time, s *slot) {
 	}
 }
 
-// mustEnd tells why a command must end, and how long it may take.
+// mustEnd returns the reason to stop a command, if any, and its grace period.
 func (m *Machine) mustEnd(now time.Time, s *slot) (why string, grace time.Duration) {
 	r := s.run
 	grace = r.held.Definition.stopTimeout()
 	switch {
 	case s.wanted == nil:
-		return "the task is held no longer (" + s.lost + ")", grace
+		return "the task is no longer held (" + s.lost + ")", grace
 	case s.wanted.Epoch != r.held.Epoch:
-		return fmt.Sprintf("the task was assigned anew, under epoch %d", s.wanted.Epoch), grace
+		return fmt.Sprintf("the task was reassigned under epoch %d", s.wanted.Epoch), grace
 	case s.wanted.Version != r.held.Version:
-		return "the task was defined anew", grace
+		return "the task's definition changed", grace
 	case !m.leased(now, s.key.Group):
 		return "no majority of the group can be reached from this node", min(grace, m.times.LeaseStop)
-	case r.held.Definition.Health != nil && r.unwell >= r.held.Definition.Health.failures():
+	case r.held.Definition.Health != nil && r.failedChecks >= r.held.Definition.Health.failures():
 		return unhealthy, grace
 	}
 	return "", 0
 }
 
-// ended takes note of a command's end, and decides when it is started again.
+// ended records a command's exit and schedules its restart.
 func (m *Machine) ended(now time.Time, s *slot, how string) {
 	r := s.run
 	s.run = nil
@@ -155,14 +155,14 @@ func (m *Machine) ended(now time.Time, s *slot, how string) {
 		return
 	}
 	s.restarts++
-	if !own && r.unwell == 0 {
-		return // it was told to end, for no fault of its own
+	if !own && r.failedChecks == 0 {
+		return // the node stopped it, so this is not a failure
 	}
 	if now.Sub(r.began) >= m.times.Steady {
 		s.failures = 0
 	}
 	s.failures++
-	s.notUntil = now.Add(m.pause(s.failures))
+	s.notBefore = now.Add(m.pause(s.failures))
 }
 
 func (s *slot) probed(now time.Time, how string) {
@@ -173,15 +173,15 @@ func (s *slot) probed(now time.Time, how string) {
 	h := r.held.Definition.Health
 	r.probeAt = now.Add(h.interval())
 	if how == "" {
-		r.unwell, s.health, s.detail = 0, "healthy", ""
+		r.failedChecks, s.health, s.detail = 0, "healthy", ""
 		return
 	}
-	r.unwell++
+	r.failedChecks++
 	s.health = "unhealthy"
-	s.detail = fmt.Sprintf("health check failed (%d of %d): %s", r.unwell, h.failures(), how)
+	s.detail = fmt.Sprintf("health check failed (%d of %d): %s", r.failedChecks, h.failures(), how)
 }
 
-// deadlines are the times at which something about the task is due.
+// deadlines returns the times at which the slot needs attention.
 func (s *slot) deadlines(m *Machine) []time.Time {
 	due := []time.Time{s.hook.due()}
 	if r := s.run; r != nil {
@@ -190,7 +190,7 @@ func (s *slot) deadlines(m *Machine) []time.Time {
 			due = append(due, m.lease(s.key.Group))
 		}
 	} else if s.wanted != nil {
-		due = append(due, s.notUntil)
+		due = append(due, s.notBefore)
 	}
 	if s.hook.told != nil && s.wanted != nil {
 		due = append(due, m.lease(s.key.Group))
@@ -209,10 +209,10 @@ func (s *slot) state() State {
 	if s.run != nil {
 		out.PID, out.Epoch = s.run.pid, s.run.held.Epoch
 	} else if s.phase == PhaseWaiting {
-		out.Next = s.notUntil
+		out.Next = s.notBefore
 	}
 	if h := &s.hook; h.told != nil && h.call == 0 && !h.answered {
-		out.Next = h.notUntil
+		out.Next = h.notBefore
 	}
 	if h := &s.hook; h.told != nil && !h.giveUp.IsZero() {
 		out.Epoch = h.told.Epoch

@@ -2,21 +2,21 @@ package tasks
 
 import "time"
 
-// hook is what a webhook was told of a task.
+// hook tracks the calls to a task's webhook.
 type hook struct {
-	// told is the assignment that it was told of, or may have been: a call that
-	// failed may have arrived. nil: it knows that the task is not held here.
-	told     *Held
-	answered bool   // it has answered to that
-	call     uint64 // the call under way; 0: none is
-	event    string // that the call is of
-	failures int    // in a row
-	notUntil time.Time
-	giveUp   time.Time // when it is no longer tried to tell of the loss
+	// told is the assignment that the receiver may know of; even a failed call may have arrived.
+	// It is nil after the release.
+	told      *Held
+	answered  bool   // the receiver has confirmed it
+	call      uint64 // the call in progress, or 0
+	event     string // that call's event
+	failures  int    // in a row
+	notBefore time.Time
+	giveUp    time.Time // when retries of the release end
 }
 
-// settleHook makes what a webhook was told agree with what is held: first that the
-// former assignment has ended, then that there is another.
+// settleHook brings the receiver up to date. It releases the old assignment before it announces a
+// new one.
 func (m *Machine) settleHook(now time.Time, s *slot) {
 	h := &s.hook
 	if h.call != 0 {
@@ -37,10 +37,10 @@ func (m *Machine) settleHook(now time.Time, s *slot) {
 			return
 		}
 	}
-	if !h.giveUp.IsZero() { // it may have heard of a loss that is none any more
+	if !h.giveUp.IsZero() { // the receiver may have seen a release that no longer applies
 		h.giveUp, h.answered = time.Time{}, false
 	}
-	if w == nil || h.told != nil && h.answered || now.Before(h.notUntil) {
+	if w == nil || h.told != nil && h.answered || now.Before(h.notBefore) {
 		return
 	}
 	held := *w
@@ -51,16 +51,16 @@ func (m *Machine) settleHook(now time.Time, s *slot) {
 	m.call(s, EventAssigned, held.Reason)
 }
 
-// settleLoss tells a webhook that what it was told of has ended, for a while.
+// settleLoss sends the release, and retries for Times.TellLoss.
 func (m *Machine) settleLoss(now time.Time, s *slot, paused bool) {
 	h := &s.hook
 	if h.giveUp.IsZero() {
-		h.giveUp, h.failures, h.notUntil = now.Add(m.times.TellLoss), 0, time.Time{}
+		h.giveUp, h.failures, h.notBefore = now.Add(m.times.TellLoss), 0, time.Time{}
 	}
 	switch {
 	case !now.Before(h.giveUp):
 		s.hook = hook{}
-	case !now.Before(h.notUntil):
+	case !now.Before(h.notBefore):
 		reason := s.lost
 		if paused {
 			reason = "recovery"
@@ -80,7 +80,7 @@ func (m *Machine) call(s *slot, event, reason string) {
 	m.do(Effect{Call: &Call{Call: s.hook.call, Held: *s.hook.told, Event: event, Reason: reason}})
 }
 
-// called takes note of a webhook's answer.
+// called records a webhook's response.
 func (m *Machine) called(now time.Time, s *slot, how string) {
 	h := &s.hook
 	event := h.event
@@ -88,7 +88,7 @@ func (m *Machine) called(now time.Time, s *slot, how string) {
 	switch {
 	case how != "":
 		h.failures++
-		h.notUntil = now.Add(m.pause(h.failures))
+		h.notBefore = now.Add(m.pause(h.failures))
 		s.detail = how
 		if event == EventAssigned && h.told.same(s.wanted) {
 			m.failed(now, h.told, how, false)
@@ -96,23 +96,23 @@ func (m *Machine) called(now time.Time, s *slot, how string) {
 	case event == EventReleased:
 		s.hook = hook{}
 	default:
-		h.answered, h.failures, h.notUntil = true, 0, time.Time{}
+		h.answered, h.failures, h.notBefore = true, 0, time.Time{}
 		s.enter(now, PhaseTold, "")
 	}
 }
 
-// due is when the webhook is called again, or given up; zero: nothing waits.
+// due returns the time to retry or give up, or zero if nothing is pending.
 func (h *hook) due() time.Time {
 	switch {
 	case h.call != 0 || h.told == nil:
 		return time.Time{}
 	case !h.giveUp.IsZero():
-		if h.notUntil.IsZero() || h.giveUp.Before(h.notUntil) {
+		if h.notBefore.IsZero() || h.giveUp.Before(h.notBefore) {
 			return h.giveUp
 		}
-		return h.notUntil
+		return h.notBefore
 	case !h.answered:
-		return h.notUntil
+		return h.notBefore
 	}
 	return time.Time{}
 }

@@ -13,10 +13,10 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// recordAction writes the beginning of an action into the catalog.
-func (au *Authority) recordAction(ctx context.Context, a *router.Action) (number int64, err error) {
+// Begin records an action in the catalog before it runs.
+func (au *Authority) Begin(ctx context.Context, a *router.Action) (number int64, err error) {
 	if au.Catalog.Current().Version < catalog.AuditVersion {
-		return 0, &router.Problem{Code: "unavailable", Detail: "the catalog is that of an earlier program"}
+		return 0, &router.Problem{Code: "unavailable", Detail: "the catalog still has the schema of an older version"}
 	}
 	doc, err := json.Marshal(catalog.Call("record_action", map[string]any{
 		"time": a.Time.Format(time.RFC3339Nano), "caller": a.Caller, "token": a.Token, "from": a.From, "node": au.Self.Config.Name,
@@ -32,13 +32,8 @@ func (au *Authority) recordAction(ctx context.Context, a *router.Action) (number
 	return number, json.Unmarshal(o.Result, &number)
 }
 
-// Begin records an action before it is done.
-func (au *Authority) Begin(ctx context.Context, a *router.Action) (int64, error) {
-	return au.recordAction(ctx, a)
-}
-
-// End records what became of an action. Where the catalog has no majority it tries again
-// for as long as the node runs; of too many that wait so, the log has a line alone.
+// End records an action's result. It retries until the catalog has a majority or the node stops.
+// If too many actions are waiting, it only logs the action.
 func (au *Authority) End(a router.Action) {
 	select {
 	case au.recording <- struct{}{}:
@@ -59,7 +54,7 @@ func (au *Authority) End(a router.Action) {
 
 func (au *Authority) recordEnd(ctx context.Context, a *router.Action) (err error) {
 	if a.Number == 0 {
-		if a.Number, err = au.recordAction(ctx, a); err != nil {
+		if a.Number, err = au.Begin(ctx, a); err != nil {
 			return err
 		}
 	}
@@ -70,7 +65,7 @@ func (au *Authority) recordEnd(ctx context.Context, a *router.Action) (err error
 	return err
 }
 
-// Actions are the last actions, oldest first; last 0 is all.
+// Actions returns the last actions, oldest first, or all of them if last is 0.
 func (au *Authority) Actions(ctx context.Context, last int) ([]router.Action, error) {
 	if err := au.Catalog.CatchUp(ctx); err != nil {
 		return nil, err

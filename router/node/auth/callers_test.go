@@ -12,21 +12,20 @@ import (
 	"lockstep/txlog"
 )
 
-// Authentication waits for all nodes' programs: a copy whose program knows no callers
-// would stop at the first entry about them.
-func TestNodesThatKnowNoCallers(t *testing.T) {
+// Authentication needs every node to support it. An older version would stop at the first access
+// entry.
+func TestNodesWithoutAuth(t *testing.T) {
 	au := &Authority{Deps: Deps{Self: nodetest.Process(t)}}
 	cat := &catalog.Catalog{Nodes: []catalog.Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}, {ID: 3, Name: "n3"}, {ID: 4, Name: "n4"}}}
-	au.Monitor = fixedReports{reports: map[txlog.NodeID]monitor.NodeReport{2: {Callers: true}, 3: {}}} // n3 runs an earlier program
-	if got := au.knowNoCallers(cat); !slices.Equal(got, []string{"n3", "n4"}) {
-		t.Errorf("%v, want n3, which runs an earlier program, and n4, which is not heard", got)
+	au.Monitor = fixedReports{reports: map[txlog.NodeID]monitor.NodeReport{2: {Callers: true}, 3: {}}} // n3 runs an older version
+	if got := au.nodesWithoutAuth(cat); !slices.Equal(got, []string{"n3", "n4"}) {
+		t.Errorf("got %v, want n3 (older version) and n4 (no report)", got)
 	}
 }
 
-// security.md: a node "that isn't of this cluster" or doesn't know yet serves nobody. The
-// first node of a cluster whose copy of the catalog is built anew after a start reads it
-// from a time when nobody had to be known, and must not go by that.
-func TestAnOldCatalogOpensNoDoor(t *testing.T) {
+// A node that rebuilds its replica of the catalog first reads revisions from before authentication
+// was on. It must not serve requests based on them.
+func TestAStaleCatalogKeepsAuthenticationOn(t *testing.T) {
 	f, err := datadir.Open(t.TempDir(), "n1")
 	if err != nil {
 		t.Fatal(err)
@@ -55,7 +54,7 @@ func TestAnOldCatalogOpensNoDoor(t *testing.T) {
 
 	au = start()
 	if d := au.Directory(); d != nil {
-		t.Fatalf("with a catalog from before, it is taken for certain that nobody has to be known: %+v", d)
+		t.Fatalf("a stale catalog turned authentication off: %+v", d)
 	}
 	read(au, 3, false, false)
 	if d := au.Directory(); d != nil {
@@ -63,7 +62,7 @@ func TestAnOldCatalogOpensNoDoor(t *testing.T) {
 	}
 	read(au, 7, true, false)
 	if d := au.Directory(); d == nil || !d.On {
-		t.Fatalf("with the present catalog: %+v", d)
+		t.Fatalf("with the current catalog: %+v", d)
 	}
 
 	au = start()
@@ -72,7 +71,7 @@ func TestAnOldCatalogOpensNoDoor(t *testing.T) {
 		t.Fatalf("it was turned off while the node was away: %+v", d)
 	}
 	if au = start(); au.Directory() == nil {
-		t.Fatal("and it is not remembered")
+		t.Fatal("the setting did not survive a restart")
 	}
 }
 

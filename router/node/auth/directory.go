@@ -11,9 +11,11 @@ import (
 	"lockstep/router/node/datadir"
 )
 
-// recoveryFile holds, in the data folder, a token by which this node takes its owner for
-// an admin: whoever may read the folder can do everything with it anyway. It is another
-// one after each start, and no other node takes it.
+// authOnFile exists in the data folder while authentication is on.
+const authOnFile = "callers.known"
+
+// recoveryFile is a file in the data folder with an admin token. Anyone who can read the folder
+// has full access anyway. The token changes at each start, and only this node accepts it.
 const recoveryFile = "recovery.token"
 
 // ownerToken is the caller that the token of recoveryFile stands for.
@@ -22,20 +24,19 @@ type ownerToken struct {
 	token callers.Token
 }
 
-// start tells whether callers had to be known when this node last ran, and writes
-// the file of its own token.
+// start loads the last known authentication setting and writes the recovery token.
 func (au *Authority) start() error {
-	switch _, err := os.Stat(filepath.Join(au.Dir.Path, guardedFile)); {
+	switch _, err := os.Stat(filepath.Join(au.Dir.Path, authOnFile)); {
 	case err == nil:
-		au.guarded.Store(true)
+		au.wasOn.Store(true)
 	case !errors.Is(err, os.ErrNotExist):
-		return fmt.Errorf("look whether callers have to be known: %w", err)
+		return fmt.Errorf("check whether authentication was on: %w", err)
 	}
 	secret, id, hash := callers.NewSecret()
 	path := filepath.Join(au.Dir.Path, recoveryFile)
-	_ = os.Remove(path) // so that the new one is readable by the owner alone, whatever it was
+	_ = os.Remove(path) // an existing file would keep its permissions
 	if err := os.WriteFile(path, []byte(secret+"\n"), 0o600); err != nil {
-		return fmt.Errorf("write the token for recoveries: %w", err)
+		return fmt.Errorf("write the recovery token: %w", err)
 	}
 	au.recovery = ownerToken{hash: hash, token: callers.Token{
 		ID: id, Name: "owner." + au.Self.Config.Name, Hash: hash, Grants: []callers.Grant{{Role: access.Admin, Group: access.All}}, Made: au.Self.Clock.Now().UTC(),
@@ -43,15 +44,15 @@ func (au *Authority) start() error {
 	return nil
 }
 
-// Directory is who may do what, as this node has read it; nil until it has. The catalog is
-// read from its beginning, where nobody has to be known: what counts is where it names this
-// node, for that is no older than the node is. And once callers had to be known here, a
-// catalog that says otherwise after a start may be old, as where a damaged copy is built
-// anew: CatchUp settles that.
+// Directory returns the access rights, or nil if this node does not know them yet.
+//
+// A node replays the catalog from its start, when authentication was off. So it trusts only a
+// catalog that lists this node. If authentication was on before a restart, a catalog that says
+// "off" may be stale, and is trusted only after it has caught up.
 func (au *Authority) Directory() *callers.Directory {
 	cat := au.Catalog.Current()
 	if !au.informed.Load() {
-		if _, entered := cat.Node(au.Self.ID); !entered && !au.Dir.Identity.First || au.guarded.Load() && !cat.Directory().On {
+		if _, entered := cat.Node(au.Self.ID); !entered && !au.Dir.Identity.First || au.wasOn.Load() && !cat.Directory().On {
 			return nil
 		}
 		au.informed.Store(true)
@@ -59,17 +60,14 @@ func (au *Authority) Directory() *callers.Directory {
 	return cat.Directory()
 }
 
-// guardedFile is in the data folder as long as callers have to be known.
-const guardedFile = "callers.known"
-
-// RememberSetting remembers over a start whether callers have to be known. Current tells that
-// the catalog has all that was acknowledged when it was asked for. n.reading is held.
+// RememberSetting stores on disk whether authentication is on. current means that the catalog has
+// caught up. catalog.Store serializes the calls.
 func (au *Authority) RememberSetting(current bool) {
 	on := au.Catalog.Current().Directory().On
-	if on == au.guarded.Load() || !on && !current && !au.informed.Load() {
+	if on == au.wasOn.Load() || !on && !current && !au.informed.Load() {
 		return
 	}
-	path := filepath.Join(au.Dir.Path, guardedFile)
+	path := filepath.Join(au.Dir.Path, authOnFile)
 	var err error
 	if on {
 		err = errors.Join(os.WriteFile(path, nil, 0o600), datadir.SyncDir(au.Dir.Path))
@@ -77,13 +75,13 @@ func (au *Authority) RememberSetting(current bool) {
 		err = nil
 	}
 	if err != nil {
-		au.Self.Log.Warn("that callers have to be known, or no longer, can't be remembered for the next start", "error", err)
-		return // tried again when the catalog is next read
+		au.Self.Log.Warn("can't save the authentication setting for the next start", "error", err)
+		return // the next read of the catalog retries
 	}
-	au.guarded.Store(on)
+	au.wasOn.Store(on)
 }
 
-// Identify finds who presents a token.
+// Identify returns the caller that a token belongs to.
 func (au *Authority) Identify(token string) (*callers.Token, error) {
 	if callers.IDOf(token) == au.recovery.token.ID && callers.Matches(token, au.recovery.hash) {
 		return &au.recovery.token, nil

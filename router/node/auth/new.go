@@ -20,7 +20,7 @@ type Authority struct {
 	Deps
 
 	informed  atomic.Bool // this node knows the rights of callers
-	guarded   atomic.Bool // authentication was on when this node last knew
+	wasOn     atomic.Bool // the last known authentication setting
 	recovery  ownerToken
 	recording chan struct{} // one element for each action that waits for the audit log
 }

@@ -9,43 +9,17 @@ import (
 	"lockstep/router/node/catalog"
 )
 
-// otherLimits are those that the catalog keeps together, beside the rate.
-func otherLimits(l callers.Limits) map[string]any {
-	return map[string]any{callers.LimitConcurrency: l.Concurrency, callers.LimitBytes: l.MaxBytes, callers.LimitCost: l.Cost}
-}
-
-func checkLimits(l callers.Limits) error {
-	for _, c := range []struct {
-		name, what string
-		is, most   int
-	}{
-		{callers.LimitRate, "how many requests each node takes a second", l.Rate, maxCallerRate},
-		{callers.LimitConcurrency, "how many requests may be under way at each node", l.Concurrency, maxCallerRate},
-		{callers.LimitBytes, "how many bytes a request may have", l.MaxBytes, maxCallerUnits},
-		{callers.LimitCost, "how many units its transactions and queries may cost each node a second", l.Cost, maxCallerUnits},
-	} {
-		if c.is < 0 || c.is > c.most {
-			return invalidCaller("/"+c.name, fmt.Sprintf("write %s, %d at most; 0 is no limit", c.what, c.most))
-		}
-	}
-	return nil
-}
-
-func errEarlierLimits() error {
-	return &router.Problem{Code: "unavailable", Detail: "the cluster's catalog is still that of an earlier program, which knows no limits but the rate: it takes them when all nodes run this one"}
-}
-
-// LimitCaller changes what the tokens of a name are held to, or the one that has it as its
-// id. Routers hold them to it; the groups' logs are not concerned.
+// LimitCaller changes the limits of the tokens with this name or id. Routers enforce limits; the
+// groups' logs don't contain them.
 func (au *Authority) LimitCaller(ctx context.Context, name string, change router.LimitsChange) (router.CallersResult, error) {
 	return au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if cat.Version < catalog.LimitsVersion {
-			return nil, errEarlierLimits()
+			return nil, errLimitsUnsupported()
 		}
 		d := cat.Directory()
 		ids := d.Named(name)
 		if ids == nil {
-			return nil, &router.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no token of the name or id %q", name)}
+			return nil, &router.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no token with the name or id %q", name)}
 		}
 		var list []map[string]any
 		for _, id := range ids {
@@ -65,12 +39,38 @@ func (au *Authority) LimitCaller(ctx context.Context, name string, change router
 	})
 }
 
-// Spent counts what a transaction cost this node for the token that its caller presented.
-// It is called by the goroutine that applies, for each transaction.
+// Spent charges a transaction's cost to its caller's token. The apply goroutine calls it for each
+// transaction.
 func (au *Authority) Spent(token string, cost uint64, atMillis int64) {
 	t := au.Directory().ByID(token)
 	if t == nil || t.Cost <= 0 || au.Self.Clock.Now().UnixMilli()-atMillis > spentAge.Milliseconds() {
 		return
 	}
 	au.Hooks.Charge(t, cost)
+}
+
+func checkLimits(l callers.Limits) error {
+	for _, c := range []struct {
+		name, what string
+		is, most   int
+	}{
+		{callers.LimitRate, "the requests per second on each node", l.Rate, maxCallerRate},
+		{callers.LimitConcurrency, "the concurrent requests on each node", l.Concurrency, maxCallerRate},
+		{callers.LimitBytes, "the size of a request in bytes", l.MaxBytes, maxCallerUnits},
+		{callers.LimitCost, "the cost units per second on each node", l.Cost, maxCallerUnits},
+	} {
+		if c.is < 0 || c.is > c.most {
+			return invalidCaller("/"+c.name, fmt.Sprintf("write %s, %d at most; 0 is no limit", c.what, c.most))
+		}
+	}
+	return nil
+}
+
+// otherLimits returns the limits that share one column. The rate has its own.
+func otherLimits(l callers.Limits) map[string]any {
+	return map[string]any{callers.LimitConcurrency: l.Concurrency, callers.LimitBytes: l.MaxBytes, callers.LimitCost: l.Cost}
+}
+
+func errLimitsUnsupported() error {
+	return &router.Problem{Code: "unavailable", Detail: "the catalog's schema is too old for limits other than the rate: upgrade all nodes first"}
 }

@@ -11,65 +11,10 @@ import (
 	"lockstep/router/node/catalog"
 )
 
-// abortManyRoles is why a role is not stored that would be one too many.
+// abortManyRoles is the abort code for exceeding access.MaxRoles.
 const abortManyRoles = "many_roles"
 
-// putRole is the transaction that stores a role. Earlier programs do so by the catalog's
-// procedure put_role, which knows no precondition.
-func putRole(name, document string, only router.Precondition) map[string]any {
-	type step map[string]any
-	expr, version := catalog.Precondition(only)
-	return map[string]any{
-		"steps": []step{
-			{"get": step{"table": "roles", "key": []string{"params.name"}, "as": "t", "optional": true}},
-			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
-			{"scan": step{"table": "roles", "count": true, "as": "roles_there", "limit": access.MaxRoles + 1}},
-			{"require": step{"expr": fmt.Sprintf("t != null || roles_there < %d", access.MaxRoles), "code": abortManyRoles}},
-			{"if": step{
-				"expr": "t == null || t.document != params.document",
-				"then": []step{{"upsert": step{"table": "roles", "row": step{
-					"name": "params.name", "document": "params.document", "version": "tx.revision",
-				}}}},
-			}},
-		},
-		"params": map[string]any{"name": name, "document": document, "match": version},
-	}
-}
-
-// deleteRole is the transaction that takes a role away.
-func deleteRole(name string, only router.Precondition) map[string]any {
-	type step map[string]any
-	expr, version := catalog.Precondition(only)
-	return map[string]any{
-		"steps": []step{
-			{"get": step{"table": "roles", "key": []string{"params.name"}, "as": "t", "optional": true}},
-			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
-			{"delete": step{"table": "roles", "key": []string{"params.name"}}},
-		},
-		"params": map[string]any{"name": name, "match": version},
-	}
-}
-
-func otherRole(name string) *router.Problem {
-	return &router.Problem{Code: "changed", Detail: fmt.Sprintf("the role %s is not as If-Match or If-None-Match wants it: read it again", name)}
-}
-
-// roleRefusal says in the interface's words why a transaction on roles was aborted.
-func roleRefusal(err error, name string) error {
-	var p *router.Problem
-	if !errors.As(err, &p) {
-		return err
-	}
-	switch p.Code {
-	case catalog.AbortOtherVersion:
-		return otherRole(name)
-	case abortManyRoles:
-		return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("there are %d roles already, and there can be no more: delete one that nobody has", access.MaxRoles)}
-	}
-	return err
-}
-
-// PutRole stores a role, unless something is wrong with it in a group that it is for.
+// PutRole stores a role, unless it is invalid in a group that it covers.
 func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.RoleResult, error) {
 	name, result := put.Name, router.RoleResult{Role: put.Name, DryRun: put.DryRun}
 	r, problems := access.Parse(put.Document)
@@ -104,7 +49,7 @@ func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.Ro
 	result.Created, result.Changed = !there, known.Document != string(text)
 	if put.DryRun || !result.Changed {
 		if !put.Only.Holds(known.Version) {
-			return result, otherRole(name)
+			return result, roleChanged(name)
 		}
 		return result, nil
 	}
@@ -117,7 +62,7 @@ func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.Ro
 	return result, err
 }
 
-// DeleteRole takes a role away; whoever has it may do less from then on.
+// DeleteRole deletes a role. Callers that have it lose its rights.
 func (au *Authority) DeleteRole(ctx context.Context, name string, only router.Precondition) (router.CallersResult, error) {
 	done, err := au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if _, ok := cat.Directory().Role(name); !ok {
@@ -126,4 +71,59 @@ func (au *Authority) DeleteRole(ctx context.Context, name string, only router.Pr
 		return deleteRole(name, only), nil
 	})
 	return done, roleRefusal(err, name)
+}
+
+// putRole builds the transaction that stores a role. Older versions call the catalog's procedure
+// put_role, which has no precondition.
+func putRole(name, document string, only router.Precondition) map[string]any {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	return map[string]any{
+		"steps": []step{
+			{"get": step{"table": "roles", "key": []string{"params.name"}, "as": "t", "optional": true}},
+			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"scan": step{"table": "roles", "count": true, "as": "roles_there", "limit": access.MaxRoles + 1}},
+			{"require": step{"expr": fmt.Sprintf("t != null || roles_there < %d", access.MaxRoles), "code": abortManyRoles}},
+			{"if": step{
+				"expr": "t == null || t.document != params.document",
+				"then": []step{{"upsert": step{"table": "roles", "row": step{
+					"name": "params.name", "document": "params.document", "version": "tx.revision",
+				}}}},
+			}},
+		},
+		"params": map[string]any{"name": name, "document": document, "match": version},
+	}
+}
+
+// deleteRole builds the transaction that deletes a role.
+func deleteRole(name string, only router.Precondition) map[string]any {
+	type step map[string]any
+	expr, version := catalog.Precondition(only)
+	return map[string]any{
+		"steps": []step{
+			{"get": step{"table": "roles", "key": []string{"params.name"}, "as": "t", "optional": true}},
+			{"require": step{"expr": expr, "code": catalog.AbortOtherVersion}},
+			{"delete": step{"table": "roles", "key": []string{"params.name"}}},
+		},
+		"params": map[string]any{"name": name, "match": version},
+	}
+}
+
+// roleRefusal translates an aborted role transaction into an API error.
+func roleRefusal(err error, name string) error {
+	var p *router.Problem
+	if !errors.As(err, &p) {
+		return err
+	}
+	switch p.Code {
+	case catalog.AbortOtherVersion:
+		return roleChanged(name)
+	case abortManyRoles:
+		return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("there are %d roles already, which is the maximum: delete an unused one", access.MaxRoles)}
+	}
+	return err
+}
+
+func roleChanged(name string) *router.Problem {
+	return &router.Problem{Code: "changed", Detail: fmt.Sprintf("the role %s does not satisfy If-Match or If-None-Match: read it again", name)}
 }

@@ -24,28 +24,26 @@ import (
 	"lockstep/txlog"
 )
 
-// backupResult is what a run of backup has made.
+// backupResult is the result of one run. The catalog stores it.
 type backupResult struct {
-	File  string `json:"file,omitempty"` // empty: the log is enough for now
-	Bytes int64  `json:"bytes"`          // of both
-	// Revision and Digest (the running one) are at the end of what was made.
+	File  string `json:"file,omitempty"` // empty if only the log was written
+	Bytes int64  `json:"bytes"`          // of File and Log together
+	// Revision and Digest (the running digest) describe the end of the backup.
 	Revision uint64   `json:"revision"`
 	Digest   string   `json:"digest"`
 	Removed  []string `json:"removed,omitempty"`
-	// Unknown is how many backups of a group of this name do not tell of which cluster they
-	// are. They are never removed.
+	// Unknown counts backups with this group's name and no cluster id. They are never removed.
 	Unknown int `json:"unknown,omitempty"`
-	// Log has what happened since the run before, so that a group can be restored as it
-	// was at any time between them. The next one goes on after Next, of Shard's log.
+	// Log is the file with the entries since the previous run, for point-in-time restores. The
+	// next run continues after Next in the log of Shard.
 	Log   string       `json:"log,omitempty"`
 	Next  replay.Point `json:"next"`
 	Shard uint64       `json:"shard"`
 }
 
-// Run writes what this node's copy has to where backups are kept: the log since the
-// last run, as far as the copy still has it, and unless that is enough a whole recording.
-// What a run before it had made, and not sent, is sent first, and gone on from.
-func (bk *Manager) Run(ctx context.Context, run jobs.Run, far func(string)) (any, error) {
+// Run backs up this node's replica. It finishes any interrupted upload and writes the log since
+// the last run. It adds a full backup if that log is missing or the last full backup is too old.
+func (bk *Manager) Run(ctx context.Context, run jobs.Run, progress func(string)) (any, error) {
 	if bk.backups == nil {
 		return nil, bk.NotConfiguredError()
 	}
@@ -54,7 +52,7 @@ func (bk *Manager) Run(ctx context.Context, run jobs.Run, far func(string)) (any
 		return nil, errors.New("this node has no copy of the group any more")
 	}
 	out, last := backupResult{Shard: c.Shard}, backupResult{}
-	sent, err := bk.backups.Resume(ctx, run.Group, &last, sending(far))
+	sent, err := bk.backups.Resume(ctx, run.Group, &last, uploadProgress(progress))
 	if err != nil {
 		return nil, err
 	}
@@ -66,21 +64,21 @@ func (bk *Manager) Run(ctx context.Context, run jobs.Run, far func(string)) (any
 	if err != nil {
 		return nil, err
 	}
-	goesOn := sent && last.Shard == c.Shard
-	if goesOn {
+	continues := sent && last.Shard == c.Shard
+	if continues {
 		own.add(&last)
 	}
 	list, _, err := bk.backupsOf(ctx, own, run.Group)
 	if err != nil {
 		return nil, err
 	}
-	// Once names tell whose backups are, the others are left to themselves.
-	list = slices.DeleteFunc(list, func(b backups.Backup) bool { return bk.tellsOwners() && backups.OwnerOf(b.Name).Cluster == "" })
-	if !goesOn {
-		last, goesOn = bk.lastBackup(c, list)
+	// Once names include the owner, don't build on backups without one.
+	list = slices.DeleteFunc(list, func(b backups.Backup) bool { return bk.namesHaveOwners() && backups.OwnerOf(b.Name).Cluster == "" })
+	if !continues {
+		last, continues = bk.lastBackup(c, list)
 	}
-	if goesOn {
-		err := bk.backupLog(ctx, c, run, last.Next, &out, far)
+	if continues {
+		err := bk.backupLog(ctx, c, run, last.Next, &out, progress)
 		if err != nil && !errors.Is(err, txlog.ErrCompacted) {
 			return nil, err
 		}
@@ -88,7 +86,7 @@ func (bk *Manager) Run(ctx context.Context, run jobs.Run, far func(string)) (any
 	whole := slices.IndexFunc(list, func(b backups.Backup) bool { return !b.Log })
 	fresh := whole >= 0 && (time.Since(list[whole].Time) < bk.Self.Config.BackupWhole || sent && last.File == list[whole].Name)
 	if out.Log == "" || !fresh {
-		if err := bk.backupWhole(ctx, c, run, &out, far); err != nil {
+		if err := bk.backupFull(ctx, c, run, &out, progress); err != nil {
 			return nil, err
 		}
 	}
@@ -97,7 +95,7 @@ func (bk *Manager) Run(ctx context.Context, run jobs.Run, far func(string)) (any
 	return out, err
 }
 
-// pruneBackups removes those of the group's backups that need not be kept.
+// pruneBackups removes the group's expired backups.
 func (bk *Manager) pruneBackups(ctx context.Context, g catalog.Group, own *ownFiles, out *backupResult) (err error) {
 	if out.Removed, err = bk.backups.Prune(ctx, g.Name, own.series, bk.Self.Clock.Now()); err != nil {
 		return err
@@ -107,19 +105,19 @@ func (bk *Manager) pruneBackups(ctx context.Context, g catalog.Group, own *ownFi
 		return err
 	}
 	if out.Unknown = unknown; unknown > 0 {
-		bk.Self.Log.Warn("some backups do not tell of which cluster they are, and are never removed: remove those that nobody needs", "group", g.Name, "place", bk.backups.Place(), "files", unknown)
+		bk.Self.Log.Warn("some backups have no cluster id and are never removed: remove those that you don't need", "group", g.Name, "place", bk.backups.Place(), "files", unknown)
 	}
-	return bk.noteFiles(ctx, g, mine)
+	return bk.recordFiles(ctx, g, mine)
 }
 
-func sending(far func(string)) func(sent, all int64) {
+func uploadProgress(progress func(string)) func(sent, all int64) {
 	return func(sent, all int64) {
-		far(fmt.Sprintf("%.1f MB of %.1f sent", float64(sent)/1e6, float64(all)/1e6))
+		progress(fmt.Sprintf("%.1f MB of %.1f sent", float64(sent)/1e6, float64(all)/1e6))
 	}
 }
 
-// lastBackup is the last run of which this node has what it made, of this very group: one
-// that was rebuilt or restored since has another shard.
+// lastBackup returns the last successful run on this shard, and whether its file is in list. A
+// rebuilt or restored group has a new shard.
 func (bk *Manager) lastBackup(c *replica.Replica, list []backups.Backup) (last backupResult, ok bool) {
 	runs, err := bk.Catalog.Runs(c.Group, policy.TaskBackup)
 	if err != nil {
@@ -139,15 +137,15 @@ func (bk *Manager) lastBackup(c *replica.Replica, list []backups.Backup) (last b
 	return last, false
 }
 
-// backupLog writes what the copy's log has after a point.
-func (bk *Manager) backupLog(ctx context.Context, c *replica.Replica, run jobs.Run, after replay.Point, out *backupResult, far func(string)) error {
+// backupLog writes the replica's log after a point.
+func (bk *Manager) backupLog(ctx context.Context, c *replica.Replica, run jobs.Run, after replay.Point, out *backupResult, progress func(string)) error {
 	pos := c.State.Position()
 	begin := recording.Begin{
 		Group: c.Group, Node: bk.Self.Config.Name, Program: version.String(), TakenMillis: bk.Self.Clock.Now().UnixMilli(),
 		GoesOn: true, From: recording.Position{Index: after.Index, Revision: after.Revision, TimeMillis: after.TimeMillis},
 	}
 	made := *out
-	err := bk.writeBackup(ctx, run.Group, backups.LogName(bk.ownerToName(c), run.Group, run.Started, run.Epoch, run.ID), far, func(w io.Writer) error {
+	err := bk.writeBackup(ctx, run.Group, backups.LogName(bk.ownerToName(c), run.Group, run.Started, run.Epoch, run.ID), progress, func(w io.Writer) error {
 		rec, err := recording.NewWriter(w, begin)
 		if err != nil {
 			return err
@@ -167,17 +165,17 @@ func (bk *Manager) backupLog(ctx context.Context, c *replica.Replica, run jobs.R
 	return err
 }
 
-// backupWhole writes a recording of the copy's whole state.
-func (bk *Manager) backupWhole(ctx context.Context, c *replica.Replica, run jobs.Run, out *backupResult, far func(string)) error {
+// backupFull writes a recording of the replica's whole state.
+func (bk *Manager) backupFull(ctx context.Context, c *replica.Replica, run jobs.Run, out *backupResult, progress func(string)) error {
 	e, err := bk.Exporter.ExportLocal(ctx, c, router.ExportOptions{From: "now"})
 	if err != nil {
 		return err
 	}
 	defer e.Close()
 	made := *out
-	err = bk.writeBackup(ctx, run.Group, backups.FileName(bk.ownerToName(c), run.Group, run.Started, run.Epoch, run.ID), far,
+	err = bk.writeBackup(ctx, run.Group, backups.FileName(bk.ownerToName(c), run.Group, run.Started, run.Epoch, run.ID), progress,
 		func(w io.Writer) error {
-			defer e.Close() // its way to a bucket may be long
+			defer e.Close() // don't hold the snapshot during a long upload
 			return e.Write(ctx, w)
 		},
 		func(name string, bytes int64, sum *recording.Summary) any {
@@ -197,12 +195,12 @@ func (r *backupResult) ends(sum *recording.Summary) {
 	r.Revision, r.Digest = sum.To.Revision, hex.EncodeToString(sum.To.Running[:])
 }
 
-// writeBackup makes a file of a recording that is written, and has made told what it is.
-func (bk *Manager) writeBackup(ctx context.Context, group, name string, far func(string), write func(io.Writer) error, made func(name string, bytes int64, sum *recording.Summary) any) error {
+// writeBackup stores a recording as a file and passes its summary to made.
+func (bk *Manager) writeBackup(ctx context.Context, group, name string, progress func(string), write func(io.Writer) error, made func(name string, bytes int64, sum *recording.Summary) any) error {
 	var sum recording.Summary
 	_, err := bk.backups.Write(ctx, backups.Writing{
-		Group: group, Name: name, Far: sending(far),
-		Write: func(w io.Writer) error { return write(&roomyWriter{meter{w: w, far: far}, bk}) },
+		Group: group, Name: name, Progress: uploadProgress(progress),
+		Write: func(w io.Writer) error { return write(&diskCheckWriter{progressWriter{w: w, progress: progress}, bk}) },
 		Check: func(r io.Reader) (err error) {
 			sum, err = recording.Summarize(r)
 			return err
@@ -212,18 +210,17 @@ func (bk *Manager) writeBackup(ctx context.Context, group, name string, far func
 	return err
 }
 
-// roomyWriter writes while there is room on the disk, where a backup for a bucket is put
-// together beside the node's data.
-type roomyWriter struct {
-	meter
-	node *Manager
+// diskCheckWriter fails if the disk is low. A backup for a bucket is staged next to the node's data.
+type diskCheckWriter struct {
+	progressWriter
+	manager *Manager
 }
 
-func (w *roomyWriter) Write(b []byte) (int, error) {
-	if w.node.backups.Shared() && w.node.Self.Meter.Sample().DiskLow {
-		return 0, &router.Problem{Code: "disk_full", Detail: "this node's disk has no room to put the backup together: make room, or have a policy choose another node"}
+func (w *diskCheckWriter) Write(b []byte) (int, error) {
+	if w.manager.backups.Shared() && w.manager.Self.Meter.Sample().DiskLow {
+		return 0, &router.Problem{Code: "disk_full", Detail: "this node's disk has no room to stage the backup: free some space, or let a policy choose another node"}
 	}
-	return w.meter.Write(b)
+	return w.progressWriter.Write(b)
 }
 
 func pointOf(p *recording.Position) replay.Point {
@@ -233,30 +230,31 @@ func pointOf(p *recording.Position) replay.Point {
 // Configured reports whether this node has a place for backups.
 func (bk *Manager) Configured() bool { return bk.backups != nil }
 
+// NotConfiguredError explains that this node has no place for backups.
 func (bk *Manager) NotConfiguredError() error {
 	return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the node %s has no place for backups: name one in its configuration (backup.dir) and restart it, or have a policy choose nodes that have one", bk.Self.Config.Name)}
 }
 
-// meter tells how much was written.
-type meter struct {
-	w     io.Writer
-	far   func(string)
-	bytes atomic.Int64
+// progressWriter reports how many bytes were written.
+type progressWriter struct {
+	w        io.Writer
+	progress func(string)
+	bytes    atomic.Int64
 }
 
-func (m *meter) Write(b []byte) (int, error) {
+func (m *progressWriter) Write(b []byte) (int, error) {
 	k, err := m.w.Write(b)
-	m.far(fmt.Sprintf("%.1f MB written", float64(m.bytes.Add(int64(k)))/1e6))
+	m.progress(fmt.Sprintf("%.1f MB written", float64(m.bytes.Add(int64(k)))/1e6))
 	return k, err
 }
 
-// stoppable reads until its context ends.
-type stoppable struct {
+// contextReader reads until its context ends.
+type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
 
-func (s *stoppable) Read(b []byte) (int, error) {
+func (s *contextReader) Read(b []byte) (int, error) {
 	if s.ctx.Err() != nil {
 		return 0, context.Cause(s.ctx)
 	}

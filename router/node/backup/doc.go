@@ -1,2 +1,18 @@
 // Package backup makes backups of groups, and groups from backups.
+//
+// # How data flows
+//
+// The task "backup" calls Run, which writes recordings: the log since the last run and, if needed,
+// the whole state. Each run's result in the catalog says where the next one continues. Package
+// backups stores the files in a folder or a bucket.
+//
+// Restore and Fork replay recordings into the folder restores/S-1, where S is a shard number
+// reserved for this purpose. One catalog transaction then adds the group as rebuilt from that
+// replica. Package reconcile takes the same steps as for a recovery. SweepRestores removes folders
+// that no group starts from.
+//
+// # What it never does
+//
+// It never restores into an existing group, and it never removes a backup that may belong to
+// another cluster.
 package backup

@@ -13,58 +13,57 @@ import (
 	"lockstep/router/node/replica"
 )
 
-// Clusters may keep their backups in one place, and groups may have a name one after the
-// other. Whose a backup is stands in its name. Those from before do not tell: they are a
-// group's where the catalog has the run that made them.
-
-// clusterDigits is how much of the cluster's id stands in the names of its backups.
-func (bk *Manager) clusterDigits() string { return bk.Dir.Cluster().String()[:16] }
-
-// tellsOwners says that names of backups tell whose they are.
-func (bk *Manager) tellsOwners() bool { return bk.Catalog.ClusterFormat() >= formatOwners }
-
-// formatOwners is the first format of a cluster in which they do.
+// formatOwners is the first cluster format with owners in backup names.
 const formatOwners = 2
 
-// ownerToName is whose a backup of a copy is, as its name tells it: nothing as long as
-// earlier programs have to find it by that.
+// Clusters can share a place for backups, and a group's name can be reused. So a backup's name
+// includes its owner. An older backup without one belongs to a group if the catalog has its run.
+
+// clusterDigits returns the part of the cluster id that appears in backup names.
+func (bk *Manager) clusterDigits() string { return bk.Dir.Cluster().String()[:16] }
+
+// namesHaveOwners reports whether new backup names include their owner.
+func (bk *Manager) namesHaveOwners() bool { return bk.Catalog.ClusterFormat() >= formatOwners }
+
+// ownerToName returns the owner for a new backup's name. It is empty while older versions must be
+// able to parse the name.
 func (bk *Manager) ownerToName(c *replica.Replica) backups.Owner {
-	if !bk.tellsOwners() {
+	if !bk.namesHaveOwners() {
 		return backups.Owner{}
 	}
 	return backups.Owner{Cluster: bk.clusterDigits(), Shard: c.Shard}
 }
 
-// filesTask is where the catalog keeps, as if it were a run, which backups are known to be a
-// group's though their names do not tell: runs are forgotten sooner than backups.
+// filesTask is the key of a row in the table runs that lists a group's backups without an owner in
+// their names. Real runs expire sooner than backups.
 const filesTask = "backup/files"
 
-// ownFiles tells of a group's backups.
+// ownFiles recognizes a group's backups.
 type ownFiles struct {
 	cluster string
-	shards  []uint64          // of the group, which has another one each time that it is rebuilt
-	known   map[string]uint64 // names that do not tell, with their shard
+	shards  []uint64          // the group gets a new shard at each rebuild
+	known   map[string]uint64 // shards by file name, for names without an owner
 }
 
-// add notes what a run of the group has made.
+// add records the files of a run.
 func (o *ownFiles) add(made *backupResult) {
 	o.known[made.File], o.known[made.Log] = made.Shard, made.Shard
 }
 
-// fill has a backup say whose it is if that is known here alone.
+// fill sets a backup's owner if only the catalog knows it.
 func (o *ownFiles) fill(b *backups.Backup) {
 	if shard, ok := o.known[b.Name]; ok && b.Cluster == "" {
 		b.Owner = backups.Owner{Cluster: o.cluster, Shard: shard}
 	}
 }
 
-// is tells whether a backup that says whose it is is the group's.
+// is reports whether the backup's owner is this group.
 func (o *ownFiles) is(b backups.Backup) bool {
 	return b.Cluster == o.cluster && slices.Contains(o.shards, b.Shard)
 }
 
-// series tells the group's backups from those of groups that had its name before; the other
-// clusters' are not known.
+// series separates the group's backups from those of former groups with its name. It returns false
+// for other clusters' backups.
 func (o *ownFiles) series(b backups.Backup) (string, bool) {
 	o.fill(&b)
 	if o.is(b) {
@@ -90,7 +89,7 @@ func (bk *Manager) ownFiles(g catalog.Group) (*ownFiles, error) {
 	}
 	if !row.IsNull() {
 		if err := json.Unmarshal([]byte(catalog.Text(row, "result")), &o.known); err != nil {
-			return nil, fmt.Errorf("which backups are the group's: %w", err)
+			return nil, fmt.Errorf("read the list of the group's backups: %w", err)
 		}
 	}
 	runs, err := bk.Catalog.Runs(g.Name, policy.TaskBackup)
@@ -103,8 +102,8 @@ func (bk *Manager) ownFiles(g catalog.Group) (*ownFiles, error) {
 	return o, err
 }
 
-// tellOwners fills in whose backups are that do not tell, as far as the catalog knows.
-func (bk *Manager) tellOwners(list []backups.Backup) error {
+// fillOwners sets missing owners from the catalog.
+func (bk *Manager) fillOwners(list []backups.Backup) error {
 	cat, groups := bk.Catalog.Current(), map[string]*ownFiles{}
 	for i := range list {
 		g, ok := cat.Group(list[i].Group)
@@ -124,8 +123,8 @@ func (bk *Manager) tellOwners(list []backups.Backup) error {
 	return nil
 }
 
-// backupsOf are a group's backups that this node can read, and how many others of its name
-// do not tell whose they are.
+// backupsOf returns the group's backups that this node can read, and counts those with its name
+// and an unknown owner.
 func (bk *Manager) backupsOf(ctx context.Context, own *ownFiles, group string) (mine []backups.Backup, unknown int, err error) {
 	list, err := bk.backups.List(ctx, group)
 	for _, b := range list {
@@ -138,9 +137,8 @@ func (bk *Manager) backupsOf(ctx context.Context, own *ownFiles, group string) (
 	return mine, unknown, err
 }
 
-// noteFiles has the catalog remember which of the group's backups are its own and do not
-// tell that by their names.
-func (bk *Manager) noteFiles(ctx context.Context, g catalog.Group, mine []backups.Backup) error {
+// recordFiles records in the catalog the group's backups without an owner in their names.
+func (bk *Manager) recordFiles(ctx context.Context, g catalog.Group, mine []backups.Backup) error {
 	known := map[string]uint64{}
 	for _, b := range mine {
 		if backups.OwnerOf(b.Name).Cluster == "" && len(known) < maxKnownFiles {
@@ -169,7 +167,7 @@ func (bk *Manager) noteFiles(ctx context.Context, g catalog.Group, mine []backup
 		return err
 	}
 	if _, err := bk.Catalog.Execute(ctx, doc); err != nil {
-		return fmt.Errorf("note which backups are the group's: %w", err)
+		return fmt.Errorf("record the list of the group's backups: %w", err)
 	}
 	return nil
 }

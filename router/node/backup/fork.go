@@ -11,9 +11,8 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// Fork makes a group with the state that another one has, or had at a point: from the
-// copies' log where it still reaches back to the group's beginning, else from a backup
-// that this node keeps.
+// Fork creates a group from another group's current or past state. A past state comes from the log
+// if that is complete, and otherwise from this node's backups.
 func (bk *Manager) Fork(ctx context.Context, spec router.RestoreSpec, group string) (router.Restored, error) {
 	if _, err := bk.mayRestore(ctx, &spec); err != nil {
 		return router.Restored{}, err
@@ -36,7 +35,7 @@ func (bk *Manager) Fork(ctx context.Context, spec router.RestoreSpec, group stri
 	return bk.restoreFrom(ctx, spec, func(w io.Writer) error { return rec.Write(ctx, w) })
 }
 
-// restoreFrom is Restore of what is being written.
+// restoreFrom restores the recording that write produces.
 func (bk *Manager) restoreFrom(ctx context.Context, spec router.RestoreSpec, write func(io.Writer) error) (router.Restored, error) {
 	out, in := io.Pipe()
 	written := make(chan struct{})
@@ -45,15 +44,14 @@ func (bk *Manager) restoreFrom(ctx context.Context, spec router.RestoreSpec, wri
 		in.CloseWithError(write(in))
 	}()
 	done, err := bk.Restore(ctx, spec, out)
-	out.Close() // or it would wait to be read
+	out.Close() // unblocks the writer
 	<-written
 	return done, err
 }
 
-// forkBackup makes the group of the backups that this node can read and that lead to the
-// point.
+// forkBackup creates the group from the backups that lead to the requested point.
 func (bk *Manager) forkBackup(ctx context.Context, spec router.RestoreSpec, group string) (router.Restored, error) {
-	names, sources, unknown, err := bk.pastOf(ctx, group)
+	names, sources, unknown, err := bk.sourcesOf(ctx, group)
 	if err != nil {
 		return router.Restored{}, err
 	}
@@ -71,16 +69,16 @@ func (bk *Manager) forkBackup(ctx context.Context, spec router.RestoreSpec, grou
 		detail := fmt.Sprintf("the log no longer reaches back to the beginning of group %s, and this node has no backup from before that point: "+
 			"restore a recording that has it (lockstep restore FILE --at), ask the node that makes the backups, or fork the present state", group)
 		if unknown > 0 {
-			detail += fmt.Sprintf("; %d backups do not tell of which cluster they are, and were left out", unknown)
+			detail += fmt.Sprintf("; %d backups have no cluster id and were left out", unknown)
 		}
 		return router.Restored{}, &router.Problem{Code: "compacted", Group: group, Detail: detail}
 	}
 	return bk.restoreFrom(ctx, spec, func(w io.Writer) error { return recording.Join(w, lead...) })
 }
 
-// pastOf finds what this node has of a group's past, and how each of it begins; unknown is how
-// many backups may be of it, or of another cluster's group.
-func (bk *Manager) pastOf(ctx context.Context, group string) (names []string, sources []recording.Source, unknown int, err error) {
+// sourcesOf returns the names and headers of a group's backups on this node. unknown counts backups
+// that may belong to another cluster.
+func (bk *Manager) sourcesOf(ctx context.Context, group string) (names []string, sources []recording.Source, unknown int, err error) {
 	g, ok := bk.Catalog.Current().Group(group)
 	if bk.backups == nil || !ok {
 		return nil, nil, 0, nil

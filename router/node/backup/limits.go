@@ -3,16 +3,15 @@ package backup
 import "time"
 
 const (
-	// backupListWait bounds asking all nodes for their backups: a bucket may be far.
+	// backupListWait limits the wait for all nodes' lists. A bucket may be far away.
 	backupListWait = 10 * time.Second
-	// maxKnownFiles is of how many backups of a group, the newest ones, it is remembered that
-	// they are the group's though their names do not tell.
+	// maxKnownFiles limits the files in a group's filesTask row. The newest are kept.
 	maxKnownFiles = 5000
-	// maxRestores is how many groups a node makes of recordings at once, each of which
-	// writes the disk and executes on a core; restoreMemTable is the write buffer of one.
+	// maxRestores limits a node's concurrent restores. Each uses the disk and a core, and has a
+	// write buffer of restoreMemTable bytes.
 	maxRestores     = 2
 	restoreMemTable = 16 << 20
-	// restoredCopies is how many copies a restored group has where nobody says, if there
-	// are so many nodes.
+	// restoredCopies is the default number of replicas of a restored group, if there are enough
+	// nodes.
 	restoredCopies = 3
 )

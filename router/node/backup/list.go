@@ -17,7 +17,7 @@ import (
 	"lockstep/router/node/remote"
 )
 
-// ListLocal are those that this node has.
+// ListLocal returns the backups that this node can read.
 func (bk *Manager) ListLocal(ctx context.Context, group string) (out router.BackupList) {
 	if bk.backups == nil {
 		return out
@@ -27,7 +27,7 @@ func (bk *Manager) ListLocal(ctx context.Context, group string) (out router.Back
 	if err != nil {
 		place.Error = err.Error()
 	}
-	if err := bk.tellOwners(list); err != nil && place.Error == "" {
+	if err := bk.fillOwners(list); err != nil && place.Error == "" {
 		place.Error = err.Error()
 	}
 	for _, b := range list {
@@ -37,8 +37,8 @@ func (bk *Manager) ListLocal(ctx context.Context, group string) (out router.Back
 	return out
 }
 
-// Backups asks all nodes for theirs. What several of them see, in a bucket or a folder that
-// they share, is told once: no two backups ever have one name.
+// Backups lists the backups of all nodes. Names are unique, so a file in a shared place is listed
+// once.
 func (bk *Manager) Backups(ctx context.Context, group string) (router.BackupList, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupListWait)
 	defer cancel()
@@ -80,7 +80,7 @@ func (bk *Manager) Backups(ctx context.Context, group string) (router.BackupList
 	return all, nil
 }
 
-// CheckBackup has one of the nodes that have a backup read it.
+// CheckBackup asks a node that has the backup to read it.
 func (bk *Manager) CheckBackup(ctx context.Context, name string) (router.BackupCheck, error) {
 	last := &router.Problem{Code: "not_found", Detail: "no node that answers has a backup " + name + ": GET /v1/backups lists them"}
 	ids := []catalog.Node{}
@@ -104,7 +104,7 @@ func (bk *Manager) CheckBackup(ctx context.Context, name string) (router.BackupC
 		case err == nil:
 			return check, nil
 		case ctx.Err() != nil:
-			return check, &router.Problem{Code: "deadline_exceeded", Detail: "it takes longer to read the backup: give ?timeout= seconds, or check it elsewhere (lockstep backup verify)"}
+			return check, &router.Problem{Code: "deadline_exceeded", Detail: "reading the backup timed out: give ?timeout= seconds, or check it elsewhere (lockstep backup verify)"}
 		case errors.As(err, &p) && p.Code != "not_found":
 			last = p
 		}
@@ -112,8 +112,8 @@ func (bk *Manager) CheckBackup(ctx context.Context, name string) (router.BackupC
 	return router.BackupCheck{}, last
 }
 
-// CheckLocal reads a backup that this node has. To execute it as well, as a restore does,
-// takes room and time that a node has for other things: lockstep backup verify does that.
+// CheckLocal reads a backup on this node. It does not replay it, which would take too much of the
+// node's time and disk. "lockstep backup verify" does.
 func (bk *Manager) CheckLocal(ctx context.Context, name string) (router.BackupCheck, error) {
 	none := &router.Problem{Code: "not_found", Detail: "this node has no such backup"}
 	if bk.backups == nil {
@@ -123,7 +123,7 @@ func (bk *Manager) CheckLocal(ctx context.Context, name string) (router.BackupCh
 	if err != nil {
 		return router.BackupCheck{}, err
 	}
-	// Nothing but backups is ever opened, whatever the name.
+	// The name comes from a client, so open only listed backups.
 	if !slices.ContainsFunc(list, func(b backups.Backup) bool { return b.Name == name }) {
 		return router.BackupCheck{}, none
 	}
@@ -134,7 +134,7 @@ func (bk *Manager) CheckLocal(ctx context.Context, name string) (router.BackupCh
 	defer release()
 	file := bk.backups.File(ctx, name)
 	defer file.Close()
-	s, err := recording.Summarize(&stoppable{ctx: ctx, r: file})
+	s, err := recording.Summarize(&contextReader{ctx: ctx, r: file})
 	if ctx.Err() != nil {
 		return router.BackupCheck{}, ctx.Err()
 	}

@@ -26,31 +26,29 @@ import (
 	"lockstep/txlog"
 )
 
-// Restore makes a group of a recording. Its state is made on this node first, beside
-// everything else; then one transaction of the catalog makes the group, which begins with
-// that state as one that is rebuilt from a copy does (beginanew.go). What breaks off before
-// that transaction leaves nothing but a folder, which is removed; what comes after it is
-// found missing, and taken.
+// Restore creates a group from a recording. It builds the state on this node and then adds the
+// group in one catalog transaction. A failure before that transaction leaves only a folder, which
+// is removed. After it, package reconcile finishes the work.
 func (bk *Manager) Restore(ctx context.Context, spec router.RestoreSpec, file io.Reader) (router.Restored, error) {
 	nodes, err := bk.mayRestore(ctx, &spec)
 	if err != nil {
 		return router.Restored{}, err
 	}
-	if file, err = recognized(file); err != nil {
+	if file, err = checkMagic(file); err != nil {
 		return router.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
 	}
 	select {
 	case bk.restores <- struct{}{}:
 		defer func() { <-bk.restores }()
 	default:
-		return router.Restored{}, &router.Problem{Code: "overloaded", Group: spec.Name, Detail: fmt.Sprintf("this node restores %d groups already: wait for one to end, or ask another node", cap(bk.restores))}
+		return router.Restored{}, &router.Problem{Code: "overloaded", Group: spec.Name, Detail: fmt.Sprintf("this node is already restoring %d groups: wait for one to finish, or ask another node", cap(bk.restores))}
 	}
-	shard, err := bk.takeShard(ctx)
+	shard, err := bk.reserveShard(ctx)
 	if err != nil {
 		return router.Restored{}, err
 	}
 	bk.noteRestoring(shard, true)
-	defer bk.noteRestoring(shard, false) // the group is known by then, or what is left is swept
+	defer bk.noteRestoring(shard, false) // by then the catalog has the group, or the folder can be swept
 	done, err := bk.makeState(ctx, shard, &spec, file)
 	if err != nil {
 		return router.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
@@ -66,25 +64,25 @@ func (bk *Manager) Restore(ctx context.Context, spec router.RestoreSpec, file io
 		return router.Restored{}, err
 	}
 	bk.Catalog.Refresh()
-	bk.Self.Log.Info("a group was made of a recording", "group", spec.Name, "recording_of", done.Group, "revision", done.To.Revision, "by", spec.By)
+	bk.Self.Log.Info("restored a group from a recording", "group", spec.Name, "recording_of", done.Group, "revision", done.To.Revision, "by", spec.By)
 	return bk.awaitRestored(ctx, &spec, done)
 }
 
-// MayRestore refuses what would be refused once the recording is sent.
+// MayRestore checks a request before the client sends the recording.
 func (bk *Manager) MayRestore(ctx context.Context, spec router.RestoreSpec) error {
 	_, err := bk.mayRestore(ctx, &spec)
 	return err
 }
 
-// recognized refuses what is no recording by its first bytes, and gives all of it back.
-func recognized(file io.Reader) (io.Reader, error) {
+// checkMagic checks that file starts like a recording, and returns a reader for all of it.
+func checkMagic(file io.Reader) (io.Reader, error) {
 	in := bufio.NewReader(file)
 	head, err := in.Peek(recording.MagicBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	if len(head) == recording.MagicBytes && !recording.Recognize(head) {
-		what := "the body does not begin as a recording does"
+		what := "the body is not a recording"
 		if more, _ := in.Peek(backups.MagicBytes); backups.Encrypted(more) {
 			what = "the recording is encrypted, and nodes don't have the key: lockstep restore FILE --identity KEY decrypts and sends it"
 		}
@@ -93,8 +91,7 @@ func recognized(file io.Reader) (io.Reader, error) {
 	return in, nil
 }
 
-// mayRestore refuses what can be refused before anything is read, and finds the nodes that
-// the group's copies go to.
+// mayRestore runs the checks that don't need the recording, and chooses nodes for the replicas.
 func (bk *Manager) mayRestore(ctx context.Context, spec *router.RestoreSpec) ([]catalog.Node, error) {
 	if err := bk.Catalog.CatchUp(ctx); err != nil {
 		return nil, err
@@ -110,7 +107,7 @@ func (bk *Manager) mayRestore(ctx context.Context, spec *router.RestoreSpec) ([]
 		return nil, &router.Problem{Code: "already_exists", Group: spec.Name, Detail: fmt.Sprintf("there is a group %s, and restoring never changes one: choose another name, or delete it first (lockstep group delete %s)", spec.Name, spec.Name)}
 	}
 	if cat.Version < catalog.LifecycleVersion {
-		return nil, &router.Problem{Code: "unavailable", Group: spec.Name, Detail: "some nodes run a program that can't restore yet: wait until all are upgraded"}
+		return nil, &router.Problem{Code: "unavailable", Group: spec.Name, Detail: "some nodes run a version that can't restore: wait until all are upgraded"}
 	}
 	if !bk.Self.Meter.Holds(ctx, spec.Bytes) {
 		return nil, &router.Problem{Code: "disk_full", Group: spec.Name, Detail: fmt.Sprintf("the recording has %d bytes, and this node's disk has no room for them: make room, or ask another node", spec.Bytes)}
@@ -119,7 +116,7 @@ func (bk *Manager) mayRestore(ctx context.Context, spec *router.RestoreSpec) ([]
 	return bk.Admin.ChooseNodes(cat, spec.GroupSpec)
 }
 
-// restoreProblem says what is wrong with a recording, or with reading it.
+// restoreProblem translates a failed restore into an API error.
 func (bk *Manager) restoreProblem(ctx context.Context, group string, err error) error {
 	var p *router.Problem
 	switch {
@@ -128,13 +125,13 @@ func (bk *Manager) restoreProblem(ctx context.Context, group string, err error) 
 	case errors.Is(err, replay.ErrOutOfReach), errors.Is(err, replay.ErrLaterFormat), errors.Is(err, recording.ErrDamaged), errors.Is(err, recording.ErrGivenUp), errors.Is(err, store.ErrBadStream):
 		return &router.Problem{Code: "invalid", Group: group, Detail: err.Error() + "; nothing was made"}
 	case ctx.Err() != nil || bk.Self.Ctx.Err() != nil:
-		return &router.Problem{Code: "unavailable", Group: group, Detail: "the restore broke off, and nothing was made: ask again"}
+		return &router.Problem{Code: "unavailable", Group: group, Detail: "the restore was interrupted, and nothing was made: try again"}
 	}
 	return err
 }
 
-// takeShard takes a shard number that no group has, or will have.
-func (bk *Manager) takeShard(ctx context.Context) (shard uint64, err error) {
+// reserveShard reserves a shard number that no group will ever have.
+func (bk *Manager) reserveShard(ctx context.Context) (shard uint64, err error) {
 	type step map[string]any
 	doc, err := json.Marshal(map[string]any{
 		"steps": []step{
@@ -162,7 +159,7 @@ func (bk *Manager) noteRestoring(shard uint64, is bool) {
 	}
 }
 
-// makeState executes the recording into a folder of its own.
+// makeState replays the recording into a new folder.
 func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *router.RestoreSpec, file io.Reader) (done *replay.Restored, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -173,7 +170,7 @@ func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *router.Res
 	}
 	defer func() {
 		if err != nil {
-			_ = os.RemoveAll(dir) // or it is swept
+			_ = os.RemoveAll(dir) // SweepRestores retries
 		}
 	}()
 	cat := bk.Catalog.Current()
@@ -181,7 +178,7 @@ func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *router.Res
 	if err != nil {
 		return nil, err
 	}
-	done, err = replay.Restore(ctx, &roomyReader{stoppable{ctx, file}, bk}, replay.Restoration{
+	done, err = replay.Restore(ctx, &diskCheckReader{contextReader{ctx, file}, bk}, replay.Restoration{
 		Store:    store.Options{Dir: dir, Cache: bk.Replicas.BlockCache(), Log: bk.Self.Log.With("restoring", spec.Name), MemTableBytes: restoreMemTable},
 		Env:      bk.Self.Env,
 		Revision: spec.AtRevision, TimeMillis: spec.AtMillis,
@@ -194,22 +191,21 @@ func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *router.Res
 	return done, errors.Join(datadir.SyncDir(dir), datadir.SyncDir(filepath.Dir(dir)), datadir.SyncDir(bk.Dir.Path))
 }
 
-// roomyReader reads while there is room on the disk: what is made of a recording must not
-// have the node's groups stand still.
-type roomyReader struct {
-	stoppable
-	node *Manager
+// diskCheckReader fails if the disk is low, so that a restore can't stall the node's groups.
+type diskCheckReader struct {
+	contextReader
+	manager *Manager
 }
 
-func (r *roomyReader) Read(b []byte) (int, error) {
-	if r.node.Self.Meter.Sample().DiskLow {
+func (r *diskCheckReader) Read(b []byte) (int, error) {
+	if r.manager.Self.Meter.Sample().DiskLow {
 		return 0, &router.Problem{Code: "disk_full", Detail: "this node's disk has no room for the restored group, and nothing was made: make room, or ask another node"}
 	}
-	return r.stoppable.Read(b)
+	return r.contextReader.Read(b)
 }
 
-// restoredGroup is the transaction that makes a group with a state that is on a node. If
-// that node is none of those chosen, its copy leaves when the first of them votes.
+// restoredGroup builds the transaction that creates a group from a state on the node at. If that
+// node was not chosen, its replica leaves once the first chosen replica votes.
 func restoredGroup(spec *router.RestoreSpec, nodes []catalog.Node, at txlog.NodeID, shard uint64, done *replay.Restored, now time.Time) ([]byte, error) {
 	type step map[string]any
 	token := "restored-" + strconv.FormatUint(shard, 10)
@@ -260,8 +256,7 @@ func restoredGroup(spec *router.RestoreSpec, nodes []catalog.Node, at txlog.Node
 	return json.Marshal(map[string]any{"steps": steps, "params": params})
 }
 
-// awaitRestored waits until the group takes updates. Its other copies may still be on
-// their way then.
+// awaitRestored waits until the group accepts updates. Its other replicas may still be joining.
 func (bk *Manager) awaitRestored(ctx context.Context, spec *router.RestoreSpec, done *replay.Restored) (router.Restored, error) {
 	ctx, cancel := context.WithTimeout(ctx, spec.Wait)
 	defer cancel()
@@ -280,13 +275,13 @@ func (bk *Manager) awaitRestored(ctx context.Context, spec *router.RestoreSpec, 
 		return s, s.Primary != "" && s.Incarnation == g.Incarnation
 	})
 	if err != nil {
-		return r, &router.Problem{Code: "outcome_unknown", Group: spec.Name, Detail: fmt.Sprintf("the group is made, and does not take updates yet: see lockstep group get %s", spec.Name)}
+		return r, &router.Problem{Code: "outcome_unknown", Group: spec.Name, Detail: fmt.Sprintf("the group was created but does not accept updates yet: see lockstep group get %s", spec.Name)}
 	}
 	return r, nil
 }
 
-// SweepRestores removes what restores left that broke off: what no group begins with, by
-// what the cluster's catalog says now.
+// SweepRestores removes the folders of interrupted restores. It first checks against an up-to-date
+// catalog that no group starts from them.
 func (bk *Manager) SweepRestores(ctx context.Context) error {
 	dir := filepath.Join(bk.Dir.Path, datadir.RestoresDir)
 	left := func() (found []string, err error) {

@@ -1,2 +1,28 @@
 // Package reconcile makes the replicas on this node match the catalog.
+//
+// # How data flows
+//
+// Run reads the local catalog, then rebuilds, wipes and starts replicas and witnesses. Every step
+// can be repeated, so it continues after a crash. On the system group's leader, LeadCatalog also
+// upgrades the catalog's schema and drives changes to voters and draining nodes.
+//
+// A leaving replica votes until the primary removes it. Then its row is deleted, and this node
+// wipes its log, evidence and data. A replaced replica's evidence and data are kept while the node
+// has a replica of the group.
+//
+// A starting node asks all known nodes whether the catalog was rebuilt, and catches up before it
+// opens replicas. If the catalog has no majority, it waits only a few seconds, because groups must
+// work without the catalog.
+//
+// # Files
+//
+//	groups/S-R     replica R of shard S; empty for a witness, because no folder means data loss
+//	aside/S-R      the last replaced replica of a group; wiped when the group is deleted
+//	formers.json   a JSON array of the shards that rebuilt groups had before
+//
+// # What it never does
+//
+// It never wipes a replica unless the catalog has caught up and lists this node. It never creates
+// a data replica from a stale catalog, or reopens a former shard. If a newer version wrote a
+// catalog that it can't read, it logs why and leaves all replicas as they are.
 package reconcile

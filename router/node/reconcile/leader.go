@@ -11,18 +11,17 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// LeadCatalog does what the system group's leader does, whenever the catalog changes and
-// every so often besides.
+// LeadCatalog does the work of the system group's leader, periodically and at each catalog change.
 func (rc *Reconciler) LeadCatalog() {
 	for rc.Self.Ctx.Err() == nil {
 		sys := rc.Replicas.System()
 		wait := reconcileEvery
 		if sys.Log.IsLeader() && rc.Catalog.PendingRenewal() == nil {
-			ctx, cancel := context.WithTimeout(rc.Self.Ctx, tendCatalogWait)
-			err := rc.tend(ctx, sys)
+			ctx, cancel := context.WithTimeout(rc.Self.Ctx, leaderRoundWait)
+			err := rc.reconcileCluster(ctx, sys)
 			cancel()
 			if err != nil && rc.Self.Ctx.Err() == nil {
-				rc.Self.Log.Info("the cluster is not yet as the catalog says; trying again", "reason", err)
+				rc.Self.Log.Info("the cluster does not match the catalog yet; retrying", "reason", err)
 			}
 			if err != nil || rc.Membership.Busy() {
 				wait = timing.Poll
@@ -34,10 +33,9 @@ func (rc *Reconciler) LeadCatalog() {
 	}
 }
 
-// tend is what the system group's leader does: the schema, the group's members, and
-// nodes that drain or leave.
-func (rc *Reconciler) tend(ctx context.Context, sys *replica.Replica) error {
-	if err := rc.tendSchema(ctx, sys); err != nil {
+// reconcileCluster updates the catalog's schema, its voters, and nodes that drain or leave.
+func (rc *Reconciler) reconcileCluster(ctx context.Context, sys *replica.Replica) error {
+	if err := rc.upgradeSchema(ctx, sys); err != nil {
 		return err
 	}
 	if err := rc.Joiner.DecideToken(ctx, sys); err != nil {
@@ -47,21 +45,21 @@ func (rc *Reconciler) tend(ctx context.Context, sys *replica.Replica) error {
 		return err
 	}
 	if rc.Catalog.Current().Version < catalog.LifecycleVersion {
-		return nil // its nodes can't be told to leave yet
+		return nil // this schema has no leaving nodes
 	}
 	return rc.Admin.ReconcileNodes(ctx, sys)
 }
 
-// tendSchema gives the catalog the schema of this program, where it has none or one
-// of an earlier program. What takes long goes on in steps, and is joined again.
-func (rc *Reconciler) tendSchema(ctx context.Context, sys *replica.Replica) error {
+// upgradeSchema installs this version's schema if the catalog has none or an older one. Older nodes
+// keep working with it. A long change runs in steps, and the next call joins it.
+func (rc *Reconciler) upgradeSchema(ctx context.Context, sys *replica.Replica) error {
 	if sys.State.Compiled() != nil {
 		rc.Catalog.Refresh()
 		if rc.Catalog.Current().Version >= rc.Self.Config.Overrides.CatalogVersion {
 			return nil
 		}
 	} else if err := sys.RaiseFormat(ctx, rc.Self.Config.Overrides.NewestFormat); err != nil {
-		return err // a new cluster begins with it
+		return err // a new cluster must start with the newest format
 	}
 	v, err := sys.PutSchema(ctx, router.SchemaPut{Document: rc.Self.Config.Overrides.CatalogSchema})
 	if err != nil {
@@ -75,8 +73,8 @@ func (rc *Reconciler) tendSchema(ctx context.Context, sys *replica.Replica) erro
 		return err
 	}
 	if _, err := sys.Execute(ctx, doc); err != nil {
-		return fmt.Errorf("note the version of the catalog's schema: %w", err)
+		return fmt.Errorf("record the version of the catalog's schema: %w", err)
 	}
-	rc.Self.Log.Info("the catalog has the schema of this program", "version", rc.Self.Config.Overrides.CatalogVersion, "revision", v.Version)
+	rc.Self.Log.Info("updated the catalog's schema", "version", rc.Self.Config.Overrides.CatalogVersion, "revision", v.Version)
 	return nil
 }

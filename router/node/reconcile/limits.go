@@ -3,17 +3,15 @@ package reconcile
 import "time"
 
 const (
-	// reconcileEvery is how often the node looks at the catalog even if nothing
-	// woke it: a step that failed is tried again.
+	// reconcileEvery is how often failed steps are retried if the catalog does not change.
 	reconcileEvery = 500 * time.Millisecond
-	// primaryPatience is for how long a copy that was opened keeps its node from being ready
-	// while it has heard of no primary: as long as a request waits for one.
+	// primaryPatience is how long a newly opened replica without a primary keeps the node unready.
+	// A request waits just as long for a primary.
 	primaryPatience = 5 * time.Second
-	// tendCatalogWait bounds one round of what the system group's leader does for the
-	// cluster: a question to the group that got lost is asked anew soon.
-	tendCatalogWait = 2 * time.Second
-	// leaveLook is how long a node that was removed asks whether it still has a vote,
-	// leaveWait how long it stays where nobody answers: time to take it out.
-	leaveLook = time.Second
-	leaveWait = 5 * time.Second
+	// leaderRoundWait limits one round of LeadCatalog, so that a lost request is retried soon.
+	leaderRoundWait = 2 * time.Second
+	// voteCheckWait limits a removed node's check whether it still votes. leaveWait is how long it
+	// stays if nobody answers, which gives the others time to remove it.
+	voteCheckWait = time.Second
+	leaveWait     = 5 * time.Second
 )

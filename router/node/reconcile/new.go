@@ -22,16 +22,16 @@ type Reconciler struct {
 
 	ready    chan struct{} // closed when the node is first ready
 	swept    atomic.Uint64 // 1 + the catalog's revision for which all former replicas are wiped
-	unopened sync.Mutex    // held while a state on disk is used that no log has open
+	unopened sync.Mutex    // held while a state on disk is used without a running log
 
 	mu      sync.Mutex
 	formers []uint64 // shards that groups had before they were rebuilt
 	kept    []uint64 // shards with a former replica still on disk
 
 	// Only Run uses these, and StartSystem before it.
-	begun    time.Time // when it began to wait for the catalog
-	caughtUp bool      // it has had the whole catalog since
-	anew     bool      // the catalog was rebuilt without this node, so its old one must not be used
+	begun          time.Time // when it began to wait for the catalog
+	caughtUp       bool      // it has caught up, or given up waiting
+	catalogRebuilt bool      // the catalog was rebuilt without this node, so its old one must not be used
 }
 
 // New returns the node's Reconciler.

@@ -9,7 +9,7 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// Unready tells why the node should get no traffic yet.
+// Unready returns the reasons why the node should get no traffic.
 func (rc *Reconciler) Unready() []router.Unready {
 	var out []router.Unready
 	if rc.Self.Draining.Load() {
@@ -17,18 +17,18 @@ func (rc *Reconciler) Unready() []router.Unready {
 	}
 	cat := rc.Catalog.Current()
 	if _, ok := cat.Node(rc.Self.ID); !ok {
-		out = append(out, router.Unready{Code: "starting", Detail: "the node has not read of itself in the catalog yet"})
-	} else if cat.Version == 0 { // what needs a later schema would be refused for a moment
-		out = append(out, router.Unready{Code: "starting", Detail: "the cluster's catalog is being made"})
+		out = append(out, router.Unready{Code: "starting", Detail: "the node has not found itself in the catalog yet"})
+	} else if cat.Version == 0 { // requests that need a newer schema would briefly fail
+		out = append(out, router.Unready{Code: "starting", Detail: "the cluster's catalog is being created"})
 	}
 	for _, p := range cat.AllReplicas {
 		if p.Node != rc.Self.ID || rc.Replicas.Get(p.Group) != nil || p.Away || p.Kind == catalog.KindWitness && rc.Replicas.WitnessRuns(cat, p) {
 			continue
 		}
 		if g, _ := cat.Group(p.Group); rc.isFormer(g.Shard) {
-			out = append(out, router.Unready{Code: "starting", Group: p.Group, Detail: "the group was rebuilt, and the catalog as it is known here does not say so yet: the copy is not opened before it does"})
+			out = append(out, router.Unready{Code: "starting", Group: p.Group, Detail: "the group was rebuilt; the copy opens when this node's catalog has caught up"})
 		} else if e := rc.Replicas.Rebuilding(p.Group); e != nil {
-			out = append(out, router.Unready{Code: "diverged", Group: p.Group, Detail: "the copy differs from the others and is built anew: " + e.Reason})
+			out = append(out, router.Unready{Code: "diverged", Group: p.Group, Detail: "the copy differs from the others and is being rebuilt: " + e.Reason})
 		} else {
 			out = append(out, router.Unready{Code: "starting", Group: p.Group, Detail: "the copy is not open yet"})
 		}
@@ -37,11 +37,10 @@ func (rc *Reconciler) Unready() []router.Unready {
 		leader, _, ok := c.Log.Leader()
 		switch {
 		case !ok && time.Since(c.Opened) > primaryPatience:
-			// The group has lost its majority. Local reads, the status and other groups need this
-			// node all the more: if this were a reason, balancers would take out all nodes that are
-			// left. Refuses is for those who ask for updates.
+			// The group has lost its majority. Stay ready: otherwise load balancers would remove
+			// all remaining nodes, which local reads, the status and other groups still need.
 		case !ok:
-			out = append(out, router.Unready{Code: "no_primary", Group: c.Group, Detail: "no primary has been heard of"})
+			out = append(out, router.Unready{Code: "no_primary", Group: c.Group, Detail: "no primary is known"})
 		case leader != rc.Self.ID && c.Lag() > timing.ReadyLag:
 			out = append(out, router.Unready{Code: "behind", Group: c.Group, Detail: fmt.Sprintf("the copy is %d revisions behind", c.Lag())})
 		}

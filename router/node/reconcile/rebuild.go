@@ -17,17 +17,16 @@ import (
 	"lockstep/txlog"
 )
 
-// beginAnew begins groups anew that are rebuilt from a copy of this node (recover.go):
+// rebuildGroups prepares the groups that are rebuilt from a replica on this node:
 //
-//   - the old replica is stopped,
-//   - what its log has beyond its state is applied, and then the beginning of the
-//     incarnation, all of it flushed,
-//   - a log is made, under the group's new shard, that goes on after it,
-//   - and the state is moved to its new name.
+//   - Stop the old replica.
+//   - Apply the rest of its log and the entry that starts the incarnation, and flush.
+//   - Create a log under the new shard that continues from there.
+//   - Rename the state's folder.
 //
-// After a crash each step is found done, or taken again: the last one's mark is the
-// folder under the new name. From then on the replica is started like any other.
-func (rc *Reconciler) beginAnew(ctx context.Context) error {
+// Each step can be repeated after a crash. Once the new folder exists, the replica starts like any
+// other.
+func (rc *Reconciler) rebuildGroups(ctx context.Context) error {
 	cat := rc.Catalog.Current()
 	for _, g := range cat.Groups {
 		p, mine := cat.Replica(g.Name, rc.Self.ID)
@@ -43,9 +42,9 @@ func (rc *Reconciler) beginAnew(ctx context.Context) error {
 			}
 		}
 		if err := rc.moveToShard(ctx, g, p.ID); err != nil {
-			return fmt.Errorf("begin group %s anew: %w", g.Name, err)
+			return fmt.Errorf("rebuild group %s: %w", g.Name, err)
 		}
-		rc.Self.Log.Info("a group begins anew with the copy of this node", "group", g.Name, "incarnation", g.Incarnation)
+		rc.Self.Log.Info("rebuilt a group from this node's copy", "group", g.Name, "incarnation", g.Incarnation)
 	}
 	return nil
 }
@@ -82,9 +81,8 @@ func (rc *Reconciler) moveToShard(ctx context.Context, g catalog.Group, replica 
 	return rc.Dir.Rename(datadir.ReplicaID{Shard: old.Shard, Replica: old.Replica}, datadir.ReplicaID{Shard: g.Shard, Replica: replica})
 }
 
-// finishState applies what the old log has beyond the old replica's state, and the
-// beginning of the incarnation, and returns the index of the last entry that the state
-// then has.
+// finishState applies the rest of the old log and the entry that starts the incarnation. It
+// returns the last applied index.
 func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group) (index uint64, err error) {
 	old := g.Origin
 	var differs atomic.Bool
@@ -96,11 +94,11 @@ func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group) (index u
 	at := part.Position()
 	if at.Incarnation < g.Incarnation {
 		if err := rc.Replicas.ApplyTail(ctx, part, datadir.ReplicaID{Shard: old.Shard, Replica: old.Replica}); err != nil {
-			// What was applied stays applied: a long tail takes several rounds.
+			// Keep the progress: a long tail takes several rounds.
 			return 0, errors.Join(err, part.Flush())
 		}
-		if differs.Load() { // and passes over the rest, the incarnation too
-			return 0, fmt.Errorf("the copy of group %s that it is to be rebuilt from: %w", g.Name, partition.ErrDiverged)
+		if differs.Load() { // a diverged state skips all further entries
+			return 0, fmt.Errorf("the source copy of group %s: %w", g.Name, partition.ErrDiverged)
 		}
 		last, _, err := rc.Replicas.Logs().LogEnd(old.Shard, old.Replica)
 		if err != nil {
@@ -120,13 +118,11 @@ func (rc *Reconciler) finishState(ctx context.Context, g catalog.Group) (index u
 	return part.Position().Index, part.Flush()
 }
 
-// formersFile names the shards that groups had before they were rebuilt, as far as this
-// node has heard of it. The catalog has the same; but one that starts may for a while
-// know less of it than it did before, and where the catalog has no majority it goes on
-// with that.
+// formersFile lists the shards that groups had before they were rebuilt. The catalog has them too,
+// but after a restart it may be behind, and without a majority it stays behind.
 const formersFile = "formers.json"
 
-// loadFormers finds, at a start, which shards must not be opened.
+// loadFormers reads formersFile at startup.
 func (rc *Reconciler) loadFormers() error {
 	path := filepath.Join(rc.Dir.Path, formersFile)
 	raw, err := os.ReadFile(path)
@@ -137,13 +133,13 @@ func (rc *Reconciler) loadFormers() error {
 		err = json.Unmarshal(raw, &rc.formers)
 	}
 	if err != nil {
-		return fmt.Errorf("%s says which groups were rebuilt, and can't be read: %w", path, err)
+		return fmt.Errorf("read the list of rebuilt groups in %s: %w", path, err)
 	}
 	return nil
 }
 
-// noteFormers notes of which shards the catalog says that their groups were rebuilt.
-func (rc *Reconciler) noteFormers(cat *catalog.Catalog) error {
+// saveFormers adds the catalog's former shards to formersFile.
+func (rc *Reconciler) saveFormers(cat *catalog.Catalog) error {
 	rc.mu.Lock()
 	all := slices.Clone(rc.formers)
 	rc.mu.Unlock()
@@ -162,7 +158,7 @@ func (rc *Reconciler) noteFormers(cat *catalog.Catalog) error {
 		return nil
 	}
 	if err := rc.Dir.WriteJSON(filepath.Join(rc.Dir.Path, formersFile), all, true); err != nil {
-		return fmt.Errorf("note which groups were rebuilt: %w", err)
+		return fmt.Errorf("record the rebuilt groups: %w", err)
 	}
 	rc.mu.Lock()
 	rc.formers = all
@@ -170,8 +166,8 @@ func (rc *Reconciler) noteFormers(cat *catalog.Catalog) error {
 	return nil
 }
 
-// isFormer tells whether a group was rebuilt since it had this shard: nothing of that
-// is opened again, whatever the catalog as it is known here says.
+// isFormer reports whether the shard's group was rebuilt. Such a shard is never opened again, even
+// if the local catalog lists it.
 func (rc *Reconciler) isFormer(shard uint64) bool {
 	rc.mu.Lock()
 	defer rc.mu.Unlock()

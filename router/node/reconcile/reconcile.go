@@ -14,8 +14,7 @@ import (
 	"lockstep/txlog"
 )
 
-// Run makes what this node runs agree with the catalog, whenever the
-// catalog changes and every so often besides.
+// Run reconciles this node periodically and at each catalog change, until the node stops.
 func (rc *Reconciler) Run() {
 	for rc.Self.Ctx.Err() == nil {
 		sys := rc.Replicas.System()
@@ -25,7 +24,7 @@ func (rc *Reconciler) Run() {
 			return
 		}
 		if err != nil && rc.Self.Ctx.Err() == nil {
-			rc.Self.Log.Info("not yet as the catalog says; trying again", "reason", err)
+			rc.Self.Log.Info("this node does not match the catalog yet; retrying", "reason", err)
 		}
 		wait := reconcileEvery
 		if !rc.isReady() || rc.Catalog.IsDraining(rc.Self.ID) {
@@ -35,33 +34,6 @@ func (rc *Reconciler) Run() {
 		_ = sys.State.WaitRevision(ctx, rc.Catalog.Current().Revision+1)
 		cancel()
 	}
-}
-
-// knowsCatalog tells whether this node has had all of the catalog since it started, or
-// has waited for that for long enough. What it has on disk may name replicas that were
-// replaced since it stopped: a group that was rebuilt from another copy must not get a
-// majority of old ones together.
-func (rc *Reconciler) knowsCatalog(ctx context.Context) (bool, error) {
-	if rc.caughtUp {
-		return true, nil
-	}
-	if rc.begun.IsZero() {
-		rc.begun = time.Now()
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.CatalogPatience)
-	defer cancel()
-	err := rc.Catalog.CatchUp(ctx)
-	if unreadable := rc.Catalog.Reload(); unreadable != nil {
-		return false, unreadable
-	}
-	rc.caughtUp = err == nil || !rc.anew && time.Since(rc.begun) >= timing.CatalogPatience
-	if err != nil && rc.caughtUp {
-		rc.Self.Log.Warn("the copies are opened as the catalog was last known here", "reason", rc.Catalog.Unavailable().Detail)
-	}
-	if rc.caughtUp {
-		rc.Monitor.AwaitClocks()
-	}
-	return rc.caughtUp, nil
 }
 
 // reconcile takes the steps that are missing. Each can be repeated.
@@ -75,11 +47,11 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		return err
 	}
 	if !rc.caughtUp {
-		// The catalog may have been begun anew without this node: who has heard of that says
-		// so. Together with others that have not, it could make up a majority of the old one.
+		// Ask whether the catalog was rebuilt without this node. Nodes that missed the rebuild
+		// could form a majority of the old catalog.
 		rc.Catalog.Refresh()
 		rc.Monitor.AskAll(rc.Catalog.Current(), func(txlog.NodeID) bool { return true })
-		if err := rc.reenter(ctx); err != nil {
+		if err := rc.rejoinSystem(ctx); err != nil {
 			return err
 		}
 	}
@@ -87,10 +59,10 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		return err
 	}
 	if err := rc.Catalog.Reload(); err != nil {
-		return err // nothing is done by what was read before, or by nothing at all
+		return err // don't act on a stale or empty catalog
 	}
 	cat := rc.Catalog.Current()
-	if err := rc.noteFormers(cat); err != nil {
+	if err := rc.saveFormers(cat); err != nil {
 		return err
 	}
 	if _, removed := cat.Removed[rc.Self.ID]; removed {
@@ -99,25 +71,25 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		return nil
 	}
 	rc.Monitor.NoteEntitlement(rc.Monitor.EntitlementOf(rc.Self.ID))
-	if err := rc.reenter(ctx); err != nil || !rc.caughtUp {
+	if err := rc.rejoinSystem(ctx); err != nil || !rc.caughtUp {
 		return err
 	}
 	sys = rc.Replicas.System()
 	rc.Leadership.HandOverIfDraining(ctx)
 	if err := rc.Replicas.ReplaceDiverged(ctx, sys); err != nil && ctx.Err() == nil {
-		rc.Self.Log.Info("a copy that differs is not replaced yet; trying again", "reason", err)
+		rc.Self.Log.Info("a diverged copy is not replaced yet; retrying", "reason", err)
 	}
-	if err := rc.takeFromAside(); err != nil {
+	if err := rc.moveSeeds(); err != nil {
 		return err // before anything is wiped
 	}
-	if err := rc.beginAnew(ctx); err != nil && ctx.Err() == nil {
-		rc.Self.Log.Warn("a group that is to be rebuilt from the copy of this node is not yet; trying again", "reason", err)
+	if err := rc.rebuildGroups(ctx); err != nil && ctx.Err() == nil {
+		rc.Self.Log.Warn("a group is not rebuilt from this node's copy yet; retrying", "reason", err)
 	}
-	if err := rc.dropOld(ctx); err != nil && ctx.Err() == nil {
-		rc.Self.Log.Info("a copy that is removed is not wiped yet; trying again", "reason", err)
+	if err := rc.wipeRemoved(ctx); err != nil && ctx.Err() == nil {
+		rc.Self.Log.Info("a removed copy is not wiped yet; retrying", "reason", err)
 	}
 	if err := rc.Backup.SweepRestores(ctx); err != nil && ctx.Err() == nil {
-		rc.Self.Log.Info("what is left of a restore that broke off is not removed yet; trying again", "reason", err)
+		rc.Self.Log.Info("an interrupted restore is not cleaned up yet; retrying", "reason", err)
 	}
 	if err := rc.startMissing(ctx); err != nil {
 		return err
@@ -129,16 +101,41 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 	if err := rc.Joiner.UpdateSelf(ctx, sys); err != nil {
 		return err
 	}
-	// Without the catalog's leader others may still be sought where they are now (seek).
+	// Until the catalog has a leader, the node may still be searching for peers that moved.
 	if _, _, led := sys.Log.Leader(); led && !rc.isReady() && len(rc.Unready()) == 0 {
 		close(rc.ready)
 	}
 	return nil
 }
 
-// startMissing starts the copies that should be here and are not. One that has nothing
-// on disk is begun only by what the cluster's catalog says now: after a start the
-// catalog's copy here may still name a replica that was wiped.
+// knowsCatalog reports whether the catalog has caught up since the start, or the wait has timed
+// out. The catalog on disk may list replaced replicas, and those must not form a majority of a
+// group that was rebuilt.
+func (rc *Reconciler) knowsCatalog(ctx context.Context) (bool, error) {
+	if rc.caughtUp {
+		return true, nil
+	}
+	if rc.begun.IsZero() {
+		rc.begun = time.Now()
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.CatalogPatience)
+	defer cancel()
+	err := rc.Catalog.CatchUp(ctx)
+	if unreadable := rc.Catalog.Reload(); unreadable != nil {
+		return false, unreadable
+	}
+	rc.caughtUp = err == nil || !rc.catalogRebuilt && time.Since(rc.begun) >= timing.CatalogPatience
+	if err != nil && rc.caughtUp {
+		rc.Self.Log.Warn("opening the copies from the last known catalog", "reason", rc.Catalog.Unavailable().Detail)
+	}
+	if rc.caughtUp {
+		rc.Monitor.AwaitClocks()
+	}
+	return rc.caughtUp, nil
+}
+
+// startMissing starts the replicas that should run here. It catches up before it creates one,
+// because a stale catalog may list a replica that was wiped.
 func (rc *Reconciler) startMissing(ctx context.Context) error {
 	cat := rc.Catalog.Current()
 	for _, g := range cat.Groups {
@@ -155,7 +152,7 @@ func (rc *Reconciler) startMissing(ctx context.Context) error {
 			}
 		}
 		if !mine || g.Origin != nil && g.Origin.NodeID == rc.Self.ID && !cfg.Join && !rc.Dir.Has(cfg.Shard, cfg.Replica) {
-			continue // it is begun anew first
+			continue // rebuildGroups comes first
 		}
 		if rc.Replicas.MustNotOpen(g.Name, cfg.Shard, cfg.Replica) || rc.waitsForWipe(cfg.Shard) {
 			continue
@@ -165,15 +162,15 @@ func (rc *Reconciler) startMissing(ctx context.Context) error {
 			return err
 		}
 		if !rc.Replicas.Add(c, cfg.Replica) {
-			continue // found to differ while it was opened: its successor is started when it is stopped
+			continue // it diverged while opening; its successor starts after it stops
 		}
 		rc.Self.Log.Info("the copy of a group is open", "group", g.Name, "revision", c.State.Position().Revision)
 	}
 	return nil
 }
 
-// groupConfig says how this node's copy of a group begins; mine is false where
-// it should have none.
+// groupConfig returns the log configuration of this node's replica. mine is false if the node
+// should have none.
 func (rc *Reconciler) groupConfig(cat *catalog.Catalog, g catalog.Group) (cfg txlog.GroupConfig, mine bool) {
 	p, mine := cat.Replica(g.Name, rc.Self.ID)
 	if !mine || p.Away || p.Kind == catalog.KindWitness {
@@ -203,13 +200,13 @@ func (rc *Reconciler) startWitnesses() error {
 		}
 		name := datadir.ReplicaName(g.Shard, p.ID)
 		if !rc.Replicas.Logs().HasData(g.Shard, p.ID) {
-			// Killed in the next moment, this node must know of its witness when it starts
-			// again, even where the catalog has no majority then.
+			// After a crash the node must know about its witness, even if the catalog has no
+			// majority then.
 			if err := rc.Replicas.System().State.Flush(); err != nil {
 				return err
 			}
 		}
-		// The empty folder says that the witness was here: its votes are in the log.
+		// The empty folder marks that the witness was here. Its votes are in the log.
 		if _, err := rc.Dir.OpenReplica(name, rc.Replicas.Logs().HasData(g.Shard, p.ID)); err != nil {
 			return fmt.Errorf("start the witness of group %s: %w", p.Group, err)
 		}
@@ -218,7 +215,7 @@ func (rc *Reconciler) startWitnesses() error {
 			return fmt.Errorf("start the witness of group %s: %w", p.Group, err)
 		}
 		running[p.Group] = w
-		rc.Self.Log.Info("a witness of a group runs here", "group", p.Group, "replica", p.ID)
+		rc.Self.Log.Info("started a witness", "group", p.Group, "replica", p.ID)
 	}
 	rc.Replicas.SetWitnesses(running)
 	return nil

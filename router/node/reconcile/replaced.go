@@ -13,8 +13,8 @@ import (
 	"lockstep/router/node/datadir"
 )
 
-// ReplacedReplica is what a node has kept of such a copy: in its place while the node does
-// not know of another replica, and aside from then on. Its log is there only before that.
+// ReplacedReplica describes the data of a replica that was replaced while its node was away. Once
+// the node learns of a successor, it moves the data aside and deletes the log.
 type ReplacedReplica struct {
 	Replica   uint64 `json:"replica"`
 	Revision  uint64 `json:"revision"`
@@ -23,11 +23,11 @@ type ReplacedReplica struct {
 	LastTerm  uint64 `json:"last_term"`
 }
 
-// End is the last entry that the copy has, in its state or in its log.
+// End returns the last index in the replica's state or log.
 func (r *ReplacedReplica) End() uint64 { return max(r.Applied, r.LastIndex) }
 
-// Replaced is what this node has kept of a group's copy that was replaced; nil where
-// there is nothing, or it can't be read.
+// Replaced returns this node's most advanced replaced replica of a group, or nil if it has no
+// readable one.
 func (rc *Reconciler) Replaced(group string) *ReplacedReplica {
 	cat := rc.Catalog.Current()
 	g, ok := cat.Group(group)
@@ -41,9 +41,9 @@ func (rc *Reconciler) Replaced(group string) *ReplacedReplica {
 	defer rc.unopened.Unlock()
 	var found []*ReplacedReplica
 	look := func(dir string, r datadir.ReplicaID) {
-		c, err := rc.lookInto(group, dir, r)
+		c, err := rc.inspect(group, dir, r)
 		if err != nil {
-			rc.Self.Log.Warn("what is kept of a copy that was replaced can't be read", "group", group, "folder", dir, "error", err)
+			rc.Self.Log.Warn("can't read the data of a replaced copy", "group", group, "folder", dir, "error", err)
 		}
 		if err == nil && c.End() > 0 {
 			found = append(found, c)
@@ -61,8 +61,8 @@ func (rc *Reconciler) Replaced(group string) *ReplacedReplica {
 	return slices.MaxFunc(found, func(a, b *ReplacedReplica) int { return cmp.Compare(a.End(), b.End()) })
 }
 
-// lookInto opens a state that no log uses, and says how far it is. n.unopened is held.
-func (rc *Reconciler) lookInto(group, dir string, r datadir.ReplicaID) (*ReplacedReplica, error) {
+// inspect returns the position of a stopped replica. rc.unopened is held.
+func (rc *Reconciler) inspect(group, dir string, r datadir.ReplicaID) (*ReplacedReplica, error) {
 	c := &ReplacedReplica{Replica: r.Replica}
 	var err error
 	if rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
@@ -79,12 +79,12 @@ func (rc *Reconciler) lookInto(group, dir string, r datadir.ReplicaID) (*Replace
 	return c, part.Close()
 }
 
-// complete has a state take in what its log has beyond it, before that log is dropped and
-// the state is put aside: after a crash that may be much. n.unopened is held.
-func (rc *Reconciler) complete(ctx context.Context, r datadir.ReplicaID) (err error) {
+// applyTail applies the rest of a log before the log is deleted and the state is moved aside. After
+// a crash the state can be far behind. rc.unopened is held.
+func (rc *Reconciler) applyTail(ctx context.Context, r datadir.ReplicaID) (err error) {
 	dir := filepath.Join(rc.Dir.Path, datadir.GroupsDir, datadir.ReplicaName(r.Shard, r.Replica))
 	if entries, err := os.ReadDir(dir); errors.Is(err, os.ErrNotExist) || err == nil && len(entries) == 0 {
-		return nil // a witness's
+		return nil // a witness has no state
 	}
 	last, _, err := rc.Replicas.Logs().LogEnd(r.Shard, r.Replica)
 	if err != nil {
@@ -101,10 +101,9 @@ func (rc *Reconciler) complete(ctx context.Context, r datadir.ReplicaID) (err er
 	return errors.Join(rc.Replicas.ApplyTail(ctx, part, r), part.Flush())
 }
 
-// takeFromAside puts data that was put aside in its place again, where a group is to be
-// rebuilt from it: aside only the last copy of a group stays. The same becomes of what was
-// made of a backup (restore.go).
-func (rc *Reconciler) takeFromAside() error {
+// moveSeeds moves the data that a group is rebuilt from into the groups folder. It comes from
+// a restore, or from the aside folder, where a later replica would overwrite it.
+func (rc *Reconciler) moveSeeds() error {
 	cat := rc.Catalog.Current()
 	for _, g := range cat.Groups {
 		p, mine := cat.Replica(g.Name, rc.Self.ID)
@@ -122,7 +121,7 @@ func (rc *Reconciler) takeFromAside() error {
 			err = errors.Join(datadir.SyncDir(filepath.Join(rc.Dir.Path, datadir.GroupsDir)), datadir.SyncDir(from))
 		}
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("take the data back that group %s is to be rebuilt from: %w", g.Name, err)
+			return fmt.Errorf("move the source data of group %s into place: %w", g.Name, err)
 		}
 	}
 	return nil

@@ -18,9 +18,31 @@ import (
 	"lockstep/txlog"
 )
 
-// renewCatalog takes the steps of an order to begin the catalog anew that are missing:
-// the copy stops; its state goes on under a shard of its own, as that of a group does
-// (beginanew.go); and the record is written, with which the catalog takes changes again.
+// StartSystem opens this node's replica of the catalog.
+func (rc *Reconciler) StartSystem() error {
+	if err := rc.moveCatalog(rc.Self.Ctx); err != nil {
+		return err
+	}
+	if err := rc.adoptEntitlement(); err != nil {
+		return err
+	}
+	id := &rc.Dir.Identity
+	first := id.First && id.System == 1 && id.Catalog == 0 // the first node may have a new replica id by now
+	cfg := txlog.GroupConfig{Shard: catalog.SystemShardOf(id), Replica: id.System, Join: !first, NonVoting: !first}
+	if first {
+		cfg.Members = map[uint64]txlog.NodeID{id.System: rc.Self.ID}
+	}
+	c, err := rc.Replicas.Start(catalog.SystemGroup, cfg)
+	if err != nil {
+		return err
+	}
+	rc.Replicas.SetSystem(c)
+	return nil
+}
+
+// renewCatalog carries out a pending rebuild of the catalog. It stops the replica, moves its state
+// to a new shard and records the rebuild. Only then does the catalog accept changes. The order
+// stays in the folder's identity until all steps are done.
 func (rc *Reconciler) renewCatalog(ctx context.Context) error {
 	r, id := rc.Catalog.PendingRenewal(), &rc.Dir.Identity
 	if r == nil {
@@ -41,12 +63,12 @@ func (rc *Reconciler) renewCatalog(ctx context.Context) error {
 			return err
 		}
 		if err := rc.StartSystem(); err != nil {
-			rc.Self.Fatal(err) // it has no copy of the catalog now; started again it goes on
+			rc.Self.Fatal(err) // no catalog is open now; a restart continues from here
 			return err
 		}
 	}
 	if err := rc.recordRenewal(ctx, r); err != nil {
-		return fmt.Errorf("record that the catalog was begun anew: %w", err)
+		return fmt.Errorf("record the rebuild of the catalog: %w", err)
 	}
 	id.Renewal = nil
 	if err := rc.Dir.Save(); err != nil {
@@ -55,12 +77,12 @@ func (rc *Reconciler) renewCatalog(ctx context.Context) error {
 	}
 	rc.Catalog.EndRenewal()
 	rc.Catalog.Refresh()
-	rc.Self.Log.Warn("the catalog was begun anew with the copy of this node", "incarnation", r.Catalog, "by", r.By)
+	rc.Self.Log.Warn("rebuilt the catalog from this node's copy", "incarnation", r.Catalog, "by", r.By)
 	return nil
 }
 
-// moveCatalog gives the catalog's state on disk its new shard, where that was ordered and
-// is not done. No copy of the system group runs.
+// moveCatalog moves the catalog's state to its new shard if that is pending. The system group's
+// replica must be stopped.
 func (rc *Reconciler) moveCatalog(ctx context.Context) error {
 	id := &rc.Dir.Identity
 	r := id.Renewal
@@ -70,15 +92,15 @@ func (rc *Reconciler) moveCatalog(ctx context.Context) error {
 	if !rc.Dir.Has(r.Shard, r.Replica) {
 		g := catalog.Group{Name: catalog.SystemGroup, Shard: r.Shard, Incarnation: r.Catalog, Origin: &catalog.Origin{Shard: catalog.SystemShardOf(id), Replica: r.Replica}}
 		if err := rc.moveToShard(ctx, g, r.Replica); err != nil {
-			return fmt.Errorf("begin the catalog anew: %w", err)
+			return fmt.Errorf("rebuild the catalog: %w", err)
 		}
 	}
 	id.Catalog, id.Shard, id.System = r.Catalog, r.Shard, r.Replica
 	return rc.Dir.Save()
 }
 
-// recordRenewal is the first transaction of the catalog that was begun anew: who decided
-// it and by which plan, and counters that skip what others may have counted.
+// recordRenewal runs the first transaction of a rebuilt catalog. It records the operator and the
+// plan, and skips counter values that lost replicas may have used.
 func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) error {
 	type step map[string]any
 	if rc.Self.Halted("record of " + catalog.SystemGroup) {
@@ -120,7 +142,7 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 	return err
 }
 
-// stopSystem stops this node's copy of the catalog, to start another in its place.
+// stopSystem stops this node's replica of the catalog, so that another can start.
 func (rc *Reconciler) stopSystem(ctx context.Context) error {
 	sys := rc.Replicas.System()
 	closing, cancel := context.WithTimeout(ctx, timing.StopWait/2)
@@ -136,15 +158,15 @@ func (rc *Reconciler) stopSystem(ctx context.Context) error {
 	return nil
 }
 
-// leave ends this node where it was removed for good. As long as it has a vote in the
-// system group it stays for that: of two members, the other can take it out only with
-// its help. Who can't tell any more, for nobody answers, is out, or will be.
+// leave stops the node if it was removed. The node stays while it votes in the system group,
+// because one of two members can't remove the other alone. If nobody answers, it stops after
+// leaveWait.
 func (rc *Reconciler) leave(ctx context.Context, sys *replica.Replica) (leaving bool) {
 	since := rc.Monitor.RemovedSince()
 	if since == 0 {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaveLook)
+	ctx, cancel := context.WithTimeout(ctx, voteCheckWait)
 	defer cancel()
 	members, err := sys.Log.Members(ctx)
 	if m, in := members.Find(sys.Log.Replica()); err == nil && in && m.Voting || err != nil && time.Since(time.Unix(0, since)) < leaveWait {
@@ -154,10 +176,9 @@ func (rc *Reconciler) leave(ctx context.Context, sys *replica.Replica) (leaving 
 	return true
 }
 
-// reenter has this node follow the system group as the replica that it is entitled to:
-// the one it was is taken out of the group. The data of that is wiped when the node has
-// caught up.
-func (rc *Reconciler) reenter(ctx context.Context) error {
+// rejoinSystem restarts the system group if this node was given a new replica id. The old replica's
+// data is wiped after the node has caught up.
+func (rc *Reconciler) rejoinSystem(ctx context.Context) error {
 	if !rc.Monitor.Entitlement().After(monitor.EntitlementIn(&rc.Dir.Identity)) {
 		return nil
 	}
@@ -165,48 +186,25 @@ func (rc *Reconciler) reenter(ctx context.Context) error {
 		return err
 	}
 	if err := rc.StartSystem(); err != nil {
-		rc.Self.Fatal(err) // it has no copy of the catalog now; started again it goes on
+		rc.Self.Fatal(err) // no catalog is open now; a restart continues from here
 		return err
 	}
 	return nil
 }
 
-// follow takes on the replica of the system group that this node is entitled to, before
-// its copy is started.
-func (rc *Reconciler) follow() error {
+// adoptEntitlement stores this node's new replica id in the system group, before the replica starts.
+func (rc *Reconciler) adoptEntitlement() error {
 	t, id := rc.Monitor.Entitlement(), &rc.Dir.Identity
 	if !t.After(monitor.EntitlementIn(id)) {
 		return nil
 	}
 	if t.Catalog > id.Catalog {
-		rc.caughtUp, rc.begun, rc.anew = false, time.Time{}, true
+		rc.caughtUp, rc.begun, rc.catalogRebuilt = false, time.Time{}, true
 	}
 	id.System, id.Catalog, id.Shard = t.Replica, t.Catalog, t.Shard
 	if err := rc.Dir.Save(); err != nil {
 		return err
 	}
 	rc.Self.Log.Info("this node follows the system group as another replica", "replica", id.System, "incarnation", id.Catalog)
-	return nil
-}
-
-// StartSystem opens this node's copy of the catalog.
-func (rc *Reconciler) StartSystem() error {
-	if err := rc.moveCatalog(rc.Self.Ctx); err != nil {
-		return err
-	}
-	if err := rc.follow(); err != nil {
-		return err
-	}
-	id := &rc.Dir.Identity
-	first := id.First && id.System == 1 && id.Catalog == 0 // it may have been given another since
-	cfg := txlog.GroupConfig{Shard: catalog.SystemShardOf(id), Replica: id.System, Join: !first, NonVoting: !first}
-	if first {
-		cfg.Members = map[uint64]txlog.NodeID{id.System: rc.Self.ID}
-	}
-	c, err := rc.Replicas.Start(catalog.SystemGroup, cfg)
-	if err != nil {
-		return err
-	}
-	rc.Replicas.SetSystem(c)
 	return nil
 }

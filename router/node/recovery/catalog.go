@@ -16,17 +16,17 @@ import (
 	"lockstep/txlog"
 )
 
-// planCatalog makes the plan by which the catalog is begun anew.
+// planCatalog plans the rebuild of the catalog.
 func (rp *Planner) planCatalog(ctx context.Context) (*planned, error) {
 	cat, g := rp.Monitor.SystemGroupOf(rp.Catalog.Current())
 	return recoveryOf(cat, g, rp.askRecoverable(ctx, cat, catalog.SystemGroup))
 }
 
-// recoverCatalog has the catalog begun anew as the plan says, by the node that has the
-// best copy of it, and waits until it takes changes.
+// recoverCatalog orders the node with the best replica to rebuild the catalog, and waits until it
+// accepts changes.
 func (rp *Planner) recoverCatalog(ctx context.Context, order router.RecoveryOrder) (r router.RecoveryResult, err error) {
-	under := rp.Catalog.PendingRenewal()
-	if (under == nil || under.Token != order.Token) && !slices.ContainsFunc(rp.Catalog.Current().Recoveries, func(r catalog.Recovery) bool { return r.Group == catalog.SystemGroup && r.Token == order.Token }) {
+	pending := rp.Catalog.PendingRenewal()
+	if (pending == nil || pending.Token != order.Token) && !slices.ContainsFunc(rp.Catalog.Current().Recoveries, func(r catalog.Recovery) bool { return r.Group == catalog.SystemGroup && r.Token == order.Token }) {
 		p, err := rp.planCatalog(ctx)
 		if err != nil {
 			return r, err
@@ -45,7 +45,7 @@ func (rp *Planner) recoverCatalog(ctx context.Context, order router.RecoveryOrde
 		if err := rp.orderRenewal(ctx, p.at, &next); err != nil {
 			return r, err
 		}
-		rp.Self.Log.Warn("the catalog is begun anew from one of its copies", "from", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
+		rp.Self.Log.Warn("rebuilding the catalog from one of its copies", "from", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
 	}
 	r, err = process.Await(ctx, rp.Self, func() (router.RecoveryResult, bool) {
 		asking, cancel := context.WithTimeout(ctx, timing.MajorityWait)
@@ -61,15 +61,15 @@ func (rp *Planner) recoverCatalog(ctx context.Context, order router.RecoveryOrde
 		return r, r.Status == "recovered"
 	})
 	if err != nil {
-		return r, &router.Problem{Code: "outcome_unknown", Group: catalog.SystemGroup, Detail: "the catalog is not begun anew yet; it goes on, and asking again waits for its end"}
+		return r, &router.Problem{Code: "outcome_unknown", Group: catalog.SystemGroup, Detail: "the catalog is still being rebuilt; repeat the request to wait for it"}
 	}
 	return r, nil
 }
 
-// orderRenewal gives the order to the node that has the copy.
+// orderRenewal sends the order to the node that has the replica.
 func (rp *Planner) orderRenewal(ctx context.Context, at txlog.NodeID, r *datadir.Renewal) error {
 	if at == rp.Self.ID {
-		return rp.takeRenewal(ctx, r)
+		return rp.acceptRenewal(ctx, r)
 	}
 	raw, err := json.Marshal(recoverQuestion{Group: catalog.SystemGroup, Renew: r})
 	if err == nil {
@@ -78,8 +78,8 @@ func (rp *Planner) orderRenewal(ctx context.Context, at txlog.NodeID, r *datadir
 	return err
 }
 
-// takeRenewal takes the order, which the goroutine that reconciles carries out.
-func (rp *Planner) takeRenewal(ctx context.Context, r *datadir.Renewal) error {
+// acceptRenewal checks the order and stores it for package reconcile.
+func (rp *Planner) acceptRenewal(ctx context.Context, r *datadir.Renewal) error {
 	sys := rp.Replicas.System()
 	if sys == nil {
 		return &router.Problem{Code: "starting", Detail: "the node that has the best copy of the catalog is starting"}
@@ -98,5 +98,5 @@ func (rp *Planner) takeRenewal(ctx context.Context, r *datadir.Renewal) error {
 }
 
 func changedPlan(group string) *router.Problem {
-	return &router.Problem{Code: "changed", Group: group, Detail: "what is known of the group is not what the plan of that token was made from: look at the plan again (GET), and decide anew"}
+	return &router.Problem{Code: "changed", Group: group, Detail: "the group has changed since this plan was made: look at the plan again (GET) and confirm the new one"}
 }

@@ -22,7 +22,7 @@ func (rp *Planner) Recover(ctx context.Context, group string, order router.Recov
 		return router.RecoveryResult{}, err
 	}
 	if g, ok := rp.Catalog.Current().Group(group); ok && g.Origin != nil && g.Origin.Token == order.Token {
-		return rp.awaitRecovered(ctx, group) // asked for again
+		return rp.awaitRecovered(ctx, group) // a repeated request
 	}
 	p, err := rp.planRecovery(ctx, group)
 	if err != nil {
@@ -40,16 +40,16 @@ func (rp *Planner) Recover(ctx context.Context, group string, order router.Recov
 	if _, err := rp.Catalog.Execute(ctx, doc); err != nil {
 		var refused *router.Problem
 		if errors.As(err, &refused) && refused.Code == catalog.CodeStale {
-			return router.RecoveryResult{}, &router.Problem{Code: "changed", Group: group, Detail: "the group's copies were changed meanwhile: look at the plan again (GET), and decide anew"}
+			return router.RecoveryResult{}, &router.Problem{Code: "changed", Group: group, Detail: "the group's copies have changed: look at the plan again (GET) and confirm the new one"}
 		}
 		return router.RecoveryResult{}, err
 	}
 	rp.Catalog.Refresh()
-	rp.Self.Log.Warn("a group is rebuilt from one of its copies", "group", group, "node", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
+	rp.Self.Log.Warn("rebuilding a group from one of its copies", "group", group, "node", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
 	return rp.awaitRecovered(ctx, group)
 }
 
-// awaitRecovered waits until a group that is rebuilt takes updates.
+// awaitRecovered waits until the rebuilt group accepts updates.
 func (rp *Planner) awaitRecovered(ctx context.Context, group string) (router.RecoveryResult, error) {
 	r, err := process.Await(ctx, rp.Self, func() (r router.RecoveryResult, done bool) {
 		cat := rp.Catalog.Current()
@@ -65,14 +65,12 @@ func (rp *Planner) awaitRecovered(ctx context.Context, group string) (router.Rec
 		return r, r.Status == "recovered"
 	})
 	if err != nil {
-		return r, &router.Problem{Code: "outcome_unknown", Group: group, Detail: "the group is not rebuilt yet; it goes on, and asking again waits for its end"}
+		return r, &router.Problem{Code: "outcome_unknown", Group: group, Detail: "the group is still being rebuilt; repeat the request to wait for it"}
 	}
 	return r, nil
 }
 
-// recoverGroup is the transaction that has a group begin anew from a copy: under a
-// shard of its own, so that nothing that is left of the old one, however it comes back,
-// can be taken for a part of it.
+// recoverGroup builds the transaction that restarts a group from one replica under a new shard.
 func recoverGroup(cat *catalog.Catalog, g catalog.Group, p *planned, by string, now time.Time) ([]byte, error) {
 	type step map[string]any
 	plan, err := json.Marshal(p.RecoveryPlan)
@@ -89,11 +87,11 @@ func recoverGroup(cat *catalog.Catalog, g catalog.Group, p *planned, by string, 
 		"origin": catalog.Origin{Shard: g.Shard, Replica: p.replica, Node: p.at.String(), Token: p.Token, Formers: formers},
 		"time":   now.UTC().Format(time.RFC3339Nano),
 	}
-	copies := cat.Replicas(g.Name)
+	replicas := cat.Replicas(g.Name)
 	steps := []step{
 		{"get": step{"table": "groups", "key": []string{"params.group"}, "as": "known"}},
 		{"scan": step{"table": "partitions", "prefix": []string{"params.group"}, "as": "copies"}},
-		{"require": step{"expr": fmt.Sprintf("known.shard == params.shard && size(copies) == %d", len(copies)), "code": catalog.CodeStale}},
+		{"require": step{"expr": fmt.Sprintf("known.shard == params.shard && size(copies) == %d", len(replicas)), "code": catalog.CodeStale}},
 		{"get": step{"table": "counters", "key": []string{"'shard'"}, "as": "counter"}},
 		{"update": step{"table": "counters", "key": []string{"'shard'"}, "set": step{"next": "row.next + 1"}}},
 		{"update": step{"table": "groups", "key": []string{"params.group"}, "set": step{
@@ -102,12 +100,12 @@ func recoverGroup(cat *catalog.Catalog, g catalog.Group, p *planned, by string, 
 			"group": "params.group", "shard": "counter.next", "node": "params.node", "by": "params.by", "time": "timestamp(params.time)", "plan": "params.plan"}}},
 	}
 	next := 2
-	for i, row := range copies {
+	for i, row := range replicas {
 		param := fmt.Sprintf("at%d", i)
 		params[param] = row.Node.String()
 		key := []string{"params.group", "params." + param}
 		switch {
-		case row.Node == p.at: // whatever was asked for it before: it has the group now
+		case row.Node == p.at: // the source stays, even if it was leaving
 			steps = append(steps, step{"update": step{"table": "partitions", "key": key, "set": step{"replica": "1", "first": "1", "state": "''", "replaces": "''"}}})
 		case row.Kind == catalog.KindWitness || row.Leaving:
 			steps = append(steps, step{"delete": step{"table": "partitions", "key": key}})

@@ -20,13 +20,49 @@ import (
 	"lockstep/txlog"
 )
 
-// recoverQuestion asks a node what it has of a group, recoverAnswer is what it says.
+// planned is a plan with the fields that clients don't see.
+type planned struct {
+	router.RecoveryPlan
+	at      txlog.NodeID
+	replica uint64
+}
+
+// RecoveryPlan reports a group's surviving replicas and what a recovery would lose.
+func (rp *Planner) RecoveryPlan(ctx context.Context, group string) (router.RecoveryPlan, error) {
+	p, err := rp.planRecovery(ctx, group)
+	if err != nil {
+		return router.RecoveryPlan{}, err
+	}
+	return p.RecoveryPlan, nil
+}
+
+func (rp *Planner) planRecovery(ctx context.Context, group string) (*planned, error) {
+	if group == catalog.SystemGroup {
+		return rp.planCatalog(ctx)
+	}
+	if err := rp.Catalog.CatchUp(ctx); err != nil {
+		return nil, err // the decision is a transaction of the catalog
+	}
+	cat := rp.Catalog.Current()
+	g, ok := cat.Group(group)
+	if !ok {
+		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+	}
+	return recoveryOf(cat, g, rp.askRecoverable(ctx, cat, group))
+}
+
+// statusReplaced marks a replica that was replaced while its node was away. It is no longer a
+// member, and is used only if no other replica is left.
+const statusReplaced = "replaced"
+
+// recoverQuestion asks a node about its data of a group.
 type recoverQuestion struct {
 	Group string `json:"group"`
-	// Renew has the node begin the catalog anew from its copy.
+	// Renew orders the node to rebuild the catalog from its replica.
 	Renew *datadir.Renewal `json:"renew,omitempty"`
 }
 
+// recoverAnswer describes a node's data of a group.
 type recoverAnswer struct {
 	Open      bool   `json:"open"`
 	Shard     uint64 `json:"shard"`
@@ -36,26 +72,27 @@ type recoverAnswer struct {
 	LastIndex uint64 `json:"last_index"`
 	LastTerm  uint64 `json:"last_term"`
 	Diverged  bool   `json:"diverged"`
-	// Majority: a majority of the group confirmed its primary just now.
+	// Majority is set if a majority has just confirmed the primary.
 	Majority bool `json:"majority"`
-	// Heard is what the node last heard of other nodes' copies.
-	Heard map[string]heardCopy `json:"heard"`
-	// Replaced is what the node has kept of a copy that was replaced; nil: nothing.
+	// Heard has the last reports of other nodes' replicas.
+	Heard map[string]heardReplica `json:"heard"`
+	// Replaced is nil unless the node has kept a replaced replica.
 	Replaced *reconcile.ReplacedReplica `json:"replaced,omitempty"`
 }
 
-type heardCopy struct {
+type heardReplica struct {
 	Revision uint64    `json:"revision"`
 	At       time.Time `json:"at"`
 }
 
+// AnswerRecover handles another node's recoverQuestion.
 func (rp *Planner) AnswerRecover(ctx context.Context, _ uint64, raw []byte) ([]byte, error) {
 	var q recoverQuestion
 	if err := json.Unmarshal(raw, &q); err != nil {
 		return nil, err
 	}
 	if q.Renew != nil {
-		return nil, rp.takeRenewal(ctx, q.Renew)
+		return nil, rp.acceptRenewal(ctx, q.Renew)
 	}
 	a, err := rp.recoverable(ctx, q.Group)
 	if err != nil {
@@ -64,12 +101,12 @@ func (rp *Planner) AnswerRecover(ctx context.Context, _ uint64, raw []byte) ([]b
 	return json.Marshal(a)
 }
 
-// recoverable is what this node has of a group.
+// recoverable describes this node's data of a group.
 func (rp *Planner) recoverable(ctx context.Context, group string) (a recoverAnswer, err error) {
-	a.Heard = map[string]heardCopy{}
+	a.Heard = map[string]heardReplica{}
 	for id, h := range rp.Monitor.LastReports() {
 		if r, ok := h.Report.Groups[group]; ok && !r.Witness {
-			a.Heard[id.String()] = heardCopy{Revision: r.Revision, At: h.Heard}
+			a.Heard[id.String()] = heardReplica{Revision: r.Revision, At: h.Heard}
 		}
 	}
 	a.Diverged = rp.Replicas.Rebuilding(group) != nil
@@ -124,47 +161,16 @@ func (rp *Planner) askRecoverable(ctx context.Context, cat *catalog.Catalog, gro
 	return answers
 }
 
-// planned is a plan, and what is not for clients.
-type planned struct {
-	router.RecoveryPlan
-	at      txlog.NodeID
-	replica uint64
-}
-
-// RecoveryPlan tells what is left of a group, and what would be lost.
-func (rp *Planner) RecoveryPlan(ctx context.Context, group string) (router.RecoveryPlan, error) {
-	p, err := rp.planRecovery(ctx, group)
-	if err != nil {
-		return router.RecoveryPlan{}, err
-	}
-	return p.RecoveryPlan, nil
-}
-
-func (rp *Planner) planRecovery(ctx context.Context, group string) (*planned, error) {
-	if group == catalog.SystemGroup {
-		return rp.planCatalog(ctx)
-	}
-	if err := rp.Catalog.CatchUp(ctx); err != nil {
-		return nil, err // the decision is a transaction of the catalog
-	}
-	cat := rp.Catalog.Current()
-	g, ok := cat.Group(group)
-	if !ok {
-		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
-	}
-	return recoveryOf(cat, g, rp.askRecoverable(ctx, cat, group))
-}
-
-// recoveryOf makes the plan from what nodes answered: a pure function.
+// recoveryOf computes the plan from the nodes' answers. It is a pure function.
 func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]recoverAnswer) (*planned, error) {
 	p := &planned{RecoveryPlan: router.RecoveryPlan{Group: g.Name, Copies: []router.SurvivingCopy{}, MayBeLost: []router.LostRevisions{}, Warnings: []string{}}}
 	var best *recoverAnswer
-	var spare *reconcile.ReplacedReplica // what is kept of the copy that was replaced last
+	var spare *reconcile.ReplacedReplica // the replica that was replaced last
 	var away []string
 	for _, row := range cat.Replicas(g.Name) {
 		a, answered := answers[row.Node]
 		name := cat.NodeName(row.Node)
-		// One that has just begun to join has nothing.
+		// A replica that has just started to join has no data.
 		has := answered && a.Open && a.Applied > 0 && a.Shard == g.Shard && a.Replica == row.ID
 		s := router.SurvivingCopy{Node: name, Kind: row.Kind, Status: "unavailable"}
 		switch {
@@ -196,7 +202,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	}
 	if best == nil && spare != nil {
 		best = &recoverAnswer{Revision: spare.Revision, Applied: spare.Applied, LastIndex: spare.LastIndex}
-		lost := fmt.Sprintf("the copy on %s was replaced while it was away, and is none of the group any more: all that the group took after that is lost", p.Node)
+		lost := fmt.Sprintf("the copy on %s was replaced while it was away and is no longer a member: all later updates are lost", p.Node)
 		if len(away) > 0 {
 			lost += fmt.Sprintf(", unless one of %s comes back", strings.Join(away, ", "))
 		}
@@ -221,22 +227,21 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 	return p, nil
 }
 
-// awayWarnings are what to know of copies that are away before a group is rebuilt
-// without them.
+// awayWarnings explains the risks of rebuilding a group without its unreachable replicas.
 func awayWarnings(g catalog.Group, from, away string) []string {
-	again := fmt.Sprintf("start %s again only while the catalog has its majority: they have not heard of this, and without the catalog they open their copies after %v, and take updates where they are a majority of the old group", away, timing.CatalogPatience)
+	again := fmt.Sprintf("start %s again only while the catalog has its majority: otherwise they don't learn of this recovery, open their copies after %v, and accept updates if they are a majority of the old group", away, timing.CatalogPatience)
 	if g.Name == catalog.SystemGroup {
-		again = fmt.Sprintf("start %s again only while %s runs and they reach it: they learn of this from it, and join anew; without it they go on with the old catalog where they are a majority of it", away, from)
+		again = fmt.Sprintf("start %s again only while %s runs and they can reach it: otherwise they don't learn of this recovery, and continue with the old catalog if they are a majority of it", away, from)
 	}
 	return []string{
-		fmt.Sprintf("%s can't be reached, which does not mean that they are lost: see whether they run; if they do, mend the network, or, if their addresses have changed, restart one node with --join and the raft addresses of the others, and nothing is lost", away),
+		fmt.Sprintf("%s can't be reached, which does not mean that they are lost: check whether they run; if they do, repair the network, or, if their addresses have changed, restart one node with --join and the raft addresses of the others, and nothing is lost", away),
 		fmt.Sprintf("be sure that %s are down, not merely cut off: as long as they reach each other they may still take updates, which would be lost", away),
-		fmt.Sprintf("what %s acknowledged after they were last heard of is lost as well; bring one of them back instead, if that is possible", away),
+		fmt.Sprintf("updates that %s acknowledged after their last report are lost as well; if possible, bring one of them back instead", away),
 		again,
 	}
 }
 
-// lastHeard fills in what any node last heard of a copy that is away.
+// lastHeard fills in the latest report that any node has of an unreachable replica.
 func lastHeard(s *router.SurvivingCopy, id txlog.NodeID, answers map[txlog.NodeID]recoverAnswer) {
 	for _, a := range answers {
 		h, ok := a.Heard[id.String()]
@@ -251,8 +256,7 @@ func lastHeard(s *router.SurvivingCopy, id txlog.NodeID, answers map[txlog.NodeI
 	}
 }
 
-// tokenOf stands for what a plan is based on: the group as it is, and what its copies
-// have that answer.
+// tokenOf hashes the facts behind a plan: the group and the positions of its reachable replicas.
 func tokenOf(g catalog.Group, p *planned) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%s %d %d %s %d\n", g.Name, g.Shard, g.Incarnation, p.Node, p.replica)
@@ -265,7 +269,3 @@ func tokenOf(g catalog.Group, p *planned) string {
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
-
-// statusReplaced is the status of a copy in a plan that was replaced while its node was
-// away: no member of its group any more, and of use only where no other copy is left.
-const statusReplaced = "replaced"

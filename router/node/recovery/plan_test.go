@@ -11,9 +11,8 @@ import (
 	"lockstep/txlog"
 )
 
-// "Rebuilds it from the best surviving copy": the one that an election would choose, the
-// higher term of the last entry, then the higher index; never one that differs from the
-// others, or has just begun to join, or a witness.
+// The plan chooses like an election: by the last entry's term, then by its index. It never chooses
+// a witness, or a diverged or empty replica.
 func TestThePlanOfARecovery(t *testing.T) {
 	const a, b, c, w = txlog.NodeID(1), txlog.NodeID(2), txlog.NodeID(3), txlog.NodeID(4)
 	cat := &catalog.Catalog{}
@@ -31,12 +30,11 @@ func TestThePlanOfARecovery(t *testing.T) {
 	}
 	differs, joins, elsewhere, leads := has(b, 9, 99, 99), has(b, 9, 99, 99), has(b, 9, 99, 99), has(b, 3, 20, 15)
 	differs.Diverged, joins.Applied, elsewhere.Shard, leads.Majority = true, 0, 6, true
-	// doc.go of package lastcopy: an operator may have a group recovered of which the last
-	// copy is lost; what is left of copies that were replaced before it is offered.
+	// If the last replica is lost, the plan offers the data of replaced ones.
 	kept := func(applied, last, revision uint64) recoverAnswer {
 		return recoverAnswer{Replaced: &reconcile.ReplacedReplica{Replica: 9, Applied: applied, LastIndex: last, Revision: revision}}
 	}
-	witness := recoverAnswer{Heard: map[string]heardCopy{c.String(): {Revision: 30}}}
+	witness := recoverAnswer{Heard: map[string]heardReplica{c.String(): {Revision: 30}}}
 	for _, k := range []struct {
 		name    string
 		answers map[txlog.NodeID]recoverAnswer
@@ -49,8 +47,8 @@ func TestThePlanOfARecovery(t *testing.T) {
 		{"one that joins", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: joins}, "a", ""},
 		{"one of a former shard", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: elsewhere}, "a", ""},
 		{"a majority", map[txlog.NodeID]recoverAnswer{a: has(a, 2, 9, 5), b: leads}, "", "quorum_present"},
-		{"the copy that was replaced last", map[txlog.NodeID]recoverAnswer{a: kept(10, 12, 9), b: kept(14, 0, 13), w: witness}, "b", ""},
-		{"a copy, and one that was replaced", map[txlog.NodeID]recoverAnswer{a: kept(99, 99, 99), b: has(b, 3, 20, 15), w: witness}, "b", ""},
+		{"the replica that was replaced last", map[txlog.NodeID]recoverAnswer{a: kept(10, 12, 9), b: kept(14, 0, 13), w: witness}, "b", ""},
+		{"a member and a replaced replica", map[txlog.NodeID]recoverAnswer{a: kept(99, 99, 99), b: has(b, 3, 20, 15), w: witness}, "b", ""},
 		{"a witness alone", map[txlog.NodeID]recoverAnswer{w: witness}, "", "no_copy"},
 	} {
 		p, err := recoveryOf(cat, g, k.answers)

@@ -11,6 +11,7 @@ import (
 	"lockstep/router/tasks"
 )
 
+// Answer handles another node's question about tasks.
 func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 	switch q.Op {
 	case "states":
@@ -21,13 +22,13 @@ func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 	wl.Catalog.WaitRevision(ctx, q.Catalog)
 	c := wl.Replicas.Get(q.Group)
 	if c == nil {
-		return nil, &router.Problem{Code: "starting", Group: q.Group, Detail: "this node has no copy of the group that is open"}
+		return nil, &router.Problem{Code: "starting", Group: q.Group, Detail: "this node has no open copy of the group"}
 	}
 	switch q.Op {
 	case "task":
-		return wl.ownTask(ctx, c, q.Task, q.After)
+		return wl.localTask(ctx, c, q.Task, q.After)
 	case "list":
-		return wl.ownTasks(ctx, c), nil
+		return wl.localTasks(ctx, c), nil
 	case "run":
 		return wl.beginHere(ctx, q.Group, q.Task)
 	case "release":
@@ -39,7 +40,7 @@ func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 	return nil, fmt.Errorf("this node does not know the question %q", q.Op)
 }
 
-// addExecutions asks the holders what they do for their tasks.
+// addExecutions asks the holders for the state of their tasks.
 func (wl *Runner) addExecutions(ctx context.Context, list []router.TaskStatus) {
 	ctx, cancel := context.WithTimeout(ctx, taskStateWait)
 	defer cancel()
@@ -58,7 +59,7 @@ func (wl *Runner) addExecutions(ctx context.Context, list []router.TaskStatus) {
 			if row.ID == wl.Self.ID {
 				got = wl.runner.States()
 			} else if err := wl.Remote.AskNode(ctx, row.ID, remote.Question{Op: "states"}, &got); err != nil {
-				return // it is shown without
+				return // the task is shown without its execution
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -76,7 +77,7 @@ func (wl *Runner) addExecutions(ctx context.Context, list []router.TaskStatus) {
 	}
 }
 
-// holdersOf are the nodes that hold tasks of applications.
+// holdersOf returns the nodes that hold application tasks.
 func holdersOf(list []router.TaskStatus) (names []string) {
 	for _, s := range list {
 		if tasks.BuiltIn(s.Task) {
@@ -90,8 +91,7 @@ func holdersOf(list []router.TaskStatus) (names []string) {
 	return names
 }
 
-// executionOf finds what a node said about a task that it holds under an epoch, of
-// which there is one in a group.
+// executionOf finds a task's state by its epoch, which is unique within a group.
 func executionOf(states []tasks.State, group string, epoch uint64) *tasks.State {
 	for _, st := range states {
 		if st.Group == group && st.Epoch == epoch {

@@ -11,11 +11,74 @@ import (
 	"lockstep/router/node/catalog"
 )
 
-// maxGroupTasks is how many tasks of applications a group can have: half of what
-// its log remembers, for a task may have several holders.
-const maxGroupTasks = 512
+// PutTask defines a task in the catalog.
+func (wl *Runner) PutTask(ctx context.Context, put router.TaskPut) (router.TaskStatus, bool, error) {
+	doc, err := put.Definition.Canonical()
+	if err != nil {
+		return router.TaskStatus{}, false, err
+	}
+	tx, err := putTask(put.Name, put.Definition.Group, string(doc), put.Only)
+	if err != nil {
+		return router.TaskStatus{}, false, err
+	}
+	o, err := wl.Catalog.Execute(ctx, tx)
+	if err != nil {
+		return router.TaskStatus{}, false, taskRefusal(err, put.Name, put.Definition.Group)
+	}
+	var done struct {
+		Created bool `json:"created"`
+	}
+	if err := json.Unmarshal(o.Result, &done); err != nil {
+		return router.TaskStatus{}, false, err
+	}
+	wl.Catalog.Refresh()
+	s, err := wl.Task(ctx, put.Definition.Group, put.Name, nil)
+	if err != nil {
+		// The task is stored, but its holder is unknown right now.
+		s = taskStatus(wl.Catalog.Current(), put.Definition.Group, put.Name, partition.Tasks{})
+		s.Stale = true
+	}
+	return s, done.Created, nil
+}
 
-// putTask is the transaction that defines a task.
+// DeleteTask removes a task from the catalog. The group's primary then unassigns it.
+func (wl *Runner) DeleteTask(ctx context.Context, name string, only router.Precondition) error {
+	tx, err := deleteTask(name, only)
+	if err != nil {
+		return err
+	}
+	if _, err := wl.Catalog.Execute(ctx, tx); err != nil {
+		return taskRefusal(err, name, "")
+	}
+	wl.Catalog.Refresh()
+	return nil
+}
+
+// taskRefusal translates an aborted task transaction into an API error.
+func taskRefusal(err error, name, group string) error {
+	var p *router.Problem
+	if !errors.As(err, &p) {
+		return err
+	}
+	problem := func(code, format string, args ...any) error {
+		return &router.Problem{Code: code, Group: group, Detail: fmt.Sprintf(format, args...)}
+	}
+	switch p.Code {
+	case catalog.AbortNoGroup:
+		return problem("unknown_group", "there is no group %q", group)
+	case catalog.AbortNoTask:
+		return problem("not_found", "there is no task %q", name)
+	case catalog.AbortOtherVersion:
+		return problem("changed", "the task %s does not satisfy If-Match or If-None-Match: read it again", name)
+	case catalog.AbortOtherGroup:
+		return problem("already_exists", "%s is a task of the group %s: names are unique in the cluster; choose another, or delete that one first", name, p.Detail)
+	case catalog.AbortManyTasks:
+		return problem("invalid", "the group has %d tasks already, which is the maximum", maxGroupTasks)
+	}
+	return err
+}
+
+// putTask builds the transaction that defines a task.
 func putTask(name, group, definition string, only router.Precondition) ([]byte, error) {
 	type step map[string]any
 	expr, version := catalog.Precondition(only)
@@ -41,7 +104,7 @@ func putTask(name, group, definition string, only router.Precondition) ([]byte, 
 	})
 }
 
-// deleteTask is the transaction that takes a task away.
+// deleteTask builds the transaction that deletes a task.
 func deleteTask(name string, only router.Precondition) ([]byte, error) {
 	type step map[string]any
 	expr, version := catalog.Precondition(only)
@@ -54,71 +117,4 @@ func deleteTask(name string, only router.Precondition) ([]byte, error) {
 		},
 		"params": map[string]any{"name": name, "match": version},
 	})
-}
-
-// PutTask defines a task in the catalog.
-func (wl *Runner) PutTask(ctx context.Context, put router.TaskPut) (router.TaskStatus, bool, error) {
-	doc, err := put.Definition.Canonical()
-	if err != nil {
-		return router.TaskStatus{}, false, err
-	}
-	tx, err := putTask(put.Name, put.Definition.Group, string(doc), put.Only)
-	if err != nil {
-		return router.TaskStatus{}, false, err
-	}
-	o, err := wl.Catalog.Execute(ctx, tx)
-	if err != nil {
-		return router.TaskStatus{}, false, taskRefusal(err, put.Name, put.Definition.Group)
-	}
-	var done struct {
-		Created bool `json:"created"`
-	}
-	if err := json.Unmarshal(o.Result, &done); err != nil {
-		return router.TaskStatus{}, false, err
-	}
-	wl.Catalog.Refresh()
-	s, err := wl.Task(ctx, put.Definition.Group, put.Name, nil)
-	if err != nil {
-		// It is defined; who holds it can't be told now.
-		s = taskStatus(wl.Catalog.Current(), put.Definition.Group, put.Name, partition.Tasks{})
-		s.Stale = true
-	}
-	return s, done.Created, nil
-}
-
-// DeleteTask takes a task from the catalog, and from its holder.
-func (wl *Runner) DeleteTask(ctx context.Context, name string, only router.Precondition) error {
-	tx, err := deleteTask(name, only)
-	if err != nil {
-		return err
-	}
-	if _, err := wl.Catalog.Execute(ctx, tx); err != nil {
-		return taskRefusal(err, name, "")
-	}
-	wl.Catalog.Refresh()
-	return nil
-}
-
-// taskRefusal says in the interface's words why a transaction on tasks was aborted.
-func taskRefusal(err error, name, group string) error {
-	var p *router.Problem
-	if !errors.As(err, &p) {
-		return err
-	}
-	problem := func(code, format string, args ...any) error {
-		return &router.Problem{Code: code, Group: group, Detail: fmt.Sprintf(format, args...)}
-	}
-	switch p.Code {
-	case catalog.AbortNoGroup:
-		return problem("unknown_group", "there is no group %q", group)
-	case catalog.AbortNoTask:
-		return problem("not_found", "there is no task %q", name)
-	case catalog.AbortOtherVersion:
-		return problem("changed", "the task %s is not as If-Match or If-None-Match wants it: read it again", name)
-	case catalog.AbortOtherGroup:
-		return problem("already_exists", "%s is a task of the group %s: names are unique in the cluster; choose another, or delete that one first", name, p.Detail)
-	case catalog.AbortManyTasks:
-		return problem("invalid", "the group has %d tasks already, and can have no more", maxGroupTasks)
-	}
-	return err
 }

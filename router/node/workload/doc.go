@@ -1,2 +1,16 @@
-// Package workload runs the tasks that this node holds.
+// Package workload runs the tasks that this node holds and answers requests about tasks.
+//
+// # How data flows
+//
+// The catalog's table tasks has the definitions. Each group's log has the assignments: holder,
+// epoch and reason. A status combines both, from the local replica or from a node that has one.
+//
+// Run passes this node's assignments to package tasks (commands and webhooks) and package jobs
+// (backup and verify). A group's primary unassigns deleted tasks. A stopping node ends and
+// releases its tasks before it hands over its groups.
+//
+// # What it never does
+//
+// It never assigns a task to a node; package supervisor does. It never runs a command or calls a
+// host that the node's configuration does not list.
 package workload

@@ -18,12 +18,12 @@ import (
 	"lockstep/txlog"
 )
 
-// startJobs makes what runs verify and backup on this node. It holds nothing yet.
+// startJobs starts the runner for verify and backup.
 func (wl *Runner) startJobs() {
 	wl.jobs = jobs.New(jobs.Config{Node: wl.Self.Config.Name, Do: wl.doJob, Record: wl.Catalog.RecordRun, Next: policy.NextRun, Now: wl.Self.Clock.Now, Log: wl.Self.Log})
 }
 
-// heldJobs are the tasks of that kind that this node holds.
+// heldJobs returns the verify and backup tasks that this node holds.
 func (wl *Runner) heldJobs() []jobs.Assignment {
 	cat := wl.Catalog.Current()
 	var out []jobs.Assignment
@@ -40,7 +40,7 @@ func (wl *Runner) heldJobs() []jobs.Assignment {
 			if a.Schedule = wl.scheduleOf(g, t.Name); a.Schedule != "" {
 				runs, err := wl.Catalog.Runs(g.Name, t.Name)
 				if err != nil {
-					a.Schedule = "" // without its history it might run twice; what runs goes on
+					a.Schedule = "" // without the history it might run twice; a current run continues
 				} else {
 					a.Last = jobs.Last(runs, wl.jobs.Running())
 				}
@@ -51,25 +51,25 @@ func (wl *Runner) heldJobs() []jobs.Assignment {
 	return out
 }
 
-// scheduleOf is when the policies have a group's task run; empty: on request only.
+// scheduleOf returns the task's schedule from the policies. Empty means on request only.
 func (wl *Runner) scheduleOf(g catalog.Group, task string) string {
 	d := wl.Placer.PolicySet().Deciding(&policy.Input{Now: wl.Self.Clock.Now(), Group: policy.Group{Name: g.Name, Labels: g.Labels}, Task: policy.Task{Name: task}})
 	return d.Schedule
 }
 
 // doJob does one run of a job.
-func (wl *Runner) doJob(ctx context.Context, run jobs.Run, far func(string)) (any, error) {
+func (wl *Runner) doJob(ctx context.Context, run jobs.Run, progress func(string)) (any, error) {
 	ctx, cancel := context.WithTimeout(ctx, jobTime)
 	defer cancel()
 	if run.Task == policy.TaskBackup {
-		return wl.Backup.Run(ctx, run, far)
+		return wl.Backup.Run(ctx, run, progress)
 	}
-	return wl.doVerify(ctx, run, far)
+	return wl.doVerify(ctx, run, progress)
 }
 
-// doVerify compares the copies of a group at one revision.
-func (wl *Runner) doVerify(ctx context.Context, run jobs.Run, far func(string)) (any, error) {
-	far(fmt.Sprintf("comparing %d copies", len(wl.Catalog.Current().DataReplicas(run.Group))))
+// doVerify compares a group's replicas at one revision.
+func (wl *Runner) doVerify(ctx context.Context, run jobs.Run, progress func(string)) (any, error) {
+	progress(fmt.Sprintf("comparing %d copies", len(wl.Catalog.Current().DataReplicas(run.Group))))
 	ctx, cancel := context.WithTimeout(ctx, verifyJobTime)
 	defer cancel()
 	report, err := wl.Verifier.Verify(ctx, run.Group)
@@ -86,13 +86,12 @@ func (wl *Runner) doVerify(ctx context.Context, run jobs.Run, far func(string)) 
 		}
 	}
 	if len(wrong) > 0 {
-		return report, fmt.Errorf("not every copy could be looked at: %s", strings.Join(wrong, "; "))
+		return report, fmt.Errorf("not every copy could be checked: %s", strings.Join(wrong, "; "))
 	}
 	return report, fmt.Errorf("the copies differ at revision %d", report.Revision)
 }
 
-// RunTask runs verify or backup now, and waits for its end as far as the context
-// allows.
+// RunTask starts verify or backup. If wait is set, it waits until the run or ctx ends.
 func (wl *Runner) RunTask(ctx context.Context, group, name string, wait bool) (router.TaskRun, error) {
 	run, err := wl.beginRun(ctx, group, name)
 	if err != nil || !wait {
@@ -111,13 +110,13 @@ func (wl *Runner) RunTask(ctx context.Context, group, name string, wait bool) (r
 			}
 		}
 		if sys.State.WaitRevision(ctx, revision+1) != nil {
-			return run, nil // it goes on
+			return run, nil // the run continues
 		}
 	}
 }
 
-// beginRun has the holder begin, or where there is none a node that can: one that is
-// not the primary, if possible.
+// beginRun starts a run on the holder, or else on another node with a replica. It tries the
+// primary last.
 func (wl *Runner) beginRun(ctx context.Context, group, name string) (router.TaskRun, error) {
 	s, err := wl.Task(ctx, group, name, nil)
 	if err != nil {
@@ -135,11 +134,11 @@ func (wl *Runner) beginRun(ctx context.Context, group, name string) (router.Task
 		order = append(order, row.ID)
 	}
 	primary, _ := cat.NodeNamed(wl.Monitor.PrimaryOf(cat, group))
-	copies := cat.DataReplicas(group)
-	slices.SortStableFunc(copies, func(a, b catalog.Replica) int {
+	replicas := cat.DataReplicas(group)
+	slices.SortStableFunc(replicas, func(a, b catalog.Replica) int {
 		return cmp.Compare(b2i(a.Node == primary.ID), b2i(b.Node == primary.ID))
 	})
-	for _, p := range copies {
+	for _, p := range replicas {
 		if !slices.Contains(order, p.Node) {
 			order = append(order, p.Node)
 		}
@@ -177,7 +176,7 @@ func (wl *Runner) beginHere(ctx context.Context, group, name string) (router.Tas
 		return router.TaskRun{}, wl.Backup.NotConfiguredError()
 	}
 	if wl.Replicas.Get(group) == nil {
-		return router.TaskRun{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group that is open"}
+		return router.TaskRun{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no open copy of the group"}
 	}
 	return wl.jobs.Start(ctx, jobs.Key{Group: group, Task: name}, jobs.ByRequest)
 }

@@ -3,20 +3,22 @@ package workload
 import "time"
 
 const (
-	// reportedFailures is how many of its tasks that fail a node tells of, and
-	// maxFailureText how much of why each does.
+	// maxGroupTasks limits a group's application tasks. It is half of the slots in a log, because a
+	// task can have several holders.
+	maxGroupTasks = 512
+
+	// reportedFailures limits the failing tasks in a node's report, and maxFailureText the length
+	// of each reason.
 	reportedFailures = 16
 	maxFailureText   = 300
-	// CatchUpWait bounds how long reading a task waits to have all that was
-	// acknowledged before; taskStateWait how long its holder is asked what it does, and
-	// taskAnswerTime is what an answer between nodes may take on its way.
+	// CatchUpWait limits the wait for a holder to report its tasks.
 	taskStateWait = 500 * time.Millisecond
-	// jobTime bounds a run of verify or backup: a terabyte at the default pace of a scrub;
-	// verifyJobTime how long verify waits for copies that are behind or away.
+	// jobTime limits a run of verify or backup. It is enough to scrub a terabyte at the default
+	// rate. verifyJobTime limits the wait for lagging or absent replicas.
 	jobTime       = 24 * time.Hour
 	verifyJobTime = 15 * time.Minute
-	// taskLook is how often a node looks at what it holds even if nothing woke it.
-	taskLook = time.Second
-	// taskStopWait bounds how long a node that stops waits for its tasks to end.
+	// recheckEvery is how often Run checks the assignments without being woken.
+	recheckEvery = time.Second
+	// taskStopWait limits how long a stopping node waits for its tasks.
 	taskStopWait = 15 * time.Second
 )

@@ -9,10 +9,9 @@ import (
 	"lockstep/router/jobs"
 )
 
-// jobMetrics show how backups and verifications go, on whichever node they run, when it is
-// asked for.
+// jobMetrics reports the backups and verifications of all nodes at each scrape.
 type jobMetrics struct {
-	node        *Runner
+	runner      *Runner
 	failed, due *prometheus.Desc
 }
 
@@ -21,41 +20,41 @@ func newJobMetrics(wl *Runner) *jobMetrics {
 		return prometheus.NewDesc("lockstep_job_"+name, help, []string{"group", "task"}, nil)
 	}
 	return &jobMetrics{
-		node:   wl,
-		failed: desc("failed", "1 where the last backup or verification of a group that came to an end has failed."),
-		due:    desc("due_time_seconds", "When the next one is to begin by its policy's schedule, Unix time; in the past while none has begun."),
+		runner: wl,
+		failed: desc("failed", "1 if the last finished backup or verification of a group failed."),
+		due:    desc("due_time_seconds", "Unix time of the next scheduled run; in the past if the run is overdue."),
 	}
 }
 
-// Describe is for the registry.
+// Describe implements prometheus.Collector.
 func (m *jobMetrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- m.failed
 	ch <- m.due
 }
 
-// Collect is for the registry.
+// Collect implements prometheus.Collector.
 func (m *jobMetrics) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, group, task string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, group, task)
 	}
-	for _, g := range m.node.Catalog.Current().Groups {
+	for _, g := range m.runner.Catalog.Current().Groups {
 		for _, task := range []string{policy.TaskBackup, policy.TaskVerify} {
-			runs, err := m.node.Catalog.Runs(g.Name, task)
+			runs, err := m.runner.Catalog.Runs(g.Name, task)
 			if err != nil {
-				return // the node stops
+				return // the node is stopping
 			}
 			if failed, ended := lastFailed(runs); ended {
 				gauge(m.failed, float64(b2i(failed)), g.Name, task)
 			}
-			if at, ok := policy.NextRun(m.node.scheduleOf(g, task), m.node.lastBegun(g.Name, task, runs)); ok {
+			if at, ok := policy.NextRun(m.runner.scheduleOf(g, task), m.runner.lastBegun(g.Name, task, runs)); ok {
 				gauge(m.due, float64(at.Unix()), g.Name, task)
 			}
 		}
 	}
 }
 
-// lastFailed tells how the last of these runs went that has ended, the newest first. What was
-// interrupted is begun again.
+// lastFailed reports whether the last finished run failed. runs is sorted newest first.
+// Interrupted runs don't count, because they are repeated.
 func lastFailed(runs []jobs.Run) (failed, ended bool) {
 	for _, r := range runs {
 		if r.Status == jobs.Done || r.Status == jobs.Failed {
@@ -65,8 +64,8 @@ func lastFailed(runs []jobs.Run) (failed, ended bool) {
 	return false, false
 }
 
-// lastBegun is when the last run began that was not interrupted. Without one it is when the
-// task was assigned: a schedule counts from there.
+// lastBegun returns the time from which the schedule counts: the start of the last uninterrupted
+// run, or else the time of the assignment.
 func (wl *Runner) lastBegun(group, task string, runs []jobs.Run) time.Time {
 	for _, r := range runs {
 		if r.Status != jobs.Interrupted {

@@ -34,7 +34,7 @@ func New(d Deps) *Runner {
 	return wl
 }
 
-// Close ends everything at once. Stop does so in good order.
+// Close kills all tasks at once. Stop ends them gracefully.
 func (wl *Runner) Close() {
 	wl.jobs.Stop()
 	ended, cancel := context.WithCancel(context.Background())
@@ -102,5 +102,5 @@ type Placer interface {
 type Backup interface {
 	Configured() bool
 	NotConfiguredError() error
-	Run(ctx context.Context, run jobs.Run, far func(string)) (any, error)
+	Run(ctx context.Context, run jobs.Run, progress func(string)) (any, error)
 }

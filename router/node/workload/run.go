@@ -15,7 +15,40 @@ import (
 	"lockstep/router/tasks"
 )
 
-// startRunner makes what runs this node's tasks. It holds nothing yet.
+// Run keeps the running tasks in line with the assignments until the node stops. It also unassigns
+// deleted tasks in the groups that this node leads.
+func (wl *Runner) Run() {
+	tick := time.NewTicker(recheckEvery)
+	defer tick.Stop()
+	before := map[tasks.Key]bool{}
+	var taking atomic.Bool // unassignDeleted is running
+	for {
+		if !wl.Self.Draining.Load() {
+			held, lost := wl.heldTasks(before)
+			wl.runner.Hold(held, lost)
+			wl.jobs.Hold(wl.heldJobs())
+			clear(before)
+			for _, h := range held {
+				before[h.Key] = true
+			}
+			// Unassigning needs the catalog's majority, and must not block this loop.
+			if left := wl.deletedTasks(); len(left) > 0 && taking.CompareAndSwap(false, true) {
+				wl.Self.Go(func() {
+					defer taking.Store(false)
+					wl.unassignDeleted(left)
+				})
+			}
+		}
+		select {
+		case <-wl.recheck:
+		case <-tick.C:
+		case <-wl.Self.Ctx.Done():
+			return
+		}
+	}
+}
+
+// startRunner starts the runner for commands and webhooks.
 func (wl *Runner) startRunner() {
 	times := wl.Self.Config.Overrides.TaskTimes
 	if times.Lease == 0 && wl.Self.Config.Profile == "wan" {
@@ -28,9 +61,8 @@ func (wl *Runner) startRunner() {
 	})
 }
 
-// reachMajority asks a group's primary, confirmed by a majority, for a sign of life,
-// and has this node's copy apply what that is of: so it knows by then whether it still
-// holds what it held.
+// reachMajority catches up with a majority of the group. Afterwards this node knows whether it
+// still holds its tasks.
 func (wl *Runner) reachMajority(ctx context.Context, group string) error {
 	c := wl.Replicas.Get(group)
 	if c == nil {
@@ -39,7 +71,7 @@ func (wl *Runner) reachMajority(ctx context.Context, group string) error {
 	return c.CatchUp(ctx)
 }
 
-// Wake has Run look again.
+// Wake makes Run check the assignments.
 func (wl *Runner) Wake() {
 	select {
 	case wl.recheck <- struct{}{}:
@@ -63,40 +95,7 @@ func (wl *Runner) WatchTasks(c *replica.Replica) {
 	}
 }
 
-// Run makes what runs here agree with what the groups' logs say this node holds,
-// and has groups that this node leads take back what is no task any more.
-func (wl *Runner) Run() {
-	tick := time.NewTicker(taskLook)
-	defer tick.Stop()
-	before := map[tasks.Key]bool{}
-	var taking atomic.Bool // tasks are being taken back
-	for {
-		if !wl.Self.Draining.Load() {
-			held, lost := wl.heldTasks(before)
-			wl.runner.Hold(held, lost)
-			wl.jobs.Hold(wl.heldJobs())
-			clear(before)
-			for _, h := range held {
-				before[h.Key] = true
-			}
-			// It waits for the catalog's majority, and what runs here must not wait for that.
-			if left := wl.deletedTasks(); len(left) > 0 && taking.CompareAndSwap(false, true) {
-				wl.Self.Go(func() {
-					defer taking.Store(false)
-					wl.takeBack(left)
-				})
-			}
-		}
-		select {
-		case <-wl.recheck:
-		case <-tick.C:
-		case <-wl.Self.Ctx.Done():
-			return
-		}
-	}
-}
-
-// heldTasks is what this node holds, and why it holds no longer what it held before.
+// heldTasks returns the tasks that this node holds, and the reason for each one that it lost.
 func (wl *Runner) heldTasks(before map[tasks.Key]bool) (held []tasks.Held, lost map[tasks.Key]string) {
 	cat := wl.Catalog.Current()
 	lost = map[tasks.Key]string{}
@@ -120,15 +119,15 @@ func (wl *Runner) heldTasks(before map[tasks.Key]bool) (held []tasks.Held, lost 
 	return held, lost
 }
 
-// heldPlace is a place of a task in the log of a group.
-type heldPlace struct {
-	copy *replica.Replica
-	slot string
+// heldSlot is a task's slot in a group's log.
+type heldSlot struct {
+	replica *replica.Replica
+	slot    string
 }
 
-// deletedTasks are the tasks that somebody holds in a group that this node leads and
-// that are none of the group any more: deleted, or defined anew in another group.
-func (wl *Runner) deletedTasks() (left []heldPlace) {
+// deletedTasks returns assigned tasks that were deleted or moved to another group. It covers the
+// groups that this node leads.
+func (wl *Runner) deletedTasks() (left []heldSlot) {
 	cat := wl.Catalog.Current()
 	for _, c := range wl.Replicas.All() {
 		if c.Log == nil || !c.Log.IsLeader() || c.Orderer() == nil {
@@ -137,46 +136,46 @@ func (wl *Runner) deletedTasks() (left []heldPlace) {
 		for _, t := range c.State.Tasks().List {
 			name := tasks.SlotOf(t.Name)
 			if _, defined := cat.TaskOf(c.Group, name); t.Holder != 0 && !defined && !tasks.BuiltIn(name) {
-				left = append(left, heldPlace{c, t.Name})
+				left = append(left, heldSlot{c, t.Name})
 			}
 		}
 	}
 	return left
 }
 
-// takeBack takes deleted tasks from their holders.
-func (wl *Runner) takeBack(left []heldPlace) {
+// unassignDeleted takes deleted tasks from their holders.
+func (wl *Runner) unassignDeleted(left []heldSlot) {
 	ctx, cancel := context.WithTimeout(wl.Self.Ctx, timing.AssignWait)
-	// The catalog as it was read here may be older than the task.
+	// The local catalog may be older than the task.
 	err := wl.Catalog.CatchUp(ctx)
 	cancel()
 	for _, p := range left {
 		if wl.Self.Ctx.Err() != nil {
 			return
 		}
-		if _, defined := wl.Catalog.Current().TaskOf(p.copy.Group, tasks.SlotOf(p.slot)); err == nil && !defined {
-			err = wl.takeBackOne(p)
+		if _, defined := wl.Catalog.Current().TaskOf(p.replica.Group, tasks.SlotOf(p.slot)); err == nil && !defined {
+			err = wl.unassign(p)
 		}
 		if err != nil {
-			wl.Self.Log.Info("a deleted task is not taken back yet", "group", p.copy.Group, "task", p.slot, "reason", err)
+			wl.Self.Log.Info("a deleted task is still assigned", "group", p.replica.Group, "task", p.slot, "reason", err)
 			return
 		}
 	}
 }
 
-func (wl *Runner) takeBackOne(p heldPlace) error {
+func (wl *Runner) unassign(p heldSlot) error {
 	ctx, cancel := context.WithTimeout(wl.Self.Ctx, timing.AssignWait)
 	defer cancel()
-	now := p.copy.State.Tasks()
+	now := p.replica.State.Tasks()
 	if t, ok := now.Find(p.slot); !ok || t.Holder == 0 {
 		return nil
 	}
-	_, err := p.copy.Assign(ctx, now.Epoch, entry.Assign{Task: p.slot, Reason: entry.ReasonShutdown, Text: catalog.TaskDeleted})
+	_, err := p.replica.Assign(ctx, now.Epoch, entry.Assign{Task: p.slot, Reason: entry.ReasonShutdown, Text: catalog.TaskDeleted})
 	return err
 }
 
-// Stop ends what runs here and gives it back, before the node's groups are
-// handed over: commands may still want to write.
+// Stop ends and releases this node's tasks. Call it before handing over the groups, because
+// commands may still write.
 func (wl *Runner) Stop(ctx context.Context) {
 	held, _ := wl.heldTasks(nil)
 	wl.jobs.Stop()
@@ -186,9 +185,9 @@ func (wl *Runner) Stop(ctx context.Context) {
 	if len(held) == 0 {
 		return
 	}
-	// Whoever decides who is next has to know that it can't be this node.
+	// The supervisor must learn that this node is stopping before it picks the next holder.
 	wl.Monitor.Broadcast(ctx)
-	// They are given back even if that took all its time.
+	// Releasing has its own timeout, in case the steps above used up theirs.
 	ctx, cancel = context.WithTimeout(ctx, timing.AssignWait)
 	defer cancel()
 	for _, h := range held {
@@ -196,7 +195,7 @@ func (wl *Runner) Stop(ctx context.Context) {
 		if c == nil {
 			continue
 		}
-		// Where another came first, or no majority answers, others find out by themselves.
+		// Errors are harmless: the other nodes will notice that this one is gone.
 		now := c.State.Tasks()
 		if t, ok := now.Find(h.Task); ok && t.Epoch == h.Epoch {
 			_, _ = c.Assign(ctx, now.Epoch, entry.Assign{Task: h.Task, Reason: entry.ReasonShutdown, Text: wl.Self.Config.Name + " is stopping"})
@@ -204,7 +203,7 @@ func (wl *Runner) Stop(ctx context.Context) {
 	}
 }
 
-// FailingTasks are the tasks that this node holds and can't do.
+// FailingTasks returns the tasks that this node holds but can't run.
 func (wl *Runner) FailingTasks() (out []router.TaskFailure) {
 	if wl.runner == nil {
 		return nil

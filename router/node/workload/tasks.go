@@ -28,12 +28,12 @@ func (wl *Runner) TaskGroup(name string) (string, bool) {
 	return t.Group, ok
 }
 
-// Task tells of a task, from this node's copy of its group or another's.
+// Task returns a task's status from a local or remote replica.
 func (wl *Runner) Task(ctx context.Context, group, name string, after *uint64) (router.TaskStatus, error) {
 	var s router.TaskStatus
 	if c := wl.Replicas.Get(group); c != nil {
 		var err error
-		if s, err = wl.ownTask(ctx, c, name, after); err != nil {
+		if s, err = wl.localTask(ctx, c, name, after); err != nil {
 			return s, err
 		}
 	} else if err := wl.Remote.AskGroup(ctx, group, remote.Question{Op: "task", Group: group, Task: name, After: after}, &s); err != nil {
@@ -60,7 +60,7 @@ func (wl *Runner) addRuns(s *router.TaskStatus) {
 	}
 }
 
-// AllTasks tells of the tasks of a group, or of all.
+// AllTasks returns the tasks of a group, or of all groups if group is empty.
 func (wl *Runner) AllTasks(ctx context.Context, group string) ([]router.TaskStatus, error) {
 	var out []router.TaskStatus
 	for _, g := range wl.Catalog.Current().Groups {
@@ -69,7 +69,7 @@ func (wl *Runner) AllTasks(ctx context.Context, group string) ([]router.TaskStat
 		}
 		var list []router.TaskStatus
 		if c := wl.Replicas.Get(g.Name); c != nil {
-			list = wl.ownTasks(ctx, c)
+			list = wl.localTasks(ctx, c)
 		} else if err := wl.Remote.AskGroup(ctx, g.Name, remote.Question{Op: "list", Group: g.Name}, &list); err != nil {
 			return nil, err
 		}
@@ -79,10 +79,9 @@ func (wl *Runner) AllTasks(ctx context.Context, group string) ([]router.TaskStat
 	return out, nil
 }
 
-// ownTasks are all tasks of a group: those that were ever assigned and may still be,
-// and those that are defined.
-func (wl *Runner) ownTasks(ctx context.Context, c *replica.Replica) []router.TaskStatus {
-	stale := !wl.freshen(ctx, c)
+// localTasks returns a group's defined tasks and the built-in ones that were ever assigned.
+func (wl *Runner) localTasks(ctx context.Context, c *replica.Replica) []router.TaskStatus {
+	stale := !wl.catchUp(ctx, c)
 	cat, now := wl.Catalog.Current(), c.State.Tasks()
 	var names []string
 	for _, t := range now.List {
@@ -100,17 +99,18 @@ func (wl *Runner) ownTasks(ctx context.Context, c *replica.Replica) []router.Tas
 	for _, name := range slices.Compact(names) {
 		s := taskStatus(cat, c.Group, name, now)
 		s.Stale = stale
-		wl.addWhyNobody(&s)
+		wl.explainUnassigned(&s)
 		out = append(out, s)
 	}
 	return out
 }
 
-// ownTask tells of a task from this node's copy, and may wait for an assignment.
-func (wl *Runner) ownTask(ctx context.Context, c *replica.Replica, name string, after *uint64) (router.TaskStatus, error) {
-	stale := !wl.freshen(ctx, c)
+// localTask returns a task's status from the local replica. If after is set, it waits for a later
+// epoch.
+func (wl *Runner) localTask(ctx context.Context, c *replica.Replica, name string, after *uint64) (router.TaskStatus, error) {
+	stale := !wl.catchUp(ctx, c)
 	if now := c.State.Tasks(); after != nil && *after > now.Epoch && !stale {
-		// An epoch of a group that was deleted and made again: what comes next is news.
+		// The epoch is from a deleted group with the same name. Wait for the next change.
 		last := lastEpoch(now, name)
 		after = &last
 	}
@@ -118,7 +118,7 @@ func (wl *Runner) ownTask(ctx context.Context, c *replica.Replica, name string, 
 		now := c.State.Tasks()
 		s := taskStatus(wl.Catalog.Current(), c.Group, name, now)
 		s.Stale = stale
-		wl.addWhyNobody(&s)
+		wl.explainUnassigned(&s)
 		if after == nil || lastEpoch(now, name) > *after {
 			return s, nil
 		}
@@ -132,9 +132,8 @@ func (wl *Runner) ownTask(ctx context.Context, c *replica.Replica, name string, 
 	}
 }
 
-// addWhyNobody says why nobody holds a task that no node may hold, by what this node
-// has heard of the others.
-func (wl *Runner) addWhyNobody(s *router.TaskStatus) {
+// explainUnassigned adds the reason if no node is eligible, judged by the reports that this node has.
+func (wl *Runner) explainUnassigned(s *router.TaskStatus) {
 	if s.Status == "assigned" || s.Kind == policy.TaskPrimary || s.Kind == policy.TaskReader {
 		return
 	}
@@ -147,16 +146,15 @@ func (wl *Runner) addWhyNobody(s *router.TaskStatus) {
 	}
 }
 
-// freshen brings a copy to what was acknowledged before the call, false where that
-// takes too long.
-func (wl *Runner) freshen(ctx context.Context, c *replica.Replica) bool {
+// catchUp waits until the replica has all acknowledged entries. It returns false on a timeout.
+func (wl *Runner) catchUp(ctx context.Context, c *replica.Replica) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)
 	defer cancel()
 	return c.CatchUp(ctx) == nil
 }
 
-// places are the places of a task in a log, the first one first.
-func places(now partition.Tasks, name string) []engine.Task {
+// slotsOf returns a task's slots in order.
+func slotsOf(now partition.Tasks, name string) []engine.Task {
 	var out []engine.Task
 	for _, t := range now.List {
 		if tasks.SlotOf(t.Name) == name {
@@ -173,13 +171,13 @@ func places(now partition.Tasks, name string) []engine.Task {
 }
 
 func lastEpoch(now partition.Tasks, name string) (last uint64) {
-	for _, t := range places(now, name) {
+	for _, t := range slotsOf(now, name) {
 		last = max(last, t.Epoch)
 	}
 	return last
 }
 
-// taskStatus is a task as a log and the catalog have it.
+// taskStatus combines a task's assignments with its definition.
 func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) router.TaskStatus {
 	s := router.TaskStatus{Task: name, Group: group, Kind: "application", Status: "unassigned", History: []router.TaskAssignment{}}
 	if tasks.BuiltIn(name) {
@@ -188,7 +186,7 @@ func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) r
 	if row, ok := cat.Task(name); ok && row.Group == group {
 		s.Version, s.Definition = row.Version, row.Definition
 	}
-	at := places(now, name)
+	at := slotsOf(now, name)
 	for i, t := range at {
 		slot := ""
 		if i > 0 {
@@ -232,7 +230,7 @@ func (wl *Runner) ReleaseTask(ctx context.Context, group, name string, epoch uin
 		return s, err
 	}
 	for {
-		if !wl.freshen(ctx, c) {
+		if !wl.catchUp(ctx, c) {
 			return router.TaskStatus{}, &router.Problem{Code: "no_quorum", Group: group, Detail: "no majority of the group answers"}
 		}
 		now := c.State.Tasks()
@@ -245,16 +243,15 @@ func (wl *Runner) ReleaseTask(ctx context.Context, group, name string, epoch uin
 			return router.TaskStatus{}, err
 		}
 		if committed {
-			return wl.ownTask(ctx, c, name, nil)
+			return wl.localTask(ctx, c, name, nil)
 		}
 	}
 }
 
-// heldUnder finds the place of a task that is held under an epoch. done: it was
-// given back already.
+// heldUnder finds the slot that is held under an epoch. done means that it was already released.
 func heldUnder(now partition.Tasks, group, name string, epoch uint64) (slot string, done bool, err error) {
 	held := []string{}
-	for _, t := range places(now, name) {
+	for _, t := range slotsOf(now, name) {
 		if t.Epoch == epoch && t.Holder != 0 {
 			return t.Name, false, nil
 		}
@@ -275,7 +272,7 @@ func heldUnder(now partition.Tasks, group, name string, epoch uint64) (slot stri
 	return "", false, &router.Problem{Code: "fenced", Group: group, Detail: fmt.Sprintf("the task %s is not held under epoch %d: %s", name, epoch, detail)}
 }
 
-// TaskLogs gives the last output of a task's command at its holder.
+// TaskLogs returns the recent output of a task's command from its last holder.
 func (wl *Runner) TaskLogs(ctx context.Context, group, name string) (router.TaskLogs, error) {
 	s, err := wl.Task(ctx, group, tasks.SlotOf(name), nil)
 	if err != nil {
@@ -283,12 +280,12 @@ func (wl *Runner) TaskLogs(ctx context.Context, group, name string) (router.Task
 	}
 	slot := name
 	if slot == s.Task {
-		slot = "" // as the history calls the first place
+		slot = "" // the history's name for the first slot
 	}
 	holder := ""
 	for i := len(s.History) - 1; i >= 0 && holder == ""; i-- {
 		if s.History[i].Slot == slot {
-			holder = s.History[i].Holder // the last one
+			holder = s.History[i].Holder
 		}
 	}
 	row, ok := wl.Catalog.Current().NodeNamed(holder)

@@ -9,38 +9,39 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// Server says how a store that speaks S3 is reached. What is empty comes from the variables and
-// files that other tools read, such as AWS_ENDPOINT_URL and ~/.aws/credentials.
+// Server configures access to an S3 server. Empty fields come from the usual variables and files,
+// such as AWS_ENDPOINT_URL and ~/.aws/credentials.
 type Server struct {
 	Endpoint string // https://HOST, or https://HOST/PATH
 	Region   string
 	// Credentials is a file with keys in the form of ~/.aws/credentials. It is read again when
 	// it is a minute old, so that keys can be replaced.
 	Credentials string
-	// MachineRole takes the credentials that a cloud gives this machine, its container or its web
-	// identity. Nothing else has a node ask a cloud's metadata address.
+	// MachineRole uses the cloud credentials of the machine, container or web identity. Only this
+	// setting makes a node contact a cloud's metadata address.
 	MachineRole bool
 }
 
-// login finds credentials when they are needed, and again when they end.
+// login loads credentials on demand, and again when they expire.
 type login struct {
 	from   Server
 	amazon bool
 	until  time.Time
 }
 
-// IsExpired tells whether the credentials have to be found again.
+// IsExpired reports whether the credentials must be reloaded.
 func (l *login) IsExpired() bool { return time.Now().After(l.until) }
 
 // Retrieve is RetrieveWithCredContext without a context.
 func (l *login) Retrieve() (credentials.Value, error) { return l.RetrieveWithCredContext(nil) }
 
-// RetrieveWithCredContext finds credentials; none are no error, for buckets can be open to all.
+// RetrieveWithCredContext finds credentials. Having none is not an error, because a bucket can be
+// public.
 func (l *login) RetrieveWithCredContext(cc *credentials.CredContext) (v credentials.Value, err error) {
 	l.until = time.Now().Add(credentialsAge)
 	if l.from.Credentials != "" {
 		v, err = (&credentials.FileAWSCredentials{Filename: l.from.Credentials}).RetrieveWithCredContext(cc)
-		if err != nil || v.AccessKeyID == "" { // what is wrong may quote it
+		if err != nil || v.AccessKeyID == "" { // the error may quote a secret
 			return v, fmt.Errorf("%s holds no keys for the bucket: it needs a line [default], and below it aws_access_key_id = … and aws_secret_access_key = …", l.from.Credentials)
 		}
 		return v, nil
@@ -53,14 +54,14 @@ func (l *login) RetrieveWithCredContext(cc *credentials.CredContext) (v credenti
 		}
 	}
 	// A web identity and a container's role are announced by variables, a machine's is not.
-	told := os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != ""
-	if !l.from.MachineRole && !(told && l.amazon) {
+	announced := os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != ""
+	if !l.from.MachineRole && !(announced && l.amazon) {
 		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 	}
 	role := &credentials.IAM{Client: &http.Client{Timeout: 10 * time.Second}, Region: l.from.Region}
 	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
 		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
-	} else if !told {
+	} else if !announced {
 		role.Endpoint = os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")
 	}
 	if v, err = role.RetrieveWithCredContext(cc); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// cloud stands for what a cloud has for machines, on this one; asked are the requests.
+// cloud starts a local fake of a cloud's credential services. asked records its requests.
 func cloud(t *testing.T) (address string, asked *[]string) {
 	t.Helper()
 	asked = new([]string)
@@ -43,7 +43,7 @@ func cloud(t *testing.T) (address string, asked *[]string) {
 	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"} {
 		t.Setenv(name, "")
 	}
-	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.URL) // whatever a test does, nothing else is asked
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.URL) // so that no test contacts a real service
 	return server.URL, asked
 }
 
@@ -75,7 +75,7 @@ func TestCredentialsOfTheMachine(t *testing.T) {
 	}
 }
 
-// No setting, no question to a metadata address, also for a bucket at Amazon.
+// The metadata address is not contacted by default, even for a bucket at Amazon.
 func TestNobodyAsksTheCloudUnlessToldTo(t *testing.T) {
 	_, asked := cloud(t)
 	v, err := (&login{amazon: true}).Retrieve()
@@ -84,7 +84,8 @@ func TestNobodyAsksTheCloudUnlessToldTo(t *testing.T) {
 	}
 }
 
-// Keys in a file are for this node alone, can be replaced while it runs, and stand in no error.
+// A credentials file overrides the environment, can be replaced at run time, and never appears in
+// errors.
 func TestCredentialsInAFile(t *testing.T) {
 	cloud(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "another")

@@ -11,16 +11,16 @@ import (
 	"filippo.io/age"
 )
 
-// magic is what an encrypted file begins with.
+// magic starts every encrypted file.
 const magic = "age-encryption.org/"
 
 // MagicBytes is how much of a file Encrypted needs.
 const MagicBytes = len(magic)
 
-// Encrypted tells by a file's first bytes whether it is encrypted.
+// Encrypted reports whether these are the first bytes of an encrypted file.
 func Encrypted(head []byte) bool { return string(head) == magic }
 
-// NewKey makes a key: the identity opens what is encrypted for the recipient.
+// NewKey generates a secret identity and its public recipient.
 func NewKey() (identity, recipient string, err error) {
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -29,8 +29,7 @@ func NewKey() (identity, recipient string, err error) {
 	return id.String(), id.Recipient().String(), nil
 }
 
-// recipientsOf reads public keys. What is given by mistake may be the secret one, and is
-// not repeated.
+// recipientsOf parses public keys. Errors never quote a key, because it may be a secret one.
 func recipientsOf(keys []string) (out []age.Recipient, err error) {
 	for i, key := range keys {
 		if strings.HasPrefix(strings.ToUpper(key), "AGE-SECRET-KEY-") {
@@ -38,7 +37,7 @@ func recipientsOf(keys []string) (out []age.Recipient, err error) {
 		}
 		list, err := age.ParseRecipients(strings.NewReader(key))
 		if err != nil || len(list) != 1 {
-			return nil, fmt.Errorf("key %d for backups is no public key of age: it begins with age1, and lockstep backup key makes one", i+1)
+			return nil, fmt.Errorf("key %d for backups is not an age public key: such a key begins with age1, and lockstep backup key makes one", i+1)
 		}
 		out = append(out, list[0])
 	}
@@ -50,7 +49,7 @@ func recipientsOf(keys []string) (out []age.Recipient, err error) {
 	return out, nil
 }
 
-// identitiesOf reads the file with the secret keys; no name, no keys.
+// identitiesOf reads a file of secret keys. An empty name gives no keys.
 func identitiesOf(name string) ([]age.Identity, error) {
 	if name == "" {
 		return nil, nil
@@ -61,13 +60,13 @@ func identitiesOf(name string) ([]age.Identity, error) {
 	}
 	defer f.Close()
 	list, err := age.ParseIdentities(io.LimitReader(f, maxKeyBytes))
-	if err != nil { // what is wrong may quote it
+	if err != nil { // the error may quote a secret
 		return nil, fmt.Errorf("%s holds no secret key of age: a line that begins with AGE-SECRET-KEY-, as lockstep backup key makes it", name)
 	}
 	return list, nil
 }
 
-// sealed writes to w what is encrypted for the recipients; without any it is as it was.
+// sealed returns a writer that encrypts to the recipients, if there are any.
 func sealed(w io.Writer, to []age.Recipient) (io.WriteCloser, error) {
 	if len(to) == 0 {
 		return plain{w}, nil
@@ -79,14 +78,13 @@ type plain struct{ io.Writer }
 
 func (plain) Close() error { return nil }
 
-// errNoKey is said of an encrypted file that can't be read here.
 var errNoKey = errors.New("it is encrypted: give the file with its key (--identity; on a node backup.identity)")
 
-// unsealed reads what a file holds, encrypted or not.
+// unsealed returns a reader that decrypts r if it is encrypted.
 func unsealed(r io.Reader, keys []age.Identity) (io.Reader, error) {
 	in := bufio.NewReaderSize(r, 1<<16)
 	if head, _ := in.Peek(MagicBytes); !Encrypted(head) {
-		return in, nil // or its reader says what is wrong
+		return in, nil // the caller will see any read error
 	}
 	if len(keys) == 0 {
 		return nil, errNoKey

@@ -1,0 +1,82 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"lockstep/engine"
+	"lockstep/engine/partition"
+	"lockstep/policy"
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/nodetest"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+	"lockstep/txlog"
+)
+
+func TestARunTriesTheHolderFirstAndThePrimaryLast(t *testing.T) {
+	cat := &catalog.Catalog{Nodes: []catalog.Node{{ID: 2, Name: "n2"}, {ID: 3, Name: "n3"}, {ID: 4, Name: "n4"}}}
+	for _, n := range cat.Nodes {
+		cat.AllReplicas = append(cat.AllReplicas, catalog.Replica{Group: "bank", Node: n.ID, Kind: catalog.KindData})
+	}
+	peers := &cluster{holder: "n4", primary: "n2"}
+	wl := New(Deps{Self: nodetest.Process(t), Catalog: fixedCatalog{current: cat}, Replicas: peers, Monitor: peers, Placer: peers, Remote: peers})
+	defer wl.Close()
+	_, err := wl.RunTask(t.Context(), "bank", "verify", false)
+	if err == nil || !slices.Equal(peers.asked, []txlog.NodeID{4, 3, 2}) {
+		t.Errorf("asked %v with error %v, want 4, 3, 2 and an error", peers.asked, err)
+	}
+}
+
+func TestAReleaseIsRepeatableAndFenced(t *testing.T) {
+	now := partition.Tasks{List: []engine.Task{{
+		Name: "sweep#2", Assignment: engine.Assignment{Epoch: 4, Holder: 3},
+		History: []engine.Assignment{{Epoch: 1, Holder: 1}, {Epoch: 2}, {Epoch: 3, Holder: 2}},
+	}}}
+	if slot, done, err := heldUnder(now, "bank", "sweep", 4); slot != "sweep#2" || done || err != nil {
+		t.Errorf("current epoch: got %q, %t, %v", slot, done, err)
+	}
+	if _, done, err := heldUnder(now, "bank", "sweep", 1); !done || err != nil {
+		t.Errorf("released epoch: got %t, %v", done, err)
+	}
+	var p *router.Problem
+	if _, _, err := heldUnder(now, "bank", "sweep", 3); !errors.As(err, &p) || p.Code != "fenced" {
+		t.Errorf("superseded epoch: got %v, want fenced", err)
+	}
+}
+
+type fixedCatalog struct {
+	Catalog
+	current *catalog.Catalog
+}
+
+func (c fixedCatalog) Current() *catalog.Catalog { return c.current }
+
+// cluster is a group on other nodes, none of which starts a run.
+type cluster struct {
+	Replicas
+	Monitor
+	Placer
+	holder, primary string
+	asked           []txlog.NodeID
+}
+
+func (c *cluster) Get(string) *replica.Replica               { return nil }
+func (c *cluster) PrimaryOf(*catalog.Catalog, string) string { return c.primary }
+
+func (c *cluster) TaskInput(string, string) (policy.Input, error) {
+	return policy.Input{}, errors.New("no reports")
+}
+
+func (c *cluster) AskGroup(_ context.Context, _ string, q remote.Question, into any) error {
+	*into.(*router.TaskStatus) = router.TaskStatus{Task: q.Task, Holder: c.holder}
+	return nil
+}
+
+func (c *cluster) AskNode(_ context.Context, at txlog.NodeID, _ remote.Question, _ any) error {
+	c.asked = append(c.asked, at)
+	return errors.New("down")
+}
