@@ -7,21 +7,20 @@ import (
 	"lockstep/router/callers"
 )
 
-// callersCounter tells whether who asks has to be known: 1, or 0; without a row it never
-// was.
+// callersCounter is 1 if authentication is required, and otherwise 0 or missing.
 const callersCounter = "callers_required"
 
-// callersRead is what is read of callers and roles, and then the directory made of it.
-type callersRead struct {
+// callerRows collects the rows of callers and roles, from which build makes the directory.
+type callerRows struct {
 	on        bool
 	tokens    []callers.Token
 	roles     []callers.Role
 	directory *callers.Directory
 }
 
-func (r *callersRead) settle() { r.directory = callers.NewDirectory(r.on, r.tokens, r.roles) }
+func (r *callerRows) build() { r.directory = callers.NewDirectory(r.on, r.tokens, r.roles) }
 
-// Directory is who may do what in the cluster, as this revision of the catalog has it.
+// Directory returns the callers and roles at this revision.
 func (c *Catalog) Directory() *callers.Directory {
 	if c.callers.directory == nil { // nothing was read yet
 		return callers.NewDirectory(false, nil, nil)
@@ -39,7 +38,7 @@ func (c *Catalog) addCaller(row value.Value) error {
 	}
 	if list := Field(row, "grants"); list.Kind() == value.List {
 		for i := range list.Len() {
-			if g, err := callers.ParseGrant(list.At(i).Str()); err == nil { // what a later program wrote allows nothing
+			if g, err := callers.ParseGrant(list.At(i).Str()); err == nil { // an unknown grant from a newer version allows nothing
 				t.Grants = append(t.Grants, g)
 			}
 		}
@@ -56,12 +55,8 @@ func (c *Catalog) addRole(row value.Value) error {
 func limitsOf(row value.Value) callers.Limits {
 	others := Field(row, "limits")
 	of := func(name string) int {
-		if others.Kind() == value.Map {
-			for i, key := range others.Keys() {
-				if key.Str() == name && others.At(i).Kind() == value.Int {
-					return int(others.At(i).Int())
-				}
-			}
+		if limit := member(others, name); limit.Kind() == value.Int {
+			return int(limit.Int())
 		}
 		return 0
 	}

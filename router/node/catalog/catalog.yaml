@@ -1,6 +1,6 @@
-# The catalog: the built-in schema of the system group. A change of it raises
-# catalogVersion (catalog.go), so that clusters that run take it on; nodes of a program
-# before it must find what they read and call as it was.
+# The catalog: the built-in schema of the system group. Raise SchemaVersion (catalog.go) with
+# every change, so that running clusters install it. Everything that older versions read or
+# call must stay as it is.
 tables:
   nodes:
     columns:
@@ -13,16 +13,16 @@ tables:
       arch:    {type: string}
       labels:  {type: json, optional: true}
       replica: {type: int}
-      state:     {type: string, default: "''"}    # '', draining or drained: what is wished, and how far it is
-      evacuate:  {type: bool, default: "false"}   # a drain takes its copies elsewhere as well
-      leaving:   {type: bool, default: "false"}   # it goes for good, when nothing is left on it
-      successor: {type: string, default: "''"}    # the node that its copies go to; '': whichever suits
-      dedicated: {type: string, default: "''"}    # the group that it is kept for; '': any
-      overrides: {type: json, optional: true}     # labels that an operator set, over those of its configuration
+      state:     {type: string, default: "''"}    # '', draining or drained
+      evacuate:  {type: bool, default: "false"}   # the drain also moves its replicas
+      leaving:   {type: bool, default: "false"}   # it is removed once nothing is left on it
+      successor: {type: string, default: "''"}    # takes over its replicas; '' means any suitable node
+      dedicated: {type: string, default: "''"}    # the group that it is reserved for, or ''
+      overrides: {type: json, optional: true}     # an operator's labels, which override the configured ones
     key: [id]
     indexes:
       by_name: {columns: [name], unique: true}
-  # Nodes that are gone for good: their data folders are not used again.
+  # Removed nodes. Their data folders are never used again.
   removed_nodes:
     columns:
       id:   {type: string}
@@ -35,24 +35,24 @@ tables:
       shard:    {type: int}
       labels:   {type: json, optional: true}
       settings: {type: json, optional: true}
-      copies:   {type: int, default: "0"}       # how many it was made with; 0: as many as have a first replica
-      first:    {type: json, optional: true}    # the members that it began with, replica to node, for all time
-      incarnation: {type: int, default: "0"}    # how often it was rebuilt from one of its copies
-      origin:   {type: json, optional: true}    # the last of them: shard and replica that it was rebuilt from, on which node, by which plan
+      copies:   {type: int, default: "0"}       # the initial number of replicas; if 0, count those with a first id
+      first:    {type: json, optional: true}    # the initial members, from replica id to node; never changes
+      incarnation: {type: int, default: "0"}    # the number of recoveries
+      origin:   {type: json, optional: true}    # the last recovery's source: shard, replica id, node and plan
     key: [name]
   partitions:
     columns:
       group:   {type: string}
       node:    {type: string}
       replica: {type: int}
-      first:   {type: int}  # the replica there when the group was made; 0: there was none
+      first:   {type: int}  # the replica id on this node when the group was created, or 0
       kind:     {type: string, default: "'data'"}  # data or witness
-      state:    {type: string, default: "''"}      # '', leaving: to be taken out of the group, and wiped; or away: a witness has its place
-      replaces: {type: string, default: "''"}      # the node whose copy leaves when this one votes
+      state:    {type: string, default: "''"}      # '', leaving (to be removed and wiped) or away (a witness replaces it)
+      replaces: {type: string, default: "''"}      # the node whose replica leaves once this one votes
     key: [group, node]
     indexes:
       by_node: {columns: [node]}
-  # Tasks of applications; those that every group has are not here.
+  # Applications' tasks, without the built-in ones.
   tasks:
     columns:
       name:       {type: string}
@@ -62,34 +62,34 @@ tables:
     key: [name]
     indexes:
       by_group: {columns: [group]}
-  # Placement policies of users; what is built in is not here.
+  # Users' placement policies, without the built-in ones.
   policies:
     columns:
       name:     {type: string}
       document: {type: string}  # canonical JSON
       version:  {type: int}     # the revision that wrote it
     key: [name]
-  # Runs of verify and backup, the last ones of each group; times in Unix milliseconds.
+  # Each group's latest runs of verify and backup. Times are in Unix milliseconds.
   runs:
     columns:
       group:   {type: string}
       task:    {type: string}
       id:      {type: int}     # the revision at which it was recorded first
       node:    {type: string}
-      epoch:   {type: int}     # under which the task was held; 0: nobody held it
+      epoch:   {type: int}     # the task's epoch, or 0 if it had no holder
       by:      {type: string}  # schedule or request
       started: {type: int}
-      ended:   {type: int}     # 0: it runs
+      ended:   {type: int}     # 0 while it runs
       status:  {type: string}  # running, done, failed or interrupted
       detail:  {type: string}
       result:  {type: string}  # JSON
     key: [group, task, id]
-  # Who had which group rebuilt, when, and by which plan.
+  # The record of recoveries.
   recoveries:
     columns:
       group: {type: string}
-      shard: {type: int}     # the group's from then on
-      node:  {type: string}  # whose copy it was rebuilt from
+      shard: {type: int}     # the group's new shard
+      node:  {type: string}  # the node whose replica was the source
       by:    {type: string}
       time:  {type: timestamp}
       plan:  {type: json}
@@ -99,7 +99,7 @@ tables:
       name: {type: string}
       next: {type: int}
     key: [name]
-  # By which nodes join: hashes alone.
+  # The hashes of join tokens.
   tokens:
     columns:
       id:      {type: string}
@@ -107,8 +107,8 @@ tables:
       made:    {type: timestamp}
       expires: {type: int}  # Unix milliseconds; 0: never
     key: [id]
-  # Who may ask for what: tokens, of which the hash alone is kept, and names of client
-  # certificates.
+  # Callers and their grants. A caller is the hash of a token, or the name of a client
+  # certificate.
   callers:
     columns:
       id:      {type: string}
@@ -117,34 +117,34 @@ tables:
       grants:  {type: json}    # a list of roles: ROLE, or ROLE@GROUP
       made:    {type: timestamp}
       expires: {type: int}     # Unix milliseconds; 0: never
-      rate:    {type: int, default: "0"}  # requests a second at each node; 0: as many as come
-      limits:  {type: json, optional: true}  # the others that it is held to, by name
+      rate:    {type: int, default: "0"}  # requests per second at each node; 0 means no limit
+      limits:  {type: json, optional: true}  # the other limits, by name
     key: [id]
-  # Roles of users; what is built in is not here.
+  # Users' roles, without the built-in ones.
   roles:
     columns:
       name:     {type: string}
       document: {type: string}  # canonical JSON
       version:  {type: int}     # the revision that wrote it
     key: [name]
-  # Who did what administrative thing: the last ones.
+  # The latest entries of the audit log.
   audit:
     columns:
       number:  {type: int}
-      time:    {type: timestamp}  # when it was asked for
-      caller:  {type: string}     # '': nobody that is known
+      time:    {type: timestamp}  # the time of the request
+      caller:  {type: string}     # '' if unknown
       token:   {type: string}     # its id
       from:    {type: string}     # the client's address
-      node:    {type: string}     # that was asked
+      node:    {type: string}     # the node that got the request
       action:  {type: string}
       group:   {type: string}
       target:  {type: string}
-      status:  {type: int}        # of the answer; 0: there was none yet
+      status:  {type: int}        # the HTTP status, or 0 before the answer
       detail:  {type: string}     # why it was refused
       request: {type: string}     # its X-Request-Id
     key: [number]
 procedures:
-  # Enters a node, or what has changed about it, and gives its replica of the system group.
+  # Adds or updates a node, and returns its replica id in the system group.
   register_node:
     params: {id: string, name: string, http: string, raft: string, version: string, os: string, arch: string, labels: json}
     steps:
@@ -176,7 +176,7 @@ procedures:
                 set: {name: "params.name", http: "params.http", raft: "params.raft", version: "params.version", os: "params.os", arch: "params.arch", labels: "params.labels"}
       - get: {table: nodes, key: ["params.id"], as: node}
     return: "node.replica"
-  # Names a new replica in place of one that must not be used again, and gives the present one.
+  # Replaces a replica id that must not be used again, and returns the current one.
   replace_partition:
     params: {group: string, node: string, replica: int}
     steps:
@@ -189,8 +189,8 @@ procedures:
             - update: {table: partitions, key: ["params.group", "params.node"], set: {replica: "counter.next"}}
       - get: {table: partitions, key: ["params.group", "params.node"], as: present}
     return: "present.replica"
-  # Puts a copy of a group on a node: in place of the one on another node, or of that
-  # node's copy of another group.
+  # Adds a replica of a group to a node. It may replace the one on another node, or this
+  # node's replica of another group.
   add_partition:
     params: {group: string, node: string, kind: string, replaces: string, from: string}
     steps:
@@ -214,14 +214,14 @@ procedures:
           table: partitions
           row: {group: "params.group", node: "params.node", replica: "counter.next", first: "0", kind: "params.kind", replaces: "params.replaces"}
     return: "counter.next"
-  # Has a copy leave its group; a group keeps one.
+  # Marks a replica as leaving. A group keeps at least one.
   leave_partition:
     params: {group: string, node: string}
     steps:
       - scan: {table: partitions, prefix: ["params.group"], as: all}
       - require: {expr: "all.exists(p, p.node != params.node && p.kind == 'data' && p.state == '')", code: stale}
       - update: {table: partitions, key: ["params.group", "params.node"], set: {state: "'leaving'", replaces: "''"}}
-  # A copy that was to leave is no member any more: its node wipes it.
+  # Deletes a leaving replica that is no longer a member. Its node then wipes it.
   end_partition:
     params: {group: string, node: string, replica: int}
     steps:
@@ -230,7 +230,7 @@ procedures:
           expr: "known != null && known.replica == params.replica && known.state == 'leaving'"
           then:
             - delete: {table: partitions, key: ["params.group", "params.node"]}
-  # A copy in another one's place votes: the other one leaves.
+  # Records that a replacement votes, so that the replaced replica leaves.
   end_move:
     params: {group: string, node: string, replica: int}
     steps:
@@ -244,8 +244,8 @@ procedures:
                 then:
                   - update: {table: partitions, key: ["params.group", "known.replaces"], set: {state: "'leaving'", replaces: "''"}}
             - update: {table: partitions, key: ["params.group", "params.node"], set: {replaces: "''"}}
-  # A copy that is away, or a witness that is, makes room for a witness on another node;
-  # with replica 0 the witness is one more.
+  # Replaces an absent replica or witness with a witness on another node.
+  # With replica 0, it only adds the witness.
   add_witness:
     params: {group: string, node: string, replica: int, at: string}
     steps:
@@ -262,7 +262,7 @@ procedures:
       - insert:
           table: partitions
           row: {group: "params.group", node: "params.at", replica: "counter.next", first: "0", kind: "'witness'"}
-  # A copy that was away joins its group again, as another replica.
+  # Lets a replica that was away join again under a new id.
   return_partition:
     params: {group: string, node: string, replica: int}
     steps:
@@ -273,7 +273,7 @@ procedures:
             - get: {table: counters, key: ["'replica/' + params.group"], as: counter}
             - update: {table: counters, key: ["'replica/' + params.group"], set: {next: "row.next + 1"}}
             - update: {table: partitions, key: ["params.group", "params.node"], set: {replica: "counter.next", state: "''"}}
-  # Takes a group away with all its copies; its shard is not used again.
+  # Deletes a group and its replicas. Its shard is never used again.
   delete_group:
     params: {group: string, shard: int}
     steps:
@@ -301,7 +301,7 @@ procedures:
                   - delete: {table: runs, key: ["r.group", "r.task", "r.id"]}
             - delete: {table: counters, key: ["'replica/' + params.group"]}
             - delete: {table: groups, key: ["params.group"]}
-  # Records a run, with id 0 when it begins; gives its id.
+  # Records a run and returns its id. A new run passes id 0.
   record_run:
     params: {group: string, task: string, id: int, node: string, epoch: int, by: string, started: int, ended: int, status: string, detail: string, result: string, keep: int}
     steps:
@@ -356,13 +356,13 @@ procedures:
     params: {id: string}
     steps:
       - update: {table: nodes, key: ["params.id"], set: {state: "row.state == 'draining' ? 'drained' : row.state"}}
-  # Puts it in service again, whatever was to become of it.
+  # Returns a node to service, and cancels its drain or removal.
   undrain_node:
     params: {id: string}
     steps:
       - update: {table: nodes, key: ["params.id"], set: {state: "''", evacuate: "false", leaving: "false", successor: "''"}}
-  # Has a node go for good: when its copies are elsewhere, or, where they are abandoned,
-  # out of their groups. Its successor is kept for what it was kept for.
+  # Marks a node for removal once its replicas have moved or, if they are abandoned, have left
+  # their groups. Its successor inherits its reservation for a group.
   remove_node:
     params: {id: string, successor: string, abandon: bool}
     steps:
@@ -386,7 +386,7 @@ procedures:
                   - scan: {table: partitions, prefix: ["c.group"], as: all}
                   - require: {expr: "all.exists(p, p.node != params.id && p.kind == 'data' && p.state == '')", code: stale}
                   - update: {table: partitions, key: ["c.group", "c.node"], set: {state: "'leaving'", replaces: "''"}}
-  # Takes a node that has nothing left out of the cluster.
+  # Removes an empty node from the cluster.
   drop_node:
     params: {id: string}
     steps:
@@ -402,8 +402,8 @@ procedures:
     params: {id: string, dedicated: string, labels: json}
     steps:
       - update: {table: nodes, key: ["params.id"], set: {dedicated: "params.dedicated", overrides: "params.labels"}}
-  # Names a new replica of the system group for a node whose present one is not used any
-  # more.
+  # Gives a node a new replica id in the system group, because its current one is no longer
+  # used.
   replace_system:
     params: {id: string, replica: int}
     steps:
@@ -414,8 +414,8 @@ procedures:
             - get: {table: counters, key: ["'system_replica'"], as: counter}
             - update: {table: counters, key: ["'system_replica'"], set: {next: "row.next + 1"}}
             - update: {table: nodes, key: ["params.id"], set: {replica: "counter.next"}}
-  # Enters a node under the name of one whose data is lost, which goes for good: its
-  # copies come to this one.
+  # Adds a node under the name of one whose data is lost. The old node is removed, and its
+  # replicas move to the new one.
   take_place:
     params: {id: string, name: string, http: string, raft: string, version: string, os: string, arch: string, labels: json, old: string, old_name: string}
     steps:
@@ -446,7 +446,7 @@ procedures:
                   replica: "counter.next"
       - get: {table: nodes, key: ["params.id"], as: node}
     return: "node.replica"
-  # Keeps the hash of a token by which nodes join, and has nodes need one from now on.
+  # Stores the hash of a join token, and requires tokens from now on.
   add_token:
     params: {id: string, hash: string, expires: int}
     steps:
@@ -456,17 +456,17 @@ procedures:
     params: {id: string}
     steps:
       - delete: {table: tokens, key: ["params.id"]}
-  # Says whether nodes need a token to join: required is 1, or 0.
+  # Sets whether nodes need a token to join: required is 1 or 0.
   require_token:
     params: {required: int}
     steps:
       - upsert: {table: counters, row: {name: "'join_token'", next: "params.required"}}
-  # Enters a caller; the first of a name has the time of the log.
+  # Adds a caller. The first of a name gets the log's time.
   add_caller:
     params: {id: string, name: string, hash: string, grants: json, expires: int, rate: int}
     steps:
       - insert: {table: callers, row: {id: "params.id", name: "params.name", hash: "params.hash", grants: "params.grants", made: "tx.now", expires: "params.expires", rate: "params.rate"}}
-  # Enters a caller with all its limits, or changes those of some.
+  # These add a caller with all its limits, and change the limits of callers.
   enter_caller:
     params: {id: string, name: string, hash: string, grants: json, expires: int, rate: int, limits: json}
     steps:
@@ -491,7 +491,7 @@ procedures:
             - get: {table: callers, key: ["c.id"], as: known, optional: true}
             - require: {expr: "known != null", code: stale}
             - update: {table: callers, key: ["c.id"], set: {rate: "c.rate", limits: "c.limits"}}
-  # Takes callers away, by the ids of their tokens.
+  # Deletes callers by their token ids.
   revoke_callers:
     params: {ids: [string]}
     steps:
@@ -500,8 +500,8 @@ procedures:
           as: id
           do:
             - delete: {table: callers, key: ["id"], optional: true}
-  # Says whether who asks has to be known. The caller that has it said so must still be
-  # there, so that nobody locks himself out.
+  # Sets whether authentication is required. The requesting caller must still exist, so that
+  # operators can't lock themselves out.
   require_callers:
     params: {required: int, by: string}
     steps:
@@ -526,8 +526,8 @@ procedures:
     params: {name: string}
     steps:
       - delete: {table: roles, key: ["params.name"]}
-  # Records that something administrative is asked for, and gives its number; keep is how
-  # many are kept.
+  # Adds a request to the audit log and returns its number. keep is the number of entries
+  # to retain.
   record_action:
     params: {time: timestamp, caller: string, token: string, from: string, node: string, action: string, group: string, target: string, request: string, keep: int}
     steps:
@@ -551,7 +551,7 @@ procedures:
             detail: "''"
             request: "params.request"
     return: "number"
-  # Records what became of it.
+  # Records the request's result.
   record_end:
     params: {number: int, status: int, detail: string, target: string}
     steps:

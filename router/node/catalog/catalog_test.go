@@ -6,8 +6,7 @@ import (
 	"lockstep/txlog"
 )
 
-// A history names nodes that are gone for good as users knew them; and one that was
-// added again under the same name is not taken for the one before.
+// Histories show removed nodes by name, and distinguish them from new nodes of the same name.
 func TestRemovedNodesKeepTheirNames(t *testing.T) {
 	c := &Catalog{Nodes: []Node{{ID: 1, Name: "n1"}, {ID: 5, Name: "n3"}}, Removed: map[txlog.NodeID]string{2: "n2", 3: "n3"}}
 	for id, want := range map[txlog.NodeID]string{1: "n1", 2: "n2", 3: "n3 (removed)", 5: "n3", 9: txlog.NodeID(9).String()} {
@@ -17,13 +16,13 @@ func TestRemovedNodesKeepTheirNames(t *testing.T) {
 	}
 }
 
-// A group of whose former revisions nothing is known begins far beyond them, but not while
-// an earlier program may have to find outcomes on both sides of the gap.
-func TestAnEarlierProgramGetsNoWideGap(t *testing.T) {
+// If a name's former revisions are unknown, the new group starts far beyond them. It doesn't while
+// an older version may have to search for outcomes across the gap.
+func TestOldFormatGetsNoWideRevisionGap(t *testing.T) {
 	for format, want := range map[uint32]uint64{1: 0, 2: UnknownRevision + reachedMargin} {
 		cat := &Catalog{Format: format, reached: map[string]Progress{"bank": {Revision: UnknownRevision}}}
 		if got := HomeOf(cat, Group{Name: "bank"}).Revision; got != want {
-			t.Errorf("in format %d it goes on after revision %d, not %d", format, got, want)
+			t.Errorf("in format %d it continues after revision %d, want %d", format, got, want)
 		}
 	}
 }

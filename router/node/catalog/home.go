@@ -6,17 +6,16 @@ import (
 	"lockstep/engine"
 )
 
-// A group's log has some of the catalog: who may do what, and settings. It knows which is
-// later by the catalog's revision. Revisions of two catalogs can't be compared, so that a
-// state that comes from somewhere else gets what this catalog says before its log begins
-// (HomeOf); and what the log of a group has nevertheless of another catalog, for an earlier
-// program restored it, is replaced (NewerThan).
+// A group's log has a part of the catalog: the access table and the settings. It orders their
+// updates by the catalog's revision. Revisions of different catalogs can't be compared, so a
+// restored state gets this catalog's values before its log begins (HomeOf). If an older version
+// restored it and kept the foreign values, they are replaced later (NewerThan).
 
-// HomeOf is what a group's state has from the catalog when the group begins with it.
+// HomeOf returns the values from the catalog that a group's initial state needs.
 func HomeOf(cat *Catalog, g Group) engine.Home {
 	after := cat.BeginsAfter(g.Name)
 	if cat.Format < engine.FormatBegin && after.Revision > UnknownRevision {
-		// An earlier program would look for outcomes in all that is left out, for seconds each time.
+		// An older version would search the whole gap for outcomes, for seconds each time.
 		after.Revision = 0
 	}
 	home := engine.Home{Revision: after.Revision, Epoch: after.Epoch, Catalog: cat.Revision, KeyRetentionMillis: g.Settings().KeyRetention.Milliseconds()}
@@ -27,12 +26,12 @@ func HomeOf(cat *Catalog, g Group) engine.Home {
 	return home
 }
 
-// NewerThan gives the catalog to tell a group's log of, and a version that the log takes for
-// a later one than what it has. Not ok: the catalog as it was known here was too old.
+// NewerThan returns the catalog to write to a group's log, with a version above the one that the
+// log has. ok is false if this node's catalog can't catch up.
 //
-// Where all of the present catalog is not later, what the log has is of another one. Then
-// the next version does. Two leaders can't overtake each other by that: the log takes only
-// the first of them, and the other looks at the catalog anew.
+// If even the current catalog is not newer, the log's version comes from another catalog, and the
+// next number will do. Two leaders can't overtake each other that way: the log accepts only the
+// first, and the other reads the catalog again.
 func (cs *Store) NewerThan(ctx context.Context, has uint64) (cat *Catalog, version uint64, ok bool) {
 	if cat = cs.Current(); has < cat.Revision {
 		return cat, cat.Revision, true

@@ -6,26 +6,27 @@ import (
 	"lockstep/engine/value"
 )
 
-// A group that is deleted and made again is another group under the same name. Who still
-// holds a revision, a position in the feed or an epoch of the first one must not meet them
-// in the second. So the catalog keeps, for each name that was given up, how far its groups
-// got, and the next one begins well beyond (BeginsAfter).
+// A group that is deleted and created again is a different group. Clients may still hold revisions,
+// feed positions or epochs of the old one, and those must not be valid in the new one. So the
+// catalog records how far the groups of each name got, and the next one starts well beyond that
+// (BeginsAfter).
 
 const (
-	// These counters are followed by the group's name.
+	// The group's name is appended to these counter names.
 	RevisionCounter = "reached/"
 	EpochCounter    = "reached_epoch/"
-	// reachedMargin is what the next group leaves out: more than a group can reach between
-	// the last that was heard of it and its end.
+	// reachedMargin is how much the next group skips. It is more than a group can advance between its
+	// last report and its deletion.
 	reachedMargin = 1_000_000
-	// UnknownRevision is the revision that a group is taken to have reached of which no node
-	// knows anything: 10,000 a second for three years.
+	// UnknownRevision is assumed if no node knows how far a group got. It is 10,000 revisions per
+	// second for three years.
 	UnknownRevision = 1 << 40
 )
 
 // Progress is how far groups of a name got.
 type Progress struct{ Revision, Epoch uint64 }
 
+// Raise advances the progress to at least these values.
 func (r *Progress) Raise(revision, epoch uint64) {
 	r.Revision, r.Epoch = max(r.Revision, revision), max(r.Epoch, epoch)
 }
@@ -42,8 +43,8 @@ func (c *Catalog) addReached(row value.Value) {
 	}
 }
 
-// BeginsAfter are the revision and the epoch that the next group of a name goes on after; 0:
-// the name is new.
+// BeginsAfter returns the revision and epoch after which the next group of this name starts. They
+// are 0 for a new name.
 func (c *Catalog) BeginsAfter(group string) Progress {
 	r, ok := c.reached[group]
 	if !ok {

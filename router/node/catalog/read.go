@@ -14,8 +14,8 @@ import (
 	"lockstep/txlog"
 )
 
-// Read reads the catalog from a copy of the system group. With an error comes
-// what was read before it, if anything.
+// Read reads the catalog from a replica of the system group. With an error, it may also return the
+// part that it has read.
 func Read(p *partition.Partition) (*Catalog, error) {
 	v, err := p.View()
 	if err != nil {
@@ -30,7 +30,7 @@ func Read(p *partition.Partition) (*Catalog, error) {
 		table string
 		add   func(value.Value) error
 	}{
-		{"counters", c.addCounter}, {"nodes", c.addNode}, {"groups", c.addGroup}, {"partitions", c.addPartition},
+		{"counters", c.addCounter}, {"nodes", c.addNode}, {"groups", c.addGroup}, {"partitions", c.addReplica},
 		{"removed_nodes", c.addRemoved}, {"tasks", c.addTask}, {"policies", c.addPolicy}, {"tokens", c.addToken},
 		{"recoveries", c.addRecovery}, {"callers", c.addCaller}, {"roles", c.addRole},
 	} {
@@ -40,9 +40,9 @@ func Read(p *partition.Partition) (*Catalog, error) {
 	}
 	slices.SortFunc(c.Nodes, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 	for i := range c.Groups {
-		c.countCopies(&c.Groups[i])
+		c.deriveFirstMembers(&c.Groups[i])
 	}
-	c.callers.settle()
+	c.callers.build()
 	return c, nil
 }
 
@@ -65,12 +65,12 @@ func (c *Catalog) addNode(row value.Value) error {
 	if err != nil {
 		return err
 	}
-	successor, err := otherNode(row, "successor")
+	successor, err := optionalNode(row, "successor")
 	configured, overrides := labels(row, "labels"), labels(row, "overrides")
 	c.Nodes = append(c.Nodes, Node{
 		ID: id, Name: Text(row, "name"), HTTP: Text(row, "http"), Raft: Text(row, "raft"),
 		Version: Text(row, "version"), OS: Text(row, "os"), Arch: Text(row, "arch"),
-		Labels: overlaid(configured, overrides), Configured: configured, Overrides: overrides, Replica: uint64(Number(row, "replica")),
+		Labels: mergeLabels(configured, overrides), Configured: configured, Overrides: overrides, Replica: uint64(Number(row, "replica")),
 		State: Text(row, "state"), Evacuate: flag(row, "evacuate"), Leaving: flag(row, "leaving"), Successor: successor,
 		Dedicated: Text(row, "dedicated"),
 	})
@@ -91,7 +91,7 @@ func (c *Catalog) addGroup(row value.Value) error {
 		g.Origin = o
 	}
 	settings := Field(row, "settings")
-	g.LastCopy, _ = lastcopy.ParseSettings(entryText(settings, "last_copy"), entryText(settings, "replace_after")) // what can't be read is the default
+	g.LastCopy, _ = lastcopy.ParseSettings(memberText(settings, "last_copy"), memberText(settings, "replace_after")) // unreadable settings mean the default
 	for replica, node := range labels(row, "first") {
 		r, err := strconv.ParseUint(replica, 10, 64)
 		if err != nil {
@@ -105,12 +105,12 @@ func (c *Catalog) addGroup(row value.Value) error {
 	return nil
 }
 
-func (c *Catalog) addPartition(row value.Value) error {
+func (c *Catalog) addReplica(row value.Value) error {
 	id, err := txlog.ParseNodeID(Text(row, "node"))
 	if err != nil {
 		return err
 	}
-	replaces, err := otherNode(row, "replaces")
+	replaces, err := optionalNode(row, "replaces")
 	p := Replica{
 		Group: Text(row, "group"), Node: id, ID: uint64(Number(row, "replica")), FirstID: uint64(Number(row, "first")),
 		Kind: Text(row, "kind"), Leaving: Text(row, "state") == "leaving", Away: Text(row, "state") == "away", Replaces: replaces,
@@ -122,8 +122,8 @@ func (c *Catalog) addPartition(row value.Value) error {
 	return err
 }
 
-// overlaid are labels with others over them.
-func overlaid(under, over map[string]string) map[string]string {
+// mergeLabels merges two sets of labels. The second wins.
+func mergeLabels(under, over map[string]string) map[string]string {
 	if len(over) == 0 {
 		return under
 	}
@@ -149,16 +149,16 @@ func (c *Catalog) addRemoved(row value.Value) error {
 	return err
 }
 
-// otherNode reads a column that names a node, or none.
-func otherNode(row value.Value, column string) (txlog.NodeID, error) {
+// optionalNode reads a column with a node id. It returns 0 if the column is empty.
+func optionalNode(row value.Value, column string) (txlog.NodeID, error) {
 	if Text(row, column) == "" {
 		return 0, nil
 	}
 	return txlog.ParseNodeID(Text(row, column))
 }
 
-// countCopies finds out with which copies a group was made before that was noted.
-func (c *Catalog) countCopies(g *Group) {
+// deriveFirstMembers derives the initial members of a group that was created before they were recorded.
+func (c *Catalog) deriveFirstMembers(g *Group) {
 	if len(g.FirstMembers) > 0 {
 		return
 	}
@@ -170,18 +170,17 @@ func (c *Catalog) countCopies(g *Group) {
 	g.Copies = max(g.Copies, len(g.FirstMembers))
 }
 
-// readOrigin reads where a group comes from that was rebuilt.
 func readOrigin(v value.Value) (*Origin, error) {
-	o := &Origin{Token: entryText(v, "token"), Node: entryText(v, "node")}
+	o := &Origin{Token: memberText(v, "token"), Node: memberText(v, "node")}
 	for i, key := range v.Keys() {
 		switch at := v.At(i); key.Str() {
 		case "shard":
-			o.Shard = whole(at)
+			o.Shard = toUint(at)
 		case "replica":
-			o.Replica = whole(at)
+			o.Replica = toUint(at)
 		case "formers":
 			for j := range at.Len() {
-				o.Formers = append(o.Formers, whole(at.At(j)))
+				o.Formers = append(o.Formers, toUint(at.At(j)))
 			}
 		}
 	}

@@ -13,9 +13,9 @@ import (
 // Recovery is the record of a recovery.
 type Recovery struct {
 	Group string
-	shard uint64 // the group's from then on
-	Token string // of the plan
-	// incarnation is the group's from then on.
+	shard uint64 // the group's new shard
+	Token string // the plan's token
+	// incarnation is the group's new incarnation.
 	incarnation uint64
 	router.Recovered
 }
@@ -24,10 +24,10 @@ func (c *Catalog) addRecovery(row value.Value) error {
 	r := Recovery{Group: Text(row, "group"), shard: uint64(Number(row, "shard"))}
 	var plan struct {
 		Token       string `json:"token"`
-		Incarnation uint64 `json:"incarnation"` // of a group that was restored; else one more than before
+		Incarnation uint64 `json:"incarnation"` // set for a restore; otherwise the previous one plus 1
 		router.Recovered
 	}
-	// What of a plan can't be read is left out: the rest of the record still counts.
+	// Skip unreadable parts of the plan, because the rest of the record is still useful.
 	_ = json.Unmarshal(value.AppendJSON(nil, Field(row, "plan")), &plan)
 	r.Token, r.incarnation, r.Recovered = plan.Token, plan.Incarnation, plan.Recovered
 	if r.incarnation == 0 {
@@ -39,8 +39,8 @@ func (c *Catalog) addRecovery(row value.Value) error {
 	return nil
 }
 
-// RecoveriesOf is the record of a group, the last recovery first: not that of one that had
-// its name before.
+// RecoveriesOf returns a group's recoveries, newest first. It omits those of earlier groups of the
+// same name.
 func (c *Catalog) RecoveriesOf(g Group) (out []router.Recovered) {
 	for _, r := range c.Recoveries {
 		if r.Group == g.Name && (r.Group == SystemGroup || r.shard == g.Shard || g.Origin != nil && slices.Contains(g.Origin.Formers, r.shard)) {
@@ -51,8 +51,8 @@ func (c *Catalog) RecoveriesOf(g Group) (out []router.Recovered) {
 	return out
 }
 
-// LastIncarnation is the highest that a group of this name had, as far as is known: also
-// one that was deleted since. 0: none was rebuilt.
+// LastIncarnation returns the highest known incarnation of any group of this name, including
+// deleted ones. It is 0 if none was rebuilt.
 func (c *Catalog) LastIncarnation(group string) (last uint64) {
 	for _, r := range c.Recoveries {
 		if r.Group == group {
@@ -63,19 +63,19 @@ func (c *Catalog) LastIncarnation(group string) (last uint64) {
 }
 
 const (
-	// RenewedShard is the lowest shard of a system group that was begun anew. The shards
-	// of groups are counted up and stay far below; one is drawn, so that two nodes that
-	// are wrongly told to begin the catalog anew, apart from each other, do not mix.
+	// RenewedShard is the lowest shard of a recovered system group. Other shards count upwards and
+	// stay far below. The shard is random, so that two nodes that are mistakenly told to recover the
+	// catalog separately don't mix their logs.
 	RenewedShard = 1 << 52
-	// CountersSkip is what the catalog's counters skip when it begins anew: what only the
-	// lost copies knew of may have been counted, and no shard or replica is used twice.
+	// CountersSkip is added to the catalog's counters in a recovery. The lost replicas may have
+	// counted further, and no shard or replica id may be used twice.
 	CountersSkip = 1_000_000
 )
 
-// IsSystem tells whether a shard is, or was, the system group's.
+// IsSystem reports whether a shard is or was the system group's.
 func IsSystem(shard uint64) bool { return shard == SystemShard || shard >= RenewedShard }
 
-// SystemShardOf is the system group's shard as this node follows it.
+// SystemShardOf returns the shard of the system group that this node follows.
 func SystemShardOf(id *datadir.Identity) uint64 {
 	if id.Shard != 0 {
 		return id.Shard

@@ -16,7 +16,7 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// Runs are the runs of a job that are remembered, the newest first.
+// Runs returns the recorded runs of a job, newest first.
 func (cs *Store) Runs(group, task string) ([]jobs.Run, error) {
 	v, err := cs.View()
 	if err != nil {
@@ -56,8 +56,8 @@ func runOf(row value.Value) jobs.Run {
 	return r
 }
 
-// RecordRun keeps a run in the catalog. At its beginning, runs of the same job that
-// still count as running are those of nodes that died, and the oldest is forgotten.
+// RecordRun saves a run in the catalog. When a run starts, the oldest one is dropped, and runs of
+// the same job that are still marked as running are taken to have died with their nodes.
 func (cs *Store) RecordRun(ctx context.Context, r *jobs.Run) error {
 	ended := int64(0)
 	if !r.Ended.IsZero() {
@@ -72,7 +72,7 @@ func (cs *Store) RecordRun(ctx context.Context, r *jobs.Run) error {
 		"procedure": "record_run",
 		"params": map[string]any{
 			"group": r.Group, "task": r.Task, "id": r.ID, "node": r.Node, "epoch": r.Epoch, "by": r.By, "started": r.Started.UnixMilli(),
-			"ended": ended, "status": r.Status, "detail": shortened(detail), "result": string(r.Result), "keep": timing.RunsKept,
+			"ended": ended, "status": r.Status, "detail": shortenDetail(detail), "result": string(r.Result), "keep": timing.RunsKept,
 		},
 	})
 	if err != nil {
@@ -85,15 +85,15 @@ func (cs *Store) RecordRun(ctx context.Context, r *jobs.Run) error {
 	return json.Unmarshal(o.Result, &r.ID)
 }
 
-// shortened is a run's detail as it is kept.
-func shortened(detail string) string {
+// shortenDetail cuts a run's detail to maxRunDetail.
+func shortenDetail(detail string) string {
 	if len(detail) <= maxRunDetail {
 		return detail
 	}
 	return Truncate(detail, maxRunDetail-len("…")) + "…"
 }
 
-// Truncate cuts text to at most n bytes, at a boundary of characters.
+// Truncate cuts text to at most n bytes, at a character boundary.
 func Truncate(text string, n int) string {
 	if len(text) <= n {
 		return text

@@ -32,37 +32,51 @@ func (cs *Store) Attach(s *Source) { cs.source.Store(s) }
 // Current returns the catalog as this node last read it. It may be outdated; see CatchUp.
 func (cs *Store) Current() *Catalog { return cs.catalog.Load() }
 
-// Execute runs a transaction on the catalog and waits until this node has applied it.
-func (cs *Store) Execute(ctx context.Context, doc []byte) (outcome.Outcome, error) {
-	return cs.source.Load().Execute(ctx, doc)
-}
-
 // View opens a snapshot of the catalog's tables. The caller closes it.
 func (cs *Store) View() (*partition.View, error) { return cs.source.Load().State.View() }
 
-// PendingRenewal returns the order to rebuild the catalog from this node's replica, or nil.
-func (cs *Store) PendingRenewal() *datadir.Renewal { return cs.renewing.Load() }
-
-// BeginRenewal accepts such an order, unless another one is in progress.
-func (cs *Store) BeginRenewal(r *datadir.Renewal) { cs.renewing.CompareAndSwap(nil, r) }
-
-// EndRenewal notes that the order was carried out.
-func (cs *Store) EndRenewal() { cs.renewing.Store(nil) }
-
-// Unavailable is what a request is told that needs the catalog's majority, and found none.
-func (cs *Store) Unavailable() *router.Problem {
-	if cs.PendingRenewal() != nil {
-		return &router.Problem{Code: "starting", Detail: "the catalog is being begun anew from the copy of one node"}
+// Reload reads the catalog again and passes new addresses to the network. After an error, Current
+// is unchanged, and the caller must not start or stop anything based on it.
+func (cs *Store) Reload() error {
+	cs.reading.Lock()
+	defer cs.reading.Unlock()
+	sys := cs.source.Load()
+	if sys.State.Position().Revision <= cs.Current().Revision {
+		return nil // a reopened replica may have to catch up first
 	}
-	s := cs.Hooks.CatalogHealth(cs.Current())
-	if s.Status != router.HealthNoQuorum {
-		return &router.Problem{Code: "starting", Detail: "this node can't tell yet which groups there are: no majority of the cluster's catalog answers"}
+	c, err := Read(sys.State)
+	if c != nil { // even repairing an unreadable catalog needs these addresses
+		before := cs.Current()
+		for _, row := range c.Nodes {
+			// Skip unchanged addresses. The node may have announced a newer one, and if that were
+			// overwritten, the node could not be reached to record it.
+			if was, known := before.Node(row.ID); row.ID != cs.Self.ID && (!known || was.Raft != row.Raft) {
+				cs.Hooks.NodeMoved(row.ID, row.Raft)
+			}
+		}
 	}
-	return &router.Problem{Code: "no_quorum", Detail: fmt.Sprintf("the cluster's catalog has no majority: %s; %s", s.Reason,
-		router.Silence(s.Away, "lockstep group recover system --plan shows what else is lost then"))}
+	if err != nil {
+		return err
+	}
+	for _, t := range c.Tasks {
+		if before, ok := cs.Current().Task(t.Name); t.Unreadable != nil && (!ok || before.Version != t.Version) {
+			cs.Self.Log.Error("a task can't be read by this version: it keeps its holder, and this node does not run it", "task", t.Name, "reason", t.Unreadable)
+		}
+	}
+	c.Shard = sys.Shard
+	cs.catalog.Store(c)
+	cs.Hooks.CatalogChanged(c)
+	return nil
 }
 
-// CatchUp waits until the catalog read here has all that was acknowledged.
+// Refresh is Reload for callers that can continue with the last readable catalog.
+func (cs *Store) Refresh() {
+	if err := cs.Reload(); err != nil {
+		cs.Self.Log.Warn("continuing with the last readable catalog", "error", err)
+	}
+}
+
+// CatchUp waits until Current includes every acknowledged change.
 func (cs *Store) CatchUp(ctx context.Context) error {
 	if cs.PendingRenewal() != nil {
 		return cs.Unavailable()
@@ -77,7 +91,7 @@ func (cs *Store) CatchUp(ctx context.Context) error {
 		return cs.Unavailable()
 	}
 	if err := cs.Reload(); err != nil {
-		return &router.Problem{Code: "unavailable", Detail: fmt.Sprintf("this node can't tell which groups there are: %v; start it with the program that the others run, or ask another node", err)}
+		return &router.Problem{Code: "unavailable", Detail: fmt.Sprintf("this node doesn't know which groups exist: %v; start it with the version that the others run, or ask another node", err)}
 	}
 	cs.reading.Lock()
 	defer cs.reading.Unlock()
@@ -85,19 +99,45 @@ func (cs *Store) CatchUp(ctx context.Context) error {
 	return nil
 }
 
-// IsDraining tells whether a node is to give up what it leads, and be given no more.
-func (cs *Store) IsDraining(id txlog.NodeID) bool {
-	row, ok := cs.Current().Node(id)
-	return ok && row.State != ""
+// TryCatchUp is CatchUp with a short timeout. It reports whether it succeeded.
+func (cs *Store) TryCatchUp(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)
+	defer cancel()
+	return cs.CatchUp(ctx) == nil
 }
 
-// The cluster's format is that of the catalog's own log and state: whoever has a copy of
-// the catalog knows it, and a program that doesn't know the format can't miss it. Groups
-// follow. A new cluster begins with the newest format; one that was begun by an earlier
-// program keeps its format until an operator raises it, so that the earlier program can
-// take over again until then.
+// WaitRevision waits briefly until Current has reached a revision that another node has read. So a
+// client that defined a task there finds it here.
+func (cs *Store) WaitRevision(ctx context.Context, revision uint64) {
+	if cs.Current().Revision >= revision {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)
+	defer cancel()
+	if cs.source.Load().State.WaitRevision(ctx, revision) == nil {
+		cs.Refresh()
+	}
+}
 
-// ClusterFormat is the format that the cluster writes.
+// Unavailable returns the error for a request that needs a majority of the catalog and found none.
+func (cs *Store) Unavailable() *router.Problem {
+	if cs.PendingRenewal() != nil {
+		return &router.Problem{Code: "starting", Detail: "the catalog is being rebuilt from the copy of one node"}
+	}
+	s := cs.Hooks.CatalogHealth(cs.Current())
+	if s.Status != router.HealthNoQuorum {
+		return &router.Problem{Code: "starting", Detail: "this node doesn't know yet which groups exist: no majority of the cluster's catalog answers"}
+	}
+	return &router.Problem{Code: "no_quorum", Detail: fmt.Sprintf("the cluster's catalog has no majority: %s; %s", s.Reason,
+		router.Silence(s.Away, "lockstep group recover system --plan shows what else would be lost"))}
+}
+
+// ClusterFormat returns the format that the cluster writes, which all groups follow. It is the
+// format of the catalog's own log and state. So every node knows it, and a version that doesn't
+// support it can't overlook it.
+//
+// A new cluster starts with the newest format. An older cluster keeps its format until an operator
+// raises it, and can be downgraded until then.
 func (cs *Store) ClusterFormat() uint32 {
 	if sys := cs.source.Load(); sys != nil {
 		return max(engine.FirstFormat, sys.State.Position().Format)
@@ -111,72 +151,23 @@ func (cs *Store) AddressOf(id uint64) (string, bool) {
 	return row.Raft, ok
 }
 
-// TryCatchUp brings the catalog read here to what was acknowledged before the
-// call, false where that takes too long.
-func (cs *Store) TryCatchUp(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)
-	defer cancel()
-	return cs.CatchUp(ctx) == nil
-}
-
-// Refresh reads the catalog anew where what follows can go by the last one that could
-// be read.
-func (cs *Store) Refresh() {
-	if err := cs.Reload(); err != nil {
-		cs.Self.Log.Warn("the last catalog that could be read goes on", "error", err)
-	}
-}
-
-// Reload reads the catalog anew and lets the network know where nodes are. Where it
-// can't be read it stays as it was read last, which a caller that ends or begins
-// something must not go by.
-func (cs *Store) Reload() error {
-	cs.reading.Lock()
-	defer cs.reading.Unlock()
-	sys := cs.source.Load()
-	if sys.State.Position().Revision <= cs.Current().Revision {
-		return nil // a copy that was opened anew may have to catch up first
-	}
-	c, err := Read(sys.State)
-	if c != nil { // those nodes are needed even to mend what can't be read
-		before := cs.Current()
-		for _, row := range c.Nodes {
-			// What stood there before is no news: the node may have said of itself since that
-			// it is elsewhere, and can't be reached to have it noted if that is forgotten.
-			if was, known := before.Node(row.ID); row.ID != cs.Self.ID && (!known || was.Raft != row.Raft) {
-				cs.Hooks.NodeMoved(row.ID, row.Raft)
-			}
-		}
-	}
-	if err != nil {
-		return err
-	}
-	for _, t := range c.Tasks {
-		if before, ok := cs.Current().Task(t.Name); t.Unreadable != nil && (!ok || before.Version != t.Version) {
-			cs.Self.Log.Error("a task can't be read by this program: it stays with whom it is, and this node does not run it", "task", t.Name, "reason", t.Unreadable)
-		}
-	}
-	c.Shard = sys.Shard
-	cs.catalog.Store(c)
-	cs.Hooks.CatalogChanged(c)
-	return nil
-}
-
-// NameOf is what the certificate of a node has to name.
+// NameOf returns the name that a node's certificate must have.
 func (cs *Store) NameOf(id uint64) (string, bool) {
 	row, ok := cs.Current().Node(txlog.NodeID(id))
 	return row.Name, ok
 }
 
-// WaitRevision has this node know the catalog as another one does, unless that takes long:
-// whoever has defined a task there is to hear of that one.
-func (cs *Store) WaitRevision(ctx context.Context, revision uint64) {
-	if cs.Current().Revision >= revision {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.CatchUpWait)
-	defer cancel()
-	if cs.source.Load().State.WaitRevision(ctx, revision) == nil {
-		cs.Refresh()
-	}
+// IsDraining reports whether a node should hand over its groups and get no new ones.
+func (cs *Store) IsDraining(id txlog.NodeID) bool {
+	row, ok := cs.Current().Node(id)
+	return ok && row.State != ""
 }
+
+// PendingRenewal returns the order to rebuild the catalog from this node's replica, or nil.
+func (cs *Store) PendingRenewal() *datadir.Renewal { return cs.renewing.Load() }
+
+// BeginRenewal accepts such an order, unless another one is in progress.
+func (cs *Store) BeginRenewal(r *datadir.Renewal) { cs.renewing.CompareAndSwap(nil, r) }
+
+// EndRenewal notes that the order was carried out.
+func (cs *Store) EndRenewal() { cs.renewing.Store(nil) }

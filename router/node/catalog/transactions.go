@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
 	"lockstep/policy"
@@ -12,7 +13,30 @@ import (
 	"lockstep/txlog"
 )
 
-// Apply makes a change of the catalog.
+// CodeStale aborts a catalog procedure whose plan is based on outdated rows. The caller plans
+// again.
+const CodeStale = "stale"
+
+// Abort codes of transactions on tasks.
+const (
+	AbortNoGroup      = "no_such_group"
+	AbortNoTask       = "no_such_task"
+	AbortOtherVersion = "other_version"
+	AbortOtherGroup   = "other_group"
+	AbortManyTasks    = "many_tasks"
+)
+
+// Call returns a transaction that calls a procedure of the catalog.
+func Call(procedure string, params map[string]any) map[string]any {
+	return map[string]any{"procedure": procedure, "params": params}
+}
+
+// Execute runs a transaction on the catalog and waits until this node has applied it.
+func (cs *Store) Execute(ctx context.Context, doc []byte) (outcome.Outcome, error) {
+	return cs.source.Load().Execute(ctx, doc)
+}
+
+// Apply runs a transaction on the catalog and refreshes Current.
 func (cs *Store) Apply(ctx context.Context, sys Executor, doc map[string]any) error {
 	raw, err := json.Marshal(doc)
 	if err != nil {
@@ -26,16 +50,39 @@ func (cs *Store) Apply(ctx context.Context, sys Executor, doc map[string]any) er
 	return nil
 }
 
-// CodeStale is how procedures of the catalog end that were judged by what has
-// changed meanwhile: it is judged anew.
-const CodeStale = "stale"
-
-// Call is a transaction that calls a procedure of the catalog.
-func Call(procedure string, params map[string]any) map[string]any {
-	return map[string]any{"procedure": procedure, "params": params}
+// ReplaceReplica replaces an old replica id in the catalog and returns the new one. If it was
+// replaced already, it returns the current one.
+func (cs *Store) ReplaceReplica(ctx context.Context, sys Executor, group string, at txlog.NodeID, old uint64) (uint64, error) {
+	doc, err := json.Marshal(map[string]any{"procedure": "replace_partition", "params": map[string]any{
+		"group": group, "node": at.String(), "replica": old,
+	}})
+	if err != nil {
+		return 0, err
+	}
+	o, err := sys.Execute(ctx, doc)
+	if err != nil {
+		return 0, fmt.Errorf("name a new replica in the catalog: %w", err)
+	}
+	var replica uint64
+	if err := json.Unmarshal(o.Result, &replica); err != nil {
+		return 0, fmt.Errorf("name a new replica in the catalog: unexpected result %s", o.Result)
+	}
+	cs.Refresh()
+	return replica, nil
 }
 
-// InvalidDocument is the refusal of a document, with every problem's place.
+// Precondition returns an expression that checks the row t, and the value for params.match.
+func Precondition(only router.Precondition) (string, int64) {
+	switch {
+	case only.Any:
+		return "t != null", 0
+	case only.None:
+		return "t == null", 0
+	}
+	return "params.match == 0 || (t != null && t.version == params.match)", int64(only.Version)
+}
+
+// InvalidDocument returns the error for a rejected document, with the position of each problem.
 func InvalidDocument(what string, problems []policy.Problem) *router.Problem {
 	p := &router.Problem{Code: "invalid"}
 	if tree.Worst(problems) == tree.Malformed {
@@ -54,45 +101,4 @@ func InvalidDocument(what string, problems []policy.Problem) *router.Problem {
 		p.Detail = fmt.Sprintf("%s has %d problems, of which the first is: %s", what, len(problems), problems[0])
 	}
 	return p
-}
-
-// ReplaceReplica has the catalog name a new replica in place of an old one, and
-// returns the present one: the same where another was named before.
-func (cs *Store) ReplaceReplica(ctx context.Context, sys Executor, group string, at txlog.NodeID, old uint64) (uint64, error) {
-	doc, err := json.Marshal(map[string]any{"procedure": "replace_partition", "params": map[string]any{
-		"group": group, "node": at.String(), "replica": old,
-	}})
-	if err != nil {
-		return 0, err
-	}
-	o, err := sys.Execute(ctx, doc)
-	if err != nil {
-		return 0, fmt.Errorf("name a new replica in the catalog: %w", err)
-	}
-	var replica uint64
-	if err := json.Unmarshal(o.Result, &replica); err != nil {
-		return 0, fmt.Errorf("name a new replica in the catalog: it gave %s", o.Result)
-	}
-	cs.Refresh()
-	return replica, nil
-}
-
-// Why a transaction on tasks is aborted; taskRefusal has the words for it.
-const (
-	AbortNoGroup      = "no_such_group"
-	AbortNoTask       = "no_such_task"
-	AbortOtherVersion = "other_version"
-	AbortOtherGroup   = "other_group"
-	AbortManyTasks    = "many_tasks"
-)
-
-// Precondition is the step that checks a precondition against the row t.
-func Precondition(only router.Precondition) (string, int64) {
-	switch {
-	case only.Any:
-		return "t != null", 0
-	case only.None:
-		return "t == null", 0
-	}
-	return "params.match == 0 || (t != null && t.version == params.match)", int64(only.Version)
 }

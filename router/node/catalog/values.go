@@ -9,17 +9,8 @@ import (
 	"lockstep/engine/value"
 )
 
-// object is a column that holds an object, as JSON; nil where it is empty.
-func object(row value.Value, name string) []byte {
-	v := Field(row, name)
-	if v.Kind() != value.Map || v.Len() == 0 {
-		return nil
-	}
-	return value.AppendRawJSON(nil, v)
-}
-
-// EachRow visits a whole table, a page at a time, at one revision; none where the
-// catalog is of a program that had no such table yet.
+// EachRow visits all rows of a table, page by page. A table that an older catalog lacks counts as
+// empty.
 func EachRow(v *partition.View, table string, visit func(value.Value) error) error {
 	for after := ""; ; {
 		page, err := v.Page(table, engine.PageOptions{Limit: engine.MaxPageRows, After: after})
@@ -40,6 +31,7 @@ func EachRow(v *partition.View, table string, visit func(value.Value) error) err
 	}
 }
 
+// Field returns a column of a row, or null if an older catalog lacks the column.
 func Field(row value.Value, name string) value.Value {
 	i, ok := row.Shape().Index(name)
 	if !ok {
@@ -48,13 +40,24 @@ func Field(row value.Value, name string) value.Value {
 	return row.Field(i)
 }
 
+// Text returns a string column.
 func Text(row value.Value, name string) string { return Field(row, name).Str() }
 
+// Number returns an integer column.
 func Number(row value.Value, name string) int64 { return Field(row, name).Int() }
 
 func flag(row value.Value, name string) bool { return Field(row, name).Bool() }
 
-// labels reads a column that holds an object of texts.
+// object returns an object column as JSON, or nil if it is empty.
+func object(row value.Value, name string) []byte {
+	v := Field(row, name)
+	if v.Kind() != value.Map || v.Len() == 0 {
+		return nil
+	}
+	return value.AppendRawJSON(nil, v)
+}
+
+// labels reads a column that holds an object of strings.
 func labels(row value.Value, name string) map[string]string {
 	v := Field(row, name)
 	if v.Kind() != value.Map || v.Len() == 0 {
@@ -67,28 +70,23 @@ func labels(row value.Value, name string) map[string]string {
 	return out
 }
 
-// whole is a number in a JSON document.
-func whole(v value.Value) uint64 {
+// toUint converts a JSON number.
+func toUint(v value.Value) uint64 {
 	if v.Kind() == value.Double {
 		return uint64(v.Double())
 	}
 	return uint64(v.Int())
 }
 
-// entryText is a text in a JSON object, empty where there is none.
-func entryText(v value.Value, name string) string {
-	if v.Kind() != value.Map {
-		return ""
-	}
-	for i, key := range v.Keys() {
-		if key.Str() == name && v.At(i).Kind() == value.String {
-			return v.At(i).Str()
-		}
+// memberText returns a string member of a JSON object, or "".
+func memberText(v value.Value, name string) string {
+	if m := member(v, name); m.Kind() == value.String {
+		return m.Str()
 	}
 	return ""
 }
 
-// member is a member of a JSON object; null where there is none.
+// member returns a member of a JSON object, or null.
 func member(v value.Value, name string) value.Value {
 	if v.Kind() != value.Map {
 		return value.Value{}

@@ -5,8 +5,8 @@ import (
 	"lockstep/router/windows"
 )
 
-// Windows reads the group's setting from this node's copy of the catalog; nil
-// where it has none.
+// Windows reads a group's update windows from this node's catalog. It returns nil if there are
+// none.
 func (cs *Store) Windows(group string) (*windows.Windows, error) {
 	sys := cs.source.Load()
 	if sys == nil || group == SystemGroup || sys.State.Compiled() == nil {
@@ -27,8 +27,8 @@ func (cs *Store) Windows(group string) (*windows.Windows, error) {
 	}
 	w, problems := windows.Parse(value.AppendJSON(nil, setting))
 	if problems != nil {
-		// They were checked when they were set; what is not understood refuses nobody.
-		cs.Self.Log.Error("the update windows of a group are not understood, and refuse nothing", "group", group, "error", problems[0])
+		// They were validated when they were set. Unreadable windows must not block requests.
+		cs.Self.Log.Error("the update windows of a group can't be read and are ignored", "group", group, "error", problems[0])
 		return nil, nil
 	}
 	if len(w.All()) == 0 {

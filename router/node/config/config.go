@@ -10,15 +10,15 @@ import (
 	"lockstep/router/backups"
 )
 
-// Config says what a node is. Defaults fills in what can be left out.
+// Config is the configuration of a node. Start from Defaults.
 type Config struct {
-	// Name is the node's name, unique in its cluster and kept for good.
+	// Name is permanent, and unique in the cluster.
 	Name string
-	// Data is the folder of everything the node keeps. Nothing else may use it.
+	// Data is the node's data folder. Nothing else may use it.
 	Data string
-	// HTTP is where clients are served.
+	// HTTP is the address for clients.
 	HTTP string
-	// Raft is where other nodes are served: a private network.
+	// Raft is the address for other nodes. It belongs on a private network.
 	Raft string
 	// HTTPListen and RaftListen are where the node listens, if that differs from HTTP and Raft,
 	// which it advertises. An empty host means all addresses of the machine.
@@ -26,25 +26,22 @@ type Config struct {
 	// ShutdownDelay is how long a stopping node keeps serving after it became unready, so that
 	// proxies notice before its port closes.
 	ShutdownDelay time.Duration
-	// Security is how nodes and clients are known, and this node to them.
+	// Security has the TLS settings.
 	Security Security
-	// CORSOrigins are the web pages that may use this node from a browser beside its own, such
-	// as https://app.example.org; * stands for all.
+	// CORSOrigins are other origins whose pages may call this node, such as https://app.example.org.
+	// "*" allows all.
 	CORSOrigins []string
-	// Bootstrap begins a new cluster with this node, unless the folder already
-	// belongs to one.
+	// Bootstrap creates a new cluster with this node, unless the folder already belongs to one.
 	Bootstrap bool
-	// Join are addresses (their Raft) of members of the cluster to join. With Bootstrap
-	// they are all that begin a cluster together, this node too, the same at each: one of
-	// them does so once each has answered that it belongs to none.
+	// Join lists Raft addresses of members of the cluster to join. With Bootstrap, it lists all
+	// founding nodes, including this one, and is the same on each. One of them creates the cluster
+	// after all have answered that they belong to none.
 	Join []string
-	// JoinToken is by what a node that is new may join; the node that begins a cluster has
-	// others need it. Empty: none.
+	// JoinToken lets a new node join. If the founding node has one, the cluster requires it.
 	JoinToken string
-	// Replace has a node with an empty folder take the place of the one of the same name,
-	// whose data is lost.
+	// Replace lets a node with an empty folder replace the node of the same name, whose data is lost.
 	Replace bool
-	// Profile is how the cluster keeps time: lan or wan, the same on all nodes.
+	// Profile selects the timeouts: lan or wan. It is the same on all nodes.
 	Profile string
 	// Labels describe the node for placement: zone, disk, …
 	Labels map[string]string
@@ -59,73 +56,69 @@ type Config struct {
 	// QueryBudget is how many times a transaction's budget of steps, rows and cost
 	// a query may use.
 	QueryBudget int
-	// DiskReserve is how many bytes of the disk with Data stay free: below it a group
-	// takes no more writes unless a majority of its copies has more. 0: by the size of the disk.
+	// DiskReserve is how many bytes must stay free on the data disk. A group accepts writes only
+	// while a majority of its replicas has more. If it is 0, the disk's size decides.
 	DiskReserve uint64
-	// CheckEvery and CheckRevisions are after how long, and after how many
-	// revisions, the copies of a group that this node is primary of compare their
-	// running digests, whichever comes first.
+	// The replicas of a group that this node leads compare their running digests after CheckEvery or
+	// after CheckRevisions, whichever comes first.
 	CheckEvery     time.Duration
 	CheckRevisions uint64
-	// ScrubEvery is after how long they compare their whole contents as well: that
-	// finds data that was altered on disk. 0: never.
+	// ScrubEvery is how often they also compare their whole content, which finds data that changed on
+	// disk. 0 means never.
 	ScrubEvery time.Duration
-	// ScrubBytes is how many bytes a second this node reads for that at most.
+	// ScrubBytes limits how many bytes per second this node reads for that.
 	ScrubBytes int
-	// Commands are the programs that tasks may have this node run, and WebhookHosts
-	// the hosts that they may have it call (tasks.Allow); WebhookSecret signs these
-	// calls.
+	// Commands and WebhookHosts list what tasks may run and call on this node (see tasks.Allow).
+	// WebhookSecret signs the calls.
 	Commands      []string
 	WebhookHosts  []string
 	WebhookSecret string
-	// BackupDir is where backups are kept that this node makes, a folder or
-	// s3://BUCKET/PREFIX; empty: it makes none. BackupRecipients are the public keys that
-	// they are encrypted for, and BackupIdentity the file with a secret one, where this node
-	// shall read them too (package backups).
-	// BackupKeep is how many of each group stay, 0 for all, and BackupMaxAge how old they
-	// may become, 0 for any age; the newest stays.
+	// BackupDir is a folder or s3://BUCKET/PREFIX. If it is empty, this node makes no backups. They
+	// are encrypted for the public keys in BackupRecipients. BackupIdentity is the file with a secret
+	// key to read them. BackupKeep and BackupMaxAge limit their number per group and their age; 0
+	// means no limit. The newest is always kept.
 	BackupDir        string
-	BackupServer     backups.Server // where the bucket is
+	BackupServer     backups.Server // the server of the bucket
 	BackupRecipients []string
 	BackupIdentity   string
 	BackupKeep       int
 	BackupMaxAge     time.Duration
-	// BackupWhole is after how long a run makes a whole backup again; before that it keeps
-	// only the log since the run before, if that still has it. 0: each is whole.
+	// BackupWhole is the time between full backups. Runs in between save only the log since the
+	// previous run, if the log still reaches back that far. If it is 0, every backup is full.
 	BackupWhole time.Duration
-	// Traces is the collector that requests are traced to by OTLP, as http://127.0.0.1:4318;
-	// empty: as the variables OTEL_… say, and without them none.
+	// Traces is the address of an OTLP collector, such as http://127.0.0.1:4318. If it is empty, the
+	// OTEL_… variables decide.
 	Traces string
-	// Keeper is the command line that runs tasks.Keep; empty: this node can run no
-	// commands.
+	// Keeper is the command line that runs tasks.Keep. Without it, this node can't run commands.
 	Keeper []string
-	// Log takes what people may want to know.
+	// Log is the node's logger.
 	Log *slog.Logger
 
 	// Overrides are set only by tests.
 	Overrides Overrides
 }
 
-// Figures that a node starts with unless told otherwise.
+// Defaults and memory budgets.
 const (
 	defaultCacheBytes = 32 << 20
-	// defaultMemTableBytes is shared by the groups of a node (architecture.md).
+	// defaultMemTableBytes is shared by the groups of a node.
 	defaultMemTableBytes = 96 << 20
-	// RowMemory is what decoded rows take, of all groups together. With blocks, memtables, the log's own (three of
-	// 16 MiB, and entries under way) and a third as much for the collector to work with, a node stays under 512 MB.
-	// A group has MinRowMemory at least, or it would write rows to its store with each entry.
+	// RowMemory is the memory for the decoded rows of all groups. Together with blocks, memtables,
+	// the log's memory (three times 16 MiB, plus entries in flight) and a third more for the garbage
+	// collector, a node stays under 512 MB. Each group gets at least MinRowMemory, or it would write
+	// rows to its store after every entry.
 	RowMemory    = 64 << 20
 	MinRowMemory = 8 << 20
-	// ExpectedGroups and MemTablesPerStore divide the memtables' budget: the catalog
-	// and one group, and up to three buffers of each in memory. A store keeps the size that it was opened with, so the
-	// second group has half as much, the third a third: ten have three times as much as one.
+	// ExpectedGroups and MemTablesPerStore divide the memtable budget: the catalog and one group,
+	// with up to three memtables each. A store keeps the size that it was opened with. So the second
+	// group gets a half, the third a third, and ten groups use three times as much as one.
 	ExpectedGroups    = 2
 	MemTablesPerStore = 3
-	// maxApplyCores is beyond what a group's order, which is settled on one core, can feed.
-	maxApplyCores = 8
-	maxGivenCores = 64
-	// A difference is found within seconds of its making, at the cost of two small
-	// entries; whole contents are read once a day, at a tenth of a slow disk.
+	// More than maxApplyCores would be idle, because one core settles a group's order.
+	maxApplyCores      = 8
+	maxConfiguredCores = 64
+	// A divergence is found within seconds, at the cost of two small entries. The whole content is
+	// read once a day, at a tenth of a slow disk's speed.
 	defaultCheckEvery     = 10 * time.Second
 	defaultCheckRevisions = 250_000
 	defaultScrubEvery     = 24 * time.Hour
@@ -136,7 +129,7 @@ const (
 	maxShutdownDelay = 10 * time.Minute
 )
 
-// Defaults are the figures of a node in production.
+// Defaults returns the default configuration for production.
 func Defaults() Config {
 	return Config{
 		HTTP: "127.0.0.1:7400", Raft: "127.0.0.1:7500", Profile: "lan",
@@ -148,13 +141,12 @@ func Defaults() Config {
 	}
 }
 
-// applyCores are half of a machine's cores: the others serve clients, write the log and
-// compact, and other groups want theirs. So a machine with two executes on one, where
-// often several nodes share it: to wake another core for a busy one costs more than it
-// gives.
+// applyCores returns half of the cores. The others serve clients and other groups, write the log
+// and compact. So a machine with two cores, which several nodes often share, executes on one:
+// waking a second, busy core costs more than it gains.
 func applyCores(all int) int { return max(1, min(all/2, maxApplyCores)) }
 
 // NoClusterError says that a node with an empty folder belongs to no cluster.
 func (c *Config) NoClusterError() error {
-	return fmt.Errorf("the data folder %s is new: give --bootstrap to begin a cluster with node %s, or --join with the raft address of a member", c.Data, c.Name)
+	return fmt.Errorf("the data folder %s is new: give --bootstrap to create a cluster with node %s, or --join with the raft address of a member", c.Data, c.Name)
 }

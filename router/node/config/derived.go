@@ -8,14 +8,15 @@ import (
 	"lockstep/txlog"
 )
 
-// sendingDir holds backups that wait to arrive in a bucket.
+// sendingDir holds backups that wait for their upload to a bucket.
 const sendingDir = "sending"
 
+// TaskAllowList returns the commands and hosts that tasks may use.
 func (c *Config) TaskAllowList() *tasks.Allow {
 	return &tasks.Allow{Commands: c.Commands, Hosts: c.WebhookHosts}
 }
 
-// RaftProfile is what Profile names.
+// RaftProfile returns the log's timeouts for Profile.
 func (c *Config) RaftProfile() (txlog.Profile, error) {
 	p, err := txlog.ProfileByName(c.Profile)
 	if c.Overrides.ElectionTicks > 0 {
@@ -24,7 +25,7 @@ func (c *Config) RaftProfile() (txlog.Profile, error) {
 	return p, err
 }
 
-// Backups is where a node with this id keeps backups.
+// Backups returns the backup settings of the node with this id.
 func (c *Config) Backups(id string) backups.Config {
 	return backups.Config{
 		Place: c.BackupDir, Spool: filepath.Join(c.Data, sendingDir), Node: id, Keep: c.BackupKeep, MaxAge: c.BackupMaxAge,
@@ -32,8 +33,7 @@ func (c *Config) Backups(id string) backups.Config {
 	}
 }
 
-// TaskServer is where commands that this node runs find it, and the authority that
-// they know it by.
+// TaskServer returns the address and the CA file with which a task's command reaches this node.
 func (c *Config) TaskServer() (server, authority string) {
 	if !c.Security.Enabled() {
 		return c.HTTP, ""
@@ -41,7 +41,7 @@ func (c *Config) TaskServer() (server, authority string) {
 	if c.Security.HTTPCert != "" {
 		return "https://" + c.HTTP, ""
 	}
-	// A command has a working folder of its own.
+	// A command runs in another working directory.
 	if authority, err := filepath.Abs(c.Security.CACert); err == nil {
 		return "https://" + c.HTTP, authority
 	}

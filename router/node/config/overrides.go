@@ -12,35 +12,34 @@ import (
 
 // Overrides let tests inject faults, shorten waits and imitate other versions of the program.
 type Overrides struct {
-	// Plant makes a copy go wrong, and halt has the building of a copy anew stop
-	// before a step. Only tests of this package can set them.
-	// TaskTimes are those of the runner; zero fields are as in production.
+	// TaskTimes shortens the waits of the task runner; zero fields keep their defaults. Plant wraps a
+	// state machine to make a replica diverge. Halt stops a procedure before the named step.
 	TaskTimes tasks.Times
 	Plant     func(group string, sm txlog.StateMachine) txlog.StateMachine
 	Halt      func(step string) bool
-	// Trace is partition.Config's: tests plant defects by it.
+	// Trace becomes partition.Config.Trace, through which tests inject defects.
 	Trace func(group string) func(*program.Trace)
-	// Disk stands for the system's: tests fill it.
+	// Disk replaces the measurement of the disk.
 	Disk measure.Disk
-	// CatalogSchema is the built-in schema, and SchemaVersion its number; tests have a node be one
-	// of another program.
+	// CatalogSchema and CatalogVersion replace the built-in schema and its version.
 	CatalogSchema  []byte
 	CatalogVersion int64
-	// NewestFormat is the latest format that the program knows; tests have a node be an earlier one.
+	// NewestFormat is the newest format that this node supports.
 	NewestFormat uint32
-	// Wall is this machine's clock; tests have it be wrong.
+	// Wall replaces the machine's clock.
 	Wall func() time.Time
-	// VoterPatience is after how long without an answer another node votes in the system group in
-	// place of one; tests have less of it.
+	// VoterPatience is how long a voter of the system group may be silent before another node gets
+	// its vote.
 	VoterPatience time.Duration
-	// AloneWait is limits.go's; tests have less of it.
+	// AloneWait is how long a joining replica may get nothing from a primary that is the only voter,
+	// before that primary is reopened.
 	AloneWait time.Duration
-	// ElectionTicks is the profile's, where it is not 0; tests have more of them, so that a machine
-	// that is busy with other tests brings about no election of its own.
+	// ElectionTicks replaces the profile's value unless it is 0. Tests raise it so that a busy
+	// machine causes no elections.
 	ElectionTicks uint64
-	// SnapshotEntries is txlog.Config's, where 0 is its default; tests have logs shortened early.
+	// SnapshotEntries becomes txlog.Config.SnapshotEntries. Tests lower it to compact logs early.
 	SnapshotEntries uint64
-	// Language makes the environment of the language; nil is lang.NewEnv, and tests have a node know a
-	// version that no program has.
+	// Language replaces lang.NewEnv, so that a node can support a language version that doesn't
+	// exist.
 	Language func() (*lang.Env, error)
 }

@@ -6,26 +6,24 @@ import (
 	"net"
 )
 
-// Security says how a node is known, and to whom it talks. Without certificates
-// nothing is encrypted, and whoever reaches its addresses is believed.
+// Security has a node's TLS settings. Without certificates, nothing is encrypted and anyone who
+// reaches the node's addresses is trusted.
 type Security struct {
-	// CACert is the file with the authorities whose certificates are taken from nodes
-	// and clients; Cert and Key are the node's own. All three, or none.
+	// CACert is the file with the authorities that sign for nodes and clients. Cert and Key are the
+	// node's own. Set all three or none.
 	CACert, Cert, Key string
-	// Revoked is the file with the authorities' lists of certificates that count no more;
-	// empty: there are none.
+	// Revoked is the optional file with the authorities' revocation lists.
 	Revoked string
-	// HTTPCert and HTTPKey are shown to clients in place of Cert and Key: a certificate
-	// of a public authority, for example.
+	// HTTPCert and HTTPKey replace Cert and Key towards clients, for example with a certificate from
+	// a public authority.
 	HTTPCert, HTTPKey string
-	// ClientCertAuth has clients show a certificate; without it they may.
+	// ClientCertAuth requires client certificates, which are otherwise optional.
 	ClientCertAuth bool
-	// Insecure allows addresses that others than this machine reach, although what
-	// protects them is missing.
+	// Insecure allows addresses that other machines can reach, even without certificates.
 	Insecure bool
 }
 
-// Enabled says whether there are certificates.
+// Enabled reports whether TLS is configured.
 func (s *Security) Enabled() bool { return s.Cert != "" }
 
 func (s *Security) validate() error {
@@ -37,58 +35,38 @@ func (s *Security) validate() error {
 	}
 	switch {
 	case given != 0 && given != 3:
-		return errors.New("cacert, cert and key go together: give all three, for nodes need to know each other; lockstep cert node makes them")
+		return errors.New("cacert, cert and key go together: give all three, because nodes must authenticate each other; lockstep cert node makes them")
 	case (s.HTTPCert == "") != (s.HTTPKey == ""):
 		return errors.New("http_cert and http_key go together: give both, or neither")
 	case s.HTTPCert != "" && !s.Enabled():
-		return errors.New("http_cert is given without cert: a node that has TLS for clients has it for other nodes too; lockstep cert node makes what is missing")
+		return errors.New("http_cert is given without cert: TLS for clients requires TLS between nodes; lockstep cert node makes the missing files")
 	case s.Revoked != "" && !s.Enabled():
-		return errors.New("crl is given without cert: a list of revoked certificates is for where there are certificates")
+		return errors.New("crl is given without cert: a revocation list requires TLS")
 	case s.ClientCertAuth && !s.Enabled():
-		return errors.New("client_cert_auth is given without cert: clients can show certificates where there is TLS")
+		return errors.New("client_cert_auth is given without cert: client certificates require TLS")
 	}
 	return nil
 }
 
-// protection is something that an address needs which others reach.
-type protection struct {
-	there  bool
-	lack   string // what is so without it
-	remedy string
-}
-
-// protections lists them all: what else is to guard such an address takes its place
-// here.
-func (c *Config) protections(host string) []protection {
-	return []protection{{
-		there: c.Security.Enabled(),
-		lack:  "nothing would be encrypted, and whoever reaches it could do anything",
-		remedy: fmt.Sprintf("lockstep cert ca && lockstep cert node %s --host %s makes certificates; then add --cacert ca.crt --cert %s.crt --key %s.key",
-			c.Name, host, c.Name, c.Name),
-	}}
-}
-
-// Exposed tells whether other machines may reach an address.
+// Exposed reports whether other machines may reach an address.
 func Exposed(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	return err == nil && host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
-// validateExposure refuses addresses that others reach and that nothing protects.
+// validateExposure rejects unprotected addresses that other machines can reach.
 func (c *Config) validateExposure() error {
 	for _, a := range []Listener{{"http", c.HTTP}, {"raft", c.Raft}, c.HTTPListener(), c.RaftListener()} {
-		if c.Security.Insecure || !Exposed(a.Addr) {
+		if c.Security.Enabled() || c.Security.Insecure || !Exposed(a.Addr) {
 			continue
 		}
 		host, _, _ := net.SplitHostPort(a.Addr)
 		if host == "" || net.ParseIP(host).IsUnspecified() {
 			host = "HOST"
 		}
-		for _, p := range c.protections(host) {
-			if !p.there {
-				return fmt.Errorf("%s is %s, which other machines reach: %s. %s; --insecure does without, on a network that you trust", a.Setting, a.Addr, p.lack, p.remedy)
-			}
-		}
+		return fmt.Errorf("%s is %s, which other machines reach: nothing would be encrypted, and anyone who reaches it could do anything. "+
+			"lockstep cert ca && lockstep cert node %[3]s --host %[4]s makes certificates; then add --cacert ca.crt --cert %[3]s.crt --key %[3]s.key; "+
+			"--insecure skips this check, on a network that you trust", a.Setting, a.Addr, c.Name, host)
 	}
 	return nil
 }

@@ -15,10 +15,10 @@ import (
 	"lockstep/txlog"
 )
 
-// nameForm is what names of nodes and groups look like: they stand in addresses.
-const nameForm = `^[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?$`
+// namePattern matches names of nodes and groups, which appear in URLs.
+const namePattern = `^[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?$`
 
-// Validate names the first field that can't work, and the remedy.
+// Validate reports the first invalid field and how to fix it.
 func (c *Config) Validate() error {
 	if !ValidName(c.Name) {
 		return fmt.Errorf("name is %q: give the node a name of up to 63 letters a-z, digits, '.', '_' or '-', such as n1", c.Name)
@@ -48,10 +48,10 @@ func (c *Config) Validate() error {
 		}
 	}
 	if c.Bootstrap && len(c.Join) > 0 && !slices.Contains(c.Join, c.Raft) {
-		return fmt.Errorf("bootstrap and join are both given, and join lacks this node's raft address %s: name all that begin the cluster together, the same at each; or leave one of the two out", c.Raft)
+		return fmt.Errorf("bootstrap and join are both given, and join lacks this node's raft address %s: list all founding nodes, the same on each; or leave one of the two out", c.Raft)
 	}
-	if c.JoinToken != "" && len(c.JoinToken) < minTokenLetters {
-		return fmt.Errorf("join_token has %d letters: give at least %d that nobody can guess", len(c.JoinToken), minTokenLetters)
+	if c.JoinToken != "" && len(c.JoinToken) < minTokenLength {
+		return fmt.Errorf("join_token has %d characters: give at least %d that nobody can guess", len(c.JoinToken), minTokenLength)
 	}
 	for _, addr := range c.Join {
 		if err := CheckAddress(addr); err != nil {
@@ -67,8 +67,8 @@ func (c *Config) Validate() error {
 	if c.MemTableBytes < 4<<20 {
 		return fmt.Errorf("memtable_bytes is %d: give at least 4 MiB (4194304)", c.MemTableBytes)
 	}
-	if c.ApplyCores < 1 || c.ApplyCores > maxGivenCores {
-		return fmt.Errorf("apply_cores is %d: give how many cores may execute transactions of one group at a time, 1 to %d", c.ApplyCores, maxGivenCores)
+	if c.ApplyCores < 1 || c.ApplyCores > maxConfiguredCores {
+		return fmt.Errorf("apply_cores is %d: give how many cores may execute transactions of one group at a time, 1 to %d", c.ApplyCores, maxConfiguredCores)
 	}
 	if c.QueryBudget < 1 || c.QueryBudget > program.MaxQueryBudget {
 		return fmt.Errorf("query_budget is %d: give how many times a transaction's budget a query may use, 1 to %d", c.QueryBudget, program.MaxQueryBudget)
@@ -85,8 +85,10 @@ func (c *Config) Validate() error {
 // Listener is an address to listen at, and the setting that it comes from.
 type Listener struct{ Setting, Addr string }
 
+// Flag returns the command-line flag of the setting.
 func (l Listener) Flag() string { return "--" + strings.ReplaceAll(l.Setting, "_", "-") }
 
+// HTTPListener returns the address at which the node listens for clients.
 func (c *Config) HTTPListener() Listener {
 	if c.HTTPListen != "" {
 		return Listener{"http_listen", c.HTTPListen}
@@ -94,6 +96,7 @@ func (c *Config) HTTPListener() Listener {
 	return Listener{"http", c.HTTP}
 }
 
+// RaftListener returns the address at which the node listens for other nodes.
 func (c *Config) RaftListener() Listener {
 	if c.RaftListen != "" {
 		return Listener{"raft_listen", c.RaftListen}
@@ -127,15 +130,15 @@ func (c *Config) validateListening() error {
 func (c *Config) validateBackups() error {
 	switch {
 	case c.BackupWhole < 0:
-		return fmt.Errorf("backup.whole is %s: give after how long a backup is whole again, or 0 for always", c.BackupWhole)
+		return fmt.Errorf("backup.whole is %s: give the time between full backups, or 0 to make every backup full", c.BackupWhole)
 	case c.BackupServer.Credentials != "" && c.BackupServer.MachineRole:
 		return errors.New("backup.credentials and backup.machine_role are both given: leave one of them out")
 	case c.BackupKeep < 0 || c.BackupMaxAge < 0:
-		return fmt.Errorf("backup.keep is %d and backup.max_age %s: give how many backups stay and how old they may become, or 0 for any", c.BackupKeep, c.BackupMaxAge)
+		return fmt.Errorf("backup.keep is %d and backup.max_age %s: give how many backups to keep and for how long, or 0 for no limit", c.BackupKeep, c.BackupMaxAge)
 	case c.BackupDir == "":
 		return nil
 	}
-	_, err := backups.New(c.Backups("")) // it asks nobody
+	_, err := backups.New(c.Backups("")) // makes no request
 	return err
 }
 
@@ -153,18 +156,20 @@ func (c *Config) validateChecks() error {
 	return nil
 }
 
-func ValidName(name string) bool { return regexp.MustCompile(nameForm).MatchString(name) }
+// ValidName reports whether a node or group may have this name.
+func ValidName(name string) bool { return regexp.MustCompile(namePattern).MatchString(name) }
 
+// CheckAddress returns an error unless addr has a host and a port.
 func CheckAddress(addr string) error {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return fmt.Errorf("it is no address")
+		return fmt.Errorf("it is not an address")
 	}
 	if host == "" {
 		return fmt.Errorf("it names no host, which other nodes need to reach this one")
 	}
 	if _, err := net.LookupPort("tcp", port); err != nil {
-		return fmt.Errorf("%q is no port", port)
+		return fmt.Errorf("%q is not a port", port)
 	}
 	return nil
 }

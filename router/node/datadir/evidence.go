@@ -14,36 +14,32 @@ import (
 	"lockstep/engine/partition"
 )
 
-// Evidence is what is kept of a copy that was found to differ from the majority:
-// when, by which digests, between which revisions. Once its file is written the
-// copy of that replica is never opened again, whatever happens to the node.
+// Evidence records that a replica diverged from the majority: when, by which digests, and between
+// which revisions. Once its file is written, that replica is never opened again.
 type Evidence struct {
 	Group   string    `json:"group"`
 	Shard   uint64    `json:"shard"`
 	Replica uint64    `json:"replica"`
 	Node    string    `json:"node"`
 	Found   time.Time `json:"found"`
-	// Kind is by which digest it was found: running or content.
+	// Kind is the digest that differed: running or content.
 	Kind   string `json:"kind"`
 	Reason string `json:"reason"`
-	// The copy was equal at EqualRevision, as far as is known (0: nothing is), and
-	// differed at Revision: what went wrong did so in between.
+	// The replica was last known to be equal at EqualRevision (0 if never), and differed at Revision.
 	EqualRevision uint64     `json:"equal_revision"`
 	Revision      uint64     `json:"revision"`
 	Checkpoint    string     `json:"checkpoint"`
 	Own           digestPair `json:"own"`
 	Majority      digestPair `json:"majority"`
-	// Agreed are the other replicas, whose digests are the majority's. Chosen says that an
-	// operator chose them.
+	// Agreed lists the other replicas that have the majority's digests. Chosen means that an operator
+	// chose them.
 	Agreed []uint64 `json:"agreed"`
 	Chosen bool     `json:"chosen,omitempty"`
-	// Data is where the copy's data was moved to; empty where it has not been. Only
-	// the last of a group is kept.
+	// Data is the folder that the replica's data was moved to, if any. Only a group's latest is kept.
 	Data string `json:"data,omitempty"`
 }
 
-// digestPair is both kinds of digests; the content's is empty where it was not
-// computed.
+// digestPair has both digests. Content is empty if it was not computed.
 type digestPair struct {
 	Running string `json:"running"`
 	Content string `json:"content,omitempty"`
@@ -51,12 +47,14 @@ type digestPair struct {
 
 // Names within the data folder.
 const (
-	checksDir      = "checks"
-	EvidenceSuffix = ".diverged.json"
-	knownSuffix    = ".equal.json"
-	asideSuffix    = ".data"
+	checksDir        = "checks"
+	EvidenceSuffix   = ".diverged.json"
+	comparedSuffix   = ".equal.json"
+	quarantineSuffix = ".data"
 )
 
+// NewEvidence builds evidence from a finding. It removes the replica itself from the finding's list
+// of those that agree.
 func NewEvidence(group, node string, shard, replica uint64, f *partition.Finding) *Evidence {
 	pair := func(running, content [32]byte, has bool) digestPair {
 		p := digestPair{Running: hex.EncodeToString(running[:])}
@@ -65,7 +63,7 @@ func NewEvidence(group, node string, shard, replica uint64, f *partition.Finding
 		}
 		return p
 	}
-	// A copy whose data was altered on disk may have agreed itself, before that.
+	// The replica itself may have agreed before its data changed on disk.
 	v := *f.Verdict
 	v.Agreed = slices.DeleteFunc(slices.Clone(v.Agreed), func(other uint64) bool { return other == replica })
 	f.Verdict = &v
@@ -79,20 +77,21 @@ func NewEvidence(group, node string, shard, replica uint64, f *partition.Finding
 	}
 }
 
+// CheckFile returns the path of one of a replica's files in the checks folder.
 func (f *Dir) CheckFile(shard, replica uint64, suffix string) string {
 	return filepath.Join(f.Path, checksDir, ReplicaName(shard, replica)+suffix)
 }
 
-// SaveEvidence writes the evidence for good, and waits for the disk: a node that
-// is killed right afterwards must not serve that copy again.
+// SaveEvidence writes and syncs the evidence. A node that is killed right afterwards must not serve
+// that replica again.
 func (f *Dir) SaveEvidence(e *Evidence) error {
 	if err := f.WriteJSON(f.CheckFile(e.Shard, e.Replica, EvidenceSuffix), e, true); err != nil {
-		return fmt.Errorf("keep the evidence of a copy that differs: %w", err)
+		return fmt.Errorf("save the evidence of a diverged copy: %w", err)
 	}
 	return nil
 }
 
-// Evidence reads all that was kept. What can't be read is told: it may be of a copy
+// Evidence reads all saved evidence. An unreadable file is an error, because it may name a replica
 // that must not be opened.
 func (f *Dir) Evidence() ([]*Evidence, error) {
 	names, err := filepath.Glob(filepath.Join(f.Path, checksDir, "*"+EvidenceSuffix))
@@ -103,7 +102,7 @@ func (f *Dir) Evidence() ([]*Evidence, error) {
 	for _, name := range names {
 		raw, err := os.ReadFile(name)
 		if err != nil {
-			return nil, fmt.Errorf("read the evidence of a copy that differs: %w", err)
+			return nil, fmt.Errorf("read the evidence of a diverged copy: %w", err)
 		}
 		e := &Evidence{}
 		if err := json.Unmarshal(raw, e); err != nil || name != f.CheckFile(e.Shard, e.Replica, EvidenceSuffix) {
@@ -114,16 +113,15 @@ func (f *Dir) Evidence() ([]*Evidence, error) {
 	return all, nil
 }
 
-// Quarantine moves the data of a copy that differs out of the way, and removes what
-// was put aside before of the same group: one is enough to find a cause by, and
-// disks are not endless. It can be repeated.
+// Quarantine moves a diverged replica's data aside. It removes the group's older quarantined data,
+// because one sample is enough to find the cause. It can be repeated.
 func (f *Dir) Quarantine(e *Evidence) error {
 	from := filepath.Join(f.Path, GroupsDir, ReplicaName(e.Shard, e.Replica))
-	to := f.CheckFile(e.Shard, e.Replica, asideSuffix)
+	to := f.CheckFile(e.Shard, e.Replica, quarantineSuffix)
 	if _, err := os.Stat(from); errors.Is(err, os.ErrNotExist) {
-		return nil // moved before
+		return nil // already moved
 	}
-	older, err := filepath.Glob(filepath.Join(f.Path, checksDir, fmt.Sprintf("%d-*%s", e.Shard, asideSuffix)))
+	older, err := filepath.Glob(filepath.Join(f.Path, checksDir, fmt.Sprintf("%d-*%s", e.Shard, quarantineSuffix)))
 	if err != nil {
 		return err
 	}
@@ -133,24 +131,24 @@ func (f *Dir) Quarantine(e *Evidence) error {
 		}
 	}
 	if err := os.Rename(from, to); err != nil {
-		return fmt.Errorf("put the data of a copy that differs aside: %w", err)
+		return fmt.Errorf("move the data of a diverged copy aside: %w", err)
 	}
 	if err := errors.Join(SyncDir(filepath.Dir(from)), SyncDir(filepath.Dir(to))); err != nil {
-		return fmt.Errorf("put the data of a copy that differs aside: %w", err)
+		return fmt.Errorf("move the data of a diverged copy aside: %w", err)
 	}
 	e.Data = to
 	return f.SaveEvidence(e)
 }
 
-// SaveCompared notes at which revisions a copy's digests were right, so that evidence
-// can tell since when they are not. To lose it costs nothing but that.
+// SaveCompared records the revisions at which a replica's digests matched. They only narrow down
+// when it diverged, so the file is not synced.
 func (f *Dir) SaveCompared(shard, replica uint64, k partition.Compared) error {
-	return f.WriteJSON(f.CheckFile(shard, replica, knownSuffix), k, false)
+	return f.WriteJSON(f.CheckFile(shard, replica, comparedSuffix), k, false)
 }
 
-// Compared reads what was noted; of what is missing or damaged nothing is known.
+// Compared reads what SaveCompared wrote. It returns zero if the file is missing or damaged.
 func (f *Dir) Compared(shard, replica uint64) (k partition.Compared) {
-	raw, err := os.ReadFile(f.CheckFile(shard, replica, knownSuffix))
+	raw, err := os.ReadFile(f.CheckFile(shard, replica, comparedSuffix))
 	if err == nil {
 		err = json.Unmarshal(raw, &k)
 	}
@@ -160,38 +158,12 @@ func (f *Dir) Compared(shard, replica uint64) (k partition.Compared) {
 	return k
 }
 
-// ForgetCompared removes the notes of a group's former replicas.
+// ForgetCompared removes those records for all replicas of a shard but the present one.
 func (f *Dir) ForgetCompared(shard, present uint64) {
-	old, _ := filepath.Glob(filepath.Join(f.Path, checksDir, fmt.Sprintf("%d-*%s", shard, knownSuffix))) // the pattern is well formed
+	old, _ := filepath.Glob(filepath.Join(f.Path, checksDir, fmt.Sprintf("%d-*%s", shard, comparedSuffix))) // the pattern is well formed
 	for _, name := range old {
-		if strings.TrimSuffix(filepath.Base(name), knownSuffix) != ReplicaName(shard, present) {
+		if strings.TrimSuffix(filepath.Base(name), comparedSuffix) != ReplicaName(shard, present) {
 			_ = os.Remove(name) // a few bytes that nobody reads
 		}
 	}
-}
-
-// WriteJSON replaces a file whole.
-func (f *Dir) WriteJSON(path string, content any, durably bool) error {
-	raw, err := json.MarshalIndent(content, "", "  ")
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
-		return err
-	}
-	tmp, err := os.OpenFile(path+".new", os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o640)
-	if err != nil {
-		return err
-	}
-	_, err = tmp.Write(append(raw, '\n'))
-	if durably {
-		err = errors.Join(err, tmp.Sync())
-	}
-	if err = errors.Join(err, tmp.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil || !durably {
-		return err
-	}
-	return errors.Join(SyncDir(filepath.Dir(path)), SyncDir(f.Path))
 }

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// A machine that loses its power while a new node makes its logs leaves what the library
-// can't open. Nothing was promised by then: the node begins anew. Whatever was opened, or
-// has a copy beside it, stays as it is.
-func TestLogsThatWereNeverOpenedAreMadeAnew(t *testing.T) {
+// A power failure while a new node creates its logs can leave them unreadable. The node has
+// promised nothing yet, so it starts over. Logs stay if they were opened or a replica's state
+// exists.
+func TestUnopenedLogsAreRecreated(t *testing.T) {
 	dir := t.TempDir()
 	f, err := Open(dir, "n1")
 	if err != nil {
@@ -41,7 +41,7 @@ func TestLogsThatWereNeverOpenedAreMadeAnew(t *testing.T) {
 	check("never opened", false)
 	copied := filepath.Join(dir, GroupsDir, "1-1", "x")
 	put(copied)
-	check("with a copy beside them", true)
+	check("with a replica's state", true)
 	if err := os.RemoveAll(filepath.Dir(copied)); err != nil {
 		t.Fatal(err)
 	}

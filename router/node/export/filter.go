@@ -14,27 +14,27 @@ import (
 	"lockstep/router/node/replica"
 )
 
-// feedFilter leaves out of a change feed what its reader does not want. What its reader may
-// not see is settled at the beginning: the feed is refused, or says what it shows. Nothing
-// is left out later, for a reader that goes on behind it would never get it.
+// feedFilter removes the events that a reader didn't ask for. Access is settled at the start: the
+// feed is rejected, or it announces what it shows. Nothing is hidden later, because a reader that
+// resumes after a hidden event would never get it.
 type feedFilter struct {
 	tables, topics []string
 	all            bool       // neither tables nor topics were named
-	where          *lang.Expr // nil: every change
+	where          *lang.Expr // nil matches every change
 	outline        lang.Outline
 	frame          lang.Frame
 
-	// What the reader may see, by the last look.
-	looked   bool
-	judge    *replica.Rules // nil: everything
-	schema   *program.Compiled
-	shown    map[string]bool // tables that the feed shows; one that was dropped stays
-	messages bool            // it shows messages too
-	sees     func(table string) bool
-	untold   bool // a feed of everything has not said yet what it shows
+	// The reader's access at the last refresh.
+	initialized bool
+	rules       *replica.Rules // nil allows everything
+	schema      *program.Compiled
+	shown       map[string]bool // the tables that the feed shows, including dropped ones
+	messages    bool            // it shows messages too
+	sees        func(table string) bool
+	unannounced bool // an unfiltered feed has yet to announce what it shows
 }
 
-// The slots of what a where sees of a change.
+// The variables of a where expression.
 const (
 	whereTable = iota
 	whereOp
@@ -44,7 +44,7 @@ const (
 	whereSlots
 )
 
-// maxWhere bounds the expression, maxWhereCost what it may take for one change.
+// maxWhere limits the expression's length, and maxWhereCost its cost per change.
 const (
 	maxWhere     = 4 << 10
 	maxWhereCost = 10_000
@@ -67,35 +67,35 @@ func newFeedFilter(env *lang.Env, o *router.ChangesOptions) (*feedFilter, error)
 		f.outline, problem = env.Outline(o.Where)
 	}
 	if problem != nil {
-		return nil, wrongWhere(problem.Error(), problem.Snippet)
+		return nil, invalidWhere(problem.Error(), problem.Snippet)
 	}
 	f.where = x
 	f.frame = lang.Frame{Slots: make([]value.Value, whereSlots), Meter: &lang.Meter{}}
 	return f, nil
 }
 
-func wrongWhere(detail, snippet string) *router.Problem {
+func invalidWhere(detail, snippet string) *router.Problem {
 	return &router.Problem{Code: "invalid", Detail: "where: " + detail, Errors: []program.PointerDetail{{Pointer: "?where", Detail: detail, Snippet: snippet}}}
 }
 
-// look finds out what the reader may see by now. The error is a *router.Problem: the reader
-// is no longer known, or sees less than before.
-func (f *feedFilter) look(v *replica.View) error {
-	now, judge := v.Now(), v.Rules
-	if judge != nil && !judge.On() {
-		judge = nil
+// refresh updates the reader's access. It returns a *router.Problem if the reader is no longer known
+// or may see less than before.
+func (f *feedFilter) refresh(v *replica.View) error {
+	now, rules := v.Now(), v.Rules
+	if rules != nil && !rules.On() {
+		rules = nil
 	}
-	if judge != nil {
+	if rules != nil {
 		if err := v.Directory.Knows(v.Who, now); err != nil {
 			return router.Unauthenticated(err.Error())
 		}
 	}
-	if f.looked && judge == f.judge && v.Compiled() == f.schema {
+	if f.initialized && rules == f.rules && v.Compiled() == f.schema {
 		return nil
 	}
-	f.judge, f.schema = judge, v.Compiled()
-	f.sees = func(table string) bool { return judge == nil || judge.SeesAll(v.Who, now.UnixMilli(), table) }
-	if !f.looked {
+	f.rules, f.schema = rules, v.Compiled()
+	f.sees = func(table string) bool { return rules == nil || rules.SeesAll(v.Who, now.UnixMilli(), table) }
+	if !f.initialized {
 		if err := f.check(); err != nil {
 			return err
 		}
@@ -103,19 +103,18 @@ func (f *feedFilter) look(v *replica.View) error {
 	if err := f.show(v.Who.Name); err != nil {
 		return err
 	}
-	f.looked = true
+	f.initialized = true
 	return nil
 }
 
-// show notes what the feed shows. Less than before is an error: tables that are still there,
-// or messages.
+// show updates what the feed shows. Losing access to an existing table or to messages is an error.
 func (f *feedFilter) show(who string) error {
 	var lost []string
-	for _, name := range f.known() {
+	for _, name := range f.tableNames() {
 		wanted := f.all || slices.Contains(f.tables, name)
 		switch sees := wanted && f.sees(name); {
 		case sees && !f.shown[name]:
-			f.shown[name], f.untold = true, f.all
+			f.shown[name], f.unannounced = true, f.all
 		case !sees && (f.shown[name] || wanted && !f.all):
 			lost = append(lost, "every row of "+name)
 		}
@@ -130,13 +129,13 @@ func (f *feedFilter) show(who string) error {
 	if lost != nil {
 		return &router.Problem{Code: "forbidden", Detail: who + " may not read " + strings.Join(lost, ", nor ") + ", which this feed would show: it needs a role that allows it, or a feed of other tables (tables=)"}
 	}
-	f.untold = f.untold || f.all && (!f.looked || messages != f.messages)
+	f.unannounced = f.unannounced || f.all && (!f.initialized || messages != f.messages)
 	f.messages = messages
 	return nil
 }
 
-// known are the tables of the schema, ascending.
-func (f *feedFilter) known() (names []string) {
+// tableNames returns the sorted names of the schema's tables.
+func (f *feedFilter) tableNames() (names []string) {
 	if f.schema != nil {
 		for _, t := range f.schema.Tables {
 			names = append(names, t.Name)
@@ -146,10 +145,9 @@ func (f *feedFilter) known() (names []string) {
 	return names
 }
 
-// check refuses names that the group's schema does not have: nothing would ever come of
-// them.
+// check rejects names that are not in the schema, because they would never match.
 func (f *feedFilter) check() error {
-	tables := f.known()
+	tables := f.tableNames()
 	for _, name := range f.tables {
 		if !slices.Contains(tables, name) {
 			detail := fmt.Sprintf("tables: the schema has no table %q; it has %s", name, listed(tables))
@@ -159,9 +157,9 @@ func (f *feedFilter) check() error {
 	for _, c := range f.outline.Compared {
 		switch ops := []string{"insert", "update", "delete"}; {
 		case c.Field == "table" && !slices.Contains(tables, c.Text):
-			return wrongWhere(fmt.Sprintf("the schema has no table %q; it has %s", c.Text, listed(tables)), "")
+			return invalidWhere(fmt.Sprintf("the schema has no table %q; it has %s", c.Text, listed(tables)), "")
 		case c.Field == "op" && !slices.Contains(ops, c.Text):
-			return wrongWhere(fmt.Sprintf("op is never %q; it is %s", c.Text, listed(ops)), "")
+			return invalidWhere(fmt.Sprintf("op is never %q; it is %s", c.Text, listed(ops)), "")
 		}
 	}
 	var columns []string
@@ -180,7 +178,7 @@ func (f *feedFilter) check() error {
 	for _, read := range f.outline.Reads {
 		row, column, field := strings.Cut(read, ".")
 		if field && (row == "old" || row == "new") && !slices.Contains(columns, column) {
-			return wrongWhere(fmt.Sprintf("%s: no table that the feed is of has a column %q; there are %s", read, column, listed(columns)), "")
+			return invalidWhere(fmt.Sprintf("%s: no table of this feed has a column %q; there are %s", read, column, listed(columns)), "")
 		}
 	}
 	return nil
@@ -193,17 +191,17 @@ func listed(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// apply takes from an event what is not wanted; false: nothing is left of it. The error is a
-// *router.Problem: nobody can tell whether a change is wanted.
+// apply filters an event in place and reports whether anything is left. It returns a
+// *router.Problem if the where expression exceeds its limits.
 func (f *feedFilter) apply(e *engine.Event) (bool, error) {
-	if f.all && f.where == nil && f.judge == nil {
+	if f.all && f.where == nil && f.rules == nil {
 		return true, nil
 	}
 	var failed error
 	e.Changes = slices.DeleteFunc(e.Changes, func(c engine.RowChange) bool {
 		wanted, err := f.wants(&c)
 		if err != nil && failed == nil {
-			failed = wrongWhere(fmt.Sprintf("%v, for the change of %s at revision %d: look at less of it", err, c.Table, e.Revision), "")
+			failed = invalidWhere(fmt.Sprintf("%v, for the change of %s at revision %d: use a cheaper expression", err, c.Table, e.Revision), "")
 		}
 		return !wanted
 	})
@@ -214,7 +212,7 @@ func (f *feedFilter) apply(e *engine.Event) (bool, error) {
 }
 
 func (f *feedFilter) wants(c *engine.RowChange) (bool, error) {
-	// Of a table that was dropped before, the schema says nothing.
+	// A table that was dropped earlier is not in the schema.
 	if !f.shown[c.Table] && !(f.all && f.sees(c.Table)) {
 		return false, nil
 	}
@@ -231,6 +229,6 @@ func (f *feedFilter) wants(c *engine.RowChange) (bool, error) {
 	if fault != nil && fault.Terminal() {
 		return false, errors.New(fault.Message())
 	}
-	// What can't be told of a change, such as a column that its table has not, is not so.
+	// Other faults, such as a column that this table lacks, mean no match.
 	return fault == nil && v.Kind() == value.Bool && v.Bool(), nil
 }

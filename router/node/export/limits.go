@@ -2,33 +2,42 @@ package export
 
 import "time"
 
+// Recordings.
 const (
-	// exportFreshWait bounds how long a recording waits to have all that was
-	// acknowledged before: an election's time and more.
-	exportFreshWait = time.Second
-	// exportRound is how long a recording that follows waits for an entry at a time,
-	// exportPause the least time between its rounds, so that they are few under load,
-	// and exportSilence how long it writes nothing at the most.
-	exportRound   = 250 * time.Millisecond
-	exportPause   = 50 * time.Millisecond
-	exportSilence = 10 * time.Second
-	// relayEndWait is how long a node may take to end an answer that it was asked to end.
-	relayEndWait = 5 * time.Second
-	// exportFrame is how much of a recording one frame between nodes holds.
-	exportFrame = 1 << 20
-	// maxExports is how many recordings a node writes at once: each reads the disk,
-	// and hashes or compresses on a core.
+	// maxExports limits a node's concurrent recordings. Each reads the disk and uses a core to hash
+	// or compress.
 	maxExports = 4
-	// maxFeeds is how many readers of change feeds a node serves at once. feedPiece is
-	// how much is written to one at a time, feedPause the least time between two looks at
-	// what is new, so that a busy group's changes go out together, and feedSilence how
-	// long nothing is written at the most (interface.md). feedLook is how often a feed
-	// without news looks whether its reader may still have it, and feedFreshWait how long
-	// a copy is waited for that does not know what a feed asks for.
-	maxFeeds      = 256
-	feedPiece     = 256 << 10
-	feedPause     = 5 * time.Millisecond
-	feedSilence   = 10 * time.Second
-	feedLook      = time.Second
+	// exportFreshWait limits the wait to catch up at the start. It is longer than an election.
+	exportFreshWait = time.Second
+	// exportRound limits one wait for a new entry.
+	exportRound = 250 * time.Millisecond
+	// exportPause is the pause between rounds, which keeps them few under load.
+	exportPause = 50 * time.Millisecond
+	// exportSilence is the longest time without output.
+	exportSilence = 10 * time.Second
+)
+
+// Change feeds.
+const (
+	// maxFeeds limits a node's concurrent readers.
+	maxFeeds = 256
+	// feedPiece is about how many bytes are written at a time.
+	feedPiece = 256 << 10
+	// feedPause is the pause before waiting for changes, so that a busy group's changes go out in
+	// batches.
+	feedPause = 5 * time.Millisecond
+	// feedSilence is the longest time without output.
+	feedSilence = 10 * time.Second
+	// feedRefresh is how often an idle feed checks its reader's access.
+	feedRefresh = time.Second
+	// feedFreshWait limits the wait for a replica that doesn't know the requested revision or table.
 	feedFreshWait = 5 * time.Second
+)
+
+// Relays.
+const (
+	// exportFrame limits the payload of one frame between nodes.
+	exportFrame = 1 << 20
+	// relayEndWait is how long a node may take to end its answer when asked to.
+	relayEndWait = 5 * time.Second
 )

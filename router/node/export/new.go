@@ -34,7 +34,7 @@ type Deps struct {
 
 // Peers reaches the other nodes.
 type Peers interface {
-	Dial(ctx context.Context, node uint64, service byte) (*peer.Conn, error)
+	Dial(ctx context.Context, exporter uint64, service byte) (*peer.Conn, error)
 }
 
 // Catalog is implemented by catalog.Store.

@@ -21,7 +21,7 @@ import (
 	"lockstep/txlog"
 )
 
-// Export begins a recording of a group.
+// Export opens a recording of a group from the local replica, or else from another node.
 func (ex *Exporter) Export(ctx context.Context, group string, o router.ExportOptions) (router.Recording, error) {
 	c := ex.Replicas.Serving(group)
 	if group == catalog.SystemGroup {
@@ -33,28 +33,27 @@ func (ex *Exporter) Export(ctx context.Context, group string, o router.ExportOpt
 	return ex.ExportLocal(ctx, c, o)
 }
 
-// Recording is a recording of this node's copy. What it holds of the group is a
-// frozen state, for as long as that is being written or digested; the log is read
-// beside Raft (txlog.Group.ReadLog).
+// Recording records the local replica. It holds a frozen state only while it writes or digests it,
+// and reads the log without involving Raft (txlog.Group.ReadLog).
 type Recording struct {
-	node   *Exporter
-	copy   *replica.Replica
-	follow time.Duration
-	state  *partition.Frozen // to begin with; nil: from the group's beginning
+	exporter *Exporter
+	replica  *replica.Replica
+	follow   time.Duration
+	state    *partition.Frozen // the initial state; nil if the recording starts at the first entry
 
 	out   *recording.Writer
-	last  uint64 // index of the last entry written, or passed over
+	last  uint64 // the index of the last entry written or skipped
 	close sync.Once
 }
 
-// ExportLocal begins a recording of a copy of this node.
+// ExportLocal opens a recording of a local replica.
 func (ex *Exporter) ExportLocal(ctx context.Context, c *replica.Replica, o router.ExportOptions) (*Recording, error) {
 	select {
 	case ex.exports <- struct{}{}:
 	default:
 		return nil, &router.Problem{Code: "overloaded", Group: c.Group, Detail: fmt.Sprintf("this node writes %d recordings already: wait for one to end, or ask another node", cap(ex.exports))}
 	}
-	e := &Recording{node: ex, copy: c, follow: o.Follow}
+	e := &Recording{exporter: ex, replica: c, follow: o.Follow}
 	if err := e.begin(ctx, o); err != nil {
 		e.Close()
 		return nil, err
@@ -63,29 +62,29 @@ func (ex *Exporter) ExportLocal(ctx context.Context, c *replica.Replica, o route
 }
 
 func (e *Recording) begin(ctx context.Context, o router.ExportOptions) error {
-	// What was acknowledged before shall be in it. A copy that is cut off from the
-	// others is recorded all the same: it may be just what somebody wants to look at.
+	// Try to include every acknowledged transaction. An isolated replica is recorded anyway, because
+	// it may be the one that someone wants to examine.
 	fresh, cancel := context.WithTimeout(ctx, exportFreshWait)
-	_, _ = e.copy.ReadIndex(fresh)
+	_, _ = e.replica.ReadIndex(fresh)
 	cancel()
-	first, err := e.copy.Log.FirstEntry()
+	first, err := e.replica.Log.FirstEntry()
 	if err != nil {
-		return exportProblem(e.copy.Group, err)
+		return exportProblem(e.replica.Group, err)
 	}
 	switch {
 	case first <= 1 && o.From != "now":
 		return nil
 	case o.From == "start" || o.From == "" && o.Follow == 0:
-		return &router.Problem{Code: "compacted", Group: e.copy.Group,
+		return &router.Problem{Code: "compacted", Group: e.replica.Group,
 			Detail: fmt.Sprintf("the log of this copy begins with entry %d and no longer reaches back to the group's beginning: record its present state and what follows (from=now&follow=10m; --from-now --follow 10m)", first)}
 	}
-	if e.state, err = e.copy.State.Freeze(); err != nil {
-		return exportProblem(e.copy.Group, err)
+	if e.state, err = e.replica.State.Freeze(); err != nil {
+		return exportProblem(e.replica.Group, err)
 	}
 	return nil
 }
 
-// exportProblem is what a client is told of an error before the first byte.
+// exportProblem converts an error that occurs before the first byte for the client.
 func exportProblem(group string, err error) error {
 	switch {
 	case errors.Is(err, partition.ErrDiverged):
@@ -96,13 +95,13 @@ func exportProblem(group string, err error) error {
 	return err
 }
 
-// Close lets go of the state and of the place among the node's recordings.
+// Close releases the state and the recording's slot.
 func (e *Recording) Close() {
 	e.close.Do(func() {
 		if e.state != nil {
 			e.state.Close()
 		}
-		<-e.node.exports
+		<-e.exporter.exports
 	})
 }
 
@@ -110,7 +109,7 @@ func (e *Recording) Close() {
 func (e *Recording) Write(ctx context.Context, w io.Writer) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stop := context.AfterFunc(e.node.Self.Ctx, func() { cancel(errors.New("the node is stopping")) })
+	stop := context.AfterFunc(e.exporter.Self.Ctx, func() { cancel(errors.New("the node is stopping")) })
 	defer stop()
 	sink := &sink{w: w}
 	err := e.write(ctx, sink)
@@ -123,7 +122,7 @@ func (e *Recording) Write(ctx context.Context, w io.Writer) error {
 	return errors.Join(err, e.out.Fail(err.Error()))
 }
 
-// sink remembers that it is the writer that failed: nothing more can be told to it.
+// sink remembers a failed write, after which no error can be sent to the client.
 type sink struct {
 	w      io.Writer
 	failed error
@@ -139,8 +138,8 @@ func (s *sink) Write(b []byte) (int, error) {
 
 func (e *Recording) write(ctx context.Context, w io.Writer) (err error) {
 	b := recording.Begin{
-		Group: e.copy.Group, Node: e.node.Self.Config.Name, Program: version.String(),
-		TakenMillis: e.node.Self.Clock.Now().UnixMilli(), Snapshot: e.state != nil,
+		Group: e.replica.Group, Node: e.exporter.Self.Config.Name, Program: version.String(),
+		TakenMillis: e.exporter.Self.Clock.Now().UnixMilli(), Snapshot: e.state != nil,
 	}
 	if e.state != nil {
 		p := e.state.Position()
@@ -160,32 +159,30 @@ func (e *Recording) write(ctx context.Context, w io.Writer) (err error) {
 	if err := e.out.Flush(); err != nil {
 		return err
 	}
-	if err := e.followUp(ctx); err != nil {
+	if err := e.followLog(ctx); err != nil {
 		return err
 	}
 	return e.finish(ctx)
 }
 
-// followUp records entries as they are applied, with what the copy has after them,
-// for as long as it shall; less if the node stops.
-func (e *Recording) followUp(ctx context.Context) error {
-	until, told := time.Now().Add(e.follow), time.Now()
-	for !e.node.Self.Draining.Load() && time.Now().Before(until) {
+// followLog records entries and digests as they are applied, until the time is up or the node stops.
+func (e *Recording) followLog(ctx context.Context) error {
+	until, lastWrite := time.Now().Add(e.follow), time.Now()
+	for !e.exporter.Self.Draining.Load() && time.Now().Before(until) {
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
 		}
 		wait, cancel := context.WithTimeout(ctx, min(exportRound, time.Until(until)))
-		err := e.copy.State.WaitIndex(wait, e.last+1)
+		err := e.replica.State.WaitIndex(wait, e.last+1)
 		cancel()
 		if errors.Is(err, partition.ErrClosed) {
 			return err
 		}
-		pos := e.copy.State.Position()
-		// Where nothing happens, the same digest once more finds out that the client
-		// is gone.
-		if pos.Index > e.last || time.Since(told) > exportSilence {
-			told = time.Now()
-			if err := e.upTo(ctx, pos); err != nil {
+		pos := e.replica.State.Position()
+		// In an idle group, repeating the digest detects a client that is gone.
+		if pos.Index > e.last || time.Since(lastWrite) > exportSilence {
+			lastWrite = time.Now()
+			if err := e.recordUpTo(ctx, pos); err != nil {
 				return err
 			}
 			if err := e.out.Digest(DigestOf(pos)); err != nil {
@@ -200,26 +197,27 @@ func (e *Recording) followUp(ctx context.Context) error {
 	return nil
 }
 
+// DigestOf returns the running digest at a position.
 func DigestOf(p engine.Position) recording.Digest {
 	return recording.Digest{Index: p.Index, Revision: p.Revision, TimeMillis: p.StampMillis, Running: p.Digest}
 }
 
-// upTo records the entries that brought the copy to a position.
-func (e *Recording) upTo(ctx context.Context, pos engine.Position) error {
-	err := e.copy.Log.ReadLog(ctx, e.last+1, pos.Index, func(raw entry.Raw) error {
+// recordUpTo records the entries up to a position.
+func (e *Recording) recordUpTo(ctx context.Context, pos engine.Position) error {
+	err := e.replica.Log.ReadLog(ctx, e.last+1, pos.Index, func(raw entry.Raw) error {
 		return e.out.Entry(raw.Index, raw.Cmd)
 	})
 	if errors.Is(err, txlog.ErrCompacted) {
-		return fmt.Errorf("the log was shortened faster than it was read; record again, and read faster: %w", err)
+		return fmt.Errorf("the log was compacted faster than it was read; record again, and read faster: %w", err)
 	}
 	e.last = max(e.last, pos.Index)
 	return err
 }
 
-// finish records what is left, and the digests of running and whole content at the
-// end. The state is frozen only while its content is digested.
+// finish records the remaining entries and both digests. The state is frozen only while its content
+// is digested.
 func (e *Recording) finish(ctx context.Context) error {
-	f, err := e.copy.State.Freeze()
+	f, err := e.replica.State.Freeze()
 	if err != nil {
 		return err
 	}
@@ -228,7 +226,7 @@ func (e *Recording) finish(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("digest the content: %w", err)
 	}
-	if err := e.upTo(ctx, f.Position()); err != nil {
+	if err := e.recordUpTo(ctx, f.Position()); err != nil {
 		return err
 	}
 	d := DigestOf(f.Position())
@@ -236,12 +234,12 @@ func (e *Recording) finish(ctx context.Context) error {
 	if err := e.out.Digest(d); err != nil {
 		return err
 	}
-	return e.out.Close(e.node.Self.Clock.Now().UnixMilli())
+	return e.out.Close(e.exporter.Self.Clock.Now().UnixMilli())
 }
 
 // RecordLog writes the entries after an index, up to a position, to a recording.
 func RecordLog(ctx context.Context, c *replica.Replica, out *recording.Writer, after uint64, pos engine.Position) error {
-	return (&Recording{copy: c, out: out, last: after}).upTo(ctx, pos)
+	return (&Recording{replica: c, out: out, last: after}).recordUpTo(ctx, pos)
 }
 
 // Reserve takes one of the node's slots for recordings, to read one. The caller releases it.

@@ -18,35 +18,34 @@ import (
 	"lockstep/txlog/peer"
 )
 
-// exportQuestion asks a node for a recording of its copy, on a connection of its
-// own. The answer is frames: the first says whether there will be one, then pieces
-// of it, then how it ended. Frames begin with their kind. The asker may send one more
-// frame, a refusal as JSON: the answer then ends with it.
+// exportQuestion asks a node for a recording or a change feed, on a dedicated connection. Each
+// frame of the answer starts with its kind: exportRefused, or exportBegun followed by pieces and
+// exportEnded. The asker may send one more frame, a refusal as JSON, with which the answer then
+// ends.
 type exportQuestion struct {
 	Group   string        `json:"group"`
 	From    string        `json:"from"`
 	Follow  time.Duration `json:"follow"`
 	Timeout time.Duration `json:"timeout"` // for the first frame
-	// Changes, on Changes, asks for the change feed.
+	// Changes, has the options for service.Changes.
 	Changes *router.ChangesOptions `json:"changes,omitempty"`
-	// Catalog is the revision of the catalog that the asker has read: who may do what is
-	// not judged by an older one.
+	// Catalog is the catalog revision that the asker has read. Access checks must not use an older
+	// one.
 	Catalog uint64 `json:"catalog,omitempty"`
 }
 
 const (
-	exportBegun   byte = 1 // nothing more in it
+	exportBegun   byte = 1 // no payload
 	exportRefused byte = 2 // a refusal as JSON
 	exportPiece   byte = 3
-	exportEnded   byte = 4 // the reason, empty: all went well
+	exportEnded   byte = 4 // the error, or nothing after success
 )
 
-// refusal is a *router.Problem on its way between nodes.
+// refusal is the encoding of a *router.Problem between nodes.
 type refusal struct {
 	Code   string `json:"code"`
 	Detail string `json:"detail"`
-	// Revision is the earliest one that a change feed reaches back to, or the last one that
-	// there is.
+	// Revision is the earliest or the latest revision that a change feed has.
 	Revision uint64                  `json:"revision,omitempty"`
 	Errors   []program.PointerDetail `json:"errors,omitempty"`
 }
@@ -55,7 +54,7 @@ func (r *refusal) problem() *router.Problem {
 	return &router.Problem{Code: r.Code, Detail: r.Detail, Revision: r.Revision, Errors: r.Errors}
 }
 
-// relayed begins a recording of another node's copy, or its change feed.
+// relayed opens a recording or a change feed on another node.
 func (ex *Exporter) relayed(ctx context.Context, service byte, q exportQuestion) (router.Recording, error) {
 	group := q.Group
 	q.Catalog = ex.Catalog.Current().Revision
@@ -74,7 +73,7 @@ func (ex *Exporter) relayed(ctx context.Context, service byte, q exportQuestion)
 			return r, nil
 		}
 		var p *router.Problem
-		if errors.As(err, &p) && !slices.Contains(elsewhere, p.Code) {
+		if errors.As(err, &p) && !slices.Contains(nodeCodes, p.Code) {
 			return nil, err
 		}
 		last = err
@@ -86,8 +85,8 @@ func (ex *Exporter) relayed(ctx context.Context, service byte, q exportQuestion)
 	return nil, &router.Problem{Code: "no_primary", Group: group, Detail: "no node with a copy of the group could be reached: " + last.Error()}
 }
 
-// elsewhere are codes of refusals that speak of one node alone: another may serve.
-var elsewhere = []string{"starting", "overloaded", "unavailable", "no_quorum", "deadline_exceeded"}
+// nodeCodes are the codes that concern only one node, so another may succeed.
+var nodeCodes = []string{"starting", "overloaded", "unavailable", "no_quorum", "deadline_exceeded"}
 
 func (ex *Exporter) askExport(ctx context.Context, service byte, id txlog.NodeID, question []byte, wait time.Duration) (*relayedRecording, error) {
 	conn, err := ex.Peers.Dial(ctx, uint64(id), service)
@@ -124,8 +123,8 @@ type relayedRecording struct{ conn *peer.Conn }
 // Close ends the connection, and with it the other node's work.
 func (r *relayedRecording) Close() { _ = r.conn.Close() }
 
-// end has the other node end its answer with the reason, if that is for the client. What
-// it still writes is passed on.
+// end asks the other node to end its answer with the reason, if that is meant for the client. Its
+// remaining output is still relayed.
 func (r *relayedRecording) end(why error) {
 	var p *router.Problem
 	if !errors.As(why, &p) || r.conn.Send(refusalOf(p)) != nil {
@@ -135,14 +134,14 @@ func (r *relayedRecording) end(why error) {
 	time.AfterFunc(relayEndWait, r.Close)
 }
 
-// Write passes pieces on as they come. What can't be passed on is not read, and
-// the other node waits, for as long as a peer may make it wait.
+// Write relays pieces as they arrive. A slow client slows the other node down, up to that node's
+// write timeout.
 func (r *relayedRecording) Write(ctx context.Context, w io.Writer) error {
 	stop := context.AfterFunc(ctx, func() { r.end(context.Cause(ctx)) })
 	defer stop()
 	var buf []byte
 	for {
-		// The other node says something at least every exportSilence.
+		// The other node sends something at least every exportSilence.
 		_ = r.conn.SetReadDeadline(time.Now().Add(2*exportSilence + timing.DefaultWait))
 		frame, err := r.conn.ReadFrameInto(buf)
 		if err != nil {
@@ -159,18 +158,18 @@ func (r *relayedRecording) Write(ctx context.Context, w io.Writer) error {
 		case len(frame) > 1 && frame[0] == exportEnded:
 			return errors.Join(context.Cause(ctx), errors.New(string(frame[1:])))
 		default:
-			return errors.New("read the recording from the node that has a copy: it sent what is none")
+			return errors.New("read the recording from the node that has a copy: it sent an unexpected frame")
 		}
 	}
 }
 
-// ServeExport answers an exportQuestion.
-func (ex *Exporter) ServeExport(_ uint64, conn *peer.Conn) { ex.relay(conn, ex.exportHere) }
+// ServeExport sends a recording to another node.
+func (ex *Exporter) ServeExport(_ uint64, conn *peer.Conn) { ex.relay(conn, ex.exportForPeer) }
 
-// ServeChanges answers one about the change feed.
-func (ex *Exporter) ServeChanges(_ uint64, conn *peer.Conn) { ex.relay(conn, ex.changesHere) }
+// ServeChanges sends a change feed to another node.
+func (ex *Exporter) ServeChanges(_ uint64, conn *peer.Conn) { ex.relay(conn, ex.changesForPeer) }
 
-// relay sends what was begun to the node that asks.
+// relay reads an exportQuestion and streams the answer.
 func (ex *Exporter) relay(conn *peer.Conn, begin func(context.Context, exportQuestion) (router.Recording, error)) {
 	defer conn.Close()
 	_ = conn.SetReadDeadline(time.Now().Add(timing.DefaultWait))
@@ -193,7 +192,7 @@ func (ex *Exporter) relay(conn *peer.Conn, begin func(context.Context, exportQue
 	}
 	ctx, cancel := context.WithCancelCause(ex.Self.Ctx)
 	defer cancel(nil)
-	// The asker says why the answer is to end, or is gone.
+	// Stop if the asker sends a reason or disconnects.
 	_ = conn.SetReadDeadline(time.Time{})
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -204,7 +203,7 @@ func (ex *Exporter) relay(conn *peer.Conn, begin func(context.Context, exportQue
 		cancel(nil)
 	})
 	end := []byte{exportEnded}
-	if err := rec.Write(ctx, pieces{conn}); err != nil {
+	if err := rec.Write(ctx, pieceWriter{conn}); err != nil {
 		end = append(end, err.Error()...)
 	}
 	_ = conn.Send(end)
@@ -212,9 +211,8 @@ func (ex *Exporter) relay(conn *peer.Conn, begin func(context.Context, exportQue
 	watching.Wait()
 }
 
-// exportHere begins a recording of this node's own copy: what was relayed once is
-// relayed no further.
-func (ex *Exporter) exportHere(ctx context.Context, q exportQuestion) (router.Recording, error) {
+// exportForPeer opens a local recording for another node. A request is never relayed twice.
+func (ex *Exporter) exportForPeer(ctx context.Context, q exportQuestion) (router.Recording, error) {
 	c := ex.Replicas.Serving(q.Group)
 	if c == nil || q.Group == catalog.SystemGroup {
 		return nil, &router.Problem{Code: "starting", Detail: "this node has no copy of the group"}
@@ -228,14 +226,14 @@ func refusalOf(err error) []byte {
 	if errors.As(err, &p) {
 		r = refusal{Code: p.Code, Detail: p.Detail, Revision: p.Revision, Errors: p.Errors}
 	}
-	raw, _ := json.Marshal(r) // texts can always be written
+	raw, _ := json.Marshal(r) // strings always encode
 	return raw
 }
 
-// pieces sends what is written to it as frames.
-type pieces struct{ conn *peer.Conn }
+// pieceWriter is a writer that sends exportPiece frames.
+type pieceWriter struct{ conn *peer.Conn }
 
-func (p pieces) Write(b []byte) (int, error) {
+func (p pieceWriter) Write(b []byte) (int, error) {
 	for at := 0; at < len(b); at += exportFrame {
 		end := min(at+exportFrame, len(b))
 		if err := p.conn.WriteParts([]byte{exportPiece}, b[at:end]); err != nil {

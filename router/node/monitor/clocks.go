@@ -14,15 +14,13 @@ import (
 	"lockstep/txlog"
 )
 
-// Nodes hear each other's clocks with their heartbeats, and agree on the time (package
-// clock). The entries of all logs are stamped with it, and tokens, update windows,
-// schedules and policies go by it.
+// Heartbeats carry the nodes' clocks, from which package clock derives an agreed time. Log entries,
+// tokens, update windows, schedules and policies all use that time.
 
-// clockFormat is the format from which on heartbeats carry the nodes' clocks.
+// clockFormat is the first format in which heartbeats carry clocks.
 const clockFormat = 2
 
-// ownClock is what this node says of the time, for others to hear. Earlier programs would
-// not understand it.
+// ownClock returns the clock reading for heartbeats. Older versions can't read it.
 func (mon *Monitor) ownClock() clock.Reading {
 	if mon.Catalog.ClusterFormat() < clockFormat {
 		return clock.Reading{}
@@ -30,8 +28,8 @@ func (mon *Monitor) ownClock() clock.Reading {
 	return mon.Self.Clock.Say()
 }
 
-// AwaitClocks waits a moment for the other nodes' clocks: a primary that knows only its own
-// and another could stamp its first entries with a wrong time.
+// AwaitClocks waits briefly for the other nodes' clocks. A primary that knows only two clocks could
+// stamp its first entries with a wrong time.
 func (mon *Monitor) AwaitClocks() {
 	if mon.Catalog.ClusterFormat() < clockFormat {
 		return
@@ -43,7 +41,8 @@ func (mon *Monitor) AwaitClocks() {
 	}
 }
 
-// clockOf is how far a node's clock is ahead of the agreed time; nil: it is not known.
+// clockOf returns how many milliseconds a node's clock is ahead of the agreed time, or nil if that
+// is unknown.
 func (mon *Monitor) clockOf(id txlog.NodeID) *int64 {
 	off, ok := mon.Self.Clock.PeerOff(uint64(id))
 	if id == mon.Self.ID {
@@ -56,8 +55,8 @@ func (mon *Monitor) clockOf(id txlog.NodeID) *int64 {
 	return &ms
 }
 
-// ahead is how far a group's time is ahead of the agreed time, for it once had a wrong one;
-// 0 where that is less than is worth a word.
+// ahead returns how far a wrong clock has pushed a group's time beyond the agreed time, or 0 if
+// that is negligible.
 func (mon *Monitor) ahead(c *replica.Replica) time.Duration {
 	if d := time.UnixMilli(c.State.Position().NowMillis).Sub(mon.Self.Clock.Now()); d >= router.ClockOff {
 		return d
@@ -65,33 +64,33 @@ func (mon *Monitor) ahead(c *replica.Replica) time.Duration {
 	return 0
 }
 
-// clockMetrics show the nodes' clocks when they are asked for.
+// clockMetrics collects the clock offsets at each scrape.
 type clockMetrics struct {
-	node       *Monitor
+	monitor    *Monitor
 	off, ahead *prometheus.Desc
 }
 
 func newClockMetrics(mon *Monitor) *clockMetrics {
 	return &clockMetrics{
-		node:  mon,
-		off:   prometheus.NewDesc("lockstep_clock_offset_seconds", "How far a node's clock is ahead of the time that the nodes agree on, as this node sees it.", []string{"peer"}, nil),
-		ahead: prometheus.NewDesc("lockstep_group_time_ahead_seconds", "How far a group's time is ahead of the nodes' clocks, for an entry once had a wrong one.", []string{"group"}, nil),
+		monitor: mon,
+		off:     prometheus.NewDesc("lockstep_clock_offset_seconds", "How far a node's clock is ahead of the time that the nodes agree on, as this node sees it.", []string{"peer"}, nil),
+		ahead:   prometheus.NewDesc("lockstep_group_time_ahead_seconds", "How far a group's time is ahead of the nodes' clocks, because an entry had a wrong time.", []string{"group"}, nil),
 	}
 }
 
-// Describe is for the registry.
+// Describe implements prometheus.Collector.
 func (m *clockMetrics) Describe(ch chan<- *prometheus.Desc) { ch <- m.off; ch <- m.ahead }
 
-// Collect is for the registry.
+// Collect implements prometheus.Collector.
 func (m *clockMetrics) Collect(ch chan<- prometheus.Metric) {
-	for _, row := range m.node.Catalog.Current().Nodes {
-		if ms := m.node.clockOf(row.ID); ms != nil {
+	for _, row := range m.monitor.Catalog.Current().Nodes {
+		if ms := m.monitor.clockOf(row.ID); ms != nil {
 			ch <- prometheus.MustNewConstMetric(m.off, prometheus.GaugeValue, float64(*ms)/1000, row.Name)
 		}
 	}
-	for _, c := range m.node.Replicas.All() {
+	for _, c := range m.monitor.Replicas.All() {
 		if process.Closed(c.Started) && c.Group != catalog.SystemGroup {
-			ch <- prometheus.MustNewConstMetric(m.ahead, prometheus.GaugeValue, m.node.ahead(c).Seconds(), c.Group)
+			ch <- prometheus.MustNewConstMetric(m.ahead, prometheus.GaugeValue, m.monitor.ahead(c).Seconds(), c.Group)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"lockstep/router/node/config"
 )
 
-// Status is the whole cluster as this node has heard of it.
+// Status returns this node's view of the whole cluster.
 func (mon *Monitor) Status() router.ClusterStatus {
 	cat := mon.Catalog.Current()
 	s := router.ClusterStatus{Cluster: mon.Dir.Identity.Cluster, Node: mon.Self.Config.Name, Groups: mon.Groups()}
@@ -27,7 +27,6 @@ func (mon *Monitor) Status() router.ClusterStatus {
 	return s
 }
 
-// nodeStatus is what is known of one node.
 func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.Status) router.NodeStatus {
 	s := router.NodeStatus{Name: row.Name, HTTP: row.HTTP, Version: row.Version, Status: string(supervision.Unavailable)}
 	s.ClockAheadMillis = mon.clockOf(row.ID)
@@ -57,43 +56,6 @@ func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.S
 	return s
 }
 
-// SystemGroupOf is the system group as a plan of a recovery sees groups, with a copy on
-// each node.
-func (mon *Monitor) SystemGroupOf(cat *catalog.Catalog) (*catalog.Catalog, catalog.Group) {
-	with := *cat
-	with.AllReplicas = nil
-	for _, row := range cat.Nodes {
-		with.AllReplicas = append(with.AllReplicas, catalog.Replica{Group: catalog.SystemGroup, Node: row.ID, ID: row.Replica, Kind: catalog.KindData})
-	}
-	return &with, catalog.Group{Name: catalog.SystemGroup, Shard: mon.Replicas.System().Shard, Incarnation: cat.Incarnation}
-}
-
-// CatalogHealth is how the catalog is, as far as is known here: by the nodes that vote on
-// it and answer.
-func (mon *Monitor) CatalogHealth(cat *catalog.Catalog) router.CatalogStatus {
-	with, g := mon.SystemGroupOf(cat)
-	voters, states := mon.VotersOf(with, g), mon.States(catalog.SystemGroup)
-	s := router.CatalogStatus{Status: router.HealthAvailable, Incarnation: cat.Incarnation, Recoveries: cat.RecoveriesOf(catalog.Group{Name: catalog.SystemGroup})}
-	var away []string
-	for _, p := range with.AllReplicas {
-		row, _ := cat.Node(p.Node)
-		if !slices.Contains(voters, p.ID) {
-			continue
-		}
-		s.Voters = append(s.Voters, row.Name)
-		if p.Node != mon.Self.ID && (mon.nodeStatus(row, states).Status == "unavailable" || !mon.Reachable(p.Node)) {
-			s.Away = append(s.Away, row.Name)
-			at, _ := mon.Peers.Address(uint64(row.ID))
-			away = append(away, fmt.Sprintf("%s does not answer at %s", row.Name, at))
-		}
-	}
-	if there := len(s.Voters) - len(s.Away); len(s.Voters) > 0 && 2*there <= len(s.Voters) {
-		s.Status = router.HealthNoQuorum
-		s.Reason = fmt.Sprintf("%d of the %d nodes that vote on it are there; %s", there, len(s.Voters), strings.Join(away, ", "))
-	}
-	return s
-}
-
 // Nodes lists the nodes of the cluster.
 func (mon *Monitor) Nodes() []router.NodeDetail {
 	cat := mon.Catalog.Current()
@@ -102,6 +64,16 @@ func (mon *Monitor) Nodes() []router.NodeDetail {
 		out = append(out, mon.nodeDetail(cat, row))
 	}
 	return out
+}
+
+// NodeDetail describes one node. An unknown name has the status "removed".
+func (mon *Monitor) NodeDetail(name string) router.NodeDetail {
+	cat := mon.Catalog.Current()
+	row, ok := cat.NodeNamed(name)
+	if !ok {
+		return router.NodeDetail{Name: name, Status: "removed", Primaries: []string{}, Partitions: []string{}}
+	}
+	return mon.nodeDetail(cat, row)
 }
 
 func (mon *Monitor) nodeDetail(cat *catalog.Catalog, row catalog.Node) router.NodeDetail {
@@ -146,11 +118,38 @@ func (mon *Monitor) nodeDetail(cat *catalog.Catalog, row catalog.Node) router.No
 	return d
 }
 
-func (mon *Monitor) NodeDetail(name string) router.NodeDetail {
-	cat := mon.Catalog.Current()
-	row, ok := cat.NodeNamed(name)
-	if !ok {
-		return router.NodeDetail{Name: name, Status: "removed", Primaries: []string{}, Partitions: []string{}}
+// CatalogHealth derives the catalog's health from which of its voters answer.
+func (mon *Monitor) CatalogHealth(cat *catalog.Catalog) router.CatalogStatus {
+	with, g := mon.SystemGroupOf(cat)
+	voters, states := mon.VotersOf(with, g), mon.States(catalog.SystemGroup)
+	s := router.CatalogStatus{Status: router.HealthAvailable, Incarnation: cat.Incarnation, Recoveries: cat.RecoveriesOf(catalog.Group{Name: catalog.SystemGroup})}
+	var away []string
+	for _, p := range with.AllReplicas {
+		row, _ := cat.Node(p.Node)
+		if !slices.Contains(voters, p.ID) {
+			continue
+		}
+		s.Voters = append(s.Voters, row.Name)
+		if p.Node != mon.Self.ID && (mon.nodeStatus(row, states).Status == "unavailable" || !mon.Reachable(p.Node)) {
+			s.Away = append(s.Away, row.Name)
+			at, _ := mon.Peers.Address(uint64(row.ID))
+			away = append(away, fmt.Sprintf("%s does not answer at %s", row.Name, at))
+		}
 	}
-	return mon.nodeDetail(cat, row)
+	if present := len(s.Voters) - len(s.Away); len(s.Voters) > 0 && 2*present <= len(s.Voters) {
+		s.Status = router.HealthNoQuorum
+		s.Reason = fmt.Sprintf("%d of the %d nodes that vote on it are there; %s", present, len(s.Voters), strings.Join(away, ", "))
+	}
+	return s
+}
+
+// SystemGroupOf presents the system group as an ordinary group with a replica on each node, as
+// recovery plans need it.
+func (mon *Monitor) SystemGroupOf(cat *catalog.Catalog) (*catalog.Catalog, catalog.Group) {
+	with := *cat
+	with.AllReplicas = nil
+	for _, row := range cat.Nodes {
+		with.AllReplicas = append(with.AllReplicas, catalog.Replica{Group: catalog.SystemGroup, Node: row.ID, ID: row.Replica, Kind: catalog.KindData})
+	}
+	return &with, catalog.Group{Name: catalog.SystemGroup, Shard: mon.Replicas.System().Shard, Incarnation: cat.Incarnation}
 }

@@ -10,33 +10,32 @@ import (
 	"lockstep/txlog"
 )
 
-// ErrRemoved says that the node was taken out of its cluster for good.
+// ErrRemoved says that the node was permanently removed from its cluster.
 var ErrRemoved = errors.New("this node was removed from its cluster")
 
-// Entitlement is what the catalog of a peer has on the node that asks it: that it was removed,
-// or is to follow the system group as another replica. A node that is no member any
-// more hears it no other way.
+// Entitlement is what a peer's catalog says about the asking node: that it was removed, or which
+// replica of the system group it must run. A node that is no longer a member has no other way to
+// learn this.
 type Entitlement struct {
 	Removed bool   `json:"removed,omitempty"`
 	Replica uint64 `json:"replica,omitempty"`
-	// Catalog counts how often the catalog was begun anew, Shard is the system group's.
+	// Catalog is the catalog's incarnation, and Shard is the system group's shard.
 	Catalog uint64 `json:"catalog,omitempty"`
 	Shard   uint64 `json:"catalog_shard,omitempty"`
 }
 
-// After tells whether this is of later than another: of a catalog that was begun anew
-// since, or a later replica of the same. Of two that were begun anew apart from each other
-// none is.
+// After reports whether t has a newer catalog than o, or a newer replica of the same catalog. Two
+// catalogs that were recovered separately have no order.
 func (t *Entitlement) After(o *Entitlement) bool {
 	return t.Catalog > o.Catalog || t.Catalog == o.Catalog && max(t.Shard, catalog.SystemShard) == max(o.Shard, catalog.SystemShard) && t.Replica > o.Replica
 }
 
-// EntitlementIn is as which replica this node follows the catalog.
+// EntitlementIn returns the entitlement that a node's identity records.
 func EntitlementIn(id *datadir.Identity) *Entitlement {
 	return &Entitlement{Replica: id.System, Catalog: id.Catalog, Shard: id.Shard}
 }
 
-// EntitlementOf is what this node's catalog has on a peer.
+// EntitlementOf returns what this node's catalog says about a peer.
 func (mon *Monitor) EntitlementOf(peer txlog.NodeID) Entitlement {
 	cat := mon.Catalog.Current()
 	if _, removed := cat.Removed[peer]; removed {
@@ -46,7 +45,7 @@ func (mon *Monitor) EntitlementOf(peer txlog.NodeID) Entitlement {
 	return Entitlement{Replica: row.Replica, Catalog: cat.Incarnation, Shard: cat.Shard}
 }
 
-// NoteEntitlement takes what the catalog has on this node.
+// NoteEntitlement records an entitlement for this node, unless a newer one is known.
 func (mon *Monitor) NoteEntitlement(t Entitlement) {
 	if t.Removed {
 		mon.removedAt.CompareAndSwap(0, time.Now().UnixNano())
@@ -59,8 +58,9 @@ func (mon *Monitor) NoteEntitlement(t Entitlement) {
 	}
 }
 
+// RemovedError returns ErrRemoved with advice for the operator.
 func (mon *Monitor) RemovedError() error {
-	return fmt.Errorf("%w: its data folder %s can't be used again; to have it back, give it an empty folder and join it anew", ErrRemoved, mon.Dir.Path)
+	return fmt.Errorf("%w: its data folder %s can't be used again; to bring it back, give it an empty folder and join it again", ErrRemoved, mon.Dir.Path)
 }
 
 // Entitlement returns the replica of the system group that this node must run.

@@ -9,22 +9,22 @@ import (
 	"lockstep/router/node/catalog"
 )
 
-// A copy stands still where its program fails at a transaction (partition.Fault). What is
-// done about it depends on the others: where a majority has executed the transaction the
-// copy is the one that is wrong, and is built anew; else all wait for another program, or
-// for an operator to have the transaction passed over.
+// A replica stalls if it can't execute a transaction (partition.Fault). If a majority has executed
+// it, the replica is wrong and is rebuilt. Otherwise all wait for another version, or for an
+// operator to skip the transaction.
 
-// Stall are the replicas with data of a group: those that stand still at a fault, and
-// those that have gone beyond it, out of all that vote.
+// Stall lists the data replicas that are stalled at a fault and those beyond it. All counts the
+// data replicas that should vote.
 type Stall struct {
 	Stalled, Beyond []uint64
-	nodes           []string // of those that stand still
+	nodes           []string // the nodes of Stalled
 	All             int
 }
 
+// Stall sorts a group's replicas by their reported position relative to a fault.
 func (mon *Monitor) Stall(cat *catalog.Catalog, group string, f *engine.Fault) (s Stall) {
-	for _, p := range cat.Replicas(group) {
-		if p.Kind == catalog.KindWitness || p.Leaving || p.Away {
+	for _, p := range cat.DataReplicas(group) {
+		if p.Leaving {
 			continue
 		}
 		s.All++
@@ -41,7 +41,7 @@ func (mon *Monitor) Stall(cat *catalog.Catalog, group string, f *engine.Fault) (
 	return s
 }
 
-// addFault says at which transaction a group's copies stand still, if a majority does.
+// addFault adds the transaction at which replicas are stalled, unless a majority has executed it.
 func (mon *Monitor) addFault(cat *catalog.Catalog, s *router.GroupStatus, reports []ReplicaReport) {
 	for i := range reports {
 		f := reports[i].Fault
@@ -53,8 +53,8 @@ func (mon *Monitor) addFault(cat *catalog.Catalog, s *router.GroupStatus, report
 			continue
 		}
 		s.Fault = &router.GroupFault{ID: f.ID, Revision: f.Revision, Reason: f.Reason, Nodes: at.nodes}
-		s.Held = fmt.Sprintf("the copies on %s stand still before the transaction %s, which their program can't execute (%s): start one that can, and they go on by themselves; "+
-			"or have them pass over it with lockstep group skip %s@%d --reason …", strings.Join(at.nodes, ", "), f.ID, f.Reason, s.Name, f.Revision)
+		s.Held = fmt.Sprintf("the copies on %s are stalled before the transaction %s, which their version can't execute (%s): start one that can, and they continue by themselves; "+
+			"or skip it with lockstep group skip %s@%d --reason …", strings.Join(at.nodes, ", "), f.ID, f.Reason, s.Name, f.Revision)
 		return
 	}
 }

@@ -13,32 +13,29 @@ import (
 	"lockstep/txlog"
 )
 
-// LowDisks are the nodes with a copy of the group whose disks are nearly full, as last
-// heard; few: no majority of the copies has room. None for the catalog.
-func (mon *Monitor) LowDisks(cat *catalog.Catalog, group string) (names []string, few bool) {
-	if group == catalog.SystemGroup {
-		return nil, false
+// Groups lists every group.
+func (mon *Monitor) Groups() []router.GroupStatus {
+	cat := mon.Catalog.Current()
+	out := make([]router.GroupStatus, 0, len(cat.Groups))
+	for _, g := range cat.Groups {
+		s := mon.GroupStatus(cat, g)
+		s.Recoveries = cat.RecoveriesOf(g)
+		out = append(out, s)
 	}
-	all := 0
-	for _, p := range cat.Replicas(group) {
-		if p.Away || p.Leaving || p.Kind == catalog.KindWitness {
-			continue
-		}
-		all++
-		low := false
-		if p.Node == mon.Self.ID {
-			low = mon.Self.Meter.Sample().DiskLow
-		} else if r, ok := mon.PeerReport(p.Node); ok {
-			low = r.DiskLow
-		}
-		if low {
-			names = append(names, cat.NodeName(p.Node))
-		}
-	}
-	return names, 2*(all-len(names)) <= all && len(names) > 0
+	return out
 }
 
-// LeaderOf is the node that leads a group, as far as is known here.
+// Partitions returns the status of a group's replicas.
+func (mon *Monitor) Partitions(group string) ([]router.PartitionStatus, error) {
+	cat := mon.Catalog.Current()
+	g, ok := cat.Group(group)
+	if !ok {
+		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+	}
+	return mon.GroupStatus(cat, g).Partitions, nil
+}
+
+// LeaderOf returns the last known leader of a group.
 func (mon *Monitor) LeaderOf(group string) (txlog.NodeID, bool) {
 	if c := mon.Replicas.Get(group); c != nil {
 		if id, _, ok := c.Log.Leader(); ok {
@@ -54,6 +51,7 @@ func (mon *Monitor) LeaderOf(group string) (txlog.NodeID, bool) {
 	return row.ID, ok
 }
 
+// PrimaryOf returns the name of a group's primary, or "".
 func (mon *Monitor) PrimaryOf(cat *catalog.Catalog, group string) string {
 	if g, ok := cat.Group(group); ok {
 		return mon.GroupStatus(cat, g).Primary
@@ -61,19 +59,8 @@ func (mon *Monitor) PrimaryOf(cat *catalog.Catalog, group string) string {
 	return ""
 }
 
-// Partitions lists a group's copies.
-func (mon *Monitor) Partitions(group string) ([]router.PartitionStatus, error) {
-	cat := mon.Catalog.Current()
-	g, ok := cat.Group(group)
-	if !ok {
-		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
-	}
-	return mon.GroupStatus(cat, g).Partitions, nil
-}
-
-// Refuses tells why a group takes no updates through this node at the moment; nil: it does.
-// Its own copy knows of a lost majority within an election's time; without one the node goes
-// by what others say of theirs.
+// Refuses returns why a group accepts no updates through this node now, or nil. A local replica
+// notices a lost majority within an election timeout. Without one, the node relies on reports.
 func (mon *Monitor) Refuses(group string) *router.Problem {
 	if mon.Self.Draining.Load() {
 		return &router.Problem{Code: "draining", Group: group, Detail: "the node is stopping"}
@@ -104,25 +91,39 @@ func (mon *Monitor) Refuses(group string) *router.Problem {
 	return nil
 }
 
-// Groups lists every group.
-func (mon *Monitor) Groups() []router.GroupStatus {
-	cat := mon.Catalog.Current()
-	out := make([]router.GroupStatus, 0, len(cat.Groups))
-	for _, g := range cat.Groups {
-		s := mon.GroupStatus(cat, g)
-		s.Recoveries = cat.RecoveriesOf(g)
-		out = append(out, s)
+// LowDisks returns the nodes of a group whose disks are nearly full. few means that no majority of
+// the replicas has room. The system group is exempt.
+func (mon *Monitor) LowDisks(cat *catalog.Catalog, group string) (names []string, few bool) {
+	if group == catalog.SystemGroup {
+		return nil, false
 	}
-	return out
+	all := 0
+	for _, p := range cat.Replicas(group) {
+		if p.Away || p.Leaving || p.Kind == catalog.KindWitness {
+			continue
+		}
+		all++
+		low := false
+		if p.Node == mon.Self.ID {
+			low = mon.Self.Meter.Sample().DiskLow
+		} else if r, ok := mon.PeerReport(p.Node); ok {
+			low = r.DiskLow
+		}
+		if low {
+			names = append(names, cat.NodeName(p.Node))
+		}
+	}
+	return names, 2*(all-len(names)) <= all && len(names) > 0
 }
 
+// GroupStatus derives a group's status from the reports of its replicas.
 func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus {
 	s := router.GroupStatus{Name: g.Name, Labels: g.Labels}
 	var primary txlog.NodeID
 	var term uint64
 	reports := map[txlog.NodeID]ReplicaReport{}
-	copies := cat.Replicas(g.Name)
-	for _, p := range copies {
+	replicas := cat.Replicas(g.Name)
+	for _, p := range replicas {
 		r, ok := mon.ReportOf(p.Node)
 		report, open := r.Groups[g.Name]
 		if !ok || !open {
@@ -133,12 +134,12 @@ func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) router.Gr
 			continue
 		}
 		if report.Held != nil {
-			s.Held = heldText(cat, copies, report.Held)
+			s.Held = heldText(cat, replicas, report.Held)
 		}
 		s.Revision = max(s.Revision, report.Revision)
 		s.SchemaVersion = max(s.SchemaVersion, report.Schema)
-		s.SchemaChange = furtherChange(s.SchemaChange, report.Change)
-		// The highest term that anyone has heard of is the present one.
+		s.SchemaChange = newerChange(s.SchemaChange, report.Change)
+		// The highest reported term is the current one.
 		if id, err := txlog.ParseNodeID(report.Leader); err == nil && report.Term >= term {
 			primary, term = id, report.Term
 		}
@@ -148,8 +149,8 @@ func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) router.Gr
 		s.Primary, s.Revision, s.KeyWindowSeconds, s.TimeAheadMillis = cat.NodeName(primary), at.Revision, at.Keys, at.TimeAhead
 		s.SchemaChange, s.Incarnation = at.Change, at.Incarnation
 	}
-	voters := votersAmong(copies, reports)
-	for _, p := range copies {
+	voters := votersAmong(replicas, reports)
+	for _, p := range replicas {
 		s.Partitions = append(s.Partitions, mon.partitionStatus(cat, p, reports, primary, voters, s.Revision))
 	}
 	s.Durability, s.Made = durability(s.Partitions, g.Copies), g.Copies
@@ -161,31 +162,31 @@ func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) router.Gr
 	if few {
 		s.Full = low
 	}
-	s.Tolerates = mon.tolerates(&s, copies, reports, at, low)
+	s.Tolerates = mon.tolerates(&s, replicas, reports, at, low)
 	return s
 }
 
-// furtherChange is the later of two reports of a group's schema change.
-func furtherChange(a, b *router.SchemaChange) *router.SchemaChange {
+// newerChange returns the newer of two reports of a schema change.
+func newerChange(a, b *router.SchemaChange) *router.SchemaChange {
 	if a == nil || b != nil && (b.Change > a.Change || b.Change == a.Change && b.RowsDone > a.RowsDone) {
 		return b
 	}
 	return a
 }
 
-// heldText says why a group takes no changes, and what to do.
-func heldText(cat *catalog.Catalog, copies []catalog.Replica, differ []uint64) string {
+// heldText explains why a diverged group accepts no updates, and what to do.
+func heldText(cat *catalog.Catalog, replicas []catalog.Replica, differ []uint64) string {
 	var names []string
-	for _, p := range copies {
+	for _, p := range replicas {
 		if slices.Contains(differ, p.ID) {
 			names = append(names, cat.NodeName(p.Node))
 		}
 	}
 	return fmt.Sprintf("the copies on %s differ and no majority agrees, so nothing is changed: bring back nodes that are away, for their copies may settle it; "+
-		"or compare the data, and say which copy is right with lockstep group trust %s NODE: the others are then built anew from it", strings.Join(names, ", "), copies[0].Group)
+		"or compare the data, and say which copy is right with lockstep group trust %s NODE: the others are then rebuilt from it", strings.Join(names, ", "), replicas[0].Group)
 }
 
-// RoleJoining is the role of a copy that has no vote yet.
+// RoleJoining is the role of a replica that has no vote yet.
 const RoleJoining = "joining"
 
 func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, reports map[txlog.NodeID]ReplicaReport, primary txlog.NodeID, voters []uint64, revision uint64) router.PartitionStatus {
@@ -200,7 +201,7 @@ func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, rep
 	case p.Node == primary:
 		s.Role = "primary"
 	case p.Away:
-		s.Reason = "a witness has its place until its node is back; then it joins again"
+		s.Reason = "a witness replaces it until its node is back; then it joins again"
 	case !s.Votes:
 		s.Role = RoleJoining
 	case p.Kind == catalog.KindWitness:
@@ -216,7 +217,7 @@ func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, rep
 	default:
 		s.Status, s.Revision, s.Divergence = "available", r.Revision, r.Former
 		if r.Fault != nil {
-			s.Reason = fmt.Sprintf("it stands still before revision %d, which its program can't execute: %s", r.Fault.Revision, r.Fault.Reason)
+			s.Reason = fmt.Sprintf("it is stalled before revision %d, which its version can't execute: %s", r.Fault.Revision, r.Fault.Reason)
 		}
 	}
 	if s.Revision < revision && p.Kind != catalog.KindWitness {
@@ -229,7 +230,8 @@ func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, rep
 	return s
 }
 
-// addState adds what a copy's node is taken for; answers: it says so itself, lately.
+// addState adds the supervision state of a replica's node. answers means that the node has recently
+// reported the replica.
 func (mon *Monitor) addState(s *router.PartitionStatus, group string, answers bool) {
 	w, ok := mon.stateOf(group, s.Node)
 	if !ok || s.Status == "diverged" {
@@ -245,15 +247,15 @@ func (mon *Monitor) addState(s *router.PartitionStatus, group string, answers bo
 	}
 }
 
-// addHealth says how a group is; at is what its primary's copy reports.
+// addHealth adds the group's health. at is the primary's report.
 func (mon *Monitor) addHealth(cat *catalog.Catalog, s *router.GroupStatus, at ReplicaReport) {
 	var away []string
-	there, voters := 0, 0
+	present, voters := 0, 0
 	for _, p := range s.Partitions {
-		if p.Votes { // one that has not joined, or was replaced, is needed for nothing
+		if p.Votes { // joining and replaced replicas don't count
 			voters++
 			if p.Status == "available" || p.Status == "suspect" {
-				there++ // a suspect one may still vote
+				present++ // a suspect one may still vote
 			}
 		}
 		if p.Status != "available" {
@@ -267,12 +269,12 @@ func (mon *Monitor) addHealth(cat *catalog.Catalog, s *router.GroupStatus, at Re
 	}
 	switch {
 	case s.Fault != nil:
-		s.GroupHealth.Status, s.Reason = router.HealthHeld, "its copies stand still at a transaction that their program can't execute"
+		s.GroupHealth.Status, s.Reason = router.HealthHeld, "its copies are stalled at a transaction that their version can't execute"
 	case s.Held != "":
 		s.GroupHealth.Status, s.Reason = router.HealthHeld, "its copies differ and no majority agrees"
-	case voters > 0 && 2*there <= voters:
+	case voters > 0 && 2*present <= voters:
 		s.GroupHealth.Status = router.HealthNoQuorum
-		s.Reason = fmt.Sprintf("%d of the %d copies that vote are there; %s", there, voters, strings.Join(away, ", "))
+		s.Reason = fmt.Sprintf("%d of the %d copies that vote are there; %s", present, voters, strings.Join(away, ", "))
 	case s.Primary == "" || primaryAway(s):
 		s.GroupHealth.Status, s.Reason = router.HealthNoPrimary, strings.Join(away, ", ")
 		if len(away) == 0 {
@@ -285,7 +287,7 @@ func (mon *Monitor) addHealth(cat *catalog.Catalog, s *router.GroupStatus, at Re
 	}
 }
 
-// primaryAway tells whether the primary last heard of is not there.
+// primaryAway reports whether the last known primary is unavailable.
 func primaryAway(s *router.GroupStatus) bool {
 	for _, p := range s.Partitions {
 		if p.Node == s.Primary {
@@ -295,11 +297,11 @@ func primaryAway(s *router.GroupStatus) bool {
 	return true
 }
 
-// durability says how many copies there are where they are fewer than there should be.
-// One that joins is none yet, and was not there before.
-func durability(copies []router.PartitionStatus, made int) string {
+// durability returns the number of working data replicas as text, or "" if none is missing. Joining
+// replicas count neither as working nor as missing.
+func durability(replicas []router.PartitionStatus, made int) string {
 	data, have := 0, 0
-	for _, p := range copies {
+	for _, p := range replicas {
 		switch {
 		case p.Kind == catalog.KindWitness || p.Role == RoleJoining:
 			continue

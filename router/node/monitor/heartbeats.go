@@ -13,48 +13,23 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/heartbeat"
 	"lockstep/router/node/service"
-	"lockstep/router/settings"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
 )
 
-// pulse is what tells nodes of each other: heartbeats, and what they carry.
+// pulse has the heartbeats and the report that they carry.
 type pulse struct {
 	beats   atomic.Pointer[heartbeat.Pulse] // nil until the node serves
 	board   *heartbeat.Board
 	started time.Time
-	own     atomic.Pointer[ownReport] // by glance
+	own     atomic.Pointer[ownReport] // see CachedReport
 
 	mu     sync.Mutex
-	report []byte    // what this node says of itself
-	made   time.Time // when that was put together
+	report []byte    // this node's encoded report
+	made   time.Time // when report was built
 }
 
-// ownReport is what this node said of itself.
-type ownReport struct {
-	NodeReport
-	at time.Time
-}
-
-// CachedReport is ReportOf for those who look at every group again and again. What this node
-// says of itself tells of all groups too, so it is put together once for all of them.
-func (mon *Monitor) CachedReport(id txlog.NodeID) (NodeReport, bool) {
-	if id != mon.Self.ID {
-		return mon.PeerReport(id)
-	}
-	own := mon.pulse.own.Load()
-	if own == nil || time.Since(own.at) > reportKept {
-		own = &ownReport{NodeReport: mon.OwnReport(), at: time.Now()}
-		mon.pulse.own.Store(own)
-	}
-	return own.NodeReport, true
-}
-
-// systemWatch is how all nodes watch each other, whatever groups they have copies of.
-func systemWatch() supervision.Config {
-	return supervision.Config{Interval: nodeBeat, Timeout: 3 * nodeBeat, Retries: 3}
-}
-
+// Start enables heartbeats. WatchNodes chooses the peers.
 func (mon *Monitor) Start() error {
 	beats, err := heartbeat.New(heartbeat.Config{
 		Boot: mon.Self.Session, Board: mon.pulse.board, Log: mon.Self.Log,
@@ -69,7 +44,7 @@ func (mon *Monitor) Start() error {
 		Report:  mon.reportText,
 		Heard:   mon.receiveReport,
 		Clock:   mon.ownClock, HeardClock: mon.Self.Clock.Heard,
-		Gone: func(id uint64) { mon.gone(txlog.NodeID(id)) },
+		Gone: func(id uint64) { mon.markGone(txlog.NodeID(id)) },
 		Changed: func(e heartbeat.Event) {
 			mon.Hooks.Reassess()
 			mon.stateChanges.WithLabelValues(e.Node, string(e.To)).Inc()
@@ -80,7 +55,7 @@ func (mon *Monitor) Start() error {
 	return err
 }
 
-// WatchNodes has those watched whom the catalog names, each group's by its settings.
+// WatchNodes watches the catalog's nodes, and those of each local group by that group's settings.
 func (mon *Monitor) WatchNodes(cat *catalog.Catalog) {
 	beats := mon.pulse.beats.Load()
 	if beats == nil {
@@ -98,11 +73,11 @@ func (mon *Monitor) WatchNodes(cat *catalog.Catalog) {
 	}
 	groups[catalog.SystemGroup] = all
 	for _, g := range cat.Groups {
-		copies := cat.Replicas(g.Name)
+		replicas := cat.Replicas(g.Name)
 		mine := false
-		set, _ := settings.Parse(g.RawSettings) // checked when it was written
+		set := g.Settings()
 		watched := heartbeat.Group{Config: set.Supervision}
-		for _, p := range copies {
+		for _, p := range replicas {
 			mine = mine || p.Node == mon.Self.ID
 			if row, ok := cat.Node(p.Node); ok {
 				watched.Members = append(watched.Members, member(row))
@@ -112,7 +87,7 @@ func (mon *Monitor) WatchNodes(cat *catalog.Catalog) {
 			continue
 		}
 		groups[g.Name] = watched
-		for _, p := range copies {
+		for _, p := range replicas {
 			every[p.Node] = min(every[p.Node], set.Supervision.Interval)
 		}
 	}
@@ -133,7 +108,21 @@ func (mon *Monitor) WatchNodes(cat *catalog.Catalog) {
 	mon.Self.Clock.Keep(ids)
 }
 
-// receiveReport takes in what a peer said of itself; nil: that nothing has changed.
+// systemWatch returns the settings by which all nodes watch each other, regardless of their groups.
+func systemWatch() supervision.Config {
+	return supervision.Config{Interval: nodeBeat, Timeout: 3 * nodeBeat, Retries: 3}
+}
+
+// ServeHeartbeats receives a peer's heartbeats.
+func (mon *Monitor) ServeHeartbeats(from uint64, c *peer.Conn) {
+	if beats := mon.pulse.beats.Load(); beats != nil {
+		beats.Serve(from, c)
+		return
+	}
+	_ = c.Close() // this node is still starting
+}
+
+// receiveReport stores a peer's report. nil means that it is unchanged.
 func (mon *Monitor) receiveReport(from uint64, report []byte) {
 	id := txlog.NodeID(from)
 	if report == nil {
@@ -148,10 +137,30 @@ func (mon *Monitor) receiveReport(from uint64, report []byte) {
 	mon.noteReport(id, r)
 }
 
-// reportText is what this node says of itself, put together once for all peers.
-func (mon *Monitor) reportText() []byte { return mon.reportWithin(reportKept) }
+// ownReport is a cached report of this node.
+type ownReport struct {
+	NodeReport
+	at time.Time
+}
 
-// freshReport is reportText as of now, for the next heartbeats as well.
+// CachedReport is ReportOf for loops over all groups. This node's report covers all groups too, so
+// it is built once for the whole loop.
+func (mon *Monitor) CachedReport(id txlog.NodeID) (NodeReport, bool) {
+	if id != mon.Self.ID {
+		return mon.PeerReport(id)
+	}
+	own := mon.pulse.own.Load()
+	if own == nil || time.Since(own.at) > reportMaxAge {
+		own = &ownReport{NodeReport: mon.OwnReport(), at: time.Now()}
+		mon.pulse.own.Store(own)
+	}
+	return own.NodeReport, true
+}
+
+// reportText returns this node's encoded report, built once for all peers.
+func (mon *Monitor) reportText() []byte { return mon.reportWithin(reportMaxAge) }
+
+// freshReport rebuilds the report now, also for the next heartbeats.
 func (mon *Monitor) freshReport() []byte { return mon.reportWithin(0) }
 
 func (mon *Monitor) reportWithin(age time.Duration) []byte {
@@ -168,16 +177,8 @@ func (mon *Monitor) reportWithin(age time.Duration) []byte {
 	return p.report
 }
 
-func (mon *Monitor) ServeHeartbeats(from uint64, c *peer.Conn) {
-	if beats := mon.pulse.beats.Load(); beats != nil {
-		beats.Serve(from, c)
-		return
-	}
-	_ = c.Close() // it is starting
-}
-
-// stateOf is what a node is taken for: by the group's own watch where this node has
-// a copy of it, else by that of all nodes.
+// stateOf returns a node's state by the group's settings if this node has a replica of the group,
+// and otherwise by those of the system group.
 func (mon *Monitor) stateOf(group, name string) (supervision.Status, bool) {
 	for _, watched := range []string{group, catalog.SystemGroup} {
 		for _, s := range mon.pulse.board.Status(watched) {

@@ -27,14 +27,14 @@ type Monitor struct {
 	entitled     atomic.Pointer[Entitlement]
 	removedAt    atomic.Int64 // when this node learned of its removal, in Unix nanoseconds
 
-	heardMu sync.RWMutex
+	mu      sync.RWMutex
 	reports map[txlog.NodeID]LastReport
 	missed  map[txlog.NodeID]time.Time // since when each peer has been silent
 }
 
 // New returns a monitor that answers questions. Start begins its heartbeats.
 func New(d Deps) *Monitor {
-	mon := &Monitor{Deps: d}
+	mon := &Monitor{Deps: d, reports: map[txlog.NodeID]LastReport{}, missed: map[txlog.NodeID]time.Time{}}
 	mon.pulse.board, mon.pulse.started = heartbeat.NewBoard(d.Self.Config.Name, catalog.SystemGroup), time.Now()
 	mon.entitled.Store(EntitlementIn(&d.Dir.Identity))
 	mon.stateChanges = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_supervision_changes_total",

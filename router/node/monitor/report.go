@@ -17,47 +17,47 @@ import (
 	"lockstep/txlog"
 )
 
-// NodeReport is what a node says of itself.
+// NodeReport is the status that a node sends to its peers.
 type NodeReport struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
 	Status  string `json:"status"`
-	// Languages are the versions of the language that its program knows.
+	// Languages are the language versions that the node supports.
 	Languages []uint32 `json:"languages"`
-	// Callers: its program knows callers, and entries that name them.
+	// Callers means that it supports callers, and entries that name them.
 	Callers bool `json:"callers,omitempty"`
-	// Feed: its program knows a change feed that tells of rows.
+	// Feed means that it supports change feeds with rows.
 	Feed bool `json:"feed,omitempty"`
-	// Format is the latest that its program knows; 0: the first one.
+	// Format is the newest format that it supports. 0 means the first.
 	Format uint32 `json:"format,omitempty"`
 	OS     string `json:"os,omitempty"`
 	Arch   string `json:"arch,omitempty"`
-	// UptimeSeconds is for how long its process has run.
+	// UptimeSeconds is the age of its process.
 	UptimeSeconds int64 `json:"uptime_seconds"`
 	measure.Sample
 	Certificate *router.CertificateStatus `json:"certificate,omitempty"`
-	// Holds are the tasks that it holds, by the logs of its copies: group/slot.
+	// Holds lists its tasks according to its replicas' logs, as group/slot.
 	Holds []string `json:"holds,omitempty"`
 	// Failures are the tasks that have recently failed on it, including those that have moved away.
 	Failures []tasks.Failure `json:"failures,omitempty"`
-	// Failing are those of them that it can't do.
+	// Failing are the tasks that it holds but can't run.
 	Failing []router.TaskFailure     `json:"failing,omitempty"`
 	Groups  map[string]ReplicaReport `json:"groups"`
-	// Catalog is the revision of the catalog that the node has made its copies agree
-	// with; of the shards Kept it still has something on disk of a former replica.
+	// Catalog is the catalog revision that the node's replicas match. Kept lists the shards of which
+	// it still has files of a former replica.
 	Catalog uint64   `json:"catalog"`
 	Kept    []uint64 `json:"kept,omitempty"`
-	// Blocked says why nodes can't drain, by their ids, as the system group's leader has
-	// it. You is what the catalog has on who asks, and Where the raft addresses of the nodes
-	// that this one hears; both only where it is asked.
+	// Blocked says why nodes can't drain, by id; the system group's leader sets it. You is the
+	// asker's entitlement, and Where has the Raft addresses of reachable peers. Heartbeats have
+	// neither.
 	Blocked map[string][]string `json:"blocked,omitempty"`
 	You     Entitlement         `json:"you"`
 	Where   map[string]string   `json:"where,omitempty"`
 
-	Primaries int64 `json:"-"` // how many of Groups it is the primary of; counted where the report is made or comes in
+	Primaries int64 `json:"-"` // the number of Groups that it leads; see count
 }
 
-// count counts what would have to be counted for each group anew.
+// count sets Primaries once, so that it isn't counted again for each group.
 func (r *NodeReport) count(id txlog.NodeID) {
 	r.Primaries = 0
 	self := id.String()
@@ -68,52 +68,51 @@ func (r *NodeReport) count(id txlog.NodeID) {
 	}
 }
 
-// ReplicaReport is what a node says of its copy of a group.
+// ReplicaReport is the status of a node's replica of one group.
 type ReplicaReport struct {
 	Revision uint64 `json:"revision"`
-	// Incarnation counts how often the group was rebuilt, as the copy has it.
+	// Incarnation counts the group's recoveries, as far as the replica knows.
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	Schema      uint64 `json:"schema"`
-	// Format is the format of its log and state; 0: the first one, of a program that knows no other.
+	// Format is the format of its log and state. A version that knows only the first sends 0.
 	Format uint32 `json:"format,omitempty"`
-	// Access is the version of who may do what that the copy follows, AccessPrint tells
-	// it from others.
+	// Access is the version of its access table, and AccessPrint is the table's fingerprint.
 	Access      uint64 `json:"access,omitempty"`
 	AccessPrint uint64 `json:"access_print,omitempty"`
-	Leader      string `json:"leader,omitempty"` // id of the node that leads, as heard there
+	Leader      string `json:"leader,omitempty"` // the node id of the leader that it knows
 	Term        uint64 `json:"term,omitempty"`
 	Keys        int64  `json:"key_window_seconds"`
 	// TimeAhead is how far its time is ahead of the nodes' clocks, in milliseconds.
 	TimeAhead int64  `json:"time_ahead_ms,omitempty"`
 	Replica   uint64 `json:"replica"`
-	// Receiving is set while a snapshot that came is being taken in.
+	// Receiving is set while it receives a snapshot.
 	Receiving bool `json:"receiving,omitempty"`
-	// SizeBytes is the copy on disk, ApplyRate the revisions that it reaches a second.
+	// SizeBytes is its size on disk. ApplyRate is in revisions per second.
 	SizeBytes int64   `json:"size_bytes,omitempty"`
 	ApplyRate float64 `json:"apply_rate,omitempty"`
-	// Diverged is set while the copy differs from the majority and is not served,
-	// Former where a copy before it did.
+	// Diverged is set while the replica differs from the majority and is not served. Former is set if
+	// a predecessor did.
 	Diverged *router.Divergence `json:"diverged,omitempty"`
 	Former   *router.Divergence `json:"former,omitempty"`
-	// Held is set while the group takes no changes; these replicas differ.
+	// Held lists the replicas that differ while no majority agrees and the group accepts no updates.
 	Held []uint64 `json:"held,omitempty"`
-	// Fault is where the copy stands still, for its program fails there.
+	// Fault is the transaction at which the replica is stalled.
 	Fault *engine.Fault `json:"fault,omitempty"`
 	// Witness says that it votes and has no data.
 	Witness bool `json:"witness,omitempty"`
-	// Voters are the replicas that vote, as the primary has seen, by the version VotersAt of
-	// the members; Altering while a change of them is not applied by all, and KeepingUp those
-	// that could take their part at once if others failed.
+	// Voters is the primary's list of voting replicas, at membership version VotersAt. Altering is
+	// set until all have applied a membership change. KeepingUp lists those that could step in at
+	// once if others failed.
 	Voters    []uint64 `json:"voters,omitempty"`
 	VotersAt  uint64   `json:"voters_at,omitempty"`
 	Altering  bool     `json:"altering,omitempty"`
 	KeepingUp []uint64 `json:"keeping_up,omitempty"`
-	// Known are those with data that vote as the copy's own log has it, KnownAt tells
-	// whose log knows best; 0: the copy has not joined.
+	// Known lists the voting data replicas according to this replica's log, at membership version
+	// KnownAt. That is 0 until the replica has joined.
 	Known   []uint64 `json:"known,omitempty"`
 	KnownAt uint64   `json:"known_at,omitempty"`
-	// Of the primary's copy alone: who holds the group's tasks, a number of them at
-	// most, and whom the policies want as primary.
+	// Only the primary reports the holders of up to reportedTasks tasks, and the node that the
+	// policies want as primary.
 	Tasks     []TaskReport `json:"tasks,omitempty"`
 	Wanted    string       `json:"wanted,omitempty"`
 	WantedWhy string       `json:"wanted_why,omitempty"`
@@ -121,6 +120,7 @@ type ReplicaReport struct {
 	Change *router.SchemaChange `json:"schema_change,omitempty"`
 }
 
+// OwnReport builds this node's current report.
 func (mon *Monitor) OwnReport() NodeReport {
 	r := NodeReport{
 		Name: mon.Self.Config.Name, Version: version.String(), Status: "available", Languages: mon.Self.Env.Versions(), Callers: true, Feed: true, Format: mon.Self.Config.Overrides.NewestFormat, Groups: map[string]ReplicaReport{},
@@ -149,7 +149,7 @@ func (mon *Monitor) OwnReport() NodeReport {
 	for group, replicaID := range mon.Replicas.Witnesses() {
 		r.Groups[group] = ReplicaReport{Replica: replicaID, Witness: true}
 	}
-	slices.Sort(r.Holds) // copies come in no order
+	slices.Sort(r.Holds) // replicas come in random order
 	for group, e := range mon.Replicas.AllRebuilding() {
 		r.Groups[group] = ReplicaReport{Replica: e.Replica, Diverged: mon.Replicas.Divergence(e)}
 	}
@@ -157,7 +157,7 @@ func (mon *Monitor) OwnReport() NodeReport {
 	return r
 }
 
-// reportChecks adds what is known of the copy's digests.
+// reportChecks adds the replica's membership and the results of comparing its digests.
 func (mon *Monitor) reportChecks(c *replica.Replica, r *ReplicaReport) {
 	r.Replica = c.Log.Replica()
 	r.Known, r.KnownAt = c.Log.KnownVoters()
@@ -172,7 +172,7 @@ func (mon *Monitor) reportChecks(c *replica.Replica, r *ReplicaReport) {
 	}
 }
 
-// ReportOf is what is known of a node, this one included.
+// ReportOf is like PeerReport, but also works for this node.
 func (mon *Monitor) ReportOf(id txlog.NodeID) (NodeReport, bool) {
 	if id == mon.Self.ID {
 		return mon.OwnReport(), true
@@ -180,12 +180,12 @@ func (mon *Monitor) ReportOf(id txlog.NodeID) (NodeReport, bool) {
 	return mon.PeerReport(id)
 }
 
-// pace is how large a copy is and how fast it goes on, measured every so often.
+// pace is a periodic measurement of a replica's size and speed.
 type pace struct {
 	mu       sync.Mutex
 	at       time.Time
 	revision uint64
-	rate     float64 // revisions a second
+	rate     float64 // revisions per second
 	bytes    int64
 }
 
@@ -201,7 +201,7 @@ func (p *pace) measure(c *replica.Replica, revision uint64) (bytes int64, rate f
 	return p.bytes, p.rate
 }
 
-// TaskReport is a task as the primary's node tells of it in its heartbeats.
+// TaskReport is a task in the primary's report.
 type TaskReport struct {
 	Task   string       `json:"task"`
 	Holder txlog.NodeID `json:"holder"`
@@ -211,6 +211,7 @@ type TaskReport struct {
 	Why    string       `json:"why,omitempty"`
 }
 
+// ReportTasks converts up to reportedTasks tasks for a report.
 func ReportTasks(tasks partition.Tasks) []TaskReport {
 	out := make([]TaskReport, 0, min(len(tasks.List), reportedTasks))
 	for i := range tasks.List {

@@ -13,17 +13,18 @@ import (
 	"lockstep/router/node/timing"
 )
 
-// Support is what can be told of other nodes' programs.
+// Support says whether other nodes support a feature.
 type Support int
 
+// The values of Support.
 const (
-	SupportUnknown Support = iota // a node has not said anything yet
+	SupportUnknown Support = iota // a node has no recent report
 	Unsupported
 	Supported
 )
 
-// FeedSupport tells whether the programs of all copies know such a feed, and have run for so
-// many seconds.
+// FeedSupport reports whether the nodes of all data replicas support change feeds with rows, and
+// have run for the given time.
 func (mon *Monitor) FeedSupport(group string, seconds int64) Support {
 	all := Supported
 	for _, p := range mon.Catalog.Current().DataReplicas(group) {
@@ -38,8 +39,7 @@ func (mon *Monitor) FeedSupport(group string, seconds int64) Support {
 	return all
 }
 
-// AwaitFeedSupport is FeedSupport for a group whose nodes may just have been started: those that
-// have said nothing yet are waited for, for a while.
+// AwaitFeedSupport is like FeedSupport, but waits a while for nodes that have not reported yet.
 func (mon *Monitor) AwaitFeedSupport(ctx context.Context, group string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.AssignWait)
 	defer cancel()
@@ -51,7 +51,7 @@ func (mon *Monitor) AwaitFeedSupport(ctx context.Context, group string) bool {
 	}
 }
 
-// Format is the cluster's format, and which groups don't follow it yet.
+// Format returns the cluster's format and the groups that don't have it yet.
 func (mon *Monitor) Format() router.FormatStatus {
 	cat := mon.Catalog.Current()
 	s := router.FormatStatus{Version: mon.Catalog.ClusterFormat(), Newest: mon.Self.Config.Overrides.NewestFormat}
@@ -69,14 +69,14 @@ func (mon *Monitor) Format() router.FormatStatus {
 	return s
 }
 
-// formatOf is the format that a group's copies have, by the one that is furthest.
+// formatOf returns the newest format among a group's replicas.
 func (mon *Monitor) formatOf(cat *catalog.Catalog, group string) (format uint32, known bool) {
 	if c := mon.Replicas.Get(group); c != nil && c.CaughtUp() {
 		format, known = c.State.Position().Format, true
 	}
 	for _, p := range cat.DataReplicas(group) {
 		if r, ok := mon.CachedReport(p.Node); ok {
-			if at, there := r.Groups[group]; there {
+			if at, present := r.Groups[group]; present {
 				format, known = max(format, engine.FirstFormat, at.Format), true
 			}
 		}
@@ -84,20 +84,20 @@ func (mon *Monitor) formatOf(cat *catalog.Catalog, group string) (format uint32,
 	return format, known
 }
 
-// CheckLanguage tells whether every copy's program knows a version of the language.
+// CheckLanguage returns an error unless the nodes of all data replicas support a language version.
 func (mon *Monitor) CheckLanguage(group string, version uint32) error {
 	if _, err := mon.Self.Env.At(version); err != nil {
 		return err
 	}
 	cat := mon.Catalog.Current()
-	var not []string
+	var missing []string
 	for _, p := range cat.DataReplicas(group) {
 		if r, ok := mon.ReportOf(p.Node); !ok || !slices.Contains(r.Languages, version) {
-			not = append(not, cat.NodeName(p.Node))
+			missing = append(missing, cat.NodeName(p.Node))
 		}
 	}
-	if len(not) > 0 {
-		return fmt.Errorf("the group can't go on in language version %d: %s did not say that they know it; upgrade and start them first", version, strings.Join(not, ", "))
+	if len(missing) > 0 {
+		return fmt.Errorf("the group can't switch to language version %d: %s did not report support for it; upgrade and start them first", version, strings.Join(missing, ", "))
 	}
 	return nil
 }

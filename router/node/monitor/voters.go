@@ -9,11 +9,10 @@ import (
 	"lockstep/txlog"
 )
 
-// tolerates is how many members of a group, whichever they are, can fail right now while
-// updates go on; router.TakesNoUpdates where none are taken. Nobody relies on a member of
-// which that is not known: one counts only if it answers, keeps up, and has applied the last
-// change of members.
-func (mon *Monitor) tolerates(s *router.GroupStatus, copies []catalog.Replica, reports map[txlog.NodeID]ReplicaReport, at ReplicaReport, low []string) int {
+// tolerates returns how many arbitrary members of a group can fail now without stopping updates, or
+// router.TakesNoUpdates. A member counts only if it answers, keeps up, and has applied the last
+// membership change.
+func (mon *Monitor) tolerates(s *router.GroupStatus, replicas []catalog.Replica, reports map[txlog.NodeID]ReplicaReport, at ReplicaReport, low []string) int {
 	switch {
 	case s.GroupHealth.Status != router.HealthAvailable && s.GroupHealth.Status != router.HealthDegraded, len(s.Full) > 0:
 		return router.TakesNoUpdates
@@ -21,52 +20,51 @@ func (mon *Monitor) tolerates(s *router.GroupStatus, copies []catalog.Replica, r
 		return 0
 	}
 	voters := make([]voter, len(at.Voters))
-	for i, p := range copies {
+	for i, p := range replicas {
 		k := slices.Index(at.Voters, p.ID)
 		if k < 0 {
 			continue
 		}
 		r, v := reports[p.Node], &voters[k]
 		v.witness = p.Kind == catalog.KindWitness
-		v.sound = s.Partitions[i].Status == "available" && r.Replica == p.ID && slices.Contains(at.KeepingUp, p.ID)
+		v.healthy = s.Partitions[i].Status == "available" && r.Replica == p.ID && slices.Contains(at.KeepingUp, p.ID)
 		if host, ok := mon.CachedReport(p.Node); !ok || host.Status != "available" {
-			v.sound = false // it is stopping
+			v.healthy = false // it is stopping
 		}
 		if !v.witness && (r.KnownAt != at.VotersAt || r.Fault != nil || r.Receiving || s.Partitions[i].Lag > timing.ReadyLag || slices.Contains(low, s.Partitions[i].Node)) {
-			v.sound = false
+			v.healthy = false
 		}
 	}
 	return spare(voters)
 }
 
-// voter is a member that votes; sound: it could take its part at once if others failed.
-type voter struct{ witness, sound bool }
+// voter is a voting member. It is healthy if it could step in at once when others fail.
+type voter struct{ witness, healthy bool }
 
-// spare is how many voters, whichever they are, may fail so that a majority is left. Where
-// there are witnesses, an update may be on those copies alone that keep up: one of them must
-// be left too.
+// spare returns how many arbitrary voters can fail and still leave a majority. With witnesses, an
+// update may exist only on the data replicas that keep up, so one of those must remain too.
 func spare(voters []voter) int {
-	sound, copies, witnesses := 0, 0, 0
+	healthy, replicas, witnesses := 0, 0, 0
 	for _, v := range voters {
 		if v.witness {
 			witnesses++
 		}
-		if v.sound {
-			sound++
+		if v.healthy {
+			healthy++
 			if !v.witness {
-				copies++
+				replicas++
 			}
 		}
 	}
-	most := sound - len(voters)/2 - 1
+	most := healthy - len(voters)/2 - 1
 	if witnesses > 0 {
-		most = min(most, copies-1)
+		most = min(most, replicas-1)
 	}
 	return max(most, 0)
 }
 
-// CatalogVoters are the replicas that vote in the system group, as its leader says; nil
-// where nobody says that it leads it.
+// CatalogVoters returns the system group's voters as its leader reports them, or nil if no leader
+// does.
 func (mon *Monitor) CatalogVoters() (voters []uint64) {
 	var term uint64
 	for _, row := range mon.Catalog.Current().Nodes {
@@ -78,26 +76,25 @@ func (mon *Monitor) CatalogVoters() (voters []uint64) {
 	return voters
 }
 
-// VotersOf are the replicas of a group that vote, as far as is known here.
+// VotersOf returns the ids of a group's voting replicas, as far as this node knows.
 func (mon *Monitor) VotersOf(cat *catalog.Catalog, g catalog.Group) []uint64 {
-	copies, reports := cat.Replicas(g.Name), map[txlog.NodeID]ReplicaReport{}
-	for _, p := range copies {
+	replicas, reports := cat.Replicas(g.Name), map[txlog.NodeID]ReplicaReport{}
+	for _, p := range replicas {
 		r, ok := mon.ReportOf(p.Node)
 		if report, open := r.Groups[g.Name]; ok && open {
 			reports[p.Node] = report
 		}
 	}
-	return votersAmong(copies, reports)
+	return votersAmong(replicas, reports)
 }
 
-// votersAmong are those of a group's replicas that vote: as its primary says; where it
-// has none, as the copy says whose log knows best of the members. One that was asked for
-// and has not joined is none of them: a majority that is made up with such copies would
-// let the last ones with data be removed.
-func votersAmong(copies []catalog.Replica, reports map[txlog.NodeID]ReplicaReport) (voters []uint64) {
+// votersAmong returns the voters that the primary reports. Without a primary, it uses the replica
+// with the newest membership. Replicas that have not joined never count: a majority that included
+// them would allow removing the last replicas with data.
+func votersAmong(replicas []catalog.Replica, reports map[txlog.NodeID]ReplicaReport) (voters []uint64) {
 	var term, version uint64
 	var known []uint64
-	for _, p := range copies {
+	for _, p := range replicas {
 		r := reports[p.Node]
 		if r.Voters != nil && r.Term >= term {
 			voters, term = r.Voters, r.Term
@@ -109,13 +106,13 @@ func votersAmong(copies []catalog.Replica, reports map[txlog.NodeID]ReplicaRepor
 	if voters != nil {
 		return voters
 	}
-	for _, p := range copies {
+	for _, p := range replicas {
 		r, open := reports[p.Node]
 		votes := slices.Contains(known, p.ID)
 		switch {
-		case p.Kind == catalog.KindWitness: // copies do not tell of them
+		case p.Kind == catalog.KindWitness: // Known omits witnesses
 			votes = !open || r.Witness
-		case version == 0: // who answers has not joined: the others have the group
+		case version == 0: // those that answer have not joined, so the silent ones have the group
 			votes = !open && !p.Away
 		}
 		if votes {
@@ -125,8 +122,7 @@ func votersAmong(copies []catalog.Replica, reports map[txlog.NodeID]ReplicaRepor
 	return voters
 }
 
-// ReportedVoters are the replicas that vote, as a primary said lately; nil where none
-// did.
+// ReportedVoters returns the voters that a primary recently reported, or nil.
 func (mon *Monitor) ReportedVoters(cat *catalog.Catalog, g catalog.Group) []uint64 {
 	var voters []uint64
 	var term uint64

@@ -1,8 +1,6 @@
 package process
 
 import (
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -11,7 +9,10 @@ import (
 	"lockstep/txlog"
 )
 
-// GoUnlessStopping does something beside a request, unless the node stops.
+// Go runs f in the background. f must return soon after Ctx ends.
+func (p *Process) Go(f func()) { p.work.Go(f) }
+
+// GoUnlessStopping is like Go, but does nothing after Wait was called. Request handlers use it.
 func (p *Process) GoUnlessStopping(do func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -20,19 +21,15 @@ func (p *Process) GoUnlessStopping(do func()) {
 	}
 }
 
-// NewSession draws the number under which a copy's router gives ids while the copy is
-// open, or by which a run of the node is known. No two ever share one.
-func NewSession() uint64 {
-	for {
-		var raw [8]byte
-		_, _ = rand.Read(raw[:]) // never fails: crypto/rand ends the process instead
-		if s := binary.BigEndian.Uint64(raw[:]); s != 0 {
-			return s
-		}
-	}
+// Wait waits for the background work to end after Cancel.
+func (p *Process) Wait() {
+	p.mu.Lock()
+	p.stopping = true
+	p.mu.Unlock()
+	p.work.Wait()
 }
 
-// Fatal notes the first error after which the node must stop.
+// Fatal records the first error after which the node must stop.
 func (p *Process) Fatal(err error) {
 	if errors.Is(err, store.ErrCorrupt) {
 		err = fmt.Errorf("%w. %s", err, txlog.ReplaceNode)
@@ -43,20 +40,19 @@ func (p *Process) Fatal(err error) {
 	})
 }
 
-// LogFailed is fatal for errors of the log. Its library panics after them: before that, the process
-// has time to end by itself, with the reason as its last line and the exit code that is due.
+// Failed delivers the fatal error. The caller should report it and exit. Acknowledged transactions
+// are safe.
+func (p *Process) Failed() <-chan error { return p.failed }
+
+// exitGrace is how long the process has to exit before the log's library panics.
+const exitGrace = 5 * time.Second
+
+// LogFailed is Fatal for errors of the log, whose library panics afterwards. It delays that panic,
+// so that the process can exit with the right code and the reason as its last line.
 func (p *Process) LogFailed(err error) {
 	p.Fatal(err)
 	select {
-	case <-time.After(lastWords):
+	case <-time.After(exitGrace):
 	case <-p.Ctx.Done():
 	}
-}
-
-// Failed yields the error after which the node can't go on; the process should
-// say so and end. What was acknowledged is safe.
-func (p *Process) Failed() <-chan error { return p.failed }
-
-func (p *Process) Halted(step string) bool {
-	return p.Config.Overrides.Halt != nil && p.Config.Overrides.Halt(step)
 }

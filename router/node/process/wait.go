@@ -7,6 +7,7 @@ import (
 	"lockstep/router/node/timing"
 )
 
+// Sleep waits for d, or until the context ends.
 func Sleep(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -16,12 +17,12 @@ func Sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// Await asks again and again until something is done, or the context ends.
-func Await[T any](ctx context.Context, p *Process, is func() (T, bool)) (T, error) {
+// Await polls until check succeeds, the context ends or the node stops.
+func Await[T any](ctx context.Context, p *Process, check func() (T, bool)) (T, error) {
 	tick := time.NewTicker(timing.Poll)
 	defer tick.Stop()
 	for {
-		v, done := is()
+		v, done := check()
 		if done {
 			return v, nil
 		}
@@ -35,6 +36,7 @@ func Await[T any](ctx context.Context, p *Process, is func() (T, bool)) (T, erro
 	}
 }
 
+// Closed reports whether a channel is closed or nil.
 func Closed(done <-chan struct{}) bool {
 	if done == nil {
 		return true

@@ -10,16 +10,17 @@ import (
 	"lockstep/router"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
+	"lockstep/router/node/process"
 	"lockstep/router/node/service"
 	"lockstep/txlog"
 )
 
-// Forward sends a request to a node that has an open copy of the group, the
-// primary first. It asks another where one does not answer: whatever changes
-// anything carries its id, so that it is done once however often it is sent.
+// Forward sends a request to a node that serves the group, the primary first. If a node doesn't
+// answer, it tries the next. That is safe, because every update has an id and runs only once. sent
+// means that a failed attempt may have had an effect.
 func (rm *Caller) Forward(ctx context.Context, group string, request func() ([]byte, error)) (answer []byte, sent bool, err error) {
 	last := errors.New("no node that has a copy of the group is known")
-	give := time.Now().Add(forwardPatience)
+	giveUp := time.Now().Add(forwardPatience)
 	for {
 		for _, id := range rm.Servers(rm.Catalog.Current(), group) {
 			raw, err := request()
@@ -31,13 +32,8 @@ func (rm *Caller) Forward(ctx context.Context, group string, request func() ([]b
 			}
 			last, sent = err, sent || !monitor.NotSent(err)
 		}
-		pause := time.NewTimer(forwardPause)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-		}
-		pause.Stop()
-		if ctx.Err() != nil || time.Now().After(give) {
+		process.Sleep(ctx, forwardPause)
+		if ctx.Err() != nil || time.Now().After(giveUp) {
 			break
 		}
 	}
@@ -47,7 +43,8 @@ func (rm *Caller) Forward(ctx context.Context, group string, request func() ([]b
 	return nil, sent, fmt.Errorf("%w: %w", router.ErrNotForwarded, last)
 }
 
-// Servers are the nodes that serve a group, those first that are known to.
+// Servers returns the other nodes with a group's data: the primary, then available nodes, then the
+// rest.
 func (rm *Caller) Servers(cat *catalog.Catalog, group string) []txlog.NodeID {
 	g, ok := cat.Group(group)
 	if !ok {
@@ -77,7 +74,7 @@ func (rm *Caller) Servers(cat *catalog.Catalog, group string) []txlog.NodeID {
 	return out
 }
 
-// Read asks a node, once.
+// Read sends a read to one node, without retries.
 func (rm *Caller) Read(ctx context.Context, node uint64, request []byte) ([]byte, error) {
 	return rm.Peers.Call(ctx, node, service.Forward, request)
 }

@@ -3,12 +3,10 @@ package remote
 import "time"
 
 const (
-	// forwardPatience bounds how long a request for a group without a copy here
-	// looks for a node that answers: many elections. forwardPause lies between.
+	// forwardPatience limits the search for a node that answers. It allows for many elections.
 	forwardPatience = 3 * time.Second
-	forwardPause    = 50 * time.Millisecond
-	// CatchUpWait bounds how long reading a task waits to have all that was
-	// acknowledged before; taskStateWait how long its holder is asked what it does, and
-	// taskAnswerTime is what an answer between nodes may take on its way.
-	taskAnswerTime = 100 * time.Millisecond
+	// forwardPause is the pause after all nodes were tried.
+	forwardPause = 50 * time.Millisecond
+	// answerMargin is reserved from a question's deadline for the answer's way back.
+	answerMargin = 100 * time.Millisecond
 )

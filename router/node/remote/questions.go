@@ -14,8 +14,8 @@ import (
 	"lockstep/txlog"
 )
 
-// Question asks another node about tasks: one with a copy of the group (task,
-// list, release), or the holder (logs, states).
+// Question asks another node about tasks, backups or placement. Some go to any replica of the group
+// (task, list, release), others to a task's holder (logs, states).
 type Question struct {
 	Op    string  `json:"op"`
 	Group string  `json:"group,omitempty"`
@@ -23,24 +23,23 @@ type Question struct {
 	After *uint64 `json:"after,omitempty"` // the epoch to wait beyond, or to release
 	// WaitMillis is how long the asker waits.
 	WaitMillis int64 `json:"wait_ms,omitempty"`
-	// Catalog is the revision of the catalog that the asker has read: the answer must not
-	// be by an older one.
+	// Catalog is the catalog revision that the asker has read. The answer must not use an older one.
 	Catalog uint64 `json:"catalog,omitempty"`
-	// Document is the question itself, of an explanation.
+	// Document has the details of a question about placement or a backup.
 	Document string `json:"document,omitempty"`
 }
 
-// reply is an answer, or a refusal in the interface's words.
+// reply has an answer, or the code and detail of a *router.Problem.
 type reply struct {
 	Answer json.RawMessage `json:"answer,omitempty"`
 	Code   string          `json:"code,omitempty"`
 	Detail string          `json:"detail,omitempty"`
 }
 
-// AskGroup asks the nodes that have a copy of a group, one after the other.
+// AskGroup asks the nodes that serve a group in turn, until one answers.
 func (rm *Caller) AskGroup(ctx context.Context, group string, q Question, into any) error {
 	last := errors.New("no node that has a copy of the group is known")
-	give := time.Now().Add(forwardPatience)
+	giveUp := time.Now().Add(forwardPatience)
 	for {
 		for _, id := range rm.Servers(rm.Catalog.Current(), group) {
 			err := rm.AskNode(ctx, id, q, into)
@@ -51,16 +50,17 @@ func (rm *Caller) AskGroup(ctx context.Context, group string, q Question, into a
 			last = err
 		}
 		process.Sleep(ctx, forwardPause)
-		if ctx.Err() != nil || time.Now().After(give) {
+		if ctx.Err() != nil || time.Now().After(giveUp) {
 			return &router.Problem{Code: "no_primary", Group: group, Detail: fmt.Sprintf("no node with a copy of the group answers: %v", last)}
 		}
 	}
 }
 
+// AskNode asks one node and decodes its answer. A refusal is a *router.Problem.
 func (rm *Caller) AskNode(ctx context.Context, at txlog.NodeID, q Question, into any) error {
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
-		q.WaitMillis = max((left - min(left/10, taskAnswerTime)).Milliseconds(), 1)
+		q.WaitMillis = max((left - min(left/10, answerMargin)).Milliseconds(), 1)
 	}
 	q.Catalog = rm.Catalog.Current().Revision
 	raw, err := json.Marshal(q)

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"sync/atomic"
-
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/lang"
@@ -12,38 +10,37 @@ import (
 	"lockstep/router/callers"
 )
 
-// judges keeps the judge of a group: by the catalog, which is told sooner than the log.
-type judges struct{ last atomic.Pointer[Rules] }
-
+// Rules are a group's access rules, compiled for one directory and one schema.
 type Rules struct {
-	directory *callers.Directory
-	print     uint64 // of the table
+	directory   *callers.Directory
+	fingerprint uint64 // fingerprint of the access table
 	*access.Judge
 }
 
-// judge judges by what the catalog says now, and the schema.
-func (c *Replica) judge(compiled *program.Compiled) *Rules {
-	d := c.directory()
-	if last := c.judges.last.Load(); last != nil && last.directory == d && last.For(compiled) {
+// rulesFor returns the access rules for a schema. They come from the catalog, which learns of changes
+// before the group's log does.
+func (c *Replica) rulesFor(compiled *program.Compiled) *Rules {
+	d := c.set.Hooks.Directory()
+	if last := c.rules.Load(); last != nil && last.directory == d && last.For(compiled) {
 		return last
 	}
 	table := d.Table(c.Group)
-	next := &Rules{directory: d, print: engine.AccessPrint(table.Append(nil)), Judge: access.NewJudge(&table, compiled, c.spoken())}
-	c.judges.last.Store(next)
+	next := &Rules{directory: d, fingerprint: engine.AccessPrint(table.Append(nil)), Judge: access.NewJudge(&table, compiled, c.language())}
+	c.rules.Store(next)
 	return next
 }
 
-// spoken is the version of the language that the group speaks.
-func (c *Replica) spoken() *lang.Env {
+// language returns the group's version of the language.
+func (c *Replica) language() *lang.Env {
 	if env, err := c.Env.At(c.State.Position().Language); err == nil {
 		return env
 	}
 	return c.Env // nothing was applied yet
 }
 
-// CheckRole tells what is wrong with a role in the group: in its language, and by its schema.
+// CheckRole checks a role against the group's language and schema.
 func (c *Replica) CheckRole(role []byte) []tree.Problem {
-	env := c.spoken()
+	env := c.language()
 	r, problems := access.ParseIn(env.Version(), role)
 	if problems == nil {
 		problems = r.Check(c.State.Compiled(), env)
@@ -51,19 +48,19 @@ func (c *Replica) CheckRole(role []byte) []tree.Problem {
 	return problems
 }
 
-// Judge judges a transaction before it is ordered.
+// Judge checks the caller's access before a transaction is ordered.
 func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 	pos := c.State.Position()
 	answer := router.Judgement{Named: pos.Access > 0 && who.Name != ""}
-	if !c.directory().On {
+	if !c.set.Hooks.Directory().On {
 		return answer
 	}
-	// All programs know callers by now, and a new group's log may be told of them any
-	// moment, before this transaction has its turn.
+	// All nodes support callers by now, and a new group's log may get the access table before it gets
+	// this transaction.
 	answer.Named = who.Name != ""
 	compiled := c.State.Compiled()
-	j := c.judge(compiled)
-	now := c.now().UnixMilli()
+	j := c.rulesFor(compiled)
+	now := c.set.Self.Clock.Now().UnixMilli()
 	if compiled == nil || j.Free(who, now) {
 		return answer
 	}
@@ -74,14 +71,14 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 		rq.Program = compiled.Procs[t.Proc]
 	}
 	if rq.Program == nil {
-		return answer // typed against another schema: execution judges
+		return answer // typed against another schema, so execution decides
 	}
 	var err error
 	if rq.Params, err = rq.Program.DecodeParams(t.Params); err != nil {
 		return answer
 	}
 	if _, abort := j.Admit(&rq); abort != nil {
-		answer.Refusal, answer.Certain = forbidden(abort), pos.AccessPrint == j.print
+		answer.Refusal, answer.Certain = forbidden(abort), pos.AccessPrint == j.fingerprint
 	}
 	return answer
 }

@@ -14,10 +14,9 @@ import (
 	"lockstep/router/order"
 )
 
-// driveChanges proposes the steps of schema changes under way for as long as this
-// node is the group's primary. How far a change is stands in the group's state: a
-// new primary goes on where the last one was, and a step that both propose is
-// done once.
+// driveChanges proposes the steps of schema changes while this node is the primary. The progress is
+// part of the group's state. So a new primary continues where the last one stopped, and a step that
+// both propose runs once.
 func (rs *Set) driveChanges(c *Replica) {
 	for {
 		change, moved := c.State.Change()
@@ -26,21 +25,21 @@ func (rs *Set) driveChanges(c *Replica) {
 		case change == nil:
 			pause = -1 // until there is one
 		case !c.Log.IsLeader():
-			pause = changeLook
+			pause = changePoll
 		default:
 			rs.countRows(c, change)
 			pause = rs.changeStep(c, change)
-			moved = nil // by the step itself
+			moved = nil // the step itself has closed it
 		}
-		if !rs.rest(c, pause, moved) {
+		if !rs.sleep(c, pause, moved) {
 			return
 		}
 	}
 }
 
-// rest waits for a time, below zero without an end, or until moved is closed. It
-// returns false when the copy or the node ends.
-func (rs *Set) rest(c *Replica, pause time.Duration, moved <-chan struct{}) bool {
+// sleep waits for the pause, or until moved is closed. A negative pause never ends. It returns false
+// if the replica or the node stops.
+func (rs *Set) sleep(c *Replica, pause time.Duration, moved <-chan struct{}) bool {
 	var over <-chan time.Time
 	if pause >= 0 {
 		timer := time.NewTimer(pause)
@@ -58,9 +57,8 @@ func (rs *Set) rest(c *Replica, pause time.Duration, moved <-chan struct{}) bool
 	return true
 }
 
-// changeStep proposes the next step and waits until it is done. It returns how
-// long to leave the group to others: as long as the step took, so that a change
-// takes at most about half of what the group can do.
+// changeStep proposes the next step and waits for it. It returns a pause as long as the step took,
+// so that a change uses at most about half of the group's capacity.
 func (rs *Set) changeStep(c *Replica, change *engine.ChangeStatus) time.Duration {
 	ctx, cancel := context.WithTimeout(rs.Self.Ctx, changeStepWait)
 	defer cancel()
@@ -74,14 +72,14 @@ func (rs *Set) changeStep(c *Replica, change *engine.ChangeStatus) time.Duration
 	v, err := c.Order(ctx, r)
 	if err != nil {
 		if rs.Self.Ctx.Err() == nil {
-			rs.Self.Log.Info("a step of a schema change is tried again", "group", c.Group, "change", change.ID, "step", change.Step, "reason", err)
+			rs.Self.Log.Info("retrying a step of a schema change", "group", c.Group, "change", change.ID, "step", change.Step, "reason", err)
 		}
 		return changeRetry
 	}
 	if r.Finish != nil && v.Outcome.Committed {
 		rs.logEnd(c, change)
 	}
-	return min(max(time.Since(began), changePauseLeast), changePauseMost)
+	return min(max(time.Since(began), minChangePause), maxChangePause)
 }
 
 func (rs *Set) logEnd(c *Replica, change *engine.ChangeStatus) {
@@ -90,21 +88,21 @@ func (rs *Set) logEnd(c *Replica, change *engine.ChangeStatus) {
 		return
 	}
 	if end.Version == 0 {
-		rs.Self.Log.Info("a schema change was given up", "group", c.Group, "change", end.ID, "rows", end.Rows, "broken", end.Broken)
+		rs.Self.Log.Info("a schema change was abandoned", "group", c.Group, "change", end.ID, "rows", end.Rows, "broken", end.Broken)
 		return
 	}
-	rs.Self.Log.Info("a schema change holds", "group", c.Group, "change", end.ID, "version", end.Version, "rows", end.Rows)
+	rs.Self.Log.Info("a schema change is complete", "group", c.Group, "change", end.ID, "version", end.Version, "rows", end.Rows)
 }
 
-// rowCount is how many rows a change has to look at, as counted when this node
-// first saw it as primary.
+// rowCount is the number of rows that a change must scan, counted when this node first saw it as
+// primary.
 type rowCount struct {
 	change uint64
 	rows   uint64
 }
 
-// countRows counts the rows of a change's tables once, beside its steps: for
-// status alone, and therefore not replicated.
+// countRows counts the rows of a change's tables once, in the background. Only the status shows the
+// count, so it is not replicated.
 func (rs *Set) countRows(c *Replica, change *engine.ChangeStatus) {
 	if was := c.counted.Load(); was != nil && was.change == change.ID {
 		return
@@ -122,8 +120,7 @@ func (rs *Set) countRows(c *Replica, change *engine.ChangeStatus) {
 	})
 }
 
-// SchemaChange is the change under way at this copy as status shows it; nil where
-// there is none.
+// SchemaChange returns the status of the change in progress, or nil.
 func (c *Replica) SchemaChange() *router.SchemaChange {
 	change, _ := c.State.Change()
 	if change == nil {
@@ -147,10 +144,10 @@ func (c *Replica) changeOf(change *engine.ChangeStatus) *router.SchemaChange {
 	return s
 }
 
-// rowsText says how far a change is.
+// rowsText describes the progress of a change.
 func rowsText(s *router.SchemaChange) string {
 	if s.RowsTotal == 0 {
-		return fmt.Sprintf("%d rows have been looked at", s.RowsDone)
+		return fmt.Sprintf("%d rows have been checked", s.RowsDone)
 	}
-	return fmt.Sprintf("%d of about %d rows have been looked at", s.RowsDone, s.RowsTotal)
+	return fmt.Sprintf("%d of about %d rows have been checked", s.RowsDone, s.RowsTotal)
 }

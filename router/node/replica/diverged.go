@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,27 +16,26 @@ import (
 	"lockstep/txlog"
 )
 
-// rebuild is a copy of this node that differs from the majority, on its way to be
-// replaced by a copy of a good one.
+// rebuild tracks a diverged replica of this node until it is replaced.
 type rebuild struct {
 	evidence *datadir.Evidence
-	kept     chan struct{} // closed when the evidence is on disk
+	saved    chan struct{} // closed when the evidence is on disk
 	stopped  chan struct{} // closed when its replica is stopped
 }
 
-// quarantine is told by a copy what it found of itself, perhaps by the goroutine that
-// applies. The copy serves nothing from here on, and its replica is stopped. It
-// returns when the evidence is on disk, so that the copy is never opened again.
+// quarantine is called when a replica finds that it has diverged, possibly on the goroutine that
+// applies entries. The replica stops serving at once and is stopped in the background. quarantine
+// returns when the evidence is on disk, so that the replica is never opened again.
 func (rs *Set) quarantine(c *Replica, replica uint64, f *partition.Finding) {
 	e := datadir.NewEvidence(c.Group, rs.Self.Config.Name, c.Shard, replica, f)
-	r := &rebuild{evidence: e, kept: make(chan struct{}), stopped: make(chan struct{})}
+	r := &rebuild{evidence: e, saved: make(chan struct{}), stopped: make(chan struct{})}
 	err := rs.Dir.SaveEvidence(e)
 	if err == nil {
-		close(r.kept)
+		close(r.saved)
 	}
 	rs.mu.Lock()
 	rs.rebuilds[c.Group] = r
-	rs.condemned[datadir.ReplicaName(c.Shard, replica)] = true
+	rs.diverged[datadir.ReplicaName(c.Shard, replica)] = true
 	rs.removeLocked(c) // requests go to other nodes
 
 	rs.mu.Unlock()
@@ -44,18 +44,18 @@ func (rs *Set) quarantine(c *Replica, replica uint64, f *partition.Finding) {
 		rs.stopDiverged(c, r)
 	})
 	rs.timings.divergences.WithLabelValues(c.Group, f.Kind).Inc()
-	rs.Self.Log.Error("this node's copy differs from the others; it is not served any more and will be built anew from a good one",
+	rs.Self.Log.Error("this node's copy differs from the others; it is no longer served and will be rebuilt from a good one",
 		"group", c.Group, "replica", replica, "reason", e.Reason, "evidence", rs.Dir.CheckFile(e.Shard, e.Replica, datadir.EvidenceSuffix),
 		"own_running", e.Own.Running, "majority_running", e.Majority.Running, "own_content", e.Own.Content, "majority_content", e.Majority.Content)
 	if err != nil {
-		rs.Self.Log.Error("evidence can't be written; the copy's log stands still until it is: make room on the disk", "group", c.Group, "error", err)
-		rs.keep(c, r)
+		rs.Self.Log.Error("evidence can't be written; the copy's log is paused until it is: make room on the disk", "group", c.Group, "error", err)
+		rs.retrySave(c, r)
 	}
 }
 
-// keep writes evidence as soon as that is possible, or until the copy is closed.
-func (rs *Set) keep(c *Replica, r *rebuild) {
-	tick := time.NewTicker(keepEvery)
+// retrySave tries to save the evidence until that succeeds or the replica is closed.
+func (rs *Set) retrySave(c *Replica, r *rebuild) {
+	tick := time.NewTicker(saveRetry)
 	defer tick.Stop()
 	for {
 		select {
@@ -64,16 +64,16 @@ func (rs *Set) keep(c *Replica, r *rebuild) {
 			return
 		}
 		if rs.Dir.SaveEvidence(r.evidence) == nil {
-			close(r.kept)
+			close(r.saved)
 			return
 		}
 	}
 }
 
-// stopDiverged ends a copy's part in its group: leadership, waiters, and the replica.
+// stopDiverged hands over leadership, ends waiting requests and stops the replica.
 func (rs *Set) stopDiverged(c *Replica, r *rebuild) {
 	e := r.evidence
-	<-c.Started // it may be found while it is opened
+	<-c.Started // the divergence may be found during Start
 	if c.Log == nil {
 		return // it could not be started
 	}
@@ -84,26 +84,26 @@ func (rs *Set) stopDiverged(c *Replica, r *rebuild) {
 			rs.Self.Log.Warn("a group was not handed over; its other copies elect a primary", "group", c.Group, "error", err)
 		}
 	}
-	// What clients wait for here is sent to the new primary under its id.
+	// Waiting requests go to the new primary under the same ids.
 	if o := c.Orderer(); o != nil {
 		if err := o.Close(ctx); err != nil {
 			rs.Self.Log.Warn("some requests were not answered before the copy stopped", "group", c.Group, "error", err)
 		}
 	}
 	select {
-	case <-r.kept: // until then its log stands still, and can't be stopped
+	case <-r.saved: // until then its log is blocked and can't be stopped
 	case <-rs.Self.Ctx.Done():
 		return
 	}
 	if e.Chosen {
-		// An operator chose copies that are no majority: this one still votes on who
-		// is a member, or it could never be replaced.
+		// An operator chose a minority. This replica must still vote on membership changes, or it could
+		// never be replaced.
 		rs.awaitRemoval(c, e)
 	}
 	ctx, cancel = context.WithTimeout(context.Background(), timing.StopWait)
 	defer cancel()
 	if err := rs.Logs().StopGroup(ctx, c.Shard); err != nil && !errors.Is(err, txlog.ErrNoGroup) && rs.Self.Ctx.Err() == nil {
-		rs.Self.Log.Error("the replica of a copy that differs can't be stopped", "group", c.Group, "error", err)
+		rs.Self.Log.Error("a diverged copy can't be stopped", "group", c.Group, "error", err)
 	}
 }
 
@@ -113,7 +113,7 @@ func (rs *Set) handOverTo(ctx context.Context, c *Replica, replicas []uint64) er
 	if err != nil {
 		return err
 	}
-	last := errors.New("none of those that agree is reachable")
+	last := errors.New("none of the copies that agree is reachable")
 	for _, replica := range replicas {
 		m, ok := members.Find(replica)
 		if !ok || !m.Voting || m.Witness || m.Node == rs.Self.ID || !rs.Hooks.Reachable(m.Node) {
@@ -126,8 +126,8 @@ func (rs *Set) handOverTo(ctx context.Context, c *Replica, replicas []uint64) er
 	return last
 }
 
-// awaitRemoval waits until this replica is out of the group: as long as that takes,
-// for the group may have no majority without it.
+// awaitRemoval waits until this replica is removed from the group. It has no timeout, because the
+// group may have no majority without it.
 func (rs *Set) awaitRemoval(c *Replica, e *datadir.Evidence) {
 	ctx := rs.Self.Ctx
 	tick := time.NewTicker(timing.Poll)
@@ -146,7 +146,7 @@ func (rs *Set) awaitRemoval(c *Replica, e *datadir.Evidence) {
 	}
 }
 
-// loadEvidence finds, at a start, which copies must not be opened.
+// loadEvidence finds the replicas that must not be opened after a restart.
 func (rs *Set) loadEvidence() error {
 	all, err := rs.Dir.Evidence()
 	if err != nil {
@@ -155,21 +155,21 @@ func (rs *Set) loadEvidence() error {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, e := range all {
-		rs.condemned[datadir.ReplicaName(e.Shard, e.Replica)] = true
+		rs.diverged[datadir.ReplicaName(e.Shard, e.Replica)] = true
 		rs.evidence = append(rs.evidence, e)
 	}
 	return nil
 }
 
-// ReplaceDiverged takes the next steps for copies that are to be built anew. Each can be
-// repeated, so that a crash in the middle leads on.
+// ReplaceDiverged takes the next steps to replace diverged replicas. Each step can be repeated
+// after a crash.
 func (rs *Set) ReplaceDiverged(ctx context.Context, sys *Replica) error {
 	rs.resume()
 	var errs []error
 	for group, r := range rs.allRebuilds() {
 		done, err := rs.replaceOne(ctx, sys, r)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("build the copy of group %s anew: %w", group, err))
+			errs = append(errs, fmt.Errorf("rebuild the copy of group %s: %w", group, err))
 		}
 		if done {
 			rs.mu.Lock()
@@ -183,21 +183,21 @@ func (rs *Set) ReplaceDiverged(ctx context.Context, sys *Replica) error {
 	return errors.Join(errs...)
 }
 
-// resume takes up what was under way when the node last stopped: the catalog still
-// names a replica that must not be opened.
+// resume continues the rebuilds that a restart interrupted: the catalog still names a replica that
+// must not be opened.
 func (rs *Set) resume() {
 	cat := rs.Catalog.Current()
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, p := range cat.AllReplicas {
 		g, ok := cat.Group(p.Group)
-		if p.Node != rs.Self.ID || !ok || rs.rebuilds[p.Group] != nil || !rs.condemned[datadir.ReplicaName(g.Shard, p.ID)] {
+		if p.Node != rs.Self.ID || !ok || rs.rebuilds[p.Group] != nil || !rs.diverged[datadir.ReplicaName(g.Shard, p.ID)] {
 			continue
 		}
 		for _, e := range rs.evidence {
 			if e.Shard == g.Shard && e.Replica == p.ID {
-				r := &rebuild{evidence: e, kept: make(chan struct{}), stopped: make(chan struct{})}
-				close(r.kept)
+				r := &rebuild{evidence: e, saved: make(chan struct{}), stopped: make(chan struct{})}
+				close(r.saved)
 				close(r.stopped) // it was never started
 				rs.rebuilds[p.Group] = r
 			}
@@ -208,18 +208,14 @@ func (rs *Set) resume() {
 func (rs *Set) allRebuilds() map[string]*rebuild {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	all := make(map[string]*rebuild, len(rs.rebuilds))
-	for group, r := range rs.rebuilds {
-		all[group] = r
-	}
-	return all
+	return maps.Clone(rs.rebuilds)
 }
 
-// replaceOne is done when the catalog names a new replica; starting that is like
-// starting any copy that is missing.
+// replaceOne is done when the catalog has a new replica id and the old data is moved aside. The new
+// replica then starts like any missing one.
 func (rs *Set) replaceOne(ctx context.Context, sys *Replica, r *rebuild) (done bool, err error) {
 	e := r.evidence
-	if !process.Closed(r.kept) {
+	if !process.Closed(r.saved) {
 		return false, nil
 	}
 	if !e.Chosen && !process.Closed(r.stopped) || rs.Self.Halted("replace") {
@@ -239,9 +235,9 @@ func (rs *Set) replaceOne(ctx context.Context, sys *Replica, r *rebuild) (done b
 	return true, nil
 }
 
-// ClearReplaced finishes what a crash may have left of replicas that were replaced:
-// data that is not aside, and their log, which is dropped once their successor
-// follows the group, for that was let in after they were taken out.
+// ClearReplaced cleans up after replaced replicas. It moves data aside that a crash left in place.
+// It removes an old log once the successor follows the group, which proves that the old member was
+// removed.
 func (rs *Set) ClearReplaced(ctx context.Context) {
 	for _, e := range rs.allEvidence() {
 		if rs.Rebuilding(e.Group) != nil {
@@ -265,10 +261,10 @@ func (rs *Set) ClearReplaced(ctx context.Context) {
 func (rs *Set) allEvidence() []*datadir.Evidence {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	return append([]*datadir.Evidence(nil), rs.evidence...)
+	return slices.Clone(rs.evidence)
 }
 
-// LastEvidence is the newest of a group at this node, nil where there is none.
+// LastEvidence returns this node's newest evidence for a group, or nil.
 func (rs *Set) LastEvidence(group string) *datadir.Evidence {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -284,7 +280,7 @@ func (rs *Set) LastEvidence(group string) *datadir.Evidence {
 	return last
 }
 
-// Divergence is what status says of evidence.
+// Divergence converts evidence for the status.
 func (rs *Set) Divergence(e *datadir.Evidence) *router.Divergence {
 	return &router.Divergence{
 		Found: e.Found, Kind: e.Kind, Reason: e.Reason, EqualRevision: e.EqualRevision, Revision: e.Revision,
@@ -305,7 +301,7 @@ func (rs *Set) AllRebuilding() map[string]*datadir.Evidence {
 func (rs *Set) Diverged(r datadir.ReplicaID) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	return rs.condemned[datadir.ReplicaName(r.Shard, r.Replica)]
+	return rs.diverged[datadir.ReplicaName(r.Shard, r.Replica)]
 }
 
 // ForgetEvidence drops the evidence against a replica that was wiped.
@@ -315,21 +311,18 @@ func (rs *Set) ForgetEvidence(r datadir.ReplicaID) {
 	rs.evidence = slices.DeleteFunc(rs.evidence, func(e *datadir.Evidence) bool { return e.Shard == r.Shard && e.Replica == r.Replica })
 }
 
-// MustNotOpen tells whether a copy must not be opened: it differs from the others,
-// or the one before it has not been stopped yet.
+// MustNotOpen reports whether a replica has diverged, or its predecessor has not stopped yet.
 func (rs *Set) MustNotOpen(group string, shard, replica uint64) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	return rs.mustNotOpenLocked(group, shard, replica)
 }
 
-// mustNotOpenLocked is MustNotOpen where n.mu is held.
 func (rs *Set) mustNotOpenLocked(group string, shard, replica uint64) bool {
-	return rs.condemned[datadir.ReplicaName(shard, replica)] || rs.rebuilds[group] != nil
+	return rs.diverged[datadir.ReplicaName(shard, replica)] || rs.rebuilds[group] != nil
 }
 
-// Rebuilding is the evidence against a group's copy that is on its way out; nil
-// where none is.
+// Rebuilding returns the evidence against a group's replica while it is being replaced, or nil.
 func (rs *Set) Rebuilding(group string) *datadir.Evidence {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()

@@ -3,8 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"lockstep/engine/access"
@@ -17,20 +15,20 @@ import (
 	"lockstep/txlog"
 )
 
-// A copy is what the router serves a group from.
+// The router serves a group from a Replica.
 var _ router.Group = (*Replica)(nil)
 
 // Submit hands a transaction to the orderer.
 func (c *Replica) Submit(r *order.Request) { c.orderer.Load().Submit(r) }
 
-// Crowded tells whether a caller's transaction would be refused for others that wait.
+// Crowded reports whether a caller's transaction would be rejected because too many are waiting.
 func (c *Replica) Crowded(caller string) bool { return c.orderer.Load().Crowded(caller) }
 
-// Backlog is how long what is under way here takes at the present rate.
+// Backlog estimates how long the transactions in progress will take.
 func (c *Replica) Backlog() time.Duration { return c.orderer.Load().Backlog() }
 
-// Given tells whether a router's id is known to have been given. This router's
-// own orderer knows by itself which it made.
+// Given reports whether an id is known to have been issued. The orderer checks the ids of this
+// session itself.
 func (c *Replica) Given(id entry.ID) (bool, error) {
 	if id.Session == c.session {
 		return true, nil
@@ -43,24 +41,25 @@ func (c *Replica) Given(id entry.ID) (bool, error) {
 	return v.Given(id)
 }
 
-// Pending tells whether a transaction is being ordered.
+// Pending reports whether a transaction is being ordered.
 func (c *Replica) Pending(id entry.ID) bool { return c.orderer.Load().Pending(id) }
 
-// Applied is the log index and the revision of the copy. Where it stands still and others
-// may have gone on, that is before the transaction that it stands at.
+// Applied returns the replica's log index and revision. If it is stalled and others may have
+// continued, the index is the one before the failing transaction.
 func (c *Replica) Applied() (index, revision uint64) {
 	pos := c.State.Position()
-	if f := c.State.Fault(); f != nil && !c.together(f) {
+	if f := c.State.Fault(); f != nil && !c.set.Hooks.AllStopAt(c.Group, f) {
 		return f.Index - 1, pos.Revision
 	}
 	return pos.Index, pos.Revision
 }
 
-var ErrStalled = errors.New("the copy stands still, and others may have gone on")
+// ErrStalled says that the replica can't execute a transaction that others may have executed.
+var ErrStalled = errors.New("the copy is stalled, and others may have continued")
 
-// WaitIndex and WaitRevision wait for the copy to get there.
+// WaitIndex waits until the replica has applied an index.
 func (c *Replica) WaitIndex(ctx context.Context, index uint64) error {
-	if f := c.State.Fault(); f != nil && index >= f.Index && !c.together(f) {
+	if f := c.State.Fault(); f != nil && index >= f.Index && !c.set.Hooks.AllStopAt(c.Group, f) {
 		return ErrStalled
 	}
 	return c.State.WaitIndex(ctx, index)
@@ -71,13 +70,13 @@ func (c *Replica) WaitRevision(ctx context.Context, revision uint64) error {
 	return c.State.WaitRevision(ctx, revision)
 }
 
-// ReadIndex is one confirmed round.
+// ReadIndex returns an index that includes every acknowledged transaction, confirmed by a majority.
 func (c *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 	index, err := c.Log.ReadIndex(ctx)
 	switch {
 	case err == nil:
-		// The log has waited for its own state machine to apply that far; what
-		// it counts beyond the copy's own entries can't be waited for here.
+		// The log has already waited until that index was applied. It also counts entries that the
+		// state never sees, so nobody could wait for those.
 		return min(index, c.State.Position().Index), nil
 	case errors.Is(err, txlog.ErrNoLeader), errors.Is(err, txlog.ErrNoQuorum):
 		return 0, &router.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers; a read with consistency=local or session does not need one"}
@@ -85,7 +84,7 @@ func (c *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 	return 0, err
 }
 
-// CatchUp brings the copy to all that was acknowledged before the call.
+// CatchUp waits until the replica has every transaction acknowledged before the call.
 func (c *Replica) CatchUp(ctx context.Context) error {
 	index, err := c.ReadIndex(ctx)
 	if err != nil {
@@ -94,23 +93,23 @@ func (c *Replica) CatchUp(ctx context.Context) error {
 	return c.WaitIndex(ctx, index)
 }
 
-// Watch has f called when the leader changes.
+// Watch calls f whenever the leader changes.
 func (c *Replica) Watch(f func()) { c.Log.Watch(func(txlog.LeaderEvent) { f() }) }
 
-// Lag is how many revisions the copy is behind the primary as last heard.
+// Lag returns how many revisions the replica is behind the primary's last report.
 func (c *Replica) Lag() uint64 {
 	leader, _, ok := c.Log.Leader()
-	if !ok || leader == c.self {
+	if !ok || leader == c.set.Self.ID {
 		return 0
 	}
-	at := c.heardRevision(leader, c.Group)
+	at := c.set.Hooks.ReportedRevision(leader, c.Group)
 	if own := c.State.Position().Revision; at > own {
 		return at - own
 	}
 	return 0
 }
 
-// KeyWindowSeconds is how long clients' keys are certainly kept.
+// KeyWindowSeconds returns how long clients' keys are kept at least.
 func (c *Replica) KeyWindowSeconds() int64 { return c.State.Position().KeyWindowMillis / 1000 }
 
 // View opens a snapshot.
@@ -119,20 +118,25 @@ func (c *Replica) View(who access.Who) (router.View, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := &View{View: v, queryBudget: c.queryBudget, Who: who, group: c.Group, Directory: c.directory(), Now: c.now}
+	shown := &View{View: v, queryBudget: c.set.Self.Config.QueryBudget, Who: who, group: c.Group, Directory: c.set.Hooks.Directory(), clock: c.set.Self.Clock}
 	if shown.Directory.On {
-		shown.Rules = c.judge(v.Compiled())
+		shown.Rules = c.rulesFor(v.Compiled())
 	}
 	return shown, nil
 }
 
-// Catalog is the copy's present schema.
+// Catalog returns the current schema, or nil.
 func (c *Replica) Catalog() router.Catalog {
 	compiled := c.State.Compiled()
 	if compiled == nil {
 		return nil
 	}
-	return c.catalogs.of(compiled)
+	last := c.schema.Load()
+	if last == nil || last.compiled != compiled {
+		last = &schemaCatalog{compiled}
+		c.schema.Store(last)
+	}
+	return last
 }
 
 // schemaCatalog is one version of a schema.
@@ -150,55 +154,26 @@ func (s *schemaCatalog) ParseTransaction(raw []byte) (program.Typed, *program.Re
 	return program.ParseTransaction(raw, s.compiled)
 }
 
-// catalogs keeps the present schema's catalog, so that asking makes none.
-type catalogs struct {
-	mu   sync.RWMutex
-	last *schemaCatalog
-}
-
-func (k *catalogs) of(c *program.Compiled) *schemaCatalog {
-	k.mu.RLock()
-	last := k.last
-	k.mu.RUnlock()
-	if last != nil && last.compiled == c {
-		return last
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.last = &schemaCatalog{c}
-	return k.last
-}
-
-// timetable keeps a group's update windows, read once for each revision of the
-// catalog.
-type timetable struct {
-	node  *Set
-	group string
-	last  atomic.Pointer[windowsAt]
-}
-
-// windowsAt is what one revision of the catalog has.
+// windowsAt caches a group's update windows for one revision of the catalog.
 type windowsAt struct {
 	catalog *catalog.Catalog
 	windows *windows.Windows
 }
 
-// Windows are the times at which the group refuses updates or heavy queries.
-func (c *Replica) Windows() *windows.Windows { return c.times.present() }
-
-func (t *timetable) present() *windows.Windows {
-	cat := t.node.Catalog.Current()
-	at := t.last.Load()
+// Windows returns the times at which the group rejects updates or heavy queries.
+func (c *Replica) Windows() *windows.Windows {
+	cat := c.set.Catalog.Current()
+	at := c.windows.Load()
 	if at != nil && at.catalog == cat {
 		return at.windows
 	}
-	w, err := t.node.Catalog.Windows(t.group)
-	if err != nil { // the catalog's copy is being closed
+	w, err := c.set.Catalog.Windows(c.Group)
+	if err != nil { // the catalog's replica is closing
 		if at != nil {
 			return at.windows
 		}
 		return nil
 	}
-	t.last.Store(&windowsAt{catalog: cat, windows: w})
+	c.windows.Store(&windowsAt{catalog: cat, windows: w})
 	return w
 }

@@ -19,17 +19,16 @@ import (
 	"lockstep/txlog/peer"
 )
 
-// transfer counts the snapshots that are on their way from or to a copy at present.
-// The log has snapshots written only for a member that needs one.
+// transfer counts the snapshots that a replica is sending and receiving. The log saves a snapshot
+// only for a member that needs one.
 type transfer struct{ sending, receiving atomic.Int32 }
 
-// logMachine is a partition as the log wants it: what ends because the log asked
-// for it is called so.
+// logMachine adapts a partition to the log. It translates errors and takes measurements.
 type logMachine struct {
 	*partition.Partition
 	transfer *transfer
-	took     prometheus.Observer // of Apply
-	began    *atomic.Int64       // when the last one began, Unix nanoseconds
+	took     prometheus.Observer // the duration of Apply
+	began    *atomic.Int64       // the start of the last Apply, in Unix nanoseconds
 }
 
 func (m logMachine) Apply(entries []entry.Raw) error {
@@ -43,16 +42,16 @@ func (m logMachine) Apply(entries []entry.Raw) error {
 func (m logMachine) SaveSnapshot(prepared any, w io.Writer, stop <-chan struct{}) error {
 	m.transfer.sending.Add(1)
 	defer m.transfer.sending.Add(-1)
-	return stopped(m.Partition.SaveSnapshot(prepared, w, stop))
+	return snapshotError(m.Partition.SaveSnapshot(prepared, w, stop))
 }
 
 func (m logMachine) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error {
 	m.transfer.receiving.Add(1)
 	defer m.transfer.receiving.Add(-1)
-	return stopped(m.Partition.RecoverFromSnapshot(r, stop))
+	return snapshotError(m.Partition.RecoverFromSnapshot(r, stop))
 }
 
-func stopped(err error) error {
+func snapshotError(err error) error {
 	if errors.Is(err, partition.ErrDiverged) {
 		return fmt.Errorf("%w: %w", txlog.ErrUnfit, err)
 	}
@@ -68,7 +67,7 @@ func (c *Replica) SendingSnapshot() bool { return c.transfer.sending.Load() > 0 
 // ReceivingSnapshot reports whether the replica is receiving the state of another one.
 func (c *Replica) ReceivingSnapshot() bool { return c.transfer.receiving.Load() > 0 }
 
-// groupLog is a group's log as the orderer wants it.
+// groupLog adapts a group's log to the orderer.
 type groupLog struct {
 	*txlog.Group
 	took prometheus.Observer

@@ -10,8 +10,7 @@ import (
 	"lockstep/router/order"
 )
 
-// timings are observed while a node works: what an entry of the log waits for, and how
-// other nodes are judged.
+// timings are the metrics that are updated as events happen.
 type timings struct {
 	divergences   *prometheus.CounterVec   // by group and digest
 	commit, apply *prometheus.HistogramVec // by group
@@ -26,30 +25,29 @@ func newTimings() timings {
 	}
 	return timings{
 		commit: prometheus.NewHistogramVec(histogram("raft_commit_seconds", "Time from the proposal of an entry by this node to its commit and execution here."), []string{"group"}),
-		apply:  prometheus.NewHistogramVec(histogram("engine_apply_seconds", "Time that this node took to execute entries that came together."), []string{"group"}),
-		write:  prometheus.NewHistogram(histogram("raft_write_seconds", "Time that a write of the logs took, a sync of the disk included: all that is proposed waits for it.")),
+		apply:  prometheus.NewHistogramVec(histogram("engine_apply_seconds", "Time that this node took to execute a batch of entries."), []string{"group"}),
+		write:  prometheus.NewHistogram(histogram("raft_write_seconds", "Time that a write of the logs took, including the disk sync. Every proposal waits for it.")),
 		divergences: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_divergences_total",
 			Help: "Copies of this node that were found to differ from the majority, by the digest that showed it: running or content."}, []string{"group", "digest"}),
 	}
 }
 
-// copyMetrics show the copies of a node when it is asked for them.
-type copyMetrics struct {
-	node *Set
-	all  []copyMetric
-	// The cache is one for all copies.
+// replicaMetrics collects the metrics of all replicas at each scrape.
+type replicaMetrics struct {
+	set *Set
+	all []replicaMetric
+	// All replicas share the cache.
 	cacheBytes, cacheHits, cacheMisses *prometheus.Desc
 }
 
-// copyMetric is one figure of a copy.
-type copyMetric struct {
+type replicaMetric struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
-	of   func(*copyFigures) float64
+	of   func(*sample) float64
 }
 
-func newReplicaMetrics(rs *Set) *copyMetrics {
-	m := &copyMetrics{node: rs}
+func newReplicaMetrics(rs *Set) *replicaMetrics {
+	m := &replicaMetrics{set: rs}
 	m.raft()
 	m.store()
 	m.order()
@@ -57,53 +55,53 @@ func newReplicaMetrics(rs *Set) *copyMetrics {
 		return prometheus.NewDesc("lockstep_store_cache_"+name, help, nil, nil)
 	}
 	m.cacheBytes = single("bytes", "Blocks and memtables in the memory that all copies of this node share.")
-	m.cacheHits = single("hits_total", "Blocks that were found there.")
+	m.cacheHits = single("hits_total", "Blocks that were found in the cache.")
 	m.cacheMisses = single("misses_total", "Blocks that were read from disk.")
 	return m
 }
 
-func (m *copyMetrics) gauge(name, help string, of func(*copyFigures) float64) {
-	m.all = append(m.all, copyMetric{prometheus.NewDesc("lockstep_"+name, help, []string{"group"}, nil), prometheus.GaugeValue, of})
+func (m *replicaMetrics) gauge(name, help string, of func(*sample) float64) {
+	m.all = append(m.all, replicaMetric{prometheus.NewDesc("lockstep_"+name, help, []string{"group"}, nil), prometheus.GaugeValue, of})
 }
 
-func (m *copyMetrics) counter(name, help string, of func(*copyFigures) float64) {
-	m.all = append(m.all, copyMetric{prometheus.NewDesc("lockstep_"+name, help, []string{"group"}, nil), prometheus.CounterValue, of})
+func (m *replicaMetrics) counter(name, help string, of func(*sample) float64) {
+	m.all = append(m.all, replicaMetric{prometheus.NewDesc("lockstep_"+name, help, []string{"group"}, nil), prometheus.CounterValue, of})
 }
 
-func (m *copyMetrics) raft() {
-	m.gauge("raft_leader", "1 where this node leads the group's log.", func(f *copyFigures) float64 { return f.leads })
-	m.gauge("raft_term", "Term of the group's log: it grows with each election.", func(f *copyFigures) float64 { return f.term })
-	m.gauge("raft_applied_index", "Index of the last entry that this node's copy has executed.", func(f *copyFigures) float64 { return f.applied })
-	m.gauge("raft_unapplied_entries", "Entries that are known to be committed, and that this node's copy has not executed yet.", func(f *copyFigures) float64 { return f.unapplied })
-	m.counter("engine_assignments_total", "Assignments of tasks since the group was made, that of the primary included.", func(f *copyFigures) float64 { return f.epoch })
-	m.gauge("engine_snapshots_sending", "States of the group that are being sent to other nodes.", func(f *copyFigures) float64 { return f.sending })
-	m.gauge("engine_snapshots_receiving", "States of the group that are being taken in.", func(f *copyFigures) float64 { return f.receiving })
+func (m *replicaMetrics) raft() {
+	m.gauge("raft_leader", "1 if this node leads the group's log.", func(f *sample) float64 { return f.leads })
+	m.gauge("raft_term", "Term of the group's log: it grows with each election.", func(f *sample) float64 { return f.term })
+	m.gauge("raft_applied_index", "Index of the last entry that this node's copy has executed.", func(f *sample) float64 { return f.applied })
+	m.gauge("raft_unapplied_entries", "Entries that are known to be committed, and that this node's copy has not executed yet.", func(f *sample) float64 { return f.unapplied })
+	m.counter("engine_assignments_total", "Assignments of tasks since the group was made, that of the primary included.", func(f *sample) float64 { return f.epoch })
+	m.gauge("engine_snapshots_sending", "States of the group that are being sent to other nodes.", func(f *sample) float64 { return f.sending })
+	m.gauge("engine_snapshots_receiving", "States of the group that are being received.", func(f *sample) float64 { return f.receiving })
 }
 
-func (m *copyMetrics) store() {
-	m.gauge("store_disk_bytes", "What the copy takes on disk, without the log.", func(f *copyFigures) float64 { return float64(f.store.DiskBytes) })
-	m.gauge("store_memtable_bytes", "What was written and is not on disk yet; the log has it.", func(f *copyFigures) float64 { return float64(f.store.MemTableBytes) })
-	m.gauge("store_level0_sublevels", "Tables that a read of level 0 may look into; at 20 the copy waits for compactions.", func(f *copyFigures) float64 { return float64(f.store.L0Sublevels) })
-	m.gauge("store_read_amplification", "Tables that a read may look into.", func(f *copyFigures) float64 { return float64(f.store.ReadAmplification) })
-	m.gauge("store_compaction_debt_bytes", "What is still to be compacted.", func(f *copyFigures) float64 { return float64(f.store.CompactionDebt) })
-	m.counter("store_compactions_total", "Compactions since the copy was opened.", func(f *copyFigures) float64 { return float64(f.store.Compactions) })
-	m.counter("store_flushes_total", "Memtables written to disk since the copy was opened.", func(f *copyFigures) float64 { return float64(f.store.Flushes) })
-	m.gauge("store_snapshots", "Snapshots that readers hold: what is overwritten meanwhile stays on disk.", func(f *copyFigures) float64 { return float64(f.store.Snapshots) })
+func (m *replicaMetrics) store() {
+	m.gauge("store_disk_bytes", "Size of the copy on disk, without the log.", func(f *sample) float64 { return float64(f.store.DiskBytes) })
+	m.gauge("store_memtable_bytes", "Bytes that are not flushed to disk yet; the log has them.", func(f *sample) float64 { return float64(f.store.MemTableBytes) })
+	m.gauge("store_level0_sublevels", "Tables that a read of level 0 may search; at 20 the copy waits for compactions.", func(f *sample) float64 { return float64(f.store.L0Sublevels) })
+	m.gauge("store_read_amplification", "Tables that a read may search.", func(f *sample) float64 { return float64(f.store.ReadAmplification) })
+	m.gauge("store_compaction_debt_bytes", "Bytes that still need compaction.", func(f *sample) float64 { return float64(f.store.CompactionDebt) })
+	m.counter("store_compactions_total", "Compactions since the copy was opened.", func(f *sample) float64 { return float64(f.store.Compactions) })
+	m.counter("store_flushes_total", "Memtables written to disk since the copy was opened.", func(f *sample) float64 { return float64(f.store.Flushes) })
+	m.gauge("store_snapshots", "Snapshots that readers hold. They keep overwritten data on disk.", func(f *sample) float64 { return float64(f.store.Snapshots) })
 }
 
-func (m *copyMetrics) order() {
-	m.gauge("order_waiting", "Transactions that wait to be proposed.", func(f *copyFigures) float64 { return float64(f.order.Waiting) })
-	m.gauge("order_under_way", "Transactions of this node's clients without an answer.", func(f *copyFigures) float64 { return float64(f.order.UnderWay) })
-	m.gauge("order_entries_in_flight", "Entries that this node has proposed and that are not committed yet.", func(f *copyFigures) float64 { return float64(f.order.InFlight) })
-	m.counter("order_entries_total", "Entries that this node has proposed as primary.", func(f *copyFigures) float64 { return float64(f.order.Batches) })
-	m.counter("order_transactions_total", "Transactions in these entries.", func(f *copyFigures) float64 { return float64(f.order.Items) })
-	m.counter("order_forwarded_total", "Transactions sent to another node, the primary.", func(f *copyFigures) float64 { return float64(f.order.Forwarded) })
-	m.counter("order_overloaded_total", "Transactions refused for too many were waiting.", func(f *copyFigures) float64 { return float64(f.order.Overloaded) })
-	m.counter("order_unknown_total", "Transactions whose outcome was not known at their deadline.", func(f *copyFigures) float64 { return float64(f.order.Unknown) })
+func (m *replicaMetrics) order() {
+	m.gauge("order_waiting", "Transactions that wait to be proposed.", func(f *sample) float64 { return float64(f.order.Waiting) })
+	m.gauge("order_under_way", "Transactions of this node's clients without an answer.", func(f *sample) float64 { return float64(f.order.UnderWay) })
+	m.gauge("order_entries_in_flight", "Entries that this node has proposed and that are not committed yet.", func(f *sample) float64 { return float64(f.order.InFlight) })
+	m.counter("order_entries_total", "Entries that this node has proposed as primary.", func(f *sample) float64 { return float64(f.order.Batches) })
+	m.counter("order_transactions_total", "Transactions that this node has proposed as primary.", func(f *sample) float64 { return float64(f.order.Items) })
+	m.counter("order_forwarded_total", "Transactions sent to another node, the primary.", func(f *sample) float64 { return float64(f.order.Forwarded) })
+	m.counter("order_overloaded_total", "Transactions rejected because too many were waiting.", func(f *sample) float64 { return float64(f.order.Overloaded) })
+	m.counter("order_unknown_total", "Transactions whose outcome was not known at their deadline.", func(f *sample) float64 { return float64(f.order.Unknown) })
 }
 
-// Describe is for the registry.
-func (m *copyMetrics) Describe(ch chan<- *prometheus.Desc) {
+// Describe implements prometheus.Collector.
+func (m *replicaMetrics) Describe(ch chan<- *prometheus.Desc) {
 	for i := range m.all {
 		ch <- m.all[i].desc
 	}
@@ -112,17 +110,17 @@ func (m *copyMetrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- m.cacheMisses
 }
 
-// Collect is for the registry.
-func (m *copyMetrics) Collect(ch chan<- prometheus.Metric) {
-	for _, c := range m.node.All() {
-		f, ok := c.figures()
+// Collect implements prometheus.Collector.
+func (m *replicaMetrics) Collect(ch chan<- prometheus.Metric) {
+	for _, c := range m.set.All() {
+		f, ok := c.sample()
 		if !ok {
 			continue
 		}
 		for i := range m.all {
 			ch <- prometheus.MustNewConstMetric(m.all[i].desc, m.all[i].kind, m.all[i].of(&f), c.Group)
 		}
-		if c.Group == catalog.SystemGroup { // any copy would do, and this one is always there
+		if c.Group == catalog.SystemGroup { // any replica would do, and this one always exists
 			ch <- prometheus.MustNewConstMetric(m.cacheBytes, prometheus.GaugeValue, float64(f.store.CacheBytes))
 			ch <- prometheus.MustNewConstMetric(m.cacheHits, prometheus.CounterValue, float64(f.store.CacheHits))
 			ch <- prometheus.MustNewConstMetric(m.cacheMisses, prometheus.CounterValue, float64(f.store.CacheMisses))
@@ -130,16 +128,16 @@ func (m *copyMetrics) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// copyFigures are a copy's figures of one moment.
-type copyFigures struct {
+// sample is one sample of a replica's metrics.
+type sample struct {
 	leads, term, applied, unapplied float64
 	epoch, sending, receiving       float64
 	store                           store.Metrics
 	order                           order.Stats
 }
 
-// figures are the copy's; not ok while it is being opened or closed.
-func (c *Replica) figures() (f copyFigures, ok bool) {
+// sample samples the replica. ok is false while it opens or closes.
+func (c *Replica) sample() (f sample, ok bool) {
 	o := c.Orderer()
 	if !process.Closed(c.Started) || c.Log == nil || o == nil || process.Closed(c.State.Closed()) {
 		return f, false

@@ -29,16 +29,16 @@ type Set struct {
 	cache   *store.Cache
 	pacer   *partition.Pacer
 	timings timings
-	serving atomic.Int32 // len(copies), readable without mu
+	serving atomic.Int32 // len(replicas), readable without mu
 
 	mu        sync.Mutex
-	copies    map[string]*Replica // by group, including the system group
+	replicas  map[string]*Replica // by group, including the system group
 	system    *Replica
 	witnesses map[string]*txlog.Group // by group
 	// These are about replicas that differ from the majority.
-	rebuilds  map[string]*rebuild // being replaced, by group
-	evidence  []*datadir.Evidence // already replaced
-	condemned map[string]bool     // never to be opened again, by datadir.ReplicaName
+	rebuilds map[string]*rebuild // being replaced, by group
+	evidence []*datadir.Evidence // already replaced
+	diverged map[string]bool     // never to be opened again, by datadir.ReplicaName
 }
 
 // NewSet returns an empty set. The caller closes it.
@@ -46,7 +46,7 @@ func NewSet(d Deps) (*Set, error) {
 	cfg := &d.Self.Config
 	rs := &Set{
 		Deps: d, orders: order.NewSwitch(), pacer: partition.NewPacer(cfg.ScrubBytes), timings: newTimings(),
-		copies: map[string]*Replica{}, rebuilds: map[string]*rebuild{}, condemned: map[string]bool{},
+		replicas: map[string]*Replica{}, rebuilds: map[string]*rebuild{}, diverged: map[string]bool{},
 	}
 	if err := rs.loadEvidence(); err != nil {
 		return nil, err

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,60 +8,39 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/lang"
 	"lockstep/engine/partition"
-	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 	"lockstep/router/order"
 	"lockstep/txlog"
 )
 
-// Replica is this node's copy of a group with all that makes it work.
+// Replica is this node's replica of one group: its state, its log and its orderer.
 type Replica struct {
-	locals sync.Map // see Local
-	// ReportedRevision returns the revision that another node last reported for a group.
-	heardRevision func(txlog.NodeID, string) uint64
+	Group   string
+	Shard   uint64
+	State   *partition.Partition
+	Log     *txlog.Group // nil until started, and if that failed
+	Env     *lang.Env
+	Opened  time.Time
+	Started chan struct{} // closed when Start returns
 
-	Group    string
-	Shard    uint64
-	State    *partition.Partition
-	Log      *txlog.Group // nil until started, and where that failed
-	Opened   time.Time
-	Started  chan struct{} // closed when Start is over
-	orderer  atomic.Pointer[order.Orderer]
-	catalogs catalogs
-	counted  atomic.Pointer[rowCount]
-	transfer transfer
-	began    atomic.Int64 // when the last entries began to be executed, Unix nanoseconds
-	self     txlog.NodeID
-	session  uint64 // of the copy's router, as long as it is open
+	set       *Set
+	session   uint64 // part of the transaction ids that this replica issues
+	orderer   atomic.Pointer[order.Orderer]
+	transfer  transfer
+	began     atomic.Int64 // the start of the last Apply, in Unix nanoseconds
+	caughtUp  atomic.Bool
+	disksFull atomic.Bool
+	locals    sync.Map // see Local
 
-	// fed: it has been brought up to date once. Until then others answer for it.
-	fed atomic.Bool
-
-	// crowded: a disk that a copy of the group is on is nearly full.
-	crowded atomic.Bool
-	// together tells whether all copies of the group stand still at a fault.
-	together func(*engine.Fault) bool
-
-	queryBudget int
-	times       *timetable
-	// directory is who may do what in the cluster, as the node has read it.
-	directory func() *callers.Directory
-	// now is the cluster's agreed time.
-	now    func() time.Time
-	judges judges
-	Env    *lang.Env
-	// speaks tells why the group can't go on in a version of the language, if so.
-	speaks func(version uint32) error
-	// FeedSupport tells whether every copy's program knows a feed that tells of rows.
-	knowFeed func(ctx context.Context) bool
-	// begin has a new group begin after those that had its name.
-	begin func(ctx context.Context) error
-	// clusterFormat is the format that the cluster writes.
-	clusterFormat func() uint32
+	// Caches.
+	schema  atomic.Pointer[schemaCatalog]
+	rules   atomic.Pointer[Rules]
+	windows atomic.Pointer[windowsAt]
+	counted atomic.Pointer[rowCount]
 }
 
-// applied hands verdicts to those who wait. Before the orderer is made nobody
-// can: what is applied then was proposed by former sessions.
+// applied passes verdicts to waiting requests. Before the orderer exists, all entries come from
+// earlier sessions and nobody waits.
 func (c *Replica) applied(done []engine.Applied) {
 	o := c.orderer.Load()
 	if o == nil {
@@ -88,32 +66,32 @@ func Local[T any](c *Replica) *T {
 func (c *Replica) Orderer() *order.Orderer { return c.orderer.Load() }
 
 // CaughtUp reports whether the replica has been up to date once. Until then, others answer for it.
-func (c *Replica) CaughtUp() bool { return c.fed.Load() }
+func (c *Replica) CaughtUp() bool { return c.caughtUp.Load() }
 
 // SetDisksFull stops or resumes writes because of full disks, and returns the previous state.
-func (c *Replica) SetDisksFull(full bool) (was bool) { return c.crowded.Swap(full) }
+func (c *Replica) SetDisksFull(full bool) (was bool) { return c.disksFull.Swap(full) }
 
-// shut tells why the group takes no changes at present.
-func (c *Replica) shut() error {
+// checkWritable returns why the group accepts no updates now, or nil.
+func (c *Replica) checkWritable() error {
 	switch {
 	case c.State.Judged().Held != nil:
 		return order.ErrDiverged
 	case c.State.Fault() != nil:
 		return order.ErrHeld
-	case c.crowded.Load():
+	case c.disksFull.Load():
 		return order.ErrDiskFull
 	}
 	return nil
 }
 
-// HasPrimary tells whether a primary has been heard of.
+// HasPrimary reports whether a primary is known.
 func (c *Replica) HasPrimary() bool {
 	_, _, ok := c.Log.Leader()
 	return ok
 }
 
-// IsIn tells whether the catalog's group of this name is the one that this is a copy
-// of: one that was deleted and made again, or recovered, has another shard.
+// IsIn reports whether the replica belongs to the catalog's current group of its name. A recreated
+// or recovered group has another shard.
 func (c *Replica) IsIn(cat *catalog.Catalog) bool {
 	row, ok := cat.Group(c.Group)
 	return ok && row.Shard == c.Shard

@@ -17,20 +17,18 @@ import (
 	"lockstep/router/order"
 )
 
-// schemaAttempts bounds how often a change is tried on top of another one that
-// came between looking and ordering.
+// schemaAttempts limits the retries if another change comes between the rehearsal and the log.
 const schemaAttempts = 8
 
-// PutSchema replaces the schema through the log, or tries it on the copy. What is
-// logged names the schema that it was found to fit, and how many changes there
-// were before, so that a change that is ordered late, or twice, can't undo
-// another, and does not begin anew what was given up.
+// PutSchema replaces the schema through the log, or does a dry run on this replica. The entry names
+// the schema that it was checked against and the number of earlier changes. So a late or repeated
+// entry can't undo another change or restart an abandoned one.
 func (c *Replica) PutSchema(ctx context.Context, put router.SchemaPut) (router.SchemaResult, error) {
 	if put.Language != 0 {
 		return c.switchLanguage(ctx, put)
 	}
 	doubt := error(nil) // an attempt may have been applied
-	var first rehearsed
+	var first rehearsal
 	for attempt := 0; ; attempt++ {
 		doc, err := c.rehearse(ctx, put)
 		switch {
@@ -47,15 +45,15 @@ func (c *Replica) PutSchema(ctx context.Context, put router.SchemaPut) (router.S
 			r.Changed, r.Created = doubt != nil, doc.base == 0 || doubt != nil && first.base == 0
 			return r, nil
 		case doubt != nil && doc.base != first.base:
-			return router.SchemaResult{}, doubt // ours may have been, and another after it
+			return router.SchemaResult{}, doubt // ours may have been applied, and another after it
 		}
 		first = doc
-		if doc.base == 0 && !c.State.Position().Feed && c.knowFeed(ctx) {
-			c.EnableFeed(ctx) // before there is anything to tell
+		if doc.base == 0 && !c.State.Position().Feed && c.set.Hooks.AwaitFeedSupport(ctx, c.Group) {
+			c.EnableFeed(ctx) // before the first row changes
 		}
 		if doc.base == 0 {
 			// A group begins in the cluster's format, with the language that belongs to it.
-			if err := errors.Join(c.RaiseFormat(ctx, c.clusterFormat()), c.begin(ctx)); err != nil {
+			if err := errors.Join(c.RaiseFormat(ctx, c.set.Catalog.ClusterFormat()), c.set.BeginGroup(ctx, c)); err != nil {
 				return router.SchemaResult{}, err
 			}
 		}
@@ -76,7 +74,7 @@ func (c *Replica) PutSchema(ctx context.Context, put router.SchemaPut) (router.S
 	}
 }
 
-// precondition is the If-Match of an entry that was found to fit a version.
+// precondition returns the If-Match of an entry that was checked against a version.
 func precondition(base uint64) uint64 {
 	if base == 0 {
 		return entry.NoSchema
@@ -84,9 +82,9 @@ func precondition(base uint64) uint64 {
 	return base
 }
 
-// schemaApplied answers for a change at a revision. Whoever is answered may ask
-// this node next: it must know the schema.
-func (c *Replica) schemaApplied(ctx context.Context, doc *rehearsed, revision uint64) (router.SchemaResult, error) {
+// schemaApplied returns the result after this replica has the new schema, because the client may
+// ask this node next.
+func (c *Replica) schemaApplied(ctx context.Context, doc *rehearsal, revision uint64) (router.SchemaResult, error) {
 	if err := c.State.WaitRevision(ctx, revision); err != nil {
 		return router.SchemaResult{}, &router.Problem{Code: "outcome_unknown", Group: c.Group, Detail: fmt.Sprintf("the schema was changed at revision %d, which this node has not reached", revision)}
 	}
@@ -95,8 +93,8 @@ func (c *Replica) schemaApplied(ctx context.Context, doc *rehearsed, revision ui
 	return r, nil
 }
 
-// awaitChange waits for the end of a change in steps.
-func (c *Replica) awaitChange(ctx context.Context, doc *rehearsed, id uint64) (router.SchemaResult, error) {
+// awaitChange waits for the end of a multi-step change.
+func (c *Replica) awaitChange(ctx context.Context, doc *rehearsal, id uint64) (router.SchemaResult, error) {
 	end, err := c.State.WaitChangeEnd(ctx, id)
 	if err == nil && end != nil {
 		return c.changeEnded(ctx, doc, end)
@@ -104,40 +102,40 @@ func (c *Replica) awaitChange(ctx context.Context, doc *rehearsed, id uint64) (r
 	p := &router.Problem{Code: "outcome_unknown", Group: c.Group, Change: c.SchemaChange()}
 	switch {
 	case err == nil:
-		p.Detail = "the change has ended, but how is no longer known here: read the schema"
+		p.Detail = "the change has ended, but this node no longer knows its result: read the schema"
 	case p.Change != nil:
-		p.Detail = fmt.Sprintf("the change goes on: %s; ask again with the same document to wait for its end", rowsText(p.Change))
+		p.Detail = fmt.Sprintf("the change is still running: %s; ask again with the same document to wait for its end", rowsText(p.Change))
 	default:
-		p.Detail = "the change goes on; ask again with the same document to wait for its end"
+		p.Detail = "the change is still running; ask again with the same document to wait for its end"
 	}
 	return router.SchemaResult{}, p
 }
 
-// changeEnded answers for a change in steps.
-func (c *Replica) changeEnded(ctx context.Context, doc *rehearsed, end *engine.ChangeEnd) (router.SchemaResult, error) {
+// changeEnded returns the result of a multi-step change.
+func (c *Replica) changeEnded(ctx context.Context, doc *rehearsal, end *engine.ChangeEnd) (router.SchemaResult, error) {
 	if end.Version == 0 {
-		return router.SchemaResult{}, c.broken(end.First, end.Broken, fmt.Sprintf("as far as %d rows have been looked at", end.Rows), &doc.plan)
+		return router.SchemaResult{}, c.brokenRows(end.First, end.Broken, fmt.Sprintf("as far as %d rows have been looked at", end.Rows), &doc.plan)
 	}
 	return c.schemaApplied(ctx, doc, end.Version)
 }
 
-// rehearsed is what was found of a document before anything was proposed.
-type rehearsed struct {
+// rehearsal is the result of checking a document before it is proposed.
+type rehearsal struct {
 	canonical []byte
-	changed   bool   // it is another document than the present one
-	base      uint64 // version of the present one; 0: there is none
-	begun     uint64 // changes in steps begun so far
-	underWay  uint64 // the change that the same document is made by already
+	changed   bool   // it differs from the current schema
+	base      uint64 // the current schema's version, or 0
+	begun     uint64 // the number of multi-step changes so far
+	underWay  uint64 // the change in progress, if it has the same document
 	ends      []engine.ChangeEnd
 	plan      router.SchemaPlan
 }
 
-func (r *rehearsed) result(version uint64) router.SchemaResult {
+func (r *rehearsal) result(version uint64) router.SchemaResult {
 	return router.SchemaResult{Version: version, Created: r.base == 0, Changed: r.changed, Plan: r.plan}
 }
 
-// ended is the end of the change that an attempt in doubt has begun, if it has.
-func (r *rehearsed) ended(attempt *rehearsed) *engine.ChangeEnd {
+// ended returns the end of the change that an attempt with an unknown outcome started, or nil.
+func (r *rehearsal) ended(attempt *rehearsal) *engine.ChangeEnd {
 	for i := range r.ends {
 		if e := &r.ends[i]; e.ID == attempt.begun+1 && e.Hash == sha256.Sum256(attempt.canonical) {
 			return e
@@ -146,19 +144,18 @@ func (r *rehearsed) ended(attempt *rehearsed) *engine.ChangeEnd {
 	return nil
 }
 
-// rehearse finds what is wrong with a document before anything is proposed. Of
-// the rows that it would have to look at, a dry run looks at all, a change at a
-// few: that spares most of those that fail any trouble.
-func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsed, error) {
+// rehearse checks a document before it is proposed. A dry run checks all affected rows. A real
+// change checks only some, which rejects most bad changes early.
+func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal, error) {
 	if _, err := c.Log.ReadIndex(ctx); err != nil {
-		return rehearsed{}, &router.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
+		return rehearsal{}, &router.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
 	}
 	view, err := c.State.View()
 	if err != nil {
-		return rehearsed{}, err
+		return rehearsal{}, err
 	}
 	defer view.Close()
-	doc := rehearsed{base: view.Position().Schema}
+	doc := rehearsal{base: view.Position().Schema}
 	if doc.begun, doc.ends, err = view.ChangeEnds(); err != nil {
 		return doc, err
 	}
@@ -171,10 +168,10 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsed
 			if err := c.join(&doc, put, status, present); err != nil || !put.RefuseDrops {
 				return doc, err
 			}
-			// Whoever began it wanted the drops; who waits with it may not know of them.
+			// The client that started the change accepted the drops. This one may not know of them.
 			if r := view.Rehearse(put.Document, 1, ctx.Done()); len(r.Lost) > 0 {
 				doc.plan = planOf(&r)
-				return doc, c.drops(&doc, view.Position().Revision)
+				return doc, c.dropsData(&doc, view.Position().Revision)
 			}
 			return doc, nil
 		}
@@ -191,26 +188,25 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsed
 	case r.Err != nil:
 		return doc, r.Err
 	case len(r.Problems) > 0:
-		return doc, c.wrong(r.Problems)
+		return doc, c.invalidSchema(r.Problems)
 	case r.Changed && put.IfMatch != 0 && put.IfMatch != precondition(doc.base):
-		return doc, c.another(put.IfMatch, doc.base)
+		return doc, c.versionMismatch(put.IfMatch, doc.base)
 	case r.Broken > 0:
-		return doc, c.broken(r.First, r.Broken, r.Extent(), &doc.plan)
+		return doc, c.brokenRows(r.First, r.Broken, r.Extent(), &doc.plan)
 	case put.RefuseDrops && len(r.Lost) > 0:
-		return doc, c.drops(&doc, view.Position().Revision)
+		return doc, c.dropsData(&doc, view.Position().Revision)
 	}
 	return doc, nil
 }
 
-// join finds out whether a document is that of the change under way, and refuses
-// any other.
-func (c *Replica) join(doc *rehearsed, put router.SchemaPut, status *engine.ChangeStatus, present []byte) error {
+// join accepts the document of the change in progress and rejects any other.
+func (c *Replica) join(doc *rehearsal, put router.SchemaPut, status *engine.ChangeStatus, present []byte) error {
 	parsed, problems := schema.Parse(put.Document)
 	switch {
 	case problems != nil:
-		return c.wrong(problems)
+		return c.invalidSchema(problems)
 	case put.IfMatch != 0 && put.IfMatch != precondition(doc.base):
-		return c.another(put.IfMatch, doc.base)
+		return c.versionMismatch(put.IfMatch, doc.base)
 	case string(parsed.Canonical()) != string(present):
 		return &router.Problem{Code: engine.CodeInProgress, Group: c.Group, Detail: status.Sentence(), Change: c.changeOf(status)}
 	}
@@ -218,12 +214,12 @@ func (c *Replica) join(doc *rehearsed, put router.SchemaPut, status *engine.Chan
 	return nil
 }
 
-func (c *Replica) wrong(problems []schema.Problem) error {
+func (c *Replica) invalidSchema(problems []schema.Problem) error {
 	refusal := program.RefuseSchema(problems)
 	return &router.Problem{Code: refusal.Code, Group: c.Group, Detail: refusal.Detail, Errors: refusal.Errors}
 }
 
-func (c *Replica) another(want, present uint64) error {
+func (c *Replica) versionMismatch(want, present uint64) error {
 	p := &router.Problem{Code: engine.CodeChanged, Group: c.Group, Revision: present, Detail: fmt.Sprintf("the schema is at version %d, not %d; read it and try again", present, want)}
 	if want == entry.NoSchema {
 		p.Detail = fmt.Sprintf("there is a schema already, at version %d, and If-None-Match wants none", present)
@@ -231,8 +227,8 @@ func (c *Replica) another(want, present uint64) error {
 	return p
 }
 
-// broken is the refusal of a schema that existing rows break.
-func (c *Replica) broken(first []engine.Violation, count uint64, extent string, plan *router.SchemaPlan) error {
+// brokenRows returns the error for a schema that existing rows violate.
+func (c *Replica) brokenRows(first []engine.Violation, count uint64, extent string, plan *router.SchemaPlan) error {
 	p := &router.Problem{Code: engine.CodeInvalid, Group: c.Group, Broken: count, Plan: plan}
 	for _, v := range first {
 		p.Errors = append(p.Errors, program.PointerDetail{Pointer: tree.PointerTo(v.Place), Detail: v.String()})
@@ -248,9 +244,9 @@ func (c *Replica) broken(first []engine.Violation, count uint64, extent string, 
 	return p
 }
 
-// drops is the refusal of a schema that would drop data. What is logged of a change holds for the schema that it was
-// rehearsed with alone (precondition): so nothing else is dropped than was found here.
-func (c *Replica) drops(doc *rehearsed, revision uint64) error {
+// dropsData returns the error for a schema that would drop data. An entry applies only to the schema
+// that it was rehearsed with (see precondition), so it never drops more than is listed here.
+func (c *Replica) dropsData(doc *rehearsal, revision uint64) error {
 	var places []string
 	for _, l := range doc.plan.Lost {
 		places = append(places, l.Place)
@@ -284,10 +280,9 @@ func (c *Replica) refused(o *outcome.Outcome) error {
 	return p
 }
 
-// switchLanguage has the group go on in another version of the language, with the
-// schema that it has: one thing at a time, so that it happens or does not. It is
-// refused while a node with a copy runs a program that does not know the version,
-// or is not heard: such a copy would stop at the switch.
+// switchLanguage changes the group's language version. The schema must stay the same, so that the
+// switch is atomic. It fails if a replica's node is silent or lacks the version, because that
+// replica would stop at the switch.
 func (c *Replica) switchLanguage(ctx context.Context, put router.SchemaPut) (router.SchemaResult, error) {
 	none := router.SchemaResult{}
 	invalid := func(detail string) error { return &router.Problem{Code: "invalid", Group: c.Group, Detail: detail} }
@@ -298,22 +293,22 @@ func (c *Replica) switchLanguage(ctx context.Context, put router.SchemaPut) (rou
 	present, at := c.State.Compiled(), c.State.Position()
 	switch {
 	case problems != nil:
-		return none, c.wrong(problems)
+		return none, c.invalidSchema(problems)
 	case put.IfMatch != 0 && put.IfMatch != precondition(at.Schema):
-		return none, c.another(put.IfMatch, at.Schema)
+		return none, c.versionMismatch(put.IfMatch, at.Schema)
 	case present == nil || string(doc.Canonical()) != string(present.Doc.Canonical()):
 		return none, invalid("language: the document is not the group's present schema; switch the language with the schema as it is, and change it afterwards")
 	case at.Language == put.Language:
 		return router.SchemaResult{Version: present.Version}, nil
 	}
-	if err := c.speaks(put.Language); err != nil {
+	if err := c.set.Hooks.CheckLanguage(c.Group, put.Language); err != nil {
 		return none, invalid(err.Error())
 	}
 	for {
 		v, err := c.Order(ctx, &order.Request{Language: &entry.Language{Version: put.Language, IfMatch: present.Version}})
 		switch {
 		case errors.Is(err, order.ErrOutcomeUnknown) && ctx.Err() == nil:
-			continue // switching twice is switching once
+			continue // the switch is idempotent
 		case err != nil:
 			return none, err
 		case !v.Outcome.Committed:

@@ -10,32 +10,19 @@ import (
 	"lockstep/txlog"
 )
 
-// Logs returns the host of this node's logs. It is nil until they are open.
-func (rs *Set) Logs() *txlog.Host { return rs.host }
-
-// BlockCache returns the cache that all stores of this node share.
-func (rs *Set) BlockCache() *store.Cache { return rs.cache }
-
-// SetSystem makes a replica of the system group the one that this node reads the catalog from.
-func (rs *Set) SetSystem(c *Replica) {
+// Get returns the open replica of a group, or nil.
+func (rs *Set) Get(name string) *Replica {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	rs.Catalog.Attach(&catalog.Source{Executor: c, Shard: c.Shard, State: c.State, Log: c.Log})
-	rs.system, rs.copies[catalog.SystemGroup] = c, c
+	return rs.replicas[name]
 }
 
-// SetWitnesses notes the witnesses that run on this node, by group.
-func (rs *Set) SetWitnesses(running map[string]*txlog.Group) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	rs.witnesses = running
-}
-
-// Remove takes a replica out of the set, so that its requests go to other nodes.
-func (rs *Set) Remove(c *Replica) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	rs.removeLocked(c)
+// Serving returns this node's replica of a group, or nil if it has none that has caught up.
+func (rs *Set) Serving(name string) *Replica {
+	if c := rs.Get(name); c != nil && c.CaughtUp() && !process.Closed(c.State.Closed()) { // a removed replica closes by itself
+		return c
+	}
+	return nil
 }
 
 // Lookup finds a group. The system group is not for clients.
@@ -52,58 +39,95 @@ func (rs *Set) Lookup(name string) (router.Group, bool) {
 	return nil, false
 }
 
-// Serving is this node's copy of a group; nil where it has none, or one that has not got
-// what the group had before.
-func (rs *Set) Serving(name string) *Replica {
-	if c := rs.Get(name); c != nil && c.CaughtUp() && !process.Closed(c.State.Closed()) { // a replica that is taken out of its group closes by itself
-		return c
-	}
-	return nil
-}
-
+// All returns the open replicas in any order, including that of the system group.
 func (rs *Set) All() []*Replica {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	out := make([]*Replica, 0, len(rs.copies))
-	for _, c := range rs.copies {
+	out := make([]*Replica, 0, len(rs.replicas))
+	for _, c := range rs.replicas {
 		out = append(out, c)
 	}
 	return out
 }
 
-func (rs *Set) Get(name string) *Replica {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	return rs.copies[name]
-}
-
-// Add gives a copy that was started its place, unless it was condemned
-// meanwhile: what it has not applied yet may hold a verdict.
+// Add adds a started replica to the set. It returns false if the replica has diverged meanwhile,
+// which it can find out while it replays its log.
 func (rs *Set) Add(c *Replica, replica uint64) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	if rs.mustNotOpenLocked(c.Group, c.Shard, replica) {
 		return false
 	}
-	rs.copies[c.Group] = c
-	rs.serving.Store(int32(len(rs.copies)))
+	rs.replicas[c.Group] = c
+	rs.serving.Store(int32(len(rs.replicas)))
 	return true
 }
 
-// removeLocked takes a copy off the list. n.mu is held.
+// Remove takes a replica out of the set, so that its requests go to other nodes.
+func (rs *Set) Remove(c *Replica) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.removeLocked(c)
+}
+
 func (rs *Set) removeLocked(c *Replica) {
-	if rs.copies[c.Group] == c {
-		delete(rs.copies, c.Group)
-		rs.serving.Store(int32(len(rs.copies)))
+	if rs.replicas[c.Group] == c {
+		delete(rs.replicas, c.Group)
+		rs.serving.Store(int32(len(rs.replicas)))
 	}
 }
 
-// groups is how many groups share this node's memory, beside the system group.
+// System returns the replica of the system group, or nil before SetSystem.
+func (rs *Set) System() *Replica {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	return rs.system
+}
+
+// SetSystem makes a replica of the system group the one that this node reads the catalog from.
+func (rs *Set) SetSystem(c *Replica) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.Catalog.Attach(&catalog.Source{Executor: c, Shard: c.Shard, State: c.State, Log: c.Log})
+	rs.system, rs.replicas[catalog.SystemGroup] = c, c
+}
+
+// Witnesses returns the replica ids of this node's witnesses, by group.
+func (rs *Set) Witnesses() map[string]uint64 {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	out := make(map[string]uint64, len(rs.witnesses))
+	for group, w := range rs.witnesses {
+		out[group] = w.Replica()
+	}
+	return out
+}
+
+// WitnessRuns reports whether this witness runs on this node.
+func (rs *Set) WitnessRuns(_ *catalog.Catalog, p catalog.Replica) bool {
+	return rs.Witnesses()[p.Group] == p.ID
+}
+
+// SetWitnesses notes the witnesses that run on this node, by group.
+func (rs *Set) SetWitnesses(running map[string]*txlog.Group) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.witnesses = running
+}
+
+// Logs returns the host of this node's logs. It is nil until they are open.
+func (rs *Set) Logs() *txlog.Host { return rs.host }
+
+// BlockCache returns the cache that all stores of this node share.
+func (rs *Set) BlockCache() *store.Cache { return rs.cache }
+
+// groups returns how many groups share this node's memory, not counting the system group.
 func (rs *Set) groups() int { return max(int(rs.serving.Load())-1, 1) }
 
-// FlushLoop has every copy flush what it applied before that is too much.
+// FlushLoop flushes replicas regularly, which limits the replay after a crash. It ends with the
+// node.
 func (rs *Set) FlushLoop() {
-	tick := time.NewTicker(flushLook)
+	tick := time.NewTicker(flushPoll)
 	defer tick.Stop()
 	for {
 		select {
@@ -115,25 +139,4 @@ func (rs *Set) FlushLoop() {
 			return
 		}
 	}
-}
-
-func (rs *Set) System() *Replica {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	return rs.system
-}
-
-// Witnesses are the replicas that are witnesses here, by group.
-func (rs *Set) Witnesses() map[string]uint64 {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	out := make(map[string]uint64, len(rs.witnesses))
-	for group, w := range rs.witnesses {
-		out[group] = w.Replica()
-	}
-	return out
-}
-
-func (rs *Set) WitnessRuns(_ *catalog.Catalog, p catalog.Replica) bool {
-	return rs.Witnesses()[p.Group] == p.ID
 }

@@ -13,49 +13,27 @@ import (
 	"lockstep/engine/value"
 	"lockstep/router"
 	"lockstep/router/callers"
+	"lockstep/router/node/clock"
 )
 
-// guard has a view show what a caller may see. What a read may cost besides its own is
-// what a transaction may.
-func (v *View) guard(rq access.Request) *program.Refusal {
-	if v.Rules == nil || !v.Rules.On() {
-		return nil
-	}
-	rq.Who, rq.NowMillis, rq.Meter = v.Who, v.Now().UnixMilli(), &lang.Meter{Limit: uint64(max(1, v.queryBudget)) * program.CostLimit}
-	pass, abort := v.Rules.Admit(&rq)
-	if abort != nil {
-		return forbidden(abort)
-	}
-	v.Guard(pass.Over)
-	return nil
-}
-
-// guardTable is guard for a read of one table without a program.
-func (v *View) guardTable(name string) *program.Refusal {
-	if v.Compiled() == nil || v.Compiled().Table(name) == nil {
-		return nil // the read tells that there is no such table
-	}
-	return v.guard(access.Request{Inline: true, Program: program.Reading(v.Compiled().Table(name))})
-}
-
-// guardQuery is guard for a query: a procedure's, or one of the caller's own steps.
-func (v *View) guardQuery(p *program.Program, params value.Value) *program.Refusal {
-	return v.guard(access.Request{Inline: p.Name == "", Program: p, Params: params})
-}
-
-// View is a view whose errors are the refusals that users are shown.
+// View is one caller's snapshot of a replica. It turns errors into refusals for users.
 type View struct {
 	*partition.View
 	queryBudget int
 	Who         access.Who
 	group       string
 	Directory   *callers.Directory
-	Now         func() time.Time // the cluster's agreed time
-	Rules       *Rules           // nil: everybody may see everything
+	clock       *clock.Clock
+	Rules       *Rules // nil if authentication is off
 }
 
+// Revision returns the snapshot's revision.
 func (v *View) Revision() uint64 { return v.Position().Revision }
 
+// Now returns the time that the nodes agree on.
+func (v *View) Now() time.Time { return v.clock.Now() }
+
+// Row reads one row by its key.
 func (v *View) Row(table string, key []string) (value.Value, *program.Refusal, error) {
 	if refusal := v.guardTable(table); refusal != nil {
 		return value.Value{}, refusal, nil
@@ -65,6 +43,7 @@ func (v *View) Row(table string, key []string) (value.Value, *program.Refusal, e
 	return row, refusal, err
 }
 
+// Page reads a page of rows, and returns the cursor of the next page.
 func (v *View) Page(table string, o router.PageOptions) ([]value.Value, string, *program.Refusal, error) {
 	if refusal := v.guardTable(table); refusal != nil {
 		return nil, "", refusal, nil
@@ -74,6 +53,7 @@ func (v *View) Page(table string, o router.PageOptions) ([]value.Value, string, 
 	return p.Rows, p.Next, refusal, err
 }
 
+// Query parses and runs a query.
 func (v *View) Query(raw []byte, o router.QueryOptions) (router.QueryAnswer, *program.Refusal, error) {
 	compiled := v.Compiled()
 	if compiled == nil {
@@ -92,17 +72,45 @@ func (v *View) Query(raw []byte, o router.QueryOptions) (router.QueryAnswer, *pr
 		run.Caller = program.Caller(v.Who.Name, table.RolesOf(v.Who))
 	}
 	if o.Limit > 0 {
-		// What is the same query is told by its canonical form, whoever sends it.
+		// The canonical form identifies the query across pages.
 		var c value.Canonicalizer
-		print, err := c.Fingerprint(raw)
+		fingerprint, err := c.Fingerprint(raw)
 		if err != nil {
 			return router.QueryAnswer{}, &program.Refusal{Status: 400, Code: program.CodeMalformed, Detail: err.Error()}, nil
 		}
-		run.Document = print
+		run.Document = fingerprint
 	}
 	a, err := v.Run(p, params, run)
 	refusal, err = readRefusal("", err)
 	return router.QueryAnswer(a), refusal, err
+}
+
+// guard restricts the view to what the caller may see. The access rules have a cost budget of their
+// own.
+func (v *View) guard(rq access.Request) *program.Refusal {
+	if v.Rules == nil || !v.Rules.On() {
+		return nil
+	}
+	rq.Who, rq.NowMillis, rq.Meter = v.Who, v.Now().UnixMilli(), &lang.Meter{Limit: uint64(max(1, v.queryBudget)) * program.CostLimit}
+	pass, abort := v.Rules.Admit(&rq)
+	if abort != nil {
+		return forbidden(abort)
+	}
+	v.Guard(pass.Over)
+	return nil
+}
+
+// guardTable is guard for a read of one table without a program.
+func (v *View) guardTable(name string) *program.Refusal {
+	if v.Compiled() == nil || v.Compiled().Table(name) == nil {
+		return nil // the read reports the missing table
+	}
+	return v.guard(access.Request{Inline: true, Program: program.Reading(v.Compiled().Table(name))})
+}
+
+// guardQuery is guard for a query, either a procedure or inline steps.
+func (v *View) guardQuery(p *program.Program, params value.Value) *program.Refusal {
+	return v.guard(access.Request{Inline: p.Name == "", Program: p, Params: params})
 }
 
 func readRefusal(table string, err error) (*program.Refusal, error) {

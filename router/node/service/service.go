@@ -1,19 +1,19 @@
 package service
 
-// Services that nodes offer each other, beside the log's own ('R' and 'S').
+// These services exist in addition to those of the log, 'R' and 'S'.
 const (
 	Order     byte = 'O' // transactions for the primary
-	Join      byte = 'J' // entering the cluster
-	Status    byte = 'H' // what a node says of itself, when asked
+	Join      byte = 'J' // joining the cluster
+	Status    byte = 'H' // a node's report, on request
 	Digest    byte = 'D' // digests at a checkpoint
-	Recover   byte = 'V' // what is left of a group
-	Forward   byte = 'F' // requests for groups without a copy at the asker
-	Questions byte = 'T' // who holds which task, and how it goes
-	Export    byte = 'X' // recordings of groups without a copy at the asker
-	Changes   byte = 'C' // and their change feeds
+	Recover   byte = 'V' // the remains of a group that lost its majority
+	Forward   byte = 'F' // requests for groups of which the sender has no replica
+	Questions byte = 'T' // questions about tasks, backups and placement
+	Export    byte = 'X' // recordings of groups of which the sender has no replica
+	Changes   byte = 'C' // change feeds of such groups
 
-	HandOver byte = 'P' // another primary, by plan
+	HandOver byte = 'P' // a planned change of the primary
 
-	Announce  byte = 'A' // why a group is handed over
-	Heartbeat byte = 'B' // what a node says of itself, unasked
+	Announce  byte = 'A' // the reason for a handover
+	Heartbeat byte = 'B' // a node's report, sent periodically
 )

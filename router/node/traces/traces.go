@@ -19,15 +19,15 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// sayEvery is how often the log says that traces can't be sent.
-const sayEvery = time.Minute
+// warnEvery is the least time between two warnings about lost traces.
+const warnEvery = time.Minute
 
-// Config says whose traces are sent where.
+// Config names the node and the collector.
 type Config struct {
 	Node    string
 	Version string
-	// Endpoint is a collector's address, such as http://127.0.0.1:4318; empty: as the
-	// environment says, and if that says nothing, nowhere.
+	// Endpoint is a collector's address, such as http://127.0.0.1:4318. If it is empty, the
+	// environment decides.
 	Endpoint string
 	Log      *slog.Logger
 }
@@ -44,13 +44,13 @@ func Open(ctx context.Context, cfg Config) (_ *Sender, err error) {
 			err = fmt.Errorf("check the variables OTEL_BSP_… and other OTEL_… limits: %v", fault)
 		}
 	}()
-	if strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") || cfg.Endpoint == "" && !wanted() {
+	if strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") || cfg.Endpoint == "" && !enabledByEnv() {
 		return nil, nil
 	}
 	if err := checkAddress(cfg.Endpoint); err != nil {
 		return nil, err
 	}
-	client, err := clientOf(cfg.Endpoint)
+	client, err := newClient(cfg.Endpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -58,13 +58,13 @@ func Open(ctx context.Context, cfg Config) (_ *Sender, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("send traces: %w", err)
 	}
-	// What the environment says of the process goes before what is known here.
-	of, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithAttributes(
+	// Attributes from the environment override ours.
+	res, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithAttributes(
 		attribute.String("service.name", "lockstep"), attribute.String("service.version", cfg.Version), attribute.String("service.instance.id", cfg.Node)), resource.WithFromEnv())
 	if err != nil {
 		err = fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: write key=value,key=value: %w", err)
 	}
-	return &Sender{sdk.NewTracerProvider(sdk.WithResource(of), sdk.WithBatcher(&telling{SpanExporter: exporter, log: cfg.Log}))}, err
+	return &Sender{sdk.NewTracerProvider(sdk.WithResource(res), sdk.WithBatcher(&loggingExporter{SpanExporter: exporter, log: cfg.Log}))}, err
 }
 
 // checkAddress rejects a collector's address that the library would silently replace with its
@@ -83,16 +83,16 @@ func checkAddress(address string) error {
 	return fmt.Errorf("%s: write the collector's address with http:// or https://, such as http://127.0.0.1:4318", setting)
 }
 
-// wanted tells whether the environment names a collector.
-func wanted() bool {
+// enabledByEnv reports whether the environment asks for traces.
+func enabledByEnv() bool {
 	if by := os.Getenv("OTEL_TRACES_EXPORTER"); by != "" {
 		return by == "otlp"
 	}
 	return os.Getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") != "" || os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT") != ""
 }
 
-// clientOf speaks the protocol that the environment names.
-func clientOf(endpoint string) (otlptrace.Client, error) {
+// newClient returns a client for the protocol that the environment names.
+func newClient(endpoint string) (otlptrace.Client, error) {
 	protocol := os.Getenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL")
 	if protocol == "" {
 		protocol = os.Getenv("OTEL_EXPORTER_OTLP_PROTOCOL")
@@ -112,24 +112,24 @@ func clientOf(endpoint string) (otlptrace.Client, error) {
 	return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_PROTOCOL is %q: traces are sent by http/protobuf or grpc", protocol)
 }
 
-// Tracer begins spans.
+// Tracer returns the tracer that starts spans.
 func (s *Sender) Tracer() trace.Tracer { return s.provider.Tracer("lockstep") }
 
-// Close sends what is left, as far as the context allows.
+// Close sends the remaining spans, until the context ends.
 func (s *Sender) Close(ctx context.Context) error { return s.provider.Shutdown(ctx) }
 
-// telling tells the log what can't be sent, now and then.
-type telling struct {
+// loggingExporter logs failed exports, at a limited rate.
+type loggingExporter struct {
 	sdk.SpanExporter
-	log  *slog.Logger
-	said atomic.Int64 // Unix nanoseconds
+	log    *slog.Logger
+	warned atomic.Int64 // the last warning, in Unix nanoseconds
 }
 
-func (t *telling) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) error {
+func (t *loggingExporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) error {
 	err := t.SpanExporter.ExportSpans(ctx, spans)
 	now := time.Now().UnixNano()
-	if last := t.said.Load(); err != nil && now-last > int64(sayEvery) && t.said.CompareAndSwap(last, now) {
-		t.log.Warn("traces can't be sent, and are lost: look after the collector, or the address that was configured for it", "spans", len(spans), "error", err)
+	if last := t.warned.Load(); err != nil && now-last > int64(warnEvery) && t.warned.CompareAndSwap(last, now) {
+		t.log.Warn("traces can't be sent, and are lost: check the collector and its configured address", "spans", len(spans), "error", err)
 	}
-	return nil // or it is told to whoever listens globally
+	return nil // an error would go to the library's global handler
 }

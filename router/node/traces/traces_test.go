@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// "exported by OTLP when configured by the standard OTEL_ environment variables or a flag".
+// The standard OTEL_ variables or a flag configure the export.
 func TestSpansGoWhereTheEnvironmentSays(t *testing.T) {
 	var got collector.ExportTraceServiceRequest
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -34,7 +34,7 @@ func TestSpansGoWhereTheEnvironmentSays(t *testing.T) {
 		return Open(t.Context(), Config{Node: "n1", Version: "1", Endpoint: endpoint, Log: slog.New(slog.DiscardHandler)})
 	}
 	if s, err := open(""); s != nil || err != nil {
-		t.Errorf("without a collector there is %v, %v", s, err)
+		t.Errorf("without a collector: got %v, %v", s, err)
 	}
 	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "x-key=s3cret")
 	t.Setenv("OTEL_SERVICE_NAME", "bank")
@@ -61,7 +61,7 @@ func TestSpansGoWhereTheEnvironmentSays(t *testing.T) {
 	}
 	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "carrier-pigeon")
 	if _, err := open(server.URL); err == nil {
-		t.Error("an unknown protocol is taken")
+		t.Error("an unknown protocol was accepted")
 	}
 }
 

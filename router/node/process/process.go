@@ -3,6 +3,8 @@ package process
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -61,13 +63,19 @@ func New(cfg config.Config, id txlog.NodeID) (*Process, error) {
 	return p, nil
 }
 
-// Go runs f in the background. f must return soon after Ctx ends.
-func (p *Process) Go(f func()) { p.work.Go(f) }
+// NewSession returns a random number that is not 0. It identifies one run of the node, or the
+// transaction ids that a replica issues while it is open.
+func NewSession() uint64 {
+	for {
+		var raw [8]byte
+		_, _ = rand.Read(raw[:]) // never fails: crypto/rand ends the process instead
+		if s := binary.BigEndian.Uint64(raw[:]); s != 0 {
+			return s
+		}
+	}
+}
 
-// Wait waits for the background work to end after Cancel.
-func (p *Process) Wait() {
-	p.mu.Lock()
-	p.stopping = true
-	p.mu.Unlock()
-	p.work.Wait()
+// Halted reports whether a test wants the node to stop before a step.
+func (p *Process) Halted(step string) bool {
+	return p.Config.Overrides.Halt != nil && p.Config.Overrides.Halt(step)
 }

@@ -1,0 +1,125 @@
+package catalog
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"lockstep/router/node/lastcopy"
+	"lockstep/router/settings"
+	"lockstep/txlog"
+)
+
+// Group is a replicated set of tables with its own log.
+type Group struct {
+	Name   string
+	Shard  uint64
+	Labels map[string]string
+	Copies int // the number of replicas that it was created with
+	// Incarnation counts the group's recoveries. Origin describes the last one, or is nil.
+	Incarnation uint64
+	Origin      *Origin
+	// LastCopy says what happens to replicas whose nodes are away.
+	LastCopy lastcopy.Settings
+	// FirstMembers are its initial members, by replica id.
+	FirstMembers map[uint64]txlog.NodeID
+	// RawSettings is the JSON that the user gave. See Settings.
+	RawSettings []byte
+	Revision    uint64 // the revision that wrote the row
+}
+
+// Settings returns the group's settings, with defaults. They were validated when they were written.
+func (g *Group) Settings() settings.Settings {
+	s, _ := settings.Parse(g.RawSettings)
+	return s
+}
+
+// Origin is the replica that a group was rebuilt from.
+type Origin struct {
+	Shard   uint64   `json:"shard"` // the group's previous shard
+	Replica uint64   `json:"replica"`
+	Node    string   `json:"node"`
+	Token   string   `json:"token"`
+	Formers []uint64 `json:"formers"` // all its former shards
+
+	NodeID txlog.NodeID `json:"-"`
+}
+
+// Replica places a group on a node. It is a row of the table partitions.
+type Replica struct {
+	Group   string
+	Node    txlog.NodeID
+	ID      uint64
+	FirstID uint64 // the replica id on this node when the group was created, or 0
+	Kind    string // KindData or KindWitness
+	// Leaving means that it will be removed from the group and wiped. Away means that a witness
+	// replaces it until its node is back.
+	Leaving, Away bool
+	Replaces      txlog.NodeID // the node whose replica leaves once this one votes, or 0
+}
+
+// Kinds of replicas.
+const (
+	KindData    = "data"
+	KindWitness = "witness"
+)
+
+// Group finds a group by name.
+func (c *Catalog) Group(name string) (Group, bool) {
+	i := slices.IndexFunc(c.Groups, func(g Group) bool { return g.Name == name })
+	if i < 0 {
+		return Group{}, false
+	}
+	return c.Groups[i], true
+}
+
+// GroupOf returns the name of the group that has a shard, or "".
+func (c *Catalog) GroupOf(shard uint64) string {
+	for _, g := range c.Groups {
+		if g.Shard == shard {
+			return g.Name
+		}
+	}
+	return ""
+}
+
+// KnowsShardOf reports whether the named replica folder belongs to a current or former shard of a
+// group. It is also true for other names, so that foreign files are left alone.
+func (c *Catalog) KnowsShardOf(name string) bool {
+	of, _, _ := strings.Cut(name, "-")
+	shard, err := strconv.ParseUint(of, 10, 64)
+	return err != nil || slices.ContainsFunc(c.Groups, func(g Group) bool {
+		return g.Shard == shard || g.Origin != nil && (g.Origin.Shard == shard || slices.Contains(g.Origin.Formers, shard))
+	})
+}
+
+// Replica returns a group's replica on a node.
+func (c *Catalog) Replica(group string, node txlog.NodeID) (Replica, bool) {
+	i := slices.IndexFunc(c.AllReplicas, func(p Replica) bool { return p.Group == group && p.Node == node })
+	if i < 0 {
+		return Replica{}, false
+	}
+	return c.AllReplicas[i], true
+}
+
+// Replicas returns a group's replicas, sorted by node name.
+func (c *Catalog) Replicas(group string) []Replica {
+	var out []Replica
+	for _, p := range c.AllReplicas {
+		if p.Group == group {
+			out = append(out, p)
+		}
+	}
+	slices.SortFunc(out, func(a, b Replica) int { return strings.Compare(c.NodeName(a.Node), c.NodeName(b.Node)) })
+	return out
+}
+
+// Members returns the replicas that should be members of a group.
+func (c *Catalog) Members(group string) []Replica {
+	return slices.DeleteFunc(c.Replicas(group), func(p Replica) bool { return p.Leaving || p.Away })
+}
+
+// DataReplicas returns the replicas of a group that have data or will get it.
+func (c *Catalog) DataReplicas(group string) []Replica {
+	return slices.DeleteFunc(c.Replicas(group), func(p Replica) bool { return p.Kind == KindWitness || p.Away })
+}

@@ -1,0 +1,81 @@
+package export
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"lockstep/engine"
+	"lockstep/router"
+	"lockstep/router/node/nodetest"
+	"lockstep/router/node/replica"
+)
+
+func hasCode(err error, code string) bool {
+	var p *router.Problem
+	return errors.As(err, &p) && p.Code == code
+}
+
+// openFilter returns the filter of a reader that may see everything.
+func openFilter(t *testing.T, o router.ChangesOptions) *feedFilter {
+	t.Helper()
+	f, err := newFeedFilter(nodetest.Process(t).Env, &o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.sees = func(string) bool { return true }
+	if err := f.show("reader"); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func TestFilterKeepsOnlyRequestedChanges(t *testing.T) {
+	for want, o := range map[string]router.ChangesOptions{
+		"accounts orders paid sent": {},
+		"paid":                      {Topics: []string{"paid"}},
+		"orders paid sent":          {Where: "table == 'orders'"},
+	} {
+		e := &engine.Event{
+			Changes:  []engine.RowChange{{Table: "accounts"}, {Table: "orders"}},
+			Messages: []engine.Message{{Topic: "paid"}, {Topic: "sent"}},
+		}
+		left, err := openFilter(t, o).apply(e)
+		var got []string
+		for _, c := range e.Changes {
+			got = append(got, c.Table)
+		}
+		for _, m := range e.Messages {
+			got = append(got, m.Topic)
+		}
+		if !left || err != nil || strings.Join(got, " ") != want {
+			t.Errorf("got %v, %v, %v; want %s", got, left, err, want)
+		}
+	}
+}
+
+func TestLosingAccessEndsTheFeed(t *testing.T) {
+	f := openFilter(t, router.ChangesOptions{})
+	f.sees = func(string) bool { return false }
+	if err := f.show("reader"); !hasCode(err, "forbidden") {
+		t.Errorf("got %v, want forbidden", err)
+	}
+}
+
+func TestRecordingsAreLimited(t *testing.T) {
+	ex := New(Deps{})
+	var release func()
+	for range maxExports {
+		var err error
+		if release, err = ex.Reserve(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := ex.ExportLocal(t.Context(), &replica.Replica{}, router.ExportOptions{}); !hasCode(err, "overloaded") {
+		t.Errorf("got %v, want overloaded", err)
+	}
+	release()
+	if _, err := ex.Reserve(); err != nil {
+		t.Errorf("after a release: %v", err)
+	}
+}

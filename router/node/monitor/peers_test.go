@@ -1,0 +1,52 @@
+package monitor
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/nodetest"
+	"lockstep/txlog"
+)
+
+func TestStatusFollowsReports(t *testing.T) {
+	mon := New(Deps{Self: nodetest.Process(t), Dir: &datadir.Dir{}})
+	cat := &catalog.Catalog{}
+	for id := txlog.NodeID(2); id <= 4; id++ {
+		cat.Nodes = append(cat.Nodes, catalog.Node{ID: id, Name: fmt.Sprintf("n%d", id)})
+		cat.AllReplicas = append(cat.AllReplicas, catalog.Replica{Group: "bank", Node: id, ID: uint64(id), Kind: catalog.KindData})
+		mon.reports[id] = LastReport{
+			at: time.Now().Add(time.Hour), // stays recent on a slow machine
+			Report: NodeReport{Groups: map[string]ReplicaReport{
+				"bank": {Revision: 7, Leader: txlog.NodeID(2).String(), Term: 1, Voters: []uint64{2, 3, 4}},
+			}},
+		}
+	}
+	expect := func(want string) {
+		t.Helper()
+		s := mon.GroupStatus(cat, catalog.Group{Name: "bank", Copies: 3})
+		if s.GroupHealth.Status != want || s.Primary != "n2" || s.Partitions[2].Revision != 7 {
+			t.Errorf("got %+v, want %s with primary n2 and n4 at revision 7", s, want)
+		}
+	}
+	expect(router.HealthAvailable)
+	mon.markGone(4)
+	expect(router.HealthDegraded)
+	mon.markGone(3)
+	expect(router.HealthNoQuorum)
+}
+
+func TestEntitlementNeverGoesBack(t *testing.T) {
+	mon := New(Deps{Self: nodetest.Process(t), Dir: &datadir.Dir{}})
+	want := Entitlement{Replica: 2, Catalog: 1, Shard: catalog.RenewedShard}
+	mon.NoteEntitlement(Entitlement{Replica: 5})
+	mon.NoteEntitlement(want)
+	mon.NoteEntitlement(Entitlement{Replica: 9})                                    // the old catalog
+	mon.NoteEntitlement(Entitlement{Replica: 9, Catalog: 1, Shard: want.Shard + 1}) // a separate recovery
+	if got := *mon.Entitlement(); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

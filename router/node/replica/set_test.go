@@ -1,0 +1,117 @@
+package replica
+
+import (
+	"context"
+	"os"
+	"testing"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/datadir"
+	"lockstep/router/node/nodetest"
+	"lockstep/router/node/process"
+	"lockstep/router/order"
+	"lockstep/txlog"
+	"lockstep/txlog/peer"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// noUpperParts stands in for the parts above the replicas and the catalog.
+type noUpperParts struct{ Hooks }
+
+func (noUpperParts) AwaitFeedSupport(context.Context, string) bool { return true }
+func (noUpperParts) FirstEntry(*Replica, uint64) *order.Request    { return nil }
+func (noUpperParts) ReplicaOpened(*Replica)                        {}
+func (noUpperParts) Spent(string, uint64, int64)                   {}
+func (noUpperParts) CatalogChanged(*catalog.Catalog)               {}
+func (noUpperParts) CatalogConfirmed()                             {}
+func (noUpperParts) NodeMoved(txlog.NodeID, string)                {}
+func (noUpperParts) CatalogHealth(*catalog.Catalog) router.CatalogStatus {
+	return router.CatalogStatus{}
+}
+
+func TestReplicaRunsTheCatalog(t *testing.T) {
+	self := nodetest.Process(t)
+	peers, err := peer.Open(peer.Config{Listen: "127.0.0.1:0", Self: 1, Cluster: peer.ClusterID{1}})
+	must(t, err)
+	defer peers.Close()
+	cs := catalog.NewStore(catalog.Deps{Self: self, Hooks: noUpperParts{}})
+	rs, err := NewSet(Deps{Self: self, Dir: &datadir.Dir{Path: self.Config.Data}, Peers: peers, Catalog: cs, Hooks: noUpperParts{}})
+	must(t, err)
+	defer rs.Close()
+	must(t, rs.OpenLogs())
+	defer rs.CloseLogs()
+	c, err := rs.Start(catalog.SystemGroup, txlog.GroupConfig{Shard: catalog.SystemShard, Replica: 1, Members: map[uint64]txlog.NodeID{1: 1}})
+	must(t, err)
+	rs.SetSystem(c)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err = process.Await(ctx, self, func() (any, bool) { return nil, c.CatchUp(ctx) == nil })
+	must(t, err)
+
+	for _, want := range []bool{true, false} {
+		if r, err := c.PutSchema(ctx, router.SchemaPut{Document: catalog.Schema}); err != nil || r.Changed != want {
+			t.Fatalf("PutSchema: changed is %v, want %v: %v", r.Changed, want, err)
+		}
+	}
+	must(t, cs.Apply(ctx, c, catalog.Call("register_node", map[string]any{
+		"id": self.ID.String(), "name": "n1", "http": "", "raft": "", "version": "", "os": "", "arch": "",
+		"labels": map[string]string{"zone": "a"},
+	})))
+	if n, _ := cs.Current().Node(self.ID); n.Name != "n1" || n.Replica != 1 || n.Labels["zone"] != "a" {
+		t.Errorf("the catalog has %+v", n)
+	}
+	if _, ok := rs.Lookup(catalog.SystemGroup); ok {
+		t.Error("clients can reach the system group")
+	}
+}
+
+// oneReplica is a catalog in which node 1 has one replica of the group bank.
+type oneReplica struct {
+	Catalog
+	id uint64
+}
+
+func (c *oneReplica) Current() *catalog.Catalog {
+	return &catalog.Catalog{
+		Groups:      []catalog.Group{{Name: "bank", Shard: 2}},
+		AllReplicas: []catalog.Replica{{Group: "bank", Node: 1, ID: c.id}},
+	}
+}
+
+func (c *oneReplica) ReplaceReplica(context.Context, catalog.Executor, string, txlog.NodeID, uint64) (uint64, error) {
+	c.id++
+	return c.id, nil
+}
+
+func TestRebuildResumesAfterARestart(t *testing.T) {
+	dir, cat := &datadir.Dir{Path: t.TempDir()}, &oneReplica{id: 1}
+	_, err := dir.OpenReplica("2-1", false)
+	must(t, err)
+	must(t, dir.SaveEvidence(&datadir.Evidence{Group: "bank", Shard: 2, Replica: 1}))
+	rs, err := NewSet(Deps{Self: nodetest.Process(t), Dir: dir, Catalog: cat})
+	must(t, err)
+	defer rs.Close()
+	for range 2 {
+		must(t, rs.ReplaceDiverged(t.Context(), nil))
+	}
+	if cat.id != 2 {
+		t.Errorf("the replica id is %d, want 2", cat.id)
+	}
+	if _, err := os.Stat(rs.LastEvidence("bank").Data); err != nil || dir.Has(2, 1) {
+		t.Errorf("the data was not moved aside: %v", err)
+	}
+	if rs.Add(&Replica{Group: "bank", Shard: 2}, 1) {
+		t.Error("the diverged replica was accepted")
+	}
+	if !rs.Add(&Replica{Group: "bank", Shard: 2}, 2) {
+		t.Error("its successor was rejected")
+	}
+}
