@@ -87,11 +87,10 @@ const (
 	maxRetentions   = 1000
 	maxRetainedLogs = 8
 
-	// defaultSnapshotEntries, defaultKeepEntries and defaultLogBytes are the defaults of the fields
+	// defaultSnapshotEntries and defaultLogBytes are the defaults of the fields
 	// of Config. An entry is a whole batch of transactions. At a thousand entries per second the
 	// log covers half a minute of a replica's absence; after that it is sent the state.
 	defaultSnapshotEntries = 50_000
-	defaultKeepEntries     = 25_000
 	defaultLogBytes        = 256 << 20
 
 	// eventQueue limits the events that wait for Config.OnEvent. Further ones are counted and

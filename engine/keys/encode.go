@@ -33,16 +33,6 @@ const (
 	escapeMark = 0xff // after escape: a zero byte
 )
 
-// Orderable reports whether values of the type can be part of a key or an index.
-func Orderable(k value.Kind) bool {
-	switch k {
-	case value.Bool, value.Int, value.Uint, value.Double, value.String, value.Bytes,
-		value.Timestamp, value.Duration:
-		return true
-	}
-	return false
-}
-
 // Append appends the encoding of one column. It panics for lists, maps and objects,
 // because schemas don't allow such keys.
 func Append(dst []byte, v value.Value) []byte {

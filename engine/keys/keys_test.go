@@ -201,13 +201,7 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 }
 
-func TestOrderable(t *testing.T) {
-	for k := value.Null; k <= value.Object; k++ {
-		want := k != value.Null && k != value.List && k != value.Map && k != value.Object
-		if keys.Orderable(k) != want {
-			t.Errorf("%s is orderable: %v", k, !want)
-		}
-	}
+func TestAppendPanicsForLists(t *testing.T) {
 	defer func() {
 		if recover() == nil {
 			t.Error("a list became a key")

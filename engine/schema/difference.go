@@ -21,9 +21,6 @@ type Look struct {
 	Checks  []*Check
 }
 
-// NoRows reports whether no existing rows must be checked.
-func (c *Change) NoRows() bool { return len(c.Look) == 0 }
-
 // Difference returns the effects of replacing a schema by its successor. It only compares
 // numbers, so that a replica that is opened during a change gets the same result as the
 // ones that began it. old is nil at first.

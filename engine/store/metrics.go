@@ -1,7 +1,5 @@
 package store
 
-import "fmt"
-
 // Metrics has the present sizes and counts of a store.
 type Metrics struct {
 	DiskBytes         uint64 // files of the present contents
@@ -44,17 +42,4 @@ func (s *Store) Metrics() Metrics {
 		TableBytes:        uint64(total.TablesSize),
 		Tables:            total.TablesCount,
 	}
-}
-
-// Usage describes the disk of a store, in bytes.
-type Usage struct{ Total, Used, Available uint64 }
-
-// DiskUsage returns how full the disk is. Writes must be rejected before it is full, and
-// a recovery needs space for the old and the new contents.
-func (s *Store) DiskUsage() (Usage, error) {
-	u, err := s.opt.FS.GetDiskUsage(s.opt.Dir)
-	if err != nil {
-		return Usage{}, fmt.Errorf("store %s: disk usage: %w", s.opt.Dir, err)
-	}
-	return Usage{Total: u.TotalBytes, Used: u.UsedBytes, Available: u.AvailBytes}, nil
 }

@@ -45,10 +45,6 @@ func TestRealDisk(t *testing.T) {
 	if !bytes.Equal(save(t, s), stream) {
 		t.Fatal("contents changed by reopening")
 	}
-	usage, err := s.DiskUsage()
-	if err != nil || usage.Total == 0 || usage.Available == 0 {
-		t.Fatalf("disk usage is %+v, %v", usage, err)
-	}
 	if m := s.Metrics(); m.DiskBytes == 0 || m.Tables == 0 {
 		t.Fatalf("metrics are %+v", m)
 	}

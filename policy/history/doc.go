@@ -3,13 +3,13 @@
 //
 // # How data flows
 //
-//	current state -> Recorder -> lines -> file, or Log in memory -> Read -> Recording -> Backtest -> Report
+//	current state -> Recorder -> lines -> file -> Read -> Recording -> Backtest -> Report
 //
 // A policy's decision is a function of the state (package policy). So a backtest can go through the
 // recorded states with other policies and compare their assignments with the recorded ones.
 //
 // A [Recorder] writes only changes: changes of status, role or labels at once, measurements at most
-// every Pace. An idle cluster records almost nothing. A [Log] keeps the latest lines up to a size.
+// every Pace. An idle cluster records almost nothing.
 //
 // # The format
 //

@@ -92,7 +92,7 @@ func lined(w io.Writer, rows [][]string) error {
 // recorded at once, and measurements are at most Pace old.
 func TestRecordings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r, log := NewRecorder("g"), NewLog(0)
+		r, log := NewRecorder("g"), []byte(nil)
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 		var last []policy.Candidate
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {
@@ -106,14 +106,10 @@ func TestRecordings(t *testing.T) {
 				}
 				last = append(last, c)
 			}
-			if err := log.Add(r.Status(now, map[string]string{"a": "b"}, last)...); err != nil {
-				t.Fatal(err)
-			}
-			if err := log.Add(r.Assigned(Record{At: now, Task: "primary", Holder: last[0].Node.Name, Epoch: uint64(rapid.IntRange(1, 3).Draw(t, "epoch"))})...); err != nil {
-				t.Fatal(err)
-			}
+			log = appendRecords(t, log, r.Status(now, map[string]string{"a": "b"}, last))
+			log = appendRecords(t, log, r.Assigned(Record{At: now, Task: "primary", Holder: last[0].Node.Name, Epoch: uint64(rapid.IntRange(1, 3).Draw(t, "epoch"))}))
 		}
-		rec, err := Read(bytes.NewReader(log.Bytes()))
+		rec, err := Read(bytes.NewReader(log))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -136,25 +132,28 @@ func TestRecordings(t *testing.T) {
 	})
 }
 
-// A log keeps the latest lines up to its limit, and can be read from some position on.
-func TestALogIsBounded(t *testing.T) {
-	r, log := NewRecorder("g"), NewLog(4000)
+func appendRecords(t rapid.TB, log []byte, records []Record) []byte {
+	for i := range records {
+		var err error
+		if log, err = records[i].Append(log); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return log
+}
+
+// Unchanged values are repeated, so the end of a recording is usable by itself.
+func TestTailOfARecording(t *testing.T) {
+	r, log := NewRecorder("g"), []byte(nil)
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	nodes := []policy.Candidate{{Node: policy.Node{Name: "n1", Status: policy.Available}}, {Node: policy.Node{Name: "n2", Status: policy.Available}}}
 	for i := range 5000 {
 		now = now.Add(time.Second)
 		nodes[1].Node.CPU = float64(i%50) / 50
-		if err := log.Add(r.Status(now, nil, nodes)...); err != nil {
-			t.Fatal(err)
-		}
-		if err := log.Add(r.Assigned(Record{At: now, Task: "mailer", Holder: "n1", Epoch: 1})...); err != nil {
-			t.Fatal(err)
-		}
+		log = appendRecords(t, log, r.Status(now, nil, nodes))
+		log = appendRecords(t, log, r.Assigned(Record{At: now, Task: "mailer", Holder: "n1", Epoch: 1}))
 	}
-	text := log.Bytes()
-	if len(text) > 4000 || len(text) < 2000 {
-		t.Fatalf("%d bytes", len(text))
-	}
+	_, text, _ := bytes.Cut(log[len(log)-4000:], []byte("\n"))
 	rec, err := Read(bytes.NewReader(text))
 	if err != nil {
 		t.Fatal(err)

@@ -17,9 +17,6 @@ const (
 	// MaxRecords limits what Read accepts: some weeks of a busy cluster.
 	MaxRecords = 2_000_000
 
-	// MaxLogBytes is the default limit of a Log: some days of a small cluster.
-	MaxLogBytes = 16 << 20
-
 	// MaxTasks limits the tasks and slots of a group that are recorded.
 	MaxTasks = 1_000
 

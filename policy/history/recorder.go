@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"lockstep/policy"
@@ -121,49 +120,4 @@ func (r *Recorder) Assigned(rec Record) []Record {
 	}
 	r.held[key] = rec
 	return []Record{rec}
-}
-
-// Log keeps the latest lines of recordings up to a size. It is safe for concurrent use.
-type Log struct {
-	mu    sync.Mutex
-	most  int
-	bytes int
-	lines [][]byte
-}
-
-// NewLog returns a log of at most that many bytes; 0 means MaxLogBytes.
-func NewLog(most int) *Log {
-	if most <= 0 {
-		most = MaxLogBytes
-	}
-	return &Log{most: most}
-}
-
-// Add appends records.
-func (l *Log) Add(records ...Record) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for i := range records {
-		line, err := records[i].Append(nil)
-		if err != nil {
-			return err
-		}
-		l.lines = append(l.lines, line)
-		l.bytes += len(line)
-	}
-	drop := 0
-	for l.bytes > l.most && drop < len(l.lines) {
-		l.bytes -= len(l.lines[drop])
-		drop++
-	}
-	l.lines = slices.Delete(l.lines, 0, drop)
-	return nil
-}
-
-// Bytes returns a copy of the lines. If lines were dropped, nodes and holders are only known from
-// their next records on.
-func (l *Log) Bytes() []byte {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Concat(l.lines...)
 }

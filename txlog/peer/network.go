@@ -176,9 +176,6 @@ func (n *Network) Close() {
 // Addr returns the address that this node listens on.
 func (n *Network) Addr() string { return n.listener.Addr().String() }
 
-// Advertised returns the address that peers use.
-func (n *Network) Advertised() string { return n.advertise }
-
 // Self returns this node's id.
 func (n *Network) Self() uint64 { return n.cfg.Self }
 
