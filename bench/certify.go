@@ -94,13 +94,7 @@ func RunCertify(ctx context.Context, cfg CertifyConfig) (*Certify, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg.Progress("starting the cluster")
-	c, err := Open(ctx, cfg.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	result, err := cfg.measure(ctx, c)
-	return result, c.finish(err)
+	return onCluster(ctx, cfg.Cluster, cfg.Progress, cfg.measure)
 }
 
 func (cfg *CertifyConfig) measure(ctx context.Context, c *Cluster) (*Certify, error) {

@@ -86,13 +86,7 @@ func RunChaos(ctx context.Context, cfg ChaosConfig) (*Chaos, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg.Progress("starting the cluster")
-	c, err := Open(ctx, cfg.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	result, err := cfg.run(ctx, c)
-	return result, c.finish(err)
+	return onCluster(ctx, cfg.Cluster, cfg.Progress, cfg.run)
 }
 
 // chaosRun is the state of one run.

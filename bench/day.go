@@ -98,13 +98,7 @@ func (cfg *DayConfig) start(ctx context.Context) (*Day, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg.Progress("starting the cluster")
-	c, err := Open(ctx, cfg.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	result, err := cfg.run(ctx, c)
-	return result, c.finish(err)
+	return onCluster(ctx, cfg.Cluster, cfg.Progress, cfg.run)
 }
 
 func (cfg *DayConfig) run(ctx context.Context, c *Cluster) (*Day, error) {

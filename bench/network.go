@@ -110,13 +110,7 @@ func RunNetwork(ctx context.Context, cfg NetworkConfig) (*Network, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg.Progress("starting the cluster")
-	c, err := Open(ctx, cfg.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	result, err := cfg.run(ctx, c)
-	return result, c.finish(err)
+	return onCluster(ctx, cfg.Cluster, cfg.Progress, cfg.run)
 }
 
 func (cfg *NetworkConfig) run(ctx context.Context, c *Cluster) (*Network, error) {

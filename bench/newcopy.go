@@ -75,15 +75,11 @@ func RunNewCopy(ctx context.Context, cfg NewCopyConfig) (*NewCopy, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.Progress("starting the cluster")
 	cluster := usual.Cluster
 	cluster.Group = "" // created below, with its schema
-	c, err := Open(ctx, cluster)
-	if err != nil {
-		return nil, err
-	}
-	result, err := cfg.measure(ctx, c, &usual)
-	return result, c.finish(err)
+	return onCluster(ctx, cluster, cfg.Progress, func(ctx context.Context, c *Cluster) (*NewCopy, error) {
+		return cfg.measure(ctx, c, &usual)
+	})
 }
 
 func (cfg *NewCopyConfig) measure(ctx context.Context, c *Cluster, usual *ThroughputConfig) (*NewCopy, error) {

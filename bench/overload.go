@@ -80,15 +80,9 @@ func RunOverload(ctx context.Context, cfg OverloadConfig) (*Overload, error) {
 		return nil, err
 	}
 	cfg.Progress = orDiscard(cfg.Progress)
-	cfg.Progress("starting the cluster")
 	cluster := cfg.Cluster
 	cluster.Group = "" // created below, with its schema
-	c, err := Open(ctx, cluster)
-	if err != nil {
-		return nil, err
-	}
-	result, err := cfg.measure(ctx, c)
-	return result, c.finish(err)
+	return onCluster(ctx, cluster, cfg.Progress, cfg.measure)
 }
 
 // usual returns the run that measures the peak.

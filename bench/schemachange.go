@@ -73,13 +73,7 @@ func RunSchemaChange(ctx context.Context, cfg SchemaChangeConfig) (*SchemaChange
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg.Progress("starting the cluster")
-	c, err := Open(ctx, cfg.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	result, err := cfg.measure(ctx, c)
-	return result, c.finish(err)
+	return onCluster(ctx, cfg.Cluster, cfg.Progress, cfg.measure)
 }
 
 func (cfg *SchemaChangeConfig) measure(ctx context.Context, c *Cluster) (*SchemaChange, error) {

@@ -131,38 +131,9 @@ func RunThroughput(ctx context.Context, cfg ThroughputConfig) (*Throughput, erro
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	cfg.Progress("starting the cluster")
 	cluster := cfg.Cluster
 	cluster.Group = "" // created below, with their schemas
-	c, err := Open(ctx, cluster)
-	if err != nil {
-		return nil, err
-	}
-	result, err := cfg.measure(ctx, c)
-	return result, c.finish(err)
-}
-
-func orDiscard(progress func(string)) func(string) {
-	if progress == nil {
-		return func(string) {}
-	}
-	return progress
-}
-
-// finish closes a cluster. After a failure it keeps the cluster's folder and adds its path to the
-// error. An interruption is not a failure.
-func (c *Cluster) finish(err error) error {
-	keep := err != nil && !errors.Is(err, context.Canceled) && c.dir != ""
-	if closed := c.Close(keep); closed != nil {
-		if err == nil {
-			return closed
-		}
-		return fmt.Errorf("%w; and %w", err, closed)
-	}
-	if keep {
-		return fmt.Errorf("%w\nThe nodes' data and logs are kept in %s", err, c.dir)
-	}
-	return err
+	return onCluster(ctx, cluster, cfg.Progress, cfg.measure)
 }
 
 // measure runs the workload on an open cluster.
