@@ -1,17 +1,14 @@
-// Package policytest runs users' tests of their policies, without a cluster: the
-// command "lockstep policy test".
+// Package policytest implements "lockstep policy test", which runs users' policy tests without a
+// cluster.
 //
-// One idea: a decision is a function of status and policies (package policy), so a
-// file that has both says all there is to say, and what passes here is what a
-// supervisor does.
-//
-// How data flows:
+// A decision is a pure function of status and policies (package policy). A test file contains both,
+// so a test gets the same decision as a supervisor.
 //
 //	file --Read--> File: policies, status, tests
-//	each test: status of the file, over it that of the test --ParseInput--> Input
-//	each step: time passes, status changes --Explain--> Explanation, against the nodes of the file
-//	           what was decided is done: the next step finds it so
+//	each test: the file's status merged with the test's --ParseInput--> Input
+//	each step: advance time, change status --Explain--> Explanation, compared with expect
+//	           then the decision is applied, so that the next step sees it
 //	Suite.Report --Text, JSON, JUnit (package testfile)
 //
-// What a test does not name is not compared; an update changes what is named.
+// Fields that a test does not name are never compared or updated.
 package policytest

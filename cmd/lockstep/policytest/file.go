@@ -3,8 +3,8 @@ package policytest
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
-	"path/filepath"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -13,7 +13,7 @@ import (
 	"lockstep/policy"
 )
 
-// File is a file of tests that was read.
+// File is a parsed test file.
 type File struct {
 	Path string
 
@@ -25,8 +25,7 @@ type File struct {
 
 // test is one test of a file.
 type test struct {
-	name   string
-	node   *yaml.Node
+	testfile.Case
 	status map[string]any
 	steps  []step
 }
@@ -38,7 +37,7 @@ type step struct {
 	after     time.Duration
 	overrides policy.Overrides
 	expect    *yaml.Node
-	filled    bool // an empty expect is to be filled in
+	empty     bool // expect is empty, for --update to fill in
 }
 
 // reader reads the parts of a file.
@@ -47,26 +46,14 @@ type reader struct {
 	compiler *policy.Compiler
 }
 
-// Read reads a file of tests and compiles its policies. A *testfile.BadFile names
-// what is wrong with either.
+// Read reads a test file and compiles its policies. It reports mistakes in either as a
+// *testfile.BadFile.
 func Read(path string, compiler *policy.Compiler) (*File, error) {
-	src, err := os.ReadFile(path)
+	_, root, err := testfile.Load(path, "policies, status and tests")
 	if err != nil {
 		return nil, err
 	}
-	bad := func(detail string) error {
-		return &testfile.BadFile{Problems: []testfile.Problem{{File: path, Detail: detail}}}
-	}
-	if len(src) > testfile.MaxFileBytes {
-		return nil, bad(fmt.Sprintf("%d bytes; a file of tests has at most %d", len(src), testfile.MaxFileBytes))
-	}
-	f := &File{Path: path}
-	if f.root, err = testfile.Parse(src); err != nil {
-		return nil, bad(err.Error())
-	}
-	if f.root.Kind != yaml.DocumentNode {
-		return nil, bad("the file is empty; it wants policies, status and tests")
-	}
+	f := &File{Path: path, root: root}
 	r := &reader{Reader: testfile.Reader{File: path}, compiler: compiler}
 	f.read(r, f.root.Content[0])
 	if err := r.Err(); err != nil {
@@ -85,27 +72,10 @@ func (f *File) read(r *reader, top *yaml.Node) {
 		}
 	}
 	f.status = r.object(fields["status"], "status")
-	if fields["tests"] == nil {
-		r.Fail(top, "the file has no tests")
-		return
-	}
-	list := r.List(fields["tests"], "tests")
-	if len(list) > testfile.MaxTests {
-		r.Fail(fields["tests"], "%d tests; a file has at most %d", len(list), testfile.MaxTests)
-		return
-	}
-	names := map[string]bool{}
-	for _, n := range list {
-		t := r.test(n)
-		if t.name != "" && names[t.name] {
-			r.Fail(n, "there is another test of the name %q", t.name)
-		}
-		names[t.name] = true
-		f.tests = append(f.tests, t)
-	}
+	f.tests = testfile.ReadTests(&r.Reader, top, fields["tests"], r.test)
 }
 
-// policy reads a policy: a path beside the file, or the document itself.
+// policy reads a policy, given inline or as a path relative to the file.
 func (r *reader) policy(n *yaml.Node) *policy.Policy {
 	m, file, line := testfile.Follow(n), r.File, 0
 	var src []byte
@@ -116,9 +86,7 @@ func (r *reader) policy(n *yaml.Node) *policy.Policy {
 		if name == "" {
 			return nil
 		}
-		if file = name; !filepath.IsAbs(name) {
-			file = filepath.Join(filepath.Dir(r.File), name)
-		}
+		file = r.Resolve(name)
 		var err error
 		if src, err = os.ReadFile(file); err != nil {
 			r.Fail(n, "reading the policy: %s", err)
@@ -128,16 +96,16 @@ func (r *reader) policy(n *yaml.Node) *policy.Policy {
 	p, problems := r.compiler.Read(src)
 	for _, x := range problems {
 		if line == 0 {
-			r.Problems = append(r.Problems, testfile.Problem{File: file, Line: x.Line, Detail: told(x)})
+			r.Problems = append(r.Problems, testfile.Problem{File: file, Line: x.Line, Detail: describe(x)})
 		} else {
-			r.Fail(n, "%s", told(x))
+			r.Fail(n, "%s", describe(x))
 		}
 	}
 	return p
 }
 
-// told is a problem without its line, which stands elsewhere.
-func told(p policy.Problem) string {
+// describe formats a problem without its line number.
+func describe(p policy.Problem) string {
 	if p.Pointer == "" {
 		return p.Shown("      ")
 	}
@@ -150,7 +118,7 @@ func (r *reader) object(n *yaml.Node, what string) map[string]any {
 		return nil
 	}
 	if testfile.Follow(n).Kind != yaml.MappingNode {
-		r.Fail(n, "%s is a mapping of names to values", what)
+		r.Fail(n, "%s must be a mapping of names to values", what)
 		return nil
 	}
 	r.Each(n, what, func(*yaml.Node, *yaml.Node) {})
@@ -163,16 +131,12 @@ func (r *reader) object(n *yaml.Node, what string) map[string]any {
 
 func (r *reader) test(n *yaml.Node) test {
 	fields := r.Fields(n, "a test", "name", "status", "change", "after", "expect", "steps")
-	t := test{node: n, status: r.object(fields["status"], "status")}
-	if name := fields["name"]; name != nil {
-		t.name = r.Text(name, "name")
-	} else {
-		r.Fail(n, "the test has no name")
-	}
+	t := test{status: r.object(fields["status"], "status")}
+	t.Case = r.Case(n, fields["name"])
 	if list := fields["steps"]; list != nil {
 		for _, name := range []string{"change", "after", "expect"} {
 			if extra := fields[name]; extra != nil {
-				r.Fail(extra, "%s belongs into the steps", name)
+				r.Fail(extra, "%s belongs inside the steps", name)
 			}
 		}
 		for i, e := range r.List(list, "steps") {
@@ -188,7 +152,7 @@ func (r *reader) test(n *yaml.Node) test {
 			return t
 		}
 	}
-	r.Fail(n, "the test expects nothing: it wants expect")
+	r.Fail(n, "the test expects nothing: add expect")
 	return t
 }
 
@@ -197,34 +161,31 @@ func (r *reader) step(n *yaml.Node, fields map[string]*yaml.Node) step {
 	if after := fields["after"]; after != nil {
 		d, err := time.ParseDuration(r.Text(after, "after"))
 		if err != nil || d < 0 {
-			r.Fail(after, "after is a span of time, such as 90s or 1h30m")
+			r.Fail(after, "after must be a duration, such as 90s or 1h30m")
 		}
 		s.after = d
 	}
 	if change := fields["change"]; change != nil {
 		o, problems := policy.ParseOverrides(r.AppendJSON(nil, change))
 		for _, p := range problems {
-			r.Fail(change, "%s", told(p))
+			r.Fail(change, "%s", describe(p))
 		}
 		s.overrides = o
 	}
 	if s.expect != nil {
 		if m := testfile.Follow(s.expect); testfile.IsNull(m) {
-			s.filled = true
+			s.empty = true
 		} else if m.Kind != yaml.MappingNode {
-			r.Fail(s.expect, "expect is a mapping: choice, policy, candidates and so on")
+			r.Fail(s.expect, "expect must be a mapping: choice, policy, candidates and so on")
 		}
 	}
 	return s
 }
 
-// merged lays one object over another: objects within are merged, all else is
-// replaced.
+// merged overlays one object on another. It merges nested objects and replaces other values.
 func merged(under, over map[string]any) map[string]any {
 	out := make(map[string]any, len(under)+len(over))
-	for k, v := range under {
-		out[k] = v
-	}
+	maps.Copy(out, under)
 	for k, v := range over {
 		a, okA := out[k].(map[string]any)
 		b, okB := v.(map[string]any)

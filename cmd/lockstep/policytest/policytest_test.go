@@ -31,7 +31,7 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// Each example is used by a test, and warns of nothing.
+// Each example is used by a test and has no warnings.
 func TestEveryExampleIsTested(t *testing.T) {
 	c, err := policy.NewCompiler()
 	if err != nil {
@@ -61,12 +61,12 @@ func TestEveryExampleIsTested(t *testing.T) {
 	}
 	for _, name := range policies {
 		if !strings.Contains(used, name) {
-			t.Errorf("%s is in no test", name)
+			t.Errorf("no test uses %s", name)
 		}
 	}
 }
 
-// Whatever a file holds, running it ends with a report or with its mistakes.
+// Any input results in a report or an error.
 func FuzzFile(f *testing.F) {
 	src, err := os.ReadFile("../../../testdata/policies/near-users.test.yaml")
 	if err != nil {
@@ -93,7 +93,7 @@ func FuzzFile(f *testing.F) {
 			t.Fatal(err)
 		}
 		if err := again.Add(path); err != nil {
-			t.Fatalf("written back it can't be read: %v", err)
+			t.Fatalf("the rewritten file can't be read: %v", err)
 		}
 	})
 }

@@ -3,7 +3,6 @@ package policytest
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 
 	"go.yaml.in/yaml/v3"
 
@@ -12,19 +11,16 @@ import (
 )
 
 // Options of a Suite.
-type Options struct {
-	Run    *regexp.Regexp // only tests whose names match; nil: all
-	Update bool           // write what came into the files, in the place of what was expected
-}
+type Options = testfile.Options
 
-// Suite runs files of tests and gathers what came of them.
+// Suite runs test files and collects the results.
 type Suite struct {
 	opt      Options
 	compiler *policy.Compiler
 	report   testfile.Report
 }
 
-// NewSuite makes a suite without files.
+// NewSuite returns an empty suite.
 func NewSuite(opt Options) (*Suite, error) {
 	c, err := policy.NewCompiler()
 	if err != nil {
@@ -33,11 +29,11 @@ func NewSuite(opt Options) (*Suite, error) {
 	return &Suite{opt: opt, compiler: c}, nil
 }
 
-// Report is what came of all tests so far.
+// Report returns the results so far.
 func (s *Suite) Report() *testfile.Report { return &s.report }
 
-// Add reads a file and runs its tests. A *testfile.BadFile names what is wrong
-// with the file or its policies.
+// Add reads a file and runs its tests. It reports mistakes in the file or its policies as a
+// *testfile.BadFile.
 func (s *Suite) Add(path string) error {
 	f, err := Read(path, s.compiler)
 	if err != nil {
@@ -45,47 +41,32 @@ func (s *Suite) Add(path string) error {
 	}
 	set, err := s.compiler.NewSet(f.policies...)
 	if err != nil {
-		return &testfile.BadFile{Problems: []testfile.Problem{{File: path, Detail: err.Error()}}}
+		return testfile.Invalid(path, err.Error())
 	}
-	report := testfile.FileReport{File: path, Tests: []testfile.TestReport{}}
-	changed := false
-	for i := range f.tests {
-		t := &f.tests[i]
-		if s.opt.Run != nil && !s.opt.Run.MatchString(t.name) {
-			continue
-		}
-		r := running{Reader: testfile.Reader{File: path}, set: set, update: s.opt.Update}
+	return testfile.Run(&s.report, s.opt, path, f.root, f.tests, func(t *test) (testfile.Result, error) {
+		r := testRun{Reader: testfile.Reader{File: path}, set: set, update: s.opt.Update}
 		r.test(f, t)
-		if err := r.Err(); err != nil {
-			return err
-		}
-		changed = changed || r.changed
-		report.Tests = append(report.Tests, testfile.TestReport{Name: t.name, Line: t.node.Line, OK: len(r.diff.List) == 0, Updated: r.changed, Failures: r.diff.List})
-	}
-	s.report.Add(report)
-	if changed {
-		return testfile.Write(f.Path, f.root)
-	}
-	return nil
+		return r.Result, r.Err()
+	})
 }
 
-// running is one test on its way.
-type running struct {
-	testfile.Reader // notes what is wrong with the test itself
+// testRun is the state of a running test.
+type testRun struct {
+	testfile.Reader // collects mistakes in the test itself
 	set             *policy.Set
-	update, changed bool
-	diff            testfile.Differ
+	update          bool
+	testfile.Result
 }
 
-func (r *running) test(f *File, t *test) {
+func (r *testRun) test(f *File, t *test) {
 	doc, err := json.Marshal(merged(f.status, t.status))
 	if err != nil {
-		r.Fail(t.node, "status: %s", err)
+		r.Fail(t.Node, "status: %s", err)
 		return
 	}
 	in, problems := policy.ParseInput(doc)
 	for _, p := range problems {
-		r.Fail(t.node, "status: %s", told(p))
+		r.Fail(t.Node, "status: %s", describe(p))
 	}
 	for i := range t.steps {
 		if problems != nil {
@@ -95,7 +76,7 @@ func (r *running) test(f *File, t *test) {
 		in = in.After(s.after)
 		if in, problems = s.overrides.Apply(in); problems != nil {
 			for _, p := range problems {
-				r.Fail(s.node, "change: %s", told(p))
+				r.Fail(s.node, "change: %s", describe(p))
 			}
 			return
 		}
@@ -107,25 +88,24 @@ func (r *running) test(f *File, t *test) {
 	}
 }
 
-// compare notes where an explanation is not what was expected, or writes into the
-// file what it is.
-func (r *running) compare(s *step, e *policy.Explanation) {
+// compare records how an explanation differs from the expectation, or updates the expectation.
+func (r *testRun) compare(s *step, e *policy.Explanation) {
 	got, err := view(e)
 	if err != nil {
 		r.Fail(s.node, "%s", err)
 		return
 	}
-	if s.filled {
+	if s.empty {
 		if r.update {
 			n := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Style: yaml.FlowStyle}
 			for _, name := range []string{"choice", "policy", "reason"} {
 				testfile.Set(n, name, testfile.ToNode(got[name]))
 			}
 			testfile.Replace(s.expect, n)
-			r.changed = true
+			r.Changed = true
 			return
 		}
-		r.diff.Add(s.expect, s.place+"expect", "something (--update fills it in)", testfile.Shown(map[string]any{"choice": got["choice"]}))
+		r.Diff.Add(s.expect, s.place+"expect", "something (--update fills it in)", testfile.Shown(map[string]any{"choice": got["choice"]}))
 		return
 	}
 	if r.update {
@@ -137,8 +117,8 @@ func (r *running) compare(s *step, e *policy.Explanation) {
 	r.subset(testfile.Follow(s.expect), got, s.place)
 }
 
-// subset compares what is named, and nothing else.
-func (r *running) subset(want *yaml.Node, got map[string]any, place string) {
+// subset compares only the fields in want.
+func (r *testRun) subset(want *yaml.Node, got map[string]any, place string) {
 	var gone []string
 	defer func() {
 		for _, name := range gone {
@@ -153,24 +133,24 @@ func (r *running) subset(want *yaml.Node, got map[string]any, place string) {
 			continue
 		}
 		if !known && r.update {
-			gone, r.changed = append(gone, key.Value), true
+			gone, r.Changed = append(gone, key.Value), true
 			continue
 		}
 		if !known {
-			r.diff.Add(key, place+key.Value, testfile.ShownNode(val), testfile.Nothing)
+			r.Diff.Add(key, place+key.Value, testfile.ShownNode(val), testfile.Nothing)
 			continue
 		}
-		before := len(r.diff.List)
-		r.diff.Compare(val, is, place+key.Value)
-		if r.update && len(r.diff.List) > before {
+		before := len(r.Diff.List)
+		r.Diff.Compare(val, is, place+key.Value)
+		if r.update && len(r.Diff.List) > before {
 			testfile.Amend(val, is)
-			r.diff.List, r.changed = r.diff.List[:before], true
+			r.Diff.List, r.Changed = r.Diff.List[:before], true
 		}
 	}
 }
 
-// view is an explanation as tests name its parts: candidates by node, their
-// expressions by source, with what came of each or its error.
+// view converts an explanation to the form that tests use: candidates by node, and the value or
+// error of each expression by its source.
 func view(e *policy.Explanation) (map[string]any, error) {
 	text, err := json.Marshal(e)
 	if err != nil {
@@ -204,7 +184,7 @@ func view(e *policy.Explanation) (map[string]any, error) {
 	return got, nil
 }
 
-// byName makes a mapping of a list of objects.
+// byName indexes a list of objects by one of their fields.
 func byName(list any, name string, of func(map[string]any) any) map[string]any {
 	out := map[string]any{}
 	elements, _ := list.([]any)

@@ -10,7 +10,7 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
-// Coverage is which steps of a schema's procedures were executed.
+// Coverage records which steps of a schema's procedures were executed.
 type Coverage struct {
 	Schema     string       `json:"schema"` // the file
 	Percent    float64      `json:"percent"`
@@ -40,18 +40,18 @@ type Step struct {
 	Aborted  int    `json:"aborted"` // how often it ended the transaction
 }
 
-// Branch is one way of an if.
+// Branch is the then or else branch of an if.
 type Branch struct {
 	Place string `json:"step"`   // of the if
 	Way   string `json:"branch"` // then or else
 	Line  int    `json:"line"`
 	Taken int    `json:"taken"`
 
-	first, other *Step // the first step of this branch and of the other one; nil: it has none
+	first, other *Step // the first step of this branch and of the other one; nil if empty
 	of           *Step
 }
 
-// newCoverage lists what there is to cover in a schema document.
+// newCoverage lists the steps and branches of a schema document.
 func newCoverage(file string, doc *schema.Document) *Coverage {
 	c := &Coverage{Schema: file, byName: map[string]*Procedure{}}
 	var ps tree.Problems
@@ -66,7 +66,7 @@ func newCoverage(file string, doc *schema.Document) *Coverage {
 	return c
 }
 
-// list adds the steps of a list and gives the first.
+// list adds the steps of a list and returns the first.
 func (p *Procedure) list(at tree.Cursor, place string) (first *Step) {
 	for i, e := range at.Elements() {
 		entries := e.Entries()
@@ -100,7 +100,7 @@ func (p *Procedure) list(at tree.Cursor, place string) (first *Step) {
 	return first
 }
 
-// tracer gives what is told how a procedure went.
+// tracer returns a function that counts the steps in a procedure's trace.
 func (c *Coverage) tracer(name string) func(*program.Trace) {
 	p := c.byName[name]
 	if p == nil {
@@ -115,20 +115,19 @@ func (c *Coverage) tracer(name string) func(*program.Trace) {
 	}
 }
 
-// ended notes a call that was executed, and where it was aborted.
-func (c *Coverage) ended(name string, what came) {
+// recordCall counts an executed call and the step that aborted it, if any.
+func (c *Coverage) recordCall(name string, got response) {
 	p := c.byName[name]
-	if p == nil || what.Status == refused || what.again {
+	if p == nil || got.Status == refused || got.again {
 		return
 	}
 	p.Calls++
-	if s := p.byPlace[what.Step]; what.Status == aborted && s != nil {
+	if s := p.byPlace[got.Step]; got.Status == aborted && s != nil {
 		s.Aborted++
 	}
 }
 
-// count works out the branches and the percentage: of all steps, and of both
-// ways of each if.
+// count computes the branch counts and the covered percentage of all steps and branches.
 func (c *Coverage) count() {
 	done, all := 0, 0
 	for _, p := range c.Procedures {
@@ -163,19 +162,18 @@ func percent(done, all int) float64 {
 	if all == 0 {
 		return 100
 	}
-	return float64(1000*done/all) / 10 // towards zero: 100 means all
+	return float64(1000*done/all) / 10 // round down, so that 100 means all
 }
 
-// what is a step as the table shows it.
-func (s *Step) what() string {
+// label names the step in the table.
+func (s *Step) label() string {
 	if s.Code != "" {
 		return s.Kind + " " + s.Code
 	}
 	return s.Kind
 }
 
-// missing tells what was never tried: steps, branches, and requires that always
-// held.
+// missing lists the steps and branches that never ran, and the requires that never failed.
 func (p *Procedure) missing() (list []string) {
 	if p.Calls == 0 && len(p.Steps) > 0 {
 		return []string{fmt.Sprintf("%d: %s is never called", p.Line, p.Name)}
@@ -183,7 +181,7 @@ func (p *Procedure) missing() (list []string) {
 	note := func(line int, format string, args ...any) {
 		list = append(list, fmt.Sprintf("%d: %s", line, fmt.Sprintf(format, args...)))
 	}
-	silent := func(place string) bool { // inside a step that was not executed, which is told
+	silent := func(place string) bool { // the enclosing step is already reported
 		at := strings.LastIndexAny(place, ".")
 		if at < 0 {
 			return false
@@ -194,14 +192,14 @@ func (p *Procedure) missing() (list []string) {
 	for _, s := range p.Steps {
 		switch {
 		case s.Executed == 0 && !silent(s.Place):
-			note(s.Line, "%s %s (%s) is never executed", p.Name, s.Place, s.what())
+			note(s.Line, "%s %s (%s) is never executed", p.Name, s.Place, s.label())
 		case s.Kind == "require" && s.Executed > 0 && s.Aborted == 0:
-			note(s.Line, "%s %s (%s) never fails", p.Name, s.Place, s.what())
+			note(s.Line, "%s %s (%s) never fails", p.Name, s.Place, s.label())
 		}
 	}
 	for _, b := range p.Branches {
 		if b.Taken == 0 && b.of.Executed > 0 && b.first == nil {
-			note(b.Line, "%s %s (if) never goes the way of %s", p.Name, b.Place, b.Way)
+			note(b.Line, "%s %s (if) never takes the %s branch", p.Name, b.Place, b.Way)
 		}
 	}
 	return list

@@ -1,25 +1,18 @@
-// Package schematest runs users' tests of their procedures, without a cluster:
-// the command "lockstep schema test".
+// Package schematest implements "lockstep schema test", which runs users' procedure tests without a
+// cluster.
 //
-// One idea: a test is data, as a transaction is. A file says what is there, what
-// is done, and what is to come of it; the engine that does it is the one that
-// runs on every copy, told entries as the log tells them, over a store in memory.
-// Nothing is imitated, so that what passes here is what a group does.
+// A test is data: initial rows, transactions and expected results. It runs on the real engine, with
+// real log entries and an in-memory store, so it behaves like a group.
 //
-// How data flows:
-//
-//	file --Read--> File --Suite.Add--> for each test: rig (store, machine) ← schema, given rows
-//	                                   for each transaction: document → typed → entry → verdict
-//	                                   differences: what came against the nodes of the file
+//	file --Read--> File --Suite.Add--> each test: replica (store, machine) ← schema, given rows
+//	                                   each transaction: document → typed → entry → verdict
+//	                                   results are compared with the file's expectations
 //	Suite.Report: passed, failed, coverage --Text, JSON, JUnit
 //
-// A File keeps the nodes of its YAML (package testfile): differences name lines by them, and an
-// update changes those that differ and writes the rest back, comments and all.
+// A File keeps its YAML nodes (package testfile). So differences have line numbers, and an update
+// preserves comments. Coverage compares the engine's traces ([lockstep/engine.Options].Trace) with
+// the steps in the schema document.
 //
-// Coverage is told by the engine ([lockstep/engine.Options].Trace), step by step,
-// and counted against the steps that the schema document has.
-//
-// Every test begins with a new store, at its own time: time passes only where a
-// transaction says so, and what is drawn at random comes of the seed, so that a
-// test that passes once passes always. The package uses no network and no clock.
+// Tests are deterministic. Each starts with a new store, time only advances if a transaction says
+// so, and random values come from the seed. The package never uses the network or the clock.
 package schematest

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -17,11 +16,10 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
-// defaultTime is when the first transaction of a test runs unless it says
-// otherwise.
-const defaultTime = "2026-01-01T00:00:00Z"
+// defaultTime is the default time of a test's first transaction.
+var defaultTime = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// File is a file of tests that was read.
+// File is a parsed test file.
 type File struct {
 	Path string
 
@@ -35,22 +33,22 @@ type File struct {
 
 // schemaSource is the schema under test.
 type schemaSource struct {
-	path string // the file it stands in
+	path string // the file that contains it
 	src  []byte
 
-	language uint32 // the version that its group speaks; 0: the first that it compiles in
+	language uint32 // the language version; 0 means the first in which it compiles
 }
 
 // reader reads the parts of a file.
 type reader struct{ testfile.Reader }
 
-// stamp is what an entry of the log is stamped with.
+// stamp is the time and seed of a log entry.
 type stamp struct {
 	millis int64
 	seed   [16]byte
 }
 
-// tableRows are the rows of one table, as the file has them.
+// tableRows holds the file's rows for one table.
 type tableRows struct {
 	table *yaml.Node // the name
 	rows  []*yaml.Node
@@ -58,12 +56,11 @@ type tableRows struct {
 
 // test is one test of a file.
 type test struct {
-	name    string
-	node    *yaml.Node
+	testfile.Case
 	stamp   stamp
 	given   []tableRows
 	actions []action
-	rows    *yaml.Node // what is there at the end, or nil
+	rows    *yaml.Node // the expected final rows, or nil
 }
 
 // action is a transaction or a query.
@@ -71,32 +68,23 @@ type action struct {
 	node   *yaml.Node // the mapping
 	query  bool
 	assign string // the task that is assigned, in place of a transaction
-	label  string // what messages call it
+	label  string // its name in messages
 	proc   string // the procedure that it names, or empty
 	doc    []byte // the document, as JSON
 	id     string
 	after  time.Duration
-	caller who        // who asks
-	expect *yaml.Node // what is to come of it, or nil: that it commits
+	caller identity
+	expect *yaml.Node // the expected outcome; nil expects success
 }
 
-// Read reads a file of tests. A *testfile.BadFile names its mistakes.
+// Read reads a test file. It reports mistakes as a *testfile.BadFile.
 func Read(path string) (*File, error) {
-	src, err := os.ReadFile(path)
+	src, root, err := testfile.Load(path, "schema and tests")
 	if err != nil {
 		return nil, err
 	}
 	r := &reader{testfile.Reader{File: path}}
-	f := &File{Path: path, src: src}
-	if len(src) > testfile.MaxFileBytes {
-		return nil, &testfile.BadFile{Problems: []testfile.Problem{{File: path, Detail: fmt.Sprintf("%d bytes; a file of tests has at most %d", len(src), testfile.MaxFileBytes)}}}
-	}
-	if f.root, err = testfile.Parse(src); err != nil {
-		return nil, &testfile.BadFile{Problems: []testfile.Problem{{File: path, Detail: err.Error()}}}
-	}
-	if f.root.Kind != yaml.DocumentNode {
-		return nil, &testfile.BadFile{Problems: []testfile.Problem{{File: path, Detail: "the file is empty; it wants schema and tests"}}}
-	}
+	f := &File{Path: path, root: root, src: src}
 	f.read(r, f.root.Content[0])
 	if err := r.Err(); err != nil {
 		return nil, err
@@ -106,7 +94,7 @@ func Read(path string) (*File, error) {
 
 func (f *File) read(r *reader, top *yaml.Node) {
 	fields := r.Fields(top, "the file", "schema", "language", "time", "seed", "given", "tests")
-	f.stamp = r.stamp(fields, stamp{millis: parsedDefault(), seed: seedOf("lockstep")})
+	f.stamp = r.stamp(fields, stamp{millis: defaultTime.UnixMilli(), seed: seedOf("lockstep")})
 	f.given = r.tables(fields["given"])
 	if n := fields["schema"]; n != nil {
 		f.schema = r.schema(n, f.src)
@@ -116,36 +104,11 @@ func (f *File) read(r *reader, top *yaml.Node) {
 	if n := fields["language"]; n != nil {
 		version, err := strconv.ParseUint(r.Text(n, "language"), 10, 32)
 		if err != nil || version == 0 {
-			r.Fail(n, "language is a version of the language, a whole number such as 2")
+			r.Fail(n, "language must be a language version, a whole number such as 2")
 		}
 		f.schema.language = uint32(version)
 	}
-	if fields["tests"] == nil {
-		r.Fail(top, "the file has no tests")
-		return
-	}
-	list := r.List(fields["tests"], "tests")
-	if len(list) > testfile.MaxTests {
-		r.Fail(fields["tests"], "%d tests; a file has at most %d", len(list), testfile.MaxTests)
-		return
-	}
-	names := map[string]bool{}
-	for _, n := range list {
-		t := r.test(n, f.stamp)
-		if t.name != "" && names[t.name] {
-			r.Fail(n, "there is another test of the name %q", t.name)
-		}
-		names[t.name] = true
-		f.tests = append(f.tests, t)
-	}
-}
-
-func parsedDefault() int64 {
-	at, err := time.Parse(time.RFC3339, defaultTime)
-	if err != nil {
-		panic(err) // a constant
-	}
-	return at.UnixMilli()
+	f.tests = testfile.ReadTests(&r.Reader, top, fields["tests"], func(n *yaml.Node) test { return r.test(n, f.stamp) })
 }
 
 func seedOf(text string) (seed [16]byte) {
@@ -159,7 +122,7 @@ func (r *reader) stamp(fields map[string]*yaml.Node, s stamp) stamp {
 	if n := fields["time"]; n != nil {
 		at, err := time.Parse(time.RFC3339Nano, r.Text(n, "time"))
 		if err != nil || at.UnixMilli() < 0 {
-			r.Fail(n, "time is an instant from 1970 on, such as %s", defaultTime)
+			r.Fail(n, "time must be a timestamp in 1970 or later, such as %s", defaultTime.Format(time.RFC3339))
 		}
 		s.millis = at.UnixMilli()
 	}
@@ -195,10 +158,7 @@ func (r *reader) schema(n *yaml.Node, src []byte) schemaSource {
 	if name == "" {
 		return schemaSource{}
 	}
-	path := name
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(filepath.Dir(r.File), path)
-	}
+	path := r.Resolve(name)
 	text, err := os.ReadFile(path)
 	if err != nil {
 		r.Fail(n, "reading the schema: %s", err)
@@ -206,10 +166,9 @@ func (r *reader) schema(n *yaml.Node, src []byte) schemaSource {
 	return schemaSource{path: path, src: text}
 }
 
-// inlineSchema is the schema that stands in the file itself: its own lines with
-// nothing but blank ones before it, so that what is said of it names the line in
-// the file. Where that is not the whole of it (it is written in braces, or uses
-// an alias of elsewhere) it is written as JSON.
+// inlineSchema returns a schema that is part of the test file. It pads the schema's lines with
+// blank ones, so that errors have the file's line numbers. If those lines are not self-contained
+// (flow style, or an alias defined elsewhere), it returns JSON.
 func inlineSchema(r *reader, n *yaml.Node, src []byte) []byte {
 	asJSON := r.AppendJSON(nil, n)
 	if len(n.Content) == 0 {
@@ -244,31 +203,27 @@ func sameOr(text, doc []byte) []byte {
 
 func (r *reader) test(n *yaml.Node, s stamp) test {
 	fields := r.Fields(n, "a test", "name", "time", "seed", "given", "transactions", "rows")
-	t := test{node: n, stamp: r.stamp(fields, s), given: r.tables(fields["given"]), rows: fields["rows"]}
-	if name := fields["name"]; name != nil {
-		t.name = r.Text(name, "name")
-	} else {
-		r.Fail(n, "the test has no name")
-	}
+	t := test{stamp: r.stamp(fields, s), given: r.tables(fields["given"]), rows: fields["rows"]}
+	t.Case = r.Case(n, fields["name"])
 	if list := fields["transactions"]; list != nil {
 		for i, e := range r.List(list, "transactions") {
 			t.actions = append(t.actions, r.action(e, i+1))
 		}
 	}
 	if t.actions == nil && t.rows == nil {
-		r.Fail(n, "the test does nothing: it wants transactions, or rows to look for")
+		r.Fail(n, "the test does nothing: add transactions or expected rows")
 	}
 	return t
 }
 
-// action reads a transaction or, where it has the field query, a query.
+// action reads a transaction, or a query if it has the field query.
 func (r *reader) action(n *yaml.Node, number int) action {
 	a := action{node: testfile.Follow(n), id: fmt.Sprintf("t%d", number)}
 	fields := r.Fields(n, "a transaction", "procedure", "params", "steps", "return", "types", "query", "assign", "id", "caller", "after", "expect")
 	if after := fields["after"]; after != nil {
 		d, err := time.ParseDuration(r.Text(after, "after"))
 		if err != nil || d < 0 || d%time.Millisecond != 0 {
-			r.Fail(after, "after is a span of whole milliseconds, such as 90s or 1h30m")
+			r.Fail(after, "after must be a duration in whole milliseconds, such as 90s or 1h30m")
 		}
 		a.after = d
 	}
@@ -282,7 +237,7 @@ func (r *reader) action(n *yaml.Node, number int) action {
 	if task := fields["assign"]; task != nil {
 		a.assign, a.label = r.Text(task, "assign"), "assign"
 		if len(fields) > 1 && (len(fields) > 2 || fields["after"] == nil) {
-			r.Fail(n, "assign stands alone, or with after")
+			r.Fail(n, "assign can only be combined with after")
 		}
 		return a
 	}
@@ -302,7 +257,7 @@ func (r *reader) action(n *yaml.Node, number int) action {
 		a.proc = r.Text(p, "procedure")
 		a.label = a.proc
 	} else if fields["steps"] == nil {
-		r.Fail(body, "a transaction or query has a procedure or steps")
+		r.Fail(body, "a transaction or query needs a procedure or steps")
 	}
 	if a.query {
 		a.label = "query " + a.label
@@ -310,14 +265,14 @@ func (r *reader) action(n *yaml.Node, number int) action {
 	return a
 }
 
-// who asks for a transaction, with the roles that it has in the group.
-type who struct {
+// identity is a caller and its roles in the group.
+type identity struct {
 	name  string
 	roles []string
 }
 
-// caller reads who asks: a name, or a name with roles.
-func (r *reader) caller(n *yaml.Node) (w who) {
+// caller reads a name, or a name with roles.
+func (r *reader) caller(n *yaml.Node) (w identity) {
 	if testfile.Follow(n).Kind != yaml.MappingNode {
 		w.name = r.Text(n, "caller")
 	} else {
@@ -332,7 +287,7 @@ func (r *reader) caller(n *yaml.Node) (w who) {
 		}
 	}
 	if !access.IsName(w.name) || slices.ContainsFunc(w.roles, func(role string) bool { return !access.IsName(role) }) || len(w.roles) > access.MaxCallerRoles {
-		r.Fail(n, "caller is the name of who asks, or {name: alice, roles: [teller]}")
+		r.Fail(n, "caller must be a name, or {name: alice, roles: [teller]}")
 	}
 	return w
 }

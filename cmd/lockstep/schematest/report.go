@@ -6,7 +6,7 @@ import (
 	"lockstep/cmd/lockstep/testfile"
 )
 
-// Report is what came of all tests, and what they covered.
+// Report holds the results and the coverage of all tests.
 type Report struct {
 	testfile.Report
 	Coverage []*Coverage `json:"coverage"`
@@ -24,8 +24,8 @@ func (r *Report) Percent() float64 {
 	return percent(done, all)
 }
 
-// Rows gives the coverage table: procedure, calls and percentage, or with steps
-// procedure, step, how often it ran and ended the transaction, and percentage.
+// Rows returns the coverage table: procedure, calls and percentage. With steps, the columns are
+// procedure, step, runs, aborts and percentage.
 func (c *Coverage) Rows(steps bool) (rows [][]string) {
 	for _, p := range c.Procedures {
 		done, all := p.covered()
@@ -36,7 +36,7 @@ func (c *Coverage) Rows(steps bool) (rows [][]string) {
 		}
 		rows = append(rows, []string{p.Name, "", count(p.Calls), "", covered})
 		for _, s := range p.Steps {
-			rows = append(rows, []string{"", s.Place + " " + s.what(), count(s.Executed), count(s.Aborted), ""})
+			rows = append(rows, []string{"", s.Place + " " + s.label(), count(s.Executed), count(s.Aborted), ""})
 			for _, b := range p.Branches {
 				if b.of == s {
 					rows = append(rows, []string{"", s.Place + "." + b.Way, count(b.Taken), "", ""})
@@ -54,7 +54,7 @@ func count(n int) string {
 	return fmt.Sprint(n)
 }
 
-// Missing tells what was never tried, a line each, with its place.
+// Missing lists the gaps in coverage, one per line, with file and line number.
 func (c *Coverage) Missing() (list []string) {
 	for _, p := range c.Procedures {
 		for _, m := range p.missing() {

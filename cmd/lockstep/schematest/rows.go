@@ -15,25 +15,24 @@ import (
 	"lockstep/engine/value"
 )
 
-// wantedRow is a row of the file: its columns as the table's types have them.
+// wantedRow is an expected row, converted to the table's types.
 type wantedRow struct {
 	node    *yaml.Node
 	columns map[string]value.Value
 	key     []value.Value
 }
 
-// wantedTable is what a file says of a table's rows. A column that is not named
-// is not looked at.
+// wantedTable holds the expected rows of a table. Only named columns are compared.
 type wantedTable struct {
 	table *schema.Table
-	node  *yaml.Node  // the list of rows that are there and no others; nil: has and lacks tell
-	has   *yaml.Node  // rows that are there, or nil
-	lacks *yaml.Node  // keys of rows that are not there, or nil
+	node  *yaml.Node  // the complete list of rows; nil if has and lacks are used
+	has   *yaml.Node  // rows that must exist, or nil
+	lacks *yaml.Node  // keys of rows that must not exist, or nil
 	rows  []wantedRow // of node or has
 	gone  []wantedRow // of lacks
 }
 
-// wantedTables reads what is said of rows under the name rows.
+// wantedTables reads the field rows.
 func (r *reader) wantedTables(n *yaml.Node, c *program.Compiled) (list []wantedTable) {
 	if n == nil || testfile.IsNull(testfile.Follow(n)) {
 		return nil
@@ -81,7 +80,7 @@ func (r *reader) wantedRows(n *yaml.Node, t *schema.Table, what string, others b
 		r.Each(e, "a row of "+t.Name, func(key, val *yaml.Node) {
 			v, ok := r.column(t, key, val, true)
 			if i, _ := t.Column(key.Value); ok && !others && !t.IsKey(i) {
-				r.Fail(key, "%s names rows by their keys; %s is no column of the key", what, key.Value)
+				r.Fail(key, "%s names rows by their keys; %s is not a key column", what, key.Value)
 				ok = false
 			}
 			w.columns[key.Value] = v
@@ -125,8 +124,8 @@ func (r *reader) column(t *schema.Table, key, val *yaml.Node, expected bool) (va
 	return v, true
 }
 
-// fill puts the rows of given into a rig.
-func (r *reader) fill(g *rig, given []tableRows) error {
+// fill inserts the given rows.
+func (r *reader) fill(g *replica, given []tableRows) error {
 	for _, t := range given {
 		table := r.table(t.table, g.machine.Compiled())
 		if table == nil {
@@ -144,27 +143,27 @@ func (r *reader) fill(g *rig, given []tableRows) error {
 			if len(r.Problems) > before {
 				continue
 			}
-			came, err := g.insert(table, columns, row)
+			got, err := g.insert(table, columns, row)
 			if err != nil {
 				return err
 			}
-			if came.Status != committed {
-				r.Fail(n, "this row of %s can't be there: %s: %s", table.Name, came.Code, came.Message)
+			if got.Status != committed {
+				r.Fail(n, "this row of %s can't be inserted: %s: %s", table.Name, got.Code, got.Message)
 			}
 		}
 	}
 	return nil
 }
 
-// check compares the rows of a table with what is there.
-func (w *wantedTable) check(d *testfile.Differ, g *rig) error {
-	there, err := g.rows(w.table.Name)
+// check compares a table's expected and actual rows.
+func (w *wantedTable) check(d *testfile.Differ, g *replica) error {
+	actual, err := g.rows(w.table.Name)
 	if err != nil {
 		return err
 	}
 	place := "rows." + w.table.Name
 	byKey, found := map[string]int{}, map[int]bool{}
-	for i, row := range there {
+	for i, row := range actual {
 		byKey[keyText(w.table.KeyOf(nil, row))] = i
 	}
 	for _, row := range w.rows {
@@ -175,17 +174,17 @@ func (w *wantedTable) check(d *testfile.Differ, g *rig) error {
 			continue
 		}
 		found[i] = true
-		w.columns(d, row, there[i], at)
+		w.columns(d, row, actual[i], at)
 	}
 	for _, row := range w.gone {
 		if i, ok := byKey[keyText(row.key)]; ok {
-			d.Add(row.node, place+" "+program.KeyText(row.key), "no such row", string(value.AppendJSON(nil, there[i])))
+			d.Add(row.node, place+" "+program.KeyText(row.key), "no such row", string(value.AppendJSON(nil, actual[i])))
 		}
 	}
 	if w.node == nil {
 		return nil
 	}
-	for i, row := range there {
+	for i, row := range actual {
 		if !found[i] {
 			d.Add(w.node, place+" "+program.KeyText(w.table.KeyOf(nil, row)), "no such row", string(value.AppendJSON(nil, row)))
 		}
@@ -194,21 +193,21 @@ func (w *wantedTable) check(d *testfile.Differ, g *rig) error {
 }
 
 // columns compares the columns that a row of the file names.
-func (w *wantedTable) columns(d *testfile.Differ, row wantedRow, there value.Value, at string) {
+func (w *wantedTable) columns(d *testfile.Differ, row wantedRow, actual value.Value, at string) {
 	for i := 0; i+1 < len(row.node.Content); i += 2 {
 		key, val := row.node.Content[i], row.node.Content[i+1]
 		c, ok := w.table.RowType.Shape.Index(key.Value)
 		if !ok {
 			continue
 		}
-		want, got := value.AppendJSON(nil, row.columns[key.Value]), value.AppendJSON(nil, there.Field(c))
+		want, got := value.AppendJSON(nil, row.columns[key.Value]), value.AppendJSON(nil, actual.Field(c))
 		if string(want) != string(got) {
 			d.Add(val, fmt.Sprintf("%s %s", at, key.Value), string(want), string(got))
 		}
 	}
 }
 
-// keyText is a key as text that no other key has.
+// keyText returns a unique text for a key.
 func keyText(key []value.Value) string {
 	var text []byte
 	for _, v := range key {

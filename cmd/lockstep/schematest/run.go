@@ -2,7 +2,6 @@ package schematest
 
 import (
 	"fmt"
-	"regexp"
 
 	"go.yaml.in/yaml/v3"
 
@@ -13,12 +12,9 @@ import (
 )
 
 // Options of a Suite.
-type Options struct {
-	Run    *regexp.Regexp // only tests whose names match; nil: all
-	Update bool           // write what came into the files, in the place of what was expected
-}
+type Options = testfile.Options
 
-// Suite runs files of tests and gathers what came of them.
+// Suite runs test files and collects the results.
 type Suite struct {
 	opt     Options
 	env     *lang.Env
@@ -34,17 +30,17 @@ type underTest struct {
 	coverage *Coverage
 }
 
-// NewSuite makes a suite without files.
+// NewSuite returns an empty suite.
 func NewSuite(opt Options) (*Suite, error) {
 	env, err := lang.NewEnv()
 	if err != nil {
-		return nil, fmt.Errorf("making the language's environment: %w", err)
+		return nil, fmt.Errorf("creating the language environment: %w", err)
 	}
 	return &Suite{opt: opt, env: env, schemas: map[string]*underTest{}}, nil
 }
 
-// Add reads a file and runs its tests. A *testfile.BadFile names what is wrong with the
-// file or its schema; other errors are of the engine or of reading and writing.
+// Add reads a file and runs its tests. It reports mistakes in the file or its schema as a
+// *testfile.BadFile. Other errors come from the engine or from I/O.
 func (s *Suite) Add(path string) error {
 	f, err := Read(path)
 	if err != nil {
@@ -54,25 +50,11 @@ func (s *Suite) Add(path string) error {
 	if err != nil {
 		return err
 	}
-	report := testfile.FileReport{File: path, Tests: []testfile.TestReport{}}
-	changed := false
-	for i := range f.tests {
-		t := &f.tests[i]
-		if s.opt.Run != nil && !s.opt.Run.MatchString(t.name) {
-			continue
-		}
-		run := running{reader: &reader{testfile.Reader{File: path}}, test: t, under: under, update: s.opt.Update}
-		if err := run.all(s.env, f.given); err != nil {
-			return err
-		}
-		changed = changed || run.changed
-		report.Tests = append(report.Tests, testfile.TestReport{Name: t.name, Line: t.node.Line, OK: len(run.diff.List) == 0, Updated: run.changed, Failures: run.diff.List})
-	}
-	s.report.Add(report)
-	if changed {
-		return testfile.Write(f.Path, f.root)
-	}
-	return nil
+	return testfile.Run(&s.report.Report, s.opt, path, f.root, f.tests, func(t *test) (testfile.Result, error) {
+		r := testRun{reader: &reader{testfile.Reader{File: path}}, test: t, under: under, update: s.opt.Update}
+		err := r.all(s.env, f.given)
+		return r.Result, err
+	})
 }
 
 // schema compiles a schema, once.
@@ -85,7 +67,7 @@ func (s *Suite) schema(source *schemaSource) (*underTest, error) {
 	versions := s.env.Versions()
 	if source.language != 0 {
 		if _, err := s.env.At(source.language); err != nil {
-			return nil, &testfile.BadFile{Problems: []testfile.Problem{{File: source.path, Detail: "language: " + err.Error()}}}
+			return nil, testfile.Invalid(source.path, "language: "+err.Error())
 		}
 		versions = []uint32{source.language}
 	}
@@ -104,8 +86,8 @@ func (s *Suite) schema(source *schemaSource) (*underTest, error) {
 	return u, nil
 }
 
-// compileIn compiles a schema in the first of some versions of the language that it is right
-// in. What is wrong is told of the first.
+// compileIn compiles a schema in the first language version that accepts it. If none does, it
+// returns the first version's problems.
 func compileIn(env *lang.Env, doc *schema.Document, versions []uint32) (c *program.Compiled, version uint32, first []schema.Problem) {
 	for _, version := range versions {
 		at, err := env.At(version)
@@ -123,14 +105,13 @@ func compileIn(env *lang.Env, doc *schema.Document, versions []uint32) (c *progr
 	return nil, 0, first
 }
 
-// Compile tells what is wrong with a schema in every version of the language; nil: there is one
-// that it is right in.
+// Compile returns a schema's problems, or nil if any language version accepts it.
 func Compile(env *lang.Env, doc *schema.Document) []schema.Problem {
 	_, _, problems := compileIn(env, doc, env.Versions())
 	return problems
 }
 
-// Report is what came of all tests so far.
+// Report returns the results so far.
 func (s *Suite) Report() *Report {
 	s.report.Coverage = nil
 	for _, path := range testfile.SortedKeys(s.schemas) {
@@ -141,29 +122,28 @@ func (s *Suite) Report() *Report {
 	return &s.report
 }
 
-// running is one test on its way.
-type running struct {
-	reader  *reader // notes what is wrong with the test itself
+// testRun is the state of a running test.
+type testRun struct {
+	reader  *reader // collects mistakes in the test itself
 	test    *test
 	under   *underTest
-	rig     *rig
+	replica *replica
 	update  bool
-	changed bool
-	diff    testfile.Differ
+	testfile.Result
 }
 
 // all runs a test from a fresh state.
-func (r *running) all(env *lang.Env, given []tableRows) (err error) {
-	if r.rig, err = newRig(env, r.under, r.test.stamp); err != nil {
+func (r *testRun) all(env *lang.Env, given []tableRows) (err error) {
+	if r.replica, err = newReplica(env, r.under, r.test.stamp); err != nil {
 		return err
 	}
 	defer func() {
-		if closed := r.rig.close(); err == nil {
+		if closed := r.replica.close(); err == nil {
 			err = closed
 		}
 	}()
 	for _, rows := range [][]tableRows{given, r.test.given} {
-		if err := r.reader.fill(r.rig, rows); err != nil {
+		if err := r.reader.fill(r.replica, rows); err != nil {
 			return err
 		}
 	}
@@ -181,30 +161,30 @@ func (r *running) all(env *lang.Env, given []tableRows) (err error) {
 	return r.reader.Err()
 }
 
-// action does one transaction or query and compares what came of it.
-func (r *running) action(a *action, place string) error {
+// action runs one transaction or query and compares its outcome.
+func (r *testRun) action(a *action, place string) error {
 	place += " " + a.label + ": "
-	r.rig.pass(a.after)
+	r.replica.pass(a.after)
 	if a.assign != "" {
-		return r.rig.assign(a.assign)
+		return r.replica.assign(a.assign)
 	}
 	if a.proc != "" {
-		r.rig.trace = r.under.coverage.tracer(a.proc)
+		r.replica.trace = r.under.coverage.tracer(a.proc)
 	}
-	do := func() (came, error) { return r.rig.transact(a.doc, a.id, a.caller) }
+	do := func() (response, error) { return r.replica.transact(a.doc, a.id, a.caller) }
 	if a.query {
-		do = func() (came, error) { return r.rig.query(a.doc, a.caller) }
+		do = func() (response, error) { return r.replica.query(a.doc, a.caller) }
 	}
 	got, err := do()
-	r.rig.trace = nil
+	r.replica.trace = nil
 	if err != nil {
 		return fmt.Errorf("%s:%d: %w", r.reader.File, a.node.Line, err)
 	}
-	r.under.coverage.ended(a.proc, got)
+	r.under.coverage.recordCall(a.proc, got)
 	want := r.expectation(a)
-	before := len(r.diff.List)
-	want.compare(&r.diff, got, place)
-	if r.update && (len(r.diff.List) > before || want.empty) {
+	before := len(r.Diff.List)
+	want.compare(&r.Diff, got, place)
+	if r.update && (len(r.Diff.List) > before || want.empty) {
 		if a.expect != nil {
 			if err := testfile.OwnCopy(a.expect); err != nil {
 				return err
@@ -212,23 +192,23 @@ func (r *running) action(a *action, place string) error {
 			want = r.expectation(a)
 		}
 		want.amend(got)
-		r.diff.List, r.changed = r.diff.List[:before], true
+		r.Diff.List, r.Changed = r.Diff.List[:before], true
 	}
 	return r.rows(want.fields["rows"], place)
 }
 
-// expectation is what a test says of one outcome.
+// expectation is the expected outcome of one action.
 type expectation struct {
 	action *action
 	node   *yaml.Node            // the field expect, or nil
-	empty  bool                  // it stands there without anything: to be filled in
-	fields map[string]*yaml.Node // of it
+	empty  bool                  // expect is empty, for --update to fill in
+	fields map[string]*yaml.Node // of expect
 	status string                // expected; empty: the code decides
 }
 
 var outcomeFields = []string{"status", "result", "code", "step", "message", "emitted", "rows"}
 
-func (r *running) expectation(a *action) *expectation {
+func (r *testRun) expectation(a *action) *expectation {
 	e := &expectation{action: a, node: a.expect, status: committed, fields: map[string]*yaml.Node{}}
 	if a.query {
 		e.status = answered
@@ -245,7 +225,7 @@ func (r *running) expectation(a *action) *expectation {
 	case e.fields["status"] != nil:
 		e.status = r.reader.Text(e.fields["status"], "status")
 		if e.status != success && e.status != aborted && e.status != refused {
-			r.reader.Fail(e.fields["status"], "status is %s, %s or %s", success, aborted, refused)
+			r.reader.Fail(e.fields["status"], "status must be %s, %s or %s", success, aborted, refused)
 		}
 	case e.fields["code"] != nil:
 		e.status = ""
@@ -255,7 +235,7 @@ func (r *running) expectation(a *action) *expectation {
 	return e
 }
 
-// line is where differences of the outcome as a whole are told.
+// line returns the node at which a wrong status is reported.
 func (e *expectation) line() *yaml.Node {
 	switch {
 	case e.fields["status"] != nil:
@@ -266,7 +246,7 @@ func (e *expectation) line() *yaml.Node {
 	return e.action.node
 }
 
-func (e *expectation) compare(d *testfile.Differ, got came, place string) {
+func (e *expectation) compare(d *testfile.Differ, got response, place string) {
 	failed := got.Status == aborted || got.Status == refused
 	if e.status != got.Status && (e.status != "" || !failed) {
 		want := e.status
@@ -296,8 +276,8 @@ func (e *expectation) compare(d *testfile.Differ, got came, place string) {
 	}
 }
 
-// messages are those emitted, as a value of JSON.
-func (c came) messages() any {
+// messages returns the emitted messages as a JSON value.
+func (c response) messages() any {
 	list := []any{}
 	for _, m := range c.Emitted {
 		list = append(list, map[string]any{"topic": m.Topic, "value": testfile.JSONValue(m.Value)})
@@ -305,8 +285,8 @@ func (c came) messages() any {
 	return list
 }
 
-// String tells what came in a line.
-func (c came) String() string {
+// String formats the response as one line.
+func (c response) String() string {
 	switch c.Status {
 	case committed, answered:
 		return c.Status + " " + string(c.Result)
@@ -318,12 +298,12 @@ func (c came) String() string {
 	return text + ": " + c.Message
 }
 
-// rows compares what is there with what is expected.
-func (r *running) rows(n *yaml.Node, place string) error {
+// rows compares the actual rows with the expected ones.
+func (r *testRun) rows(n *yaml.Node, place string) error {
 	d := testfile.Differ{}
-	tables := r.reader.wantedTables(n, r.rig.machine.Compiled())
+	tables := r.reader.wantedTables(n, r.replica.machine.Compiled())
 	for i := range tables {
-		if err := tables[i].check(&d, r.rig); err != nil {
+		if err := tables[i].check(&d, r.replica); err != nil {
 			return err
 		}
 	}
@@ -335,21 +315,21 @@ func (r *running) rows(n *yaml.Node, place string) error {
 	}
 	for _, f := range d.List {
 		f.Place = place + f.Place
-		r.diff.List = append(r.diff.List, f)
+		r.Diff.List = append(r.Diff.List, f)
 	}
 	return nil
 }
 
-func (r *running) amendRows(n *yaml.Node) error {
+func (r *testRun) amendRows(n *yaml.Node) error {
 	if err := testfile.OwnCopy(n); err != nil {
 		return err
 	}
-	tables := r.reader.wantedTables(n, r.rig.machine.Compiled())
+	tables := r.reader.wantedTables(n, r.replica.machine.Compiled())
 	for i := range tables {
-		if err := tables[i].amend(r.rig); err != nil {
+		if err := tables[i].amend(r.replica); err != nil {
 			return err
 		}
 	}
-	r.changed = true
+	r.Changed = true
 	return nil
 }

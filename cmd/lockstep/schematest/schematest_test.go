@@ -9,7 +9,7 @@ import (
 	"lockstep/cmd/lockstep/testfile"
 )
 
-// The example applications' own tests pass, and leave no step untried.
+// The example applications' tests pass and cover every step.
 func TestExamples(t *testing.T) {
 	files, err := filepath.Glob("../../../testdata/*/tests.yaml")
 	if err != nil || len(files) == 0 {
@@ -35,8 +35,8 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// What is written back without a change means the same, and is the same text
-// where the file is written as the examples are.
+// Rewriting an unchanged file preserves its meaning, and also its text if it is formatted like the
+// examples.
 func TestWritingBackChangesNothing(t *testing.T) {
 	for _, src := range []string{
 		"a: 1\n", "# top\n\na:\n  # one\n  b: {c: 1, d: [1, 2]} # behind\n\n  # two\n  e: x\n# end\n",
@@ -51,7 +51,7 @@ func TestWritingBackChangesNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(src, "|") { // a blank line within a value: then the others are given up
+		if strings.Contains(src, "|") { // if a value contains a blank line, other blank lines are lost
 			src = strings.Replace(strings.Replace(src, "{b: 1}\n\n", "{b: 1}\n", 1), "{c: 1}\n\n", "{c: 1}\n", 1)
 		}
 		if string(out) != src {
@@ -60,8 +60,7 @@ func TestWritingBackChangesNothing(t *testing.T) {
 	}
 }
 
-// Whatever a file holds, reading it ends with a File or with its mistakes; and
-// what can be written back means the same.
+// Any input results in a File or an error, and rewriting a file preserves its meaning.
 func FuzzFile(f *testing.F) {
 	src, err := os.ReadFile("../../../testdata/bank/tests.yaml")
 	if err != nil {
@@ -83,14 +82,14 @@ func FuzzFile(f *testing.F) {
 		}
 		before := testfile.ShownNode(file.root.Content[0])
 		if testfile.Write(file.Path, file.root) != nil {
-			return // refused, and the file is as it was
+			return // rejected; the file is unchanged
 		}
 		again, err := Read(path)
 		if err != nil {
-			t.Fatalf("written back it can't be read: %v", err)
+			t.Fatalf("the rewritten file can't be read: %v", err)
 		}
 		if after := testfile.ShownNode(again.root.Content[0]); before != after {
-			t.Errorf("written back it means %s, not %s", after, before)
+			t.Errorf("the rewritten file means %s, want %s", after, before)
 		}
 	})
 }

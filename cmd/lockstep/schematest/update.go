@@ -9,8 +9,8 @@ import (
 	"lockstep/engine/value"
 )
 
-// amend makes an expectation say what came.
-func (e *expectation) amend(got came) {
+// amend updates an expectation to the actual outcome.
+func (e *expectation) amend(got response) {
 	if e.node == nil || e.empty {
 		e.fillIn(got)
 		return
@@ -42,8 +42,8 @@ func (e *expectation) amend(got came) {
 	}
 }
 
-// fillIn writes a whole expectation where there was none.
-func (e *expectation) fillIn(got came) {
+// fillIn writes a missing or empty expectation.
+func (e *expectation) fillIn(got response) {
 	n := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Style: yaml.FlowStyle}
 	if got.Status == aborted || got.Status == refused {
 		testfile.Set(n, "status", testfile.Text(got.Status))
@@ -56,7 +56,7 @@ func (e *expectation) fillIn(got came) {
 	testfile.Replace(testfile.Follow(e.node), n)
 }
 
-func (e *expectation) outcome(n *yaml.Node, got came) {
+func (e *expectation) outcome(n *yaml.Node, got response) {
 	if got.Status == aborted || got.Status == refused {
 		testfile.Set(n, "code", testfile.Text(got.Code))
 		if got.Step != "" {
@@ -70,14 +70,14 @@ func (e *expectation) outcome(n *yaml.Node, got came) {
 	}
 }
 
-// amend makes the rows of a file those that are there.
-func (w *wantedTable) amend(g *rig) error {
-	there, err := g.rows(w.table.Name)
+// amend updates the expected rows to the actual ones.
+func (w *wantedTable) amend(g *replica) error {
+	actual, err := g.rows(w.table.Name)
 	if err != nil {
 		return err
 	}
 	byKey := map[string]value.Value{}
-	for _, row := range there {
+	for _, row := range actual {
 		byKey[keyText(w.table.KeyOf(nil, row))] = row
 	}
 	list := w.node
@@ -95,7 +95,7 @@ func (w *wantedTable) amend(g *rig) error {
 		}
 	}
 	if w.node != nil {
-		for _, row := range there {
+		for _, row := range actual {
 			if !expected[keyText(w.table.KeyOf(nil, row))] {
 				kept = append(kept, w.newRow(row))
 			}
@@ -140,8 +140,7 @@ func (w *wantedTable) amendRow(row wantedRow, got value.Value) {
 	}
 }
 
-// newRow writes a row as a file has it, the key's columns first, without what the
-// system keeps and without nulls.
+// newRow converts a row to YAML, key columns first, without system columns and nulls.
 func (w *wantedTable) newRow(row value.Value) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Style: yaml.FlowStyle}
 	put := func(i int) {

@@ -9,8 +9,7 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
-// Amend makes a value of the file the one that came, and leaves alone what is
-// the same, with its comments.
+// Amend updates a node to the actual value. Equal parts and their comments are kept.
 func Amend(n *yaml.Node, got any) {
 	m := Follow(n)
 	switch got := got.(type) {
@@ -24,7 +23,7 @@ func Amend(n *yaml.Node, got any) {
 			}
 		}
 		for _, key := range SortedKeys(got) {
-			if at := Index(m, key); at >= 0 {
+			if at := keyIndex(m, key); at >= 0 {
 				Amend(m.Content[at+1], got[key])
 			} else {
 				Set(m, key, ToNode(got[key]))
@@ -52,10 +51,10 @@ func Amend(n *yaml.Node, got any) {
 	Replace(n, ToNode(got))
 }
 
-// OwnCopy puts copies in the place of aliases, so that changing what a test
-// expects changes nothing else in the file.
+// OwnCopy replaces aliases with copies, so that updating an expectation changes nothing else in the
+// file.
 func OwnCopy(n *yaml.Node) error {
-	if _, err := (&jsonWriter{left: maxNodes}).append(nil, n, 0); err != nil {
+	if _, err := JSON(n); err != nil {
 		return err
 	}
 	unalias(n)
@@ -65,7 +64,7 @@ func OwnCopy(n *yaml.Node) error {
 func unalias(n *yaml.Node) {
 	if n.Kind == yaml.AliasNode {
 		kept := *n
-		*n = *copied(Follow(n))
+		*n = *deepCopy(Follow(n))
 		n.Line, n.Column, n.HeadComment, n.LineComment, n.FootComment = kept.Line, kept.Column, kept.HeadComment, kept.LineComment, kept.FootComment
 		return
 	}
@@ -74,17 +73,17 @@ func unalias(n *yaml.Node) {
 	}
 }
 
-func copied(n *yaml.Node) *yaml.Node {
+func deepCopy(n *yaml.Node) *yaml.Node {
 	c := *Follow(n)
 	c.Anchor, c.HeadComment, c.LineComment, c.FootComment = "", "", "", ""
 	c.Content = make([]*yaml.Node, len(c.Content))
 	for i, e := range Follow(n).Content {
-		c.Content[i] = copied(e)
+		c.Content[i] = deepCopy(e)
 	}
 	return &c
 }
 
-// Replace puts a value in the place of another, whose comments stay.
+// Replace replaces a node's value and keeps its comments.
 func Replace(n, by *yaml.Node) {
 	const quotes = yaml.SingleQuotedStyle | yaml.DoubleQuotedStyle
 	if n.Kind == yaml.ScalarNode && by.Kind == yaml.ScalarNode && by.ShortTag() == "!!str" && n.Style&quotes != 0 && by.Style&quotes == 0 {
@@ -94,7 +93,7 @@ func Replace(n, by *yaml.Node) {
 	n.Kind, n.Tag, n.Value, n.Content, n.Style, n.Alias = by.Kind, by.Tag, by.Value, by.Content, by.Style, nil
 }
 
-func Index(m *yaml.Node, name string) int {
+func keyIndex(m *yaml.Node, name string) int {
 	for i := 0; i+1 < len(m.Content); i += 2 {
 		if m.Content[i].Value == name {
 			return i
@@ -104,7 +103,7 @@ func Index(m *yaml.Node, name string) int {
 }
 
 func Set(m *yaml.Node, name string, v *yaml.Node) {
-	if at := Index(m, name); at >= 0 {
+	if at := keyIndex(m, name); at >= 0 {
 		Replace(m.Content[at+1], v)
 		return
 	}
@@ -116,7 +115,7 @@ func Prepend(m *yaml.Node, name string, v *yaml.Node) {
 }
 
 func Drop(m *yaml.Node, name string) {
-	if at := Index(m, name); at >= 0 {
+	if at := keyIndex(m, name); at >= 0 {
 		m.Content = append(m.Content[:at], m.Content[at+2:]...)
 	}
 }
@@ -131,7 +130,7 @@ func JSONValue(raw json.RawMessage) any {
 	return v
 }
 
-// ToNode writes a value of JSON as YAML, in one line.
+// ToNode converts a JSON value to one line of YAML.
 func ToNode(v any) *yaml.Node {
 	switch v := v.(type) {
 	case map[string]any:

@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Failure is one difference between what a test expects and what came.
+// Failure is one difference between an expected and an actual value.
 type Failure struct {
 	Line     int    `json:"line"`
 	Place    string `json:"place"` // such as transactions[1] transfer: result.from
@@ -21,7 +21,7 @@ type Failure struct {
 	Got      string `json:"got"`
 }
 
-// Nothing stands in a difference where there is no value.
+// Nothing represents a missing value in a difference.
 const Nothing = "nothing"
 
 // Differ collects differences.
@@ -30,21 +30,20 @@ type Differ struct{ List []Failure }
 func (d *Differ) Add(n *yaml.Node, place, expected, got string) {
 	switch {
 	case len(d.List) < maxFailures:
-		d.List = append(d.List, Failure{n.Line, place, Clip(expected), Clip(got)})
+		d.List = append(d.List, Failure{n.Line, place, clip(expected), clip(got)})
 	case len(d.List) == maxFailures:
-		d.List = append(d.List, Failure{n.Line, "other places", "no difference", "more differences than are told"})
+		d.List = append(d.List, Failure{n.Line, "other places", "no difference", "more differences than can be shown"})
 	}
 }
 
-func Clip(s string) string {
+func clip(s string) string {
 	if len(s) <= maxShown {
 		return s
 	}
 	return strings.ToValidUTF8(s[:maxShown], "") + "…"
 }
 
-// Compare notes where a value that came is not the one expected, member by
-// member.
+// Compare records the differences between two values, member by member.
 func (d *Differ) Compare(want *yaml.Node, got any, place string) {
 	n := Follow(want)
 	switch got := got.(type) {
@@ -98,9 +97,8 @@ func (d *Differ) compareList(n *yaml.Node, got []any, place string) {
 	}
 }
 
-// sameScalar compares a scalar of the file with one of JSON: numbers by value,
-// and a number that is too large for JSON readers, which is then written as text,
-// with either form.
+// sameScalar compares a YAML scalar with a JSON scalar. Numbers are compared by value. An integer
+// that is too large for JSON readers arrives as a string, and matches either form.
 func sameScalar(n *yaml.Node, got any) bool {
 	raw, err := scalarJSON(nil, n)
 	if err != nil {
@@ -122,7 +120,7 @@ func sameScalar(n *yaml.Node, got any) bool {
 	return want == got
 }
 
-// isLargeInt tells whether text is that of an integer beyond ±(2^53 − 1).
+// isLargeInt reports whether s is an integer beyond ±(2^53 − 1).
 func isLargeInt(s string) bool {
 	i, ok := new(big.Int).SetString(s, 10)
 	return ok && len(s) <= 21 && i.CmpAbs(big.NewInt(1<<53-1)) > 0
@@ -147,10 +145,10 @@ func Decode(raw []byte, into *any) error {
 	return dec.Decode(into)
 }
 
-// SortedKeys are the keys of a map, ascending.
+// SortedKeys returns a map's keys in ascending order.
 func SortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// Shown writes a value as JSON for people.
+// Shown formats a value as JSON without HTML escapes.
 func Shown(v any) string {
 	var b strings.Builder
 	enc := json.NewEncoder(&b)
@@ -162,8 +160,7 @@ func Shown(v any) string {
 }
 
 func ShownNode(n *yaml.Node) string {
-	w := jsonWriter{left: maxNodes}
-	text, err := w.append(nil, n, 0)
+	text, err := JSON(n)
 	if err != nil {
 		return n.Value
 	}

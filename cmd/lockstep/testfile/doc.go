@@ -1,14 +1,12 @@
-// Package testfile is what the files of tests of all kinds have in common: "lockstep
-// schema test" and "lockstep policy test".
+// Package testfile holds the code that "lockstep schema test" and "lockstep policy test" share.
 //
-// One idea: a file of tests is YAML, and its nodes are kept. Mistakes and
-// differences name lines by them, and an update changes those that differ from what
-// came and writes the rest back, comments, order and blank lines as they were.
+// A test file is YAML, and its nodes are kept. So mistakes and differences have line numbers, and
+// an update only changes the values that differ. It preserves comments, order and blank lines.
 //
-//	file --Parse--> nodes --Reader--> what a kind of tests makes of them
-//	what came --Differ.Compare--> differences, by line
-//	          --Amend, Write--> the file, with what came
+//	file --Load--> nodes --Reader--> the caller's tests --Run--> Report
+//	actual value --Differ.Compare--> differences, by line
+//	             --Amend, Write--> the updated file
 //	Report --Text, JUnit, JSON--> people, build servers, programs
 //
-// What a test does is no concern of this package.
+// The package never interprets a test's contents.
 package testfile

@@ -8,12 +8,11 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
-// blankMark stands for a blank line while the YAML library, which knows comments
-// but no blank lines, has the file.
+// blankMark replaces blank lines, because the YAML library keeps comments but drops blank lines.
 const blankMark = "#~blank~"
 
-// Parse reads a file's nodes. Blank lines are in them as comments, unless one of
-// them turns out to be part of a value; lines keep their numbers.
+// Parse reads a file's nodes. Blank lines become comments, unless one is part of a value. Line
+// numbers are preserved.
 func Parse(src []byte) (*yaml.Node, error) {
 	plain, problem := tree.DecodeYAML(src)
 	switch {
@@ -26,8 +25,8 @@ func Parse(src []byte) (*yaml.Node, error) {
 	if marked == nil {
 		return plain, nil
 	}
-	a, errA := (&jsonWriter{left: maxNodes}).append(nil, plain.Content[0], 0)
-	b, errB := (&jsonWriter{left: maxNodes}).append(nil, marked.Content[0], 0)
+	a, errA := JSON(plain.Content[0])
+	b, errB := JSON(marked.Content[0])
 	if errA != nil || errB != nil || !bytes.Equal(a, b) {
 		return plain, nil
 	}
@@ -46,9 +45,8 @@ func markBlanks(src []byte) []byte {
 	return out.Bytes()
 }
 
-// liftComments moves the comments after what is written in braces or brackets to
-// where the library can write them: it would put a comma before them. What has no
-// place inside the node is returned.
+// liftComments moves comments that follow a flow-style node, because the library would write a
+// comma before them. It returns the comments that have no place inside n.
 func liftComments(n *yaml.Node) (after string) {
 	switch {
 	case n.Style&yaml.FlowStyle != 0:
@@ -96,7 +94,7 @@ func Encode(root *yaml.Node) ([]byte, error) {
 		return nil, err
 	}
 	var out bytes.Buffer
-	blank := true // the line before: none at the top, no two together of the library's own
+	blank := true // the previous line; drops leading and repeated blank lines that the library adds
 	for line := range bytes.Lines(text) {
 		trimmed := bytes.TrimSpace(line)
 		switch {

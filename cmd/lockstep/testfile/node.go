@@ -15,7 +15,7 @@ import (
 // Problem is a mistake in a file.
 type Problem struct {
 	File   string
-	Line   int // 0: none in particular
+	Line   int // 0 if unknown
 	Detail string
 }
 
@@ -37,7 +37,7 @@ func (e *BadFile) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Reader notes the mistakes that it finds in one file.
+// Reader collects the mistakes that it finds in one file.
 type Reader struct {
 	File     string
 	Problems []Problem
@@ -56,7 +56,7 @@ func (r *Reader) Err() error {
 	return &BadFile{r.Problems}
 }
 
-// Follow gives what an alias stands for.
+// Follow resolves an alias.
 func Follow(n *yaml.Node) *yaml.Node {
 	for n != nil && n.Kind == yaml.AliasNode {
 		n = n.Alias
@@ -66,13 +66,12 @@ func Follow(n *yaml.Node) *yaml.Node {
 
 func IsNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
 
-// fields are the values of a mapping by name; names that are not among those
-// known are mistakes.
+// Fields returns the values of a mapping by name. Unknown names are mistakes.
 func (r *Reader) Fields(n *yaml.Node, what string, known ...string) map[string]*yaml.Node {
 	fields := map[string]*yaml.Node{}
 	r.Each(n, what, func(key, val *yaml.Node) {
 		if !slices.Contains(known, key.Value) {
-			r.Fail(key, "%s has no field %q; known are %s", what, key.Value, strings.Join(known, ", "))
+			r.Fail(key, "%s has no field %q; its fields are %s", what, key.Value, strings.Join(known, ", "))
 			return
 		}
 		fields[key.Value] = val
@@ -80,11 +79,11 @@ func (r *Reader) Fields(n *yaml.Node, what string, known ...string) map[string]*
 	return fields
 }
 
-// each visits the entries of a mapping in their order.
+// Each visits the entries of a mapping in order.
 func (r *Reader) Each(n *yaml.Node, what string, visit func(key, val *yaml.Node)) {
 	m := Follow(n)
 	if m.Kind != yaml.MappingNode {
-		r.Fail(n, "%s is a mapping of names to values", what)
+		r.Fail(n, "%s must be a mapping of names to values", what)
 		return
 	}
 	seen := map[string]bool{}
@@ -102,30 +101,30 @@ func (r *Reader) Each(n *yaml.Node, what string, visit func(key, val *yaml.Node)
 	}
 }
 
-// list gives the elements of a list; null stands for an empty one.
+// List returns the elements of a list. Null counts as an empty list.
 func (r *Reader) List(n *yaml.Node, what string) []*yaml.Node {
 	m := Follow(n)
 	switch {
 	case IsNull(m):
 		return nil
 	case m.Kind != yaml.SequenceNode:
-		r.Fail(n, "%s is a list", what)
+		r.Fail(n, "%s must be a list", what)
 		return nil
 	}
 	return m.Content
 }
 
-// Text gives the text of a scalar, or a mistake.
+// Text returns the text of a scalar. Any other node is a mistake.
 func (r *Reader) Text(n *yaml.Node, what string) string {
 	m := Follow(n)
 	if m.Kind != yaml.ScalarNode || IsNull(m) {
-		r.Fail(n, "%s is text", what)
+		r.Fail(n, "%s must be text", what)
 		return ""
 	}
 	return m.Value
 }
 
-// appendJSON appends a value as JSON.
+// AppendJSON appends a value as JSON.
 func (r *Reader) AppendJSON(dst []byte, n *yaml.Node) []byte {
 	w := jsonWriter{left: maxNodes}
 	out, err := w.append(dst, n, 0)
@@ -136,7 +135,7 @@ func (r *Reader) AppendJSON(dst []byte, n *yaml.Node) []byte {
 	return out
 }
 
-// JSON is a node as JSON, aliases followed.
+// JSON converts a node to JSON and expands its aliases.
 func JSON(n *yaml.Node) ([]byte, error) {
 	w := jsonWriter{left: maxNodes}
 	return w.append(nil, n, 0)
@@ -145,7 +144,7 @@ func JSON(n *yaml.Node) ([]byte, error) {
 // jsonWriter writes YAML as JSON.
 type jsonWriter struct{ left int }
 
-var errTooMany = errors.New("this comes to too many values: write less, or fewer aliases")
+var errTooMany = errors.New("this expands to too many values: use fewer values or aliases")
 
 func (w *jsonWriter) append(dst []byte, n *yaml.Node, depth int) ([]byte, error) {
 	if w.left--; w.left < 0 || depth > maxDepth {
@@ -205,12 +204,4 @@ func scalarJSON(dst []byte, n *yaml.Node) ([]byte, error) {
 }
 
 // QuoteJSON appends text as JSON, as the engine writes it.
-func QuoteJSON(dst []byte, s string) []byte {
-	var b strings.Builder
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if enc.Encode(s) != nil { // text always can be
-		return append(dst, `""`...)
-	}
-	return append(dst, strings.TrimSuffix(b.String(), "\n")...)
-}
+func QuoteJSON(dst []byte, s string) []byte { return append(dst, Shown(s)...) }

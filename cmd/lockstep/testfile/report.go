@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Report is what came of all tests.
+// Report holds the results of all tests.
 type Report struct {
 	Passed  int          `json:"passed"`
 	Failed  int          `json:"failed"`
@@ -15,18 +15,18 @@ type Report struct {
 	Files   []FileReport `json:"files"`
 }
 
-// FileReport is what came of one file's tests.
+// FileReport holds the results of one file's tests.
 type FileReport struct {
 	File  string       `json:"file"`
 	Tests []TestReport `json:"tests"`
 }
 
-// TestReport is what came of one test.
+// TestReport is the result of one test.
 type TestReport struct {
 	Name     string    `json:"name"`
 	Line     int       `json:"line"`
 	OK       bool      `json:"ok"`
-	Updated  bool      `json:"updated"` // what it expects was rewritten
+	Updated  bool      `json:"updated"` // its expectations were rewritten
 	Failures []Failure `json:"failures,omitempty"`
 }
 
@@ -45,8 +45,7 @@ func (r *Report) Add(f FileReport) {
 	r.Files = append(r.Files, f)
 }
 
-// Text writes the report for people: what failed, and a line for each file; all
-// tests where names is true.
+// Text writes the failures and a summary line per file. If names is true, it lists all tests.
 func (r *Report) Text(w io.Writer, names bool) {
 	for _, f := range r.Files {
 		failed := 0
@@ -85,7 +84,7 @@ func summary(tests, failed int) string {
 	return text + " passed"
 }
 
-// The elements of a report in JUnit's form, as far as readers of it agree.
+// The JUnit elements that common readers support.
 type (
 	suitesXML struct {
 		XMLName xml.Name   `xml:"testsuites"`

@@ -18,23 +18,21 @@ import (
 	"lockstep/engine/value"
 )
 
-// rig is one copy of a group with no others: the engine as a node runs it, over
-// a store in memory, told entries as the log tells them.
-type rig struct {
+// replica is a group's only replica: the real engine on an in-memory store.
+type replica struct {
 	env      *lang.Env
 	store    *store.Store
 	machine  *engine.Machine
 	stamp    stamp
 	index    uint64
 	sequence uint64
-	epoch    uint64               // the last one under which a task was assigned
-	known    uint64               // callers that the log was told of
-	given    uint64               // rows so far that were there before
+	epoch    uint64               // of the latest task assignment
+	known    uint64               // version of the access table
+	given    uint64               // number of given rows inserted so far
 	trace    func(*program.Trace) // of the procedure that runs, or nil
 }
 
-// The entries come from a router of the one session, the ids of given rows from
-// another, so that no id of a test is theirs.
+// The ids of given rows use a separate session, so that they never collide with a test's ids.
 const (
 	session      = 1
 	givenSession = 2
@@ -46,14 +44,14 @@ type memory struct{ *store.Store }
 func (m memory) NewIter(lo, hi []byte) engine.Iterator { return m.Store.NewIter(lo, hi) }
 func (m memory) NewBatch() engine.Batch                { return m.Store.NewBatch() }
 
-// newRig makes a copy with a schema, which is known to be correct.
-func newRig(env *lang.Env, under *underTest, s stamp) (*rig, error) {
+// newReplica creates a replica with a schema that is known to be valid.
+func newReplica(env *lang.Env, under *underTest, s stamp) (*replica, error) {
 	st, err := store.Open(store.Options{Dir: "copy", InMemory: true, MemTableBytes: store.MinMemTableBytes})
 	if err != nil {
 		return nil, err
 	}
-	r := &rig{env: env, store: st, stamp: s}
-	r.machine, err = engine.Open(memory{st}, engine.Options{Local: session, Env: env, Trace: r.tell})
+	r := &replica{env: env, store: st, stamp: s}
+	r.machine, err = engine.Open(memory{st}, engine.Options{Local: session, Env: env, Trace: r.onTrace})
 	if err == nil && under.language != env.Version() {
 		_, err = r.order(entry.AppendLanguage(nil, &entry.Language{Origin: r.origin(), TimeMillis: s.millis, Version: under.language}))
 	}
@@ -67,22 +65,22 @@ func newRig(env *lang.Env, under *underTest, s stamp) (*rig, error) {
 	return r, nil
 }
 
-// tell passes on how a procedure went.
-func (r *rig) tell(t *program.Trace) {
+// onTrace passes on a procedure's trace.
+func (r *replica) onTrace(t *program.Trace) {
 	if r.trace != nil {
 		r.trace(t)
 	}
 }
 
-func (r *rig) close() error { return r.store.Close() }
+func (r *replica) close() error { return r.store.Close() }
 
-func (r *rig) origin() entry.Origin {
+func (r *replica) origin() entry.Origin {
 	r.sequence++
 	return entry.Origin{Proposer: session, Sequence: r.sequence}
 }
 
-// order applies one entry and gives the verdict on its only item.
-func (r *rig) order(cmd []byte) (outcome.Verdict, error) {
+// order applies one entry and returns the verdict on its only item.
+func (r *replica) order(cmd []byte) (outcome.Verdict, error) {
 	r.index++
 	if err := r.machine.Apply(entry.Raw{Index: r.index, Cmd: cmd}); err != nil {
 		return outcome.Verdict{}, err
@@ -97,9 +95,9 @@ func (r *rig) order(cmd []byte) (outcome.Verdict, error) {
 	return done[0].Verdicts[0], nil
 }
 
-// came is what came of a transaction or a query.
-type came struct {
-	Status  string          `json:"status"` // committed, aborted, refused; of a query answered
+// response is the outcome of a transaction or a query.
+type response struct {
+	Status  string          `json:"status"` // committed, aborted, refused, or answered for a query
 	Result  json.RawMessage `json:"result,omitempty"`
 	Code    string          `json:"code,omitempty"`
 	Step    string          `json:"step,omitempty"`
@@ -107,10 +105,10 @@ type came struct {
 
 	Emitted []message `json:"emitted,omitempty"`
 
-	again bool // it was recorded before: nothing was executed now
+	again bool // a duplicate, so nothing was executed
 }
 
-// message is what a transaction put into the change feed.
+// message is a message that a transaction emitted to the change feed.
 type message struct {
 	Topic string          `json:"topic"`
 	Value json.RawMessage `json:"value"`
@@ -123,16 +121,16 @@ const (
 	refused   = "refused"
 )
 
-func refusal(r *program.Refusal) came {
-	return came{Status: refused, Code: r.Code, Message: r.Detail}
+func refusal(r *program.Refusal) response {
+	return response{Status: refused, Code: r.Code, Message: r.Detail}
 }
 
-func abort(a *program.Abort) came {
-	return came{Status: aborted, Code: a.Code, Step: a.Step, Message: a.Message}
+func abort(a *program.Abort) response {
+	return response{Status: aborted, Code: a.Code, Step: a.Step, Message: a.Message}
 }
 
-// introduce has the group's log know a caller with its roles. Nobody is refused anything.
-func (r *rig) introduce(by who) error {
+// introduce puts a caller and its roles into the access table, without restricting access.
+func (r *replica) introduce(by identity) error {
 	if by.name == "" {
 		return nil
 	}
@@ -142,13 +140,13 @@ func (r *rig) introduce(by who) error {
 	return err
 }
 
-// callerToken is the id of the token of whoever asks.
+// callerToken is the token id of every caller.
 const callerToken = "test"
 
-// transact orders one transaction in an entry of its own.
-func (r *rig) transact(doc []byte, id string, by who) (came, error) {
+// transact applies one transaction in its own entry.
+func (r *replica) transact(doc []byte, id string, by identity) (response, error) {
 	if detail := entry.CheckKey(id); detail != "" {
-		return came{Status: refused, Code: program.CodeMalformed, Message: detail}, nil
+		return response{Status: refused, Code: program.CodeMalformed, Message: detail}, nil
 	}
 	compiled := r.machine.Compiled()
 	typed, refused := program.ParseTransaction(doc, compiled)
@@ -157,7 +155,7 @@ func (r *rig) transact(doc []byte, id string, by who) (came, error) {
 	}
 	fingerprint, err := value.Fingerprint(doc)
 	if err != nil {
-		return came{}, err
+		return response{}, err
 	}
 	b := entry.Batch{Origin: r.origin(), TimeMillis: r.stamp.millis, Seed: r.stamp.seed, SchemaVersion: compiled.Version, Items: []entry.Item{{
 		ID: entry.ParseID(id), Fingerprint: fingerprint, Proc: int32(typed.Proc), Params: typed.Params, Source: typed.Source,
@@ -165,12 +163,12 @@ func (r *rig) transact(doc []byte, id string, by who) (came, error) {
 	if by.name != "" {
 		b.Called, b.Items[0].ID.Caller, b.Items[0].Token = true, by.name, callerToken
 		if err := r.introduce(by); err != nil {
-			return came{}, err
+			return response{}, err
 		}
 	}
 	v, err := r.order(entry.AppendBatch(nil, &b))
 	if err != nil {
-		return came{}, err
+		return response{}, err
 	}
 	got, err := verdict(v)
 	if err == nil && got.Status == committed {
@@ -180,7 +178,7 @@ func (r *rig) transact(doc []byte, id string, by who) (came, error) {
 }
 
 // emitted reads the messages of the transaction at a revision.
-func (r *rig) emitted(revision uint64) (list []message, err error) {
+func (r *replica) emitted(revision uint64) (list []message, err error) {
 	v, err := r.view()
 	if err != nil {
 		return nil, err
@@ -196,7 +194,7 @@ func (r *rig) emitted(revision uint64) (list []message, err error) {
 }
 
 // assign gives a task to a node under the group's next epoch.
-func (r *rig) assign(task string) error {
+func (r *replica) assign(task string) error {
 	r.epoch++
 	a := entry.Assign{Origin: r.origin(), TimeMillis: r.stamp.millis, Task: task, Holder: session, Epoch: r.epoch, Reason: entry.ReasonNormal}
 	v, err := r.order(entry.AppendAssign(nil, &a))
@@ -206,47 +204,47 @@ func (r *rig) assign(task string) error {
 	return err
 }
 
-func verdict(v outcome.Verdict) (came, error) {
+func verdict(v outcome.Verdict) (response, error) {
 	o, again := &v.Outcome, v.Kind == outcome.Duplicate
 	switch v.Kind {
 	case outcome.Executed, outcome.Duplicate:
 		if o.Committed {
-			return came{Status: committed, Result: append(json.RawMessage(nil), o.Result...), again: again}, nil
+			return response{Status: committed, Result: append(json.RawMessage(nil), o.Result...), again: again}, nil
 		}
-		return came{Status: aborted, Code: strings.Clone(o.Code), Step: strings.Clone(o.Step), Message: strings.Clone(o.Message), again: again}, nil
+		return response{Status: aborted, Code: strings.Clone(o.Code), Step: strings.Clone(o.Step), Message: strings.Clone(o.Message), again: again}, nil
 	case outcome.KeyReused:
-		return came{Status: refused, Code: "idempotency_key_reused", Message: "the id was used with another document"}, nil
+		return response{Status: refused, Code: "idempotency_key_reused", Message: "the id was used with another document"}, nil
 	}
-	return came{}, fmt.Errorf("the engine gave a verdict of kind %d", v.Kind)
+	return response{}, fmt.Errorf("the engine gave a verdict of kind %d", v.Kind)
 }
 
-// query answers a query from what is there.
-func (r *rig) query(doc []byte, by who) (came, error) {
+// query runs a query on the current state.
+func (r *replica) query(doc []byte, by identity) (response, error) {
 	p, params, refused := program.ParseQuery(doc, r.machine.Compiled())
 	if refused != nil {
 		return refusal(refused), nil
 	}
 	v, err := r.view()
 	if err != nil {
-		return came{}, err
+		return response{}, err
 	}
 	a, err := v.Run(p, params, engine.QueryOptions{Explain: true, Caller: program.Caller(by.name, by.roles)})
 	if err != nil {
-		return came{}, err
+		return response{}, err
 	}
-	r.tell(a.Trace)
+	r.onTrace(a.Trace)
 	if a.Abort != nil {
 		return abort(a.Abort), nil
 	}
-	return came{Status: answered, Result: value.AppendJSON(nil, a.Result)}, nil
+	return response{Status: answered, Result: value.AppendJSON(nil, a.Result)}, nil
 }
 
-func (r *rig) view() (*engine.View, error) {
+func (r *replica) view() (*engine.View, error) {
 	return engine.OpenView(memory{r.store}, r.machine.Compiled(), r.env)
 }
 
 // rows reads a whole table in key order.
-func (r *rig) rows(table string) (rows []value.Value, err error) {
+func (r *replica) rows(table string) (rows []value.Value, err error) {
 	v, err := r.view()
 	if err != nil {
 		return nil, err
@@ -263,12 +261,11 @@ func (r *rig) rows(table string) (rows []value.Value, err error) {
 	}
 }
 
-// pass lets time pass before the next entry.
-func (r *rig) pass(d time.Duration) { r.stamp.millis += d.Milliseconds() }
+// pass advances the time of the next entry.
+func (r *replica) pass(d time.Duration) { r.stamp.millis += d.Milliseconds() }
 
-// insert puts a row that is to be there before the test, as an inline
-// transaction: checks hold and defaults apply as for any other.
-func (r *rig) insert(t *schema.Table, columns []string, row map[string]json.RawMessage) (came, error) {
+// insert adds a given row with an inline transaction, so that checks and defaults apply.
+func (r *replica) insert(t *schema.Table, columns []string, row map[string]json.RawMessage) (response, error) {
 	type object = map[string]any
 	set, params, types := object{}, object{}, object{}
 	for _, name := range columns {
@@ -284,8 +281,8 @@ func (r *rig) insert(t *schema.Table, columns []string, row map[string]json.RawM
 		"params": params, "types": types,
 	})
 	if err != nil {
-		return came{}, err
+		return response{}, err
 	}
 	r.given++
-	return r.transact(doc, entry.ID{Session: givenSession, Counter: r.given}.String(), who{})
+	return r.transact(doc, entry.ID{Session: givenSession, Counter: r.given}.String(), identity{})
 }
