@@ -1,5 +1,5 @@
-// Package chaos holds the schema of bench chaos: a bank that writes down each
-// transfer as it makes it, so that the rows alone show how often each happened.
+// Package chaos holds the schema of bench chaos: a bank that records each transfer, so that the
+// rows alone show how often it was executed.
 package chaos
 
 import _ "embed" // for Schema

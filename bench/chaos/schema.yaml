@@ -1,6 +1,6 @@
-# A bank that keeps a ledger. Each transfer leaves a row under its own id and
-# revision: executed twice it would leave two, and replaying the rows in the order
-# of their revisions must give every balance.
+# A bank with a ledger. Each transfer writes a row with its id and revision, so a
+# transfer that is executed twice leaves two rows. Replaying the rows in revision
+# order must reproduce every balance.
 tables:
   accounts:
     columns:
@@ -37,13 +37,13 @@ tables:
     key: [list, position]
 
 procedures:
-  # Opens an account with a first balance.
+  # Opens an account with an initial balance.
   open:
     params: {id: string, owner: string, balance: int}
     steps:
       - insert: {table: accounts, row: {id: "params.id", balance: "params.balance"}}
 
-  # Moves an amount from one account to another, and writes it down.
+  # Moves an amount from one account to another, and records it in the ledger.
   transfer:
     params: {from: string, to: string, amount: int}
     steps:
@@ -69,7 +69,7 @@ procedures:
     steps:
       - upsert: {table: cells, row: {id: "params.id", value: "params.value"}}
 
-  # Sets a register if it holds what the caller believes.
+  # Sets a register if it has the expected value.
   swap:
     params: {id: string, old: int, new: int}
     steps:
@@ -77,7 +77,7 @@ procedures:
       - require: {expr: "cell.value == params.old", code: mismatch}
       - update:  {table: cells, key: ["params.id"], set: {value: "params.new"}}
 
-  # Reads lists and appends to lists, in the order given: whoever gives no number reads.
+  # Reads lists and appends to them, in the given order. An operation without a number reads.
   visit:
     params: {visits: [{list: string, "number?": int}]}
     steps:
@@ -94,7 +94,7 @@ procedures:
           into: seen
     return: "seen"
 
-  # Reads several lists at one moment. It only reads, so any copy can answer it.
+  # Reads several lists at one moment. It only reads, so any replica can answer it.
   look:
     params: {lists: [string]}
     steps:

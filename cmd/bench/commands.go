@@ -20,25 +20,24 @@ func (a *app) throughputCommand() *cobra.Command {
 	var skew float64
 	cmd := &cobra.Command{
 		Use:   "throughput",
-		Short: "Transactions a second and their latency, closed loop",
-		Long: `Measure committed transactions a second, and the latency of a request (with --batch,
-of all its lines together). Each connection sends its next request when the one
-before is answered; connections are spread over the nodes. yardstick_per_second is
-what an empty HTTP handler answers to as many connections in the same run.
+		Short: "Measure transactions per second and their latency",
+		Long: `Measure committed transactions per second and request latency (with --batch, of the
+whole request). Each connection sends its next request when the previous one is
+answered. Connections are spread over the nodes. yardstick_per_second is the rate of
+an empty HTTP handler with the same number of connections in the same run.
 
-With --rate requests begin when they are due, and latency counts from then: what a
-client sees at that load, stalls and waiting for a free connection included.
+With --rate, requests start on a schedule and latency counts from the scheduled time.
+So it includes stalls and the wait for a free connection.
 
-Workloads, and how much data each has (--size):
+Workloads and their default sizes (--size):
 
 ` + workloadTable() + `
-Reads go to any copy, at --consistency. On a running cluster, a workload that fills a
-group of its own deletes it at the end.
+Reads go to any copy, at --consistency. On a running cluster, a workload that creates
+its own group deletes it at the end.
 
-With --workload certify each connection is a client that reads one of a few rows,
-computes, and writes with an expectation, again until it does so without a
-conflict: how many attempts that takes, how they are shared out, and that no
-update is lost.`,
+With --workload certify, each connection reads one of a few rows, computes, writes with
+an expectation, and retries after a conflict. The result shows the number of attempts
+and their distribution, and checks that no update is lost.`,
 		Example: `  bench throughput --connections 64
   bench throughput --connections 64 --batch 100 --duration 30s -o json
   bench throughput --connections 64 --rate 2000 --repeat 5 --out before
@@ -55,37 +54,37 @@ update is lost.`,
 				cfg.Skew = &skew
 			}
 			if !cmd.Flags().Changed("group") {
-				c.cluster.Group = "" // the workload's own
+				c.cluster.Group = "" // use the workload's default
 			}
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.doing(&c, cfg.Validate, func(progress func(string)) error {
+			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
 				result, err := bench.RunThroughput(cmd.Context(), cfg)
-				return ended(cmd.Context(), a, &c, result, err)
+				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
 	}
 	c.flags(cmd, true)
 	c.outFlag(cmd)
 	f := cmd.Flags()
-	f.StringVar(&cfg.Workload, "workload", "transfer", "what is done")
+	f.StringVar(&cfg.Workload, "workload", "transfer", "workload to run")
 	f.IntVar(&cfg.Connections, "connections", 256, "connections, one request at a time on each")
-	f.IntVar(&cfg.Batch, "batch", 1, "transactions a request; above 1 as lines of NDJSON")
+	f.IntVar(&cfg.Batch, "batch", 1, "transactions per request; more than 1 are sent as NDJSON")
 	f.IntVar(&cfg.Size, "size", 0, "accounts, records, warehouses …: how much data each group has (default: see above)")
-	f.Float64Var(&skew, "skew", 0, "how uneven the draws of ycsb, transfer and read are, from 0 to below 1 (default of ycsb: 0.99)")
-	f.Float64Var(&cfg.Scale, "scale", 0.1, "of shop: `SHARE` of TPC-C's customers and items that a warehouse has")
-	f.IntVar(&cfg.Groups, "groups", 0, "groups that do the work, each with its own data (default 1, of the workload groups 10)")
+	f.Float64Var(&skew, "skew", 0, "skew of key choice in ycsb, transfer and read, from 0 to below 1 (default for ycsb: 0.99)")
+	f.Float64Var(&cfg.Scale, "scale", 0.1, "for shop: `SHARE` of TPC-C's customers and items per warehouse")
+	f.IntVar(&cfg.Groups, "groups", 0, "number of groups, each with its own data (default 1, or 10 for the workload groups)")
 	f.SetNormalizeFunc(sizeNames)
-	f.StringVar(&certify.Backoff, "backoff", "advised", "of certify, after a conflict: "+strings.Join(bench.Backoffs(), ", "))
-	f.StringVar(&cfg.Consistency, "consistency", "linearizable", "of reads: "+strings.Join(bench.Consistencies(), ", "))
-	f.Float64Var(&cfg.Rate, "rate", 0, "transactions and reads begun a second, whatever became of those before (default: each connection by itself)")
-	f.DurationVar(&cfg.Warmup, "warmup", 2*time.Second, "work before the measured time")
+	f.StringVar(&certify.Backoff, "backoff", "advised", "for certify, backoff after a conflict: "+strings.Join(bench.Backoffs(), ", "))
+	f.StringVar(&cfg.Consistency, "consistency", "linearizable", "consistency of reads: "+strings.Join(bench.Consistencies(), ", "))
+	f.Float64Var(&cfg.Rate, "rate", 0, "transactions and reads to start per second, without waiting for answers (default: closed loop)")
+	f.DurationVar(&cfg.Warmup, "warmup", 2*time.Second, "warm-up time before measuring")
 	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time")
-	f.IntVar(&cfg.Repeat, "repeat", 1, "how often it is measured: medians are given, and how far apart the runs are")
+	f.IntVar(&cfg.Repeat, "repeat", 1, "number of runs; the result shows medians and their spread")
 	return cmd
 }
 
-// sizeNames lets the size be called by what it counts.
+// sizeNames accepts the unit of a workload's size, such as --accounts, as an alias of --size.
 func sizeNames(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	for _, w := range bench.Workloads() {
 		if name == w.Unit {
@@ -95,7 +94,7 @@ func sizeNames(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(name)
 }
 
-// workloadTable is what there is to do, for the help.
+// workloadTable lists the workloads for the help text.
 func workloadTable() string {
 	var text strings.Builder
 	for _, w := range bench.Workloads() {
@@ -105,7 +104,7 @@ func workloadTable() string {
 	return text.String()
 }
 
-// certify runs the workload of that name, which has a result of its own.
+// certify runs the certify workload, which has its own result type.
 func (a *app) certify(cmd *cobra.Command, c *common, of bench.ThroughputConfig, cfg bench.CertifyConfig) error {
 	cfg.Cluster, cfg.Seed = c.cluster, c.seed
 	cfg.Connections, cfg.Warmup, cfg.Duration = of.Connections, of.Warmup, of.Duration
@@ -115,15 +114,15 @@ func (a *app) certify(cmd *cobra.Command, c *common, of bench.ThroughputConfig, 
 	validate := func() error {
 		for _, name := range []string{"batch", "rate", "repeat", "skew", "scale", "groups"} {
 			if cmd.Flags().Changed(name) {
-				return fmt.Errorf("--%s is not for certify", name)
+				return fmt.Errorf("--%s does not apply to certify", name)
 			}
 		}
 		return cfg.Validate()
 	}
-	return a.doing(c, validate, func(progress func(string)) error {
+	return a.execute(c, validate, func(progress func(string)) error {
 		cfg.Progress = progress
 		result, err := bench.RunCertify(cmd.Context(), cfg)
-		return ended(cmd.Context(), a, c, result, err)
+		return finish(cmd.Context(), a, c, result, err)
 	})
 }
 
@@ -134,29 +133,28 @@ func (a *app) failoverCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "failover",
-		Short: "The longest gap between two commits that any client sees at a fault",
-		Long: `Make a fault several times under load, and measure the longest time between two
+		Short: "Measure the longest gap between two commits during a fault",
+		Long: `Inject a fault several times under load, and measure the longest time between two
 successive commits seen by any client.
 
 Faults: ` + strings.Join(bench.Faults(), ", ") + `.
-kill, pause, partition, disk-full and restart-all need bench's own cluster, partition a
-system that gives network namespaces, and disk-full one that gives mount namespaces: the
-nodes' data are in memory for it. none is the longest gap when nothing happens, on this
-machine at this hour: compare the others with it.
+kill, pause, partition, disk-full and restart-all need bench's own cluster. partition also
+needs network namespaces. disk-full needs mount namespaces and keeps the nodes' data in
+memory. none measures the longest gap without a fault, as a baseline for the others.
 
-Of bench's own cluster each gap is split into detection (until another node has given the
-primary up), election (until one leads), client retry (until the client asked whose answer
-ended the gap; 0 where its request waited at a node), first commit, and other: what no
-election explains.`,
+With bench's own cluster, each gap is split into detection (until another node gives up on
+the primary), election (until a node leads), client retry (until the request that ended
+the gap was sent; 0 if it waited at a node), first commit, and other (time that no
+election explains).`,
 		Example: `  bench failover --fault kill --repeat 5
   bench failover --fault restart-all --connections 64 -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.doing(&c, cfg.Validate, func(progress func(string)) error {
+			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
 				result, err := bench.RunFailover(cmd.Context(), cfg)
-				return ended(cmd.Context(), a, &c, result, err)
+				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
 	}
@@ -164,9 +162,9 @@ election explains.`,
 	c.outFlag(cmd)
 	f := cmd.Flags()
 	f.StringVar(&cfg.Fault, "fault", "kill", "`NAME` of the fault")
-	f.IntVar(&cfg.Repeat, "repeat", 5, "how many times")
+	f.IntVar(&cfg.Repeat, "repeat", 5, "number of faults")
 	f.IntVar(&cfg.Connections, "connections", 16, "connections, one transfer at a time on each")
-	f.IntVar(&cfg.Accounts, "accounts", 10_000, "accounts among which transfers go")
+	f.IntVar(&cfg.Accounts, "accounts", 10_000, "number of accounts")
 	return cmd
 }
 
@@ -177,26 +175,26 @@ func (a *app) schemaCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "schema",
-		Short: "A schema change that must look at every row, under writes",
-		Long: `Add two indexes and a check to a table of many rows while transfers go on, and
-measure how long it takes until the change holds, and the longest time between two
-successive commits seen by any client meanwhile.`,
+		Short: "Measure a schema change that scans every row, under load",
+		Long: `Add two indexes and a check to a large table while transfers run. Measure the time
+until the change takes effect, and the longest time between two successive commits
+seen by any client.`,
 		Example: `  bench schema --rows 1000000 --connections 64
   bench schema --rows 100000 --kill -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.doing(&c, cfg.Validate, func(progress func(string)) error {
+			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
 				result, err := bench.RunSchemaChange(cmd.Context(), cfg)
-				return ended(cmd.Context(), a, &c, result, err)
+				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
 	}
 	c.flags(cmd, true)
 	c.outFlag(cmd)
 	f := cmd.Flags()
-	f.IntVar(&cfg.Rows, "rows", 1_000_000, "accounts that the change must look at")
+	f.IntVar(&cfg.Rows, "rows", 1_000_000, "accounts that the change must scan")
 	f.IntVar(&cfg.Connections, "connections", 64, "connections, one transfer at a time on each")
 	f.BoolVar(&cfg.Kill, "kill", false, "kill the primary in the middle of the change")
 	return cmd
@@ -209,33 +207,35 @@ func (a *app) chaosCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "chaos",
-		Short: "Transfers while processes are killed, and everything checked",
-		Long: `Send transfers in NDJSON, each under an id of its own and again under the same id
-where its outcome is unknown, while processes are killed (one, the primary, two,
-all three) and started again. Then check: every acknowledged id committed exactly
-once, by a ledger that each transfer writes to; balances equal to the replay of
-the ledger; money conserved; copies equal; a history of single keys linearizable;
-and one of whole transactions on lists serialisable, in an order that agrees with
-the clock.`,
+		Short: "Run transfers while processes are killed, and check the results",
+		Long: `Send transfers as NDJSON while processes are killed (one, the primary, two, all three)
+and restarted. Each transfer has its own id and is retried with that id if its outcome
+is unknown. Then check that:
+
+  - every acknowledged id committed exactly once, according to a ledger
+  - replaying the ledger reproduces the balances, and money is conserved
+  - the copies are equal
+  - a history of single keys is linearizable
+  - a history of transactions on lists is strictly serialisable`,
 		Example: `  bench chaos --transfers 100000
   bench chaos --transfers 1000000 --kill-every 2s --seed 7 -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.doing(&c, cfg.Validate, func(progress func(string)) error {
+			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
 				result, err := bench.RunChaos(cmd.Context(), cfg)
-				return ended(cmd.Context(), a, &c, result, err)
+				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
 	}
 	c.flags(cmd, false)
 	c.outFlag(cmd)
 	f := cmd.Flags()
-	f.IntVar(&cfg.Transfers, "transfers", 1_000_000, "how many")
-	f.IntVar(&cfg.Connections, "connections", 8, "streams at a time, spread over the nodes")
-	f.IntVar(&cfg.Batch, "batch", 200, "transfers a request")
-	f.IntVar(&cfg.Accounts, "accounts", 1000, "accounts among which transfers go")
-	f.DurationVar(&cfg.KillEvery, "kill-every", 2*time.Second, "between two strikes, on average")
+	f.IntVar(&cfg.Transfers, "transfers", 1_000_000, "number of transfers")
+	f.IntVar(&cfg.Connections, "connections", 8, "concurrent streams, spread over the nodes")
+	f.IntVar(&cfg.Batch, "batch", 200, "transfers per request")
+	f.IntVar(&cfg.Accounts, "accounts", 1000, "number of accounts")
+	f.DurationVar(&cfg.KillEvery, "kill-every", 2*time.Second, "average time between kills")
 	return cmd
 }

@@ -18,18 +18,18 @@ func (a *app) compareCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "compare",
-		Short: "The same transfers done by Lockstep and by what else there is",
-		Long: `Move money between accounts with Lockstep and with each of its peers that is
-installed, in one run, one after the other in turn, on as many connections, and
-print them beside each other with versions and settings.
+		Short: "Run the same transfers on Lockstep and on other systems",
+		Long: `Move money between accounts with Lockstep and with each installed peer. The systems
+take turns and get the same number of connections. The results are printed side by
+side, with versions and settings.
 
-Peers: ` + strings.Join(peers.Names(), ", ") + `. Each is three processes that bench
-starts in a temporary folder and removes, with settings that keep what was
-acknowledged. All run throughout; who waits for its turn has nothing to do.
+Peers: ` + strings.Join(peers.Names(), ", ") + `. Each runs as three processes in a
+temporary folder, with settings that make acknowledged writes durable. All systems run
+throughout, and are idle between their turns.
 
-Then the primary of each that has a failover built in is killed (kill -9), --kills
-times under load: the gap is the longest time between two successive commits seen by
-any client. Those whose failover depends on settings are there a second time, tuned.`,
+Then the primary of each system with built-in failover is killed (kill -9) --kills times
+under load. The gap is the longest time between two successive commits seen by any
+client. If failover depends on settings, the system also appears with tuned settings.`,
 		Example: `  bench compare
   bench compare --connections 64 --duration 10s --peers etcd -o json`,
 		Args: cobra.NoArgs,
@@ -50,26 +50,26 @@ any client. Those whose failover depends on settings are there a second time, tu
 				missing = not
 				return cfg.Validate()
 			}
-			return a.doing(&c, validate, func(progress func(string)) error {
+			return a.execute(&c, validate, func(progress func(string)) error {
 				cfg.Progress = progress
 				result, err := bench.RunCompare(cmd.Context(), cfg)
 				if result == nil {
 					return err
 				}
 				result.Notes = append(result.Notes, missing...)
-				return a.keepAll(c.out, result.Reports(cmd.Context()), a.show(c.format, result, err))
+				return a.saveAll(c.out, result.Reports(cmd.Context()), a.show(c.format, result, err))
 			})
 		},
 	}
 	c.flags(cmd, false)
 	c.outFlag(cmd)
 	f := cmd.Flags()
-	f.StringSliceVar(&names, "peers", nil, "`NAMES` of those that Lockstep is compared with (default: all that are installed)")
-	f.IntVar(&cfg.Connections, "connections", 64, "connections to each, one thing at a time on each")
-	f.IntVar(&cfg.Accounts, "accounts", 10_000, "accounts among which transfers go")
-	f.DurationVar(&cfg.Warmup, "warmup", time.Second, "work before each measured time")
-	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time, each turn")
-	f.IntVar(&cfg.Repeat, "repeat", 3, "turns of each: medians are given")
-	f.IntVar(&cfg.Kills, "kills", 5, "how often the primary of each is killed; 0: never")
+	f.StringSliceVar(&names, "peers", nil, "`NAMES` of the systems to compare with (default: all that are installed)")
+	f.IntVar(&cfg.Connections, "connections", 64, "connections per system, one operation at a time on each")
+	f.IntVar(&cfg.Accounts, "accounts", 10_000, "number of accounts")
+	f.DurationVar(&cfg.Warmup, "warmup", time.Second, "warm-up time before each measurement")
+	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time per turn")
+	f.IntVar(&cfg.Repeat, "repeat", 3, "turns per system; the result shows medians")
+	f.IntVar(&cfg.Kills, "kills", 5, "how often to kill each system's primary; 0 means never")
 	return cmd
 }

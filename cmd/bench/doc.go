@@ -1,22 +1,24 @@
 // Command bench measures Lockstep and tries to break it.
 //
-//	bench throughput   transactions a second and latency, of transfers, SmallBank,
-//	                   YCSB, TPC-C's mix and more, and of reads
-//	bench failover     the gap that clients see at a fault
-//	bench chaos        transfers while processes are killed, and everything checked
-//	bench network      the same while links between the nodes are cut, lossy or slow
-//	bench storm        the same while faults of all kinds come, alone and together
-//	bench day          the same while five nodes go through a day of operations
-//	bench report       results that --out kept, side by side
-//	bench compare      the same transfers done by etcd, Redis and PostgreSQL
+//	bench throughput   throughput and latency of transfers, reads, SmallBank, YCSB, TPC-C's mix
+//	bench overload     throughput under overload
+//	bench scaling      throughput by replicas, groups, data, batches and clients
+//	bench compare      the same transfers on etcd, Redis and PostgreSQL
+//	bench failover     the gap that clients see during a fault
+//	bench schema       a schema change under load
+//	bench copy         a new replica under load
+//	bench chaos        checked transfers while processes are killed
+//	bench network      the same while links between nodes are cut, lossy or slow
+//	bench storm        the same under all kinds of faults, alone and combined
+//	bench day          the same during a day of operations on five nodes
+//	bench upgrade      the same during rolling upgrades and a rollback
+//	bench report       results saved with --out, side by side
 //
-// Without --server it starts three processes of the lockstep program, which it
-// finds beside its own file or on PATH, in a temporary folder, and removes them.
-// It needs no source tree.
+// Each command turns its flags into options for package bench and prints the result. Without
+// --server it starts lockstep processes in a temporary folder, which it removes afterwards. It
+// finds the program next to itself or on PATH, and needs no source tree.
 //
-// Its one idea is the package bench's: every run ends with checks. Exit codes: 0 all
-// checks hold, 1 a check failed or the run did, 2 wrong usage.
-//
-// It writes nothing but the result to standard output; progress, on a terminal, and
-// errors go to standard error.
+// Every run ends with checks. The exit code is 0 if all pass, 1 if a check or the run failed, and 2
+// for wrong usage. Only the result goes to standard output. Errors and, on a terminal, progress go
+// to standard error.
 package main

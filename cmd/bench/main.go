@@ -24,16 +24,16 @@ const (
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 
-// app is what the commands share.
+// app is the state that the commands share.
 type app struct {
 	out, err io.Writer
-	started  bool // what fails now is no usage error
+	started  bool // later errors are not usage errors
 }
 
-// usageError is the command line's fault.
+// usageError is a mistake in the command line.
 type usageError struct{ error }
 
-// run carries out one command line and gives its exit code.
+// run executes a command line and returns its exit code.
 func run(args []string, out, errs io.Writer) int {
 	a := &app{out: out, err: errs}
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
@@ -57,14 +57,14 @@ func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "bench",
 		Short: "Measure Lockstep, and try to break it",
-		Long: `Measure Lockstep, and try to break it. Every run ends with checks: the money is
-all there, every acknowledged id is found with the outcome that was
-acknowledged, the copies are equal. Where one fails, no figure is printed.
+		Long: `Measure Lockstep, and try to break it. Every run ends with checks: money is conserved,
+every acknowledged id has the acknowledged outcome, and the copies are equal. If a
+check fails, no figures are printed.
 
-Without --server a cluster of three processes is started in a temporary folder and
-removed; its program is the file lockstep beside this one, else on PATH.
+Without --server, bench starts three nodes in a temporary folder and removes them
+afterwards. It uses the lockstep program next to itself, or else the one on PATH.
 
-Exit codes: 0 all checks hold, 1 a check or the run failed, 2 wrong usage.`,
+Exit codes: 0 all checks pass, 1 a check or the run failed, 2 wrong usage.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          cobra.NoArgs,
@@ -76,7 +76,7 @@ Exit codes: 0 all checks hold, 1 a check or the run failed, 2 wrong usage.`,
 	return root
 }
 
-// common are the flags that several commands have.
+// common holds the flags that several commands share.
 type common struct {
 	cluster bench.ClusterConfig
 	seed    uint64
@@ -86,11 +86,11 @@ type common struct {
 	token, tokenFile string
 }
 
-// identify finds by what a running cluster is known, and this client to it.
+// identify loads the certificates and the token for a running cluster.
 func (c *common) identify() (err error) {
 	if len(c.cluster.Servers) == 0 {
 		if c.token+c.tokenFile != "" {
-			return errors.New("--token is for a running cluster (--server); --auth has bench's own want one")
+			return errors.New("--token is for a running cluster (--server); use --auth for bench's own cluster")
 		}
 		return nil
 	}
@@ -108,42 +108,42 @@ func (c *common) flags(cmd *cobra.Command, servers bool) {
 	}
 	f := cmd.Flags()
 	if servers {
-		f.StringSliceVar(&c.cluster.Servers, "server", nil, "`ADDRESSES` of the nodes of a running cluster (default: a cluster of bench's own)")
+		f.StringSliceVar(&c.cluster.Servers, "server", nil, "`ADDRESSES` of the nodes of a running cluster (default: bench starts its own)")
 	}
-	f.BoolVar(&c.cluster.TLS, "tls", false, "have bench's own cluster use TLS, between nodes and with clients")
-	f.BoolVar(&c.cluster.Auth, "auth", false, "have bench's own cluster want to know who asks, and send a token with each request")
+	f.BoolVar(&c.cluster.TLS, "tls", false, "use TLS in bench's own cluster, between nodes and with clients")
+	f.BoolVar(&c.cluster.Auth, "auth", false, "enable access control in bench's own cluster, and send a token with each request")
 	if servers {
-		f.StringVar(&c.cluster.Trust.CA, "cacert", "", "the authority of a running cluster, in `FILE` (LOCKSTEP_CACERT)")
-		f.StringVar(&c.cluster.Trust.Cert, "cert", "", "the certificate to show it, in `FILE` (LOCKSTEP_CERT)")
-		f.StringVar(&c.cluster.Trust.Key, "key", "", "its key, in `FILE` (LOCKSTEP_KEY)")
-		f.StringVar(&c.token, "token", "", "who asks, where a running cluster wants to know (LOCKSTEP_TOKEN; others see what a command line has)")
+		f.StringVar(&c.cluster.Trust.CA, "cacert", "", "`FILE` with the CA certificate of a running cluster (LOCKSTEP_CACERT)")
+		f.StringVar(&c.cluster.Trust.Cert, "cert", "", "`FILE` with the client certificate (LOCKSTEP_CERT)")
+		f.StringVar(&c.cluster.Trust.Key, "key", "", "`FILE` with the client certificate's key (LOCKSTEP_KEY)")
+		f.StringVar(&c.token, "token", "", "access token for a running cluster (prefer LOCKSTEP_TOKEN: other users can see command lines)")
 		f.StringVar(&c.tokenFile, "token-file", "", "the `FILE` that holds the token (LOCKSTEP_TOKEN_FILE)")
 	}
-	f.StringVar(&c.cluster.Group, "group", "bench", "the group that is used, and made where there is none")
-	f.StringVar(&c.cluster.Dir, "dir", "", "`FOLDER` for the data of bench's own cluster (default: the system's for temporary files)")
-	f.Uint64Var(&c.seed, "seed", 1, "of what is drawn at random")
+	f.StringVar(&c.cluster.Group, "group", "bench", "group to use; created if it does not exist")
+	f.StringVar(&c.cluster.Dir, "dir", "", "`FOLDER` for the data of bench's own cluster (default: the temporary folder)")
+	f.Uint64Var(&c.seed, "seed", 1, "random seed")
 	f.StringVarP(&c.format, "output", "o", "table", "`FORMAT` of the result: json or table")
 }
 
-// outFlag is for what has a report.
+// outFlag adds --out to a command that has a report.
 func (c *common) outFlag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&c.out, "out", "", "`FOLDER` for result.json, with all that was measured, and report.html, a page to send to others")
+	cmd.Flags().StringVar(&c.out, "out", "", "`FOLDER` for result.json (all measurements) and report.html (a page to share)")
 }
 
-// doing runs f with a progress line, having looked at what all commands share.
-func (a *app) doing(c *common, validate func() error, f func(progress func(string)) error) error {
-	return a.showing(c, validate, func(p *progress) error { return f(p.tell) })
+// execute validates the flags and runs f with a progress line.
+func (a *app) execute(c *common, validate func() error, f func(progress func(string)) error) error {
+	return a.executeWithLines(c, validate, func(p *progress) error { return f(p.set) })
 }
 
-// showing is doing for what has lines to keep.
-func (a *app) showing(c *common, validate func() error, f func(*progress) error) error {
+// executeWithLines is like execute, but f can also print permanent lines.
+func (a *app) executeWithLines(c *common, validate func() error, f func(*progress) error) error {
 	if c.format != "json" && c.format != "table" {
-		return usageError{fmt.Errorf("--output %q: there are json and table", c.format)}
+		return usageError{fmt.Errorf("--output %q: must be json or table", c.format)}
 	}
 	if err := validate(); err != nil {
 		return usageError{err}
 	}
-	if c.out != "" { // better now than when all is measured
+	if c.out != "" { // fail now rather than after measuring
 		if err := os.MkdirAll(c.out, 0o755); err != nil {
 			return usageError{fmt.Errorf("--out: %w", err)}
 		}

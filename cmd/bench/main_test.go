@@ -12,7 +12,7 @@ import (
 	"lockstep/txlog/testkit/ports"
 )
 
-// Usage errors are told apart from runs that fail, and nothing starts.
+// Usage errors have a different exit code than failed runs, and start nothing.
 func TestUsage(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	nobody, err := ports.TakeAddress()
@@ -29,14 +29,14 @@ func TestUsage(t *testing.T) {
 		{"flood", exitUsage, "unknown command"},
 		{"throughput --speed 9", exitUsage, "unknown flag"},
 		{"throughput --workload mine", exitUsage, "there are transfer, groups, read, "},
-		{"throughput -o yaml", exitUsage, "there are json and table"},
+		{"throughput -o yaml", exitUsage, "must be json or table"},
 		{"failover --fault partition --server " + nobody, exitUsage, "fault partition"},
 		{"failover --fault kill --server " + nobody, exitUsage, "leave the servers out"},
 		{"chaos --batch 1", exitUsage, "batch 1"},
 		{"network --fault flood", exitUsage, "fault \"flood\": there are partition,"},
 		{"network --loss 5", exitUsage, "loss 5"},
 		{"report nowhere", exitUsage, "reading the result nowhere"},
-		{"throughput --workload certify --rate 9", exitUsage, "--rate is not for certify"},
+		{"throughput --workload certify --rate 9", exitUsage, "--rate does not apply to certify"},
 		{"compare --peers oracle", exitUsage, "there are etcd, "},
 		{"compare --peers etcd", exitUsage, "etcd is not installed"},
 		{"compare --repeat 0", exitUsage, "repeat 0"},
@@ -52,8 +52,8 @@ func TestUsage(t *testing.T) {
 	}
 }
 
-// interface.md: bench throughput -o json has these fields; with a check that fails
-// the run fails and there is no throughput.
+// Scripts rely on these fields of bench throughput -o json. If a check fails, the run fails and
+// reports no throughput.
 func TestResults(t *testing.T) {
 	rate, ms := 12345.678, 1.25
 	good := &bench.Throughput{

@@ -16,27 +16,26 @@ func (a *app) networkCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "network",
-		Short: "Network faults between nodes, under load",
-		Long: `Start a cluster whose nodes have a network namespace each, spoil the links between
-them while transfers go on, one fault after the other, and check: every acknowledged
-id committed exactly once, balances equal to the replay of the ledger, copies equal,
-a history of single keys linearizable, and one of lists serialisable. Clients reach all nodes all the time.
+		Short: "Inject network faults between nodes under load",
+		Long: `Start a cluster with one network namespace per node. Inject faults into the links
+between the nodes, one at a time, while transfers run. Then check the same properties
+as bench chaos. Clients can always reach all nodes.
 
-Faults: ` + strings.Join(bench.NetworkFaults(), ", ") + ` (all of them where none is named).
-  partition    the primary and the other nodes hear nothing of each other
-  one-way-in   the primary hears no other node
-  one-way-out  no other node hears the primary
-  partial      the primary and one other node hear nothing of each other
-  flap         partition, and not, in turn
-  loss         packets between any two nodes are lost by chance
+Faults: ` + strings.Join(bench.NetworkFaults(), ", ") + ` (default: all).
+  partition    the primary is cut off from the other nodes
+  one-way-in   the primary receives nothing from the other nodes
+  one-way-out  the other nodes receive nothing from the primary
+  partial      the primary is cut off from one other node
+  flap         a partition starts and ends repeatedly
+  loss         packets between any two nodes are lost at random
   delay        packets between any two nodes arrive late
   slow-primary packets to and from the primary arrive late
 
-status in the result is what the cluster's status said near the fault's end, asked of
-each node; side tells the one that was the primary at its beginning.
+In the result, status is the cluster status that each node reported near the end of the
+fault. side identifies the node that was the primary when the fault began.
 
-It needs Linux, /dev/net/tun, and root or a user namespace. Nothing of it is left
-when bench ends, however it ends.`,
+This needs Linux, /dev/net/tun, and root or a user namespace. The namespaces disappear
+when bench ends, even if it is killed.`,
 		Example: `  bench network --fault partition --time 5s
   bench network --profile wan --fault delay --delay 200ms -o json`,
 		Args: cobra.NoArgs,
@@ -44,10 +43,10 @@ when bench ends, however it ends.`,
 			profile := cfg.Cluster.Profile
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			cfg.Cluster.Profile = profile
-			return a.doing(&c, cfg.Validate, func(progress func(string)) error {
+			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
 				result, err := bench.RunNetwork(cmd.Context(), cfg)
-				return ended(cmd.Context(), a, &c, result, err)
+				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
 	}
@@ -57,10 +56,10 @@ when bench ends, however it ends.`,
 	f.StringSliceVar(&cfg.Faults, "fault", nil, "`NAMES` of the faults (default: all, one after the other)")
 	f.StringVar(&cfg.Cluster.Profile, "profile", "lan", "raft profile of the nodes: lan or wan")
 	f.DurationVar(&cfg.Time, "time", 8*time.Second, "how long each fault lasts")
-	f.DurationVar(&cfg.Delay, "delay", 200*time.Millisecond, "of faults delay and slow-primary, each way")
-	f.Float64Var(&cfg.Loss, "loss", 0.05, "of fault loss, share of the packets")
-	f.DurationVar(&cfg.Flap, "flap", time.Second, "of fault flap: so long cut off, so long not")
+	f.DurationVar(&cfg.Delay, "delay", 200*time.Millisecond, "one-way delay for the faults delay and slow-primary")
+	f.Float64Var(&cfg.Loss, "loss", 0.05, "share of packets that the fault loss drops")
+	f.DurationVar(&cfg.Flap, "flap", time.Second, "duration of each phase of the fault flap")
 	f.IntVar(&cfg.Connections, "connections", 16, "connections, one transfer at a time on each")
-	f.IntVar(&cfg.Accounts, "accounts", 1000, "accounts among which transfers go")
+	f.IntVar(&cfg.Accounts, "accounts", 1000, "number of accounts")
 	return cmd
 }

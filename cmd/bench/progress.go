@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// progressEvery is how often the line is drawn again.
+// progressEvery is the interval between redraws.
 const progressEvery = 200 * time.Millisecond
 
-// progress is one line on a terminal that tells what goes on; elsewhere nothing.
+// progress shows a status line if the output is a terminal.
 type progress struct {
 	w       io.Writer
 	done    chan struct{}
@@ -31,7 +31,6 @@ func newProgress(w io.Writer) *progress {
 	return p
 }
 
-// isTerminal tells whether a person may be looking.
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -41,8 +40,8 @@ func isTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0 && os.Getenv("TERM") != "dumb"
 }
 
-// tell sets the line. It may be called from any goroutine, and is quick.
-func (p *progress) tell(text string) {
+// set changes the line. It is fast and safe for concurrent use.
+func (p *progress) set(text string) {
 	if p.w == nil {
 		return
 	}
@@ -51,10 +50,10 @@ func (p *progress) tell(text string) {
 	p.text = text
 }
 
-// wipe takes the line away.
+// wipe erases the line.
 const wipe = "\r\x1b[K"
 
-// keep writes a line that stays above the one that is drawn.
+// keep prints a permanent line above the status line.
 func (p *progress) keep(line string) {
 	if p.w == nil {
 		return

@@ -10,20 +10,20 @@ import (
 	"lockstep/bench/report"
 )
 
-// ended shows what a run gave, and keeps its report where that is wanted. Where it gave
-// nothing there is its error alone.
-func ended[R any, P interface {
+// finish prints a run's result and saves its report if requested. Without a result it only returns
+// the error.
+func finish[R any, P interface {
 	*R
 	Report(context.Context) report.Result
 }](ctx context.Context, a *app, c *common, result P, err error) error {
 	if result == nil {
 		return err
 	}
-	return a.keepAll(c.out, []report.Result{result.Report(ctx)}, a.show(c.format, result, err))
+	return a.saveAll(c.out, []report.Result{result.Report(ctx)}, a.show(c.format, result, err))
 }
 
-// keepAll writes results and their pages where they are wanted, and passes on the run's error.
-func (a *app) keepAll(folder string, all []report.Result, failed error) error {
+// saveAll writes the results and their pages if a folder is given, and passes on the run's error.
+func (a *app) saveAll(folder string, all []report.Result, failed error) error {
 	if folder == "" {
 		return failed
 	}
@@ -34,12 +34,12 @@ func (a *app) reportCommand() *cobra.Command {
 	var out string
 	cmd := &cobra.Command{
 		Use:   "report RESULT...",
-		Short: "Results that were kept, side by side",
-		Long: `Put results that --out has kept beside each other: each figure, how far it is from the
-first result's, and whether that can be told from chance. For the latter each needs
-four runs or more (--repeat). A result whose checks failed has no figures.
+		Short: "Compare saved results",
+		Long: `Show results saved with --out side by side: each figure, its difference from the first
+result, and whether the difference is significant. Significance needs at least four runs
+per result (--repeat). A result whose checks failed has no figures.
 
-RESULT is a result.json or its folder. With --out there is a page as well.`,
+RESULT is a result.json or its folder. --out also writes an HTML page.`,
 		Example: `  bench throughput --repeat 5 --out before
   bench throughput --repeat 5 --out after
   bench report before after --out comparison`,
@@ -60,11 +60,11 @@ RESULT is a result.json or its folder. With --out there is a page as well.`,
 				}
 			}
 			if len(c.Failed) > 0 {
-				return fmt.Errorf("the checks of %d of %d results do not hold", len(c.Failed), len(results))
+				return fmt.Errorf("the checks of %d of %d results failed", len(c.Failed), len(results))
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&out, "out", "", "`FOLDER` for report.html, a page to send to others")
+	cmd.Flags().StringVar(&out, "out", "", "`FOLDER` for report.html, a page to share")
 	return cmd
 }

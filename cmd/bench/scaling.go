@@ -15,27 +15,26 @@ func (a *app) scalingCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "scaling",
-		Short: "How throughput grows with copies, groups, data, batches and clients",
-		Long: `Measure transfers again and again, on a cluster of its own each time, and change one
-thing at a time: how many copies a group has, how many groups do the work, how many
-accounts there are, how many transactions a request carries, how many clients ask.
-Each run ends with the checks of bench throughput; the first that fails ends all.`,
+		Short: "Measure how throughput scales with copies, groups, data, batches and clients",
+		Long: `Measure transfers repeatedly, each time on a new cluster, and vary one number at a time:
+copies per group, groups, accounts, transactions per request, and clients. Each run ends
+with the checks of bench throughput. The first failure stops the series.`,
 		Example: `  bench scaling --duration 10s --out growth`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.doing(&c, cfg.Validate, func(progress func(string)) error {
+			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
 				result, err := bench.RunScaling(cmd.Context(), cfg)
-				return ended(cmd.Context(), a, &c, result, err)
+				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
 	}
 	c.flags(cmd, false)
 	c.outFlag(cmd)
 	f := cmd.Flags()
-	f.IntVar(&cfg.Connections, "connections", 64, "connections, where they are not what is changed")
-	f.DurationVar(&cfg.Warmup, "warmup", time.Second, "work before each measured time")
-	f.DurationVar(&cfg.Duration, "duration", 5*time.Second, "measured time, each run")
+	f.IntVar(&cfg.Connections, "connections", 64, "connections in the runs that do not vary them")
+	f.DurationVar(&cfg.Warmup, "warmup", time.Second, "warm-up time before each measurement")
+	f.DurationVar(&cfg.Duration, "duration", 5*time.Second, "measured time per run")
 	return cmd
 }

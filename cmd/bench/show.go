@@ -31,10 +31,10 @@ type field struct {
 	value json.RawMessage
 }
 
-// title is the name as people read it.
+// title returns the name for display.
 func (f field) title() string { return strings.ReplaceAll(f.name, "_", " ") }
 
-// fields gives a document's members in its order.
+// fields returns a document's members in order.
 func fields(doc []byte) (all []field, err error) {
 	dec := json.NewDecoder(bytes.NewReader(doc))
 	if _, err := dec.Token(); err != nil {
@@ -54,8 +54,8 @@ func fields(doc []byte) (all []field, err error) {
 	return all, nil
 }
 
-// table writes a document as lines of name and value, in the document's order. Lists
-// of documents follow, a table each; checks come last, with what each looked at.
+// table writes a document as lines of name and value, in order. Each list of documents follows as a
+// table. The checks and their details come last.
 func table(w io.Writer, doc []byte) error {
 	all, err := fields(doc)
 	if err != nil {
@@ -75,7 +75,7 @@ func table(w io.Writer, doc []byte) error {
 		}
 	}
 	for _, f := range lists {
-		// A table's columns are its own.
+		// Flush first, so that each table has its own column widths.
 		if err := errors.Join(tw.Flush(), listTable(w, f.value)); err != nil {
 			return err
 		}
@@ -89,8 +89,8 @@ func table(w io.Writer, doc []byte) error {
 	return tw.Flush()
 }
 
-// listTable writes documents below each other, a column for each member that any of
-// them has. Lists within them are left to JSON.
+// listTable writes one row per document and one column per member. Nested lists only appear in the
+// JSON output.
 func listTable(w io.Writer, doc []byte) error {
 	var docs []json.RawMessage
 	if err := json.Unmarshal(doc, &docs); err != nil {
@@ -129,8 +129,7 @@ func listTable(w io.Writer, doc []byte) error {
 	return tw.Flush()
 }
 
-// cell is what stands in a table's field: of a figure with a fraction of a hundred or
-// more, whole numbers are enough.
+// cell formats a table cell. Numbers from 100 up are shown without a fraction.
 func cell(text string) string {
 	switch whole, fraction, ok := strings.Cut(text, "."); {
 	case text == "":
@@ -141,7 +140,7 @@ func cell(text string) string {
 	return text
 }
 
-// plain writes a value without JSON's marks.
+// plain formats a value without JSON's punctuation.
 func plain(value json.RawMessage) string {
 	var text string
 	if json.Unmarshal(value, &text) == nil {

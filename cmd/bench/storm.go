@@ -20,27 +20,27 @@ func (a *app) stormCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "storm",
-		Short: "Faults of all kinds, alone and together, and everything checked",
-		Long: `Have waves of faults go over four nodes while transfers go on, then end them all, wait
-until the cluster is whole, and check what bench chaos checks. A run in which hardly
-anything was done fails.
+		Short: "Inject all kinds of faults, alone and combined, and check the results",
+		Long: `Inject waves of faults into four nodes while transfers run. Then end all faults, wait
+until the cluster is healthy, and check the same properties as bench chaos. A run that
+completes too few operations fails.
 
 Faults: ` + strings.Join(bench.StormFaults(), ", ") + `.
-  damage-…   a bit is flipped in a file of a node that is down, or its end cut off
-  sync-…     syncs of a node's disk are late, or fail
-  clock      the time of day jumps at some nodes, and back at the end
-  memory-…   a node has hardly any memory, or gets no more
-  halves     two sides that don't hear each other
-  bridge     two sides that hear each other by one node only
-  schema, move, handover, task, renew are what operators do meanwhile: renew has a node
-             leave the cluster, and a new one come in its place
+  damage-…   a file of a stopped node gets a flipped bit or is truncated
+  sync-…     a node's disk syncs are slow, or fail
+  clock      the clocks of some nodes jump, and jump back at the end
+  memory-…   a node has very little memory, or can't allocate more
+  halves     the network splits into two sides
+  bridge     only one node can reach both sides
+  schema, move, handover, task and renew are operator actions; renew replaces a node
+             with a new one
 
-A seed gives the same waves. --list keeps them, with what came of each, a line a fault;
---replay makes those of such a list, which may be shortened.
+The same seed gives the same waves. --list saves each fault and its result as a line.
+--replay injects the faults of such a list, which you may shorten.
 
-Network faults need /dev/net/tun, full disks mounts of their own, and both root or a user
-namespace; syncs need Linux's seccomp, clocks Linux on amd64. Without them the others are
-made, and the result says so.`,
+Network faults need /dev/net/tun, full disks need mount namespaces, and both need root or
+a user namespace. Sync faults need Linux's seccomp, and clock faults Linux on amd64.
+Unavailable faults are skipped, and the result says so.`,
 		Example: `  bench storm --time 5m --seed 7 --list storm.txt
   bench storm --replay storm.txt
   bench storm --tls --auth --time 10m
@@ -53,8 +53,8 @@ made, and the result says so.`,
 					return usageError{err}
 				}
 			}
-			return a.showing(&c, cfg.Validate, func(p *progress) (err error) {
-				cfg.Progress, cfg.Told = p.tell, p.keep
+			return a.executeWithLines(&c, cfg.Validate, func(p *progress) (err error) {
+				cfg.Progress, cfg.Told = p.set, p.keep
 				if list != "" {
 					f, err := os.Create(list)
 					if err != nil {
@@ -63,25 +63,25 @@ made, and the result says so.`,
 					defer func() { err = errors.Join(err, f.Close()) }()
 					cfg.Told = func(line string) {
 						p.keep(line)
-						fmt.Fprintln(f, line) // closing it tells of a full disk
+						fmt.Fprintln(f, line) // Close reports a full disk
 					}
 				}
 				result, err := bench.RunStorm(cmd.Context(), cfg)
-				return ended(cmd.Context(), a, &c, result, err)
+				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
 	}
 	c.flags(cmd, false)
 	c.outFlag(cmd)
 	f := cmd.Flags()
-	f.DurationVar(&cfg.Time, "time", 5*time.Minute, "after which no new faults begin")
-	f.DurationVar(&cfg.Longest, "longest", 30*time.Second, "that a fault lasts")
+	f.DurationVar(&cfg.Time, "time", 5*time.Minute, "time after which no new faults begin")
+	f.DurationVar(&cfg.Longest, "longest", 30*time.Second, "maximum duration of a fault")
 	f.StringSliceVar(&cfg.Faults, "fault", nil, "`NAMES` of the faults (default: all)")
-	f.StringVar(&list, "list", "", "`FILE` for the list of what was done")
-	f.StringVar(&replay, "replay", "", "`FILE` with a list of what is to be done")
-	f.Float64Var(&cfg.Least, "least", 20, "operations a second below which the run shows nothing")
+	f.StringVar(&list, "list", "", "`FILE` to write the list of faults to")
+	f.StringVar(&replay, "replay", "", "`FILE` with a list of faults to replay")
+	f.Float64Var(&cfg.Least, "least", 20, "minimum operations per second for a valid run")
 	f.IntVar(&cfg.Connections, "connections", 16, "connections, one transfer at a time on each")
-	f.IntVar(&cfg.Accounts, "accounts", 1000, "accounts among which transfers go")
+	f.IntVar(&cfg.Accounts, "accounts", 1000, "number of accounts")
 	return cmd
 }
 

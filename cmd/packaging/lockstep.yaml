@@ -4,16 +4,16 @@ name: n1
 data: /var/lib/lockstep
 http: 10.0.0.1:7400
 raft: 10.0.0.1:7500 # on a private network
-# lockstep cert ca, and lockstep cert node n1 --host 10.0.0.1, make these. So the node can read them:
+# Create these with lockstep cert ca and lockstep cert node n1 --host 10.0.0.1, then install them:
 #   install -m 640 -g lockstep ca.crt n1.crt n1.key /etc/lockstep/
 cacert: /etc/lockstep/ca.crt
 cert: /etc/lockstep/n1.crt
 key: /etc/lockstep/n1.key
-# The first node of a cluster has bootstrap, every other one join in its place.
+# Set bootstrap on the first node of a cluster, and join on all others.
 bootstrap: true
 # join: [10.0.0.1:7500]
-# The service can write below /var/lib/lockstep alone; for another folder, give it
+# The service can only write below /var/lib/lockstep; for another folder, give it
 # ReadWritePaths= with: systemctl edit lockstep.
 backup: {dir: /var/lib/lockstep/backups}
-# For lockstep debug, on this machine alone.
+# For lockstep debug, from this machine only.
 debug: 127.0.0.1:7600

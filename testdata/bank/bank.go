@@ -1,8 +1,7 @@
-// Package bank is the example that everything begins with: accounts and transfers
-// between them, and beside them SmallBank, a benchmark of a bank whose customers
-// have savings and a checking account (Alomari, Cahill, Fekete, Röhm: The Cost of
-// Serializability on Platforms That Use Snapshot Isolation, ICDE 2008). Its schema
-// is what lockstep dev applies and what tests run on.
+// Package bank is the introductory example: accounts and transfers. It also contains SmallBank, a
+// benchmark whose customers have a savings and a checking account (Alomari, Cahill, Fekete, Röhm:
+// The Cost of Serializability on Platforms That Use Snapshot Isolation, ICDE 2008). lockstep dev
+// and the tests use its schema.
 package bank
 
 import (
@@ -18,21 +17,20 @@ import (
 //go:embed schema.yaml
 var Schema string
 
-// What SmallBank has each customer begin with, and how much of its work falls on
-// how few customers. Money is in cents.
+// SmallBank's initial balances and hot spot. Money is in cents.
 const (
 	minBalance = 10_000_00
 	maxBalance = 50_000_00
-	hotShare   = 0.9 // of all picks of a customer
-	hotSpot    = 100 // customers that these fall on
+	hotShare   = 0.9 // share of picks that go to the hot spot
+	hotSpot    = 100 // customers in the hot spot
 	perLoad    = 100 // customers that one transaction of Load opens
 )
 
-// Name is the name of the customer with a number, from 1.
+// Name returns a customer's name. Numbers start at 1.
 func Name(number int) string { return fmt.Sprintf("customer-%06d", number) }
 
-// Load gives the transactions that open a number of SmallBank's customers, with
-// balances that follow from the seed.
+// Load returns the transactions that create SmallBank's customers. The seed determines the
+// balances.
 func Load(seed uint64, customers int) []string {
 	rng := call.Rand(seed)
 	var documents []string
@@ -50,30 +48,29 @@ func Load(seed uint64, customers int) []string {
 	return documents
 }
 
-// Traffic makes SmallBank's transactions.
+// Traffic generates SmallBank's transactions.
 type Traffic struct {
 	rng       *rand.Rand
 	customers int
 }
 
-// NewTraffic makes the traffic of a number of customers that follows from a seed.
-// There must be two at least.
+// NewTraffic returns a seeded generator. It needs at least two customers.
 func NewTraffic(seed uint64, customers int) *Traffic {
 	return &Traffic{rng: call.Rand(seed), customers: customers}
 }
 
-// Next is the next transaction.
+// Next returns the next transaction.
 func (t *Traffic) Next() string { return t.Draw().Document() }
 
 // Call is one of SmallBank's transactions.
 type Call struct {
 	Procedure  string
-	One, Other int // customers; Other is of amalgamate and send_payment alone
+	One, Other int // customers; only amalgamate and send_payment use Other
 	Amount     int
 }
 
-// Draw decides what the next transaction is: a call of one of the six procedures, a
-// quarter of them send_payment, the others alike.
+// Draw picks the next call. A quarter are send_payment; the other five procedures are equally
+// likely.
 func (t *Traffic) Draw() Call {
 	one, other := t.pair()
 	switch n := t.rng.IntN(100); {
@@ -91,7 +88,7 @@ func (t *Traffic) Draw() Call {
 	return Call{Procedure: "send_payment", One: one, Other: other, Amount: 5_00}
 }
 
-// Document is the call as a client posts it.
+// Document returns the call as a client posts it.
 func (c Call) Document() string {
 	params := call.Params{"name": Name(c.One)}
 	if c.Other != 0 {
@@ -103,7 +100,7 @@ func (c Call) Document() string {
 	return call.Procedure(c.Procedure, params)
 }
 
-// pair is two different customers.
+// pair picks two different customers.
 func (t *Traffic) pair() (one, other int) {
 	one, other = t.customer(), t.customer()
 	for one == other {

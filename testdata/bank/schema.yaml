@@ -1,6 +1,6 @@
-# The bank: accounts that hold money, and transfers between them that happen
-# whole or not at all. It is the example of the documentation and what
-# "lockstep dev" starts with. Beside it stands SmallBank, a published benchmark.
+# The bank: accounts that hold money, and atomic transfers between them. The
+# documentation uses this example, and "lockstep dev" starts with it. It also contains
+# SmallBank, a published benchmark.
 tables:
   accounts:
     columns:
@@ -49,7 +49,7 @@ procedures:
       - update:  {table: accounts, key: ["params.to"],   set: {balance: "row.balance + params.amount"}}
     return: "{'from': src.balance - params.amount, 'to': dst.balance + params.amount}"
 
-  # Opens an account with a first balance.
+  # Opens an account with an initial balance.
   open:
     params: {id: string, owner: string, balance: int}
     steps:
@@ -67,7 +67,7 @@ procedures:
       - update:  {table: accounts, key: ["params.id"], set: {balance: "row.balance + params.amount"}, as: account}
     return: "account.balance"
 
-  # The balance of an account. It only reads, so it can be asked as a query too.
+  # Returns the balance of an account. It only reads, so it also works as a query.
   balance:
     params: {id: string}
     steps:
@@ -84,7 +84,7 @@ procedures:
 
   # SmallBank. Amounts are in cents.
 
-  # Opens customers with what they bring.
+  # Creates customers with their initial balances.
   open_customers:
     params: {customers: [{id: int, name: string, savings: int, checking: int}]}
     steps:
@@ -97,7 +97,7 @@ procedures:
             - insert: {table: checking,  row: {id: "c.id", balance: "c.checking"}}
     return: "size(params.customers)"
 
-  # Bal: what a customer has in all. It only reads.
+  # Bal: a customer's total balance. It only reads.
   customer_balance:
     params: {name: string}
     steps:
@@ -115,7 +115,7 @@ procedures:
       - update:  {table: checking, key: ["customer.id"], set: {balance: "row.balance + params.amount"}, as: checked}
     return: "checked.balance"
 
-  # TS: pays into savings, or takes out of them what is there.
+  # TS: pays into savings, or withdraws up to the balance.
   transact_savings:
     params: {name: string, amount: int}
     steps:
@@ -123,7 +123,7 @@ procedures:
       - update: {table: savings, key: ["customer.id"], set: {balance: "row.balance + params.amount"}, as: saved}
     return: "saved.balance"
 
-  # Amg: moves all that one customer has to the checking account of another.
+  # Amg: moves all of a customer's money to another customer's checking account.
   amalgamate:
     params: {from: string, to: string}
     steps:
@@ -137,8 +137,8 @@ procedures:
       - update:  {table: checking,  key: ["taker.id"], set: {balance: "row.balance + saved.balance + checked.balance"}, as: now}
     return: "now.balance"
 
-  # WC: cashes a check against both accounts together; one that they don't cover
-  # costs a dollar more.
+  # WC: cashes a check against both accounts together. If they don't cover it, it costs
+  # a dollar more.
   write_check:
     params: {name: string, amount: int}
     steps:
@@ -150,7 +150,7 @@ procedures:
       - update:  {table: checking, key: ["customer.id"], set: {balance: "row.balance - params.amount - fee"}, as: now}
     return: "now.balance"
 
-  # SP: moves money from one checking account to another, if it is there.
+  # SP: moves money between checking accounts, if the balance covers it.
   send_payment:
     params: {from: string, to: string, amount: int}
     steps:

@@ -34,7 +34,7 @@ tests:
         - {id: alice, balance: 100}
         - {id: bob, balance: 50}
 
-  # The same id is done once, however often it is sent.
+  # An id is executed once, however often it is sent.
   - name: a transfer sent twice happens once
     transactions:
       - procedure: transfer

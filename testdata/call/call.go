@@ -1,5 +1,5 @@
-// Package call writes transactions as the documents that a client posts. It is
-// what the example applications beside it make their data and their traffic with.
+// Package call builds the transaction documents that a client posts. The example applications use
+// it for their data and traffic.
 package call
 
 import (
@@ -11,14 +11,13 @@ import (
 // Params are the parameters of a transaction by name.
 type Params map[string]any
 
-// Procedure is a call of a procedure, one line of JSON.
+// Procedure returns a procedure call as one line of JSON.
 func Procedure(name string, params Params) string {
 	return document(map[string]any{"procedure": name, "params": params})
 }
 
-// Insert is an inline transaction that inserts rows into a table, one line of
-// JSON. types has the columns that the rows give, with the type of each as a
-// schema writes it, and a ? after the name of one that a row may leave out.
+// Insert returns an inline transaction that inserts rows, as one line of JSON. types maps the
+// columns to their schema types. A ? after a name marks a column that rows may omit.
 func Insert(table string, types map[string]string, rows []Params) string {
 	row := make(map[string]string, len(types))
 	for column := range types {
@@ -35,20 +34,20 @@ func Insert(table string, types map[string]string, rows []Params) string {
 	})
 }
 
-// document is a value as JSON, the names of objects in byte order.
+// document encodes a value as JSON with sorted keys.
 func document(v any) string {
 	text, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // maps, text and numbers always have a form in JSON
+		panic(err) // maps, text and numbers can always be encoded
 	}
 	return string(text)
 }
 
-// Rand is a generator of chance that gives the same from the same seed.
+// Rand returns a deterministic random generator.
 func Rand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x10c5)) }
 
-// Inline is an inline transaction, one line of JSON. types has those of the params
-// that their JSON does not tell; result is the expression that it returns.
+// Inline returns an inline transaction as one line of JSON. types has the parameter types that
+// can't be inferred from JSON. result is the expression to return.
 func Inline(steps []any, params Params, types map[string]any, result string) string {
 	return document(map[string]any{"steps": steps, "params": params, "types": types, "return": result})
 }

@@ -1,5 +1,5 @@
-// Package jobs is an example application: a queue of jobs that workers lease, with
-// priorities, leases that run out, pauses that grow, and dead letters.
+// Package jobs is an example application: a job queue with priorities, expiring leases, exponential
+// backoff and dead letters.
 package jobs
 
 import (
@@ -20,7 +20,7 @@ const workers = 8
 
 func queue(n int) string { return fmt.Sprintf("queue-%d", n) }
 
-// Load gives the transactions that make queues and fill them with jobs.
+// Load returns the transactions that create queues and fill them with jobs.
 func Load(seed uint64, queues, jobs int) []string {
 	rng := call.Rand(seed)
 	var documents []string
@@ -47,30 +47,29 @@ func enqueue(rng *rand.Rand, q, jobs int) string {
 	return call.Procedure("enqueue", call.Params{"queue": queue(q), "jobs": batch})
 }
 
-// lease is what a worker holds.
+// lease is a worker's claim on a job.
 type lease struct {
 	queue  string
 	Number int64 `json:"number"`
 	Token  int64 `json:"token"`
 }
 
-// Traffic makes what clients and workers do. It has to be told what became of the
-// leases, by Answer.
+// Traffic generates the calls of clients and workers. Pass each result to Answer.
 type Traffic struct {
 	rng    *rand.Rand
 	queues int
 	held   []lease
 	dead   []lease
 	asked  string // the queue of the lease that Next has just asked for
-	failed lease  // what Next has just said of; its queue is empty otherwise
+	failed lease  // the lease that Next has just failed; otherwise its queue is empty
 }
 
-// NewTraffic makes the traffic that follows from a seed, for the queues of Load.
+// NewTraffic returns a seeded generator for the queues of Load.
 func NewTraffic(seed uint64, queues int) *Traffic {
 	return &Traffic{rng: call.Rand(seed), queues: queues}
 }
 
-// Next is the next transaction.
+// Next returns the next transaction.
 func (t *Traffic) Next() string {
 	t.asked, t.failed = "", lease{}
 	q := t.rng.IntN(t.queues)
@@ -100,8 +99,8 @@ func (t *Traffic) Next() string {
 	return call.Procedure("depth", call.Params{"queue": queue(q)})
 }
 
-// Answer takes the result of what Next gave last, nil if that was aborted: a lease
-// is worked on by what comes later, and a job that failed for good may be revived.
+// Answer takes the result of the last transaction, or nil if it aborted. Later transactions use
+// granted leases and may revive dead jobs.
 func (t *Traffic) Answer(result []byte) {
 	if t.failed.queue != "" && string(result) == "null" {
 		t.dead = append(t.dead, t.failed)
@@ -115,7 +114,7 @@ func (t *Traffic) Answer(result []byte) {
 	}
 }
 
-// drop takes one of the leases away.
+// drop removes and returns one of the leases.
 func (t *Traffic) drop() lease {
 	i := t.rng.IntN(len(t.held))
 	l := t.held[i]

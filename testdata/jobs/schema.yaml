@@ -1,6 +1,6 @@
-# A job queue: workers lease jobs for a while, the most urgent first and of these
-# the one that has been ready longest. A lease that its worker neither completes
-# nor prolongs runs out, and the job is leased again; after so many attempts it is
+# A job queue. Workers lease jobs for a limited time, ordered by priority and then by
+# how long they have been ready. If a worker neither completes nor extends its lease,
+# the lease expires and the job is leased again. After its last attempt, a job becomes
 # a dead letter.
 tables:
   queues:
@@ -8,7 +8,7 @@ tables:
       name:         {type: string}
       lease_for:    {type: duration}          # how long a job is hidden from others
       max_attempts: {type: int}
-      back_off_ms:  {type: int}               # after the first failure; doubled by each more
+      back_off_ms:  {type: int}               # after the first failure; doubles each time
       next:         {type: int, default: "1"} # number of the next job
       completed:    {type: int, default: "0"}
     key: [name]
@@ -21,15 +21,15 @@ tables:
       payload:  {type: json}
       priority: {type: int}                   # 0 urgent, 1 normal, 2 whenever there is time
       class:    {type: int, optional: true}   # the priority; null while the last attempt runs
-      visible:  {type: timestamp}             # ready from then on: due, or its lease over
+      visible:  {type: timestamp}             # when it is due, or its lease expires
       attempts: {type: int, default: "0"}
       worker:   {type: string, optional: true}
-      token:    {type: int, optional: true}   # the lease: of revision tx.revision
+      token:    {type: int, optional: true}   # the tx.revision of the lease
       error:    {type: string, optional: true}
     key: [queue, number]
     indexes:
-      # What is ready stands at the front of its class. Nulls sort first: those whose
-      # last lease may have run out are a class of their own, which lease never sees.
+      # Ready jobs are at the front of their class. Jobs in their last attempt have a null
+      # class, which sorts first and is never leased.
       ready: {columns: [queue, class, visible]}
     checks:
       - {expr: "row.priority >= 0 && row.priority <= 2", code: bad_priority, message: "'priorities are 0, 1 and 2'"}
@@ -52,7 +52,7 @@ procedures:
           table: queues
           row: {name: "params.name", lease_for: "params.lease_for", max_attempts: "params.max_attempts", back_off_ms: "params.back_off_ms"}
 
-  # Adds jobs in one go; answers with their numbers.
+  # Adds jobs and returns their numbers.
   enqueue:
     params: {queue: string, jobs: [{payload: json, "priority?": int, "delay?": duration}]}
     steps:
@@ -78,8 +78,8 @@ procedures:
       - update: {table: queues, key: ["queue.name"], set: {next: "row.next + size(params.jobs)"}}
     return: numbers
 
-  # Gives the next job to a worker, with the token that proves the lease; null where
-  # nothing is ready. In passing it buries two jobs whose last lease has run out.
+  # Returns the next job and a token that proves the lease, or null if no job is ready.
+  # It also turns up to two jobs whose last lease has expired into dead letters.
   lease:
     params: {queue: string, worker: string}
     steps:
@@ -121,7 +121,7 @@ procedures:
           into: given
     return: "when(size(given) > 0, given[0])"
 
-  # Prolongs a lease.
+  # Extends a lease.
   heartbeat:
     params: {queue: string, number: int, token: int}
     steps:
@@ -131,8 +131,8 @@ procedures:
       - update:  {table: jobs, key: ["job.queue", "job.number"], set: {visible: "tx.now + queue.lease_for"}, as: now}
     return: now.visible
 
-  # Ends a job that is done. Who lost the lease meanwhile is told so, for another
-  # worker may have done the job too.
+  # Completes a job. It aborts if the lease was lost, because another worker may have
+  # done the job too.
   complete:
     params: {queue: string, number: int, token: int, "result?": json}
     steps:
@@ -142,9 +142,9 @@ procedures:
       - update:  {table: queues, key: ["job.queue"], set: {completed: "row.completed + 1"}}
       - emit:    {topic: completed, value: "{'queue': job.queue, 'number': job.number, 'worker': job.worker, 'result': params.result}"}
 
-  # Says that an attempt failed: the job is ready again after a pause that doubles
-  # with each attempt, up to 64 times the first, less up to half of it by chance; or,
-  # after the last attempt, it is dead. Answers with the pause in milliseconds, or null.
+  # Reports a failed attempt. The job is ready again after a delay that doubles with
+  # each attempt, up to 64 times the first, minus a random part of up to half. After the
+  # last attempt the job is dead. Returns the delay in milliseconds, or null.
   fail:
     params: {queue: string, number: int, token: int, error: string}
     steps:
@@ -174,7 +174,7 @@ procedures:
                   error: params.error
     return: "when(!last, pause)"
 
-  # Puts a dead letter back, with all its attempts before it.
+  # Requeues a dead letter and resets its attempts.
   revive:
     params: {queue: string, number: int}
     steps:

@@ -1,7 +1,7 @@
-# Alert rules for Prometheus. Every node tells of the whole cluster as it sees it, so that
-# one node that answers is enough to be told of the others; max and min by group or peer
-# make one alert of what several nodes say. `runbook` says what to do first, `runbook_url` is
-# the handbook's section, served by a node that answers.
+# Alert rules for Prometheus. Every node reports its view of the whole cluster, so one
+# reachable node is enough. max and min by group or peer merge the reports of several
+# nodes into one alert. `runbook` says what to do first. `runbook_url` is the
+# handbook's section, served by a reachable node.
 groups:
   - name: lockstep-groups
     rules:
@@ -10,8 +10,8 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: 'The group {{ $labels.group }} has no majority: it takes no updates.'
-          runbook: 'See whether the nodes run that lockstep status names, and do what it says. Nodes that can''t be reached are not lost.'
+          summary: 'The group {{ $labels.group }} has no majority: it accepts no updates.'
+          runbook: 'Check the nodes that lockstep status names, and follow its advice. Do not assume that unreachable nodes are lost.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepGroupNoQuorum'
       - alert: LockstepGroupNoPrimary
         expr: max by (group) (lockstep_group_has_primary) == 0 and max by (group) (lockstep_group_has_quorum) == 1
@@ -25,30 +25,30 @@ groups:
         expr: max by (group) (lockstep_group_held) == 1
         labels: {severity: critical}
         annotations:
-          summary: 'The group {{ $labels.group }} takes no changes until somebody decides.'
-          runbook: 'lockstep status says why, and which two commands there are to choose from.'
+          summary: 'The group {{ $labels.group }} rejects changes until an operator decides.'
+          runbook: 'lockstep status shows the reason and the two commands to choose from.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepGroupHeld'
       - alert: LockstepGroupDiskFull
         expr: max by (group) (lockstep_group_disk_full) == 1
         labels: {severity: critical}
         annotations:
-          summary: 'The group {{ $labels.group }} takes no writes, for want of room.'
-          runbook: 'Make room on the disks that lockstep status names, or move copies elsewhere with lockstep partition move; writes go on by themselves.'
+          summary: 'The group {{ $labels.group }} rejects writes because disk space is low.'
+          runbook: 'Make room on the disks that lockstep status names, or move copies elsewhere with lockstep partition move; writes resume automatically.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepGroupDiskFull'
       - alert: LockstepGroupFewCopies
         expr: max by (group) (lockstep_group_copies_available) < max by (group) (lockstep_group_copies_wanted)
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The group {{ $labels.group }} has {{ $value }} copies, fewer than it was made with.'
-          runbook: 'Start the node that is away, or have another take its copy with lockstep partition move.'
+          summary: 'The group {{ $labels.group }} has {{ $value }} copies, fewer than it was created with.'
+          runbook: 'Start the missing node, or move its copy to another node with lockstep partition move.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepGroupFewCopies'
       - alert: LockstepCopyDiverged
         expr: max by (group) (lockstep_group_copy_diverged) == 1 or sum by (group) (increase(lockstep_divergences_total[1h])) > 0
         labels: {severity: warning}
         annotations:
           summary: 'A copy of {{ $labels.group }} was found to differ from the majority.'
-          runbook: 'It is built anew by itself; look for the cause in that node''s memory, disk and build, with the evidence that lockstep status names.'
+          runbook: 'The copy is rebuilt automatically; look for the cause in that node''s memory, disk and build, with the evidence that lockstep status names.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepCopyDiverged'
       - alert: LockstepCopyLagging
         expr: max by (group, node) (lockstep_group_lag_revisions) > 20000
@@ -63,8 +63,8 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: 'The whole contents of {{ $labels.group }} were not compared for three days.'
-          runbook: 'See that all its copies answer, that scrub_every is not 0 on their nodes, and that scrub_bytes lets them read everything within a day.'
+          summary: 'The copies of {{ $labels.group }} have not been fully compared for three days.'
+          runbook: 'Check that all its copies answer, that scrub_every is not 0 on their nodes, and that scrub_bytes lets them read everything within a day.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepNotScrubbed'
   - name: lockstep-nodes
     rules:
@@ -74,23 +74,23 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'No node of the cluster{{ with $labels.job }} {{ . }}{{ end }} answers Prometheus.'
-          runbook: 'See whether the nodes run, and start them again: all that was acknowledged is on their disks. If they run, look at the network and at the token of Prometheus.'
+          runbook: 'Restart the nodes if they are down: all acknowledged transactions are on their disks. If they run, look at the network and at the token of Prometheus.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepAllNodesDown'
       - alert: LockstepNodeUnavailable
         expr: min by (peer) (lockstep_peer_available) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'The node {{ $labels.peer }} is not heard by some other node.'
-          runbook: 'See whether it runs, and do what lockstep status says. A node that can''t be reached is not lost.'
+          summary: 'The node {{ $labels.peer }} is unreachable from at least one other node.'
+          runbook: 'Check that it is running, and follow the advice of lockstep status. Do not assume that an unreachable node is lost.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepNodeUnavailable'
       - alert: LockstepCatalogUnavailable
         expr: max(lockstep_catalog_available) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The cluster''s catalog has no majority: nothing about nodes, groups, policies and tasks can be changed.'
-          runbook: 'See whether the nodes run that lockstep status names, and do what it says. Nodes that can''t be reached are not lost.'
+          summary: 'The cluster''s catalog has no majority: nodes, groups, policies and tasks cannot be changed.'
+          runbook: 'Check the nodes that lockstep status names, and follow its advice. Do not assume that unreachable nodes are lost.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepCatalogUnavailable'
       - alert: LockstepClockWrong
         expr: max by (peer) (abs(lockstep_clock_offset_seconds)) > 1
@@ -98,23 +98,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The clock of {{ $labels.peer }} is {{ $value | humanizeDuration }} off.'
-          runbook: 'Set it right, and keep it so with chrony or another NTP client; lockstep status says which way it is off.'
+          runbook: 'Correct the clock and keep it synchronized with chrony or another NTP client; lockstep status says which way it is off.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepClockWrong'
       - alert: LockstepCertificateEnds
         expr: max by (peer) (lockstep_peer_certificate_end_time_seconds) - time() < 30 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The certificate of {{ $labels.peer }} ends in {{ $value | humanizeDuration }}.'
-          runbook: 'lockstep cert node {{ $labels.peer }} --overwrite, with its hosts, makes another, which the node takes in without a restart. If the authority ends as well, replace it first.'
+          summary: 'The certificate of {{ $labels.peer }} expires in {{ $value | humanizeDuration }}.'
+          runbook: 'lockstep cert node {{ $labels.peer }} --overwrite, with its hosts, creates a new certificate, which the node loads without a restart. If the CA expires too, replace it first.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepCertificateEnds'
       - alert: LockstepCertificateEnds
         expr: max by (peer) (lockstep_peer_certificate_end_time_seconds) - time() < 3 * 86400
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: 'The certificate of {{ $labels.peer }} ends in {{ $value | humanizeDuration }}: then no node and no client talks to it.'
-          runbook: 'lockstep cert node {{ $labels.peer }} --overwrite, with its hosts, makes another, which the node takes in without a restart. If the authority ends as well, replace it first.'
+          summary: 'The certificate of {{ $labels.peer }} expires in {{ $value | humanizeDuration }}: after that, nodes and clients cannot connect to it.'
+          runbook: 'lockstep cert node {{ $labels.peer }} --overwrite, with its hosts, creates a new certificate, which the node loads without a restart. If the CA expires too, replace it first.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepCertificateEnds'
       - alert: LockstepDiskScarce
         expr: min by (peer) (lockstep_peer_disk_free_ratio) < 0.1
@@ -122,7 +122,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk of {{ $labels.peer }} has {{ $value | humanizePercentage }} free.'
-          runbook: 'Make room or move copies elsewhere before it is full, for then groups take no writes.'
+          runbook: 'Make room or move copies elsewhere before the disk is full and groups reject writes.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepDiskScarce'
       - alert: LockstepDiskSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(lockstep_raft_write_seconds_bucket[5m]))) > 0.1
@@ -138,14 +138,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Compactions of {{ $labels.group }} on {{ $labels.instance }} do not keep up; at 20 the copy waits for them.'
-          runbook: 'The disk takes less than is written: slow the load down, or move the copy to a faster disk.'
+          runbook: 'The disk is too slow for the writes: reduce the load, or move the copy to a faster disk.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepStoreBehind'
       - alert: LockstepManyElections
         expr: max by (group) (changes(lockstep_raft_term[15m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: 'The group {{ $labels.group }} has elected {{ $value }} times within a quarter of an hour.'
-          runbook: 'Look for lossy links and nodes without processor time; where nodes are far apart, raft_profile must be wan.'
+          summary: 'The group {{ $labels.group }} had {{ $value }} elections within 15 minutes.'
+          runbook: 'Look for lossy links and nodes without processor time; if nodes are far apart, raft_profile must be wan.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepManyElections'
   - name: lockstep-service
     rules:
@@ -154,8 +154,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the requests at {{ $labels.instance }} are refused for reasons of the server.'
-          runbook: 'lockstep_http_problems_total has the codes; lockstep status says what is behind them.'
+          summary: '{{ $value | humanizePercentage }} of the requests at {{ $labels.instance }} fail with server errors.'
+          runbook: 'lockstep_http_problems_total has the codes; lockstep status shows the causes.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepServerFaults'
       - alert: LockstepTransactionsSlow
         expr: histogram_quantile(0.99, sum by (group, le) (rate(lockstep_transaction_seconds_bucket[5m]))) > 0.5
@@ -170,15 +170,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'Transactions of {{ $labels.group }} are refused, for more come than can be executed.'
-          runbook: 'Find who sends them, have them sent as streams, and look at the disk of the primary.'
+          summary: 'Transactions of {{ $labels.group }} are rejected because of overload.'
+          runbook: 'Find the clients that send them, switch those to streams, and check the disk of the primary.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepOverloaded'
       - alert: LockstepOutcomesUnknown
         expr: sum by (group) (increase(lockstep_order_unknown_total[10m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'Clients of {{ $labels.group }} were told that the outcome of a transaction is not known.'
-          runbook: 'Clients settle it by sending the same document under the same id; look for what kept the log waiting beyond their deadlines.'
+          summary: 'Clients of {{ $labels.group }} received unknown transaction outcomes.'
+          runbook: 'Clients resolve this by resending the same document with the same id; find out what delayed the log beyond their deadlines.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepOutcomesUnknown'
   - name: lockstep-placement
     rules:
@@ -188,7 +188,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Nobody holds {{ $value }} tasks of {{ $labels.group }}.'
-          runbook: 'lockstep policy explain with the task''s name tells of each node why it can''t.'
+          runbook: 'lockstep policy explain with the task''s name shows why each node is excluded.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepTaskVacant'
       - alert: LockstepTaskFailing
         expr: max by (group) (lockstep_group_tasks_failing) > 0
@@ -203,8 +203,8 @@ groups:
         for: 30m
         labels: {severity: notice}
         annotations:
-          summary: 'The policies want another primary of {{ $labels.group }} for half an hour.'
-          runbook: 'lockstep status says what is in the way; often the wanted node''s copy is behind.'
+          summary: 'The policies have preferred another primary of {{ $labels.group }} for half an hour.'
+          runbook: 'lockstep status shows what blocks the handover; often the preferred node''s copy is behind.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepPrimaryMisplaced'
       - alert: LockstepPolicyFails
         expr: sum by (policy) (increase(lockstep_policy_failures_total[15m])) > 0
@@ -229,5 +229,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The {{ $labels.task }} of {{ $labels.group }} should have begun {{ $value | humanizeDuration }} ago.'
-          runbook: 'lockstep policy explain {{ $labels.task }} --group {{ $labels.group }} tells of each node why it can''t do it.'
+          runbook: 'lockstep policy explain {{ $labels.task }} --group {{ $labels.group }} shows why each node is excluded.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepJobOverdue'

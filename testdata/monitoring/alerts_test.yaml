@@ -2,7 +2,7 @@
 rule_files: [alerts.yaml]
 evaluation_interval: 15s
 tests:
-  - name: One node of three is lost; the others go on, and one alert tells of it
+  - name: One node of three is lost; the others continue, and one alert fires
     interval: 15s
     input_series:
       - {series: 'lockstep_peer_available{peer="n3",instance="a"}', values: '1x8 0x40'}
@@ -18,8 +18,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, peer: n3}
             exp_annotations:
-              summary: 'The node n3 is not heard by some other node.'
-              runbook: 'See whether it runs, and do what lockstep status says. A node that can''t be reached is not lost.'
+              summary: 'The node n3 is unreachable from at least one other node.'
+              runbook: 'Check that it is running, and follow the advice of lockstep status. Do not assume that an unreachable node is lost.'
               runbook_url: '/alerts/LockstepNodeUnavailable'
       - {alertname: LockstepGroupNoQuorum, eval_time: 10m}
       - {alertname: LockstepGroupFewCopies, eval_time: 5m}
@@ -28,8 +28,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: bank}
             exp_annotations:
-              summary: 'The group bank has 2 copies, fewer than it was made with.'
-              runbook: 'Start the node that is away, or have another take its copy with lockstep partition move.'
+              summary: 'The group bank has 2 copies, fewer than it was created with.'
+              runbook: 'Start the missing node, or move its copy to another node with lockstep partition move.'
               runbook_url: '/alerts/LockstepGroupFewCopies'
   - name: A failover within seconds wakes nobody; a group without a majority does, once
     interval: 15s
@@ -44,10 +44,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, group: bank}
             exp_annotations:
-              summary: 'The group bank has no majority: it takes no updates.'
-              runbook: 'See whether the nodes run that lockstep status names, and do what it says. Nodes that can''t be reached are not lost.'
+              summary: 'The group bank has no majority: it accepts no updates.'
+              runbook: 'Check the nodes that lockstep status names, and follow its advice. Do not assume that unreachable nodes are lost.'
               runbook_url: '/alerts/LockstepGroupNoQuorum'
-  - name: A copy that was built anew within a scrape is told of all the same
+  - name: A copy that was rebuilt between two scrapes is still reported
     interval: 15s
     input_series:
       - {series: 'lockstep_divergences_total{group="bank",digest="running",instance="a"}', values: '0x4 1x40'}
@@ -59,7 +59,7 @@ tests:
           - exp_labels: {severity: warning, group: bank}
             exp_annotations:
               summary: 'A copy of bank was found to differ from the majority.'
-              runbook: 'It is built anew by itself; look for the cause in that node''s memory, disk and build, with the evidence that lockstep status names.'
+              runbook: 'The copy is rebuilt automatically; look for the cause in that node''s memory, disk and build, with the evidence that lockstep status names.'
               runbook_url: '/alerts/LockstepCopyDiverged'
   - name: A full disk, transactions that take a second, and refusals
     interval: 15s
@@ -76,8 +76,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, group: bank}
             exp_annotations:
-              summary: 'The group bank takes no writes, for want of room.'
-              runbook: 'Make room on the disks that lockstep status names, or move copies elsewhere with lockstep partition move; writes go on by themselves.'
+              summary: 'The group bank rejects writes because disk space is low.'
+              runbook: 'Make room on the disks that lockstep status names, or move copies elsewhere with lockstep partition move; writes resume automatically.'
               runbook_url: '/alerts/LockstepGroupDiskFull'
       - alertname: LockstepTransactionsSlow
         eval_time: 15m
@@ -92,10 +92,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
-              summary: '50% of the requests at a are refused for reasons of the server.'
-              runbook: 'lockstep_http_problems_total has the codes; lockstep status says what is behind them.'
+              summary: '50% of the requests at a fail with server errors.'
+              runbook: 'lockstep_http_problems_total has the codes; lockstep status shows the causes.'
               runbook_url: '/alerts/LockstepServerFaults'
-  - name: A clock that is an hour fast is told of, a moment's difference is not
+  - name: A clock that is an hour fast is reported, a moment's difference is not
     interval: 15s
     input_series:
       - {series: 'lockstep_clock_offset_seconds{peer="n1",instance="a"}', values: '0.2x40'}
@@ -108,9 +108,9 @@ tests:
           - exp_labels: {severity: warning, peer: n2}
             exp_annotations:
               summary: 'The clock of n2 is 1h 0m 0s off.'
-              runbook: 'Set it right, and keep it so with chrony or another NTP client; lockstep status says which way it is off.'
+              runbook: 'Correct the clock and keep it synchronized with chrony or another NTP client; lockstep status says which way it is off.'
               runbook_url: '/alerts/LockstepClockWrong'
-  - name: A cluster whose nodes are all away is told of, another one that works is not
+  - name: A cluster whose nodes are all down is reported, another one that works is not
     interval: 15s
     input_series:
       - {series: 'up{job="a",instance="a1"}', values: '1x8 0x40'}
@@ -128,7 +128,7 @@ tests:
           - exp_labels: {severity: critical, job: a}
             exp_annotations:
               summary: 'No node of the cluster a answers Prometheus.'
-              runbook: 'See whether the nodes run, and start them again: all that was acknowledged is on their disks. If they run, look at the network and at the token of Prometheus.'
+              runbook: 'Restart the nodes if they are down: all acknowledged transactions are on their disks. If they run, look at the network and at the token of Prometheus.'
               runbook_url: '/alerts/LockstepAllNodesDown'
   - name: Nobody has ever answered
     interval: 15s
@@ -141,9 +141,9 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: 'No node of the cluster answers Prometheus.'
-              runbook: 'See whether the nodes run, and start them again: all that was acknowledged is on their disks. If they run, look at the network and at the token of Prometheus.'
+              runbook: 'Restart the nodes if they are down: all acknowledged transactions are on their disks. If they run, look at the network and at the token of Prometheus.'
               runbook_url: '/alerts/LockstepAllNodesDown'
-  - name: Certificates that end, in weeks and in days
+  - name: Certificates that expire in weeks and in days
     interval: 1m
     input_series:
       - {series: 'lockstep_peer_certificate_end_time_seconds{peer="n1",instance="a"}', values: '2592600x60'}
@@ -156,20 +156,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, peer: n1}
             exp_annotations:
-              summary: 'The certificate of n1 ends in 29d 23h 40m 0s.'
-              runbook: 'lockstep cert node n1 --overwrite, with its hosts, makes another, which the node takes in without a restart. If the authority ends as well, replace it first.'
+              summary: 'The certificate of n1 expires in 29d 23h 40m 0s.'
+              runbook: 'lockstep cert node n1 --overwrite, with its hosts, creates a new certificate, which the node loads without a restart. If the CA expires too, replace it first.'
               runbook_url: '/alerts/LockstepCertificateEnds'
           - exp_labels: {severity: warning, peer: n3}
             exp_annotations:
-              summary: 'The certificate of n3 ends in 2d 0h 0m 0s.'
-              runbook: 'lockstep cert node n3 --overwrite, with its hosts, makes another, which the node takes in without a restart. If the authority ends as well, replace it first.'
+              summary: 'The certificate of n3 expires in 2d 0h 0m 0s.'
+              runbook: 'lockstep cert node n3 --overwrite, with its hosts, creates a new certificate, which the node loads without a restart. If the CA expires too, replace it first.'
               runbook_url: '/alerts/LockstepCertificateEnds'
           - exp_labels: {severity: critical, peer: n3}
             exp_annotations:
-              summary: 'The certificate of n3 ends in 2d 0h 0m 0s: then no node and no client talks to it.'
-              runbook: 'lockstep cert node n3 --overwrite, with its hosts, makes another, which the node takes in without a restart. If the authority ends as well, replace it first.'
+              summary: 'The certificate of n3 expires in 2d 0h 0m 0s: after that, nodes and clients cannot connect to it.'
+              runbook: 'lockstep cert node n3 --overwrite, with its hosts, creates a new certificate, which the node loads without a restart. If the CA expires too, replace it first.'
               runbook_url: '/alerts/LockstepCertificateEnds'
-  - name: A nightly backup that does not begin is told of after an hour, one that fails at once
+  - name: A nightly backup that does not begin is reported after an hour, one that fails at once
     interval: 5m
     input_series:
       - {series: 'lockstep_job_due_time_seconds{group="bank",task="backup",instance="a"}', values: '7200x60'}
@@ -182,7 +182,7 @@ tests:
           - exp_labels: {severity: warning, group: bank, task: backup}
             exp_annotations:
               summary: 'The backup of bank should have begun 1h 30m 0s ago.'
-              runbook: 'lockstep policy explain backup --group bank tells of each node why it can''t do it.'
+              runbook: 'lockstep policy explain backup --group bank shows why each node is excluded.'
               runbook_url: '/alerts/LockstepJobOverdue'
       - {alertname: LockstepJobFailed, eval_time: 55m}
       - alertname: LockstepJobFailed
@@ -213,10 +213,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, group: shop}
             exp_annotations:
-              summary: 'The group shop takes no changes until somebody decides.'
-              runbook: 'lockstep status says why, and which two commands there are to choose from.'
+              summary: 'The group shop rejects changes until an operator decides.'
+              runbook: 'lockstep status shows the reason and the two commands to choose from.'
               runbook_url: '/alerts/LockstepGroupHeld'
-  - name: Disks that are nearly full or slow, and copies that lag behind for it
+  - name: Disks that are nearly full or slow, and copies that lag as a result
     interval: 15s
     input_series:
       - {series: 'lockstep_peer_disk_free_ratio{peer="n1",instance="a"}', values: '0.05x100'}
@@ -232,7 +232,7 @@ tests:
           - exp_labels: {severity: warning, peer: n1}
             exp_annotations:
               summary: 'The disk of n1 has 5% free.'
-              runbook: 'Make room or move copies elsewhere before it is full, for then groups take no writes.'
+              runbook: 'Make room or move copies elsewhere before the disk is full and groups reject writes.'
               runbook_url: '/alerts/LockstepDiskScarce'
       - alertname: LockstepDiskSlow
         eval_time: 20m
@@ -248,7 +248,7 @@ tests:
           - exp_labels: {severity: warning, group: bank, instance: a}
             exp_annotations:
               summary: 'Compactions of bank on a do not keep up; at 20 the copy waits for them.'
-              runbook: 'The disk takes less than is written: slow the load down, or move the copy to a faster disk.'
+              runbook: 'The disk is too slow for the writes: reduce the load, or move the copy to a faster disk.'
               runbook_url: '/alerts/LockstepStoreBehind'
       - alertname: LockstepCopyLagging
         eval_time: 8m
@@ -258,7 +258,7 @@ tests:
               summary: 'The copy of bank on n1 is 30000 revisions behind.'
               runbook: 'Look at that node''s processors and disk: it catches up by itself once it has enough of both.'
               runbook_url: '/alerts/LockstepCopyLagging'
-  - name: More comes than can be executed, and clients hear no outcome
+  - name: Overload and unknown outcomes
     interval: 15s
     input_series:
       - {series: 'lockstep_order_overloaded_total{group="bank",instance="a"}', values: '0+10x100'}
@@ -269,16 +269,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: bank}
             exp_annotations:
-              summary: 'Transactions of bank are refused, for more come than can be executed.'
-              runbook: 'Find who sends them, have them sent as streams, and look at the disk of the primary.'
+              summary: 'Transactions of bank are rejected because of overload.'
+              runbook: 'Find the clients that send them, switch those to streams, and check the disk of the primary.'
               runbook_url: '/alerts/LockstepOverloaded'
       - alertname: LockstepOutcomesUnknown
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: warning, group: bank}
             exp_annotations:
-              summary: 'Clients of bank were told that the outcome of a transaction is not known.'
-              runbook: 'Clients settle it by sending the same document under the same id; look for what kept the log waiting beyond their deadlines.'
+              summary: 'Clients of bank received unknown transaction outcomes.'
+              runbook: 'Clients resolve this by resending the same document with the same id; find out what delayed the log beyond their deadlines.'
               runbook_url: '/alerts/LockstepOutcomesUnknown'
   - name: Contents that nobody compares, and a primary where no policy wants it
     interval: 1m
@@ -292,14 +292,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: bank}
             exp_annotations:
-              summary: 'The whole contents of bank were not compared for three days.'
-              runbook: 'See that all its copies answer, that scrub_every is not 0 on their nodes, and that scrub_bytes lets them read everything within a day.'
+              summary: 'The copies of bank have not been fully compared for three days.'
+              runbook: 'Check that all its copies answer, that scrub_every is not 0 on their nodes, and that scrub_bytes lets them read everything within a day.'
               runbook_url: '/alerts/LockstepNotScrubbed'
       - alertname: LockstepPrimaryMisplaced
         eval_time: 45m
         exp_alerts:
           - exp_labels: {severity: notice, group: bank}
             exp_annotations:
-              summary: 'The policies want another primary of bank for half an hour.'
-              runbook: 'lockstep status says what is in the way; often the wanted node''s copy is behind.'
+              summary: 'The policies have preferred another primary of bank for half an hour.'
+              runbook: 'lockstep status shows what blocks the handover; often the preferred node''s copy is behind.'
               runbook_url: '/alerts/LockstepPrimaryMisplaced'

@@ -1,6 +1,6 @@
-# Gold groups have nodes of their own for everything: only nodes labelled for them get
-# their copies, and theirs only. (A node's own setting dedicated does the same for one
-# group, without a policy.)
+# Gold groups have their own nodes for everything: only nodes labelled for them get
+# their copies, and those nodes get no others. (The node setting dedicated does the
+# same for one group, without a policy.)
 policy: dedicated-nodes
 task: copy
 groups: "group.labels.tier == 'gold'"

@@ -1,5 +1,5 @@
-# Reads go to the two copies that are least busy and hardly behind, other than the
-# primary where there is a choice.
+# Reads go to the two least busy copies that have little lag. The primary is avoided
+# if there is a choice.
 policy: least-loaded-readers
 task: reader
 require:

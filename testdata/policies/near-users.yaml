@@ -1,6 +1,6 @@
 # The primary is where its users are awake: in Europe until 16:00 UTC, then in America.
-# Among the nodes there the idler one leads; a busy one gives way only to one that is
-# clearly idler, so that load alone hardly ever moves it.
+# The least busy node there leads. It only gives way to a node that is clearly less
+# busy, so load alone rarely moves the primary.
 policy: near-users
 task: primary
 require:

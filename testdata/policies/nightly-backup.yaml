@@ -1,5 +1,5 @@
-# The backup runs at night, on a subscriber with room on its disk: the primary is
-# spared, and so is whoever is busy. Once begun it stays where it is.
+# The backup runs at night, on a subscriber with free disk space. It avoids the
+# primary and busy nodes. A running backup is not moved.
 policy: nightly-backup
 task: backup
 require:

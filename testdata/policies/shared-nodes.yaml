@@ -1,4 +1,4 @@
-# The others stay off those nodes, and spread over zones likewise.
+# Other groups stay off the dedicated nodes, and also spread over zones.
 policy: shared-nodes
 task: copy
 require:

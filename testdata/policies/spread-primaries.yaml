@@ -1,5 +1,5 @@
-# Of many groups each node leads about as many: a primary moves only where two groups'
-# difference would become smaller by it, so that they come to rest.
+# Each node leads about the same number of groups. A primary only moves if that
+# reduces a difference of two or more groups, so the placement settles.
 policy: spread-primaries
 task: primary
 require:

@@ -1,6 +1,6 @@
-# Application tasks (all whose names begin with worker-) during a rolling upgrade: they
-# leave a node that is drained at once, do not go to one that has just come up, and do
-# not wander back when it is there again.
+# Application tasks (named worker-…) during a rolling upgrade: they leave a drained
+# node at once, avoid a node that has just started, and do not move back when their
+# old node returns.
 policy: steady-workers
 task: "worker-*"
 require:

@@ -21,7 +21,7 @@ const (
 	signup = "signup" // 1 a second, 3 at once; 5 in any minute
 )
 
-// Load gives the transactions that set the limits.
+// Load returns the transactions that set the limits.
 func Load() []string {
 	set := func(name, span string, rate, burst, within int) string {
 		return call.Procedure("set_limit", call.Params{"name": name, "rate": rate, "burst": burst, "span": span, "within": within})
@@ -29,16 +29,16 @@ func Load() []string {
 	return []string{set(api, "2s", 20, 50, 30), set(signup, "60s", 1, 3, 5)}
 }
 
-// Traffic makes calls by a number of keys, a few of them far too often.
+// Traffic generates calls for a number of keys. A few keys far exceed their limit.
 type Traffic struct {
 	rng  *rand.Rand
 	keys int
 }
 
-// NewTraffic makes the traffic that follows from a seed.
+// NewTraffic returns a seeded generator.
 func NewTraffic(seed uint64, keys int) *Traffic { return &Traffic{rng: call.Rand(seed), keys: keys} }
 
-// Next is the next transaction.
+// Next returns the next transaction.
 func (t *Traffic) Next() string {
 	// The lower a key's number, the more it calls.
 	key := fmt.Sprintf("key-%03d", int(float64(t.keys)*t.rng.Float64()*t.rng.Float64()*t.rng.Float64()))

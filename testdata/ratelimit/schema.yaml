@@ -1,12 +1,12 @@
-# A rate limiter, by key, in two ways. A token bucket lets bursts through and then
-# a steady rate; a sliding window lets so many through in any span of its length.
-# Both go by tx.now, which every copy sees alike.
+# Two rate limiters by key. A token bucket allows a burst and then a steady rate. A
+# sliding window allows a fixed number of hits in any period of its length. Both use
+# tx.now, which is the same on every copy.
 tables:
-  # What holds for all keys of a limit.
+  # The settings for all keys of a limit.
   limits:
     columns:
       name:   {type: string}
-      rate:   {type: int}       # bucket: tokens a second
+      rate:   {type: int}       # bucket: tokens per second
       burst:  {type: int}       # bucket: tokens when full
       span:   {type: duration}  # window: its length
       within: {type: int}       # window: how many it lets through
@@ -18,8 +18,8 @@ tables:
     columns:
       limit:  {type: string}
       key:    {type: string}
-      level:  {type: int}       # thousandths of a token: a rate a second is as many of them a millisecond
-      filled: {type: timestamp} # when the level was right
+      level:  {type: int}       # thousandths of a token, so it grows by rate per millisecond
+      filled: {type: timestamp} # when the level was computed
     key: [limit, key]
     indexes:
       by_filled: {columns: [filled]}
@@ -37,8 +37,8 @@ procedures:
     steps:
       - upsert: {table: limits, row: {name: "params.name", rate: "params.rate", burst: "params.burst", span: "params.span", within: "params.within"}}
 
-  # Takes tokens out of a key's bucket, if it has as many. What was refused writes
-  # nothing, so that a flood of refusals costs little.
+  # Takes tokens from a key's bucket if it has enough. A rejected call writes nothing,
+  # so a flood of them is cheap.
   take:
     params: {limit: string, key: string, "tokens?": int}
     steps:
@@ -60,8 +60,8 @@ procedures:
             - upsert: {table: buckets, row: {limit: "params.limit", key: "params.key", level: "left", filled: "tx.now"}}
     return: "{'allowed': allowed, 'left': left / 1000, 'wait_ms': allowed ? 0 : (wanted * 1000 - level + limit.rate - 1) / limit.rate}"
 
-  # Counts a hit, if fewer than allowed came in the span before it. In passing it
-  # forgets hits that are older.
+  # Counts a hit if the window has fewer hits than allowed. It also deletes hits that
+  # are older than the window.
   hit:
     params: {limit: string, key: string}
     steps:
@@ -81,7 +81,7 @@ procedures:
             - insert: {table: hits, row: {limit: "params.limit", key: "params.key", at: "tx.now", n: "tx.revision"}}
     return: "{'allowed': allowed, 'left': limit.within - size(recent) - (allowed ? 1 : 0), 'wait_ms': allowed ? 0 : (recent[size(recent) - limit.within].at + limit.span - tx.now).getMilliseconds()}"
 
-  # What a call of take or hit would find. It only reads.
+  # Returns the state that take or hit would see. It only reads.
   peek:
     params: {limit: string, key: string}
     steps:
@@ -93,8 +93,8 @@ procedures:
           passed: "bucket == null ? 0 : (tx.now - bucket.filled).getMilliseconds()"
     return: "{'tokens': (bucket == null ? full : min([full, bucket.level + min([passed, full / limit.rate + 1]) * limit.rate])) / 1000, 'hits': recent}"
 
-  # Forgets buckets that nobody has used for so long, the longest first, so many at a
-  # time; says how many. One that has filled up meanwhile would be made anew as it was.
+  # Deletes a batch of idle buckets, oldest first, and returns their number. Deleting a
+  # bucket that has refilled changes nothing, because new buckets are full.
   forget:
     params: {idle: duration, at_most: int}
     steps:

@@ -1,5 +1,5 @@
-// Package reservations is an example application: seats of events, each claimed
-// once, held for a while by tx.now, then confirmed, cancelled or let go.
+// Package reservations is an example application. Each seat of an event can be claimed once. A hold
+// is confirmed, is cancelled, or expires according to tx.now.
 package reservations
 
 import (
@@ -21,14 +21,13 @@ const (
 	holdFor    = "3s" // of all events of Load
 )
 
-// Begin is when the first event begins; the others follow a day apart. Traffic is
-// meant to be stamped before it.
+// Begin is the start of the first event. The others follow a day apart. Traffic must run before it.
 var Begin = time.Date(2030, time.June, 1, 19, 30, 0, 0, time.UTC)
 
-// Size is how much there is.
+// Size is the amount of data.
 type Size struct {
 	Events    int
-	Rows      int // of each event, of ten seats
+	Rows      int // per event, with ten seats each
 	Customers int // 0: fifty
 }
 
@@ -36,8 +35,8 @@ func event(n int) string { return fmt.Sprintf("event-%03d", n) }
 
 func seat(row, place int) string { return fmt.Sprintf("%c%02d", 'A'+row, place+1) }
 
-// Load gives the transactions that put the events up. Rows are at most 19,
-// for each is cheaper than the one before.
+// Load returns the transactions that create the events. There can be at most 19 rows, because each
+// is cheaper than the previous one.
 func Load(_ uint64, size Size) []string {
 	var documents []string
 	for e := range size.Events {
@@ -55,23 +54,21 @@ func Load(_ uint64, size Size) []string {
 	return documents
 }
 
-// Traffic makes what customers and the sweeper do. It has to be told what became of
-// the holds, by Answer.
+// Traffic generates the calls of customers and the sweeper. Pass each result to Answer.
 type Traffic struct {
-	// Stem of the reservations' ids: who shares the events with others needs one of
-	// its own.
+	// Stem is the prefix of reservation ids. Generators that share events need different prefixes.
 	Stem string
 
 	rng   *rand.Rand
 	size  Size
 	asked int           // holds so far
 	made  []reservation // those that were granted
-	last  *reservation  // what Next has just asked for
+	last  *reservation  // the hold that Next has just requested
 }
 
 type reservation struct{ id, customer string }
 
-// NewTraffic makes the traffic that follows from a seed, for the events of Load.
+// NewTraffic returns a seeded generator for the events of Load.
 func NewTraffic(seed uint64, size Size) *Traffic {
 	if size.Customers == 0 {
 		size.Customers = 50
@@ -79,8 +76,8 @@ func NewTraffic(seed uint64, size Size) *Traffic {
 	return &Traffic{Stem: "r", rng: call.Rand(seed), size: size}
 }
 
-// Next is the next transaction. Holds are asked for, confirmed soon or late or
-// never, and cancelled; now and then by somebody else.
+// Next returns the next transaction. Holds are requested, confirmed (early, late or never) and
+// cancelled, sometimes by the wrong customer.
 func (t *Traffic) Next() string {
 	t.last = nil
 	switch n := t.rng.IntN(100); {
@@ -118,15 +115,14 @@ func (t *Traffic) hold() string {
 	})
 }
 
-// Answer takes the result of what Next gave last, nil if that was aborted.
+// Answer takes the result of the last transaction, or nil if it aborted.
 func (t *Traffic) Answer(result []byte) {
 	if t.last != nil && result != nil {
 		t.made = append(t.made, *t.last)
 	}
 }
 
-// recent names one of the reservations made last, by its customer or, rarely, by
-// another.
+// recent picks a recent reservation with its customer or, rarely, a wrong one.
 func (t *Traffic) recent(among int) call.Params {
 	r := t.made[len(t.made)-1-t.rng.IntN(min(among, len(t.made)))]
 	if t.rng.IntN(20) == 0 {

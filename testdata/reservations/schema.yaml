@@ -1,5 +1,5 @@
-# Reservations: each seat of an event is claimed once. A reservation holds its
-# seats for a while, until tx.now passes its end; confirmed in time, it keeps them.
+# Reservations: each seat of an event is claimed once. A reservation holds its seats
+# until tx.now passes its expiry. If it is confirmed in time, it keeps them.
 tables:
   events:
     columns:
@@ -25,15 +25,15 @@ tables:
       customer: {type: string}
       status:   {type: string}
       total:    {type: int}
-      expires:  {type: timestamp, optional: true}   # of one that is held; the others are outside the index's range
+      expires:  {type: timestamp, optional: true}   # only while held; the others are outside the index's range
     key: [id]
     indexes:
       by_expiry:   {columns: [expires]}
       by_customer: {columns: [customer, event]}
     checks:
       - {expr: "row.status in ['held', 'confirmed', 'cancelled', 'expired']", code: bad_status}
-  # Which reservation has which seats. The unique index is what makes a seat one
-  # reservation's alone, whatever the procedures do.
+  # The seats of each reservation. The unique index prevents double booking, even if a
+  # procedure has a bug.
   claims:
     columns:
       reservation: {type: string}
@@ -44,7 +44,7 @@ tables:
       by_seat: {columns: [event, seat], unique: true}
 
 procedures:
-  # Puts an event up, with its seats.
+  # Creates an event with its seats.
   add_event:
     params: {id: string, name: string, starts: timestamp, "hold_for?": duration, seats: [{seat: string, price: int}]}
     steps:
@@ -63,8 +63,8 @@ procedures:
             - insert: {table: seats, row: {event: "params.id", seat: "s.seat", price: "s.price"}}
     return: "size(params.seats)"
 
-  # Holds seats, all or none. A seat whose hold has expired is free, whether or
-  # not sweep has come by since.
+  # Holds seats, all or none. A seat whose hold has expired is free, even if sweep has
+  # not run yet.
   hold:
     params: {id: string, event: string, customer: string, seats: [string]}
     steps:
@@ -114,7 +114,7 @@ procedures:
       - emit:    {topic: confirmed, value: "{'id': now.id, 'event': now.event, 'customer': now.customer, 'total': now.total}"}
     return: "now"
 
-  # Gives the seats of a reservation back, held or confirmed, before the event.
+  # Releases the seats of a held or confirmed reservation, before the event.
   cancel:
     params: {id: string, customer: string}
     steps:
@@ -133,8 +133,8 @@ procedures:
       - emit:    {topic: cancelled, value: "{'id': r.id, 'event': r.event, 'customer': r.customer, 'refund': r.status == 'confirmed' ? r.total : 0}"}
     return: "size(claims)"
 
-  # Ends the holds that have expired, the oldest first, so many at a time; says how
-  # many. Nulls sort first: from the year 1 on, the index has those held alone.
+  # Ends a batch of expired holds, oldest first, and returns their number. Nulls sort
+  # first, so a scan from the year 1 only finds held reservations.
   sweep:
     params: {at_most: int}
     steps:
@@ -176,7 +176,7 @@ procedures:
       - scan: {table: seats, prefix: ["params.event"], where: "!(row.seat in taken)", as: free}
     return: "free.map(s, {'seat': s.seat, 'price': s.price})"
 
-  # What a customer has reserved. It only reads.
+  # A customer's reservations. It only reads.
   of_customer:
     params: {customer: string}
     steps:

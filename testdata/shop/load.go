@@ -12,21 +12,21 @@ const (
 	creditLimit = 50_000_00 // of each customer
 )
 
-// loadedAt is the date of all that is loaded.
+// loadedAt is the date of all loaded rows.
 var loadedAt = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC).Format(time.RFC3339)
 
-// loader collects rows and makes transactions of them.
+// loader batches rows into transactions.
 type loader struct {
-	chance
+	random
 	size      Size
 	documents []string
 	pending   map[string][]call.Params
 }
 
-// Load gives the transactions that fill the tables (clause 4.3.3), with what is
-// random in them following from the seed.
+// Load returns the transactions that fill the tables (clause 4.3.3). The seed determines the random
+// values.
 func Load(seed uint64, size Size) []string {
-	l := &loader{chance: newChance(seed, loadConstant), size: size, pending: map[string][]call.Params{}}
+	l := &loader{random: newRandom(seed, loadConstant), size: size, pending: map[string][]call.Params{}}
 	for i := 1; i <= size.Items; i++ {
 		l.insert("item", call.Params{"id": i, "im": l.between(1, 10_000), "name": l.text(14, 24), "price": l.between(1_00, 100_00), "data": l.data()})
 	}
@@ -71,7 +71,7 @@ var columns = map[string]map[string]string{
 		"dist_06": "string", "dist_07": "string", "dist_08": "string", "dist_09": "string", "dist_10": "string"},
 }
 
-// address adds what warehouses, districts and customers all have.
+// address adds the address columns of a warehouse, district or customer.
 func (l *loader) address(row call.Params) call.Params {
 	row["street_1"], row["street_2"], row["city"] = l.text(10, 20), l.text(10, 20), l.text(10, 20)
 	row["state"], row["zip"] = l.of("ABCDEFGHIJKLMNOPQRSTUVWXYZ", 2), l.digits(4)+"11111"

@@ -135,8 +135,8 @@ tables:
     key: [w, i]
 
 procedures:
-  # Clause 2.4. A line with an item that is not there rolls the whole order back, as
-  # one in a hundred has to.
+  # Clause 2.4. An unknown item rolls back the whole order. The specification requires
+  # that for one order in a hundred.
   new_order:
     params: {w: int, d: int, c: int, lines: [{i: int, supply_w: int, quantity: int}]}
     steps:
@@ -191,8 +191,8 @@ procedures:
       - let:  {net: "muldiv(sum(added.map(l, l.amount)), 10000 - customer.discount, 10000)"}
     return: "{'o': o, 'last': customer.last, 'credit': customer.credit, 'discount': customer.discount, 'w_tax': warehouse.tax, 'd_tax': district.tax, 'entry_d': tx.now, 'lines': lines, 'total': muldiv(net, 10000 + warehouse.tax + district.tax, 10000)}"
 
-  # Clause 2.5. The customer is named by number, or by last name: then it is the one
-  # in the middle of those of that name, by first name, rounded up.
+  # Clause 2.5. The customer is selected by number or by last name. Customers with that
+  # name are sorted by first name, and the middle one is used (rounded up).
   payment:
     params: {w: int, d: int, c_w: int, c_d: int, "c?": int, "last?": string, amount: int}
     steps:
@@ -305,8 +305,8 @@ procedures:
       - let: {low: "looked.filter(x, size(x) > 0)"}
     return: "size(low.filter(x, !low.exists(y, y[0] == x[0] && y[1] < x[1])))"
 
-  # Clause 3.3.2: what must hold whenever no transaction runs, which is always what a
-  # query sees. Conditions 1 and 8, of a warehouse.
+  # Clause 3.3.2: conditions that must be true between transactions, and so for every
+  # query. This checks conditions 1 and 8 for a warehouse.
   check_warehouse:
     params: {w: int}
     steps:
@@ -316,8 +316,8 @@ procedures:
       - require: {expr: "warehouse.ytd == sum(districts.map(d, d.ytd))", code: inconsistent, message: "'condition 1'"}
       - require: {expr: "warehouse.ytd == sum(paid.map(h, h.amount))", code: inconsistent, message: "'condition 8'"}
 
-  # Conditions 2 to 7, 9 and 11, of a district that was loaded with so many orders
-  # delivered; 11 is as later orders leave it.
+  # Conditions 2 to 7, 9 and 11 for a district, given the number of orders that were
+  # loaded as delivered. Condition 11 is adjusted for later orders.
   check_district:
     params: {w: int, d: int, delivered: int}
     steps:

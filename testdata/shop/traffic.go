@@ -2,19 +2,18 @@ package shop
 
 import "lockstep/testdata/call"
 
-// Traffic makes the specification's mix of transactions (clause 5.2.3).
+// Traffic generates the specification's transaction mix (clause 5.2.3).
 type Traffic struct {
-	chance
+	random
 	size Size
 }
 
-// NewTraffic makes the traffic that follows from a seed, for what Load fills with
-// the same size.
+// NewTraffic returns a seeded generator. The size must be the same as for Load.
 func NewTraffic(seed uint64, size Size) *Traffic {
-	return &Traffic{chance: newChance(seed, runConstant), size: size}
+	return &Traffic{random: newRandom(seed, runConstant), size: size}
 }
 
-// Next is the next transaction.
+// Next returns the next transaction.
 func (t *Traffic) Next() string {
 	w, d := t.between(1, t.size.Warehouses), t.between(1, t.size.Districts)
 	switch n := t.IntN(100); {
@@ -23,15 +22,15 @@ func (t *Traffic) Next() string {
 	case n < 88:
 		return t.payment(w, d)
 	case n < 92:
-		return call.Procedure("order_status", t.who(call.Params{"w": w, "d": d}))
+		return call.Procedure("order_status", t.pickCustomer(call.Params{"w": w, "d": d}))
 	case n < 96:
 		return call.Procedure("delivery", call.Params{"w": w, "carrier": t.between(1, 10)})
 	}
 	return call.Procedure("stock_level", call.Params{"w": w, "d": d, "threshold": t.between(10, 20)})
 }
 
-// who names a customer: six times in ten by last name.
-func (t *Traffic) who(p call.Params) call.Params {
+// pickCustomer selects a customer, six times in ten by last name.
+func (t *Traffic) pickCustomer(p call.Params) call.Params {
 	if t.percent(60) {
 		p["last"] = t.last(t.size)
 	} else {
@@ -40,8 +39,8 @@ func (t *Traffic) who(p call.Params) call.Params {
 	return p
 }
 
-// newOrder is clause 2.4.1: one order in a hundred has an item that is not there, one
-// line in a hundred comes from another warehouse.
+// newOrder follows clause 2.4.1: 1% of orders have an unknown item, and 1% of lines come from
+// another warehouse.
 func (t *Traffic) newOrder(w, d int) string {
 	lines := make([]call.Params, t.between(5, 15))
 	for i := range lines {
@@ -63,10 +62,10 @@ func (t *Traffic) payment(w, d int) string {
 	if t.percent(15) && t.size.Warehouses > 1 {
 		p["c_w"], p["c_d"] = t.another(w), t.between(1, t.size.Districts)
 	}
-	return call.Procedure("payment", t.who(p))
+	return call.Procedure("payment", t.pickCustomer(p))
 }
 
-// another is a warehouse that is not w, if there is one.
+// another picks a warehouse other than w, if there is one.
 func (t *Traffic) another(w int) int {
 	if t.size.Warehouses == 1 {
 		return w

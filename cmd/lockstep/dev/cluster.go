@@ -18,7 +18,7 @@ type Node struct {
 	PID  int    `json:"pid"`
 }
 
-// Info is what dev tells of a cluster that is ready: the line of --json.
+// Info describes a ready cluster. It is the output of --json.
 type Info struct {
 	Group string `json:"group"`
 	Data  string `json:"data"`
@@ -33,10 +33,10 @@ type member struct {
 
 	turn sync.Mutex // held while the member is being started or stopped
 
-	relaunched chan struct{} // holds one after each launch
+	relaunched chan struct{} // signalled after each launch
 
 	proc  *process      // the last run; guarded by Cluster.mu
-	pause time.Duration // before it is started again by itself; of its watcher alone
+	pause time.Duration // delay before an automatic restart; only the watcher uses it
 }
 
 // Cluster is a running cluster. It ends with Stop.
@@ -49,7 +49,7 @@ type Cluster struct {
 	launcher *launcher
 	members  []*member
 	control  *control
-	up       atomic.Bool // it was ready once
+	up       atomic.Bool // the cluster has been ready
 
 	mu       sync.Mutex
 	stopping bool
@@ -57,8 +57,8 @@ type Cluster struct {
 	watchers sync.WaitGroup
 }
 
-// Start starts a cluster, makes its group if it is new, and returns when it is
-// ready. Where it fails nothing keeps running.
+// Start starts a cluster, creates its group if it is new, and waits until it is ready. After an
+// error nothing keeps running.
 func Start(ctx context.Context, o Options) (*Cluster, error) {
 	c, err := open(o)
 	if err != nil {
@@ -72,7 +72,7 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// open takes the folder and looks at the ports; no child runs yet.
+// open locks the folder and checks the ports. It starts no process.
 func open(o Options) (c *Cluster, err error) {
 	if o.Data == "" {
 		if o.Data, err = DataFolder(o.Port); err != nil {
@@ -84,7 +84,7 @@ func open(o Options) (c *Cluster, err error) {
 		return nil, fmt.Errorf("--data: %w", err)
 	}
 	o.Data = dir
-	lock, rec, err := takeFolder(dir)
+	lock, rec, err := lockFolder(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ func open(o Options) (c *Cluster, err error) {
 	if err := o.complete(rec); err != nil {
 		return nil, err
 	}
-	if err := o.freePorts(); err != nil {
+	if err := o.checkPorts(); err != nil {
 		return nil, err
 	}
 	if err := keepDescriptors(); err != nil {
@@ -134,7 +134,7 @@ func (o *Options) member(i int) *member {
 	return m
 }
 
-// bringUp starts the children and goes on until the cluster is ready.
+// bringUp starts the children and waits until the cluster is ready.
 func (c *Cluster) bringUp(ctx context.Context) error {
 	if err := c.writeRecord(!c.fresh); err != nil {
 		return err
@@ -154,7 +154,7 @@ func (c *Cluster) bringUp(ctx context.Context) error {
 		}
 	}
 	if c.fresh {
-		if err := c.make(ctx); err != nil {
+		if err := c.createGroup(ctx); err != nil {
 			return err
 		}
 	}
@@ -183,7 +183,7 @@ func (c *Cluster) writeRecord(made bool) error {
 	return c.rec.write(c.dir)
 }
 
-// launch starts a member that does not run.
+// launch starts a stopped member.
 func (c *Cluster) launch(m *member) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -191,7 +191,7 @@ func (c *Cluster) launch(m *member) error {
 		return errStopping
 	}
 	if err := os.MkdirAll(m.data, 0o700); err != nil {
-		return fmt.Errorf("making %s's data folder: %w", m.name, err)
+		return fmt.Errorf("creating %s's data folder: %w", m.name, err)
 	}
 	p, err := c.launcher.launch(c.o.Executable, m.args, m.data, m.log)
 	if err != nil {
@@ -207,7 +207,7 @@ func (c *Cluster) launch(m *member) error {
 
 var errStopping = errors.New("the cluster is being stopped")
 
-// Fresh says whether the cluster was made by this Start.
+// Fresh reports whether Start created the cluster.
 func (c *Cluster) Fresh() bool { return c.fresh }
 
 // Info describes the cluster as it runs now.
@@ -230,8 +230,7 @@ func (m *member) node() Node {
 	return n
 }
 
-// Stop stops all nodes, each with time to hand over and drain, and lets the folder
-// go.
+// Stop stops all nodes, giving each time to hand over and drain, and unlocks the folder.
 func (c *Cluster) Stop() error {
 	c.mu.Lock()
 	c.stopping = true
@@ -245,7 +244,7 @@ func (c *Cluster) Stop() error {
 	c.mu.Unlock()
 	c.control.close()
 	var stops sync.WaitGroup
-	left := newRest(len(running), len(c.members))
+	left := newSurvivors(len(running), len(c.members))
 	for _, m := range running {
 		stops.Go(func() {
 			if m.proc.stop(left.few) {

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// control is where a running dev takes requests of dev restart.
+// control serves the requests of dev restart.
 type control struct {
 	listener net.Listener
 	server   *http.Server
@@ -26,12 +26,11 @@ type control struct {
 // maxControlBytes bounds a request and its answer.
 const maxControlBytes = 64 << 10
 
-// listen takes the first free port from the given one on; nothing is answered
-// before serve.
+// listen binds the first free port, starting at the given one. Requests wait until serve is called.
 func listen(port int) (*control, error) {
 	secret := make([]byte, 16)
 	if _, err := rand.Read(secret); err != nil {
-		return nil, fmt.Errorf("making the control listener's token: %w", err)
+		return nil, fmt.Errorf("creating the control listener's token: %w", err)
 	}
 	var err error
 	for i := range controlTries {
@@ -59,7 +58,7 @@ func (s *control) serve(c *Cluster) {
 	mux.HandleFunc("POST /restart", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+s.token)) != 1 {
-			answer(w, http.StatusUnauthorized, controlError{"the token is not this cluster's"})
+			answer(w, http.StatusUnauthorized, controlError{"the token does not belong to this cluster"})
 			return
 		}
 		var req restartRequest
@@ -80,13 +79,13 @@ func (s *control) serve(c *Cluster) {
 	go s.server.Serve(s.listener) // ends with close
 }
 
-// answer writes a document; a client that has gone is no matter.
+// answer writes a document. It ignores errors, which mean that the client has left.
 func answer(w http.ResponseWriter, status int, doc any) {
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(doc)
 }
 
-// close ends requests under way.
+// close also aborts requests in progress.
 func (s *control) close() {
 	s.listener.Close()
 	if s.server != nil {
@@ -94,11 +93,11 @@ func (s *control) close() {
 	}
 }
 
-// ErrNotRunning is what AskRestart returns where no dev runs on the folder.
+// ErrNotRunning is returned by AskRestart if no dev is running on the folder.
 var ErrNotRunning = errors.New("no lockstep dev is running on this folder")
 
-// AskRestart asks the dev that runs on a folder to start a node again, and returns
-// when the node is ready.
+// AskRestart asks the dev that runs on a folder to restart a node, and waits until the node is
+// ready.
 func AskRestart(ctx context.Context, dir, node string) (Node, error) {
 	rec, err := readRecord(dir)
 	if errors.Is(err, os.ErrNotExist) {

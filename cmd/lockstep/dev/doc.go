@@ -1,35 +1,30 @@
-// Package dev runs a cluster of real lockstep serve processes on one machine: what
-// is tried at home is what runs in production.
+// Package dev runs a cluster of real lockstep serve processes on one machine, so that development
+// uses the same code as production.
 //
-// Its one idea is that the processes are started with the same command lines every
-// time, and that a node finds out by its data folder whether it is new. So
-// starting a cluster and starting it again are one thing, and the only thing to
-// remember, in dev.json within the data folder, is what the cluster was made of.
+// The processes always get the same command lines, and each node sees from its data folder whether
+// it is new. So a first start and a restart work the same way. Only the cluster's options are
+// saved, in dev.json in the data folder.
 //
-// # How it goes
+// # Startup
 //
-// Start checks the ports, takes the folder for itself (dev.lock), starts n1 with
-// --bootstrap and, when it answers, the others with --join and n1's raft address
-// (process.go). In a new cluster it then makes the group on the first nodes and
-// applies the schema (make.go). It is ready when every node's /readyz says so and
-// a linearizable query through every node succeeds. From then on it waits: for the
-// end of its context, for children that end, which are reported or, if asked,
-// started again, and for requests to its control listener (control.go), which
-// dev restart sends: an address on 127.0.0.1 and a token, both in dev.json.
+// Start checks the ports, locks the folder (dev.lock) and starts n1 with --bootstrap. When n1
+// answers, it starts the others with --join (process.go). In a new cluster it then creates the
+// group on the first nodes and applies the schema (setup.go). The cluster is ready when /readyz and
+// a linearizable query succeed on every node.
 //
-// HTTP is on port, port+1, …; the nodes' own traffic on port+100, port+101, …, and
-// the control listener on the next free port after those. A node's log goes to a
-// file beside its data folder.
+// After that, dev reports children that exit and optionally restarts them (watch.go). It also
+// serves dev restart (control.go), on 127.0.0.1 with the address and token in dev.json.
+//
+// HTTP uses port, port+1, …, and traffic between nodes uses port+100, port+101, …. The control
+// listener takes the next free port. Each node logs to a file next to its data folder.
 //
 // # Children
 //
-// Children end with dev: on Linux the kernel kills them when dev dies, however
-// it dies. They have process groups of their own, so that Ctrl-C reaches dev
-// alone, which stops them in order. They inherit no descriptor but their log:
-// whoever waits for the end of dev's output does not wait for them.
+// On Linux the kernel kills the children when dev dies. They have their own process groups, so
+// Ctrl-C only reaches dev, which stops them cleanly. They inherit no descriptor except their log,
+// so they never keep dev's output open.
 //
 // # What it never does
 //
-// It never applies a schema to a cluster that was made before, never removes data,
-// and writes nothing to standard output.
+// It never applies a schema to an existing cluster, removes data, or writes to standard output.
 package dev

@@ -9,39 +9,36 @@ import (
 	"strconv"
 )
 
-// Options say what cluster is wanted. Zero fields take the value that the cluster
-// in the data folder was made with, else the default.
+// Options describe the cluster. Zero fields take the value of the existing cluster in the data
+// folder, or else the default.
 type Options struct {
 	Nodes  int    // processes
-	Copies int    // of the group, on the first nodes; default: as many as nodes, at most 3
+	Copies int    // replicas of the group, on the first nodes; default: one per node, at most 3
 	Port   int    // the first node's HTTP port
-	Data   string // folder; empty: one under the user's cache, by the port
+	Data   string // folder; default: in the user's cache, named after the port
 	Group  string
 
-	Schema     []byte // applied to a group that is made
-	Restart    bool   // start children again that end by themselves
+	Schema     []byte // applied to a new group
+	Restart    bool   // restart children that exit unexpectedly
 	Executable string // the lockstep binary
 
-	// Notice is told what happens, a line each, without line break; it may be
-	// called from several goroutines.
+	// Notice receives one line per event, without a line break. It may be called concurrently.
 	Notice func(line string)
 }
 
-// defaultCopies is how many copies a group gets where nobody says.
 const defaultCopies = 3
 
-// OptionError says which option can't be, and why: the command line is to blame.
+// OptionError reports an invalid option. It is a usage error.
 type OptionError struct{ text string }
 
 func (e *OptionError) Error() string { return e.text }
 
 func refusef(format string, args ...any) error { return &OptionError{fmt.Sprintf(format, args...)} }
 
-// complete fills in what was left out, from the record of the cluster in the
-// folder if there is one, and refuses what can't be.
+// complete fills in missing options, from the cluster's record if there is one, and validates them.
 func (o *Options) complete(r *record) error {
 	if r != nil {
-		if err := o.agree(r); err != nil {
+		if err := o.adopt(r); err != nil {
 			return err
 		}
 	}
@@ -55,13 +52,13 @@ func (o *Options) complete(r *record) error {
 	case o.Copies < 1 || o.Copies > o.Nodes:
 		return refusef("--copies: %d: must be 1 to the number of nodes, %d", o.Copies, o.Nodes)
 	case o.Port < 1 || o.Port+raftOffset+o.Nodes+controlTries > 65535:
-		return refusef("--port: %d: must be 1 to %d, for the ports above it are used too", o.Port, 65535-raftOffset-o.Nodes-controlTries)
+		return refusef("--port: %d: must be 1 to %d, because the ports above it are used too", o.Port, 65535-raftOffset-o.Nodes-controlTries)
 	}
 	return nil
 }
 
-// agree takes the record's values, and refuses others where they were asked for.
-func (o *Options) agree(r *record) error {
+// adopt takes the record's values and rejects options that contradict them.
+func (o *Options) adopt(r *record) error {
 	const remedy = "leave the flag out to start it again, or name another folder with --data for a new cluster"
 	if o.Nodes != 0 && o.Nodes != r.Nodes {
 		return refusef("--nodes: the cluster in %s has %d nodes: %s", o.Data, r.Nodes, remedy)
@@ -86,8 +83,7 @@ func fill[T comparable](field *T, value T) {
 	}
 }
 
-// DataFolder gives the folder that a cluster on a port keeps its data in where no
-// other is named.
+// DataFolder returns the default data folder of the cluster on a port.
 func DataFolder(port int) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -97,17 +93,16 @@ func DataFolder(port int) (string, error) {
 	return filepath.Join(cache, "lockstep", "dev-"+strconv.Itoa(port)), nil
 }
 
-// freePorts looks whether all ports can be listened on, and names the one that
-// can't.
-func (o *Options) freePorts() error {
+// checkPorts returns an error that names the first port in use.
+func (o *Options) checkPorts() error {
 	for i := range o.Nodes {
 		for _, port := range []int{o.Port + i, o.Port + raftOffset + i} {
 			l, err := net.Listen("tcp", address(port))
 			if err != nil {
-				return fmt.Errorf("port %d is in use, and node n%d needs it: stop what listens there, or choose other ports with --port: %w", port, i+1, err)
+				return fmt.Errorf("port %d is in use, and node n%d needs it: stop the process that listens there, or choose other ports with --port: %w", port, i+1, err)
 			}
 			if err := l.Close(); err != nil {
-				return fmt.Errorf("letting port %d go: %w", port, err)
+				return fmt.Errorf("releasing port %d: %w", port, err)
 			}
 		}
 	}
@@ -116,11 +111,10 @@ func (o *Options) freePorts() error {
 
 func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-// takeFolder makes the folder, takes it for this process alone and reads its
-// record, nil where it is new.
-func takeFolder(dir string) (*os.File, *record, error) {
+// lockFolder creates and locks the folder and reads its record, which is nil for a new folder.
+func lockFolder(dir string) (*os.File, *record, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, nil, fmt.Errorf("making the data folder: %w", err)
+		return nil, nil, fmt.Errorf("creating the data folder: %w", err)
 	}
 	r, err := readRecord(dir)
 	if errors.Is(err, os.ErrNotExist) {
@@ -139,8 +133,7 @@ func takeFolder(dir string) (*os.File, *record, error) {
 	return lock, r, nil
 }
 
-// onlyOurs refuses a folder with other things in it, for a cluster's would be
-// strewn among them.
+// onlyOurs rejects a folder with unrelated files, so that the cluster's files don't mix with them.
 func onlyOurs(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// launcher starts all children from one thread that lives as long as dev: the
-// kernel's "kill me when my parent dies" means the parent's thread.
+// launcher starts all children from one thread that lives as long as dev, because the kernel sends
+// the parent-death signal when the parent thread exits.
 type launcher struct {
 	jobs chan func()
 }
@@ -42,14 +42,13 @@ type process struct {
 	cmd     *exec.Cmd
 	began   time.Time
 	done    chan struct{} // closed when it has ended
-	state   string        // how it ended, once it has
+	state   string        // exit status, set before done is closed
 	logPath string
 	logFrom int64 // size of the log when it began
 }
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
 
-// ended says whether the process is over.
 func (p *process) ended() bool {
 	select {
 	case <-p.done:
@@ -90,8 +89,8 @@ func (l *launcher) launch(executable string, args []string, dir, logPath string)
 	return p, nil
 }
 
-// childEnvironment takes out of the environment what is given as flags, and a
-// configuration file meant for one node.
+// childEnvironment removes the variables that dev passes as flags, and the configuration file,
+// which is meant for a single node.
 func childEnvironment(environment []string) []string {
 	var kept []string
 	for _, pair := range environment {
@@ -106,32 +105,31 @@ func childEnvironment(environment []string) []string {
 	return kept
 }
 
-// rest counts the nodes that still run while all are stopped.
-type rest struct {
-	running atomic.Int64
-	most    int64         // of all nodes
-	few     chan struct{} // closed when no majority runs
+// survivors counts the nodes that still run during shutdown.
+type survivors struct {
+	running  atomic.Int64
+	majority int64         // a majority of all nodes
+	few      chan struct{} // closed when no majority runs
 }
 
-func newRest(running, all int) *rest {
-	r := &rest{most: int64(all/2 + 1), few: make(chan struct{})}
+func newSurvivors(running, all int) *survivors {
+	r := &survivors{majority: int64(all/2 + 1), few: make(chan struct{})}
 	r.running.Store(int64(running))
-	if r.running.Load() < r.most {
+	if r.running.Load() < r.majority {
 		close(r.few)
 	}
 	return r
 }
 
-func (r *rest) ended() {
-	if r.running.Add(-1) == r.most-1 {
+func (r *survivors) ended() {
+	if r.running.Add(-1) == r.majority-1 {
 		close(r.few)
 	}
 }
 
-// stop asks the process to end, wakes it where it is paused, and kills it when it
-// takes too long, which it tells. It returns when the process has ended. Once too few
-// nodes run, which closes few, what is under way at the others can't come to an end, and
-// they are not waited for.
+// stop asks the process to exit, resumes it if it is paused, and waits. If that takes too long, it
+// kills the process and returns true. few is closed once the majority has stopped. Pending work
+// can't finish then, so stop only waits briefly.
 func (p *process) stop(few <-chan struct{}) (tooLong bool) {
 	if p.ended() {
 		return false
@@ -148,7 +146,7 @@ func (p *process) stop(few <-chan struct{}) (tooLong bool) {
 		select {
 		case <-p.done:
 			return false
-		case <-time.After(fewTime):
+		case <-time.After(minorityStopTime):
 		}
 	}
 	_ = p.cmd.Process.Kill()
@@ -156,9 +154,9 @@ func (p *process) stop(few <-chan struct{}) (tooLong bool) {
 	return tooLong
 }
 
-// lastWords gives what a node wrote in its last run that tells why it ended, whole
-// lines, each indented: where it panicked from there on, else the end.
-func (p *process) lastWords() string {
+// logTail returns indented log lines of the last run that explain its exit: the start of the panic
+// if there was one, or else the end of the log.
+func (p *process) logTail() string {
 	f, err := os.Open(p.logPath)
 	if err != nil {
 		return ""

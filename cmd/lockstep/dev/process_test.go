@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// After one of three nodes was killed, Ctrl-C leaves the last one without a majority: it can't
-// finish what is under way, so nobody waits for it, nor is it told as a fault.
+// If one of three nodes was killed, Ctrl-C leaves the last node without a majority. It can't finish
+// pending work, so dev neither waits for it nor reports an error.
 func TestTheLastNodesAreNotWaitedFor(t *testing.T) {
 	l := newLauncher()
 	defer l.close()
@@ -28,12 +28,12 @@ func TestTheLastNodesAreNotWaitedFor(t *testing.T) {
 			break
 		}
 	}
-	left := newRest(2, 3)
+	left := newSurvivors(2, 3)
 	left.ended()
 	if p.stop(left.few) {
-		t.Error("it was waited for until it took too long")
+		t.Error("stop waited for the full timeout")
 	}
-	if took := time.Since(p.began); took < fewTime {
-		t.Errorf("it had %v alone to end", took)
+	if took := time.Since(p.began); took < minorityStopTime {
+		t.Errorf("the process had only %v to exit", took)
 	}
 }

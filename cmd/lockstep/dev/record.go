@@ -8,11 +8,10 @@ import (
 	"path/filepath"
 )
 
-// recordVersion of dev.json's form.
+// recordVersion is the format version of dev.json.
 const recordVersion = 1
 
-// record is dev.json: what the cluster was made of, and how to reach the dev
-// that runs it now.
+// record is dev.json: the cluster's options, and how to reach the dev that runs it.
 type record struct {
 	Version int    `json:"version"`
 	Nodes   int    `json:"nodes"`
@@ -21,16 +20,15 @@ type record struct {
 	Port    int    `json:"port"`
 	Made    bool   `json:"made"` // group and schema are in place
 
-	// Of the present run; absent when none is.
+	// These fields are only set while dev runs.
 	PID     int    `json:"pid,omitempty"`
 	Control string `json:"control,omitempty"` // address of the control listener
-	Token   string `json:"token,omitempty"`   // to be shown there
+	Token   string `json:"token,omitempty"`   // required by the control listener
 }
 
 func recordPath(dir string) string { return filepath.Join(dir, "dev.json") }
 
-// readRecord reads a folder's record; the error wraps os.ErrNotExist where there
-// is none.
+// readRecord reads a folder's record. If there is none, the error wraps os.ErrNotExist.
 func readRecord(dir string) (*record, error) {
 	text, err := os.ReadFile(recordPath(dir))
 	if err != nil {
@@ -41,13 +39,12 @@ func readRecord(dir string) (*record, error) {
 		return nil, fmt.Errorf("reading %s: %w", recordPath(dir), err)
 	}
 	if r.Version != recordVersion {
-		return nil, fmt.Errorf("%s has version %d, and this program knows %d: use the one that wrote it", recordPath(dir), r.Version, recordVersion)
+		return nil, fmt.Errorf("%s has format %d, but this version supports %d: use the version that wrote it", recordPath(dir), r.Version, recordVersion)
 	}
 	return r, nil
 }
 
-// write replaces the record whole; only its owner may read it, for the token is
-// in it.
+// write replaces the record atomically. Only its owner may read it, because it contains the token.
 func (r *record) write(dir string) error {
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
@@ -67,7 +64,7 @@ func (r *record) write(dir string) error {
 	return nil
 }
 
-// by names the process that last ran the cluster, for people.
+// by names the process that last ran the cluster, for messages.
 func (r *record) by() string {
 	if r == nil || r.PID == 0 {
 		return ""

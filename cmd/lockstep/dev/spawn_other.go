@@ -4,17 +4,15 @@ package dev
 
 import "syscall"
 
-// firstDescriptors is how many descriptors are looked at: more than a shell or a
-// test harness hands on.
+// firstDescriptors is the number of descriptors to cover: more than a shell or a test harness
+// passes on.
 const firstDescriptors = 256
 
-// childAttributes leave children in dev's own process group: without the kernel's
-// help they would outlive a dev that is killed, and so at least Ctrl-C finds
-// them.
+// childAttributes leaves children in dev's process group. On these systems they outlive a killed
+// dev, so Ctrl-C should still reach them.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }
 
-// keepDescriptors has children inherit none of the descriptors that this process
-// was itself started with.
+// keepDescriptors prevents children from inheriting the descriptors that this process inherited.
 func keepDescriptors() error {
 	for fd := 3; fd < firstDescriptors; fd++ {
 		syscall.CloseOnExec(fd)

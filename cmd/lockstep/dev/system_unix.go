@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// lockFile takes a lock that ends with this process, or refuses at once.
+// lockFile takes a lock that ends with this process, or fails at once.
 func lockFile(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -21,8 +21,8 @@ func lockFile(path string) (*os.File, error) {
 	return f, nil
 }
 
-// askToEnd asks a process to end in good order, and wakes it where it is paused. An error
-// means that it has just ended.
+// askToEnd asks a process to exit cleanly, and resumes it if it is paused. An error means that it
+// has just exited.
 func askToEnd(p *os.Process) {
 	_ = p.Signal(syscall.SIGTERM)
 	_ = p.Signal(syscall.SIGCONT)

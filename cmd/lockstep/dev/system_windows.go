@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// lockFile takes a lock that ends with this process, or refuses at once. What is locked is a
-// byte far beyond the end, for locked bytes can't be read by others.
+// lockFile takes a lock that ends with this process, or fails at once. It locks a byte far beyond
+// the end, because other processes can't read locked bytes.
 func lockFile(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -24,10 +24,10 @@ func lockFile(path string) (*os.File, error) {
 	return f, nil
 }
 
-// askToEnd ends a process: here nothing can be asked of it, and what it acknowledged is safe.
+// askToEnd kills the process, because Windows has no SIGTERM. Acknowledged transactions are safe.
 func askToEnd(p *os.Process) { _ = p.Kill() }
 
-// childAttributes keep a console's Ctrl-C from children: it is for dev.
+// childAttributes makes a console's Ctrl-C reach only dev.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
 }

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// watch looks after one member until the cluster stops: a child that ends by
-// itself is reported, and started again where that was asked for.
+// watch reports unexpected exits of a member and optionally restarts it, until the cluster stops.
 func (c *Cluster) watch(m *member) {
 	var reported *process
 	for {
@@ -18,7 +17,7 @@ func (c *Cluster) watch(m *member) {
 			return
 		}
 		if !c.lost(m, p) {
-			continue // stopping, or already started again: look anew
+			continue // stopping, or already restarted: check again
 		}
 		if p != reported {
 			reported = p
@@ -36,8 +35,7 @@ func (c *Cluster) current(m *member) *process {
 	return m.proc
 }
 
-// lost says whether p ended by itself. A member that is being restarted just now
-// is waited for.
+// lost reports whether p exited unexpectedly. It waits for a restart in progress.
 func (c *Cluster) lost(m *member, p *process) bool {
 	m.turn.Lock()
 	defer m.turn.Unlock()
@@ -54,10 +52,9 @@ func (c *Cluster) report(m *member, p *process) {
 	c.o.Notice(text)
 }
 
-// next waits for a lost member to be started again, or does it; false: the
-// cluster stops.
+// next restarts a lost member or waits for its restart. It returns false if the cluster stops.
 func (c *Cluster) next(m *member, p *process) bool {
-	var due <-chan time.Time // never, unless children are to be started again
+	var due <-chan time.Time // nil without automatic restarts
 	if c.o.Restart {
 		timer := time.NewTimer(m.nextPause(p))
 		defer timer.Stop()
@@ -73,8 +70,7 @@ func (c *Cluster) next(m *member, p *process) bool {
 	return true
 }
 
-// nextPause is how long to wait before the member is started again: longer each
-// time that it does not stay.
+// nextPause returns the delay before a restart. It grows with each early exit.
 func (m *member) nextPause(p *process) time.Duration {
 	if time.Since(p.began) > steadyAfter {
 		m.pause = 0
@@ -83,7 +79,7 @@ func (m *member) nextPause(p *process) time.Duration {
 	return m.pause
 }
 
-// respawn starts a lost member again, unless somebody was quicker.
+// respawn restarts a lost member, unless that has already happened.
 func (c *Cluster) respawn(m *member, p *process) {
 	m.turn.Lock()
 	defer m.turn.Unlock()

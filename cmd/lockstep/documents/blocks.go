@@ -14,26 +14,26 @@ type Block struct {
 	Text   string
 	NotRun string // why it can't run
 	Before string // commands to run first
-	File   string // to be written with the text
+	File   string // file to write the text to
 	Varies string // numbers that differ from run to run
 	Sample string // why only the first line of each output is compared
 }
 
-// Step is a command of a block, and what the document says that it writes.
+// Step is a command of a block and its documented output.
 type Step struct {
 	Line    int // of the document
 	Command string
 	Shown   []string
-	Compare bool // else it has to succeed, whatever it writes
+	Compare bool // if false, the command only has to succeed
 }
 
-// remark is a comment that tells of the block behind it.
-var remark = regexp.MustCompile(`(?s)^<!-- (not run|before|file|varies|sample):\s+(.*?)\s*-->$`)
+// directive matches a comment that applies to the next block.
+var directive = regexp.MustCompile(`(?s)^<!-- (not run|before|file|varies|sample):\s+(.*?)\s*-->$`)
 
-// Blocks are the fenced blocks of a document.
+// Blocks returns the fenced blocks of a document.
 func Blocks(text string) ([]Block, error) {
 	var blocks []Block
-	var next Block // what comments tell of it
+	var next Block // collects the directives
 	lines := strings.Split(text, "\n")
 	for i := 0; i < len(lines); i++ {
 		trimmed := strings.TrimSpace(lines[i])
@@ -56,14 +56,14 @@ func Blocks(text string) ([]Block, error) {
 			}
 			blocks, next = append(blocks, next), Block{}
 		case next != Block{}:
-			return nil, fmt.Errorf("line %d: the comment before it tells of a block: it stands right before one", i+1)
+			return nil, fmt.Errorf("line %d: the preceding comment must be directly before a block", i+1)
 		}
 	}
 	return blocks, nil
 }
 
 func (b *Block) take(comment string) {
-	m := remark.FindStringSubmatch(comment)
+	m := directive.FindStringSubmatch(comment)
 	if m == nil {
 		return
 	}
@@ -83,7 +83,7 @@ func (b *Block) take(comment string) {
 
 func (b *Block) check() error {
 	if b.Kind == "" && strings.Contains("\n"+b.Text, "\n$ ") {
-		return fmt.Errorf("line %d: a block with commands is one of console", b.Line)
+		return fmt.Errorf("line %d: a block with commands must be marked as console", b.Line)
 	}
 	if b.NotRun != "" && !strings.Contains(b.NotRun, " ") {
 		return fmt.Errorf("line %d: say why the block can't run", b.Line)
@@ -91,13 +91,13 @@ func (b *Block) check() error {
 	return nil
 }
 
-// Steps are the commands of a block.
+// Steps returns the commands of a block.
 func (b Block) Steps() ([]Step, error) {
 	if b.File != "" || b.Kind != "sh" && b.Kind != "console" {
 		return nil, nil
 	}
 	var steps []Step
-	open := false // the last command goes on in the next line
+	open := false // the last command continues on the next line
 	for i, line := range strings.Split(strings.TrimSuffix(b.Text, "\n"), "\n") {
 		command, begins := strings.CutPrefix(line, "$ ")
 		switch {
@@ -110,19 +110,19 @@ func (b Block) Steps() ([]Step, error) {
 			steps = append(steps, Step{Line: b.Line + i, Command: command, Compare: b.Kind == "console"})
 			open = !complete(command)
 		case len(steps) == 0:
-			return nil, fmt.Errorf("line %d: a block of console begins with a command", b.Line+i)
+			return nil, fmt.Errorf("line %d: a console block must begin with a command", b.Line+i)
 		default:
 			s := &steps[len(steps)-1]
 			s.Shown = append(s.Shown, line)
 		}
 	}
 	if open {
-		return nil, fmt.Errorf("line %d: the command has no end", steps[len(steps)-1].Line)
+		return nil, fmt.Errorf("line %d: the command is incomplete", steps[len(steps)-1].Line)
 	}
 	return steps, nil
 }
 
-// complete asks the shell whether a command goes on in the next line.
+// complete asks the shell whether a command is complete.
 func complete(command string) bool {
 	return !strings.HasSuffix(command, `\`) && exec.Command("bash", "-n", "-c", command).Run() == nil
 }

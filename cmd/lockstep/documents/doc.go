@@ -1,23 +1,22 @@
-// Package documents runs the commands that documents show, and compares what comes
-// with what they say.
+// Package documents runs the commands in Markdown documents and compares their output with the
+// documented output.
 //
-// Its one idea is that a document is a session: its blocks are executed from top to
-// bottom in one shell, in an empty folder with the project's files, as a reader would
-// who copies them. Markdown has the blocks in fences. One of sh is executed, and has to
-// succeed; one of console has commands behind "$ " and what they write. What is to be
-// known besides stands in a comment right before the block, which readers don't see:
+// A document is one shell session. Its fenced blocks run from top to bottom in a new folder with
+// the project's files, as if a reader pasted them. An sh block must succeed. A console block has
+// commands after "$ ", followed by their output. A comment directly before a block can give further
+// instructions:
 //
-//	<!-- not run: WHY -->     the block can't run here, and why
-//	<!-- before: COMMANDS --> run first: what the text around it tells in words
-//	<!-- file: NAME -->       the block is written into that file
-//	<!-- sample: WHY -->      only the first line of each output is compared, and why
-//	<!-- varies: 4 6 -->      small numbers that differ from run to run, as epochs do
+//	<!-- not run: WHY -->     skip the block
+//	<!-- before: COMMANDS --> run these first, for steps that the text only describes
+//	<!-- file: NAME -->       write the block to that file
+//	<!-- sample: WHY -->      compare only the first line of each output
+//	<!-- varies: 4 6 -->      these small numbers, such as epochs, differ between runs
 //
-// Words that differ from run to run (times, ids, processes, digests, measurements) match
-// any of their kind; where a command names one that was shown before, it gets the real
-// one. A line of … stands for any lines, and … at a line's end for any rest. Everything
-// else has to be equal, but for spaces. Ports from 7400 on are those of the cluster that
-// the test has, and come back as 7400 in what is compared.
+// Words that differ between runs (times, ids, process ids, digests, measurements) match any word of
+// their kind. If a later command uses such a word, it gets the real value. A line with only …
+// matches any lines, and … at the end of a line matches the rest. Everything else must be equal,
+// except for spaces. Ports from 7400 up are mapped to the test cluster's ports and back.
 //
-// blocks.go reads documents, shell.go keeps the session, shown.go compares.
+// blocks.go parses documents, shell.go runs the session, and shown.go compares. The package never
+// changes a document.
 package documents

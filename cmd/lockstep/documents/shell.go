@@ -24,24 +24,23 @@ const (
 	maxNodes     = 7
 )
 
-// endOfCommand is written behind each command's output, with its exit code.
+// endOfCommand follows each command's output, with its exit code.
 const endOfCommand = "\x1e"
 
-// Session is a shell that goes through a document.
+// Session is a shell that runs a document.
 type Session struct {
-	home string // that stands for /home/you
-	port int    // that stands for 7400
+	home string // replaces /home/you
+	port int    // replaces 7400
 	cmd  *exec.Cmd
 	in   io.WriteCloser
 	out  *bufio.Reader
-	real map[string]string // what came for a word that the document shows
+	real map[string]string // the actual value of each documented word
 
-	varies map[string]bool // numbers of the present block that differ from run to run
+	varies map[string]bool // numbers in the current block that differ between runs
 }
 
-// functions has the commands that occupy a terminal run behind the shell, and tells
-// what they wrote when they are ready; make build has been done. N1, N2 … are the
-// processes of nodes, as documents name them that can't know the numbers.
+// functions runs blocking commands in the background and prints their output once they are ready.
+// It assumes that make build has run. Documents use N1, N2 … for the nodes' process ids.
 const functions = `
 cluster() {
 	local out=$(mktemp)
@@ -75,8 +74,8 @@ make() {
 curl() { command curl -sS "$@"; } # it shows progress where it writes to no terminal
 `
 
-// Begin starts a shell in an empty folder, in which the project's files are found.
-// Port and those up to 300 above it are the session's.
+// Begin starts a shell in an empty folder and makes the project's files available there. The
+// session uses the ports from port to port+300.
 func Begin(dir, project string, port int, env ...string) (*Session, error) {
 	here := filepath.Join(dir, "lockstep")
 	if err := os.Mkdir(here, 0o755); err != nil {
@@ -114,7 +113,7 @@ func Begin(dir, project string, port int, env ...string) (*Session, error) {
 	return s, err
 }
 
-// Vary names the numbers that differ from run to run in what comes next.
+// Vary sets the numbers that may differ in the following output.
 func (s *Session) Vary(numbers string) {
 	s.varies = map[string]bool{}
 	for _, n := range strings.Fields(numbers) {
@@ -122,7 +121,7 @@ func (s *Session) Vary(numbers string) {
 	}
 }
 
-// Run executes a command as the document has it, and gives what it wrote.
+// Run executes a documented command and returns its output.
 func (s *Session) Run(command string) (out string, code int, err error) {
 	limit := time.AfterFunc(commandLimit, func() { syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL) })
 	defer limit.Stop()
@@ -141,13 +140,12 @@ func (s *Session) Run(command string) (out string, code int, err error) {
 	return s.toShown(strings.TrimSuffix(out, endOfCommand)), code, err
 }
 
-// Folder is where the shell is.
+// Folder returns the shell's working directory.
 func (s *Session) Folder() (string, error) {
 	return os.Readlink(fmt.Sprintf("/proc/%d/cwd", s.cmd.Process.Pid))
 }
 
-// End kills what the session started, and waits until it is gone: nodes end with the
-// dev that started them.
+// End kills the session's processes and waits until they are gone. Nodes exit with their dev.
 func (s *Session) End() error {
 	syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL)
 	s.in.Close()
@@ -167,7 +165,7 @@ func (s *Session) End() error {
 	return nil
 }
 
-// served: a node still runs.
+// served reports whether a node still runs.
 func (s *Session) served() bool {
 	for i := range maxNodes {
 		if c, err := net.Dial("tcp", ports.Address(s.port+i)); err == nil {
@@ -184,11 +182,11 @@ var (
 	anyWord   = regexp.MustCompile(`[\w.=-]+`)
 )
 
-// toReal has a command mean this session's ports, processes, ids and tokens.
+// toReal puts this session's ports, process ids, ids and tokens into a command.
 func (s *Session) toReal(command string) string {
 	return anyWord.ReplaceAllStringFunc(command, func(w string) string {
 		if r, ok := s.real[w]; ok && (len(w) >= 4 || s.varies[w]) {
-			return r // as it is: a process may have the number of a port
+			return r // not mapped further: a process id may look like a port
 		}
 		return shownPort.ReplaceAllStringFunc(w, func(w string) string {
 			n, _ := strconv.Atoi(w)
@@ -197,16 +195,16 @@ func (s *Session) toReal(command string) string {
 	})
 }
 
-// toShown has an output tell of the ports and the folder that documents have.
+// toShown puts the documented ports and folder into an output.
 func (s *Session) toShown(out string) string {
 	out = strings.ReplaceAll(out, s.home, "/home/you")
 	return anyPort.ReplaceAllStringFunc(out, func(w string) string {
-		before, w := w[:1], w[1:] // what has nothing before it is a process
+		before, w := w[:1], w[1:] // a number without a prefix is a process id
 		digits := strings.TrimSpace(w)
 		if n, _ := strconv.Atoi(digits); n >= s.port && n < s.port+300 {
 			shown := strconv.Itoa(7400 + n - s.port)
 			if len(w) > len(digits) {
-				return before + shown + w[len(digits):] + " " // columns stay where they are
+				return before + shown + w[len(digits):] + " " // keep the columns aligned
 			}
 			return before + shown
 		}

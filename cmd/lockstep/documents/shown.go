@@ -10,7 +10,7 @@ var varying = []*regexp.Regexp{
 	regexp.MustCompile(`^\d{4}-\d\d-\d\d([T ]\d\d:\d\d:\d\d(\.\d+)?Z?)?$`), // times
 	regexp.MustCompile(`^\d\d:\d\d:\d\d(\.\d+)?$`),                         //
 	regexp.MustCompile(`^((\d+(\.\d+)?(ms|µs|ns|s|m|h))+|\d+m\d+\.\d+s)$`), // durations
-	regexp.MustCompile(`^\d+(\.\d+)?%$`),                                   // shares
+	regexp.MustCompile(`^\d+(\.\d+)?%$`),                                   // percentages
 	regexp.MustCompile(`^(ls-|c-|lockstep_)[\w-]+$`),                       // ids and tokens
 	regexp.MustCompile(`^\w+-\d{8}T\d{6}Z-[\w.-]+$`),                       // backups
 	regexp.MustCompile(`^[0-9a-f]{8,}$`),                                   // digests
@@ -20,14 +20,14 @@ var varying = []*regexp.Regexp{
 
 var word = regexp.MustCompile(`\d{4}-\d\d-\d\d([T ]\d\d:\d\d:\d\d(\.\d+)?Z?)?|\d\d:\d\d:\d\d(\.\d+)?|(/[\w.@+-]+){2,}/?|[\w.%µ-]+|[^\s\w]`)
 
-// elided says whether a line stands for any lines.
+// elided reports whether a line matches any lines.
 func elided(line string) bool {
 	line = strings.TrimSpace(line)
 	return line == "…" || line == "..."
 }
 
-// Matches says whether an output is what the document shows, and keeps what came for
-// words that differ.
+// Matches reports whether an output matches the document, and remembers the actual values of
+// varying words.
 func (s *Session) Matches(shown []string, out string) bool {
 	lines := strings.Split(strings.TrimRight(out, "\n \t"), "\n")
 	for len(shown) > 0 && strings.TrimSpace(shown[len(shown)-1]) == "" {
@@ -70,7 +70,7 @@ func (s *Session) matchLine(shown, line string, learned map[string]string) bool 
 	for i, w := range want {
 		if w == got[i] {
 			if _, stale := s.real[w]; stale {
-				learned[w] = w // it was another one in an earlier block
+				learned[w] = w // it had another value in an earlier block
 			}
 			continue
 		}
@@ -87,7 +87,7 @@ var (
 	measured = regexp.MustCompile(`^(\d+\.\d+|\d{4,})$`) // a process, a size, a time
 )
 
-// alike: a word that came is of the kind of a shown one that differs from run to run.
+// alike reports whether two words are of the same varying kind.
 func (s *Session) alike(a, b string) bool {
 	if number.MatchString(b) && (measured.MatchString(a) || s.varies[a]) {
 		return true

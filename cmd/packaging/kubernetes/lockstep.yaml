@@ -1,6 +1,6 @@
 # Three nodes with a volume each. Clients in the cluster use http://lockstep-http:7400.
-# Nothing is encrypted (insecure): the NetworkPolicy below keeps it to the pods that need it.
-# With certificates from a Secret, give cacert, cert and key instead, and scheme: HTTPS to the probes.
+# Nothing is encrypted (insecure), so the NetworkPolicy below limits access. For TLS,
+# set cacert, cert and key from a Secret instead, and add scheme: HTTPS to the probes.
 apiVersion: v1
 kind: Service
 metadata: {name: lockstep}
@@ -47,9 +47,9 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {name: lockstep-begin}
 data:
-  # The three pods begin the cluster together, once all of them are there. One that has lost its
-  # volume does not start, and begins no second cluster, before it is named here: then it takes its
-  # former place and gets its copies from the others.
+  # The three pods create the cluster together, once all are running. A pod that has
+  # lost its volume neither starts nor creates a second cluster. Name it here to let it
+  # rejoin and get its copies from the others.
   replace: ''
   configure: |
     set -eu
@@ -79,7 +79,7 @@ spec:
       labels: {app.kubernetes.io/name: lockstep}
       annotations: {prometheus.io/scrape: 'true', prometheus.io/port: '7400', kubectl.kubernetes.io/default-container: lockstep}
     spec:
-      enableServiceLinks: false # variables LOCKSTEP_HTTP_…, which no node knows
+      enableServiceLinks: false # would set LOCKSTEP_HTTP_… variables that nodes don't know
       terminationGracePeriodSeconds: 45 # more than shutdown_delay plus 35 s
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
       topologySpreadConstraints:
@@ -104,7 +104,7 @@ spec:
           ports:
             - {name: http, containerPort: 7400}
             - {name: raft, containerPort: 7500}
-          # It may take a while to catch up: that is no reason to start it again.
+          # Catching up can take a while and must not cause a restart.
           livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2, timeoutSeconds: 2}
           startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 150}

@@ -1,5 +1,5 @@
-// Package described holds a server's answers against its description in OpenAPI, for
-// tests: it stands between a client and the server, and remembers what it has seen.
+// Package described checks a server's responses against its OpenAPI description in tests. It sits
+// between client and server and records the responses that it has seen.
 package described
 
 import (
@@ -17,9 +17,9 @@ import (
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 )
 
-// Checker is a transport of an HTTP client.
+// Checker is an http.RoundTripper.
 type Checker struct {
-	// Base does the work; nil: http.DefaultTransport.
+	// Base sends the requests. The default is http.DefaultTransport.
 	Base http.RoundTripper
 
 	doc    *openapi3.T
@@ -30,7 +30,7 @@ type Checker struct {
 	wrong []error
 }
 
-// New reads a description, and refuses one that is not valid.
+// New parses and validates a description.
 func New(text []byte) (*Checker, error) {
 	doc, err := openapi3.NewLoader().LoadFromData(text)
 	if err != nil {
@@ -46,10 +46,10 @@ func New(text []byte) (*Checker, error) {
 	return c, nil
 }
 
-// Doc is the description.
+// Doc returns the description.
 func (c *Checker) Doc() *openapi3.T { return c.doc }
 
-// RoundTrip passes a request on, and notes an answer that is not as described.
+// RoundTrip forwards a request and records an error if the response does not match the description.
 func (c *Checker) RoundTrip(rq *http.Request) (*http.Response, error) {
 	base := c.Base
 	if base == nil {
@@ -69,7 +69,7 @@ func (c *Checker) RoundTrip(rq *http.Request) (*http.Response, error) {
 	return rs, nil
 }
 
-// check notes what an answer shows.
+// check validates one response.
 func (c *Checker) check(rq *http.Request, rs *http.Response, body []byte) {
 	route, params, err := c.router.FindRoute(rq)
 	if err != nil {
@@ -81,7 +81,7 @@ func (c *Checker) check(rq *http.Request, rs *http.Response, body []byte) {
 	input := &openapi3filter.ResponseValidationInput{
 		RequestValidationInput: &openapi3filter.RequestValidationInput{Request: rq, PathParams: params, Route: route},
 		Status:                 rs.StatusCode, Header: rs.Header,
-		// Lines and recordings are of no form that OpenAPI could describe.
+		// OpenAPI can't describe NDJSON streams and recordings.
 		Options: &openapi3filter.Options{ExcludeResponseBody: !structured(rs.Header.Get("Content-Type"))},
 	}
 	input.SetBodyBytes(body)
@@ -95,7 +95,7 @@ func (c *Checker) check(rq *http.Request, rs *http.Response, body []byte) {
 
 func seenAs(operation string, done bool) string { return fmt.Sprint(operation, " ", done) }
 
-// structured tells whether OpenAPI can describe a body of this type.
+// structured reports whether OpenAPI can describe a body of this type.
 func structured(contentType string) bool {
 	for _, known := range []string{"application/json", "application/problem+json", "application/yaml"} {
 		if contentType == known {
@@ -111,14 +111,14 @@ func (c *Checker) note(err error) {
 	c.wrong = append(c.wrong, err)
 }
 
-// Wrong are the answers that were not as described.
+// Wrong returns the errors of all responses that did not match the description.
 func (c *Checker) Wrong() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return errors.Join(c.wrong...)
 }
 
-// Unseen are the operations that never were answered with success, by name.
+// Unseen returns the names of the operations that never succeeded.
 func (c *Checker) Unseen() (names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

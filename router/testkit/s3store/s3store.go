@@ -1,5 +1,5 @@
-// Package s3store serves tests a store that speaks S3: one in the test's process, or SeaweedFS
-// if it is installed.
+// Package s3store provides S3 stores for tests: one in the test's process, or SeaweedFS if it is
+// installed.
 package s3store
 
 import (
@@ -22,13 +22,13 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// KeyID and Secret are the credentials that SeaweedFS wants; the other store takes any.
+// KeyID and Secret are the credentials for SeaweedFS. The in-memory store accepts any.
 const (
 	KeyID  = "lockstep"
 	Secret = "wJalrXUtnFEMIbPxRfiCYEXAMPLEKEY"
 )
 
-// Memory is a store in this process, with an empty bucket.
+// Memory returns an in-process store with an empty bucket.
 func Memory(t testing.TB, name string) http.Handler {
 	t.Helper()
 	back := s3mem.New()
@@ -38,13 +38,13 @@ func Memory(t testing.TB, name string) http.Handler {
 	return gofakes3.New(back, gofakes3.WithLogger(gofakes3.StdLog(log.New(io.Discard, "", 0)))).Server()
 }
 
-// SeaweedFS starts that program with an empty bucket, and passes requests on to it. It takes the
-// first file after 15 s. Without the program the test is skipped.
+// SeaweedFS starts SeaweedFS with an empty bucket and returns a proxy to it. It accepts the first
+// file after 15 s. If it is not installed, the test is skipped.
 func SeaweedFS(t testing.TB, name string) http.Handler {
 	t.Helper()
 	program, err := exec.LookPath("weed")
 	if err != nil {
-		t.Skip("SKIPPED: a real store that speaks S3, for SeaweedFS is not installed (micromamba create -n seaweedfs -c conda-forge seaweedfs, and its bin in PATH)")
+		t.Skip("SKIPPED: a real S3 store, because SeaweedFS is not installed (micromamba create -n seaweedfs -c conda-forge seaweedfs, then add its bin to PATH)")
 	}
 	dir := t.TempDir()
 	config := fmt.Sprintf(`{"identities": [{"name": "test", "credentials": [{"accessKey": %q, "secretKey": %q}], "actions": ["Admin"]}]}`, KeyID, Secret)
@@ -77,7 +77,7 @@ func SeaweedFS(t testing.TB, name string) http.Handler {
 	t.Cleanup(func() {
 		_ = server.Process.Kill()
 		_ = server.Wait()
-		for _, p := range port { // it leaves them there
+		for _, p := range port { // SeaweedFS leaves these files behind
 			left, _ := filepath.Glob(filepath.Join("/tmp", "seaweedfs-*-"+strconv.Itoa(p)+".sock"))
 			for _, name := range left {
 				_ = os.Remove(name)
@@ -111,7 +111,7 @@ func SeaweedFS(t testing.TB, name string) http.Handler {
 	return front
 }
 
-// Cut is an answer whose connection is closed after so many bytes.
+// Cut returns a writer that closes the connection after the given number of bytes.
 func Cut(w http.ResponseWriter, after int) http.ResponseWriter { return &cut{w, after} }
 
 type cut struct {

@@ -1,10 +1,7 @@
-// Package ports gives tests loopback ports that stay theirs.
-//
-// A port that the system chose is free only until somebody else is given it: once
-// its listener is closed, an outgoing connection of any process may get it as its
-// own end. So ports here are below those that systems give out by themselves
-// (Linux from 32768, others from 49152), in blocks. A process has a block as long
-// as it listens on the block's first port, which its end closes, however it ends.
+// Package ports reserves loopback ports for tests. A port chosen by the system is unsafe: once its
+// listener closes, any outgoing connection may take it. So this package uses blocks of ports below
+// the ephemeral range (from 32768 on Linux, from 49152 elsewhere). A process owns a block by
+// listening on its first port, so the block is released even if the process is killed.
 package ports
 
 import (
@@ -21,7 +18,7 @@ const (
 	blockSize = 400
 )
 
-// block is what this process has taken; it is never given back before its end.
+// block is this process's block. It is kept until the process exits.
 var block = sync.OnceValues(func() (*taken, error) {
 	for start := first; start < last; start += blockSize {
 		if l, err := net.Listen("tcp", Address(start)); err == nil {
@@ -39,9 +36,8 @@ type taken struct {
 	next int
 }
 
-// Take returns a port of this process's block that nobody listens on, and whose
-// offsets nobody listens on either. It goes round the block, so that a port comes
-// again late.
+// Take returns a free port of this process's block. The ports at the given offsets are free too. It
+// cycles through the block to delay reuse.
 func Take(offsets ...int) (int, error) {
 	b, err := block()
 	if err != nil {
@@ -67,7 +63,7 @@ func TakeAddress() (string, error) {
 	return Address(port), err
 }
 
-// Address is a port on the loopback interface.
+// Address returns the loopback address with that port.
 func Address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
 func (b *taken) allFree(port int, offsets []int) bool {

@@ -7,7 +7,7 @@ import (
 	"lockstep/txlog/testkit/ports"
 )
 
-// A port that is in use is passed over, and one that was given comes again late.
+// Take skips ports in use and does not reuse a port soon.
 func TestPortsAreFreeAndDiffer(t *testing.T) {
 	port, err := ports.Take(1, 100)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package wait has tests wait for conditions. A test that waits in vain says what it
-// waited for, and what it saw instead.
+// Package wait lets tests wait for conditions. After a timeout it reports the condition and the
+// last observed value.
 package wait
 
 import (
@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// Patience bounds what should come within a second or two. It only keeps a test from
-// hanging, so it is longer than a busy machine ever takes.
+// Patience limits waits that usually take a second or two. It only prevents hangs, so it is longer
+// than a busy machine ever needs.
 const Patience = 2 * time.Minute
 
-// longestPause leaves the processor to others between two looks.
+// longestPause is the maximum interval between polls.
 const longestPause = 20 * time.Millisecond
 
-// Until calls look until it says that the condition holds, and returns what look saw then.
+// Until polls look until it returns true, and returns its last value.
 func Until[T any](t testing.TB, what string, look func() (saw T, holds bool)) T {
 	t.Helper()
 	pause := time.Millisecond
@@ -26,13 +26,13 @@ func Until[T any](t testing.TB, what string, look func() (saw T, holds bool)) T 
 			return saw
 		}
 		if time.Now().After(limit) {
-			t.Fatalf("waited %s in vain: %s. There is instead:\n%s", Patience, what, show(saw))
+			t.Fatalf("timed out after %s waiting for: %s. Last value:\n%s", Patience, what, show(saw))
 		}
 		<-time.After(pause)
 	}
 }
 
-// Works calls try until it gives no error.
+// Works calls try until it succeeds.
 func Works(t testing.TB, try func() error) {
 	t.Helper()
 	Until(t, "it works", func() (error, bool) { err := try(); return err, err == nil })
@@ -44,23 +44,23 @@ func For[T any](t testing.TB, what string, from <-chan T) (value T) {
 	select {
 	case value = <-from:
 	case <-time.After(Patience):
-		t.Fatalf("waited %s in vain: %s. Nothing came.", Patience, what)
+		t.Fatalf("timed out after %s waiting for: %s. Nothing was received.", Patience, what)
 	}
 	return value
 }
 
-// mostShown bounds what is shown, such as a log: its end tells most.
-const mostShown = 20_000
+// maxShown limits the reported value. The end is kept, because it is the most useful part of a log.
+const maxShown = 20_000
 
 func show(saw any) string {
 	text := write(saw)
-	if len(text) > mostShown {
-		text = "…" + text[len(text)-mostShown:]
+	if len(text) > maxShown {
+		text = "…" + text[len(text)-maxShown:]
 	}
 	return text
 }
 
-// write gives structures as JSON, for their fields may be pointers.
+// write formats structs as JSON, because their fields may be pointers.
 func write(saw any) string {
 	switch v := saw.(type) {
 	case nil:

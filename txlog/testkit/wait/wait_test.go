@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// failing is a test that fails.
+// failing records a test's failure.
 type failing struct {
 	testing.TB
 	said string
@@ -23,7 +23,7 @@ func (f *failing) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// fails runs a wait that is in vain, and returns what it says.
+// fails runs a wait that times out, and returns its message.
 func fails(t *testing.T, wait func(t testing.TB)) string {
 	t.Helper()
 	f := &failing{TB: t}
@@ -37,8 +37,8 @@ func fails(t *testing.T, wait func(t testing.TB)) string {
 	return f.said
 }
 
-// Whoever waits in vain says what for, for how long, and what there was instead.
-func TestWaitsInVainSayWhatTheySaw(t *testing.T) {
+// A timeout reports the condition, the time waited and the last value.
+func TestTimeoutsReportTheLastValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := struct {
 			Name string `json:"name"`
@@ -52,18 +52,18 @@ func TestWaitsInVainSayWhatTheySaw(t *testing.T) {
 			{errors.New("refused"), "\nrefused"}, {nil, "\nnothing"}, {func() {}, "\n0x"},
 		} {
 			said := fails(t, func(t testing.TB) { Until(t, "n1 is away", func() (any, bool) { return one.saw, false }) })
-			if !strings.HasPrefix(said, "waited 2m0s in vain: n1 is away. There is instead:\n") || !strings.Contains(said, one.want) {
+			if !strings.HasPrefix(said, "timed out after 2m0s waiting for: n1 is away. Last value:\n") || !strings.Contains(said, one.want) {
 				t.Errorf("%v: %s", one.saw, said)
 			}
 		}
 		said := fails(t, func(t testing.TB) { For(t, "n1's end", make(chan error)) })
-		if said != "waited 2m0s in vain: n1's end. Nothing came." {
+		if said != "timed out after 2m0s waiting for: n1's end. Nothing was received." {
 			t.Error(said)
 		}
 	})
 }
 
-func TestWaitsEndWithWhatTheyWaitedFor(t *testing.T) {
+func TestWaitsReturnTheValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		looks := 0
@@ -73,7 +73,7 @@ func TestWaitsEndWithWhatTheyWaitedFor(t *testing.T) {
 		c := make(chan int, 1)
 		c <- 7
 		if got := For(t, "a number", c); got != 7 {
-			t.Errorf("%d came", got)
+			t.Errorf("received %d", got)
 		}
 	})
 }

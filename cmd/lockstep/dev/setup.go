@@ -13,9 +13,9 @@ import (
 	"lockstep/router/client"
 )
 
-// make makes the group on the first nodes and applies its schema. Each step can
-// be repeated: a dev that was interrupted before the end does all of it again.
-func (c *Cluster) make(ctx context.Context) error {
+// createGroup creates the group on the first nodes and applies its schema. Each step is idempotent,
+// because an interrupted dev repeats all of them.
+func (c *Cluster) createGroup(ctx context.Context) error {
 	for _, m := range c.members {
 		if err := c.waitAlive(ctx, m); err != nil {
 			return err
@@ -34,7 +34,7 @@ func (c *Cluster) make(ctx context.Context) error {
 		group.Nodes = append(group.Nodes, m.name)
 	}
 	if _, err := cl.CreateGroup(ctx, group); err != nil {
-		return c.notInTime(ctx, fmt.Errorf("making the group %s: %w", c.o.Group, err))
+		return c.notInTime(ctx, fmt.Errorf("creating the group %s: %w", c.o.Group, err))
 	}
 	if _, err := cl.PutSchema(ctx, c.o.Group, c.o.Schema, client.SchemaOptions{RefuseDrops: true}); err != nil {
 		return c.notInTime(ctx, fmt.Errorf("applying the schema: %w", err))
@@ -61,8 +61,7 @@ func (c *Cluster) waitAlive(ctx context.Context, m *member) error {
 	})
 }
 
-// waitListed waits until the first node knows all others: a group is made of
-// nodes that the cluster knows.
+// waitListed waits until the first node knows all others, because a group can only use known nodes.
 func (c *Cluster) waitListed(ctx context.Context) error {
 	first := c.members[0]
 	cl, err := client.New(client.Config{Servers: []string{first.http}})
@@ -88,15 +87,15 @@ func (c *Cluster) waitListed(ctx context.Context) error {
 	})
 }
 
-// probe is a query that needs the group's primary and nothing of its schema.
+// probe is a query that needs the group's primary and works with any schema.
 const probe = `{"steps": [{"let": {"x": "1"}}], "return": "x"}`
 
-// waitReady waits until a node says that it is ready, and until a linearizable
-// query through it succeeds: then a write through it commits.
+// waitReady waits until a node reports ready and a linearizable query through it succeeds. Then
+// writes through it can commit.
 func (c *Cluster) waitReady(ctx context.Context, m *member) error {
 	return c.poll(ctx, m, "is not ready", func(ctx context.Context) error {
-		// A cluster that wants to know who asks knows the owner of a node's folder; each
-		// start of the node makes another token for him.
+		// If access control is on, the node's recovery token identifies us. It changes at each
+		// start.
 		token, err := os.ReadFile(filepath.Join(m.data, "recovery.token"))
 		if err != nil {
 			return err
@@ -111,18 +110,18 @@ func (c *Cluster) waitReady(ctx context.Context, m *member) error {
 		}
 		_, err = cl.Query(ctx, c.o.Group, []byte(probe), client.ReadOptions{})
 		if p := (*client.Problem)(nil); errors.As(err, &p) && p.Code == "forbidden" {
-			return nil // he sees no rows: that was judged when the copy was up to date
+			return nil // this token can't read rows, but an up-to-date replica decided that
 		}
 		return err
 	})
 }
 
-// poll looks again and again until look finds no fault, the node ends, or there is
-// no more time. failing says what is the matter until then.
+// poll calls look until it succeeds, the node exits, or time runs out. failing describes the
+// problem in the error.
 func (c *Cluster) poll(ctx context.Context, m *member, failing string, look func(context.Context) error) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
-	last := errors.New("there was no time")
+	last := errors.New("timed out")
 	for {
 		one, cancel := context.WithTimeout(ctx, requestTime)
 		err := look(one)
@@ -133,7 +132,7 @@ func (c *Cluster) poll(ctx context.Context, m *member, failing string, look func
 		if ctx.Err() == nil {
 			last = err
 		}
-		if err := c.casualty(m); err != nil {
+		if err := c.checkExited(m); err != nil {
 			return err
 		}
 		select {
@@ -144,20 +143,20 @@ func (c *Cluster) poll(ctx context.Context, m *member, failing string, look func
 	}
 }
 
-// casualty finds a node that has ended although the one waited for may need it:
-// while the cluster is starting any node, afterwards that one alone.
-func (c *Cluster) casualty(waited *member) error {
+// checkExited returns an error if a required node has exited. During startup all nodes are
+// required, and later only the awaited one.
+func (c *Cluster) checkExited(waited *member) error {
 	for _, m := range c.members {
 		p := c.current(m)
 		if p == nil || !p.ended() || c.up.Load() && m != waited {
 			continue
 		}
-		return fmt.Errorf("%s ended before the cluster was ready: %s; its log, %s, ends with\n%s", m.name, p.state, m.log, p.lastWords())
+		return fmt.Errorf("%s ended before the cluster was ready: %s; its log, %s, ends with\n%s", m.name, p.state, m.log, p.logTail())
 	}
 	return nil
 }
 
-// notInTime keeps an interruption apart from what it interrupted.
+// notInTime distinguishes an interruption from the error that it caused.
 func (c *Cluster) notInTime(ctx context.Context, err error) error {
 	if errors.Is(context.Cause(ctx), context.Canceled) {
 		return context.Canceled
