@@ -68,6 +68,7 @@ var layers = []string{
 	"txlog",
 	"txlog/peer",
 	"txlog/cert",
+	"engine/sql",
 	"engine/replay",
 	"engine/golden", // only tests
 	"engine/partition",
@@ -126,6 +127,7 @@ var importers = map[string][]string{
 	"github.com/hashicorp/cronexpr":     {"policy"},
 	"github.com/klauspost/compress":     {"engine/recording"},
 	"github.com/minio/minio-go/v7":      {"router/backups"},
+	"github.com/ncruces/go-sqlite3":     {"engine/sql"},
 	"filippo.io/age":                    {"router/backups"},
 	"go.opentelemetry.io/otel":          {"router", "router/node/traces"},
 	"github.com/spf13/cobra":            {"cmd/..."},
@@ -150,8 +152,8 @@ var impure = []string{
 }
 
 // impureParts lists the engine's packages that are exempt from this: the store on disk, the packages
-// that connect the engine to a log or to a recording, and the model that only tests use.
-var impureParts = []string{"engine/store", "engine/partition", "engine/replay", "engine/model"}
+// that connect the engine to a log or to a recording, SQL, which only reads, and the model that only tests use.
+var impureParts = []string{"engine/store", "engine/partition", "engine/replay", "engine/sql", "engine/model"}
 
 // matches reports whether a path matches a pattern: a path, or a path with "/..." at its end.
 func matches(pattern, path string) bool {

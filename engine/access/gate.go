@@ -183,3 +183,17 @@ func (g *guarded) writes(t *schema.Table, key []value.Value, row value.Value) er
 	}
 	return err
 }
+
+// RowFilter returns a function that reports whether the caller may see a row of a table. It is
+// nil if the caller sees all rows. The cost limit applies to each row alone, so the user of the
+// filter must limit their number.
+func (p *Pass) RowFilter(t *schema.Table) func(row value.Value) (bool, error) {
+	may := p.gates[t.Name]
+	if may == nil || may.readAll || may.writeAll {
+		return nil
+	}
+	return func(row value.Value) (bool, error) {
+		p.frame.Meter.Used = 0
+		return p.passes(row, may.read, may.write)
+	}
+}

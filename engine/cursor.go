@@ -1,0 +1,232 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+
+	"lockstep/engine/keys"
+	"lockstep/engine/rows"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// RowFilter reports whether the caller may see a row.
+type RowFilter func(row value.Value) (bool, error)
+
+// Range selects rows by the leading columns of a key or an index.
+type Range struct {
+	// Equal has the values of the first columns. In a unique index, a range can use only the
+	// index's own columns. In other indexes, the columns of the key follow them.
+	Equal []value.Value
+	// From and To limit the next column, both inclusive. Null means no limit.
+	From, To value.Value
+}
+
+// Cursor reads ranges of one table at a view's revision. It decodes only the columns that it is
+// asked for. With an index, it reads a row only for a column that the index's entry lacks.
+type Cursor struct {
+	reader  Reader
+	table   *schema.Table
+	index   *schema.Index // nil: the key
+	visible RowFilter     // nil: all rows
+	step    func() error
+
+	it       Iterator // nil if the range is one key
+	desc     bool
+	valid    bool
+	key, buf []byte
+	raw      []byte      // the present row, if hasRaw
+	row      value.Value // the whole row, if there is a filter
+
+	hasRaw, hasValues, hasEntry bool
+
+	// These describe the columns that were asked for so far, in their stored order.
+	ids    []uint32
+	fills  []value.Value
+	values []value.Value
+	slots  []int // by column: 1 + its position in values, or 0
+
+	// These describe an entry: the index's columns, then the key's.
+	entryColumns []int
+	entryKinds   []value.Kind
+	entry        []value.Value
+}
+
+// Cursor returns a cursor over a table's key, or over one of its indexes. It skips the rows that
+// visible rejects. It calls step for every row, also a skipped one, and stops at its error.
+func (v *View) Cursor(t *schema.Table, x *schema.Index, visible RowFilter, step func() error) *Cursor {
+	c := &Cursor{reader: v.reader, table: t, index: x, visible: visible, step: step, slots: make([]int, len(t.Columns))}
+	if x != nil {
+		c.entryColumns, c.entryKinds = slices.Concat(x.Columns, t.Key), slices.Concat(x.Kinds(t), t.KeyKinds())
+	}
+	return c
+}
+
+// Start moves to the first row of a range, or with desc to the last one.
+func (c *Cursor) Start(r *Range, desc bool) error {
+	if err := c.Close(); err != nil {
+		return err
+	}
+	if c.index == nil && len(r.Equal) == len(c.table.Key) {
+		return c.find(r.Equal)
+	}
+	head := prefixKey(spaceRows, c.table.ID)
+	if c.index != nil {
+		head = prefixKey(spaceIndexes, c.index.ID)
+	}
+	head = slices.Clip(keys.AppendTuple(head, r.Equal))
+	low, high := head, head
+	if !r.From.IsNull() {
+		low = keys.Append(head, r.From)
+	}
+	if !r.To.IsNull() {
+		high = keys.Append(head, r.To)
+	}
+	c.it, c.desc = c.reader.NewIter(low, prefixEnd(high)), desc
+	if desc {
+		return c.settle(c.it.Last())
+	}
+	return c.settle(c.it.First())
+}
+
+// find reads one row by its key, which is cheaper than opening an iterator.
+func (c *Cursor) find(key []value.Value) (err error) {
+	c.key, c.hasValues = appendRowKey(c.key[:0], c.table, key), false
+	if err := c.get(); err != nil || !c.hasRaw {
+		return err
+	}
+	c.valid, err = c.admit()
+	return err
+}
+
+func (c *Cursor) get() (err error) {
+	if c.raw, c.hasRaw, err = c.reader.Get(c.key, c.buf[:0]); c.hasRaw {
+		c.buf = c.raw
+	}
+	return err
+}
+
+// Next moves to the next row of the range.
+func (c *Cursor) Next() error {
+	if c.it == nil {
+		c.valid = false
+		return nil
+	}
+	return c.settle(c.move())
+}
+
+func (c *Cursor) move() bool {
+	if c.desc {
+		return c.it.Prev()
+	}
+	return c.it.Next()
+}
+
+// settle stops at the first visible row from the iterator's position.
+func (c *Cursor) settle(ok bool) (err error) {
+	for c.valid = false; ok; ok = c.move() {
+		c.hasRaw, c.hasValues, c.hasEntry = false, false, false
+		if c.valid, err = c.admit(); c.valid || err != nil {
+			return err
+		}
+	}
+	return c.it.Err()
+}
+
+func (c *Cursor) admit() (visible bool, err error) {
+	if err := c.step(); err != nil || c.visible == nil {
+		return err == nil, err
+	}
+	if err := c.load(); err != nil {
+		return false, err
+	}
+	if c.row, _, err = decodeRow(c.raw, c.table); err != nil {
+		return false, c.damaged(err)
+	}
+	return c.visible(c.row)
+}
+
+// load makes raw the present row.
+func (c *Cursor) load() error {
+	switch {
+	case c.hasRaw:
+		return nil
+	case c.index == nil:
+		c.raw, c.hasRaw = c.it.Value(), true
+		return nil
+	}
+	c.key = append(appendPrefix(c.key[:0], spaceRows, c.table.ID), c.it.Value()...)
+	if err := c.get(); err != nil || c.hasRaw {
+		return err
+	}
+	return fmt.Errorf("%w: an entry of an index of table %s leads to no row", errState, c.table.Name)
+}
+
+// Valid reports whether the cursor is at a row.
+func (c *Cursor) Valid() bool { return c.valid }
+
+// Value returns a column of the present row, or its revision for the table's RevisionIndex.
+func (c *Cursor) Value(column int) (value.Value, error) {
+	if c.visible != nil {
+		return c.row.Field(column), nil
+	}
+	if at := slices.Index(c.entryColumns, column); at >= 0 {
+		return c.entryValue(at)
+	}
+	if err := c.load(); err != nil {
+		return value.Value{}, err
+	}
+	if column == c.table.RevisionIndex() {
+		revision, err := rows.Revision(c.raw)
+		return value.OfInt(int64(revision)), err
+	}
+	if c.slots[column] == 0 {
+		c.include(column)
+	}
+	if !c.hasValues {
+		if _, err := rows.Decode(c.raw, c.ids, c.fills, c.values); err != nil {
+			return value.Value{}, c.damaged(err)
+		}
+		c.hasValues = true
+	}
+	return c.values[c.slots[column]-1], nil
+}
+
+// include adds a column to those that are decoded from now on.
+func (c *Cursor) include(column int) {
+	c.ids, c.fills, c.hasValues = c.ids[:0], c.fills[:0], false
+	for i, stored := range c.table.Stored {
+		if stored == column || c.slots[stored] != 0 {
+			c.ids, c.fills = append(c.ids, c.table.StoredIDs[i]), append(c.fills, c.table.Fills[i])
+			c.slots[stored] = len(c.ids)
+		}
+	}
+	c.values = append(c.values, value.Value{})
+}
+
+func (c *Cursor) entryValue(at int) (v value.Value, err error) {
+	if !c.hasEntry {
+		own := len(c.index.Columns)
+		if c.entry, _, err = keys.Decode(c.it.Key()[prefixBytes:], c.entryKinds[:own], c.entry[:0]); err == nil {
+			c.entry, _, err = keys.Decode(c.it.Value(), c.entryKinds[own:], c.entry)
+		}
+		if err != nil {
+			return v, c.damaged(err)
+		}
+		c.hasEntry = true
+	}
+	return c.entry[at], nil
+}
+
+func (c *Cursor) damaged(err error) error {
+	return fmt.Errorf("row of table %s is damaged: %w", c.table.Name, err)
+}
+
+// Close ends the present range. Start may begin another one.
+func (c *Cursor) Close() error {
+	it := c.it
+	if c.it, c.valid = nil, false; it == nil {
+		return nil
+	}
+	return it.Close()
+}

@@ -1,0 +1,103 @@
+package sql
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+
+	"lockstep/engine/lang"
+)
+
+// allowedFunctions lists the functions that only compute a value. A new version of SQLite adds
+// none by itself.
+var allowedFunctions = strings.Fields(`
+	abs char coalesce concat concat_ws format glob hex if ifnull iif instr length like likelihood likely
+	lower ltrim max min nullif octet_length printf quote random randomblob replace round rtrim sign
+	soundex sqlite_version substr substring trim typeof unhex unicode unistr unlikely upper zeroblob
+	avg count group_concat string_agg sum total
+	cume_dist dense_rank first_value lag last_value lead nth_value ntile percent_rank rank row_number
+	current_date current_time current_timestamp date datetime julianday strftime time timediff unixepoch
+	acos acosh asin asinh atan atan2 atanh ceil ceiling cos cosh degrees exp floor ln log log10 log2 mod
+	pi pow power radians sin sinh sqrt tan tanh trunc
+	-> ->> json json_array json_array_length json_error_position json_extract json_group_array
+	json_group_object json_insert json_object json_patch json_pretty json_quote json_remove
+	json_replace json_set json_type json_valid
+	bytes duration timestamp`)
+
+var tableFunctions = []string{"json_each", "json_tree"}
+
+// authorize is asked by SQLite about everything that a statement would do. It also notes the
+// tables and types that the statement reads.
+func (c *conn) authorize(action sqlite3.AuthorizerActionCode, first, second, _, _ string) sqlite3.AuthorizerReturnCode {
+	var err error
+	switch {
+	case c.declaring, action == sqlite3.AUTH_SELECT, action == sqlite3.AUTH_RECURSIVE:
+	case action == sqlite3.AUTH_READ:
+		err = c.noteRead(strings.ToLower(first), second)
+	case action != sqlite3.AUTH_FUNCTION:
+		err = invalid("SQL can only read the tables of the group's schema: %s", c.tableNames())
+	case !slices.Contains(allowedFunctions, second):
+		err = invalid("the function %s is not available: SQL can only compute values from the group's tables", second)
+	}
+	if c.run.fail(err) != nil {
+		return sqlite3.AUTH_DENY
+	}
+	return sqlite3.AUTH_OK
+}
+
+func (c *conn) noteRead(name, column string) error {
+	s, t := c.run.statement, c.table(name)
+	if t == nil {
+		// Without a column, the name may be one that WITH defines.
+		internal := strings.HasPrefix(name, "sqlite_") || strings.HasPrefix(name, "pragma_")
+		if slices.Contains(tableFunctions, name) || column == "" && !internal {
+			return nil
+		}
+		return c.unknownTable(name)
+	}
+	if !slices.Contains(s.tables, t) {
+		s.tables = append(s.tables, t)
+	}
+	if at, ok := t.Column(column); ok {
+		s.readsTimestamps = s.readsTimestamps || kindOf(t, at) == lang.KTimestamp
+		s.readsUints = s.readsUints || kindOf(t, at) == lang.KUint
+	}
+	return nil
+}
+
+const (
+	asTransaction = "POST this to the group's /transactions instead: "
+	asSchema      = "change the schema document instead, and run lockstep schema apply"
+	asOneRequest  = "every statement reads one revision, and a transaction is one POST to the group's /transactions"
+	asSchemaShow  = "lockstep schema show lists the tables and their columns"
+)
+
+// alternatives says for each kind of statement how to do the same in Lockstep.
+var alternatives = map[string]string{
+	"insert":  asTransaction + `{"steps": [{"insert": {"table": "TABLE", "row": {"COLUMN": "params.value"}}}], "params": {"value": 1}}`,
+	"replace": asTransaction + `{"steps": [{"upsert": {"table": "TABLE", "row": {"COLUMN": "params.value"}}}], "params": {"value": 1}}`,
+	"update":  asTransaction + `{"steps": [{"update": {"table": "TABLE", "key": ["params.key"], "set": {"COLUMN": "params.value"}}}], "params": {"key": "a", "value": 1}}`,
+	"delete":  asTransaction + `{"steps": [{"delete": {"table": "TABLE", "key": ["params.key"]}}], "params": {"key": "a"}}`,
+	"create":  asSchema, "alter": asSchema, "drop": asSchema,
+	"begin": asOneRequest, "start": asOneRequest, "commit": asOneRequest, "rollback": asOneRequest, "savepoint": asOneRequest,
+	"show": asSchemaShow, "describe": asSchemaShow, "pragma": asSchemaShow,
+	"explain": "send the SELECT with explain=true, or run lockstep sql --explain",
+}
+
+// checkText rejects other statements than SELECT with a helpful message. The authorizer would
+// reject them too.
+func (s *statement) checkText() error {
+	if len(s.tokens) == 0 {
+		return invalid(`the statement is empty: send {"sql": "select …"}`)
+	}
+	if strings.Contains(s.text, "\x00") { // SQLite would ignore the rest
+		return invalid("the statement has a zero byte: pass such text as a parameter")
+	}
+	if word := verb(s.tokens); word != "select" {
+		return invalid("only SELECT is allowed, not %.40q: %s", word,
+			cmp.Or(alternatives[word], "begin with SELECT or WITH, and change rows with a POST to the group's /transactions"))
+	}
+	return nil
+}

@@ -1,0 +1,155 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ncruces/go-sqlite3"
+	"github.com/ncruces/go-sqlite3/vfs"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+)
+
+// conn is a connection to an empty SQLite database, with virtual tables for one schema.
+type conn struct {
+	db         *sqlite3.Conn
+	fs         string            // the name of its file system
+	schema     *program.Compiled // nil if the group has none
+	opened     time.Time
+	declared   map[string]bool       // tables
+	statements map[string]*statement // by text
+	plans      []*plan
+
+	run       *run // nil while the connection is idle
+	stepping  bool
+	declaring bool // SQLite runs statements of its own, which need no authorization
+}
+
+// statement is a prepared statement.
+type statement struct {
+	*sqlite3.Stmt
+	text    string
+	tokens  []token
+	params  []string // their names
+	columns []string
+	kinds   []lang.Kind // of the columns; KNull for an expression
+	tables  []*schema.Table
+
+	readsTimestamps, readsUints bool
+}
+
+var connections atomic.Uint64
+
+func (c *conn) open() (err error) {
+	c.fs = "lockstep-" + strconv.FormatUint(connections.Add(1), 10)
+	c.opened, c.declared, c.statements = time.Now(), map[string]bool{}, map[string]*statement{}
+	vfs.Register(c.fs, spillFS{c})
+	if c.db, err = sqlite3.OpenContext(sqlite3.WithMaxMemory(context.Background(), heapBytes), "file::memory:?vfs="+c.fs); err != nil {
+		return err
+	}
+	c.db.Limit(sqlite3.LIMIT_LENGTH, maxValueBytes)
+	c.db.Limit(sqlite3.LIMIT_LIKE_PATTERN_LENGTH, maxPatternBytes)
+	c.db.Limit(sqlite3.LIMIT_VARIABLE_NUMBER, maxParams)
+	c.db.Limit(sqlite3.LIMIT_ATTACHED, 0)
+	// A stable planner doesn't prepare a statement again for each value of a parameter.
+	for _, option := range []sqlite3.DBConfig{sqlite3.DBCONFIG_DEFENSIVE, sqlite3.DBCONFIG_ENABLE_QPSG} {
+		if _, err := c.db.Config(option, true); err != nil {
+			return err
+		}
+	}
+	c.db.SetInterrupt(progress{context.Background(), c})
+	return errors.Join(
+		// With a small cache, sorts go to spillFS instead of exhausting SQLite's own memory.
+		c.db.Exec("PRAGMA cache_size=-1000; PRAGMA temp_store=FILE"),
+		addFunctions(c.db),
+		c.db.SetAuthorizer(c.authorize),
+	)
+}
+
+// close frees the connection's memory, which the garbage collector doesn't manage.
+func (c *conn) close() {
+	_ = guard(func() error {
+		for _, s := range c.statements {
+			_ = s.Close() // it repeats the statement's last error
+		}
+		return nil
+	})
+	_ = guard(c.db.Close)
+	vfs.Unregister(c.fs)
+}
+
+// declare makes the tables known to SQLite that a statement names. A schema may have a thousand.
+func (c *conn) declare(list []token) error {
+	c.declaring = true
+	defer func() { c.declaring = false }()
+	for _, token := range list {
+		name := strings.ToLower(strings.Trim(token.text, "\"'`[]"))
+		t := c.table(name)
+		if c.declared[name] || t == nil && !slices.Contains(tableFunctions, name) {
+			continue
+		}
+		if t != nil {
+			err := sqlite3.CreateModule(c.db, name, nil, func(db *sqlite3.Conn, _, _, _ string, _ ...string) (*table, error) {
+				virtual := newTable(c, t)
+				return virtual, db.DeclareVTab(virtual.declaration())
+			})
+			if err != nil {
+				return err
+			}
+		}
+		// SQLite connects a table at its first use.
+		if err := c.db.Exec("PRAGMA table_info(" + sqlite3.QuoteIdentifier(name) + ")"); err != nil {
+			return err
+		}
+		c.declared[name] = true
+	}
+	return nil
+}
+
+func (c *conn) table(name string) *schema.Table {
+	if c.schema == nil {
+		return nil
+	}
+	return c.schema.Table(name)
+}
+
+// prepare returns the statement for a text, or with a prefix the one that explains it.
+func (c *conn) prepare(prefix, text string) (s *statement, err error) {
+	if s := c.statements[prefix+text]; s != nil && s.text == text {
+		c.run.statement = s
+		return s, nil
+	}
+	if len(text) > maxTextBytes {
+		return nil, overLimit("the statement is longer than %d KiB: pass long lists as a parameter, with in (select value from json_each(?))", maxTextBytes>>10)
+	}
+	s = &statement{text: text, tokens: tokens(text)}
+	c.run.statement = s
+	if err := s.checkText(); err != nil {
+		return nil, err
+	}
+	if err := c.declare(s.tokens); err != nil {
+		return nil, err
+	}
+	var rest string
+	if s.Stmt, rest, err = c.db.Prepare(prefix + text); err != nil {
+		return nil, c.rejected(s, err)
+	}
+	c.statements[prefix+text] = s // a connection is closed after any error
+	if len(tokens(rest)) > 0 {
+		return nil, invalid("the text has more than one statement: send each in its own request, or combine them with union all")
+	}
+	for i := range s.BindCount() {
+		s.params = append(s.params, s.BindName(i+1))
+	}
+	for i := range s.ColumnCount() {
+		s.columns, s.kinds = append(s.columns, s.ColumnName(i)), append(s.kinds, declaredKind(s.ColumnDeclType(i)))
+	}
+	return s, nil
+}

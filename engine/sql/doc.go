@@ -1,0 +1,20 @@
+// Package sql runs SELECT statements on a view of a group. It uses SQLite, translated to Go, with
+// one virtual table for each table of the schema.
+//
+// # How data flows
+//
+//	Request ─▶ Pool.Query ─▶ SQLite plans (plan.go) ─▶ cursor.go reads an engine.Cursor ─▶ Rows
+//
+// Keys and indexes only narrow the rows that are read. SQLite checks every condition again, so a
+// range may be too wide but never too narrow. types.go maps the values in both directions.
+//
+// A statement has one connection and one view to itself. Opening a connection takes much longer
+// than reading a row, so a Pool keeps a few of them with their prepared statements. A connection
+// keeps no rows and no access rights from one statement to the next.
+//
+// # What it never does
+//
+// It never writes, and nothing here is part of the log, so it need not be deterministic. It opens
+// no files: sorts spill into limited memory (spill.go). An authorizer allows only reads and listed
+// functions (allow.go). SQLite panics if its memory is exhausted; that ends only the statement.
+package sql

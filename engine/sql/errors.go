@@ -1,0 +1,125 @@
+package sql
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+
+	"lockstep/engine/program"
+)
+
+func refusal(status int, code, format string, args ...any) *program.Refusal {
+	return &program.Refusal{Status: status, Code: code, Detail: fmt.Sprintf(format, args...)}
+}
+
+func malformed(format string, args ...any) error {
+	return refusal(400, program.CodeMalformed, format, args...)
+}
+
+func invalid(format string, args ...any) error {
+	return refusal(422, program.CodeInvalid, format, args...)
+}
+
+// overLimit and failed have the codes of a query that ends for the same reasons.
+func overLimit(format string, args ...any) error {
+	return refusal(409, "limit_exceeded", format, args...)
+}
+
+func failed(format string, args ...any) error {
+	return refusal(409, "evaluation_error", format, args...)
+}
+
+// guard calls into SQLite. The library panics if SQLite's memory or stack is exhausted.
+func guard(f func() error) (err error) {
+	defer func() {
+		switch cause := recover(); {
+		case cause == nil:
+		case strings.Contains(fmt.Sprint(cause), "out of memory"):
+			err = overLimit("the statement needs more than %d MiB of working memory: use smaller values or fewer subqueries", heapBytes>>20)
+		default:
+			err = overLimit("the statement is too complex or too deeply nested: simplify it (%v)", cause)
+		}
+	}()
+	return f()
+}
+
+// translate turns an error of a running statement into one for its author.
+func translate(err error) error {
+	var code sqlite3.ErrorCode
+	switch {
+	case !errors.As(err, &code):
+		return err
+	case code == sqlite3.TOOBIG:
+		return overLimit("a value or a sorted row is larger than %d MiB: select fewer columns, or return rows instead of concatenating them", maxValueBytes>>20)
+	case strings.Contains(err.Error(), "pattern too complex"):
+		return overLimit("a pattern of LIKE or GLOB is longer than %d bytes: use instr()", maxPatternBytes)
+	case strings.Contains(err.Error(), "integer overflow"):
+		return failed("integer overflow: total() adds doubles instead")
+	}
+	return failed("%s", message(err))
+}
+
+func message(err error) string {
+	return strings.TrimPrefix(strings.TrimPrefix(err.Error(), "sqlite3: "), "SQL logic error: ")
+}
+
+// dialect has SQLite's forms for words of other databases.
+var dialect = map[string]string{
+	"now": "datetime('now')", "date_trunc": "strftime('%Y-%m', t) or date(t)", "extract": "strftime('%Y', t)",
+	"year": "strftime('%Y', t)", "month": "strftime('%m', t)", "to_char": "strftime() or format()",
+	"interval": "datetime(t, '-7 days')", "ilike": "like, which ignores the case of ASCII letters",
+	"greatest": "max(a, b)", "least": "min(a, b)", "array_agg": "json_group_array()",
+	":": "cast(x as real)", "top": "limit", "fetch": "limit", "regexp": "like or glob",
+}
+
+// rejected explains why SQLite could not prepare a statement.
+func (c *conn) rejected(s *statement, err error) error {
+	detail := message(err)
+	if name, ok := strings.CutPrefix(detail, "no such table: "); ok {
+		return c.unknownTable(name)
+	}
+	for _, token := range s.tokens {
+		word := strings.ToLower(strings.Trim(token.text, "\"`[]"))
+		hint := ""
+		if t := c.table(word); !strings.HasPrefix(detail, "no such column") && dialect[word] != "" {
+			hint = fmt.Sprintf("; for %q, SQLite has %s", word, dialect[word])
+		} else if t != nil && strings.HasPrefix(detail, "no such column") {
+			if _, err := c.run.filter(t); err == nil {
+				hint = "; " + t.Name + " has " + strings.Join(t.RowType.Shape.Fields, ", ")
+			}
+		}
+		if !strings.Contains(detail, hint) {
+			detail += hint
+		}
+	}
+	place := program.PointerDetail{Pointer: "/sql"}
+	if e, ok := errors.AsType[*sqlite3.Error](err); ok && e.SQL() != "" && len(e.SQL()) <= len(s.text) {
+		before := strings.Split(s.text[:len(s.text)-len(e.SQL())], "\n")
+		left := []rune(strings.ReplaceAll(before[len(before)-1], "\t", " "))
+		detail = fmt.Sprintf("line %d, column %d: %s", len(before), len(left)+1, detail)
+		right, _, _ := strings.Cut(e.SQL(), "\n")
+		left = left[max(0, len(left)-60):]
+		place.Snippet = fmt.Sprintf("%s%.40s\n%*s", string(left), right, len(left)+1, "^")
+	}
+	r := refusal(422, program.CodeInvalid, "%s", detail)
+	place.Detail = detail
+	r.Errors = []program.PointerDetail{place}
+	return r
+}
+
+func (c *conn) unknownTable(name string) error {
+	return refusal(404, program.CodeUnknownTable, "the schema has no table %.100q: %s", name, c.tableNames())
+}
+
+func (c *conn) tableNames() string {
+	if c.schema == nil || len(c.schema.Tables) == 0 {
+		return "apply a schema with tables first"
+	}
+	var names []string
+	for _, t := range c.schema.Tables {
+		names = append(names, t.Name)
+	}
+	return "it has " + strings.Join(names, ", ")
+}

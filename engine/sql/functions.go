@@ -1,0 +1,94 @@
+package sql
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ncruces/go-sqlite3"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/value"
+)
+
+// addFunctions adds our collations and functions to a connection.
+func addFunctions(db *sqlite3.Conn) error {
+	order := &timestampOrder{}
+	add := func(name string, count int, f sqlite3.ScalarFunction) error {
+		return db.CreateFunction(name, count, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, func(ctx sqlite3.Context, args ...sqlite3.Value) {
+			if !slices.ContainsFunc(args, func(v sqlite3.Value) bool { return v.Type() == sqlite3.NULL }) {
+				f(ctx, args...)
+			}
+		})
+	}
+	return errors.Join(
+		db.CreateCollation(timestampCollation, order.compare),
+		db.CreateCollation(constantCollation, order.compareConstant),
+		db.CreateCollation(uintCollation, compareUints),
+		add("timestamp", 1, converter(lang.KTimestamp, "2026-03-01T12:00:00Z", parseTimestamp)),
+		add("duration", 1, converter(lang.KDuration, "90s", parseDuration)),
+		add("bytes", 1, converter(lang.KBytes, "aGk=", parseBytes)),
+		// SQLite's own versions of these take quadratic time and can't be interrupted.
+		add("instr", 2, instr),
+		add("replace", 3, replace),
+		add("trim", 2, trimmer(strings.TrimFunc)),
+		add("ltrim", 2, trimmer(strings.TrimLeftFunc)),
+		add("rtrim", 2, trimmer(strings.TrimRightFunc)),
+	)
+}
+
+func parseDuration(text string) (value.Value, bool) {
+	d, err := time.ParseDuration(text)
+	return value.OfDuration(int64(d)), err == nil
+}
+
+func parseBytes(text string) (value.Value, bool) {
+	v, err := value.ParseBytes(text)
+	return v, err == nil
+}
+
+// converter returns a function that reads a type in the form that JSON answers have.
+func converter(kind lang.Kind, example string, parse func(string) (value.Value, bool)) sqlite3.ScalarFunction {
+	return func(ctx sqlite3.Context, args ...sqlite3.Value) {
+		if v, ok := parse(args[0].Text()); ok {
+			setResult(ctx, kind, v)
+		} else {
+			ctx.ResultError(fmt.Errorf("%s() can't read %.60q: write it like '%s'", sqlTypes[kind].name, args[0].Text(), example))
+		}
+	}
+}
+
+func instr(ctx sqlite3.Context, args ...sqlite3.Value) {
+	blobs := args[0].Type() == sqlite3.BLOB && args[1].Type() == sqlite3.BLOB
+	text := args[0].RawBlob()
+	at := bytes.Index(text, args[1].RawBlob())
+	if at > 0 && !blobs {
+		at = utf8.RuneCount(text[:at])
+	}
+	ctx.ResultInt(at + 1)
+}
+
+func replace(ctx sqlite3.Context, args ...sqlite3.Value) {
+	switch text, old, with := args[0].Text(), args[1].Text(), args[2].Text(); {
+	case old == "":
+		ctx.ResultText(text)
+	case int64(len(text))+int64(strings.Count(text, old))*int64(len(with)-len(old)) > maxValueBytes:
+		ctx.ResultError(sqlite3.TOOBIG)
+	default:
+		ctx.ResultText(strings.ReplaceAll(text, old, with))
+	}
+}
+
+func trimmer(trim func(string, func(rune) bool) string) sqlite3.ScalarFunction {
+	return func(ctx sqlite3.Context, args ...sqlite3.Value) {
+		set := map[rune]bool{}
+		for _, r := range args[1].Text() {
+			set[r] = true
+		}
+		ctx.ResultText(trim(args[0].Text(), func(r rune) bool { return set[r] }))
+	}
+}

@@ -1,0 +1,60 @@
+package sql
+
+import (
+	"slices"
+	"sync"
+
+	"lockstep/engine"
+	"lockstep/engine/program"
+)
+
+// Pool runs statements and keeps idle connections. It is safe for concurrent use, also for
+// several groups. The zero Pool is ready.
+type Pool struct {
+	mu     sync.Mutex
+	idle   []*conn // the most recently used is last
+	closed bool
+}
+
+// Query starts a statement. The view must stay open until the Rows are closed. If the statement
+// is wrong or exceeds a limit, the error of Query or Rows.Err is a *program.Refusal.
+func (p *Pool) Query(view *engine.View, request *Request, o Options) (*Rows, error) {
+	r := &Rows{pool: p, conn: p.take(view.Compiled()), run: run{Options: o, view: view}}
+	r.conn.run = &r.run
+	if r.fail(guard(func() error { return r.start(request) })); r.Err() != nil {
+		r.Close()
+		return nil, r.Err()
+	}
+	return r, nil
+}
+
+func (p *Pool) take(s *program.Compiled) *conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, c := range slices.Backward(p.idle) {
+		if c.schema == s {
+			p.idle = slices.Delete(p.idle, i, i+1)
+			return c
+		}
+	}
+	return &conn{schema: s}
+}
+
+func (p *Pool) put(c *conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.idle = append(p.idle, c); p.closed || len(p.idle) > maxIdle {
+		p.idle[0].close()
+		p.idle = slices.Delete(p.idle, 0, 1)
+	}
+}
+
+// Close frees the idle connections. Running statements free theirs when they end.
+func (p *Pool) Close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range p.idle {
+		c.close()
+	}
+	p.idle, p.closed = nil, true
+}

@@ -1,0 +1,134 @@
+package sql
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/engine/value"
+)
+
+// Request is a statement with its parameters.
+type Request struct {
+	Text string
+	// A request has either Positional or Named parameters.
+	Positional []value.Value
+	Named      map[string]value.Value
+	// Explain returns the statement's plan instead of its rows.
+	Explain bool
+}
+
+// ParseRequest reads {"sql": …, "params": …}. Its error is a *program.Refusal.
+func ParseRequest(raw []byte) (*Request, error) {
+	const form = `send {"sql": "select …", "params": […]}`
+	var doc struct {
+		SQL    string         `json:"sql"`
+		Params jsontext.Value `json:"params"`
+	}
+	err := json.Unmarshal(raw, &doc, json.RejectUnknownMembers(true))
+	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
+		return nil, malformed("%s is unknown or has the wrong type: %s", cmp.Or(string(wrong.JSONPointer), "the body"), form)
+	}
+	if err != nil {
+		return nil, malformed("the body is not valid JSON (%s): %s", strings.TrimPrefix(err.Error(), "jsontext: "), form)
+	}
+	r := &Request{Text: doc.SQL}
+	switch doc.Params.Kind() {
+	case 0, 'n':
+	case '[':
+		var list []parameter
+		err = json.Unmarshal(doc.Params, &list)
+		for _, p := range list {
+			r.Positional = append(r.Positional, p.value)
+		}
+	case '{':
+		var named map[string]parameter
+		err = json.Unmarshal(doc.Params, &named)
+		r.Named = make(map[string]value.Value, len(named))
+		for name, p := range named {
+			r.Named[name] = p.value
+		}
+	default:
+		return nil, malformed("/params must be a list for ? and $1, or an object for :name")
+	}
+	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
+		return nil, malformed("/params%s: %v", wrong.JSONPointer, wrong.Err)
+	}
+	return r, err
+}
+
+// parameter keeps numbers as they are written: 2.0 is not an integer to SQL. Lists and objects
+// become JSON text.
+type parameter struct{ value value.Value }
+
+func (p *parameter) UnmarshalJSON(raw []byte) (err error) {
+	switch kind := jsontext.Value(raw).Kind(); {
+	case kind == '[' || kind == '{':
+		p.value = value.OfString(string(raw))
+	case kind != '0':
+		p.value, err = value.FromJSON(raw)
+	case bytes.ContainsAny(raw, ".eE"):
+		p.value, err = value.ParseDouble(raw)
+	case raw[0] == '-':
+		p.value, err = value.ParseInt(raw)
+	default:
+		p.value, err = value.ParseUint(raw)
+	}
+	return err
+}
+
+// arguments returns a value for each of a statement's parameters. A name is empty for a plain ?.
+func (r *Request) arguments(names []string) ([]value.Value, error) {
+	if len(r.Named) > 0 {
+		return r.namedArguments(names)
+	}
+	args, wanted := make([]value.Value, len(names)), 0
+	for i, name := range names {
+		number := i + 1
+		if name != "" {
+			// SQLite takes $2 for a name and numbers it by its first use.
+			var err error
+			if number, err = strconv.Atoi(name[1:]); err != nil || number < 1 {
+				return nil, invalid("the parameter %s has a name: send params as an object, such as {%q: 1}", name, name[1:])
+			}
+		}
+		if wanted = max(wanted, number); number <= len(r.Positional) {
+			args[i] = r.Positional[number-1]
+		}
+	}
+	if wanted != len(r.Positional) {
+		return nil, invalid("the number of parameters is %d in the statement and %d in params: give one value for each", wanted, len(r.Positional))
+	}
+	return args, nil
+}
+
+func (r *Request) namedArguments(names []string) ([]value.Value, error) {
+	args, unused := make([]value.Value, len(names)), maps.Clone(r.Named)
+	for i, name := range names {
+		if name == "" {
+			return nil, invalid("the statement has a ?, but params is an object: send a list, or write :name")
+		}
+		key := name
+		if _, prefixed := r.Named[key]; !prefixed {
+			key = name[1:]
+		}
+		v, ok := r.Named[key]
+		if !ok {
+			return nil, invalid("the parameter %s has no value: add %q to params", name, key)
+		}
+		args[i] = v
+		delete(unused, key)
+	}
+	if len(unused) > 0 {
+		name := slices.Min(slices.Collect(maps.Keys(unused)))
+		return nil, invalid("params has %q, which the statement doesn't use: remove it, or write :%s", name, name)
+	}
+	return args, nil
+}

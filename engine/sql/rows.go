@@ -1,0 +1,175 @@
+package sql
+
+import (
+	"errors"
+	"math/bits"
+	"regexp"
+	"strings"
+	"time"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/value"
+)
+
+// Column describes a column of a result.
+type Column struct {
+	Name string `json:"name"`
+	// Type is a type of the schema language, or "any".
+	Type string `json:"type"`
+}
+
+// Rows is the result of a running statement. It is not safe for concurrent use.
+type Rows struct {
+	pool    *Pool
+	conn    *conn // nil after Close
+	run     run
+	names   []string
+	values  []value.Value
+	seen    []uint // by column: a bit for each lang.Kind among its values
+	explain bool
+	done    bool
+}
+
+func (r *Rows) start(request *Request) error {
+	c := r.conn
+	if c.db == nil {
+		if err := c.open(); err != nil {
+			return err
+		}
+	}
+	s, err := c.prepare("", strings.TrimPrefix(request.Text, "\ufeff"))
+	if err != nil {
+		return err
+	}
+	for _, t := range s.tables {
+		if _, err := r.run.filter(t); err != nil {
+			return r.run.fail(err)
+		}
+	}
+	args, err := request.arguments(s.params)
+	if err != nil {
+		return err
+	}
+	prefix := ""
+	if r.names, r.explain = s.columns, request.Explain; r.explain {
+		prefix, r.names = "explain query plan ", []string{"step", "parent", "plan"}
+	}
+	if s, err = c.prepare(prefix, s.adapt(args)); err != nil {
+		return err
+	}
+	r.values, r.seen = make([]value.Value, len(r.names)), make([]uint, len(r.names))
+	for i, v := range args {
+		if err := bind(s.Stmt, i+1, v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Next moves to the next row. It returns false at the end and after an error.
+func (r *Rows) Next() bool {
+	if !r.done && r.Err() == nil {
+		r.fail(guard(r.step))
+	}
+	return !r.done && r.Err() == nil
+}
+
+// virtualIndex is the part of SQLite's explanations that means nothing to our users.
+var virtualIndex = regexp.MustCompile(`^SCAN (.*) VIRTUAL TABLE INDEX \d+:`)
+
+func (r *Rows) step() error {
+	s := r.run.statement
+	if r.conn.stepping = true; !s.Step() {
+		r.done = true
+		return s.Err()
+	}
+	if r.explain {
+		plan := virtualIndex.ReplaceAllString(s.ColumnText(3), "READ $1 ")
+		r.values = []value.Value{value.OfInt(s.ColumnInt64(0)), value.OfInt(s.ColumnInt64(1)), value.OfString(plan)}
+		r.seen = []uint{1 << lang.KInt, 1 << lang.KInt, 1 << lang.KString}
+		return nil
+	}
+	for i, kind := range s.kinds {
+		v := s.ColumnValue(i)
+		stored := storedKinds[v.Type()]
+		if stored == lang.KNull {
+			r.values[i] = value.Value{}
+			continue
+		}
+		if kind == lang.KNull && stored == lang.KString {
+			kind = s.kindOfText(v.RawText())
+		}
+		var ok bool
+		if r.values[i], ok = exactly(kind, v); !ok { // an expression, or another type in a union
+			kind = stored
+			if r.values[i], ok = exactly(kind, v); !ok {
+				return failed("the column %s is infinite, which JSON can't express", r.names[i])
+			}
+		}
+		r.seen[i] |= 1 << kind
+	}
+	return nil
+}
+
+// kindOfText recognizes the forms of our types in an expression, such as max(column).
+func (s *statement) kindOfText(text []byte) lang.Kind {
+	switch {
+	case s.readsTimestamps && hasTimestampLayout(text):
+		return lang.KTimestamp
+	case s.readsUints && len(text) == uintDigits:
+		return lang.KUint
+	}
+	return lang.KString
+}
+
+// Values returns the present row. The slice is valid until Next.
+func (r *Rows) Values() []value.Value { return r.values }
+
+// Columns describes the result. In SQLite only values have types, so the type of an expression
+// is "any" until all rows were read. It stays so if they have several types or only nulls.
+func (r *Rows) Columns() []Column {
+	columns := make([]Column, len(r.names))
+	for i, name := range r.names {
+		kind := r.run.statement.kinds[i]
+		switch seen := r.seen[i]; {
+		case seen == 0 || seen == 1<<kind:
+		case r.done && bits.OnesCount(seen) == 1:
+			kind = lang.Kind(bits.TrailingZeros(seen))
+		case r.done && seen == 1<<lang.KInt|1<<lang.KDouble:
+			kind = lang.KDouble
+		default:
+			kind = lang.KNull
+		}
+		columns[i] = Column{name, sqlTypes[kind].name}
+	}
+	return columns
+}
+
+// Err returns the error that ended the result early.
+func (r *Rows) Err() error { return r.run.err }
+
+// Cost returns the work done so far, in the units of queries.
+func (r *Rows) Cost() uint64 { return r.run.cost }
+
+func (r *Rows) fail(err error) {
+	if err != nil {
+		_ = r.run.fail(translate(err))
+	}
+}
+
+// Close ends the statement. A second call does nothing.
+func (r *Rows) Close() {
+	c, s := r.conn, r.run.statement
+	if c == nil {
+		return
+	}
+	r.conn = nil
+	reuse := r.Err() == nil && r.run.cost < maxReuseCost &&
+		len(c.statements) < maxStatements && len(c.plans) < maxPlans && time.Since(c.opened) < maxAge
+	if !reuse || guard(func() error { return errors.Join(s.Reset(), s.ClearBindings()) }) != nil {
+		c.close()
+		return
+	}
+	c.run = nil
+	r.pool.put(c)
+}

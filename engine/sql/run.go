@@ -1,0 +1,103 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+
+	"lockstep/engine"
+	"lockstep/engine/schema"
+)
+
+// Options limit one statement.
+type Options struct {
+	// MaxRows limits the rows that it reads. 0 means no limit.
+	MaxRows uint64
+	// Poll is called many times per millisecond with the cost so far. It may block. Its error
+	// ends the statement and is returned unchanged.
+	Poll func(cost uint64) error
+	// Access is called once for each table of the statement. It returns an error if the caller
+	// may not read the table, and a filter if the caller may read only some rows.
+	Access func(*schema.Table) (engine.RowFilter, error)
+}
+
+// run is the state of one execution of a statement.
+type run struct {
+	Options
+	view      *engine.View
+	statement *statement
+	filters   map[*schema.Table]engine.RowFilter
+	hashes    map[*plan]hashIndex
+
+	rowsRead, cost, polled uint64
+	memory                 int
+	// err is the first error of our callbacks. SQLite would pass on only its text.
+	err error
+}
+
+func (r *run) fail(err error) error {
+	r.err = cmp.Or(r.err, err)
+	return err
+}
+
+func (r *run) charge(cost uint64) error {
+	if r.cost += cost; r.cost-r.polled >= pollEvery && r.Poll != nil && r.err == nil {
+		r.polled, r.err = r.cost, r.Poll(r.cost)
+	}
+	return r.err
+}
+
+func (r *run) countRow() error {
+	if r.rowsRead++; r.rowsRead > r.MaxRows && r.MaxRows > 0 {
+		return overLimit("the statement reads more than %d rows: add a condition on a key or an index, "+
+			"stream the result (Accept: application/x-ndjson), or raise the setting sql_max_rows", r.MaxRows)
+	}
+	return r.charge(rowCost)
+}
+
+func (r *run) reserve(bytes int) error {
+	if r.memory+bytes > spillBytes {
+		return r.fail(overLimit("the statement needs more than %d MiB to sort, group or join: "+
+			"select fewer columns or rows, add a limit, or add an index on those columns", spillBytes>>20))
+	}
+	r.memory += bytes
+	return r.charge(uint64(bytes / bytesPerCost))
+}
+
+// filter checks the caller's access to a table.
+func (r *run) filter(t *schema.Table) (engine.RowFilter, error) {
+	if f, known := r.filters[t]; known || r.Access == nil {
+		return f, nil
+	}
+	f, err := r.Access(t)
+	if err != nil {
+		return nil, err
+	}
+	if r.filters == nil {
+		r.filters = map[*schema.Table]engine.RowFilter{}
+	}
+	r.filters[t] = f
+	return f, nil
+}
+
+// open is the only way in which a statement gets rows.
+func (r *run) open(t *schema.Table, x *schema.Index) (*engine.Cursor, error) {
+	visible, err := r.filter(t)
+	if err != nil {
+		return nil, err
+	}
+	return r.view.Cursor(t, x, visible, r.countRow), nil
+}
+
+// progress is SQLite's progress handler. The library offers that only as calls of a context's Err.
+type progress struct {
+	context.Context
+	conn *conn
+}
+
+func (p progress) Err() error {
+	if p.conn.stepping { // the library also asks before each row of the result
+		p.conn.stepping = false
+		return p.conn.run.charge(rowCost)
+	}
+	return p.conn.run.charge(progressCost)
+}

@@ -1,0 +1,220 @@
+package sql
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+
+	"lockstep/engine"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// In a transcript, each line of sql and explain is a statement, with its params after " @ ".
+func TestTranscripts(t *testing.T) {
+	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+		var g *group
+		datadriven.RunTest(t, path, func(_ *testing.T, d *datadriven.TestData) string {
+			var out strings.Builder
+			switch {
+			case d.Cmd == "schema" && g == nil:
+				g = newGroup(t, d.Input)
+			case d.Cmd == "schema":
+				g.setSchema(d.Input)
+			case d.Cmd == "insert":
+				for row := range strings.Lines(d.Input) {
+					g.insert(d.CmdArgs[0].Key, row)
+				}
+			default:
+				for line := range strings.SplitSeq(d.Input, "\n") {
+					fmt.Fprintln(&out, g.answer(d.Cmd, line))
+				}
+			}
+			return out.String()
+		})
+	})
+}
+
+func (g *group) answer(command, line string) string {
+	if text, params, _ := strings.Cut(line, " @ "); command != "body" {
+		line = fmt.Sprintf(`{"sql": %q, "params": %s}`, text, cmp.Or(params, "null"))
+	}
+	r, err := ParseRequest([]byte(line))
+	if err != nil {
+		return err.Error()
+	}
+	r.Explain = command == "explain"
+	lines, columns, err := g.query(r, Options{})
+	switch {
+	case err != nil:
+		return err.Error()
+	case r.Explain:
+		return regexp.MustCompile(`\[\d+,\d+,"|"\]`).ReplaceAllString(strings.Join(lines, "; "), "")
+	}
+	return fmt.Sprint(columns, " ", strings.Join(lines, " "))
+}
+
+func TestKeysAndIndexesLimitTheRowsRead(t *testing.T) {
+	g := numbers(t, 2000)
+	for text, most := range map[string]uint64{
+		"select * from numbers where id = 7":                                      1,
+		"select * from numbers where id in (7, '9', 11.0)":                        3,
+		"select * from numbers where id = 7 or name = 'name9'":                    2,
+		"select * from numbers where id between 10 and 19":                        10,
+		"select * from numbers where name like 'NAME199%'":                        11,
+		"select * from numbers where name glob 'name199*'":                        11,
+		"select * from numbers order by name desc limit 3":                        3,
+		"select max(name) from numbers":                                           1,
+		"select min(id) from numbers":                                             1,
+		"select count(*) from numbers a join numbers b using (n)":                 10_000,
+		"select (select count(*) from numbers b where b.n = a.id) from numbers a": 10_000,
+	} {
+		if lines, _, err := g.query(&Request{Text: text}, Options{MaxRows: most}); err != nil || len(lines) == 0 {
+			t.Errorf("%s: %d rows, %v", text, len(lines), err)
+		}
+	}
+}
+
+const endless = "with recursive c(i) as (select 1 union all select i + 1 from c) "
+
+func TestLimitsEndOnlyTheStatement(t *testing.T) {
+	g := numbers(t, 200)
+	var columns []string
+	for i := range 40 {
+		columns = append(columns, fmt.Sprintf("hex(zeroblob(%d))", 900_000+i))
+	}
+	for text, want := range map[string]string{
+		"select count(*) from numbers a, numbers b":                                  "sql_max_rows",
+		"select zeroblob(3000000)":                                                   "larger than 2 MiB",
+		"select replace(hex(zeroblob(9000)), '0', hex(zeroblob(9000)))":              "larger than 2 MiB",
+		"select " + strings.Join(columns, ","):                                       "32 MiB of working memory",
+		endless + "select zeroblob(50000 + i % 2) from c order by -i":                "128 MiB to sort",
+		"select 1" + strings.Repeat(" + 1", 5000):                                    "too",
+		"select " + strings.Repeat("(select ", 900) + "1" + strings.Repeat(")", 900): "",
+		"select 'a' like hex(zeroblob(500))":                                         "use instr()",
+		"select 1" + strings.Repeat(" ", maxTextBytes):                               "longer than 256 KiB",
+		"select 1\x00; drop table numbers":                                           "zero byte",
+	} {
+		_, _, err := g.query(&Request{Text: text}, Options{MaxRows: 1000})
+		if r, ok := errors.AsType[*program.Refusal](err); !ok || !strings.Contains(r.Detail, want) {
+			t.Errorf("%.60s: %.200v, want %q", text, err, want)
+		}
+		if got := g.answer("sql", "select count(*) n from numbers"); got != "[{n int}] [200]" {
+			t.Errorf("after %.60s: %s", text, got)
+		}
+	}
+}
+
+func TestLargeSortsSpill(t *testing.T) {
+	got := numbers(t, 0).answer("sql", endless+`select count(distinct t) n, sum(i) s from
+		(select i, printf('%0200d', i * 7919 % 30000) t from (select i from c limit 60000) order by t limit -1)`)
+	if want := "[{n int} {s int}] [30000,1800030000]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestPollEndsAStatement(t *testing.T) {
+	g, late := numbers(t, 2000), errors.New("late")
+	o := Options{
+		Poll: func(cost uint64) error {
+			if cost > 15_000 {
+				return late
+			}
+			return nil
+		},
+		Access: func(*schema.Table) (engine.RowFilter, error) {
+			return func(value.Value) (bool, error) { return false, nil }, nil
+		},
+	}
+	for _, text := range []string{endless + "select max(i) from c", endless + "select i from c", "select * from numbers"} {
+		if _, _, err := g.query(&Request{Text: text}, o); err != late {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+// Each statement runs for three callers in turn, so that they share its connection.
+func TestEveryWayOfReadingChecksAccess(t *testing.T) {
+	g, denied := numbers(t, 10), errors.New("denied")
+	none := Options{Access: func(*schema.Table) (engine.RowFilter, error) { return nil, denied }}
+	even := Options{Access: func(t *schema.Table) (engine.RowFilter, error) {
+		n, _ := t.Column("n")
+		return func(row value.Value) (bool, error) { return row.Field(n).Int()%2 == 0, nil }, nil
+	}}
+	for text, want := range map[string]string{
+		"select count(*) from NUMBERS":                            "[[10]] [[5]]",
+		"select id from numbers where id = 3":                     "[[3]] []",
+		"select max(name) from main.numbers":                      `[["name9"]] [["name8"]]`,
+		"select count(*) from numbers a join numbers b using (n)": "[[10]] [[5]]",
+		"select 3 in (select id from numbers)":                    "[[1]] [[0]]",
+		"select * from numbers limit 0":                           "[] []",
+	} {
+		all, _, _ := g.query(&Request{Text: text}, Options{})
+		some, _, err := g.query(&Request{Text: text}, even)
+		if got := fmt.Sprint(all, some); got != want || err != nil {
+			t.Errorf("%s: got %s (%v), want %s", text, got, err, want)
+		}
+		if _, _, err := g.query(&Request{Text: text}, none); err != denied {
+			t.Errorf("%s without access: %v", text, err)
+		}
+	}
+}
+
+func FuzzRequest(f *testing.F) {
+	f.Add(`{"sql": "with a as (select ? x) select * from a, t where at > '2026-01-01' or u = 9223372036854775808 -- c", "params": [1.5]}`)
+	f.Add(`{"sql": "select max(at) >= :a /* ; */ from [t];", "params": {"a": "2026-01-01 10:00+01"}}`)
+	g := newGroup(f, "tables: {t: {columns: {at: {type: timestamp}, u: {type: uint}}, key: [at]}}")
+	f.Fuzz(func(t *testing.T, body string) {
+		r, err := ParseRequest([]byte(body))
+		if err == nil {
+			_, _, err = g.query(r, Options{Poll: func(cost uint64) error {
+				if cost > 100_000 {
+					return failed("late")
+				}
+				return nil
+			}})
+		}
+		if _, refused := errors.AsType[*program.Refusal](err); err != nil && (!refused || strings.Contains(err.Error(), "runtime error")) {
+			t.Fatal(err)
+		}
+	})
+}
+
+// BenchmarkScan compares an aggregate over 500,000 warm rows with the engine's own scan, in turn.
+func BenchmarkScan(b *testing.B) {
+	const count = 500_000
+	g := numbers(b, count)
+	if err := g.store.Flush(); err != nil {
+		b.Fatal(err)
+	}
+	table := g.view.Compiled().Table("numbers")
+	n, _ := table.Column("n")
+	scan := func() (sum int64) {
+		if err := g.view.Scan(table, &program.Span{}, func(row value.Value) bool { sum += row.Field(n).Int(); return true }); err != nil {
+			b.Fatal(err)
+		}
+		return sum
+	}
+	want := fmt.Sprintf("[[%d,%d]]", count, scan())
+	var own, sql time.Duration
+	for b.Loop() {
+		start := time.Now()
+		scan()
+		own += time.Since(start)
+		start = time.Now()
+		lines, _, err := g.query(&Request{Text: "select count(*), sum(n) from numbers"}, Options{MaxRows: DefaultMaxRows})
+		if sql += time.Since(start); fmt.Sprint(lines) != want {
+			b.Fatal(lines, err)
+		}
+	}
+	b.ReportMetric(float64(b.N)*count/own.Seconds(), "engine-rows/s")
+	b.ReportMetric(float64(b.N)*count/sql.Seconds(), "sql-rows/s")
+	b.ReportMetric(own.Seconds()/sql.Seconds(), "sql/engine")
+}
