@@ -193,7 +193,7 @@ func TestASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) 
 	if code, _, errs := c.as("alice", "status", "--timeout", "5s"); code != exitUnavailable || !strings.Contains(errs, "lockstep cert client makes one") {
 		t.Errorf("a client of the old authority: %d %s", code, errs)
 	}
-	if code, _, errs := outcome(t, "status", "--server", c.http["n1"]); code != exitRefused || !strings.Contains(errs, "speaks HTTPS alone") {
+	if code, _, errs := outcome(t, "status", "--server", c.http["n1"]); code != exitRefused || !strings.Contains(errs, "only accepts HTTPS") {
 		t.Errorf("a client without TLS: %d %s", code, errs)
 	}
 	// Nodes without a valid certificate.
