@@ -254,11 +254,18 @@ func TestLocalReplicaFirst(t *testing.T) {
 	bank := newBank(t)
 	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Readers = withOwn{m, &set} })
 	c := clientOf(t, ln)
+	usually := func(took time.Duration) {
+		for range 2000 {
+			s.hedge.Note(took)
+		}
+	}
+	usually(time.Minute) // on a busy machine a read may be late, and is then rightly sent elsewhere
 	for range 100 {
 		if _, h, body := send(t, c, "GET", alicesRow, ""); h.Get("Lockstep-Served-By") != "" {
 			t.Fatalf("a read that the local replica can serve was served by %s: %s", h.Get("Lockstep-Served-By"), body)
 		}
 	}
+	usually(0)
 	bank.advance(func() {
 		bank.readIndex = func(ctx context.Context) (uint64, error) { <-ctx.Done(); return 0, ctx.Err() }
 	})
