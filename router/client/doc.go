@@ -28,6 +28,8 @@
 //     transaction after a conflict.
 //   - Client.Stream sends many transactions over one connection. It returns their answers in
 //     order, and repeats unanswered ones after a failure.
+//   - Client.Select reads the rows of an SQL statement into structs. Client.StreamSQL iterates
+//     over a result of any length.
 //   - Client.Changes follows the change feed.
 //   - Client.Hold runs a function while a task is assigned to a node. The context may end too
 //     late, so every transaction of a holder should begin with the step of Held.Expect.

@@ -1,0 +1,134 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+)
+
+// Statement is a SELECT statement with either positional or named parameters.
+//
+// A time.Time or time.Duration can be compared with a column of that type. A []byte is sent as
+// base64 text, so write bytes(?) in the statement. Other slices, maps and structs become JSON text.
+type Statement struct {
+	SQL    string
+	Params []any          // for ? and $1
+	Named  map[string]any // for :name
+}
+
+// SQLOptions are the options of a statement.
+type SQLOptions struct {
+	ReadOptions
+	Explain bool // return the plan instead of the rows, in the columns step, parent and plan
+}
+
+// Column describes a column of a statement's result.
+type Column struct {
+	Name string `json:"name"`
+	Type string `json:"type"` // a type of the schema, or "any"
+}
+
+// SQLResult is the complete result of a statement.
+type SQLResult struct {
+	Revision uint64              `json:"revision"`
+	Columns  []Column            `json:"columns"`
+	Rows     [][]json.RawMessage `json:"rows"`
+
+	Raw json.RawMessage `json:"-"`
+}
+
+// SQL runs a statement at one revision. The server refuses results over 16 MiB; StreamSQL has no
+// such limit. Config.AttemptTimeout doesn't apply, because a statement may need the whole deadline.
+func (c *Client) SQL(ctx context.Context, group string, s Statement, o SQLOptions) (*SQLResult, error) {
+	request, err := s.call(group, o)
+	if err != nil {
+		return nil, err
+	}
+	a, err := c.do(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	r := &SQLResult{Raw: a.body}
+	return r, a.decode(r)
+}
+
+// Select runs a statement like SQL and stores its rows in a slice of structs:
+//
+//	var totals []struct {
+//		Owner string
+//		Total int64
+//	}
+//	revision, err := c.Select(ctx, "bank", &totals, client.Statement{
+//		SQL:    "select owner, sum(balance) as total from accounts where balance > ? group by owner",
+//		Params: []any{100},
+//	}, client.SQLOptions{})
+//
+// Each column needs its own field: one with that json tag, or an untagged one with that name,
+// ignoring case and underscores. A null needs a field that can be nil, such as a pointer. Numbers
+// in a field of type any are json.Number. After an error, the slice is unchanged.
+func (c *Client) Select(ctx context.Context, group string, into any, s Statement, o SQLOptions) (revision uint64, err error) {
+	target := reflect.ValueOf(into)
+	if target.Kind() != reflect.Pointer || target.Elem().Kind() != reflect.Slice {
+		return 0, fmt.Errorf("client: Select needs a pointer to a slice of structs, not %T", into)
+	}
+	r, err := c.SQL(ctx, group, s, o)
+	if err != nil {
+		return 0, err
+	}
+	rows := reflect.MakeSlice(target.Elem().Type(), len(r.Rows), len(r.Rows))
+	m, err := newRowMapping(rows.Type().Elem(), r.Columns)
+	if err != nil {
+		return 0, err
+	}
+	for i, values := range r.Rows {
+		if err := m.scan(i+1, values, rows.Index(i)); err != nil {
+			return 0, err
+		}
+	}
+	target.Elem().Set(rows)
+	return r.Revision, nil
+}
+
+func (s Statement) call(group string, o SQLOptions) (*call, error) {
+	doc := map[string]any{"sql": s.SQL}
+	switch {
+	case len(s.Params) > 0 && len(s.Named) > 0:
+		return nil, errors.New("client: a statement has Params or Named, not both")
+	case len(s.Params) > 0:
+		params := make([]sqlParam, len(s.Params))
+		for i, v := range s.Params {
+			params[i] = sqlParam{v}
+		}
+		doc["params"] = params
+	case len(s.Named) > 0:
+		params := map[string]sqlParam{}
+		for name, v := range s.Named {
+			params[name] = sqlParam{v}
+		}
+		doc["params"] = params
+	}
+	body, err := json.Marshal(doc)
+	if err != nil {
+		return nil, fmt.Errorf("client: writing the statement's parameters: %w", err)
+	}
+	q := o.values()
+	if o.Explain {
+		q.Set("explain", "true")
+	}
+	return &call{method: http.MethodPost, path: groupPath(group, "sql"), query: q, body: body, contentType: typeJSON, long: true}, nil
+}
+
+// sqlParam writes every float with a fraction, because 7 / 2 and 7 / 2.0 differ in SQL.
+type sqlParam struct{ value any }
+
+func (p sqlParam) MarshalJSON() ([]byte, error) {
+	text, err := json.Marshal(p.value)
+	if reflect.Indirect(reflect.ValueOf(p.value)).CanFloat() && !bytes.ContainsAny(text, `.e"`) {
+		text = append(text, ".0"...)
+	}
+	return text, err
+}
