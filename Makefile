@@ -1,6 +1,6 @@
-# make dev starts a cluster to try; make test is what a change has to pass.
+# make dev starts a local cluster. Every change must pass make test.
 
-# These are run from their modules, pinned, and installed nowhere but in bin/.
+# These tools are pinned, run from their modules, and installed only in bin/.
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
@@ -10,73 +10,69 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 
 .PHONY: build test race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring dist bench bench-workloads bench-parts bench-diff bench-check dev fmt
 
-# Without C, as the packages are: the collector then keeps all memory in bounds.
+# Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
 	version="$$(cmd/packaging/version)" && CGO_ENABLED=0 go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/ ./cmd/...
 
-# The time is for each package, and only ends one that hangs: on a busy machine they take far
-# longer than the ten minutes of all of them on a quiet one.
+# The timeout is per package and only catches hangs. The suite takes ten minutes on an idle machine,
+# but much longer on a busy one.
 test:
 	go test -timeout 45m ./... $(EXAMPLES)
 
-# The same with the race detector: some five times slower, the golden logs some twenty.
+# The race detector makes tests about five times slower, and the golden logs twenty times.
 race:
 	go test -race -timeout 30m ./...
 
-# Makes the golden logs anew, for a format or an outcome that is meant to change; the
-# difference of testdata/golden/*.txt shows what did.
+# Regenerate the golden logs after an intended change of format or outcome. Review the diff of
+# testdata/golden/*.txt.
 golden:
 	go test ./engine/golden -count=1 -timeout 30m -run '^TestReplay$$' -rewrite
 	go test ./engine/golden -count=1
 
-# The golden logs on another processor, emulated by Debian's qemu-user: some forty
-# times slower, so that .ci/run goes to the first checkpoint only (GOLDEN="-until 1").
+# Replay the golden logs on another architecture with Debian's qemu-user. This is about forty times
+# slower, so .ci/run stops at the first checkpoint (GOLDEN="-until 1").
 golden-arm64:
 	GOARCH=arm64 CGO_ENABLED=0 go test -c -o bin/golden-arm64.test ./engine/golden
 	cd engine/golden && qemu-aarch64 ../../bin/golden-arm64.test -test.timeout 1h -test.run '^TestReplay$$' -ways 1 $(GOLDEN)
 
-# Faults of all kinds, alone and together, then a million transfers while processes are
-# killed; each accounted for. SEED=7 TIME=1h are of the faults.
+# Inject random faults (SEED=7 TIME=1h), then verify a million transfers while killing processes.
 SEED ?= 1
 TIME ?= 5m
 chaos: build
 	bin/bench storm --time $(TIME) --seed $(SEED)
 	bin/bench chaos --transfers 1000000
 
-# A bug of the program's own for each check of these runs, which has to find it: minutes.
+# Plant a bug for each chaos check, which must find it. Takes minutes.
 planted:
 	go test ./bench -count=1 -run TestEachCheckFindsItsBug -planted -v -timeout 1h
 
-# Links between nodes cut, lossy and slow, under load: needs root (or a user
-# namespace), and some minutes.
+# Inject network faults under load. Needs root or a user namespace. Takes minutes.
 network: build
 	bin/bench network
 	bin/bench network --profile wan
 
-# A day in the life of five nodes, with a client that works throughout: minutes.
+# Simulate a day of operations on five nodes under load. Takes minutes.
 day: build
 	bin/bench day
 
-# Three nodes of an earlier commit (BASE; a week old by default), upgraded one by one under
-# load, and back again: a minute, once that commit is built.
+# Upgrade three nodes from commit BASE (default: a week old) under load, then downgrade them. Takes
+# a minute after BASE is built.
 upgrade: build
 	@base="$${BASE:-$$(git rev-list -1 --before='7 days ago' HEAD)}"; test -n "$$base" || { echo "there is no commit a week old: say BASE=COMMIT"; exit 1; }; \
 	old="$$(mktemp -d)" && trap 'rm -rf "$$old"' EXIT && git log -1 --format='from %h of %cs: %s' "$$base" && \
 	git archive "$$base" | tar -x -C "$$old" && go -C "$$old" build -o earlier ./cmd/lockstep && bin/bench upgrade --from "$$old/earlier"
 
-# A million random transactions, executed by the engine and by a model written
-# apart from it: some twenty minutes.
+# Compare the engine with an independent model on a million random transactions. Takes about twenty
+# minutes.
 model:
 	go test ./engine/model -run TestTheEngineAgreesWithTheModel -v -timeout 3h -rapid.nofailfile -model.transactions 1000000
 
-# Groups that are killed down to their last copy, and come back, three hundred
-# times: some half an hour.
+# Kill groups down to their last replica and bring them back, 300 times. Takes half an hour.
 witnesses:
 	go test ./cmd/lockstep -count=1 -run TestKilledDownToTheLastCopyUnderLoad -v -timeout 3h -lastcopy.rounds 50
 	go test ./txlog -count=1 -run TestWhatWasAcknowledgedOutlivesCopiesDownToTheLast -v -timeout 3h -trial.rounds 300
 
-# Power lost at each step of compacting the log, and of sending and receiving a
-# snapshot: some minutes.
+# Simulate a power loss at each step of log compaction and snapshot transfer. Takes minutes.
 crashes:
 	go test ./txlog -count=1 -run TestPowerLost -v -timeout 2h -crash.points 200
 
@@ -86,29 +82,28 @@ lint:
 	go run $(STATICCHECK) ./... $(EXAMPLES)
 	@$(MAKE) --no-print-directory vulnerabilities
 
-# Vulnerabilities that are known of what the programs call; code 3 says that there are some.
+# Check called code for known vulnerabilities. Exit code 3 means that some were found.
 vulnerabilities:
 	@GOBIN="$(CURDIR)/bin" go install $(GOVULNCHECK)
 	@bin/govulncheck ./cmd/...; code=$$?; \
 	if [ $$code = 3 ]; then exit 1; elif [ $$code != 0 ]; then echo "SKIPPED: known vulnerabilities, for their database can't be reached"; fi
 
-# What lockstep is made of, each module with its version, hash and licence, in CycloneDX's form.
+# Write a CycloneDX bill of materials, with each module's version, hash and licence.
 sbom:
 	mkdir -p dist
 	go run $(CYCLONEDX) app -json -licenses -noserial -std -main cmd/lockstep -output dist/lockstep.cdx.json .
 
-# Archives and packages for all platforms: some minutes (PLATFORMS, VERSION: cmd/packaging/dist).
+# Build archives and packages. Takes minutes. See cmd/packaging/dist for PLATFORMS and VERSION.
 dist:
 	cmd/packaging/dist
 
-# The alert rules against made-up figures of the failures that they are for: needs promtool, of
-# Debian's package prometheus. TestAlertsFire has real failures, and a real Prometheus.
+# Test the alert rules on synthetic metrics. Needs promtool (Debian package prometheus).
+# TestAlertsFire uses real failures and a real Prometheus.
 monitoring:
 	promtool check rules testdata/monitoring/alerts.yaml
 	promtool test rules testdata/monitoring/alerts_test.yaml
 
-# Whole clusters, in the short form: under three minutes. bench-parts has the benchmarks
-# of the parts.
+# Run short cluster benchmarks, in under three minutes. bench-parts benchmarks the components.
 bench: build
 	bin/bench throughput --connections 64 --duration 10s
 	bin/bench throughput --connections 64 --batch 100 --duration 10s
@@ -117,13 +112,12 @@ bench: build
 	bin/bench failover --fault kill --repeat 5 --connections 16
 	bin/bench schema --rows 50000 --connections 64
 
-# What .ci/run has of it: some twenty seconds, which fail where a check does, and never
-# for being slow.
+# A twenty-second subset for .ci/run. It fails only if a check fails, never for being slow.
 bench-check: build
 	bin/bench throughput --connections 32 --size 10000 --warmup 0s --duration 5s
 	bin/bench failover --fault kill --repeat 1 --connections 16 --accounts 1000
 
-# Each workload for a moment: some five minutes.
+# Run each workload briefly. Takes about five minutes.
 bench-workloads: build
 	for w in transfer groups read smallbank ycsb-a ycsb-b ycsb-c ycsb-d ycsb-e ycsb-f shop jobs reservations ratelimit certify; do \
 		bin/bench throughput --workload $$w --connections 64 --duration 5s || exit 1; echo; \
@@ -132,7 +126,7 @@ bench-workloads: build
 bench-parts:
 	go test -run '^$$' -bench . -benchmem ./...
 
-# The benchmarks of the parts before and after a change: BASE=revision (origin/main).
+# Compare component benchmarks with revision BASE (default: origin/main).
 bench-diff:
 	@BASE="$(BASE)" .ci/bench-diff
 

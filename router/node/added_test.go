@@ -10,8 +10,8 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// A copy is in place when its primary says that it votes. Where the group has no
-// primary nobody can tell, and it isn't said of a copy that has nothing.
+// A replica is in place when its primary reports that it votes. Without a primary that is unknown,
+// so an empty replica must not be reported as in place.
 func TestAnEmptyCopyIsNotInPlace(t *testing.T) {
 	t.Parallel()
 	opened := make(chan struct{}, 1)
@@ -31,13 +31,13 @@ func TestAnEmptyCopyIsNotInPlace(t *testing.T) {
 	wait.For(t, "n2 to open its copy", opened)
 	n3.stop()
 	n2.until("n3 is away", func(g router.GroupStatus) bool { return partitionOf(g, "n3").Status == "unavailable" })
-	// Nor of one that is asked for now, of which no copy that answers has anything: it is
-	// refused, or, by a node that heard n3 a moment ago, not found in place.
+	// A new replica has no reachable source either. The request is refused or, if the node heard from
+	// n3 a moment ago, the replica is never reported as in place.
 	if _, _, text := nodes[0].ask("POST", "/v1/groups/bank/partitions?timeout=2", "application/json", []byte(`{"node": "n1"}`)); !strings.Contains(text, `"quorum_at_risk"`) && !strings.Contains(text, "has no primary that could let it in") {
-		t.Errorf("a copy of a group none of whose copies answers is added: %s", text)
+		t.Errorf("added a replica although no replica of the group answers: %s", text)
 	}
 	status, _, text := n2.ask("POST", "/v1/groups/bank/partitions?timeout=2", "application/json", []byte(`{"node": "n2"}`))
 	if !strings.Contains(text, "outcome_unknown") {
-		t.Errorf("a copy that has nothing is said to be in place: %d %s", status, text)
+		t.Errorf("an empty replica is reported as in place: %d %s", status, text)
 	}
 }

@@ -9,9 +9,8 @@ import (
 	"lockstep/router"
 )
 
-// "A copy that was replaced and returns keeps its old data aside, rejoins under a new
-// replica id": as long as the old replica has its vote its data stays in its place, for
-// what it voted on is nowhere else.
+// A replaced replica keeps its data in place while it still has a vote, because the entries that it
+// voted for may exist nowhere else.
 func TestACopyThatIsAwayKeepsItsDataWhileItHasItsVote(t *testing.T) {
 	t.Parallel()
 	var held, met atomic.Bool
@@ -28,9 +27,9 @@ func TestACopyThatIsAwayKeepsItsDataWhileItHasItsVote(t *testing.T) {
 	n3.stop()
 	n1.until("n3 is to be taken out", func(router.GroupStatus) bool { return met.Load() })
 	n3.start()
-	n3.awaitReady() // what is to be wiped is by now
+	n3.awaitReady() // any wipe has happened by now
 	if _, err := os.Stat(folder); err != nil {
-		t.Errorf("the data of a copy that has its vote: %v", err)
+		t.Errorf("data of a voting replica: %v", err)
 	}
 	held.Store(false)
 	n1.until("n3 is back, and no witness is left", func(g router.GroupStatus) bool {

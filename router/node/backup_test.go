@@ -13,8 +13,8 @@ import (
 	"lockstep/router/node"
 )
 
-// Two clusters keep the backups of their groups bank in one folder, and one of them has the
-// group made anew. Each keeps what is its own, and goes on from that alone.
+// Two clusters back up their groups named bank to one folder, and one recreates its group. Each
+// cluster prunes and extends only its own backups.
 func TestClustersShareAPlaceForBackups(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "backups")
@@ -31,7 +31,7 @@ func TestClustersShareAPlaceForBackups(t *testing.T) {
 		}
 		return made
 	}
-	// An earlier program made these: one in a's cluster, one who knows where.
+	// An older version made these: one in a's cluster, one elsewhere.
 	stray := "bank-20260102T030405Z-e1-r3.lockstep"
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -42,12 +42,12 @@ func TestClustersShareAPlaceForBackups(t *testing.T) {
 	firstA, firstB := backup(a), backup(b)
 	secondA := backup(a)
 	if len(firstB.Removed) != 0 || fmt.Sprint(secondA.Removed) != fmt.Sprint([]string{firstA.File}) || secondA.Unknown != 1 {
-		t.Errorf("removed are %v and %v; %d are unknown", firstB.Removed, secondA.Removed, secondA.Unknown)
+		t.Errorf("removed %v and %v; %d are unknown", firstB.Removed, secondA.Removed, secondA.Unknown)
 	}
 	a.must("DELETE", "/v1/groups/bank", "")
 	a.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)
 	if third := backup(a); len(third.Removed) != 0 {
-		t.Errorf("what is left of the deleted group goes: %v", third.Removed)
+		t.Errorf("backups of the deleted group were removed: %v", third.Removed)
 	}
 	var list router.BackupList
 	if err := json.Unmarshal([]byte(b.must("GET", "/v1/backups?group=bank", "")), &list); err != nil {
@@ -69,8 +69,8 @@ func TestClustersShareAPlaceForBackups(t *testing.T) {
 	}
 }
 
-// Until an operator raises the format, backups have the names that an earlier program finds,
-// and the cluster knows its own by their runs; afterwards it still removes them in time.
+// Until the format is raised, backups keep names that an older version can find, and the cluster
+// recognizes its own by their runs. It still prunes them afterwards.
 func TestBackupsFromBeforeTheFormatWasRaised(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "backups")
@@ -92,7 +92,7 @@ func TestBackupsFromBeforeTheFormatWasRaised(t *testing.T) {
 	}
 	old := []result{backup(), backup()}
 	if old[0].File == "" || old[1].File != "" || old[1].Log == "" || strings.Contains(old[0].File+old[1].Log, "-c") {
-		t.Fatalf("in the first format there are %+v", old)
+		t.Fatalf("backups in format 1: %+v", old)
 	}
 	n1.stop()
 	node.KnowFormat(&n1.cfg, 0)
@@ -104,14 +104,14 @@ func TestBackupsFromBeforeTheFormatWasRaised(t *testing.T) {
 	n1.must("PUT", "/v1/format", `{"version": 2}`)
 	first := backup()
 	if !strings.Contains(first.File, "-c") || first.Unknown != 0 || len(first.Removed) == 0 {
-		t.Errorf("the first backup that tells its cluster is %+v", first)
+		t.Errorf("the first backup that names its cluster is %+v", first)
 	}
 	if next := backup(); next.File != "" || !strings.Contains(next.Log, "-c") {
 		t.Errorf("the next one is %+v", next)
 	}
 	for _, name := range []string{old[0].File, old[1].Log} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
-			t.Errorf("%s is still there, and one whole backup is to stay", name)
+			t.Errorf("%s still exists, want only one full backup", name)
 		}
 	}
 }

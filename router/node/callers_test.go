@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// as sends a request of somebody who presents a token.
+// as sends a request with a token.
 func (m *member) as(token, method, path, body string) (int, string) {
 	m.t.Helper()
 	rq, err := http.NewRequest(method, "http://"+m.cfg.HTTP+path, strings.NewReader(body))
@@ -39,8 +39,8 @@ func (m *member) as(token, method, path, body string) (int, string) {
 	return rs.StatusCode, string(text)
 }
 
-// granted makes a token.
-func (m *member) granted(by, name string, roles ...string) string {
+// grant creates a token.
+func (m *member) grant(by, name string, roles ...string) string {
 	m.t.Helper()
 	body, err := json.Marshal(map[string]any{"name": name, "roles": roles})
 	if err != nil {
@@ -58,12 +58,12 @@ func transferOf(amount int) string {
 	return fmt.Sprintf(`{"procedure": "transfer", "params": {"from": "a", "to": "b", "amount": %d}}`, amount)
 }
 
-// "Default deny once authentication is on", at every node, whether or not it has a copy:
-// and nobody is locked out by turning it on.
+// With authentication on, every node denies by default, with or without a replica. Turning it on
+// can't lock the admin out.
 func TestAuthentication(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
-	n4 := newMember(t, "n4", nodes[0].cfg.Raft) // without a copy
+	n4 := newMember(t, "n4", nodes[0].cfg.Raft) // without a replica
 	var logs logBuffer
 	n4.cfg.Log = logs.logger()
 	n4.start()
@@ -73,9 +73,9 @@ func TestAuthentication(t *testing.T) {
 	nodes[0].must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "bob", "balance": 0}}`)
 
 	if status, text := nodes[1].as("", "PUT", "/v1/auth", `{"enabled": true}`); status != 422 || !strings.Contains(text, "nobody could turn it off") {
-		t.Fatalf("turned on by nobody: %d %s", status, text)
+		t.Fatalf("turning authentication on anonymously: %d %s", status, text)
 	}
-	admin := nodes[1].granted("", "admin", "admin")
+	admin := nodes[1].grant("", "admin", "admin")
 	awaits(t, "every node knows callers", func() bool {
 		status, _ := nodes[2].as(admin, "PUT", "/v1/auth", `{"enabled": true}`)
 		return status == 200
@@ -86,9 +86,9 @@ func TestAuthentication(t *testing.T) {
 		t.Fatalf("the role: %d %s", status, text)
 	}
 	tokens := map[string]string{
-		"nobody": "", "forger": admin[:len(admin)-1] + "x", "till": nodes[0].granted(admin, "till", "till"), "reader": nodes[0].granted(admin, "reader", "reader@bank"),
-		"writer": nodes[0].granted(admin, "writer", "writer@bank"), "stranger": nodes[0].granted(admin, "stranger", "writer@shop"),
-		"operator": nodes[0].granted(admin, "operator", "operator"), "prometheus": nodes[0].granted(admin, "prometheus", "metrics"), "admin": admin,
+		"nobody": "", "forger": admin[:len(admin)-1] + "x", "till": nodes[0].grant(admin, "till", "till"), "reader": nodes[0].granted(admin, "reader", "reader@bank"),
+		"writer": nodes[0].grant(admin, "writer", "writer@bank"), "stranger": nodes[0].granted(admin, "stranger", "writer@shop"),
+		"operator": nodes[0].grant(admin, "operator", "operator"), "prometheus": nodes[0].granted(admin, "prometheus", "metrics"), "admin": admin,
 	}
 	open := `{"procedure": "open", "params": {"id": "%s", "owner": "x", "balance": 1}}`
 	for _, c := range []struct{ method, path, body, may string }{
@@ -127,18 +127,18 @@ func TestAuthentication(t *testing.T) {
 	}
 
 	if status, text := nodes[0].as(admin, "DELETE", "/v1/auth/tokens/admin", ""); status != 422 {
-		t.Errorf("the last admin goes: %d %s", status, text)
+		t.Errorf("removing the last admin: %d %s", status, text)
 	}
-	// The token is lost: the one in a node's folder makes another, at that node alone.
+	// The admin token is lost. A node's recovery token can create another, but only at that node.
 	owner, err := os.ReadFile(filepath.Join(nodes[2].cfg.Data, "recovery.token"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	secret := strings.TrimSpace(string(owner))
 	if status, _ := nodes[0].as(secret, "GET", "/v1/auth/tokens", ""); status != 401 {
-		t.Errorf("another node's folder counts at n1: %d", status)
+		t.Errorf("n1 accepts another node's recovery token: %d", status)
 	}
-	again := nodes[2].granted(secret, "root", "admin")
+	again := nodes[2].grant(secret, "root", "admin")
 	if status, text := nodes[1].as(again, "PUT", "/v1/auth", `{"enabled": false}`); status != 200 {
 		t.Errorf("turned off: %d %s", status, text)
 	}
@@ -169,7 +169,7 @@ func TestAuthentication(t *testing.T) {
 		}
 	}
 	if r := nodes[0].verify(); !r.Equal {
-		t.Errorf("the copies differ: %+v", r)
+		t.Errorf("the replicas differ: %+v", r)
 	}
 }
 
@@ -180,19 +180,18 @@ func awaitsAll(t *testing.T, all []*member, what string, is func(*member) bool) 
 	}
 }
 
-// "a revoked token's later transactions fail on every copy alike": once the revocation is
-// answered, nothing that is sent under the token commits, at whichever node.
+// Once a revocation is acknowledged, no transaction sent with the token commits at any node.
 func TestRevokedUnderLoad(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	nodes[0].must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 1000000}}`)
 	nodes[0].must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "B", "balance": 0}}`)
-	admin := nodes[0].granted("", "admin", "admin")
+	admin := nodes[0].grant("", "admin", "admin")
 	awaits(t, "every node knows callers", func() bool {
 		status, _ := nodes[0].as(admin, "PUT", "/v1/auth", `{"enabled": true}`)
 		return status == 200
 	})
-	till := nodes[0].granted(admin, "till", "writer@bank")
+	till := nodes[0].grant(admin, "till", "writer@bank")
 	var revoked, stop atomic.Bool
 	var committed, refused atomic.Int64
 	var work sync.WaitGroup
@@ -204,7 +203,7 @@ func TestRevokedUnderLoad(t *testing.T) {
 					switch status, text := n.as(till, "POST", "/v1/groups/bank/transactions", transferOf(1)); status {
 					case 200:
 						if committed.Add(1); late {
-							t.Errorf("sent after the revocation was answered, it commits: %s", text)
+							t.Errorf("a transaction sent after the revocation committed: %s", text)
 						}
 					case 401, 403:
 						refused.Add(1)
@@ -231,7 +230,7 @@ func TestRevokedUnderLoad(t *testing.T) {
 	}
 }
 
-// logBuffer keeps what a node logs, down to the least.
+// logBuffer captures a node's log at all levels.
 type logBuffer struct {
 	mu sync.Mutex
 	bytes.Buffer
@@ -253,14 +252,14 @@ func (b *logBuffer) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(b, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// "Default deny once authentication is on" holds at a node that joins from its first answer
-// on: it reads the catalog from the beginning, where authentication was off.
+// A joining node denies by default from its first answer, although it replays the catalog from a
+// time when authentication was off.
 func TestWhoJoinsTakesNobodyForAnybody(t *testing.T) {
 	t.Parallel()
 	n1 := newMember(t, "n1")
 	n1.start()
 	n1.awaitReady()
-	admin := n1.granted("", "admin", "admin")
+	admin := n1.grant("", "admin", "admin")
 	if status, text := n1.as(admin, "PUT", "/v1/auth", `{"enabled": true}`); status != 200 {
 		t.Fatal(status, text)
 	}

@@ -7,9 +7,8 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// "Limits per caller: cost (of queries and transactions)": what a transaction cost is known
-// when it was executed, and held against the next; an administrator changes the limit of a
-// token that is in use.
+// A transaction's cost is known only after execution, so it counts against the caller's next
+// request. An admin can change the limit of a token in use.
 func TestTransactionsCostTheirCallers(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")
@@ -20,12 +19,12 @@ func TestTransactionsCostTheirCallers(t *testing.T) {
 	for _, id := range []string{"a", "b"} {
 		n.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "`+id+`", "owner": "A", "balance": 1000}}`)
 	}
-	admin := n.granted("", "admin", "admin")
+	admin := n.grant("", "admin", "admin")
 	awaits(t, "the node knows callers", func() bool {
 		status, _ := n.as(admin, "PUT", "/v1/auth", `{"enabled": true}`)
 		return status == 200
 	})
-	till := n.granted(admin, "till", "writer@bank")
+	till := n.grant(admin, "till", "writer@bank")
 	transfer := func() (int, string) {
 		return n.as(till, "POST", "/v1/groups/bank/transactions", transferOf(1))
 	}

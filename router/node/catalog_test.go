@@ -9,8 +9,7 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// A running cluster takes on the catalog of a later program when the first node of
-// that leads it, and nodes of the program before go on with it.
+// The catalog is upgraded when a node of a newer version first leads it. Older nodes keep working.
 func TestCatalogOfALaterProgram(t *testing.T) {
 	t.Parallel()
 	all := []*member{newMember(t, "n1")}
@@ -38,13 +37,13 @@ func TestCatalogOfALaterProgram(t *testing.T) {
 		m.awaitReady()
 	}
 	eventually(t, func() error {
-		_ = all[0].LeadSystem(t.Context()) // asked again until a node of the later program leads
+		_ = all[0].LeadSystem(t.Context()) // repeated until a newer node leads
 		if is, latest := all[0].CatalogVersion(); is != latest {
 			return fmt.Errorf("the catalog is of version %d, not %d", is, latest)
 		}
 		return nil
 	})
-	// The node of the earlier one makes groups, takes transactions, and starts again.
+	// The older node can create groups, accept transactions and restart.
 	old.must("POST", "/v1/groups", `{"name": "other", "copies": 3}`)
 	old.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	old.stop()
@@ -54,6 +53,6 @@ func TestCatalogOfALaterProgram(t *testing.T) {
 		t.Errorf("the groups are %s", text)
 	}
 	if r := old.verify(); !r.Equal {
-		t.Errorf("the copies differ: %+v", r)
+		t.Errorf("the replicas differ: %+v", r)
 	}
 }

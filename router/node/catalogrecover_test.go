@@ -12,12 +12,12 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// recoverCatalog has the catalog begun anew from what is left, as an operator does.
+// recoverCatalog rebuilds the catalog from the surviving replica, as an operator would.
 func (m *member) recoverCatalog() (p router.RecoveryPlan) {
 	m.t.Helper()
 	p = m.plan("system")
 	order := fmt.Sprintf(`{"token": %q, "by": "somebody"}`, p.Token)
-	for range 2 { // asked for again it is done already
+	for range 2 { // repeating the request changes nothing
 		if text := m.must("POST", "/v1/groups/system/recover", order); !strings.Contains(text, `"status":"recovered"`) {
 			m.t.Fatalf("the catalog: %s", text)
 		}
@@ -25,9 +25,8 @@ func (m *member) recoverCatalog() (p router.RecoveryPlan) {
 	return p
 }
 
-// The issue: "for a group that did lose its quorum … lockstep group recover rebuilds it
-// from the best surviving copy, after showing what may be lost and asking; audited". In a
-// cluster of three nodes the catalog is lost with the group, and comes first.
+// In a cluster of three, the catalog loses its majority together with the group, and must be
+// recovered first.
 func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -38,7 +37,7 @@ func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 	n3.crash()
 	s := n1.untilStatus("the catalog has no majority", func(s *router.ClusterStatus) bool { return s.Catalog.Status == router.HealthNoQuorum })
 	if x := s.Troubles[0]; x.Severity != router.Critical || !strings.Contains(x.What, "catalog") || !strings.Contains(x.Do, "see whether n2, n3 run") || !strings.Contains(x.Do, "lockstep group recover system") {
-		t.Errorf("the first trouble is %+v", x)
+		t.Errorf("the first problem is %+v", x)
 	}
 	for _, ask := range [][2]string{{"GET", "/v1/groups/bank/recover"}, {"POST", "/v1/nodes/n2/drain"}} {
 		if status, _, text := n1.ask(ask[0], ask[1], "application/json", nil); status != 503 || !strings.Contains(text, `"no_quorum"`) || !strings.Contains(text, "lockstep group recover system") {
@@ -54,7 +53,7 @@ func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 	if c.Status != router.HealthAvailable || c.Incarnation != 1 || len(c.Recoveries) != 1 || c.Recoveries[0].By != "somebody" || c.Recoveries[0].Node != "n1" {
 		t.Errorf("the catalog is %+v", c)
 	}
-	// It is what it was after a restart, and those that were lost join it anew.
+	// The recovery survives a restart, and the lost nodes rejoin.
 	n1.stop()
 	n1.start()
 	var starting sync.WaitGroup
@@ -66,15 +65,15 @@ func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 		return g.Durability == "" && len(g.Partitions) == 3 && !strings.Contains(fmt.Sprint(g.Partitions), "joining") && g.Incarnation == 1
 	})
 	if r := n2.verify(); !r.Equal || len(r.Partitions) != 3 {
-		t.Errorf("the copies are %+v", r)
+		t.Errorf("the replicas are %+v", r)
 	}
 	if s := n2.untilStatus("three nodes vote on the catalog", func(s *router.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 }); s.Catalog.Incarnation != 1 {
 		t.Errorf("n2 has the catalog %+v", s.Catalog)
 	}
 }
 
-// doc.go: nodes that were lost come back together, a majority of the old catalog, and hear
-// of the new one before they do anything; one that was there all the time follows it.
+// The lost nodes return together as a majority of the old catalog. They must learn of the new one
+// before they act. A node that stayed up follows the new one too.
 func TestNodesThatComeBackFollowTheCatalogThatWasBegunAnew(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 5, 0)
@@ -110,8 +109,7 @@ func TestNodesThatComeBackFollowTheCatalogThatWasBegunAnew(t *testing.T) {
 	}
 }
 
-// Every step can be repeated: the node is stopped before each, and goes on when it is
-// started again.
+// Every step is repeatable. The node stops before each one and resumes after a restart.
 func TestARecoveryOfTheCatalogThatIsBrokenOff(t *testing.T) {
 	t.Parallel()
 	var at atomic.Pointer[string]

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// slowCheck costs some 20,000 units a row, so that a backfill gets through a few
-// rows only, and a change takes its time.
+// slowCheck costs about 20,000 units per row, so a backfill advances only a few rows at a time.
 var slowCheck = `{expr: "` + strings.Repeat("[1, 2, 3, 4, 5, 6, 7, 8].all(a, [1, 2, 3, 4, 5, 6, 7, 8].all(b, [1, 2, 3, 4, 5, 6, 7, 8].all(c, a + b + c > 0))) && ", 3) + `row.id >= 0", code: negative}`
 
 func notes(checks, indexes string) string {
@@ -48,10 +47,9 @@ func (m *member) putSchema(t *testing.T, query, doc string) (int, changeAnswer) 
 	return status, a
 }
 
-// "One change at a time (409 change_in_progress)." "504 outcome_unknown: it was
-// proposed and the deadline came, whatever the cause: send the same document again."
-// (transactions.md, Schema; interface.md, Errors) Meanwhile transactions go on by the
-// schema that holds, and status says how far the change is.
+// Only one schema change runs at a time (409 change_in_progress). At the deadline the client gets
+// 504 outcome_unknown and resends the document. Meanwhile transactions use the current schema, and
+// status shows the progress.
 func TestChangeInSteps(t *testing.T) {
 	t.Parallel()
 	m := newMember(t, "n1")
@@ -62,7 +60,7 @@ func TestChangeInSteps(t *testing.T) {
 	const rows = 1500
 	m.writeNotes(rows)
 
-	// The deadline comes first; the change goes on.
+	// The deadline passes, but the change continues.
 	slow := notes(slowCheck, "by_text: {columns: [text]}")
 	var a changeAnswer
 	status := 504
@@ -85,7 +83,7 @@ func TestChangeInSteps(t *testing.T) {
 	}
 	version := a.Version
 	if text := m.must("GET", "/v1/status", ""); strings.Contains(text, "schema_change") {
-		t.Errorf("status still tells of the change: %s", text)
+		t.Errorf("status still reports the change: %s", text)
 	}
 	if status, a = m.putSchema(t, "", slow); status != 200 || a.Version != version {
 		t.Errorf("what already is: %d %+v", status, a)
@@ -104,8 +102,7 @@ func TestChangeInSteps(t *testing.T) {
 	if text := m.must("GET", "/v1/groups/notes/schema", ""); strings.Contains(text, "alone") {
 		t.Errorf("a refused change holds: %s", text)
 	}
-	// A write that breaks the change while it is under way is not aborted: the
-	// change is given up.
+	// A write that violates a pending change commits, and the change is abandoned.
 	answer := make(chan changeAnswer, 1)
 	go func() {
 		_, a := m.putSchema(t, "?timeout=50", notes(strings.Replace(slowCheck, "negative", "below_zero", 1)+", {expr: \"row.text != 'bad'\", code: bad_text}", ""))

@@ -39,7 +39,7 @@ func (m *member) follow(query, last string) *feedReader {
 	return &feedReader{m.t, bufio.NewScanner(rs.Body)}
 }
 
-// next is the next event: its id, and its data.
+// next returns the id and data of the next event.
 func (f *feedReader) next() (id, data string) {
 	f.t.Helper()
 	for f.lines.Scan() {
@@ -55,9 +55,8 @@ func (f *feedReader) next() (id, data string) {
 	return "", ""
 }
 
-// "Server-Sent Events: one event a committed transaction, its row changes, id: the
-// revision": from every node, whether it has a copy or not, and again from where a client
-// was when it lost its node.
+// Every node, with or without a replica, sends one event per committed transaction, with the
+// revision as its id. A client can resume after losing its node.
 func TestChangeFeed(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 3)
@@ -85,7 +84,7 @@ func TestChangeFeed(t *testing.T) {
 	}
 }
 
-// A reader that left is let go, and leaves its place to others.
+// A reader that disconnects frees its slot.
 func TestChangeFeedEnds(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")
@@ -107,12 +106,11 @@ func TestChangeFeedEnds(t *testing.T) {
 	begun := time.Now()
 	n.stop()
 	if took := time.Since(begun); took > patience/2 {
-		t.Errorf("a reader of the feed holds its node up for %v", took)
+		t.Errorf("a feed reader delays its node by %v", took)
 	}
 }
 
-// "Where a server goes away it goes on with another, behind the last event: none is missed,
-// and none comes twice" (client.Changes).
+// client.Changes switches servers after a failure without missing or repeating an event.
 func TestChangeFeedGoesOnElsewhere(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 3)
@@ -143,7 +141,7 @@ func TestChangeFeedGoesOnElsewhere(t *testing.T) {
 		if seen++; seen == 9 {
 			break
 		}
-		if seen%3 == 0 { // both that are left in turn
+		if seen%3 == 0 { // each of the remaining two in turn
 			nodes[seen/3-1].stop()
 			nodes[seen/3-1].start()
 		}

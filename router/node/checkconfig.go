@@ -19,11 +19,11 @@ import (
 	"lockstep/txlog/cert"
 )
 
-// Findings are what CheckConfig has found.
+// Findings is the result of CheckConfig.
 type Findings struct {
-	// Wrong is what keeps the node from starting, or from doing what it is configured for.
+	// Wrong lists errors that keep the node from starting or working as configured.
 	Wrong []error
-	// Notes are what only the node's owner can judge.
+	// Notes lists findings that only the operator can judge.
 	Notes []string
 }
 
@@ -37,9 +37,8 @@ func (f *Findings) note(format string, args ...any) {
 	f.Notes = append(f.Notes, fmt.Sprintf(format, args...))
 }
 
-// CheckConfig looks for mistakes in a configuration that Validate takes: in the files that it
-// names, and in the addresses. It starts and changes nothing, takes no lock and asks no other
-// machine, so that the node may run meanwhile.
+// CheckConfig checks the files and addresses of a configuration that passed Validate. It changes
+// nothing, takes no lock and contacts no other machine, so the node may be running.
 func CheckConfig(ctx context.Context, cfg *config.Config) *Findings {
 	f := &Findings{}
 	checkCertificates(cfg, f)
@@ -53,7 +52,7 @@ func CheckConfig(ctx context.Context, cfg *config.Config) *Findings {
 		store, err := backups.New(cfg.Backups(""))
 		f.wrong(err)
 		if err == nil && !store.Shared() {
-			f.wrong(within("backup.dir", cfg.BackupDir))
+			f.wrong(checkWritable("backup.dir", cfg.BackupDir))
 		}
 	}
 	sender, err := traces.Open(ctx, traces.Config{Node: cfg.Name, Version: version.String(), Endpoint: cfg.Traces, Log: cfg.Log})
@@ -76,7 +75,7 @@ func checkCertificates(c *config.Config, f *Findings) {
 	if at := certsID.Ends(); time.Until(at) < cert.Soon {
 		f.note("a certificate of the node ends at %s: lockstep cert node %s makes another", at.UTC().Format(time.RFC3339), c.Name)
 	}
-	host, _, _ := net.SplitHostPort(c.HTTP) // Validate has seen to it
+	host, _, _ := net.SplitHostPort(c.HTTP) // Validate has checked it
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
 		return
 	}
@@ -85,18 +84,18 @@ func checkCertificates(c *config.Config, f *Findings) {
 	}
 }
 
-// checkFolder looks whether the data folder is this node's, or can become so.
+// checkFolder checks that this node owns the data folder or can initialize it.
 func checkFolder(c *config.Config, f *Findings) {
 	isNew, err := datadir.Inspect(c.Data, c.Name)
 	f.wrong(err)
 	if isNew && !c.Bootstrap && len(c.Join) == 0 {
 		f.wrong(c.NoClusterError())
 	}
-	f.wrong(within("data", c.Data))
+	f.wrong(checkWritable("data", c.Data))
 }
 
-// within tells why nothing can be written to a folder, or why it can't be made.
-func within(setting, dir string) error {
+// checkWritable returns an error if a folder can't be written to or created.
+func checkWritable(setting, dir string) error {
 	at, err := filepath.Abs(dir)
 	if err != nil {
 		return fmt.Errorf("%s: %w", setting, err)
@@ -119,7 +118,7 @@ func within(setting, dir string) error {
 	}
 }
 
-// CheckAddress looks whether a node with this data folder could listen at an address.
+// CheckAddress checks that a node with this data folder could listen at an address.
 func (f *Findings) CheckAddress(setting, addr, data string) {
 	err := bindable(addr)
 	switch {

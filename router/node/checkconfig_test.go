@@ -11,7 +11,7 @@ import (
 	"lockstep/txlog/testkit/ports"
 )
 
-// An address in use is a mistake, unless it may be this node that uses it.
+// An address in use is an error, unless this node may be the one using it.
 func TestCheckingAConfigurationDisturbsNobody(t *testing.T) {
 	c := node.Defaults()
 	c.Name, c.Data, c.Bootstrap = "n1", filepath.Join(t.TempDir(), "data"), true

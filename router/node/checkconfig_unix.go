@@ -16,12 +16,11 @@ import (
 	"lockstep/router/node/datadir"
 )
 
-// writable tells why this process can't write to a folder.
+// writable returns an error if this process can't write to a folder.
 func writable(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }
 
-// bindable tells why this process can't listen at an address. The socket is bound as that of
-// a listener would be, and never listens: no client connects to it, and a node that starts at
-// this moment gets the address all the same.
+// bindable returns an error if this process can't listen at an address. It binds a socket but never
+// listens, so no client connects, and a starting node can still take the address.
 func bindable(addr string) error {
 	at, err := net.ResolveTCPAddr("tcp", addr)
 	if err != nil {
@@ -44,8 +43,8 @@ func bindable(addr string) error {
 
 func inUse(err error) bool { return errors.Is(err, unix.EADDRINUSE) }
 
-// idle says that certainly no node runs in a data folder. Where the system does not list its
-// locks that is not known: to try the lock could keep a node from starting.
+// idle reports whether it is certain that no node uses a data folder. That needs the system's list
+// of locks, because trying the lock could keep a node from starting.
 func idle(dir string) bool {
 	info, err := os.Stat(filepath.Join(dir, datadir.LockFile))
 	if err != nil {

@@ -1,6 +1,6 @@
 package node
 
-// What can't be found out on Windows without disturbing a node that runs shows when it starts.
+// On Windows these checks could disturb a running node, so the errors only show at startup.
 
 func writable(string) error { return nil }
 func bindable(string) error { return nil }

@@ -18,7 +18,7 @@ type wrongClock struct{ off atomic.Int64 }
 
 func (c *wrongClock) now() time.Time { return time.Now().Add(time.Duration(c.off.Load())) }
 
-// txNow is tx.now of a transaction that is sent to a node.
+// txNow returns tx.now of a transaction sent to the node.
 func (m *member) txNow() time.Time {
 	m.t.Helper()
 	var o struct{ Time time.Time }
@@ -28,7 +28,7 @@ func (m *member) txNow() time.Time {
 	return o.Time
 }
 
-// near tells how far a group's time is from real time.
+// near checks that a group's time is close to real time.
 func near(at time.Time) error {
 	if off := time.Since(at); off.Abs() > 2*time.Second {
 		return fmt.Errorf("tx.now is %v, real time %v", at, time.Now().UTC())
@@ -36,8 +36,7 @@ func near(at time.Time) error {
 	return nil
 }
 
-// Whatever the primary's clock shows, the group's time is that of most clocks, and status
-// names the one that is off.
+// The group's time follows the majority of clocks, not the primary's. Status names the wrong clock.
 func TestAPrimaryWithAWrongClock(t *testing.T) {
 	t.Parallel()
 	clocks := make([]wrongClock, 3)
@@ -82,16 +81,16 @@ func TestAPrimaryWithAWrongClock(t *testing.T) {
 			return told == (off != 0)
 		})
 	}
-	// A token is good from the moment it is made, at every node.
+	// A new token is valid immediately at every node.
 	clocks[1].off.Store(int64(-8 * time.Hour))
 	nodes[1].stop()
 	nodes[1].start()
 	<-nodes[1].Ready()
-	// It knows no other clock at first; with all three it finds that its own is wrong.
+	// At first it knows only its own clock. With all three, it detects that its own is wrong.
 	awaits(t, "n2 tells that its clock is wrong", func() bool {
 		return strings.Contains(nodes[1].must("GET", "/v1/status", ""), "the clock of n2 is")
 	})
-	admin := nodes[0].granted("", "admin", "admin")
+	admin := nodes[0].grant("", "admin", "admin")
 	awaits(t, "every node knows callers", func() bool {
 		status, _ := nodes[0].as(admin, "PUT", "/v1/auth", `{"enabled": true}`)
 		return status == 200

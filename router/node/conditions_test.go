@@ -23,8 +23,8 @@ func (m *member) askIf(header, value, method, path, body string) int {
 	return rs.StatusCode
 }
 
-// What has versions is made by If-None-Match: * alone where there is none, and replaced and
-// taken away by If-Match alone where it is still that version.
+// If-None-Match: * creates a versioned resource only if it doesn't exist. If-Match replaces or
+// deletes it only if the version matches.
 func TestDocumentsAreChangedUnderPreconditions(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")
@@ -41,7 +41,7 @@ func TestDocumentsAreChangedUnderPreconditions(t *testing.T) {
 		expect := func(want int, header, value, method, body string) {
 			t.Helper()
 			if status := n.askIf(header, value, method, path, body); status != want {
-				t.Errorf("%s %s with %s: %s is answered with %d, not %d", method, path, header, value, status, want)
+				t.Errorf("%s %s with %s: %s got %d, not %d", method, path, header, value, status, want)
 			}
 		}
 		expect(412, "If-Match", "*", "PUT", first)

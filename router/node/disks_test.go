@@ -12,9 +12,8 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// "507 disk_full: a disk is above its watermark: writes stop before it is full, reads go
-// on, and it clears itself when there is room" (interface.md): wherever the client asks,
-// and whichever copy's disk it is. What was done before is told all the same.
+// Above the disk watermark, writes get 507 disk_full at any node until there is space again. Reads
+// continue, and retries still get their recorded outcomes.
 func TestWritesStopBeforeADiskIsFull(t *testing.T) {
 	t.Parallel()
 	const total = 100 << 30
@@ -43,7 +42,7 @@ func TestWritesStopBeforeADiskIsFull(t *testing.T) {
 				Retryable     bool
 			}
 			if _ = json.Unmarshal([]byte(text), &p); status != want || status != 200 && (p.Code != "disk_full" || p.Outcome != "not_applied" || !p.Retryable) {
-				return fmt.Errorf("a transaction at %s is answered %d %s", n.cfg.Name, status, text)
+				return fmt.Errorf("a transaction at %s got %d %s", n.cfg.Name, status, text)
 			}
 			return nil
 		})
@@ -54,12 +53,12 @@ func TestWritesStopBeforeADiskIsFull(t *testing.T) {
 		t.Errorf("a read finds %s", text)
 	}
 	if text := n1.must("POST", path, opening); !strings.Contains(text, `"committed"`) {
-		t.Errorf("what was committed before is answered %s", text)
+		t.Errorf("retrying a committed transaction: %s", text)
 	}
 	n1.untilStatus("the disk of n2 is full, and that concerns the bank", func(s *router.ClusterStatus) bool {
 		return len(s.Troubles) > 0 && s.Troubles[0].Severity == router.Critical && s.Troubles[0].Node == "n2" && strings.Contains(s.Troubles[0].Affects, "bank")
 	})
-	n1.must("POST", "/v1/groups", `{"name": "elsewhere", "nodes": ["n1"]}`) // the catalog goes on
+	n1.must("POST", "/v1/groups", `{"name": "elsewhere", "nodes": ["n1"]}`) // the catalog keeps working
 
 	free.Store(total / 2)
 	answers(n1, 200)

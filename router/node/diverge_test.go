@@ -24,7 +24,7 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// checked is a cluster of three that compares its copies often.
+// checked starts three nodes that compare their replicas often.
 func checked(t *testing.T, change ...func(name string, cfg *node.Config)) []*member {
 	all := []*member{newMember(t, "n1")}
 	for _, name := range []string{"n2", "n3"} {
@@ -42,7 +42,7 @@ func checked(t *testing.T, change ...func(name string, cfg *node.Config)) []*mem
 	}
 	all[1].must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
 	all[2].must("PUT", "/v1/groups/bank/schema", bank.Schema)
-	// All at once: the last ones would wait for somebody to hand their groups to.
+	// Stop all at once, or the last nodes would wait for a handover target.
 	t.Cleanup(func() {
 		var stopping sync.WaitGroup
 		for _, m := range all {
@@ -60,7 +60,7 @@ func (m *member) group() router.GroupStatus {
 		m.t.Fatal(err)
 	}
 	if len(s.Groups) == 0 {
-		return router.GroupStatus{} // it has just started, and knows of none yet
+		return router.GroupStatus{} // it has just started and knows of none yet
 	}
 	return s.Groups[0]
 }
@@ -71,8 +71,8 @@ func (m *member) until(what string, is func(router.GroupStatus) bool) router.Gro
 	return wait.Until(m.t, what+" at "+m.cfg.Name, func() (router.GroupStatus, bool) { g := m.group(); return g, is(g) })
 }
 
-// measures waits until a node's metrics have a line.
-func (m *member) measures(line string) {
+// awaitMetric waits until a node's metrics contain a line.
+func (m *member) awaitMetric(line string) {
 	m.t.Helper()
 	awaits(m.t, "the metrics have "+line, func() bool { return strings.Contains(m.must("GET", "/metrics", ""), line) })
 }
@@ -86,8 +86,7 @@ func partitionOf(g router.GroupStatus, name string) router.PartitionStatus {
 	return router.PartitionStatus{}
 }
 
-// rebuilt waits until a copy that differed is a full member again, under another
-// replica id, and equal.
+// rebuilt waits until a diverged replica is an equal, full member with a new replica id.
 func (m *member) rebuilt(name string) *router.Divergence {
 	m.t.Helper()
 	g := m.until(name+" was rebuilt", func(g router.GroupStatus) bool {
@@ -95,7 +94,7 @@ func (m *member) rebuilt(name string) *router.Divergence {
 		return p.Divergence != nil && p.Status == "available" && p.Role != "joining" && g.Primary != "" && g.Held == ""
 	})
 	if r := m.verify(); !r.Equal || len(r.Partitions) != 3 {
-		m.t.Errorf("after %s was rebuilt the copies are %+v", name, r)
+		m.t.Errorf("after %s was rebuilt the replicas are %+v", name, r)
 	}
 	return partitionOf(g, name).Divergence
 }
@@ -112,16 +111,15 @@ func (m *member) lead() {
 	})
 }
 
-// tryToLead asks once for the bank's leadership: a copy that is behind, or has been
-// taken from the node, does not get it.
+// tryToLead requests leadership of the bank once. A lagging or removed replica doesn't get it.
 func (m *member) tryToLead() {
 	ctx, cancel := context.WithTimeout(m.t.Context(), time.Second)
 	defer cancel()
-	_ = m.Lead(ctx, "bank") // asked again, until it is so
+	_ = m.Lead(ctx, "bank") // the caller retries
 }
 
-// alter changes rows of a copy on disk, whose node is stopped, with all checksums
-// right: each value that has a text gets another one of the same length.
+// alter replaces a text with another of the same length in a stopped node's rows. All checksums
+// stay valid.
 func alter(t *testing.T, dir, from, to string) {
 	t.Helper()
 	s, err := store.Open(store.Options{Dir: dir, FS: vfs.Default, MemTableBytes: store.MinMemTableBytes})
@@ -159,8 +157,7 @@ func (m *member) evidence(t *testing.T, d *router.Divergence) datadir.Evidence {
 	return e
 }
 
-// scrubbed waits, as primary, until whole contents were agreed on at the present
-// revision.
+// scrubbed waits, as primary, until a scrub has verified the current revision.
 func (m *member) scrubbed() {
 	m.t.Helper()
 	m.lead()
@@ -173,9 +170,8 @@ func (m *member) scrubbed() {
 	})
 }
 
-// "Show it with a copy whose Pebble data was altered by hand": nothing that the
-// copy writes shows it, so the scrub of whole contents has to; the primary is
-// found as any other.
+// Data altered on disk doesn't show in the running digest, so the scrub must find it, even on the
+// primary.
 func TestAlteredDataIsFoundAndRebuilt(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, scrubber, bad string }{{"subscriber", "n1", "n2"}, {"primary", "n3", "n3"}} {
@@ -199,7 +195,7 @@ func TestAlteredDataIsFoundAndRebuilt(t *testing.T) {
 			bad.start()
 			bad.awaitReady()
 			nodes[0].until(c.bad+" was found", func(g router.GroupStatus) bool {
-				// Whoever leads must scrub: after the start of a node that may be another.
+				// The current leader must scrub, and a restart may have changed the leader.
 				if partitionOf(g, c.bad).Divergence == nil && g.Primary != c.scrubber {
 					by[c.scrubber].tryToLead()
 				}
@@ -207,14 +203,14 @@ func TestAlteredDataIsFoundAndRebuilt(t *testing.T) {
 			})
 			d := nodes[0].rebuilt(bad.cfg.Name)
 			e := bad.evidence(t, d)
-			// The alteration is found at the next scrub, or where the log is applied again after
-			// the start: up to the revision at which the copies were equal last.
+			// The change is found by the next scrub, or when the restart replays the log up to the last
+			// verified revision.
 			if d.Kind != "content" || e.Own.Content == e.Majority.Content || e.Own.Running != e.Majority.Running || e.Own.Content == "" ||
 				len(e.Agreed) != 2 || e.EqualRevision != 2 || e.Revision != 2 && e.Revision != 3 {
 				t.Errorf("the evidence is %+v", e)
 			}
 			if _, err := os.Stat(e.Data); err != nil || strings.HasPrefix(e.Data, filepath.Join(bad.cfg.Data, "groups")) {
-				t.Errorf("the old data is not aside: %s, %v", e.Data, err)
+				t.Errorf("the old data was not set aside: %s, %v", e.Data, err)
 			}
 			for _, n := range nodes {
 				if row := n.must("GET", "/v1/groups/bank/tables/accounts/rows?key=a&consistency=local", ""); !strings.Contains(row, "Alice") {
@@ -225,7 +221,7 @@ func TestAlteredDataIsFoundAndRebuilt(t *testing.T) {
 	}
 }
 
-// divider draws other random values on one copy, from when it is told to.
+// divider, once enabled, makes one replica draw different random values.
 type divider struct{ on atomic.Bool }
 
 func (d *divider) change(salt byte) func([]byte) []byte {
@@ -252,9 +248,7 @@ func (d *divider) change(salt byte) func([]byte) []byte {
 
 const drawing = `{"steps": [{"insert": {"table": "accounts", "row": {"id": "tx.uuid(0)", "owner": "'R'", "balance": 1}}}]}`
 
-// "an engine build that has a planted nondeterminism (test-only)": one copy draws
-// other random values than the rest, and the running digest tells at the next
-// checkpoint.
+// One replica draws different random values. The running digest detects it at the next checkpoint.
 func TestNondeterminismIsFound(t *testing.T) {
 	t.Parallel()
 	var d divider
@@ -268,7 +262,7 @@ func TestNondeterminismIsFound(t *testing.T) {
 	nodes[0].must("POST", "/v1/groups/bank/transactions", drawing)
 	d.on.Store(true)
 	nodes[0].must("POST", "/v1/groups/bank/transactions", drawing)
-	d.on.Store(false) // the primary has executed it; the copy that replaces this one must not differ again
+	d.on.Store(false) // the primary has executed it; the replica that replaces this one must not differ again
 	nodes[0].until("n2 was found", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
 	found := nodes[0].rebuilt("n2")
 	e := nodes[1].evidence(t, found)
@@ -277,12 +271,12 @@ func TestNondeterminismIsFound(t *testing.T) {
 	}
 	awaits(t, "the log of the replica that was replaced is removed", func() bool { return !nodes[1].HasLog("bank", found.Replica) })
 	if text := nodes[1].must("GET", "/metrics", ""); !strings.Contains(text, `lockstep_divergences_total{digest="running",group="bank"} 1`) {
-		t.Error("the metrics don't tell of it")
+		t.Error("the metrics don't report the divergence")
 	}
 }
 
-// "Without a majority that agrees the group refuses writes (503 diverged) and
-// status asks the operator what to do", and what the operator chooses is done.
+// If no majority agrees, the group refuses writes (503 diverged) until an operator chooses a
+// replica. Status asks for that choice.
 func TestNoMajorityRefusesWrites(t *testing.T) {
 	t.Parallel()
 	var d divider
@@ -301,7 +295,7 @@ func TestNoMajorityRefusesWrites(t *testing.T) {
 		}
 		status, _, text := n.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(drawing))
 		if status != 503 || !strings.Contains(text, `"code":"diverged"`) || !strings.Contains(text, `"outcome":"not_applied"`) {
-			t.Errorf("a write at %s is answered %d %s", n.cfg.Name, status, text)
+			t.Errorf("a write at %s got %d %s", n.cfg.Name, status, text)
 		}
 	}
 	d.on.Store(false)
@@ -318,8 +312,8 @@ func TestNoMajorityRefusesWrites(t *testing.T) {
 	nodes[2].must("POST", "/v1/groups/bank/transactions", drawing)
 }
 
-// "a node that was killed after it found itself diverged, before or after the
-// removal, must not serve the bad data again."
+// A node killed after detecting its divergence must never serve the bad data again, whether or not
+// the replica was already removed.
 func TestRestartAfterTheFinding(t *testing.T) {
 	t.Parallel()
 	var d divider
@@ -357,7 +351,7 @@ func TestRestartAfterTheFinding(t *testing.T) {
 	bad.start()
 	good.until("n2 was known to differ after a restart", is("diverged"))
 	same("restarted before it was replaced,")
-	halt("aside") // the catalog names a new replica, and the old data lies where it was
+	halt("aside") // the catalog has a new replica id, but the old data has not moved
 	good.until("n2 lost its membership", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Role == "joining" })
 	same("replaced in the catalog,")
 	bad.stop()
@@ -375,13 +369,12 @@ func TestRestartAfterTheFinding(t *testing.T) {
 	bad.start()
 	bad.awaitReady()
 	if r := good.verify(); !r.Equal {
-		t.Errorf("after another restart the copies are %+v", r)
+		t.Errorf("after another restart the replicas are %+v", r)
 	}
 }
 
-// A copy that was stopped finds itself in the minority as soon as it is opened, by
-// a verdict that it has missed: before it has its place among the node's copies,
-// and it is rebuilt like any other.
+// A stopped replica misses a verdict against it and learns of it while opening, before the node has
+// registered it. It is rebuilt like any other.
 func TestFoundWhileItIsOpened(t *testing.T) {
 	t.Parallel()
 	var d divider
@@ -407,7 +400,7 @@ func TestFoundWhileItIsOpened(t *testing.T) {
 	bad.stop()
 	nodes[0].must("POST", "/v1/groups/bank/transactions", drawing)
 	want := fmt.Sprintf("lockstep_verified_revision{digest=\"running\",group=\"bank\"} %d\n", nodes[0].group().Revision)
-	nodes[0].measures(want)
+	nodes[0].awaitMetric(want)
 	d.on.Store(true)
 	bad.start()
 	nodes[0].until("n2 was found", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
@@ -415,8 +408,8 @@ func TestFoundWhileItIsOpened(t *testing.T) {
 	nodes[0].rebuilt("n2")
 }
 
-// Evidence that can't be written, as on a full disk, is written later: until then
-// the copy is not served, nor replaced, and its log stands still.
+// If evidence can't be written, as on a full disk, the node retries. Until then the replica is
+// neither served nor replaced, and its log is paused.
 func TestEvidenceIsWrittenWhenTheDiskTakesIt(t *testing.T) {
 	t.Parallel()
 	var d divider
@@ -437,7 +430,7 @@ func TestEvidenceIsWrittenWhenTheDiskTakesIt(t *testing.T) {
 	g := nodes[0].until("n2 was found", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
 	d.on.Store(false)
 	if _, err := os.Stat(old); err != nil || partitionOf(g, "n2").Role == "joining" {
-		t.Errorf("it is replaced before its evidence is kept: %v, %+v", err, g)
+		t.Errorf("replaced before the evidence was saved: %v, %+v", err, g)
 	}
 	if err := os.Remove(inTheWay); err != nil {
 		t.Fatal(err)
@@ -445,8 +438,7 @@ func TestEvidenceIsWrittenWhenTheDiskTakesIt(t *testing.T) {
 	bad.evidence(t, nodes[0].rebuilt("n2"))
 }
 
-// "Running digests are compared every few seconds", also while a scrub reads, which
-// may take most of a day.
+// Running digests are still compared during a scrub, which may take most of a day.
 func TestRunningDigestsAreComparedDuringAScrub(t *testing.T) {
 	t.Parallel()
 	var d divider
@@ -456,7 +448,7 @@ func TestRunningDigestsAreComparedDuringAScrub(t *testing.T) {
 			node.Plant(cfg, "bank", d.change(1))
 		}
 	})
-	var lines bytes.Buffer // at that pace half a minute's work
+	var lines bytes.Buffer // 30 seconds of work at that rate
 	for i := range 500 {
 		fmt.Fprintf(&lines, "{\"procedure\": \"open\", \"params\": {\"id\": \"a%d\", \"owner\": %q, \"balance\": 1}}\n", i, strings.Repeat("x", 3000))
 	}
@@ -472,6 +464,6 @@ func TestRunningDigestsAreComparedDuringAScrub(t *testing.T) {
 	g := nodes[0].until("n2 was found", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
 	d.on.Store(false)
 	if kind := partitionOf(g, "n2").Divergence.Kind; kind != "running" || !reads() {
-		t.Errorf("it was found by its %s digest; the scrub reads still: %t", kind, reads())
+		t.Errorf("found by the %s digest; scrub still running: %t", kind, reads())
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// With drops=refuse nothing is dropped, whatever other changes come in between: each change that was careful has all
-// columns of the schema that it replaced.
+// With drops=refuse, a change keeps all columns of the schema that it replaces, even if other
+// changes race with it.
 func TestACarefulChangeDropsNothing(t *testing.T) {
 	t.Parallel()
 	m := newMember(t, "n1")
@@ -24,7 +24,7 @@ func TestACarefulChangeDropsNothing(t *testing.T) {
 	}
 	var mu sync.Mutex
 	var done []change
-	// Each document is another one, by the name of its procedure.
+	// The procedure's name makes each document unique.
 	put := func(query, procedure string, more bool) changeAnswer {
 		column := ""
 		if more {
@@ -75,7 +75,7 @@ func TestACarefulChangeDropsNothing(t *testing.T) {
 	}
 }
 
-// Whoever waits with a change that somebody else began is told what it drops.
+// A request that joins a running change also learns what it drops.
 func TestACarefulClientDoesNotJoinAChangeThatDrops(t *testing.T) {
 	t.Parallel()
 	m := newMember(t, "n1")

@@ -11,9 +11,8 @@ import (
 	"lockstep/router/client"
 )
 
-// wealth is what each owner has in all accounts, made of the bank's change feed. The
-// revision up to which it was made is written in the same transaction, so that nothing
-// counts twice, however often whoever makes it is killed.
+// wealth holds each owner's total balance, derived from the bank's change feed. The feed position
+// is written in the same transaction, so nothing counts twice if the consumer is killed.
 const wealth = `
 tables:
   cursors: {columns: {feed: {type: string}, revision: {type: int}}, key: [feed]}
@@ -31,8 +30,7 @@ procedures:
           do: [{upsert: {table: owners, key: ["m.owner"], set: {money: "row == null ? m.by : row.money + m.by"}}}]
 `
 
-// A consumer of the change feed that can be killed at any time: it keeps where it is with
-// what it has made.
+// This change feed consumer stores its position with its results, so it can be killed at any time.
 func Example_changes() {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -61,7 +59,7 @@ func Example_changes() {
 			return
 		}
 	}
-	for range 2 { // the second finds that all was done
+	for range 2 { // the second run has nothing to do
 		if err := follow(ctx, c); err != nil {
 			fmt.Println(err)
 			return
@@ -88,12 +86,12 @@ func Example_changes() {
 	// Bob 40
 }
 
-// follow takes in what came since the last time. A real one leaves Once out, and goes on.
+// follow processes the changes since the last run. A real consumer omits Once and keeps running.
 func follow(ctx context.Context, c *client.Client) error {
 	o := client.ChangesOptions{Once: true, Tables: []string{"accounts"}}
 	row, _, err := c.Row(ctx, "reports", "cursors", []string{"bank"}, client.ReadOptions{})
 	switch {
-	case client.HasCode(err, "not_found"): // it is the first time
+	case client.HasCode(err, "not_found"): // first run
 	case err != nil:
 		return err
 	default:

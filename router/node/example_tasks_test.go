@@ -9,9 +9,8 @@ import (
 	"lockstep/router/client"
 )
 
-// An application beside a node does its part while the node holds the task, and begins
-// each transaction with the step that fences it (patent, paragraph 43; interface.md,
-// expect_task).
+// An application works while its node holds the task. It starts each transaction with expect_task,
+// which fences former holders (patent, paragraph 43).
 func Example_hold() {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -48,10 +47,10 @@ func Example_hold() {
 		if before = held; open(ctx, held, payload.Account) == nil {
 			fmt.Println("opened", payload.Account)
 		}
-		return done // which gives the task back
+		return done // this releases the task
 	})
 	fmt.Println(err)
-	// Who held it can write nothing more.
+	// The former holder can no longer write.
 	var p *client.Problem
 	if errors.As(open(ctx, before, "late"), &p) {
 		fmt.Println(p.Code)

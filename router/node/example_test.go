@@ -51,9 +51,8 @@ func serveBank(ctx context.Context) (*client.Client, func(), error) {
 	return c, stop, err
 }
 
-// The peer/peer model (transactions.md, Two replication models): each client reads
-// accounts at any copy, computes what it likes, and writes; a write that relied on
-// what has changed meanwhile is refused, and the client computes anew.
+// In the peer/peer model, each client reads at any replica, computes and writes. If a row that it
+// read has changed, the write is refused and the client computes again.
 func Example_certify() {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -72,7 +71,7 @@ func Example_certify() {
 	}
 
 	type account struct{ Balance int64 }
-	// half moves half of what alice has to bob, whatever that is.
+	// half moves half of alice's balance to bob.
 	half := func(a *client.Attempt) error {
 		var from, to account
 		if _, err := a.Row("accounts", &from, "alice"); err != nil {

@@ -22,11 +22,10 @@ import (
 	"lockstep/txlog"
 )
 
-// Patient has a node's copies wait longer for a silent leader than the machine is ever
-// busy with something else.
+// Patient makes the election timeout long enough that a busy machine causes no elections.
 func Patient(cfg *config.Config) { cfg.Overrides.ElectionTicks = 30 }
 
-// Disk has a node find its disk as free and as large as the function says, in bytes.
+// Disk overrides the free and total bytes of a node's disk.
 func Disk(cfg *config.Config, of func() (free, total uint64)) {
 	cfg.Overrides.Disk = func(context.Context, string) (uint64, uint64, error) {
 		free, total := of()
@@ -34,8 +33,7 @@ func Disk(cfg *config.Config, of func() (free, total uint64)) {
 	}
 }
 
-// Defect has a node run a program that fails at each transaction of a group that deletes
-// a row, while on is true.
+// Defect makes a node fail at every transaction of a group that deletes a row, while on is true.
 func Defect(cfg *config.Config, group string, on func() bool) {
 	cfg.Overrides.Trace = func(name string) func(*program.Trace) {
 		return func(t *program.Trace) {
@@ -48,9 +46,8 @@ func Defect(cfg *config.Config, group string, on func() bool) {
 	}
 }
 
-// Plant makes a node's copy of a group execute something else than what was
-// ordered: change may alter each entry before the copy's engine is told it, as an
-// engine would that reads a clock, or visits a map in its own order.
+// Plant lets change alter each entry before a node's replica executes it. This simulates a
+// nondeterministic engine.
 func Plant(cfg *config.Config, group string, change func(cmd []byte) []byte) {
 	cfg.Overrides.Plant = func(name string, sm txlog.StateMachine) txlog.StateMachine {
 		if name != group {
@@ -60,9 +57,8 @@ func Plant(cfg *config.Config, group string, change func(cmd []byte) []byte) {
 	}
 }
 
-// Slow has a node's snapshots of a group last: each that is written or taken in waits
-// for so long at its first byte. A newcomer is given up after alone, and a log is
-// shortened after some entries.
+// Slow delays the first byte of each snapshot of a group that a node writes or receives. It also
+// sets the timeout for a newcomer (alone), and compacts the log early.
 func Slow(cfg *config.Config, group string, wait, alone time.Duration) {
 	cfg.Overrides.AloneWait, cfg.Overrides.SnapshotEntries = alone, 10
 	cfg.Overrides.Plant = func(name string, sm txlog.StateMachine) txlog.StateMachine {
@@ -105,9 +101,9 @@ func (l late) Read(b []byte) (int, error) { l.once(); return l.Reader.Read(b) }
 
 func (l late) Write(b []byte) (int, error) { l.once(); return l.Writer.Write(b) }
 
-// Halt has the node stop before a step of building a copy anew, while on is true:
-// replace (naming a new replica in the catalog) or aside (moving the old data). It
-// is also told "opened GROUP" when a copy's log has just been opened.
+// Halt stops the node before a step of a rebuild, while on is true. The steps are replace (assign a
+// new replica id in the catalog) and aside (move the old data). The step "opened GROUP" follows the
+// opening of a replica's log.
 func Halt(cfg *config.Config, on func(step string) bool) { cfg.Overrides.Halt = on }
 
 type planted struct {
@@ -131,19 +127,18 @@ func (n *Node) Lead(ctx context.Context, group string) error {
 	return c.Log.Transfer(ctx, n.self.ID)
 }
 
-// CopyFolder is where a group's copy is on disk.
+// CopyFolder returns the folder of a group's replica.
 func (n *Node) CopyFolder(group string) string {
 	c := n.replicas.Get(group)
 	return filepath.Join(n.dir.Path, datadir.GroupsDir, datadir.ReplicaName(c.Shard, c.Log.Replica()))
 }
 
-// HasLog tells whether the log of a replica is on disk.
+// HasLog reports whether a replica's log is on disk.
 func (n *Node) HasLog(group string, replica uint64) bool {
 	return n.replicas.Logs().HasData(n.replicas.Get(group).Shard, replica)
 }
 
-// KnowTrialLanguage has a node run as a later program would, which knows one
-// version of the language more.
+// KnowTrialLanguage simulates a newer version that supports one more language version.
 func KnowTrialLanguage(c *config.Config, knows bool) {
 	c.Overrides.Language = lang.NewEnv
 	if knows {
@@ -154,8 +149,7 @@ func KnowTrialLanguage(c *config.Config, knows bool) {
 //go:embed testdata/catalog-1.yaml
 var firstCatalog []byte
 
-// FirstCatalog has a node run as a program would that knows the first version of
-// the catalog's schema.
+// FirstCatalog simulates a version that knows only the first catalog schema.
 func FirstCatalog(c *config.Config) {
 	c.Overrides.CatalogSchema, c.Overrides.CatalogVersion = firstCatalog, 1
 }
@@ -165,7 +159,7 @@ func (n *Node) CatalogVersion() (is, latest int64) {
 	return n.catalog.Current().Version, catalog.SchemaVersion
 }
 
-// LatestCatalog has a node run as this program does.
+// LatestCatalog undoes FirstCatalog.
 func LatestCatalog(c, as *config.Config) {
 	c.Overrides.CatalogSchema, c.Overrides.CatalogVersion = as.Overrides.CatalogSchema, as.Overrides.CatalogVersion
 }
@@ -175,8 +169,7 @@ func (n *Node) LeadSystem(ctx context.Context) error {
 	return n.replicas.System().Log.Transfer(ctx, n.self.ID)
 }
 
-// Assign has a node order an assignment of a task, as a supervisor would; holder is
-// nil for nobody.
+// Assign proposes a task assignment, as a supervisor would. A nil holder unassigns the task.
 func Assign(ctx context.Context, n *Node, group, task string, holder *Node, reason entry.Reason) error {
 	a := entry.Assign{Task: task, Reason: reason, Text: "a test wants it so"}
 	if holder != nil {
@@ -191,7 +184,7 @@ func Assign(ctx context.Context, n *Node, group, task string, holder *Node, reas
 	}
 }
 
-// Recoveries is the record of who had a group rebuilt, and by which plans.
+// Recoveries returns who recovered a group, and with which plans.
 func (n *Node) Recoveries(group string) (by, plans []string) {
 	v, err := n.catalog.View()
 	if err != nil {
@@ -207,7 +200,7 @@ func (n *Node) Recoveries(group string) (by, plans []string) {
 	return by, plans
 }
 
-// PutPolicy puts a policy into the catalog as it stands.
+// PutPolicy writes a policy directly to the catalog.
 func PutPolicy(ctx context.Context, n *Node, name, document string) error {
 	doc, err := json.Marshal(map[string]any{
 		"steps": []any{map[string]any{"upsert": map[string]any{"table": "policies", "row": map[string]string{
@@ -231,12 +224,10 @@ func EditCatalog(ctx context.Context, n *Node, row any, steps ...any) error {
 	return err
 }
 
-// VoterPatience has another node vote in the system group soon in place of one that is
-// away.
+// VoterPatience shortens the wait before an absent voter of the system group is replaced.
 func VoterPatience(c *config.Config, d time.Duration) { c.Overrides.VoterPatience = d }
 
-// Crash ends the node as nearly as may be as a kill would: nothing is handed over,
-// answered or flushed.
+// Crash simulates a kill: nothing is handed over, answered or flushed.
 func (n *Node) Crash() {
 
 	n.self.Cancel()
@@ -254,27 +245,27 @@ func (n *Node) Crash() {
 	n.release()
 }
 
-// Over is closed when the node has let go of its clients and ends the rest.
+// Over is closed when the node has disconnected its clients and is stopping its other parts.
 func (n *Node) Over() <-chan struct{} { return n.self.Ctx.Done() }
 
-// Orders tells why a group's orderer takes no request, if so.
+// Orders returns the error with which a group's orderer refuses requests, if any.
 func (n *Node) Orders(group string) error {
 	answered := make(chan error, 1)
 	n.replicas.Get(group).Submit(&order.Request{Done: func(a order.Answer) { answered <- a.Err }})
 	return <-answered
 }
 
-// Order has a group's log take a request as its primary orders it.
+// Order submits a request to a group's log through its primary.
 func (n *Node) Order(group string, r *order.Request) error {
 	_, err := n.replicas.Get(group).Order(n.self.Ctx, r)
 	return err
 }
 
-// Follows is what a group's copy here has of a catalog.
+// Follows returns the catalog state stored in a group's local replica.
 func (n *Node) Follows(group string) engine.Position { return n.replicas.Get(group).State.Position() }
 
-// KnowFormat has a node's program know formats up to one.
+// KnowFormat sets the newest format that a node supports.
 func KnowFormat(c *config.Config, newest uint32) { c.Overrides.NewestFormat = newest }
 
-// SetClock has a node take another clock for its machine's.
+// SetClock replaces a node's clock.
 func SetClock(c *config.Config, wall func() time.Time) { c.Overrides.Wall = wall }

@@ -12,9 +12,8 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// A node that gets a copy of a group answers as it did before, through others, until
-// the copy has been brought up to date: a request would wait for that, or until its
-// deadline where the group does not let the copy in for a while.
+// A node keeps forwarding requests until its new replica has caught up. Otherwise requests would
+// wait for the replica, possibly until their deadline.
 func TestANodeThatGetsACopyGoesOnAnswering(t *testing.T) {
 	t.Parallel()
 	var closed atomic.Bool
@@ -37,7 +36,7 @@ func TestANodeThatGetsACopyGoesOnAnswering(t *testing.T) {
 	n4.must("POST", "/v1/groups/bank/transactions?timeout=60", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 1}}`)
 	n4.must("GET", "/v1/groups/bank/tables/accounts/rows?key=a&timeout=60", "")
 	if took := time.Since(began); took > 30*time.Second {
-		t.Errorf("answers took %v while the copy waited to be let in", took)
+		t.Errorf("answers took %v while the replica waited to join", took)
 	}
 	closed.Store(false)
 	n4.until("its copy is there", func(g router.GroupStatus) bool {
@@ -51,9 +50,8 @@ func TestANodeThatGetsACopyGoesOnAnswering(t *testing.T) {
 	n4.must("GET", "/v1/groups/bank/tables/accounts/rows?key=a&consistency=local", "")
 }
 
-// Forwarder: "where it has no copy after all, another node is asked". A node that has
-// just come back opens its copies while requests from others come already. That it has
-// none yet is no answer: here it is asked again, for nobody else has one.
+// A restarted node gets forwarded requests before it has opened its replicas. The forwarder must
+// retry, here at the same node, because no other has a replica.
 func TestANodeThatOpensItsCopyIsAskedAgain(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 1)
@@ -73,7 +71,7 @@ func TestANodeThatOpensItsCopyIsAskedAgain(t *testing.T) {
 	over <- n1.Over()
 	go func() {
 		defer close(asked)
-		n1.measures(`lockstep_http_problems_total{code="no_primary"}`) // it is asked before it has opened its copy
+		n1.awaitMetric(`lockstep_http_problems_total{code="no_primary"}`) // it is asked before it has opened its replica
 	}()
 	n2.must("POST", "/v1/groups/bank/transactions?timeout=60", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 1}}`)
 	<-asked

@@ -17,17 +17,17 @@ import (
 	"lockstep/router"
 )
 
-// reads is a feed that somebody reads, as far as it came.
-type reads struct {
+// openFeed is a feed being read, with the events received so far.
+type openFeed struct {
 	m      *member
 	what   string
 	events chan string // one that transactions made each
-	over   chan string // all that came, at the end
+	over   chan string // everything received, once the feed ends
 }
 
 var eventID = regexp.MustCompile(`"revision":\d+,"id":"([^"]+)"`)
 
-func (m *member) reads(token, query string, lines bool) *reads {
+func (m *member) reads(token, query string, lines bool) *openFeed {
 	m.t.Helper()
 	rq, err := http.NewRequestWithContext(m.t.Context(), http.MethodGet, "http://"+m.cfg.HTTP+"/v1/groups/bank/changes"+query, http.NoBody)
 	if err != nil {
@@ -43,7 +43,7 @@ func (m *member) reads(token, query string, lines bool) *reads {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	f := &reads{m: m, what: fmt.Sprintf("the feed of %s at %s, by lines %t", query, m.cfg.Name, lines), events: make(chan string, 1000), over: make(chan string, 1)}
+	f := &openFeed{m: m, what: fmt.Sprintf("the feed of %s at %s, by lines %t", query, m.cfg.Name, lines), events: make(chan string, 1000), over: make(chan string, 1)}
 	if rs.StatusCode != http.StatusOK {
 		m.t.Fatalf("%s: %d", f.what, rs.StatusCode)
 	}
@@ -68,7 +68,7 @@ func (m *member) reads(token, query string, lines bool) *reads {
 }
 
 // sees waits for an event.
-func (f *reads) sees(id string) {
+func (f *openFeed) sees(id string) {
 	f.m.t.Helper()
 	for {
 		select {
@@ -84,8 +84,8 @@ func (f *reads) sees(id string) {
 	}
 }
 
-// ends waits for the end, which must be a problem, and tells up to where all was told.
-func (f *reads) ends(code string) (at uint64) {
+// ends waits for the feed to end with a problem, and returns the last delivered revision.
+func (f *openFeed) ends(code string) (at uint64) {
 	f.m.t.Helper()
 	var all string
 	select {
@@ -120,16 +120,16 @@ func (m *member) opens(token, id string) {
 	}
 }
 
-// A reader that loses its right to a feed is told so where it is, at a node with a copy and
-// at one without, and who goes on there with another token misses nothing.
+// A reader that loses access gets an error with its position, at nodes with and without a replica.
+// Resuming there with another token misses nothing.
 func TestAFeedEndsWithTheRightToIt(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2, 1)
 	n1 := nodes[0]
-	admin := n1.granted("", "admin", "admin")
+	admin := n1.grant("", "admin", "admin")
 	made := 0
 	try := func(how, token, code string, lose func()) {
-		var feeds []*reads
+		var feeds []*openFeed
 		for _, m := range nodes {
 			for _, lines := range []bool{false, true} {
 				feeds = append(feeds, m.reads(token, "?from=0", lines))
@@ -165,13 +165,13 @@ func TestAFeedEndsWithTheRightToIt(t *testing.T) {
 		})
 		return token
 	}
-	try("revoked", known(n1.granted(admin, "ann", "reader")), "unauthenticated", func() {
+	try("revoked", known(n1.grant(admin, "ann", "reader")), "unauthenticated", func() {
 		if status, text := n1.as(admin, "DELETE", "/v1/auth/tokens/ann", ""); status != 200 {
 			t.Fatal(status, text)
 		}
 	})
-	// A recording ends alike, and says why.
-	owner := known(n1.granted(admin, "owner", "admin"))
+	// A recording ends the same way, with the reason.
+	owner := known(n1.grant(admin, "owner", "admin"))
 	var recordings []io.Reader
 	for _, m := range nodes {
 		rq, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+m.cfg.HTTP+"/v1/groups/bank/export?follow=1h", http.NoBody)
@@ -200,10 +200,10 @@ func TestAFeedEndsWithTheRightToIt(t *testing.T) {
 		}
 	}
 	role("[accounts, savings]")
-	clerk := known(n1.granted(admin, "clerk", "clerk"))
+	clerk := known(n1.grant(admin, "clerk", "clerk"))
 	try("lost a table", clerk, "forbidden", func() { role("[savings]") })
 
-	// What it shows is said at the beginning, and what it can't show is refused.
+	// The feed announces its scope first, and refuses requests outside it.
 	role("[accounts]")
 	awaitsAll(t, nodes, "the role is known", func(n *member) bool {
 		_, text := n.as(clerk, "GET", "/v1/groups/bank/changes?follow=false", "")
@@ -221,8 +221,7 @@ func TestAFeedEndsWithTheRightToIt(t *testing.T) {
 	}
 }
 
-// A feed is refused that nothing would ever come of; a name that is wrong is told with
-// those that there are.
+// A feed that could never match is refused. The error for a wrong name lists the valid ones.
 func TestAFeedOfNothingIsRefused(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2, 1)
@@ -252,8 +251,8 @@ func TestAFeedOfNothingIsRefused(t *testing.T) {
 	}
 }
 
-// A group that was made again has not got to where a consumer of the old one is: it is told
-// so, and a copy that is merely behind does not say it.
+// A consumer that is ahead of a recreated group gets an error. A replica that merely lags must not
+// return that error.
 func TestAPositionThatIsNotThere(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 2)
@@ -279,7 +278,7 @@ func TestAPositionThatIsNotThere(t *testing.T) {
 	if text, _ := io.ReadAll(rs.Body); rs.StatusCode != 404 {
 		t.Errorf("Last-Event-ID: %d %s", rs.StatusCode, text)
 	}
-	// Each revision is asked for at the other copy as soon as it is acknowledged.
+	// Each revision is asked for at the other replica as soon as it is acknowledged.
 	for i := range 50 {
 		status, text := nodes[i%2].as("", "POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "A", "balance": 5}}`, i))
 		var done struct{ Revision uint64 }
@@ -292,7 +291,7 @@ func TestAPositionThatIsNotThere(t *testing.T) {
 	}
 }
 
-// Who waits beyond an epoch that the group has not got to is told of the next assignment.
+// A client that waits on an epoch from the future still gets the next assignment.
 func TestAnEpochThatIsNotThere(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2, 1)

@@ -8,10 +8,9 @@ import (
 	"lockstep/router"
 )
 
-// FIG. 7 of the patent (paragraphs 64 to 67) on four nodes: the primary goes and
-// another takes over, the rest follow; a fourth joins meanwhile; the first returns, is
-// brought up to date by the new primary, and does not take the task back. Then a policy
-// moves the primary while updates go on. Everything that was acknowledged is there at the end, on equal copies.
+// FIG. 7 of the patent (paragraphs 64 to 67): the primary fails, another takes over, and a fourth
+// node joins. The first returns and catches up, but doesn't take the task back. Then a policy moves
+// the primary under load. All replicas end up equal, with every acknowledged transaction.
 func TestFigure7(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -68,7 +67,7 @@ func TestFigure7(t *testing.T) {
 		t.Errorf("n4 is recorded as %+v", p)
 	}
 	if r := witness.verify(); !r.Equal || len(r.Partitions) != 4 {
-		t.Errorf("the copies differ: %+v", r)
+		t.Errorf("the replicas differ: %+v", r)
 	}
 	for i := range opened {
 		witness.must("GET", fmt.Sprintf("/v1/groups/bank/tables/accounts/rows?key=a%d", i+1), "")

@@ -13,16 +13,15 @@ import (
 	"lockstep/txlog"
 )
 
-// final are the errors that stay until somebody changes the node's data folder or its program.
-// What a disk, a network or another node that comes late explains is none of them.
+// final lists the errors that persist until the data folder or the version changes. It excludes
+// errors that a disk, the network or a late node can cause.
 var final = [...]error{
 	monitor.ErrRemoved, datadir.ErrUnusable,
 	store.ErrCorrupt, txlog.ErrDamaged,
 	store.ErrFormat, entry.ErrVersion, access.ErrLater, lang.ErrUnknownVersion,
 }
 
-// Final tells whether a node that ended with this error would do so again, however often it is
-// started.
+// Final reports whether every restart would fail with the same error.
 func Final(err error) bool {
 	return slices.ContainsFunc(final[:], func(one error) bool { return errors.Is(err, one) })
 }

@@ -18,9 +18,8 @@ func (m *member) format() (f router.FormatStatus) {
 	return f
 }
 
-// A cluster that an earlier program began goes on in its format after an upgrade, so that
-// the earlier program can take over again, until an operator raises it. From then on an
-// earlier program is refused.
+// An upgraded cluster keeps its format, and can be downgraded, until an operator raises the format.
+// After that, older versions are refused.
 func TestTheFormatIsRaisedByAnOperator(t *testing.T) {
 	t.Parallel()
 	n1 := newMember(t, "n1")
@@ -72,14 +71,14 @@ func TestTheFormatIsRaisedByAnOperator(t *testing.T) {
 	n3 := newMember(t, "n3", n1.cfg.Raft)
 	node.KnowFormat(&n3.cfg, 1)
 	if err := n3.refused(); !strings.Contains(err.Error(), "the cluster writes format 2") {
-		t.Errorf("an earlier program joins: %v", err)
+		t.Errorf("joining with an older version: %v", err)
 	}
 	if r := n1.verify(); !r.Equal {
-		t.Fatalf("the copies differ: %+v", r)
+		t.Fatalf("the replicas differ: %+v", r)
 	}
 }
 
-// A new cluster, and what is made in it, has the newest format at once.
+// A new cluster and its groups start with the newest format.
 func TestANewClusterHasTheNewestFormat(t *testing.T) {
 	t.Parallel()
 	n1 := newMember(t, "n1")

@@ -12,8 +12,7 @@ import (
 	"lockstep/router/node"
 )
 
-// doc.go: a node that has heard of a recovery never opens the old shard again, also
-// where the catalog as it knows it is of before.
+// A node that knows of a recovery never reopens the old shard, even if its catalog is older.
 func TestWhatWasBeforeARecoveryIsNotOpenedAgain(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 0)
@@ -29,7 +28,7 @@ func TestWhatWasBeforeARecoveryIsNotOpenedAgain(t *testing.T) {
 	n1.rebuild("bank")
 	n2.stop()
 	n2.start()
-	n2.awaitReady() // it is asked by what it has on disk
+	n2.awaitReady() // it uses its state on disk
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	if err := node.EditCatalog(ctx, n1.Node, old, map[string]any{

@@ -13,8 +13,8 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// tellers make transfers of 1 from a to b, each at one node, one after the other,
-// until stop. Any answer but a commit is told: nothing is sent a second time.
+// tellers each send transfers of 1 from a to b to one node, until stop. They never retry, and
+// report any answer other than a commit.
 type tellers struct {
 	t       *testing.T
 	done    chan struct{}
@@ -69,9 +69,8 @@ func (m *member) handOver(group, to string) (h router.Handover) {
 	return h
 }
 
-// goals.md: "planned handover … no request refused". The primary goes round all
-// nodes and back under load, asked for at any of them; then the primary stops as on
-// SIGTERM. Every transaction is executed exactly once.
+// A handover refuses no request. Under load, the primary moves through all nodes and back, then
+// stops as on SIGTERM. Every transaction is executed exactly once.
 func TestHandoverRefusesNothing(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -106,11 +105,11 @@ func TestHandoverRefusesNothing(t *testing.T) {
 	nodes[2].start()
 	nodes[2].awaitReady()
 	if r := nodes[0].verify(); !r.Equal {
-		t.Errorf("the copies differ: %+v", r)
+		t.Errorf("the replicas differ: %+v", r)
 	}
 }
 
-// A handover that can't be is refused with the reason, and changes nothing.
+// An impossible handover is refused with the reason, and changes nothing.
 func TestHandoverIsRefusedWithTheReason(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -133,7 +132,7 @@ func TestHandoverIsRefusedWithTheReason(t *testing.T) {
 	refused("bank", `{"node": "n3"}`, 409, "node_draining", "lockstep node undrain n3")
 	nodes[1].must("POST", "/v1/nodes/n3/undrain", "")
 	if h := nodes[1].handOver("bank", "n3"); h.Primary != "n3" {
-		t.Errorf("in service again, n3 is not made primary: %+v", h)
+		t.Errorf("n3 did not become primary after undraining: %+v", h)
 	}
 	nodes[1].handOver("bank", "n1")
 	nodes[2].stop()
@@ -141,6 +140,6 @@ func TestHandoverIsRefusedWithTheReason(t *testing.T) {
 	if g := nodes[1].group(); g.Primary != "n1" {
 		t.Errorf("after refusals the primary is %q", g.Primary)
 	}
-	// The group goes on.
+	// The group still works.
 	nodes[1].must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 }

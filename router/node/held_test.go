@@ -11,8 +11,8 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// defective starts a cluster of three with the bank whose program fails where a row is
-// deleted; on says of each node whether it does at present.
+// defective starts three nodes with the bank that fail when a row is deleted. on enables the defect
+// per node.
 func defective(t *testing.T) (nodes []*member, on [3]*atomic.Bool) {
 	var first string
 	for i := range on {
@@ -42,7 +42,7 @@ func defective(t *testing.T) (nodes []*member, on [3]*atomic.Bool) {
 
 const transactions = "/v1/groups/bank/transactions"
 
-// untilHeld waits until the group is known to stand still, and returns where.
+// untilHeld waits until the group is held, and returns the position.
 func (m *member) untilHeld() router.GroupFault {
 	m.t.Helper()
 	var f *router.GroupFault
@@ -57,15 +57,14 @@ func (m *member) untilHeld() router.GroupFault {
 	return *f
 }
 
-// A transaction that no copy can execute for a defect of the program stops neither a node
-// nor another group: its group is read, takes no changes and says why; an operator has it
-// passed over, and all goes on.
+// A transaction that no replica can execute stops neither a node nor another group. Its group
+// serves reads and refuses updates with the reason, until an operator skips the transaction.
 func TestATransactionThatShowsADefectIsPassedOver(t *testing.T) {
 	t.Parallel()
 	nodes, _ := defective(t)
 	closing := []byte(`{"id": "poison", "procedure": "close", "params": {"id": "a"}}`)
 	if status, _, text := nodes[1].ask("POST", transactions+"?timeout=1", "application/json", closing); status != 504 || !strings.Contains(text, `"outcome_unknown"`) {
-		t.Errorf("whoever sent it is answered %d %s", status, text)
+		t.Errorf("the sender got %d %s", status, text)
 	}
 	f := nodes[2].untilHeld()
 	if f.ID != "poison" || !strings.Contains(f.Reason, "out of range") {
@@ -74,45 +73,45 @@ func TestATransactionThatShowsADefectIsPassedOver(t *testing.T) {
 	deposit := []byte(`{"procedure": "deposit", "params": {"id": "b", "amount": 1}}`)
 	for _, n := range nodes {
 		if status, _, text := n.ask("POST", transactions, "application/json", deposit); status != 503 || !strings.Contains(text, `"held"`) {
-			t.Errorf("a transaction at %s is answered %d %s", n.cfg.Name, status, text)
+			t.Errorf("a transaction at %s got %d %s", n.cfg.Name, status, text)
 		}
 		if text := n.must("GET", "/v1/groups/bank/tables/accounts/rows?key=b&consistency=local", ""); !strings.Contains(text, `"balance":7`) {
 			t.Errorf("a read at %s finds %s", n.cfg.Name, text)
 		}
-		eventually(t, func() error { // linearizable, as soon as all are known to stand there
+		eventually(t, func() error { // linearizable reads work once all replicas are known to be held
 			if status, _, text := n.ask("GET", "/v1/groups/bank/tables/accounts/rows?key=b&timeout=1", "", nil); status != 200 {
-				return fmt.Errorf("a linearizable read at %s is answered %d %s", n.cfg.Name, status, text)
+				return fmt.Errorf("a linearizable read at %s got %d %s", n.cfg.Name, status, text)
 			}
 			return nil
 		})
 		n.must("POST", "/v1/groups/other/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "%s", "owner": "A", "balance": 0}}`, n.cfg.Name))
 	}
 	if status, _, text := nodes[0].ask("POST", "/v1/groups/bank/skip", "application/json", []byte(`{"revision": 1, "reason": "x"}`)); status != 422 || !strings.Contains(text, fmt.Sprintf("bank@%d", f.Revision)) {
-		t.Errorf("to skip another one is answered %d %s", status, text)
+		t.Errorf("skipping another transaction: %d %s", status, text)
 	}
 	nodes[0].must("POST", "/v1/groups/bank/skip", fmt.Sprintf(`{"revision": %d, "reason": "known defect"}`, f.Revision))
 	eventually(t, func() error {
 		if status, _, text := nodes[1].ask("POST", transactions, "application/json", deposit); status != 200 {
-			return fmt.Errorf("afterwards a transaction is answered %d %s", status, text)
+			return fmt.Errorf("afterwards a transaction got %d %s", status, text)
 		}
 		return nil
 	})
 	if status, _, text := nodes[2].ask("POST", transactions, "application/json", closing); status != 409 || !strings.Contains(text, `"skipped"`) || !strings.Contains(text, "known defect") {
-		t.Errorf("whoever sends it again is told %d %s", status, text)
+		t.Errorf("a retry got %d %s", status, text)
 	}
 	if r := nodes[0].verify(); !r.Equal {
-		t.Errorf("the copies differ: %+v", r)
+		t.Errorf("the replicas differ: %+v", r)
 	}
 }
 
-// Where a majority can execute what a copy fails at, that copy is the one that is wrong,
-// and is built anew; if it fails again it waits for a program that does not.
+// A replica that fails where the majority succeeds is rebuilt. If it fails again, it waits for a
+// fixed version.
 func TestACopyThatFailsAloneIsBuiltAnew(t *testing.T) {
 	t.Parallel()
 	nodes, on := defective(t)
 	on[0].Store(false)
 	on[1].Store(false)
-	eventually(t, func() error { // it must not be the primary who fails, or nobody is answered
+	eventually(t, func() error { // the primary must not fail, or no request is answered
 		return nodes[0].Lead(t.Context(), "bank")
 	})
 	nodes[0].must("POST", transactions, `{"procedure": "close", "params": {"id": "a"}}`)
@@ -133,6 +132,6 @@ func TestACopyThatFailsAloneIsBuiltAnew(t *testing.T) {
 	on[2].Store(false)
 	third("it is there again", func(p *router.PartitionStatus) bool { return p.Status == "available" && p.Votes })
 	if r := nodes[0].verify(); !r.Equal {
-		t.Errorf("the copies differ: %+v", r)
+		t.Errorf("the replicas differ: %+v", r)
 	}
 }

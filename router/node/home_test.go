@@ -8,8 +8,8 @@ import (
 	"lockstep/router/order"
 )
 
-// A cluster that asks for callers lives long: its catalog's revisions are far beyond those
-// of a new cluster, where a group is restored that asks nobody.
+// A group from an old cluster with authentication is restored into a new cluster without it. The
+// old catalog's revisions are far ahead of the new one's.
 func TestARestoredGroupAsksWhomItsClusterAsks(t *testing.T) {
 	t.Parallel()
 	old := cluster(t, 1, 1)[0]
@@ -17,7 +17,7 @@ func TestARestoredGroupAsksWhomItsClusterAsks(t *testing.T) {
 		old.must("PUT", "/v1/groups/bank/settings", `{"key_retention": "48h"}`)
 		old.must("PUT", "/v1/groups/bank/settings", `{"key_retention": "72h"}`)
 	}
-	admin := old.granted("", "admin", "admin")
+	admin := old.grant("", "admin", "admin")
 	awaits(t, "the node knows callers", func() bool {
 		status, _ := old.as(admin, "PUT", "/v1/auth", `{"enabled": true}`)
 		return status == 200
@@ -33,12 +33,12 @@ func TestARestoredGroupAsksWhomItsClusterAsks(t *testing.T) {
 		return status == 422 // nothing was sent
 	})
 	now.restore("/v1/groups/bank/restore", []byte(backup))
-	// At once: nothing of the other cluster may hold even for a moment.
+	// The other cluster's rules must not apply even briefly.
 	now.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	now.restore("/v1/groups/fork/restore?from=bank", nil)
 	now.must("POST", "/v1/groups/fork/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "B", "balance": 100}}`)
 
-	// A group that an earlier program restored still has what the other catalog said.
+	// A group restored by an older version still has the other catalog's state.
 	closed := access.Table{On: true}
 	for _, rq := range []*order.Request{
 		{Access: &entry.Access{Version: 9_000_000, Table: closed.Append(nil)}},

@@ -24,8 +24,7 @@ func (m *member) run(path string, status int) (r router.TaskRun) {
 	return r
 }
 
-// "verify and backup (run on a subscriber, on schedule, progress, result, history)":
-// asked for at any node they run at the holder, and every node tells what came of it.
+// Any node can start verify and backup and report their results. They run on the task's holder.
 func TestVerifyAndBackupRunOnRequest(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -52,12 +51,12 @@ func TestVerifyAndBackupRunOnRequest(t *testing.T) {
 			return nil
 		})
 	}
-	// No node has a folder for backups: the refusal says what to do.
+	// No node has a backup folder, so the error says what to do.
 	n1.refuses("POST", "/v1/tasks/backup/run?group=bank", "", 422, "invalid", "backup.dir")
 	n1.refuses("POST", "/v1/tasks/primary/run?group=bank", "", 422, "invalid", "only verify and backup")
 	n1.refuses("POST", "/v1/tasks/verify/run", "", 400, "ambiguous", "?group=")
 
-	// One has: it makes the backup, whoever holds the task.
+	// The only node with a folder makes the backup, even if another holds the task.
 	n1.stop()
 	n1.cfg.BackupDir = filepath.Join(t.TempDir(), "backups")
 	n1.start()

@@ -12,10 +12,8 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// "The language version is recorded with the schema and switched through the
-// log" (transactions.md, Determinism): refused while one copy's program does not
-// know the version, done at one revision once all do; after it a program that
-// does not know it refuses to start the copy, and says which to run.
+// The language version switches at one revision, and only if all replicas support it. Afterwards, a
+// node without support refuses to open the replica and says which version to run.
 func TestTheLanguageIsSwitchedWhenAllKnowIt(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -48,7 +46,7 @@ func TestTheLanguageIsSwitchedWhenAllKnowIt(t *testing.T) {
 		}
 		return nil
 	})
-	nodes[1].must(http.MethodPut, path, bank.Schema) // asking for what already is
+	nodes[1].must(http.MethodPut, path, bank.Schema) // repeating the switch changes nothing
 	back := "/v1/groups/bank/schema?language=1"
 	if status, _, text := nodes[0].ask(http.MethodPut, back, "application/yaml", []byte("tables: {}")); status != 422 || !strings.Contains(text, "switch the language with the schema as it is") {
 		t.Fatalf("another document with the switch: %d %s", status, text)
@@ -59,15 +57,15 @@ func TestTheLanguageIsSwitchedWhenAllKnowIt(t *testing.T) {
 		}
 	}
 	if r := nodes[0].verify(); !r.Equal {
-		t.Fatalf("the copies differ: %+v", r)
+		t.Fatalf("the replicas differ: %+v", r)
 	}
 	if after := nodes[2].must("GET", "/v1/groups/bank/schema?types=true", ""); after == before || !strings.Contains(after, fmt.Sprintf(`"language":%d`, lang.TrialVersion)) {
-		t.Fatalf("the schema does not tell the language: %s", after)
+		t.Fatalf("the schema does not report the language: %s", after)
 	}
 	nodes[2].stop()
 	node.KnowTrialLanguage(&nodes[2].cfg, false)
 	nodes[2].start()
 	if err := wait.For(t, "a program that does not know the language to end", nodes[2].Failed()); !strings.Contains(err.Error(), "run a program that knows it") {
-		t.Fatalf("a program that does not know the language: %v", err)
+		t.Fatalf("a node that does not know the language: %v", err)
 	}
 }

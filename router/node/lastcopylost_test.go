@@ -11,9 +11,8 @@ import (
 	"lockstep/router"
 )
 
-// lastLost has the bank's copies on n3, n2 and n1 fail one after another, so that
-// witnesses alone are left. Each time an account is opened that the copies before do not
-// have.
+// lastLost fails the bank's replicas on n3, n2 and n1 in turn, until only witnesses remain. Each
+// round opens an account that the failed replicas lack.
 func lastLost(t *testing.T, halt func(step string) bool, before func(nodes []*member)) []*member {
 	nodes := serving(t, halt)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
@@ -25,7 +24,7 @@ func lastLost(t *testing.T, halt func(step string) bool, before func(nodes []*me
 	n3.crash()
 	n1.until("a witness has the place of n3", func(g router.GroupStatus) bool { return witnessesOf(g) == 1 && g.Durability == "2 copies" })
 	open("two")
-	n2.crash() // what it has of the last account is in its log
+	n2.crash() // it has the last account only in its log
 	n1.until("a witness has the place of n2", func(g router.GroupStatus) bool { return witnessesOf(g) == 2 && g.Durability == "1 copy" })
 	open("one")
 	if before != nil {
@@ -35,8 +34,8 @@ func lastLost(t *testing.T, halt func(step string) bool, before func(nodes []*me
 	return nodes
 }
 
-// Package lastcopy: "where the last copy is lost … an operator has it recovered, which
-// may lose what only the lost ones had". The copies that were replaced are what is left.
+// If the last replica is lost, an operator recovers the group from the replaced ones. Updates that
+// only the lost replicas had may be gone.
 func TestAGroupIsRecoveredFromACopyThatWasReplaced(t *testing.T) {
 	t.Parallel()
 	for _, k := range []struct {
@@ -75,7 +74,7 @@ func TestAGroupIsRecoveredFromACopyThatWasReplaced(t *testing.T) {
 			var p router.RecoveryPlan
 			n4.until("n2 has what is left", func(router.GroupStatus) bool {
 				status, _, text := n4.ask("GET", "/v1/groups/bank/recover", "", nil)
-				if status != 200 { // no node that has anything is heard yet
+				if status != 200 { // no node with data has reported yet
 					return false
 				}
 				p = router.RecoveryPlan{}

@@ -6,7 +6,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// No goroutine outlives what started it, but for those of fasthttp that notice later.
+// No goroutine may outlive its owner, except those of fasthttp, which stop later.
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),

@@ -9,9 +9,8 @@ import (
 	"lockstep/router/node"
 )
 
-// "Refused, with the reason: whatever would lose the quorum or the last copy": what was
-// right when it was asked for waits where it would do so by now. A copy goes on voting
-// while the group would have no majority without it.
+// A removal that was safe when requested waits if it has become unsafe. The replica keeps voting
+// while the group needs it for a majority.
 func TestACopyStaysWhileTheGroupNeedsIt(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
@@ -39,7 +38,7 @@ func TestACopyStaysWhileTheGroupNeedsIt(t *testing.T) {
 	awaits(t, "somebody thinks of taking n1 out", func() bool { return asked.Load() >= before+5 })
 	n2.must("POST", "/v1/groups/bank/transactions?timeout=60", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 1}}`)
 	if got := strings.Join(n2.copies("bank"), " "); got != "n1 n2 n3" {
-		t.Errorf("the copies are on %s", got)
+		t.Errorf("the replicas are on %s", got)
 	}
 	n3.start()
 	n2.until("n1 is out", func(g router.GroupStatus) bool { return partitionOf(g, "n1").Node == "" })

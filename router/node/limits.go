@@ -3,12 +3,12 @@ package node
 import "time"
 
 const (
-	// lastTracesWait bounds sending the last traces at a stop.
+	// lastTracesWait limits the time for flushing traces at shutdown.
 	lastTracesWait = 2 * time.Second
-	// voterPatience is after how long without an answer another node votes in the system
-	// group in place of one: longer than a restart, shorter than the next failure.
+	// voterPatience is how long a voter of the system group may be silent before it is replaced. It
+	// should outlast a restart, but end before the next failure.
 	voterPatience = time.Minute
-	// aloneWait is how long a newcomer may get nothing from a primary that is the
-	// group's only voter, before that one is opened anew.
+	// aloneWait is how long a newcomer may receive nothing from a group's only voter before that voter
+	// is reopened.
 	aloneWait = 5 * time.Second
 )

@@ -43,7 +43,7 @@ func cluster(t *testing.T, nodes, copies int, change ...func(cfg *node.Config)) 
 		all[0].must("POST", "/v1/groups", fmt.Sprintf(`{"name": "bank", "nodes": [%s]}`, strings.Join(names, ",")))
 		all[0].must("PUT", "/v1/groups/bank/schema", bank.Schema)
 	}
-	// All at once: the last ones would wait for somebody to hand their groups to.
+	// Stop all at once, or the last nodes would wait for a handover target.
 	t.Cleanup(func() {
 		var stopping sync.WaitGroup
 		for _, m := range all {
@@ -54,7 +54,7 @@ func cluster(t *testing.T, nodes, copies int, change ...func(cfg *node.Config)) 
 	return all
 }
 
-// load opens accounts at all nodes until it is ended, each under an id of its own.
+// load opens accounts at all nodes until it is stopped, each with its own id.
 type load struct {
 	t      *testing.T
 	end    context.CancelFunc
@@ -62,7 +62,7 @@ type load struct {
 	mu     sync.Mutex
 	opened []string
 	done   atomic.Int64
-	gap    atomic.Int64 // longest time between two commits, since it was last asked
+	gap    atomic.Int64 // longest gap between commits since the last report
 }
 
 func startLoad(t *testing.T, nodes []*member) *load {
@@ -109,8 +109,7 @@ func startLoad(t *testing.T, nodes []*member) *load {
 	return l
 }
 
-// through tells how many transactions were committed during f, which none would be a
-// failure of, and the longest time between two.
+// through logs the number of commits during f and the longest gap. It fails if there were none.
 func (l *load) through(what string, f func()) {
 	l.t.Helper()
 	before, began := l.done.Load(), time.Now()
@@ -123,7 +122,7 @@ func (l *load) through(what string, f func()) {
 	}
 }
 
-// stop ends the load and checks that whatever was acknowledged is there, once.
+// stop ends the load and checks that every acknowledged transaction was applied once.
 func (l *load) stop(at *member) {
 	l.t.Helper()
 	l.end()
@@ -151,7 +150,7 @@ func (l *load) stop(at *member) {
 		}
 	}
 	if r := at.verify(); !r.Equal {
-		l.t.Errorf("the copies differ: %+v", r)
+		l.t.Errorf("the replicas differ: %+v", r)
 	}
 }
 
@@ -168,7 +167,7 @@ func (m *member) copies(group string) []string {
 	return names
 }
 
-// onDisk are the replicas, by folder, that a node has anything of, the catalog's left out.
+// onDisk lists a node's replica folders, except the catalog's.
 func (m *member) onDisk() []string {
 	m.t.Helper()
 	var found []string
@@ -186,10 +185,8 @@ func (m *member) onDisk() []string {
 	return found
 }
 
-// "partitions added (non-voting, streamed snapshot, promoted when caught up), removed
-// (data wiped), moved from one group to a second (claims 6 and 7: node leaves group A,
-// joins group B); a group deleted … Every one of them online under load, with no
-// acknowledged transaction lost and throughput shown through it."
+// Replicas are added, removed and moved between groups (patent claims 6 and 7), and a group is
+// deleted. Commits continue throughout, and no acknowledged transaction is lost.
 func TestCopiesComeAndGoUnderLoad(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 3)
@@ -198,7 +195,7 @@ func TestCopiesComeAndGoUnderLoad(t *testing.T) {
 	l.through("add n4", func() {
 		text := n4.must("POST", "/v1/groups/bank/partitions", `{"node": "n4"}`)
 		if !strings.Contains(text, `"role":"subscriber"`) {
-			t.Errorf("the copy that was added is %s", text)
+			t.Errorf("the replica that was added is %s", text)
 		}
 	})
 	if status, _, text := n1.ask("POST", "/v1/groups/bank/partitions", "application/json", []byte(`{"node": "n4"}`)); status != 200 {
@@ -215,7 +212,7 @@ func TestCopiesComeAndGoUnderLoad(t *testing.T) {
 		n1.must("POST", "/v1/groups/bank/partitions", `{"node": "n2", "replaces": "n1"}`)
 	})
 	if got := n1.copies("bank"); !slices.Equal(got, []string{"n2", "n3", "n4"}) {
-		t.Errorf("the copies are on %v", got)
+		t.Errorf("the replicas are on %v", got)
 	}
 	l.through("n2 leaves, and is asked for again before it is gone", func() {
 		n1.must("DELETE", "/v1/groups/bank/partitions/n2?wait=false", "")
@@ -227,7 +224,7 @@ func TestCopiesComeAndGoUnderLoad(t *testing.T) {
 		n1.must("POST", "/v1/groups/second/partitions", `{"node": "n4", "from": "bank"}`)
 	})
 	if got := n1.copies("second"); !slices.Equal(got, []string{"n1", "n4"}) {
-		t.Errorf("the copies are on %v", got)
+		t.Errorf("the replicas are on %v", got)
 	}
 	l.through("delete second", func() { n1.must("DELETE", "/v1/groups/second", "") })
 	for _, m := range []*member{n1, n4} {
@@ -243,7 +240,7 @@ func TestCopiesComeAndGoUnderLoad(t *testing.T) {
 	l.stop(n1)
 }
 
-// "Refused, with the reason: whatever would lose the quorum or the last copy."
+// A change that would lose the quorum or the last replica is refused with the reason.
 func TestRefusedChangesOfCopies(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 2)
@@ -280,6 +277,6 @@ func TestRefusedChangesOfCopies(t *testing.T) {
 	n1.until("n3 is back", func(g router.GroupStatus) bool { return partitionOf(g, "n3").Status == "available" })
 	n1.must("DELETE", partitions+"/n1?timeout=60", "")
 	if _, err := os.Stat(filepath.Join(n1.cfg.Data, "groups")); err != nil {
-		t.Error(err) // the catalog's copy is still there
+		t.Error(err) // the catalog's replica is still there
 	}
 }

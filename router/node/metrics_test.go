@@ -17,8 +17,8 @@ import (
 
 const monitoring = "../../testdata/monitoring/"
 
-// What a node shows keeps the conventions of Prometheus, and what the alert rules and the
-// dashboard ask for is there (make monitoring tries the rules themselves).
+// Metrics follow Prometheus conventions and include all that the alert rules and the dashboard use.
+// make monitoring tests the rules themselves.
 func TestMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")
@@ -41,7 +41,7 @@ func TestMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 			t.Errorf("/metrics lacks %s", want)
 		}
 	}
-	// These are there once there was something to count.
+	// These appear only after their first event.
 	later := []string{"lockstep_policy_failures_total", "lockstep_scrub_verdict_time_seconds", "lockstep_job_failed", "lockstep_job_due_time_seconds", "lockstep_peer_certificate_end_time_seconds"}
 	name := regexp.MustCompile(`\b(lockstep|process|go)_\w+`)
 	for _, file := range []string{"alerts.yaml", "dashboard.json"} {
@@ -62,7 +62,7 @@ func TestMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 	})
 }
 
-// Whoever is woken by an alert is told what to do first.
+// Every alert says what to do first.
 func TestAlertsHaveRunbooks(t *testing.T) {
 	raw, err := os.ReadFile(monitoring + "alerts.yaml")
 	if err != nil {
@@ -89,6 +89,6 @@ func TestAlertsHaveRunbooks(t *testing.T) {
 	}
 	dashboard, err := os.ReadFile(monitoring + "dashboard.json")
 	if err != nil || !json.Valid(dashboard) {
-		t.Errorf("dashboard.json is no JSON: %v", err)
+		t.Errorf("dashboard.json is not valid JSON: %v", err)
 	}
 }

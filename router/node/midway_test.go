@@ -10,7 +10,7 @@ import (
 	"lockstep/router/node"
 )
 
-// halting stops whichever node first comes to a step there, and names it.
+// halting stops the first node that reaches a step, and reports its name.
 type halting struct {
 	step  atomic.Pointer[string]
 	first atomic.Pointer[string]
@@ -21,7 +21,7 @@ func (h *halting) at(step string) {
 	h.step.Store(&step)
 }
 
-// of is a node's hook: once one has come to the step none takes it.
+// of returns a node's hook. Once one node has reached the step, no node performs it.
 func (h *halting) of(name string) func(step string) bool {
 	return func(step string) bool {
 		at := h.step.Load()
@@ -33,9 +33,8 @@ func (h *halting) of(name string) func(step string) bool {
 	}
 }
 
-// "a crash in the middle of any step leads on": the node that is about to take a step of
-// a move is killed, and starts again; a copy that moves to and fro is in its place in the
-// end, once, and no transaction is lost.
+// A node is killed and restarted before each step of a move. The replica ends up on its target
+// only, and no transaction is lost.
 func TestKilledInTheMiddleOfAMove(t *testing.T) {
 	t.Parallel()
 	var h halting
@@ -67,13 +66,13 @@ func TestKilledInTheMiddleOfAMove(t *testing.T) {
 		want = []string{"n1", "n2", from}
 	}
 	if got := by["n1"].copies("bank"); !slices.Contains(got, from) || len(got) != 3 {
-		t.Errorf("the copies are on %v, want %v", got, want)
+		t.Errorf("the replicas are on %v, want %v", got, want)
 	}
 	l.stop(by["n1"])
 }
 
-// The same of a node that is replaced: drained of its copies, which go to another, then
-// dropped, and taken out of the catalog's group.
+// Replacing a node survives crashes too: its replicas move, it is dropped, and it leaves the
+// catalog's group.
 func TestKilledInTheMiddleOfAReplacement(t *testing.T) {
 	t.Parallel()
 	var h halting
@@ -103,14 +102,14 @@ func TestKilledInTheMiddleOfAReplacement(t *testing.T) {
 			_ = by[old].ends()
 		})
 		if got := n1.copies("bank"); slices.Contains(got, old) || !slices.Contains(got, next) || len(got) != 3 {
-			t.Fatalf("%s was replaced by %s, and the copies are on %v", old, next, got)
+			t.Fatalf("%s was replaced by %s, and the replicas are on %v", old, next, got)
 		}
 		old, next = next, map[string]string{"n5": "n6", "n6": "n4"}[next]
 	}
 	l.stop(n1)
 }
 
-// "A change of a node's address": one under load, then two of three at once.
+// Nodes change their addresses: one under load, then two of three at once.
 func TestAddressesChange(t *testing.T) {
 	nodes := three(t)
 	l := startLoad(t, nodes[:1])
@@ -143,7 +142,7 @@ func TestAddressesChange(t *testing.T) {
 		})
 	})
 	l.stop(nodes[0])
-	// All at once: each is told one of the new addresses.
+	// All change at once, and each is given one of the new addresses.
 	for _, m := range nodes {
 		m.crash()
 		other(m)

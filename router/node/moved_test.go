@@ -7,8 +7,8 @@ import (
 	"lockstep/router"
 )
 
-// The issue: "never treat unreachable as lost". All nodes start again, first with each other's
-// addresses, then with new ones. Each time they find each other, with all that they had.
+// Unreachable nodes are not lost. All nodes restart, first with swapped addresses, then with new
+// ones. Each time they find each other and keep their data.
 func TestAllNodesGetOtherAddresses(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -38,10 +38,10 @@ func TestAllNodesGetOtherAddresses(t *testing.T) {
 	for _, x := range s.Troubles {
 		run, join, lost := strings.Index(x.Do, "run"), strings.Index(x.Do, "--join"), strings.Index(x.Do, "lockstep")
 		if x.Severity == router.Critical && (run < 0 || join < run || lost >= 0 && lost < join) {
-			t.Errorf("%s: the advice is not first whether the nodes run, then --join: %s", x.What, x.Do)
+			t.Errorf("%s: want advice to check the nodes first, then --join; got %s", x.What, x.Do)
 		}
 	}
-	// As status says: one node hears of the others, and these hear of each other by it.
+	// Follow the advice: give one node the addresses, and the others learn them from it.
 	nodes[0].stop()
 	nodes[0].cfg.Join = []string{nodes[1].cfg.Raft, nodes[2].cfg.Raft}
 	nodes[0].start()
@@ -50,6 +50,6 @@ func TestAllNodesGetOtherAddresses(t *testing.T) {
 	}
 	open("c")
 	if r := nodes[2].verify(); !r.Equal || len(r.Partitions) != 3 || r.Revision < 4 {
-		t.Errorf("the copies are %+v", r)
+		t.Errorf("the replicas are %+v", r)
 	}
 }

@@ -8,8 +8,7 @@ import (
 	"lockstep/router/node"
 )
 
-// "Refused, with the reason: whatever would lose the quorum or the last copy": copies
-// that were asked for and have not joined make up no majority, and are none in status.
+// Requested replicas that never joined count neither towards a majority nor in status.
 func TestCopiesThatHaveNotJoinedAreNotCounted(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 5, 0, func(cfg *node.Config) {

@@ -8,14 +8,13 @@ import (
 	"lockstep/router"
 )
 
-// "task: copy" (interface.md) is "where new copies go": a group that is made with a number
-// of copies has them where a policy for copy wants them, and so has the copy that a drain
-// moves; what a policy refuses is refused, with the policy's name.
+// Policies for the task "copy" place the replicas of a new group and those moved by a drain. A
+// refusal names the policy.
 func TestNewCopiesGoByPolicy(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 0)
 	n1 := nodes[0]
-	n1.untilStatus("all nodes are there", func(s *router.ClusterStatus) bool { // ready by themselves, they may not have been heard yet
+	n1.untilStatus("all nodes are there", func(s *router.ClusterStatus) bool { // they are ready, but their heartbeats may not have arrived
 		return len(s.Nodes) == 4 && !slices.ContainsFunc(s.Nodes, func(n router.NodeStatus) bool { return n.Status != "available" })
 	})
 	policy := func(body string) {
@@ -34,10 +33,10 @@ func TestNewCopiesGoByPolicy(t *testing.T) {
 	policy(`"require": ["node.name != 'n1'"]`)
 	if status, _, text := n1.ask("POST", "/v1/groups", "application/json", []byte(`{"name": "more", "copies": 4}`)); status != 409 ||
 		!strings.Contains(text, `"code":"too_few_nodes"`) || !strings.Contains(text, "the policy places refuses n1: require fails: node.name != 'n1'") {
-		t.Errorf("a copy where the policy wants none: %d %s", status, text)
+		t.Errorf("adding a replica that the policy forbids: %d %s", status, text)
 	}
 	n1.must("POST", "/v1/nodes/n2/drain", `{"partitions": true}`)
 	if got := n1.copies("orders"); !slices.Equal(got, []string{"n3", "n4"}) {
-		t.Errorf("drained, orders is on %v: n1 may have no copy", got)
+		t.Errorf("drained, orders is on %v: n1 may have no replica", got)
 	}
 }

@@ -64,7 +64,7 @@ func (m *member) stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	if err := m.Node.Stop(ctx); err != nil {
-		m.t.Errorf("%s does not stop in order: %v", m.cfg.Name, err)
+		m.t.Errorf("%s did not stop cleanly: %v", m.cfg.Name, err)
 	}
 	m.Node = nil
 }
@@ -140,9 +140,8 @@ func (m *member) verify() router.VerifyReport {
 	return r
 }
 
-// A cluster grows from its first node by join alone, takes transactions at any
-// node, and is what it was after each of its nodes was stopped and started: a
-// node that joined without a vote and was given one among them.
+// A cluster grows by joins, accepts transactions at any node, and survives a restart of each node.
+// This includes a node that joined without a vote and was promoted.
 func TestClusterGrowsAndRestarts(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -160,12 +159,12 @@ func TestClusterGrowsAndRestarts(t *testing.T) {
 		t.Errorf("three transfers of 1 left %s", row)
 	}
 	if r := nodes[2].verify(); !r.Equal || len(r.Partitions) != 3 {
-		t.Errorf("the copies differ: %+v", r)
+		t.Errorf("the replicas differ: %+v", r)
 	}
 }
 
-// Cheap transactions with large results, many at once: an entry takes no more
-// than a copy can hold, the rest is ordered again, and every line is answered.
+// Many cheap transactions with large results overflow an entry. The rest are ordered again, and
+// every line is answered.
 func TestManyLargeResults(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -180,11 +179,11 @@ func TestManyLargeResults(t *testing.T) {
 		t.Fatalf("%d: %d of %d lines are committed", status, strings.Count(text, `"status":"committed"`), lines)
 	}
 	if r := nodes[0].verify(); !r.Equal {
-		t.Errorf("the copies differ: %+v", r)
+		t.Errorf("the replicas differ: %+v", r)
 	}
 }
 
-// "ids are what keeps transactions apart": nobody can use up another router's.
+// A client can't use up the ids that another router generates.
 func TestRouterIDsCannotBeMadeUp(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -197,18 +196,18 @@ func TestRouterIDsCannotBeMadeUp(t *testing.T) {
 	for _, n := range nodes {
 		status, _, text := n.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(`{"id": "`+forged+`", "procedure": "balance", "params": {"id": "a"}}`))
 		if status != 422 {
-			t.Errorf("%s takes a made-up id: %d %s", n.cfg.Name, status, text)
+			t.Errorf("%s accepts a forged id: %d %s", n.cfg.Name, status, text)
 		}
 	}
-	// The same document under the id that its outcome named is that outcome, anywhere.
+	// A retry with the generated id returns the same outcome at any node.
 	again := nodes[1].must("POST", "/v1/groups/bank/transactions", `{"id": "`+o.ID+`", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	if again != text {
-		t.Errorf("sent again, it is %s and was %s", again, text)
+		t.Errorf("a retry got %s, want %s", again, text)
 	}
 	nodes[0].must("POST", "/v1/groups/bank/transactions", `{"procedure": "balance", "params": {"id": "a"}}`)
 }
 
-// A folder is one node's, of one cluster, whole, and used once at a time.
+// A data folder must be complete, belong to this node and cluster, and not be in use.
 func TestFoldersThatAreNotUsed(t *testing.T) {
 	t.Parallel()
 	n1 := newMember(t, "n1")
@@ -263,7 +262,7 @@ func TestFoldersThatAreNotUsed(t *testing.T) {
 	n2.awaitReady()
 }
 
-// A stop right after the start comes to an end.
+// Stopping right after the start doesn't hang.
 func TestStopRightAfterStart(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")
@@ -271,7 +270,7 @@ func TestStopRightAfterStart(t *testing.T) {
 	n.stop()
 }
 
-// A copy that is opened while its node stops ends with it, its orderer too.
+// A replica opened during shutdown is closed too, with its orderer.
 func TestStopWhileACopyIsOpened(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")
@@ -293,6 +292,6 @@ func TestStopWhileACopyIsOpened(t *testing.T) {
 	stopped := n.Node
 	n.stop()
 	if err := stopped.Orders("bank"); !errors.Is(err, order.ErrDraining) {
-		t.Errorf("a request to the copy gets %v, not %v", err, order.ErrDraining)
+		t.Errorf("a request to the replica gets %v, not %v", err, order.ErrDraining)
 	}
 }

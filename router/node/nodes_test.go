@@ -29,7 +29,7 @@ func (m *member) node(name string) router.NodeDetail {
 	return d
 }
 
-// ends waits until a node says that it can't go on, and stops it.
+// ends waits until a node reports a fatal error, and stops it.
 func (m *member) ends() error {
 	m.t.Helper()
 	err := wait.For(m.t, m.cfg.Name+" to end", m.Failed())
@@ -37,10 +37,8 @@ func (m *member) ends() error {
 	return err
 }
 
-// "a node drained (all its tasks and, on request, its partitions go elsewhere),
-// undrained, removed for good, re-added under the same name with an empty disk … Every
-// one of them online under load, with no acknowledged transaction lost and throughput
-// shown through it."
+// A node is drained, undrained, removed, and added again with the same name and an empty disk.
+// Commits continue throughout, and no acknowledged transaction is lost.
 func TestNodesLeaveUnderLoad(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 3)
@@ -67,7 +65,7 @@ func TestNodesLeaveUnderLoad(t *testing.T) {
 	n1.lead()
 	l.through("drain n1 with its copies", func() { n2.must("POST", "/v1/nodes/n1/drain", `{"partitions": true}`) })
 	if got := n2.copies("bank"); !slices.Equal(got, []string{"n2", "n3", "n4"}) {
-		t.Errorf("the copies are on %v", got)
+		t.Errorf("the replicas are on %v", got)
 	}
 	awaits(t, "n1 has wiped its copy", func() bool { return len(n1.onDisk()) == 0 })
 	l.through("remove n1", func() { n2.must("DELETE", "/v1/nodes/n1", "") })
@@ -87,8 +85,8 @@ func TestNodesLeaveUnderLoad(t *testing.T) {
 	l.stop(n1)
 }
 
-// "Refused … whatever would lose the quorum": of two nodes either can go for good, and
-// the last one goes on alone, the catalog with it, though it is killed at once.
+// Either of two nodes can be removed. The other continues alone with the catalog, even if it is
+// killed immediately.
 func TestOneOfTwoNodesIsRemoved(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2, 2)
@@ -104,15 +102,15 @@ func TestOneOfTwoNodesIsRemoved(t *testing.T) {
 	n1.must("POST", "/v1/groups", `{"name": "more", "nodes": ["n1"]}`)
 }
 
-// "replaced by another in one command (node replace n2 --with n6)": one that is alive,
-// then one that is dead; and a node whose disk is lost has its name and its copies back.
+// One command replaces a node, alive or dead. A node that lost its disk gets its name and replicas
+// back.
 func TestReplacedNodes(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 5, 3)
 	n1, n2, n3, n4, n5 := nodes[0], nodes[1], nodes[2], nodes[3], nodes[4]
 	l := startLoad(t, []*member{n1, n5})
 	if status, _, text := n1.ask("POST", "/v1/nodes/n2/replace", "application/json", []byte(`{"with": "n3"}`)); status != 409 || !strings.Contains(text, "node n3 has a copy of group bank itself") {
-		t.Errorf("replaced with one that can't: %d %s", status, text)
+		t.Errorf("replacing with an ineligible node: %d %s", status, text)
 	}
 	l.through("n4 in n2's place", func() { n1.must("POST", "/v1/nodes/n2/replace", `{"with": "n4"}`) })
 	if err := n2.ends(); !errors.Is(err, monitor.ErrRemoved) {
@@ -122,13 +120,13 @@ func TestReplacedNodes(t *testing.T) {
 	awaits(t, "n4 is away", func() bool { return n1.node("n4").Status == "unavailable" })
 	l.through("n5 in the dead n4's place", func() { n1.must("POST", "/v1/nodes/n4/replace", `{"with": "n5"}`) })
 	if got := n1.copies("bank"); !slices.Equal(got, []string{"n1", "n3", "n5"}) {
-		t.Errorf("the copies are on %v", got)
+		t.Errorf("the replicas are on %v", got)
 	}
 	n3.crash()
 	former := newMember(t, "n3", n1.cfg.Raft)
 	former.cfg.Data, former.cfg.Replace = n3.cfg.Data, true
 	n3.cfg.Data = filepath.Join(t.TempDir(), "n3")
-	// At once: that the others heard of it a moment ago does not mean that it answers.
+	// Don't wait: a recent heartbeat doesn't mean that the node still answers.
 	if err := n3.refused(); !strings.Contains(err.Error(), "--replace") {
 		t.Errorf("another n3: %v", err)
 	}
@@ -143,7 +141,7 @@ func TestReplacedNodes(t *testing.T) {
 	})
 	awaits(t, "the lost n3 is gone", func() bool { return len(n1.nodeNames()) == 3 })
 	if err := former.refused(); !errors.Is(err, monitor.ErrRemoved) { // it was not lost after all
-		t.Errorf("the former n3 does not start for %v", err)
+		t.Errorf("starting the former n3: %v", err)
 	}
 	l.stop(n1)
 }
@@ -161,20 +159,20 @@ func (m *member) nodeNames() []string {
 	return names
 }
 
-// crash ends a node without an order: nothing is handed over or flushed.
+// crash stops a node abruptly: nothing is handed over or flushed.
 func (m *member) crash() {
 	m.t.Helper()
 	m.Node.Crash()
 	m.Node = nil
 }
 
-// A node is kept for one group, and labelled, by an operator.
+// An operator dedicates a node to one group and labels it.
 func TestDedicatedNodesAndLabels(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 2)
 	n1 := nodes[0]
 	if status, _, text := n1.ask("PATCH", "/v1/nodes/n3", "application/json", []byte(`{"dedicated": "orders"}`)); status != 404 || !strings.Contains(text, `"code":"unknown_group"`) || !strings.Contains(text, "lockstep group create orders") {
-		t.Errorf("kept for a group that there is not: %d %s", status, text)
+		t.Errorf("dedicating to an unknown group: %d %s", status, text)
 	}
 	n1.must("POST", "/v1/groups", `{"name": "orders", "nodes": ["n4"]}`)
 	n1.must("PATCH", "/v1/nodes/n3", `{"dedicated": "orders", "labels": {"zone": "eu-1"}}`)
@@ -185,9 +183,9 @@ func TestDedicatedNodesAndLabels(t *testing.T) {
 		t.Errorf("another group on it: %d %s", status, text)
 	}
 	if status, _, text := n1.ask("PATCH", "/v1/nodes/n1", "application/json", []byte(`{"dedicated": "orders"}`)); status != 409 || !strings.Contains(text, "has a copy of group bank") {
-		t.Errorf("a node with another group is kept for one: %d %s", status, text)
+		t.Errorf("dedicating a node that has another group: %d %s", status, text)
 	}
-	// It stays kept for the group when that is made anew.
+	// It stays dedicated when the group is recreated.
 	n1.must("DELETE", "/v1/groups/orders", "")
 	n1.must("PATCH", "/v1/nodes/n3", `{"dedicated": "orders"}`)
 	n1.must("POST", "/v1/groups", `{"name": "orders", "copies": 2}`)
@@ -207,8 +205,7 @@ func TestDedicatedNodesAndLabels(t *testing.T) {
 	}
 }
 
-// "others join with one flag and a join token": where the cluster was begun with one,
-// or one was made.
+// Joining needs a token if the cluster started with one, or one was created later.
 func TestJoinTokens(t *testing.T) {
 	t.Parallel()
 	const token = "a token that nobody guesses"
@@ -234,7 +231,7 @@ func TestJoinTokens(t *testing.T) {
 	n3 := newMember(t, "n3", n2.cfg.Raft)
 	n3.cfg.JoinToken = made.Token
 	if err := n3.refused(); !strings.Contains(err.Error(), "is over") {
-		t.Errorf("with one that is over: %v", err)
+		t.Errorf("with an expired token: %v", err)
 	}
 	if err := json.Unmarshal([]byte(n2.must("POST", "/v1/tokens", "")), &made); err != nil {
 		t.Fatal(err)
@@ -249,7 +246,7 @@ func TestJoinTokens(t *testing.T) {
 	n4 := newMember(t, "n4", n1.cfg.Raft)
 	n4.cfg.JoinToken = made.Token
 	if err := n4.refused(); !strings.Contains(err.Error(), "not one of this cluster's") {
-		t.Errorf("with one that was taken away: %v", err)
+		t.Errorf("with a revoked token: %v", err)
 	}
 	n3.stop() // members need none
 	n3.cfg.JoinToken = ""
@@ -261,8 +258,7 @@ func TestJoinTokens(t *testing.T) {
 	n4.awaitReady()
 }
 
-// "up to five voters, the rest non-voting, chosen and replaced by itself as nodes come
-// and go": one that stays away is followed by another, and follows when it is back.
+// The catalog has up to five voters. An absent voter is replaced, and returns without a vote.
 func TestCatalogVotersAreReplaced(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 7, 1, func(cfg *node.Config) { node.VoterPatience(cfg, time.Second) })
@@ -310,7 +306,7 @@ func TestCatalogVotersAreReplaced(t *testing.T) {
 	nodes[1].must("POST", "/v1/nodes/n2/undrain", "")
 }
 
-// A node that joins beside a dead voter gets its vote, and is no fourth one: then it may fail as well.
+// A joining node takes a dead voter's vote instead of adding a fourth, so it may fail too.
 func TestANewcomerGetsTheVoteOfADeadNode(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 1, func(cfg *node.Config) { node.VoterPatience(cfg, time.Second) })

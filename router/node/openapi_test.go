@@ -13,8 +13,7 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// "GET /openapi.yaml: the API's description" (interface.md): what real nodes answer is as
-// they describe it, and every operation is asked for once at the least.
+// Real answers match /openapi.yaml, and every operation is requested at least once.
 func TestAnswersAreAsDescribed(t *testing.T) {
 	t.Parallel()
 	n1 := newMember(t, "n1")
@@ -62,10 +61,9 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	if err := c.Wrong(); err != nil {
 		t.Error(err)
 	}
-	// These are refused as long as a group is well; their documents are held against the
-	// description by their types (package router).
+	// A healthy group refuses these. Package router checks their types against the description.
 	if refused := []string{"planRecovery", "recoverGroup", "skipTransaction", "trustCopy"}; !slices.Equal(c.Unseen(), refused) {
-		t.Errorf("never answered with success: %v; only %v can't be", c.Unseen(), refused)
+		t.Errorf("never succeeded: %v; want only %v", c.Unseen(), refused)
 	}
 }
 

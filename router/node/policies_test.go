@@ -25,7 +25,7 @@ type policyStory struct {
 
 var written = regexp.MustCompile(`"version":[1-9][0-9]*`)
 
-// version is a version of the catalog in the story's own count.
+// version maps a catalog version to the story's numbering.
 func (s *policyStory) version(text string) string {
 	i := slices.Index(s.versions, text)
 	if i < 0 {
@@ -34,7 +34,7 @@ func (s *policyStory) version(text string) string {
 	return fmt.Sprintf("v%d", i+1)
 }
 
-// request sends what a story has: a line, headers, an empty line and a body.
+// request sends a story's request: a line, headers, an empty line and a body.
 func (s *policyStory) request(t *testing.T, at, input string) string {
 	head, body, _ := strings.Cut(input, "\n\n")
 	lines := strings.Split(head, "\n")
@@ -90,7 +90,7 @@ func zoned(t *testing.T) []*member {
 	}
 	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
 	awaits(t, "n1 leads the bank", func() bool {
-		if strings.Contains(n1.must("GET", "/v1/groups/bank", ""), `"primary":"n1"`) && everyWhere(nodes) {
+		if strings.Contains(n1.must("GET", "/v1/groups/bank", ""), `"primary":"n1"`) && allAgree(nodes) {
 			return true
 		}
 		_ = n1.Lead(t.Context(), "bank")
@@ -99,8 +99,8 @@ func zoned(t *testing.T) []*member {
 	return nodes
 }
 
-// everyWhere tells whether every node knows that n1 leads and that all are there.
-func everyWhere(nodes []*member) bool {
+// allAgree reports whether every node sees n1 as primary and all nodes as available.
+func allAgree(nodes []*member) bool {
 	for _, m := range nodes {
 		_, _, text := m.ask("GET", "/v1/groups/bank", "", nil)
 		if !strings.Contains(text, `"primary":"n1"`) || strings.Count(text, `"status":"available"`) < len(nodes) {
@@ -110,9 +110,7 @@ func everyWhere(nodes []*member) bool {
 	return true
 }
 
-// "GET /v1/policies, GET, PUT, DELETE /v1/policies/{policy}: placement policies;
-// ?dry_run=true" and "POST /v1/placements/explain: for a task: each candidate, each
-// expression's value, the score, the choice" (interface.md), at any node alike.
+// The policy routes, dry runs and explanations work the same at every node.
 func TestPolicyStories(t *testing.T) {
 	t.Parallel()
 	nodes := zoned(t)
@@ -124,8 +122,7 @@ func TestPolicyStories(t *testing.T) {
 	})
 }
 
-// "The policy's choice is a wish" that the group is asked to follow: a policy that is
-// applied moves the primary, and the log says why; one that is taken away moves nothing.
+// Applying a policy moves the primary, and the log says why. Deleting a policy moves nothing.
 func TestAPolicyMovesThePrimary(t *testing.T) {
 	t.Parallel()
 	nodes := zoned(t)

@@ -19,9 +19,8 @@ const (
 	hundred = ten + "," + ten + "," + ten + "," + ten + "," + ten + "," + ten + "," + ten + "," + ten + "," + ten + "," + ten
 )
 
-// A query's deadline stops it promptly, however large its budget, and queries that
-// go on for long don't keep the copy from applying: transactions commit meanwhile,
-// and light queries see them.
+// A query stops promptly at its deadline, whatever its budget. Long queries don't block the
+// replica: transactions commit meanwhile, and light queries see them.
 func TestHeavyQueriesStopAndStarveNobody(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")
@@ -57,7 +56,7 @@ tables:
 			}
 		})
 	}
-	// However fast the machine is, transactions commit one after the other beside them.
+	// Transactions keep committing while the queries run, on a machine of any speed.
 	began, count := time.Now(), 0
 	for ; count < 20 || time.Since(began) < 2*deadline; count++ {
 		n.must("POST", "/v1/groups/bank/transactions", `{"steps": [{"upsert": {"table": "counters", "key": ["'a'"], "set": {"n": "row == null ? 1 : row.n + 1"}}}]}`)
@@ -70,8 +69,7 @@ tables:
 	}
 }
 
-// interface.md: next is for after, absent at the end. Over HTTP, through another node
-// than the one that gave the token, pages add up.
+// A page token works at any node, the pages add up, and the last one has no token.
 func TestPagesGoOnAtAnotherNode(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -103,7 +101,7 @@ func TestPagesGoOnAtAnotherNode(t *testing.T) {
 		t.Errorf("the pages are %v", got)
 	}
 	if status, _, text := nodes[0].ask("POST", "/v1/groups/bank/query?limit=2&after=AQJab2UA", "application/json", []byte(query)); status != 400 || !strings.Contains(text, `"pointer":"?after"`) {
-		t.Errorf("a token that is none: %d %s", status, text)
+		t.Errorf("an invalid token: %d %s", status, text)
 	}
 	row := nodes[1].must("GET", "/v1/groups/bank/tables/accounts/rows?index=by_owner&prefix=o1&limit=1", "")
 	if !strings.Contains(row, `"id":"a1"`) || !strings.Contains(row, `"next":"`) {

@@ -10,8 +10,8 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// A group is deleted, and another one is made under its name. Who read a row of the first
-// one can't overwrite a row of the second by its revision, and epochs of tasks go on.
+// A recreated group reuses no revisions or epochs. A revision read from the old group therefore
+// can't overwrite a row of the new one.
 func TestAGroupOfAFormerNameBeginsAfterIt(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -34,7 +34,7 @@ func TestAGroupOfAFormerNameBeginsAfterIt(t *testing.T) {
 		if next.Revision < first.Revision+1_000_000 || next.Revision > first.Revision+1_000_100 || after.Epoch <= before.Epoch+1_000_000 {
 			t.Errorf("after revision %d and epoch %d come %d and %d", first.Revision, before.Epoch, next.Revision, after.Epoch)
 		}
-		// Who followed the first group has rows that the second one never had.
+		// A consumer of the old group has rows that the new one never had.
 		for from, status := range map[uint64]int{0: 200, first.Revision: 410, next.Revision - 1: 200} {
 			got, text := nodes[2].as("", "GET", fmt.Sprint("/v1/groups/bank/changes?follow=false&from=", from), "")
 			if want := map[int]string{200: `"op":"insert"`, 410: `"code":"compacted"`}[status]; got != status || !strings.Contains(text, want) {
@@ -47,9 +47,9 @@ func TestAGroupOfAFormerNameBeginsAfterIt(t *testing.T) {
 		first, before = next, after
 	}
 	if v := nodes[1].verify(); !v.Equal {
-		t.Errorf("the copies are %+v", v)
+		t.Errorf("the replicas are %+v", v)
 	}
-	// A name that is new begins as ever.
+	// A group with an unused name starts normally.
 	nodes[1].must("POST", "/v1/groups", `{"name": "other", "nodes": ["n1"]}`)
 	if text := nodes[1].must("PUT", "/v1/groups/other/schema", bank.Schema); !strings.Contains(text, `"version":1,`) {
 		t.Errorf("the first schema of a new name: %s", text)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Patent, paragraph 35: queries go to any copy. A node without a copy spreads reads
+// Patent, paragraph 35: queries go to any replica. A node without a replica spreads reads
 // over those that have one; when one of them stops, none is refused.
 func TestReadsOutliveACopy(t *testing.T) {
 	t.Parallel()
@@ -28,8 +28,7 @@ func TestReadsOutliveACopy(t *testing.T) {
 	if by["n2"] == 0 || by["n3"] == 0 {
 		t.Errorf("reads were served by %v", by)
 	}
-	// The primary stops: a group of two has no majority then, and reads that need none
-	// go on.
+	// The primary stops, so the group of two has no majority. Reads that need none continue.
 	over := make(chan struct{})
 	go func() {
 		defer close(over)

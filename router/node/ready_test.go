@@ -8,9 +8,8 @@ import (
 	"lockstep/router"
 )
 
-// "liveness, readiness (with reasons)": balancers go by it. A group that has lost its majority
-// takes none of its nodes away, for local reads and other groups need them; whether it takes
-// updates is asked for by itself, at any node.
+// Load balancers use readiness. A node stays ready if a group loses its majority, because local
+// reads and other groups still need it. Any node reports the group's health separately.
 func TestAGroupWithoutPrimaryLeavesItsNodesReady(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 2)

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// tillSchema is a schema before and after a change that takes none of the documents of
-// TestAnOutcomeOutlivesItsSchema any more.
+// tillSchema is a schema before and after a change that invalidates all documents of
+// TestAnOutcomeOutlivesItsSchema.
 var tillSchema = [2]string{`
 tables:
   payments: {columns: {id: {type: int}, by: {type: string}}, key: [id]}
@@ -27,11 +27,8 @@ procedures:
   mark: {params: {n: json}, steps: [], return: "params.n"}
 `}
 
-// "The outcome is part of the group's replicated state, and the same id again returns
-// it, after any failover. The same id with another document is refused."
-// (transactions.md, Exactly once) A client that got no answer sends its payment again;
-// meanwhile the schema takes it no more. It hears what became of it, not that nothing
-// happened, whatever it is sent by and wherever to.
+// A client retries a payment that the schema no longer accepts. It must get the recorded outcome,
+// by any route and at any node. The same id with another document is refused.
 func TestAnOutcomeOutlivesItsSchema(t *testing.T) {
 	t.Parallel()
 	n1 := newMember(t, "n1")
@@ -72,7 +69,7 @@ func TestAnOutcomeOutlivesItsSchema(t *testing.T) {
 		for _, w := range ways {
 			id := fmt.Sprint("pay-", i)
 			if got := w.send(w.at, id, s.document); verdictOf(t, got) != recorded[i] {
-				t.Errorf("%s, by %s: %s, and it was %+v", s.name, w.name, got, recorded[i])
+				t.Errorf("%s, by %s: got %s, want %+v", s.name, w.name, got, recorded[i])
 			}
 			if got := w.send(w.at, id, s.other); !strings.Contains(got, `"code":"idempotency_key_reused"`) {
 				t.Errorf("%s, by %s: another document under its id: %s", s.name, w.name, got)
@@ -84,7 +81,7 @@ func TestAnOutcomeOutlivesItsSchema(t *testing.T) {
 	}
 }
 
-// verdict is what an answer says became of a transaction, in whatever form.
+// verdict is a transaction's outcome, taken from any form of answer.
 type verdict struct {
 	ID, Code string
 	Revision uint64

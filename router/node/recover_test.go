@@ -30,7 +30,7 @@ func lost(t *testing.T, halt func(step string) bool) (nodes []*member, left *mem
 	for i := range 20 {
 		n1.must("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "A", "balance": 100}}`, i))
 	}
-	// What a plan says of a copy that is gone is what was last heard of it.
+	// A plan describes a lost replica by its last report.
 	n1.until("heard of what each copy has", func(g router.GroupStatus) bool {
 		return len(g.Partitions) == 3 && !slices.ContainsFunc(g.Partitions, func(p router.PartitionStatus) bool { return p.Revision < 20 })
 	})
@@ -51,8 +51,8 @@ func (m *member) plan(group string) (p router.RecoveryPlan) {
 	return p
 }
 
-// rebuild recovers a group by the plan as it is. What is known of nodes that have just
-// stopped may still change: then the plan is looked at again, as the answer has it.
+// rebuild recovers a group with the current plan. The plan can still change just after nodes stop,
+// so it retries with the new one.
 func (m *member) rebuild(group string) {
 	m.t.Helper()
 	eventually(m.t, func() error {
@@ -69,17 +69,16 @@ func (m *member) rebuild(group string) {
 	})
 }
 
-// The issue: "for a group that did lose its quorum: reads go on at any copy, marked as
-// such, and lockstep group recover rebuilds it from the best surviving copy, after
-// showing what may be lost and asking; audited"; architecture.md: "revisions and epochs
-// skip a million, and tasks are assigned anew".
+// A group without a quorum still serves reads, and marks them. Recovery shows what may be lost,
+// rebuilds the group from the best surviving replica, and is audited. Revisions and epochs skip a
+// million, and tasks are reassigned.
 func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	t.Parallel()
 	nodes, n4 := lost(t, nil)
 	n1, n5 := nodes[0], nodes[4]
 	status, header, text := n4.ask("GET", "/v1/groups/bank/tables/accounts/rows?key=a7&consistency=local", "", nil)
 	if status != 200 || header.Get("Lockstep-Majority") != "none" {
-		t.Errorf("without a majority a read is answered with %d %v %s", status, header, text)
+		t.Errorf("without a majority a read got %d %v %s", status, header, text)
 	}
 	p := n1.plan("bank")
 	if p.Node != "n4" || len(p.Copies) != 3 || len(p.Warnings) != 3 || p.Copies[1].Status != "unavailable" || p.Copies[1].Revision == 0 {
@@ -89,7 +88,7 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 		t.Errorf("another plan: %d %s", status, text)
 	}
 	order := fmt.Sprintf(`{"token": %q, "by": "somebody"}`, p.Token)
-	for range 2 { // asked for again it waits again
+	for range 2 { // a repeated request waits again
 		var r router.RecoveryResult
 		if err := json.Unmarshal([]byte(n1.must("POST", "/v1/groups/bank/recover", order)), &r); err != nil || r.Status != "recovered" || r.Node != "n4" || r.Incarnation != 1 || r.Revision < p.Revision+1_000_000 {
 			t.Fatalf("%+v %v", r, err)
@@ -100,7 +99,7 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	}
 	status, header, text = n1.ask("GET", "/v1/groups/bank/tables/accounts/rows?key=a7", "", nil)
 	if status != 200 || header.Get("Lockstep-Majority") != "" {
-		t.Errorf("afterwards a read is answered with %d %v %s", status, header, text)
+		t.Errorf("afterwards a read got %d %v %s", status, header, text)
 	}
 	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "B", "balance": 100}}`)
 	// The others come back, and both at once would be a majority of the old group.
@@ -111,7 +110,7 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 		return g.Durability == "" && len(g.Partitions) == 3 && !strings.Contains(fmt.Sprint(g.Partitions), "joining") && g.Primary == "n4"
 	})
 	if r := n1.verify(); !r.Equal || len(r.Partitions) != 3 || r.Revision < 1_000_000 {
-		t.Errorf("the copies are %+v", r)
+		t.Errorf("the replicas are %+v", r)
 	}
 	n5.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "c", "owner": "C", "balance": 100}}`)
 	for _, m := range nodes[4:] {
@@ -122,14 +121,13 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	if by, plan := n5.Recoveries("bank"); len(by) != 1 || by[0] != "somebody" || !strings.Contains(plan[0], p.Token) {
 		t.Errorf("the record has %v %v", by, plan)
 	}
-	// "Audited": whoever asks for the group reads it.
+	// The group's description includes the recovery.
 	if r := n5.group().Recoveries; len(r) != 1 || r[0].By != "somebody" || r[0].Node != "n4" || r[0].Revision != p.Revision || r[0].Time.IsZero() {
 		t.Errorf("the group's record is %+v", r)
 	}
 }
 
-// Every step can be repeated: the node with the copy is stopped before each, and goes
-// on when it is started again.
+// Every step is repeatable. The replica's node stops before each one and resumes after a restart.
 func TestARecoveryThatIsBrokenOff(t *testing.T) {
 	t.Parallel()
 	var at atomic.Pointer[string]
@@ -162,6 +160,6 @@ func TestARecoveryThatIsBrokenOff(t *testing.T) {
 	n1.must("POST", "/v1/groups/bank/recover", fmt.Sprintf(`{"token": %q}`, p.Token))
 	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "B", "balance": 100}}`)
 	if text := n1.must("GET", "/v1/groups/bank/tables/accounts/rows?limit=100", ""); strings.Count(text, `"owner":"A"`) != 20 {
-		t.Errorf("of the accounts before there are %s", text)
+		t.Errorf("surviving accounts: %s", text)
 	}
 }

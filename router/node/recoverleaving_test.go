@@ -12,8 +12,8 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// "Rebuilds it from the best surviving copy": that copy has the group from then on, also
-// where it was about to leave; another that was about to leave keeps its data aside.
+// The best surviving replica keeps the group, even if it was about to leave. Another leaving
+// replica sets its data aside.
 func TestAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
@@ -43,18 +43,18 @@ func TestAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
 	}
 	n1.must("POST", "/v1/groups/bank/recover", fmt.Sprintf(`{"token": %q}`, p.Token))
 	if text := from.must("GET", "/v1/groups/bank/tables/accounts/rows?limit=100", ""); strings.Count(text, `"owner":"A"`) != 20 {
-		t.Errorf("of the accounts before there are %s", text)
+		t.Errorf("surviving accounts: %s", text)
 	}
 	n1.until("the other one has left", func(g router.GroupStatus) bool {
 		aside, err := filepath.Glob(filepath.Join(other.cfg.Data, "aside", "*"))
 		return err == nil && len(aside) == 1 && g.Primary == from.cfg.Name && partitionOf(g, other.cfg.Name).Node == ""
 	})
-	// "Deletes the group with its data", which what is aside is part of.
+	// Deleting the group also deletes the data that was set aside.
 	n1.must("DELETE", "/v1/groups/bank", "")
 	eventually(t, func() error {
 		aside, err := filepath.Glob(filepath.Join(other.cfg.Data, "aside", "*"))
 		if err == nil && len(aside) > 0 {
-			err = fmt.Errorf("of a group that was deleted there is %v aside", aside)
+			err = fmt.Errorf("the deleted group still has %v set aside", aside)
 		}
 		return err
 	})

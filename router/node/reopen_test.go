@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-// "an id makes a second execution impossible" (package order): so no id may be given
-// twice, and a copy that is opened again in the same process gives new ones. What is
-// acknowledged through it is executed.
+// A replica reopened in the same process must generate new ids. With a reused id, a transaction
+// would be acknowledged without being executed.
 func TestACopyThatComesBackExecutesWhatItAcknowledges(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 3)

@@ -29,7 +29,7 @@ func (m *member) restore(path string, recording []byte) (r router.Restored) {
 	return r
 }
 
-// balances are those of all accounts of a group.
+// balances returns the balances of all accounts in a group.
 func (m *member) balances(group string) string {
 	m.t.Helper()
 	var page struct {
@@ -44,10 +44,8 @@ func (m *member) balances(group string) string {
 	return fmt.Sprint(page.Rows)
 }
 
-// The issue: "restore into a new cluster or group, with verification of digests; point in
-// time to a revision or an instant by re-executing the archived log; group fork". A bank
-// is lost, and comes back in another cluster with its rows, and its outcomes: who sends
-// again what was done before has it done once.
+// A lost bank is restored in another cluster with its rows and outcomes, so retries still run only
+// once. The test also covers point-in-time restores and forks.
 func TestABackupIsRestored(t *testing.T) {
 	t.Parallel()
 	n1 := cluster(t, 1, 1)[0]
@@ -77,28 +75,28 @@ func TestABackupIsRestored(t *testing.T) {
 		t.Errorf("restored %+v, and revision %d was recorded", r, revision)
 	}
 	if got := m2.balances("bank"); got != rows {
-		t.Errorf("restored are %s, and there were %s", got, rows)
+		t.Errorf("restored %s, want %s", got, rows)
 	}
 	if again := open(m2, "a"); fmt.Sprint(verdictOf(t, again)) != fmt.Sprint(verdictOf(t, was)) {
-		t.Errorf("sent again: %s, and it was %s", again, was)
+		t.Errorf("a retry got %s, want %s", again, was)
 	}
 	m2.until("three copies", func(g router.GroupStatus) bool {
 		return g.Durability == "" && len(g.Partitions) == 3 && !strings.Contains(fmt.Sprint(g.Partitions), "joining")
 	})
 	if v := m2.verify(); !v.Equal || len(v.Partitions) != 3 {
-		t.Errorf("the copies are %+v", v)
+		t.Errorf("the replicas are %+v", v)
 	}
 	if by := m2.group().Recoveries; len(by) != 1 || by[0].By != "somebody" || by[0].Backup != "a recording of bank" {
 		t.Errorf("the record is %+v", by)
 	}
 
-	// Between the seventh transfer and the eighth, by a node that is to have no copy.
+	// Restore to just after the seventh transfer, through a node that gets no replica.
 	m2.restore(fmt.Sprintf("/v1/groups/then/restore?nodes=n1&at=%d", seventh.Revision), backup)
 	if got := m2.balances("then"); got != "[{a 93} {b 107}]" {
 		t.Errorf("after seven transfers there are %s", got)
 	}
 	awaits(t, "the copy is where it was asked for", func() bool { return fmt.Sprint(m2.copies("then")) == "[n1]" })
-	// The same from the living group, whose log still has it.
+	// Fork the same state from the live group's log.
 	n1.restore(fmt.Sprintf("/v1/groups/debug/restore?from=bank&at=%d", seventh.Revision), nil)
 	if got := n1.balances("debug"); got != "[{a 93} {b 107}]" {
 		t.Errorf("the fork has %s", got)
@@ -108,12 +106,12 @@ func TestABackupIsRestored(t *testing.T) {
 		t.Errorf("the fork of the present has %s", got)
 	}
 
-	// What is lost and restored again under its name begins after all that it had.
+	// A group restored under its old name starts above all its old revisions.
 	m2.must("DELETE", "/v1/groups/bank", "")
 	if r := m2.restore("/v1/groups/bank/restore", backup); r.Incarnation != 2 || r.Revision != revision+2_000_000 {
 		t.Errorf("restored again: %+v", r)
 	}
-	// Who followed what was lost is told so; the others go on.
+	// Consumers that saw lost revisions get an error. The others continue.
 	for from, status := range map[uint64]int{revision: 200, revision + 1: 404, revision + 2_000_000: 200} {
 		if got, text := m2.as("", "GET", fmt.Sprint("/v1/groups/bank/changes?follow=false&from=", from), ""); got != status || status == 404 && !strings.Contains(text, `"code":"unknown_revision"`) {
 			t.Errorf("the changes from %d on: %d %s", from, got, text)
@@ -121,7 +119,7 @@ func TestABackupIsRestored(t *testing.T) {
 	}
 }
 
-// "Killed halfway it leaves nothing half." And what is damaged is refused with its place.
+// An interrupted restore leaves nothing behind. A damaged file is refused with the position.
 func TestARestoreThatBreaksOffLeavesNothing(t *testing.T) {
 	t.Parallel()
 	var halt atomic.Bool
@@ -150,7 +148,7 @@ func TestARestoreThatBreaksOffLeavesNothing(t *testing.T) {
 	refused("/v1/groups/copy/restore?at=2000-01-01T00:00:00Z", backup, "invalid", "the group began after 2000")
 	refused("/v1/groups/bank/restore", backup, "already_exists", "restoring never changes one")
 
-	// The node dies when the state is there, and the group is not.
+	// The node dies after writing the state but before creating the group.
 	halt.Store(true)
 	if status, _, text := n1.ask("POST", "/v1/groups/copy/restore", "", backup); status/100 != 5 {
 		t.Fatalf("%d %s", status, text)
@@ -164,16 +162,15 @@ func TestARestoreThatBreaksOffLeavesNothing(t *testing.T) {
 	})
 	halt.Store(false)
 	if text := n1.must("GET", "/v1/groups", ""); strings.Contains(text, `"name":"copy"`) {
-		t.Errorf("half a restore left the group: %s", text)
+		t.Errorf("an interrupted restore left the group: %s", text)
 	}
 	n1.restore("/v1/groups/copy/restore", backup)
 	if got, want := n1.balances("copy"), n1.balances("bank"); got != want {
-		t.Errorf("restored are %s, and there are %s", got, want)
+		t.Errorf("restored %s, want %s", got, want)
 	}
 }
 
-// The issue: "incremental; scheduled through the backup task; point in time". Runs after
-// the first keep the log alone, and with it any revision in between can be had.
+// Backups after the first save only the log, which can restore any revision in between.
 func TestLogsLeadFromOneBackupToTheNext(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "backups")
@@ -218,6 +215,6 @@ func TestLogsLeadFromOneBackupToTheNext(t *testing.T) {
 	n1.restore("/v1/groups/all/restore", joined.Bytes())
 	n1.restore(fmt.Sprintf("/v1/groups/then/restore?at=%d", second.Revision), joined.Bytes())
 	if all, then := n1.balances("all"), n1.balances("then"); all != "[{a 97} {b 103}]" || then != "[{a 98} {b 102}]" {
-		t.Errorf("restored are %s, and %s of between", all, then)
+		t.Errorf("restored %s, and %s in between", all, then)
 	}
 }

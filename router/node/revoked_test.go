@@ -21,8 +21,7 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// authority is a cluster's, with the files that it has signed and its list of those that
-// count no more.
+// authority is a cluster's certificate authority, with its signed files and revocation list.
 type authority struct {
 	t    *testing.T
 	by   *cert.Authority
@@ -97,8 +96,8 @@ func browser(t *testing.T, f cert.Files) *http.Client {
 	return &http.Client{Transport: transport, Timeout: patience}
 }
 
-// "A revoked node can neither join nor send a heartbeat nor read; a revoked client neither":
-// once the nodes have the list, whoever was connected is let go, and nobody on it connects.
+// Once the nodes have the revocation list, revoked nodes and clients are disconnected and can't
+// reconnect.
 func TestWhoIsRevokedIsShutOut(t *testing.T) {
 	t.Parallel()
 	a := newAuthority(t)
@@ -142,7 +141,7 @@ func TestWhoIsRevokedIsShutOut(t *testing.T) {
 			t.Fatalf("%s %s: %d %s %v", do[0], do[1], status, text, err)
 		}
 	}
-	row := "/v1/groups/bank/tables/accounts/rows?key=a&timeout=1" // soon refused where nobody answers
+	row := "/v1/groups/bank/tables/accounts/rows?key=a&timeout=1" // fail quickly if no node answers
 	var revoked *member
 	for _, m := range nodes {
 		if status, text, err := ask(stolen, m, "GET", strings.TrimSuffix(row, "&timeout=1"), ""); status != 200 {
@@ -209,6 +208,6 @@ func TestWhoIsRevokedIsShutOut(t *testing.T) {
 		t.Errorf("n4 has joined: %s", text)
 	}
 	if status, text, err := ask(admin, nodes[0], "POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "B", "balance": 1}}`); status != 200 {
-		t.Errorf("the others go on: %d %s %v", status, text, err)
+		t.Errorf("the other nodes should still work: %d %s %v", status, text, err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"lockstep/txlog/peer"
 )
 
-// A newcomer is who its certificate names: by the certificate of n9 nobody joins as n8, or takes the place of n1.
+// A joining node must match its certificate. With n9's, it can neither join as n8 nor replace n1.
 func TestANewcomerIsWhoItsCertificateNames(t *testing.T) {
 	dir := t.TempDir()
 	by, pair, err := cert.NewAuthority("test", time.Now(), cert.Lasts)

@@ -18,7 +18,7 @@ func (m *member) status() (s router.ClusterStatus) {
 	return s
 }
 
-// untilStatus waits for what a node says of the cluster.
+// untilStatus waits until a node's cluster status meets a condition.
 func (m *member) untilStatus(what string, is func(s *router.ClusterStatus) bool) router.ClusterStatus {
 	m.t.Helper()
 	return wait.Until(m.t, m.cfg.Name+" finds that "+what, func() (router.ClusterStatus, bool) { s := m.status(); return s, is(&s) })
@@ -35,7 +35,7 @@ func nodeIs(name, status, reason string) func(s *router.ClusterStatus) bool {
 	}
 }
 
-// primaryOf is the group's primary as its log has it.
+// primaryOf returns the primary recorded in the group's log.
 func primaryOf(g *router.GroupStatus) router.TaskBrief {
 	for _, t := range g.Tasks {
 		if t.Task == "primary" {
@@ -45,8 +45,8 @@ func primaryOf(g *router.GroupStatus) router.TaskBrief {
 	return router.TaskBrief{}
 }
 
-// "One status view over all groups from any node" (patent, paragraph 39): what is
-// wrong, what it affects, and what to do; and each group's primary as its log has it.
+// Any node reports the status of all groups (patent, paragraph 39): each problem with its effect
+// and fix, and each group's recorded primary.
 func TestStatusTellsWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -84,7 +84,7 @@ func TestStatusTellsWhatIsWrong(t *testing.T) {
 			primaryOf(&g).Holder == g.Primary
 	})
 	if p := primaryOf(&s.Groups[0]); p.Reason != "shutdown" || p.Epoch < 2 {
-		t.Errorf("the node was stopped in order, and the next primary is recorded as %+v", p)
+		t.Errorf("after a clean stop, the next primary is recorded as %+v", p)
 	}
 	left[1].stop()
 	s = left[0].untilStatus("the group has no majority", func(s *router.ClusterStatus) bool {

@@ -11,8 +11,7 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// "policy back-testing: run a new policy over the recorded history of status and
-// assignments": whoever led a group has recorded its part, and any node gives the whole.
+// Each primary records its part of the status history, and any node returns all of it.
 func TestHistoryOfAGroup(t *testing.T) {
 	t.Parallel()
 	nodes := zoned(t)
@@ -29,7 +28,7 @@ func TestHistoryOfAGroup(t *testing.T) {
 		}
 		return rec
 	}
-	// A task that is deleted ends there, and is not without a holder from then on.
+	// A deleted task ends. It doesn't count as unassigned.
 	n2.must("PUT", "/v1/tasks/short", `{"group": "bank"}`)
 	recorded(n3, `"task":"short","holder":"n`)
 	n2.must("DELETE", "/v1/tasks/short", "")
@@ -58,7 +57,7 @@ func TestHistoryOfAGroup(t *testing.T) {
 	if err != nil || len(report.Tasks) != 1 || report.Tasks[0].Recorded.Moves == 0 || report.Tasks[0].Tried.OnNode["n3"] == 0 {
 		t.Errorf("%+v %v", report, err)
 	}
-	// What is gone by is not told, and a node that is away is named.
+	// Older records are omitted, and an unreachable node is named.
 	n1.refuses("GET", "/v1/groups/bank/history?since=yesterday", "", 400, "malformed", "1h30m")
 	n1.refuses("GET", "/v1/groups/nowhere/history", "", 404, "unknown_group", "nowhere")
 	n3.stop()

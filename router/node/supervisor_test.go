@@ -8,7 +8,7 @@ import (
 	"lockstep/router"
 )
 
-// untilTask waits for what a task has become.
+// untilTask waits until a task meets a condition.
 func (m *member) untilTask(name, what string, is func(s *router.TaskStatus) bool) (s router.TaskStatus) {
 	m.t.Helper()
 	eventually(m.t, func() error {
@@ -20,10 +20,8 @@ func (m *member) untilTask(name, what string, is func(s *router.TaskStatus) bool
 	return s
 }
 
-// "the new leader … runs the policies over the status, and proposes what has to change
-// into the group's own log" (architecture.md, The way of a failure): tasks have holders
-// without anybody's doing; when one stops they go to others, with the reason; and it
-// does not take them back. Transactions go on throughout.
+// Tasks are assigned automatically. If a holder stops, its tasks move with a reason and don't move
+// back. Transactions continue throughout.
 func TestTheSupervisorAssignsTasks(t *testing.T) {
 	nodes := three(t)
 	nodes[0].must("PUT", "/v1/tasks/sweep", `{"group": "bank"}`)
@@ -68,8 +66,8 @@ func TestTheSupervisorAssignsTasks(t *testing.T) {
 	}
 }
 
-// "GET, PUT /v1/groups/{group}/settings (given keys change, the rest stay)"
-// (interface.md), at any node; the new heartbeat holds at once.
+// A settings update at any node changes only the given keys. A new heartbeat interval applies
+// immediately.
 func TestGroupSettings(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -94,8 +92,7 @@ func TestGroupSettings(t *testing.T) {
 			t.Errorf("%s: %d %s", body, status, text)
 		}
 	}
-	// "Asking for what already is answers 200 with it; another definition under the same
-	// name is 409 already_exists."
+	// Repeating a definition gets 200. A different one with the same name gets 409 already_exists.
 	for rest, want := range map[string]string{
 		``: "",
 		`, "settings": {"last_copy": "serve", "heartbeat": "50ms"}`:                       "",
@@ -110,10 +107,10 @@ func TestGroupSettings(t *testing.T) {
 		}
 	}
 	if status, _, text := nodes[0].ask("PUT", "/v1/groups/none/settings", "application/json", []byte(`{}`)); status != 404 {
-		t.Errorf("a group that is not there: %d %s", status, text)
+		t.Errorf("an unknown group: %d %s", status, text)
 	}
-	// What execution needs is copied into the group's log (architecture.md, The
-	// catalog): every copy keeps keys for as long from there on.
+	// Settings that affect execution go through the group's log, so all replicas keep keys equally
+	// long.
 	nodes[0].must("PUT", "/v1/groups/bank/settings", `{"key_retention": "1h"}`)
 	for _, n := range nodes {
 		n.until("keys are kept for an hour", func(g router.GroupStatus) bool { return g.KeyWindowSeconds == 3600 })

@@ -11,7 +11,7 @@ import (
 	"lockstep/router"
 )
 
-// trouble finds what a status says of something that is wrong.
+// trouble finds a problem in a status.
 func trouble(s *router.ClusterStatus, what string) *router.Trouble {
 	i := slices.IndexFunc(s.Troubles, func(x router.Trouble) bool { return strings.Contains(x.What, what) })
 	if i < 0 {
@@ -20,10 +20,8 @@ func trouble(s *router.ClusterStatus, what string) *router.Trouble {
 	return &s.Troubles[i]
 }
 
-// "What is wrong, what it affects, and what to do" (patent, paragraph 39): a task that
-// nobody may hold, one that its holder is not allowed to do, and one that fails again and
-// again are told of; one that was deleted, and places of a task that are wanted no more,
-// are not.
+// Status reports a task that has no candidate, is not allowed on its holder, or keeps failing
+// (patent, paragraph 39). It omits deleted tasks and surplus slots.
 func TestStatusTellsOfTasksThatAreNotDone(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))

@@ -13,7 +13,7 @@ import (
 	"lockstep/router/node"
 )
 
-// fenced tells whether who holds a task under an epoch can write nothing more.
+// fenced reports whether the holder of a task's epoch can no longer write.
 func (m *member) fenced(group, task string, epoch uint64) error {
 	doc := fmt.Sprintf(`{"steps": [{"expect_task": {"task": %q, "epoch": %d}}]}`, task, epoch)
 	status, _, text := m.ask("POST", "/v1/groups/"+group+"/transactions", "application/json", []byte(doc))
@@ -23,8 +23,7 @@ func (m *member) fenced(group, task string, epoch uint64) error {
 	return nil
 }
 
-// "A stale holder can write nothing": a task that was deleted and is defined again in
-// another group, before it was taken back, is taken back all the same.
+// A deleted task is revoked even if it is first redefined in another group.
 func TestATaskThatMovesToAnotherGroupIsTakenBack(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -38,7 +37,7 @@ func TestATaskThatMovesToAnotherGroupIsTakenBack(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	// Deleted and defined in one step: nobody has seen what is between.
+	// Delete and define in one step, so that no node sees the state in between.
 	row := map[string]string{"name": "sweep", "group": "alone", "definition": `{"group":"alone"}`}
 	if err := node.EditCatalog(ctx, n1.Node, row, map[string]any{"update": map[string]any{"table": "tasks", "key": []string{"params.row.name"},
 		"set": map[string]string{"group": "params.row.group", "definition": "params.row.definition", "version": "tx.revision"}}}); err != nil {
@@ -47,8 +46,8 @@ func TestATaskThatMovesToAnotherGroupIsTakenBack(t *testing.T) {
 	eventually(t, func() error { return n2.fenced("bank", "sweep", held.Epoch) })
 }
 
-// "Transactions go on" where the catalog has no majority, and so do tasks: one that was
-// deleted and can't be taken back until then keeps no other from being told.
+// Tasks keep working without a catalog majority. A deleted task that can't be revoked yet doesn't
+// delay the notifications of others.
 func TestADeletedTaskKeepsNoOtherWaiting(t *testing.T) {
 	t.Parallel()
 	var told atomic.Int64
@@ -68,7 +67,7 @@ func TestADeletedTaskKeepsNoOtherWaiting(t *testing.T) {
 	n1.must("PUT", "/v1/tasks/sweep", `{"group": "alone", "webhook": "`+hook.URL+`"}`)
 	eventually(t, func() error {
 		if told.Load() == 0 {
-			return fmt.Errorf("it was not told of its first assignment")
+			return fmt.Errorf("no notification of the first assignment")
 		}
 		return nil
 	})
@@ -82,7 +81,7 @@ func TestADeletedTaskKeepsNoOtherWaiting(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for i := range 20 { // were each to wait for the catalog, that would be longer than the test is patient
+	for i := range 20 { // the test would time out if each waited for the catalog
 		assign(fmt.Sprintf("gone-%d", i))
 	}
 	for range 3 {
@@ -90,7 +89,7 @@ func TestADeletedTaskKeepsNoOtherWaiting(t *testing.T) {
 		assign("sweep")
 		eventually(t, func() error {
 			if told.Load() == before {
-				return fmt.Errorf("it was not told of its assignment")
+				return fmt.Errorf("no notification of the assignment")
 			}
 			return nil
 		})

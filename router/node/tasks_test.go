@@ -25,7 +25,7 @@ func (m *member) task(path string) (s router.TaskStatus) {
 	return s
 }
 
-// assign has a task of the bank assigned, as a supervisor would.
+// assign assigns a task of the bank, as a supervisor would.
 func (m *member) assign(task string, holder *member, reason entry.Reason) {
 	m.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -39,7 +39,7 @@ func (m *member) assign(task string, holder *member, reason entry.Reason) {
 	}
 }
 
-// refuses asks for what is refused, and checks the code and what the detail tells.
+// refuses sends a request that must fail, and checks its code and detail.
 func (m *member) refuses(method, path, body string, status int, code, detail string) {
 	m.t.Helper()
 	got, _, text := m.ask(method, path, "application/json", []byte(body))
@@ -48,9 +48,8 @@ func (m *member) refuses(method, path, body string, status int, code, detail str
 	}
 }
 
-// "Administrative requests are idempotent … another definition under the same name";
-// "Task names of applications are unique in the cluster; built-in tasks exist in every
-// group and take ?group=" (interface.md).
+// Task definitions are idempotent. Application task names are unique in the cluster. Built-in tasks
+// exist in every group and take ?group=.
 func TestTasksAreDefinedAtAnyNode(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -69,13 +68,13 @@ func TestTasksAreDefinedAtAnyNode(t *testing.T) {
 	rq.Header.Set("If-Match", `"1"`)
 	rs, err := http.DefaultClient.Do(rq)
 	if err != nil || rs.StatusCode != http.StatusPreconditionFailed {
-		t.Errorf("a version that is not the present one: %v %v", rs, err)
+		t.Errorf("with a stale version: %v %v", rs, err)
 	}
 	_ = rs.Body.Close()
 	rq, _ = http.NewRequest("PUT", "http://"+n3.cfg.HTTP+"/v1/tasks/sweep", strings.NewReader("group: bank\nlabels: {team: night}\n"))
 	rq.Header.Set("If-Match", version)
 	if rs, err = http.DefaultClient.Do(rq); err != nil || rs.StatusCode != http.StatusOK || rs.Header.Get("ETag") == version {
-		t.Errorf("with the present version: %v %v", rs, err)
+		t.Errorf("with the current version: %v %v", rs, err)
 	}
 	_ = rs.Body.Close()
 	n1.refuses("PUT", "/v1/tasks/sweep", `{"group": "alone"}`, 409, "already_exists", "task of the group bank")
@@ -87,7 +86,7 @@ func TestTasksAreDefinedAtAnyNode(t *testing.T) {
 	n1.refuses("GET", "/v1/tasks/other", "", 404, "not_found", "other")
 	n1.refuses("GET", "/v1/tasks/sweep?group=alone", "", 404, "not_found", "alone")
 	n1.refuses("DELETE", "/v1/tasks/primary", "", 422, "invalid", "every group has")
-	// What is advised in place of deleting it does what it says.
+	// The suggested alternative to deleting it works.
 	n1.must("PUT", "/v1/policies/nightly", `{"policy": "nightly", "task": "verify", "schedule": "0 3 * * *"}`)
 	if s := n1.task("/v1/tasks/verify?group=bank"); s.Schedule != "0 3 * * *" {
 		t.Errorf("with a schedule: %+v", s)
@@ -100,7 +99,7 @@ func TestTasksAreDefinedAtAnyNode(t *testing.T) {
 	n1.refuses("POST", "/v1/tasks/sweep/release", `{"epoch": 9999}`, 409, "fenced", "not held under epoch 9999")
 	n1.refuses("POST", "/v1/tasks/sweep/release", `{}`, 422, "invalid", "/epoch")
 
-	// A node without a copy of the group tells of its tasks as well.
+	// A node without a replica reports the group's tasks too.
 	for _, m := range nodes {
 		if s := m.task("/v1/tasks/primary?group=alone"); s.Holder != "n1" || s.Kind != "primary" || s.Epoch == 0 || len(s.History) == 0 {
 			t.Errorf("%s: %+v", m.cfg.Name, s)
@@ -117,7 +116,7 @@ func TestTasksAreDefinedAtAnyNode(t *testing.T) {
 			t.Errorf("%s lists %s", m.cfg.Name, got)
 		}
 	}
-	// A group takes its tasks along.
+	// Deleting a group deletes its tasks.
 	n3.must("PUT", "/v1/tasks/solo", `{"group": "alone"}`)
 	n2.must("DELETE", "/v1/groups/alone", "")
 	n1.refuses("GET", "/v1/tasks/solo", "", 404, "not_found", "solo")
@@ -127,8 +126,7 @@ func TestTasksAreDefinedAtAnyNode(t *testing.T) {
 	n3.refuses("DELETE", "/v1/tasks/sweep", "", 404, "not_found", "sweep")
 }
 
-// Who defines a task anew is answered with what it is now, at whatever node: also where
-// another one, with a copy of the group, tells who holds it.
+// Redefining a task returns the new definition, even if the node must ask another for the holder.
 func TestATaskIsAnsweredAsItWasPut(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -145,9 +143,7 @@ func TestATaskIsAnsweredAsItWasPut(t *testing.T) {
 	}
 }
 
-// "A fencing epoch that a transaction can require, so that a stale holder can write
-// nothing": who held a task before aborts with fenced, who holds it now commits, at
-// whatever node either writes.
+// At any node, a former holder's transaction aborts with fenced, and the current holder's commits.
 func TestAStaleHolderIsFenced(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -167,7 +163,7 @@ func TestAStaleHolderIsFenced(t *testing.T) {
 	if text := write(n2, first.Epoch); !strings.Contains(text, `"status":"committed"`) {
 		t.Errorf("the holder's transaction: %s", text)
 	}
-	// Who waits learns of the next assignment, and its reason.
+	// A waiting client gets the next assignment and its reason.
 	told := make(chan router.TaskStatus)
 	go func() { told <- n3.task(fmt.Sprintf("/v1/tasks/sweep?after_epoch=%d", first.Epoch)) }()
 	n1.assign("sweep", n3, entry.ReasonRecovery)
@@ -183,17 +179,17 @@ func TestAStaleHolderIsFenced(t *testing.T) {
 			t.Errorf("the new holder's transaction at %s: %s", m.cfg.Name, text)
 		}
 	}
-	// Given back, it is nobody's, and giving it back again is no mistake.
+	// A released task has no holder. Releasing it again is not an error.
 	release := fmt.Sprintf(`{"epoch": %d}`, second.Epoch)
 	n1.must("POST", "/v1/tasks/sweep/release", release)
 	n2.must("POST", "/v1/tasks/sweep/release", release)
 	n1.refuses("POST", "/v1/tasks/sweep/release", fmt.Sprintf(`{"epoch": %d}`, first.Epoch), 409, "fenced", "not held under epoch")
 	if text := write(n3, second.Epoch); !strings.Contains(text, `"code":"fenced"`) {
-		t.Errorf("after it was given back: %s", text)
+		t.Errorf("after the release: %s", text)
 	}
 }
 
-// A wait is bounded by the request's deadline, and then answered with what is.
+// At the request's deadline, a wait returns the current state.
 func TestAWaitForATaskEndsInTime(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")
@@ -204,8 +200,7 @@ func TestAWaitForATaskEndsInTime(t *testing.T) {
 	if s := n.task("/v1/tasks/sweep?after_epoch=1000&timeout=300ms"); s.Epoch >= 1000 {
 		t.Errorf("%+v", s)
 	}
-	// "Other tasks without a candidate are unassigned, with the reason for each node"
-	// (interface.md).
+	// A task without a candidate is unassigned, with a reason for each node.
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	if err := node.PutPolicy(ctx, n.Node, "far", `{"policy":"far","require":["node.labels.zone == 'far'"],"task":"lonely"}`); err != nil {
@@ -217,12 +212,11 @@ func TestAWaitForATaskEndsInTime(t *testing.T) {
 	}
 }
 
-// A task's holder is told by HTTP, and told when it holds it no longer; what it may
-// not do is shown with the remedy, wherever one asks; and a task that is deleted is
-// taken from its holder.
+// A webhook is called when its node gains or loses a task. Any node reports a forbidden webhook,
+// with the fix. A deleted task is revoked.
 func TestTheHolderDoesWhatATaskSays(t *testing.T) {
 	t.Parallel()
-	var deliveries sync.Map // a busy machine may have the holder suspected for a moment, and more told
+	var deliveries sync.Map // a busy machine may briefly make the holder suspect, causing more calls
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, rq *http.Request) {
 		deliveries.Store(path.Base(rq.Header.Get("X-Lockstep-Delivery")), true)
 	}))
@@ -238,7 +232,7 @@ func TestTheHolderDoesWhatATaskSays(t *testing.T) {
 	told := func(event string) func() error {
 		return func() error {
 			if _, ok := deliveries.Load(event); !ok {
-				return fmt.Errorf("the webhook was never told %s", event)
+				return fmt.Errorf("the webhook never received %s", event)
 			}
 			return nil
 		}
@@ -246,7 +240,7 @@ func TestTheHolderDoesWhatATaskSays(t *testing.T) {
 	eventually(t, told("assigned"))
 	eventually(t, func() error {
 		s := n3.task("/v1/tasks/sweep")
-		if s.Holder != "n1" { // a busy machine may have had it suspected for a moment
+		if s.Holder != "n1" { // a busy machine may have briefly made it suspect
 			n2.assign("sweep", n1, entry.ReasonMaintenance)
 		}
 		if s.Execution == nil || s.Execution.Phase != tasks.PhaseTold {
@@ -286,8 +280,7 @@ func TestTheHolderDoesWhatATaskSays(t *testing.T) {
 	})
 }
 
-// "Several may have several holders, an epoch each": each place of a task is told of
-// with its own name, which is what its holder writes under.
+// Each slot of a task has its own name and epoch, which its holder uses to write.
 func TestATaskMayHaveSeveralHolders(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
@@ -319,7 +312,7 @@ func TestATaskMayHaveSeveralHolders(t *testing.T) {
 			t.Errorf("%s: %d %s", doc, got, text)
 		}
 	}
-	// Given back under its epoch, it is that place which is free.
+	// Releasing an epoch frees only its slot.
 	n1.must("POST", "/v1/tasks/work/release", fmt.Sprintf(`{"epoch": %d}`, second.Epoch))
 	eventually(t, func() error {
 		if s = n3.task("/v1/tasks/work"); s.Holders[1].Epoch <= second.Epoch+1 || s.Holders[1].Holder == "" || s.Holders[0].Epoch != first.Epoch {

@@ -15,8 +15,8 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// running.md: "they begin the cluster together … So a node that has lost its data begins no second cluster,
-// however many of the others are silent".
+// Nodes bootstrap a cluster together. A node that lost its data never starts a second cluster, even
+// if the others don't answer.
 func TestNodesBeginTogether(t *testing.T) {
 	t.Parallel()
 	nodes := begin(t, "lan")
@@ -45,7 +45,7 @@ func TestNodesBeginTogether(t *testing.T) {
 		conn, err := net.Dial("tcp", n1.cfg.Raft)
 		return err == nil && conn.Close() == nil
 	})
-	for _, m := range others { // that it has no cluster doesn't hold them up
+	for _, m := range others { // its lack of a cluster doesn't delay them
 		m.start()
 	}
 	for _, m := range others {
@@ -56,13 +56,13 @@ func TestNodesBeginTogether(t *testing.T) {
 	}
 }
 
-// Where elections take seconds the others belong to no cluster for that long.
+// If elections take seconds, the others belong to no cluster for that long.
 func TestNodesBeginTogetherFarApart(t *testing.T) {
 	t.Parallel()
 	begin(t, "wan")
 }
 
-// Nodes that were all told to join wait for each other: they say what is missing.
+// If all nodes only join, they wait for each other and report what is missing.
 func TestNodesThatAllJoinSayHowToBegin(t *testing.T) {
 	t.Parallel()
 	n1, n2 := newMember(t, "n1"), newMember(t, "n2")
@@ -93,7 +93,7 @@ func TestNodesThatAllJoinSayHowToBegin(t *testing.T) {
 	}
 }
 
-// begin has three nodes begin a cluster together, and waits until all vote in it.
+// begin bootstraps three nodes together, and waits until all vote.
 func begin(t *testing.T, profile string) []*member {
 	t.Helper()
 	nodes := []*member{newMember(t, "n1"), newMember(t, "n2"), newMember(t, "n3")}
@@ -103,7 +103,7 @@ func begin(t *testing.T, profile string) []*member {
 	}
 	var starting sync.WaitGroup
 	for _, m := range nodes {
-		m.cfg.Join, m.cfg.Profile = all, profile // and Bootstrap, each of them
+		m.cfg.Join, m.cfg.Profile = all, profile // each also has Bootstrap
 		t.Cleanup(m.stop)
 		starting.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), patience)

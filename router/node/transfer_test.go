@@ -9,9 +9,8 @@ import (
 	"lockstep/router/node"
 )
 
-// "partitions added (non-voting, streamed snapshot, promoted when caught up)": also to
-// a group with one voter, whose snapshot takes longer, on its way and in being taken
-// in, than a newcomer is waited for that gets nothing. The group goes on meanwhile.
+// A group with one voter can add a replica even if the snapshot takes longer than the timeout for
+// an idle newcomer. The group keeps working meanwhile.
 func TestALargeSnapshotFromTheOnlyVoter(t *testing.T) {
 	t.Parallel()
 	const alone = time.Second
@@ -34,10 +33,10 @@ func TestALargeSnapshotFromTheOnlyVoter(t *testing.T) {
 	began := time.Now()
 	text := n1.must("POST", "/v1/groups/bank/partitions?timeout=60", `{"node": "n2"}`)
 	if !strings.Contains(text, `"role":"subscriber"`) {
-		t.Errorf("the copy that was added is %s", text)
+		t.Errorf("the replica that was added is %s", text)
 	}
 	if took := time.Since(began); took < 5*alone {
-		t.Errorf("it took %v: that was no snapshot", took)
+		t.Errorf("it took only %v, so no snapshot was sent", took)
 	}
 	if n := opened.Load(); n != 1 {
 		t.Errorf("the group's only voter was opened %d times", n)

@@ -15,9 +15,8 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// A rolling upgrade: a node whose program is older than what is written may meet a row
-// that it can't read. "What is wished stands in the catalog": what can't be read wishes
-// nothing, least of all that a copy ends. One task is left aside by itself.
+// During a rolling upgrade, an older node may find a catalog row that it can't read. It must not
+// act on that row, and above all must not remove a replica. An unreadable task affects no other.
 func TestACatalogThatCanNotBeReadEndsNoCopy(t *testing.T) {
 	t.Parallel()
 	n, seen := newMember(t, "n1"), make(unreadable)
@@ -59,23 +58,23 @@ func TestACatalogThatCanNotBeReadEndsNoCopy(t *testing.T) {
 	edit(map[string]any{"node": "none that this program knows"}, map[string]any{
 		"update": map[string]any{"table": "groups", "key": []string{"'bank'"}, "set": map[string]any{"origin": "params.row"}}})
 	if status, _, text := n.ask("GET", "/v1/groups/other", "", nil); status != 503 || !strings.Contains(text, "group bank") {
-		t.Errorf("a group that may be there is answered with %d %s", status, text)
+		t.Errorf("a group that may exist got %d %s", status, text)
 	}
-	served() // it goes on as it was
+	served() // it keeps working
 	n.stop()
 	n.start()
-	for range 3 { // it has looked, and looked again when all was done that it would do
+	for range 3 { // the second pass shows that the first has finished
 		wait.For(t, "the node to say that it can't read the catalog", seen)
 	}
 	if _, err := os.Stat(folder); err != nil {
-		t.Fatalf("what is left of the copy: %v", err)
+		t.Fatalf("what is left of the replica: %v", err)
 	}
 	edit(nil, map[string]any{
 		"update": map[string]any{"table": "groups", "key": []string{"'bank'"}, "set": map[string]any{"origin": "null"}}})
 	served()
 }
 
-// unreadable has one for each line that says so, if somebody waits.
+// unreadable signals each log line about an unreadable row, if a receiver is waiting.
 type unreadable chan struct{}
 
 func (u unreadable) Write(line []byte) (int, error) {

@@ -10,23 +10,22 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// patience bounds what should come within a second or two.
+// patience is the timeout for events that normally take a second or two.
 const patience = wait.Patience
 
-// eventually tries until it works: the error is what is seen instead.
+// eventually retries until there is no error. The error describes the current state.
 func eventually(t *testing.T, try func() error) {
 	t.Helper()
 	wait.Works(t, try)
 }
 
-// awaits waits for a condition that nodes are asked for, and shows their last answers if it
-// does not come.
+// awaits waits for a condition on nodes, and shows their last answers on timeout.
 func awaits(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	wait.Until(t, what, func() (string, bool) { holds := is(); return answersIn(t), holds })
 }
 
-// answers are the last ones of each node, by the test that asked.
+// answers holds each node's last answer, per test.
 var answers sync.Map
 
 func testOf(t *testing.T) string {
@@ -34,7 +33,7 @@ func testOf(t *testing.T) string {
 	return name
 }
 
-// answered notes what a node answered last.
+// answered records a node's last answer.
 func (m *member) answered(method, path string, status int, text string) {
 	last := fmt.Sprintf("%s %s at %s: %d %.2000s", method, path, m.cfg.Name, status, text)
 	of, _ := answers.LoadOrStore(testOf(m.t), new(sync.Map))
@@ -65,6 +64,6 @@ func (m *member) awaitReady() {
 		m.t.Fatalf("%s can't go on: %v", m.cfg.Name, err)
 	case <-time.After(patience):
 		status, _, text := m.ask("GET", "/readyz", "", nil)
-		m.t.Fatalf("waited %s in vain: %s is ready. It answers %d %s", patience, m.cfg.Name, status, text)
+		m.t.Fatalf("timed out after %s waiting for %s to be ready: %d %s", patience, m.cfg.Name, status, text)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Patent, paragraph 59: a group may have times at which it takes no updates; others
-// are not concerned, and administration goes on.
+// A group can refuse updates at set times (patent, paragraph 59). Other groups and administration
+// are not affected.
 func TestAGroupHasItsOwnWindows(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")

@@ -13,8 +13,8 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// serving starts five nodes with the bank on the first three, which goes on serving
-// down to its last copy. steps, where not nil, tells a node where to stop.
+// serving starts five nodes, with the bank on the first three and last_copy=serve. If steps is not
+// nil, it says where a node stops.
 func serving(t *testing.T, halt func(step string) bool) []*member {
 	nodes := cluster(t, 5, 0, func(cfg *node.Config) {
 		if halt != nil {
@@ -35,9 +35,9 @@ func witnessesOf(g router.GroupStatus) (n int) {
 	return n
 }
 
-// refusesOfWitnesses asks of a group's witnesses what only copies do. Each is refused at
-// once, and none waits until its deadline.
-func refusesOfWitnesses(m *member) {
+// checkWitnessRefusals sends witnesses requests that need data. Each must fail immediately, not at
+// its deadline.
+func checkWitnessRefusals(m *member) {
 	m.t.Helper()
 	for _, p := range m.group().Partitions {
 		if p.Role != "witness" {
@@ -56,11 +56,9 @@ func refusesOfWitnesses(m *member) {
 	}
 }
 
-// Paragraphs 35 and 36: "as copies fail one after another, a group set to last_copy:
-// serve replaces them by witnesses on other nodes where it has such nodes, so that one
-// remaining copy still takes updates"; "a copy that was replaced and returns keeps its
-// old data aside, rejoins under a new replica id, and the witness goes once it has
-// caught up".
+// With last_copy=serve, witnesses replace failed replicas, so the last one still accepts updates
+// (patent, paragraphs 35 and 36). A returning replica sets its old data aside and rejoins with a
+// new replica id. Once it has caught up, the witness is removed.
 func TestDownToTheLastCopy(t *testing.T) {
 	nodes := serving(t, nil)
 	n1, n2, n3, n4 := nodes[0], nodes[1], nodes[2], nodes[3]
@@ -84,8 +82,8 @@ func TestDownToTheLastCopy(t *testing.T) {
 			t.Errorf("the witnesses are verified: %+v", r)
 		}
 	})
-	refusesOfWitnesses(n1)
-	// "stop: updates need a majority of the data copies that were chosen", and one is left.
+	checkWitnessRefusals(n1)
+	// last_copy=stop needs a majority of the data replicas, but only one is left.
 	if status, _, text := n1.ask("PUT", "/v1/groups/bank/settings", "application/json", []byte(`{"last_copy": "stop"}`)); status != 409 || !strings.Contains(text, "start n2, n3 again") {
 		t.Errorf("last_copy=stop while witnesses vote: %d %s", status, text)
 	}
@@ -109,8 +107,7 @@ func TestDownToTheLastCopy(t *testing.T) {
 	l.stop(n1)
 }
 
-// Every step can be repeated: the primary stops before each in turn, and another goes
-// on with what it left.
+// Every step is repeatable. The primary stops before each one, and another primary resumes.
 func TestDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
 	t.Parallel()
 	var at atomic.Pointer[string]
@@ -136,7 +133,7 @@ func TestDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
 			defer mu.Unlock()
 			return met[step]
 		})
-		for _, m := range nodes[:2] { // the primary changes: what it knew is gone
+		for _, m := range nodes[:2] { // the old primary's in-memory state is lost
 			m.tryToLead()
 		}
 	}
@@ -166,7 +163,7 @@ func TestDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
 	n1.until("no witness is left", func(g router.GroupStatus) bool { return len(g.Partitions) == 3 && g.Durability == "" })
 	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	if r := n1.verify(); !r.Equal {
-		t.Errorf("the copies differ: %+v", r)
+		t.Errorf("the replicas differ: %+v", r)
 	}
 	if _, err := os.Stat(filepath.Join(n3.cfg.Data, "aside")); err != nil {
 		t.Error(err)

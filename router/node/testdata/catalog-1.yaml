@@ -1,4 +1,4 @@
-# The catalog as the first version of it was: a cluster that runs with it is brought up to date.
+# The first version of the catalog schema, for testing upgrades.
 tables:
   nodes:
     columns:
