@@ -87,8 +87,8 @@ func expressionsTable(t *testing.T) string {
 	c := newStory(t).compiler
 	for _, e := range [][2]string{
 		{"node.labels.zone == 'eu-1'", "a label"},
-		{"node.labels['example.com/rack'] in ['r1', 'r2']", "a label whose name has signs; one of several"},
-		{"has(node.labels.ssd)", "a label that is there, whatever it says"},
+		{"node.labels['example.com/rack'] in ['r1', 'r2']", "a label with special characters in its name; one of several values"},
+		{"has(node.labels.ssd)", "the label exists, with any value"},
 		{"now.getHours() >= 22 || now.getHours() < 6", "at night, in UTC"},
 		{"now.getDayOfWeek() in [0, 6]", "on Sunday or Saturday"},
 		{"partition.lag_time < duration('2s')", "hardly behind"},
@@ -96,7 +96,7 @@ func expressionsTable(t *testing.T) string {
 		{"1.0 - node.cpu", "the idler the better"},
 		{"1.0 / double(1 + node.tasks)", "the fewer tasks the better"},
 		{"1.0 / double(1 + group.zones[node.labels.zone])", "the fewer copies in its zone the better"},
-		{"node.name == task.holder", "who holds it now"},
+		{"node.name == task.holder", "the current holder"},
 		{"group.labels.tier == 'gold' ? node.labels.tier == 'gold' : true", "a condition for some groups"},
 		{"node.version.matches('^1[.][4-9]')", "a version by a pattern"},
 	} {

@@ -5,33 +5,33 @@ import "github.com/google/cel-go/common/operators"
 // libraryPreface is the beginning of the page. The number is the newest language version.
 const libraryPreface = `# The standard library of the transaction language
 
-This page is written by a test from the table of functions (` + "`go test ./engine/lang -run StandardLibrary -rewrite`" + `); every
-result and every cost on it was computed by the engine. It holds for versions 1 to %d of the language.
+A test generates this page from the table of functions (` + "`go test ./engine/lang -run StandardLibrary -rewrite`" + `); every
+result and every cost on it was computed by the engine. It covers versions 1 to %d of the language.
 
-Expressions are [CEL](https://cel.dev). They stand in the steps of transactions, in defaults and in checks; the steps
+Expressions are [CEL](https://cel.dev). They appear in the steps of transactions, in defaults and in checks; the steps
 themselves are described in [program](../program/doc.go), how expressions are compiled in [doc.go](doc.go).
 
-**Types** are bool, int (64 bits, signed), uint, double, string, bytes, timestamp, duration, list, map, and json for what
-is known at run time only (` + "`dyn(x)`" + ` makes anything of that type). Comparisons between int, uint and double are allowed and
-exact; arithmetic wants one type, and the refusal names the cast.
+**Types** are bool, int (64 bits, signed), uint, double, string, bytes, timestamp, duration, list, map, and json for values
+whose type is known at run time only (` + "`dyn(x)`" + ` converts any value to json). Comparisons between int, uint and double are allowed and
+exact; arithmetic needs matching types, and the error names the cast.
 
-**Large integers.** In JSON, an int or uint beyond ±(2^53-1) is written as a string, for many readers would round it as a
-number. Within a json value it stays the number that it was. From version 3 of the language on, what a function computes has
+**Large integers.** In JSON, an int or uint beyond ±(2^53-1) is written as a string, because many parsers would round it as a
+number. Within a json value it stays a number. From version 3 of the language on, a function's result has
 the type that the signature says: ` + "`int(x)`" + ` of a json value is an int like any other.
 
-**Null.** A type that ends in ` + "`?`" + ` takes null, and so does json. Null can be compared with ` + "`==`" + ` and ` + "`!=`" + `; computing with it is
+**Null.** A type that ends in ` + "`?`" + ` allows null, and so does json. Null can be compared with ` + "`==`" + ` and ` + "`!=`" + `; computing with it is
 an ` + "`evaluation_error`" + `, which ` + "`coalesce(a, b)`" + ` prevents. In a table's checks, a comparison with a null column is unknown and the
-check passes, as in SQL. The column *of null* tells what a function does if its first argument is null.
+check passes, as in SQL. The column *of null* shows what a function does if its first argument is null.
 
 **Errors.** Every function gives a value or a fault, and a fault aborts the transaction with ` + "`evaluation_error`" + ` and the step's
-name: overflow, division by zero, a double that is not finite, a position outside. Two faults abort with ` + "`cost_exceeded`" + `: the
+name: overflow, division by zero, a double that is not finite, an index out of range. Two faults abort with ` + "`cost_exceeded`" + `: the
 budget is used up, or a value is too large. Faults are outcomes, the same on every copy.
 `
 
 // libraryCosts explains the cost. The numbers are the constants of limits.go.
 const libraryCosts = `
 **Cost** is counted in units of some tens of nanoseconds; a transaction has 1,000,000. Each operator, call, name and literal
-costs one, %[2]d more for each key of a map that is written out. What looks at or makes a value of some size costs one more
+costs one, %[2]d more for each key of a map that is written out. Reading or building a larger value costs one more
 for each %[1]d bytes of text, each element of a list, each node of a comparison. A comprehension costs its body once for each
 element, a hash %[3]d for each block, a pattern %[4]d for each of its bytes (once, where it is a literal) and then the text's
 length times its size (%[5]d instructions at most). The column *cost* is that of the whole example.
@@ -40,14 +40,14 @@ length times its size (%[5]d instructions at most). The column *cost* is that of
 func librarySections() []librarySection {
 	return []librarySection{
 		{"Operators", "", []libraryEntry{
-			{operators.Add, "sum; also puts texts, bytes and lists together", "[1, 2] + [3]"},
+			{operators.Add, "sum; also concatenates strings, bytes and lists", "[1, 2] + [3]"},
 			{operators.Subtract, "difference; of two timestamps a duration", "timestamp('2026-03-01T00:00:00Z') - timestamp('2026-02-01T00:00:00Z')"},
 			{operators.Multiply, "product", "6 * 7"},
 			{operators.Divide, "quotient, of integers towards zero", "-7 / 2"},
 			{operators.Modulo, "remainder, with the sign of the dividend", "-7 % 2"},
-			{operators.Negate, "the opposite", "-(2 - 3)"},
+			{operators.Negate, "negation", "-(2 - 3)"},
 			{operators.Equals, "equality, of lists and maps too; numbers by value", "1 == 1.0"},
-			{operators.NotEquals, "its opposite", "'a' != 'b'"},
+			{operators.NotEquals, "inequality", "'a' != 'b'"},
 			{operators.Less, "order: false before true, numbers by value, text and bytes by bytes, times by time", "'Z' < 'a'"},
 			{operators.LessEquals, "likewise", "1u <= 1.5"},
 			{operators.Greater, "likewise", "duration('90s') > duration('1m')"},
@@ -56,38 +56,38 @@ func librarySections() []librarySection {
 			{operators.LogicalOr, "or; true decides likewise", "true || 1 / 0 > 1"},
 			{operators.LogicalNot, "not", "!(1 > 2)"},
 			{operators.Conditional, "one of two; the other is not evaluated", "2 > 1 ? 'yes' : 'no'"},
-			{operators.In, "is it an element of a list, or a key of a map", "'b' in ['a', 'b']"},
+			{operators.In, "whether it is an element of a list or a key of a map", "'b' in ['a', 'b']"},
 			{operators.Index, "an element of a list, from 0, or the value under a map's key", "{'a': 1}['a']"},
 		}},
 		{"Macros", "The element is named by the first argument. Over a map they visit its keys in ascending order.\n", []libraryEntry{
-			{"=has(m.field)", "is the field there; one that is null is not", "has({'a': 1}.b)"},
-			{"=all", "does every element satisfy it", "[1, 2, 3].all(x, x > 0)"},
-			{"=exists", "does any", "[1, 2, 3].exists(x, x > 2)"},
-			{"=exists_one", "does exactly one; also existsOne", "[1, 2, 3].exists_one(x, x > 2)"},
-			{"=map", "a list of values, with three arguments of those elements that satisfy the second", "[1, 2, 3].map(x, x > 1, x * x)"},
+			{"=has(m.field)", "whether the field exists and is not null", "has({'a': 1}.b)"},
+			{"=all", "whether every element matches", "[1, 2, 3].all(x, x > 0)"},
+			{"=exists", "whether any element matches", "[1, 2, 3].exists(x, x > 2)"},
+			{"=exists_one", "whether exactly one matches; also existsOne", "[1, 2, 3].exists_one(x, x > 2)"},
+			{"=map", "transforms each element; with three arguments, the second is a filter", "[1, 2, 3].map(x, x > 1, x * x)"},
 			{"=filter", "the elements that satisfy it", "{'b': 2, 'a': 1}.filter(k, k != 'b')"},
 		}},
 		{"Null and conversions", "", []libraryEntry{
-			{"coalesce", "the first, or the second where that is null", "coalesce(when(false, 1), 0)"},
-			{"when", "the value, or null where the condition is false", "when(1 > 2, 'big')"},
-			{"dyn", "the same value, its type looked at when it is used", "dyn(1) == dyn('a')"},
-			{"bool", "of 'true', 'false' and their like", "bool('true')"},
-			{"int", "towards zero; of text decimal digits, of a timestamp seconds since 1970", "int(-2.9)"},
+			{"coalesce", "the first value, or the second if the first is null", "coalesce(when(false, 1), 0)"},
+			{"when", "the value, or null if the condition is false", "when(1 > 2, 'big')"},
+			{"dyn", "the same value, type-checked at run time", "dyn(1) == dyn('a')"},
+			{"bool", "parses 'true', 'false' and similar text", "bool('true')"},
+			{"int", "rounds towards zero, parses decimal text, or gives seconds since 1970", "int(-2.9)"},
 			{"uint", "likewise", "uint('7')"},
 			{"double", "the nearest double", "double('2.5')"},
-			{"string", "as outcomes write it; of bytes that are UTF-8 their text", "string(timestamp(0))"},
+			{"string", "formats as in outcomes; decodes UTF-8 bytes", "string(timestamp(0))"},
 			{"bytes", "the text's UTF-8", "bytes('é')"},
 			{"timestamp", "of RFC 3339 text, or of seconds since 1970; the years 1 to 9999", "timestamp('2026-05-01T12:00:00+02:00')"},
 			{"duration", "of h, m, s, ms, us and ns", "duration('1h30m')"},
 		}},
 		{"Text", "Positions count characters (Unicode code points), from 0. Case and white space are those of ASCII, since Unicode's tables\nchange. A pattern is one of RE2 that matches anywhere in the text, without Unicode classes and without ignoring case.\n", []libraryEntry{
 			{"size", "the number of characters, bytes, elements or entries", "size('né')"},
-			{"contains", "does the text stand in it", "'transfer'.contains('sf')"},
-			{"startsWith", "does it begin so", "'transfer'.startsWith('tr')"},
-			{"endsWith", "does it end so", "'transfer'.endsWith('er')"},
-			{"matches", "does the pattern match anywhere in it", "'a-17'.matches('^[a-z]-[0-9]+$')"},
-			{"lowerAscii", "A to Z as a to z, all else as it is", "'Ärger'.lowerAscii()"},
-			{"upperAscii", "the other way round", "'abc'.upperAscii()"},
+			{"contains", "whether it contains the text", "'transfer'.contains('sf')"},
+			{"startsWith", "whether it has the prefix", "'transfer'.startsWith('tr')"},
+			{"endsWith", "whether it has the suffix", "'transfer'.endsWith('er')"},
+			{"matches", "whether the pattern matches anywhere", "'a-17'.matches('^[a-z]-[0-9]+$')"},
+			{"lowerAscii", "converts A to Z to lower case", "'Ärger'.lowerAscii()"},
+			{"upperAscii", "converts a to z to upper case", "'abc'.upperAscii()"},
 			{"trim", "without white space at its ends", "' a '.trim()"},
 			{"charAt", "the character at a position; '' just after the last", "'abc'.charAt(1)"},
 			{"substring", "from a position up to another one or the end", "'transfer'.substring(1, 4)"},
@@ -102,7 +102,7 @@ func librarySections() []librarySection {
 			{"math.abs", "without its sign", "math.abs(-5)"},
 			{"math.sign", "-1, 0 or 1", "math.sign(-2.5)"},
 			{"math.ceil", "up to a whole number", "math.ceil(1.2)"},
-			{"math.floor", "down to one", "math.floor(-1.2)"},
+			{"math.floor", "down to a whole number", "math.floor(-1.2)"},
 			{"math.round", "to the nearest, half away from zero", "math.round(2.5)"},
 			{"math.trunc", "towards zero", "math.trunc(-1.7)"},
 			{"math.sqrt", "the square root, rounded correctly (IEEE 754); of a negative number a fault", "math.sqrt(2)"},
@@ -111,8 +111,8 @@ func librarySections() []librarySection {
 			{"math.bitAnd", "bit by bit", "math.bitAnd(12, 10)"},
 			{"math.bitOr", "bit by bit", "math.bitOr(12, 10)"},
 			{"math.bitXor", "bit by bit", "math.bitXor(12u, 10u)"},
-			{"math.bitNot", "every bit turned round", "math.bitNot(0)"},
-			{"math.bitShiftLeft", "moved by some places, zeros coming in", "math.bitShiftLeft(1, 10)"},
+			{"math.bitNot", "inverts every bit", "math.bitNot(0)"},
+			{"math.bitShiftLeft", "shifts and fills with zeros", "math.bitShiftLeft(1, 10)"},
 			{"math.bitShiftRight", "likewise; the sign of an int is moved as any other bit", "math.bitShiftRight(1024, 3)"},
 			{"muldiv", "a·b/c rounded half to even, with no overflow in between", "muldiv(1999, 19, 119)"},
 			{"sum", "of a list; 0 if it is empty", "sum([1, 2, 3])"},
@@ -124,12 +124,12 @@ func librarySections() []librarySection {
 			{"lists.range", "the numbers from 0 up to but not including n", "lists.range(4)"},
 			{"slice", "the elements from one position up to another", "[1, 2, 3, 4].slice(1, 3)"},
 			{"flatten", "the elements of a list's lists, one level deep", "[[1, 2], [3]].flatten()"},
-			{"distinct", "without what equals an earlier element", "[2, 1, 2, 3, 1].distinct()"},
+			{"distinct", "removes later duplicates", "[2, 1, 2, 3, 1].distinct()"},
 			{"sort", "ascending", "['b', 'a', 'C'].sort()"},
-			{"isSorted", "is it ascending already", "[1, 2, 2].isSorted()"},
-			{"sets.contains", "are all elements of the second list in the first", "sets.contains([1, 2, 3], [3, 1])"},
-			{"sets.intersects", "have they an element in common", "sets.intersects([1, 2], [2, 3])"},
-			{"sets.equivalent", "has each all elements of the other", "sets.equivalent([1, 2, 2], [2, 1])"},
+			{"isSorted", "whether it is in ascending order", "[1, 2, 2].isSorted()"},
+			{"sets.contains", "whether the first list has all elements of the second", "sets.contains([1, 2, 3], [3, 1])"},
+			{"sets.intersects", "whether they share an element", "sets.intersects([1, 2], [2, 3])"},
+			{"sets.equivalent", "whether they have the same elements", "sets.equivalent([1, 2, 2], [2, 1])"},
 		}},
 		{"Time", timeText, []libraryEntry{
 			{"getFullYear", "the year", "tx.now.getFullYear()"},
@@ -143,7 +143,7 @@ func librarySections() []librarySection {
 			{"getSeconds", "likewise", "tx.now.getSeconds()"},
 			{"getMilliseconds", "likewise", "tx.now.getMilliseconds()"},
 		}},
-		{"The transaction, ids and chance", txText, []libraryEntry{
+		{"The transaction, ids and randomness", txText, []libraryEntry{
 			{"=tx.id", "the transaction's id", "tx.id"},
 			{"=tx.revision", "its revision: the next one of its group", "tx.revision"},
 			{"=tx.now", "its time", "tx.now"},
@@ -154,9 +154,9 @@ func librarySections() []librarySection {
 			{"sha256", "SHA-256 of bytes, or of a text's UTF-8", "hex(sha256('abc'))"},
 			{"sha512", "SHA-512", "size(sha512('abc'))"},
 			{"hex", "lower-case hexadecimal digits", "hex(b'\\xca\\xfe')"},
-			{"fromHex", "the bytes of them", "fromHex('cafe')"},
+			{"fromHex", "decodes hexadecimal digits", "fromHex('cafe')"},
 			{"base64", "base64 with padding (RFC 4648)", "base64(b'abc')"},
-			{"fromBase64", "the bytes of it", "string(fromBase64('YWJj'))"},
+			{"fromBase64", "decodes base64", "string(fromBase64('YWJj'))"},
 		}},
 		{"Money", moneyText, nil},
 	}
@@ -165,12 +165,12 @@ func librarySections() []librarySection {
 const timeText = "`tx.now` is the time that the group's primary stamped into the log entry, in milliseconds. It is the same on every copy, now and\n" +
 	"at every replay, and never goes back within a group; all transactions of one entry share it. No function reads a clock. In\n" +
 	"defaults and transactions it is the entry's, in a query the snapshot's. All parts are in UTC: time zones are left out.\n\n" +
-	"Of what expires, keep the instant and compare: `tx.now - row.leased > duration('5m')`. The beginning of a day is\n" +
+	"For expiry, store the time and compare it: `tx.now - row.leased > duration('5m')`. The beginning of a day is\n" +
 	"`timestamp(int(t) - int(t) % 86400)`:\n\n" +
 	"> timestamp(int(tx.now) - int(tx.now) % 86400)\n"
 
-const txText = "What is drawn is a hash (SHA-256) of the entry's seed, the transaction's id and n: the same on every copy, another one in\n" +
-	"every transaction, and not to be guessed before the entry is ordered. The same n gives the same value again. An inline\n" +
+const txText = "A random value is a hash (SHA-256) of the entry's seed, the transaction's id and n: the same on every copy, different in\n" +
+	"every transaction, and unpredictable before the entry is ordered. The same n gives the same value again. An inline\n" +
 	"query has neither `tx.id` nor these two. In `each`, use the index as n:\n\n" +
 	"> lists.range(2).map(i, tx.uuid(i).substring(0, 8))\n\n" +
 	"A number from 1 to 6 and one of a list:\n\n" +
@@ -181,25 +181,25 @@ const moneyText = "Keep money in an `int` of the smallest unit (cents), and its 
 	"Apply rates with `muldiv`, which multiplies before it divides and rounds once, half to even. 19 % tax contained in 19.99,\n" +
 	"and 4.25 % interest for 30 of 360 days on 1,000,000.00 (rates in units of 0.01 %):\n\n" +
 	"> [muldiv(1999, 19, 119), muldiv(100000000, 425 * 30, 10000 * 360)]\n\n" +
-	"Round one total, not its parts: the sum of rounded parts is another number. To share an amount so that not a cent is lost\n" +
+	"Round one total, not its parts: the sum of rounded parts can differ. To share an amount so that not a cent is lost\n" +
 	"or made, give each the difference of two rounded running sums (here 100.00 by the weights 1, 1 and 1), or the whole part\n" +
 	"and the first ones a cent more:\n\n" +
 	"> lists.range(3).map(i, muldiv(10000, sum([1, 1, 1].slice(0, i + 1)), 3) - muldiv(10000, sum([1, 1, 1].slice(0, i)), 3))\n\n" +
 	"> lists.range(3).map(i, 10000 / 3 + (i < 10000 % 3 ? 1 : 0))\n\n" +
-	"For people, write it where it is shown; in a message:\n\n" +
+	"Format amounts in the application. To format one in a message:\n\n" +
 	"> string(190005 / 100) + (190005 % 100 < 10 ? '.0' : '.') + string(190005 % 100)\n\n" +
-	"And let a check of the table say what no transaction may do: `row.balance >= 0`.\n"
+	"Use a table check for rules that every transaction must follow: `row.balance >= 0`.\n"
 
 type left struct{ example, why string }
 
 func leftOut() []left {
 	return []left{
-		{"type(1)", "types are known when a schema is applied; what is json is looked at by using it"},
+		{"type(1)", "types are known when a schema is applied; json is checked when it is used"},
 		{"tx.now.getHours('Europe/Berlin')", "what a zone's name means depends on the host's tables, which change"},
 		{"'a'.matches('(?i)A')", "case folding and Unicode classes change with the tables; use lowerAscii()"},
 		{`'a'.matches('\\pL')`, "likewise"},
 		{"'%d'.format([1])", "its text of a double and its size are not bounded as other functions' are; put text together with +"},
-		{"'a1'.find('[0-9]')", "a match is a question; cut text with split, indexOf and substring"},
+		{"'a1'.find('[0-9]')", "patterns only test for a match; use split, indexOf and substring"},
 		{"{'a': 1}.?a", "optional syntax: null does the same, with coalesce, when and has"},
 		{"cel.bind(x, 1, x + x)", "a let step names a value, and its cost is paid once"},
 		{"[1, 2].all(i, v, v > i)", "comprehensions of two variables: use lists.range, or an each step with index"},

@@ -254,7 +254,7 @@ func (b *logBuffer) logger() *slog.Logger {
 
 // A joining node denies by default from its first answer, although it replays the catalog from a
 // time when authentication was off.
-func TestWhoJoinsTakesNobodyForAnybody(t *testing.T) {
+func TestJoiningNodeDeniesByDefault(t *testing.T) {
 	t.Parallel()
 	n1 := newMember(t, "n1")
 	n1.start()

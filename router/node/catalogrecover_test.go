@@ -74,7 +74,7 @@ func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 
 // The lost nodes return together as a majority of the old catalog. They must learn of the new one
 // before they act. A node that stayed up follows the new one too.
-func TestNodesThatComeBackFollowTheCatalogThatWasBegunAnew(t *testing.T) {
+func TestReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 5, 0)
 	n4, n5 := nodes[3], nodes[4]
@@ -110,7 +110,7 @@ func TestNodesThatComeBackFollowTheCatalogThatWasBegunAnew(t *testing.T) {
 }
 
 // Every step is repeatable. The node stops before each one and resumes after a restart.
-func TestARecoveryOfTheCatalogThatIsBrokenOff(t *testing.T) {
+func TestInterruptedCatalogRecovery(t *testing.T) {
 	t.Parallel()
 	var at atomic.Pointer[string]
 	var met atomic.Int64

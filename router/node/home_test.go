@@ -10,7 +10,7 @@ import (
 
 // A group from an old cluster with authentication is restored into a new cluster without it. The
 // old catalog's revisions are far ahead of the new one's.
-func TestARestoredGroupAsksWhomItsClusterAsks(t *testing.T) {
+func TestRestoredGroupUsesItsClustersAuthentication(t *testing.T) {
 	t.Parallel()
 	old := cluster(t, 1, 1)[0]
 	for range 30 {

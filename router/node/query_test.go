@@ -70,7 +70,7 @@ tables:
 }
 
 // A page token works at any node, the pages add up, and the last one has no token.
-func TestPagesGoOnAtAnotherNode(t *testing.T) {
+func TestPagingContinuesAtAnotherNode(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	for i := range 7 {

@@ -128,7 +128,7 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 }
 
 // Every step is repeatable. The replica's node stops before each one and resumes after a restart.
-func TestARecoveryThatIsBrokenOff(t *testing.T) {
+func TestInterruptedRecovery(t *testing.T) {
 	t.Parallel()
 	var at atomic.Pointer[string]
 	var met atomic.Int64

@@ -120,7 +120,7 @@ func TestABackupIsRestored(t *testing.T) {
 }
 
 // An interrupted restore leaves nothing behind. A damaged file is refused with the position.
-func TestARestoreThatBreaksOffLeavesNothing(t *testing.T) {
+func TestInterruptedRestoreLeavesNothing(t *testing.T) {
 	t.Parallel()
 	var halt atomic.Bool
 	n1 := cluster(t, 1, 1, func(cfg *node.Config) {

@@ -47,7 +47,7 @@ func primaryOf(g *router.GroupStatus) router.TaskBrief {
 
 // Any node reports the status of all groups (patent, paragraph 39): each problem with its effect
 // and fix, and each group's recorded primary.
-func TestStatusTellsWhatIsWrong(t *testing.T) {
+func TestStatusReportsProblems(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	for _, n := range nodes {
