@@ -86,9 +86,9 @@ func TestAuthentication(t *testing.T) {
 		t.Fatalf("the role: %d %s", status, text)
 	}
 	tokens := map[string]string{
-		"nobody": "", "forger": admin[:len(admin)-1] + "x", "till": nodes[0].grant(admin, "till", "till"), "reader": nodes[0].granted(admin, "reader", "reader@bank"),
-		"writer": nodes[0].grant(admin, "writer", "writer@bank"), "stranger": nodes[0].granted(admin, "stranger", "writer@shop"),
-		"operator": nodes[0].grant(admin, "operator", "operator"), "prometheus": nodes[0].granted(admin, "prometheus", "metrics"), "admin": admin,
+		"nobody": "", "forger": admin[:len(admin)-1] + "x", "till": nodes[0].grant(admin, "till", "till"), "reader": nodes[0].grant(admin, "reader", "reader@bank"),
+		"writer": nodes[0].grant(admin, "writer", "writer@bank"), "stranger": nodes[0].grant(admin, "stranger", "writer@shop"),
+		"operator": nodes[0].grant(admin, "operator", "operator"), "prometheus": nodes[0].grant(admin, "prometheus", "metrics"), "admin": admin,
 	}
 	open := `{"procedure": "open", "params": {"id": "%s", "owner": "x", "balance": 1}}`
 	for _, c := range []struct{ method, path, body, may string }{
