@@ -196,9 +196,9 @@ func (r *certifyRun) all(ctx context.Context) error {
 			return nil
 		})
 	}
-	told, end := context.WithCancel(ctx)
+	reporting, end := context.WithCancel(ctx)
 	defer end()
-	go r.reportProgress(told)
+	go r.reportProgress(reporting)
 	return g.Wait()
 }
 

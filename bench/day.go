@@ -158,13 +158,13 @@ func (d *day) happen(ctx context.Context, e dayEvent) error {
 		return err
 	}
 	rest(ctx, time.Until(m.began.Add(d.Pace)))
-	told := DayEvent{Event: e.name, Span: *m.end(), What: what}
+	reported := DayEvent{Event: e.name, Span: *m.end(), What: what}
 	d.course.note(report.Event{What: e.name, Fault: e.isFault()}, m.began, time.Now())
 	if err := d.compare(ctx, e.name); err != nil {
 		return err
 	}
-	d.events = append(d.events, told)
-	d.Told(told)
+	d.events = append(d.events, reported)
+	d.Told(reported)
 	return nil
 }
 

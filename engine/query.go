@@ -60,10 +60,10 @@ func (v *View) Run(p *program.Program, params value.Value, o QueryOptions) (Quer
 	lim, cost := program.QueryLimits(o.Budget)
 	meter := lang.Meter{Limit: cost}
 	var stopped error
-	all, told := lim, uint64(0)
+	all, reported := lim, uint64(0)
 	poll := func(cost uint64) error {
-		told = max(cost, uint64(all.Rows-lim.Rows)*program.CostLimit/program.MaxRowsRead, uint64(all.Steps-lim.Steps)*program.CostLimit/program.MaxStepsRun)
-		return o.Poll(told)
+		reported = max(cost, uint64(all.Rows-lim.Rows)*program.CostLimit/program.MaxRowsRead, uint64(all.Steps-lim.Steps)*program.CostLimit/program.MaxStepsRun)
+		return o.Poll(reported)
 	}
 	if o.Poll != nil {
 		meter.Limit = min(pollEvery, cost)
@@ -85,7 +85,7 @@ func (v *View) Run(p *program.Program, params value.Value, o QueryOptions) (Quer
 	a := QueryAnswer{Trace: x.Trace}
 	x.Truncated = &a.Truncated
 	a.Result, a.Abort, err = p.RunWith(&f, v.guarded(), &lim, x)
-	if o.Poll != nil && stopped == nil && err == nil && a.Abort == nil && told <= program.CostLimit && all.Rows-lim.Rows > program.MaxRowsRead {
+	if o.Poll != nil && stopped == nil && err == nil && a.Abort == nil && reported <= program.CostLimit && all.Rows-lim.Rows > program.MaxRowsRead {
 		stopped = poll(meter.Used) // the last rows exceeded the limit of a transaction
 	}
 	if stopped != nil {
@@ -94,7 +94,7 @@ func (v *View) Run(p *program.Program, params value.Value, o QueryOptions) (Quer
 	if err != nil {
 		return QueryAnswer{}, err
 	}
-	a.Cost = max(told, meter.Used)
+	a.Cost = max(reported, meter.Used)
 	if x.Page != nil && x.Page.Next != nil && a.Abort == nil {
 		t, index, _ := p.Paged()
 		a.Next = place{t, index}.token(o.Document[:], x.Page.Given+x.Page.Taken, x.Page.Next)

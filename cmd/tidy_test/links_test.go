@@ -66,11 +66,6 @@ func TestLinkedNamesAreDeclared(t *testing.T) {
 	}
 }
 
-// uncheckedComments are packages whose comments still name documents that don't exist.
-var uncheckedComments = []string{
-	"cmd/bench", "cmd/lockstep/...", "engine/...", "router", "router/console", "router/docs", "router/node/...", "router/tasks",
-}
-
 // If a comment names a document, the document is in the repository.
 func TestDocumentsThatCommentsNameExist(t *testing.T) {
 	all := files(t)
@@ -78,9 +73,6 @@ func TestDocumentsThatCommentsNameExist(t *testing.T) {
 		return slices.ContainsFunc(all, func(name string) bool { return strings.HasSuffix("/"+name, "/"+document) })
 	}
 	for _, s := range sources(t) {
-		if matchesAny(uncheckedComments, s.dir) {
-			continue
-		}
 		for _, group := range s.file.Comments {
 			for _, document := range documentName.FindAllString(group.Text(), -1) {
 				if !exists(strings.TrimLeft(document, "./")) {

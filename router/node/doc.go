@@ -6,7 +6,8 @@
 // # The parts
 //
 // Each part is a package that owns its state and declares the interfaces that it needs. A part
-// uses only the parts below it. The few calls upwards are in hooks.go.
+// uses only the parts below it. The exceptions are all in hooks.go. State that must end with a
+// replica is stored on it, visible only to its owner (replica.Local).
 //
 //	recovery     plans the recovery of a group that lost its majority
 //	reconcile    opens, rebuilds and wipes replicas until this node matches the catalog
@@ -27,6 +28,11 @@
 //	catalog      what should exist: nodes, groups, replicas, tasks, policies, callers
 //
 // They share config, datadir (the data folder), process (identity and lifetime), service and timing.
+// Pure decisions are in plan (is a change safe?), placement (which assignments change?) and
+// lastcopy. clock, heartbeat, measure, chronicle and traces are small libraries.
+//
+// A group's Raft log is a shard, and the leader of that log is the group's primary. A witness is
+// a member that votes but has no data. The system group stores the catalog.
 //
 // # How a change flows
 //

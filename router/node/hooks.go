@@ -69,7 +69,7 @@ func (n hooks) Answer(ctx context.Context, q remote.Question) (any, error) {
 	return n.workload.Answer(ctx, q)
 }
 
-// Charge counts a transaction's cost against the limits of its caller.
+// Charge counts a transaction's cost against the router's limits. Spent has found its caller.
 func (n hooks) Charge(t *callers.Token, cost uint64) {
 	if front := n.front.Load(); front != nil {
 		front.Spent(t, cost)
@@ -81,6 +81,8 @@ func (n hooks) CertificatesReplaced() {
 	n.peers.Recheck()
 	n.server.Recheck()
 }
+
+// The remaining hooks pass a call on to the part that documents it.
 
 func (n hooks) Directory() *callers.Directory { return n.authority.Directory() }
 

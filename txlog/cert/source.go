@@ -43,10 +43,10 @@ type Source struct {
 	// rejected is the last error that Look returned, until the files are valid again.
 	rejected atomic.Pointer[string]
 
-	mu     sync.Mutex
-	has    string // digest of what is in use
-	failed string // error of the last look
-	told   bool   // that error was reported
+	mu       sync.Mutex
+	has      string // digest of what is in use
+	failed   string // error of the last look
+	reported bool   // that error was reported
 }
 
 // Open reads the files. fits refuses a certificate that the server can't use, now and after each
@@ -74,13 +74,13 @@ func (s *Source) Look() (changed bool, err error) {
 	held, digest, err := s.read()
 	if err != nil {
 		if what := err.Error(); what != s.failed {
-			s.failed, s.told = what, false
+			s.failed, s.reported = what, false
 			return false, nil
 		}
-		if s.told {
+		if s.reported {
 			return false, nil
 		}
-		s.told = true
+		s.reported = true
 		s.rejected.Store(new(s.failed))
 		return false, fmt.Errorf("certificates were changed and can't be used, those before stay in use: %w", err)
 	}

@@ -4,7 +4,7 @@
 // router.Group. The Set has all replicas and what they share: the host of the logs and the memory
 // budgets. A replica that joins empty serves nothing until it has caught up once.
 //
-//	Submit ─► orderer ─► log ─► state ─► verdicts ─► orderer ─► client
+//	Submit ─► orderer ─► log ─► state ─► outcomes ─► orderer ─► client
 //	View ─► snapshot of the state, restricted to the caller's access
 //
 // # Schema changes
