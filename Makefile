@@ -8,11 +8,14 @@ CYCLONEDX := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 # The examples stay next to their data, and ./... skips testdata.
 EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 
+# Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
+export CGO_ENABLED = 0
+
 .PHONY: build test race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring dist bench bench-workloads bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
-	version="$$(cmd/packaging/version)" && CGO_ENABLED=0 go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/ ./cmd/...
+	version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/ ./cmd/...
 
 # The timeout is per package and only catches hangs. The suite takes ten minutes on an idle machine,
 # but much longer on a busy one.
@@ -21,7 +24,7 @@ test:
 
 # The race detector makes tests about five times slower, and the golden logs twenty times.
 race:
-	go test -race -timeout 30m ./...
+	CGO_ENABLED=1 go test -race -timeout 30m ./...
 
 # Regenerate the golden logs after an intended change of format or outcome. Review the diff of
 # testdata/golden/*.txt.
@@ -32,7 +35,7 @@ golden:
 # Replay the golden logs on another architecture with Debian's qemu-user. This is about forty times
 # slower, so .ci/run stops at the first checkpoint (GOLDEN="-until 1").
 golden-arm64:
-	GOARCH=arm64 CGO_ENABLED=0 go test -c -o bin/golden-arm64.test ./engine/golden
+	GOARCH=arm64 go test -c -o bin/golden-arm64.test ./engine/golden
 	cd engine/golden && qemu-aarch64 ../../bin/golden-arm64.test -test.timeout 1h -test.run '^TestReplay$$' -ways 1 $(GOLDEN)
 
 # Inject random faults (SEED=7 TIME=1h), then verify a million transfers while killing processes.

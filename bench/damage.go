@@ -179,7 +179,7 @@ func (s *storm) survive(ctx context.Context, n *Node, from int64) (how string, e
 	for _, g := range status.Groups {
 		for _, p := range g.Partitions {
 			if d := p.Divergence; p.Node == n.Name && d != nil && d.Found.After(before) {
-				how = "the copy was found to differ and built anew"
+				how = "the copy was found to differ and rebuilt"
 			}
 		}
 	}

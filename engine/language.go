@@ -34,7 +34,7 @@ func (m *Machine) switchLanguage(version uint32, ifMatch uint64) (outcome.Outcom
 	env, err := m.opt.Env.At(version)
 	switch {
 	case err != nil:
-		return outcome.Outcome{}, fmt.Errorf("the group goes on in another language: %w", err)
+		return outcome.Outcome{}, fmt.Errorf("the group switches to another language version: %w", err)
 	case version == m.language:
 		return outcome.Outcome{Committed: true, Revision: m.schema}, nil
 	case ifMatch != 0 && ifMatch != m.schema:

@@ -28,7 +28,7 @@ var ErrCorrupt = errors.New("table of callers is corrupt")
 
 // ErrLater reports that a newer program wrote the table. The replica must stop. It can't
 // skip the table like a corrupt one, because replicas with newer programs don't.
-var ErrLater = errors.New("the callers of the group are told in the form of a later program; run that")
+var ErrLater = errors.New("the access table was written by a newer version; upgrade this node")
 
 // tableVersion is the first byte of an encoded table:
 //

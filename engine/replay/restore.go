@@ -181,7 +181,7 @@ func (r *run) differs() error {
 func (r *run) ends() error {
 	pos, i := r.recorded.Position(), r.into
 	if i.Revision != 0 && pos.Revision > i.Revision { // only a new incarnation skips revisions
-		return fmt.Errorf("%w: the group never had revision %d, for it was begun anew with revision %d: take that or a later one, or a recording of the group before it", ErrOutOfReach, i.Revision, pos.Revision)
+		return fmt.Errorf("%w: the group never had revision %d, because it was rebuilt at revision %d: take that or a later one, or a recording of the group before it", ErrOutOfReach, i.Revision, pos.Revision)
 	}
 	if err := r.differs(); err != nil {
 		return err

@@ -98,7 +98,7 @@ func (r *run) close() {
 func (r *run) begin() (err error) {
 	b := r.file.Begin()
 	if b.GoesOn {
-		return fmt.Errorf("the recording goes on after another, from revision %d of group %s on: it has no state to begin with, and serves to restore with those before it", b.From.Revision, b.Group)
+		return fmt.Errorf("the recording continues another one, from revision %d of group %s on: it has no state to begin with, and serves to restore with those before it", b.From.Revision, b.Group)
 	}
 	r.report = Report{
 		Group: b.Group, Node: b.Node, Program: b.Program, Snapshot: b.Snapshot,

@@ -33,7 +33,7 @@ func TestAnEmptyCopyIsNotInPlace(t *testing.T) {
 	n2.until("n3 is away", func(g router.GroupStatus) bool { return partitionOf(g, "n3").Status == "unavailable" })
 	// A new replica has no reachable source either. The request is refused or, if the node heard from
 	// n3 a moment ago, the replica is never reported as in place.
-	if _, _, text := nodes[0].ask("POST", "/v1/groups/bank/partitions?timeout=2", "application/json", []byte(`{"node": "n1"}`)); !strings.Contains(text, `"quorum_at_risk"`) && !strings.Contains(text, "has no primary that could let it in") {
+	if _, _, text := nodes[0].ask("POST", "/v1/groups/bank/partitions?timeout=2", "application/json", []byte(`{"node": "n1"}`)); !strings.Contains(text, `"quorum_at_risk"`) && !strings.Contains(text, "has no primary that could add it") {
 		t.Errorf("added a replica although no replica of the group answers: %s", text)
 	}
 	status, _, text := n2.ask("POST", "/v1/groups/bank/partitions?timeout=2", "application/json", []byte(`{"node": "n2"}`))

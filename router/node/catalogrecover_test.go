@@ -36,7 +36,7 @@ func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 	n2.crash()
 	n3.crash()
 	s := n1.untilStatus("the catalog has no majority", func(s *router.ClusterStatus) bool { return s.Catalog.Status == router.HealthNoQuorum })
-	if x := s.Troubles[0]; x.Severity != router.Critical || !strings.Contains(x.What, "catalog") || !strings.Contains(x.Do, "see whether n2, n3 run") || !strings.Contains(x.Do, "lockstep group recover system") {
+	if x := s.Troubles[0]; x.Severity != router.Critical || !strings.Contains(x.What, "catalog") || !strings.Contains(x.Do, "check whether n2, n3 are running") || !strings.Contains(x.Do, "lockstep group recover system") {
 		t.Errorf("the first problem is %+v", x)
 	}
 	for _, ask := range [][2]string{{"GET", "/v1/groups/bank/recover"}, {"POST", "/v1/nodes/n2/drain"}} {

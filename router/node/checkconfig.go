@@ -67,19 +67,19 @@ func CheckConfig(ctx context.Context, cfg *config.Config) *Findings {
 }
 
 func checkCertificates(c *config.Config, f *Findings) {
-	certsID, err := certs.Open(&c.Security, c.Name)
+	loaded, err := certs.Open(&c.Security, c.Name)
 	f.wrong(err)
-	if err != nil || certsID.Nodes == nil {
+	if err != nil || loaded.Nodes == nil {
 		return
 	}
-	if at := certsID.Ends(); time.Until(at) < cert.Soon {
+	if at := loaded.Ends(); time.Until(at) < cert.Soon {
 		f.note("a certificate of the node ends at %s: lockstep cert node %s makes another", at.UTC().Format(time.RFC3339), c.Name)
 	}
 	host, _, _ := net.SplitHostPort(c.HTTP) // Validate has checked it
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
 		return
 	}
-	if err := certsID.Clients.Held().Covers(host); err != nil {
+	if err := loaded.Clients.Held().Covers(host); err != nil {
 		f.note("clients that ask for %s refuse its certificate: %v", c.HTTP, err)
 	}
 }

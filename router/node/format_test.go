@@ -37,7 +37,7 @@ func TestTheFormatIsRaisedByAnOperator(t *testing.T) {
 		status, _, text := n1.ask("PUT", "/v1/format", "application/json", []byte(`{"version": 2}`))
 		return status, text
 	}
-	if status, text := raise(); status != 422 || !strings.Contains(text, "this program knows formats up to 1, not 2") {
+	if status, text := raise(); status != 422 || !strings.Contains(text, "this version supports formats up to 1, not 2") {
 		t.Fatalf("a format that the asked node does not know: %d %s", status, text)
 	}
 	upgrade := func(n *member) {
@@ -48,7 +48,7 @@ func TestTheFormatIsRaisedByAnOperator(t *testing.T) {
 	}
 	upgrade(n1)
 	awaits(t, "n1 hears n2", func() bool { return n1.format().Newest == 1 })
-	if status, text := raise(); status != 422 || !strings.Contains(text, "n2 did not say that they know it") {
+	if status, text := raise(); status != 422 || !strings.Contains(text, "n2 did not report support for it") {
 		t.Fatalf("a format that n2 does not know: %d %s", status, text)
 	}
 	upgrade(n2)

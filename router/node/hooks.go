@@ -22,13 +22,13 @@ type hooks struct{ *Node }
 
 // CatalogChanged is called after each new revision of the catalog was read.
 func (n hooks) CatalogChanged(c *catalog.Catalog) {
-	n.authority.RememberSetting(false)
+	n.authority.SaveEnabled(false)
 	n.workload.Wake()
 	n.monitor.WatchNodes(c)
 }
 
 // CatalogConfirmed is called after a majority confirmed that the catalog here is current.
-func (n hooks) CatalogConfirmed() { n.authority.RememberSetting(true) }
+func (n hooks) CatalogConfirmed() { n.authority.SaveEnabled(true) }
 
 // NodeMoved is called if the catalog has a new address for a node.
 func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Learn(uint64(id), addr) }

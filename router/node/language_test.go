@@ -27,7 +27,7 @@ func TestTheLanguageIsSwitchedWhenAllKnowIt(t *testing.T) {
 	know(nodes[1], true)
 	path := fmt.Sprintf("/v1/groups/bank/schema?language=%d", lang.TrialVersion)
 	status, _, text := nodes[0].ask(http.MethodPut, path, "application/yaml", []byte(bank.Schema))
-	if status != 422 || !strings.Contains(text, "n3 did not say that they know it; upgrade and start them first") {
+	if status != 422 || !strings.Contains(text, "n3 did not report support for it; upgrade and start them first") {
 		t.Fatalf("a version that n3 does not know: %d %s", status, text)
 	}
 	status, _, text = nodes[2].ask(http.MethodPut, path, "application/yaml", []byte(bank.Schema))

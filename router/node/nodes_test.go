@@ -230,7 +230,7 @@ func TestJoinTokens(t *testing.T) {
 	}
 	n3 := newMember(t, "n3", n2.cfg.Raft)
 	n3.cfg.JoinToken = made.Token
-	if err := n3.refused(); !strings.Contains(err.Error(), "is over") {
+	if err := n3.refused(); !strings.Contains(err.Error(), "has expired") {
 		t.Errorf("with an expired token: %v", err)
 	}
 	if err := json.Unmarshal([]byte(n2.must("POST", "/v1/tokens", "")), &made); err != nil {

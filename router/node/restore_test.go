@@ -142,7 +142,7 @@ func TestInterruptedRestoreLeavesNothing(t *testing.T) {
 	refused("/v1/groups/copy/restore", damaged, "invalid", "in block 1, which begins at byte")
 	refused("/v1/groups/copy/restore", backup[:len(backup)-9], "invalid", "it was cut")
 	refused("/v1/groups/copy/restore", nil, "invalid", "it was cut")
-	refused("/v1/groups/copy/restore", []byte("PGDMP, of another database"), "invalid", "does not begin as a recording does")
+	refused("/v1/groups/copy/restore", []byte("PGDMP, of another database"), "invalid", "the body is not a recording")
 	refused("/v1/groups/copy/restore", []byte("age-encryption.org/v1 …"), "invalid", "--identity")
 	refused("/v1/groups/copy/restore?at=5000", backup, "invalid", "it ends with revision")
 	refused("/v1/groups/copy/restore?at=2000-01-01T00:00:00Z", backup, "invalid", "the group began after 2000")

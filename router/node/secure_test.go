@@ -49,7 +49,7 @@ func TestANewcomerIsWhoItsCertificateNames(t *testing.T) {
 		{`"id": "0000000000000007", "name": "n8"`, "its certificate is that of node n9, and it calls itself n8"},
 		{`"id": "0000000000000007", "name": "n1", "replace": true`, "and it calls itself n1"},
 		{`"id": "0000000000000008", "name": "n9"`, "its certificate is that of node n9"},
-		{`"id": "0000000000000007", "name": "n8", "relayed": true`, "only members pass on"},
+		{`"id": "0000000000000007", "name": "n8", "relayed": true`, "only members may relay"},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		answer, _, err := stranger.CallAddr(ctx, m.cfg.Raft, 'J', fmt.Appendf(nil, `{%s, "http": %q, "raft": %q}`, one.says, freeAddress(t), stranger.Addr()))

@@ -43,7 +43,7 @@ func TestStatusReportsTaskProblems(t *testing.T) {
 		n1.must("PUT", fmt.Sprintf("/v1/tasks/a%d", i), `{"group": "bank"}`)
 	}
 	n1.untilStatus("tasks are not done", func(s *router.ClusterStatus) bool {
-		ghost, refused, failing, many := trouble(s, "nobody holds the task ghost of bank"), trouble(s, "holds the task refused of bank, and does not do it"),
+		ghost, refused, failing, many := trouble(s, "nobody holds the task ghost of bank"), trouble(s, "holds the task refused of bank, but can't run it"),
 			trouble(s, "the task failing of alone fails on n1"), trouble(s, "the task mailer of bank has 3 holders, and its policy wants 9")
 		return ghost != nil && refused != nil && failing != nil && many != nil && strings.Contains(refused.What, "can start no commands") && strings.Contains(failing.What, "418") &&
 			slices.ContainsFunc(s.Groups, func(g router.GroupStatus) bool { return len(g.Tasks) >= 3+1+9+1+5 })

@@ -75,7 +75,7 @@ func TestNodesThatAllJoinSayHowToBegin(t *testing.T) {
 		_, err := node.Start(ctx, n2.cfg)
 		other <- err
 	}()
-	const missing = "start each with --bootstrap too"
+	const missing = "start each node with --bootstrap too"
 	var logs logBuffer
 	n1.cfg.Log = logs.logger()
 	one := make(chan error, 1)

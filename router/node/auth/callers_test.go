@@ -44,7 +44,7 @@ func TestAStaleCatalogKeepsAuthenticationOn(t *testing.T) {
 		c := &catalog.Catalog{Revision: revision}
 		c.SetDirectory(callers.NewDirectory(on, nil, nil))
 		au.Catalog = fixedCatalog{current: c}
-		au.RememberSetting(current)
+		au.SaveEnabled(current)
 	}
 	au := start()
 	if d := au.Directory(); d == nil || d.On {

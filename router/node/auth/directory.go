@@ -60,9 +60,9 @@ func (au *Authority) Directory() *callers.Directory {
 	return cat.Directory()
 }
 
-// RememberSetting stores on disk whether authentication is on. current means that the catalog has
+// SaveEnabled stores on disk whether authentication is on. current means that the catalog has
 // caught up. catalog.Store serializes the calls.
-func (au *Authority) RememberSetting(current bool) {
+func (au *Authority) SaveEnabled(current bool) {
 	on := au.Catalog.Current().Directory().On
 	if on == au.wasOn.Load() || !on && !current && !au.informed.Load() {
 		return
