@@ -126,6 +126,7 @@ type Catalog interface {
 
 // View is a consistent snapshot of a replica. It is not safe for concurrent use.
 type View interface {
+	SQLView
 	Revision() uint64
 	// Row returns the row with a key given as text, or null.
 	Row(table string, key []string) (value.Value, *program.Refusal, error)

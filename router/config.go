@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
+
+	"lockstep/engine/sql"
 )
 
 // Config configures a Server. Zero fields take their value from Defaults.
@@ -17,6 +19,8 @@ type Config struct {
 	Cluster Cluster
 	// Forwarder reaches groups without a local replica. If nil, they are refused with 503.
 	Forwarder Forwarder
+	// Relays does the same for streamed SQL results.
+	Relays Relays
 	// Tasks manages tasks. It is optional.
 	Tasks Tasks
 	// Readers knows which replicas may serve reads. If nil, reads are served locally or through
@@ -43,6 +47,10 @@ type Config struct {
 	// Now is the clock for token expiry and update windows. The default is time.Now.
 	Now func() time.Time
 
+	// Applied returns a number that grows by one with each transaction that the node applies. Heavy
+	// SQL statements pause while it grows. It is optional.
+	Applied func() uint64
+
 	// TLS returns the settings for each new connection. If nil, the server uses plain HTTP.
 	TLS func() *tls.Config
 
@@ -61,7 +69,7 @@ type Config struct {
 	WriteTimeout time.Duration
 	// IdleTimeout bounds how long a connection is kept for the next request.
 	IdleTimeout time.Duration
-	// StreamIdle bounds how long a stream of transactions may pause.
+	// StreamIdle bounds how long a stream of transactions, or the reader of a SQL result, may pause.
 	StreamIdle time.Duration
 	// Timeout is the default deadline of a request.
 	Timeout time.Duration
@@ -83,6 +91,8 @@ type Config struct {
 	// HeavyQueries limits how many queries above a transaction's cost limit run at once. Others
 	// wait.
 	HeavyQueries int
+	// SQLMaxRows limits the rows that a SQL statement reads, unless its result is streamed.
+	SQLMaxRows int
 }
 
 // Defaults returns the production settings.
@@ -100,6 +110,7 @@ func Defaults() Config {
 		Concurrency:   16384,
 		MaxConnsPerIP: 8192,
 		HeaderBytes:   16 << 10,
+		SQLMaxRows:    sql.DefaultMaxRows,
 		// Half of the processors are left to the log.
 		HeavyQueries: max(1, runtime.GOMAXPROCS(0)/2),
 	}
@@ -131,6 +142,9 @@ func (c *Config) Validate() error {
 	if c.HeavyQueries <= 0 {
 		return fmt.Errorf("router: HeavyQueries is %d: give a positive number", c.HeavyQueries)
 	}
+	if c.SQLMaxRows < 0 {
+		return fmt.Errorf("router: SQLMaxRows is %d: give a positive number", c.SQLMaxRows)
+	}
 	if c.HeaderBytes < 4<<10 {
 		return fmt.Errorf("router: HeaderBytes is %d: give at least 4096, so that ids and trace headers fit", c.HeaderBytes)
 	}
@@ -152,6 +166,10 @@ func (c Config) withDefaults() Config {
 	fill(&c.MaxConnsPerIP, d.MaxConnsPerIP)
 	fill(&c.HeaderBytes, d.HeaderBytes)
 	fill(&c.HeavyQueries, d.HeavyQueries)
+	fill(&c.SQLMaxRows, d.SQLMaxRows)
+	if c.Applied == nil {
+		c.Applied = func() uint64 { return 0 }
+	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}

@@ -23,6 +23,9 @@
 // Linearizable reads share read-index rounds (rounds.go). Only a few heavy queries run at once
 // (heavy.go). If a replica is slow or busy, another one is asked (readers.go).
 //
+// A SQL statement (sql.go) is such a read. It shares the node with other work (sql_usage.go), and
+// its result may be a stream (sql_stream.go), also from another node (sql_relay.go).
+//
 // A request for a group without a local replica is forwarded, at most once (forward.go).
 // Recordings and change feeds are streamed (export.go).
 //

@@ -257,6 +257,7 @@ func (g *fakeGroup) View(access.Who) (View, error) {
 
 // fakeView is a snapshot.
 type fakeView struct {
+	SQLView  // statements are tested with real nodes
 	revision uint64
 	rows     map[string]int64
 	outcomes map[entry.ID]outcome.Outcome

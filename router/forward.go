@@ -33,7 +33,7 @@ func (rq *request) noReplica() *Problem {
 // serveElsewhere serves a group that has no local replica.
 func (s *Server) serveElsewhere(rq *request) *Problem {
 	unreachable := &Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: rq.group}
-	if rq.route == routeQuery || rq.route == routeRows {
+	if rq.route.isQuery() || rq.route == routeRows {
 		return s.readWithoutReplica(rq, unreachable)
 	}
 	return s.forward(rq, unreachable)
@@ -46,6 +46,9 @@ const headerSpareIDs = "Lockstep-Spare-Ids"
 // forward sends the request to a node with a replica, or returns otherwise if it can't. A request
 // is forwarded at most once.
 func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
+	if rq.streamsSQL() {
+		return rq.sql.relayToAny(otherwise)
+	}
 	if rq.forwarded || s.cfg.Forwarder == nil || !time.Now().Before(rq.deadline) {
 		return otherwise
 	}
@@ -185,6 +188,9 @@ func (s *Server) relayAnswer(rq *request, raw []byte, again bool) error {
 	}
 	if again && isRefusal(answer.Body()) {
 		return errEarlierAttempt
+	}
+	if rq.lacksSQL(answer) {
+		return sqlUnsupported()
 	}
 	if p := rq.unguarded(answer); p != nil {
 		return p

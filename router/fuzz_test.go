@@ -66,7 +66,7 @@ func FuzzRequestHead(f *testing.F) {
 		if text, ok := unquote([]byte(key)); ok && len(text) > len(key) {
 			t.Fatalf("%q grew to %q", key, text)
 		}
-		if d, ok := parseTimeout(timeout); ok && (d <= 0 || d > maxTimeout) {
+		if d, ok := parseTimeout(timeout, maxTimeout); ok && (d <= 0 || d > maxTimeout) {
 			t.Fatalf("%q is %v", timeout, d)
 		}
 	})
@@ -129,7 +129,7 @@ func TestTimeouts(t *testing.T) {
 		"2.5": 2500 * time.Millisecond, "250ms": 250 * time.Millisecond, "1e9": maxTimeout, "0.000000000001": 1,
 		"0": 0, "-1": 0, "NaN": 0, "Inf": maxTimeout, "soon": 0, "": 0, "48h": maxTimeout,
 	} {
-		if got, ok := parseTimeout(text); got != want && ok || ok != (want > 0) {
+		if got, ok := parseTimeout(text, maxTimeout); got != want && ok || ok != (want > 0) {
 			t.Errorf("%q is %v %t, want %v", text, got, ok, want)
 		}
 	}

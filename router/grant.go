@@ -86,7 +86,7 @@ func (s *Server) answer(rq *request) *Problem {
 	p := s.serveRoute(rq)
 	reads := methodOf(&rq.ctx.Request.Header) == get
 	switch rq.route {
-	case routeQuery, routeExplain, routeVerify, routeBackupVerify:
+	case routeQuery, routeSQL, routeExplain, routeVerify, routeBackupVerify:
 		reads = true
 	}
 	if p != nil || rq.stream || !reads || time.Since(rq.start) < grantCheckInterval {

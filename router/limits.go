@@ -82,6 +82,34 @@ const (
 // maxHeavyWaiting limits the queue of heavy queries, because each one pins a snapshot.
 const maxHeavyWaiting = 64
 
+// Limits of SQL statements.
+const (
+	// sqlDutyCycle is the share of the time in which a heavy statement runs while the node is busy
+	// with transactions. It pauses after each sqlSlice of work.
+	sqlDutyCycle = 0.15
+	sqlSlice     = 2 * time.Millisecond
+	// sqlPausePerTransaction limits the pauses, so that a few transactions hardly slow it down.
+	sqlPausePerTransaction = 2 * time.Millisecond
+	// sqlHeavyAfter makes a statement heavy whatever its cost, which omits the work of functions.
+	sqlHeavyAfter = 250 * time.Millisecond
+	// sqlTurn is how long a stream keeps a heavy slot before it queues again.
+	sqlTurn = time.Second
+	// These are the sizes of sqlSlots. Nodes with many processors have more.
+	shortStatements = 16
+	longStatements  = 32
+	sqlStreams      = 8
+	// maxSQLAnswerBytes limits an answer that isn't streamed, and a piece of one that is.
+	maxSQLAnswerBytes = 16 << 20
+	// sqlPieceBytes is how much of a stream is computed before it is sent.
+	sqlPieceBytes = 64 << 10
+	// sqlLastWrite is how long the reader of a canceled stream has to take the reason.
+	sqlLastWrite = 2 * time.Second
+	// relayWindow limits the pieces on their way between two nodes.
+	relayWindow = 8
+	// relaySilence is how long the other node of a relay may send nothing.
+	relaySilence = 10 * time.Second
+)
+
 // Limits of a recording.
 const (
 	// MaxExportFollow is how long a recording may follow new entries.
@@ -168,6 +196,8 @@ const (
 	retryPauseMax = 100 * time.Millisecond
 	// maxTimeout is the longest deadline that a client may ask for.
 	maxTimeout = 10 * time.Minute
+	// maxStreamTimeout replaces it for a streamed SQL result. It only prevents an overflow.
+	maxStreamTimeout = 365 * 24 * time.Hour
 )
 
 // Limits of Retry-After. The header has whole seconds; the document adds milliseconds if they are

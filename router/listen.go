@@ -198,3 +198,12 @@ func speaksHTTP(start string) bool {
 	}
 	return false
 }
+
+// redactingLogger logs fasthttp's messages about single connections. It omits the received data, which may
+// contain a token.
+type redactingLogger struct{ log *slog.Logger }
+
+func (q redactingLogger) Printf(format string, args ...any) {
+	detail, _, _ := strings.Cut(fmt.Sprintf(format, args...), ` in "`)
+	q.log.Debug("http", "detail", detail)
+}

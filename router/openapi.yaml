@@ -228,6 +228,55 @@ paths:
                   truncated: {type: array, items: {type: string}, description: 'Steps whose scan reached its own `limit` while its range had more rows; absent if there are none'}
                   explain: {type: object}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/sql:
+    parameters: [{$ref: '#/components/parameters/group'}]
+    post:
+      tags: [data]
+      operationId: sql
+      summary: Run a SELECT statement at one consistent revision
+      description: >-
+        The dialect is SQLite's. A JSON answer has at most 16 MiB. `Accept: application/x-ndjson` or `text/csv` streams a
+        result of any length, with no deadline unless `timeout` is given. A stream that fails ends without its final chunk.
+      parameters:
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/min_revision'}
+        - {$ref: '#/components/parameters/max_lag_ms'}
+        - {name: explain, in: query, schema: {type: boolean}, description: Return the plan instead of the rows}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [sql]
+              properties:
+                sql: {type: string}
+                params: {description: 'A list for `?` and `$1`, or an object for `:name`'}
+      responses:
+        '200':
+          description: The result
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/Revision'}, Lockstep-Lag: {$ref: '#/components/headers/Lag'}}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [revision, columns, rows]
+                properties:
+                  revision: {type: integer}
+                  columns:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, type]
+                      properties:
+                        name: {type: string}
+                        type: {type: string, enum: [bool, int, uint, double, string, bytes, timestamp, duration, json, any]}
+                  rows: {type: array, items: {type: array, items: {nullable: true}}}
+            application/x-ndjson:
+              schema: {type: string, description: 'A line with `revision` and `columns`, an array for each row, then `{"complete":true,"rows":N}` or a problem'}
+            text/csv:
+              schema: {type: string, description: 'RFC 4180 with a header line. Null is an empty field. After a failure, the last line is an unclosed quote with the error'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/tables/{table}/rows:
     parameters: [{$ref: '#/components/parameters/group'}, {name: table, in: path, required: true, schema: {type: string}}]
     get:

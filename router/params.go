@@ -52,6 +52,7 @@ var parameterTable = [routeCount][]parameter{
 	routeTransactions: {{"ordered", post, yesOrNo}},
 	routeQuery: withConsistency(post, parameter{"explain", post, yesOrNo}, parameter{"limit", post, number(1, program.MaxScanLimit)},
 		parameter{"after", post, anyText}),
+	routeSQL: withConsistency(post, parameter{"explain", post, yesOrNo}),
 	routeRows: withConsistency(get, parameter{"key", get, manyTexts}, parameter{"prefix", get, manyTexts}, parameter{"index", get, anyText},
 		parameter{"limit", get, number(1, maxPageRows)}, parameter{"after", get, anyText}),
 	routeSchema: withConsistency(get, parameter{"types", get, yesOrNo}, parameter{"dry_run", put, yesOrNo},

@@ -157,11 +157,8 @@ func (t *runningQuery) poll(used uint64) error {
 	if t.heavy || used <= program.CostLimit {
 		return nil
 	}
-	if t.windows != nil {
-		agreed := t.srv.cfg.Now()
-		if closure, closed := t.windows.Closed(windows.HeavyQueries, agreed); closed {
-			return windowClosed(&closure, windows.HeavyQueries, agreed)
-		}
+	if p := t.srv.heavyWindow(t.windows); p != nil {
+		return p
 	}
 	ctx, cancel := context.WithDeadline(t.srv.ctx, t.deadline)
 	defer cancel()
@@ -169,6 +166,18 @@ func (t *runningQuery) poll(used uint64) error {
 		return p
 	}
 	t.heavy, t.since = true, time.Now()
+	return nil
+}
+
+// heavyWindow refuses a heavy query if the group allows none at this time.
+func (s *Server) heavyWindow(w *windows.Windows) *Problem {
+	if w == nil {
+		return nil
+	}
+	agreed := s.cfg.Now()
+	if closure, closed := w.Closed(windows.HeavyQueries, agreed); closed {
+		return windowClosed(&closure, windows.HeavyQueries, agreed)
+	}
 	return nil
 }
 

@@ -158,7 +158,7 @@ func (s *Server) read(rq *request, f *localGroup, answer readFunc) *Problem {
 	if answered, p := s.prepareRead(rq, f, set, level); answered || p != nil {
 		return p
 	}
-	if set != nil && rq.route == routeQuery {
+	if set != nil && rq.route.isQuery() {
 		own, began := s.spread.Node(set.Own.Node), time.Now()
 		own.Begin()
 		defer func() { own.End(time.Since(began)) }()
@@ -216,7 +216,11 @@ func (s *Server) answerFrom(rq *request, f *localGroup, answer readFunc) (*Probl
 	if err != nil {
 		return replicaClosed(err), false
 	}
-	defer v.Close()
+	defer func() {
+		if !rq.stream { // a stream closes its own snapshot
+			v.Close()
+		}
+	}()
 	s.stamp(rq, v.Revision())
 	return answer(rq, f, v)
 }

@@ -53,7 +53,7 @@ func (s *Server) prefersRemote(rq *request, set *spread.Set, level string) bool 
 			return ok && c.Node != set.Own.Node
 		}
 	}
-	if rq.route != routeQuery || level == "local" || s.spread.Node(set.Own.Node).Open() < int64(busyQueries*s.heavy.places) {
+	if !rq.route.isQuery() || level == "local" || s.spread.Node(set.Own.Node).Open() < int64(busyQueries*s.heavy.places) {
 		return false // a hop costs more than it saves
 	}
 	all := append(append(make([]spread.Copy, 0, 8), set.Own), set.Others...)
@@ -94,7 +94,7 @@ func (e *remoteRead) ask(ctx context.Context) bool {
 	// that the policies don't prefer is better than none. A query may need all its time, so its
 	// node's availability is watched instead.
 	until := rq.deadline
-	if rq.route != routeQuery || len(e.tried) < len(e.set.Others) {
+	if !rq.route.isQuery() || len(e.tried) < len(e.set.Others) {
 		until = earlier(until, time.Now().Add(s.attemptTime(rq)))
 	}
 	raw, err := s.encodeRequest(rq, rq.bodyBytes(), until.Add(-min(time.Until(until)/10, answerGrace)), "", "")
@@ -122,6 +122,9 @@ func (e *remoteRead) lost() bool {
 // and tries the next if one fails or becomes unavailable. The first good response wins. It returns
 // false if none can serve the read; last is then the last response, if any.
 func (s *Server) readElsewhere(rq *request, set *spread.Set, level consistency) (done bool, last []byte) {
+	if rq.streamsSQL() {
+		return s.cfg.Relays != nil && rq.sql.relayToReader(set, level), nil
+	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
 	e := &remoteRead{srv: s, rq: rq, level: level, set: set, results: make(chan attempt, maxReadAttempts)}
@@ -207,7 +210,7 @@ func (s *Server) sessionOf(rq *request) string {
 
 // attemptTime returns the timeout for one replica.
 func (s *Server) attemptTime(rq *request) time.Duration {
-	if rq.route == routeQuery {
+	if rq.route.isQuery() {
 		return rq.timeout / 2 // queries may be slow
 	}
 	return max(localPatience, rq.timeout/10)
@@ -237,6 +240,9 @@ func (s *Server) takeAnswer(rq *request, a *attempt) bool {
 	}
 	switch answer.StatusCode() {
 	case fasthttp.StatusServiceUnavailable, fasthttp.StatusGatewayTimeout, fasthttp.StatusTooManyRequests:
+		return false
+	}
+	if rq.lacksSQL(answer) {
 		return false
 	}
 	s.relayResponse(rq, answer)

@@ -26,6 +26,8 @@ type request struct {
 	start        time.Time
 	deadline     time.Time
 	timeout      time.Duration
+	requested    time.Duration      // the client's timeout, even above maxTimeout; 0 if it gave none
+	sql          *sqlRequest        // nil on other routes
 	directory    *callers.Directory // access rights when it arrived
 	caller       *callers.Token     // nil if anonymous
 	about        string             // its subject, if the path doesn't name it
@@ -79,26 +81,27 @@ func (rq *request) timeLimit(name string, text []byte) *Problem {
 	if text == nil {
 		return nil
 	}
-	timeout, ok := parseTimeout(string(text))
+	timeout, ok := parseTimeout(string(text), maxStreamTimeout)
 	if !ok {
 		return &Problem{Code: "malformed", Detail: name + ": write a positive number of seconds, such as 2.5"}
 	}
-	rq.timeout, rq.deadline = timeout, rq.start.Add(timeout)
+	rq.requested, rq.timeout = timeout, min(timeout, maxTimeout)
+	rq.deadline = rq.start.Add(rq.timeout)
 	return nil
 }
 
 // parseTimeout reads seconds ("2.5") or a duration with its unit ("250ms").
-func parseTimeout(text string) (time.Duration, bool) {
+func parseTimeout(text string, limit time.Duration) (time.Duration, bool) {
 	seconds, err := strconv.ParseFloat(text, 64)
 	if err != nil {
 		d, err := time.ParseDuration(text)
-		return min(d, maxTimeout), err == nil && d > 0
+		return min(d, limit), err == nil && d > 0
 	}
 	if math.IsNaN(seconds) || seconds <= 0 {
 		return 0, false
 	}
-	if seconds >= maxTimeout.Seconds() {
-		return maxTimeout, true
+	if seconds >= limit.Seconds() {
+		return limit, true
 	}
 	return max(time.Duration(seconds*float64(time.Second)), 1), true
 }

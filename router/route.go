@@ -23,6 +23,7 @@ const (
 	routeTransactions
 	routeTransaction
 	routeQuery
+	routeSQL
 	routeRows
 	routeSchema
 	routeVerify
@@ -66,6 +67,9 @@ const (
 	routeCount
 )
 
+// isQuery reports whether a route is a read that may run for long.
+func (r route) isQuery() bool { return r == routeQuery || r == routeSQL }
+
 // methods is a set of the methods that a route takes.
 type methods uint8
 
@@ -98,6 +102,7 @@ var routeTable = [routeCount]routeSpec{
 	routeTransactions: {"transactions", post},
 	routeTransaction:  {"transaction", get},
 	routeQuery:        {"query", post},
+	routeSQL:          {"sql", post},
 	routeRows:         {"rows", get},
 	routeSchema:       {"schema", get | put},
 	routeVerify:       {"verify", post},
@@ -264,6 +269,8 @@ func routeWithin(segments []string) route {
 			return routeTransactions
 		case "query":
 			return routeQuery
+		case "sql":
+			return routeSQL
 		case "schema":
 			return routeSchema
 		case "verify":

@@ -10,13 +10,13 @@ import (
 	"net"
 	"runtime/debug"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/engine/sql"
 	"lockstep/router/callers"
 	"lockstep/router/console"
 	"lockstep/router/spread"
@@ -52,6 +52,9 @@ type Server struct {
 	spread spread.Spread // observations of other nodes as readers
 	hedge  spread.Hedge
 
+	sqlPool  sql.Pool
+	sqlSlots sqlSlots
+
 	lineBuffers sync.Pool // *bufio.Reader
 
 	streams  sync.Map      // *stream being served
@@ -81,6 +84,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.conns.byHost = map[string]int{}
 	s.heavy = newHeavyGate(cfg.HeavyQueries)
+	s.sqlSlots = newSQLSlots(cfg.HeavyQueries)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.calls.New = func() any { return newCall(s) }
 	s.buffers.New = func() any { return &buffer{b: make([]byte, 0, 1024)} }
@@ -148,6 +152,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	})
 	err := s.http.ShutdownWithContext(ctx)
 	s.cancel()
+	s.sqlPool.Close()
 	if err != nil {
 		return fmt.Errorf("wait for HTTP requests under way: %w", err)
 	}
@@ -349,6 +354,9 @@ func (s *Server) serveGroup(rq *request) *Problem {
 	if p := s.readBody(rq, limit); p != nil {
 		return p
 	}
+	if rq.route == routeSQL {
+		return s.serveSQL(rq, f)
+	}
 	if f == nil {
 		return s.serveElsewhere(rq)
 	}
@@ -482,13 +490,4 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 	s.refuse(rq, p)
 	s.complete(rq)
 	s.metrics.observe(routeUnknown, ctx.Response.StatusCode(), 0)
-}
-
-// redactingLogger logs fasthttp's messages about single connections. It omits the received data, which may
-// contain a token.
-type redactingLogger struct{ log *slog.Logger }
-
-func (q redactingLogger) Printf(format string, args ...any) {
-	detail, _, _ := strings.Cut(fmt.Sprintf(format, args...), ` in "`)
-	q.log.Debug("http", "detail", detail)
 }

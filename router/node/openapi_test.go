@@ -97,6 +97,7 @@ PUT /v1/groups/bank/schema  BANK
 GET /v1/groups/bank/schema
 POST /v1/groups/bank/transactions  {"id": "first", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}
 GET /v1/groups/bank/transactions/first
+POST /v1/groups/bank/sql  {"sql": "select *, null from accounts where id = ?", "params": ["a"]}
 POST /v1/groups/bank/query?explain=true  {"procedure": "balance", "params": {"id": "a"}}
 GET /v1/groups/bank/tables/accounts/rows?key=a
 GET /v1/groups/bank/tables/accounts/rows

@@ -59,6 +59,7 @@ func (n *Node) servePeers() {
 	n.peers.Handle(service.Heartbeat, n.monitor.ServeHeartbeats)
 	n.peers.Handle(service.Export, n.exporter.ServeExport)
 	n.peers.Handle(service.Changes, n.exporter.ServeChanges)
+	n.peers.Handle(service.SQL, n.serveRelay)
 	n.peers.HandleCall(service.Status, n.monitor.AnswerStatus)
 	n.peers.HandleCall(service.Announce, n.leadership.AnswerAnnounce)
 	n.peers.HandleCall(service.HandOver, n.leadership.AnswerHandOver)
@@ -75,6 +76,12 @@ func (n *Node) answerForward(_ context.Context, _ uint64, request []byte) ([]byt
 		return nil, router.ErrNoCopy // the node is starting
 	}
 	return server.ServeForwarded(request)
+}
+
+func (n *Node) serveRelay(_ uint64, conn *peer.Conn) {
+	if server := n.front.Load(); server != nil {
+		server.ServeRelay(conn)
+	}
 }
 
 // Each of these combines the parts behind one of the router's interfaces.
@@ -117,6 +124,7 @@ func (n *Node) newRouter() error {
 	cfg.Policies, cfg.Readers = &policiesAPI{n.placer, n.supervisor}, &readersAPI{n.placer, n.remote}
 	cfg.Forwarder, cfg.Tasks, cfg.Settings, cfg.Backups = n.remote, n.workload, n.admin, n.backups
 	cfg.Callers, cfg.Audit = n.authority, n.authority
+	cfg.Relays, cfg.Applied = n.remote, n.replicas.Revisions
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now
 	cfg.Tick, cfg.Election = profile.Tick, time.Duration(2*profile.ElectionTicks)*profile.Tick
 	host, _, _ := net.SplitHostPort(own.HTTP) // Validate has checked it

@@ -74,3 +74,7 @@ func TestAskGroupSkipsOnlyStartingNodes(t *testing.T) {
 		}
 	}
 }
+
+func (cluster) Dial(context.Context, uint64, byte) (*peer.Conn, error) {
+	return nil, peer.ErrUnknownService
+}

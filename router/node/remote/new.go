@@ -6,6 +6,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
+	"lockstep/txlog/peer"
 )
 
 // Caller sends requests and questions to other nodes.
@@ -27,6 +28,7 @@ type Deps struct {
 
 // Peers reaches the other nodes.
 type Peers interface {
+	Dial(ctx context.Context, node uint64, service byte) (*peer.Conn, error)
 	Call(ctx context.Context, node uint64, service byte, request []byte) ([]byte, error)
 }
 

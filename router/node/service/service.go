@@ -11,6 +11,7 @@ const (
 	Questions byte = 'T' // questions about tasks, backups and placement
 	Export    byte = 'X' // recordings of groups of which the sender has no replica
 	Changes   byte = 'C' // change feeds of such groups
+	SQL       byte = 'Q' // streamed results of SQL statements
 
 	HandOver byte = 'P' // a planned change of the primary
 

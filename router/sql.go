@@ -1,0 +1,177 @@
+package router
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine"
+	"lockstep/engine/sql"
+)
+
+// SQLView is what a SQL statement needs from a snapshot.
+type SQLView interface {
+	// Unguarded returns the snapshot without access checks. Its reader must use RowFilter.
+	Unguarded() *engine.View
+	// RowFilter returns the caller's condition on a table's rows, or nil if there is none. If the
+	// caller may not read the table, the error is a *program.Refusal.
+	RowFilter(table string) (engine.RowFilter, error)
+	// Roles returns a text that changes if the caller's roles or their definitions do.
+	Roles() string
+}
+
+// sqlRequest is the state of a SQL request, wherever its statement runs.
+type sqlRequest struct {
+	srv      *Server
+	rq       *request
+	format   sqlFormat
+	deadline time.Time                  // zero if a stream has none
+	replica  atomic.Pointer[localGroup] // set if the statement runs here
+
+	// Both are nil until watch is called, which short statements never do.
+	ctx     context.Context
+	unwatch func()
+}
+
+// serveSQL answers a statement. f is nil if the group has no local replica.
+func (s *Server) serveSQL(rq *request, f *localGroup) *Problem {
+	q := &sqlRequest{srv: s, rq: rq, format: acceptedFormat(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept))}
+	switch {
+	case q.format == sqlJSON:
+		q.deadline = rq.deadline
+	case rq.requested > 0 && !rq.forwarded: // the first node enforces it
+		q.deadline = rq.start.Add(rq.requested)
+	}
+	rq.sql = q
+	defer func() {
+		if !rq.stream {
+			q.close()
+		}
+	}()
+	if f == nil {
+		return s.serveElsewhere(rq)
+	}
+	s.stampLag(rq, f)
+	return s.read(rq, f, q.answer)
+}
+
+// streamsSQL reports whether the answer may be too long to forward as one message.
+func (rq *request) streamsSQL() bool { return rq.sql != nil && rq.sql.format != sqlJSON }
+
+// answer runs the statement on a snapshot. If it starts a stream, the stream closes the snapshot.
+func (q *sqlRequest) answer(rq *request, f *localGroup, v View) (*Problem, bool) {
+	s := q.srv
+	q.replica.Store(f)
+	st := &statement{sqlRequest: q, group: f, view: v}
+	defer func() {
+		if !rq.stream {
+			st.release()
+		}
+	}()
+	request, err := sql.ParseRequest(rq.body.b)
+	if err != nil {
+		return st.problem(err)
+	}
+	request.Explain = rq.boolParam("explain", false)
+	if err := st.start(request); err != nil {
+		return st.problem(err)
+	}
+	done, err := st.fill()
+	if err == nil && !done {
+		err = st.becomeLong()
+	}
+	if err != nil {
+		return st.problem(err)
+	}
+	// The head is made last, because the types of expressions depend on the rows.
+	head := s.getBuffer()
+	defer s.putBuffer(head)
+	head.b = q.format.appendHead(head.b, v.Revision(), st.rows.Columns())
+	rq.ctx.SetContentType(sqlContentTypes[q.format])
+	if done {
+		rq.ctx.SetBody(head.b)
+		rq.ctx.Response.AppendBody(st.out.b)
+		return nil, false
+	}
+	st.out.b = slices.Insert(st.out.b, 0, head.b...)
+	q.stream(st)
+	return nil, false
+}
+
+// watch returns a context that ends if the statement must, with a *Problem as the cause. The
+// first call must come from the handler.
+func (q *sqlRequest) watch() context.Context {
+	if q.ctx != nil {
+		return q.ctx
+	}
+	parent, relayed := q.rq.ctx.UserValue(relayKey{}).(context.Context)
+	if !relayed {
+		parent = context.Background()
+	}
+	ctx, cancel := context.WithCancelCause(parent)
+	stopReading := func() {}
+	if !q.rq.forwarded {
+		q.rq.ctx.SetConnectionClose()
+		stopReading = onHangUp(q.rq.ctx.Conn(), func() { cancel(clientGone()) })
+	}
+	grant := q.srv.grantOf(q.rq)
+	var watching sync.WaitGroup
+	watching.Go(func() { cancel(q.awaitEnd(ctx, grant)) })
+	q.ctx, q.unwatch = ctx, func() {
+		cancel(clientGone())
+		stopReading()
+		watching.Wait()
+	}
+	return ctx
+}
+
+// awaitEnd waits for a reason to end the statement.
+func (q *sqlRequest) awaitEnd(ctx context.Context, grant *grant) error {
+	stopping := q.srv.ctx.Done()
+	if q.format != sqlJSON {
+		stopping = q.srv.stopping // a shutdown can't wait for a stream
+	}
+	var late <-chan time.Time
+	if !q.deadline.IsZero() {
+		late = time.After(time.Until(q.deadline))
+	}
+	for tick := time.Tick(grantCheckInterval); ; {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-stopping:
+			return &Problem{Code: "draining", Detail: "the node is stopping: run the statement again"}
+		case <-late:
+			return statementTooLate()
+		case <-tick:
+		}
+		if p := grant.check(); p != nil {
+			return p
+		}
+		if f := q.replica.Load(); f != nil {
+			if g, _ := q.srv.cfg.Cluster.Lookup(f.name); g != f.Group {
+				return &Problem{Code: "unavailable", Detail: "the copy that ran the statement was closed: run the statement again"}
+			}
+		}
+	}
+}
+
+func (q *sqlRequest) close() {
+	if q.unwatch != nil {
+		q.unwatch()
+	}
+}
+
+func statementTooLate() *Problem {
+	return tooLate("the deadline passed while the statement ran: add a condition on a key or an index " +
+		"(explain=true shows the plan), or allow more time (timeout=)")
+}
+
+// clientGone has a status of 4xx, because a canceled statement is no fault of the node.
+func clientGone() *Problem {
+	return &Problem{Code: "malformed", Detail: "the client closed the connection or stopped reading before the statement ended"}
+}

@@ -1,0 +1,119 @@
+package router
+
+import (
+	"bytes"
+	"mime"
+	"strconv"
+	"strings"
+
+	"lockstep/engine/sql"
+	"lockstep/engine/value"
+)
+
+// sqlFormat is an encoding of a statement's result. All but sqlJSON are streams.
+type sqlFormat int
+
+const (
+	sqlJSON sqlFormat = iota
+	sqlLines
+	sqlCSV
+)
+
+var sqlContentTypes = [...]string{"application/json", "application/x-ndjson", "text/csv; charset=utf-8"}
+
+// acceptedFormat returns the format that an Accept header prefers. The default is JSON.
+func acceptedFormat(accept []byte) (format sqlFormat) {
+	if len(accept) == 0 {
+		return sqlJSON
+	}
+	best := 0.0
+	for item := range strings.SplitSeq(string(accept), ",") {
+		name, params, _ := mime.ParseMediaType(item)
+		quality, err := strconv.ParseFloat(params["q"], 64)
+		if err != nil {
+			quality = 1
+		}
+		for f, contentType := range sqlContentTypes {
+			if kind, _, _ := strings.Cut(contentType, ";"); kind == name && quality > best {
+				format, best = sqlFormat(f), quality
+			}
+		}
+	}
+	return format
+}
+
+func (f sqlFormat) appendHead(dst []byte, revision uint64, columns []sql.Column) []byte {
+	if f == sqlCSV {
+		for i, c := range columns {
+			dst = comma(dst, i)
+			dst = quoteField(append(dst, c.Name...), len(dst))
+		}
+		return append(dst, "\r\n"...)
+	}
+	dst = strconv.AppendUint(append(dst, `{"revision":`...), revision, 10)
+	dst = append(dst, `,"columns":[`...)
+	for i, c := range columns {
+		dst = value.AppendJSONString(append(comma(dst, i), `{"name":`...), c.Name)
+		dst = append(value.AppendJSONString(append(dst, `,"type":`...), c.Type), '}')
+	}
+	if f == sqlLines {
+		return append(dst, "]}\n"...)
+	}
+	return append(dst, `],"rows":[`...)
+}
+
+// appendRow appends the row that follows n others. Only CSV needs the columns.
+func (f sqlFormat) appendRow(dst []byte, n int, row []value.Value, columns []sql.Column) []byte {
+	switch f {
+	case sqlJSON:
+		return appendArray(comma(dst, n), row)
+	case sqlLines:
+		return append(appendArray(dst, row), '\n')
+	}
+	for i, v := range row {
+		switch dst = comma(dst, i); {
+		case v.IsNull():
+		case columns[i].Type == "json":
+			dst = quoteField(value.AppendRawJSON(dst, v), len(dst))
+		default:
+			dst = quoteField(value.AppendText(dst, v), len(dst))
+		}
+	}
+	return append(dst, "\r\n"...)
+}
+
+func appendArray(dst []byte, row []value.Value) []byte {
+	dst = append(dst, '[')
+	for i, v := range row {
+		dst = value.AppendJSON(comma(dst, i), v)
+	}
+	return append(dst, ']')
+}
+
+// quoteField quotes the CSV field dst[start:] if necessary. Unlike encoding/csv it quotes empty
+// text, so that it differs from null.
+func quoteField(dst []byte, start int) []byte {
+	if len(dst) > start && !bytes.ContainsAny(dst[start:], ",\"\r\n") {
+		return dst
+	}
+	field := bytes.ReplaceAll(dst[start:], []byte(`"`), []byte(`""`)) // always a copy
+	return append(append(append(dst[:start], '"'), field...), '"')
+}
+
+func (f sqlFormat) appendEnd(dst []byte, rows int) []byte {
+	switch f {
+	case sqlJSON:
+		return append(dst, "]}"...)
+	case sqlLines:
+		return append(strconv.AppendInt(append(dst, `{"complete":true,"rows":`...), int64(rows), 10), "}\n"...)
+	}
+	return dst
+}
+
+// failure returns the last line of a stream that failed. In CSV its quote is never closed.
+func (f sqlFormat) failure(p *Problem) []byte {
+	if f == sqlCSV {
+		return []byte(`"error: ` + strings.NewReplacer(`"`, "'", "\r", " ", "\n", " ").Replace(p.Error()) + "\r\n")
+	}
+	return append(p.Document(), '\n')
+}

@@ -1,0 +1,154 @@
+package router
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/sql"
+)
+
+// statement is a SQL statement that runs on a local snapshot.
+type statement struct {
+	*sqlRequest
+	group *localGroup
+	view  View
+
+	rows     *sql.Rows
+	declared []sql.Column // only for CSV
+	count    int          // rows encoded so far
+	out      *buffer
+
+	tables  []string  // those that it reads
+	checked time.Time // last check of the rights to them
+
+	statementUsage
+}
+
+func (st *statement) start(request *sql.Request) (err error) {
+	if err := st.admit(); err != nil {
+		return err
+	}
+	o := sql.Options{Poll: st.poll, Access: st.access}
+	if st.format == sqlJSON {
+		o.MaxRows = uint64(st.srv.cfg.SQLMaxRows)
+	}
+	st.out, st.checked = st.srv.getBuffer(), st.rq.start
+	st.rows, err = st.srv.sqlPool.Query(st.view.Unguarded(), request, o)
+	if err == nil && st.format == sqlCSV {
+		st.declared = st.rows.Columns()
+	}
+	return err
+}
+
+func (st *statement) access(t *schema.Table) (engine.RowFilter, error) {
+	st.tables = append(st.tables, t.Name)
+	return st.view.RowFilter(t.Name)
+}
+
+// checkRights fails if the statement may show rows that its caller can no longer read.
+func (st *statement) checkRights() error {
+	now, err := st.group.View(st.rq.caller.Who())
+	if err != nil {
+		return replicaClosed(err)
+	}
+	defer now.Close()
+	for _, table := range st.tables {
+		filter, err := now.RowFilter(table)
+		if err != nil {
+			return err
+		}
+		if filter != nil && now.Roles() != st.view.Roles() {
+			return &Problem{Code: "forbidden", Detail: "the caller's roles changed while the statement read " + table + ": run it again"}
+		}
+	}
+	return nil
+}
+
+// fill encodes the next rows into st.out: one piece of a stream, or else all of them.
+func (st *statement) fill() (done bool, err error) {
+	out := st.out
+	for out.b = out.b[:0]; st.rows.Next(); {
+		out.b = st.format.appendRow(out.b, st.count, st.rows.Values(), st.declared)
+		st.count++
+		switch {
+		case len(out.b) > maxSQLAnswerBytes:
+			return false, st.tooLarge()
+		case len(out.b) >= sqlPieceBytes && st.format != sqlJSON:
+			return false, nil
+		}
+	}
+	if err := st.rows.Err(); err != nil {
+		return false, err
+	}
+	out.b = st.format.appendEnd(out.b, st.count)
+	return true, nil
+}
+
+func (st *statement) tooLarge() error {
+	detail := "a row is larger than %d MiB: select fewer or shorter columns"
+	if st.format == sqlJSON {
+		detail = "the answer is larger than %d MiB: add a limit, or stream the result (Accept: application/x-ndjson or text/csv)"
+	}
+	return &program.Refusal{Status: fasthttp.StatusConflict, Code: "limit_exceeded", Detail: fmt.Sprintf(detail, maxSQLAnswerBytes>>20)}
+}
+
+// problem converts the statement's error, as a readFunc returns it.
+func (st *statement) problem(err error) (p *Problem, schemaBound bool) {
+	if abort := access.Denied(err); abort != nil {
+		return &Problem{Code: "forbidden", Detail: abort.Message}, false
+	}
+	r, ok := errors.AsType[*program.Refusal](err)
+	switch {
+	case !ok:
+		return readFailed(err), false
+	case r.Status == fasthttp.StatusConflict:
+		return abortOf(&program.Abort{Code: r.Code, Message: r.Detail}, st.group.name, st.view.Revision()), false
+	}
+	return refusedRead(r)
+}
+
+// copyTo sends the piece in st.out and all later ones.
+func (st *statement) copyTo(send func([]byte) error) *Problem {
+	for done := false; !done; {
+		err := st.whileIdle(func() error { return send(st.out.b) })
+		if err == nil {
+			err = st.poll(st.rows.Cost())
+		}
+		if err == nil {
+			done, err = st.fill()
+		}
+		if err != nil {
+			p, _ := st.problem(cmp.Or(context.Cause(st.ctx), err))
+			return p
+		}
+	}
+	st.leaveHeavy()
+	if err := send(st.out.b); err != nil {
+		return problemOf(err)
+	}
+	return nil
+}
+
+// release frees everything but the snapshot.
+func (st *statement) release() {
+	if st.rows != nil {
+		st.spend(st.rows.Cost() + rowCost)
+		st.rows.Close()
+	}
+	st.srv.putBuffer(st.out)
+	st.leaveSlots()
+}
+
+func (st *statement) close() {
+	st.release()
+	st.view.Close()
+}
