@@ -47,13 +47,15 @@ recorded before it runs. The last 10,000 are kept. Denied requests are only coun
 			_, err = a.out.Write(lines)
 			return nil, err
 		},
-		table: func(w io.Writer, doc json.RawMessage) error {
-			if export {
-				return nil
-			}
-			return auditTable(w, doc)
-		},
+		table:   auditTable,
+		written: &export,
 	})
+	c.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if export && cmd.Flag("output").Value.String() == string(formatYAML) {
+			return usagef("--export writes JSON lines: leave out -o yaml")
+		}
+		return nil
+	}
 	c.Flags().IntVar(&last, "last", 50, "number of records to show")
 	c.Flags().BoolVar(&export, "export", false, "write all records, one JSON document per line")
 	return c

@@ -137,26 +137,28 @@ func (a *app) firstAdmin(ctx context.Context, conn *connection, name string) (st
 }
 
 func (a *app) authDisable() *cobra.Command {
-	return a.requestCommand(&cobra.Command{Use: "disable", Short: "Turn authentication off: everybody may do everything", Args: cobra.NoArgs}, request{
+	c := &cobra.Command{Use: "disable", Short: "Turn authentication off: everybody may do everything", Args: cobra.NoArgs}
+	return a.requestCommand(c, request{
 		what: fixedText("turning authentication off"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.RequireCallers(ctx, false)
 		},
-		table: a.authTable,
+		table: func(w io.Writer, doc json.RawMessage) error { return a.authTable(c, w, doc) },
 	})
 }
 
 func (a *app) authStatus() *cobra.Command {
-	return a.requestCommand(&cobra.Command{Use: "status", Short: "Show whether authentication is on, and who you are", Args: cobra.NoArgs}, request{
+	c := &cobra.Command{Use: "status", Short: "Show whether authentication is on, and who you are", Args: cobra.NoArgs}
+	return a.requestCommand(c, request{
 		what: fixedText("checking authentication"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.Authentication(ctx)
 		},
-		table: a.authTable,
+		table: func(w io.Writer, doc json.RawMessage) error { return a.authTable(c, w, doc) },
 	})
 }
 
-func (a *app) authTable(w io.Writer, doc json.RawMessage) error {
+func (a *app) authTable(cmd *cobra.Command, w io.Writer, doc json.RawMessage) error {
 	var e authState
 	if err := decodeAnswer(doc, &e); err != nil {
 		return err
@@ -169,7 +171,8 @@ func (a *app) authTable(w io.Writer, doc json.RawMessage) error {
 	switch {
 	case e.Caller != nil:
 		fmt.Fprintf(w, "You are %s (%s).\n", e.Caller.Name, strings.Join(e.Caller.Roles, ", "))
-	case os.Getenv("LOCKSTEP_TOKEN") != "" || os.Getenv("LOCKSTEP_TOKEN_FILE") != "":
+	case cmd.Flag("token").Value.String() != "", cmd.Flag("token-file").Value.String() != "",
+		os.Getenv("LOCKSTEP_TOKEN") != "", os.Getenv("LOCKSTEP_TOKEN_FILE") != "":
 		fmt.Fprintln(w, "Your token is not known.")
 	default:
 		fmt.Fprintln(w, "You sent no token.")

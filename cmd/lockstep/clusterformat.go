@@ -36,7 +36,7 @@ start with the newest format.`,
 			}
 			version, err := strconv.ParseUint(args[0], 10, 32)
 			if err != nil || version == 0 {
-				return nil, fmt.Errorf("%q is not a format: give a number, such as 2", args[0])
+				return nil, usagef("%q is not a format: give a number, such as 2", args[0])
 			}
 			return cl.SetFormat(ctx, uint32(version))
 		},

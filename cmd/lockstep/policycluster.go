@@ -201,7 +201,7 @@ func (a *app) applyPolicy(ctx context.Context, cl *client.Client, form format, f
 	var effects []policyEffect
 	raw := done.Raw
 	if o.DryRun {
-		if effects, err = effectsOf(ctx, cl, f.name, done.Document); err != nil {
+		if effects, err = a.effectsOf(ctx, cl, f.name, done.Document); err != nil {
 			return err
 		}
 		if raw, err = withEffects(done.Raw, effects); err != nil {
@@ -265,7 +265,7 @@ type policyEffect struct {
 
 // effectsOf compares each task's holder with and without a policy. It omits tasks that the policy
 // doesn't decide.
-func effectsOf(ctx context.Context, cl *client.Client, name string, doc json.RawMessage) ([]policyEffect, error) {
+func (a *app) effectsOf(ctx context.Context, cl *client.Client, name string, doc json.RawMessage) ([]policyEffect, error) {
 	list, _, err := cl.Tasks(ctx, "")
 	if err != nil {
 		return nil, err
@@ -273,6 +273,7 @@ func effectsOf(ctx context.Context, cl *client.Client, name string, doc json.Raw
 	effects := []policyEffect{}
 	for i := range list {
 		if i == maxEffects {
+			fmt.Fprintf(a.err, "lockstep: warning: the dry run covers only the first %d of %d tasks; check the others with lockstep policy explain\n", maxEffects, len(list))
 			break
 		}
 		then, err := explainTask(ctx, cl, list[i].Group, list[i].Task, "", doc)

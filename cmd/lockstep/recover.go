@@ -63,6 +63,8 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 				return err
 			}
 		}
+		ctx, cancel := conn.context(cmd) // the time at the prompt doesn't count against --timeout
+		defer cancel()
 		stop = a.waiting("rebuilding " + args[0])
 		doc, err := cl.Recover(ctx, args[0], p.Token, whoami())
 		stop()

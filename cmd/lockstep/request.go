@@ -22,6 +22,8 @@ type request struct {
 	do   func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error)
 	// table formats the document. If it is nil, names and values are listed.
 	table func(w io.Writer, doc json.RawMessage) error
+	// written is true if do writes the output itself. It may be nil.
+	written *bool
 	// destroys is set if the command needs confirmation.
 	destroys previewFunc
 }
@@ -41,7 +43,7 @@ func (a *app) requestCommand(c *cobra.Command, q request) *cobra.Command {
 		stop := a.waiting(q.what(args))
 		doc, err := q.do(ctx, cl, args)
 		stop()
-		if err != nil {
+		if err != nil || q.written != nil && *q.written {
 			return err
 		}
 		return a.show(form, doc, q.tableOf(doc))

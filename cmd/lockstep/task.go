@@ -263,7 +263,9 @@ type taskDocument struct {
 // taskDocument reads the document of a task from a file, or builds it from flags.
 func (a *app) taskDocument(cmd *cobra.Command, f *taskFlags, given *taskDocument, args []string) ([]byte, error) {
 	var words, file []string
-	if at := cmd.ArgsLenAtDash(); at >= 0 {
+	if at := cmd.ArgsLenAtDash(); at == 0 {
+		return nil, usagef("give the task's name before --")
+	} else if at > 0 {
 		words, file = args[at:], args[1:at]
 	} else {
 		file = args[1:]
