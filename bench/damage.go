@@ -115,11 +115,12 @@ func putBack(path string, what []byte, at int64) error {
 func dataFiles(dir string, patterns []string) ([]dataFile, error) {
 	var all []dataFile
 	for _, pattern := range patterns {
-		paths, err := filepath.Glob(filepath.Join(dir, pattern))
+		names, err := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern))
 		if err != nil {
 			return nil, fmt.Errorf("looking for files to damage: %w", err)
 		}
-		for _, path := range paths {
+		for _, name := range names {
+			path := filepath.Join(dir, name)
 			if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
 				all = append(all, dataFile{path, info.Size(), info.ModTime()})
 			}

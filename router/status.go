@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/router/jobs"
 	"lockstep/router/tasks"
 )
 
@@ -93,6 +94,8 @@ type GroupHealth struct {
 	WantedWhy string `json:"wanted_why,omitempty"`
 	// Tasks lists a limited number of tasks that have or need a holder.
 	Tasks []TaskBrief `json:"tasks,omitempty"`
+	// FailedRuns has the last backup and verification, if they failed. They are shown as troubles.
+	FailedRuns []jobs.Run `json:"-"`
 }
 
 // TaskBrief names a task's holder.
@@ -185,7 +188,7 @@ func groupTroubles(g *GroupStatus) (out []Trouble) {
 	switch g.Status {
 	case HealthNoQuorum:
 		add(Critical, fmt.Sprintf("the group %s has no majority: %s", g.Name, g.Reason),
-			"updates (503 no_primary) and linearizable reads (503 no_quorum) are refused; the remaining copies still serve reads with consistency=local",
+			"updates and linearizable reads are refused (503 no_quorum); the remaining copies still serve reads with consistency=local",
 			Silence(away, fmt.Sprintf("lockstep group recover %s --plan shows what else would be lost", g.Name)))
 	case HealthNoPrimary:
 		add(Critical, fmt.Sprintf("the group %s has no primary: %s", g.Name, g.Reason), "updates wait, or are refused (503 no_primary)",
@@ -207,6 +210,9 @@ func groupTroubles(g *GroupStatus) (out []Trouble) {
 	}
 	if g.Wanted != "" {
 		add(Notice, fmt.Sprintf("the policies want %s as primary of %s, and it is %s: %s", g.Wanted, g.Name, orNobody(g.Primary), g.WantedWhy), "", "")
+	}
+	for i := range g.FailedRuns {
+		out = append(out, failedRunTrouble(&g.FailedRuns[i]))
 	}
 	return append(out, vacantTasks(g)...)
 }
@@ -305,10 +311,7 @@ func nodeTroubles(n *NodeStatus, s *ClusterStatus) (out []Trouble) {
 	}
 	switch n.Status {
 	case "unavailable":
-		add(Warning, why, affected(n.Name, s),
-			unresponsiveAdvice(n.Name, slices.ContainsFunc(s.Groups, func(g GroupStatus) bool {
-				return slices.ContainsFunc(g.Partitions, func(p PartitionStatus) bool { return p.Node == n.Name })
-			})))
+		add(Warning, why, affected(n.Name, s), unresponsiveAdvice(n.Name, s))
 	case "suspect":
 		add(Warning, why, affected(n.Name, s), "wait until it comes back or is marked unavailable")
 	case "draining":

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"lockstep/router/callers"
+	"lockstep/router/jobs"
 	"lockstep/router/tasks"
 )
 
@@ -56,6 +58,19 @@ func failedTrouble(n *NodeStatus, f tasks.Failure) Trouble {
 		t.Severity = Warning
 	}
 	return t
+}
+
+// failedRunTrouble describes a failed backup or verification.
+func failedRunTrouble(r *jobs.Run) Trouble {
+	job, affects := "verification", "the copies are not confirmed to be equal"
+	if r.Task == "backup" {
+		job, affects = "backup", "recent changes may be in no backup"
+	}
+	return Trouble{
+		Severity: Warning, Group: r.Group, Affects: affects,
+		What: fmt.Sprintf("the last %s of %s failed on %s at %s: %s", job, r.Group, r.Node, r.Ended.Format(time.RFC3339), r.Detail),
+		Do:   fmt.Sprintf("fix the cause, then run it again: lockstep task run %s --group %s", r.Task, r.Group),
+	}
 }
 
 // hideOutput removes the output of tasks whose logs the caller may not read. Output may contain

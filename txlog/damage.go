@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -40,11 +41,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // checkLogFiles checks the files that the library will read the newest entries from.
 func checkLogFiles(dir string) error {
-	paths, err := filepath.Glob(filepath.Join(dir, "*", "*", "logdb-*", "*.log"))
+	names, err := fs.Glob(os.DirFS(dir), "*/*/logdb-*/*.log")
 	if err != nil {
 		return fmt.Errorf("looking for the log's files: %w", err)
 	}
-	for _, path := range paths {
+	for _, name := range names {
+		path := filepath.Join(dir, name)
 		number, err := strconv.ParseUint(strings.TrimSuffix(filepath.Base(path), ".log"), 10, 64)
 		if err != nil {
 			continue // not a file of the store

@@ -136,7 +136,7 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 		t.catchUp.received(batch.Requests)
 		t.withheld.heard(batch.Requests)
 		if err != nil || dropped > 0 {
-			t.log.Warn("dropped invalid raft messages from a peer", "node", NodeID(from), "messages", dropped, "error", err)
+			t.log.Warn("dropped invalid raft messages from a peer", "peer", NodeID(from), "messages", dropped, "error", err)
 		}
 		if err != nil {
 			return
@@ -191,11 +191,11 @@ func (t *transport) receiveChunks(from uint64, c *peer.Conn) {
 		}
 		chunk, err := decodeChunk(frame)
 		if err != nil {
-			t.log.Warn("invalid piece of a snapshot from a peer", "node", NodeID(from), "error", err)
+			t.log.Warn("invalid piece of a snapshot from a peer", "peer", NodeID(from), "error", err)
 			return
 		}
 		if chunk.Witness && !t.witness(chunk.ShardID, chunk.ReplicaID) {
-			t.log.Error("refused a witness's snapshot for a replica with data, which would lose its data", "group", chunk.ShardID, "replica", chunk.ReplicaID, "node", NodeID(from))
+			t.log.Error("refused a witness's snapshot for a replica with data, which would lose its data", "group", chunk.ShardID, "replica", chunk.ReplicaID, "peer", NodeID(from))
 			_ = c.Send([]byte{chunkRefused})
 			return
 		}
@@ -306,7 +306,7 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 		l.buf = nil
 	}
 	if err != nil {
-		l.transport.log.Debug("raft messages to a peer were lost", "node", l.node, "error", err)
+		l.transport.log.Debug("raft messages to a peer were lost", "peer", l.node, "error", err)
 		_ = conn.Close() // its reader notices
 	}
 	return nil
@@ -375,7 +375,7 @@ func (l *link) dial() *peer.Conn {
 			l.reached = false
 			l.transport.lost(l.node)
 		}
-		l.transport.log.Debug("a peer cannot be reached", "node", l.node, "error", err)
+		l.transport.log.Debug("a peer cannot be reached", "peer", l.node, "error", err)
 		return nil
 	}
 	if l.closed {

@@ -137,7 +137,7 @@ func check(cfg *serveConfig) error {
 				n.name, strings.ToUpper(n.name), n.name, n.example)
 		}
 	}
-	if err := c.Validate(); err != nil {
+	if err := node.Validate(c); err != nil {
 		return usagef("%w", cfg.locate(err))
 	}
 	return nil

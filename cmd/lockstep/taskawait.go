@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"lockstep/router/client"
+	"lockstep/router/tasks"
 )
 
 // awaitHolder waits until a node holds the task. After a timeout, the error starts with done and
@@ -39,18 +41,18 @@ func awaitHolder(ctx context.Context, cl *client.Client, t *client.Task, done st
 // acceptTimeout is how long a new holder has to accept or refuse its task.
 const acceptTimeout = 3 * time.Second
 
-// awaitAccepted waits a moment for a holder that accepts the task. If a node's configuration doesn't
-// allow it, the task moves on, so a refusal is final only if it lasts.
+// awaitAccepted waits a moment for a holder that accepts the task. If a node can't run it,
+// the task moves on, so a refusal is final only if it lasts.
 func awaitAccepted(ctx context.Context, cl *client.Client, t *client.Task) (*client.Task, error) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	limit := time.After(acceptTimeout)
 	var refusal error
 	for len(t.Run) > 0 || t.Webhook != "" {
-		if e := t.Execution; e != nil && e.Phase == "refused" {
-			refusal = &exitError{exitRefused, fmt.Errorf("the task is defined, but its holder %s refuses it: %s", t.Holder, e.Detail)}
-		} else if e != nil && e.Phase != "" {
+		if ok, err := accepted(t); ok {
 			return t, nil
+		} else if err != nil {
+			refusal = &exitError{exitRefused, err}
 		}
 		select {
 		case <-tick.C:
@@ -69,4 +71,24 @@ func awaitAccepted(ctx context.Context, cl *client.Client, t *client.Task) (*cli
 		t = next
 	}
 	return t, nil
+}
+
+// accepted reports whether the holder has started the task, or why it can't. It returns neither
+// while that is unknown.
+func accepted(t *client.Task) (bool, error) {
+	e := t.Execution
+	if e == nil {
+		return false, nil
+	}
+	switch phase := tasks.Phase(e.Phase); {
+	case phase == tasks.PhaseRefused:
+		return false, fmt.Errorf("the task is defined, but its holder %s refuses it: %s", t.Holder, e.Detail)
+	case phase == tasks.PhaseRunning:
+		return e.PID != 0, nil
+	case phase == "", phase == tasks.PhasePaused, phase == tasks.PhaseStopping:
+		return false, nil
+	case len(t.Run) > 0 && strings.HasPrefix(e.Exit, tasks.NotStarted):
+		return false, fmt.Errorf("the task is defined, but on its holder %s %s", t.Holder, e.Exit)
+	}
+	return true, nil
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
+
 	"lockstep/router/testkit/s3store"
 )
 
@@ -192,5 +194,22 @@ func TestADownloadIsGivenUp(t *testing.T) {
 	b.mu.Unlock()
 	if _, err := io.ReadAll(f); err == nil || errors.Is(err, io.ErrUnexpectedEOF) || !strings.Contains(err.Error(), "the download from the bucket backups stalled after") {
 		t.Error(err)
+	}
+}
+
+func TestPruningKeepsUploadsOfOtherGroups(t *testing.T) {
+	b := bucketOf(t)
+	s := store(t, Config{Place: b.place, Spool: t.TempDir()})
+	for _, group := range []string{"bank", "bank-noon"} {
+		key := s.bucket.prefix + FileName(Owner{}, group, time.Now(), 1, 1)
+		if _, err := s.bucket.core.NewMultipartUpload(t.Context(), s.bucket.name, key, minio.PutObjectOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := s.Prune(t.Context(), "bank", mine(Owner{}), time.Now().Add(2*abandoned)); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := s.bucket.uploads(t.Context(), "bank"); err != nil || len(left) != 1 || !strings.Contains(left[0].Key, "bank-noon") {
+		t.Errorf("%v, %v", left, err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -62,7 +63,7 @@ func onDisk(name string) (files []*File, err error) {
 	}
 	last := filepath.Base(name)
 	fixed := strings.IndexAny(last, "*?[")
-	names, _ := filepath.Glob(name) // a malformed pattern is the name of a missing file
+	names := glob(name)
 	if fixed < 0 || len(names) == 0 {
 		return nil, err
 	}
@@ -70,6 +71,20 @@ func onDisk(name string) (files []*File, err error) {
 		files = append(files, file(name).matching(last[:fixed]))
 	}
 	return files, nil
+}
+
+// glob returns the files that match a pattern. It first takes the folder's name literally. A
+// malformed pattern matches nothing.
+func glob(pattern string) []string {
+	dir := filepath.Dir(pattern)
+	names, _ := fs.Glob(os.DirFS(dir), filepath.Base(pattern))
+	for i, name := range names {
+		names[i] = filepath.Join(dir, name)
+	}
+	if len(names) == 0 {
+		names, _ = filepath.Glob(pattern)
+	}
+	return names
 }
 
 func (f *File) matching(prefix string) *File {

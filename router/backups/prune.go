@@ -29,7 +29,7 @@ func (s *Store) Prune(ctx context.Context, group string, series func(Backup) (na
 		}
 	}
 	if s.bucket != nil {
-		return removed, s.bucket.sweep(ctx, group+"-", now)
+		return removed, s.bucket.sweep(ctx, group, now)
 	}
 	return removed, nil
 }

@@ -356,3 +356,14 @@ func (r *Runner) dueAt(a Assignment) (time.Time, bool) {
 	}
 	return r.cfg.Next(a.Schedule, after)
 }
+
+// LastFinished returns the last run that succeeded or failed. runs is sorted newest first.
+// Interrupted runs don't count, because they are repeated.
+func LastFinished(runs []Run) (Run, bool) {
+	for _, r := range runs {
+		if r.Status == Done || r.Status == Failed {
+			return r, true
+		}
+	}
+	return Run{}, false
+}

@@ -19,6 +19,17 @@ import (
 	"lockstep/txlog/cert"
 )
 
+// Validate reports the first invalid setting. Some rules apply only to a new data folder.
+func Validate(cfg *Config) error {
+	if err := cfg.Validate(); err != nil {
+		return err
+	}
+	if isNew, _ := datadir.Inspect(cfg.Data, cfg.Name); isNew { // opening the folder reports its errors
+		return cfg.ValidateNew()
+	}
+	return nil
+}
+
 // Findings is the result of CheckConfig.
 type Findings struct {
 	// Wrong lists errors that keep the node from starting or working as configured.

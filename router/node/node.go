@@ -44,7 +44,7 @@ type Node struct {
 // Start starts a node and returns when it serves. It may have to catch up before it is ready.
 // The context limits only the start.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
-	if err := cfg.Validate(); err != nil {
+	if err := Validate(&cfg); err != nil {
 		return nil, err
 	}
 	o := &cfg.Overrides

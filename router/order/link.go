@@ -253,7 +253,7 @@ func (l *link) tick(o *Orderer, now int64) {
 		switch silent, most := now-l.quiet, o.cfg.Silence.Milliseconds(); {
 		case silent > most:
 			o.cfg.Logger.Warn("the primary's router does not answer; closing the connection",
-				"group", o.cfg.Group, "node", l.node, "milliseconds", silent)
+				"group", o.cfg.Group, "peer", l.node, "milliseconds", silent)
 			l.quiet = now
 			l.shut()
 		case silent > most/4 && !l.pinged:
@@ -320,7 +320,7 @@ func (o *Orderer) startLink(l *link) {
 	go func() {
 		defer o.running.Done()
 		if err := o.runLink(l); err != nil && o.stop.Err() == nil {
-			o.cfg.Logger.Debug("the connection to the primary's router ended", "group", o.cfg.Group, "node", l.node, "error", err)
+			o.cfg.Logger.Debug("the connection to the primary's router ended", "group", o.cfg.Group, "peer", l.node, "error", err)
 		}
 		o.disconnected(l)
 	}()

@@ -25,7 +25,7 @@ func TestFailuresAreCountedAndExpire(t *testing.T) {
 		{"moved long ago", "", "exit code 1", []int{1, 10, 20}, true, 620, ""},
 		{"success", "", "", []int{1, 10, 20}, false, 21, ""},
 		{"runs only once", "never", "exit code 1", []int{1}, false, 2, ""},
-		{"no program", "never", notStarted + "no such file", []int{1}, false, 2, "3 true"},
+		{"no program", "never", NotStarted + "no such file", []int{1}, false, 2, "3 true"},
 	} {
 		m := NewMachine(Times{}, func(*Definition) error { return nil })
 		h := heldOf("sweep#2", 1)

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,8 +29,11 @@ const (
 	keptExit = "exit "
 )
 
-// notStarted begins the exit text of a command that could not be started.
-const notStarted = "it can't be started: "
+// NotStarted begins the exit text of a command that could not be started.
+const NotStarted = "it can't be started: "
+
+// keeperDied is the exit text if a keeper ends without reporting one.
+const keeperDied = "unknown exit status: its keeper was killed"
 
 // Keep is the main function of a keeper process. It runs a command until it exits, reading the
 // node's orders and writing reports. It kills the command if the lease is not renewed in time. A
@@ -43,7 +47,7 @@ func Keep(argv []string, lease time.Duration, orders io.Reader, reports, output 
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.SysProcAttr = keptAttributes()
 	if err := cmd.Start(); err != nil {
-		fmt.Fprintf(reports, "%s%s\n", keptExit, oneLine(fmt.Sprint(notStarted, errors.Unwrap(err))))
+		fmt.Fprintf(reports, "%s%s\n", keptExit, oneLine(fmt.Sprint(NotStarted, argv[0], ": ", cmp.Or(errors.Unwrap(err), err))))
 		return
 	}
 	fmt.Fprintf(reports, "%s%d\n", keptPID, cmd.Process.Pid)

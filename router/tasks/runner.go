@@ -292,7 +292,7 @@ func (r *Runner) start(s *Start) {
 	}
 	out := r.outputOf(h.Key)
 	out.note(fmt.Sprintf("lockstep: %s is started on %s, epoch %d, %s", strings.Join(h.Definition.Run, " "), r.cfg.Node, h.Epoch, h.Reason))
-	exit := "unknown exit status: its keeper was killed"
+	exit := keeperDied
 	r.doing.Add(1)
 	k, err := startKeeper(r.cfg.Keeper, argv, r.environment(h), r.cfg.Times.Lease, out,
 		func(line string) {
@@ -324,7 +324,11 @@ func (r *Runner) start(s *Start) {
 		return
 	}
 	r.mu.Lock()
-	r.runs[s.Run] = k
+	select {
+	case <-k.ended: // its cleanup may have run already
+	default:
+		r.runs[s.Run] = k
+	}
 	r.mu.Unlock()
 	r.cfg.Log.Info("a task's command was started", "group", h.Group, "task", h.Task, "epoch", h.Epoch, "reason", h.Reason)
 }
@@ -411,7 +415,7 @@ func (r *Runner) probe(p *Probe) string {
 		return err.Error()
 	}
 	out := &output{now: time.Now}
-	done, exit := make(chan struct{}), ""
+	done, exit := make(chan struct{}), keeperDied
 	k, err := startKeeper(r.cfg.Keeper, argv, r.environment(&p.Held), 0, out,
 		func(line string) {
 			if how, ok := strings.CutPrefix(line, keptExit); ok {

@@ -306,3 +306,13 @@ func TestAWebhookIsNotRedirected(t *testing.T) {
 	r.Hold([]Held{h}, nil)
 	r.until(t, "it is refused", func() bool { return r.only().Phase == PhaseRefused })
 }
+
+func TestACheckFailsIfItsKeeperDies(t *testing.T) {
+	cfg := testConfig(Times{})
+	cfg.Keeper = []string{"/bin/sh", "-c", "exit 1"}
+	h := heldOf("sweep", 1, "polite")
+	h.Definition.Health = &Health{Run: h.Definition.Run}
+	if how := runnerOf(t, cfg).probe(&Probe{Held: h, Timeout: wait.Patience}); how != keeperDied {
+		t.Errorf("got %q", how)
+	}
+}

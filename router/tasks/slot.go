@@ -144,7 +144,7 @@ func (m *Machine) ended(now time.Time, s *slot, how string) {
 	own := r.ending == ""
 	s.finished = own && !r.held.Definition.restarts(how != "")
 	switch {
-	case strings.HasPrefix(how, notStarted):
+	case strings.HasPrefix(how, NotStarted):
 		m.failed(now, &r.held, how, true)
 	case r.ending == unhealthy:
 		m.failed(now, &r.held, unhealthy, false)

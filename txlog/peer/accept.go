@@ -91,7 +91,7 @@ func (n *Network) serve(raw net.Conn) {
 		n.Learn(h.From, h.Address)
 	}
 	if err := n.answer(conn, status, reason); err != nil || status != accepted {
-		n.cfg.Log.Log(n.ctx, refusalLevel(status), "connection refused", "node", nodeText(h.From),
+		n.cfg.Log.Log(n.ctx, refusalLevel(status), "connection refused", "peer", nodeText(h.From),
 			"remote", raw.RemoteAddr().String(), "service", string(rune(h.Service)), "reason", reason)
 		return
 	}

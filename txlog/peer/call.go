@@ -63,7 +63,7 @@ func (n *Network) answerCalls(from uint64, c *Conn, handle CallHandler) {
 			return
 		}
 		if len(frame) < questionHeader || frame[0] != kindQuestion {
-			n.cfg.Log.Warn("a peer sent what is no question", "node", nodeText(from), "bytes", len(frame))
+			n.cfg.Log.Warn("a peer sent what is no question", "peer", nodeText(from), "bytes", len(frame))
 			return
 		}
 		select {

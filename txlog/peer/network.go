@@ -313,7 +313,7 @@ func (n *Network) Recheck() {
 	}
 	n.mu.Unlock()
 	for _, c := range over {
-		n.cfg.Log.Warn("closed a connection because the other node's certificate was revoked", "node", nodeText(c.node), "of", c.whose.String())
+		n.cfg.Log.Warn("closed a connection because the other node's certificate was revoked", "peer", nodeText(c.node), "of", c.whose.String())
 		_ = c.Close()
 	}
 }

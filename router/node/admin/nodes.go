@@ -126,9 +126,6 @@ func successorText(row catalog.Node) string {
 
 // SetNode changes a node's labels or the group that it is dedicated to.
 func (adm *Admin) SetNode(ctx context.Context, node string, change router.NodeChange) (router.NodeDetail, error) {
-	if len(change.Labels) > maxLabels {
-		return router.NodeDetail{}, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("a node has at most %d labels", maxLabels)}
-	}
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		row, ok := cat.NodeNamed(node)
 		if !ok {
@@ -144,6 +141,9 @@ func (adm *Admin) SetNode(ctx context.Context, node string, change router.NodeCh
 			}
 		}
 		overrides := row.Overridden(change.Labels)
+		if len(overrides) > max(maxLabels, len(row.Overrides)) { // a node above the limit can still lose labels
+			return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("a node has at most %d labels, and %s would have %d: remove some", maxLabels, node, len(overrides))}
+		}
 		if dedicated == row.Dedicated && maps.Equal(overrides, row.Overrides) {
 			return nil, nil
 		}

@@ -81,13 +81,7 @@ func (cs *Store) CatchUp(ctx context.Context) error {
 	if cs.PendingRenewal() != nil {
 		return cs.Unavailable()
 	}
-	soon, cancel := context.WithTimeout(ctx, timing.MajorityWait)
-	_, err := cs.source.Load().Log.ReadIndex(soon)
-	cancel()
-	if err != nil && ctx.Err() == nil && cs.Hooks.CatalogHealth(cs.Current()).Status != router.HealthNoQuorum {
-		_, err = cs.source.Load().Log.ReadIndex(ctx)
-	}
-	if err != nil {
+	if err := cs.awaitMajority(ctx); err != nil {
 		return cs.Unavailable()
 	}
 	if err := cs.Reload(); err != nil {
@@ -97,6 +91,22 @@ func (cs *Store) CatchUp(ctx context.Context) error {
 	defer cs.reading.Unlock()
 	cs.Hooks.CatalogConfirmed()
 	return nil
+}
+
+// awaitMajority confirms the log's end with a majority. It waits only briefly if too few voters
+// send heartbeats.
+func (cs *Store) awaitMajority(ctx context.Context) error {
+	soon, cancel := context.WithTimeout(ctx, timing.MajorityWait)
+	_, err := cs.source.Load().Log.ReadIndex(soon)
+	cancel()
+	if err != nil && ctx.Err() == nil && !cs.lacksMajority() {
+		_, err = cs.source.Load().Log.ReadIndex(ctx)
+	}
+	return err
+}
+
+func (cs *Store) lacksMajority() bool {
+	return cs.Hooks.CatalogHealth(cs.Current()).Status == router.HealthNoQuorum
 }
 
 // TryCatchUp is CatchUp with a short timeout. It reports whether it succeeded.

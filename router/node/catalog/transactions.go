@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"lockstep/engine/outcome"
@@ -10,6 +11,7 @@ import (
 	"lockstep/engine/schema/tree"
 	"lockstep/policy"
 	"lockstep/router"
+	"lockstep/router/order"
 	"lockstep/txlog"
 )
 
@@ -31,9 +33,19 @@ func Call(procedure string, params map[string]any) map[string]any {
 	return map[string]any{"procedure": procedure, "params": params}
 }
 
-// Execute runs a transaction on the catalog and waits until this node has applied it.
+// Execute runs a transaction on the catalog and waits until this node has applied it. It fails
+// early if the catalog is known to have no majority.
 func (cs *Store) Execute(ctx context.Context, doc []byte) (outcome.Outcome, error) {
-	return cs.source.Load().Execute(ctx, doc)
+	if cs.lacksMajority() {
+		if err := cs.awaitMajority(ctx); err != nil {
+			return outcome.Outcome{}, cs.Unavailable()
+		}
+	}
+	o, err := cs.source.Load().Execute(ctx, doc)
+	if errors.Is(err, order.ErrNoPrimary) && cs.lacksMajority() {
+		return o, cs.Unavailable()
+	}
+	return o, err
 }
 
 // Apply runs a transaction on the catalog and refreshes Current.

@@ -47,9 +47,6 @@ func (c *Config) Validate() error {
 			return fmt.Errorf("cors_origins: %w", err)
 		}
 	}
-	if c.Bootstrap && len(c.Join) > 0 && !slices.Contains(c.Join, c.Raft) {
-		return fmt.Errorf("bootstrap and join are both given, and join lacks this node's raft address %s: list all founding nodes, the same on each; or leave one of the two out", c.Raft)
-	}
 	if c.JoinToken != "" && len(c.JoinToken) < minTokenLength {
 		return fmt.Errorf("join_token has %d characters: give at least %d that nobody can guess", len(c.JoinToken), minTokenLength)
 	}
@@ -80,6 +77,17 @@ func (c *Config) Validate() error {
 		return err
 	}
 	return c.validateChecks()
+}
+
+// ValidateNew checks the settings that matter only while the node belongs to no cluster.
+func (c *Config) ValidateNew() error {
+	if c.Bootstrap && c.Replace && len(c.Join) == 0 {
+		return fmt.Errorf("replace is given without join, and the data folder %s is new: to return to the cluster, give --join with the raft address of another member, and no --bootstrap; to create a new, empty cluster, leave out --replace", c.Data)
+	}
+	if c.Bootstrap && len(c.Join) > 0 && !slices.Contains(c.Join, c.Raft) {
+		return fmt.Errorf("bootstrap and join are both given, and join lacks this node's raft address %s: list all founding nodes, the same on each; or leave one of the two out", c.Raft)
+	}
+	return nil
 }
 
 // Listener is an address to listen at, and the setting that it comes from.

@@ -52,12 +52,12 @@ func Open(dir, name string) (*Dir, error) {
 func (f *Dir) Close() error { return f.lock.Close() }
 
 // Inspect checks that a node of this name could use a folder. It takes no lock and changes
-// nothing. isNew reports that the folder belongs to no node yet.
+// nothing. isNew reports that the folder belongs to no cluster yet.
 func Inspect(dir, name string) (isNew bool, err error) {
 	f := Dir{Path: dir}
 	switch err := f.read(name); {
 	case err == nil:
-		return false, f.checkLogsExist()
+		return !f.Identity.Member && !f.Identity.First, f.checkLogsExist()
 	case !errors.Is(err, os.ErrNotExist):
 		return false, err
 	}
@@ -141,4 +141,19 @@ func SyncDir(dir string) error {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
+}
+
+// matching returns the paths in a subfolder whose names match a pattern. filepath.Glob would take
+// the data folder's path as a pattern too, and would hide read errors.
+func (f *Dir) matching(sub, pattern string) (paths []string, err error) {
+	entries, err := os.ReadDir(filepath.Join(f.Path, sub))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if ok, _ := filepath.Match(pattern, e.Name()); ok { // the patterns are well formed
+			paths = append(paths, filepath.Join(f.Path, sub, e.Name()))
+		}
+	}
+	return paths, err
 }

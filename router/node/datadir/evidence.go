@@ -94,7 +94,7 @@ func (f *Dir) SaveEvidence(e *Evidence) error {
 // Evidence reads all saved evidence. An unreadable file is an error, because it may name a replica
 // that must not be opened.
 func (f *Dir) Evidence() ([]*Evidence, error) {
-	names, err := filepath.Glob(filepath.Join(f.Path, checksDir, "*"+EvidenceSuffix))
+	names, err := f.matching(checksDir, "*"+EvidenceSuffix)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,10 @@ func (f *Dir) Evidence() ([]*Evidence, error) {
 			return nil, fmt.Errorf("read the evidence of a diverged copy: %w", err)
 		}
 		e := &Evidence{}
-		if err := json.Unmarshal(raw, e); err != nil || name != f.CheckFile(e.Shard, e.Replica, EvidenceSuffix) {
+		if err = json.Unmarshal(raw, e); err == nil && name != f.CheckFile(e.Shard, e.Replica, EvidenceSuffix) {
+			err = errors.New("its content doesn't match its name")
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%w: %s is damaged (%w): it names a copy that must not be served; move the file away only if that copy's data is gone", ErrUnusable, name, err)
 		}
 		all = append(all, e)
@@ -121,7 +124,7 @@ func (f *Dir) Quarantine(e *Evidence) error {
 	if _, err := os.Stat(from); errors.Is(err, os.ErrNotExist) {
 		return nil // already moved
 	}
-	older, err := filepath.Glob(filepath.Join(f.Path, checksDir, fmt.Sprintf("%d-*%s", e.Shard, quarantineSuffix)))
+	older, err := f.matching(checksDir, fmt.Sprintf("%d-*%s", e.Shard, quarantineSuffix))
 	if err != nil {
 		return err
 	}
@@ -160,7 +163,7 @@ func (f *Dir) Compared(shard, replica uint64) (k partition.Compared) {
 
 // ForgetCompared removes those records for all replicas of a shard but the present one.
 func (f *Dir) ForgetCompared(shard, present uint64) {
-	old, _ := filepath.Glob(filepath.Join(f.Path, checksDir, fmt.Sprintf("%d-*%s", shard, comparedSuffix))) // the pattern is well formed
+	old, _ := f.matching(checksDir, fmt.Sprintf("%d-*%s", shard, comparedSuffix)) // best effort
 	for _, name := range old {
 		if strings.TrimSuffix(filepath.Base(name), comparedSuffix) != ReplicaName(shard, present) {
 			_ = os.Remove(name) // a few bytes that nobody reads

@@ -1,6 +1,8 @@
 package datadir
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -19,5 +21,25 @@ func TestDivergedReplicaIsNotListedAsAgreeing(t *testing.T) {
 	}
 	if len(verdict.Agreed) != 3 {
 		t.Errorf("the verdict itself was changed: %v", verdict.Agreed)
+	}
+}
+
+func TestEvidenceIsFoundInAnyFolder(t *testing.T) {
+	dir, err := Open(filepath.Join(t.TempDir(), "data[x]"), "n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	if err := dir.SaveEvidence(&Evidence{Shard: 2, Replica: 3}); err != nil {
+		t.Fatal(err)
+	}
+	if all, err := dir.Evidence(); err != nil || len(all) != 1 {
+		t.Fatalf("%v, %v", all, err)
+	}
+	if err := os.Rename(dir.CheckFile(2, 3, EvidenceSuffix), dir.CheckFile(2, 4, EvidenceSuffix)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := dir.Evidence(); err == nil || !strings.Contains(err.Error(), "doesn't match its name") {
+		t.Errorf("a renamed file: %v", err)
 	}
 }

@@ -131,7 +131,7 @@ func (f *Dir) SetAside(r ReplicaID) error {
 	if err := errors.Join(SyncDir(dir), SyncDir(f.Path), SyncDir(filepath.Dir(from))); err != nil {
 		return err
 	}
-	old, err := filepath.Glob(filepath.Join(dir, strconv.FormatUint(r.Shard, 10)+"-*"))
+	old, err := f.matching(AsideDir, strconv.FormatUint(r.Shard, 10)+"-*")
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (f *Dir) SetAside(r ReplicaID) error {
 
 // Aside returns the replicas of a shard whose data was set aside.
 func (f *Dir) Aside(shard uint64) (found []ReplicaID) {
-	paths, _ := filepath.Glob(filepath.Join(f.Path, AsideDir, strconv.FormatUint(shard, 10)+"-*")) // the pattern is well formed
+	paths, _ := f.matching(AsideDir, strconv.FormatUint(shard, 10)+"-*") // best effort
 	for _, path := range paths {
 		_, replica, _ := strings.Cut(filepath.Base(path), "-")
 		if r, err := strconv.ParseUint(replica, 10, 64); err == nil {
@@ -158,7 +158,7 @@ func (f *Dir) Aside(shard uint64) (found []ReplicaID) {
 // Wipe removes a replica's files, its state last.
 func (f *Dir) Wipe(r ReplicaID) error {
 	name := ReplicaName(r.Shard, r.Replica)
-	checks, err := filepath.Glob(filepath.Join(f.Path, checksDir, name+".*"))
+	checks, err := f.matching(checksDir, name+".*")
 	if err != nil {
 		return err
 	}

@@ -86,6 +86,7 @@ func (jn *Joiner) bootstrap() error {
 		if err := jn.Dir.Save(); err != nil {
 			return err
 		}
+		jn.Self.Log.Info("created a new cluster", "cluster", id.Cluster, "data", jn.Dir.Path)
 	}
 	return jn.setCluster()
 }

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/policy"
 	"lockstep/policy/supervision"
 	"lockstep/router"
+	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 )
@@ -23,8 +25,22 @@ func (mon *Monitor) Status() router.ClusterStatus {
 	s.Catalog = mon.CatalogHealth(cat)
 	s.Open = !cat.Directory().On && (config.Exposed(mon.Self.Config.HTTPListen) || slices.ContainsFunc(cat.Nodes, func(row catalog.Node) bool { return config.Exposed(row.HTTP) }))
 	s.Format = mon.Format()
+	for i := range s.Groups {
+		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
+	}
 	s.Troubles = router.Diagnose(&s)
 	return s
+}
+
+// failedRuns returns a group's last backup and last verification, if they failed.
+func (mon *Monitor) failedRuns(group string) (out []jobs.Run) {
+	for _, task := range []string{policy.TaskBackup, policy.TaskVerify} {
+		runs, _ := mon.Catalog.Runs(group, task) // status must also answer while the catalog is closed
+		if last, ok := jobs.LastFinished(runs); ok && last.Status == jobs.Failed {
+			out = append(out, last)
+		}
+	}
+	return out
 }
 
 func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.Status) router.NodeStatus {

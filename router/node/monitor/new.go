@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/router"
+	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/heartbeat"
@@ -79,6 +80,7 @@ type Peers interface {
 type Catalog interface {
 	ClusterFormat() uint32
 	Current() *catalog.Catalog
+	Runs(group, task string) ([]jobs.Run, error)
 }
 
 // Replicas is implemented by replica.Set.

@@ -28,6 +28,8 @@ type NodeReport struct {
 	Callers bool `json:"callers,omitempty"`
 	// Feed means that it supports change feeds with rows.
 	Feed bool `json:"feed,omitempty"`
+	// NoBackups means that it has no place for backups. Older versions don't report it.
+	NoBackups bool `json:"no_backups,omitempty"`
 	// Format is the newest format that it supports. 0 means the first.
 	Format uint32 `json:"format,omitempty"`
 	OS     string `json:"os,omitempty"`
@@ -125,6 +127,7 @@ func (mon *Monitor) OwnReport() NodeReport {
 	r := NodeReport{
 		Name: mon.Self.Config.Name, Version: version.String(), Status: "available", Languages: mon.Self.Env.Versions(), Callers: true, Feed: true, Format: mon.Self.Config.Overrides.NewestFormat, Groups: map[string]ReplicaReport{},
 		OS: runtime.GOOS, Arch: runtime.GOARCH, UptimeSeconds: int64(time.Since(mon.pulse.started) / time.Second), Sample: mon.Self.Meter.Sample(),
+		NoBackups: mon.Self.Config.BackupDir == "",
 	}
 	if mon.Self.Draining.Load() {
 		r.Status = "draining"

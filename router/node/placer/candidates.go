@@ -33,6 +33,8 @@ func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 	switch task {
 	case policy.TaskCopy:
 		in.Candidates, in.Holders = pl.freeNodes(cat, group), nil
+	case policy.TaskBackup:
+		pl.BackupToPlace(cat, group).Into(in)
 	case policy.TaskPrimary:
 		in.Holders = PresentPrimary(in)
 	}
@@ -54,6 +56,23 @@ func (pl *Placer) TaskToPlace(cat *catalog.Catalog, t catalog.Task) placement.Ta
 		}
 	}
 	return out
+}
+
+// BackupToPlace returns a group's backup task. If any of its nodes has a place for backups, those
+// without one are marked as unable to run it.
+func (pl *Placer) BackupToPlace(cat *catalog.Catalog, group string) placement.Task {
+	unable, possible := map[string]policy.Failures{}, false
+	for _, p := range cat.DataReplicas(group) {
+		if r, ok := pl.Monitor.CachedReport(p.Node); r.NoBackups {
+			unable[cat.NodeName(p.Node)] = policy.Failures{Unable: true}
+		} else if ok {
+			possible = true
+		}
+	}
+	if !possible {
+		unable = nil
+	}
+	return placement.Task{Name: policy.TaskBackup, Failures: unable}
 }
 
 // PresentPrimary returns the leader as the holder of the primary task, with its recorded tenure.

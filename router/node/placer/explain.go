@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"lockstep/policy"
 	"lockstep/router"
@@ -50,7 +51,7 @@ func (pl *Placer) Explain(ctx context.Context, question []byte) (json.RawMessage
 		note += ": this is how the node " + pl.Self.Config.Name + " sees it"
 	}
 	if !fresh {
-		note = "no majority of the cluster's catalog answers, so policies may have changed; " + note
+		note = strings.TrimSuffix("no majority of the cluster's catalog answers, so policies may have changed; "+note, "; ")
 	}
 	return pl.explain(q, in, note)
 }

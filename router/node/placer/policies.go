@@ -134,6 +134,9 @@ func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.P
 
 // DeletePolicy deletes a policy from the catalog.
 func (pl *Placer) DeletePolicy(ctx context.Context, name string, only router.Precondition) error {
+	if err := pl.Catalog.CatchUp(ctx); err != nil {
+		return err
+	}
 	if pl.Catalog.Current().Version < policyCatalog {
 		return noPolicy(name)
 	}

@@ -87,7 +87,7 @@ type Replicas interface {
 	SetWitnesses(running map[string]*txlog.Group)
 	Start(name string, cfg txlog.GroupConfig) (*replica.Replica, error)
 	System() *replica.Replica
-	WitnessRuns(_ *catalog.Catalog, p catalog.Replica) bool
+	WitnessRuns(p catalog.Replica) bool
 }
 
 // Monitor is implemented by monitor.Monitor.

@@ -22,7 +22,7 @@ func (rc *Reconciler) Unready() []router.Unready {
 		out = append(out, router.Unready{Code: "starting", Detail: "the cluster's catalog is being created"})
 	}
 	for _, p := range cat.AllReplicas {
-		if p.Node != rc.Self.ID || rc.Replicas.Get(p.Group) != nil || p.Away || p.Kind == catalog.KindWitness && rc.Replicas.WitnessRuns(cat, p) {
+		if p.Node != rc.Self.ID || rc.Replicas.Get(p.Group) != nil || p.Away || p.Kind == catalog.KindWitness && rc.Replicas.WitnessRuns(p) {
 			continue
 		}
 		if g, _ := cat.Group(p.Group); rc.isFormer(g.Shard) {

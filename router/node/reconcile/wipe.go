@@ -151,7 +151,7 @@ func (rc *Reconciler) wipe(ctx context.Context, r datadir.ReplicaID) error {
 	if rc.Replicas.Logs().HasData(r.Shard, r.Replica) {
 		if rc.keepsAside(r) {
 			if err := rc.applyTail(ctx, r); ctx.Err() != nil {
-				return err // progress is kept: a long tail takes several rounds
+				return ctx.Err() // progress is kept: a long tail takes several rounds
 			} else if err != nil {
 				rc.Self.Log.Warn("a set-aside copy lacks the end of its log", "replica", name, "error", err)
 			}

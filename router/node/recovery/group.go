@@ -45,7 +45,7 @@ func (rp *Planner) Recover(ctx context.Context, group string, order router.Recov
 		return router.RecoveryResult{}, err
 	}
 	rp.Catalog.Refresh()
-	rp.Self.Log.Warn("rebuilding a group from one of its copies", "group", group, "node", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
+	rp.Self.Log.Warn("rebuilding a group from one of its copies", "group", group, "source", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
 	return rp.awaitRecovered(ctx, group)
 }
 

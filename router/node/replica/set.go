@@ -104,7 +104,7 @@ func (rs *Set) Witnesses() map[string]uint64 {
 }
 
 // WitnessRuns reports whether this witness runs on this node.
-func (rs *Set) WitnessRuns(_ *catalog.Catalog, p catalog.Replica) bool {
+func (rs *Set) WitnessRuns(p catalog.Replica) bool {
 	return rs.Witnesses()[p.Group] == p.ID
 }
 

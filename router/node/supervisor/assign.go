@@ -160,7 +160,7 @@ func (sup *Supervisor) leaseTimeout() time.Duration {
 
 // groupTasks returns the group's tasks that need a holder, except primary.
 func (sup *Supervisor) groupTasks(cat *catalog.Catalog, group string) []placement.Task {
-	out := []placement.Task{{Name: policy.TaskVerify}, {Name: policy.TaskBackup}}
+	out := []placement.Task{{Name: policy.TaskVerify}, sup.Placer.BackupToPlace(cat, group)}
 	for _, t := range cat.Tasks {
 		if t.Group == group && t.Unreadable == nil {
 			out = append(out, sup.Placer.TaskToPlace(cat, t))

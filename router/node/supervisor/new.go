@@ -74,6 +74,7 @@ type Leadership interface {
 
 // Placer is implemented by placer.Placer.
 type Placer interface {
+	BackupToPlace(cat *catalog.Catalog, group string) placement.Task
 	CountFailures(policy, group, task string, failures int)
 	GroupInput(cat *catalog.Catalog, c *replica.Replica) *policy.Input
 	HeldSlots(cat *catalog.Catalog, list []engine.Task) []placement.Held

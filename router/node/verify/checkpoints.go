@@ -331,7 +331,7 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (router.Grou
 	if err := ver.orderVerdict(ver.Self.Ctx, c, &v); err != nil {
 		return router.GroupStatus{}, err
 	}
-	ver.Self.Log.Warn("an operator chose the copy to trust", "group", group, "node", node)
+	ver.Self.Log.Warn("an operator chose the copy to trust", "group", group, "source", node)
 	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil
 }
 

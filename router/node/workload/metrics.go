@@ -43,25 +43,14 @@ func (m *jobMetrics) Collect(ch chan<- prometheus.Metric) {
 			if err != nil {
 				return // the node is stopping
 			}
-			if failed, ended := lastFailed(runs); ended {
-				gauge(m.failed, float64(b2i(failed)), g.Name, task)
+			if last, ok := jobs.LastFinished(runs); ok {
+				gauge(m.failed, float64(b2i(last.Status == jobs.Failed)), g.Name, task)
 			}
 			if at, ok := policy.NextRun(m.runner.scheduleOf(g, task), m.runner.lastBegun(g.Name, task, runs)); ok {
 				gauge(m.due, float64(at.Unix()), g.Name, task)
 			}
 		}
 	}
-}
-
-// lastFailed reports whether the last finished run failed. runs is sorted newest first.
-// Interrupted runs don't count, because they are repeated.
-func lastFailed(runs []jobs.Run) (failed, ended bool) {
-	for _, r := range runs {
-		if r.Status == jobs.Done || r.Status == jobs.Failed {
-			return r.Status == jobs.Failed, true
-		}
-	}
-	return false, false
 }
 
 // lastBegun returns the time from which the schedule counts: the start of the last uninterrupted
