@@ -1,159 +1,21 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
-	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
-
+	"lockstep/router/testkit/alerts"
 	"lockstep/testdata/bank"
-	"lockstep/txlog/testkit/ports"
 	"lockstep/txlog/testkit/wait"
 )
 
 const monitoring = "../../testdata/monitoring/"
 
-// seen lists the alerts that TestAlertsFire triggers, by cause.
-var seen = struct{ mistakes, nodeLost, majorityLost, allLost []string }{
-	mistakes: []string{"LockstepCertificateEnds", "LockstepGroupDiskFull", "LockstepJobFailed", "LockstepManyElections",
-		"LockstepPolicyFails", "LockstepTaskFailing", "LockstepTaskVacant"},
-	nodeLost:     []string{"LockstepNodeUnavailable", "LockstepGroupFewCopies"},
-	majorityLost: []string{"LockstepGroupNoQuorum", "LockstepCatalogUnavailable"},
-	allLost:      []string{"LockstepAllNodesDown"},
-}
-
-// Every alert must fire in some test. Those that need a broken disk, a wrong clock or days of
-// time are tested with synthetic data (make monitoring).
-func TestEachAlertWasSeenToFire(t *testing.T) {
-	var tests struct {
-		Tests []struct {
-			AlertRuleTest []struct {
-				Alertname string
-				ExpAlerts []any `yaml:"exp_alerts"`
-			} `yaml:"alert_rule_test"`
-		}
-	}
-	raw, err := os.ReadFile(monitoring + "alerts_test.yaml")
-	if err == nil {
-		err = yaml.Unmarshal(raw, &tests)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	fired := slices.Concat(seen.mistakes, seen.nodeLost, seen.majorityLost, seen.allLost)
-	for _, one := range tests.Tests {
-		for _, a := range one.AlertRuleTest {
-			if len(a.ExpAlerts) > 0 {
-				fired = append(fired, a.Alertname)
-			}
-		}
-	}
-	rules, err := os.ReadFile(monitoring + "alerts.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(string(rules), -1) {
-		if !slices.Contains(fired, m[1]) {
-			t.Errorf("no test triggers %s", m[1])
-		}
-	}
-}
-
-// watcher is a Prometheus that runs the alert rules without their delays.
-type watcher struct {
-	t       *testing.T
-	address string
-	log     outputBuffer
-}
-
-// watch starts a Prometheus that scrapes the nodes with the role metrics.
-func (c *secureCluster) watch(token string) *watcher {
-	c.t.Helper()
-	w := &watcher{t: c.t}
-	var err error
-	if w.address, err = ports.TakeAddress(); err != nil {
-		c.t.Fatal(err)
-	}
-	rules, err := os.ReadFile(monitoring + "alerts.yaml")
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	targets, err := json.Marshal([]string{c.http["n1"], c.http["n2"], c.http["n3"]})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	for name, text := range map[string]string{
-		"rules.yaml": regexp.MustCompile(`(?m)^ *for: .*\n`).ReplaceAllString(string(rules), ""),
-		"prometheus.yaml": fmt.Sprintf(`global: {scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 500ms}
-rule_files: [rules.yaml]
-scrape_configs:
-  - job_name: lockstep
-    scheme: https
-    tls_config: {ca_file: ca.crt}
-    authorization: {credentials_file: %s}
-    static_configs: [{targets: %s}]
-`, token, targets),
-	} {
-		if err := os.WriteFile(c.file(name), []byte(text), 0o600); err != nil {
-			c.t.Fatal(err)
-		}
-	}
-	cmd := exec.Command("prometheus", "--config.file="+c.file("prometheus.yaml"), "--storage.tsdb.path="+c.file("prometheus"), "--web.listen-address="+w.address)
-	cmd.Stderr = &w.log
-	if err := cmd.Start(); err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have ended already
-		_ = cmd.Wait()
-	})
-	return w
-}
-
-// firing returns the active alerts.
-func (w *watcher) firing() (names []string, err error) {
-	answer, err := http.Get("http://" + w.address + "/api/v1/alerts")
-	if err != nil {
-		return nil, fmt.Errorf("%w\n%s", err, w.log.String())
-	}
-	defer answer.Body.Close()
-	var said struct {
-		Data struct {
-			Alerts []struct {
-				Labels map[string]string
-				State  string
-			}
-		}
-	}
-	err = json.NewDecoder(answer.Body).Decode(&said)
-	for _, a := range said.Data.Alerts {
-		if a.State == "firing" {
-			names = append(names, a.Labels["alertname"])
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names), err
-}
-
-// fires waits until all named alerts fire. It calls before ahead of each check.
-func (w *watcher) fires(names []string, before func()) {
-	w.t.Helper()
-	wait.Until(w.t, "alerts "+strings.Join(names, ", "), func() (string, bool) {
-		before()
-		firing, err := w.firing()
-		missing := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(firing, name) })
-		return fmt.Sprint(firing, err), !missing
-	})
-}
-
+// The test of the same name in router/node triggers the alerts that need injected faults.
 func TestAlertsFire(t *testing.T) {
 	if _, err := exec.LookPath("prometheus"); err != nil {
 		t.Log("NOT TESTED: alerts need Prometheus, and there is none on this machine (apt-get install prometheus)")
@@ -195,7 +57,10 @@ func TestAlertsFire(t *testing.T) {
 	do("auth", "enable", "--out", c.file("admin.token"))
 	t.Setenv("LOCKSTEP_TOKEN_FILE", c.file("admin.token"))
 	do("token", "create", "prometheus", "--role", "metrics", "--out", c.file("prometheus.token"))
-	w := c.watch("prometheus.token")
+	w := alerts.Start(t, alerts.Rules(t, monitoring+"alerts.yaml", "0s"), []string{c.http["n1"], c.http["n2"], c.http["n3"]},
+		"scheme: https",
+		fmt.Sprintf("tls_config: {ca_file: %q}", c.file("ca.crt")),
+		fmt.Sprintf("authorization: {credentials_file: %q}", c.file("prometheus.token")))
 
 	do("group", "create", "bank", "--nodes", "n1,n2,n3")
 	do("group", "create", "full", "--nodes", "n3")
@@ -209,7 +74,7 @@ func TestAlertsFire(t *testing.T) {
 		t.Errorf("a backup below a file ends with %d: %s", code, errs)
 	}
 	turn := 0
-	w.fires(seen.mistakes, func() { // Prometheus sees at most one election per scrape
+	w.Fires(alerts.Mistakes, func() { // Prometheus sees at most one election per scrape
 		turn++
 		do("group", "handover", "bank", "--to", []string{"n1", "n2"}[turn%2])
 	})
@@ -217,8 +82,8 @@ func TestAlertsFire(t *testing.T) {
 	for _, lost := range []struct {
 		node   string
 		alerts []string
-	}{{"n3", seen.nodeLost}, {"n2", seen.majorityLost}, {"n1", seen.allLost}} {
+	}{{"n3", alerts.NodeLost}, {"n2", alerts.MajorityLost}, {"n1", alerts.AllLost}} {
 		c.nodes[lost.node].end(syscall.SIGKILL)
-		w.fires(lost.alerts, func() {})
+		w.Fires(lost.alerts, func() {})
 	}
 }

@@ -59,7 +59,12 @@ groups:
           runbook: 'Look at that node''s processors and disk: it catches up by itself once it has enough of both.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepCopyLagging'
       - alert: LockstepNotScrubbed
-        expr: time() - max by (group) (lockstep_scrub_verdict_time_seconds) > 3 * 86400
+        # A group that was never scrubbed has no verdict, so its age counts instead.
+        expr: >-
+          time() - max by (group) (lockstep_scrub_verdict_time_seconds) > 3 * 86400
+          or (max by (group) (lockstep_group_copies_available) > 0
+          and on (group) lockstep_group_copies_available offset 3d
+          unless on (group) lockstep_scrub_verdict_time_seconds)
         for: 1h
         labels: {severity: warning}
         annotations:

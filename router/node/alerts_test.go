@@ -1,0 +1,246 @@
+package node_test
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node"
+	"lockstep/router/testkit/alerts"
+)
+
+var fireAlerts = flag.Bool("alerts", false, "inject faults and wait for their alerts in a real Prometheus (make alerts)")
+
+// alertDelay replaces the delays of the rules. It is longer than an election or a handover, so a
+// fault must last.
+const alertDelay = "8s"
+
+const emptyTransaction = `{"steps": []}`
+
+// alertCase is a fault in a cluster of three, in which n1 is the bank's primary.
+type alertCase struct {
+	name string
+	// fires lists alerts that must be silent before the fault and fire after it. always lists those
+	// whose condition holds from the start.
+	fires, always []string
+	// lowered replaces thresholds that would take too much time or load to reach.
+	lowered [][2]string
+	config  func(*node.Config)
+	// once causes the fault. repeat runs until the alerts fire.
+	once, repeat func(*faultyCluster)
+}
+
+var scrubInSeconds = [][2]string{{"verdict_time_seconds) > 3 * 86400", "verdict_time_seconds) > 5"}, {"offset 3d", "offset 5s"}}
+
+var alertCases = []alertCase{{
+	name:    "no node may run a scheduled job",
+	fires:   []string{"LockstepJobOverdue"},
+	lowered: [][2]string{{"due_time_seconds) > 3600", "due_time_seconds) > 3"}},
+	once: func(c *faultyCluster) {
+		c.n1.must("POST", "/v1/tasks/verify/run?group=bank", "")
+		c.loseVerifier()
+	},
+}, {
+	// A job that never ran has no due time in the past, so another alert must cover it.
+	name:  "no node may run a job that never ran",
+	fires: []string{"LockstepTaskVacant"},
+	once:  (*faultyCluster).loseVerifier,
+}, {
+	name:  "wrong clock and little disk space",
+	fires: []string{"LockstepClockWrong", "LockstepDiskScarce"},
+	once: func(c *faultyCluster) {
+		c.clock.off.Store(int64(-time.Minute))
+		c.diskUsed.Store(93)
+	},
+}, {
+	name:  "one copy draws other random values",
+	fires: []string{"LockstepCopyDiverged"},
+	once: func(c *faultyCluster) {
+		c.random[2].on.Store(true)
+		c.n1.must("POST", transactions, drawing)
+		c.n1.until("n3 differs", func(g router.GroupStatus) bool { return partitionOf(g, "n3").Divergence != nil })
+		c.random[2].on.Store(false)
+		c.n1.rebuilt("n3") // the alert must outlast the repair
+	},
+}, {
+	name:  "no copy can execute a transaction",
+	fires: []string{"LockstepGroupHeld", "LockstepOutcomesUnknown", "LockstepServerFaults"},
+	config: func(cfg *node.Config) {
+		node.Defect(cfg, "bank", func() bool { return true })
+	},
+	once: func(c *faultyCluster) {
+		c.n1.must("POST", transactions, `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 0}}`)
+		c.n1.ask("POST", transactions+"?timeout=1", "application/json", []byte(`{"procedure": "close", "params": {"id": "a"}}`))
+	},
+	repeat: func(c *faultyCluster) {
+		c.n1.ask("POST", transactions+"?timeout=1", "application/json", []byte(emptyTransaction))
+	},
+}, {
+	name:  "a copy hangs under load",
+	fires: []string{"LockstepCopyLagging"},
+	once: func(c *faultyCluster) {
+		c.delay[2].Store(int64(time.Hour))
+		for range 21 {
+			c.n1.ask("POST", transactions, "application/x-ndjson", []byte(strings.Repeat(emptyTransaction+"\n", 1000)))
+		}
+	},
+}, {
+	name:  "the preferred primary is slow",
+	fires: []string{"LockstepPrimaryMisplaced"},
+	once: func(c *faultyCluster) {
+		c.delay[2].Store(int64(200 * time.Millisecond))
+		for range 50 {
+			c.n1.must("POST", transactions, emptyTransaction)
+		}
+		c.n1.must("PUT", "/v1/policies/third", `{"policy": "third", "task": "primary", "prefer": [{"expr": "node.name == 'n3'", "weight": 10}]}`)
+	},
+	repeat: func(c *faultyCluster) { c.n1.must("POST", transactions, emptyTransaction) },
+}, {
+	// A copy with entries to execute doesn't stand for election.
+	name:  "the primary dies while the other copies hang",
+	fires: []string{"LockstepGroupNoPrimary"},
+	once: func(c *faultyCluster) {
+		c.delay[1].Store(int64(time.Hour))
+		c.delay[2].Store(int64(time.Hour))
+		for range 10 {
+			c.n1.must("POST", transactions, emptyTransaction)
+		}
+		c.n1.crash()
+	},
+}, {
+	name:  "many clients and slow execution",
+	fires: []string{"LockstepTransactionsSlow", "LockstepOverloaded"},
+	once: func(c *faultyCluster) {
+		for i := range c.delay {
+			c.delay[i].Store(int64(600 * time.Millisecond))
+		}
+	},
+	repeat: func(c *faultyCluster) { c.burst(400) },
+}, {
+	name:    "scrubs stop",
+	fires:   []string{"LockstepNotScrubbed"},
+	lowered: scrubInSeconds,
+	config:  func(cfg *node.Config) { cfg.ScrubEvery = time.Second },
+	once: func(c *faultyCluster) {
+		c.n1.measures("lockstep_scrub_verdict_time_seconds{")
+		c.delay[1].Store(int64(time.Hour))
+		c.delay[2].Store(int64(time.Hour))
+	},
+}, {
+	name:    "scrubs never ran",
+	always:  []string{"LockstepNotScrubbed"},
+	lowered: scrubInSeconds,
+}, {
+	// The test can't slow down the disk, so it lowers the thresholds to what a healthy disk reaches.
+	// This only shows that the rules match the real metrics.
+	name:    "large writes",
+	fires:   []string{"LockstepStoreBehind"},
+	always:  []string{"LockstepDiskSlow"},
+	lowered: [][2]string{{"sublevels) > 15", `sublevels{group="bank"}) > 0`}, {"write_seconds_bucket[5m]))) > 0.1", "write_seconds_bucket[5m]))) > 0.0001"}},
+	config:  func(cfg *node.Config) { cfg.MemTableBytes = 4 << 20 },
+	repeat: func(c *faultyCluster) {
+		c.n1.must("POST", transactions, fmt.Sprintf(`{"steps": [], "params": {"p": %q}, "return": "params.p"}`, strings.Repeat("x", 30_000)))
+	},
+}}
+
+// faultyCluster holds the switches for faults. Arrays have one element for each node.
+type faultyCluster struct {
+	n1, n3   *member
+	targets  []string
+	clock    wrongClock      // of n3
+	diskUsed atomic.Uint64   // percent of every disk
+	delay    [3]atomic.Int64 // extra time to execute an entry of the bank
+	random   [3]divider
+}
+
+func startFaulty(t *testing.T, config func(*node.Config)) *faultyCluster {
+	c := &faultyCluster{}
+	ended := t.Context().Done()
+	nodes := checked(t, func(name string, cfg *node.Config) {
+		i := len(c.targets)
+		c.targets = append(c.targets, cfg.HTTP)
+		cfg.CheckEvery, cfg.ScrubEvery = time.Second, 0
+		if name == "n3" {
+			node.SetClock(cfg, c.clock.now)
+		}
+		node.Disk(cfg, func() (free, total uint64) { return (100 - c.diskUsed.Load()) << 30, 100 << 30 })
+		node.Plant(cfg, "bank", func(cmd []byte) []byte {
+			select {
+			case <-time.After(time.Duration(c.delay[i].Load())):
+			case <-ended:
+			}
+			return c.random[i].change(1)(cmd)
+		})
+		if config != nil {
+			config(cfg)
+		}
+	})
+	c.n1, c.n3 = nodes[0], nodes[2]
+	c.n1.lead()
+	return c
+}
+
+// loseVerifier schedules a job that only n3 may run, and crashes n3.
+func (c *faultyCluster) loseVerifier() {
+	c.n1.must("PUT", "/v1/policies/third", `{"policy": "third", "task": "verify", "schedule": "* * * * *", "require": ["node.name == 'n3'"]}`)
+	c.n3.crash()
+}
+
+// burst sends transactions at the same time and waits for their answers, which may be refusals.
+func (c *faultyCluster) burst(clients int) {
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+	var all sync.WaitGroup
+	for range clients {
+		all.Go(func() {
+			rs, err := client.Post("http://"+c.n1.cfg.HTTP+transactions, "application/json", strings.NewReader(emptyTransaction))
+			if err != nil {
+				c.n1.t.Error(err)
+				return
+			}
+			defer rs.Body.Close()
+			_, _ = io.Copy(io.Discard, rs.Body) // only the metrics matter
+		})
+	}
+	all.Wait()
+}
+
+// Every alert needs a case, here or in cmd/lockstep. The cases here only run with -alerts.
+func TestAlertsFire(t *testing.T) {
+	covered := slices.Concat(alerts.Mistakes, alerts.NodeLost, alerts.MajorityLost, alerts.AllLost)
+	for _, a := range alertCases {
+		covered = slices.Concat(covered, a.fires, a.always)
+		rules := alerts.Rules(t, monitoring+"alerts.yaml", alertDelay, a.lowered...)
+		if *fireAlerts {
+			t.Run(a.name, func(t *testing.T) { a.run(t, rules) })
+		}
+	}
+	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(alerts.Rules(t, monitoring+"alerts.yaml", alertDelay), -1) {
+		if !slices.Contains(covered, m[1]) {
+			t.Errorf("no test triggers %s: add a case to alertCases and run make alerts", m[1])
+		}
+	}
+}
+
+func (a alertCase) run(t *testing.T, rules string) {
+	t.Parallel()
+	c := startFaulty(t, a.config)
+	prometheus := alerts.Start(t, rules, c.targets)
+	prometheus.Silent(a.fires)
+	if a.once != nil {
+		a.once(c)
+	}
+	prometheus.Fires(slices.Concat(a.fires, a.always), func() {
+		if a.repeat != nil {
+			a.repeat(c)
+		}
+	})
+}
