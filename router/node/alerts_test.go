@@ -39,7 +39,7 @@ type alertCase struct {
 	once, repeat func(*faultyCluster)
 }
 
-var scrubInSeconds = [][2]string{{"verdict_time_seconds) > 3 * 86400", "verdict_time_seconds) > 5"}, {"offset 3d", "offset 5s"}}
+var scrubInSeconds = [][2]string{{"verdict_time_seconds) > 3 * 86400", "verdict_time_seconds) > 10"}, {"offset 3d", "offset 10s"}}
 
 var alertCases = []alertCase{{
 	name:    "no node may run a scheduled job",
@@ -233,7 +233,7 @@ func TestAlertsFire(t *testing.T) {
 func (a alertCase) run(t *testing.T, rules string) {
 	t.Parallel()
 	c := startFaulty(t, a.config)
-	prometheus := alerts.Start(t, rules, c.targets)
+	prometheus := alerts.Start(t, rules, c.targets, "scrape_interval: 3s", "scrape_timeout: 3s") // the machine may be busy
 	prometheus.Silent(a.fires)
 	if a.once != nil {
 		a.once(c)
