@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring dist bench bench-workloads bench-parts bench-diff bench-check dev fmt
+.PHONY: build test race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring alerts dist bench bench-workloads bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -105,6 +105,11 @@ dist:
 monitoring:
 	promtool check rules testdata/monitoring/alerts.yaml
 	promtool test rules testdata/monitoring/alerts_test.yaml
+
+# Triggers every alert with a real cluster and a real Prometheus. It takes about three minutes.
+alerts:
+	go test ./router/node -count=1 -run '^TestAlertsFire$$' -v -parallel 4 -alerts
+	go test ./cmd/lockstep -count=1 -run '^TestAlertsFire$$' -v
 
 # Run short cluster benchmarks, in under three minutes. bench-parts benchmarks the components.
 bench: build
