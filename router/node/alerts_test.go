@@ -131,7 +131,7 @@ var alertCases = []alertCase{{
 	lowered: scrubInSeconds,
 	config:  func(cfg *node.Config) { cfg.ScrubEvery = time.Second },
 	once: func(c *faultyCluster) {
-		c.n1.measures("lockstep_scrub_verdict_time_seconds{")
+		c.n1.awaitMetric("lockstep_scrub_verdict_time_seconds{")
 		c.delay[1].Store(int64(time.Hour))
 		c.delay[2].Store(int64(time.Hour))
 	},
