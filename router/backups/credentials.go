@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -17,8 +18,8 @@ type Server struct {
 	// Credentials is a file with keys in the form of ~/.aws/credentials. It is read again when
 	// it is a minute old, so that keys can be replaced.
 	Credentials string
-	// MachineRole uses the cloud credentials of the machine, container or web identity. Only this
-	// setting makes a node contact a cloud's metadata address.
+	// MachineRole uses the cloud credentials of the machine, container or web identity, and no
+	// others. Without it, they are the last resort, and only for the default endpoint at Amazon.
 	MachineRole bool
 }
 
@@ -55,8 +56,10 @@ func (l *login) RetrieveWithCredContext(cc *credentials.CredContext) (v credenti
 	}
 	// A web identity and a container's role are announced by variables, a machine's is not.
 	announced := os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != ""
-	if !l.from.MachineRole && !(announced && l.amazon) {
-		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
+	optional := !l.from.MachineRole && !announced // the machine may have no role
+	anonymous := credentials.Value{SignerType: credentials.SignatureAnonymous}
+	if !l.from.MachineRole && !l.amazon || optional && strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
+		return anonymous, nil
 	}
 	role := &credentials.IAM{Client: &http.Client{Timeout: 10 * time.Second}, Region: l.from.Region}
 	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" {
@@ -65,6 +68,9 @@ func (l *login) RetrieveWithCredContext(cc *credentials.CredContext) (v credenti
 		role.Endpoint = os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")
 	}
 	if v, err = role.RetrieveWithCredContext(cc); err != nil {
+		if optional {
+			return anonymous, nil
+		}
 		return v, fmt.Errorf("the role of this machine gives no credentials for the bucket: %w", err)
 	}
 	if l.until = v.Expiration.Add(-credentialsAge); v.Expiration.IsZero() {

@@ -75,13 +75,32 @@ func TestCredentialsOfTheMachine(t *testing.T) {
 	}
 }
 
-// The metadata address is not contacted by default, even for a bucket at Amazon.
-func TestNobodyAsksTheCloudUnlessToldTo(t *testing.T) {
-	_, asked := cloud(t)
-	v, err := (&login{amazon: true}).Retrieve()
-	if err != nil || v.SignerType != credentials.SignatureAnonymous || len(*asked) > 0 {
-		t.Errorf("%+v %v; asked: %v", v, err, *asked)
+// The machine's role is the default only at Amazon, and only without other credentials.
+func TestTheMachineRoleIsTheLastResortAtAmazon(t *testing.T) {
+	address, asked := cloud(t)
+	expect := func(name string, amazon bool, key string, asks bool) {
+		t.Helper()
+		*asked = nil
+		v, err := (&login{amazon: amazon}).Retrieve()
+		if err != nil || v.AccessKeyID != key || (v.SignerType == credentials.SignatureAnonymous) != (key == "") || (len(*asked) > 0) != asks {
+			t.Errorf("%s: %+v %v; asked: %v", name, v, err, *asked)
+		}
 	}
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	expect("disabled", true, "", false)
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "")
+	expect("Amazon", true, "of-latest-meta-data-iam-security-credentials-writer", true)
+	expect("another store", false, "", false)
+
+	noRole := httptest.NewServer(http.NotFoundHandler())
+	defer noRole.Close()
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", noRole.URL)
+	expect("no role", true, "", false)
+
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", address)
+	t.Setenv("AWS_ACCESS_KEY_ID", "me")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "s")
+	expect("keys", true, "me", false)
 }
 
 // A credentials file overrides the environment, can be replaced at run time, and never appears in
