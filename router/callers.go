@@ -218,6 +218,9 @@ func permitted(who *callers.Token, right callers.Right, group string) *Problem {
 	case right == needsCaller || who.May(right, group):
 		return nil
 	}
+	if right == callers.Measure && who.CustomMetrics {
+		return &Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role operator, because a custom role named metrics replaces the built-in one"}
+	}
 	where := ""
 	if group != "" {
 		where = " in the group " + group

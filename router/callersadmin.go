@@ -197,7 +197,7 @@ func (s *Server) listRoles(rq *request) *Problem {
 	for _, r := range s.cfg.Callers.Directory().Roles {
 		list = append(list, json.RawMessage(r.Document))
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"builtin": callers.Builtins(), "roles": list})
+	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"builtin": s.cfg.Callers.Directory().Builtins(), "roles": list})
 }
 
 func (s *Server) role(ctx context.Context, rq *request, method methods) *Problem {

@@ -31,7 +31,9 @@ func NewDirectory(on bool, tokens []Token, roles []Role) *Directory {
 		return strings.Compare(a.Name+"\x00"+a.ID, b.Name+"\x00"+b.ID)
 	})
 	slices.SortFunc(d.Roles, func(a, b Role) int { return strings.Compare(a.Name, b.Name) })
+	_, customMetrics := d.Role(Metrics)
 	for i := range d.Tokens {
+		d.Tokens[i].CustomMetrics = customMetrics
 		d.byID[d.Tokens[i].ID] = &d.Tokens[i]
 	}
 	for i := range d.Roles {
@@ -96,11 +98,16 @@ const (
 )
 
 // Metrics is the role for monitoring systems. It has only the right Measure, and grants nothing in
-// a group.
+// a group. If an older version stored a user-defined role of this name, that role replaces it.
 const Metrics = "metrics"
 
-// Builtins are the names of the roles that every cluster has.
-func Builtins() []string { return append(access.Builtins(), Metrics) }
+// Builtins returns the names of the cluster's built-in roles.
+func (d *Directory) Builtins() []string {
+	if _, custom := d.Role(Metrics); custom {
+		return access.Builtins()
+	}
+	return append(access.Builtins(), Metrics)
+}
 
 // String returns the name of the role that grants the right.
 func (r Right) String() string {
@@ -133,7 +140,7 @@ func (t *Token) May(r Right, group string) bool {
 			inside = g.Group == access.All || r == View
 		}
 		if r == Measure {
-			return inside && (g.Role == Metrics || rightOf(g.Role) >= Operate)
+			return inside && (g.Role == Metrics && !t.CustomMetrics || rightOf(g.Role) >= Operate)
 		}
 		return inside && rightOf(g.Role) >= r
 	})

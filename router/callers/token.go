@@ -49,6 +49,9 @@ type Token struct {
 	Made    time.Time
 	Expires int64 // Unix milliseconds; 0: never
 	Limits
+
+	// CustomMetrics is set by NewDirectory if a user-defined role has the name Metrics.
+	CustomMetrics bool
 }
 
 // Expired reports whether the token has expired. Execution uses the log's time instead.

@@ -91,8 +91,8 @@ func (au *Authority) AddCaller(ctx context.Context, spec router.CallerSpec) (rou
 			return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the cluster has the maximum of %d tokens: remove some with lockstep token revoke", access.MaxCallers)}
 		}
 		for i, g := range t.Grants {
-			if _, known := d.Role(g.Role); !known && !slices.Contains(callers.Builtins(), g.Role) {
-				return nil, invalidCaller("/roles/"+strconv.Itoa(i), fmt.Sprintf("there is no role %q; the built-in roles are %s, and lockstep role apply creates others", g.Role, strings.Join(callers.Builtins(), ", ")))
+			if _, known := d.Role(g.Role); !known && !slices.Contains(d.Builtins(), g.Role) {
+				return nil, invalidCaller("/roles/"+strconv.Itoa(i), fmt.Sprintf("there is no role %q; the built-in roles are %s, and lockstep role apply creates others", g.Role, strings.Join(d.Builtins(), ", ")))
 			}
 		}
 		row := map[string]any{"id": t.ID, "name": t.Name, "hash": t.Hash, "grants": spec.Roles, "expires": t.Expires, "rate": t.Rate}

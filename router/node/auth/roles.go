@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockstep/engine/access"
 	"lockstep/router"
+	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 )
 
@@ -29,6 +31,9 @@ func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.Ro
 		return result, err
 	}
 	if err := au.Catalog.CatchUp(ctx); err != nil {
+		return result, err
+	}
+	if err := checkRoleName(au.Catalog.Current().Directory(), name); err != nil {
 		return result, err
 	}
 	for _, g := range au.Catalog.Current().Groups {
@@ -68,9 +73,34 @@ func (au *Authority) DeleteRole(ctx context.Context, name string, only router.Pr
 		if _, ok := cat.Directory().Role(name); !ok {
 			return nil, &router.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no role %q", name)}
 		}
+		if err := checkRoleDeletion(cat.Directory(), name); err != nil {
+			return nil, err
+		}
 		return deleteRole(name, only), nil
 	})
 	return done, roleRefusal(err, name)
+}
+
+// checkRoleName refuses the name of a built-in role. The engine can't reserve them all, because it
+// must replay the roles of older versions.
+func checkRoleName(d *callers.Directory, name string) error {
+	if slices.Contains(d.Builtins(), name) {
+		return invalidCaller("/role", name+" is a built-in role: choose another name")
+	}
+	return nil
+}
+
+// checkRoleDeletion refuses a deletion that would give callers the built-in role of the same name.
+func checkRoleDeletion(d *callers.Directory, name string) error {
+	if name != callers.Metrics {
+		return nil
+	}
+	for _, t := range d.Tokens {
+		if slices.ContainsFunc(t.Grants, func(g callers.Grant) bool { return g.Role == name }) {
+			return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("%s has the role %s, and would get the built-in role of that name instead: first run lockstep token revoke %s", t.Name, name, t.ID)}
+		}
+	}
+	return nil
 }
 
 // putRole builds the transaction that stores a role. Older versions call the catalog's procedure
