@@ -23,7 +23,9 @@ func TestFailuresAreCountedAndExpire(t *testing.T) {
 		{"works again", "", "exit code 1", []int{1, 10, 20}, false, 90, ""},
 		{"moved away", "", "exit code 1", []int{1, 10, 20}, true, 619, "3 false"},
 		{"moved long ago", "", "exit code 1", []int{1, 10, 20}, true, 620, ""},
-		{"success", "", "", []int{1, 10, 20}, false, 21, ""},
+		{"keeps exiting with 0", "", "", []int{1, 10, 20}, false, 21, "3 false"},
+		{"exits with 0 after a long run", "", "", []int{70}, false, 71, ""},
+		{"success", "on-failure", "", []int{1}, false, 2, ""},
 		{"runs only once", "never", "exit code 1", []int{1}, false, 2, ""},
 		{"no program", "never", NotStarted + "no such file", []int{1}, false, 2, "3 true"},
 	} {

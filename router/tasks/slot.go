@@ -148,8 +148,9 @@ func (m *Machine) ended(now time.Time, s *slot, how string) {
 		m.failed(now, &r.held, how, true)
 	case r.ending == unhealthy:
 		m.failed(now, &r.held, unhealthy, false)
-	case own && how != "" && !s.finished: // moving a finished command would run it again
-		m.failed(now, &r.held, how, false)
+	case !own || s.finished: // moving a finished command would run it again
+	case how != "" || now.Sub(r.began) < m.times.Steady: // it should keep running, so an early 0 counts
+		m.failed(now, &r.held, s.exit, false)
 	}
 	if s.finished {
 		return
