@@ -206,3 +206,16 @@ func TestReadTriesAnotherReplica(t *testing.T) {
 		t.Errorf("it took %v", took)
 	}
 }
+
+// The short wait for the local replica doesn't shorten the wait for a majority.
+func TestAReadWaitsForAMajorityAsLongAsAWrite(t *testing.T) {
+	t.Parallel()
+	const patience = localPatience + 200*time.Millisecond
+	cluster := &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}}
+	_, ln := startServer(t, cluster, func(c *Config) { c.Cluster, c.Forwarder, c.ReadPatience = leaderless{cluster}, &wire{}, patience })
+	began := time.Now()
+	_, _, body := send(t, clientOf(t, ln), "GET", "/v1/groups/bank/tables/accounts/rows?key=alice&timeout=10", "")
+	if took := time.Since(began); took < patience || !strings.Contains(body, `"code":"no_quorum"`) {
+		t.Errorf("after %v: %s", took, body)
+	}
+}

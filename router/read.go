@@ -22,7 +22,7 @@ var errBehind = errors.New("this node's copy is behind")
 // waits for a shared read-index round until patience, then for the replica until deadline.
 func (s *Server) linearize(f *localGroup, deadline, patience time.Time) *Problem {
 	w := s.readers.Get().(*reader)
-	index, err := f.rounds.index(w, earlier(deadline, patience))
+	index, err := f.rounds.index(w, patience)
 	s.readers.Put(w)
 	if err != nil {
 		if s.ctx.Err() != nil {
@@ -137,7 +137,10 @@ func (s *Server) await(rq *request, f *localGroup, c consistency, deadline time.
 			return s.reach(f, index, deadline)
 		}
 	}
-	return s.linearize(f, deadline, earlier(rq.deadline, rq.start.Add(s.cfg.ReadPatience)))
+	// A read waits as long for a majority as a write, even if the local replica gets less time. A
+	// short request keeps half of its time for another node.
+	limit := rq.start.Add(max(deadline.Sub(rq.start), rq.timeout/2))
+	return s.linearize(f, deadline, earlier(limit, rq.start.Add(s.cfg.ReadPatience)))
 }
 
 // patience returns the deadline of a wait for a majority that starts now.

@@ -328,6 +328,15 @@ func (s *Server) runTask(ctx context.Context, rq *request) *Problem {
 	if rq.arg != "verify" && rq.arg != "backup" {
 		return &Problem{Code: "invalid", Group: rq.group, Detail: "only verify and backup can be run on request"}
 	}
+	// The catalog records every run. A backup needs only one of the group's copies.
+	if err := s.syncCatalog(rq); err != nil {
+		return problemOf(err)
+	}
+	if rq.arg == "verify" {
+		if p := s.awaitPrimary(rq); p != nil {
+			return p
+		}
+	}
 	run, err := s.cfg.Tasks.RunTask(ctx, rq.group, rq.arg, rq.boolParam("wait", true))
 	if err != nil {
 		return problemOf(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/router"
 	"lockstep/router/client"
 	"lockstep/txlog/cert"
 )
@@ -26,6 +27,7 @@ const maxDocumentBytes = 64 << 20
 type connection struct {
 	servers          string
 	timeout          time.Duration
+	quorumPatience   time.Duration
 	files            cert.Files
 	token, tokenFile string
 }
@@ -66,6 +68,8 @@ func (c *connection) client() (*client.Client, error) {
 		Servers:   splitList(servers),
 		Timeout:   c.timeout,
 		UserAgent: "lockstep",
+
+		QuorumPatience: c.quorumPatience,
 	})
 	if err != nil {
 		return nil, usagef("%s: %w", source, err)
@@ -107,6 +111,14 @@ func (c *connection) open(cmd *cobra.Command) (ctx context.Context, cl *client.C
 	}
 	ctx, cancel := c.context(cmd)
 	return ctx, cl, func() { cancel(); cl.Close() }, nil
+}
+
+// needsMajority makes a command give up on a missing majority as soon as a node does, unless the
+// user chose a --timeout.
+func (c *connection) needsMajority(cmd *cobra.Command) {
+	if !cmd.Flags().Changed("timeout") {
+		c.quorumPatience = router.Defaults().ReadPatience
+	}
 }
 
 // splitList splits at commas and drops empty items.

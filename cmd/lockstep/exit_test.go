@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -76,5 +77,42 @@ func TestServeExitCodes(t *testing.T) {
 	}
 	if code, _, errs := outcome(t, serveNode(t, "n1", data, "--raft-profile", "moon")...); code != exitUsage {
 		t.Errorf("a wrong configuration: exit code %d\n%s", code, errs)
+	}
+}
+
+func TestNodesThatCanNeverStart(t *testing.T) {
+	expect := func(want int, text string, line []string) {
+		t.Helper()
+		if code, _, errs := outcome(t, line...); code != want || !strings.Contains(errs, text) {
+			t.Errorf("want exit code %d and %q, got %d\n%s", want, text, code, errs)
+		}
+	}
+	withoutBootstrap := func(name, data string, more ...string) []string {
+		return slices.DeleteFunc(serveNode(t, name, data, more...), func(arg string) bool { return arg == "--bootstrap" })
+	}
+	expect(exitUsage, "is new", withoutBootstrap("n1", t.TempDir()))
+	missing := filepath.Join(t.TempDir(), "missing.pem")
+	expect(exitUsage, "missing.pem", serveNode(t, "n1", t.TempDir(), "--cacert", missing, "--cert", missing, "--key", missing))
+
+	line := serveNode(t, "n1", t.TempDir())
+	member := line[len(line)-1]
+	begin(t, line...).errs.await(t, "serving")
+	expect(exitFinal, "refused this node", withoutBootstrap("n1", t.TempDir(), "--join", member))
+
+	data := t.TempDir()
+	other := begin(t, serveNode(t, "n2", data)...)
+	other.errs.await(t, "serving")
+	other.end(syscall.SIGTERM)
+	expect(exitFinal, "belongs to cluster", withoutBootstrap("n2", data, "--join", member))
+	if err := os.RemoveAll(filepath.Join(data, "raft")); err != nil {
+		t.Fatal(err)
+	}
+	expect(exitFinal, "has no raft", serveNode(t, "n2", data))
+}
+
+func TestCheckConfigAcceptsAnAddressWithoutHost(t *testing.T) {
+	port := freePort(t, 1)
+	if code, out, errs := outcome(t, serveNode(t, "n1", t.TempDir(), "--check-config", "--insecure", "--http-listen", fmt.Sprint(":", port))...); code != 0 {
+		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 }

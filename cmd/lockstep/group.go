@@ -57,6 +57,7 @@ func (a *app) groupCreate() *cobra.Command {
 }
 
 func (a *app) createGroup(cmd *cobra.Command, conn *connection, form format, g client.Group) error {
+	conn.needsMajority(cmd)
 	ctx, cl, release, err := conn.open(cmd)
 	if err != nil {
 		return err

@@ -34,6 +34,7 @@ list) is taken as it is, anything else as text.
 			if err != nil {
 				return err
 			}
+			conn.needsMajority(cmd)
 			ctx, cl, release, err := conn.open(cmd)
 			if err != nil {
 				return err

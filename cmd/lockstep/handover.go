@@ -35,6 +35,7 @@ Change the policy to keep the primary on NODE.`,
 			if to == "" {
 				return usagef("--to: name the node that should become the primary")
 			}
+			conn.needsMajority(cmd)
 			ctx, cl, release, err := conn.open(cmd)
 			if err != nil {
 				return err

@@ -173,3 +173,24 @@ func TestVersionsComeFromTagOrCommit(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyPurgingRemovesKeysAndDataStays(t *testing.T) {
+	root := t.TempDir()
+	key, data := filepath.Join(root, "etc/lockstep/certs/n1.key"), filepath.Join(root, "var/lib/lockstep/node.json")
+	for _, file := range []string{key, data, filepath.Join(root, "systemctl")} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte("#!/bin/sh\n"), 0o700)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, action := range []string{"upgrade", "remove", "purge", "purge"} {
+		cmd := exec.Command("sh", "../packaging/postrm", action)
+		cmd.Env = []string{"DPKG_ROOT=" + root, "PATH=" + root + ":" + os.Getenv("PATH")}
+		out, err := cmd.CombinedOutput()
+		_, keyErr := os.Stat(key)
+		_, dataErr := os.Stat(data)
+		purged := action == "purge"
+		if err != nil || dataErr != nil || errors.Is(keyErr, os.ErrNotExist) != purged || bytes.Contains(out, []byte("/var/lib/lockstep")) != purged {
+			t.Errorf("%s: %v; key: %v; data: %v\n%s", action, err, keyErr, dataErr, out)
+		}
+	}
+}

@@ -35,6 +35,7 @@ func (a *app) requestCommand(c *cobra.Command, q request) *cobra.Command {
 		form format
 	)
 	c.RunE = a.runs(func(cmd *cobra.Command, args []string) error {
+		conn.needsMajority(cmd)
 		ctx, cl, release, err := conn.open(cmd)
 		if err != nil {
 			return err
@@ -94,6 +95,7 @@ func (a *app) operationCommand(c *cobra.Command, w operation) *cobra.Command {
 		if wait && !cmd.Flags().Changed("timeout") {
 			conn.timeout = operationTimeout
 		}
+		conn.needsMajority(cmd)
 		ctx, cl, release, err := conn.open(cmd)
 		if err != nil {
 			return err
@@ -153,6 +155,7 @@ func (a *app) follow(ctx context.Context, cl *client.Client, args []string, w op
 // withClient runs f with a client, a progress line and the --timeout.
 func (a *app) withClient(conn *connection, doing string, f func(ctx context.Context, cl *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return a.runs(func(cmd *cobra.Command, args []string) error {
+		conn.needsMajority(cmd)
 		ctx, cl, release, err := conn.open(cmd)
 		if err != nil {
 			return err

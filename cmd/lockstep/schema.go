@@ -125,6 +125,7 @@ func (a *app) putSchema(cmd *cobra.Command, conn *connection, form format, group
 	if err != nil {
 		return err
 	}
+	conn.needsMajority(cmd)
 	cl, err := conn.client()
 	if err != nil {
 		return err

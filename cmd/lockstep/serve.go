@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/router/node"
+	"lockstep/router/node/config"
 )
 
 // stopTime bounds a graceful stop: handing over primaries takes well under a
@@ -202,6 +203,9 @@ func (a *app) serve(ctx context.Context, cfg serveConfig, read func() (serveConf
 
 // withFinalCode adds the exit code that stops the service manager from restarting a node in vain.
 func withFinalCode(err error) error {
+	if errors.As(err, new(config.Mistake)) {
+		return &exitError{code: exitUsage, err: err}
+	}
 	if node.Final(err) {
 		return &exitError{code: exitFinal, err: err}
 	}

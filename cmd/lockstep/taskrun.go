@@ -33,6 +33,7 @@ that case the run continues, and its result appears in lockstep task get.`,
 			if f.group == "" {
 				return usagef("--group is missing: every group has its own verify and backup")
 			}
+			f.conn.needsMajority(cmd)
 			ctx, cl, release, err := f.conn.open(cmd)
 			if err != nil {
 				return err

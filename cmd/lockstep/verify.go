@@ -23,6 +23,7 @@ and compare whole contents and running digests at that one revision.
 Exit codes: 0 all equal, 1 digests differ, 3 a copy could not be checked.`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
+			conn.needsMajority(cmd)
 			cl, err := conn.client()
 			if err != nil {
 				return err

@@ -32,6 +32,10 @@ type Config struct {
 	// DefaultDialPatience, and a negative value the call's deadline.
 	DialPatience time.Duration
 
+	// QuorumPatience is how long a call continues if it is refused with no_quorum and nothing can
+	// have been applied; 0 means until the call's deadline.
+	QuorumPatience time.Duration
+
 	// TLS has the cluster's authority and this client's certificate (package cert). With it,
 	// servers without a scheme use HTTPS. Nil: HTTPS with the system's authorities for servers with
 	// https://, and HTTP for the others.

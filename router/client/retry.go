@@ -71,7 +71,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 			c.current.Store(int64(n))
 			return nil, t.settle(r, err)
 		}
-		if c.hopeless(&t, time.Since(began)) {
+		if since := time.Since(began); c.hopeless(&t, since) || c.lacksQuorum(&t, since) {
 			return nil, t.failure(c, r)
 		}
 		if closedBeyond(ctx, err) {
@@ -122,6 +122,13 @@ func closedBeyond(ctx context.Context, err error) bool {
 func (c *Client) hopeless(t *tries, since time.Duration) bool {
 	return !t.reached && !t.ambiguous && c.cfg.DialPatience >= 0 &&
 		t.attempts >= len(c.servers) && since >= c.cfg.DialPatience
+}
+
+// lacksQuorum reports whether every server was tried, the answer is still no_quorum after
+// QuorumPatience, and nothing can have been applied.
+func (c *Client) lacksQuorum(t *tries, since time.Duration) bool {
+	return t.problem != nil && t.problem.Code == "no_quorum" && !t.ambiguous && c.cfg.QuorumPatience > 0 &&
+		t.attempts >= len(c.servers) && since >= c.cfg.QuorumPatience
 }
 
 // note records a failed attempt and reports whether another one may succeed.

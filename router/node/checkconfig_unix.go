@@ -26,6 +26,9 @@ func bindable(addr string) error {
 	if err != nil {
 		return err
 	}
+	if at.IP == nil { // ":7400" means all addresses
+		at.IP = net.IPv4zero
+	}
 	family, to := unix.AF_INET6, unix.Sockaddr(&unix.SockaddrInet6{Port: at.Port, Addr: [16]byte(at.IP.To16())})
 	if ip := at.IP.To4(); ip != nil {
 		family, to = unix.AF_INET, &unix.SockaddrInet4{Port: at.Port, Addr: [4]byte(ip)}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"crypto/x509"
 	"errors"
 	"slices"
 
@@ -8,20 +9,36 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/store"
+	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
+	"lockstep/router/node/join"
 	"lockstep/router/node/monitor"
 	"lockstep/txlog"
+	"lockstep/txlog/peer"
 )
 
 // final lists the errors that persist until the data folder or the version changes. It excludes
 // errors that a disk, the network or a late node can cause.
 var final = [...]error{
-	monitor.ErrRemoved, datadir.ErrUnusable,
+	monitor.ErrRemoved, join.ErrRefused,
+	datadir.ErrUnusable, datadir.ErrLost, txlog.ErrForeignData,
 	store.ErrCorrupt, txlog.ErrDamaged,
 	store.ErrFormat, entry.ErrVersion, access.ErrLater, lang.ErrUnknownVersion,
 }
 
 // Final reports whether every restart would fail with the same error.
 func Final(err error) bool {
+	if errors.Is(err, peer.ErrWrongCluster) {
+		return !errors.Is(err, peer.ErrNoCluster) // the other node may still join this cluster
+	}
 	return slices.ContainsFunc(final[:], func(one error) bool { return errors.Is(err, one) })
+}
+
+// certificateError marks an unusable certificate as a mistake in the configuration. Its period of
+// validity is an exception, because the clock may be wrong just after a boot.
+func certificateError(err error) error {
+	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired {
+		return err
+	}
+	return config.Mistake{Err: err}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -68,7 +69,15 @@ func TestNodesLeaveUnderLoad(t *testing.T) {
 		t.Errorf("the replicas are on %v", got)
 	}
 	awaits(t, "n1 has wiped its copy", func() bool { return len(n1.onDisk()) == 0 })
+	series := regexp.MustCompile(`.*(peer|node)="n1".*`)
+	if !series.MatchString(n2.must("GET", "/metrics", "")) {
+		t.Error("n2 has no metrics about n1")
+	}
 	l.through("remove n1", func() { n2.must("DELETE", "/v1/nodes/n1", "") })
+	wait.Until(t, "the series of the removed node are gone", func() ([]string, bool) {
+		left := series.FindAllString(n2.must("GET", "/metrics", ""), -1)
+		return left, len(left) == 0
+	})
 	if err := n1.ends(); !errors.Is(err, monitor.ErrRemoved) {
 		t.Errorf("n1 ends with %v", err)
 	}

@@ -96,13 +96,15 @@ func (cs *Store) CatchUp(ctx context.Context) error {
 // awaitMajority confirms the log's end with a majority. It waits only briefly if too few voters
 // send heartbeats.
 func (cs *Store) awaitMajority(ctx context.Context) error {
-	soon, cancel := context.WithTimeout(ctx, timing.MajorityWait)
-	_, err := cs.source.Load().Log.ReadIndex(soon)
-	cancel()
-	if err != nil && ctx.Err() == nil && !cs.lacksMajority() {
-		_, err = cs.source.Load().Log.ReadIndex(ctx)
+	for {
+		soon, cancel := context.WithTimeout(ctx, timing.MajorityWait)
+		_, err := cs.source.Load().Log.ReadIndex(soon)
+		timedOut := soon.Err() != nil
+		cancel()
+		if err == nil || !timedOut || ctx.Err() != nil || cs.lacksMajority() {
+			return err
+		}
 	}
-	return err
 }
 
 func (cs *Store) lacksMajority() bool {

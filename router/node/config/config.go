@@ -148,5 +148,11 @@ func applyCores(all int) int { return max(1, min(all/2, maxApplyCores)) }
 
 // NoClusterError says that a node with an empty folder belongs to no cluster.
 func (c *Config) NoClusterError() error {
-	return fmt.Errorf("the data folder %s is new: give --bootstrap to create a cluster with node %s, or --join with the raft address of a member", c.Data, c.Name)
+	return Mistake{fmt.Errorf("the data folder %s is new: give --bootstrap to create a cluster with node %s, or --join with the raft address of a member", c.Data, c.Name)}
 }
+
+// Mistake is an error in the configuration that shows only when the node starts.
+type Mistake struct{ Err error }
+
+func (m Mistake) Error() string { return m.Err.Error() }
+func (m Mistake) Unwrap() error { return m.Err }

@@ -56,7 +56,8 @@ type joinAnswer struct {
 }
 
 var (
-	errRefused = errors.New("the cluster refused this node")
+	// ErrRefused says that the cluster won't admit this node, however often it asks.
+	ErrRefused = errors.New("the cluster refused this node")
 	errAlone   = errors.New("it belongs to no cluster either")
 )
 
@@ -146,7 +147,7 @@ func (jn *Joiner) join(ctx context.Context) error {
 				return jn.joined(answer)
 			}
 			begins = begins && errors.Is(err, errAlone)
-			if errors.Is(err, errRefused) || errors.Is(err, peer.ErrWrongCluster) {
+			if errors.Is(err, ErrRefused) || errors.Is(err, peer.ErrWrongCluster) {
 				return fmt.Errorf("join through the member at %s: %w", addr, err)
 			}
 			if lastError[addr] != "" && ctx.Err() != nil {
@@ -190,7 +191,7 @@ func (jn *Joiner) askToJoin(ctx context.Context, addr string) (joinAnswer, error
 		return joinAnswer{}, fmt.Errorf("the member's answer can't be read: %w", err)
 	}
 	if answer.Refused != "" {
-		return joinAnswer{}, fmt.Errorf("%w: %s", errRefused, answer.Refused)
+		return joinAnswer{}, fmt.Errorf("%w: %s", ErrRefused, answer.Refused)
 	}
 	switch {
 	case answer.Alone && answer.Begins && from < uint64(jn.Self.ID):
