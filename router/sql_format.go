@@ -2,6 +2,7 @@ package router
 
 import (
 	"bytes"
+	"encoding/base64"
 	"mime"
 	"strconv"
 	"strings"
@@ -75,6 +76,8 @@ func (f sqlFormat) appendRow(dst []byte, n int, row []value.Value, columns []sql
 		case v.IsNull():
 		case columns[i].Type == "json":
 			dst = quoteField(value.AppendRawJSON(dst, v), len(dst))
+		case v.Kind() == value.Bytes: // AppendText has the form for URLs
+			dst = quoteField(base64.StdEncoding.AppendEncode(dst, []byte(v.Str())), len(dst))
 		default:
 			dst = quoteField(value.AppendText(dst, v), len(dst))
 		}
