@@ -207,7 +207,8 @@ func TestSQLStreamsShareTheNode(t *testing.T) {
 
 func TestSQLLimits(t *testing.T) {
 	t.Parallel()
-	n := sqlCluster(t, 1, 1)[0]
+	n := sqlCluster(t, 1, 1, func(c *node.Config) { c.SQLMaxRows = 2 })[0]
+	n.expect("", "", "select id from notes", 409, "sql_max_rows")
 	n.expect("", "text/csv", "select id from notes", 200, "id\r\n1\r\n2\r\n3\r\n")
 
 	now := time.Now().UTC()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/engine/program"
+	"lockstep/engine/sql"
 	"lockstep/router/backups"
 )
 
@@ -56,6 +57,8 @@ type Config struct {
 	// QueryBudget is how many times a transaction's budget of steps, rows and cost
 	// a query may use.
 	QueryBudget int
+	// SQLMaxRows limits the rows that a SQL statement reads, unless its result is streamed.
+	SQLMaxRows int
 	// DiskReserve is how many bytes must stay free on the data disk. A group accepts writes only
 	// while a majority of its replicas has more. If it is 0, the disk's size decides.
 	DiskReserve uint64
@@ -134,7 +137,7 @@ func Defaults() Config {
 	return Config{
 		HTTP: "127.0.0.1:7400", Raft: "127.0.0.1:7500", Profile: "lan",
 		CacheBytes: defaultCacheBytes, MemTableBytes: defaultMemTableBytes,
-		ApplyCores: applyCores(runtime.GOMAXPROCS(0)), QueryBudget: program.DefaultQueryBudget,
+		ApplyCores: applyCores(runtime.GOMAXPROCS(0)), QueryBudget: program.DefaultQueryBudget, SQLMaxRows: sql.DefaultMaxRows,
 		CheckEvery: defaultCheckEvery, CheckRevisions: defaultCheckRevisions,
 		ScrubEvery: defaultScrubEvery, ScrubBytes: defaultScrubBytes,
 		BackupKeep: defaultBackupKeep,

@@ -67,6 +67,9 @@ func (c *Config) Validate() error {
 	if c.ApplyCores < 1 || c.ApplyCores > maxConfiguredCores {
 		return fmt.Errorf("apply_cores is %d: give how many cores may execute transactions of one group at a time, 1 to %d", c.ApplyCores, maxConfiguredCores)
 	}
+	if c.SQLMaxRows < 1 {
+		return fmt.Errorf("sql_max_rows is %d: give how many rows a SQL statement may read, at least 1", c.SQLMaxRows)
+	}
 	if c.QueryBudget < 1 || c.QueryBudget > program.MaxQueryBudget {
 		return fmt.Errorf("query_budget is %d: give how many times a transaction's budget a query may use, 1 to %d", c.QueryBudget, program.MaxQueryBudget)
 	}
