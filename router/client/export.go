@@ -64,7 +64,7 @@ func (c *Client) open(ctx context.Context, server string, r *call) (io.ReadClose
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w", r.method, server+r.path, unwrapURL(err))
+		return nil, fmt.Errorf("%s %s: %w", r.method, server+r.path, explained(unwrapURL(err)))
 	}
 	if resp.StatusCode/100 == 2 {
 		return resp.Body, nil
