@@ -1,0 +1,157 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/router/client"
+)
+
+// sqlRunner runs statements on one group and prints their results.
+type sqlRunner struct {
+	*app
+	client  *client.Client
+	group   string
+	form    string
+	params  client.Statement // without SQL
+	options client.SQLOptions
+	timeout time.Duration // of each statement; 0: the client's default, or none for a stream
+	footer  bool          // print the number of rows below a table
+	tables  map[string]sqlTable
+}
+
+func (a *app) sqlCommand() *cobra.Command {
+	var (
+		conn          connection
+		file, history string
+		s             = &sqlRunner{app: a}
+	)
+	c := &cobra.Command{
+		Use:   "sql GROUP [STATEMENT] [NAME=TEXT | NAME:=JSON]…",
+		Short: "Read with SQL, or start an SQL shell",
+		Long: `Run a SELECT statement in SQLite's dialect at one revision of a group.
+NAME=TEXT and NAME:=JSON set the parameter :NAME. Use the names 1, 2, … for ? and $1.
+
+Without a statement, start a shell with history and completion; .help lists its
+commands. With --file or piped input, run the statements, which are separated by
+semicolons, until one fails. Each statement reads its own revision.
+
+-o csv streams a result of any length, and has no deadline unless you give --timeout.
+If the stream fails, the exit code is not 0 and the last line is not valid CSV.
+--consistency works as for lockstep query.`,
+		Example: `  lockstep sql bank "select owner, sum(balance) from accounts group by owner"
+  lockstep sql bank "select * from accounts where balance > :least" least:=100
+  lockstep sql bank "select * from accounts" -o csv > accounts.csv
+  lockstep sql bank`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: a.runs(func(cmd *cobra.Command, args []string) (err error) {
+			if !slices.Contains([]string{"table", "json", "csv"}, s.form) {
+				return usagef("--output: must be table, json or csv")
+			}
+			if lag := s.options.MaxLag; lag < 0 || lag%time.Millisecond != 0 {
+				return usagef("--max-lag: must be whole milliseconds, for example 500ms")
+			}
+			if cmd.Flags().Changed("timeout") {
+				s.timeout = conn.timeout
+			}
+			if s.client, err = conn.client(); err != nil {
+				return err
+			}
+			defer s.client.Close()
+			s.group = args[0]
+			if len(args) == 1 && file == "" && isInteractive(a.in) {
+				return s.shell(cmd.Context(), history)
+			}
+			return s.batch(cmd.Context(), args[1:], file)
+		}),
+	}
+	conn.flags(c)
+	c.Flags().StringVarP(&s.form, "output", "o", "table", "output format: `table|json|csv`")
+	c.Flags().StringVarP(&file, "file", "f", "", "read statements from `FILE`; - is standard input")
+	c.Flags().StringVar(&history, "history", "~/.lockstep_sql_history", "the shell's history `FILE`; empty saves none")
+	c.Flags().StringVar(&s.options.Consistency, "consistency", "", "linearizable, session, bounded or local")
+	c.Flags().Uint64Var(&s.options.MinRevision, "min-revision", 0, "with session: the `REVISION` to wait for")
+	c.Flags().DurationVar(&s.options.MaxLag, "max-lag", 0, "with bounded: how old the answer may be")
+	c.Flags().BoolVar(&s.options.Explain, "explain", false, "show the plan instead of running the statement")
+	return c
+}
+
+// batch runs the statement in args, or else those in a file or on standard input.
+func (s *sqlRunner) batch(ctx context.Context, args []string, file string) (err error) {
+	text := "-"
+	if file == "" {
+		file = "-"
+		if len(args) > 0 {
+			text, args = args[0], args[1:]
+		}
+	}
+	if s.params, err = sqlParams(args); err != nil {
+		return err
+	}
+	if text != "-" {
+		return s.run(ctx, text)
+	}
+	in, err := s.openFile(file)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	return s.script(ctx, in)
+}
+
+// sqlParams reads parameters. They are positional if their names are 1, 2 and so on.
+func sqlParams(args []string) (s client.Statement, err error) {
+	named, err := parseParams(args)
+	for i := range len(named) {
+		v, ok := named[strconv.Itoa(i+1)]
+		if !ok {
+			return client.Statement{Named: named}, nil
+		}
+		s.Params = append(s.Params, v)
+	}
+	return s, err
+}
+
+// run executes a statement or a dot command.
+func (s *sqlRunner) run(ctx context.Context, text string) error {
+	if s.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.timeout)
+		defer cancel()
+	}
+	if isDotCommand(text) {
+		return s.dotCommand(ctx, text)
+	}
+	statement := s.params
+	statement.SQL = text
+	stop := s.waiting("waiting for the answer")
+	if s.form == "csv" {
+		rows, err := s.client.StreamSQL(ctx, s.group, statement, s.options)
+		stop()
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		return sqlCSV(s.out, rows)
+	}
+	began := time.Now()
+	r, err := s.client.SQL(ctx, s.group, statement, s.options)
+	took := time.Since(began)
+	stop()
+	if err != nil {
+		return s.showAbort(format(s.form), err)
+	}
+	return s.show(format(s.form), r.Raw, func(w io.Writer) error {
+		err := sqlResultTable(w, r)
+		if err == nil && s.footer {
+			_, err = fmt.Fprintf(w, "(%s at revision %d, %d ms)\n", counted(uint64(len(r.Rows)), "row"), r.Revision, took.Milliseconds())
+		}
+		return err
+	})
+}
