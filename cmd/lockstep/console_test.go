@@ -245,6 +245,7 @@ func TestTheConsoleInABrowser(t *testing.T) {
 
 	v.consoleData()
 	v.consoleValues()
+	v.consoleSQL()
 	v.consolePreview()
 	v.consolePolicies()
 	v.consoleReversal(info)

@@ -2,7 +2,7 @@
 
 import { call } from "./api.js";
 import { write } from "./exact.js";
-import { h, busy, clock, is, number, plural } from "./dom.js";
+import { h, busy, clock, download, is, number, plural } from "./dom.js";
 
 const most = 10000; // the cluster keeps this many
 const shown = 200; // rows at a time; a filter finds the others
@@ -31,9 +31,8 @@ export function audit(page) {
   form.addEventListener("input", draw);
   load.addEventListener("click", ask);
   save.addEventListener("click", () => {
-    const list = found(), to = URL.createObjectURL(new Blob(list.map(a => write(a) + "\n"), { type: "application/x-ndjson" }));
-    h("a", { href: to, download: `lockstep-audit-${new Date().toISOString().slice(0, 10)}.ndjson` }).click();
-    setTimeout(() => URL.revokeObjectURL(to), 60000); // the browser has read it by then
+    const list = found();
+    download(`lockstep-audit-${new Date().toISOString().slice(0, 10)}.ndjson`, "application/x-ndjson", list.map(a => write(a) + "\n"));
     said.replaceChildren(h("p", { class: "done" }, `${plural(list.length, "line")} exported.`));
   });
   ask();

@@ -24,7 +24,7 @@ const ambiguous = /^$|^["[{ ]| $|^(null|true|false|-?\d+(\.\d+)?(e[-+]?\d+)?)$/i
 const escaped = character => character.split("").map(c => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0")).join("");
 
 // cell shows a value. Text is quoted if it looks like another value or has invisible characters.
-function cell(v) {
+export function cell(v) {
   if (v === null) return h("span", { class: "null" }, "null");
   if (v === undefined) return null;
   const text = typeof v === "string" && !ambiguous.test(v) && !v.match(invisible) ? v : write(v).replace(invisible, escaped);

@@ -95,6 +95,13 @@ export function grid(heads, rows, empty) {
     h("tbody", null, rows.map(([first, ...others]) => h("tr", null, h("th", { scope: "row" }, first), others.map(o => h("td", null, o)))))));
 }
 
+// download saves texts as one file.
+export function download(name, type, texts) {
+  const href = URL.createObjectURL(new Blob(texts, { type }));
+  h("a", { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000); // the browser has read it by then
+}
+
 const latest = new WeakMap(); // place → its newest request
 
 // busy disables a button while a request runs, and shows the result in a place. A slow answer

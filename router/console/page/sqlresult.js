@@ -1,0 +1,74 @@
+// The result of a statement: a sortable table with pages, and downloads.
+
+import { write } from "./exact.js";
+import { h, fill, number, plural, span, download } from "./dom.js";
+import { cell } from "./data.js";
+import { chart, numeric } from "./sqlchart.js";
+
+const pageRows = 100;
+
+// exact turns a large integer, which the node sends as text, into a BigInt.
+const exact = (v, column) => typeof v === "string" && (numeric(column) || column.type === "any" && /^-?[1-9]\d{15,19}$/.test(v)) ? BigInt(v) : v;
+
+// sortKey returns a rank and a value. As in SQLite, null comes before numbers, and numbers before text.
+function sortKey(v, { type }) {
+  if (v === null) return [0, 0];
+  if (typeof v === "object") return [2, write(v)];
+  if (typeof v !== "string") return [1, v];
+  if (type !== "timestamp" && type !== "duration") return [2, type === "bytes" ? atob(v) : v];
+  const [whole, fraction = ""] = v.slice(0, -1).split("."), padded = whole + fraction.padEnd(9, "0");
+  return [1, type === "duration" ? BigInt(padded) : padded];
+}
+
+function sorted(rows, i, column, direction) {
+  return rows.map(row => [...sortKey(exact(row[i], column), column), row])
+    .sort((a, b) => direction * (a[0] - b[0] || (a[1] > b[1]) - (a[1] < b[1]))).map(keyed => keyed[2]);
+}
+
+// csv has the node's format: null is an empty field, and empty text has quotes.
+function csv(columns, rows) {
+  const quote = text => /^$|[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  const field = (v, i) => v === null ? "" : quote(typeof v === "string" && columns[i].type !== "json" ? v : write(v));
+  return [columns.map(c => quote(c.name)), ...rows.map(row => row.map(field))].map(fields => fields.join(",") + "\r\n").join("");
+}
+
+function button(attributes, words, pressed) {
+  const b = h("button", attributes, words);
+  b.addEventListener("click", pressed);
+  return b;
+}
+
+export function result(group, { revision, columns, rows }, ms, plan) {
+  let first = 0;
+  const body = h("tbody"), range = h("span", { class: "quiet" });
+  const previous = button(null, "Previous page", () => show(first - pageRows)), next = button({ id: "next" }, "Next page", () => show(first + pageRows));
+  const heads = columns.map((c, i) => h("th", { scope: "col", class: numeric(c) && "number" }, button({ title: `Sort by this column (${c.type})` }, c.name, () => sort(i))));
+  const table = h("div", { class: "scroll sortable", role: "region", tabindex: 0, "aria-label": "Rows" }, h("table", null, h("thead", null, h("tr", null, heads)), body));
+
+  function show(from) {
+    const end = Math.min(from + pageRows, rows.length);
+    first = from;
+    fill(body, rows.slice(from, end).map(row => h("tr", null, columns.map((c, i) => h("td", { class: plan ? null : numeric(c) ? "cell number" : "cell" }, cell(exact(row[i], c)))))));
+    fill(range, `Rows ${number(from + 1)} to ${number(end)}`);
+    previous.disabled = from === 0;
+    next.disabled = end === rows.length;
+    table.scrollTop = 0;
+  }
+
+  function sort(i) {
+    const descending = heads[i].getAttribute("aria-sort") === "ascending";
+    for (const head of heads) head.removeAttribute("aria-sort");
+    heads[i].setAttribute("aria-sort", descending ? "descending" : "ascending");
+    rows = sorted(rows, i, columns[i], descending ? -1 : 1);
+    show(0);
+  }
+
+  show(0);
+  return [
+    h("div", { class: "head" }, h("h2", null, plan ? "Plan" : "Result"), h("span", { class: "quiet", role: "status" }, `${plural(rows.length, "row")} at revision ${number(revision)}, in ${span(ms)}`),
+      h("div", { class: "buttons end" },
+        button({ id: "csv", class: "small" }, "Download CSV", () => download(`${group}-${revision}.csv`, "text/csv", [csv(columns, rows)])),
+        button({ id: "json", class: "small" }, "Download JSON", () => download(`${group}-${revision}.json`, "application/json", [write({ revision, columns, rows })])))),
+    !plan && chart(columns, rows), table, rows.length > pageRows && h("div", { class: "buttons" }, previous, next, range),
+  ];
+}
