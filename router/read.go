@@ -126,7 +126,8 @@ func readConsistency(rq *request) (consistency, *Problem) {
 }
 
 // await waits until the local replica is fresh enough for the read.
-func (s *Server) await(rq *request, f *localGroup, c consistency, deadline time.Time) *Problem {
+// It waits for the replica until deadline, and for a read-index round until majority.
+func (s *Server) await(rq *request, f *localGroup, c consistency, deadline, majority time.Time) *Problem {
 	switch c.level {
 	case "local":
 		return nil
@@ -137,10 +138,7 @@ func (s *Server) await(rq *request, f *localGroup, c consistency, deadline time.
 			return s.reach(f, index, deadline)
 		}
 	}
-	// A read waits as long for a majority as a write, even if the local replica gets less time. A
-	// short request keeps half of its time for another node.
-	limit := rq.start.Add(max(deadline.Sub(rq.start), rq.timeout/2))
-	return s.linearize(f, deadline, earlier(limit, rq.start.Add(s.cfg.ReadPatience)))
+	return s.linearize(f, deadline, earlier(majority, rq.start.Add(s.cfg.ReadPatience)))
 }
 
 // patience returns the deadline of a wait for a majority that starts now.
@@ -201,7 +199,10 @@ func (s *Server) prepareRead(rq *request, f *localGroup, set *spread.Set, level 
 		half := rq.start.Add(rq.timeout / 2)
 		local = earlier(half, rq.start.Add(max(localPatience, rq.timeout/10)))
 	}
-	if p = s.await(rq, f, level, local); p == nil || p.Code != "behind" {
+	// A read waits as long for a majority as a write, even if the local replica gets less time. A
+	// short request keeps half of its time for another node.
+	majority := rq.start.Add(max(local.Sub(rq.start), rq.timeout/2))
+	if p = s.await(rq, f, level, local, majority); p == nil || p.Code != "behind" {
 		return false, p
 	}
 	if set != nil {

@@ -286,7 +286,8 @@ func (s *Server) hedgeLocal(rq *request, f *localGroup, set *spread.Set, level c
 		return true, false
 	}
 	s.hedge.Earn()
-	if p := s.await(rq, f, level, earlier(rq.deadline, rq.start.Add(s.hedge.After()))); p == nil {
+	late := earlier(rq.deadline, rq.start.Add(s.hedge.After()))
+	if p := s.await(rq, f, level, late, late); p == nil {
 		s.hedge.Note(time.Since(rq.start))
 		return true, false
 	}
