@@ -51,7 +51,7 @@ func TestTransactionsCostTheirCallers(t *testing.T) {
 	if _, text = n.as(admin, "GET", "/v1/auth/tokens", ""); !strings.Contains(text, `"rate":1000`) || strings.Contains(text, `"cost"`) {
 		t.Errorf("the tokens are %s", text)
 	}
-	if status, text = n.as(admin, "PUT", "/v1/auth/tokens/till", `{"concurrency": -1}`); status != 422 || !strings.Contains(text, "/concurrency: write how many") {
+	if status, text = n.as(admin, "PUT", "/v1/auth/tokens/till", `{"concurrency": -1}`); status != 422 || !strings.Contains(text, "/concurrency: write the concurrent requests") {
 		t.Errorf("less than nothing: %d %s", status, text)
 	}
 }

@@ -188,7 +188,7 @@ func TestDedicatedNodesAndLabels(t *testing.T) {
 	if d := n1.node("n3"); d.Dedicated != "orders" || d.Labels["zone"] != "eu-1" {
 		t.Errorf("n3 is %+v", d)
 	}
-	if status, _, text := n1.ask("POST", "/v1/groups/bank/partitions", "application/json", []byte(`{"node": "n3"}`)); status != 409 || !strings.Contains(text, "kept for group orders") {
+	if status, _, text := n1.ask("POST", "/v1/groups/bank/partitions", "application/json", []byte(`{"node": "n3"}`)); status != 409 || !strings.Contains(text, "dedicated to group orders") {
 		t.Errorf("another group on it: %d %s", status, text)
 	}
 	if status, _, text := n1.ask("PATCH", "/v1/nodes/n1", "application/json", []byte(`{"dedicated": "orders"}`)); status != 409 || !strings.Contains(text, "has a copy of group bank") {

@@ -81,7 +81,7 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 		t.Errorf("without a majority a read got %d %v %s", status, header, text)
 	}
 	p := n1.plan("bank")
-	if p.Node != "n4" || len(p.Copies) != 3 || len(p.Warnings) != 3 || p.Copies[1].Status != "unavailable" || p.Copies[1].Revision == 0 {
+	if p.Node != "n4" || len(p.Copies) != 3 || len(p.Warnings) != 4 || p.Copies[1].Status != "unavailable" || p.Copies[1].Revision == 0 {
 		t.Fatalf("the plan is %+v", p)
 	}
 	if status, _, text := n1.ask("POST", "/v1/groups/bank/recover", "application/json", []byte(`{"token": "another"}`)); status != 412 {
