@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -53,6 +54,9 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 		RunE: a.runs(func(cmd *cobra.Command, args []string) (err error) {
 			if !slices.Contains([]string{"table", "json", "csv"}, s.form) {
 				return usagef("--output: must be table, json or csv")
+			}
+			if strings.ContainsAny(args[0], " \t\n") {
+				return usagef("name the group before the statement: lockstep sql GROUP STATEMENT")
 			}
 			if lag := s.options.MaxLag; lag < 0 || lag%time.Millisecond != 0 {
 				return usagef("--max-lag: must be whole milliseconds, for example 500ms")

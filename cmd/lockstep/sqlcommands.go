@@ -34,13 +34,14 @@ type sqlTable struct {
 	}
 }
 
-func isDotCommand(text string) bool { return strings.HasPrefix(strings.TrimSpace(text), ".") }
+// isDotCommand includes psql's commands, so that they get an answer instead of starting a statement.
+func isDotCommand(text string) bool { return strings.IndexAny(strings.TrimSpace(text), `.\`) == 0 }
 
 func (s *sqlRunner) dotCommand(ctx context.Context, text string) error {
 	words := strings.Fields(strings.TrimSuffix(strings.TrimSpace(text), ";"))
 	command, names := strings.Join(words, " "), words[1:]
 	switch {
-	case command == ".quit" || command == ".exit":
+	case command == ".quit" || command == ".exit" || command == `\q`:
 		return errQuit
 	case command == ".help":
 		_, err := io.WriteString(s.out, sqlHelp)

@@ -11,22 +11,23 @@ import (
 )
 
 // allowedFunctions lists the functions that only compute a value. A new version of SQLite adds
-// none by itself.
+// none by itself. json_patch is missing because it takes quadratic time and can't be interrupted.
 var allowedFunctions = strings.Fields(`
 	abs char coalesce concat concat_ws format glob hex if ifnull iif instr length like likelihood likely
 	lower ltrim max min nullif octet_length printf quote random randomblob replace round rtrim sign
 	soundex sqlite_version substr substring trim typeof unhex unicode unistr unlikely upper zeroblob
 	avg count group_concat string_agg sum total
+	corr covar_pop covar_samp median percentile_cont stddev_pop stddev_samp var_pop var_samp
 	cume_dist dense_rank first_value lag last_value lead nth_value ntile percent_rank rank row_number
 	current_date current_time current_timestamp date datetime julianday strftime time timediff unixepoch
 	acos acosh asin asinh atan atan2 atanh ceil ceiling cos cosh degrees exp floor ln log log10 log2 mod
 	pi pow power radians sin sinh sqrt tan tanh trunc
 	-> ->> json json_array json_array_length json_error_position json_extract json_group_array
-	json_group_object json_insert json_object json_patch json_pretty json_quote json_remove
+	json_group_object json_insert json_object json_pretty json_quote json_remove
 	json_replace json_set json_type json_valid
 	bytes duration timestamp`)
 
-var tableFunctions = []string{"json_each", "json_tree"}
+var tableFunctions = []string{"json_each", "json_tree", "generate_series"}
 
 // authorize is asked by SQLite about everything that a statement would do. It also notes the
 // tables and types that the statement reads.
@@ -61,8 +62,12 @@ func (c *conn) noteRead(name, column string) error {
 		s.tables = append(s.tables, t)
 	}
 	if at, ok := t.Column(column); ok {
-		s.readsTimestamps = s.readsTimestamps || kindOf(t, at) == lang.KTimestamp
-		s.readsUints = s.readsUints || kindOf(t, at) == lang.KUint
+		kind := kindOf(t, at)
+		s.reads |= 1 << kind
+		if other, known := s.kindsByName[column]; known && other != kind {
+			kind = lang.KNull
+		}
+		s.kindsByName[column] = kind
 	}
 	return nil
 }

@@ -25,6 +25,7 @@ type conn struct {
 	opened     time.Time
 	declared   map[string]bool       // tables
 	statements map[string]*statement // by text
+	textBytes  int                   // of all statements
 	plans      []*plan
 
 	run       *run // nil while the connection is idle
@@ -42,8 +43,12 @@ type statement struct {
 	kinds   []lang.Kind // of the columns; KNull for an expression
 	tables  []*schema.Table
 
-	readsTimestamps, readsUints bool
+	// These describe the columns that it reads. A name with several types has KNull.
+	reads       uint // a bit for each lang.Kind
+	kindsByName map[string]lang.Kind
 }
+
+func (s *statement) readsKind(kind lang.Kind) bool { return s.reads&(1<<kind) != 0 }
 
 var connections atomic.Uint64
 
@@ -55,7 +60,6 @@ func (c *conn) open() (err error) {
 		return err
 	}
 	c.db.Limit(sqlite3.LIMIT_LENGTH, maxValueBytes)
-	c.db.Limit(sqlite3.LIMIT_LIKE_PATTERN_LENGTH, maxPatternBytes)
 	c.db.Limit(sqlite3.LIMIT_VARIABLE_NUMBER, maxParams)
 	c.db.Limit(sqlite3.LIMIT_ATTACHED, 0)
 	// A stable planner doesn't prepare a statement again for each value of a parameter.
@@ -68,7 +72,7 @@ func (c *conn) open() (err error) {
 	return errors.Join(
 		// With a small cache, sorts go to spillFS instead of exhausting SQLite's own memory.
 		c.db.Exec("PRAGMA cache_size=-1000; PRAGMA temp_store=FILE"),
-		addFunctions(c.db),
+		c.addFunctions(),
 		c.db.SetAuthorizer(c.authorize),
 	)
 }
@@ -130,7 +134,8 @@ func (c *conn) prepare(prefix, text string) (s *statement, err error) {
 	if len(text) > maxTextBytes {
 		return nil, overLimit("the statement is longer than %d KiB: pass long lists as a parameter, with in (select value from json_each(?))", maxTextBytes>>10)
 	}
-	s = &statement{text: text, tokens: tokens(text)}
+	s = &statement{text: text, tokens: tokens(text), kindsByName: map[string]lang.Kind{}}
+	c.textBytes += len(text)
 	c.run.statement = s
 	if err := s.checkText(); err != nil {
 		return nil, err
@@ -149,8 +154,14 @@ func (c *conn) prepare(prefix, text string) (s *statement, err error) {
 	for i := range s.BindCount() {
 		s.params = append(s.params, s.BindName(i+1))
 	}
+	// SQLite reports the type of only one branch of a union. A count in another must not become true.
+	union := slices.ContainsFunc(s.tokens, func(t token) bool { return strings.EqualFold(t.text, "union") })
 	for i := range s.ColumnCount() {
-		s.columns, s.kinds = append(s.columns, s.ColumnName(i)), append(s.kinds, declaredKind(s.ColumnDeclType(i)))
+		kind := declaredKind(s.ColumnDeclType(i))
+		if union {
+			kind = lang.KNull
+		}
+		s.columns, s.kinds = append(s.columns, s.ColumnName(i)), append(s.kinds, kind)
 	}
-	return s, nil
+	return s, s.checkTypes()
 }

@@ -52,6 +52,11 @@ func (c *cursor) rangesFor(args []sqlite3.Value) ([]engine.Range, error) {
 	ranges := []engine.Range{{}}
 	for i, term := range c.plan.terms {
 		values, exact, err := term.values(kindOf(c.table.Table, term.column), args[i])
+		if kind := args[i].Type(); c.plan.sorts && (term.op == equal || term.op == same) && !args[i].FromBind() &&
+			kindOf(c.table.Table, term.column) == lang.KString && (kind == sqlite3.INTEGER || kind == sqlite3.FLOAT) {
+			// Both '1' and '01' may equal 1, so the rows would not have the promised order.
+			return nil, c.run.fail(failed("%s is a string and is compared with a number: use cast(… as text)", c.table.Columns[term.column].Name))
+		}
 		if err != nil || !exact {
 			return ranges, err
 		}
@@ -129,17 +134,17 @@ func bound(kind lang.Kind, v sqlite3.Value) (value.Value, bool) {
 // prefixRanges returns the ranges for the literal beginning of a pattern. LIKE ignores the case
 // of ASCII letters, so each spelling of the first letters has its own range.
 func prefixRanges(r engine.Range, pattern string, op operator) (list []engine.Range) {
-	const maxSpellings = 64
+	const maxSpellings, maxPrefix = 64, 128
 	special := "%_"
 	if op == glob {
 		special = "*?["
 	}
-	// SQLite ends a pattern at a zero, and takes several characters for U+FFFD.
-	if end := strings.IndexAny(pattern, special+"\x00\ufffd\ufffe\uffff"); end >= 0 {
+	// U+FFFD also matches invalid UTF-8.
+	if end := strings.IndexAny(pattern, special+"\ufffd"); end >= 0 {
 		pattern = pattern[:end]
 	}
 	spellings := [][2]string{{}} // the lowest and the highest prefix of each range
-	for i := range min(len(pattern), maxPatternBytes) {
+	for i := range min(len(pattern), maxPrefix) {
 		low, high := pattern[i:i+1], pattern[i:i+1]
 		if op == like && pattern[i] < utf8.RuneSelf {
 			low, high = strings.ToUpper(low), strings.ToLower(high)
@@ -192,6 +197,9 @@ func (c *cursor) Column(ctx sqlite3.Context, n int) error {
 		return c.run.fail(err)
 	}
 	setResult(ctx, kindOf(c.table.Table, column), v)
+	if size := memoryOf(v); size > copiedPerCost {
+		return c.run.charge(uint64(size / copiedPerCost))
+	}
 	return nil
 }
 

@@ -3,6 +3,7 @@ package sql
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
@@ -31,6 +32,9 @@ func failed(format string, args ...any) error {
 	return refusal(409, "evaluation_error", format, args...)
 }
 
+// stackOverflow matches an access just below address 0 of SQLite's 32-bit memory.
+var stackOverflow = regexp.MustCompile(`out of range \[:?4294\d{6}`)
+
 // guard calls into SQLite. The library panics if SQLite's memory or stack is exhausted.
 func guard(f func() error) (err error) {
 	defer func() {
@@ -38,8 +42,10 @@ func guard(f func() error) (err error) {
 		case cause == nil:
 		case strings.Contains(fmt.Sprint(cause), "out of memory"):
 			err = overLimit("the statement needs more than %d MiB of working memory: use smaller values or fewer subqueries", heapBytes>>20)
+		case stackOverflow.MatchString(fmt.Sprint(cause)):
+			err = overLimit("the statement is too deeply nested: use fewer unions, subqueries or operators")
 		default:
-			err = overLimit("the statement is too complex or too deeply nested: simplify it (%v)", cause)
+			err = failed("SQLite failed at this statement: %v", cause)
 		}
 	}()
 	return f()
@@ -53,8 +59,6 @@ func translate(err error) error {
 		return err
 	case code == sqlite3.TOOBIG:
 		return overLimit("a value or a sorted row is larger than %d MiB: select fewer columns, or return rows instead of concatenating them", maxValueBytes>>20)
-	case strings.Contains(err.Error(), "pattern too complex"):
-		return overLimit("a pattern of LIKE or GLOB is longer than %d bytes: use instr()", maxPatternBytes)
 	case strings.Contains(err.Error(), "integer overflow"):
 		return failed("integer overflow: total() adds doubles instead")
 	}
@@ -71,7 +75,9 @@ var dialect = map[string]string{
 	"year": "strftime('%Y', t)", "month": "strftime('%m', t)", "to_char": "strftime() or format()",
 	"interval": "datetime(t, '-7 days')", "ilike": "like, which ignores the case of ASCII letters",
 	"greatest": "max(a, b)", "least": "min(a, b)", "array_agg": "json_group_array()",
-	":": "cast(x as real)", "top": "limit", "fetch": "limit", "regexp": "like or glob",
+	":": "cast(x as real)", "top": "limit", "fetch": "limit", "regexp": "like or glob", "~": "like or glob",
+	"age": "timediff(b, a)", "stddev": "stddev_samp(x)", "variance": "var_samp(x)", "within": "percentile_cont(x, 0.9)",
+	"bool_and": "min(x)", "bool_or": "max(x)", "rollup": "union all", "lateral": "correlated subqueries",
 }
 
 // rejected explains why SQLite could not prepare a statement.
@@ -80,10 +86,11 @@ func (c *conn) rejected(s *statement, err error) error {
 	if name, ok := strings.CutPrefix(detail, "no such table: "); ok {
 		return c.unknownTable(name)
 	}
-	for _, token := range s.tokens {
-		word := strings.ToLower(strings.Trim(token.text, "\"`[]"))
-		hint := ""
-		if t := c.table(word); !strings.HasPrefix(detail, "no such column") && dialect[word] != "" {
+	function, unknown := strings.CutPrefix(strings.ToLower(detail), "no such function: ")
+	for i := range s.tokens {
+		word, hint := s.word(i), ""
+		suspect := word == function || !unknown && !strings.HasPrefix(detail, "no such") && word != "year" && word != "month"
+		if t := c.table(word); suspect && dialect[word] != "" {
 			hint = fmt.Sprintf("; for %q, SQLite has %s", word, dialect[word])
 		} else if t != nil && strings.HasPrefix(detail, "no such column") {
 			if _, err := c.run.filter(t); err == nil {

@@ -10,22 +10,30 @@ import (
 	"unicode/utf8"
 
 	"github.com/ncruces/go-sqlite3"
+	"github.com/ncruces/go-sqlite3/ext/stats"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/value"
 )
 
 // addFunctions adds our collations and functions to a connection.
-func addFunctions(db *sqlite3.Conn) error {
-	order := &timestampOrder{}
+func (c *conn) addFunctions() error {
+	db, order := c.db, &timestampOrder{}
+	newPercentile := func() sqlite3.AggregateFunction { return &percentile{run: c.run} }
 	add := func(name string, count int, f sqlite3.ScalarFunction) error {
 		return db.CreateFunction(name, count, sqlite3.DETERMINISTIC|sqlite3.INNOCUOUS, func(ctx sqlite3.Context, args ...sqlite3.Value) {
 			if !slices.ContainsFunc(args, func(v sqlite3.Value) bool { return v.Type() == sqlite3.NULL }) {
 				f(ctx, args...)
 			}
+			if c.run.charge(uint64(len(args[0].RawBlob())/copiedPerCost)) != nil {
+				ctx.ResultError(sqlite3.INTERRUPT)
+			}
 		})
 	}
 	return errors.Join(
+		stats.Register(db),
+		db.CreateWindowFunction("median", 1, sqlite3.DETERMINISTIC, newPercentile),
+		db.CreateWindowFunction("percentile_cont", 2, sqlite3.DETERMINISTIC, newPercentile),
 		db.CreateCollation(timestampCollation, order.compare),
 		db.CreateCollation(constantCollation, order.compareConstant),
 		db.CreateCollation(uintCollation, compareUints),
@@ -33,6 +41,12 @@ func addFunctions(db *sqlite3.Conn) error {
 		add("duration", 1, converter(lang.KDuration, "90s", parseDuration)),
 		add("bytes", 1, converter(lang.KBytes, "aGk=", parseBytes)),
 		// SQLite's own versions of these take quadratic time and can't be interrupted.
+		add("like", 2, c.matcher(parseLike)),
+		add("like", 3, c.matcher(parseLike)),
+		add("glob", 2, c.matcher(parseGlob)),
+		add("unhex", 2, func(ctx sqlite3.Context, _ ...sqlite3.Value) {
+			ctx.ResultError(errors.New("unhex takes one argument: remove separators with replace()"))
+		}),
 		add("instr", 2, instr),
 		add("replace", 3, replace),
 		add("trim", 2, trimmer(strings.TrimFunc)),

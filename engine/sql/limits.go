@@ -15,9 +15,9 @@ const (
 	maxParams    = 10_000
 	// maxValueBytes also limits a row in a sort. It is above the size of a stored value, because
 	// the JSON text of one is longer.
-	maxValueBytes = 2 * value.MaxBytes
-	// maxPatternBytes limits LIKE and GLOB, because one match can't be interrupted.
-	maxPatternBytes = 256
+	maxValueBytes   = 2 * value.MaxBytes
+	maxRowBytes     = 16 << 20 // of the result
+	maxPatternBytes = 4096     // of LIKE and GLOB
 	// maxRanges limits the ranges for lists of values. Beyond it, fewer and wider ones are read.
 	maxRanges = 20_000
 	// heapBytes is SQLite's own memory. spillBytes is for sorts, temporary tables and joins.
@@ -33,6 +33,8 @@ const (
 	progressCost = 1000
 	// bytesPerCost makes a statement heavy if it uses much memory.
 	bytesPerCost = 4
+	// copiedPerCost is the number of bytes of a value that cost one unit to copy.
+	copiedPerCost = 64
 	// pollEvery is the cost between two calls of Options.Poll.
 	pollEvery = 2000
 )
@@ -43,6 +45,7 @@ const (
 	// A connection is closed once it has this many statements or plans, or this age. That
 	// limits its memory and renews its estimates of table sizes.
 	maxStatements = 64
+	maxKeptBytes  = 32 << 10 // of their texts
 	maxPlans      = 4096
 	maxAge        = time.Minute
 	// maxReuseCost closes a connection after a large statement, because its memory never shrinks.

@@ -52,6 +52,12 @@ tables:
 			" in ("+constant()+", "+constant()+", "+constant()+")",
 			pick(" like ", " glob ")+pick("'a%'", "'ab*'", "'abcdefgh%'", "'é%'", "'a_'", "'%b'", "'0%'", "'[aA]b'", "'ab'", "1", "''"))
 	}
+	pattern := func(letters string) (text string) {
+		for range rng.IntN(7) {
+			text += pick(strings.Split(letters, "")...)
+		}
+		return "'" + text + "'"
+	}
 	for range 4000 {
 		where := condition() + pick("", " and "+condition(), " or "+condition(), " and "+condition()+" and "+condition())
 		c1, c2 := column(), column()
@@ -65,6 +71,7 @@ tables:
 			"select t.a, t.b, o.a, o.b from t "+pick("", "left", "full")+" join t o on o."+c1+pick(" = ", " = ", " is ", " < ")+"t."+c2+" where "+where,
 			"select a, b from t where "+c1+" in (select "+c2+" from t where "+where+")",
 			"select a, b from t where ("+c1+", "+c2+")"+pick(" > ", " <= ", " = ")+"("+constant()+", "+constant()+")",
+			"select b like "+pattern("aBé%%_!")+pick("", " escape '!'")+", b glob "+pattern("aAbé**?[[]]^-")+" from t",
 			"select "+pick("instr", "trim", "ltrim", "rtrim")+"("+c1+", "+c2+"), replace("+c1+", "+c2+", 'é') from t")
 		got, _, err := g.query(&Request{Text: text}, Options{})
 		want := nativeRows(t, native, text)

@@ -84,6 +84,7 @@ type plan struct {
 	desc  bool
 	// hashed means that the terms are equalities that no index has (hash.go).
 	hashed bool
+	sorts  bool // SQLite relies on the order of its key or index
 
 	ordered    bool
 	rows, cost float64
@@ -124,6 +125,7 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 	}
 	info.IdxNum, info.IdxStr, info.OrderByConsumed = len(t.conn.plans), t.describe(best), best.ordered
 	info.EstimatedCost, info.EstimatedRows = best.cost, int64(math.Ceil(best.rows))
+	best.sorts = best.ordered && len(info.OrderBy) > 0 && !best.hashed
 	t.conn.plans = append(t.conn.plans, best)
 	return nil
 }
@@ -165,6 +167,9 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 		default:
 			collation := info.Collation(i)
 			usable = usable && (strings.EqualFold(collation, sqlTypes[kind].collation) || kind == lang.KTimestamp && collation == constantCollation)
+		}
+		if v, err := info.RHSValue(i); err == nil && kind == lang.KString && op != isNull && v.Type() != sqlite3.TEXT {
+			continue // a number narrows nothing
 		}
 		if usable {
 			list = append(list, term{t.order[c.Column], op, i})

@@ -91,12 +91,15 @@ func (r *Request) arguments(names []string) ([]value.Value, error) {
 	}
 	args, wanted := make([]value.Value, len(names)), 0
 	for i, name := range names {
+		if strings.Contains(name, "::") {
+			return nil, invalid("SQLite has no :: in %s: write cast(x as integer)", name)
+		}
 		number := i + 1
 		if name != "" {
 			// SQLite takes $2 for a name and numbers it by its first use.
 			var err error
 			if number, err = strconv.Atoi(name[1:]); err != nil || number < 1 {
-				return nil, invalid("the parameter %s has a name: send params as an object, such as {%q: 1}", name, name[1:])
+				return nil, invalid("the parameter %s has no value: give it by name, as in {%q: 1}", name, name[1:])
 			}
 		}
 		if wanted = max(wanted, number); number <= len(r.Positional) {

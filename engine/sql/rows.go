@@ -54,7 +54,11 @@ func (r *Rows) start(request *Request) error {
 	if r.names, r.explain = s.columns, request.Explain; r.explain {
 		prefix, r.names = "explain query plan ", []string{"step", "parent", "plan"}
 	}
-	if s, err = c.prepare(prefix, s.adapt(args)); err != nil {
+	text, err := s.adapt(args)
+	if err != nil {
+		return err
+	}
+	if s, err = c.prepare(prefix, text); err != nil {
 		return err
 	}
 	r.values, r.seen = make([]value.Value, len(r.names)), make([]uint, len(r.names))
@@ -89,6 +93,7 @@ func (r *Rows) step() error {
 		r.seen = []uint{1 << lang.KInt, 1 << lang.KInt, 1 << lang.KString}
 		return nil
 	}
+	size := 0
 	for i, kind := range s.kinds {
 		v := s.ColumnValue(i)
 		stored := storedKinds[v.Type()]
@@ -107,16 +112,25 @@ func (r *Rows) step() error {
 			}
 		}
 		r.seen[i] |= 1 << kind
+		if size += memoryOf(r.values[i]); size > maxRowBytes {
+			return overLimit("a row is larger than %d MiB: select fewer or shorter columns", maxRowBytes>>20)
+		}
 	}
-	return nil
+	return r.run.charge(uint64(size / copiedPerCost))
+}
+
+func memoryOf(v value.Value) int {
+	const valueBytes = 24
+	size := v.Size()
+	return size.Bytes + size.Nodes*valueBytes
 }
 
 // kindOfText recognizes the forms of our types in an expression, such as max(column).
 func (s *statement) kindOfText(text []byte) lang.Kind {
 	switch {
-	case s.readsTimestamps && hasTimestampLayout(text):
+	case s.readsKind(lang.KTimestamp) && hasTimestampLayout(text):
 		return lang.KTimestamp
-	case s.readsUints && len(text) == uintDigits:
+	case s.readsKind(lang.KUint) && len(text) == uintDigits:
 		return lang.KUint
 	}
 	return lang.KString
@@ -164,7 +178,7 @@ func (r *Rows) Close() {
 		return
 	}
 	r.conn = nil
-	reuse := r.Err() == nil && r.run.cost < maxReuseCost &&
+	reuse := r.Err() == nil && r.run.cost < maxReuseCost && c.textBytes < maxKeptBytes &&
 		len(c.statements) < maxStatements && len(c.plans) < maxPlans && time.Since(c.opened) < maxAge
 	if !reuse || guard(func() error { return errors.Join(s.Reset(), s.ClearBindings()) }) != nil {
 		c.close()

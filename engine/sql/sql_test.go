@@ -91,16 +91,18 @@ func TestLimitsEndOnlyTheStatement(t *testing.T) {
 		columns = append(columns, fmt.Sprintf("hex(zeroblob(%d))", 900_000+i))
 	}
 	for text, want := range map[string]string{
-		"select count(*) from numbers a, numbers b":                                  "sql_max_rows",
-		"select zeroblob(3000000)":                                                   "larger than 2 MiB",
-		"select replace(hex(zeroblob(9000)), '0', hex(zeroblob(9000)))":              "larger than 2 MiB",
-		"select " + strings.Join(columns, ","):                                       "32 MiB of working memory",
-		endless + "select zeroblob(50000 + i % 2) from c order by -i":                "128 MiB to sort",
-		"select 1" + strings.Repeat(" + 1", 5000):                                    "too",
-		"select " + strings.Repeat("(select ", 900) + "1" + strings.Repeat(")", 900): "",
-		"select 'a' like hex(zeroblob(500))":                                         "use instr()",
-		"select 1" + strings.Repeat(" ", maxTextBytes):                               "longer than 256 KiB",
-		"select 1\x00; drop table numbers":                                           "zero byte",
+		"select count(*) from numbers a, numbers b":                                                                 "sql_max_rows",
+		"select zeroblob(3000000)":                                                                                  "larger than 2 MiB",
+		"select replace(hex(zeroblob(9000)), '0', hex(zeroblob(9000)))":                                             "larger than 2 MiB",
+		"select " + strings.Join(columns, ","):                                                                      "32 MiB of working memory",
+		endless + "select zeroblob(50000 + i % 2) from c order by -i":                                               "128 MiB to sort",
+		"select 1" + strings.Repeat(" + 1", 5000):                                                                   "too",
+		"select " + strings.Repeat("(select ", 900) + "1" + strings.Repeat(")", 900):                                "",
+		"select 'a' like hex(zeroblob(5000))":                                                                       "use instr()",
+		"with a(x) as materialized (select hex(zeroblob(400000))) select x" + strings.Repeat(", x", 25) + " from a": "16 MiB",
+		"select 1" + strings.Repeat(" union all select 1", 450):                                                     "too deeply nested",
+		"select 1" + strings.Repeat(" ", maxTextBytes):                                                              "longer than 256 KiB",
+		"select 1\x00; drop table numbers":                                                                          "zero byte",
 	} {
 		_, _, err := g.query(&Request{Text: text}, Options{MaxRows: 1000})
 		if r, ok := errors.AsType[*program.Refusal](err); !ok || !strings.Contains(r.Detail, want) {
@@ -133,7 +135,7 @@ func TestPollEndsAStatement(t *testing.T) {
 			return func(value.Value) (bool, error) { return false, nil }, nil
 		},
 	}
-	for _, text := range []string{endless + "select max(i) from c", endless + "select i from c", "select * from numbers"} {
+	for _, text := range []string{endless + "select max(i) from c", endless + "select i from c", "select * from numbers", "select hex(zeroblob(900000)) like '%0000001'"} {
 		if _, _, err := g.query(&Request{Text: text}, o); err != late {
 			t.Errorf("%s: %v", text, err)
 		}

@@ -154,6 +154,9 @@ func (jn *Joiner) certificateRefusal(ctx context.Context, from uint64, req *join
 		return ""
 	}
 	if req.Relayed {
+		if jn.Replicas.System() != nil {
+			jn.Catalog.Refresh() // the member may just have joined, and a refusal is final
+		}
 		if _, member := jn.Catalog.NameOf(from); !member {
 			return "only members may relay a join request"
 		}
