@@ -65,6 +65,9 @@ func TestServeExitCodes(t *testing.T) {
 	if err == nil {
 		err = json.Unmarshal(raw, &known)
 	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	known["format"] = 99
 	if raw, err = json.Marshal(known); err == nil {
 		err = os.WriteFile(identity, raw, 0o600)
@@ -92,7 +95,8 @@ func TestNodesThatCanNeverStart(t *testing.T) {
 	}
 	expect(exitUsage, "is new", withoutBootstrap("n1", t.TempDir()))
 	missing := filepath.Join(t.TempDir(), "missing.pem")
-	expect(exitUsage, "missing.pem", serveNode(t, "n1", t.TempDir(), "--cacert", missing, "--cert", missing, "--key", missing))
+	// Certificates may still arrive, so this one is restarted.
+	expect(1, "missing.pem", serveNode(t, "n1", t.TempDir(), "--cacert", missing, "--cert", missing, "--key", missing))
 
 	line := serveNode(t, "n1", t.TempDir())
 	member := line[len(line)-1]

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"crypto/x509"
 	"errors"
 	"slices"
 
@@ -9,7 +8,6 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/store"
-	"lockstep/router/node/config"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/join"
 	"lockstep/router/node/monitor"
@@ -32,13 +30,4 @@ func Final(err error) bool {
 		return !errors.Is(err, peer.ErrNoCluster) // the other node may still join this cluster
 	}
 	return slices.ContainsFunc(final[:], func(one error) bool { return errors.Is(err, one) })
-}
-
-// certificateError marks an unusable certificate as a mistake in the configuration. Its period of
-// validity is an exception, because the clock may be wrong just after a boot.
-func certificateError(err error) error {
-	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired {
-		return err
-	}
-	return config.Mistake{Err: err}
 }

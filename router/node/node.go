@@ -63,7 +63,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 
 func (n *Node) start(ctx context.Context, cfg Config) (err error) {
 	if n.certificates, err = certs.Open(&cfg.Security, cfg.Name); err != nil {
-		return certificateError(err)
+		return err // not final: another service may deliver or renew the files
 	}
 	if n.dir, err = datadir.Open(cfg.Data, cfg.Name); err != nil {
 		return err
