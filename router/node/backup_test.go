@@ -64,7 +64,7 @@ func TestClustersShareAPlaceForBackups(t *testing.T) {
 			whose = append(whose, "other")
 		}
 	}
-	if got := strings.Join(whose, " "); strings.Count(got, "unknown") != 1 || strings.Count(got, " own") != 1 || strings.Count(got, "other") != 3 {
+	if got := strings.Join(whose, " "); strings.Count(got, "unknown") != 1 || strings.Count(" "+got, " own") != 1 || strings.Count(got, "other") != 3 {
 		t.Errorf("there are %s: %+v", got, list.Backups)
 	}
 }

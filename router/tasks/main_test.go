@@ -62,7 +62,7 @@ func be(what string, args []string) {
 			}
 			_ = os.Rename(args[0]+".new", args[0])
 		}
-		select {}
+		<-time.After(time.Hour) // the runtime would end an empty select as a deadlock
 	case "failing":
 		fmt.Println("no such account")
 		os.Exit(3)
@@ -74,7 +74,7 @@ func be(what string, args []string) {
 	case "node": // holds a stubborn task until it is killed
 		r := New(testConfig(DefaultTimes()))
 		r.Hold([]Held{heldOf("sweep", 1, "stubborn", args[0])}, nil)
-		select {}
+		<-time.After(time.Hour) // the runtime would end an empty select as a deadlock
 	}
 }
 
