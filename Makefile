@@ -19,8 +19,9 @@ build:
 
 # The timeout is per package and only catches hangs. The suite takes ten minutes on an idle machine,
 # but much longer on a busy one.
+# Tests of clusters mostly wait, so four packages run at once even on two cores.
 test:
-	go test -timeout 45m ./... $(EXAMPLES)
+	go test -p 4 -timeout 45m ./... $(EXAMPLES)
 
 # The race detector makes tests about five times slower, and the golden logs twenty times.
 race:
