@@ -86,7 +86,7 @@ const maxHeavyWaiting = 64
 const (
 	// sqlDutyCycle is the share of the time in which a heavy statement runs while the node is busy
 	// with transactions. It pauses after each sqlSlice of work.
-	sqlDutyCycle = 0.15
+	sqlDutyCycle = 0.1
 	sqlSlice     = 2 * time.Millisecond
 	// sqlPausePerTransaction limits the pauses, so that a few transactions hardly slow it down.
 	sqlPausePerTransaction = 2 * time.Millisecond
