@@ -16,18 +16,23 @@ import (
 //	2  tx.now follows the cluster's agreed time: see tick. New groups start with version
 //	   3 of the language, and after the last revision of a deleted group whose name they
 //	   reuse: see applyBegin
+//	3  imports, and what reads of earlier revisions need
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
 	// FormatBegin is the first format with entry.Begin.
 	FormatBegin = 2
+	// FormatImports is the first format with imports.
+	FormatImports = 3
+	// FormatHistory is the first format whose earlier revisions can be read.
+	FormatHistory = 3
 	// NewestFormat is the newest format that this program supports.
-	NewestFormat = 2
+	NewestFormat = 3
 )
 
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
-var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion}
+var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.TypedVersion}
 
 func knownFormat(f uint32) error {
 	if f > NewestFormat {

@@ -13,6 +13,7 @@ type ReadOptions struct {
 	Consistency string        // linearizable, session, bounded or local; empty is linearizable
 	MinRevision uint64        // session: the copy must have at least this revision; 0 if none was seen yet
 	MaxLag      time.Duration // bounded: in whole milliseconds
+	AtRevision  uint64        // if not 0: read the state at this revision
 }
 
 func (o ReadOptions) values() url.Values {
@@ -22,6 +23,9 @@ func (o ReadOptions) values() url.Values {
 	}
 	if o.MinRevision > 0 || o.Consistency == "session" { // 0: no revision was seen yet
 		v.Set("min_revision", strconv.FormatUint(o.MinRevision, 10))
+	}
+	if o.AtRevision > 0 {
+		v.Set("at_revision", strconv.FormatUint(o.AtRevision, 10))
 	}
 	if o.MaxLag > 0 {
 		v.Set("max_lag_ms", strconv.FormatInt(o.MaxLag.Milliseconds(), 10))
