@@ -12,6 +12,7 @@ import (
 var layers = []string{
 	"cmd/...",
 	"cmd/lockstep/testfile",
+	"cmd/lockstep/tabular",
 	"bench/peers",
 	"bench/...",
 	"router/node", // the composition root
@@ -125,7 +126,7 @@ var importers = map[string][]string{
 	"github.com/google/cel-go":          {"engine/lang", "engine/model"},
 	"github.com/valyala/fasthttp":       {"router", "bench/..."},
 	"github.com/hashicorp/cronexpr":     {"policy"},
-	"github.com/klauspost/compress":     {"engine/recording"},
+	"github.com/klauspost/compress":     {"cmd/lockstep/tabular", "engine/recording"},
 	"github.com/minio/minio-go/v7":      {"router/backups"},
 	"github.com/ncruces/go-sqlite3":     {"engine/sql"},
 	"filippo.io/age":                    {"router/backups"},

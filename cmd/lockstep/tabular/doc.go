@@ -1,0 +1,13 @@
+// Package tabular reads tables from files as people and spreadsheets save them: CSV, TSV, JSON Lines,
+// JSON and XLSX, optionally compressed with gzip or zstd.
+//
+// [Open] detects compression, encoding, format, separator and header. [Reader.Next] streams the
+// records, and [Reader.AppendJSON] converts a cell to the API's JSON for the type of its column.
+//
+// The package never guesses silently. [Reader.Notes] reports what it inferred. If a cell has two
+// readings, such as 03/04/2026, other cells of its column may decide; otherwise the result is an
+// [AmbiguousError]. A column never mixes readings.
+//
+// All decisions depend only on the input and the options. To resume, open the input again with the
+// same options, and skip records with Next.
+package tabular

@@ -1,0 +1,73 @@
+package tabular
+
+import "fmt"
+
+// Limits of the input.
+const (
+	MaxRecordBytes = 16 << 20
+	MaxColumns     = 16384
+)
+
+// Options say how to read the input. An empty field means: detect it. Messages name the flags in the
+// comments. Open checks all values.
+type Options struct {
+	Name      string // of the file; its extension is a hint
+	Format    string // --format csv|tsv|jsonl|json|xlsx
+	Encoding  string // --encoding utf-8|utf-16le|utf-16be|windows-1252|...
+	Separator string // --separator: one character, or tab
+	Sheet     string // --sheet: a name or a number; in JSON, the member that holds the rows
+	DateOrder string // --date-order dmy|mdy|ymd
+	Decimal   string // --decimal point|comma
+	TimeZone  string // --time-zone, for times without an offset: Europe/Berlin, Local or +02:00
+	Raw       bool   // --raw: keep the ' that export puts before a formula
+	Table     string // the name of the table; a sheet with this name is preferred
+
+	// Type returns the type of the table's column for a name in the file: bool, int, uint, double,
+	// string, bytes, timestamp, duration or json. It returns "" for an unknown name. It is also called
+	// for other cells, to find the header. It is required.
+	Type func(name string) string `json:"-"`
+}
+
+// Kind says how a cell was written.
+type Kind uint8
+
+// The kinds of cells.
+const (
+	Absent  Kind = iota // the JSON object has no such member
+	Null                // empty and unquoted, or JSON's null
+	Plain               // unquoted text, without surrounding spaces
+	Quoted              // quoted text, or a spreadsheet's text
+	String              // a JSON string, decoded
+	Literal             // any other JSON value, or a spreadsheet's number or boolean
+	Broken              // a spreadsheet's error, such as #DIV/0!
+)
+
+// Cell is one value of a record.
+type Cell struct {
+	Text []byte
+	Kind Kind
+}
+
+// Record is one row of the input. It is valid until the next call of Next.
+type Record struct {
+	Line  int64  // where it starts, from 1; in a spreadsheet, the row
+	Cells []Cell // one for each of Reader.Columns, unless Err is set
+	// Err says why the record is malformed, without the line. Later records can still be read.
+	Err error
+
+	raw []byte // as in the input, without the line end
+}
+
+// AmbiguousError reports a cell with two readings. Its message is complete.
+type AmbiguousError struct {
+	Line     int64
+	Column   string
+	Value    string
+	Readings [2]string
+	Flags    [2]string // that choose each reading, such as "--decimal point"
+}
+
+func (e *AmbiguousError) Error() string {
+	return fmt.Sprintf("line %d, column %q: %q is ambiguous: use %s for %s, or %s for %s",
+		e.Line, e.Column, e.Value, e.Flags[0], e.Readings[0], e.Flags[1], e.Readings[1])
+}
