@@ -1,0 +1,12 @@
+// Package importer writes the records of a [Source] to a table, each exactly once.
+//
+// [Run] reads ahead in one goroutine and sends one batch at a time. A batch is a transaction that
+// also moves the import's position, which counts records. The group stores a note with the position:
+// a hash of all records before it, and the length of the file of rejected rows. To resume, Run reads
+// the source from its start, compares the hash, and continues at the position.
+//
+// The hash covers typed values, not text. So options may change between runs as long as the imported
+// records keep their meaning.
+//
+// The package never parses files or prints, and never passes over a row without reporting it.
+package importer

@@ -1,0 +1,45 @@
+package importer
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Source returns the same records in the same order each time it is opened.
+type Source interface {
+	// Columns names the table's columns for the values of rows that are arrays.
+	Columns() []string
+	// Next returns the next record, or io.EOF. Any other error stops the import after the records
+	// before it. The caller keeps the record's bytes, so they must not be reused.
+	Next() (Record, error)
+}
+
+// Record is one row of a source.
+type Record struct {
+	Line int64  // in the file, or the number of the row
+	Row  []byte // a JSON array or object; unused if Rejected is set
+	// Text is what the file of rejected rows gets, without a line end. If it is nil, the file gets Row
+	// as a JSON object.
+	Text     []byte
+	Rejected *Rejection // if the source can't convert the record
+	Share    float64    // of the source that has been read, up to 1; 0: unknown
+}
+
+// Rejection says why a record wasn't imported.
+type Rejection struct {
+	Line   int64  `json:"line"` // Run takes it from the record
+	Column string `json:"column,omitempty"`
+	Value  string `json:"value,omitempty"` // as it is shown; text has quotes
+	Reason string `json:"reason"`
+}
+
+func (r *Rejection) Error() string {
+	place := []string{fmt.Sprintf("line %d", r.Line)}
+	if r.Column != "" {
+		place = append(place, "column "+r.Column)
+	}
+	if r.Value != "" {
+		place = append(place, "value "+r.Value)
+	}
+	return strings.Join(place, ", ") + ": " + r.Reason
+}
