@@ -198,7 +198,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	o, done := m.adoptGuess(g)
 	if !done {
 		prog, params, ok := bind(m.compiled, it)
-		if !ok {
+		if !ok || prog.ImportsInto() != nil && m.format < FormatImports {
 			return outcome.Verdict{Kind: outcome.StaleSchema}, nil
 		}
 		m.revision++

@@ -104,7 +104,7 @@ func (c *callers) caller(it *entry.Item) value.Value {
 // step aborts the item like any other failing step.
 func (e *executor) runFor(it *entry.Item, prog *program.Program, nowMillis int64) (value.Value, *program.Abort, error) {
 	if e.callers.judge == nil {
-		return e.run(prog, e)
+		return e.run(it, prog, e)
 	}
 	pass, abort := e.callers.judge.Admit(&access.Request{
 		Who: access.Who{Name: it.ID.Caller, Token: it.Token}, NowMillis: nowMillis,
@@ -113,7 +113,7 @@ func (e *executor) runFor(it *entry.Item, prog *program.Program, nowMillis int64
 	if abort != nil {
 		return value.Value{}, abort, nil
 	}
-	result, abort, err := e.run(prog, pass.Over(e))
+	result, abort, err := e.run(it, prog, pass.Over(e))
 	if refused := access.Denied(err); refused != nil {
 		return value.Value{}, refused, nil
 	}

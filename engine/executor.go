@@ -85,7 +85,10 @@ func (e *executor) prepare(b *entry.Batch, it *entry.Item, prog *program.Program
 }
 
 // run runs the program of the present item on the rows that its caller may see.
-func (e *executor) run(prog *program.Program, rows program.State) (value.Value, *program.Abort, error) {
+func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State) (value.Value, *program.Abort, error) {
+	if prog.ImportsInto() != nil {
+		return e.runImport(prog, rows, it.ID.Caller)
+	}
 	if e.trace == nil {
 		return prog.Run(&e.frame, rows, &e.limits)
 	}

@@ -194,11 +194,17 @@ func (o *overlay) rollback() {
 			s.size = size
 		}
 	}
-	for i := len(o.indexUndo) - 1; i >= 0; i-- {
+	o.journal = o.journal[:0]
+	o.rollbackIndexes(0)
+}
+
+// rollbackIndexes undoes the present item's changes of index entries, except the first ones.
+func (o *overlay) rollbackIndexes(kept int) {
+	for i := len(o.indexUndo) - 1; i >= kept; i-- {
 		u := &o.indexUndo[i]
 		u.at.value, u.at.known = u.value, u.known
 	}
-	o.journal, o.indexUndo = o.journal[:0], o.indexUndo[:0]
+	o.indexUndo = o.indexUndo[:kept]
 }
 
 // lookupIndex returns the value of an index entry, nil if there is none.

@@ -71,7 +71,9 @@ func (e *executor) Put(t *schema.Table, key []value.Value, row, old value.Value)
 		return &program.Abort{Code: "cost_exceeded", Message: fmt.Sprintf("the key of a row of %s is longer than %d bytes", t.Name, keys.MaxKey)}, nil
 	}
 	if len(t.Indexes) > 0 {
+		kept := len(e.rows.indexUndo)
 		if abort, err := e.putIndexes(t, key, row, old); abort != nil || err != nil {
+			e.rows.rollbackIndexes(kept) // an import continues with its next row
 			return abort, err
 		}
 	}
@@ -102,7 +104,7 @@ func (e *executor) putIndexes(t *schema.Table, key []value.Value, row, old value
 		}
 		to := appendIndexKey(nil, x, key, row)
 		if len(to) > maxIndexKey {
-			return &program.Abort{Code: "cost_exceeded", Message: fmt.Sprintf("an entry of index %s.%s is longer than %d bytes", t.Name, x.Name, keys.MaxKey)}, nil
+			return &program.Abort{Code: "cost_exceeded", Message: fmt.Sprintf("an entry of index %s.%s is longer than %d bytes", t.Name, x.Name, keys.MaxKey), Columns: t.Names(x.Columns)}, nil
 		}
 		if x.Unique && !hasNull(x, row) {
 			holder, err := e.rows.lookupIndex(to)
@@ -110,7 +112,7 @@ func (e *executor) putIndexes(t *schema.Table, key []value.Value, row, old value
 				return nil, err
 			}
 			if holder != nil {
-				return &program.Abort{Code: "unique_violation", Message: fmt.Sprintf("another row of %s has the same values in the unique index %s", t.Name, x.Name)}, nil
+				return &program.Abort{Code: "unique_violation", Message: fmt.Sprintf("another row of %s has the same values in the unique index %s", t.Name, x.Name), Columns: t.Names(x.Columns)}, nil
 			}
 		}
 		if !old.IsNull() {

@@ -134,6 +134,8 @@ type View interface {
 	Page(table string, o PageOptions) (rows []value.Value, next string, refusal *program.Refusal, err error)
 	// Query runs a read-only document.
 	Query(raw []byte, o QueryOptions) (QueryAnswer, *program.Refusal, error)
+	// Imports lists the caller's imports into a table.
+	Imports(table string) ([]program.Progress, *program.Refusal, error)
 	// Outcome looks up a transaction's recorded outcome.
 	Outcome(id entry.ID) (outcome.Outcome, bool, error)
 	Close()

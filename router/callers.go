@@ -164,7 +164,7 @@ func needs(r route, m methods) callers.Right {
 		return needsNothing
 	}
 	switch r {
-	case routeTransactions, routeTransaction, routeQuery, routeSQL, routeRows, routeChanges:
+	case routeTransactions, routeTransaction, routeQuery, routeSQL, routeRows, routeImports, routeChanges:
 		return needsCaller
 	case routeTaskRelease:
 		return callers.Work

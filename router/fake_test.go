@@ -283,6 +283,10 @@ func (v *fakeView) row(id string) value.Value {
 	return value.OfObject(shape, []value.Value{value.OfString(id), value.OfInt(balance), value.OfInt(3)})
 }
 
+func (v *fakeView) Imports(string) ([]program.Progress, *program.Refusal, error) {
+	return nil, nil, nil
+}
+
 func (v *fakeView) Row(table string, key []string) (value.Value, *program.Refusal, error) {
 	if r := v.table(table); r != nil {
 		return value.Value{}, r, nil

@@ -303,6 +303,37 @@ paths:
                   - {type: object, required: [_revision], properties: {_revision: {type: integer}}}
                   - {type: object, required: [revision, rows], properties: {revision: {type: integer}, rows: {type: array, items: {type: object}}, next: {type: string}}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/tables/{table}/imports:
+    parameters: [{$ref: '#/components/parameters/group'}, {name: table, in: path, required: true, schema: {type: string}}]
+    get:
+      tags: [data]
+      operationId: listImports
+      summary: The progress of the caller's imports into a table, newest first
+      description: 'A group remembers 1000 imports. Beyond that, it forgets the oldest complete one, or else the one that was idle for longest.'
+      responses:
+        '200':
+          description: The imports
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [imports]
+                properties:
+                  imports:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, position, inserted, updated, skipped, note, done, time]
+                      properties:
+                        id: {type: string}
+                        position: {type: integer}
+                        inserted: {type: integer}
+                        updated: {type: integer}
+                        skipped: {type: integer}
+                        note: {type: string}
+                        done: {type: boolean}
+                        time: {type: string, format: date-time, description: Of the last batch}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/schema:
     parameters: [{$ref: '#/components/parameters/group'}]
     get:
@@ -1009,13 +1040,32 @@ components:
         reasons: {type: array, items: {$ref: '#/components/schemas/Unready'}}
     Transaction:
       type: object
-      description: 'A procedure of the schema with its params, or ad hoc steps.'
+      description: 'A procedure of the schema with its params, ad hoc steps, or a batch of an import.'
       properties:
         id: {type: string, description: 'Ensures that the transaction is executed once, however often it is sent; not for queries'}
         procedure: {type: string}
         params: {type: object}
         steps: {type: array, items: {type: object}}
         return: {}
+        import: {$ref: '#/components/schemas/ImportBatch'}
+    ImportBatch:
+      type: object
+      description: >-
+        Rows for one table; needs format 3. The result has `inserted`, `updated`, `skipped`, and `rejected` with `row`, `columns`, `code`
+        and `message`. If `rejected` is not empty, the transaction commits but writes nothing: send the batch again without these rows.
+        `more` says that the list is full, and later rows weren't tried.
+      required: [table]
+      properties:
+        table: {type: string}
+        columns: {type: array, items: {type: string}, description: The columns of rows that are arrays}
+        rows: {type: array, maxItems: 5000, items: {}, description: "Arrays or objects. Null counts as missing if the column can't be null."}
+        existing: {type: string, enum: [reject, skip, update], default: reject, description: 'update sets the given columns and keeps the others'}
+        dry_run: {type: boolean}
+        id: {type: string, description: The name under which the progress is recorded}
+        from: {type: integer, description: 'The recorded position, 0 at first; any other aborts with conflict'}
+        to: {type: integer, description: The new position}
+        note: {type: string, maxLength: 8192, description: Stored with the position}
+        done: {type: boolean, description: This is the last batch}
     Outcome:
       type: object
       description: The outcome of a transaction.

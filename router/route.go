@@ -25,6 +25,7 @@ const (
 	routeQuery
 	routeSQL
 	routeRows
+	routeImports
 	routeSchema
 	routeVerify
 	routeExport
@@ -104,6 +105,7 @@ var routeTable = [routeCount]routeSpec{
 	routeQuery:        {"query", post},
 	routeSQL:          {"sql", post},
 	routeRows:         {"rows", get},
+	routeImports:      {"imports", get},
 	routeSchema:       {"schema", get | put},
 	routeVerify:       {"verify", post},
 	routeExport:       {"export", get},
@@ -306,6 +308,9 @@ func routeWithin(segments []string) route {
 	case 3:
 		if segments[0] == "tables" && segments[2] == "rows" {
 			return routeRows
+		}
+		if segments[0] == "tables" && segments[2] == "imports" {
+			return routeImports
 		}
 	}
 	return routeUnknown

@@ -382,6 +382,8 @@ func (s *Server) serveGroup(rq *request) *Problem {
 		return s.verify(rq)
 	case routeQuery:
 		return s.read(rq, f, s.query)
+	case routeImports:
+		return s.read(rq, f, s.imports)
 	default:
 		return s.read(rq, f, s.rows)
 	}

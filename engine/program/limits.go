@@ -35,6 +35,12 @@ const (
 	// largest log entry.
 	MaxBytesWritten = 4 << 20
 
+	// MaxImportRows is the number of rows in one batch of an import. maxRejectedRows is the
+	// number of rejected rows at which a batch ends; they make up its recorded result.
+	MaxImportRows   = 5_000
+	maxRejectedRows = 500
+	maxImportNote   = 8 << 10
+
 	// The cost of steps, without their expressions. A row costs a look-up, and decoding
 	// or encoding by its size.
 	stepCost      = 4

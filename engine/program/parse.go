@@ -48,6 +48,9 @@ func ParseTransaction(raw []byte, c *Compiled) (Typed, *Refusal) {
 	if c == nil {
 		return Typed{}, noSchema()
 	}
+	if doc.batch != nil {
+		return p.importBatch(doc, c)
+	}
 	program, source, refusal := c.inlineDocument(doc, lang.TxFull)
 	if refusal != nil {
 		return Typed{}, refusal
@@ -301,6 +304,7 @@ func (p *parser) complete(program *Program) bool {
 type document struct {
 	id, procedure                string
 	params, steps, result, types jsontext.Value
+	batch                        jsontext.Value // of an import
 }
 
 // document splits a document into its fields and checks their types.
@@ -367,11 +371,19 @@ func (d *document) field(name string, v jsontext.Value, mayHaveID bool) *Refusal
 		d.steps, wanted, what = v, '[', "a list of steps"
 	case "return":
 		d.result = v
+	case "import":
+		if !mayHaveID {
+			return refusal(CodeMalformed, "/import", "a query only reads; import belongs in a transaction")
+		}
+		d.batch, wanted, what = v, '{', "an object"
 	default:
 		return refusal(CodeMalformed, "/"+escapePointer(name), "unknown field "+quote(name)+"; known here: id, procedure, params, steps, return, types")
 	}
 	if wanted != 0 && v.Kind() != wanted {
 		return refusal(CodeMalformed, "/"+name, what+" is wanted here, not "+kindText(v.Kind()))
+	}
+	if wanted != '"' {
+		return nil
 	}
 	text, _ := jsontext.AppendUnquote(nil, v)
 	switch {
@@ -390,7 +402,9 @@ func (d *document) field(name string, v jsontext.Value, mayHaveID bool) *Refusal
 // shape rejects combinations of fields that are not allowed.
 func (d *document) shape() *Refusal {
 	switch {
-	case d.procedure == "" && d.steps == nil:
+	case d.batch != nil && (d.procedure != "" || d.steps != nil || d.params != nil || d.result != nil || d.types != nil):
+		return refusal(CodeMalformed, "/import", `only "id" may stand next to "import"`)
+	case d.procedure == "" && d.steps == nil && d.batch == nil:
 		return refusal(CodeMalformed, "", "the field \"procedure\" or \"steps\" is missing")
 	case d.procedure == "":
 		return nil

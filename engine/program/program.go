@@ -23,6 +23,8 @@ type Program struct {
 	forms  []*value.Form // parallel to Params
 	result *lang.Expr    // nil: null
 
+	importer *importer // nil unless it is a batch of an import
+
 	scratch *scratch
 }
 
@@ -79,6 +81,7 @@ type Abort struct {
 	Step    string // steps[3], steps[2].then[0], return, or params
 	Message string // at most 1 KiB
 	Fault   *lang.Fault
+	Columns []string // of the row, that caused it; nil if they are not known
 }
 
 // Error implements error.

@@ -234,7 +234,7 @@ func (r *run) check(at string, t *schema.Table, row value.Value) *Abort {
 			return faulted(at, fault)
 		case !ok:
 			text := "the row of " + t.Name + " does not satisfy " + c.Expr.Source()
-			return &Abort{Code: c.Code, Step: at, Message: r.message(c.Message, text)}
+			return &Abort{Code: c.Code, Step: at, Message: r.message(c.Message, text), Columns: t.Names(c.Columns)}
 		}
 	}
 	return nil

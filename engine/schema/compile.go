@@ -210,6 +210,9 @@ func compileChecks(t *Table, c tree.Cursor, env *lang.Env) {
 		check.Code, _ = Code(e.Field("code"))
 		check.Expr = Expression(e.Field("expr"), env, scope.UnknownNulls(), &lang.Type{Kind: lang.KBool})
 		check.Message = Expression(e.Field("message"), env, scope, &lang.Type{Kind: lang.KString})
+		if check.Expr != nil {
+			check.Columns = t.namedIn(check.Expr)
+		}
 		t.Checks = append(t.Checks, check)
 	}
 }

@@ -1,6 +1,9 @@
 package schema
 
 import (
+	"regexp"
+	"slices"
+
 	"lockstep/engine/lang"
 	"lockstep/engine/value"
 )
@@ -70,6 +73,27 @@ func (t *Table) KeyOf(dst []value.Value, row value.Value) []value.Value {
 	return dst
 }
 
+// Names returns the names of columns.
+func (t *Table) Names(columns []int) []string {
+	names := make([]string, len(columns))
+	for i, c := range columns {
+		names[i] = t.Columns[c].Name
+	}
+	return names
+}
+
+var rowField = regexp.MustCompile(`\brow\.(\w+)`)
+
+// namedIn returns the columns that an expression names as row.column, for messages.
+func (t *Table) namedIn(x *lang.Expr) (columns []int) {
+	for _, match := range rowField.FindAllStringSubmatch(x.Source(), -1) {
+		if c, ok := t.Column(match[1]); ok && !slices.Contains(columns, c) {
+			columns = append(columns, c)
+		}
+	}
+	return columns
+}
+
 func (t *Table) kinds(columns []int) []value.Kind {
 	kinds := make([]value.Kind, len(columns))
 	for i, c := range columns {
@@ -119,6 +143,7 @@ type Check struct {
 	Expr    *lang.Expr // can only use row, at RowSlot; comparisons with null are unknown
 	Code    string
 	Message *lang.Expr // may be nil
+	Columns []int      // positions of the columns that the text of Expr names
 
 	text string // canonical text of the whole check, to detect new ones
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine"
 	"lockstep/router"
 	"lockstep/router/node"
 )
@@ -52,11 +53,11 @@ func TestTheFormatIsRaisedByAnOperator(t *testing.T) {
 		t.Fatalf("a format that n2 does not know: %d %s", status, text)
 	}
 	upgrade(n2)
-	awaits(t, "all nodes are known to know format 2", func() bool { return n1.format().Newest == 2 })
+	awaits(t, "all nodes are known to know the newest format", func() bool { return n1.format().Newest == engine.NewestFormat })
 	if f := n1.format(); f.Version != 1 {
 		t.Fatalf("after the upgrade, before anybody raised it, the format is %d", f.Version)
 	}
-	if text := n1.must("GET", "/v1/status", ""); !strings.Contains(text, "lockstep cluster format 2") {
+	if text := n1.must("GET", "/v1/status", ""); !strings.Contains(text, fmt.Sprint("lockstep cluster format ", engine.NewestFormat)) {
 		t.Errorf("status does not say that the format can be raised: %s", text)
 	}
 	eventually(t, func() error {
@@ -67,6 +68,9 @@ func TestTheFormatIsRaisedByAnOperator(t *testing.T) {
 	})
 	if status, _, text := n2.ask("PUT", "/v1/format", "application/json", []byte(`{"version": 1}`)); status != 422 || !strings.Contains(text, "no way back") {
 		t.Errorf("back to an earlier format: %d %s", status, text)
+	}
+	if status, _, text := n2.ask("POST", "/v1/groups/bank/transactions", "application/json", []byte(`{"import": {"table": "t"}}`)); status != 422 || !strings.Contains(text, "lockstep cluster format 3") {
+		t.Errorf("an import in format 2: %d %s", status, text)
 	}
 	n3 := newMember(t, "n3", n1.cfg.Raft)
 	node.KnowFormat(&n3.cfg, 1)
@@ -84,7 +88,7 @@ func TestANewClusterHasTheNewestFormat(t *testing.T) {
 	n1 := newMember(t, "n1")
 	n1.start()
 	n1.awaitReady()
-	if f := n1.format(); f.Version != 2 || f.Newest != 2 {
+	if f := n1.format(); f.Version != engine.NewestFormat || f.Newest != engine.NewestFormat {
 		t.Fatalf("a new cluster: %+v", f)
 	}
 	n1.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1"]}`)

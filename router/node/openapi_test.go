@@ -99,6 +99,8 @@ POST /v1/groups/bank/transactions  {"id": "first", "procedure": "open", "params"
 GET /v1/groups/bank/transactions/first
 POST /v1/groups/bank/sql  {"sql": "select *, null from accounts where id = ?", "params": ["a"]}
 POST /v1/groups/bank/query?explain=true  {"procedure": "balance", "params": {"id": "a"}}
+POST /v1/groups/bank/transactions  {"import": {"table": "accounts", "id": "first", "to": 1}}
+GET /v1/groups/bank/tables/accounts/imports
 GET /v1/groups/bank/tables/accounts/rows?key=a
 GET /v1/groups/bank/tables/accounts/rows
 POST /v1/groups/bank/verify

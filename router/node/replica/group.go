@@ -133,14 +133,17 @@ func (c *Replica) Catalog() router.Catalog {
 	}
 	last := c.schema.Load()
 	if last == nil || last.compiled != compiled {
-		last = &schemaCatalog{compiled}
+		last = &schemaCatalog{compiled, c}
 		c.schema.Store(last)
 	}
 	return last
 }
 
 // schemaCatalog is one version of a schema.
-type schemaCatalog struct{ compiled *program.Compiled }
+type schemaCatalog struct {
+	compiled *program.Compiled
+	replica  *Replica
+}
 
 func (s *schemaCatalog) Version() uint64 { return s.compiled.Version }
 
@@ -151,7 +154,11 @@ func (s *schemaCatalog) AppendDerived(dst []byte) []byte {
 }
 
 func (s *schemaCatalog) ParseTransaction(raw []byte) (program.Typed, *program.Refusal) {
-	return program.ParseTransaction(raw, s.compiled)
+	typed, refusal := program.ParseTransaction(raw, s.compiled)
+	if program.IsImport(typed.Source) {
+		refusal = s.replica.checkImports()
+	}
+	return typed, refusal
 }
 
 // windowsAt caches a group's update windows for one revision of the catalog.

@@ -1,0 +1,131 @@
+package engine
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// maxImports is the number of imports whose progress a group remembers. It is part of the
+// meaning of the log.
+const maxImports = 1000
+
+func importsPrefix() []byte { return []byte{spaceMeta, 'i'} }
+
+// importsOf returns the prefix of one caller's imports into a table. The id follows it.
+func importsOf(t *schema.Table, caller string) []byte {
+	return append(append(binary.BigEndian.AppendUint32(importsPrefix(), t.ID), caller...), 0)
+}
+
+// runImport runs a batch of an import on the rows that its caller may write.
+func (e *executor) runImport(prog *program.Program, rows program.State, caller string) (value.Value, *program.Abort, error) {
+	t := prog.ImportsInto()
+	ahead := &lookAhead{Reader: e.rows.rows, prefix: prefixKey(spaceRows, t.ID)}
+	e.rows.rows = ahead
+	defer func() { e.rows.rows = ahead.close() }()
+	return prog.RunImport(&e.frame, rows, &e.limits, &ledger{&e.rows, importsOf(t, caller)})
+}
+
+// ledger implements program.Ledger. The overlay treats its records like index entries, so
+// they are committed and undone together with the rows.
+type ledger struct {
+	rows   *overlay
+	prefix []byte
+}
+
+func (l *ledger) key(id string) []byte { return append(slices.Clip(l.prefix), id...) }
+
+func (l *ledger) Discard() { l.rows.rollback() }
+
+func (l *ledger) Progress(id string) (program.Progress, error) {
+	raw, err := l.rows.lookupIndex(l.key(id))
+	if raw == nil {
+		return program.Progress{}, err
+	}
+	return decodeImport(raw)
+}
+
+func (l *ledger) Record(p program.Progress) error {
+	key := l.key(p.ID)
+	before, err := l.rows.lookupIndex(key)
+	if before == nil && err == nil {
+		err = l.makeRoom()
+	}
+	l.rows.writeIndex(key, encodeImport(&p))
+	return err
+}
+
+// makeRoom forgets one import if the group has too many: the oldest complete one, or else
+// the one that was idle for longest.
+func (l *ledger) makeRoom() error {
+	b := &bounds{low: importsPrefix(), high: prefixEnd(importsPrefix())}
+	var oldest program.Progress
+	var oldestKey []byte
+	count := 0
+	l.rows.order()
+	err := merge(l.rows.store, b, false, nil, l.rows.entriesBetween(b, false), func(over *indexSlot, key, raw []byte) (bool, error) {
+		if over != nil {
+			if key, raw = []byte(over.key), over.value; raw == nil {
+				return true, nil
+			}
+		}
+		p, err := decodeImport(raw)
+		if count++; count == 1 || p.Done && !oldest.Done || p.Done == oldest.Done && compareImports(p, oldest) < 0 {
+			oldest, oldestKey = p, append(oldestKey[:0], key...)
+		}
+		return true, err
+	})
+	if count >= maxImports {
+		l.rows.writeIndex(oldestKey, nil)
+	}
+	return err
+}
+
+// compareImports compares the times of the last batches.
+func compareImports(a, b program.Progress) int {
+	millis := func(t value.Value) int64 { return t.Seconds()*1000 + int64(t.Nanos())/1e6 }
+	return compare(millis(a.Time), millis(b.Time))
+}
+
+func encodeImport(p *program.Progress) []byte {
+	return value.AppendBinary(nil, value.OfList([]value.Value{
+		value.OfString(p.ID), value.OfInt(p.Position), value.OfInt(p.Inserted), value.OfInt(p.Updated), value.OfInt(p.Skipped),
+		value.OfString(p.Note), value.OfBool(p.Done), p.Time,
+	}))
+}
+
+func decodeImport(raw []byte) (program.Progress, error) {
+	v, _, err := value.DecodeBinary(raw)
+	f := v.Elems()
+	if err != nil || len(f) != 8 {
+		return program.Progress{}, fmt.Errorf("%w: progress of an import", errState)
+	}
+	return program.Progress{
+		ID: f[0].Str(), Position: f[1].Int(), Inserted: f[2].Int(), Updated: f[3].Int(), Skipped: f[4].Int(),
+		Note: f[5].Str(), Done: f[6].Bool(), Time: f[7],
+	}, nil
+}
+
+// Imports returns a caller's imports into a table, newest first.
+func (v *View) Imports(table, caller string) ([]program.Progress, error) {
+	t, err := v.table(table)
+	if err != nil {
+		return nil, err
+	}
+	var list []program.Progress
+	prefix := importsOf(t, caller)
+	it := v.reader.NewIter(prefix, prefixEnd(prefix))
+	for ok := it.First(); ok; ok = it.Next() {
+		p, err := decodeImport(it.Value())
+		if err != nil {
+			return nil, closeWith(it, err)
+		}
+		list = append(list, p)
+	}
+	slices.SortStableFunc(list, func(a, b program.Progress) int { return compareImports(b, a) })
+	return list, closeWith(it, it.Err())
+}

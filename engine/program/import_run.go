@@ -1,0 +1,243 @@
+package program
+
+import (
+	"encoding/binary"
+	"strconv"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// importStep is the step in the aborts of an import.
+const importStep = "import"
+
+// Progress is what a group records about an import.
+type Progress struct {
+	ID                         string
+	Position                   int64
+	Inserted, Updated, Skipped int64
+	Note                       string
+	Done                       bool
+	Time                       value.Value // of the last batch
+}
+
+// Ledger keeps the progress of one caller's imports into one table.
+type Ledger interface {
+	// Progress returns the zero value for an unknown import.
+	Progress(id string) (Progress, error)
+	Record(p Progress) error
+	// Discard undoes the writes of this transaction.
+	Discard()
+}
+
+// The shapes of a batch's result. They are read-only.
+var (
+	importResultShape = value.NewShape("import", []string{"inserted", "more", "rejected", "skipped", "updated"})
+	rejectedRowShape  = value.NewShape("rejected", []string{"code", "columns", "message", "row"})
+)
+
+// RunImport executes a batch of an import. It tries every row. If any is rejected, it
+// discards all writes, and the result lists the rejected rows. So the client can save them
+// before a later batch moves the position past them.
+func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger) (value.Value, *Abort, error) {
+	params := f.Slots[schema.ParamsSlot].Elems()
+	id, from, to, dry := params[importID].Str(), params[importFrom].Int(), params[importTo].Int(), params[importDryRun].Bool()
+	recorded := id != "" && !dry
+	var before Progress
+	if recorded {
+		var err error
+		if before, err = ledger.Progress(id); err != nil {
+			return value.Value{}, nil, err
+		}
+		if abort := before.admit(id, from, to, params[importRows].Str() != ""); abort != nil {
+			return value.Value{}, abort, nil
+		}
+	}
+	b := importRun{
+		run: run{f: f, st: st, lim: lim}, importer: p.importer, existing: params[importExisting].Str(),
+		rest: []byte(params[importRows].Str()), given: make([]bool, len(p.importer.table.Columns)),
+	}
+	abort, err := b.rows()
+	switch {
+	case abort != nil || err != nil:
+		return value.Value{}, abort, err
+	case dry || len(b.rejected) > 0:
+		ledger.Discard()
+	case recorded:
+		err = ledger.Record(Progress{
+			ID: id, Position: to, Note: params[importNote].Str(), Done: params[importDone].Bool(), Time: f.Tx.Now,
+			Inserted: before.Inserted + b.inserted, Updated: before.Updated + b.updated, Skipped: before.Skipped + b.skipped,
+		})
+	}
+	return value.OfObject(importResultShape, []value.Value{
+		value.OfInt(b.inserted), value.OfBool(len(b.rest) > 0), value.OfList(b.rejected), value.OfInt(b.skipped), value.OfInt(b.updated),
+	}), nil, err
+}
+
+// admit aborts a batch that would repeat or leave out rows.
+func (p *Progress) admit(id string, from, to int64, hasRows bool) *Abort {
+	switch {
+	case p.Done:
+		return &Abort{Code: CodeConflict, Step: importStep, Message: "the import " + id + " is complete"}
+	case p.Position != from:
+		return &Abort{Code: CodeConflict, Step: importStep,
+			Message: "the import " + id + " is at position " + strconv.FormatInt(p.Position, 10) + ", not " + strconv.FormatInt(from, 10)}
+	case hasRows && to == from:
+		return &Abort{Code: CodeInvalid, Step: importStep, Message: "a batch with rows must move the position: to must be greater than from"}
+	}
+	return nil
+}
+
+// importRun is the execution of one batch.
+type importRun struct {
+	run
+	*importer
+	existing string
+	rest     []byte // the rows that were not tried yet
+	given    []bool // by column, for the present row
+
+	inserted, updated, skipped int64
+	rejected                   []value.Value
+}
+
+// rows tries the rows. An abort concerns the whole batch.
+func (b *importRun) rows() (*Abort, error) {
+	for n := int64(0); len(b.rest) > 0 && len(b.rejected) < maxRejectedRows; n++ {
+		abort, err := b.row()
+		switch {
+		case err != nil:
+			return nil, err
+		case abort == nil:
+			continue
+		case abort == errImportRows:
+			return &Abort{Code: CodeInvalid, Step: importStep, Message: "the rows do not fit the columns of " + b.table.Name}, nil
+		case b.lim.Rows < 0 || b.lim.Bytes < 0 || abort.Fault != nil && abort.Fault.Kind == lang.FaultCost:
+			return &Abort{Code: CodeCostExceeded, Step: importStep,
+				Message: "the batch exceeds the limits of a transaction after " + strconv.FormatInt(n, 10) + " rows; send fewer rows at once"}, nil
+		}
+		columns := make([]value.Value, len(abort.Columns))
+		for i, name := range abort.Columns {
+			columns[i] = value.OfString(name)
+		}
+		b.rejected = append(b.rejected, value.OfObject(rejectedRowShape, []value.Value{
+			value.OfString(abort.Code), value.OfList(columns), value.OfString(abort.Message), value.OfInt(n),
+		}))
+	}
+	return nil, nil
+}
+
+// row writes the next row, or says why the table rejects it.
+func (b *importRun) row() (*Abort, error) {
+	t := b.table
+	if abort := b.decode(); abort != nil {
+		return abort, nil
+	}
+	key := b.key[:0]
+	for _, c := range t.Key {
+		if abort := b.complete(c, value.Value{}); abort != nil {
+			return abort, nil
+		}
+		key = append(key, b.fields[c])
+	}
+	if abort := b.checkKey(importStep, key); abort != nil {
+		abort.Columns = t.Names(t.Key)
+		return abort, nil
+	}
+	old, abort, err := b.read(importStep, t, key)
+	count := &b.inserted
+	switch {
+	case abort != nil || err != nil:
+		return abort, err
+	case old.IsNull():
+	case b.existing == existingSkip:
+		b.skipped++
+		return nil, nil
+	case b.existing == existingUpdate:
+		count = &b.updated
+	default:
+		return &Abort{Code: CodeAlreadyExists, Columns: t.Names(t.Key), Message: t.Name + " already has a row with the key " + KeyText(key)}, nil
+	}
+	for c := range t.Columns {
+		if abort := b.complete(c, old); abort != nil {
+			return abort, nil
+		}
+	}
+	if abort, err = b.write(importStep, t, key, b.fields, old, noSlot); abort == nil {
+		*count++
+	}
+	return abort, err
+}
+
+// complete gives a missing column its old value, or else its default.
+func (b *importRun) complete(at int, old value.Value) *Abort {
+	switch c := &b.table.Columns[at]; {
+	case b.given[at]:
+	case !old.IsNull():
+		b.fields[at] = old.Field(at)
+	case c.Default != nil:
+		var fault *lang.Fault
+		if b.fields[at], fault = c.Default.Eval(b.f); fault != nil {
+			abort := faulted(importStep, fault)
+			abort.Columns = []string{c.Name}
+			return abort
+		}
+	case !c.Optional:
+		return &Abort{Code: CodeInvalid, Columns: []string{c.Name}, Message: c.Name + " needs a value: it is not optional and has no default"}
+	}
+	b.given[at] = true
+	return nil
+}
+
+// errImportRows means that the rows were typed against another schema, or are damaged.
+var errImportRows = &Abort{}
+
+// decode reads the next row into b.fields and b.given.
+func (b *importRun) decode() *Abort {
+	fields := b.resetFields(len(b.given) + 1)
+	clear(b.given)
+	count, ok := b.number()
+	if !ok {
+		return errImportRows
+	}
+	if count == 0 {
+		return b.decodeRejection()
+	}
+	for range count - 1 {
+		at, ok := b.number()
+		if !ok || at >= uint64(len(b.columns)) {
+			return errImportRows
+		}
+		c := b.columns[at]
+		if fields[c], b.given[c] = b.value(b.table.Columns[c].Type); !b.given[c] {
+			return errImportRows
+		}
+	}
+	return nil
+}
+
+func (b *importRun) decodeRejection() *Abort {
+	column, named := b.value(lang.Type{Kind: lang.KString})
+	message, explained := b.value(lang.Type{Kind: lang.KString})
+	if !named || !explained {
+		return errImportRows
+	}
+	abort := &Abort{Code: CodeInvalid, Message: message.Str()}
+	if column.Str() != "" {
+		abort.Columns = []string{column.Str()}
+	}
+	return abort
+}
+
+func (b *importRun) number() (uint64, bool) {
+	u, n := binary.Uvarint(b.rest)
+	b.rest = b.rest[max(n, 0):]
+	return u, n > 0
+}
+
+// value copies its text, so that a cached row does not keep the whole batch in memory.
+func (b *importRun) value(t lang.Type) (value.Value, bool) {
+	v, rest, err := value.DecodeBinary(b.rest)
+	b.rest = rest
+	return v, err == nil && fits(v, t)
+}

@@ -1,0 +1,37 @@
+package router
+
+import (
+	"encoding/json"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/value"
+)
+
+// importProgress is one import in the list of a table.
+type importProgress struct {
+	ID       string          `json:"id"`
+	Position int64           `json:"position"`
+	Inserted int64           `json:"inserted"`
+	Updated  int64           `json:"updated"`
+	Skipped  int64           `json:"skipped"`
+	Note     string          `json:"note"`
+	Done     bool            `json:"done"`
+	Time     json.RawMessage `json:"time"`
+}
+
+// imports lists the caller's imports into a table. Their batches are transactions.
+func (s *Server) imports(rq *request, _ *localGroup, v View) (*Problem, bool) {
+	found, refusal, err := v.Imports(rq.arg)
+	switch {
+	case err != nil:
+		return readFailed(err), false
+	case refusal != nil:
+		return refusedRead(refusal)
+	}
+	list := make([]importProgress, len(found))
+	for i, p := range found {
+		list[i] = importProgress{p.ID, p.Position, p.Inserted, p.Updated, p.Skipped, p.Note, p.Done, value.AppendJSON(nil, p.Time)}
+	}
+	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"imports": list}), false
+}
