@@ -128,7 +128,7 @@ var importers = map[string][]string{
 	"github.com/hashicorp/cronexpr":     {"policy"},
 	"github.com/klauspost/compress":     {"cmd/lockstep/tabular", "engine/recording"},
 	"github.com/minio/minio-go/v7":      {"router/backups"},
-	"github.com/ncruces/go-sqlite3":     {"engine/sql"},
+	"github.com/ncruces/go-sqlite3":     {"engine/sql", "cmd/lockstep/sqlitefile"},
 	"filippo.io/age":                    {"router/backups"},
 	"go.opentelemetry.io/otel":          {"router", "router/node/traces"},
 	"github.com/spf13/cobra":            {"cmd/..."},

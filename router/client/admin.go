@@ -41,6 +41,8 @@ type SchemaOptions struct {
 	Language uint32
 	// RefuseDrops refuses a document that would drop tables or columns, with the code drops_data.
 	RefuseDrops bool
+	// IfAbsent requires that the group has no schema yet.
+	IfAbsent bool
 }
 
 // PutSchema replaces a group's schema by a YAML or JSON document, and returns the server's answer.
@@ -59,6 +61,9 @@ func (c *Client) PutSchema(ctx context.Context, group string, doc []byte, o Sche
 	}
 	if o.RefuseDrops {
 		r.query.Set("drops", "refuse")
+	}
+	if o.IfAbsent {
+		r.header.Set("If-None-Match", "*")
 	}
 	if o.IfMatch != "" {
 		r.header.Set("If-Match", o.IfMatch)

@@ -1,0 +1,151 @@
+package sqlitefile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+)
+
+var wholeDecimal = regexp.MustCompile(`^(NUMERIC|DECIMAL|NUMBER)\s*\(\s*\d+\s*(,\s*0\s*)?\)`)
+
+func (c *Column) declares(words ...string) bool {
+	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(c.declared, w) })
+}
+
+// declaredType returns the type that the declaration suggests, or "".
+func (c *Column) declaredType() string {
+	switch {
+	case c.declares("BOOL", "TINYINT(1)") || c.declared == "BIT":
+		return "bool"
+	case c.declares("DATE", "TIMESTAMP"):
+		return "timestamp"
+	case c.declares("JSON"):
+		return "json"
+	case c.declares("INT") || wholeDecimal.MatchString(c.declared):
+		return "int"
+	case c.declares("CHAR", "CLOB", "TEXT"):
+		return "string"
+	case c.declares("BLOB", "BINARY", "BYTEA"):
+		return "bytes"
+	case c.declares("REAL", "FLOA", "DOUB", "DEC", "NUMERIC", "NUMBER", "MONEY"):
+		return "double"
+	}
+	return ""
+}
+
+// holdsDocuments reports whether the column's texts are JSON, as opposed to strings.
+func (c *Column) holdsDocuments() bool {
+	return !c.seen.notJSON && (!c.seen.number() || c.declares("JSON"))
+}
+
+// chooseType returns a type that holds all values, and a remark if the choice may surprise. In a
+// unique column, it avoids types that would make different values equal.
+func (c *Column) chooseType() (typ, remark string) {
+	s, declared := &c.seen, c.declaredType()
+	switch {
+	case s.blob && s.mixed():
+		return "bytes", "has blobs and other values, which become the bytes of their text"
+	case s.blob:
+		return "bytes", ""
+	case s.notUTF8:
+		return "bytes", "has text that is not UTF-8"
+	case s.infinite:
+		return "string", "has infinite numbers"
+	case declared == "bool" && !s.notBool && !(c.unique && s.text):
+		return "bool", ""
+	case declared == "timestamp" && !s.notTime && c.unique && (s.offset || s.otherLayout):
+		return "string", "is unique, and has times in different formats or zones"
+	case declared == "timestamp" && !s.notTime && s.offset:
+		return "timestamp", "offsets are converted to UTC; use string to keep them"
+	case declared == "timestamp" && !s.notTime:
+		return "timestamp", "in UTC"
+	case declared == "json" && c.holdsDocuments() && !c.unique:
+		return "json", ""
+	case s.mixed():
+		return "json", "has both numbers and text"
+	case s.real && s.big:
+		return "json", "has both fractions and integers that a double would round"
+	case s.text:
+		typ = "string"
+	case s.real:
+		typ = "double"
+	case declared == "double" && (c.unique || c.declared == "NUMERIC") && s.integer:
+		return "int", "has only whole numbers"
+	case s.integer && (declared != "double" || s.big):
+		typ = "int"
+	case declared == "":
+		return "string", "has no values that show its type"
+	default:
+		typ = declared
+	}
+	switch {
+	case declared == "timestamp" && s.number():
+		remark = "has times as numbers of an unknown unit"
+	case declared != "" && declared != typ:
+		remark = "not all values fit the type " + declared
+	case s.text && !s.notTime:
+		remark = "timestamp would also fit"
+	}
+	return typ, remark
+}
+
+var (
+	constant    = regexp.MustCompile(`(?i)^([-+]?[\d.]+(e[-+]?\d+)?|0x[\da-f]{1,16}|x?'([^']|'')*'|true|false)$`)
+	currentTime = regexp.MustCompile(`(?i)^(current_timestamp|datetime\(\s*('now')?\s*\))$`)
+)
+
+// chooseDefault translates a default that is a constant or the current time.
+func (t *Table) chooseDefault(c *Column) (err error) {
+	sql := c.sqlDefault
+	if len(sql) >= 2 && sql[0] == '"' { // in a default, SQLite takes this as text
+		sql = sqlite3.Quote(strings.ReplaceAll(sql[1:len(sql)-1], `""`, `"`))
+	}
+	const maxDefaultBytes = 1000 // keeps the expression within the language's limit
+	switch {
+	case sql == "" || strings.EqualFold(sql, "null"):
+		return nil
+	case currentTime.MatchString(sql) && c.Type == "timestamp":
+		c.celDefault = "tx.now"
+	case len(sql) <= maxDefaultBytes && constant.MatchString(sql):
+		if c.declaredType() == "string" {
+			sql = "CAST(" + sql + " AS TEXT)"
+		}
+		err = t.db.each("SELECT "+sql, func(s *sqlite3.Stmt) {
+			var v cell
+			v.read(s, 0)
+			c.celDefault = c.literal(&v)
+		})
+	}
+	if c.celDefault == "" {
+		t.omit("default %s of %s", c.sqlDefault, c.Name)
+	}
+	return err
+}
+
+// literal returns an expression for a value of the column, or "" if there is none.
+func (c *Column) literal(v *cell) string {
+	doc, err := c.appendJSON(nil, v, c.Type)
+	text := string(doc)
+	switch {
+	case err != nil:
+		return ""
+	case c.Type == "int":
+		return strings.Trim(text, `"`)
+	case c.Type == "double" && !strings.ContainsAny(text, ".e"):
+		return text + ".0"
+	case c.Type == "timestamp":
+		return "timestamp(" + text + ")"
+	case c.Type == "bytes":
+		text = ""
+		for _, b := range v.text() {
+			text += fmt.Sprintf(`\x%02x`, b)
+		}
+		return `b"` + text + `"`
+	case c.Type == "json" && len(text) > 2 && (text[0] == '[' || text[0] == '{'):
+		return "" // the language's lists and maps can't mix types
+	}
+	return text
+}
