@@ -1,39 +1,300 @@
 package tabular
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
+	"fmt"
 	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
 )
 
-// Reader streams records. Only BytesRead may be called concurrently.
-type Reader struct{}
+// The look-ahead ends at the first of these limits.
+const (
+	aheadRecords = 10000
+	aheadBytes   = 16 << 20
+)
 
-// Open reads the header and looks ahead at the first records.
-func Open(in io.Reader, o Options) (*Reader, error) { return nil, errors.ErrUnsupported }
+const maxNotes = 1000
+
+// source reads the records of one format.
+type source interface{ next(*Record) error }
+
+// Reader streams records. Only BytesRead may be called concurrently.
+type Reader struct {
+	options Options
+	zone    *time.Location
+	file    *window // the input
+	text    *window // after decompression and decoding
+	release func()
+	source  source
+
+	format    string // csv, json or xlsx
+	encoding  string
+	marked    bool // AppendHeader writes a byte order mark
+	separator byte
+	lineEnd   string
+	header    []byte
+	padded    bool // most records have more cells than the header
+	names     []string
+	columns   []*column
+
+	ahead     []Record
+	streaming bool // the look-ahead is over
+	record    Record
+	err       error // follows the records in ahead
+	notes     []string
+	noted     map[string]bool
+	position  atomic.Int64
+}
+
+// Open reads the header and looks ahead at the first records. XLSX is held in memory, unless the input
+// is an io.ReaderAt and io.Seeker.
+func Open(in io.Reader, o Options) (*Reader, error) {
+	w := &window{in: in}
+	r := &Reader{options: o, file: w, text: w, release: func() {}, lineEnd: "\n", encoding: "utf-8", noted: map[string]bool{}}
+	if err := r.checkOptions(); err != nil {
+		return nil, err
+	}
+	if err := r.open(); err != nil {
+		r.release()
+		return nil, err
+	}
+	r.lookAhead()
+	return r, nil
+}
+
+func (r *Reader) checkOptions() (err error) {
+	o := &r.options
+	for _, f := range [][3]string{
+		{"--format", o.Format, "csv, tsv, jsonl, ndjson, json, xlsx"},
+		{"--date-order", o.DateOrder, "dmy, mdy, ymd"},
+		{"--decimal", o.Decimal, "point, comma"},
+	} {
+		if f[1] != "" && !slices.Contains(strings.Split(f[2], ", "), f[1]) {
+			return fmt.Errorf("unknown %s %q; use one of %s", f[0], f[1], f[2])
+		}
+	}
+	if o.Separator == "tab" || o.Separator == `\t` || o.Separator == "" && o.Format == "tsv" {
+		o.Separator = "\t"
+	}
+	if len(o.Separator) > 1 || strings.ContainsAny(o.Separator, "\"\r\n") {
+		return fmt.Errorf("--separator %q must be tab, or one ASCII character other than a quote", o.Separator)
+	}
+	r.zone, err = loadZone(o.TimeZone)
+	return err
+}
+
+func (r *Reader) open() error {
+	if err := r.decompress(); err != nil {
+		return err
+	}
+	format := r.options.Format
+	if r.text.hasPrefix("PK\x03\x04") || format == "xlsx" {
+		if cmp.Or(format, "xlsx") != "xlsx" {
+			return fmt.Errorf("the input is XLSX or another ZIP archive; remove --format %s", format)
+		}
+		return r.openXLSX()
+	}
+	if err := r.decode(); err != nil {
+		return err
+	}
+	sample := r.text.peek(sampleBytes)
+	if len(sample) < sampleBytes && !r.text.atEOF() { // a partial sample could lead to other decisions
+		r.text.take(len(sample))
+		return r.text.locate(r.text.err)
+	}
+	name := strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(r.options.Name), ".gz"), ".zst")
+	hint := cmp.Or(format, strings.TrimPrefix(filepath.Ext(name), "."))
+	lines := hint == "jsonl" || hint == "ndjson"
+	switch {
+	case len(bytes.TrimSpace(sample)) == 0 && !lines:
+		return errors.New("the input is empty")
+	case lines, hint == "json", format == "" && startsLikeJSON(sample):
+		return r.openJSON(sample, lines)
+	}
+	return r.openCSV(sample)
+}
+
+// lookAhead lets the first records decide how each column is read.
+func (r *Reader) lookAhead() {
+	wide := 0
+	for size := 0; len(r.ahead) < aheadRecords && size < aheadBytes && r.read(); {
+		r.ahead = append(r.ahead, r.record.clone())
+		size += r.record.size()
+		if len(r.record.Cells) > len(r.names) {
+			wide++
+		}
+	}
+	r.padded = 2*wide > len(r.ahead)
+	r.streaming = true
+	for i := range r.ahead {
+		r.fit(&r.ahead[i])
+		r.observe(&r.ahead[i])
+	}
+	for _, c := range r.columns {
+		c.decide()
+	}
+	// A trial conversion makes the notes available before the first row is written.
+	var scratch []byte
+	for i := range r.ahead {
+		if rec := &r.ahead[i]; rec.Err == nil {
+			for j, c := range r.columns {
+				if c.kind != "" {
+					scratch, _ = r.AppendJSON(scratch[:0], rec, j)
+				}
+			}
+		}
+	}
+}
+
+// size estimates the memory of a clone.
+func (rec *Record) size() int { return 2*len(rec.raw) + 32*len(rec.Cells) }
+
+func (rec *Record) clone() Record {
+	c := *rec
+	c.raw, c.Cells = bytes.Clone(rec.raw), slices.Clone(rec.Cells)
+	for i := range c.Cells {
+		c.Cells[i].Text = bytes.Clone(c.Cells[i].Text)
+	}
+	return c
+}
+
+// read fills r.record with the next record that isn't empty, or sets r.err.
+func (r *Reader) read() bool {
+	for r.err == nil {
+		r.record = Record{Cells: r.record.Cells[:0]}
+		if r.err = r.source.next(&r.record); r.err == nil && !r.isEmpty(&r.record) {
+			return true
+		}
+	}
+	return false
+}
+
+// isEmpty reports whether a record has no values. "" is a value, unless it is also in a column that
+// isn't text: then the file just quotes every cell.
+func (r *Reader) isEmpty(rec *Record) bool {
+	if rec.Err != nil || r.format == "json" {
+		return false
+	}
+	quoted, needless := false, false
+	for i, c := range rec.Cells {
+		if len(c.Text) > 0 {
+			return false
+		}
+		if c.Kind == Quoted {
+			quoted = true
+			needless = needless || i >= len(r.columns) || !r.columns[i].isText()
+		}
+	}
+	return !quoted || needless
+}
+
+// fit gives a record one cell for each column, or an error.
+func (r *Reader) fit(rec *Record) {
+	have, want := len(rec.Cells), len(r.names)
+	if rec.Err != nil {
+		return
+	}
+	missing := Cell{Kind: Absent}
+	if r.format != "json" {
+		missing.Kind = Null
+		// An extra cell is suspect even if it is empty: a separator in a value shifts the later cells.
+		ragged := r.format == "csv" && (have > want && !r.padded || have < want && r.names[have] != "")
+		for i, c := range rec.Cells {
+			if len(c.Text) > 0 && (i >= want || r.names[i] == "") {
+				rec.Err = fmt.Errorf("cell %d has the value %.40q, but the header has no name for it", i+1, c.Text)
+				break
+			}
+		}
+		if ragged {
+			rec.Err = fmt.Errorf("the header has %d cells, but this row has %d; check its separators and quotes", want, have)
+		}
+		if rec.Err != nil {
+			return
+		}
+	}
+	for len(rec.Cells) < want {
+		rec.Cells = append(rec.Cells, missing)
+	}
+	rec.Cells = rec.Cells[:want]
+}
 
 // Columns returns the names in the header. A column without a name is "", and a record with a value
 // in it has an Err. In JSON, Next appends names when it first sees them.
-func (r *Reader) Columns() []string { return nil }
+func (r *Reader) Columns() []string { return r.names }
 
 // Next returns the next record that isn't empty, or io.EOF. Any other error is final and names the line.
-func (r *Reader) Next() (*Record, error) { return nil, io.EOF }
-
-// AppendJSON appends cell i as the API's JSON for its column's type; null if it is Absent or Null.
-// The error is an *AmbiguousError, or only the reason, without line, column and value.
-func (r *Reader) AppendJSON(dst []byte, rec *Record, i int) ([]byte, error) { return dst, nil }
+func (r *Reader) Next() (*Record, error) {
+	rec := &r.record
+	if len(r.ahead) > 0 {
+		rec, r.ahead = &r.ahead[0], r.ahead[1:]
+	} else {
+		r.ahead = nil
+		if !r.read() {
+			return nil, r.err
+		}
+		r.fit(rec)
+		r.observe(rec)
+	}
+	at := rec.end
+	if r.text != r.file {
+		at = int64(float64(at) / float64(r.text.read) * float64(r.file.offset()))
+	}
+	r.position.Store(max(at, r.position.Load()))
+	return rec, nil
+}
 
 // Notes returns what was inferred since the last call. Open, Next and AppendJSON add notes.
-func (r *Reader) Notes() []string { return nil }
+func (r *Reader) Notes() []string {
+	notes := r.notes
+	r.notes = nil
+	return notes
+}
+
+func (r *Reader) note(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !r.noted[text] && len(r.noted) < maxNotes {
+		r.noted[text] = true
+		r.notes = append(r.notes, text)
+	}
+}
 
 // BytesRead estimates how many bytes of the input the returned records took, before decompression.
-func (r *Reader) BytesRead() int64 { return 0 }
+func (r *Reader) BytesRead() int64 { return r.position.Load() }
 
 // AppendHeader appends the start of a file for AppendRecord.
-func (r *Reader) AppendHeader(dst []byte) []byte { return dst }
+func (r *Reader) AppendHeader(dst []byte) []byte {
+	if r.marked {
+		dst = append(dst, byteOrderMark...)
+	}
+	if r.format == "json" {
+		return dst
+	}
+	return append(append(dst, r.header...), r.lineEnd...)
+}
 
 // AppendRecord appends a record in the input's dialect, with a line end, so that it can be fixed and
 // read again. It writes UTF-8. JSON becomes JSON Lines, and XLSX becomes CSV. It is cheap.
-func (r *Reader) AppendRecord(dst []byte, rec *Record) []byte { return append(dst, rec.raw...) }
+func (r *Reader) AppendRecord(dst []byte, rec *Record) []byte {
+	if r.format != "json" {
+		return append(append(dst, rec.raw...), r.lineEnd...)
+	}
+	for rest := rec.raw; len(rest) > 0; {
+		var line []byte
+		line, rest = cutLine(rest)
+		if dst = append(dst, bytes.TrimSpace(line)...); len(rest) > 0 {
+			dst = append(dst, ' ')
+		}
+	}
+	return append(dst, '\n')
+}
 
 // Close releases the reader's resources. It doesn't close the input.
-func (r *Reader) Close() error { return nil }
+func (r *Reader) Close() error {
+	r.release()
+	return nil
+}

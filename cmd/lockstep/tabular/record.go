@@ -56,6 +56,7 @@ type Record struct {
 	Err error
 
 	raw []byte // as in the input, without the line end
+	end int64  // offset behind it in the decoded input
 }
 
 // AmbiguousError reports a cell with two readings. Its message is complete.

@@ -1,0 +1,140 @@
+package tabular
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/engine/value"
+)
+
+// AppendJSON appends cell i as the API's JSON for its column's type; null if it is Absent or Null.
+// The error is an *AmbiguousError, or only the reason, without line, column and value.
+func (r *Reader) AppendJSON(dst []byte, rec *Record, i int) ([]byte, error) {
+	if rec.Err != nil {
+		return dst, rec.Err
+	}
+	out, err := r.convert(dst, r.columns[i], rec.Cells[i])
+	if err == nil {
+		return out, nil
+	}
+	if a, ok := errors.AsType[*AmbiguousError](err); ok {
+		a.Line, a.Value = rec.Line, string(rec.Cells[i].Text)
+	}
+	return dst, err
+}
+
+func (r *Reader) convert(dst []byte, c *column, cell Cell) ([]byte, error) {
+	switch {
+	case cell.Kind == Absent || cell.Kind == Null:
+		return append(dst, "null"...), nil
+	case cell.Kind == Broken:
+		return nil, errors.New("the cell's formula has no valid result; fix it in a spreadsheet program and save the file")
+	case !utf8.Valid(cell.Text), r.encoding != "utf-8" && bytes.ContainsRune(cell.Text, utf8.RuneError):
+		return nil, fmt.Errorf("the text isn't valid %s; name the file's encoding with --encoding, such as windows-1252", strings.ToUpper(r.encoding))
+	case c.kind == "json" && cell.Kind == String:
+		return value.AppendJSONString(dst, cell.Text), nil
+	case c.kind == "string" || c.kind == "":
+		return r.appendString(dst, c, cell), nil
+	}
+	text := r.scalarText(cell)
+	if len(text) == 0 && c.kind != "bytes" {
+		return append(dst, "null"...), nil
+	}
+	out, err := r.appendTyped(dst, c, cell, text)
+	if err != nil && isOneOf(text, "null", `\N`, "N/A", "NA", "none") {
+		r.remark(c, string(text)+" is read as an empty cell")
+		return append(dst, "null"...), nil
+	}
+	return out, err
+}
+
+func (r *Reader) appendString(dst []byte, c *column, cell Cell) []byte {
+	text := r.unwrap(cell)
+	switch {
+	case len(text) == len(cell.Text)-1:
+		r.remark(c, "the ' that protects text from running as a formula is removed; --raw keeps it")
+	case len(text) < len(cell.Text):
+		r.remark(c, `="text" is read as text; --raw keeps it as it is`)
+	case cell.Kind == Plain && (string(text) == "NULL" || string(text) == `\N`):
+		r.remark(c, `NULL and \N stay text; only an empty cell is null`)
+	case cell.Kind == Literal:
+		r.remark(c, "numbers and other values are stored as text")
+	}
+	return value.AppendJSONString(dst, text)
+}
+
+// unwrap removes what protects a CSV cell from a spreadsheet: the ' of '=1, or the formula of ="007".
+func (r *Reader) unwrap(cell Cell) []byte {
+	t := cell.Text
+	if len(t) > 2 && t[0] == '=' && t[1] == '"' && r.format == "csv" && !r.options.Raw && bytes.IndexByte(t[2:], '"') == len(t)-3 {
+		return t[2 : len(t)-1]
+	}
+	return r.unescape(t)
+}
+
+// scalarText returns a cell's text for a type in which spaces and a leading ' mean nothing.
+func (r *Reader) scalarText(cell Cell) []byte {
+	text := r.unwrap(cell)
+	if len(text) > 1 && text[0] == '\'' {
+		text = text[1:]
+	}
+	return bytes.TrimSpace(text)
+}
+
+func (r *Reader) appendTyped(dst []byte, c *column, cell Cell, text []byte) ([]byte, error) {
+	switch c.kind {
+	case "int", "uint", "double":
+		return r.appendNumber(dst, c, cell, text)
+	case "timestamp":
+		return r.appendTimestamp(dst, c, text)
+	case "duration":
+		return appendDuration(dst, text)
+	case "bool":
+		if isOneOf(text, "true", "1", "t", "yes", "y", "on", "1.0", "wahr", "ja", "vrai", "oui", "verdadero", "sí") {
+			return append(dst, "true"...), nil
+		}
+		if isOneOf(text, "false", "0", "f", "no", "n", "off", "0.0", "falsch", "nein", "faux", "non", "falso") {
+			return append(dst, "false"...), nil
+		}
+		return nil, errors.New("expected true or false, yes or no, 1 or 0")
+	case "bytes":
+		if _, err := value.ParseBytes(text); err != nil {
+			return nil, errors.New("expected base64 with padding, such as aGk=")
+		}
+		return value.AppendJSONString(dst, text), nil
+	}
+	if !jsontext.Value(text).IsValid() {
+		return nil, errors.New(`expected JSON, such as {"a": 1} or "text" with its quotes`)
+	}
+	return append(dst, text...), nil
+}
+
+func isOneOf(text []byte, words ...string) bool {
+	for _, word := range words {
+		if len(word) == len(text) && strings.EqualFold(word, string(text)) {
+			return true
+		}
+	}
+	return false
+}
+
+var clockDuration = regexp.MustCompile(`^(-?\d+):([0-5]\d):([0-5]\d(?:\.\d{1,9})?)$`)
+
+func appendDuration(dst, text []byte) ([]byte, error) {
+	if v, err := value.ParseDuration(text); err == nil {
+		return value.AppendJSON(dst, v), nil
+	}
+	s := clockDuration.ReplaceAllString(strings.ToLower(string(text)), "${1}h${2}m${3}s")
+	d, err := time.ParseDuration(strings.NewReplacer("h ", "h", "m ", "m").Replace(strings.TrimPrefix(s, "pt")))
+	if err != nil {
+		return nil, errors.New("expected a duration of up to 292 years, such as 90s, 1h30m or 1:30:00")
+	}
+	return append(value.AppendDuration(append(dst, '"'), int64(d)), '"'), nil
+}

@@ -1,0 +1,49 @@
+package tabular
+
+import (
+	"bytes"
+	"fmt"
+)
+
+// headerLines is how far down the header may be.
+const headerLines = 100
+
+// headerRank says how much a row looks like the header.
+type headerRank struct{ known, filled int }
+
+func (r *Reader) rank(cells []Cell) (rank headerRank) {
+	seen := map[string]bool{"": true}
+	for _, c := range cells {
+		if name := r.headerName(c); !seen[name] {
+			seen[name] = true
+			rank.filled++
+			if r.options.Type(name) != "" {
+				rank.known++
+			}
+		}
+	}
+	return rank
+}
+
+// beats compares a row with an earlier one. A single cell is more likely a title.
+func (a headerRank) beats(b headerRank) bool {
+	return a.known > b.known || a.known == b.known && min(a.filled, 2) > min(b.filled, 2)
+}
+
+func (a headerRank) certain() bool { return a.known > 1 && a.known == a.filled }
+
+func (r *Reader) headerName(c Cell) string { return string(bytes.TrimSpace(r.unescape(c.Text))) }
+
+func (r *Reader) setHeader(rec *Record) error {
+	if rec.Err != nil {
+		return fmt.Errorf("line %d: %w", rec.Line, rec.Err)
+	}
+	r.header = append(r.header, rec.raw...)
+	for _, c := range rec.Cells {
+		r.addColumn(r.headerName(c))
+	}
+	if rec.Line > 1 {
+		r.note("The header is in line %d. The lines above it are skipped.", rec.Line)
+	}
+	return nil
+}

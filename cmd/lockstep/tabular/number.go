@@ -1,0 +1,161 @@
+package tabular
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"lockstep/engine/value"
+)
+
+var errNumber = errors.New("expected a number, without a unit, currency or percent sign")
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
+func countDigits(b []byte) (n int) {
+	for n < len(b) && isDigit(b[n]) {
+		n++
+	}
+	return n
+}
+
+func allDigits(b []byte) bool { return countDigits(b) == len(b) }
+
+// readNumber stores the text as a JSON number for each decimal mark that fits it.
+func (c *column) readNumber(text []byte) (possible readings) {
+	for i := range c.digits {
+		var ok bool
+		if c.digits[i], ok = normalize(c.digits[i][:0], text, ".,"[i]); ok {
+			possible |= 1 << i
+		}
+	}
+	return possible
+}
+
+func cutSign(t []byte) (rest []byte, negative bool) {
+	switch last := len(t) - 1; {
+	case last < 1:
+	case t[0] == '-' || t[0] == '+':
+		return t[1:], t[0] == '-'
+	case t[0] == '(' && t[last] == ')':
+		return t[1:last], true
+	case t[last] == '-' && isDigit(t[last-1]): // "12,-" is a price, not a negative number
+		return t[:last], true
+	}
+	return bytes.CutPrefix(t, []byte("−"))
+}
+
+// normalize appends a number with a decimal mark as a JSON number.
+func normalize(dst, t []byte, mark byte) ([]byte, bool) {
+	t, negative := cutSign(t)
+	if negative {
+		dst = append(dst, '-')
+	}
+	whole := countDigits(t)
+	if significant := bytes.TrimLeft(t[:whole], "0"); len(significant) > 0 {
+		dst = append(dst, significant...)
+	} else {
+		dst = append(dst, '0')
+	}
+	mayGroup := whole >= 1 && whole <= 3 && t[0] != '0'
+	t = t[whole:]
+	if c, size := utf8.DecodeRune(t); mayGroup && c != rune(mark) && strings.ContainsRune(".,'’ \u00a0\u202f\u2009", c) {
+		for separator := t[:size]; bytes.HasPrefix(t, separator); {
+			n := countDigits(t[size:])
+			dst, t = append(dst, t[size:size+n]...), t[size+n:]
+			indian := n == 2 && c == ',' && bytes.HasPrefix(t, separator) // 12,34,567
+			if n != 3 && !indian || bytes.ContainsAny(t, "eE") {
+				return dst, false
+			}
+		}
+	}
+	fraction := 0
+	if len(t) > 0 && t[0] == mark {
+		if fraction = countDigits(t[1:]); fraction > 0 {
+			dst = append(append(dst, '.'), t[1:1+fraction]...)
+		}
+		t = t[1+fraction:]
+	}
+	if len(t) > 1 && t[0]|0x20 == 'e' && allDigits(t[2:]) && (isDigit(t[1]) || len(t) > 2 && (t[1] == '+' || t[1] == '-')) {
+		dst, t = append(dst, t...), nil
+	}
+	return dst, len(t) == 0 && whole+fraction > 0
+}
+
+func (r *Reader) appendNumber(dst []byte, c *column, cell Cell, text []byte) ([]byte, error) {
+	if len(text) <= 15 && text[0] != '0' && allDigits(text) {
+		return append(dst, text...), nil
+	}
+	var err error
+	if cell.Kind != Literal {
+		if text, err = r.chooseNumber(c, cell, text); err != nil {
+			return nil, err
+		}
+	}
+	var v value.Value
+	switch c.kind {
+	case "int":
+		v, err = value.ParseInt(text)
+	case "uint":
+		v, err = value.ParseUint(text)
+	default:
+		v, err = value.ParseDouble(text)
+	}
+	switch {
+	case err == nil:
+	case errors.Is(err, value.ErrSyntax):
+		return nil, errNumber
+	case errors.Is(err, value.ErrFraction):
+		return nil, errors.New("expected a whole number")
+	case errors.Is(err, value.ErrNegative):
+		return nil, errors.New("a uint can't be negative")
+	default:
+		return nil, fmt.Errorf("the number is out of range for the type %s", c.kind)
+	}
+	if c.kind != "double" && r.lostDigits(cell, text) {
+		return nil, errors.New("the number may have lost its last digits; write all of them, in a spreadsheet as text")
+	}
+	return value.AppendJSON(dst, v), nil
+}
+
+// chooseNumber returns a person's number as a JSON number.
+func (r *Reader) chooseNumber(c *column, cell Cell, text []byte) ([]byte, error) {
+	possible := c.readNumber(text)
+	if possible == 0 {
+		return nil, errNumber
+	}
+	same := possible == 0b11 && bytes.Equal(c.digits[0], c.digits[1])
+	i, j, err := c.choose(possible, func(_, _ int) bool { return same })
+	if err != nil {
+		return nil, err
+	}
+	if j >= 0 {
+		return nil, c.ambiguous(i, j, string(c.digits[i]), string(c.digits[j]))
+	}
+	if !same && (i == 1 || possible == 0b11 && !r.impliesPoint(c, cell)) {
+		r.announce(c, i)
+	}
+	if text[0] == '(' {
+		r.remark(c, "numbers in parentheses are negative")
+	}
+	return c.digits[i], nil
+}
+
+// lostDigits reports whether a whole number was probably rounded. Spreadsheets keep 15 digits, and
+// their CSV has only those that they show, such as 1.23E+11.
+func (r *Reader) lostDigits(cell Cell, number []byte) bool {
+	number = bytes.TrimPrefix(number, []byte("-"))
+	e := bytes.IndexAny(number, "eE")
+	if e < 0 {
+		return cell.Kind == Literal && r.format == "xlsx" && countDigits(number) > 15
+	}
+	if f, _ := strconv.ParseFloat(string(number), 64); f >= 1e15 || cell.Kind == Literal {
+		return f >= 1e15
+	}
+	exponent, _ := strconv.Atoi(string(number[e+1:]))
+	_, fraction, _ := bytes.Cut(number[:e], []byte("."))
+	return exponent > len(fraction)
+}

@@ -1,0 +1,81 @@
+package tabular
+
+import (
+	"errors"
+	"fmt"
+	"time"
+	_ "time/tzdata" // containers and Windows have no zone files
+
+	"lockstep/engine/value"
+)
+
+func loadZone(name string) (*time.Location, error) {
+	s := scanner{[]byte(name)}
+	if offset, ok := s.zone(); ok && len(s.rest) == 0 {
+		return time.FixedZone(name, offset), nil
+	}
+	zone, err := time.LoadLocation(name)
+	if err != nil {
+		return nil, fmt.Errorf("unknown --time-zone %q; examples are Europe/Berlin, UTC, Local and +02:00", name)
+	}
+	return zone, nil
+}
+
+func (r *Reader) appendTimestamp(dst []byte, c *column, text []byte) ([]byte, error) {
+	if v, err := value.ParseTimestamp(text); err == nil {
+		return value.AppendJSON(dst, v), nil
+	}
+	m, err := parseMoment(text)
+	if err != nil {
+		return nil, err
+	}
+	i, j, err := c.choose(m.possible, func(i, j int) bool { return m.dates[i].Equal(m.dates[j]) })
+	if err != nil {
+		return nil, err
+	}
+	if j >= 0 {
+		return nil, c.ambiguous(i, j, m.dates[i].Format("2 January 2006"), m.dates[j].Format("2 January 2006"))
+	}
+	r.announce(c, i)
+	if m.shortYear {
+		r.remark(c, "years with two digits are read as 1969 to 2068")
+	}
+	t := m.dates[i].Add(m.clock)
+	switch {
+	case m.zoned:
+		t = t.Add(-time.Duration(m.offset) * time.Second)
+	case r.options.TimeZone == "":
+		r.remark(c, "dates and times without an offset are read as UTC; --time-zone changes this")
+	default:
+		if t, err = inZone(t, r.zone); err != nil {
+			return nil, err
+		}
+	}
+	if t.Year() < 1 || t.Year() > 9999 {
+		return nil, errors.New("the year must be from 1 to 9999")
+	}
+	return value.AppendJSON(dst, value.OfTimestamp(t.Unix(), int32(t.Nanosecond()))), nil
+}
+
+// inZone returns the instant at which a zone's clocks show wall. time.Date would silently pick one if
+// there are two or none.
+func inZone(wall time.Time, zone *time.Location) (time.Time, error) {
+	withOffsetAt := func(d time.Duration) (time.Time, bool) {
+		_, offset := wall.Add(d).In(zone).Zone()
+		t := wall.Add(-time.Duration(offset) * time.Second)
+		_, actual := t.In(zone).Zone()
+		return t, actual == offset
+	}
+	early, earlyFits := withOffsetAt(-24 * time.Hour)
+	late, lateFits := withOffsetAt(24 * time.Hour)
+	switch {
+	case earlyFits && lateFits && !early.Equal(late):
+		return wall, fmt.Errorf("this time occurs twice in %s, because the clocks go back; write %s or %s",
+			zone, early.In(zone).Format(time.RFC3339Nano), late.In(zone).Format(time.RFC3339Nano))
+	case earlyFits:
+		return early, nil
+	case lateFits:
+		return late, nil
+	}
+	return wall, fmt.Errorf("this time doesn't exist in %s, because the clocks go forward; correct it or add an offset", zone)
+}

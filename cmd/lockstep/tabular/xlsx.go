@@ -1,0 +1,199 @@
+package tabular
+
+import (
+	"bytes"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+)
+
+// fullSheet is the number of rows from which a table may continue in the next sheet.
+const fullSheet = 1_000_000
+
+// xlsxSource reads the rows of a sheet, and of the sheets that continue it.
+type xlsxSource struct {
+	r              *Reader
+	book           workbook
+	first, current int // sheets
+	part           *part
+	row            int64
+	place          int // of the last cell in the row
+	texts, raw     []byte
+	done, scale    float64 // bytes of XML in earlier sheets, and bytes of the file for each byte of XML
+}
+
+func (r *Reader) openXLSX() error {
+	archive, size, err := r.openArchive()
+	s := &xlsxSource{r: r, book: workbook{archive: archive}}
+	if err == nil {
+		err = s.book.load()
+	}
+	if err != nil {
+		return fmt.Errorf("can't read the input as XLSX: %w", err)
+	}
+	if r.options.Encoding != "" || r.options.Separator != "" {
+		r.note("--encoding and --separator have no effect, because the input is XLSX.")
+	}
+	r.format, r.source, r.marked = "xlsx", s, true
+	if s.first, err = r.chooseSheet(s.book.sheets); err != nil {
+		return err
+	}
+	total := 1.0
+	for i := s.first; i == s.first || s.isSequel(i); i++ {
+		if err := s.start(i); err != nil {
+			return err
+		}
+		total += s.part.size
+	}
+	s.scale = float64(size) / total
+	return s.readHeader()
+}
+
+func (s *xlsxSource) start(sheet int) (err error) {
+	s.current, s.row = sheet, 0
+	s.part, err = s.book.open(s.book.sheets[sheet].path)
+	return err
+}
+
+// isSequel reports whether a sheet is named as a later part of the first, such as "accounts (2)". The
+// name before the number may be shortened.
+func (s *xlsxSource) isSequel(i int) bool {
+	if i >= len(s.book.sheets) {
+		return false
+	}
+	stem, ok := strings.CutSuffix(strings.TrimSuffix(s.book.sheets[i].Name, ")"), strconv.Itoa(i-s.first+1))
+	return ok && strings.HasPrefix(s.book.sheets[s.first].Name, strings.TrimRight(stem, " (_-"))
+}
+
+// readHeader ranks the first rows, and then reads the sheet again up to the best one.
+func (s *xlsxSource) readHeader() error {
+	var rec Record
+	var best headerRank
+	rows := 0
+	err := s.start(s.first)
+	for n := 1; n <= headerLines && !best.certain() && err == nil; n++ {
+		if err = s.readRow(&rec); err == nil {
+			if rank := s.r.rank(rec.Cells); rank.beats(best) {
+				best, rows = rank, n
+			}
+		}
+	}
+	if err != nil && err != io.EOF {
+		return s.locate(err)
+	}
+	if rows == 0 {
+		return fmt.Errorf("sheet %q is empty; choose another with --sheet", s.book.sheets[s.first].Name)
+	}
+	for err = s.start(s.first); rows > 0 && err == nil; rows-- {
+		err = s.readRow(&rec)
+	}
+	if err != nil {
+		return s.locate(err)
+	}
+	return s.r.setHeader(&rec)
+}
+
+func (s *xlsxSource) locate(err error) error {
+	if s.part != nil && s.part.limit.N <= 0 {
+		err = errRowTooLong
+	}
+	if err == nil || err == io.EOF {
+		return err
+	}
+	return fmt.Errorf("sheet %q, row %d: %w", s.book.sheets[s.current].Name, s.row, err)
+}
+
+var errRowTooLong = fmt.Errorf("the row is larger than %d MiB", MaxRecordBytes>>20)
+
+func (s *xlsxSource) next(rec *Record) error {
+	err := s.readRow(rec)
+	if err != io.EOF || s.row < fullSheet || !s.isSequel(s.current+1) {
+		return s.locate(err)
+	}
+	s.done += s.part.size
+	if err = s.start(s.current + 1); err == nil {
+		err = s.readRow(rec)
+	}
+	if err != nil {
+		return s.locate(err)
+	}
+	name := s.book.sheets[s.current].Name
+	if !bytes.Equal(rec.raw, s.r.header) {
+		s.r.note("Sheet %q is skipped, because it has another header.", name)
+		return io.EOF
+	}
+	s.r.note("The rows continue in sheet %q. Line numbers start again.", name)
+	return s.next(rec)
+}
+
+func attribute(e xml.StartElement, name string) string {
+	for _, a := range e.Attr {
+		if a.Name.Local == name {
+			return a.Value
+		}
+	}
+	return ""
+}
+
+func (s *xlsxSource) readRow(rec *Record) error {
+	row, err := s.part.seek("row")
+	if err != nil {
+		return err
+	}
+	number, _ := strconv.ParseInt(attribute(row, "r"), 10, 32) // optional
+	s.row = max(s.row+1, number)
+	if hidden := attribute(row, "hidden"); hidden == "1" || hidden == "true" {
+		s.r.note("The sheet has hidden rows. They are read too.")
+	}
+	rec.Line, rec.Cells, s.texts, s.place = s.row, rec.Cells[:0], s.texts[:0], 0
+	for err == nil {
+		var t xml.Token
+		switch t, err = s.part.Token(); t := t.(type) {
+		case xml.StartElement:
+			err = s.readCell(rec, t)
+		case xml.EndElement:
+			size := 0 // with shared strings, it can exceed that of the XML
+			for _, c := range rec.Cells {
+				size += len(c.Text)
+			}
+			if size > MaxRecordBytes {
+				return errRowTooLong
+			}
+			s.raw = s.r.appendCSV(s.raw[:0], rec.Cells)
+			rec.raw, rec.end = s.raw, int64((s.done+float64(s.part.InputOffset()))*s.scale)
+			return nil
+		}
+	}
+	return err
+}
+
+func (s *xlsxSource) readCell(rec *Record, e xml.StartElement) error {
+	if e.Name.Local != "c" {
+		return s.part.Skip()
+	}
+	place := 0 // from 1
+	for _, letter := range strings.TrimRight(attribute(e, "r"), "0123456789") {
+		place = min(26*place+int(letter&31), MaxColumns+1)
+	}
+	if place == 0 {
+		place = s.place + 1
+	}
+	if s.place = place; place > MaxColumns {
+		return errTooWide
+	}
+	texts, formula, err := s.part.content(s.texts)
+	if err != nil {
+		return err
+	}
+	cell, err := s.book.cell(texts[len(s.texts):], attribute(e, "t"), attribute(e, "s"), formula)
+	if s.texts = texts; err != nil || cell.Kind == Null {
+		return err
+	}
+	for len(rec.Cells) < place {
+		rec.Cells = append(rec.Cells, Cell{Kind: Null})
+	}
+	rec.Cells[place-1] = cell
+	return nil
+}

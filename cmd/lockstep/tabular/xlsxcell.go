@@ -1,0 +1,158 @@
+package tabular
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"lockstep/engine/value"
+)
+
+// numberFormat says what a spreadsheet's number means. Dates and times are numbers of days.
+type numberFormat struct {
+	date, clock, elapsed bool
+	width                int // with leading zeros, as for postal codes
+}
+
+var (
+	formatDecoration = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]|general`)
+	formatElapsed    = regexp.MustCompile(`\[(h+|m+|s+)\]`)
+)
+
+// parseFormat interprets a format's code, or else its built-in id (ECMA-376, part 1, 18.8.30).
+func parseFormat(id int, code string) (f numberFormat) {
+	if code == "" {
+		f.clock = id >= 18 && id <= 21 || id == 32 || id == 33 || id >= 45 && id <= 47
+		f.date = !f.clock && (id >= 14 && id <= 22 || id >= 27 && id <= 36 || id >= 50 && id <= 58)
+		f.elapsed = id == 46
+		return f
+	}
+	code = strings.ToLower(code)
+	if strings.Trim(code, "0") == "" {
+		return numberFormat{width: min(len(code), 32)}
+	}
+	f.elapsed = formatElapsed.MatchString(code)
+	code = formatDecoration.ReplaceAllString(code, "")
+	f.clock = f.elapsed || strings.ContainsAny(code, "hs")
+	f.date = strings.ContainsAny(code, "dy") || !f.clock && strings.Contains(code, "m")
+	return f
+}
+
+func (b *workbook) loadFormats(name string) error {
+	if name == "" {
+		return nil
+	}
+	type format struct {
+		ID   int    `xml:"numFmtId,attr"`
+		Code string `xml:"formatCode,attr"`
+	}
+	var styles struct {
+		Formats []format `xml:"numFmts>numFmt"`
+		Cells   []format `xml:"cellXfs>xf"`
+	}
+	err := b.unmarshal(name, &styles)
+	codes := map[int]string{}
+	for _, f := range styles.Formats {
+		codes[f.ID] = f.Code
+	}
+	for _, c := range styles.Cells {
+		b.formats = append(b.formats, parseFormat(c.ID, codes[c.ID]))
+	}
+	return err
+}
+
+// cell interprets a value with the attributes t and s of its element.
+func (b *workbook) cell(text []byte, kind, style string, formula bool) (Cell, error) {
+	switch {
+	case kind == "inlineStr", kind == "str" && len(text) > 0:
+		return Cell{text, Quoted}, nil
+	case len(text) == 0 && formula && kind != "str":
+		return Cell{[]byte("#UNCALCULATED"), Broken}, nil
+	case len(text) == 0:
+		return Cell{Kind: Null}, nil
+	case kind == "e":
+		return Cell{text, Broken}, nil
+	case kind == "d":
+		return Cell{text, Plain}, nil
+	case kind == "b":
+		return Cell{strconv.AppendBool(nil, isOneOf(text, "1", "true")), Literal}, nil
+	case kind == "s":
+		i, err := strconv.Atoi(string(text))
+		if err != nil || i < 0 || i >= len(b.bounds)-1 {
+			return Cell{}, fmt.Errorf("the shared string %.20q is missing", text)
+		}
+		return Cell{b.texts[b.bounds[i]:b.bounds[i+1]], Quoted}, nil
+	}
+	var format numberFormat
+	if i, _ := strconv.Atoi("0" + style); i < len(b.formats) {
+		format = b.formats[i]
+	}
+	return b.number(text, format), nil
+}
+
+func (b *workbook) number(text []byte, format numberFormat) Cell {
+	const day, maxDays = 86400_000, 3e6 // milliseconds are the precision of spreadsheets
+	f, err := strconv.ParseFloat(string(text), 64)
+	ms := int64(math.Round(math.Abs(f) * day))
+	switch {
+	case err != nil || math.IsNaN(f) || math.IsInf(f, 0):
+		return Cell{text, Quoted}
+	case math.Abs(f) > maxDays:
+	case format.elapsed, format.clock && !format.date && f < 1:
+		sign := ""
+		if f < 0 {
+			sign = "-"
+		}
+		return Cell{time.UnixMilli(ms).UTC().AppendFormat(fmt.Appendf(nil, "%s%02d", sign, ms/3600_000), ":04:05.999"), Plain}
+	case format.date || format.clock:
+		epoch := time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC)
+		if b.from1904 {
+			epoch = time.Date(1904, 1, 1, 0, 0, 0, 0, time.UTC)
+		} else if f >= 1 && f < 60 { // Excel counts a 29 February 1900
+			epoch = epoch.AddDate(0, 0, 1)
+		}
+		if f < 0 {
+			ms = -ms
+		}
+		text = time.UnixMilli(epoch.UnixMilli()+ms).UTC().AppendFormat(nil, "2006-01-02 15:04:05.999")
+		return Cell{bytes.TrimSuffix(text, []byte(" 00:00:00")), Plain}
+	}
+	if !allDigits(text) {
+		text = value.AppendDouble(nil, f) // 1.1 is stored as 1.1000000000000001
+	}
+	if len(text) < format.width && allDigits(text) {
+		return Cell{append(bytes.Repeat([]byte("0"), format.width-len(text)), text...), Plain}
+	}
+	return Cell{text, Literal}
+}
+
+// appendUnescaped replaces escapes such as _x000D_, which stand for characters that XML can't hold.
+func appendUnescaped(dst, text []byte) []byte {
+	const size = len("_x000D_")
+	escape := func() (rune, bool) {
+		if len(text) < size || text[0] != '_' || text[1] != 'x' || text[size-1] != '_' {
+			return 0, false
+		}
+		n, err := strconv.ParseUint(string(text[2:size-1]), 16, 16)
+		return rune(n), err == nil
+	}
+	for len(text) > 0 {
+		c, ok := escape()
+		if !ok {
+			dst, text = append(dst, text[0]), text[1:]
+			continue
+		}
+		text = text[size:]
+		if low, ok := escape(); ok && utf16.IsSurrogate(c) {
+			c, text = utf16.DecodeRune(c, low), text[size:]
+		}
+		dst = utf8.AppendRune(dst, c)
+	}
+	return dst
+}
