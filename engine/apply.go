@@ -35,7 +35,7 @@ func (m *Machine) Apply(raw entry.Raw) (err error) {
 	if len(raw.Cmd) == 0 {
 		return nil
 	}
-	if err := errors.Join(m.applyCommand(raw.Cmd), m.store.failed()); err != nil {
+	if err := errors.Join(m.applyCommand(raw.Cmd), m.store.failed(), m.log.err); err != nil {
 		return fmt.Errorf("apply entry %d: %w", raw.Index, err)
 	}
 	return nil

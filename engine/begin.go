@@ -20,6 +20,7 @@ func (m *Machine) applyBegin() error {
 		m.revision, m.epoch = b.Revision, max(m.epoch, b.Epoch)
 		m.retention.beginAt(m.revision + 1)
 		m.log.on, m.log.since, m.log.groupStart, m.log.changed = true, m.revision, m.revision, true
+		m.restartHistory()
 		m.probe = appendPart(append(m.probe[:0], m.digest[:]...), fmt.Appendf(nil, "begin %d %d", b.Revision, b.Epoch))
 		m.digest = sum(m.probe)
 		o.Committed, o.Revision = true, m.revision

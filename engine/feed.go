@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -58,14 +59,21 @@ func (e *executor) Emit(topic string, v value.Value) error {
 //	           and old value
 //	  delete:  the old row as stored
 //	table:     name, columns with their numbers, positions of the key's columns
+//
+// While the history is on, the records cover all revisions, also those without a committed
+// transaction, and the kind of a change has flags for further fields.
 type feedLog struct {
 	on         bool   // the feed has row changes, since an entry.Feed
 	since      uint64 // the feed has everything after this revision
 	groupStart uint64 // the group started after this revision: see applyBegin
 	changed    bool   // since must be written to the store
 
+	history history
+	err     error // of a read from the store; it stops the replica
+
 	record      []byte
 	first, last uint64 // revisions of the record
+	previous    uint64 // revision of its last committed transaction
 	tables      []uint32
 	scratch     []byte
 }
@@ -75,6 +83,11 @@ const (
 	changeInsert = 1
 	changeUpdate = 2
 	changeDelete = 3
+
+	// withAge adds how many revisions earlier the old row was written.
+	withAge = 0x10
+	// withOriginal adds the old row as the store had it, with the columns that were dropped since.
+	withOriginal = 0x20
 )
 
 // applyFeed adds row changes to the feed from this entry on.
@@ -87,6 +100,7 @@ func (m *Machine) applyFeed() error {
 	if !m.log.on {
 		m.log.on, m.log.since, m.log.changed = true, m.revision, true
 	}
+	m.startHistory()
 	m.acknowledge(f.Origin)
 	return nil
 }
@@ -102,6 +116,8 @@ func (m *Machine) recordFeed(o *outcome.Outcome, id []byte) []byte {
 		messages = f.text
 	}
 	switch {
+	case !o.Committed && m.log.history.on:
+		m.recordRevision()
 	case !o.Committed:
 	case m.log.on:
 		m.recordChanges(o, id)
@@ -120,22 +136,29 @@ func (m *Machine) keepFeed(first, last uint64, record []byte) {
 	m.written += len(key) + len(record)
 }
 
+// recordRevision extends the record of the present entry to the present revision.
+func (m *Machine) recordRevision() {
+	l := &m.log
+	if len(l.record) == 0 {
+		l.record = binary.AppendUvarint(append(l.record, feedChanges), uint64(m.nowMillis))
+		l.first, l.previous, l.tables = m.revision, 0, l.tables[:0]
+	}
+	l.last = m.revision
+}
+
 // recordChanges adds a committed transaction to the record of its entry.
 func (m *Machine) recordChanges(o *outcome.Outcome, id []byte) {
 	l := &m.log
-	if len(l.record) == 0 {
-		l.record = binary.AppendUvarint(append(l.record, feedChanges), uint64(o.TimeMillis))
-		l.first, l.last, l.tables = o.Revision, 0, l.tables[:0]
-	}
-	r := binary.AppendUvarint(l.record, o.Revision-l.last)
-	l.last = o.Revision
+	m.recordRevision()
+	r := binary.AppendUvarint(l.record, o.Revision-l.previous)
+	l.previous = o.Revision
 	r = appendPart(r, id)
 	count, n := len(r), uint64(0)
 	r = append(r, 0)
 	for i := range m.rows.journal {
 		// Several writes of one row by an item are one change.
 		if u := &m.rows.journal[i]; u.changed != m.rows.item && !(u.row.IsNull() && u.at.row.IsNull()) {
-			r = l.change(r, m.compiled, u)
+			r = l.change(r, m.compiled, u, m.rows.rows)
 			n++
 		}
 	}
@@ -147,7 +170,7 @@ func (m *Machine) recordChanges(o *outcome.Outcome, id []byte) {
 }
 
 // change appends the change of a row.
-func (l *feedLog) change(r []byte, c *program.Compiled, u *undo) []byte {
+func (l *feedLog) change(r []byte, c *program.Compiled, u *undo, store Reader) []byte {
 	t := c.TableByID(keyTable(u.at.key))
 	number := slices.Index(l.tables, t.ID)
 	if number < 0 {
@@ -157,6 +180,25 @@ func (l *feedLog) change(r []byte, c *program.Compiled, u *undo) []byte {
 	} else {
 		r = binary.AppendUvarint(r, uint64(number))
 	}
+	kind := len(r)
+	r = l.appendFields(r, t, u)
+	switch {
+	case !l.history.on || u.row.IsNull():
+	case l.history.narrowedAfter(t.ID, u.rev):
+		// The store has this row, because a commit precedes every schema change.
+		original, ok, err := store.Get([]byte(u.at.key), nil)
+		l.err = cmp.Or(l.err, err, missing(ok, "old row of a change"))
+		r[kind] |= withOriginal
+		r = appendPart(r, original)
+	case r[kind] == changeUpdate:
+		r[kind] |= withAge
+		r = binary.AppendUvarint(r, l.last-u.rev)
+	}
+	return r
+}
+
+// appendFields appends the kind of a change and the fields of that kind.
+func (l *feedLog) appendFields(r []byte, t *schema.Table, u *undo) []byte {
 	switch {
 	case u.row.IsNull():
 		return appendPart(append(r, changeInsert), u.at.enc)
@@ -224,7 +266,12 @@ func (m *Machine) closeRecord() {
 
 // trimFeed deletes records before a revision, both committed and pending ones.
 func (m *Machine) trimFeed(before uint64) {
-	end := binary.BigEndian.AppendUint64([]byte{spaceFeed}, before)
+	kept := before
+	if m.log.history.on {
+		kept-- // this record has the time of the earliest revision
+		m.trimHistory(kept)
+	}
+	end := binary.BigEndian.AppendUint64([]byte{spaceFeed}, kept)
 	m.batch.DeleteRange([]byte{spaceFeed}, end)
 	m.feed = slices.DeleteFunc(m.feed, func(e feedEntry) bool { return bytes.Compare(e.key, end) < 0 })
 	if m.log.on && before-1 > m.log.since {

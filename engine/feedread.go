@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"lockstep/engine/entry"
-	"lockstep/engine/rows"
 	"lockstep/engine/value"
 )
 
@@ -68,6 +67,9 @@ var errFeed = errors.New("entry of the change feed is corrupt")
 
 func (m *Machine) loadFeed() (err error) {
 	m.log.since, m.log.groupStart, m.log.on, err = feedSince(m.store)
+	if err == nil {
+		m.log.history, err = loadHistory(m.store)
+	}
 	return err
 }
 
@@ -132,16 +134,24 @@ func (v *View) Emitted(after uint64, limit int) (list []Emitted, earliest uint64
 }
 
 func (v *View) feedRecords(after uint64, yield func(*Event) bool) error {
-	from := binary.BigEndian.AppendUint64([]byte{spaceFeed}, after+1)
-	it := v.reader.NewIter(from, []byte{spaceFeed + 1})
-	for ok := it.First(); ok; ok = it.Next() {
+	return v.eachRecord(after, func(key, record []byte) (bool, error) {
 		more := true
-		err := decodeFeed(it.Key(), it.Value(), func(e *Event) bool {
+		err := decodeFeed(key, record, func(e *Event) bool {
 			if e.Revision > after {
 				more = yield(e)
 			}
 			return more
 		})
+		return more, err
+	})
+}
+
+// eachRecord visits the records that end after a revision. All reads of the feed use it.
+func (v *View) eachRecord(after uint64, visit func(key, record []byte) (more bool, err error)) error {
+	from := binary.BigEndian.AppendUint64([]byte{spaceFeed}, after+1)
+	it := v.reader.NewIter(from, []byte{spaceFeed + 1})
+	for ok := it.First(); ok; ok = it.Next() {
+		more, err := visit(it.Key(), it.Value())
 		if err != nil || !more {
 			return closeWith(it, err)
 		}
@@ -154,6 +164,29 @@ type feedReader struct {
 	src    []byte
 	tables []feedTable
 	err    error
+
+	millis   int64      // time of the record
+	revision uint64     // of the present transaction
+	old      []oldValue // buffer for storedChange
+}
+
+// openChanges begins to read a record of the version feedChanges.
+func openChanges(record []byte) feedReader {
+	if len(record) == 0 || record[0] != feedChanges {
+		return feedReader{err: fmt.Errorf("%w: unknown version", errFeed)}
+	}
+	d := feedReader{src: record[1:]}
+	d.millis = int64(d.number())
+	return d
+}
+
+// nextTransaction reads the revision of the next transaction, if there is one.
+func (d *feedReader) nextTransaction() bool {
+	if len(d.src) == 0 {
+		return false
+	}
+	d.revision += d.number()
+	return true
 }
 
 // feedTable is a table as a record describes it.
@@ -170,23 +203,18 @@ func decodeFeed(key, src []byte, yield func(*Event) bool) error {
 	if len(src) == 0 || len(key) != 9 {
 		return errFeed
 	}
-	d := feedReader{src: src[1:]}
-	switch src[0] {
-	case feedMessages:
+	if src[0] == feedMessages {
+		d := feedReader{src: src[1:]}
 		e := Event{Revision: binary.BigEndian.Uint64(key[1:]), Messages: d.messages()}
 		if d.err == nil && len(d.src) == 0 {
 			yield(&e)
 			return nil
 		}
 		return errFeed
-	case feedChanges:
-	default:
-		return fmt.Errorf("%w: unknown version", errFeed)
 	}
-	millis, revision := int64(d.number()), uint64(0)
-	for len(d.src) > 0 {
-		revision += d.number()
-		e := Event{Revision: revision, TimeMillis: millis, ID: d.id()}
+	d := openChanges(src)
+	for d.nextTransaction() {
+		e := Event{Revision: d.revision, TimeMillis: d.millis, ID: d.id()}
 		for range d.count() {
 			e.Changes = append(e.Changes, d.change())
 		}
@@ -305,60 +333,6 @@ func (d *feedReader) table() *feedTable {
 	}
 	d.tables = append(d.tables, t)
 	return &d.tables[number]
-}
-
-// row reads a stored row.
-func (d *feedReader) row(t *feedTable) []value.Value {
-	stored := make([]value.Value, len(t.ids))
-	if _, err := rows.Decode(d.part(), t.ids, t.none, stored); err != nil {
-		d.fail(err)
-		return nil
-	}
-	fields := make([]value.Value, len(t.ids))
-	for i, at := range t.at {
-		fields[at] = stored[i]
-	}
-	return fields
-}
-
-func (d *feedReader) change() RowChange {
-	t := d.table()
-	if d.err != nil || len(d.src) == 0 {
-		d.fail(errors.New("a change"))
-		return RowChange{}
-	}
-	kind := d.src[0]
-	d.src = d.src[1:]
-	row := d.row(t)
-	if d.err != nil {
-		return RowChange{}
-	}
-	c := RowChange{Table: t.name}
-	for _, at := range t.key {
-		c.Key = append(c.Key, row[at])
-	}
-	switch kind {
-	case changeInsert:
-		c.New = value.OfObject(t.shape, row)
-	case changeDelete:
-		c.Old = value.OfObject(t.shape, row)
-	case changeUpdate:
-		c.New = value.OfObject(t.shape, row)
-		before := slices.Clone(row)
-		for range d.count() {
-			at := d.number()
-			v := d.value()
-			if at >= uint64(len(before)) {
-				d.fail(errors.New("a column"))
-				return RowChange{}
-			}
-			before[at] = v
-		}
-		c.Old = value.OfObject(t.shape, before)
-	default:
-		d.fail(errors.New("a kind of change"))
-	}
-	return c
 }
 
 // AppendJSON appends the event as JSON, as the HTTP interface shows it.

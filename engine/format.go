@@ -63,6 +63,7 @@ func (m *Machine) applyFormat() error {
 		m.digest = sum(m.probe)
 	}
 	m.advance(f.TimeMillis)
+	m.startHistory()
 	m.acknowledge(f.Origin)
 	return nil
 }

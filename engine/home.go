@@ -49,7 +49,12 @@ func (m *Machine) MoveTo(h Home) error {
 	m.epoch = max(m.epoch, h.Epoch)
 	if h.Revision > m.revision {
 		m.retention.leap(m.revision+1, h.Revision+1)
+		from := m.revision
 		m.revision = h.Revision
+		m.recordSkip(from)
+	}
+	if h.Another && h.Revision > 0 {
+		m.restartHistory() // under this name, the earlier revisions meant other states
 	}
 	return nil
 }

@@ -27,6 +27,7 @@ func (m *Machine) applyIncarnation() error {
 			m.retention.leap(m.revision+1, m.revision+incarnationSkips+1)
 		}
 		m.revision += incarnationSkips
+		m.recordSkip(m.revision - incarnationSkips)
 		m.epoch += incarnationSkips
 		for _, t := range m.tasks.list {
 			if t.Holder == 0 {

@@ -45,6 +45,7 @@ func (m *Machine) switchLanguage(version uint32, ifMatch uint64) (outcome.Outcom
 	}
 	if m.compiled == nil {
 		m.revision++
+		m.recordTime()
 	} else {
 		next, what, problems := program.BuildAt(m.compiled, m.compiled.Doc, env, m.changeTx(m.revision+1))
 		if problems != nil {

@@ -103,8 +103,9 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	m.revision++
 	m.schema = m.revision
 	next.Version = m.schema
+	m.retireSchema(next, &what)
 	m.compiled = next
-	m.storeSchema(next, what)
+	m.storeSchema(next)
 	m.rows.drop()
 	m.chainSchema(next.Doc)
 }
@@ -133,31 +134,26 @@ func (s *ChangeStatus) Sentence() string {
 	return fmt.Sprintf("another change of schema version %d is under way: %s; wait for its end, or ask for the same document to wait with it", s.Base, state)
 }
 
-// storeSchema writes the document and its layout, and deletes the data of dropped tables
-// and indexes.
-func (m *Machine) storeSchema(next *program.Compiled, change schema.Change) {
-	for _, id := range change.DroppedTables {
-		start := prefixKey(spaceRows, id)
-		m.batch.DeleteRange(start, prefixEnd(start))
-	}
-	for _, id := range change.DroppedIndexes {
-		start := prefixKey(spaceIndexes, id)
-		m.batch.DeleteRange(start, prefixEnd(start))
-	}
+// storeSchema writes the document and its layout.
+func (m *Machine) storeSchema(next *program.Compiled) {
 	m.batch.Set(schemaKey(), next.Doc.Canonical())
 	m.batch.Set(layoutKey(), next.Layout.AppendBinary(nil))
 }
 
 // loadSchema compiles the schema of a store or snapshot; nil if version is 0.
 func loadSchema(r Reader, version uint64, env *lang.Env) (*program.Compiled, error) {
+	return loadSchemaFrom(r, schemaKey(), layoutKey(), version, env)
+}
+
+func loadSchemaFrom(r Reader, docAt, layoutAt []byte, version uint64, env *lang.Env) (*program.Compiled, error) {
 	if version == 0 {
 		return nil, nil
 	}
-	doc, ok, err := r.Get(schemaKey(), nil)
+	doc, ok, err := r.Get(docAt, nil)
 	if err != nil || !ok {
 		return nil, errors.Join(err, missing(ok, "schema document"))
 	}
-	layout, ok, err := r.Get(layoutKey(), nil)
+	layout, ok, err := r.Get(layoutAt, nil)
 	if err != nil || !ok {
 		return nil, errors.Join(err, missing(ok, "schema layout"))
 	}

@@ -96,6 +96,9 @@ type Copy interface {
 	Watch(f func())
 	// View returns a consistent snapshot of what a caller may see. It must be closed.
 	View(who access.Who) (View, error)
+	// ViewAt returns the state at a revision. Its reads call poll during long work, and end with
+	// its error.
+	ViewAt(who access.Who, revision uint64, poll func() error) (View, error)
 	// Lag returns how many revisions the replica is behind the primary's last known revision.
 	Lag() uint64
 	// KeyWindowSeconds returns how long idempotency keys are actually kept.

@@ -192,6 +192,9 @@ func (s *Server) relayAnswer(rq *request, raw []byte, again bool) error {
 	if rq.lacksSQL(answer) {
 		return sqlUnsupported()
 	}
+	if rq.ignoredAtRevision(answer) {
+		return pastUnsupported()
+	}
 	if p := rq.unguarded(answer); p != nil {
 		return p
 	}

@@ -207,6 +207,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/min_revision'}
+        - {$ref: '#/components/parameters/at_revision'}
         - {$ref: '#/components/parameters/max_lag_ms'}
         - {name: explain, in: query, schema: {type: boolean}, description: Also report what each step read}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: 'Page size of the scan'}
@@ -240,6 +241,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/min_revision'}
+        - {$ref: '#/components/parameters/at_revision'}
         - {$ref: '#/components/parameters/max_lag_ms'}
         - {name: explain, in: query, schema: {type: boolean}, description: Return the plan instead of the rows}
       requestBody:
@@ -291,6 +293,7 @@ paths:
         - {$ref: '#/components/parameters/after'}
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/min_revision'}
+        - {$ref: '#/components/parameters/at_revision'}
         - {$ref: '#/components/parameters/max_lag_ms'}
       responses:
         '200':
@@ -344,6 +347,7 @@ paths:
         - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, under `derived`'}
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/min_revision'}
+        - {$ref: '#/components/parameters/at_revision'}
         - {$ref: '#/components/parameters/max_lag_ms'}
       responses:
         '200':
@@ -958,6 +962,7 @@ components:
     if_none_match: {name: If-None-Match, in: header, schema: {type: string, enum: ['*']}, description: 'Only create; 412 if the resource exists'}
     if_match: {name: If-Match, in: header, schema: {type: string}, description: 'The ETag of the version to replace; 412 if it is no longer current'}
     consistency: {name: consistency, in: query, schema: {type: string, enum: [linearizable, session, bounded, local], default: linearizable}}
+    at_revision: {name: at_revision, in: query, schema: {type: integer, minimum: 1}, description: 'Read the state at this revision. If it is older than the change feed: 410 `compacted` with the earliest available `revision`'}
     min_revision: {name: min_revision, in: query, schema: {type: integer, minimum: 0}, description: 'For session: the revision that the copy must have'}
     max_lag_ms: {name: max_lag_ms, in: query, schema: {type: integer, minimum: 0}, description: 'For bounded: how stale the response may be'}
     after: {name: after, in: query, schema: {type: string}, description: '`next` from the previous page'}

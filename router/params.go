@@ -42,7 +42,7 @@ const (
 
 // withConsistency adds the consistency parameters.
 func withConsistency(takes methods, more ...parameter) []parameter {
-	return append(more, parameter{"consistency", takes, levels},
+	return append(more, parameter{"consistency", takes, levels}, parameter{paramAtRevision, takes, number(1, math.MaxUint64)},
 		parameter{"min_revision", takes, number(0, math.MaxUint64)}, parameter{"max_lag_ms", takes, number(0, math.MaxInt64)})
 }
 

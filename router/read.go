@@ -122,6 +122,10 @@ func readConsistency(rq *request) (consistency, *Problem) {
 	if c.level != "linearizable" && (c.level != "session" && args.Has("min_revision") || c.level != "bounded" && args.Has("max_lag_ms")) {
 		return c, &Problem{Code: "malformed", Detail: "consistency=" + c.level + ": min_revision is for session, and max_lag_ms for bounded; leave out what has no effect"}
 	}
+	// Every replica that has the revision gives the same answer.
+	if at := rq.atRevision(); at > 0 {
+		c = consistency{level: "session", revision: max(c.revision, at)}
+	}
 	return c, nil
 }
 
@@ -132,7 +136,11 @@ func (s *Server) await(rq *request, f *localGroup, c consistency, deadline, majo
 	case "local":
 		return nil
 	case "session":
-		return s.reachRevision(f, c.revision, deadline)
+		p := s.reachRevision(f, c.revision, deadline)
+		if p != nil && p.Code == "unknown_revision" && c.revision == rq.atRevision() {
+			return UnknownPastRevision(c.revision, p.Revision)
+		}
+		return p
 	case "bounded":
 		if index, ok := f.rounds.recent(c.lag); ok {
 			return s.reach(f, index, deadline)
@@ -164,7 +172,7 @@ func (s *Server) read(rq *request, f *localGroup, answer readFunc) *Problem {
 		own.Begin()
 		defer func() { own.End(time.Since(began)) }()
 	}
-	caught := level.level == "linearizable"
+	caught := level.level == "linearizable" || rq.atRevision() > 0
 	for {
 		if !time.Now().Before(rq.deadline) {
 			return &Problem{Code: "deadline_exceeded", Detail: "the deadline passed before the read"}
@@ -216,7 +224,7 @@ func (s *Server) prepareRead(rq *request, f *localGroup, set *spread.Set, level 
 
 // answerFrom takes a snapshot for one answer.
 func (s *Server) answerFrom(rq *request, f *localGroup, answer readFunc) (*Problem, bool) {
-	v, err := f.View(rq.caller.Who())
+	v, err := s.openView(rq, f)
 	if err != nil {
 		return replicaClosed(err), false
 	}

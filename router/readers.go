@@ -245,6 +245,9 @@ func (s *Server) takeAnswer(rq *request, a *attempt) bool {
 	if rq.lacksSQL(answer) {
 		return false
 	}
+	if rq.ignoredAtRevision(answer) {
+		return false
+	}
 	s.relayResponse(rq, answer)
 	rq.ctx.Response.Header.Set(headerServedBy, a.copy.Name)
 	return true

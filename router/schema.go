@@ -20,6 +20,9 @@ import (
 // PUT accepts all these forms.
 func (s *Server) getSchema(rq *request, f *localGroup, v View) (*Problem, bool) {
 	catalog := f.catalog()
+	if rq.atRevision() > 0 {
+		catalog = pastCatalog{v.Unguarded().Compiled()}
+	}
 	if catalog.Version() == 0 {
 		return &Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
 	}

@@ -91,6 +91,7 @@ type Partition struct {
 	checkpoints        checkpoints
 	tail               tail
 	views              views
+	layers             layers
 	uncommittedEntries replayBuffer
 	due                bool // commit before the next entry
 }
@@ -360,6 +361,7 @@ func (p *Partition) Close() error {
 	close(p.closed)
 	p.waiters.close()
 	p.checkpoints.close()
+	p.layers.close()
 	return p.store.Close()
 }
 

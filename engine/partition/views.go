@@ -79,6 +79,8 @@ type View struct {
 	*engine.View
 	shared *sharedView
 	env    *lang.Env
+	of     *Partition
+	layer  *layer // nil unless the view shows an earlier revision
 }
 
 // View returns a view of all applied entries.
@@ -97,7 +99,7 @@ func (p *Partition) View() (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &View{View: m.view.Clone(), shared: m, env: p.cfg.Env}, nil
+	return &View{View: m.view.Clone(), shared: m, env: p.cfg.Env, of: p}, nil
 }
 
 func (p *Partition) openSharedView() (*sharedView, error) {
@@ -117,6 +119,10 @@ func (v *View) Rehearse(document []byte, rows uint64, stop <-chan struct{}) engi
 
 // Close releases the view. A second Close does nothing.
 func (v *View) Close() {
+	if v.layer != nil {
+		v.of.layers.release(v.layer)
+		v.layer = nil
+	}
 	if v.shared != nil {
 		v.shared.release()
 		v.shared = nil

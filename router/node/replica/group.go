@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/entry"
+	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/router"
 	"lockstep/router/node/catalog"
@@ -118,11 +119,15 @@ func (c *Replica) View(who access.Who) (router.View, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.viewFor(who, v), nil
+}
+
+func (c *Replica) viewFor(who access.Who, v *partition.View) *View {
 	shown := &View{View: v, queryBudget: c.set.Self.Config.QueryBudget, Who: who, group: c.Group, Directory: c.set.Hooks.Directory(), clock: c.set.Self.Clock}
 	if shown.Directory.On {
 		shown.Rules = c.rulesFor(v.Compiled())
 	}
-	return shown, nil
+	return shown
 }
 
 // Catalog returns the current schema, or nil.

@@ -1,0 +1,173 @@
+package engine
+
+import (
+	"errors"
+	"slices"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/rows"
+	"lockstep/engine/schema"
+)
+
+// Every stored row has the revision that wrote it. So the state at revision R consists of
+//
+//   - the present rows that were written at R or before, and
+//   - the replaced rows: those that were written at R or before, and updated or deleted
+//     after R. The change feed has each of them once.
+//
+// Later transactions only add to the replaced rows of R. They can therefore be collected
+// step by step, and be shared by views of different snapshots.
+
+// ErrNoHistory reports that the group does not have FormatHistory yet.
+var ErrNoHistory = errors.New("the group does not keep earlier revisions")
+
+// Past provides a view of an earlier revision with what is too costly to make for each read.
+type Past interface {
+	// Schema returns a version of the schema if it is at hand, otherwise nil.
+	Schema(version uint64) *program.Compiled
+	// Replaced returns what View.CollectReplaced finds for a table, at least up to the
+	// snapshot's revision. It may return nil if that is nothing.
+	Replaced(t *schema.Table) (Reader, error)
+	// Poll is called while many newer rows are passed over. An error ends the read.
+	Poll() error
+}
+
+// At returns a view with the rows, schema and time of a revision. Outcomes and tasks stay
+// those of v. Errors are ErrNoHistory, ErrNeverHad, *CompactedError and those of the store.
+func (v *View) At(revision uint64, past Past, env *lang.Env) (*View, error) {
+	h, err := loadHistory(v.reader)
+	skips := func(s skippedRevisions) bool { return s.after < revision && revision < s.before }
+	switch {
+	case err != nil:
+		return nil, err
+	case revision > v.pos.Revision || slices.ContainsFunc(h.skips, skips):
+		return nil, ErrNeverHad
+	case !h.on && revision == v.pos.Revision:
+		return v.Clone(), nil
+	case !h.on && v.pos.Format < FormatHistory:
+		return nil, ErrNoHistory
+	case !h.on:
+		return nil, &CompactedError{Earliest: v.pos.Revision}
+	case revision < h.earliest:
+		return nil, &CompactedError{Earliest: h.earliest}
+	}
+	then := v.Clone()
+	then.pos.Revision, then.pos.NowMillis = revision, h.startMillis
+	if revision > h.start {
+		if then.pos.NowMillis, err = v.timeOf(revision); err != nil {
+			return nil, err
+		}
+	}
+	if i := slices.IndexFunc(h.schemas, func(s pastSchema) bool { return revision < s.until }); i >= 0 {
+		version := h.schemas[i].version
+		if then.pos.Schema, then.compiled = version, past.Schema(version); then.compiled == nil {
+			then.compiled, err = loadSchemaFrom(v.reader, pastKey(schemaKey(), version), pastKey(layoutKey(), version), version, env)
+		}
+	}
+	if revision < v.pos.Revision && then.compiled != nil {
+		then.reader = &pastReader{present: v.reader, past: past, revision: revision, schema: then.compiled.Schema}
+	}
+	return then, err
+}
+
+// timeOf returns tx.now of the entry that made a revision.
+func (v *View) timeOf(revision uint64) (millis int64, err error) {
+	found := false
+	err = v.eachRecord(revision-1, func(_, record []byte) (bool, error) {
+		d := openChanges(record)
+		millis, found = d.millis, true
+		return false, d.err
+	})
+	if err != nil {
+		return 0, err
+	}
+	return millis, missing(found, "time of a revision")
+}
+
+// CollectReplaced finds the rows that a table had at a revision, and that transactions
+// after another one have replaced. It passes them and their index entries to put, as the
+// store would have them. It reads about a megabyte of the feed, and returns the revision
+// after which to continue. t is from the schema of a view that v.At returned.
+func (v *View) CollectReplaced(t *schema.Table, revision, after uint64, put func(key, value []byte)) (reached uint64, err error) {
+	reached, size := v.pos.Revision, 0
+	err = v.eachRecord(after, func(_, record []byte) (bool, error) {
+		d := openChanges(record)
+		for d.nextTransaction() {
+			d.part() // the id
+			for range d.count() {
+				// A later table of the same name has no rows that are old enough.
+				c := d.storedChange()
+				if d.err != nil || d.revision <= after || c.kind == changeInsert || c.table.name != t.Name {
+					continue
+				}
+				if row := d.rowBefore(&c, revision); row != nil {
+					if err := putWithEntries(t, row, put); err != nil {
+						return false, err
+					}
+				}
+			}
+			d.messages()
+		}
+		if size += len(record); size >= feedRecordBytes && d.revision > after {
+			reached = d.revision
+			return false, d.err
+		}
+		return true, d.err
+	})
+	return reached, err
+}
+
+// rowBefore returns the row that an update or delete replaced, in its stored form; nil if
+// that row was written after a revision.
+func (d *feedReader) rowBefore(c *storedChange, revision uint64) []byte {
+	row := c.original
+	if row == nil && c.kind == changeDelete {
+		row = c.row
+	}
+	if row != nil {
+		old, err := writtenBy(row, revision)
+		if err != nil {
+			d.fail(err)
+		}
+		if !old {
+			return nil
+		}
+		return row
+	}
+	if c.age == 0 {
+		d.fail(errors.New("an update without the old revision"))
+	}
+	if d.revision-c.age > revision {
+		return nil
+	}
+	fields := d.fields(c.table, c.row)
+	if d.err != nil {
+		return nil
+	}
+	before := c.before(fields)
+	for i, at := range c.table.at {
+		fields[i] = before[at]
+	}
+	return rows.Append(nil, d.revision-c.age, c.table.ids, fields)
+}
+
+// writtenBy reports whether a stored row was written at a revision or before.
+func writtenBy(row []byte, revision uint64) (bool, error) {
+	written, err := rows.Revision(row)
+	return err == nil && written <= revision, err
+}
+
+func putWithEntries(t *schema.Table, stored []byte, put func(key, value []byte)) error {
+	row, _, err := decodeRow(stored, t)
+	if err != nil {
+		return errors.Join(errFeed, err)
+	}
+	tuple := t.KeyOf(nil, row)
+	key := appendRowKey(nil, t, tuple)
+	put(key, stored)
+	for _, x := range t.Indexes {
+		put(appendIndexKey(nil, x, tuple, row), key[prefixBytes:])
+	}
+	return nil
+}

@@ -1,0 +1,196 @@
+package engine
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+)
+
+// maxPastSchemas limits the replaced schemas that are kept. If there are more, the
+// revisions of the oldest one can't be read any more.
+const maxPastSchemas = 1000
+
+// history is what reads of earlier revisions need besides the change feed. It is
+// replicated state.
+type history struct {
+	on          bool   // the group has FormatHistory, and its feed has row changes
+	start       uint64 // the revision at which it was turned on
+	startMillis int64  // tx.now of that revision
+	earliest    uint64 // the first revision that can be read
+	skips       []skippedRevisions
+	schemas     []pastSchema // oldest first
+}
+
+// skippedRevisions are those between two revisions, which a recovery or restore left out.
+type skippedRevisions struct{ after, before uint64 }
+
+// pastSchema is a replaced schema. Its document and layout have their own keys.
+type pastSchema struct {
+	version uint64 // 0: the group had no schema
+	until   uint64 // the revision that replaced it
+
+	tables, indexes []uint32 // were dropped then; their data is kept as long as this schema
+	narrowed        []uint32 // tables whose stored rows have more than later schemas decode
+}
+
+func historyKey() []byte { return []byte{spaceMeta, 'h'} }
+
+// pastKey returns where a replaced schema keeps what it had under schemaKey or layoutKey.
+func pastKey(key []byte, version uint64) []byte { return binary.BigEndian.AppendUint64(key, version) }
+
+// startHistory turns the history on as soon as that is possible.
+func (m *Machine) startHistory() {
+	if !m.log.history.on {
+		m.restartHistory()
+	}
+}
+
+// restartHistory makes the present revision the earliest one.
+func (m *Machine) restartHistory() {
+	if h := &m.log.history; m.log.on && m.format >= FormatHistory {
+		h.on, h.start, h.startMillis = true, m.revision, m.nowMillis
+		m.trimHistory(m.revision)
+	}
+}
+
+// recordTime gives the feed the time of a revision that is no transaction.
+func (m *Machine) recordTime() {
+	if m.log.history.on {
+		m.recordRevision()
+		m.closeRecord()
+	}
+}
+
+// recordSkip notes that the group went from a revision straight to the present one.
+func (m *Machine) recordSkip(from uint64) {
+	h := &m.log.history
+	if !h.on {
+		return
+	}
+	// A restore skips twice. The revision in between belonged to the group that it replaces.
+	if n := len(h.skips); n > 0 && h.skips[n-1].before == from {
+		h.skips[n-1].before = m.revision
+	} else {
+		h.skips = append(h.skips, skippedRevisions{from, m.revision})
+	}
+	m.recordTime()
+	m.trimHistory(h.earliest)
+}
+
+// retireSchema is called when next replaces the present schema.
+func (m *Machine) retireSchema(next *program.Compiled, change *schema.Change) {
+	h := &m.log.history
+	past := pastSchema{until: m.revision, tables: change.DroppedTables, indexes: change.DroppedIndexes}
+	if !h.on {
+		m.deleteDropped(&past)
+		return
+	}
+	if old := m.compiled; old != nil {
+		past.version, past.narrowed = old.Version, narrowedTables(old.Schema, next.Schema)
+		m.batch.Set(pastKey(schemaKey(), old.Version), old.Doc.Canonical())
+		m.batch.Set(pastKey(layoutKey(), old.Version), old.Layout.AppendBinary(nil))
+	}
+	m.recordTime()
+	if h.schemas = append(h.schemas, past); len(h.schemas) > maxPastSchemas {
+		h.earliest = h.schemas[0].until
+	}
+	m.trimHistory(h.earliest)
+}
+
+// narrowedTables returns the tables that lose a column. Another language version affects
+// all tables, because it may decode ints differently.
+func narrowedTables(old, next *schema.Schema) (ids []uint32) {
+	for _, t := range old.Tables {
+		kept := next.TableByID(t.ID)
+		dropped := func(column uint32) bool { return !slices.Contains(kept.StoredIDs, column) }
+		if kept != nil && (old.Language != next.Language || slices.ContainsFunc(t.StoredIDs, dropped)) {
+			ids = append(ids, t.ID)
+		}
+	}
+	return ids
+}
+
+// narrowedAfter reports whether a table was narrowed after a revision.
+func (h *history) narrowedAfter(table uint32, revision uint64) bool {
+	for i := len(h.schemas) - 1; i >= 0 && h.schemas[i].until > revision; i-- {
+		if slices.Contains(h.schemas[i].narrowed, table) {
+			return true
+		}
+	}
+	return false
+}
+
+// trimHistory deletes what only revisions before earliest need, and stores the history.
+func (m *Machine) trimHistory(earliest uint64) {
+	h := &m.log.history
+	h.earliest = max(h.earliest, earliest)
+	for ; len(h.skips) > 0 && h.skips[0].after < h.earliest; h.skips = h.skips[1:] {
+		h.earliest = max(h.earliest, h.skips[0].before)
+	}
+	for ; len(h.schemas) > 0 && h.schemas[0].until <= h.earliest; h.schemas = h.schemas[1:] {
+		past := &h.schemas[0]
+		m.deleteDropped(past)
+		m.batch.Delete(pastKey(schemaKey(), past.version))
+		m.batch.Delete(pastKey(layoutKey(), past.version))
+	}
+	m.batch.Set(historyKey(), h.append(nil))
+}
+
+func (m *Machine) deleteDropped(past *pastSchema) {
+	for _, id := range past.tables {
+		start := prefixKey(spaceRows, id)
+		m.batch.DeleteRange(start, prefixEnd(start))
+	}
+	for _, id := range past.indexes {
+		start := prefixKey(spaceIndexes, id)
+		m.batch.DeleteRange(start, prefixEnd(start))
+	}
+}
+
+func (h *history) append(dst []byte) []byte {
+	put := func(numbers ...uint64) {
+		for _, n := range numbers {
+			dst = binary.AppendUvarint(dst, n)
+		}
+	}
+	put(h.start, uint64(h.startMillis), h.earliest, uint64(len(h.skips)))
+	for _, s := range h.skips {
+		put(s.after, s.before)
+	}
+	put(uint64(len(h.schemas)))
+	for _, s := range h.schemas {
+		put(s.version, s.until)
+		for _, ids := range [][]uint32{s.tables, s.indexes, s.narrowed} {
+			put(uint64(len(ids)))
+			for _, id := range ids {
+				put(uint64(id))
+			}
+		}
+	}
+	return dst
+}
+
+func loadHistory(r Reader) (history, error) {
+	raw, ok, err := r.Get(historyKey(), nil)
+	if err != nil || !ok {
+		return history{}, err
+	}
+	d := stateReader{src: raw}
+	revision := func() uint64 { return uint64(d.number()) }
+	ids := func() (list []uint32) {
+		for range d.count() {
+			list = append(list, uint32(d.number()))
+		}
+		return list
+	}
+	h := history{on: true, start: revision(), startMillis: d.number(), earliest: revision()}
+	for range d.count() {
+		h.skips = append(h.skips, skippedRevisions{revision(), revision()})
+	}
+	for range d.count() {
+		h.schemas = append(h.schemas, pastSchema{revision(), revision(), ids(), ids(), ids()})
+	}
+	return h, d.err
+}

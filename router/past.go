@@ -1,0 +1,91 @@
+package router
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/program"
+)
+
+const paramAtRevision = "at_revision"
+
+// atRevision returns the revision that a read asks for, or 0 for the present one.
+func (rq *request) atRevision() uint64 {
+	text := rq.ctx.QueryArgs().Peek(paramAtRevision)
+	if len(text) == 0 {
+		return 0
+	}
+	revision, _ := strconv.ParseUint(string(text), 10, 64) // parameters has checked it
+	return revision
+}
+
+// openView returns the state that a read asks for.
+func (s *Server) openView(rq *request, f *localGroup) (View, error) {
+	revision := rq.atRevision()
+	if revision == 0 {
+		return f.View(rq.caller.Who())
+	}
+	// A stream outlives the request and its deadline.
+	streams := rq.route != routeQuery && acceptedFormat(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept)) != sqlJSON
+	deadline := rq.deadline
+	return f.ViewAt(rq.caller.Who(), revision, func() error {
+		switch {
+		case s.ctx.Err() != nil:
+			return &Problem{Code: "draining", Detail: "this node is stopping"}
+		case !streams && !time.Now().Before(deadline):
+			return tooLate("the deadline passed while the changes after at_revision were read: try again, or allow more time (timeout=)")
+		}
+		return nil
+	})
+}
+
+// UnknownPastRevision returns the problem for an at_revision that the group never had.
+func UnknownPastRevision(revision, present uint64) *Problem {
+	why := "has not reached"
+	if revision < present {
+		why = "was recovered or restored without"
+	}
+	return &Problem{Code: "unknown_revision", Revision: present,
+		Detail: fmt.Sprintf("at_revision: the group %s revision %d; it is at %d. Use the revision of a recent answer", why, revision, present)}
+}
+
+// ignoredAtRevision reports whether another node answered from the wrong revision. Earlier
+// versions ignore the parameter.
+func (rq *request) ignoredAtRevision(answer *fasthttp.Response) bool {
+	revision := rq.atRevision()
+	if revision == 0 || string(answer.Header.PeekBytes(headerRevision)) == strconv.FormatUint(revision, 10) {
+		return false
+	}
+	status := answer.StatusCode()
+	return status == fasthttp.StatusOK || status == fasthttp.StatusConflict || isNotFound(answer)
+}
+
+func pastUnsupported() *Problem {
+	return &Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without at_revision: " +
+		"upgrade them, then run `lockstep cluster format 3`"}
+}
+
+// pastCatalog is the schema of an earlier revision. compiled is nil before the first schema.
+type pastCatalog struct{ compiled *program.Compiled }
+
+func (c pastCatalog) Version() uint64 {
+	if c.compiled == nil {
+		return 0
+	}
+	return c.compiled.Version
+}
+
+func (c pastCatalog) Document() []byte                { return c.compiled.Doc.Canonical() }
+func (c pastCatalog) AppendDerived(dst []byte) []byte { return c.compiled.AppendDerived(dst) }
+
+func (c pastCatalog) ParseTransaction(raw []byte) (program.Typed, *program.Refusal) {
+	return program.ParseTransaction(raw, c.compiled)
+}
+
+func isNotFound(answer *fasthttp.Response) bool {
+	return bytes.HasPrefix(answer.Body(), []byte(`{"type":"/problems/not_found"`))
+}
