@@ -13,7 +13,7 @@
 // log of its own: after a crash, the entries since the last flush are executed again.
 //
 // Queries run over a View (view.go), which is a snapshot of the store. They never wait for
-// the Machine.
+// the Machine. A view of an earlier revision adds old rows from the change feed (past.go).
 //
 // # Several cores
 //

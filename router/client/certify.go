@@ -101,6 +101,7 @@ func (c *Client) Certify(ctx context.Context, group string, o CertifyOptions, co
 // after returns options for reading at least a revision that was seen, if the consistency supports
 // that.
 func (o ReadOptions) after(revision uint64) ReadOptions {
+	o.AtRevision = 0 // the same rows would conflict again
 	switch o.Consistency {
 	case "local", "bounded", "session":
 		return ReadOptions{Consistency: "session", MinRevision: max(o.MinRevision, revision)}

@@ -46,9 +46,8 @@ type QueryOptions struct {
 	Explain bool   // include an Explanation
 }
 
-// QueryWith is Query with more options. Each page is read at its own revision. With the consistency
-// session and MinRevision set to the previous page's revision, a page is never older than the
-// previous one.
+// QueryWith is Query with more options. Each page is read at its own revision, unless AtRevision
+// is set to that of the first page.
 func (c *Client) QueryWith(ctx context.Context, group string, doc []byte, o QueryOptions) (*Result, error) {
 	q := o.values()
 	if o.Limit > 0 {
