@@ -30,7 +30,7 @@ const patience = wait.Patience
 
 // process is a running lockstep.
 type process struct {
-	t    *testing.T
+	t    testing.TB
 	cmd  *exec.Cmd
 	out  *bufio.Reader
 	errs outputBuffer
@@ -83,7 +83,7 @@ func (s *outputBuffer) await(t *testing.T, text string) {
 	}
 }
 
-func command(t *testing.T, args ...string) *exec.Cmd {
+func command(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
 	path, err := exec.LookPath("lockstep")
 	if err != nil {
@@ -93,7 +93,7 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 }
 
 // begin starts the program and ends it with the test.
-func begin(t *testing.T, args ...string) *process {
+func begin(t testing.TB, args ...string) *process {
 	t.Helper()
 	p := &process{t: t, cmd: command(t, args...)}
 	pipe, err := p.cmd.StdoutPipe()
@@ -122,7 +122,7 @@ func (p *process) end(s syscall.Signal) int {
 }
 
 // outcome runs the program until it exits.
-func outcome(t *testing.T, args ...string) (code int, out, errs string) {
+func outcome(t testing.TB, args ...string) (code int, out, errs string) {
 	t.Helper()
 	cmd := command(t, args...)
 	var stdout, stderr bytes.Buffer
@@ -136,7 +136,7 @@ func outcome(t *testing.T, args ...string) (code int, out, errs string) {
 }
 
 // must runs a command that must succeed.
-func must(t *testing.T, args ...string) string {
+func must(t testing.TB, args ...string) string {
 	t.Helper()
 	code, out, errs := outcome(t, args...)
 	if code != 0 {
@@ -146,7 +146,7 @@ func must(t *testing.T, args ...string) string {
 }
 
 // freePort returns the first of enough free ports for n nodes.
-func freePort(t *testing.T, n int) int {
+func freePort(t testing.TB, n int) int {
 	t.Helper()
 	offsets := []int{100 + n}
 	for i := range n {
@@ -160,7 +160,7 @@ func freePort(t *testing.T, n int) int {
 }
 
 // startDev starts a cluster and waits for its JSON line.
-func startDev(t *testing.T, args ...string) (*process, dev.Info) {
+func startDev(t testing.TB, args ...string) (*process, dev.Info) {
 	t.Helper()
 	p := begin(t, append([]string{"dev", "--json"}, args...)...)
 	line, err := p.out.ReadString('\n')

@@ -12,6 +12,7 @@ import (
 var layers = []string{
 	"cmd/...",
 	"cmd/lockstep/testfile",
+	"cmd/lockstep/importer",
 	"cmd/lockstep/tabular",
 	"bench/peers",
 	"bench/...",

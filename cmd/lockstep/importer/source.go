@@ -18,7 +18,7 @@ type Source interface {
 type Record struct {
 	Line int64  // in the file, or the number of the row
 	Row  []byte // a JSON array or object; unused if Rejected is set
-	// Text is what the file of rejected rows gets, without a line end. If it is nil, the file gets Row
+	// Text is what the file of rejected rows gets; the line end is optional. If it is nil, the file gets Row
 	// as a JSON object.
 	Text     []byte
 	Rejected *Rejection // if the source can't convert the record
@@ -30,6 +30,7 @@ type Rejection struct {
 	Line   int64  `json:"line"` // Run takes it from the record
 	Column string `json:"column,omitempty"`
 	Value  string `json:"value,omitempty"` // as it is shown; text has quotes
+	Code   string `json:"code,omitempty"`  // if the table rejected the row
 	Reason string `json:"reason"`
 }
 
@@ -41,5 +42,9 @@ func (r *Rejection) Error() string {
 	if r.Value != "" {
 		place = append(place, "value "+r.Value)
 	}
-	return strings.Join(place, ", ") + ": " + r.Reason
+	text := strings.Join(place, ", ") + ": " + r.Reason
+	if r.Code != "" && r.Code != "invalid" {
+		text += " (" + r.Code + ")"
+	}
+	return text
 }

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/importer"
+	"lockstep/cmd/lockstep/tabular"
+	"lockstep/router/client"
+)
+
+// importRun holds the flags and the state of lockstep import.
+type importRun struct {
+	*app
+	conn                       connection
+	form                       format
+	reading                    tabular.Options
+	mapped, ignored            []string
+	resume, rejects            string
+	upsert, skip, dryRun, list bool
+
+	cl        *client.Client
+	group, id string
+	reports   []importReport
+
+	mu    sync.Mutex // guards notes and standard error
+	notes []string
+}
+
+// importTable is the input for one table.
+type importTable struct {
+	name      string
+	source    importer.Source
+	rejects   string // the file for its rejected rows
+	header    []byte // of that file
+	interrupt func() // unblocks the source; it may be nil
+}
+
+func (a *app) importCommand() *cobra.Command {
+	r := &importRun{app: a}
+	c := &cobra.Command{
+		Use:   "import GROUP TABLE [FILE|-]",
+		Short: "Import rows from a file",
+		Long: `Import CSV, TSV, JSON Lines, JSON or XLSX into a table, from a file or standard
+input, optionally compressed with gzip or zstd. Columns match by name, ignoring
+case, spaces and underscores.
+
+An import is a series of transactions. If it stops, the rows so far stay, and
+--resume imports each remaining row exactly once.`,
+		Example: `  lockstep import bank accounts customers.csv --map "Name=owner" --dry-run
+  lockstep import bank accounts customers.csv --upsert --rejects rejected.csv
+  lockstep import bank accounts --list`,
+		Args: cobra.RangeArgs(2, 3),
+		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
+			if r.list {
+				return r.showImports(cmd, args)
+			}
+			return r.fromFile(cmd, args)
+		}),
+	}
+	f := c.Flags()
+	f.StringArrayVar(&r.mapped, "map", nil, "import a column of the input under another name, `NAME=COLUMN` (repeatable)")
+	f.StringArrayVar(&r.ignored, "ignore", nil, "leave out the input's column `NAME` (repeatable)")
+	f.BoolVar(&r.upsert, "upsert", false, "if a row exists, set the input's columns and keep the others")
+	f.BoolVar(&r.skip, "skip-existing", false, "if a row exists, keep it")
+	f.BoolVar(&r.dryRun, "dry-run", false, "check the whole input and show what would happen")
+	f.StringVar(&r.rejects, "rejects", "", "continue after rejected rows; write them to `FILE` and the reasons to FILE"+importer.ReasonsSuffix)
+	f.StringVar(&r.resume, "resume", "", "continue the import with this `ID`")
+	f.BoolVar(&r.list, "list", false, "list your imports into the table")
+	f.StringVar(&r.reading.Format, "format", "", "`csv|tsv|jsonl|json|xlsx` (default: detected)")
+	f.StringVar(&r.reading.Encoding, "encoding", "", "`NAME` of the encoding, such as utf-8 or windows-1252 (default: detected)")
+	f.StringVar(&r.reading.Separator, "separator", "", "the `CHARACTER` between cells, or tab (default: detected)")
+	f.StringVar(&r.reading.Sheet, "sheet", "", "`NAME` or number of the sheet; in JSON, the member that holds the rows")
+	f.StringVar(&r.reading.DateOrder, "date-order", "", "how to read 03/04/2026: `dmy|mdy|ymd`")
+	f.StringVar(&r.reading.Decimal, "decimal", "", "the decimal separator: `point|comma`")
+	f.StringVar(&r.reading.TimeZone, "time-zone", "", "`ZONE` of times without an offset: Europe/Berlin, Local or +02:00")
+	f.BoolVar(&r.reading.Raw, "raw", false, "keep the ' that export puts before text that looks like a formula")
+	r.conn.flags(c)
+	r.form.flag(c)
+	return c
+}
+
+// session runs one import. work calls r.table for each of its tables.
+func (r *importRun) session(cmd *cobra.Command, group string, work func(ctx context.Context) error) (err error) {
+	switch {
+	case r.upsert && r.skip:
+		return usagef("give --upsert or --skip-existing, not both")
+	case r.resume == "" && cmd.Flags().Changed("resume"):
+		return usagef("--resume needs the id of an import; --list shows them")
+	case isOutput(r.rejects):
+		return usagef("--rejects needs a regular file, so that the import can be resumed")
+	}
+	if r.cl, err = r.conn.client(); err != nil {
+		return err
+	}
+	defer r.cl.Close()
+	ctx, cancel := untilSignal(cmd.Context())
+	defer cancel()
+	if r.group, r.id = group, r.resume; !r.dryRun {
+		if r.id == "" {
+			var id [8]byte
+			rand.Read(id[:])
+			r.id = fmt.Sprintf("%x", id)
+		}
+		r.say("import " + r.id)
+	}
+	if err = work(ctx); err != nil && ctx.Err() != nil {
+		err = &exitError{exitUnavailable, errors.New("interrupted; the last batch may still commit")}
+	}
+	if err != nil && !r.dryRun && (len(r.reports) > 0 || r.resume != "" && exitCode(err) == exitUnavailable) {
+		err = fmt.Errorf("%w\n%s\n  %s", err, resumeAdvice(err), resumeCommand(cmd, r.id))
+	}
+	return errors.Join(err, r.showReports())
+}
+
+// table imports one table and keeps its report.
+func (r *importRun) table(ctx context.Context, t importTable) error {
+	meter := newImportMeter(t.name)
+	o := importer.Options{
+		Group: r.group, Table: t.name, ID: r.id, DryRun: r.dryRun,
+		Resume: r.resume != "", MayStart: len(r.reports) > 0,
+		Rejects: t.rejects, Header: t.header, Interrupt: t.interrupt,
+		Patience: r.conn.timeout, Notify: r.note, Progress: meter.set,
+	}
+	if r.upsert {
+		o.Existing = "update"
+	} else if r.skip {
+		o.Existing = "skip"
+	}
+	defer r.showProgress(meter)()
+	report, err := importer.Run(ctx, r.cl, t.source, o)
+	if report != nil {
+		r.reports = append(r.reports, importReport{Report: report, Rejects: t.rejects, Notes: r.notes, Rate: meter.rate()})
+		r.notes = nil
+	}
+	return err
+}
+
+func (r *importRun) fromFile(cmd *cobra.Command, args []string) error {
+	in := r.in
+	if len(args) == 2 && isInteractive(in) {
+		return usagef("no input: name a file, or - for standard input")
+	}
+	if len(args) == 3 && args[2] != "-" {
+		f, err := r.openFile(args[2])
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		in, r.reading.Name = f, args[2]
+	}
+	var size int64
+	if f, ok := in.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			size = info.Size()
+			for _, name := range []string{r.rejects, r.rejects + importer.ReasonsSuffix} {
+				if other, err := os.Stat(name); err == nil && r.rejects != "" && os.SameFile(info, other) {
+					return usagef("--rejects: %s is the input: name a new file", name)
+				}
+			}
+		}
+	}
+	return r.session(cmd, args[0], func(ctx context.Context) error { return r.readFile(ctx, args[1], in, size) })
+}
+
+func (r *importRun) readFile(ctx context.Context, table string, in io.Reader, size int64) error {
+	s, err := r.cl.Schema(ctx, r.group)
+	if err != nil {
+		return err
+	}
+	matcher, err := importer.NewMatcher(s.Document, table, r.mapped, r.ignored)
+	if err != nil {
+		return err
+	}
+	reading, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	if size == 0 {
+		in = interruptible(reading, in)
+	}
+	file, err := importer.OpenFile(in, importer.FileOptions{
+		Options: r.reading, Matcher: matcher, Size: size, Partial: r.upsert || r.skip, Notify: r.note,
+	})
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	err = r.table(ctx, importTable{name: table, source: file, rejects: r.rejects, header: file.Header, interrupt: interrupt})
+	if len(r.reports) > 0 {
+		r.reports[0].Columns = file.Matches
+	}
+	return err
+}
+
+// interruptible returns a reader that fails when ctx ends, even if in is a silent pipe.
+func interruptible(ctx context.Context, in io.Reader) io.Reader {
+	r, w := io.Pipe()
+	context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
+	go func() {
+		_, err := io.Copy(w, in)
+		w.CloseWithError(err)
+	}()
+	return r
+}

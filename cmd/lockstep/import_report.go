@@ -1,0 +1,164 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"lockstep/cmd/lockstep/importer"
+	"lockstep/cmd/lockstep/tabular"
+	"lockstep/router/client"
+)
+
+// importReport is the output for one table.
+type importReport struct {
+	*importer.Report
+	Rate    int64            `json:"rows_per_second"`
+	Rejects string           `json:"rejects_file,omitempty"`
+	Columns []importer.Match `json:"columns,omitempty"`
+	Notes   []string         `json:"notes,omitempty"`
+}
+
+// showReports prints one document for each table. A dry run fails if the import would.
+func (r *importRun) showReports() (failure error) {
+	for i, report := range r.reports {
+		if i > 0 && r.form == formatYAML {
+			fmt.Fprintln(r.out, "---")
+		}
+		if err := r.showValue(r.form, report, report.write); err != nil {
+			return err
+		}
+		if r.dryRun && len(report.Rejections) > 0 && report.Rejects == "" {
+			failure = errors.New("the import would stop at the first rejected row: fix the rows, or add --rejects FILE")
+		}
+	}
+	if r.dryRun && len(r.reports) > 0 {
+		r.say("Nothing was written. A dry run checks each batch alone, so it can miss a key or unique value that the input repeats.")
+	}
+	return failure
+}
+
+func (r importReport) write(w io.Writer) error {
+	if r.DryRun {
+		if err := r.writePreview(w); err != nil {
+			return err
+		}
+	}
+	for _, rejection := range r.Rejections {
+		fmt.Fprintln(w, plain(rejection.Error()))
+	}
+	if shown := int64(len(r.Rejections)); shown > 0 && r.Rejected > shown {
+		fmt.Fprintf(w, "and %d more\n", r.Rejected-shown)
+	}
+	title := r.Table
+	if r.DryRun {
+		title += " (dry run)"
+	}
+	if !r.Done {
+		title += " so far"
+	}
+	_, err := fmt.Fprintf(w, "%s: %d inserted, %d updated, %d skipped, %d rejected\n", title, r.Inserted, r.Updated, r.Skipped, r.Rejected)
+	if r.Rejected > 0 && r.Rejects != "" && !r.DryRun {
+		_, err = fmt.Fprintf(w, "The rejected rows are in %s, and the reasons in %[1]s%s.\n", r.Rejects, importer.ReasonsSuffix)
+	}
+	return err
+}
+
+func (r importReport) writePreview(w io.Writer) error {
+	if len(r.Columns) > 0 {
+		t := newTable(w, "INPUT", "COLUMN", "TYPE")
+		for _, m := range r.Columns {
+			if m.Column != "" {
+				t.add(m.Name, m.Column, m.Type)
+			} else if m.Name != "" {
+				t.add(m.Name, "-", "ignored")
+			}
+		}
+		if err := t.write(w); err != nil {
+			return err
+		}
+	}
+	if len(r.Rows) > 0 {
+		fmt.Fprintln(w, "First rows:")
+	}
+	for _, row := range r.Rows {
+		fmt.Fprintln(w, " ", plain(string(row)))
+	}
+	return nil
+}
+
+func resumeAdvice(err error) string {
+	if r, ok := errors.AsType[*importer.Rejection](err); ok {
+		flags := "--rejects FILE"
+		if r.Code == "already_exists" {
+			flags = "--upsert, --skip-existing or " + flags
+		}
+		return "The rows before it are imported. Fix the row or add " + flags + ", and continue with:"
+	}
+	if _, ok := errors.AsType[*tabular.AmbiguousError](err); ok {
+		return "The rows before it are imported. To continue, add one of these flags to:"
+	}
+	return "Continue with:"
+}
+
+// plainShellWord matches arguments that need no quotes.
+var plainShellWord = regexp.MustCompile(`^[\w./:,=+@-]+$`)
+
+// resumeCommand returns the command line with --resume. It hides the token.
+func resumeCommand(cmd *cobra.Command, id string) string {
+	words := append(strings.Fields(cmd.CommandPath()), cmd.Flags().Args()...)
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		switch list, repeated := f.Value.(pflag.SliceValue); {
+		case f.Name == "resume":
+		case f.Name == "token":
+			words = append(words, "--token", "TOKEN")
+		case repeated:
+			for _, v := range list.GetSlice() {
+				words = append(words, "--"+f.Name, v)
+			}
+		case f.Value.Type() == "bool":
+			words = append(words, strings.TrimSuffix("--"+f.Name+"="+f.Value.String(), "=true"))
+		default:
+			words = append(words, "--"+f.Name, f.Value.String())
+		}
+	})
+	words = append(words, "--resume", id)
+	for i, word := range words {
+		if !plainShellWord.MatchString(word) {
+			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+func (r *importRun) showImports(cmd *cobra.Command, args []string) error {
+	if len(args) != 2 || r.resume+r.rejects != "" || r.upsert || r.skip || r.dryRun || len(r.mapped)+len(r.ignored) > 0 {
+		return usagef("--list imports nothing: give only a group and a table")
+	}
+	ctx, cl, release, err := r.conn.open(cmd)
+	if err != nil {
+		return err
+	}
+	defer release()
+	list, err := cl.Imports(ctx, args[0], args[1])
+	if err != nil {
+		return err
+	}
+	return r.showValue(r.form, map[string][]client.ImportProgress{"imports": list}, func(w io.Writer) error {
+		t := newTable(w, "ID", "STATUS", "INSERTED", "UPDATED", "SKIPPED", "REJECTED", "LAST BATCH")
+		for _, p := range list {
+			status := "unfinished"
+			if p.Done {
+				status = "finished"
+			}
+			t.add(p.ID, status, p.Inserted, p.Updated, p.Skipped, importer.Rejected(p), p.Time.Format(time.RFC3339))
+		}
+		return t.write(w)
+	})
+}

@@ -1,0 +1,197 @@
+package importer
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"lockstep/engine/schema"
+)
+
+// Matcher finds the table's column for a name in the input.
+type Matcher struct {
+	name   string
+	table  table
+	folded map[string][]string // the table's columns by their folded names
+	rules  []rule
+}
+
+type table struct {
+	Key     []string `json:"key"`
+	Columns map[string]struct {
+		Type     string          `json:"type"`
+		Optional bool            `json:"optional"`
+		Default  json.RawMessage `json:"default"`
+	} `json:"columns"`
+}
+
+// rule is a --map, or an --ignore if it has no column.
+type rule struct{ flag, name, column string }
+
+// Match is a column of the input. Column is empty if it is ignored.
+type Match struct {
+	Name   string `json:"name"`
+	Column string `json:"column,omitempty"`
+	Type   string `json:"type,omitempty"`
+}
+
+// fold removes the differences between "First Name" and first_name.
+func fold(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsSpace(r) || r == '_' {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, name)
+}
+
+// NewMatcher takes a JSON schema document, a table's name, and the values of --map and --ignore.
+func NewMatcher(document []byte, name string, mapped, ignored []string) (*Matcher, error) {
+	var doc struct {
+		Tables map[string]table `json:"tables"`
+	}
+	if err := json.Unmarshal(document, &doc); err != nil {
+		return nil, fmt.Errorf("reading the schema: %w", err)
+	}
+	t, ok := doc.Tables[name]
+	if len(doc.Tables) == 0 {
+		return nil, fmt.Errorf("the group has no tables: create %s with lockstep schema apply", name)
+	} else if !ok {
+		return nil, fmt.Errorf("the group has no table %q; it has %s", name, strings.Join(slices.Sorted(maps.Keys(doc.Tables)), ", "))
+	}
+	m := &Matcher{name: name, table: t, folded: map[string][]string{}}
+	for _, c := range m.columns() {
+		m.folded[fold(c)] = append(m.folded[fold(c)], c)
+	}
+	for _, text := range mapped {
+		i := strings.LastIndexByte(text, '=')
+		column := m.named(text[i+1:])
+		if i < 0 || column == "" {
+			return nil, fmt.Errorf("--map %q: write NAME=COLUMN, where COLUMN is one of %s", text, strings.Join(m.columns(), ", "))
+		}
+		m.rules = append(m.rules, rule{"--map", text[:i], column})
+	}
+	for _, text := range ignored {
+		m.rules = append(m.rules, rule{"--ignore", text, ""})
+	}
+	for i, r := range m.rules {
+		if m.ruleFor(r.name) != i {
+			return nil, fmt.Errorf("--map and --ignore name %q twice: keep one", r.name)
+		}
+	}
+	return m, nil
+}
+
+func (m *Matcher) columns() []string { return slices.Sorted(maps.Keys(m.table.Columns)) }
+
+// named returns the column with this name, or else the only one with the same folded name.
+func (m *Matcher) named(name string) string {
+	if _, ok := m.table.Columns[name]; ok {
+		return name
+	}
+	if alike := m.folded[fold(name)]; len(alike) == 1 {
+		return alike[0]
+	}
+	return ""
+}
+
+func (m *Matcher) ruleFor(name string) int {
+	if i := slices.IndexFunc(m.rules, func(r rule) bool { return r.name == name }); i >= 0 {
+		return i
+	}
+	if _, exact := m.table.Columns[name]; exact {
+		return -1 // --ignore ID keeps id
+	}
+	return slices.IndexFunc(m.rules, func(r rule) bool { return fold(r.name) == fold(name) })
+}
+
+func (m *Matcher) match(name string) (match Match, known bool) {
+	var column string
+	if i := m.ruleFor(name); i >= 0 {
+		column = m.rules[i].column
+	} else if name != "" && name != schema.RevisionField {
+		if column = m.named(name); column == "" {
+			return Match{Name: name}, false
+		}
+	}
+	return Match{name, column, m.table.Columns[column].Type}, true
+}
+
+// typeOf is tabular.Options.Type. Ignored names count as text, because they help to find the header.
+func (m *Matcher) typeOf(name string) string {
+	match, known := m.match(name)
+	if known && match.Type == "" && name != "" {
+		return "string"
+	}
+	return match.Type
+}
+
+// Match matches all names of the input. Its error lists those that need a flag.
+func (m *Matcher) Match(names []string) ([]Match, error) {
+	var matches []Match
+	var unknown []string
+	filled := map[string]string{}
+	for _, name := range names {
+		match, known := m.match(name)
+		if other, twice := filled[match.Column]; twice {
+			return nil, fmt.Errorf("both %q and %q match the column %s: rename one, or use --map or --ignore", other, name, match.Column)
+		} else if !known {
+			unknown = append(unknown, name)
+		} else if match.Column != "" {
+			filled[match.Column] = name
+		}
+		matches = append(matches, match)
+	}
+	if len(unknown) == 0 {
+		return matches, nil
+	}
+	free := slices.DeleteFunc(m.columns(), func(c string) bool { return filled[c] != "" })
+	var fixes string
+	for _, name := range unknown[:min(len(unknown), shownRejections)] {
+		name = shortened(name)
+		fixes += fmt.Sprintf("\n  %q: use --map %q or --ignore %q", name, name+"="+suggest(name, free), name)
+	}
+	return nil, fmt.Errorf("the input has columns that match none of %s (%s):%s", m.name, strings.Join(m.columns(), ", "), fixes)
+}
+
+// suggest returns the column that shares the most pairs of letters with a name, or a placeholder.
+func suggest(name string, columns []string) string {
+	best, most := "COLUMN", 0
+	name = " " + fold(name) + " "
+	for _, column := range columns {
+		c, shared := " "+fold(column)+" ", 0
+		for i := range len(c) - 1 {
+			if strings.Contains(name, c[i:i+2]) {
+				shared++
+			}
+		}
+		if shared > most && 2*shared >= min(len(c), len(name))-1 {
+			best, most = column, shared
+		}
+	}
+	return best
+}
+
+// unusedRule reports a flag that applies to none of the names.
+func (m *Matcher) unusedRule(names []string) error {
+	for i, r := range m.rules {
+		if !slices.ContainsFunc(names, func(name string) bool { return m.ruleFor(name) == i }) {
+			return fmt.Errorf("%s: the input has no column %q; it has %s", r.flag, r.name, shortened(strings.Join(names, ", ")))
+		}
+	}
+	return nil
+}
+
+// missingColumn reports a column without which every row would be rejected.
+func (m *Matcher) missingColumn(given []string, onlyKey bool) error {
+	for _, name := range m.columns() {
+		c := m.table.Columns[name]
+		if !c.Optional && c.Default == nil && !slices.Contains(given, name) && (!onlyKey || slices.Contains(m.table.Key, name)) {
+			return fmt.Errorf("%s needs the column %s: add it to the input, or give it a default in the schema", m.name, name)
+		}
+	}
+	return nil
+}

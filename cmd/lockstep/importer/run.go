@@ -1,0 +1,209 @@
+package importer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/router/client"
+)
+
+// Client is the part of client.Client that an import uses.
+type Client interface {
+	Import(ctx context.Context, group string, b *client.ImportBatch) (*client.ImportResult, error)
+	Imports(ctx context.Context, group, table string) ([]client.ImportProgress, error)
+	Partitions(ctx context.Context, group string) (json.RawMessage, error)
+}
+
+// Options describe the import into one table. Several tables may share an ID.
+type Options struct {
+	Group, Table, ID string
+	Existing         string // "", skip or update
+	DryRun           bool
+	// Resume continues at the recorded position. There must be one, unless MayStart is set.
+	Resume, MayStart bool
+	// Rejects names the file for rejected rows, which starts with Header. Without one, the first
+	// rejected row stops the import.
+	Rejects string
+	Header  []byte
+	// Patience is how long a running import waits for servers that refuse connections.
+	Patience time.Duration
+	// Interrupt, if set, makes a blocked Source.Next return. Run calls it at its end.
+	Interrupt func()
+
+	Notify   func(text string) // required
+	Progress func(Progress)    // required
+}
+
+// Progress is the state of a running import.
+type Progress struct {
+	Records   int64
+	Share     float64 // 0: unknown
+	Comparing bool    // the records were imported earlier
+	WaitsFor  string  // the node of a copy that is behind
+}
+
+// Report is the result of an import. The counts include its earlier runs.
+type Report struct {
+	ID     string `json:"id,omitempty"`
+	Table  string `json:"table"`
+	DryRun bool   `json:"dry_run,omitempty"`
+	Done   bool   `json:"done"`
+	// Records is the position: the sum of the counts.
+	Records int64 `json:"records"`
+	client.ImportCounts
+	Rejected   int64             `json:"rejected"`
+	Rejections []*Rejection      `json:"first_rejections,omitempty"` // of this run
+	Rows       []json.RawMessage `json:"first_rows,omitempty"`       // of a dry run
+	Revision   uint64            `json:"revision,omitempty"`         // of this run's last batch
+}
+
+// note is stored with the position.
+type note struct {
+	Hash     uint64  `json:"hash,string"`
+	Existing string  `json:"existing,omitempty"`
+	Rejects  rejects `json:"rejects,omitzero"`
+}
+
+type job struct {
+	Options
+	client  Client
+	columns []string
+	queue   *queue
+	report  Report
+	note    note
+	share   float64
+	size    batchSize
+	copies  copies
+	rows    []byte // reused for each batch
+}
+
+// Run imports the source. After an error, the report says how far it got; it is nil if the import
+// couldn't start or resume. A row that stops the import is a *Rejection.
+func Run(ctx context.Context, cl Client, s Source, o Options) (*Report, error) {
+	j := &job{
+		Options: o, client: cl, columns: s.Columns(), queue: newQueue(),
+		report: Report{ID: o.ID, Table: o.Table, DryRun: o.DryRun},
+		size:   batchSize{rows: firstBatchRows, ceiling: client.MaxImportRows},
+		copies: copies{stuck: map[string]uint64{}},
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var reading sync.WaitGroup
+	reading.Go(func() { j.queue.fill(ctx, s) })
+	defer func() {
+		if cancel(); o.Interrupt != nil {
+			o.Interrupt()
+		}
+		reading.Wait()
+	}()
+	if o.Resume {
+		if err := j.resume(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if !j.report.Done {
+		if err := j.begin(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return &j.report, j.importRest(ctx)
+}
+
+// begin records the import and its file of rejected rows before anything else is written.
+func (j *job) begin(ctx context.Context) error {
+	j.note.Existing = j.Existing
+	if j.DryRun {
+		return nil
+	}
+	if j.Rejects != "" {
+		if err := j.note.Rejects.use(j.Rejects, j.Notify); err != nil {
+			return fmt.Errorf("--rejects: %w", err)
+		}
+	}
+	_, err := j.send(ctx, &batch{}, j.note, false)
+	return err
+}
+
+func (j *job) importRest(ctx context.Context) error {
+	var b batch
+	for !j.report.Done {
+		b.items, b.end = j.queue.peek(ctx, b.items[:0], j.size.rows)
+		if err := j.settle(ctx, &b); err != nil {
+			return err
+		}
+		j.queue.drop(len(b.items))
+		if b.end == nil && !j.DryRun {
+			j.awaitCopies(ctx)
+		}
+		j.Progress(Progress{Records: j.report.Records, Share: j.share})
+		if b.end != nil && !b.last() {
+			return b.end
+		}
+		if b.last() && j.Rejects != "" && !j.DryRun {
+			return j.note.Rejects.trim()
+		}
+	}
+	return nil
+}
+
+// resume passes over the records before the recorded position, if they are unchanged.
+func (j *job) resume(ctx context.Context) error {
+	list, err := j.client.Imports(ctx, j.Group, j.Table)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(list, func(p client.ImportProgress) bool { return p.ID == j.ID })
+	if i < 0 && j.MayStart {
+		return nil
+	} else if i < 0 {
+		return fmt.Errorf("you have no import %q into %s; see lockstep import %s %s --list", j.ID, j.Table, j.Group, j.Table)
+	}
+	p := list[i]
+	if json.Unmarshal([]byte(p.Note), &j.note) != nil {
+		return fmt.Errorf("another program started import %s: resume it with that program", j.ID)
+	}
+	j.report.Records, j.report.ImportCounts, j.report.Rejected, j.report.Done = p.Position, p.ImportCounts, Rejected(p), p.Done
+	// The choice is still open if the import has made none, and no row can have needed it.
+	if j.note.Existing != j.Existing && (j.note.Existing != "" || j.report.Rejected > 0) {
+		flags := map[string]string{"": "without --upsert and --skip-existing", "skip": "with --skip-existing", "update": "with --upsert"}
+		return fmt.Errorf("import %s ran %s: resume it the same way", j.ID, flags[j.note.Existing])
+	}
+	if err := j.compare(ctx); err != nil || !p.Done {
+		return err
+	}
+	if more, end := j.queue.peek(ctx, nil, 1); len(more) > 0 {
+		return fmt.Errorf("import %s is finished, but the input has new rows from line %d on: start a new import for them", j.ID, more[0].Line)
+	} else if !errors.Is(end, io.EOF) {
+		return end
+	}
+	j.Notify(fmt.Sprintf("nothing to do: the import into %s is finished", j.Table))
+	return nil
+}
+
+func (j *job) compare(ctx context.Context) error {
+	var items []item
+	for seen, position := int64(0), j.report.Records; seen < position; {
+		var end error
+		items, end = j.queue.peek(ctx, items[:0], int(min(position-seen, client.MaxImportRows)))
+		if len(items) == 0 && errors.Is(end, io.EOF) {
+			return fmt.Errorf("the input ends after row %d, but import %s has reached row %d: resume with the whole input", seen, j.ID, position)
+		} else if len(items) == 0 {
+			return end
+		}
+		last := items[len(items)-1]
+		if seen += int64(len(items)); seen == position && last.hash != j.note.Hash {
+			return fmt.Errorf("the rows up to line %d differ from those that import %s has read: use the same input and options, and change only later rows", last.Line, j.ID)
+		}
+		j.queue.drop(len(items))
+		j.Progress(Progress{Records: seen, Share: last.Share, Comparing: true})
+	}
+	return nil
+}
+
+// Rejected returns how many records an import has rejected.
+func Rejected(p client.ImportProgress) int64 { return p.Position - p.Inserted - p.Updated - p.Skipped }
