@@ -38,19 +38,14 @@ func (v *View) Page(table string, o PageOptions) (Page, error) {
 	if err != nil {
 		return Page{}, err
 	}
-	at := place{table: t}
-	if o.Index != "" {
-		if at.index = t.Index(o.Index); at.index == nil {
-			return Page{}, &InputError{"index", "the table " + t.Name + " has no index " + strconv.Quote(clip(o.Index))}
-		}
-	}
 	if o.Limit < 1 || o.Limit > MaxPageRows {
 		return Page{}, badLimit(MaxPageRows)
 	}
-	span := program.Span{Index: at.index}
-	if span.Prefix, err = at.parse("prefix", o.Prefix); err != nil {
+	span, err := SpanOf(t, o.Index, o.Prefix)
+	if err != nil {
 		return Page{}, err
 	}
+	at := place{t, span.Index}
 	var after []value.Value
 	if o.After != "" {
 		var ok bool

@@ -244,6 +244,7 @@ paths:
         - {$ref: '#/components/parameters/at_revision'}
         - {$ref: '#/components/parameters/max_lag_ms'}
         - {name: explain, in: query, schema: {type: boolean}, description: Return the plan instead of the rows}
+        - {name: raw, in: query, schema: {type: boolean}, description: 'In CSV, put no apostrophe before text that a spreadsheet would run as a formula'}
       requestBody:
         required: true
         content:
@@ -284,11 +285,15 @@ paths:
     get:
       tags: [data]
       operationId: getRows
-      summary: One row by its key, or a page
+      summary: One row by its key, a page, or the complete table
+      description: >-
+        `Accept: text/csv` or `application/x-ndjson` streams all rows at one revision, with no deadline unless `timeout` is
+        given. `key`, `limit` and `after` are only for JSON. A stream that fails ends without its final chunk.
       parameters:
         - {name: key, in: query, schema: {type: array, items: {type: string}}, description: 'One value per key column, in order'}
         - {name: prefix, in: query, schema: {type: array, items: {type: string}}, description: 'One value per leading column of the sort order'}
         - {name: index, in: query, schema: {type: string}, description: 'The index to sort by; the primary key by default'}
+        - {name: raw, in: query, schema: {type: boolean}, description: 'In CSV, put no apostrophe before text that a spreadsheet would run as a formula'}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: '#/components/parameters/after'}
         - {$ref: '#/components/parameters/consistency'}
@@ -305,6 +310,8 @@ paths:
                 anyOf:
                   - {type: object, required: [_revision], properties: {_revision: {type: integer}}}
                   - {type: object, required: [revision, rows], properties: {revision: {type: integer}, rows: {type: array, items: {type: object}}, next: {type: string}}}
+            application/x-ndjson: {schema: {type: string}}
+            text/csv: {schema: {type: string}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/tables/{table}/imports:
     parameters: [{$ref: '#/components/parameters/group'}, {name: table, in: path, required: true, schema: {type: string}}]

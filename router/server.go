@@ -354,7 +354,7 @@ func (s *Server) serveGroup(rq *request) *Problem {
 	if p := s.readBody(rq, limit); p != nil {
 		return p
 	}
-	if rq.route == routeSQL {
+	if rq.route == routeSQL || rq.wantsTable() {
 		return s.serveSQL(rq, f)
 	}
 	if f == nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine"
-	"lockstep/engine/sql"
 )
 
 // SQLView is what a SQL statement needs from a snapshot.
@@ -24,11 +23,12 @@ type SQLView interface {
 	Roles() string
 }
 
-// sqlRequest is the state of a SQL request, wherever its statement runs.
+// sqlRequest is the state of a request for a statement or a complete table, wherever it runs.
 type sqlRequest struct {
 	srv      *Server
 	rq       *request
 	format   sqlFormat
+	escape   bool                       // of formulas in CSV
 	deadline time.Time                  // zero if a stream has none
 	replica  atomic.Pointer[localGroup] // set if the statement runs here
 
@@ -37,9 +37,16 @@ type sqlRequest struct {
 	unwatch func()
 }
 
-// serveSQL answers a statement. f is nil if the group has no local replica.
+// serveSQL answers a statement, or streams a table. f is nil if the group has no local replica.
 func (s *Server) serveSQL(rq *request, f *localGroup) *Problem {
 	q := &sqlRequest{srv: s, rq: rq, format: acceptedFormat(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept))}
+	if p := q.checkFormat(); p != nil {
+		return p
+	}
+	q.escape = !rq.boolParam("raw", false)
+	if rq.route == routeRows && q.format == sqlLines {
+		q.format = tableLines
+	}
 	switch {
 	case q.format == sqlJSON:
 		q.deadline = rq.deadline
@@ -72,12 +79,7 @@ func (q *sqlRequest) answer(rq *request, f *localGroup, v View) (*Problem, bool)
 			st.release()
 		}
 	}()
-	request, err := sql.ParseRequest(rq.body.b)
-	if err != nil {
-		return st.problem(err)
-	}
-	request.Explain = rq.boolParam("explain", false)
-	if err := st.start(request); err != nil {
+	if err := st.start(); err != nil {
 		return st.problem(err)
 	}
 	done, err := st.fill()
@@ -90,7 +92,7 @@ func (q *sqlRequest) answer(rq *request, f *localGroup, v View) (*Problem, bool)
 	// The head is made last, because the types of expressions depend on the rows.
 	head := s.getBuffer()
 	defer s.putBuffer(head)
-	head.b = q.format.appendHead(head.b, v.Revision(), st.rows.Columns())
+	head.b = q.format.appendHead(head.b, v.Revision(), st.rows.Columns(), q.escape)
 	rq.ctx.SetContentType(sqlContentTypes[q.format])
 	if done {
 		rq.ctx.SetBody(head.b)
@@ -144,9 +146,9 @@ func (q *sqlRequest) awaitEnd(ctx context.Context, grant *grant) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-stopping:
-			return &Problem{Code: "draining", Detail: "the node is stopping: run the statement again"}
+			return &Problem{Code: "draining", Detail: "the node is stopping: send the request again"}
 		case <-late:
-			return statementTooLate()
+			return q.tooLate()
 		case <-tick:
 		}
 		if p := grant.check(); p != nil {
@@ -154,7 +156,7 @@ func (q *sqlRequest) awaitEnd(ctx context.Context, grant *grant) error {
 		}
 		if f := q.replica.Load(); f != nil {
 			if g, _ := q.srv.cfg.Cluster.Lookup(f.name); g != f.Group {
-				return &Problem{Code: "unavailable", Detail: "the copy that ran the statement was closed: run the statement again"}
+				return &Problem{Code: "unavailable", Detail: "the copy that read the rows was closed: send the request again"}
 			}
 		}
 	}
@@ -166,7 +168,10 @@ func (q *sqlRequest) close() {
 	}
 }
 
-func statementTooLate() *Problem {
+func (q *sqlRequest) tooLate() *Problem {
+	if q.rq.route == routeRows {
+		return tooLate("the deadline passed before the table's last row: allow more time, or leave out timeout=")
+	}
 	return tooLate("the deadline passed while the statement ran: add a condition on a key or an index " +
 		"(explain=true shows the plan), or allow more time (timeout=)")
 }

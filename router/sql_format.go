@@ -1,7 +1,6 @@
 package router
 
 import (
-	"bytes"
 	"encoding/base64"
 	"mime"
 	"strconv"
@@ -9,6 +8,7 @@ import (
 
 	"lockstep/engine/sql"
 	"lockstep/engine/value"
+	"lockstep/router/csvfield"
 )
 
 // sqlFormat is an encoding of a statement's result. All but sqlJSON are streams.
@@ -18,9 +18,10 @@ const (
 	sqlJSON sqlFormat = iota
 	sqlLines
 	sqlCSV
+	tableLines // replaces sqlLines for a table: one object per row, and nothing else
 )
 
-var sqlContentTypes = [...]string{"application/json", "application/x-ndjson", "text/csv; charset=utf-8"}
+var sqlContentTypes = [...]string{"application/json", "application/x-ndjson", "text/csv; charset=utf-8", "application/x-ndjson"}
 
 // acceptedFormat returns the format that an Accept header prefers. The default is JSON.
 func acceptedFormat(accept []byte) (format sqlFormat) {
@@ -34,7 +35,7 @@ func acceptedFormat(accept []byte) (format sqlFormat) {
 		if err != nil {
 			quality = 1
 		}
-		for f, contentType := range sqlContentTypes {
+		for f, contentType := range sqlContentTypes[:tableLines] {
 			if kind, _, _ := strings.Cut(contentType, ";"); kind == name && quality > best {
 				format, best = sqlFormat(f), quality
 			}
@@ -43,11 +44,14 @@ func acceptedFormat(accept []byte) (format sqlFormat) {
 	return format
 }
 
-func (f sqlFormat) appendHead(dst []byte, revision uint64, columns []sql.Column) []byte {
+func (f sqlFormat) appendHead(dst []byte, revision uint64, columns []sql.Column, escape bool) []byte {
+	if f == tableLines {
+		return dst
+	}
 	if f == sqlCSV {
 		for i, c := range columns {
 			dst = comma(dst, i)
-			dst = quoteField(append(dst, c.Name...), len(dst))
+			dst = csvfield.Finish(append(dst, c.Name...), len(dst), escape)
 		}
 		return append(dst, "\r\n"...)
 	}
@@ -63,23 +67,25 @@ func (f sqlFormat) appendHead(dst []byte, revision uint64, columns []sql.Column)
 	return append(dst, `],"rows":[`...)
 }
 
-// appendRow appends the row that follows n others. Only CSV needs the columns.
-func (f sqlFormat) appendRow(dst []byte, n int, row []value.Value, columns []sql.Column) []byte {
+// appendRow appends the row that follows n others.
+func (f sqlFormat) appendRow(dst []byte, n int, row []value.Value, columns []sql.Column, escape bool) []byte {
 	switch f {
 	case sqlJSON:
 		return appendArray(comma(dst, n), row)
 	case sqlLines:
 		return append(appendArray(dst, row), '\n')
+	case tableLines:
+		return append(appendObject(dst, row, columns), '\n')
 	}
 	for i, v := range row {
 		switch dst = comma(dst, i); {
 		case v.IsNull():
 		case columns[i].Type == "json":
-			dst = quoteField(value.AppendRawJSON(dst, v), len(dst))
+			dst = csvfield.Finish(value.AppendRawJSON(dst, v), len(dst), false)
 		case v.Kind() == value.Bytes: // AppendText has the form for URLs
-			dst = quoteField(base64.StdEncoding.AppendEncode(dst, []byte(v.Str())), len(dst))
+			dst = csvfield.Finish(base64.StdEncoding.AppendEncode(dst, []byte(v.Str())), len(dst), escape)
 		default:
-			dst = quoteField(value.AppendText(dst, v), len(dst))
+			dst = csvfield.Finish(value.AppendText(dst, v), len(dst), escape && v.Kind() == value.String)
 		}
 	}
 	return append(dst, "\r\n"...)
@@ -93,14 +99,12 @@ func appendArray(dst []byte, row []value.Value) []byte {
 	return append(dst, ']')
 }
 
-// quoteField quotes the CSV field dst[start:] if necessary. Unlike encoding/csv it quotes empty
-// text, so that it differs from null.
-func quoteField(dst []byte, start int) []byte {
-	if len(dst) > start && !bytes.ContainsAny(dst[start:], ",\"\r\n") {
-		return dst
+func appendObject(dst []byte, row []value.Value, columns []sql.Column) []byte {
+	dst = append(dst, '{')
+	for i, v := range row {
+		dst = value.AppendJSON(append(value.AppendJSONString(comma(dst, i), columns[i].Name), ':'), v)
 	}
-	field := bytes.ReplaceAll(dst[start:], []byte(`"`), []byte(`""`)) // always a copy
-	return append(append(append(dst[:start], '"'), field...), '"')
+	return append(dst, '}')
 }
 
 func (f sqlFormat) appendEnd(dst []byte, rows int) []byte {

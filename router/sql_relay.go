@@ -62,7 +62,7 @@ func (rq *request) lacksSQL(answer *fasthttp.Response) bool {
 }
 
 func sqlUnsupported() *Problem {
-	return &Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without SQL: upgrade them first"}
+	return &Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without SQL and table streams: upgrade them first"}
 }
 
 // relayToReader relays the result from one of the group's readers. Streams are not hedged.
@@ -172,7 +172,7 @@ func (r *remoteStatement) next() ([]byte, *Problem) {
 		return nil, problemOf(context.Cause(r.ctx))
 	case frame, ok := <-r.frames:
 		if !ok {
-			return nil, &Problem{Code: "unavailable", Detail: "the node that ran the statement stopped answering: run the statement again"}
+			return nil, &Problem{Code: "unavailable", Detail: "the node that read the rows stopped answering: send the request again"}
 		}
 		return frame, nil
 	}

@@ -14,16 +14,27 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/sql"
+	"lockstep/engine/value"
 )
 
-// statement is a SQL statement that runs on a local snapshot.
+// resultRows is a *sql.Rows or a *tableRows.
+type resultRows interface {
+	Next() bool
+	Values() []value.Value
+	Columns() []sql.Column
+	Cost() uint64
+	Err() error
+	Close()
+}
+
+// statement is a SQL statement, or the read of a complete table, that runs on a local snapshot.
 type statement struct {
 	*sqlRequest
 	group *localGroup
 	view  View
 
-	rows     *sql.Rows
-	declared []sql.Column // only for CSV
+	rows     resultRows
+	declared []sql.Column // only for streams
 	count    int          // rows encoded so far
 	out      *buffer
 
@@ -33,20 +44,36 @@ type statement struct {
 	statementUsage
 }
 
-func (st *statement) start(request *sql.Request) (err error) {
+func (st *statement) start() error {
 	if err := st.admit(); err != nil {
 		return err
 	}
+	st.out, st.checked = st.srv.getBuffer(), st.rq.start
+	open := st.openQuery
+	if st.rq.route == routeRows {
+		open = st.openTable
+	}
+	rows, err := open()
+	if err != nil {
+		return err
+	}
+	if st.rows = rows; st.format != sqlJSON {
+		st.declared = rows.Columns()
+	}
+	return nil
+}
+
+func (st *statement) openQuery() (resultRows, error) {
+	request, err := sql.ParseRequest(st.rq.body.b)
+	if err != nil {
+		return nil, err
+	}
+	request.Explain = st.rq.boolParam("explain", false)
 	o := sql.Options{Poll: st.poll, Access: st.access}
 	if st.format == sqlJSON {
 		o.MaxRows = uint64(st.srv.cfg.SQLMaxRows)
 	}
-	st.out, st.checked = st.srv.getBuffer(), st.rq.start
-	st.rows, err = st.srv.sqlPool.Query(st.view.Unguarded(), request, o)
-	if err == nil && st.format == sqlCSV {
-		st.declared = st.rows.Columns()
-	}
-	return err
+	return st.srv.sqlPool.Query(st.view.Unguarded(), request, o)
 }
 
 func (st *statement) access(t *schema.Table) (engine.RowFilter, error) {
@@ -77,7 +104,7 @@ func (st *statement) checkRights() error {
 func (st *statement) fill() (done bool, err error) {
 	out := st.out
 	for out.b = out.b[:0]; st.rows.Next(); {
-		out.b = st.format.appendRow(out.b, st.count, st.rows.Values(), st.declared)
+		out.b = st.format.appendRow(out.b, st.count, st.rows.Values(), st.declared, st.escape)
 		st.count++
 		switch {
 		case len(out.b) > maxSQLAnswerBytes:

@@ -109,7 +109,7 @@ func TestSQLValuesInCSVHaveTheirJSONForms(t *testing.T) {
 		value.OfBytes("\xff\xfe"), value.OfInt(1 << 60), value.OfDouble(1.5), value.OfBool(true), value.OfTimestamp(1, 5), value.OfDuration(15e8),
 	} {
 		want := strings.Trim(string(value.AppendJSON(nil, v)), `"`) + "\r\n"
-		if got := sqlCSV.appendRow(nil, 0, []value.Value{v}, make([]sql.Column, 1)); string(got) != want {
+		if got := sqlCSV.appendRow(nil, 0, []value.Value{v}, make([]sql.Column, 1), false); string(got) != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

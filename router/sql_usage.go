@@ -104,7 +104,7 @@ func (st *statement) poll(cost uint64) error {
 		return context.Cause(st.ctx)
 	}
 	if !st.deadline.IsZero() && !now.Before(st.deadline) {
-		return statementTooLate()
+		return st.tooLate()
 	}
 	if now.Sub(st.checked) >= grantCheckInterval {
 		st.checked = now

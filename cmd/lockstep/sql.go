@@ -20,6 +20,7 @@ type sqlRunner struct {
 	client  *client.Client
 	group   string
 	form    string
+	raw     bool
 	params  client.Statement // without SQL
 	options client.SQLOptions
 	timeout time.Duration // of each statement; 0: the client's default, or none for a stream
@@ -55,6 +56,9 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 			if !slices.Contains([]string{"table", "json", "csv"}, s.form) {
 				return usagef("--output: must be table, json or csv")
 			}
+			if s.raw && s.form != "csv" {
+				return usagef("--raw is for -o csv")
+			}
 			if strings.ContainsAny(args[0], " \t\n") {
 				return usagef("name the group before the statement: lockstep sql GROUP STATEMENT")
 			}
@@ -77,6 +81,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 	}
 	conn.flags(c)
 	c.Flags().StringVarP(&s.form, "output", "o", "table", "output format: `table|json|csv`")
+	c.Flags().BoolVar(&s.raw, "raw", false, "with -o csv: don't put ' before text that a spreadsheet would run as a formula")
 	c.Flags().StringVarP(&file, "file", "f", "", "read statements from `FILE`; - is standard input")
 	c.Flags().StringVar(&history, "history", "~/.lockstep_sql_history", "the shell's history `FILE`; empty saves none")
 	c.Flags().StringVar(&s.options.Consistency, "consistency", "", "linearizable, session, bounded or local")
@@ -142,7 +147,7 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 			return err
 		}
 		defer rows.Close()
-		return sqlCSV(s.out, rows)
+		return sqlCSV(s.out, rows, !s.raw)
 	}
 	began := time.Now()
 	r, err := s.client.SQL(ctx, s.group, statement, s.options)

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 
 	"lockstep/router/client"
+	"lockstep/router/csvfield"
 )
 
 func sqlResultTable(w io.Writer, r *client.SQLResult) error {
@@ -28,16 +30,16 @@ func sqlResultTable(w io.Writer, r *client.SQLResult) error {
 
 // sqlCSV writes the same CSV as the server. It converts a stream of JSON rows, because only that
 // has the code of a late error. encoding/csv can't write null and empty text differently.
-func sqlCSV(to io.Writer, rows *client.SQLRows) error {
+func sqlCSV(to io.Writer, rows *client.SQLRows, escape bool) error {
 	w := bufio.NewWriterSize(to, 64<<10)
 	fields := make([]string, len(rows.Columns))
 	for i, c := range rows.Columns {
-		fields[i] = csvText(c.Name)
+		fields[i] = csvText(c.Name, escape)
 	}
 	err := writeWhole(w, strings.Join(fields, ",")+"\r\n")
 	for err == nil && rows.Next() {
 		for i, v := range rows.Values() {
-			fields[i] = csvValue(v, rows.Columns[i].Type)
+			fields[i] = csvValue(v, rows.Columns[i].Type, escape)
 		}
 		err = writeWhole(w, strings.Join(fields, ",")+"\r\n")
 	}
@@ -62,7 +64,7 @@ func writeWhole(w *bufio.Writer, line string) error {
 	return err
 }
 
-func csvValue(v json.RawMessage, columnType string) string {
+func csvValue(v json.RawMessage, columnType string, escape bool) string {
 	text := string(v)
 	if text == "null" {
 		return ""
@@ -70,12 +72,13 @@ func csvValue(v json.RawMessage, columnType string) string {
 	if v[0] == '"' && columnType != "json" {
 		_ = json.Unmarshal(v, &text) // the client has checked it
 	}
-	return csvText(text)
+	isText := columnType == "string" || columnType == "bytes" || columnType == "any" && !negativeNumber.MatchString(text)
+	return csvText(text, escape && isText)
 }
 
-func csvText(text string) string {
-	if text != "" && !strings.ContainsAny(text, "\",\r\n") {
-		return text
-	}
-	return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
+// negativeNumber also matches the large integers and durations that JSON has as strings.
+var negativeNumber = regexp.MustCompile(`^-[0-9.]+(e[-+][0-9]+|s)?$`)
+
+func csvText(text string, escape bool) string {
+	return string(csvfield.Finish([]byte(text), 0, escape))
 }

@@ -34,14 +34,23 @@ func (c *Client) Export(ctx context.Context, group string, o ExportOptions) (io.
 
 // begin starts a long answer. It asks the servers in turn until one begins.
 func (c *Client) begin(ctx context.Context, r *call) (io.ReadCloser, error) {
+	resp, err := c.beginResponse(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
+}
+
+// beginResponse is begin for callers that need the headers.
+func (c *Client) beginResponse(ctx context.Context, r *call) (*http.Response, error) {
 	var t tries
 	for first := int(c.current.Load()); t.attempts < exportRounds*len(c.servers); {
 		n := (first + t.attempts) % len(c.servers)
-		body, err := c.open(ctx, c.servers[n], r)
+		resp, err := c.open(ctx, c.servers[n], r)
 		t.attempts++
 		if err == nil {
 			c.current.Store(int64(n))
-			return body, nil
+			return resp, nil
 		}
 		if !t.note(r, err) {
 			return nil, t.settle(r, err)
@@ -56,8 +65,8 @@ func (c *Client) begin(ctx context.Context, r *call) (io.ReadCloser, error) {
 	return nil, t.failure(c, r)
 }
 
-// open sends the request and returns the body of a 2xx answer.
-func (c *Client) open(ctx context.Context, server string, r *call) (io.ReadCloser, error) {
+// open sends the request and returns a 2xx answer.
+func (c *Client) open(ctx context.Context, server string, r *call) (*http.Response, error) {
 	req, err := c.request(ctx, server, r)
 	if err != nil {
 		return nil, err
@@ -67,7 +76,7 @@ func (c *Client) open(ctx context.Context, server string, r *call) (io.ReadClose
 		return nil, fmt.Errorf("%s %s: %w", r.method, server+r.path, explained(unwrapURL(err)))
 	}
 	if resp.StatusCode/100 == 2 {
-		return resp.Body, nil
+		return resp, nil
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))

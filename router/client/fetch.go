@@ -13,12 +13,12 @@ func (c *Client) Fetch(ctx context.Context, server, path string) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	body, err := c.open(ctx, base, &call{method: http.MethodGet, path: path})
+	resp, err := c.open(ctx, base, &call{method: http.MethodGet, path: path})
 	if err != nil {
 		return nil, err
 	}
-	defer body.Close()
-	text, err := io.ReadAll(io.LimitReader(body, maxAnswerBytes))
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))
 	if err != nil {
 		return nil, fmt.Errorf("GET %s: reading the answer: %w", base+path, err)
 	}

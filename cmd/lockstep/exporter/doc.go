@@ -1,0 +1,7 @@
+// Package exporter writes a group's tables as CSV, JSON Lines, SQL or XLSX.
+//
+// [Open] fixes one revision and its schema. [Export.Write] streams tables from the cluster into a
+// [Format], one row at a time, so that memory doesn't grow with their size.
+//
+// It never changes a value silently: if a format can't hold one, that is an error or a warning.
+package exporter

@@ -1,0 +1,118 @@
+package exporter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"lockstep/router/client"
+)
+
+// Export reads a group at one revision.
+type Export struct {
+	Revision uint64
+	Schema   []byte // as JSON
+	Tables   []*Table
+
+	client *client.Client
+	group  string
+	first  *client.TableRows // of Tables[0]; it chose the revision
+	rows   atomic.Int64
+}
+
+// Open starts the export of a table, or of all if table is empty. Revision 0 means the current one.
+func Open(ctx context.Context, cl *client.Client, group, table string, revision uint64) (_ *Export, err error) {
+	e := &Export{client: cl, group: group, Revision: revision}
+	first := table
+	if table == "" {
+		if err := e.readSchema(ctx); err != nil {
+			return nil, err
+		}
+		first = e.Tables[0].Name
+	}
+	if e.first, err = e.stream(ctx, first); err != nil {
+		return nil, err
+	}
+	e.Revision = e.first.Revision
+	err = e.readSchema(ctx)
+	e.Tables = slices.DeleteFunc(e.Tables, func(t *Table) bool { return table != "" && t.Name != table })
+	if err == nil && (len(e.Tables) == 0 || e.Tables[0].Name != first) {
+		err = errors.New("the schema changed while the export started: try again")
+	}
+	if err != nil {
+		e.Close()
+		return nil, err
+	}
+	return e, nil
+}
+
+func (e *Export) readSchema(ctx context.Context) error {
+	s, err := e.client.Schema(ctx, e.group)
+	if err != nil {
+		return fmt.Errorf("reading the schema: %w", err)
+	}
+	// A schema's version is the revision that activated it. The current one needs no history.
+	if version, _ := strconv.ParseUint(strings.Trim(s.ETag, `W/"`), 10, 64); e.Revision != 0 && version > e.Revision {
+		if s, err = e.client.SchemaAt(ctx, e.group, e.Revision); err != nil {
+			return fmt.Errorf("reading the schema: %w", err)
+		}
+	}
+	e.Schema = s.Document
+	if e.Tables, err = parseTables(e.Schema); err == nil && len(e.Tables) == 0 {
+		return fmt.Errorf("the group %s has no tables", e.group)
+	}
+	return err
+}
+
+func (e *Export) stream(ctx context.Context, table string) (*client.TableRows, error) {
+	return e.client.StreamTable(ctx, e.group, table, client.TableOptions{ReadOptions: client.ReadOptions{AtRevision: e.Revision}})
+}
+
+// Write writes a complete file. Each table can be written once.
+func (e *Export) Write(ctx context.Context, f Format, tables ...*Table) error {
+	for _, t := range tables {
+		if err := e.writeTable(ctx, f, t); err != nil {
+			f.abort()
+			return fmt.Errorf("table %s: %w", t.Name, err)
+		}
+	}
+	return f.finish()
+}
+
+func (e *Export) writeTable(ctx context.Context, f Format, t *Table) (err error) {
+	rows := e.first
+	if t != e.Tables[0] {
+		if rows, err = e.stream(ctx, t.Name); err != nil {
+			return err
+		}
+	}
+	defer rows.Close()
+	if err := f.begin(t); err != nil {
+		return err
+	}
+	var s splitter
+	for rows.Next() {
+		cells, err := s.split(t, rows.Row())
+		if err == nil {
+			err = f.row(t, cells)
+		}
+		if err != nil {
+			return err
+		}
+		e.rows.Add(1)
+	}
+	if err := rows.Err(); err != nil {
+		return err
+	}
+	return f.end(t)
+}
+
+// Rows returns the number of rows written so far. It is safe for concurrent use.
+func (e *Export) Rows() int64 { return e.rows.Load() }
+
+// Close ends the export.
+func (e *Export) Close() { e.first.Close() }

@@ -1,0 +1,115 @@
+package exporter
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// Table is a table of the schema.
+type Table struct {
+	Name    string
+	columns []column // the key, then the others by name, as the server sends them
+	key     []string
+	indexes map[string]index
+}
+
+type column struct {
+	Name, Type string
+	Optional   bool
+}
+
+type index struct {
+	Columns []string
+	Unique  bool
+}
+
+// cell is a value of a row.
+type cell struct {
+	json []byte // as in the API
+	text []byte // without JSON's quotes, except in a json column
+}
+
+func (c cell) isNull() bool { return string(c.json) == "null" }
+
+// parseTables returns the tables of a schema document, sorted by name.
+func parseTables(document []byte) (tables []*Table, err error) {
+	var doc struct {
+		Tables map[string]struct {
+			Columns map[string]column
+			Key     []string
+			Indexes map[string]index
+		}
+	}
+	if err := json.Unmarshal(document, &doc); err != nil {
+		return nil, fmt.Errorf("the schema can't be read: %w", err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(doc.Tables)) {
+		d := doc.Tables[name]
+		t := &Table{Name: name, key: d.Key, indexes: d.Indexes}
+		others := slices.DeleteFunc(slices.Sorted(maps.Keys(d.Columns)), func(c string) bool { return slices.Contains(d.Key, c) })
+		for _, c := range slices.Concat(d.Key, others) {
+			t.columns = append(t.columns, column{c, d.Columns[c].Type, d.Columns[c].Optional})
+		}
+		tables = append(tables, t)
+	}
+	return tables, nil
+}
+
+// place names a cell for a message.
+func (t *Table) place(row []cell, i int) string {
+	var key []string
+	for k, name := range t.key {
+		key = append(key, fmt.Sprintf("%s=%.60s", name, row[k].json))
+	}
+	return fmt.Sprintf("row %s, column %s", strings.Join(key, " "), t.columns[i].Name)
+}
+
+// splitter splits rows into cells. It reuses their memory.
+type splitter struct {
+	decoder jsontext.Decoder
+	input   bytes.Buffer
+	cells   []cell
+	texts   []byte
+}
+
+func (s *splitter) split(t *Table, row []byte) ([]cell, error) {
+	s.input, s.cells, s.texts = *bytes.NewBuffer(row), s.cells[:0], s.texts[:0]
+	s.decoder.Reset(&s.input, jsontext.AllowDuplicateNames(true)) // faster; member checks the names
+	_, err := s.decoder.ReadToken()
+	ok := err == nil && s.member(row, "_revision") != nil
+	for _, col := range t.columns {
+		v := s.member(row, col.Name)
+		if ok = ok && v != nil; !ok {
+			break
+		}
+		c := cell{v, v}
+		if start := len(s.texts); v[0] == '"' && col.Type != "json" {
+			s.texts, _ = jsontext.AppendUnquote(s.texts, v) // the decoder has checked it
+			c.text = s.texts[start:]
+		}
+		s.cells = append(s.cells, c)
+	}
+	if !ok || s.decoder.PeekKind() != '}' {
+		return nil, fmt.Errorf("a row doesn't match the schema: %.200s", row)
+	}
+	return s.cells, nil
+}
+
+// member returns the value of the next member, or nil if that has another name.
+func (s *splitter) member(row []byte, name string) []byte {
+	if got, err := s.decoder.ReadValue(); err != nil || string(bytes.Trim(got, `"`)) != name {
+		return nil
+	}
+	v, err := s.decoder.ReadValue()
+	if err != nil {
+		return nil
+	}
+	end := int(s.decoder.InputOffset())
+	return row[end-len(v) : end] // v is valid only until the next read
+}

@@ -1,0 +1,134 @@
+package router
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/sql"
+	"lockstep/engine/value"
+)
+
+// tablePollRows is the number of rows between two checks of a table stream's limits.
+const tablePollRows = 128
+
+// wantsTable reports whether a request asks for a complete table. That runs like a streamed statement.
+func (rq *request) wantsTable() bool {
+	if rq.route != routeRows {
+		return false
+	}
+	accept := rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept)
+	if rq.selectsPage() && (bytes.Contains(accept, typeJSON) || bytes.Contains(accept, []byte("*/*"))) {
+		accept = nil
+	}
+	return acceptedFormat(accept) != sqlJSON || rq.ctx.QueryArgs().Has("raw")
+}
+
+func (rq *request) selectsPage() bool {
+	args := rq.ctx.QueryArgs()
+	return args.Has("key") || args.Has("limit") || args.Has("after")
+}
+
+// checkFormat refuses what the accepted format can't do.
+func (q *sqlRequest) checkFormat() *Problem {
+	switch rq := q.rq; {
+	case q.format != sqlCSV && rq.ctx.QueryArgs().Has("raw"):
+		return &Problem{Code: "malformed", Detail: "raw: it is for CSV, with Accept: text/csv"}
+	case rq.selectsPage():
+		return &Problem{Code: "malformed", Detail: "key, limit and after need Accept: application/json; CSV and NDJSON have all rows, or those with a prefix"}
+	case q.format != sqlJSON && rq.forwarded && rq.ctx.UserValue(relayKey{}) == nil:
+		return &Problem{Code: "not_implemented", Detail: "the node that you asked runs an earlier version that can't stream rows: upgrade it, or ask another node"}
+	}
+	return nil
+}
+
+// tableRows reads the rows of a table that the caller may see.
+type tableRows struct {
+	pull    func() (value.Value, bool)
+	stop    func()
+	visible engine.RowFilter // nil: all rows
+	poll    func(cost uint64) error
+
+	fields  []int // by column: its position in a row
+	columns []sql.Column
+	values  []value.Value
+	read    uint64
+	err     error
+}
+
+func (st *statement) openTable() (resultRows, error) {
+	view, args := st.view.Unguarded(), st.rq.ctx.QueryArgs()
+	if view.Compiled() == nil || view.Compiled().Table(st.rq.arg) == nil {
+		return nil, &program.Refusal{Status: fasthttp.StatusNotFound, Code: program.CodeUnknownTable, Detail: fmt.Sprintf("the schema has no table %q", st.rq.arg)}
+	}
+	t := view.Compiled().Table(st.rq.arg)
+	visible, err := st.access(t)
+	if err != nil {
+		return nil, err
+	}
+	span, err := engine.SpanOf(t, string(args.Peek("index")), texts(args, "prefix"))
+	if err != nil {
+		return nil, &program.Refusal{Status: fasthttp.StatusBadRequest, Code: program.CodeMalformed, Detail: err.Error()}
+	}
+	r := &tableRows{visible: visible, poll: st.poll}
+	r.selectColumns(t, st.format == tableLines)
+	r.pull, r.stop = iter.Pull(func(yield func(value.Value) bool) {
+		err := view.Scan(t, &span, yield)
+		r.err = cmp.Or(r.err, err)
+	})
+	return r, nil
+}
+
+// selectColumns puts the key before the other columns. The revision comes first, so that clients can
+// tell a row from a problem document by its start.
+func (r *tableRows) selectColumns(t *schema.Table, withRevision bool) {
+	r.fields = slices.Clone(t.Key)
+	for i := range t.Columns {
+		if !t.IsKey(i) {
+			r.fields = append(r.fields, i)
+		}
+	}
+	for _, i := range r.fields {
+		r.columns = append(r.columns, sql.Column{Name: t.Columns[i].Name, Type: t.Columns[i].Type.Kind.String()})
+	}
+	if withRevision {
+		r.fields = slices.Insert(r.fields, 0, t.RevisionIndex())
+		r.columns = slices.Insert(r.columns, 0, sql.Column{Name: schema.RevisionField, Type: "int"})
+	}
+	r.values = make([]value.Value, len(r.fields))
+}
+
+func (r *tableRows) Next() bool {
+	for r.err == nil {
+		row, ok := r.pull()
+		if !ok {
+			break
+		}
+		if r.read++; r.read%tablePollRows == 0 {
+			r.err = r.poll(r.Cost())
+		}
+		if r.err == nil && r.visible != nil {
+			ok, r.err = r.visible(row)
+		}
+		if ok && r.err == nil {
+			for i, field := range r.fields {
+				r.values[i] = row.Field(field)
+			}
+			return true
+		}
+	}
+	return false
+}
+
+func (r *tableRows) Values() []value.Value { return r.values }
+func (r *tableRows) Columns() []sql.Column { return r.columns }
+func (r *tableRows) Cost() uint64          { return pageCost + rowCost*r.read }
+func (r *tableRows) Err() error            { return r.err }
+func (r *tableRows) Close()                { r.stop() }
