@@ -47,7 +47,7 @@ func (a *app) importCommand() *cobra.Command {
 	r := &importRun{app: a}
 	c := &cobra.Command{
 		Use:   "import GROUP TABLE [FILE|-]",
-		Short: "Import rows from a file",
+		Short: "Import rows from a file or a SQLite database",
 		Long: `Import CSV, TSV, JSON Lines, JSON or XLSX into a table, from a file or standard
 input, optionally compressed with gzip or zstd. Columns match by name, ignoring
 case, spaces and underscores.
@@ -82,6 +82,7 @@ An import is a series of transactions. If it stops, the rows so far stay, and
 	f.StringVar(&r.reading.Decimal, "decimal", "", "the decimal separator: `point|comma`")
 	f.StringVar(&r.reading.TimeZone, "time-zone", "", "`ZONE` of times without an offset: Europe/Berlin, Local or +02:00")
 	f.BoolVar(&r.reading.Raw, "raw", false, "keep the ' that export puts before text that looks like a formula")
+	r.addSQLite(c)
 	r.conn.flags(c)
 	r.form.flag(c)
 	return c

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -173,6 +174,12 @@ func suggest(name string, columns []string) string {
 		}
 	}
 	return best
+}
+
+// Check reports unused flags and missing columns. It takes all names of the input and the columns
+// that they fill.
+func (m *Matcher) Check(names, filled []string, onlyKey bool) error {
+	return errors.Join(m.unusedRule(names), m.missingColumn(filled, onlyKey))
 }
 
 // unusedRule reports a flag that applies to none of the names.

@@ -49,7 +49,7 @@ func OpenFile(in io.Reader, o FileOptions) (*File, error) {
 		}
 	}
 	if err == nil && len(f.Header) > 0 {
-		err = errors.Join(o.Matcher.unusedRule(reader.Columns()), o.Matcher.missingColumn(f.columns, o.Partial))
+		err = o.Matcher.Check(reader.Columns(), f.columns, o.Partial)
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())

@@ -117,7 +117,8 @@ func (c *Column) appendJSON(dst []byte, v *cell, typ string) ([]byte, error) {
 		}
 		return dst, errors.New("the value is not a time like 2026-03-04 15:30:00: convert it with SQLite's datetime function")
 	case "json":
-		if !v.isNumber() && !c.holdsDocuments() {
+		// Text is a JSON document, unless json was proposed to keep numbers and text apart.
+		if !v.isNumber() && c.Type == "json" && !c.declares("JSON") {
 			return value.AppendJSONString(dst, text), nil
 		}
 		if doc, err := value.FromJSON(text); err == nil {

@@ -36,11 +36,6 @@ func (c *Column) declaredType() string {
 	return ""
 }
 
-// holdsDocuments reports whether the column's texts are JSON, as opposed to strings.
-func (c *Column) holdsDocuments() bool {
-	return !c.seen.notJSON && (!c.seen.number() || c.declares("JSON"))
-}
-
 // chooseType returns a type that holds all values, and a remark if the choice may surprise. In a
 // unique column, it avoids types that would make different values equal.
 func (c *Column) chooseType() (typ, remark string) {
@@ -62,11 +57,11 @@ func (c *Column) chooseType() (typ, remark string) {
 		return "timestamp", "offsets are converted to UTC; use string to keep them"
 	case declared == "timestamp" && !s.notTime:
 		return "timestamp", "in UTC"
-	case declared == "json" && c.holdsDocuments() && !c.unique:
+	case declared == "json" && !s.notJSON && !c.unique:
 		return "json", ""
-	case s.mixed():
+	case s.mixed() && declared != "json":
 		return "json", "has both numbers and text"
-	case s.real && s.big:
+	case s.real && s.big && !s.text:
 		return "json", "has both fractions and integers that a double would round"
 	case s.text:
 		typ = "string"
