@@ -130,7 +130,9 @@ func (r *Reader) lookAhead() {
 			wide++
 		}
 	}
-	r.padded = 2*wide > len(r.ahead)
+	if r.padded = 2*wide > len(r.ahead); r.padded {
+		r.note("Most rows have more cells than the header. The extra cells are ignored if they are empty.")
+	}
 	r.streaming = true
 	for i := range r.ahead {
 		r.fit(&r.ahead[i])

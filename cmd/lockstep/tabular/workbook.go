@@ -34,6 +34,18 @@ type sheet struct {
 	path  string
 }
 
+// stem returns the name without a number such as " (2)".
+func (s sheet) stem() string {
+	stem, _, _ := strings.Cut(s.Name, " (")
+	return stem
+}
+
+// standsFor reports whether the name is a table's, shortened or numbered to be a valid sheet name.
+func (s sheet) standsFor(table string) bool {
+	const maxName = 31
+	return strings.EqualFold(s.stem(), table) || len(s.Name) == maxName && strings.HasPrefix(table, s.stem())
+}
+
 // part streams one XML file of a workbook. Its reader renews limit for each record.
 type part struct {
 	*xml.Decoder
@@ -180,6 +192,9 @@ func (r *Reader) chooseSheet(sheets []sheet) (int, error) {
 	i := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, cmp.Or(asked, r.options.Table)) })
 	if n, err := strconv.Atoi(asked); i < 0 && err == nil && n > 0 && n <= len(sheets) {
 		i = n - 1
+	}
+	if i < 0 && asked == "" {
+		i = slices.IndexFunc(sheets, func(s sheet) bool { return s.standsFor(r.options.Table) })
 	}
 	if i < 0 && asked == "" {
 		i = slices.IndexFunc(sheets, func(s sheet) bool { return s.State == "" || s.State == "visible" })

@@ -63,8 +63,8 @@ func (s *xlsxSource) isSequel(i int) bool {
 	if i >= len(s.book.sheets) {
 		return false
 	}
-	stem, ok := strings.CutSuffix(strings.TrimSuffix(s.book.sheets[i].Name, ")"), strconv.Itoa(i-s.first+1))
-	return ok && strings.HasPrefix(s.book.sheets[s.first].Name, strings.TrimRight(stem, " (_-"))
+	next := s.book.sheets[i]
+	return next.stem() != next.Name && strings.HasPrefix(s.book.sheets[s.first].Name, next.stem())
 }
 
 // readHeader ranks the first rows, and then reads the sheet again up to the best one.

@@ -1,0 +1,93 @@
+package tabular
+
+import (
+	"strings"
+	"testing"
+)
+
+func oneCell(column, text string) string {
+	return column + "\n\"" + strings.ReplaceAll(text, `"`, `""`) + `"`
+}
+
+var conversions = [][3]string{
+	{"int", " +007 ", "7"},
+	{"int", "12.0", "12"},
+	{"int", "12,5", "!expected a whole number"},
+	{"int", "−1\u00a0234", "-1234"},
+	{"int", "(12,34,567)", "-1234567"},
+	{"int", "12,-", "!expected a number…"},
+	{"int", "1 2", "!expected a number…"},
+	{"int", "-9223372036854775808", `"-9223372036854775808"`},
+	{"int", "9223372036854775808", "!…out of range…"},
+	{"int", "1.23E+18", "!…lost…"},
+	{"int", "1,23457E+11", "!…lost…"},
+	{"int", "1.234E+03", "1234"},
+	{"int", "1,234", `!line 2, column "int": "1,234" is ambiguous: use --decimal point for 1234, or --decimal comma for 1.234`},
+	{"int", "NULL", "null"},
+	{"uint", "18446744073709551615", `"18446744073709551615"`},
+	{"uint", "-1", "!…negative"},
+	{"double", "1'234.5", "1234.5"},
+	{"double", "0,123", "0.123"},
+	{"double", ".5", "0.5"},
+	{"double", "5e-324", "5e-324"},
+	{"double", "NaN", "!expected a number…"},
+	{"double", "5%", "!expected a number…"},
+	{"bool", "Yes", "true"},
+	{"bool", "FALSCH", "false"},
+	{"bool", "2", "!expected true…"},
+	{"bytes", "'+w==", `"+w=="`},
+	{"bytes", "", `""`},
+	{"bytes", "a", "!expected base64…"},
+	{"json", `"a"`, `"a"`},
+	{"json", "1,2", "!expected JSON…"},
+	{"duration", "-0.5s", `"-0.5s"`},
+	{"duration", "1h 30m", `"5400s"`},
+	{"duration", "25:00:01", `"90001s"`},
+	{"duration", "1:30", "!expected a duration…"},
+	{"timestamp", "0001-01-01T00:00:00.000000001Z", `"0001-01-01T00:00:00.000000001Z"`},
+	{"timestamp", "2026-04-03 10:00:00.5+02", `"2026-04-03T08:00:00.5Z"`},
+	{"timestamp", "20260403", `"2026-04-03T00:00:00Z"`},
+	{"timestamp", "April 3rd, 2026 12:05 AM", `"2026-04-03T00:05:00Z"`},
+	{"timestamp", "Fri, 03 Apr 2026 10:00:00 GMT", `"2026-04-03T10:00:00Z"`},
+	{"timestamp", "3. März 2026", `"2026-03-03T00:00:00Z"`},
+	{"timestamp", "4/4/2026 3pm", `"2026-04-04T15:00:00Z"`},
+	{"timestamp", "31.12.99", `"1999-12-31T00:00:00Z"`},
+	{"timestamp", "03/04/2026", "!…--date-order dmy for 3 April 2026, or --date-order mdy for 4 March 2026"},
+	{"timestamp", "13/04/26", "!…--date-order ymd for 26 April 2013"},
+	{"timestamp", "2026-02-29", "!this date doesn't exist"},
+	{"timestamp", "2026-04-03 10:00 CST", "!…offset…"},
+	{"timestamp", "46115", "!expected a date…"},
+}
+
+func TestConversions(t *testing.T) {
+	for _, c := range conversions {
+		t.Run(c[0]+" "+c[1], func(t *testing.T) {
+			expect(t, readAll(t, strings.NewReader(oneCell(c[0], c[1])), Options{}).rows, "2:"+c[2])
+		})
+	}
+}
+
+func TestOptions(t *testing.T) {
+	berlin := Options{TimeZone: "Europe/Berlin"}
+	for _, c := range []struct {
+		options     Options
+		input, want string
+	}{
+		{berlin, "timestamp\n2026-03-29 03:00", `2:"2026-03-29T01:00:00Z"`},
+		{berlin, "timestamp\n2026-03-29 02:30", "2:!…doesn't exist…"},
+		{berlin, "timestamp\n2026-10-25 02:30", "2:!…twice…+02:00 or …+01:00"},
+		{Options{TimeZone: "-05:30"}, "timestamp\n2026-01-01", `2:"2026-01-01T05:30:00Z"`},
+		{Options{TimeZone: "Berlin"}, "id", "!unknown --time-zone…"},
+		{Options{DateOrder: "mdy"}, "timestamp\n3/4/26\n13/4/26", `2:"2026-03-04T00:00:00Z" 3:!…--date-order is mdy`},
+		{Options{Decimal: "comma"}, "double\n1.234", "2:1234"},
+		{Options{Decimal: "comma"}, `{"double":1.234}`, "1:1.234"},
+		{Options{Decimal: "dot"}, "id", "!unknown --decimal…"},
+		{Options{Raw: true}, "name\n'=1", `2:"'=1"`},
+		{Options{Encoding: "windows-1251"}, "name\n\xff", `2:"я"`},
+		{Options{Format: "tsv"}, "name\na,b", `2:"a,b"`},
+		{Options{Name: "empty.jsonl"}, "", ""},
+		{Options{Sheet: "b"}, `{"a":[{"id":1}],"b":[{"id":2}]}`, "1:2"},
+	} {
+		expect(t, readAll(t, strings.NewReader(c.input), c.options).rows, c.want)
+	}
+}
