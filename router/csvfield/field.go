@@ -8,7 +8,7 @@ import (
 // Finish turns dst[start:] into a field. With escape, text that looks like a formula gets a ' in front.
 func Finish(dst []byte, start int, escape bool) []byte {
 	quote := needsQuotes(dst[start:])
-	if escape && isFormula(dst[start:]) {
+	if escape && IsFormula(dst[start:]) {
 		dst = slices.Insert(dst, start, '\'')
 	}
 	if !quote {
@@ -28,8 +28,9 @@ func needsQuotes(text []byte) bool {
 		string(text) == `\.` // ends the data of PostgreSQL's COPY
 }
 
-// isFormula also matches text that looks escaped already, so that an import can undo the escape.
-func isFormula(text []byte) bool {
+// IsFormula reports whether Finish escapes the text. It also matches text that looks escaped already,
+// so that an import can undo the escape.
+func IsFormula(text []byte) bool {
 	text = bytes.TrimLeft(text, "'")
 	for i, b := range text {
 		switch b {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"lockstep/router/csvfield"
 )
 
 var (
@@ -160,16 +162,9 @@ func (s *csvSource) unquote(b []byte) ([]byte, int) {
 	}
 }
 
-// isFormula reports whether export puts a ' before the text.
-func isFormula(text []byte) bool {
-	text = bytes.TrimLeft(text, "'")
-	rest := bytes.TrimLeft(text, " \t\n\f\r")
-	return len(text) > 0 && (text[0] == '\t' || text[0] == '\r') || len(rest) > 0 && strings.IndexByte("=+-@", rest[0]) >= 0
-}
-
 // unescape removes the ' that keeps a spreadsheet from running a CSV cell as a formula.
 func (r *Reader) unescape(text []byte) []byte {
-	if len(text) > 1 && text[0] == '\'' && !r.options.Raw && r.format != "json" && r.format != "xlsx" && isFormula(text) {
+	if len(text) > 1 && text[0] == '\'' && !r.options.Raw && r.format != "json" && r.format != "xlsx" && csvfield.IsFormula(text) {
 		return text[1:]
 	}
 	return text
@@ -188,7 +183,7 @@ func (r *Reader) appendCSV(dst []byte, cells []Cell) []byte {
 			dst = append(dst, cells[i].Text...)
 			continue
 		}
-		if dst = append(dst, '"'); !r.options.Raw && isFormula(cells[i].Text) {
+		if dst = append(dst, '"'); !r.options.Raw && csvfield.IsFormula(cells[i].Text) {
 			dst = append(dst, '\'')
 		}
 		dst = append(append(dst, bytes.ReplaceAll(cells[i].Text, []byte(`"`), []byte(`""`))...), '"')
