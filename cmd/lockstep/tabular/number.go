@@ -95,6 +95,9 @@ func (r *Reader) appendNumber(dst []byte, c *column, cell Cell, text []byte) ([]
 			return nil, err
 		}
 	}
+	if c.kind == "double" && len(text) <= 32 && isDigit(text[len(text)-1]) && bytes.IndexByte(text, 'e') < 0 && bytes.IndexByte(text, 'E') < 0 {
+		return append(dst, text...), nil // a short JSON number without an exponent is always in range
+	}
 	var v value.Value
 	switch c.kind {
 	case "int":
@@ -123,6 +126,12 @@ func (r *Reader) appendNumber(dst []byte, c *column, cell Cell, text []byte) ([]
 
 // chooseNumber returns a person's number as a JSON number.
 func (r *Reader) chooseNumber(c *column, cell Cell, text []byte) ([]byte, error) {
+	if c.allowed == 0b01 && !c.mixed && r.impliesPoint(c, cell) && text[0] != '(' { // the common case needs no note
+		var ok bool
+		if c.digits[0], ok = normalize(c.digits[0][:0], text, '.'); ok {
+			return c.digits[0], nil
+		}
+	}
 	possible := c.readNumber(text)
 	if possible == 0 {
 		return nil, errNumber

@@ -23,6 +23,9 @@ func loadZone(name string) (*time.Location, error) {
 
 func (r *Reader) appendTimestamp(dst []byte, c *column, text []byte) ([]byte, error) {
 	if v, err := value.ParseTimestamp(text); err == nil {
+		if text[len(text)-1] == 'Z' {
+			return append(append(append(dst, '"'), text...), '"'), nil
+		}
 		return value.AppendJSON(dst, v), nil
 	}
 	m, err := parseMoment(text)
