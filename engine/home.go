@@ -53,9 +53,8 @@ func (m *Machine) MoveTo(h Home) error {
 		m.revision = h.Revision
 		m.recordSkip(from)
 	}
-	if h.Another && h.Revision > 0 && m.log.history.on {
-		// Under this name, the revisions up to h.Revision meant other states.
-		m.trimHistory(h.Revision + 1)
+	if h.Another && h.Revision > 0 {
+		m.restartHistory() // under this name, the earlier revisions meant other states
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (v *View) At(revision uint64, past Past, env *lang.Env) (*View, error) {
 		return nil, ErrNeverHad
 	case !h.on && revision == v.pos.Revision:
 		return v.Clone(), nil
-	case !h.on && v.pos.Format < FormatHistory:
+	case !h.on && v.pos.Format < FormatHistory && revision >= v.groupStart:
 		return nil, ErrNoHistory
 	case !h.on:
 		return nil, &CompactedError{Earliest: v.pos.Revision}

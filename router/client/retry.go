@@ -234,6 +234,11 @@ func (c *Client) attempt(ctx context.Context, server string, r *call) (*answer, 
 	if resp.StatusCode/100 != 2 {
 		return nil, problemOf(server, resp.StatusCode, resp.Header, body)
 	}
+	// Earlier versions ignore the parameter and answer with the present state.
+	if at := r.query.Get("at_revision"); at != "" && revision(resp.Header) != 0 && at != strconv.FormatUint(revision(resp.Header), 10) {
+		return nil, &Problem{Status: http.StatusNotImplemented, Code: "not_implemented", Outcome: NotApplied, Server: server,
+			Detail: "the node runs an earlier version without at_revision: upgrade it first"}
+	}
 	return &answer{server: server, status: resp.StatusCode, header: resp.Header, body: body}, nil
 }
 
