@@ -25,7 +25,7 @@ func TestParametersWithoutEffectAreRefused(t *testing.T) {
 		"DELETE " + bankPath + "?wait=":                     "wait: write true or false",
 		"DELETE /v1/nodes/n1?force=perhaps":                 "force: write true or false",
 		"GET " + bankPath + "/changes?form=0&follow=false":  "did you mean from?",
-		"GET " + rows + "?order=desc":                       "which takes key, prefix, index, limit, after, consistency, at_revision, min_revision, max_lag_ms and timeout",
+		"GET " + rows + "?order=desc":                       "which takes key, prefix, index, limit, after, raw, consistency, at_revision, min_revision, max_lag_ms and timeout",
 		"GET " + rows + "?limit=abc":                        "limit: write a whole number from 1 to 1000",
 		"GET " + rows + "?LIMIT=2":                          "did you mean limit?",
 		"GET " + rows + "?limit=2&limit=3":                  "limit: it is given more than once",
