@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -145,6 +146,9 @@ func (r *importRun) table(ctx context.Context, t importTable) error {
 }
 
 func (r *importRun) fromFile(cmd *cobra.Command, args []string) error {
+	if err := r.reading.Check(); err != nil {
+		return usagef("%w", err)
+	}
 	in := r.in
 	if len(args) == 2 && isInteractive(in) {
 		return usagef("no input: name a file, or - for standard input")
@@ -185,9 +189,11 @@ func (r *importRun) readFile(ctx context.Context, table string, in io.Reader, si
 	if size == 0 {
 		in = interruptible(reading, in)
 	}
+	slow := time.AfterFunc(importLogEvery, func() { r.say("reading the start of the input, which decides how all rows are read") })
 	file, err := importer.OpenFile(in, importer.FileOptions{
 		Options: r.reading, Matcher: matcher, Size: size, Partial: r.upsert || r.skip, Notify: r.note,
 	})
+	slow.Stop()
 	if err != nil {
 		return err
 	}

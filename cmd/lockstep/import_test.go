@@ -51,17 +51,18 @@ func TestImportCommand(t *testing.T) {
 
 // The import is killed, then interrupted while its pipe is silent, and then loses the primary.
 func killAndResumeImport(t *testing.T, info dev.Info, cl *client.Client) {
-	lines, rejected := []string{"id,balance\n"}, "id,balance\n"
+	const header = "id,balance,padding\n" // the first run needs more than the megabyte that decides the format
+	lines, rejected := []string{header}, header
 	for i := 1; i <= 30000; i++ {
-		line := fmt.Sprintf("%d,%d\n", 1e6+i, i)
+		line := fmt.Sprintf("%d,%d,%080d\n", 1e6+i, i, 0)
 		if i%500 == 0 {
-			line = fmt.Sprintf([]string{"x%d,1\n", "1000001,%d\n"}[i/500%2], i)
+			line = fmt.Sprintf([]string{"x%d,1,0\n", "1000001,%d,0\n"}[i/500%2], i)
 			rejected += line
 		}
 		lines = append(lines, line)
 	}
 	rejects := filepath.Join(t.TempDir(), "rejects.csv")
-	args := []string{"import", "bank", "savings", "--server", addresses(info), "--rejects", rejects}
+	args := []string{"import", "bank", "savings", "--server", addresses(info), "--ignore", "padding", "--rejects", rejects}
 	start := func(rows int, position int64) (*process, io.WriteCloser) {
 		p := &process{t: t, cmd: command(t, args...)}
 		p.cmd.Stdout, p.cmd.Stderr = &p.errs, &p.errs

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -22,7 +23,7 @@ type FileOptions struct {
 
 // File is the Source for the formats of package tabular.
 type File struct {
-	Header  []byte  // for Options.Header; empty for JSON
+	Header  []byte  // for Options.Header
 	Matches []Match // in JSON, Next adds the names that appear later
 
 	options FileOptions
@@ -48,7 +49,7 @@ func OpenFile(in io.Reader, o FileOptions) (*File, error) {
 			f.columns = append(f.columns, m.Column)
 		}
 	}
-	if err == nil && len(f.Header) > 0 {
+	if err == nil && bytes.ContainsAny(f.Header, "\r\n") { // without a header line, more names may follow
 		err = o.Matcher.Check(reader.Columns(), f.columns, o.Partial)
 	}
 	if err != nil {
