@@ -105,6 +105,7 @@ func TestTypesHoldAllValues(t *testing.T) {
 		{"DATE", "1700000000", "0", "int", "1700000000", "0"},
 		{"JSON", `'{"a": [1]}'`, "'2'", "json", `{"a":[1]}`, "2"},
 		{"JSON", "'null'", "NULL", "string", `"null"`, "null"},
+		{"JSON", "'[0.1234567890123456789]'", "1", "string", `"[0.1234567890123456789]"`, `"1"`},
 	} {
 		expect(t, "CREATE TABLE t(v "+c[0]+"); INSERT INTO t VALUES ("+c[1]+"), ("+c[2]+")",
 			"v: {type: "+c[3], "rows: 1 "+c[4]+"; 2 "+c[5]+";")

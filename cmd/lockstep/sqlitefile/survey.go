@@ -47,7 +47,8 @@ func (s *survey) add(v *cell) {
 	s.keyBytes = max(s.keyBytes, len(v.data)+bytes.Count(v.data, []byte{0})+overhead)
 	if !s.notJSON && !v.isNumber() {
 		doc, err := value.FromJSON(v.data)
-		s.notJSON = err != nil || doc.Kind() == value.Null // it would become SQL's NULL
+		// JSON's null would become the same as SQL's NULL.
+		s.notJSON = err != nil || doc.Kind() == value.Null || hasLongFraction(v.data)
 	}
 	if !s.notBool {
 		_, ok := v.bool()
@@ -56,6 +57,18 @@ func (s *survey) add(v *cell) {
 	if !s.notTime {
 		s.addTime(v)
 	}
+}
+
+// hasLongFraction reports whether text has a decimal number with more digits than a double keeps.
+func hasLongFraction(text []byte) bool {
+	const doubleDigits = 17
+	for number := range bytes.FieldsFuncSeq(text, func(r rune) bool { return r != '.' && (r < '0' || r > '9') }) {
+		significant := bytes.Trim(number, "0.")
+		if bytes.ContainsRune(number, '.') && len(significant)-bytes.Count(significant, []byte(".")) > doubleDigits {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *survey) addTime(v *cell) {
