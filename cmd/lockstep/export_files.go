@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
-	"path/filepath"
 
 	"lockstep/cmd/lockstep/exporter"
 	"lockstep/engine/schema/tree"
@@ -36,37 +34,27 @@ func (e *tableExport) writeFile(ctx context.Context, source *exporter.Export, na
 	return file.Commit()
 }
 
-// writeFolder fills a temporary folder and renames it, so that files of two exports never mix.
+// writeFolder needs a new folder, so that files of two exports never mix.
 func (e *tableExport) writeFolder(ctx context.Context, source *exporter.Export) error {
-	target := filepath.Clean(e.out)
-	if resolved, err := filepath.EvalSymlinks(target); err == nil {
-		target = resolved
-	}
-	switch entries, err := os.ReadDir(target); {
-	case len(entries) > 0 || target == ".":
+	folder, err := outfile.CreateFolder(e.out)
+	switch {
+	case errors.Is(err, fs.ErrExist):
 		return usagef("the folder %s is in use: name a new one in --out", e.out)
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	case err != nil:
 		return usagef("--out: %w", err)
 	}
-	partial, err := os.MkdirTemp(filepath.Dir(target), filepath.Base(target)+".partial-")
-	if err != nil {
-		return usagef("--out: %w", err)
-	}
-	defer os.RemoveAll(partial)
+	defer folder.Discard()
 	schema, err := tree.JSONToYAML(source.Schema)
 	if err != nil {
 		return err
 	}
-	if err := outfile.Write(filepath.Join(partial, "schema.yaml"), schema, outfile.Private); err != nil {
+	if err := outfile.Write(folder.Path("schema.yaml"), schema, outfile.Private); err != nil {
 		return err
 	}
 	for _, t := range source.Tables {
-		if err := e.writeFile(ctx, source, filepath.Join(partial, filepath.Base(t.Name)+"."+e.format+e.compression), t); err != nil {
+		if err := e.writeFile(ctx, source, folder.Path(t.Name+"."+e.format+e.compression), t); err != nil {
 			return err
 		}
 	}
-	if err := os.Remove(target); err != nil && !errors.Is(err, fs.ErrNotExist) { // an empty folder
-		return err
-	}
-	return os.Rename(partial, target)
+	return folder.Commit()
 }

@@ -27,9 +27,13 @@ function sorted(rows, i, column, direction) {
 
 // csv has the node's format: null is an empty field, and empty text has quotes.
 function csv(columns, rows) {
-  const quote = text => /^$|[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
-  const field = (v, i) => v === null ? "" : quote(typeof v === "string" && columns[i].type !== "json" ? v : write(v));
-  return [columns.map(c => quote(c.name)), ...rows.map(row => row.map(field))].map(fields => fields.join(",") + "\r\n").join("");
+  const quote = text => /^$|^\s|\s$|[",;|\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  // A spreadsheet must not run text as a formula. The rule is that of package csvfield.
+  const escape = text => /^'*([ \t\n\f\r]*[-=+@]|[\t\r])/.test(text) ? "'" + text : text;
+  const isText = (v, type) => type === "string" || type === "bytes" || !/^-[\d.]+s?$/.test(v);
+  const plain = (v, type) => typeof v !== "string" || type === "json" ? write(v) : isText(v, type) ? escape(v) : v;
+  const field = (v, i) => v === null ? "" : quote(plain(v, columns[i].type));
+  return [columns.map(c => quote(escape(c.name))), ...rows.map(row => row.map(field))].map(fields => fields.join(",") + "\r\n").join("");
 }
 
 function button(attributes, words, pressed) {
