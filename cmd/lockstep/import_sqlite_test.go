@@ -1,0 +1,77 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/ncruces/go-sqlite3"
+)
+
+func TestImportSQLite(t *testing.T) {
+	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
+	t.Setenv("LOCKSTEP_SERVER", addresses(info))
+	t.Chdir(t.TempDir())
+	change := func(sql string) {
+		t.Helper()
+		db, err := sqlite3.Open("app.db")
+		if err == nil {
+			err = errors.Join(db.Exec(sql), db.Close())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(args string, code int, wants ...string) string {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "lockstep", strings.Fields("import --sqlite app.db "+args)...)
+		out, _ := cmd.CombinedOutput()
+		got := cmd.ProcessState.ExitCode()
+		for _, want := range wants {
+			if got != code || !strings.Contains(string(out), want) {
+				t.Fatalf("%s: want exit code %d and %q, got %d and\n%s", args, code, want, got, out)
+			}
+		}
+		return string(out)
+	}
+	change(`CREATE TABLE Items(ItemID INTEGER PRIMARY KEY, "E-mail" TEXT UNIQUE, sold BOOL, at DATETIME, photo BLOB, price REAL);
+		INSERT INTO Items VALUES (9007199254740993, NULL, 1, '2026-03-04 05:06:07', x'ff', 0.1), (1, NULL, 0, NULL, NULL, 1e300);
+		CREATE TABLE log(n INT); INSERT INTO log VALUES (1), ('two'), (3);
+		CREATE TABLE notes(item REFERENCES Items)`)
+
+	expect("shop", exitRefused, "lockstep group create shop")
+	expect("bank --raw", exitUsage, "--raw doesn't apply")
+	expect("bank nothing", exitRefused, "Items, log, notes")
+	expect("bank --print-schema", 0, "accounts:", "procedures:", "items:")
+	expect("bank --dry-run", 0, "items (dry run): 2 inserted", `{"rowid":2,"n":"two"}`)
+	expect("bank", 0, "key: [item_id]", "notes: foreign key", "items: 2 inserted", "log: 3 inserted")
+	must(t, "tx", "bank", "open", "id=ann", "owner=Ann", "balance:=1")
+	got := must(t, "sql", "bank", "select item_id, sold, at, photo, price from items", "-ojson")
+	if want := `[[1,false,null,null,1e+300],["9007199254740993",true,"2026-03-04T05:06:07Z","/w==",0.1]]`; !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	expect("bank", exitRefused, "--upsert")
+	expect("bank --skip-existing", 0, "3 skipped")
+	expect("bank Items --upsert --ignore E-mail", 0, "2 updated")
+
+	// The edited proposal rejects a row of the second table.
+	must(t, "group", "create", "shop", "--copies", "1")
+	expect("shop items", 0, "items: 2 inserted")
+	edited := strings.Replace(must(t, "import", "shop", "--sqlite", "app.db", "--print-schema"), "type: json", "type: int", 1)
+	if err := os.WriteFile("schema.yaml", []byte(edited), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	must(t, "schema", "apply", "shop", "schema.yaml")
+	id := strings.Fields(expect("shop --skip-existing", exitRefused, `table log: line 2, column n, value "two"`))[1]
+	resume := "shop --skip-existing --rejects bad.jsonl --resume " + id
+	change("UPDATE log SET n = 7 WHERE rowid = 1")
+	expect(resume, exitRefused, "differ")
+	change("UPDATE log SET n = 1 WHERE rowid = 1")
+	expect(resume, 0, "log: 2 inserted, 0 updated, 0 skipped, 1 rejected", "notes: 0 inserted")
+	if got, err := os.ReadFile("bad.log.jsonl"); string(got) != `{"rowid":2,"n":"two"}`+"\n" {
+		t.Errorf("the rejected rows are %q (%v)", got, err)
+	}
+}
