@@ -20,6 +20,7 @@ var histories = []history{
 	{"bank", makeBank}, {"shop", makeShop}, {"reservations", makeReservations},
 	{"jobs", makeJobs}, {"ratelimit", makeRateLimit}, {"kitchen", makeKitchen},
 	{"typed", makeTyped},
+	{"imports", makeImports},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its
