@@ -56,11 +56,8 @@ table. With sql and xlsx, it writes one file.`,
 			if e.group = args[0]; len(args) == 2 {
 				e.table = args[1]
 			}
-			switch {
-			case e.all == (e.table != ""):
+			if e.all == (e.table != "") {
 				return usagef("give either a table or --all")
-			case e.revision == 0 && cmd.Flags().Changed("at-revision"):
-				return usagef("--at-revision: revisions start at 1")
 			}
 			if err := e.chooseFormat(); err != nil {
 				return err
@@ -81,7 +78,7 @@ table. With sql and xlsx, it writes one file.`,
 	c.Flags().StringVar(&e.out, "out", "", "the `FILE` or folder to write (default: standard output, or the folder GROUP)")
 	c.Flags().StringVar(&e.dialect, "dialect", "", "for sql: sqlite or postgresql (default sqlite)")
 	c.Flags().BoolVar(&e.raw, "raw", false, "for csv: don't put ' before text that a spreadsheet would run as a formula")
-	c.Flags().Uint64Var(&e.revision, "at-revision", 0, "export the state at an earlier `REVISION`")
+	c.Flags().Var((*revisionFlag)(&e.revision), "at-revision", "export the state at an earlier `REVISION`")
 	return c
 }
 

@@ -50,7 +50,7 @@ what each step read, by which key or index, and what it cost.`,
 	form.flag(c)
 	c.Flags().StringVarP(&file, "file", "f", "", "read the document from `FILE`; - is standard input")
 	c.Flags().StringVar(&fresh.Consistency, "consistency", "", "linearizable, session, bounded or local")
-	c.Flags().Uint64Var(&fresh.AtRevision, "at-revision", 0, "read the state at this `REVISION`")
+	c.Flags().Var((*revisionFlag)(&fresh.AtRevision), "at-revision", "read the state at this `REVISION`")
 	c.Flags().Uint64Var(&fresh.MinRevision, "min-revision", 0, "with session: the `REVISION` to wait for")
 	c.Flags().DurationVar(&fresh.MaxLag, "max-lag", 0, "with bounded: how old the answer may be")
 	c.Flags().IntVar(&o.Limit, "limit", 0, "return at most this many `ROWS` of the query's scan")

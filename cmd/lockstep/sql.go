@@ -85,7 +85,7 @@ If the stream fails, the exit code is not 0 and the last line is not valid CSV.
 	c.Flags().StringVarP(&file, "file", "f", "", "read statements from `FILE`; - is standard input")
 	c.Flags().StringVar(&history, "history", "~/.lockstep_sql_history", "the shell's history `FILE`; empty saves none")
 	c.Flags().StringVar(&s.options.Consistency, "consistency", "", "linearizable, session, bounded or local")
-	c.Flags().Uint64Var(&s.options.AtRevision, "at-revision", 0, "read the state at this `REVISION`")
+	c.Flags().Var((*revisionFlag)(&s.options.AtRevision), "at-revision", "read the state at this `REVISION`")
 	c.Flags().Uint64Var(&s.options.MinRevision, "min-revision", 0, "with session: the `REVISION` to wait for")
 	c.Flags().DurationVar(&s.options.MaxLag, "max-lag", 0, "with bounded: how old the answer may be")
 	c.Flags().BoolVar(&s.options.Explain, "explain", false, "show the plan instead of running the statement")
