@@ -75,11 +75,10 @@ func (p *Program) RunImport(f *lang.Frame, st State, lim *Limits, ledger Ledger)
 	}), nil, err
 }
 
-// admit aborts a batch that would repeat or leave out rows.
+// admit aborts a batch that would repeat or leave out rows. A finished import may continue,
+// because a pipe that closed early looks like a complete input.
 func (p *Progress) admit(id string, from, to int64, hasRows bool) *Abort {
 	switch {
-	case p.Done:
-		return &Abort{Code: CodeConflict, Step: importStep, Message: "the import " + id + " is complete"}
 	case p.Position != from:
 		return &Abort{Code: CodeConflict, Step: importStep,
 			Message: "the import " + id + " is at position " + strconv.FormatInt(p.Position, 10) + ", not " + strconv.FormatInt(from, 10)}

@@ -177,7 +177,9 @@ func (j *job) resume(ctx context.Context) error {
 		return err
 	}
 	if more, end := j.queue.peek(ctx, nil, 1); len(more) > 0 {
-		return fmt.Errorf("import %s is finished, but the input has new rows from line %d on: start a new import for them", j.ID, more[0].Line)
+		j.Notify(fmt.Sprintf("the earlier input was shorter: continuing with the new rows from line %d on", more[0].Line))
+		j.report.Done = false
+		return nil
 	} else if !errors.Is(end, io.EOF) {
 		return end
 	}
@@ -197,7 +199,11 @@ func (j *job) compare(ctx context.Context) error {
 		}
 		last := items[len(items)-1]
 		if seen += int64(len(items)); seen == position && last.hash != j.note.Hash {
-			return fmt.Errorf("the rows up to line %d differ from those that import %s has read: use the same input and options, and change only later rows", last.Line, j.ID)
+			advice := "use the same input and options, and change only later rows"
+			if j.report.Done {
+				advice += fmt.Sprintf(". If the earlier input broke off inside line %d, that row may be stored incomplete: check it, and start a new import with --upsert", last.Line)
+			}
+			return fmt.Errorf("the rows up to line %d differ from those that import %s has read: %s", last.Line, j.ID, advice)
 		}
 		j.queue.drop(len(items))
 		j.Progress(Progress{Records: seen, Share: last.Share, Comparing: true})
