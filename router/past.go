@@ -29,14 +29,16 @@ func (s *Server) openView(rq *request, f *localGroup) (View, error) {
 	if revision == 0 {
 		return f.View(rq.caller.Who())
 	}
-	// A stream outlives the request and its deadline.
-	streams := rq.route != routeQuery && acceptedFormat(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept)) != sqlJSON
+	// Reading the feed is part of a statement's work, and has the same limits.
+	if q := rq.sql; q != nil {
+		return f.ViewAt(rq.caller.Who(), revision, func() error { return q.running.poll(q.running.spent) })
+	}
 	deadline := rq.deadline
 	return f.ViewAt(rq.caller.Who(), revision, func() error {
 		switch {
 		case s.ctx.Err() != nil:
 			return &Problem{Code: "draining", Detail: "this node is stopping"}
-		case !streams && !time.Now().Before(deadline):
+		case !time.Now().Before(deadline):
 			return tooLate("the deadline passed while the changes after at_revision were read: try again, or allow more time (timeout=)")
 		}
 		return nil

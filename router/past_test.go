@@ -1,7 +1,10 @@
 package router
 
 import (
+	"context"
+	"errors"
 	"testing"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -31,6 +34,37 @@ func TestAnswersThatIgnoreAtRevisionAreNotRelayed(t *testing.T) {
 		answer.SetBodyString(`{"type":"/problems/` + c.code + `"}`)
 		if got := rq.ignoredAtRevision(&answer); got != c.ignored {
 			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
+
+// pollingGroup polls once, as the first read of an earlier revision does.
+type pollingGroup struct{ Group }
+
+func (pollingGroup) ViewAt(_ access.Who, _ uint64, poll func() error) (View, error) {
+	return nil, poll()
+}
+
+func TestLimitsApplyWhileTheFeedIsRead(t *testing.T) {
+	gone, cancel := context.WithCancelCause(t.Context())
+	cancel(clientGone())
+	for name, c := range map[string]struct {
+		stream *sqlRequest
+		code   string
+	}{
+		"page":             {nil, "deadline_exceeded"},
+		"late stream":      {&sqlRequest{deadline: time.Now()}, "deadline_exceeded"},
+		"abandoned stream": {&sqlRequest{ctx: gone}, clientGone().Code},
+	} {
+		s, rq := &Server{ctx: t.Context()}, &request{ctx: &fasthttp.RequestCtx{}, sql: c.stream}
+		rq.ctx.Request.SetRequestURI("/rows?at_revision=5")
+		rq.ctx.Request.Header.Set("Accept", "text/csv, */*")
+		if q := c.stream; q != nil {
+			q.rq, q.running = rq, &statement{sqlRequest: q}
+		}
+		_, err := s.openView(rq, &localGroup{Group: pollingGroup{}})
+		if p, ok := errors.AsType[*Problem](err); !ok || p.Code != c.code {
+			t.Errorf("%s: got %v, want %s", name, err, c.code)
 		}
 	}
 }

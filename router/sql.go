@@ -31,6 +31,7 @@ type sqlRequest struct {
 	escape   bool                       // of formulas in CSV
 	deadline time.Time                  // zero if a stream has none
 	replica  atomic.Pointer[localGroup] // set if the statement runs here
+	running  *statement                 // set before the snapshot is read
 
 	// Both are nil until watch is called, which short statements never do.
 	ctx     context.Context
@@ -74,6 +75,7 @@ func (q *sqlRequest) answer(rq *request, f *localGroup, v View) (*Problem, bool)
 	s := q.srv
 	q.replica.Store(f)
 	st := &statement{sqlRequest: q, group: f, view: v}
+	q.running = st
 	defer func() {
 		if !rq.stream {
 			st.release()
