@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"lockstep/txlog/testkit/wait"
 )
 
 // n3 has no copy, so it forwards and relays.
@@ -79,5 +81,33 @@ func TestEveryNodeReadsEarlierRevisions(t *testing.T) {
 	nodes[0].must("POST", "/v1/groups", `{"name": "shop", "nodes": ["n1", "n2"]}`)
 	if status, text := nodes[0].as("", "GET", group+"/tables/items/rows?"+at, ""); status != 410 || !strings.Contains(text, "earliest available revision is 10000") {
 		t.Errorf("a revision of the deleted group: %d %s", status, text)
+	}
+}
+
+func TestRolesDoNotPermitReplacedProcedures(t *testing.T) {
+	t.Parallel()
+	admin := sqlCluster(t, 1, 1)[0]
+	admin.do("POST", "groups", `{"name": "h", "nodes": ["n1"]}`)
+	const schema = `{"tables": {"t": {"columns": {"id": {"type": "int"}}, "key": ["id"]}}, "procedures": {"kept": %[1]s"1"}, "changed": %[1]s%[2]q}%[3]s}}`
+	const scan = `{"steps": [{"scan": {"table": "t", "limit": 9, "as": "found"}}], "return": `
+	admin.do("PUT", "groups/h/schema", fmt.Sprintf(schema, scan, "found", `, "removed": `+scan+`"found"}`))
+	admin.do("PUT", "groups/h/schema", fmt.Sprintf(schema, scan, "size(found)", ""))
+	token := func(role string) string {
+		var made struct{ Token string }
+		admin.check(json.Unmarshal([]byte(admin.do("POST", "auth/tokens", fmt.Sprintf(`{"name": %q, "roles": [%[1]q]}`, role))), &made))
+		return made.Token
+	}
+	admin.token = token("admin")
+	wait.Works(t, func() error { _, err := admin.try("PUT", "auth", `{"enabled": true}`); return err })
+	admin.do("PUT", "roles/app", "role: app\ngroup: h\ncall: ['*']")
+	app := admin
+	app.token = token("app")
+	const query = "groups/h/query?at_revision=1"
+	wait.Works(t, func() error { _, err := app.try("POST", query, `{"procedure": "kept"}`); return err })
+	for _, call := range []string{`{"procedure": "changed"}`, `{"procedure": "removed"}`} {
+		admin.do("POST", query, call)
+		if text, err := app.try("POST", query, call); err == nil || !strings.Contains(err.Error(), "may not call its earlier version") {
+			t.Errorf("%s: got %s, %v", call, text, err)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/partition"
+	"lockstep/engine/program"
 	"lockstep/router"
 )
 
@@ -16,11 +17,34 @@ func (c *Replica) ViewAt(who access.Who, revision uint64, poll func() error) (ro
 	if err != nil {
 		return nil, err
 	}
+	present := v.Compiled()
 	if err := v.Rewind(revision, poll); err != nil {
 		defer v.Close()
 		return nil, rewindProblem(err, revision, v.Position().Revision)
 	}
-	return c.viewFor(who, v), nil
+	shown := c.viewFor(who, v)
+	if present != v.Compiled() {
+		shown.laterSchema = present
+	}
+	return shown, nil
+}
+
+// guardReplaced refuses a procedure that was changed or removed since the view's revision, unless the
+// caller may read everything. A role permits today's procedure, and the earlier one may show more.
+func (v *View) guardReplaced(name string) *program.Refusal {
+	if name == "" || v.laterSchema == nil || v.Rules == nil || v.Rules.SeesAll(v.Who, v.Now().UnixMilli(), "") ||
+		procedureText(v.Compiled(), name) == procedureText(v.laterSchema, name) {
+		return nil
+	}
+	return forbidden(&program.Abort{Code: access.Code, Step: access.Step,
+		Message: fmt.Sprintf("at_revision: %s has changed since revision %d, and %s may not call its earlier version: use a later revision", name, v.Revision(), v.Who.Name)})
+}
+
+func procedureText(c *program.Compiled, name string) string {
+	if _, ok := c.Procedure(name); !ok {
+		return ""
+	}
+	return string(c.Doc.Cursor(nil).Field("procedures").Field(name).Node.AppendCanonical(nil))
 }
 
 func rewindProblem(err error, revision, present uint64) error {

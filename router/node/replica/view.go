@@ -24,7 +24,8 @@ type View struct {
 	group       string
 	Directory   *callers.Directory
 	clock       *clock.Clock
-	Rules       *Rules // nil if authentication is off
+	Rules       *Rules            // nil if authentication is off
+	laterSchema *program.Compiled // the present schema, if the view has an earlier one
 }
 
 // Revision returns the snapshot's revision.
@@ -110,6 +111,9 @@ func (v *View) guardTable(name string) *program.Refusal {
 
 // guardQuery is guard for a query, either a procedure or inline steps.
 func (v *View) guardQuery(p *program.Program, params value.Value) *program.Refusal {
+	if refusal := v.guardReplaced(p.Name); refusal != nil {
+		return refusal
+	}
 	return v.guard(access.Request{Inline: p.Name == "", Program: p, Params: params})
 }
 
