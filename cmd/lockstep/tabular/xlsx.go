@@ -109,8 +109,12 @@ var errRowTooLong = fmt.Errorf("the row is larger than %d MiB", MaxRecordBytes>>
 
 func (s *xlsxSource) next(rec *Record) error {
 	err := s.readRow(rec)
-	if err != io.EOF || s.row < fullSheet || !s.isSequel(s.current+1) {
+	if err != io.EOF || !s.isSequel(s.current+1) {
 		return s.locate(err)
+	}
+	if s.row < fullSheet {
+		s.r.note("Sheet %q is skipped, because the sheet before it is not full. Import it with --sheet.", s.book.sheets[s.current+1].Name)
+		return io.EOF
 	}
 	s.done += s.part.size
 	if err = s.start(s.current + 1); err == nil {
