@@ -99,6 +99,9 @@ type Copy interface {
 	// ViewAt returns the state at a revision. Its reads call poll during long work, and end with
 	// its error.
 	ViewAt(who access.Who, revision uint64, poll func() error) (View, error)
+	// PinnedView is like ViewAt, with 0 for the present. The revision stays available to PinnedView
+	// until shortly after the view is closed, even if the change feed passes it.
+	PinnedView(who access.Who, revision uint64, poll func() error) (View, error)
 	// Lag returns how many revisions the replica is behind the primary's last known revision.
 	Lag() uint64
 	// KeyWindowSeconds returns how long idempotency keys are actually kept.

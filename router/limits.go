@@ -84,6 +84,8 @@ const maxHeavyWaiting = 64
 
 // Limits of SQL statements.
 const (
+	// tableDutyCycle replaces sqlDutyCycle for table streams, so that large exports finish.
+	tableDutyCycle = 0.5
 	// sqlDutyCycle is the share of the time in which a heavy statement runs while the node is busy
 	// with transactions. It pauses after each sqlSlice of work.
 	sqlDutyCycle = 0.1

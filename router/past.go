@@ -26,12 +26,15 @@ func (rq *request) atRevision() uint64 {
 // openView returns the state that a read asks for.
 func (s *Server) openView(rq *request, f *localGroup) (View, error) {
 	revision := rq.atRevision()
+	if rq.streamsTable() {
+		return f.PinnedView(rq.caller.Who(), revision, rq.sql.pollHistory)
+	}
 	if revision == 0 {
 		return f.View(rq.caller.Who())
 	}
 	// Reading the feed is part of a statement's work, and has the same limits.
 	if q := rq.sql; q != nil {
-		return f.ViewAt(rq.caller.Who(), revision, func() error { return q.running.poll(q.running.spent) })
+		return f.ViewAt(rq.caller.Who(), revision, q.pollHistory)
 	}
 	deadline := rq.deadline
 	return f.ViewAt(rq.caller.Who(), revision, func() error {
@@ -44,6 +47,8 @@ func (s *Server) openView(rq *request, f *localGroup) (View, error) {
 		return nil
 	})
 }
+
+func (q *sqlRequest) pollHistory() error { return q.running.poll(q.running.spent) }
 
 // UnknownPastRevision returns the problem for an at_revision that the group never had.
 func UnknownPastRevision(revision, present uint64) *Problem {

@@ -64,7 +64,12 @@ func (s *Server) serveSQL(rq *request, f *localGroup) *Problem {
 		return s.serveElsewhere(rq)
 	}
 	s.stampLag(rq, f)
-	return s.read(rq, f, q.answer)
+	p := s.read(rq, f, q.answer)
+	// Another replica may have pinned the revision.
+	if p != nil && p.Code == "compacted" && rq.streamsTable() && q.relayToAny(p) == nil {
+		return nil
+	}
+	return p
 }
 
 // streamsSQL reports whether the answer may be too long to forward as one message.

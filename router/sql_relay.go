@@ -86,12 +86,14 @@ func (q *sqlRequest) relayToAny(otherwise *Problem) *Problem {
 		return otherwise
 	}
 	var busy *busyReplica
+	var unpinned *unpinnedReplica
 	for _, c := range q.srv.cfg.Relays.RelayTargets(q.rq.group) {
 		switch err := q.relayFrom(c); {
 		case err == nil:
 			return nil
 		case q.ctx.Err() != nil:
 			return problemOf(context.Cause(q.ctx))
+		case errors.As(err, &unpinned):
 		case !errors.As(err, &busy) && errors.Is(err, errors.ErrUnsupported):
 			otherwise = sqlUnsupported()
 		}
@@ -99,8 +101,17 @@ func (q *sqlRequest) relayToAny(otherwise *Problem) *Problem {
 	if busy != nil && q.srv.relayAnswer(q.rq, busy.answer, false) == nil {
 		return nil
 	}
+	// This refusal is final, so it comes last: a busy replica may have the revision.
+	if unpinned != nil && q.srv.relayAnswer(q.rq, unpinned.answer, false) == nil {
+		return nil
+	}
 	return otherwise
 }
+
+// unpinnedReplica is the refusal of a compacted revision, which another replica may have pinned.
+type unpinnedReplica struct{ answer []byte }
+
+func (*unpinnedReplica) Error() string { return "the copy no longer has the revision" }
 
 // busyReplica is a refusal after which another replica may do better.
 type busyReplica struct{ answer []byte }
@@ -135,6 +146,9 @@ func (q *sqlRequest) relayFrom(c spread.Copy) error {
 	frame, p := r.next()
 	if p != nil {
 		return p
+	}
+	if rq.streamsTable() && bytes.HasPrefix(frame[1:], []byte("HTTP/1.1 410 ")) {
+		return &unpinnedReplica{frame[1:]}
 	}
 	if a := (attempt{copy: c, raw: frame[1:]}); !s.takeAnswer(rq, &a) {
 		return cmp.Or[error](a.err, &busyReplica{a.raw})

@@ -31,6 +31,8 @@ func (rq *request) wantsTable() bool {
 	return acceptedFormat(accept) != sqlJSON || rq.ctx.QueryArgs().Has("raw")
 }
 
+func (rq *request) streamsTable() bool { return rq.route == routeRows && rq.streamsSQL() }
+
 func (rq *request) selectsPage() bool {
 	args := rq.ctx.QueryArgs()
 	return args.Has("key") || args.Has("limit") || args.Has("after")

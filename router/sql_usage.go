@@ -163,10 +163,18 @@ func (st *statement) leaveHeavy() {
 func (st *statement) yieldToTransactions(worked time.Duration) {
 	before := st.applied
 	if st.applied = st.srv.cfg.Applied(); st.applied > before {
-		full := time.Duration(float64(worked) * (1 - sqlDutyCycle) / sqlDutyCycle)
-		st.pause(min(full, time.Duration(st.applied-before)*sqlPausePerTransaction, sqlTurn))
+		st.pause(min(st.rq.longestPause(worked), time.Duration(st.applied-before)*sqlPausePerTransaction, sqlTurn))
 	}
 	st.slice = time.Now()
+}
+
+// longestPause returns the pause that leaves the request its share of the time.
+func (rq *request) longestPause(worked time.Duration) time.Duration {
+	share := sqlDutyCycle
+	if rq.streamsTable() {
+		share = tableDutyCycle
+	}
+	return time.Duration(float64(worked) * (1 - share) / share)
 }
 
 func (st *statement) pause(d time.Duration) {

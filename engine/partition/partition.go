@@ -91,6 +91,7 @@ type Partition struct {
 	checkpoints        checkpoints
 	tail               tail
 	views              views
+	pins               pins
 	layers             layers
 	uncommittedEntries replayBuffer
 	due                bool // commit before the next entry
@@ -361,6 +362,7 @@ func (p *Partition) Close() error {
 	close(p.closed)
 	p.waiters.close()
 	p.checkpoints.close()
+	p.pins.dropAll()
 	p.layers.close()
 	return p.store.Close()
 }

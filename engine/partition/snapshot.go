@@ -69,6 +69,7 @@ func (p *Partition) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error
 	}
 	p.views.setPrivate(true)
 	defer p.views.setPrivate(false)
+	defer p.pins.dropAll()
 	if err := p.store.RecoverFrom(r, stop); err != nil {
 		return err
 	}

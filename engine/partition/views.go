@@ -81,6 +81,7 @@ type View struct {
 	env    *lang.Env
 	of     *Partition
 	layer  *layer // nil unless the view shows an earlier revision
+	pin    *pin   // set by PinnedView
 }
 
 // View returns a view of all applied entries.
@@ -119,6 +120,10 @@ func (v *View) Rehearse(document []byte, rows uint64, stop <-chan struct{}) engi
 
 // Close releases the view. A second Close does nothing.
 func (v *View) Close() {
+	if v.pin != nil {
+		v.of.pins.release(v.pin)
+		v.pin = nil
+	}
 	if v.layer != nil {
 		v.of.layers.release(v.layer)
 		v.layer = nil

@@ -47,6 +47,15 @@ func procedureText(c *program.Compiled, name string) string {
 	return string(c.Doc.Cursor(nil).Field("procedures").Field(name).Node.AppendCanonical(nil))
 }
 
+// PinnedView is like ViewAt, but only for table streams. It keeps the snapshot for the next one.
+func (c *Replica) PinnedView(who access.Who, revision uint64, poll func() error) (router.View, error) {
+	v, err := c.State.PinnedView(revision, poll)
+	if err != nil {
+		return nil, rewindProblem(err, revision, c.State.Position().Revision)
+	}
+	return c.viewFor(who, v), nil
+}
+
 func rewindProblem(err error, revision, present uint64) error {
 	switch compacted, tooOld := errors.AsType[*engine.CompactedError](err); {
 	case tooOld:
