@@ -133,14 +133,17 @@ func (j *job) shrink(b *batch, err error) error {
 		return err
 	}
 	tooMuch := p.Code == "cost_exceeded" || p.Code == "limit_exceeded" || p.Status == http.StatusRequestEntityTooLarge
+	hidden := p.Code == "forbidden" && strings.Contains(p.Detail, "may not see the row") // the key belongs to a row of others
 	switch first := &b.items[b.sent[0]]; {
-	case !tooMuch && p.Status != http.StatusBadRequest:
+	case !tooMuch && !hidden && p.Status != http.StatusBadRequest:
 		return err
 	case len(b.sent) > 1:
 		half := len(b.sent) / 2
 		b.cut(b.sent[half])
-		j.size.rows, j.size.ceiling = half, half
-	case tooMuch:
+		if !hidden {
+			j.size.rows, j.size.ceiling = half, half
+		}
+	case tooMuch || hidden:
 		first.Rejected = &Rejection{Line: first.Line, Code: p.Code, Reason: p.Detail}
 	default:
 		return fmt.Errorf("line %d: %w", first.Line, err)
