@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring alerts dist bench bench-workloads bench-parts bench-diff bench-check dev fmt
+.PHONY: build test race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring alerts dist bench bench-workloads bench-ratios bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -131,6 +131,10 @@ bench-workloads: build
 	for w in transfer groups read smallbank ycsb-a ycsb-b ycsb-c ycsb-d ycsb-e ycsb-f shop jobs reservations ratelimit certify; do \
 		bin/bench throughput --workload $$w --connections 64 --duration 5s || exit 1; echo; \
 	done
+
+# Measure throughput and cost relative to their limits on this machine. Takes about five minutes.
+bench-ratios: build
+	@.ci/bench-ratios
 
 bench-parts:
 	go test -run '^$$' -bench . -benchmem ./...

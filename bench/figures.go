@@ -20,6 +20,7 @@ type Throughput struct {
 	Skew        float64 `json:"skew,omitempty"`
 	Consistency string  `json:"consistency,omitempty"`
 	Figures
+	Cost                       // of the last run
 	Spread    *float64         `json:"spread_percent,omitempty"` // difference between the slowest and the fastest run, in percent of the median
 	Errors    int64            `json:"errors"`                   // answers that were no outcome
 	Aborted   map[string]int64 `json:"aborted,omitempty"`        // aborted transactions, by code
@@ -95,6 +96,7 @@ func (r *Throughput) figures(windows []*measurement, reads bool) {
 	r.Figures = medians(r.Runs)
 	last := windows[len(windows)-1]
 	r.Processes, r.Notes = last.after.since(last.before)
+	r.Cost = last.after.costSince(last.before, float64(last.committed+last.reads))
 	if int64(last.behind)*100 > last.latency.TotalCount() { // a few requests are always due just before the end
 		r.Notes = append(r.Notes, fmt.Sprintf("the rate was not reached: for %d requests, no connection was free until the end", last.behind))
 	}

@@ -113,3 +113,11 @@ func TestNodesTellWhatTheyTake(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCostIsAnAverageOfNodesThatKeptRunning(t *testing.T) {
+	before := &usageMeter{taken: []taken{{name: "n1", seconds: 1, written: 1000}, {name: "n2"}, {name: "n3", seconds: 9}, {name: generator}}}
+	after := &usageMeter{taken: []taken{{name: "n1", seconds: 4, written: 6000}, {name: "n2", seconds: 1, written: 3000}, {name: "n3", seconds: 1}, {name: generator, seconds: 7}}}
+	if got, want := after.costSince(before, 1000), (Cost{CPU: 2000, Written: 4}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

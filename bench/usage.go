@@ -38,6 +38,7 @@ type taken struct {
 	at         time.Time
 	seconds    float64 // CPU time
 	memory     float64 // resident, in MB
+	written    float64 // bytes sent to disks; 0 if the system does not say
 	processors float64 // number it may use
 	elsewhere  bool    // on another machine than bench
 }
@@ -90,9 +91,13 @@ func (m *usageMeter) process(ctx context.Context, name string, pid int) error {
 	if err := errors.Join(err, failed); err != nil {
 		return fmt.Errorf("reading the usage of %s's process: %w", name, err)
 	}
-	m.taken = append(m.taken, taken{
+	now := taken{
 		name: name, at: time.Now(), seconds: times.User + times.System, memory: float64(memory.RSS) / (1 << 20), processors: float64(runtime.NumCPU()),
-	})
+	}
+	if counters, err := p.IOCountersWithContext(ctx); err == nil { // not every system has them
+		now.written = float64(counters.DiskWriteBytes)
+	}
+	m.taken = append(m.taken, now)
 	return nil
 }
 
@@ -101,12 +106,12 @@ func (m *usageMeter) since(before *usageMeter) (all []Usage, notes []string) {
 	capacity := m.began.Sub(before.began).Seconds() * float64(runtime.NumCPU())
 	known, own := 0.0, 0.0
 	for _, now := range m.taken {
-		i := slices.IndexFunc(before.taken, func(t taken) bool { return t.name == now.name })
-		if i < 0 || now.seconds < before.taken[i].seconds {
-			continue // it was started meanwhile
+		was, ok := before.earlier(now)
+		if !ok {
+			continue
 		}
-		seconds := now.seconds - before.taken[i].seconds
-		share := 100 * seconds / (now.at.Sub(before.taken[i].at).Seconds() * now.processors)
+		seconds := now.seconds - was.seconds
+		share := 100 * seconds / (now.at.Sub(was.at).Seconds() * now.processors)
 		if !now.elsewhere {
 			known += seconds
 		}
@@ -114,6 +119,39 @@ func (m *usageMeter) since(before *usageMeter) (all []Usage, notes []string) {
 		all = append(all, Usage{Process: now.name, Seconds: seconds, Share: share, Memory: now.memory})
 	}
 	return all, append(slices.Clone(m.notes), remarks(own, 100*known/capacity, 100*(m.busy-before.busy)/capacity)...)
+}
+
+// Cost is what one transaction costs a node, on average. Reads count as transactions.
+type Cost struct {
+	CPU     float64 `json:"node_cpu_us_per_tx,omitempty"`
+	Written float64 `json:"node_disk_bytes_per_tx,omitempty"` // only for nodes that bench started on Linux
+}
+
+// costSince divides the nodes' usage since an earlier reading by the transactions of that time.
+func (m *usageMeter) costSince(before *usageMeter, transactions float64) Cost {
+	var sum Cost
+	shares := 0.0
+	for _, now := range m.taken {
+		if was, ok := before.earlier(now); ok && now.name != generator {
+			sum.CPU += (now.seconds - was.seconds) * 1e6
+			sum.Written += now.written - was.written
+			shares += transactions
+		}
+	}
+	if shares == 0 {
+		return Cost{}
+	}
+	return Cost{CPU: sum.CPU / shares, Written: sum.Written / shares}
+}
+
+// earlier finds this reading of a process, unless the process was started afterwards.
+func (m *usageMeter) earlier(now taken) (taken, bool) {
+	for _, t := range m.taken {
+		if t.name == now.name {
+			return t, t.seconds <= now.seconds
+		}
+	}
+	return taken{}, false
 }
 
 const (
