@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"lockstep/engine/access"
@@ -134,6 +133,7 @@ func (m *Machine) applyBatch() error {
 		}
 	}
 	m.closeRecord()
+	m.packed.closeRecord(m.batch)
 	if local {
 		m.applied = append(m.applied, Applied{Sequence: b.Sequence, Verdicts: verdicts})
 	}
@@ -159,6 +159,7 @@ func (m *Machine) advance(stamp int64) {
 		m.batch.DeleteRange(start, prefixEnd(start))
 		m.filters.drop(b.id)
 		m.dropPending(start)
+		m.packed.drop(m.batch, b.id)
 	}
 	if !rolled {
 		return
@@ -167,14 +168,6 @@ func (m *Machine) advance(stamp int64) {
 		m.sessions.forget(session)
 		m.batch.Delete(sessionKey(session))
 	}
-}
-
-// dropPending drops outcomes that are not committed yet. So what is retained does not
-// depend on when commits happen.
-func (m *Machine) dropPending(prefix []byte) {
-	m.pending = slices.DeleteFunc(m.pending, func(p pendingOutcome) bool { return bytes.HasPrefix(p.key, prefix) })
-	clear(m.byID)
-	m.indexed = 0
 }
 
 // execute runs one item, unless it was executed before or never may be. The verdict is
@@ -250,21 +243,26 @@ func bind(c *program.Compiled, it *entry.Item) (*program.Program, value.Value, b
 // the digest.
 func (m *Machine) record(o *outcome.Outcome) {
 	bucket := m.retention.current()
-	m.probe = appendOutcomeKey(m.probe[:0], bucket.id, sliceOf(o.Revision), o.ID)
-	key := m.arena.keep(m.probe)
 	m.probe = o.Append(m.probe[:0])
 	val := m.arena.keep(m.probe)
 	m.probe = appendID(m.probe[:0], o.ID)
 	id := m.arena.keep(m.probe)
 	if o.ID.Key != "" {
-		m.filters.of(bucket.id).add(hashKey(clientKeyText(o.ID)))
 		o.ID.Key = strings.Clone(o.ID.Key)
 	} else {
 		m.sessions.touch(o.ID.Session, m.retention.clock).mark(o.ID.Counter)
 	}
-	m.pending = append(m.pending, pendingOutcome{key: key, value: val, id: id})
-	bucket.bytes += int64(len(key) + len(val))
-	m.written += len(key) + len(val)
+	if m.format < formatPacked {
+		m.recordLoose(bucket.id, o, id, val)
+	} else {
+		if m.packed.open == 0 {
+			m.packed.begin(m.retention.buckets, o.Revision)
+		}
+		m.packed.add(m.batch, bucket.id, id, val)
+	}
+	size := looseKeyBytes + len(id) + len(val) // about the same if packed, with its index entry
+	bucket.bytes += int64(size)
+	m.written += size
 	feed := m.recordFeed(o, id)
 
 	// The digest is a hash chain over every executed transaction: the previous digest,
@@ -333,64 +331,24 @@ func (m *Machine) known(it *entry.Item) (bool, outcome.Verdict, error) {
 	return false, outcome.Verdict{}, nil
 }
 
-// recorded finds an outcome, first among those that are not committed yet.
+// recorded finds an outcome, committed or not.
 func (m *Machine) recorded(id entry.ID) (outcome.Outcome, bool, error) {
-	if id.Key != "" && !m.mayHaveKey(clientKeyText(id)) {
-		return outcome.Outcome{}, false, nil
-	}
 	m.probe = appendID(m.probe[:0], id)
-	// Pending outcomes are looked up only for repeated ids and for clients' keys, so
-	// their index is built on demand.
-	for ; m.indexed < len(m.pending); m.indexed++ {
-		m.byID[string(m.pending[m.indexed].id)] = m.indexed
+	encoded, err := m.packed.find(m.probe)
+	if err != nil {
+		return outcome.Outcome{}, false, err
 	}
-	if i, ok := m.byID[string(m.probe)]; ok {
-		id.Key = strings.Clone(id.Key)
-		o, _, err := outcome.Decode(append([]byte(nil), m.pending[i].value...), id)
-		return o, err == nil, err
+	if encoded != nil {
+		return decodeOutcome(encoded, id)
 	}
-	return findOutcome(m.store, &m.retention, m.revision, id, &m.probe)
+	return m.recordedLoose(id)
 }
 
-// mayHaveKey reports whether any bucket may have a client's key.
-func (m *Machine) mayHaveKey(key string) bool {
-	hash := hashKey(key)
-	for i := len(m.retention.buckets) - 1; i >= 0; i-- {
-		if m.filters.of(m.retention.buckets[i].id).mayHave(hash) {
-			return true
-		}
-	}
-	return false
-}
-
-// findOutcome looks an outcome up in the slices of the buckets, newest first. last is the
-// group's highest revision.
-func findOutcome(r Reader, keep *retention, last uint64, id entry.ID, scratch *[]byte) (outcome.Outcome, bool, error) {
-	for i := len(keep.buckets) - 1; i >= 0; i-- {
-		b := &keep.buckets[i]
-		if b.bytes == 0 { // nothing was recorded, and the bucket may span a million revisions (see leap)
-			last = b.first
-			continue
-		}
-		lowest := sliceOf(b.first)
-		for slice := sliceOf(last); ; slice-- {
-			*scratch = appendOutcomeKey((*scratch)[:0], b.id, slice, id)
-			raw, ok, err := r.Get(*scratch, nil)
-			if err != nil {
-				return outcome.Outcome{}, false, err
-			}
-			if ok {
-				id.Key = strings.Clone(id.Key)
-				o, _, err := outcome.Decode(raw, id)
-				return o, err == nil, err
-			}
-			if slice <= lowest {
-				break
-			}
-		}
-		last = b.first
-	}
-	return outcome.Outcome{}, false, nil
+// decodeOutcome returns an outcome that refers neither to its encoding nor to the id's key.
+func decodeOutcome(encoded []byte, id entry.ID) (outcome.Outcome, bool, error) {
+	id.Key = strings.Clone(id.Key)
+	o, _, err := outcome.Decode(bytes.Clone(encoded), id)
+	return o, err == nil, err
 }
 
 func (m *Machine) applyCheckpoint() error {

@@ -15,6 +15,9 @@
 // Queries run over a View (view.go), which is a snapshot of the store. They never wait for
 // the Machine. A view of an earlier revision adds old rows from the change feed (past.go).
 //
+// Outcomes (packed.go) and the change feed (feed.go) are appended in the order of
+// execution, many to a record, so that the store doesn't have to sort or merge them.
+//
 // # Several cores
 //
 // The items of an entry have a fixed order. With Options.Cores, they are first executed

@@ -16,7 +16,7 @@ import (
 //	2  tx.now follows the cluster's agreed time: see tick. New groups start with version
 //	   3 of the language, and after the last revision of a deleted group whose name they
 //	   reuse: see applyBegin
-//	3  imports, and what reads of earlier revisions need
+//	3  imports, packed outcomes, and what reads of earlier revisions need
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
@@ -26,6 +26,8 @@ const (
 	FormatImports = 3
 	// FormatHistory is the first format whose earlier revisions can be read.
 	FormatHistory = 3
+	// formatPacked is the first format that packs outcomes into records (packed.go).
+	formatPacked = 3
 	// NewestFormat is the newest format that this program supports.
 	NewestFormat = 3
 )

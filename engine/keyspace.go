@@ -12,18 +12,21 @@ const (
 	spaceApplied  = 0x00 // the applied position, verdicts, faults and postponed entries: everything outside of the content digest
 	spaceMeta     = 0x01 // counters, schema, layout
 	spaceSessions = 0x02 // windows of router sessions
-	spaceOutcomes = 0x03 // outcomes by time bucket, then id
+	spaceOutcomes = 0x03 // loose outcomes by time bucket, then id
 	spaceRows     = 0x04 // rows by table, then key
 	spaceIndexes  = 0x05 // index entries by index, then columns
 	spaceFeed     = 0x06 // the change feed by revision
 	spaceTasks    = 0x07 // tasks by name, with their last assignments
 	spaceChange   = 0x08 // the schema change in progress, and the results of the last ones
-	spaceEnd      = 0x09
+	spacePacked   = 0x09 // packed outcomes by slice
+	spaceEnd      = 0x0a
 )
 
 // TableEnd returns where an SSTable that begins with a key must end (store.Options).
 // Outcomes and the change feed are only appended to. In SSTables of their own they are
-// not rewritten when compactions merge rows and the records of each commit.
+// not rewritten when compactions merge rows and the records of each commit. They must
+// also come after the rows: a compaction takes along the new SSTables next to its own, as
+// far as the next old one.
 func TableEnd(first []byte) []byte {
 	switch space := first[0]; {
 	case space < spaceOutcomes:
@@ -36,6 +39,8 @@ func TableEnd(first []byte) []byte {
 		return []byte{spaceFeed}
 	case space == spaceFeed:
 		return []byte{spaceTasks}
+	case space < spacePacked:
+		return []byte{spacePacked}
 	}
 	return nil
 }
@@ -63,6 +68,8 @@ func schemaKey() []byte { return []byte{spaceMeta, 'd'} }
 func accessKey() []byte { return []byte{spaceMeta, 'a'} }
 func feedKey() []byte   { return []byte{spaceMeta, 'f'} }
 func layoutKey() []byte { return []byte{spaceMeta, 'l'} }
+
+func packedStateKey() []byte { return []byte{spaceMeta, 'o'} }
 
 // The schema change in progress has a record each for its progress, document and layout.
 // changeEndsKey has the number of changes so far and the results of the last ones.

@@ -18,6 +18,7 @@ func TestTablesHoldWhatGrowsOrWhatChanges(t *testing.T) {
 		{prefixKey(spaceRows, 1), prefixKey(spaceRows, 2), prefixKey(spaceIndexes, 1)},
 		{{spaceFeed, 0, 0, 0, 0, 0, 0, 0, 1}, {spaceFeed, 0xff}},
 		{{spaceTasks, 'a'}, changeKey()},
+		{packedKey(1, packedRecord, 0), packedKey(1, packedBlock, 0), packedKey(2, packedRecord, 0)},
 	}
 	for i, part := range parts {
 		for j, first := range part {

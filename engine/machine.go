@@ -124,7 +124,8 @@ type Machine struct {
 
 	fault *Fault // nil: the replica has not halted
 
-	filters keyFilters // tell which keys need no look-up
+	packed  packer
+	filters keyFilters // tell which keys need no look-up among loose outcomes
 
 	// Not committed yet.
 	pending []pendingOutcome
@@ -140,12 +141,6 @@ type Machine struct {
 	items       []entry.Item
 	item        int // the transaction being executed, counted from 1; 0: none
 	speculation speculation
-}
-
-// pendingOutcome is an outcome that is not in the store yet.
-type pendingOutcome struct {
-	key, value []byte // in the arena
-	id         []byte // in the arena, in the form of appendID
 }
 
 // awaited reports whether a caller on this node waits for the verdict on an entry.
@@ -228,7 +223,7 @@ func (m *Machine) load() error {
 		}
 		m.index = binary.BigEndian.Uint64(raw)
 	}
-	if err := errors.Join(m.loadJudged(), m.loadFault()); err != nil {
+	if err := errors.Join(m.loadJudged(), m.loadFault(), m.packed.load(m.store, &m.arena)); err != nil {
 		return err
 	}
 	raw, ok, err = m.store.Get(stateKey(), nil)
@@ -378,7 +373,7 @@ func (m *Machine) Answers() []Applied {
 
 // Warm reads more existing keys into the filters.
 func (m *Machine) Warm() error {
-	if err := m.filters.warm(m.store); err != nil {
+	if err := errors.Join(m.filters.warm(m.store), m.packed.filter.warm(m.store, m.packed.oldest())); err != nil {
 		return fmt.Errorf("read the keys of before: %w", err)
 	}
 	return nil
@@ -453,6 +448,7 @@ func (m *Machine) fill() {
 	for _, e := range m.feed {
 		m.batch.Set(e.key, e.value)
 	}
+	m.packed.fill(m.batch)
 	m.fillTasks()
 	for _, w := range m.sessions.dirty {
 		w.dirty = false

@@ -23,6 +23,7 @@ type View struct {
 	since      uint64 // the feed has everything after this revision, if pos.Feed
 	groupStart uint64 // the group started after this revision
 	compiled   *program.Compiled
+	index      *OutcomeIndex // may be nil
 	buf        []byte
 	key        []byte
 	guard      func(program.State) program.State // nil: no rows are hidden
@@ -131,7 +132,20 @@ func (v *View) Compiled() *program.Compiled { return v.compiled }
 
 // Outcome finds the recorded outcome of a transaction.
 func (v *View) Outcome(id entry.ID) (outcome.Outcome, bool, error) {
-	return findOutcome(v.reader, &v.retention, v.pos.Revision, id, &v.key)
+	s, err := loadPackedState(v.reader)
+	if err != nil {
+		return outcome.Outcome{}, false, err
+	}
+	v.key = appendID(v.key[:0], id)
+	encoded, err := v.findPacked(&s, v.key)
+	if err != nil {
+		return outcome.Outcome{}, false, err
+	}
+	if encoded != nil {
+		return decodeOutcome(encoded, id)
+	}
+	buckets, last := s.loose(v.retention.buckets, v.pos.Revision)
+	return findLoose(v.reader, buckets, last, id, &v.key)
 }
 
 // Given reports whether a router has certainly used an id: its session has executed a

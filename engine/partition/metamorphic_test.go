@@ -166,6 +166,9 @@ func run(t testing.TB, h *history, rng *rand.Rand) result {
 func TestCopiesAgreeHoweverEntriesCome(t *testing.T) {
 	for seed := range uint64(12) {
 		h := newHistory(t, seed)
+		if seed%3 == 0 {
+			h.log(entry.AppendFormat(nil, &entry.Format{TimeMillis: h.now, Version: engine.NewestFormat}))
+		}
 		h.generate(150)
 		plain := openTest(t, newDisk())
 		for _, e := range h.entries {

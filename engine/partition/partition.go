@@ -100,6 +100,7 @@ type Partition struct {
 // published is the part of the machine's state that readers need.
 type published struct {
 	engine.Position
+	outcomes *engine.OutcomeIndex
 	compiled *program.Compiled
 	judged   engine.Judged
 	fault    *engine.Fault        // nil: the replica has not halted
@@ -297,6 +298,7 @@ func (p *Partition) publish() {
 	next := &published{Position: pos, compiled: p.machine.Compiled(), change: p.machine.Change(), judged: p.machine.Judged(), fault: p.machine.Fault()}
 	_, next.ends = p.machine.ChangeEnds()
 	next.tasks, next.epoch = p.machine.Tasks()
+	next.outcomes = p.machine.OutcomeIndex()
 	p.published.Store(next)
 	p.waiters.wake(pos.Index, pos.Revision)
 	p.changes.wake(next.change, next.ends)

@@ -103,11 +103,15 @@ func (p *Partition) View() (*View, error) {
 	return &View{View: m.view.Clone(), shared: m, env: p.cfg.Env, of: p}, nil
 }
 
+// openSharedView is called with views.mu held.
 func (p *Partition) openSharedView() (*sharedView, error) {
 	snap := p.store.Snapshot()
 	v, err := engine.OpenView(snapshotReader{snap}, p.Compiled(), p.cfg.Env)
 	if err != nil {
 		return nil, closeSnapshot(snap, err)
+	}
+	if !p.views.private { // otherwise the index may belong to other contents
+		v.UseIndex(p.published.Load().outcomes)
 	}
 	return &sharedView{view: v, snap: snap}, nil
 }

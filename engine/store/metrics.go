@@ -15,6 +15,8 @@ type Metrics struct {
 	Snapshots         int // open snapshots
 	TableBytes        uint64
 	Tables            int64
+	FlushedBytes      uint64 // written by flushes
+	CompactedBytes    uint64 // written by compactions
 }
 
 // Metrics returns the store's metrics; zeros if it is closed. It takes tens of
@@ -41,5 +43,7 @@ func (s *Store) Metrics() Metrics {
 		Snapshots:         m.Snapshots.Count,
 		TableBytes:        uint64(total.TablesSize),
 		Tables:            total.TablesCount,
+		FlushedBytes:      m.Levels[0].TableBytesFlushed + m.Levels[0].BlobBytesFlushed,
+		CompactedBytes:    total.TableBytesCompacted + total.BlobBytesCompacted,
 	}
 }
