@@ -18,6 +18,20 @@ var entrySliceSize uint64
 //go:linkname minEntrySliceSize github.com/lni/dragonboat/v4/internal/raft.minEntrySliceSize
 var minEntrySliceSize uint64
 
-// smallEntrySlices makes these slices small; they grow if more entries wait. It must be called
-// before the first replica starts, because the library only reads the variables.
-var smallEntrySlices = sync.OnceFunc(func() { entrySliceSize, minEntrySliceSize = 16, 4 })
+// The library spreads a replica's open proposals over pendingProposalShards tables, and visits each
+// twice per tick. A group has only a few proposals at a time, so one table is enough.
+//
+//go:linkname pendingProposalShards github.com/lni/dragonboat/v4.pendingProposalShards
+var pendingProposalShards uint64
+
+// incomingProposalsMaxLen is the length of two queues that the library allocates for each replica.
+//
+//go:linkname incomingProposalsMaxLen github.com/lni/dragonboat/v4.incomingProposalsMaxLen
+var incomingProposalsMaxLen uint64
+
+// smallEntrySlices makes all of these small; the slices grow if more entries wait. It must be
+// called before the first replica starts, because the library only reads the variables.
+var smallEntrySlices = sync.OnceFunc(func() {
+	entrySliceSize, minEntrySliceSize = 16, 4
+	pendingProposalShards, incomingProposalsMaxLen = 1, MaxInFlight
+})

@@ -20,11 +20,15 @@ const (
 type beat struct {
 	turn    time.Duration
 	entries time.Time
+	limited bool // the last RateLimit message asked it to slow down
 }
 
 // dropIdleHeartbeats drops most heartbeats of idle groups. The library's leader sends them at the
 // rate that a busy group needs to repair lost messages. An idle group needs only enough to prevent
 // an election, and each heartbeat wakes two processes twice.
+//
+// It also drops a follower's repeated reports that its leader need not slow down. A leader assumes
+// that if it has no recent report.
 func (l *link) dropIdleHeartbeats(messages []raftpb.Message) []raftpb.Message {
 	now := time.Now()
 	turn := now.Sub(l.transport.began)/l.transport.idleBeat + 1
@@ -33,6 +37,12 @@ func (l *link) dropIdleHeartbeats(messages []raftpb.Message) []raftpb.Message {
 		switch b := l.beats[key]; {
 		case m.Type == raftpb.Replicate && len(m.Entries) > 0:
 			b.entries = now
+			l.beats[key] = b
+		case m.Type == raftpb.RateLimit:
+			if m.Hint == 0 && !b.limited {
+				return true
+			}
+			b.limited = m.Hint != 0
 			l.beats[key] = b
 		case m.Type == raftpb.Heartbeat:
 			if m.Hint == 0 && now.Sub(b.entries) > idleAfter && b.turn == turn {

@@ -42,3 +42,15 @@ func TestAnIdleGroupHasFewHeartbeats(t *testing.T) {
 		}
 	})
 }
+
+func TestAFollowerReportsRoomOnlyAfterItHadNone(t *testing.T) {
+	l := &link{transport: &transport{transportFactory: transportFactory{idleBeat: time.Second}}, beats: map[replicaKey]beat{}}
+	for i, c := range []struct {
+		backlog uint64
+		sent    int
+	}{{0, 0}, {9, 1}, {9, 1}, {0, 1}, {0, 0}} {
+		if n := len(l.dropIdleHeartbeats([]raftpb.Message{{Type: raftpb.RateLimit, ShardID: 1, To: 2, Hint: c.backlog}})); n != c.sent {
+			t.Errorf("report %d, of %d bytes: %d sent, want %d", i, c.backlog, n, c.sent)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package txlog
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"strconv"
@@ -11,7 +12,11 @@ import (
 type NodeID uint64
 
 // String returns the id as 16 hexadecimal digits.
-func (n NodeID) String() string { return fmt.Sprintf("%016x", uint64(n)) }
+func (n NodeID) String() string {
+	var raw [8]byte
+	binary.BigEndian.PutUint64(raw[:], uint64(n))
+	return hex.EncodeToString(raw[:])
+}
 
 // ParseNodeID parses the result of String.
 func ParseNodeID(s string) (NodeID, error) {

@@ -13,15 +13,18 @@ var errUnknownReplica = errors.New("no node is known for this replica")
 // registry knows the node of each replica. It returns targets, not addresses. The address is looked
 // up when the node is dialled, so it may change while the group runs.
 type registry struct {
-	mu    sync.RWMutex
-	nodes map[replicaKey]NodeID
+	mu      sync.RWMutex
+	nodes   map[replicaKey]NodeID
+	targets map[NodeID]string // saves formatting a target for every message
 }
 
 type replicaKey struct{ shard, replica uint64 }
 
 var _ raftio.INodeRegistry = (*registry)(nil)
 
-func newRegistry() *registry { return &registry{nodes: map[replicaKey]NodeID{}} }
+func newRegistry() *registry {
+	return &registry{nodes: map[replicaKey]NodeID{}, targets: map[NodeID]string{}}
+}
 
 // Create makes the registry its own factory.
 func (r *registry) Create(string, uint64, config.TargetValidator) (raftio.INodeRegistry, error) {
@@ -33,21 +36,18 @@ func (r *registry) Close() error { return nil }
 // Add is called for members of a group and for senders of messages. A replica never moves to
 // another node, so a known one isn't changed.
 func (r *registry) Add(shard, replica uint64, target string) {
+	if _, known := r.node(shard, replica); known {
+		return
+	}
 	node, ok := parseTarget(target)
 	if !ok {
 		return
 	}
 	key := replicaKey{shard, replica}
-	r.mu.RLock()
-	_, known := r.nodes[key]
-	r.mu.RUnlock()
-	if known {
-		return
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, known := r.nodes[key]; !known {
-		r.nodes[key] = node
+		r.nodes[key], r.targets[node] = node, node.target()
 	}
 }
 
@@ -70,11 +70,13 @@ func (r *registry) RemoveShard(shard uint64) {
 // Resolve returns the target twice: as the address, and as the key by which connections are shared.
 // All groups share one connection per peer, so that one frame has the heartbeats of many groups.
 func (r *registry) Resolve(shard, replica uint64) (string, string, error) {
-	node, ok := r.node(shard, replica)
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	node, ok := r.nodes[replicaKey{shard, replica}]
 	if !ok {
 		return "", "", errUnknownReplica
 	}
-	target := node.target()
+	target := r.targets[node]
 	return target, target, nil
 }
 

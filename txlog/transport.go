@@ -118,11 +118,15 @@ func (t *transport) begin() bool {
 	return true
 }
 
+// messagesKept limits the messages whose memory a connection keeps for its next batch.
+const messagesKept = 4096
+
 // receiveMessages hands a peer's messages to the library, batch by batch.
 func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 	t.heard(NodeID(from))
 	source := NodeID(from).target()
 	var buf []byte
+	var room []raftpb.Message
 	for {
 		frame, err := c.ReadFrameInto(buf)
 		if err != nil {
@@ -131,7 +135,7 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 		if cap(frame) <= maxRaftFrame {
 			buf = frame // the library copies what it keeps
 		}
-		batch, dropped, err := decodeBatch(frame)
+		batch, dropped, err := decodeBatch(frame, room)
 		dropped += t.dropWitnessEntries(&batch)
 		t.catchUp.received(batch.Requests)
 		t.withheld.heard(batch.Requests)
@@ -150,6 +154,9 @@ func (t *transport) receiveMessages(from uint64, c *peer.Conn) {
 			if m.Type == raftpb.TimeoutNow && batch.DeploymentId == t.deployment {
 				t.timeoutNow(m, time.Millisecond)
 			}
+		}
+		if clear(batch.Requests); cap(batch.Requests) <= messagesKept {
+			room = batch.Requests
 		}
 	}
 }

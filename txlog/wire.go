@@ -13,8 +13,9 @@ import (
 var errInvalidMessage = errors.New("not a raft message")
 
 // decodeBatch reads a batch of messages from a peer. It drops messages that no peer has a reason to
-// send.
-func decodeBatch(frame []byte) (batch raftpb.MessageBatch, dropped int, err error) {
+// send. It reuses the memory of room.
+func decodeBatch(frame []byte, room []raftpb.Message) (batch raftpb.MessageBatch, dropped int, err error) {
+	batch.Requests = room[:0]
 	defer func() {
 		if r := recover(); r != nil {
 			batch, err = raftpb.MessageBatch{}, fmt.Errorf("%w: %v", errInvalidMessage, r)

@@ -27,7 +27,7 @@ func FuzzDecodeBatch(f *testing.F) {
 		f.Add(frame)
 	}
 	f.Fuzz(func(t *testing.T, frame []byte) {
-		batch, _, err := decodeBatch(frame)
+		batch, _, err := decodeBatch(frame, nil)
 		if err != nil {
 			return
 		}
@@ -130,7 +130,7 @@ func TestOnlyWitnessesGetBareEntries(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		batch, dropped, err := decodeBatch(frame)
+		batch, dropped, err := decodeBatch(frame, nil)
 		if err != nil || dropped != 0 {
 			t.Fatalf("%d dropped, %v", dropped, err)
 		}
