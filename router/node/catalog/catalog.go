@@ -48,6 +48,7 @@ type Catalog struct {
 	Tokens                      []JoinToken
 	TokenRequired, TokenDecided bool
 
+	index   index
 	callers callerRows
 	reached map[string]Progress // by the names of deleted groups; see names.go
 }

@@ -66,8 +66,8 @@ const (
 
 // Group finds a group by name.
 func (c *Catalog) Group(name string) (Group, bool) {
-	i := slices.IndexFunc(c.Groups, func(g Group) bool { return g.Name == name })
-	if i < 0 {
+	i, ok := c.findGroup(name)
+	if !ok {
 		return Group{}, false
 	}
 	return c.Groups[i], true
@@ -95,24 +95,16 @@ func (c *Catalog) KnowsShardOf(name string) bool {
 
 // Replica returns a group's replica on a node.
 func (c *Catalog) Replica(group string, node txlog.NodeID) (Replica, bool) {
-	i := slices.IndexFunc(c.AllReplicas, func(p Replica) bool { return p.Group == group && p.Node == node })
-	if i < 0 {
-		return Replica{}, false
+	for _, p := range c.findReplicas(group) {
+		if p.Node == node {
+			return p, true
+		}
 	}
-	return c.AllReplicas[i], true
+	return Replica{}, false
 }
 
 // Replicas returns a group's replicas, sorted by node name.
-func (c *Catalog) Replicas(group string) []Replica {
-	var out []Replica
-	for _, p := range c.AllReplicas {
-		if p.Group == group {
-			out = append(out, p)
-		}
-	}
-	slices.SortFunc(out, func(a, b Replica) int { return strings.Compare(c.NodeName(a.Node), c.NodeName(b.Node)) })
-	return out
-}
+func (c *Catalog) Replicas(group string) []Replica { return slices.Clone(c.findReplicas(group)) }
 
 // Members returns the replicas that should be members of a group.
 func (c *Catalog) Members(group string) []Replica {

@@ -43,6 +43,7 @@ func Read(p *partition.Partition) (*Catalog, error) {
 		c.deriveFirstMembers(&c.Groups[i])
 	}
 	c.callers.build()
+	c.buildIndex()
 	return c, nil
 }
 

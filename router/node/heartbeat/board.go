@@ -3,6 +3,7 @@ package heartbeat
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -125,11 +126,12 @@ func (b *Board) Tick() []Event {
 	defer b.mu.Unlock()
 	now := b.now()
 	var out []Event
-	for _, group := range slices.Sorted(maps.Keys(b.watches)) {
-		for _, c := range b.watches[group].Tick(now) {
+	for group, w := range b.watches {
+		for _, c := range w.Tick(now) {
 			out = append(out, Event{Group: group, Change: c})
 		}
 	}
+	slices.SortStableFunc(out, func(a, b Event) int { return strings.Compare(a.Group, b.Group) })
 	return out
 }
 

@@ -68,13 +68,7 @@ func (mem *Membership) lastCopyInput(cat *catalog.Catalog, row catalog.Group, g 
 		if !fits || node.ID != mem.Self.ID && !mem.Monitor.Reachable(node.ID) || slices.ContainsFunc(replicas, func(p catalog.Replica) bool { return p.Node == node.ID }) {
 			continue
 		}
-		held := 0
-		for _, p := range cat.AllReplicas {
-			if p.Node == node.ID {
-				held++
-			}
-		}
-		out.Free = append(out.Free, lastcopy.Candidate{Node: uint64(node.ID), Name: node.Name, Zone: node.Labels["zone"], Held: held})
+		out.Free = append(out.Free, lastcopy.Candidate{Node: uint64(node.ID), Name: node.Name, Zone: node.Labels["zone"], Held: cat.CountOn(node.ID)})
 	}
 	return out
 }

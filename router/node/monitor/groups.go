@@ -124,9 +124,8 @@ func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) router.Gr
 	reports := map[txlog.NodeID]ReplicaReport{}
 	replicas := cat.Replicas(g.Name)
 	for _, p := range replicas {
-		r, ok := mon.ReportOf(p.Node)
-		report, open := r.Groups[g.Name]
-		if !ok || !open {
+		report, ok := mon.groupReport(p.Node, g.Name)
+		if !ok {
 			continue
 		}
 		reports[p.Node] = report

@@ -22,11 +22,9 @@ type pulse struct {
 	beats   atomic.Pointer[heartbeat.Pulse] // nil until the node serves
 	board   *heartbeat.Board
 	started time.Time
-	own     atomic.Pointer[ownReport] // see CachedReport
 
-	mu     sync.Mutex
-	report []byte    // this node's encoded report
-	made   time.Time // when report was built
+	mu  sync.Mutex
+	own *ownReport // see CachedReport
 }
 
 // Start enables heartbeats. WatchNodes chooses the peers.
@@ -140,7 +138,8 @@ func (mon *Monitor) receiveReport(from uint64, report []byte) {
 // ownReport is a cached report of this node.
 type ownReport struct {
 	NodeReport
-	at time.Time
+	until time.Time
+	text  func() []byte // encodes it once; nil if that fails
 }
 
 // CachedReport is ReportOf for loops over all groups. This node's report covers all groups too, so
@@ -149,32 +148,28 @@ func (mon *Monitor) CachedReport(id txlog.NodeID) (NodeReport, bool) {
 	if id != mon.Self.ID {
 		return mon.PeerReport(id)
 	}
-	own := mon.pulse.own.Load()
-	if own == nil || time.Since(own.at) > reportMaxAge {
-		own = &ownReport{NodeReport: mon.OwnReport(), at: time.Now()}
-		mon.pulse.own.Store(own)
-	}
-	return own.NodeReport, true
+	return mon.cachedOwn(false).NodeReport, true
 }
 
 // reportText returns this node's encoded report, built once for all peers.
-func (mon *Monitor) reportText() []byte { return mon.reportWithin(reportMaxAge) }
+func (mon *Monitor) reportText() []byte { return mon.cachedOwn(false).text() }
 
 // freshReport rebuilds the report now, also for the next heartbeats.
-func (mon *Monitor) freshReport() []byte { return mon.reportWithin(0) }
+func (mon *Monitor) freshReport() []byte { return mon.cachedOwn(true).text() }
 
-func (mon *Monitor) reportWithin(age time.Duration) []byte {
+func (mon *Monitor) cachedOwn(rebuild bool) *ownReport {
 	p := &mon.pulse
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now := time.Now(); p.report == nil || now.Sub(p.made) > age {
-		raw, err := json.Marshal(mon.OwnReport())
-		if err != nil {
-			return p.report
-		}
-		p.report, p.made = raw, now
+	if rebuild || p.own == nil || time.Now().After(p.own.until) {
+		r := mon.OwnReport()
+		age := min(max(time.Duration(len(r.Groups))*reportAgePerGroup, reportMinAge), reportMaxAge)
+		p.own = &ownReport{NodeReport: r, until: time.Now().Add(age), text: sync.OnceValue(func() []byte {
+			raw, _ := json.Marshal(r) // after an error, peers keep the last report
+			return raw
+		})}
 	}
-	return p.report
+	return p.own
 }
 
 // stateOf returns a node's state by the group's settings if this node has a replica of the group,

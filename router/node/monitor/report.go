@@ -124,8 +124,9 @@ type ReplicaReport struct {
 
 // OwnReport builds this node's current report.
 func (mon *Monitor) OwnReport() NodeReport {
+	replicas := mon.Replicas.All()
 	r := NodeReport{
-		Name: mon.Self.Config.Name, Version: version.String(), Status: "available", Languages: mon.Self.Env.Versions(), Callers: true, Feed: true, Format: mon.Self.Config.Overrides.NewestFormat, Groups: map[string]ReplicaReport{},
+		Name: mon.Self.Config.Name, Version: version.String(), Status: "available", Languages: mon.Self.Env.Versions(), Callers: true, Feed: true, Format: mon.Self.Config.Overrides.NewestFormat, Groups: make(map[string]ReplicaReport, len(replicas)),
 		OS: runtime.GOOS, Arch: runtime.GOARCH, UptimeSeconds: int64(time.Since(mon.pulse.started) / time.Second), Sample: mon.Self.Meter.Sample(),
 		NoBackups: mon.Self.Config.BackupDir == "",
 	}
@@ -133,16 +134,8 @@ func (mon *Monitor) OwnReport() NodeReport {
 		r.Status = "draining"
 	}
 	mon.Hooks.CompleteReport(&r)
-	for _, c := range mon.Replicas.All() {
-		pos := c.State.Position()
-		report := ReplicaReport{Revision: pos.Revision, Format: pos.Format, Incarnation: pos.Incarnation, Schema: pos.Schema, Access: pos.Access, AccessPrint: pos.AccessPrint, Keys: pos.KeyWindowMillis / 1000, TimeAhead: mon.ahead(c).Milliseconds(), Change: c.SchemaChange(), Receiving: c.ReceivingSnapshot()}
-		if leader, term, ok := c.Log.Leader(); ok {
-			report.Leader, report.Term = leader.String(), term
-		}
-		report.Fault = c.State.Fault()
-		mon.reportChecks(c, &report)
-		report.SizeBytes, report.ApplyRate = replica.Local[pace](c).measure(c, pos.Revision)
-		r.Groups[c.Group] = report
+	for _, c := range replicas {
+		r.Groups[c.Group] = mon.replicaReport(c)
 		for _, t := range c.State.Tasks().List {
 			if t.Holder == uint64(mon.Self.ID) {
 				r.Holds = append(r.Holds, c.Group+"/"+t.Name)
@@ -158,6 +151,39 @@ func (mon *Monitor) OwnReport() NodeReport {
 	}
 	r.count(mon.Self.ID)
 	return r
+}
+
+// replicaReport builds the report of an open replica.
+func (mon *Monitor) replicaReport(c *replica.Replica) ReplicaReport {
+	pos := c.State.Position()
+	report := ReplicaReport{Revision: pos.Revision, Format: pos.Format, Incarnation: pos.Incarnation, Schema: pos.Schema, Access: pos.Access, AccessPrint: pos.AccessPrint, Keys: pos.KeyWindowMillis / 1000, TimeAhead: mon.ahead(c).Milliseconds(), Change: c.SchemaChange(), Receiving: c.ReceivingSnapshot()}
+	if leader, term, ok := c.Log.Leader(); ok {
+		report.Leader, report.Term = leader.String(), term
+	}
+	report.Fault = c.State.Fault()
+	mon.reportChecks(c, &report)
+	report.SizeBytes, report.ApplyRate = replica.Local[pace](c).measure(c, pos.Revision)
+	return report
+}
+
+// groupReport returns one group's part of ReportOf, without building the parts of all others. ok is
+// false if the node is silent or reports no such replica.
+func (mon *Monitor) groupReport(id txlog.NodeID, group string) (report ReplicaReport, ok bool) {
+	if id != mon.Self.ID {
+		r, heard := mon.PeerReport(id)
+		report, ok = r.Groups[group]
+		return report, heard && ok
+	}
+	if e := mon.Replicas.AllRebuilding()[group]; e != nil {
+		return ReplicaReport{Replica: e.Replica, Diverged: mon.Replicas.Divergence(e)}, true
+	}
+	if replicaID, ok := mon.Replicas.Witnesses()[group]; ok {
+		return ReplicaReport{Replica: replicaID, Witness: true}, true
+	}
+	if c := mon.Replicas.Get(group); c != nil {
+		return mon.replicaReport(c), true
+	}
+	return report, false
 }
 
 // reportChecks adds the replica's membership and the results of comparing its digests.
@@ -190,6 +216,7 @@ type pace struct {
 	revision uint64
 	rate     float64 // revisions per second
 	bytes    int64
+	sized    time.Time // when bytes was measured
 }
 
 func (p *pace) measure(c *replica.Replica, revision uint64) (bytes int64, rate float64) {
@@ -199,7 +226,10 @@ func (p *pace) measure(c *replica.Replica, revision uint64) (bytes int64, rate f
 		if !p.at.IsZero() && revision >= p.revision {
 			p.rate = math.Round(float64(revision-p.revision) / now.Sub(p.at).Seconds())
 		}
-		p.at, p.revision, p.bytes = now, revision, int64(c.State.DiskBytes())
+		if revision != p.revision || now.Sub(p.sized) >= idleSizeEvery {
+			p.sized, p.bytes = now, int64(c.State.DiskBytes())
+		}
+		p.at, p.revision = now, revision
 	}
 	return p.bytes, p.rate
 }

@@ -80,8 +80,7 @@ func (mon *Monitor) CatalogVoters() (voters []uint64) {
 func (mon *Monitor) VotersOf(cat *catalog.Catalog, g catalog.Group) []uint64 {
 	replicas, reports := cat.Replicas(g.Name), map[txlog.NodeID]ReplicaReport{}
 	for _, p := range replicas {
-		r, ok := mon.ReportOf(p.Node)
-		if report, open := r.Groups[g.Name]; ok && open {
+		if report, ok := mon.groupReport(p.Node, g.Name); ok {
 			reports[p.Node] = report
 		}
 	}
@@ -127,8 +126,8 @@ func (mon *Monitor) ReportedVoters(cat *catalog.Catalog, g catalog.Group) []uint
 	var voters []uint64
 	var term uint64
 	for _, p := range cat.Replicas(g.Name) {
-		if r, ok := mon.ReportOf(p.Node); ok && r.Groups[g.Name].Voters != nil && r.Groups[g.Name].Term >= term {
-			voters, term = r.Groups[g.Name].Voters, r.Groups[g.Name].Term
+		if r, ok := mon.groupReport(p.Node, g.Name); ok && r.Voters != nil && r.Term >= term {
+			voters, term = r.Voters, r.Term
 		}
 	}
 	return voters

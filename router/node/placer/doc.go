@@ -10,8 +10,8 @@
 // also rank the nodes for new replicas (replicas.go).
 //
 // Readers are not assigned through the log. Each node computes them periodically from the reports
-// and the policies for the task "reader" (readers.go). The router picks among them by the load it
-// observes.
+// and the policies for the task "reader" (readers.go), for the groups that are being read
+// (readercache.go). The router picks among them by the load it observes.
 //
 // The package never assigns a task or moves a replica. Packages supervisor and admin do that.
 package placer

@@ -2,7 +2,7 @@ package placer
 
 import (
 	"context"
-	"sync/atomic"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -14,7 +14,6 @@ import (
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
-	"lockstep/router/spread"
 	"lockstep/txlog"
 )
 
@@ -23,7 +22,7 @@ type Placer struct {
 	Deps
 
 	policies policyCache
-	readers  atomic.Pointer[map[string]*spread.Set] // by group
+	readers  sync.Map // *groupReaders by group
 }
 
 // New returns the node's Placer.
@@ -70,7 +69,6 @@ type Monitor interface {
 	CatalogVoters() (voters []uint64)
 	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
 	LeaderOf(group string) (txlog.NodeID, bool)
-	OwnReport() monitor.NodeReport
 	PeerReport(id txlog.NodeID) (monitor.NodeReport, bool)
 	Reachable(id txlog.NodeID) bool
 	ReportOf(id txlog.NodeID) (monitor.NodeReport, bool)

@@ -13,47 +13,6 @@ import (
 	"lockstep/txlog"
 )
 
-// Readers returns the replicas that may serve a group's reads, as last computed by ReadersLoop.
-func (pl *Placer) Readers(group string) *spread.Set {
-	sets := pl.readers.Load()
-	if sets == nil {
-		return nil
-	}
-	return (*sets)[group]
-}
-
-// ReadersLoop recomputes the readers of all groups until the node stops.
-func (pl *Placer) ReadersLoop() {
-	tick := time.NewTicker(readersEvery)
-	defer tick.Stop()
-	choices := map[string]chosen{}
-	for {
-		cat := pl.Catalog.Current()
-		reports := map[txlog.NodeID]monitor.NodeReport{pl.Self.ID: pl.Monitor.OwnReport()}
-		for _, row := range cat.Nodes {
-			if r, ok := pl.Monitor.PeerReport(row.ID); ok && row.ID != pl.Self.ID {
-				reports[row.ID] = r
-			}
-		}
-		sets, chose := map[string]*spread.Set{}, map[string]chosen{}
-		for _, g := range cat.Groups {
-			states := pl.Monitor.States(g.Name)
-			set := pl.readersOf(cat, g.Name, reports, states)
-			if now := pl.keepChosen(set, pl.readerInput(time.Now(), cat, g, reports, states), choices[g.Name]); now != nil {
-				chose[g.Name] = now
-			}
-			sets[g.Name] = set
-		}
-		choices = chose
-		pl.readers.Store(&sets)
-		select {
-		case <-tick.C:
-		case <-pl.Self.Ctx.Done():
-			return
-		}
-	}
-}
-
 // readersOf returns the data replicas that vote, are open and reachable, and are not draining,
 // diverged or far behind. Suspect ones are marked as a last resort. A non-voting replica is joining
 // or was replaced, so it can be arbitrarily stale whatever it reports.

@@ -5,6 +5,7 @@ import (
 
 	"lockstep/policy"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
 	"lockstep/txlog"
 )
@@ -12,7 +13,11 @@ import (
 // Cluster describes the cluster for package plan.
 func (pl *Placer) Cluster(cat *catalog.Catalog) *plan.Cluster {
 	c := &plan.Cluster{}
+	reports := map[txlog.NodeID]monitor.NodeReport{}
 	for _, row := range cat.Nodes {
+		if r, ok := pl.Monitor.ReportOf(row.ID); ok {
+			reports[row.ID] = r
+		}
 		c.Nodes = append(c.Nodes, plan.Node{
 			ID: uint64(row.ID), Name: row.Name, Zone: row.Labels["zone"], Available: row.ID == pl.Self.ID || pl.Monitor.Reachable(row.ID),
 			Draining: row.State != "", Leaving: row.Leaving, Dedicated: row.Dedicated,
@@ -26,7 +31,7 @@ func (pl *Placer) Cluster(cat *catalog.Catalog) *plan.Cluster {
 			if p.Away {
 				continue // a witness has replaced it
 			}
-			report, ok := pl.Monitor.ReportOf(p.Node)
+			report, ok := reports[p.Node]
 			group.Replicas = append(group.Replicas, plan.Replica{
 				Node: uint64(p.Node), Witness: p.Kind == catalog.KindWitness, Leaving: p.Leaving, Replaces: uint64(p.Replaces),
 				Votes:     slices.Contains(voters, p.ID),

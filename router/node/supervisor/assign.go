@@ -47,6 +47,7 @@ type groupState struct {
 func (sup *Supervisor) Run() {
 	tick := time.NewTicker(superviseEvery)
 	defer tick.Stop()
+	var wakes uint64
 	for {
 		if !sup.Self.Draining.Load() {
 			for _, c := range sup.Replicas.All() {
@@ -58,7 +59,7 @@ func (sup *Supervisor) Run() {
 					sup.propagateAccess(c)
 					sup.propagateFeed(c)
 					sup.propagateFormat(c)
-					sup.supervise(c)
+					sup.supervise(c, wakes)
 				} else {
 					leadership.SetPreference(c, nil)
 					replica.Local[groupState](c).vacant.Store(nil)
@@ -68,6 +69,7 @@ func (sup *Supervisor) Run() {
 		select {
 		case <-tick.C:
 		case <-sup.wake:
+			wakes++
 		case <-sup.Self.Ctx.Done():
 			return
 		}
@@ -83,7 +85,7 @@ func (sup *Supervisor) Reassess() {
 }
 
 // supervise applies the policies to one group that this node leads.
-func (sup *Supervisor) supervise(c *replica.Replica) {
+func (sup *Supervisor) supervise(c *replica.Replica, wakes uint64) {
 	if newTerm := placer.NoteRevision(c); newTerm {
 		replica.Local[groupState](c).resetBackoff()
 	}
@@ -92,7 +94,9 @@ func (sup *Supervisor) supervise(c *replica.Replica) {
 		return
 	}
 	cat := sup.Catalog.Current()
-	if cat.Revision == 0 {
+	_, term, _ := c.Log.Leader()
+	recent := replica.Local[activity](c)
+	if cat.Revision == 0 || !recent.due(inputs{cat.Revision, c.State.Position().Revision, term, wakes}, time.Now()) {
 		return
 	}
 	in := sup.Placer.GroupInput(cat, c)
@@ -105,6 +109,9 @@ func (sup *Supervisor) supervise(c *replica.Replica) {
 	plan := placement.Make(sup.Placer.PolicySet(), in, leader, sup.groupTasks(cat, c.Group), held)
 	for _, f := range plan.Failed {
 		sup.Placer.CountFailures(f.Policy, c.Group, f.Task, f.Expressions)
+	}
+	if len(plan.Assign) > 0 || plan.Primary != nil {
+		recent.active = time.Now()
 	}
 	noteVacant(c, in.Now, plan.Vacant)
 	plan.Assign = sup.dueAssignments(c, in, plan.Assign)

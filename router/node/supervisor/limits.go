@@ -15,6 +15,9 @@ const (
 	// superviseEvery is how often a leader evaluates the policies. That takes about 30 µs per
 	// group.
 	superviseEvery = 200 * time.Millisecond
+	// superviseIdleEvery replaces it for a group in which nothing has happened for idleAfter.
+	superviseIdleEvery = time.Second
+	idleAfter          = 3 * time.Second
 	// moveWait limits a handover that a policy asks for. The backoff between attempts grows from
 	// moveRetry to maxMoveRetry. A replica that lags more than maxTakeOverLag isn't asked to lead.
 	moveWait       = 5 * time.Second
