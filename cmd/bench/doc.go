@@ -3,6 +3,7 @@
 //	bench throughput   throughput and latency of transfers, reads, SmallBank, YCSB, TPC-C's mix
 //	bench overload     throughput under overload
 //	bench scaling      throughput by replicas, groups, data, batches and clients
+//	bench idle         the cost of an idle group
 //	bench compare      the same transfers on etcd, Redis and PostgreSQL
 //	bench failover     the gap that clients see during a fault
 //	bench schema       a schema change under load
