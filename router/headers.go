@@ -9,6 +9,7 @@ var (
 	headerRevision  = []byte("Lockstep-Revision")
 	headerLag       = []byte("Lockstep-Lag")
 	headerMajority  = []byte("Lockstep-Majority")
+	headerPrimary   = []byte("Lockstep-Primary")
 	headerKeyWindow = []byte("Lockstep-Key-Window")
 
 	headerCacheControl = []byte("Cache-Control")
@@ -57,3 +58,15 @@ func (s *Server) stampLag(rq *request, f *localGroup) {
 type elected interface{ HasPrimary() bool }
 
 var noMajority = []byte("none")
+
+// follower is a replica that knows the HTTP address of its primary, or "" if no other node is primary.
+type follower interface{ PrimaryAddress() string }
+
+// stampPrimary tells the client where its next transaction would save a hop.
+func (s *Server) stampPrimary(rq *request, f *localGroup) {
+	if c, ok := f.Group.(follower); ok {
+		if address := c.PrimaryAddress(); address != "" {
+			rq.ctx.Response.Header.SetCanonical(headerPrimary, []byte(address))
+		}
+	}
+}

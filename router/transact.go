@@ -392,6 +392,7 @@ func (s *Server) transact(rq *request, f *localGroup) *Problem {
 		p := problemOf(order.ErrOverloaded)
 		p.Group = f.name
 		s.setRetryAfter(p, f)
+		s.delayRefusal(rq, p.retryAfter)
 		return p
 	}
 	c := s.getCall(f, rq.body.b, rq.deadline)
@@ -412,6 +413,7 @@ func (s *Server) transact(rq *request, f *localGroup) *Problem {
 		s.putCall(c)
 		return p
 	}
+	s.stampPrimary(rq, f)
 	s.answerOutcome(rq, f, &c.answer.Verdict, c.keyed)
 	s.putCall(c)
 	return nil

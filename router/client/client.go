@@ -64,6 +64,8 @@ type Client struct {
 	servers []string // base URLs without a trailing slash
 	http    *http.Client
 	current atomic.Int64 // index of the server that answered last
+
+	primaries primaries
 }
 
 // New checks the configuration. It doesn't connect yet.
@@ -71,7 +73,7 @@ func New(cfg Config) (*Client, error) {
 	if len(cfg.Servers) == 0 {
 		return nil, errors.New("client: no servers given: name at least one node's HTTP address")
 	}
-	c := &Client{cfg: cfg}
+	c := &Client{cfg: cfg, primaries: primaries{patience: shortcutPatience, byGroup: map[string]int{}, avoided: map[int]avoidance{}}}
 	for _, s := range cfg.Servers {
 		base, err := c.base(s)
 		if err != nil {

@@ -16,6 +16,10 @@
 // server can be connected to, the call fails after Config.DialPatience, because the address is
 // probably wrong.
 //
+// Transact first tries the group's primary if an earlier answer named it and Config.Servers has the
+// same address. If that fails or takes over 200 ms, the call continues as above, and the client
+// leaves out this shortcut for a while.
+//
 // # Errors
 //
 // Decide by the Outcome of an error. The client corrects the server's value if an earlier attempt

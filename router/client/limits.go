@@ -16,6 +16,16 @@ const (
 	// applied. It is longer than a restart of a process.
 	DefaultDialPatience = 2 * time.Second
 
+	// shortcutPatience is how long a transaction waits for a remembered primary before it goes to the
+	// usual server. The nodes need about as long to replace a frozen primary.
+	shortcutPatience = 200 * time.Millisecond
+	// firstAvoidance and longestAvoidance limit the time without shortcuts to a server after one has
+	// failed. It doubles each time, because the client may be unable to reach that server at all.
+	firstAvoidance   = 5 * time.Second
+	longestAvoidance = 10 * time.Minute
+	// maxPrimaries limits the groups whose primary is remembered.
+	maxPrimaries = 16_384
+
 	// dialTimeout limits one TCP connection. It allows several retransmissions of a SYN.
 	dialTimeout = 3 * time.Second
 	// expectPatience is for how long a large body waits to be asked for. Servers say so at once.

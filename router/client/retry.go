@@ -28,6 +28,7 @@ type call struct {
 	body        []byte
 	contentType string
 
+	group string // a transaction's group, whose primary is asked first
 	id    string // a transaction's id, for errors
 	write bool   // an unanswered attempt may have changed something
 	long  bool   // one attempt may take all the remaining time
@@ -59,6 +60,9 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 	began := time.Now()
 	pause := firstPause
 	var t tries
+	if a, err := c.shortcut(ctx, r, &t); a != nil || err != nil {
+		return a, err
+	}
 	for first := int(c.current.Load()); ; {
 		n := (first + t.attempts) % len(c.servers)
 		a, err := c.attempt(ctx, c.servers[n], r)

@@ -33,7 +33,7 @@ func (c *Client) Transact(ctx context.Context, group string, doc []byte, id stri
 	r := &call{
 		method: http.MethodPost, path: groupPath(group, "transactions"),
 		body: doc, contentType: typeJSON, header: http.Header{},
-		id: own, write: true,
+		group: group, id: own, write: true,
 	}
 	if own == "" {
 		if id == "" {
@@ -46,6 +46,7 @@ func (c *Client) Transact(ctx context.Context, group string, doc []byte, id stri
 	if err != nil {
 		return nil, err
 	}
+	c.learnPrimary(group, a)
 	return a.outcome()
 }
 
@@ -70,15 +71,32 @@ func (a *answer) outcome() (*Outcome, error) {
 
 // documentID returns a document's own id, empty if it has none.
 func documentID(doc []byte) string {
+	id, _ := findID(doc)
+	return id
+}
+
+// findID looks for the member "id" of a JSON object. It parses the document only if neither of the
+// two usual cases applies: no such name anywhere, or a plain id at the start. The server refuses an
+// id that is repeated or isn't a string.
+func findID(doc []byte) (id string, present bool) {
+	if rest, ok := bytes.CutPrefix(doc, []byte(`{"id":"`)); ok {
+		if end := bytes.IndexAny(rest, `"\`); end >= 0 && rest[end] == '"' {
+			return string(rest[:end]), true
+		}
+	}
+	if !bytes.Contains(doc, []byte(`"id"`)) && !bytes.Contains(doc, []byte(`\u006`)) { // i and d may be escaped
+		return "", false
+	}
 	var members map[string]json.RawMessage
 	if json.Unmarshal(doc, &members) != nil {
-		return ""
+		return "", false
 	}
-	var id string
-	if json.Unmarshal(members["id"], &id) != nil {
-		return ""
+	var text string
+	raw, present := members["id"]
+	if !present || json.Unmarshal(raw, &text) != nil {
+		return "", present
 	}
-	return id
+	return text, true
 }
 
 // lineWithID makes a document one line and adds the id if it has none. Anything but a JSON object
@@ -96,12 +114,7 @@ func lineWithID(doc []byte, id string) (line []byte, used string, err error) {
 	if line[0] != '{' {
 		return append(line, '\n'), "", nil
 	}
-	var members map[string]json.RawMessage
-	if err := json.Unmarshal(line, &members); err != nil {
-		return nil, "", fmt.Errorf("client: reading a line of a stream: %w", err)
-	}
-	if raw, ok := members["id"]; ok {
-		json.Unmarshal(raw, &used) // the server refuses an id that isn't a string
+	if used, ok := findID(line); ok {
 		return append(line, '\n'), used, nil
 	}
 	quoted, err := json.Marshal(id)
@@ -110,7 +123,7 @@ func lineWithID(doc []byte, id string) (line []byte, used string, err error) {
 	}
 	out := append(make([]byte, 0, len(line)+len(quoted)+8), `{"id":`...)
 	out = append(out, quoted...)
-	if len(members) > 0 {
+	if len(line) > len("{}") {
 		out = append(out, ',')
 	}
 	return append(append(out, line[1:]...), '\n'), id, nil

@@ -1,0 +1,104 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// headerPrimary has the address of the group's primary if another node answered a transaction.
+const headerPrimary = "Lockstep-Primary"
+
+// primaries remembers which of the configured servers is each group's primary.
+type primaries struct {
+	patience time.Duration // of a shortcut
+
+	mu      sync.Mutex
+	byGroup map[string]int    // index of the server
+	avoided map[int]avoidance // by the index of the server
+}
+
+// avoidance is the time in which a server gets no shortcuts, because one has failed.
+type avoidance struct {
+	until  time.Time
+	length time.Duration
+}
+
+// of returns a group's primary, unless it is unknown or avoided.
+func (p *primaries) of(group string) (server int, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	server, ok = p.byGroup[group]
+	return server, ok && time.Until(p.avoided[server].until) <= 0
+}
+
+// set records a group's primary. A negative index forgets it.
+func (p *primaries) set(group string, server int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if delete(p.byGroup, group); server < 0 {
+		return
+	}
+	if len(p.byGroup) >= maxPrimaries {
+		clear(p.byGroup)
+	}
+	p.byGroup[group] = server
+}
+
+// tried records the result of a shortcut. Concurrent failures count as one.
+func (p *primaries) tried(server int, answered bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch a := p.avoided[server]; {
+	case time.Until(a.until) > 0:
+	case answered:
+		delete(p.avoided, server)
+	default:
+		length := min(max(2*a.length, firstAvoidance), longestAvoidance)
+		p.avoided[server] = avoidance{time.Now().Add(length), length}
+	}
+}
+
+// learnPrimary reads the answer to a transaction. It ignores addresses that aren't configured, so a
+// client never bypasses its proxy or sends its token elsewhere.
+func (c *Client) learnPrimary(group string, a *answer) {
+	address := a.header.Get(headerPrimary)
+	if address == "" && a.server != c.servers[c.current.Load()] {
+		return // the shortcut was right
+	}
+	c.primaries.set(group, slices.IndexFunc(c.servers, func(server string) bool {
+		_, host, _ := strings.Cut(server, "://")
+		return strings.EqualFold(host, address)
+	}))
+}
+
+// shortcut sends a transaction directly to its group's primary, which saves a hop. If it returns
+// neither an answer nor an error, the usual attempts follow. It waits only briefly, because the
+// other nodes replace a frozen primary long before AttemptTimeout.
+func (c *Client) shortcut(ctx context.Context, r *call, t *tries) (*answer, error) {
+	if r.group == "" {
+		return nil, nil
+	}
+	n, ok := c.primaries.of(r.group)
+	if !ok || n == int(c.current.Load()) || beyond(ctx, 2*c.primaries.patience) {
+		return nil, nil
+	}
+	brief, cancel := context.WithCancelCause(ctx) // a deadline would also shorten the server's
+	defer cancel(nil)
+	defer time.AfterFunc(c.primaries.patience, func() { cancel(context.DeadlineExceeded) }).Stop()
+	a, err := c.attempt(brief, c.servers[n], r)
+	if err == nil || !t.note(r, err) {
+		c.primaries.tried(n, true)
+		return a, err
+	}
+	if ctx.Err() == nil {
+		c.primaries.tried(n, false)
+		c.primaries.set(r.group, -1)
+		if c.cfg.OnRetry != nil {
+			c.cfg.OnRetry(c.servers[n], err)
+		}
+	}
+	return nil, nil
+}
