@@ -56,6 +56,9 @@ func (r *Comparison) killPrimary(ctx context.Context, cfg *CompareConfig, s *com
 		return nil
 	}
 	name := s.peer.About().Name
+	if own, ok := p.(*ownPeer); ok {
+		own.pool.followPrimary(false)
+	}
 	m := newGapMeter()
 	err := s.meanwhile(ctx, m, func(ctx context.Context) error {
 		for i := range cfg.Kills {

@@ -27,6 +27,7 @@ func openOwn(ctx context.Context, cfg *CompareConfig) (*ownPeer, error) {
 	p := &ownPeer{cluster: c, load: newTransfers(cfg.Seed, cfg.Accounts)}
 	if p.servers, err = c.workers(c.Group, cfg.Connections+loadConnections); err == nil {
 		p.pool = newWorkerPool(p.load, p.servers, cfg.Connections)
+		p.pool.followPrimary(true)
 		p.version, err = c.version(ctx)
 	}
 	if err != nil {

@@ -41,11 +41,14 @@ type answerForm struct {
 	Retryable bool   `json:"retryable"`
 }
 
-// readReply parses an answer. wantID is the id that was sent. A fast path recognizes commits,
-// nearly all answers, by their exact form; the rest is parsed as JSON.
+// readReply parses an answer. wantID is the id that was sent. A fast path recognizes commits and
+// overload, nearly all answers, by their exact form; the rest is parsed as JSON.
 func readReply(doc, wantID []byte) (reply, error) {
 	if revision, ok := readCommit(doc, wantID); ok {
 		return reply{kind: committed, revision: revision}, nil
+	}
+	if bytes.HasPrefix(doc, []byte(`{"type":"/problems/overloaded",`)) && bytes.Contains(doc, []byte(`,"outcome":"not_applied","retryable":true`)) {
+		return reply{kind: later, code: "overloaded", detail: string(doc)}, nil
 	}
 	var f answerForm
 	if err := json.Unmarshal(doc, &f); err != nil {

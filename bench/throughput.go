@@ -19,6 +19,7 @@ type ThroughputConfig struct {
 	Cluster     ClusterConfig // Schema is set by the workload; without a Group, one is created with the workload's name
 	Workload    string        // one of Workloads
 	Connections int           // spread over the nodes
+	Spread      bool          // single transactions stay on their connection's node instead of following the primary
 	Batch       int           // transactions in a request; above 1 it is sent as NDJSON
 	Size        int           // in the workload's unit; 0: the workload's default
 	Skew        *float64      // of the random draws, from 0 (uniform) to 1; nil: the workload's default
@@ -170,6 +171,9 @@ func (c *ThroughputConfig) measure(ctx context.Context, cluster *Cluster) (*Thro
 
 // run makes all measurements, and checks the data.
 func (c *ThroughputConfig) run(ctx context.Context, f *groupRuns) (*Throughput, error) {
+	for _, g := range f.groups {
+		g.pool.followPrimary(!c.Spread)
+	}
 	f.course = newCourse()
 	stop := f.course.following(ctx, f.done)
 	defer stop()

@@ -29,6 +29,8 @@ type worker struct {
 	page    []answer  // by the transaction's number
 	pending []waiting // transactions without an outcome
 
+	shortcut shortcut
+
 	pace     *pace      // nil: a closed loop
 	reads    reads      // nil: the workload has no reads
 	op       int        // number of requests so far, including reads
@@ -40,8 +42,9 @@ type worker struct {
 	committed int64  // number of this worker's commits
 	meter     *meter // nil: not measuring
 
-	x    exchange
-	body []byte
+	x       exchange
+	body    []byte
+	yielded bool // body was given up, so it is also the next transaction
 }
 
 // waiting is a transaction without an outcome.
@@ -95,6 +98,7 @@ func (w *worker) settle(ctx context.Context, began time.Time, lines bool) error 
 	before, progress := w.committed, time.Now()
 	for r := newRounds(); len(w.pending) > 0; {
 		open := len(w.pending)
+		direct := w.shortcut.known
 		err := w.attempt(lines)
 		var fatal *fatalError
 		if errors.As(err, &fatal) {
@@ -108,6 +112,9 @@ func (w *worker) settle(ctx context.Context, began time.Time, lines bool) error 
 		}
 		if time.Since(progress) > patience {
 			return fmt.Errorf("no outcome within %v: %w", patience, err)
+		}
+		if direct {
+			continue // the usual node wasn't asked yet
 		}
 		if err := w.elsewhere(ctx, &r); err != nil {
 			return err
@@ -165,9 +172,13 @@ func (w *worker) attempt(lines bool) (err error) {
 
 // attemptOne sends one transaction in its own request.
 func (w *worker) attemptOne(p *waiting) error {
-	w.body = w.load.appendDocument(w.body[:0], w.number, p.number)
+	if !w.yielded {
+		w.body = w.load.appendDocument(w.body[:0], w.number, p.number)
+	}
+	w.yielded = false
 	w.x.id = w.load.appendID(w.x.id[:0], w.number, p.number)
-	r, sent, err := w.x.one(w.servers, w.node, w.body, w.x.id)
+	r, sent, err := w.x.one(w.servers, w.shortcut.or(w.node), w.body, w.x.id)
+	w.shortcut.learn(w.servers, &w.x, err == nil && r.definite())
 	if err != nil {
 		return w.broken(w.pending[:1], sent, err)
 	}
@@ -260,7 +271,7 @@ func (w *worker) take(p *waiting, r reply, doc []byte) error {
 		w.tally.error(r.code)
 		if w.yields != nil && !p.doubted && r.code == "overloaded" {
 			w.yields.took(w.x.sent, false)
-			p.done, w.page = true, w.page[:p.number]
+			p.done, w.yielded, w.page = true, true, w.page[:p.number]
 			return nil
 		}
 		return fmt.Errorf("%s: %s", r.code, r.detail)

@@ -69,6 +69,7 @@ and their distribution, and checks that no update is lost.`,
 	f := cmd.Flags()
 	f.StringVar(&cfg.Workload, "workload", "transfer", "workload to run")
 	f.IntVar(&cfg.Connections, "connections", 256, "connections, one request at a time on each")
+	f.BoolVar(&cfg.Spread, "spread", false, "send single transactions to all nodes (default: to the primary, like the Go client)")
 	f.IntVar(&cfg.Batch, "batch", 1, "transactions per request; more than 1 are sent as NDJSON")
 	f.IntVar(&cfg.Size, "size", 0, "accounts, records, warehouses …: how much data each group has (default: see above)")
 	f.Float64Var(&skew, "skew", 0, "skew of key choice in ycsb, transfer and read, from 0 to below 1 (default for ycsb: 0.99)")
@@ -112,7 +113,7 @@ func (a *app) certify(cmd *cobra.Command, c *common, of bench.ThroughputConfig, 
 		cfg.Rows = 10
 	}
 	validate := func() error {
-		for _, name := range []string{"batch", "rate", "repeat", "skew", "scale", "groups"} {
+		for _, name := range []string{"batch", "rate", "repeat", "skew", "scale", "groups", "spread"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("--%s does not apply to certify", name)
 			}
