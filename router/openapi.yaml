@@ -14,7 +14,8 @@ info:
     or generated. Unknown parameters and invalid values are refused. The exceptions are `_`, and
     extra parameters on the routes for probes, scrapers and browsers (`/healthz?verbose`). A group's
     responses carry `Lockstep-Revision`, the revision that they reflect, and `Lockstep-Lag`, the
-    copy's last known lag behind its primary.
+    copy's last known lag behind its primary. If a follower returns the outcome of a single
+    transaction, `Lockstep-Primary` has the primary's HTTP address. Sending the next one there saves a hop.
 
     Responses must not be cached (`Cache-Control: no-store`). Cross-origin requests are refused
     unless the node's setting `cors_origins` lists the origin.
