@@ -21,7 +21,7 @@ import (
 )
 
 // manyRows is the size of the large table of BenchmarkRows. Ten million rows exceed every
-// cache, and take minutes to load.
+// cache.
 var manyRows = flag.Int("rows", 1_000_000, "rows of the large table of BenchmarkRows")
 
 // benchStore adapts a store on a real disk to the machine.
@@ -78,26 +78,42 @@ func newBenchBank(b *testing.B, accounts int) *benchBank {
 	return bank
 }
 
-// load writes the accounts directly into the store, as a snapshot would.
+// load writes the accounts directly into the store, in key order, as a snapshot would.
 func (p *benchBank) load() {
 	t := p.compiled.Table("accounts")
-	key := make([]value.Value, 1)
 	var k, v []byte
-	for i := range p.accounts {
-		key[0] = value.OfString(fmt.Sprintf("acc%d", i))
-		row := p.account(t, key[0], 1_000_000)
+	p.loadEach(t, func(key []value.Value, row value.Value) {
 		k, v = appendRowKey(k[:0], t, key), appendRow(v[:0], t, 1, row)
 		p.batch.Set(k, v)
-		for _, x := range t.Indexes {
-			p.batch.Set(appendIndexKey(nil, x, key, row), appendTuple([]byte{}, key))
-		}
-		if i%10_000 == 9_999 || i == p.accounts-1 {
-			if err := p.batch.Commit(); err != nil {
-				p.b.Fatal(err)
+	})
+	for _, x := range t.Indexes {
+		p.loadEach(t, func(key []value.Value, row value.Value) {
+			k, v = appendIndexKey(k[:0], x, key, row), appendTuple(v[:0], key)
+			p.batch.Set(k, v)
+		})
+	}
+}
+
+// loadEach calls set for the accounts in the order of their names, and commits.
+func (p *benchBank) loadEach(t *schema.Table, set func(key []value.Value, row value.Value)) {
+	key, done := make([]value.Value, 1), 0
+	var from func(first int)
+	from = func(first int) {
+		for i := first; i < min(first+10, p.accounts); i++ {
+			key[0] = value.OfString("acc" + strconv.Itoa(i))
+			set(key, p.account(t, key[0], 1_000_000))
+			if done++; done%10_000 == 0 || done == p.accounts {
+				if err := p.batch.Commit(); err != nil {
+					p.b.Fatal(err)
+				}
+				p.batch.Reset()
 			}
-			p.batch.Reset()
+			if i > 0 {
+				from(10 * i)
+			}
 		}
 	}
+	from(0)
 }
 
 func (p *benchBank) account(t *schema.Table, id value.Value, balance int64) value.Value {
@@ -164,15 +180,17 @@ func (p *benchBank) measure(n, size int, apply func([]byte)) time.Duration {
 }
 
 // BenchmarkRows compares 100,000 accounts with a table that is larger than the caches.
-// The target for ten million accounts is 0.4 of the throughput. The two tables take
+// The target for ten million accounts is 0.5 of the throughput. The two tables take
 // turns, so that other load on the machine affects both.
 func BenchmarkRows(b *testing.B) {
 	small, large := newBenchBank(b, 100_000), newBenchBank(b, *manyRows)
 	small.measure(100_000, benchEntry, small.apply)
 	large.measure(100_000, benchEntry, large.apply)
 	var few, many time.Duration
-	b.ResetTimer()
-	for done := 0; done < b.N; done += 32 * benchEntry {
+	for done := 0; b.Loop(); done++ { // with Loop, the tables are loaded only once
+		if done%(32*benchEntry) != 0 {
+			continue
+		}
 		few += small.measure(32*benchEntry, benchEntry, small.apply)
 		many += large.measure(32*benchEntry, benchEntry, large.apply)
 	}

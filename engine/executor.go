@@ -31,7 +31,7 @@ type executor struct {
 
 func (e *executor) init(held *tasks, who *callers, trace func(*program.Trace)) {
 	e.held, e.callers, e.trace = held, who, trace
-	e.frame.Meter, e.frame.Tx = &e.meter, &e.tx
+	e.frame.Meter, e.frame.Tx, e.frame.Arena = &e.meter, &e.tx, &e.rows.values
 }
 
 // attempt executes an item at e.revision. Its changes are in e.rows; an aborted item has

@@ -88,7 +88,7 @@ const (
 	maxGaps  = 64
 )
 
-// rowCacheBytes is the estimated memory for decoded rows of one replica if Options.Memory
+// rowCacheBytes is the memory for cached rows of one replica if Options.Memory
 // is not set.
 const rowCacheBytes = 64 << 20
 

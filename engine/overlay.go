@@ -1,55 +1,14 @@
 package engine
 
 import (
-	"encoding/binary"
 	"slices"
 	"strings"
-	"unsafe"
 
 	"lockstep/engine/value"
 )
 
-// slot is a row in memory: read from the store, changed since the last commit, or known
-// not to exist.
-type slot struct {
-	key     string // in the store
-	row     value.Value
-	rev     uint64 // revision that last wrote the row; 0: it does not exist
-	enc     []byte // the new row as it will be stored, in the arena, while dirty; nil: deleted
-	dirty   bool
-	used    bool   // read since the clock hand passed
-	changed uint64 // number of the item that last changed it, for undo
-	before  uint64 // rev before that item
-	size    int    // estimated memory in bytes
-	base    *slot  // in a fork: the row of the base that this is a copy of
-}
-
-// dirtySlot is a slot to be written. table and head nearly always decide the order, so
-// that sorting rarely has to follow the pointer.
-type dirtySlot struct {
-	table uint32 // number in the key
-	head  uint64 // first eight bytes of the row's key
-	slot  *slot
-}
-
 func keyTable(key string) uint32 {
 	return uint32(key[1])<<24 | uint32(key[2])<<16 | uint32(key[3])<<8 | uint32(key[4])
-}
-
-func keyHead(key string) (head uint64) {
-	var first [8]byte
-	copy(first[:], key[prefixBytes:])
-	return binary.BigEndian.Uint64(first[:])
-}
-
-func compareDirty(x, y dirtySlot) int {
-	switch {
-	case x.table != y.table:
-		return compare(uint64(x.table), uint64(y.table))
-	case x.head != y.head:
-		return compare(x.head, y.head)
-	}
-	return strings.Compare(x.slot.key, y.slot.key)
 }
 
 // undo restores a slot to its state before one change.
@@ -79,19 +38,20 @@ type indexUndo struct {
 	known bool
 }
 
-// overlay has the changes since the last commit, on top of the store. It is also the
-// cache of decoded rows.
+// overlay has the changes since the last commit, on top of the store. An item works on
+// decoded rows in slots. They return to the cache when the next item begins.
 type overlay struct {
 	store Reader
 	rows  Reader     // the same store, for reads of rows that are not in memory; does not wait for a commit (asyncStore)
 	fork  *fork      // nil: this overlay lies directly on the store
 	limit func() int // bytes that the cache may use at present
 
-	slots map[string]*slot
-	ring  []*slot // for clock replacement; the order affects only speed
-	hand  int
-	bytes int
-	dirty []dirtySlot // may include slots whose changes were undone
+	rowCache
+	large  largeRows
+	misses int // rows read from the store since the entry began
+
+	workingSet
+	hold bool // slots stay until the entry ends, because speculation refers to them
 
 	indexes    map[string]*indexSlot
 	indexDirty []*indexSlot
@@ -106,45 +66,14 @@ type overlay struct {
 }
 
 func (o *overlay) init(store, rows Reader, limit func() int) {
-	*o = overlay{store: store, rows: rows, limit: limit, slots: map[string]*slot{}, indexes: map[string]*indexSlot{}, gaps: gaps{steps: gapSteps}}
-}
-
-// slotOverhead is the estimated memory of a slot without its row.
-const slotOverhead = 256
-
-// valueBytes is the memory of one column's value without its text.
-const valueBytes = int(unsafe.Sizeof(value.Value{}))
-
-func rowSize(key string, row value.Value) int {
-	return slotOverhead + len(key) + row.Len()*valueBytes + row.Size().Bytes
-}
-
-// find returns the slot of a key if it is in memory.
-func (o *overlay) find(key []byte) *slot {
-	s := o.slots[string(key)]
-	if s != nil {
-		s.used = true
-	}
-	return s
-}
-
-// add caches a row that was read from the store.
-func (o *overlay) add(key []byte, row value.Value, rev uint64) *slot {
-	s := &slot{key: string(key), row: row, rev: rev, used: true}
-	s.size = rowSize(s.key, row)
-	o.keep(s)
-	return s
-}
-
-// keep adds a slot to the cache, which must not have one for that key.
-func (o *overlay) keep(s *slot) {
-	o.slots[s.key] = s
-	o.ring = append(o.ring, s)
-	o.bytes += s.size
+	*o = overlay{store: store, rows: rows, limit: limit, rowCache: newRowCache(), indexes: map[string]*indexSlot{}, gaps: gaps{steps: gapSteps}}
 }
 
 // begin starts an item. Its changes can be undone.
 func (o *overlay) begin() {
+	if !o.hold {
+		o.release()
+	}
 	o.item++
 	o.journal = o.journal[:0]
 	o.indexUndo = o.indexUndo[:0]
@@ -159,16 +88,8 @@ func (o *overlay) write(s *slot, row value.Value, rev uint64, enc []byte) {
 	if enc == nil {
 		rev = 0
 	}
-	s.row, s.rev, s.enc = row, rev, enc
-	if size := rowSize(s.key, row); size != s.size {
-		o.bytes += size - s.size
-		s.size = size
-	}
-	if !s.dirty {
-		s.dirty = true
-		o.dirty = append(o.dirty, dirtySlot{table: keyTable(s.key), head: keyHead(s.key), slot: s})
-		o.sorted.addRow(s)
-	}
+	s.row, s.rev, s.enc, s.dirty = row, rev, enc, true
+	o.sorted.addRow(s.key, s.enc)
 }
 
 // lastWriter returns the revision that last wrote the row before the present item.
@@ -185,14 +106,8 @@ func (o *overlay) rollback() {
 		u := &o.journal[i]
 		s := u.at
 		s.row, s.rev, s.enc, s.changed, s.before = u.row, u.rev, u.enc, u.changed, u.before
-		if s.dirty && !u.dirty {
-			// The slot stays in the list of dirty slots; flush skips it.
-			s.dirty = false
-		}
-		if size := rowSize(s.key, s.row); size != s.size {
-			o.bytes += size - s.size
-			s.size = size
-		}
+		s.dirty = u.dirty
+		o.sorted.addRow(s.key, s.enc)
 	}
 	o.journal = o.journal[:0]
 	o.rollbackIndexes(0)
@@ -250,18 +165,13 @@ func (o *overlay) change(s *indexSlot, v []byte) {
 // flush writes all dirty rows and entries into the batch. It writes them in key order,
 // which is fastest for the store.
 func (o *overlay) flush(b Batch) {
-	slices.SortFunc(o.dirty, compareDirty)
-	var last *slot
-	for _, d := range o.dirty {
-		// If a change was undone and then made again, the slot is listed twice.
-		if s := d.slot; s.dirty && s != last {
-			last = s
-			if s.enc != nil {
-				o.gaps.written(s.key)
-			}
-			put(b, s.key, s.enc, s.enc != nil)
+	o.release()
+	o.takeDirty(func(key, row []byte) {
+		if len(row) > 0 && len(o.gaps.list) > 0 {
+			o.gaps.written(string(key))
 		}
-	}
+		put(b, key, row, len(row) > 0)
+	})
 	slices.SortFunc(o.indexDirty, func(x, y *indexSlot) int { return strings.Compare(x.key, y.key) })
 	for _, s := range o.indexDirty {
 		if !s.known {
@@ -270,54 +180,33 @@ func (o *overlay) flush(b Batch) {
 		if s.value != nil {
 			o.gaps.written(s.key)
 		}
-		put(b, s.key, s.value, s.value != nil)
+		put(b, keyBytesOf(s.key), s.value, s.value != nil)
 	}
 }
 
-func put(b Batch, key string, v []byte, present bool) {
-	// Batches copy their arguments, so the string's bytes are only read.
-	raw := unsafe.Slice(unsafe.StringData(key), len(key))
+func put(b Batch, key, v []byte, present bool) {
 	if present {
-		b.Set(raw, v)
+		b.Set(key, v)
 		return
 	}
-	b.Delete(raw)
+	b.Delete(key)
 }
 
-// settle is called when the batch is committed: dirty rows become cached rows.
+// settle is called when the batch is committed.
 func (o *overlay) settle() {
-	for _, d := range o.dirty {
-		d.slot.dirty, d.slot.enc = false, nil
-	}
-	clear(o.dirty)
-	o.dirty = o.dirty[:0]
 	clear(o.indexes)
 	o.indexDirty = o.indexDirty[:0]
 	o.sorted = sortedOverlay{}
 }
 
-// evict removes rows by clock replacement until the cache is within its limit or has only
-// rows that are not committed.
+// evict removes committed rows until the cache is within its limit.
 func (o *overlay) evict() {
+	o.release()
 	limit := o.limit()
-	for kept := 0; o.bytes > limit && kept < 2*len(o.ring); {
-		if o.hand >= len(o.ring) {
-			o.hand = 0
-		}
-		s := o.ring[o.hand]
-		if s.used || s.dirty {
-			s.used = false
-			o.hand++
-			kept++
-			continue
-		}
-		delete(o.slots, s.key)
-		o.bytes -= s.size
-		last := len(o.ring) - 1
-		o.ring[o.hand] = o.ring[last]
-		o.ring[last] = nil
-		o.ring = o.ring[:last]
+	if o.large.bytes > limit/2 {
+		o.large = largeRows{}
 	}
+	o.shrink(limit - o.large.bytes)
 }
 
 // drop removes every row after a schema change, because rows were decoded by the old

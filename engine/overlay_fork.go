@@ -7,8 +7,7 @@ import "lockstep/engine/value"
 // turn. One fork serves the items of one entry, one after the other.
 type fork struct {
 	base        *overlay
-	copies      []slot // rows copied from the base
-	firstRow    int    // index in the ring where the present item's rows begin
+	reads       []*slot
 	lookups     []string
 	rowWrites   []rowWrite
 	entryWrites []entryWrite
@@ -36,44 +35,26 @@ type entryWrite struct {
 	value []byte // nil: deleted
 }
 
-const (
-	forkCopies = 512 // rows allocated at once
-	forkRows   = 64  // rows of one item; a map that has held more is replaced instead of cleared
-)
+// forkEntries is the number of index entries above which their map is replaced instead of
+// cleared.
+const forkEntries = 64
 
 // beginForked begins an item with an empty read set and write set.
 func (o *overlay) beginForked() {
-	if len(o.slots) > forkRows {
-		o.slots = map[string]*slot{}
-	}
-	if len(o.indexes) > forkRows {
+	if len(o.indexes) > forkEntries {
 		o.indexes = map[string]*indexSlot{}
 	}
-	clear(o.slots)
 	clear(o.indexes)
-	o.dirty, o.indexDirty = o.dirty[:0], o.indexDirty[:0]
-	o.fork.firstRow, o.fork.lookups = len(o.ring), nil
+	o.hideSlots()
+	o.indexDirty, o.fork.lookups = o.indexDirty[:0], nil
 }
 
-// copyFromBase finds a row that the base has cached, and returns a copy that can be
-// changed.
-func (o *overlay) copyFromBase(key []byte) *slot {
-	beneath := o.fork.base.slots[string(key)]
-	if beneath == nil {
-		return nil
+// shared returns the overlay that has the cache.
+func (o *overlay) shared() *overlay {
+	if o.fork != nil {
+		return o.fork.base
 	}
-	c := o.fork.copies
-	if len(c) == cap(c) {
-		c = make([]slot, 0, forkCopies)
-	}
-	o.fork.copies = append(c, slot{
-		key: beneath.key, row: beneath.row, rev: beneath.rev, enc: beneath.enc, dirty: beneath.dirty, size: beneath.size,
-		base: beneath,
-	})
-	s := &o.fork.copies[len(c)]
-	o.slots[s.key] = s
-	o.ring = append(o.ring, s)
-	return s
+	return o
 }
 
 // lookupInBase looks an index entry up in the base and records the lookup.
@@ -95,18 +76,18 @@ func (o *overlay) takeFootprint() footprint {
 		a.entryWrites = append(a.entryWrites, entryWrite{at: s, value: s.value})
 	}
 	o.rollback()
-	return footprint{rows: o.ring[a.firstRow:], lookups: a.lookups, rowWrites: a.rowWrites[changes:], entryWrites: a.entryWrites[entries:]}
+	a.reads = append(a.reads, o.open...)
+	return footprint{rows: a.reads[len(a.reads)-len(o.open):], lookups: a.lookups, rowWrites: a.rowWrites[changes:], entryWrites: a.entryWrites[entries:]}
 }
 
 // releaseFork ends an entry. No footprint may be used afterwards.
 func (o *overlay) releaseFork() {
 	a := o.fork
-	clear(o.ring)
-	clear(a.copies)
+	clear(a.reads)
 	clear(a.rowWrites)
 	clear(a.entryWrites)
-	o.ring, o.bytes = o.ring[:0], 0
-	a.copies, a.rowWrites, a.entryWrites = a.copies[:0], a.rowWrites[:0], a.entryWrites[:0]
+	o.freeSlots()
+	a.reads, a.rowWrites, a.entryWrites = a.reads[:0], a.rowWrites[:0], a.entryWrites[:0]
 	o.beginForked()
 }
 
@@ -116,15 +97,12 @@ func (o *overlay) releaseFork() {
 func (o *overlay) readsAreCurrent(t *footprint, since uint64) bool {
 	same := true
 	for _, s := range t.rows {
-		at := s.base
-		if at == nil {
-			at = o.slots[s.key]
-		}
+		at := o.find(keyBytesOf(s.key))
 		if at == nil {
 			o.keep(s)
 			continue
 		}
-		s.base, at.used = at, true
+		s.base = at
 		same = same && at.changed <= since
 	}
 	for _, key := range t.lookups {

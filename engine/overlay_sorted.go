@@ -11,13 +11,19 @@ import (
 // it.
 type sortedOverlay struct {
 	made    bool
-	rows    btree.Map[string, *slot]
+	rows    btree.Map[string, changedRow]
 	entries btree.Map[string, *indexSlot]
 }
 
-func (o *sortedOverlay) addRow(s *slot) {
+// changedRow names a row that the overlay has.
+type changedRow struct {
+	key     string
+	deleted bool
+}
+
+func (o *sortedOverlay) addRow(key string, enc []byte) {
 	if o.made {
-		o.rows.Set(s.key, s)
+		o.rows.Set(key, changedRow{key, len(enc) == 0})
 	}
 }
 
@@ -34,7 +40,13 @@ func (o *overlay) order() {
 	}
 	o.sorted.made = true
 	for _, d := range o.dirty {
-		o.sorted.addRow(d.slot)
+		r := o.record(d.place)
+		o.sorted.addRow(string(r.key()), r.row())
+	}
+	for _, s := range o.open {
+		if s.dirty {
+			o.sorted.addRow(s.key, s.enc)
+		}
 	}
 	for _, s := range o.indexDirty {
 		o.sorted.addEntry(s)
@@ -43,8 +55,8 @@ func (o *overlay) order() {
 
 // rowsBetween returns the changed rows within bounds. That includes rows whose changes
 // were undone, which are the same as in the store.
-func (o *overlay) rowsBetween(b *bounds, desc bool) iter.Seq[*slot] {
-	return between(&o.sorted.rows, b, desc, func(*slot) bool { return true })
+func (o *overlay) rowsBetween(b *bounds, desc bool) iter.Seq[changedRow] {
+	return between(&o.sorted.rows, b, desc, func(changedRow) bool { return true })
 }
 
 // entriesBetween returns the changed index entries within bounds, without those whose

@@ -85,19 +85,21 @@ func (e *executor) Scan(t *schema.Table, span *program.Span, visit func(value.Va
 
 // scanRows merges the rows of the store with changed rows.
 func (e *executor) scanRows(t *schema.Table, b *bounds, desc bool, visit func(value.Value) bool) error {
-	return merge(e.rows.store, b, desc, &e.rows.gaps, e.rows.rowsBetween(b, desc), func(over *slot, key, raw []byte) (bool, error) {
-		if over == nil {
-			// Use the decoded row if it is cached.
-			over = e.rows.find(key)
+	return merge(e.rows.store, b, desc, &e.rows.gaps, e.rows.rowsBetween(b, desc), func(over changedRow, key, raw []byte) (bool, error) {
+		if over.deleted {
+			return true, nil
 		}
-		if over != nil {
-			return over.row.IsNull() || visit(over.row), nil
+		if over.key != "" {
+			key = keyBytesOf(over.key)
 		}
-		row, _, err := decodeRow(raw, t)
-		if err != nil {
-			return false, fmt.Errorf("row of table %s is damaged: %w", t.Name, err)
+		if s := e.rows.find(key); s != nil {
+			return visit(s.row), nil
 		}
-		return visit(row), nil
+		if over.key != "" {
+			raw = e.rows.record(e.rows.locate(key)).row()
+		}
+		row, _, err := e.rows.decode(t, key, raw)
+		return err == nil && visit(row), err
 	})
 }
 
@@ -126,8 +128,8 @@ func (e *executor) scanIndex(t *schema.Table, b *bounds, span *program.Span, vis
 // Scan visits the rows of a span at the view's revision.
 func (v *View) Scan(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
 	b := spanBounds(t, span)
-	nothing := func(func(*slot) bool) {}
-	return merge(v.reader, &b, span.Desc, nil, nothing, func(_ *slot, _, raw []byte) (bool, error) {
+	nothing := func(func(changedRow) bool) {}
+	return merge(v.reader, &b, span.Desc, nil, nothing, func(_ changedRow, _, raw []byte) (bool, error) {
 		if span.Index == nil {
 			row, _, err := decodeRow(raw, t)
 			if err != nil {
@@ -150,7 +152,7 @@ func (v *View) Scan(t *schema.Table, span *program.Span, visit func(value.Value)
 // keyed has a key in the store's order.
 type keyed interface{ storeKey() string }
 
-func (s *slot) storeKey() string      { return s.key }
+func (r changedRow) storeKey() string { return r.key }
 func (s *indexSlot) storeKey() string { return s.key }
 
 // merge iterates over the store and a sequence of changes in the same order. It yields

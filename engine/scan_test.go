@@ -34,7 +34,9 @@ const scannedSchema = `{"tables": {"items": {
 	"clear": {"params": {"from": "int", "n": "int"}, "steps": [{"each": {"in": "lists.range(params.n)", "as": "i", "do": [
 		{"delete": {"table": "items", "key": ["params.from + i"]}}]}}]}}}`
 
-func newScanned(t fataler) (*scanned, func()) {
+func newScanned(t fataler) (*scanned, func()) { return newWithSchema(t, scannedSchema) }
+
+func newWithSchema(t fataler, document string) (*scanned, func()) {
 	env, err := lang.NewEnv()
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +50,7 @@ func newScanned(t fataler) (*scanned, func()) {
 		t.Fatal(err)
 	}
 	s := &scanned{Machine: m, t: t}
-	s.apply(entry.AppendSchema(nil, &entry.Schema{Document: []byte(scannedSchema), TimeMillis: 1}))
+	s.apply(entry.AppendSchema(nil, &entry.Schema{Document: []byte(document), TimeMillis: 1}))
 	s.commit()
 	return s, func() { _ = st.Close() }
 }
@@ -201,7 +203,7 @@ func TestScansOfMuchThatIsNotWanted(t *testing.T) {
 	} {
 		quick(fmt.Sprintf(many, fmt.Sprintf(scan, ""), fmt.Sprintf(scan, `, "as": "n"`)))
 	}
-	if cached := len(s.rows.slots); cached > 10 {
+	if cached := s.rows.count; cached > 10 {
 		t.Errorf("%d rows were read for empty scans", cached)
 	}
 	each("clear")

@@ -28,6 +28,7 @@ type Cores struct {
 // again. So neither the number of cores nor their timing affects any result.
 type speculation struct {
 	Cores
+	base    *overlay
 	workers []*executor // one for each core; the first runs on the goroutine that calls Apply
 	guesses []guess     // parallel to the items of the entry; empty if nothing was speculated
 	since   uint64      // number of the last item before the entry
@@ -61,7 +62,7 @@ var errNeedsOrder = errors.New("can't be executed ahead of its turn")
 
 // init creates an executor for each core.
 func (a *speculation) init(c Cores, m *Machine) {
-	a.Cores = c
+	a.Cores, a.base = c, &m.rows
 	if a.From == 0 {
 		a.From = speculationItems
 	}
@@ -71,14 +72,17 @@ func (a *speculation) init(c Cores, m *Machine) {
 	for range c.Many {
 		e := &executor{}
 		e.rows.init(m.store, m.store.Store, func() int { return 0 })
-		e.rows.fork = &fork{base: &m.rows}
+		e.rows.fork, e.rows.hold = &fork{base: &m.rows}, true
 		e.init(&m.tasks, &m.access, nil)
 		a.workers = append(a.workers, e)
 	}
 }
 
-// speculate executes the entry's items before their turn, if that is worthwhile.
+// speculate reads the entry's rows and executes its items before their turn, as far as
+// that is worthwhile.
 func (m *Machine) speculate(b *entry.Batch, wanted bool) error {
+	m.rows.release()
+	m.prefetch(b)
 	a := &m.speculation
 	if len(a.workers) == 0 || len(m.items) < a.From || b.SchemaVersion != m.schema || m.compiled == nil || m.trace != nil || m.fault != nil {
 		return nil
@@ -90,7 +94,7 @@ func (m *Machine) speculate(b *entry.Batch, wanted bool) error {
 	if err := m.assignRevisions(); err != nil {
 		return err
 	}
-	a.since = m.rows.item
+	a.since, m.rows.hold = m.rows.item, true
 	a.next.Store(0)
 	a.cost.Store(0)
 	a.bytes.Store(0)
@@ -190,6 +194,8 @@ func (a *speculation) of(item int) *guess {
 
 // end discards the guesses and decides whether the next entries are worth speculating on.
 func (a *speculation) end() {
+	a.base.hold = false
+	a.base.release() // first, because it may have slots of the forks
 	if len(a.guesses) == 0 {
 		return
 	}

@@ -49,16 +49,7 @@ func (e *executor) slotAt(t *schema.Table, key []byte) (*slot, error) {
 	if s := e.rows.find(key); s != nil {
 		return s, nil
 	}
-	if e.rows.fork != nil {
-		if s := e.rows.copyFromBase(key); s != nil {
-			return s, nil
-		}
-	}
-	row, rev, err := readRow(e.rows.rows, t, key, &e.rows.buf)
-	if err != nil {
-		return nil, err
-	}
-	return e.rows.add(key, row, rev), nil
+	return e.rows.load(t, key)
 }
 
 // Put writes a row. old is the previous row, null if there was none.
@@ -79,7 +70,7 @@ func (e *executor) Put(t *schema.Table, key []value.Value, row, old value.Value)
 	}
 	e.scratch = appendRow(e.scratch[:0], t, e.revision, row)
 	e.written += len(s.key) + len(e.scratch)
-	e.rows.write(s, row, e.revision, e.arena.keep(e.scratch))
+	e.rows.write(s, row, e.revision, e.rows.keepEncoded(e.scratch))
 	return nil, nil
 }
 
@@ -187,6 +178,10 @@ func appendRow(dst []byte, t *schema.Table, revision uint64, row value.Value) []
 
 // decodeRow reads a stored row.
 func decodeRow(raw []byte, t *schema.Table) (value.Value, uint64, error) {
+	return decodeRowIn(nil, raw, t)
+}
+
+func decodeRowIn(memory *value.Arena, raw []byte, t *schema.Table) (value.Value, uint64, error) {
 	var few [16]value.Value
 	vals := slices.Grow(few[:0], len(t.Stored))[:len(t.Stored)]
 	rev, err := rows.Decode(raw, t.StoredIDs, t.Fills, vals)
@@ -204,7 +199,7 @@ func decodeRow(raw []byte, t *schema.Table) (value.Value, uint64, error) {
 		}
 	}
 	fields[t.RevisionIndex()] = value.OfInt(int64(rev))
-	return value.CopyObject(t.RowType.Shape, fields), rev, nil
+	return memory.Object(t.RowType.Shape, fields), rev, nil
 }
 
 // readRow reads a row by its key in the store, null if there is none.

@@ -159,7 +159,7 @@ func mapOfKnownKeys(keys, vals []node) evalFn {
 			}
 			cells[at[i]] = v
 		}
-		return bounded(value.CopyMap(m, cells))
+		return bounded(f.Arena.Map(m, cells))
 	}
 }
 

@@ -7,6 +7,7 @@ type Frame struct {
 	Slots []value.Value // values of variables, by Var.Slot
 	Meter *Meter        // the transaction's budget
 	Tx    *Tx           // nil if the scope is TxNone
+	Arena *value.Arena  // memory for results; nil: the heap
 
 	locals []value.Value // variables of comprehensions, by nesting
 }

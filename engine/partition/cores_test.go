@@ -99,7 +99,7 @@ func TestCommitsGoOnBehind(t *testing.T) {
 	}
 }
 
-// The memory for decoded rows affects no result, even if it changes while groups are
+// The memory for cached rows affects no result, even if it changes while groups are
 // added to and removed from the node.
 func TestMemoryDoesNotShow(t *testing.T) {
 	h := heavy(t)

@@ -31,7 +31,7 @@ type Config struct {
 	Everyone bool
 	// Cores sets how many cores execute one entry.
 	Cores engine.Cores
-	// Memory returns how many bytes the cache of decoded rows may use at present,
+	// Memory returns how many bytes the cache of rows may use at present,
 	// approximately; nil: the engine's default.
 	Memory func() int
 	// Until is the last revision that is executed, 0: all (engine.Options).

@@ -97,6 +97,9 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
 	p.uses = usesOf(p.steps, nil)
 	p.SeesCaller = c.seesCaller
+	if name != "" {
+		p.KnownReads = p.knownReads()
+	}
 	return p
 }
 

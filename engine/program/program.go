@@ -18,6 +18,8 @@ type Program struct {
 	SeesCaller bool      // an expression may use the caller: SetCaller adds it to a frame
 	ResultType lang.Type // type of Run's result; json if it depends on the values
 
+	KnownReads []KnownRead // only of procedures
+
 	steps  []step
 	uses   []Use
 	forms  []*value.Form // parallel to Params

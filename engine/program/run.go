@@ -205,7 +205,7 @@ func rowBytes(row value.Value) int {
 // the table's columns, followed by one for the revision.
 func (r *run) write(at string, t *schema.Table, key, fields []value.Value, old value.Value, slot int) (*Abort, error) {
 	fields[t.RevisionIndex()] = value.OfInt(r.st.Revision())
-	row := value.CopyObject(t.RowType.Shape, fields)
+	row := r.f.Arena.Object(t.RowType.Shape, fields)
 	if row.TooLarge() {
 		return tooLarge(at), nil
 	}

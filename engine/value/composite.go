@@ -91,19 +91,6 @@ func OfMap(keys, vals []Value) (m Value, ok bool) {
 	return ofComposite(Map, &Composite{elems: vals, keys: keys, size: size}), true
 }
 
-// CopyMap makes a map with the keys of another map and copies of the values, in the same
-// order.
-func CopyMap(keys Value, vals []Value) Value {
-	c := withRoom(len(vals))
-	c.keys, c.size = keys.Keys(), Size{Nodes: 1, Depth: 1}
-	for i, v := range vals {
-		c.elems[i] = v
-		c.size.add(c.keys[i])
-		c.size.add(v)
-	}
-	return ofComposite(Map, c)
-}
-
 // OfObject makes an object with its fields in the order of the shape. It keeps the slice.
 // It panics if the number of fields is wrong, which is a programming error.
 func OfObject(shape *Shape, fields []Value) Value {
@@ -115,10 +102,7 @@ func OfObject(shape *Shape, fields []Value) Value {
 // CopyObject is OfObject with a copy of the fields. The copy is allocated together with
 // the object, so that reading the object causes only one cache miss.
 func CopyObject(shape *Shape, fields []Value) Value {
-	c := withRoom(len(fields))
-	copy(c.elems, fields)
-	c.shapeAs(shape)
-	return ofComposite(Object, c)
+	return (*Arena)(nil).Object(shape, fields)
 }
 
 // shapeAs makes c the body of an object.

@@ -226,7 +226,7 @@ func TestScalarsDoNotAllocate(t *testing.T) {
 	}
 }
 
-// CopyObject gives the same object as OfObject, for any number of fields. CopyMap has the
+// CopyObject gives the same object as OfObject, for any number of fields. Arena.Map has the
 // keys of the other map.
 func TestCopiesAreWhatTheirPartsMake(t *testing.T) {
 	for n := range 20 {
@@ -246,7 +246,7 @@ func TestCopiesAreWhatTheirPartsMake(t *testing.T) {
 		}
 		object := value.OfObject(shape, slices.Clone(vals))
 		whole, _ := value.OfMap(keys, slices.Clone(vals))
-		copied, mapped := value.CopyObject(shape, vals), value.CopyMap(whole, vals)
+		copied, mapped := value.CopyObject(shape, vals), new(value.Arena).Map(whole, vals)
 		for i := range vals {
 			vals[i] = value.OfInt(7) // the caller reuses its slice
 		}
