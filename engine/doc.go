@@ -18,6 +18,13 @@
 // Outcomes (packed.go) and the change feed (feed.go) are appended in the order of
 // execution, many to a record, so that the store doesn't have to sort or merge them.
 //
+// # Rows in memory
+//
+// Changed and recently used rows are cached in their stored form (rowcache.go). An item
+// decodes its rows into memory that the next item reuses (overlay_slots.go), so nothing may
+// keep a row or a result of an item without encoding it. If many rows are missing, those
+// that an entry names in its params are read ahead in key order (prefetch.go).
+//
 // # Several cores
 //
 // The items of an entry have a fixed order. With Options.Cores, they are first executed

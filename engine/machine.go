@@ -69,7 +69,7 @@ type Options struct {
 	Until uint64
 	// Env has the language versions that this program supports.
 	Env *lang.Env
-	// Memory returns how many bytes the cache of decoded rows may use at present,
+	// Memory returns how many bytes the cache of rows may use at present,
 	// approximately; nil: 64 MiB. It affects only how often the store is read.
 	Memory func() int
 	// Cores sets how many cores execute one entry. It affects no result.

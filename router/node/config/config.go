@@ -106,7 +106,7 @@ const (
 	defaultCacheBytes = 32 << 20
 	// defaultMemTableBytes is shared by the groups of a node.
 	defaultMemTableBytes = 96 << 20
-	// RowMemory is the memory for the decoded rows of all groups. Together with blocks, memtables,
+	// RowMemory is the memory for the cached rows of all groups. Together with blocks, memtables,
 	// the log's memory (three times 16 MiB, plus entries in flight) and a third more for the garbage
 	// collector, a node stays under 512 MB. Each group gets at least MinRowMemory, or it would write
 	// rows to its store after every entry.
