@@ -91,10 +91,6 @@ func (h *Host) start() (nh *dragonboat.NodeHost, err error) {
 // library returns the configuration of the library's host, with the given number of workers that
 // write the log.
 func (h *Host) library(workers uint64) config.NodeHostConfig {
-	logdb := config.GetTinyMemLogDBConfig()
-	logdb.Shards = logShards
-	logdb.KVWriteBufferSize = logMemtableBytes
-	logdb.KVMaxWriteBufferNumber = logMemtables
 	return config.NodeHostConfig{
 		DeploymentID:        deployment(h.cfg.Peers.Cluster()),
 		NodeHostID:          h.cfg.NodeID.target(),
@@ -112,7 +108,7 @@ func (h *Host) library(workers uint64) config.NodeHostConfig {
 			},
 			NodeRegistryFactory: h.registry,
 			LogDBFactory:        logStoreFactory{wrote: h.withheld.wrote, timed: h.cfg.Wrote, stalled: h.stalled, opened: func(s *logStore) { h.store = s }, forFollower: h.readsForFollower, hasRoom: h.withheld.hasRoom},
-			LogDB:               logdb,
+			LogDB:               logStoreConfig(),
 			FS:                  snapshotFS{h.cfg.fs, h.cfg.Dir},
 			Engine: config.EngineConfig{
 				ExecShards: workers, CommitShards: 1, ApplyShards: MaxReplicaGroups,

@@ -34,6 +34,18 @@ const (
 	logMemtableBytes = 16 << 20
 	logMemtables     = 4
 
+	// logTableBytes is the size of the log store's tables. A large table holds the newest entries of
+	// several groups, so its keys span their older entries, and each compaction rewrites those too.
+	// Most small tables overlap nothing. They don't slow down reads, so there may be logNewTables
+	// of them before their number alone starts a compaction.
+	logTableBytes = 1 << 20
+	logNewTables  = 500
+
+	// paddingBytes is the step in which the store's write-ahead log grows (logfs.go). A write above
+	// paddedWriteBytes gets no padding, because it would save only a few slow syncs.
+	paddingBytes     = 256 << 10
+	paddedWriteBytes = 32 << 10
+
 	// A write of the log counts as stuck if stallLooks checks, one per stallInterval, find it
 	// unfinished. Disks sometimes take several seconds.
 	stallInterval = 5 * time.Second

@@ -17,6 +17,16 @@ import (
 //go:linkname openLibraryStore github.com/lni/dragonboat/v4/internal/logdb.NewDefaultLogDB
 func openLibraryStore(config.NodeHostConfig, config.LogDBCallback, []string, []string) (raftio.ILogDB, error)
 
+// logStoreConfig returns the settings of the library's store.
+func logStoreConfig() config.LogDBConfig {
+	c := config.GetTinyMemLogDBConfig()
+	c.Shards = logShards
+	c.KVWriteBufferSize, c.KVMaxWriteBufferNumber = logMemtableBytes, logMemtables
+	c.KVTargetFileSizeBase, c.KVTargetFileSizeMultiplier = logTableBytes, 1
+	c.KVLevel0FileNumCompactionTrigger = logNewTables
+	return c
+}
+
 // logStoreFactory makes the library's log store, wrapped in a logStore.
 type logStoreFactory struct {
 	// opened, if not nil, receives the store.
@@ -40,9 +50,7 @@ func (logStoreFactory) Name() string { return "sharded-pebble" }
 
 func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCallback, dirs, walDirs []string) (raftio.ILogDB, error) {
 	cfg.Expert.Engine.ExecShards++ // one more worker that may write: this wrapper
-	if fs, ok := cfg.Expert.FS.(snapshotFS); ok {
-		cfg.Expert.FS = fs.IFS // the library recognizes the system's file system by identity, and syncs it faster
-	}
+	cfg.Expert.FS = newLogFS(cfg.Expert.FS)
 	store, err := openLibraryStore(cfg, busy, dirs, walDirs)
 	if err != nil {
 		return nil, err
