@@ -45,6 +45,9 @@ func TableEnd(first []byte) []byte {
 	return nil
 }
 
+// AppendOnly returns the prefixes of keys that are written in order (store.Options).
+func AppendOnly() [][]byte { return [][]byte{{spaceFeed}, {spacePacked}} }
+
 const (
 	idRouter = 0x00 // followed by slice, session and counter
 	idClient = 0x01 // followed by slice and the client's key

@@ -45,8 +45,8 @@ func BenchmarkStoredTransfers(b *testing.B) {
 	})
 }
 
-// BenchmarkStoredOutcomes checks and records random keys without executing anything. So it
-// reaches the outcomes of a whole day soon: -benchtime 40000000x.
+// BenchmarkStoredOutcomes records random keys without executing anything, and then checks
+// new ones. A group retains about as many as -benchtime 40000000x.
 func BenchmarkStoredOutcomes(b *testing.B) {
 	eachOutcomeFormat(b, func(b *testing.B, p *benchBank) {
 		result := []byte(`{"from":999999,"to":1000001}`)
@@ -59,7 +59,6 @@ func BenchmarkStoredOutcomes(b *testing.B) {
 			p.advance(1)
 			for range benchEntry {
 				it := p.randomItem()
-				check(it)
 				p.StandAt(p.revision+1, 1)
 				p.record(&outcome.Outcome{ID: it.ID, Fingerprint: it.Fingerprint, Revision: p.revision, Committed: true, Result: result})
 			}

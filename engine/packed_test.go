@@ -51,7 +51,7 @@ func (r *packedReplica) must(err error) {
 
 func (r *packedReplica) openStore() {
 	var err error
-	r.db, err = store.Open(store.Options{Dir: "copy", FS: r.disk, MemTableBytes: 1 << 20, TableEnd: TableEnd})
+	r.db, err = store.Open(store.Options{Dir: "copy", FS: r.disk, MemTableBytes: 1 << 20, TableEnd: TableEnd, AppendOnly: AppendOnly()})
 	r.must(err)
 }
 

@@ -131,7 +131,7 @@ func (p *Partition) Open(<-chan struct{}) (uint64, error) {
 		return p.machine.Position().Index, nil
 	}
 	opt := p.cfg.Store
-	opt.OnFatal, opt.TableEnd = p.fatal, engine.TableEnd
+	opt.OnFatal, opt.TableEnd, opt.AppendOnly = p.fatal, engine.TableEnd, engine.AppendOnly()
 	st, err := store.Open(opt)
 	if err != nil {
 		return 0, fmt.Errorf("open the copy of group %s: %w", p.cfg.Group, err)

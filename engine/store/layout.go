@@ -111,7 +111,9 @@ func (s *Store) openContents(name string, fail *failure) (*contents, error) {
 		}
 		return nil, diskError("open", dir, err)
 	}
-	return newContents(db, dir, fail), nil
+	c := newContents(db, dir, fail)
+	c.write.appendOnly = s.opt.AppendOnly
+	return c, nil
 }
 
 // tableIsAmiss reports whether a table is missing or has the wrong length. Pebble has no

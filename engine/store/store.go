@@ -36,6 +36,11 @@ type Options struct {
 	// everywhere, or it would be rewritten each time.
 	TableEnd func(first []byte) (end []byte)
 
+	// AppendOnly has the prefixes under which each new key is higher than all others.
+	// TableEnd must give them tables of their own. These are moved to lower levels without
+	// being rewritten.
+	AppendOnly [][]byte
+
 	// Cache is a block cache that the stores of a node share; nil means a small one of
 	// its own.
 	Cache *Cache

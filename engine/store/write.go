@@ -14,6 +14,10 @@ type writeState struct {
 	mu       sync.Mutex      // held by a commit, and while a flush is started
 	pending  int             // estimated size of the commits since the last flush started
 	flushing <-chan struct{} // closed when the last started flush is durable; nil before the first one
+
+	appendOnly [][]byte        // of Options
+	flushes    int             // since sink was last started
+	sinking    <-chan struct{} // closed when it has ended
 }
 
 // Batch is a set of changes that become visible, and durable, together. They are applied
@@ -185,6 +189,7 @@ func (c *contents) beginFlush() error {
 		return c.fail.set(diskError("flush", c.dir, err))
 	}
 	w.flushing, w.pending = done, 0
+	c.sinkWhenDue()
 	return nil
 }
 
