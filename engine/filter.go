@@ -47,17 +47,10 @@ func (f *keyFilter) add(hash uint64) {
 		for range f.layers {
 			keys *= filterGrowth
 		}
-		f.layers = append(f.layers, newFilterLayer(keys, filterBits))
+		f.layers = append(f.layers, filterLayer{blocks: make([]filterBlock, keys*filterBits/blockBits), room: keys})
 		last++
 	}
-	f.layers[last].add(hash)
-}
-
-func newFilterLayer(keys, bitsPerKey int) filterLayer {
-	return filterLayer{blocks: make([]filterBlock, keys*bitsPerKey/blockBits), room: keys}
-}
-
-func (l *filterLayer) add(hash uint64) {
+	l := &f.layers[last]
 	l.room--
 	b := &l.blocks[hash>>32%uint64(len(l.blocks))]
 	for i, h := 0, hash; i < filterProbes; i, h = i+1, h*0x9e3779b97f4a7c15 {

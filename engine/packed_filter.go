@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// sliceFilterBits per key give about 0.13 % false positives. With 40 million outcomes
-	// in 150 slices, a new key then reads 0.2 blocks on average.
-	sliceFilterBits = 16
+	// sliceFilterBits per key give about 0.05 % false positives. With 40 million outcomes
+	// in 150 slices, a new key then reads 0.08 blocks on average.
+	sliceFilterBits = 18
 	// The number of keys in a layer. Larger layers mean fewer to check, but more slices to
 	// read after a false positive.
 	minLayerKeys = 1 << 13
@@ -31,12 +31,28 @@ type sliceLayers []sliceLayer
 
 // sliceLayer is a Bloom filter for keys of the slices from first to last.
 type sliceLayer struct {
-	filterLayer
+	blocks      []filterBlock
+	room        int // number of keys that still fit
 	first, last uint32
 }
 
-// spread fills all 64 bits, as filterLayer expects.
-func (h idHash) spread() uint64 { return uint64(h) * 0xd6e8feb86659fd93 }
+func (l *sliceLayer) block(h idHash) *filterBlock {
+	return &l.blocks[uint64(uint32(h))*uint64(len(l.blocks))>>32]
+}
+
+// filterMask chooses one bit in each word of a block.
+func (h idHash) filterMask() (mask filterBlock) {
+	bits := uint64(h) * 0xd6e8feb86659fd93
+	for i := range mask {
+		mask[i], bits = 1<<(bits>>58), bits<<6
+	}
+	return mask
+}
+
+// contains has no branches, so that the processor loads the blocks of many layers at once.
+func (b *filterBlock) contains(m *filterBlock) bool {
+	return m[0]&^b[0]|m[1]&^b[1]|m[2]&^b[2]|m[3]&^b[3]|m[4]&^b[4]|m[5]&^b[5]|m[6]&^b[6]|m[7]&^b[7] == 0
+}
 
 func (s *sliceLayers) add(h idHash, slice uint32) {
 	if !h.isClient() { // session windows tell whether a router's id is new
@@ -47,10 +63,14 @@ func (s *sliceLayers) add(h idHash, slice uint32) {
 		for i := 0; i < n && keys < maxLayerKeys; i++ {
 			keys *= filterGrowth
 		}
-		*s = append(*s, sliceLayer{newFilterLayer(keys, sliceFilterBits), slice, slice})
+		*s = append(*s, sliceLayer{make([]filterBlock, keys*sliceFilterBits/blockBits), keys, slice, slice})
 	}
 	l := &(*s)[len(*s)-1]
-	l.add(h.spread())
+	b := l.block(h)
+	for i, bit := range h.filterMask() {
+		b[i] |= bit
+	}
+	l.room--
 	l.first, l.last = min(l.first, slice), max(l.last, slice)
 }
 
@@ -59,9 +79,10 @@ func (f *sliceFilter) appendCandidates(dst []uint32, h idHash, oldest, open uint
 	if !h.isClient() {
 		return appendDescending(dst, oldest, open+1)
 	}
+	mask := h.filterMask()
 	for _, layers := range [...]sliceLayers{f.recent, f.earlier} {
 		for i := len(layers) - 1; i >= 0; i-- {
-			if l := &layers[i]; l.mayHave(h.spread()) {
+			if l := &layers[i]; l.block(h).contains(&mask) {
 				dst = appendDescending(dst, max(l.first, oldest), l.last+1)
 			}
 		}
