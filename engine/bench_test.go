@@ -52,7 +52,7 @@ func newBenchBank(b *testing.B, accounts int) *benchBank {
 	const memTable = 32 << 20
 	cache := store.NewCache(64<<20 + 3*memTable)
 	b.Cleanup(cache.Close)
-	st, err := store.Open(store.Options{Dir: b.TempDir(), FS: vfs.Default, MemTableBytes: memTable, Cache: cache, TableEnd: TableEnd})
+	st, err := store.Open(store.Options{Dir: b.TempDir(), FS: vfs.Default, MemTableBytes: memTable, Cache: cache, TableEnd: TableEnd, AppendOnly: AppendOnly()})
 	if err != nil {
 		b.Fatal(err)
 	}
