@@ -1,7 +1,6 @@
 package txlog_test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -33,7 +32,6 @@ func TestADamagedLogIsRefusedAndATornOneIsNot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole = bytes.TrimRight(whole, "\x00") // without the padding
 	open := func(content []byte) error {
 		if err := os.WriteFile(path, content, 0o600); err != nil {
 			t.Fatal(err)

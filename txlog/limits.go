@@ -41,11 +41,6 @@ const (
 	logTableBytes = 1 << 20
 	logNewTables  = 500
 
-	// paddingBytes is the step in which the store's write-ahead log grows (logfs.go). A write above
-	// paddedWriteBytes gets no padding, because it would save only a few slow syncs.
-	paddingBytes     = 256 << 10
-	paddedWriteBytes = 32 << 10
-
 	// A write of the log counts as stuck if stallLooks checks, one per stallInterval, find it
 	// unfinished. Disks sometimes take several seconds.
 	stallInterval = 5 * time.Second

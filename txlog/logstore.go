@@ -50,7 +50,9 @@ func (logStoreFactory) Name() string { return "sharded-pebble" }
 
 func (f logStoreFactory) Create(cfg config.NodeHostConfig, busy config.LogDBCallback, dirs, walDirs []string) (raftio.ILogDB, error) {
 	cfg.Expert.Engine.ExecShards++ // one more worker that may write: this wrapper
-	cfg.Expert.FS = newLogFS(cfg.Expert.FS)
+	if fs, ok := cfg.Expert.FS.(snapshotFS); ok {
+		cfg.Expert.FS = fs.IFS // the library recognizes the system's file system by identity, and syncs it faster
+	}
 	store, err := openLibraryStore(cfg, busy, dirs, walDirs)
 	if err != nil {
 		return nil, err
