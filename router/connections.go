@@ -109,8 +109,7 @@ func (l lingeringListener) Accept() (net.Conn, error) {
 // resets the connection, and the client loses the answer.
 type lingeringConn struct {
 	net.Conn
-	linger  atomic.Bool
-	retryAt time.Time // end of the last Retry-After for overload; only the handler uses it
+	linger atomic.Bool
 }
 
 func (c *lingeringConn) Close() error {
@@ -130,18 +129,12 @@ func (c *lingeringConn) Close() error {
 
 // setLinger says whether conn's client may still be sending when conn is closed.
 func setLinger(conn net.Conn, on bool) {
-	if c, ok := accepted(conn); ok {
-		c.linger.Store(on)
-	}
-}
-
-// accepted returns a client's connection without TLS. A forwarded request has none.
-func accepted(conn net.Conn) (*lingeringConn, bool) {
 	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		conn = secure.NetConn()
 	}
-	c, ok := conn.(*lingeringConn)
-	return c, ok
+	if c, ok := conn.(*lingeringConn); ok {
+		c.linger.Store(on)
+	}
 }
 
 // onHangUp calls gone when the client closes conn, or at the latest in stop. It discards what the

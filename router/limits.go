@@ -210,8 +210,6 @@ const (
 	// maxBacklogAdvice is the maximum after a full queue. The queue's length predicts nothing
 	// beyond it.
 	maxBacklogAdvice = 30 * time.Second
-	// maxRefusalDelay limits how long a connection waits for its refusal if it ignored the advice.
-	maxRefusalDelay = time.Second
 	// laterAdvice is for temporary problems of unknown duration.
 	laterAdvice = time.Second
 	// divergedAdvice and diskAdvice match the checks of replicas and disk space, which run every

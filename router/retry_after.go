@@ -1,7 +1,5 @@
 package router
 
-import "time"
-
 // setRetryAfter sets Retry-After on a temporary refusal that has none yet: the time to drain the queue
 // after an overload, or to elect a primary if there is none.
 func (s *Server) setRetryAfter(p *Problem, f *localGroup) {
@@ -25,22 +23,4 @@ func (s *Server) setRetryAfter(p *Problem, f *localGroup) {
 		p.retryAfter = laterAdvice
 	}
 	p.retryAfter = max(p.retryAfter, minAdvice)
-}
-
-// delayRefusal slows down a connection that is refused for overload again before its last
-// Retry-After has passed. Otherwise its refusals would take the processor from accepted transactions.
-func (s *Server) delayRefusal(rq *request, advice time.Duration) {
-	conn, ok := accepted(rq.ctx.Conn())
-	if !ok {
-		return
-	}
-	if wait := min(time.Until(conn.retryAt), maxRefusalDelay, time.Until(rq.deadline)/4); wait > 0 {
-		s.putBuffer(rq.body) // thousands may wait
-		rq.body = nil
-		select {
-		case <-time.After(wait):
-		case <-s.stopping:
-		}
-	}
-	conn.retryAt = time.Now().Add(advice)
 }

@@ -392,7 +392,6 @@ func (s *Server) transact(rq *request, f *localGroup) *Problem {
 		p := problemOf(order.ErrOverloaded)
 		p.Group = f.name
 		s.setRetryAfter(p, f)
-		s.delayRefusal(rq, p.retryAfter)
 		return p
 	}
 	c := s.getCall(f, rq.body.b, rq.deadline)
