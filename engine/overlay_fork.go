@@ -11,6 +11,10 @@ type fork struct {
 	lookups     []string
 	rowWrites   []rowWrite
 	entryWrites []entryWrite
+
+	// decoded is the memory of the large rows that the present item has decoded. Each item
+	// keeps its own copies until the entry ends, and its cost doesn't always include them.
+	decoded int
 }
 
 // footprint is the read set and the write set of an item.

@@ -138,6 +138,9 @@ func (o *overlay) decode(t *schema.Table, key, enc []byte) (value.Value, uint64,
 	if err != nil {
 		return row, 0, fmt.Errorf("row of table %s is damaged: %w", t.Name, err)
 	}
+	if o.fork != nil && len(enc) >= largeRow {
+		o.fork.decoded += decodedBytes("", row)
+	}
 	return row, rev, nil
 }
 

@@ -126,8 +126,8 @@ func (m *Machine) assignRevisions() error {
 }
 
 // speculateItems takes and executes items until none is left or the entry's budget is
-// spent: later items will be deferred. If an item panics, the guess does not count, and
-// the item panics again in its turn, where Apply reports it.
+// spent: later items are deferred or executed in their turn. If an item panics, the guess
+// does not count, and the item panics again in its turn, where Apply reports it.
 func (m *Machine) speculateItems(e *executor, b *entry.Batch, wanted bool) {
 	defer func() { _ = recover() }()
 	a := &m.speculation
@@ -137,9 +137,10 @@ func (m *Machine) speculateItems(e *executor, b *entry.Batch, wanted bool) {
 			return
 		}
 		if g := &a.guesses[i]; g.revision > 0 {
+			e.rows.fork.decoded = 0
 			e.guess(g, m.compiled, b, &m.items[i], m.nowMillis, wanted)
 			a.cost.Add(g.cost + sourceCost*uint64(len(m.items[i].Source)))
-			a.bytes.Add(int64(g.written + len(g.outcome.Result)))
+			a.bytes.Add(int64(g.written + len(g.outcome.Result) + e.rows.fork.decoded))
 		}
 	}
 }
