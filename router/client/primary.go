@@ -91,6 +91,9 @@ func (c *Client) shortcut(ctx context.Context, r *call, t *tries) (*answer, erro
 	a, err := c.attempt(brief, c.servers[n], r)
 	if err == nil || !t.note(r, err) {
 		c.primaries.tried(n, true)
+		if err != nil && !t.problem.Recorded() {
+			c.primaries.set(r.group, -1) // the node may have left the cluster, and would refuse for ever
+		}
 		return a, err
 	}
 	if ctx.Err() == nil {

@@ -92,3 +92,17 @@ func TestARefusalAfterALostShortcutIsNotDefinite(t *testing.T) {
 		t.Errorf("got %v, want an unknown outcome", err)
 	}
 }
+
+func TestAPrimaryThatRefusesIsForgotten(t *testing.T) {
+	primary := newNode(t, func(_ int, w http.ResponseWriter, _ *http.Request) {
+		refuse(w, client.Problem{Status: 404, Code: "unknown_group", Outcome: client.NotApplied})
+	})
+	usual := followerOf(t, primary)
+	c := patientClient(t, usual.URL, primary.URL)
+	transact(t, c, "bank", "a")
+	if _, err := c.Transact(t.Context(), "bank", []byte(transfer), "b"); err == nil {
+		t.Error("the refusal was not returned")
+	}
+	transact(t, c, "bank", "c")
+	wantKeys(t, usual, "ac")
+}
