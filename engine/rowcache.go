@@ -216,15 +216,7 @@ func (c *rowCache) forget(key []byte) {
 
 // takeDirty visits the changed rows in key order. They count as committed from then on.
 func (c *rowCache) takeDirty(visit func(key, row []byte)) {
-	slices.SortFunc(c.dirty, func(x, y dirtyRow) int {
-		switch {
-		case x.table != y.table:
-			return cmp.Compare(x.table, y.table)
-		case x.head != y.head:
-			return cmp.Compare(x.head, y.head)
-		}
-		return bytes.Compare(c.record(x.place).key(), c.record(y.place).key())
-	})
+	c.sort(c.dirty, prefixBytes)
 	for _, d := range c.dirty {
 		c.record(d.place).setDirty(0) // in a loop of its own, so that the processor loads many records at once
 	}
@@ -233,6 +225,40 @@ func (c *rowCache) takeDirty(visit func(key, row []byte)) {
 		visit(r.key(), r.row())
 	}
 	c.dirty = c.dirty[:0]
+}
+
+// sort sorts rows whose heads have the bytes of their keys from an offset on. Keys often
+// begin alike. Rows with equal heads get the next bytes as their heads, so that a record is
+// loaded once, and not for each comparison.
+func (c *rowCache) sort(rows []dirtyRow, offset int) {
+	slices.SortFunc(rows, compareHeads)
+	offset += 8
+	for len(rows) > 0 {
+		n := 1
+		for n < len(rows) && compareHeads(rows[0], rows[n]) == 0 {
+			n++
+		}
+		alike := rows[:n]
+		rows = rows[n:]
+		if n < 4 || offset > 64 {
+			slices.SortFunc(alike, func(x, y dirtyRow) int { return bytes.Compare(c.record(x.place).key(), c.record(y.place).key()) })
+			continue
+		}
+		for i := range alike {
+			var head [8]byte
+			key := c.record(alike[i].place).key()
+			copy(head[:], key[min(offset, len(key)):])
+			alike[i].head = binary.BigEndian.Uint64(head[:])
+		}
+		c.sort(alike, offset)
+	}
+}
+
+func compareHeads(x, y dirtyRow) int {
+	if x.table != y.table {
+		return cmp.Compare(x.table, y.table)
+	}
+	return cmp.Compare(x.head, y.head)
 }
 
 // maxSpared limits the rows that one call of shrink keeps because they were used again. If

@@ -72,3 +72,17 @@ func TestRowCacheKeepsRowsInUse(t *testing.T) {
 		c.record(hot).use()
 	}
 }
+
+func TestRowCacheSortsKeysThatBeginAlike(t *testing.T) {
+	c := newRowCache()
+	var want, got []string
+	for i := range 500 {
+		key := append(append(prefixKey(spaceRows, uint32(i%2)), make([]byte, i%90)...), []byte{byte(i * 7), byte(i / 90)}[:min(2, i/90*2)]...)
+		c.update(0, key, []byte("row"))
+		want = append(want, string(key))
+	}
+	c.takeDirty(func(key, _ []byte) { got = append(got, string(key)) })
+	if slices.Sort(want); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
