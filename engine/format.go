@@ -34,7 +34,7 @@ const (
 
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
-var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.TypedVersion}
+var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion}
 
 func knownFormat(f uint32) error {
 	if f > NewestFormat {

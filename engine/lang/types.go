@@ -20,6 +20,10 @@ const CallerVersion uint32 = 2
 // that scans count all rows (package program).
 const TypedVersion uint32 = 3
 
+// EvolutionVersion adds renamed_from and from to schemas, and names the row in the messages
+// of aborts (packages schema and program).
+const EvolutionVersion uint32 = 4
+
 // Kind is the outermost part of a static type.
 type Kind uint8
 
