@@ -104,7 +104,9 @@ func (c *callers) caller(it *entry.Item) value.Value {
 // step aborts the item like any other failing step.
 func (e *executor) runFor(it *entry.Item, prog *program.Program, nowMillis int64) (value.Value, *program.Abort, error) {
 	if e.callers.judge == nil {
-		return e.run(it, prog, e)
+		result, abort, err := e.run(it, prog, e)
+		e.nameValues(abort, it, prog, nowMillis)
+		return result, abort, err
 	}
 	pass, abort := e.callers.judge.Admit(&access.Request{
 		Who: access.Who{Name: it.ID.Caller, Token: it.Token}, NowMillis: nowMillis,
@@ -117,5 +119,18 @@ func (e *executor) runFor(it *entry.Item, prog *program.Program, nowMillis int64
 	if refused := access.Denied(err); refused != nil {
 		return value.Value{}, refused, nil
 	}
+	e.nameValues(abort, it, prog, nowMillis)
 	return result, abort, err
+}
+
+// nameValues adds rejected values to an abort if the caller may see them. The caller's own steps
+// read only visible rows, but a procedure may read others.
+func (e *executor) nameValues(abort *program.Abort, it *entry.Item, prog *program.Program, nowMillis int64) {
+	if abort == nil {
+		return
+	}
+	judge, who := e.callers.judge, access.Who{Name: it.ID.Caller, Token: it.Token}
+	prog.NameValues(abort, func(table string) bool {
+		return judge == nil || prog.Name == "" || judge.SeesAll(who, nowMillis, table)
+	})
 }

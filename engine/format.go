@@ -16,7 +16,8 @@ import (
 //	2  tx.now follows the cluster's agreed time: see tick. New groups start with version
 //	   3 of the language, and after the last revision of a deleted group whose name they
 //	   reuse: see applyBegin
-//	3  imports, packed outcomes, and what reads of earlier revisions need
+//	3  imports, packed outcomes, and what reads of earlier revisions need. New groups
+//	   start with version 4 of the language
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2

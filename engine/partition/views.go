@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/lang"
+	"lockstep/engine/schema"
 	"lockstep/engine/store"
 )
 
@@ -119,7 +120,9 @@ func (p *Partition) openSharedView() (*sharedView, error) {
 // Rehearse finds out what a schema document would do. It checks at most the given number
 // of rows (0: all), until stop is closed.
 func (v *View) Rehearse(document []byte, rows uint64, stop <-chan struct{}) engine.Rehearsal {
-	return v.View.Rehearse(document, v.env, rows, stop)
+	r := v.View.Rehearse(document, v.env, rows, stop)
+	schema.HintLanguage(r.Problems, v.env.Version())
+	return r
 }
 
 // Close releases the view. A second Close does nothing.

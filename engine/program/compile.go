@@ -86,6 +86,7 @@ func (c *compiler) knowsCaller() bool { return c.env.Version() >= lang.CallerVer
 // program compiles the steps and the return expression of a program.
 func (c *compiler) program(name string, params *lang.ObjectType, steps, result tree.Cursor) *Program {
 	p := &Program{Name: name, ParamsType: params, ResultType: lang.Type{Kind: lang.KNull}, scratch: c.scratch}
+	p.namesRows = c.env.Version() >= lang.EvolutionVersion
 	for i, field := range params.Shape.Fields {
 		p.Params = append(p.Params, Param{Name: field, Type: params.Fields[i]})
 	}

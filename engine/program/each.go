@@ -41,14 +41,14 @@ func (s *eachStep) run(r *run) (*Abort, error) {
 			r.f.Slots[s.index] = value.OfInt(int64(i))
 		}
 		if abort, err := r.steps(s.do); abort != nil || err != nil {
-			return abort, err
+			return abort.atPosition(i), err
 		}
 		if s.collect == nil {
 			continue
 		}
 		v, fault := s.collect.Eval(r.f)
 		if fault != nil {
-			return faulted(s.at, fault), nil
+			return faulted(s.at, fault).atPosition(i), nil
 		}
 		part := v.Size()
 		size.Nodes, size.Bytes, size.Depth = size.Nodes+part.Nodes, size.Bytes+part.Bytes, max(size.Depth, part.Depth+1)

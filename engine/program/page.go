@@ -182,6 +182,7 @@ func (p *Program) RunWith(f *lang.Frame, st State, lim *Limits, x Extras) (value
 	}
 	p.scratch.putRun(r)
 	lim.overCost(abort)
+	p.namePosition(abort)
 	if abort != nil || err != nil {
 		return value.Value{}, abort, err
 	}

@@ -25,6 +25,8 @@ type Program struct {
 	forms  []*value.Form // parallel to Params
 	result *lang.Expr    // nil: null
 
+	namesRows bool // aborts name positions and values: see culprit.go
+
 	importer *importer // nil unless it is a batch of an import
 
 	scratch *scratch
@@ -84,6 +86,8 @@ type Abort struct {
 	Message string // at most 1 KiB
 	Fault   *lang.Fault
 	Columns []string // of the row, that caused it; nil if they are not known
+
+	culprit
 }
 
 // Error implements error.

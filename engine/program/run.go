@@ -218,6 +218,9 @@ func (r *run) write(at string, t *schema.Table, key, fields []value.Value, old v
 	abort, err := r.st.Put(t, key, row, old)
 	if abort != nil {
 		abort.Step = at
+		if abort.Code == CodeUniqueViolation {
+			abort.table, abort.row = t, row
+		}
 	}
 	if slot >= 0 {
 		r.f.Slots[slot] = row
@@ -234,21 +237,12 @@ func (r *run) check(at string, t *schema.Table, row value.Value) *Abort {
 			return faulted(at, fault)
 		case !ok:
 			text := "the row of " + t.Name + " does not satisfy " + c.Expr.Source()
-			return &Abort{Code: c.Code, Step: at, Message: r.message(c.Message, text), Columns: t.Names(c.Columns)}
+			abort := r.failed(c.Code, at, c.Message, text)
+			abort.Columns, abort.table, abort.row = t.Names(c.Columns), t, row
+			return abort
 		}
 	}
 	return nil
-}
-
-// message evaluates a user's message. If there is none, or it fails, it returns the
-// fallback, because the code matters more.
-func (r *run) message(x *lang.Expr, fallback string) string {
-	if x != nil {
-		if v, fault := x.Eval(r.f); fault == nil && v.Kind() == value.String {
-			return clip(v.Str())
-		}
-	}
-	return clip(fallback)
 }
 
 // clip shortens a message to the maximum length in an outcome, between two characters.

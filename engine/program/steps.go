@@ -205,7 +205,7 @@ func (s *requireStep) run(r *run) (*Abort, error) {
 	case v.Bool():
 		return nil, nil
 	}
-	return &Abort{Code: s.code, Step: s.at, Message: r.message(s.message, "not true: "+s.expr.Source())}, nil
+	return r.failed(s.code, s.at, s.message, "not true: "+s.expr.Source()), nil
 }
 
 // letStep binds values to names.

@@ -1,0 +1,25 @@
+package schema
+
+import (
+	"fmt"
+	"strings"
+
+	"lockstep/engine/lang"
+)
+
+// HintLanguage explains how to switch the language version, in problems about fields that need a
+// later one. It is only for answers to users: outcomes of log entries must keep their text.
+func HintLanguage(problems []Problem, version uint32) {
+	if version >= lang.EvolutionVersion {
+		return
+	}
+	for i := range problems {
+		p := &problems[i]
+		if strings.HasPrefix(p.Detail, `unknown field "renamed_from"`) ||
+			strings.HasPrefix(p.Detail, `unknown field "from"`) && strings.HasPrefix(p.Pointer, "tables.") {
+			p.Detail += fmt.Sprintf("; this field needs language version %d, and the group has %d. "+
+				"After `lockstep cluster format 3`, switch with the current schema: lockstep schema apply GROUP FILE --language %d",
+				lang.EvolutionVersion, version, lang.EvolutionVersion)
+		}
+	}
+}
