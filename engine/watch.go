@@ -26,7 +26,7 @@ func newWatch(look *schema.Look, present *schema.Table) *watch {
 	w := &watch{look: look, present: present}
 	if present != nil {
 		for i := range look.Table.Columns {
-			at, ok := present.Column(look.Table.Columns[i].Name)
+			at, ok := present.ColumnByID(look.Table.Columns[i].ID)
 			if !ok {
 				at = -1
 			}

@@ -62,10 +62,10 @@ func countExpressions(tables []tree.Entry) (n, size int) {
 }
 
 func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
-	if !c.Object([]string{"columns", "key"}, "indexes", "checks") {
+	if !c.Object([]string{"columns", "key"}, Renamable(env, "indexes", "checks")...) {
 		return nil
 	}
-	t := &Table{Name: name}
+	t := &Table{Name: name, RenamedFrom: OldName(c.Node)}
 	before := c.Problems.Len()
 	compileColumns(t, c.Field("columns"), env)
 	if c.Problems.Len() > before || len(t.Columns) == 0 {
@@ -73,7 +73,7 @@ func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
 	}
 	t.RowType = rowType(t)
 	compileKey(t, c.Field("key"))
-	compileIndexes(t, c.Field("indexes"))
+	compileIndexes(t, c.Field("indexes"), env)
 	compileChecks(t, c.Field("checks"), env)
 	return t
 }
@@ -82,11 +82,15 @@ func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
 func rowType(t *Table) *lang.ObjectType {
 	names := make([]string, 0, len(t.Columns)+1)
 	types := make([]lang.Type, 0, len(t.Columns)+1)
-	for _, col := range t.Columns {
+	var aliases []value.Alias
+	for i, col := range t.Columns {
 		names, types = append(names, col.Name), append(types, col.Type)
+		if col.RenamedFrom != "" {
+			aliases = append(aliases, value.Alias{Name: col.RenamedFrom, Field: i})
+		}
 	}
 	names, types = append(names, RevisionField), append(types, lang.Type{Kind: lang.KInt})
-	return &lang.ObjectType{Name: t.Name, Shape: value.NewShape(t.Name, names), Fields: types}
+	return &lang.ObjectType{Name: t.Name, Shape: value.NewShape(t.Name, names, aliases...), Fields: types}
 }
 
 func compileColumns(t *Table, c tree.Cursor, env *lang.Env) {
@@ -103,14 +107,14 @@ func compileColumns(t *Table, c tree.Cursor, env *lang.Env) {
 	}
 	scope := lang.NewScope(lang.TxFull)
 	for _, e := range entries {
-		if ColumnName(e.Value, "column", e.Key) && e.Value.Object([]string{"type"}, "optional", "default") {
+		if ColumnName(e.Value, "column", e.Key) && e.Value.Object([]string{"type"}, Renamable(env, "optional", "default")...) {
 			t.Columns = append(t.Columns, compileColumn(e.Key, e.Value, env, scope))
 		}
 	}
 }
 
 func compileColumn(name string, c tree.Cursor, env *lang.Env, scope *lang.Scope) Column {
-	col := Column{Name: name, Optional: c.Field("optional").Flag()}
+	col := Column{Name: name, RenamedFrom: OldName(c.Node), Optional: c.Field("optional").Flag()}
 	typeField := c.Field("type")
 	text, ok := typeField.Text()
 	if !ok {
@@ -139,7 +143,7 @@ func compileKey(t *Table, c tree.Cursor) {
 	}
 }
 
-func compileIndexes(t *Table, c tree.Cursor) {
+func compileIndexes(t *Table, c tree.Cursor, env *lang.Env) {
 	if !c.Here() || !c.IsMap() {
 		return
 	}
@@ -148,9 +152,9 @@ func compileIndexes(t *Table, c tree.Cursor) {
 		return
 	}
 	for _, e := range c.Entries() {
-		if Name(e.Value, "index", e.Key) && e.Value.Object([]string{"columns"}, "unique") {
+		if Name(e.Value, "index", e.Key) && e.Value.Object([]string{"columns"}, Renamable(env, "unique")...) {
 			columns := columnList(t, e.Value.Field("columns"), "index")
-			t.Indexes = append(t.Indexes, &Index{Name: e.Key, Columns: columns, Unique: e.Value.Field("unique").Flag()})
+			t.Indexes = append(t.Indexes, &Index{Name: e.Key, RenamedFrom: OldName(e.Value.Node), Columns: columns, Unique: e.Value.Field("unique").Flag()})
 		}
 	}
 }
@@ -175,6 +179,8 @@ func columnList(t *Table, c tree.Cursor, what string) []int {
 		switch {
 		case !ok:
 			e.Fail(tree.Invalid, "the table %s has no column %q", t.Name, name)
+		case name != t.Columns[i].Name:
+			e.Fail(tree.Invalid, "the column %s is renamed; write %s in the %s, which keeps its entries", name, t.Columns[i].Name, what)
 		case slices.Contains(columns, i):
 			e.Fail(tree.Invalid, "the column %q stands in the %s twice", name, what)
 		case !keyable(t.Columns[i].Type.Kind):
@@ -254,6 +260,9 @@ func assemble(doc *Document, layout Layout, tables []*Table) *Schema {
 	slices.SortFunc(s.Tables, func(a, b *Table) int { return strings.Compare(a.Name, b.Name) })
 	for _, t := range tables {
 		s.byName[t.Name], s.byID[t.ID] = t, t
+		if t.RenamedFrom != "" {
+			s.byName[t.RenamedFrom] = t
+		}
 		for i := range t.Columns {
 			if layout.Language >= lang.TypedVersion && t.Columns[i].Type.Kind == lang.KInt {
 				t.Ints = append(t.Ints, i)

@@ -91,7 +91,7 @@ func (s *Schema) Refill(old *Schema, change *Change, tx *lang.Tx) (place string,
 		}
 		for i := range t.Columns {
 			col := &t.Columns[i]
-			if _, known := before.Column(col.Name); known || change.knew(t, i) {
+			if _, known := before.Predecessor(col); known || change.knew(t, i) {
 				continue
 			}
 			v, fault := evalFill(col, tx)

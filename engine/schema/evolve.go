@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -11,13 +12,16 @@ import (
 
 // Evolve compiles a document as the successor of an old schema, which is nil at first.
 // Tables, optional columns, columns with defaults, indexes and checks can be added, and
-// everything can be dropped. Any other change is a problem. tx belongs to the entry that
+// everything can be renamed or dropped. Any other change is a problem. tx belongs to the entry that
 // applies the document. The defaults of new columns are evaluated in it once, for all
 // existing rows.
 //
 // The schema is nil if and only if there are problems.
 func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Change, []Problem) {
 	var ps tree.Problems
+	if checkRenames(old, doc, env, &ps); !ps.None() {
+		return nil, Change{}, ps.List()
+	}
 	tables := compileTables(doc, env, &ps)
 	if !ps.None() {
 		return nil, Change{}, ps.List()
@@ -28,14 +32,13 @@ func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Ch
 	}
 	for _, t := range tables {
 		var before *Table
-		var numbers *TableLayout
 		if old != nil {
-			before, numbers = old.Table(t.Name), old.Layout.table(t.Name)
+			before = cmp.Or(old.Table(t.Name), old.Table(t.RenamedFrom))
 		}
 		if before == nil {
 			e.added(t)
 		} else {
-			e.carried(t, before, numbers)
+			e.carried(t, before, old.Layout.table(before.Name))
 		}
 	}
 	if !ps.None() {
@@ -114,22 +117,23 @@ func (e *evolution) finish(t *Table, l TableLayout) {
 
 // carried assigns numbers to a table that keeps its rows.
 func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
-	if !slices.Equal(keyNames(t), keyNames(before)) {
+	if !slices.Equal(before.formerNames(t, t.Key), keyNames(before)) {
 		e.place(t, "key").Fail(tree.Invalid, "the key of table %s was %v and can't be changed to %v; add another table and move the rows", t.Name, keyNames(before), keyNames(t))
 	}
 	l := TableLayout{Name: t.Name, ID: numbers.ID, NextColumn: numbers.NextColumn}
 	for i := range t.Columns {
 		col := &t.Columns[i]
-		if was := numbers.column(col.Name); was != nil {
+		if was := numbers.column(before.formerName(col)); was != nil {
 			e.sameColumn(t, col, before)
 			l.Columns = append(l.Columns, *was)
+			l.Columns[i].Name = col.Name
 			continue
 		}
 		l.Columns = append(l.Columns, ColumnLayout{Name: col.Name, ID: l.NextColumn, Fill: e.fill(t, col)})
 		l.NextColumn++
 	}
 	for _, x := range t.Indexes {
-		if was := before.Index(x.Name); was != nil && sameIndex(t, x, before, was) {
+		if was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom)); was != nil && sameIndex(t, x, before, was) {
 			l.Indexes = append(l.Indexes, IndexLayout{Name: x.Name, ID: was.ID})
 			continue
 		}
@@ -140,7 +144,7 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 
 // sameColumn rejects changes of an existing column.
 func (e *evolution) sameColumn(t *Table, col *Column, before *Table) {
-	i, _ := before.Column(col.Name)
+	i, _ := before.Predecessor(col)
 	was := &before.Columns[i]
 	const remedy = "; add another column and drop this one later"
 	switch {
@@ -186,5 +190,5 @@ func columnNames(t *Table, columns []int) []string {
 
 // sameIndex reports whether an index is unchanged.
 func sameIndex(t *Table, x *Index, before *Table, was *Index) bool {
-	return x.Unique == was.Unique && slices.Equal(columnNames(t, x.Columns), columnNames(before, was.Columns))
+	return x.Unique == was.Unique && slices.Equal(before.formerNames(t, x.Columns), columnNames(before, was.Columns))
 }

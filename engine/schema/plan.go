@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +16,8 @@ type Plan struct {
 	Drops   []string // with their data, if they have any
 	Changes []string // indexes that are rebuilt, and procedures with a new text
 	Lost    []Lost   // the dropped tables and columns
+	Renames []Rename
+	Retires []Rename // old names that stop working
 }
 
 // Lost is a table or a column that is dropped with its data.
@@ -64,9 +67,13 @@ func (p *Plan) lose(place string, t *Table) {
 // table compares two versions of a table.
 func (p *Plan) table(before, t *Table) {
 	at := "tables." + t.Name
+	p.names("tables.", before.Name, before.RenamedFrom, t.Name, t.RenamedFrom)
 	for i := range t.Columns {
-		if _, ok := before.Column(t.Columns[i].Name); !ok {
-			p.Adds = append(p.Adds, at+".columns."+t.Columns[i].Name)
+		col := &t.Columns[i]
+		if was, ok := before.Predecessor(col); ok {
+			p.names(at+".columns.", before.Columns[was].Name, before.Columns[was].RenamedFrom, col.Name, col.RenamedFrom)
+		} else {
+			p.Adds = append(p.Adds, at+".columns."+col.Name)
 		}
 	}
 	for i := range before.Columns {
@@ -75,10 +82,13 @@ func (p *Plan) table(before, t *Table) {
 		}
 	}
 	for _, x := range t.Indexes {
-		switch {
-		case before.Index(x.Name) == nil:
+		was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom))
+		if was == nil {
 			p.Adds = append(p.Adds, at+".indexes."+x.Name)
-		case before.indexByID(x.ID) == nil:
+			continue
+		}
+		p.names(at+".indexes.", was.Name, was.RenamedFrom, x.Name, x.RenamedFrom)
+		if was.ID != x.ID {
 			p.Changes = append(p.Changes, at+".indexes."+x.Name)
 		}
 	}
@@ -102,15 +112,19 @@ func (p *Plan) table(before, t *Table) {
 // procedures compares the texts of procedures.
 func (p *Plan) procedures(was, is *tree.Node) {
 	for i, name := range is.Keys {
-		switch before := was.Get(name); {
-		case before == nil:
+		former := predecessor(was, name, is.Items[i])
+		if former == "" {
 			p.Adds = append(p.Adds, "procedures."+name)
-		case string(before.AppendCanonical(nil)) != string(is.Items[i].AppendCanonical(nil)):
+			continue
+		}
+		p.names("procedures.", former, OldName(was.Get(former)), name, OldName(is.Items[i]))
+		if !sameProcedure(was.Get(former), is.Items[i]) {
 			p.Changes = append(p.Changes, "procedures."+name)
 		}
 	}
+	renamed := newNames(is)
 	for _, name := range was.Keys {
-		if is.Get(name) == nil {
+		if is.Get(name) == nil && renamed[name] == "" {
 			p.Drops = append(p.Drops, "procedures."+name)
 		}
 	}

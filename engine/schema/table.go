@@ -21,7 +21,7 @@ type Schema struct {
 	byID   map[uint32]*Table
 }
 
-// Table returns the table with a name, or nil.
+// Table returns the table with a name or old name, or nil.
 func (s *Schema) Table(name string) *Table { return s.byName[name] }
 
 // TableByID returns the table with a number, or nil.
@@ -36,6 +36,8 @@ type Table struct {
 	Indexes []*Index // in byte order of their names
 	Checks  []*Check // in the order of the document
 	RowType *lang.ObjectType
+
+	RenamedFrom string // the old name, which also works; may be empty
 
 	// Rows are stored with their columns in the order of their numbers.
 	StoredIDs []uint32      // numbers of all columns, ascending
@@ -56,7 +58,7 @@ func (t *Table) RevisionIndex() int { return len(t.Columns) }
 // IsKey reports whether a column is part of the key.
 func (t *Table) IsKey(column int) bool { return t.isKey[column] }
 
-// Column returns the position of a column.
+// Column returns the position of the column with a name or old name.
 func (t *Table) Column(name string) (int, bool) {
 	i, ok := t.RowType.Shape.Index(name)
 	return i, ok && i < len(t.Columns)
@@ -102,10 +104,10 @@ func (t *Table) kinds(columns []int) []value.Kind {
 	return kinds
 }
 
-// Index returns the index with a name, or nil.
+// Index returns the index with a name or old name, or nil.
 func (t *Table) Index(name string) *Index {
 	for _, x := range t.Indexes {
-		if x.Name == name {
+		if x.Name == name || name != "" && x.RenamedFrom == name {
 			return x
 		}
 	}
@@ -121,6 +123,8 @@ type Column struct {
 	Default  *lang.Expr  // can only use tx; nil if there is none
 	Fill     value.Value // value in rows that are older than the column
 
+	RenamedFrom string // the old name, which also works; may be empty
+
 	defaultText string // canonical text of the default, to detect changes
 }
 
@@ -133,6 +137,8 @@ type Index struct {
 	ID      uint32 // never reused in the schema's history, unique across tables
 	Columns []int  // positions in Table.Columns
 	Unique  bool
+
+	RenamedFrom string // the old name, which also works; may be empty
 }
 
 // Kinds returns the types of the index's columns.

@@ -98,12 +98,12 @@ func appendMap(dst []byte, c *Composite, raw bool) []byte {
 
 func appendObject(dst []byte, c *Composite, raw bool) []byte {
 	dst = append(dst, '{')
-	for n, i := range c.shape.sorted {
+	for n, m := range c.shape.members {
 		if n > 0 {
 			dst = append(dst, ',')
 		}
-		dst = append(dst, c.shape.quoted[i]...)
-		dst = appendJSON(dst, c.elems[i], raw)
+		dst = append(dst, m.quoted...)
+		dst = appendJSON(dst, c.elems[m.field], raw)
 	}
 	return append(dst, '}')
 }

@@ -84,5 +84,10 @@ func compositeAsJSON(v Value) (Value, bool) {
 			keys[i] = OfString(string(appendKeyText(nil, c.keys[i])))
 		}
 	}
+	if v.Kind() == Object {
+		for _, a := range c.shape.Aliases {
+			keys, elems = append(keys, OfString(a.Name)), append(elems, elems[a.Field])
+		}
+	}
 	return OfMap(keys, elems)
 }
