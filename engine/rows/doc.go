@@ -16,5 +16,8 @@
 //	varint  difference to the previous number, from 0
 //	value   the binary form of package value
 //
+// [With] can add columns beyond the horizon. The format is then 2, and these columns are
+// written even if they are null.
+//
 // Each row has exactly one encoding.
 package rows

@@ -15,6 +15,9 @@ type ColumnID = uint32
 // changes, old rows must stay readable.
 const format = 1
 
+// formatExtended marks a row that has columns beyond its horizon.
+const formatExtended = 2
+
 // Errors of Decode. Rows only come from the store, so these mean damage or a newer
 // program.
 var (
@@ -57,7 +60,7 @@ func Decode(src []byte, cols []ColumnID, fill, dst []value.Value) (rev uint64, e
 	}
 	next := 0 // the first of cols that is not set yet
 	for last := ColumnID(0); !d.Done(); {
-		id, err := nextID(&d, last, horizon)
+		id, err := nextID(&d, last, highest(src, horizon))
 		if err != nil {
 			return 0, err
 		}
@@ -75,7 +78,7 @@ func Decode(src []byte, cols []ColumnID, fill, dst []value.Value) (rev uint64, e
 		if dst[next], err = d.Next(nil); err != nil {
 			return 0, fmt.Errorf("reading column %d of a row: %w", id, err)
 		}
-		if dst[next].IsNull() {
+		if dst[next].IsNull() && id <= horizon {
 			return 0, fmt.Errorf("column %d of a row: %w: null is not written", id, ErrEncoding)
 		}
 		next++
@@ -94,7 +97,7 @@ func Revision(src []byte) (uint64, error) {
 
 // open decodes the header of a row.
 func open(src []byte) (d value.Decoder, rev uint64, horizon ColumnID, err error) {
-	if len(src) == 0 || src[0] != format {
+	if len(src) == 0 || src[0] != format && src[0] != formatExtended {
 		return d, 0, 0, ErrFormat
 	}
 	d = value.NewDecoder(src[1:])
@@ -111,14 +114,22 @@ func open(src []byte) (d value.Decoder, rev uint64, horizon ColumnID, err error)
 	return d, rev, ColumnID(h), nil
 }
 
+// highest returns the highest column number that a row may have.
+func highest(row []byte, horizon ColumnID) ColumnID {
+	if row[0] == formatExtended {
+		return 1<<32 - 1
+	}
+	return horizon
+}
+
 // nextID decodes the number of the next column. Numbers are ascending and not above the
-// horizon.
-func nextID(d *value.Decoder, last, horizon ColumnID) (ColumnID, error) {
+// limit.
+func nextID(d *value.Decoder, last, limit ColumnID) (ColumnID, error) {
 	delta, err := d.Uvarint()
 	if err != nil {
 		return 0, fmt.Errorf("reading the number of a row's column: %w", err)
 	}
-	if delta == 0 || delta > uint64(horizon-last) {
+	if delta == 0 || delta > uint64(limit-last) {
 		return 0, ErrEncoding
 	}
 	return last + ColumnID(delta), nil

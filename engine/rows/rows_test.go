@@ -139,7 +139,7 @@ func TestDamagedRowsAreRefused(t *testing.T) {
 		want error
 	}{
 		{"nothing", "", rows.ErrFormat},
-		{"a newer format", "02070101", rows.ErrFormat},
+		{"a newer format", "03070101", rows.ErrFormat},
 		{"no revision", "01", value.ErrTruncated},
 		{"no horizon", "0107", value.ErrTruncated},
 		{"a horizon over 32 bits", "01078080808010", rows.ErrEncoding},
