@@ -204,6 +204,7 @@ func (m *Machine) applyFinish() error {
 		m.activate(c.next, c.what)
 	} else {
 		m.dropIndexes(c)
+		m.reserveColumns(c)
 	}
 	m.endChange(c)
 	m.answerStep(e.Origin, true)

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/rows"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -26,7 +27,7 @@ type Rehearsal struct {
 // Pass is a table whose rows must be checked for a change.
 type Pass struct {
 	Table string
-	For   []string // places of the new indexes and checks
+	For   []string // places of the conversions, new indexes and checks
 	Rows  uint64   // rows checked by the rehearsal
 	All   bool     // the table has no more rows
 }
@@ -57,7 +58,7 @@ func (r *Rehearsal) Extent() string {
 
 // Rehearse finds out what a document would do, without changing anything. It checks at
 // most the given number of rows, or all if that is 0, until stop is closed.
-func (v *View) Rehearse(document []byte, env *lang.Env, rows uint64, stop <-chan struct{}) Rehearsal {
+func (v *View) Rehearse(document []byte, env *lang.Env, limit uint64, stop <-chan struct{}) Rehearsal {
 	doc, problems := schema.Parse(document)
 	if problems != nil {
 		return Rehearsal{Problems: problems}
@@ -69,6 +70,9 @@ func (v *View) Rehearse(document []byte, env *lang.Env, rows uint64, stop <-chan
 	r.Changed = true
 	tx := lang.Tx{Revision: int64(v.pos.Revision) + 1, Now: instant(v.pos.NowMillis)}
 	next, change, problems := program.BuildAt(v.compiled, doc, env, &tx)
+	if problems == nil {
+		problems = conversionProblems(&change, v.pos.Format)
+	}
 	if problems != nil {
 		r.Problems = problems
 		return r
@@ -81,7 +85,7 @@ func (v *View) Rehearse(document []byte, env *lang.Env, rows uint64, stop <-chan
 	if r.Lost, r.Err = v.losses(r.Plan.Lost, stop); r.Err != nil {
 		return r
 	}
-	s := scan{reader: v.reader, out: &r, rows: rows, stop: stop}
+	s := scan{reader: v.reader, old: old, out: &r, rows: limit, stop: stop}
 	for i := range change.Look {
 		if r.Err = s.table(&change.Look[i]); r.Err != nil {
 			break
@@ -128,6 +132,7 @@ func (v *View) count(t *schema.Table, stop <-chan struct{}) (n uint64, all bool,
 // necessary, then exactly.
 type scan struct {
 	reader Reader
+	old    *schema.Schema
 	out    *Rehearsal
 	rows   uint64
 	stop   <-chan struct{}
@@ -141,13 +146,17 @@ func (s *scan) table(look *schema.Look) error {
 			uniques = append(uniques, &duplicates{index: x, parts: 1, room: duplicateHashes, candidates: map[uint64]struct{}{}})
 		}
 	}
-	w := newWatch(look, nil)
+	w := newWatch(look, s.old.TableByID(look.Table.ID))
 	var err error
-	pass.All, err = s.each(look.Table, func(row value.Value) {
+	pass.All, err = s.each(w, func(next nextRow) {
 		pass.Rows++
-		s.judge(w, row)
+		if next.failed != nil {
+			s.broken(next.failed)
+			return
+		}
+		s.judge(w, next.row)
 		for _, u := range uniques {
-			u.add(look.Table, row)
+			u.add(look.Table, next.row)
 		}
 	})
 	s.out.Passes = append(s.out.Passes, pass)
@@ -159,6 +168,9 @@ func (s *scan) table(look *schema.Look) error {
 
 func places(look *schema.Look) []string {
 	var out []string
+	for _, c := range look.Conversions {
+		out = append(out, "tables."+look.Table.Name+".columns."+c.Column.Name+".from")
+	}
 	for _, x := range look.Indexes {
 		out = append(out, "tables."+look.Table.Name+".indexes."+x.Name)
 	}
@@ -170,8 +182,11 @@ func places(look *schema.Look) []string {
 
 // each visits the rows of a table, up to the limit. all reports whether it has visited
 // every row.
-func (s *scan) each(t *schema.Table, visit func(row value.Value)) (all bool, err error) {
+func (s *scan) each(w *watch, visit func(nextRow)) (all bool, err error) {
 	const checkEvery = 256
+	t := w.look.Table
+	// A change in progress may have stored values under the numbers of the new columns.
+	added, _ := slices.BinarySearch(t.StoredIDs, s.old.NextColumn(t.ID))
 	start := prefixKey(spaceRows, t.ID)
 	it := s.reader.NewIter(start, prefixEnd(start))
 	n := uint64(0)
@@ -182,11 +197,17 @@ func (s *scan) each(t *schema.Table, visit func(row value.Value)) (all bool, err
 		if n++; n%checkEvery == 0 && stopped(s.stop) {
 			return false, closeWith(it, ErrStopped)
 		}
-		row, _, err := decodeRow(it.Value(), t)
-		if err != nil {
-			return false, closeWith(it, fmt.Errorf("row of table %s is damaged: %w", t.Name, err))
+		stored := it.Value()
+		if added < len(t.StoredIDs) {
+			if stored, err = rows.With(nil, stored, t.StoredIDs[added:], t.Fills[added:]); err != nil {
+				return false, closeWith(it, fmt.Errorf("row of table %s is damaged: %w", t.Name, err))
+			}
 		}
-		visit(row)
+		next, err := w.carried(stored)
+		if err != nil {
+			return false, closeWith(it, err)
+		}
+		visit(next)
 	}
 	return true, closeWith(it, it.Err())
 }
@@ -226,7 +247,7 @@ func (s *scan) reportDuplicates(w *watch, u *duplicates) error {
 	t := w.look.Table
 	for u.settle(); u.part+1 < u.parts; u.settle() {
 		u.part++
-		if _, err := s.each(t, func(row value.Value) { u.add(t, row) }); err != nil {
+		if _, err := s.each(w, func(next nextRow) { u.add(t, next.row) }); err != nil {
 			return err
 		}
 	}
@@ -234,7 +255,8 @@ func (s *scan) reportDuplicates(w *watch, u *duplicates) error {
 		return nil
 	}
 	first := map[string]string{}
-	_, err := s.each(t, func(row value.Value) {
+	_, err := s.each(w, func(next nextRow) {
+		row := next.row
 		k, ok := u.key(t, row)
 		if !ok {
 			return
@@ -268,9 +290,10 @@ type duplicates struct {
 	scratch     []byte
 }
 
-// key returns a row's values in the index. ok is false if a null exempts the row.
+// key returns a row's values in the index. ok is false if a null exempts the row, or
+// if it could not be converted.
 func (u *duplicates) key(t *schema.Table, row value.Value) (string, bool) {
-	if hasNull(u.index, row) {
+	if row.IsNull() || hasNull(u.index, row) {
 		return "", false
 	}
 	u.scratch = appendIndexKey(u.scratch[:0], u.index, nil, row)

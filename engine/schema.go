@@ -64,6 +64,9 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 		return refusedChange(CodeChanged, fmt.Sprintf("the schema is at version %d, which is another than the change was made for; read it and try again", m.schema), m.schema), nil
 	}
 	next, what, problems := program.BuildAt(m.compiled, doc, m.env, m.changeTx(m.revision+1))
+	if problems == nil {
+		problems = conversionProblems(&what, m.format)
+	}
 	if problems != nil {
 		return refusedChange(CodeInvalid, joinProblems(problems), m.schema), nil
 	}

@@ -15,42 +15,18 @@ import (
 type watch struct {
 	look    *schema.Look
 	present *schema.Table
-	from    []int // for each column of the new table its position in the present one; -1: it is new
 	frame   lang.Frame
 	meter   lang.Meter  // for checks
 	entries uint64      // cost of index entries, which is not in meter
 	filters []keyFilter // parallel to the new indexes; they avoid most look-ups in unique ones
+	converter
 }
 
 func newWatch(look *schema.Look, present *schema.Table) *watch {
 	w := &watch{look: look, present: present}
-	if present != nil {
-		for i := range look.Table.Columns {
-			at, ok := present.ColumnByID(look.Table.Columns[i].ID)
-			if !ok {
-				at = -1
-			}
-			w.from = append(w.from, at)
-		}
-	}
 	w.filters = make([]keyFilter, len(look.Indexes))
 	w.frame = lang.Frame{Slots: make([]value.Value, schema.FirstSlot), Meter: &w.meter, Tx: &lang.Tx{}}
 	return w
-}
-
-// carried converts a row to the new schema.
-func (w *watch) carried(row value.Value) value.Value {
-	t := w.look.Table
-	fields := make([]value.Value, len(t.Columns)+1)
-	for i, at := range w.from {
-		if at < 0 {
-			fields[i] = t.Columns[i].Fill
-		} else {
-			fields[i] = row.Field(at)
-		}
-	}
-	fields[t.RevisionIndex()] = row.Field(w.present.RevisionIndex())
-	return value.OfObject(t.RowType.Shape, fields)
 }
 
 // sameValues is the violation of a unique index by two rows.
@@ -117,7 +93,7 @@ func (m *Machine) watchItem() error {
 	if c == nil || c.phase == PhaseFailed {
 		return nil
 	}
-	limit := uint64(program.CostLimit)
+	limit, converting := uint64(program.CostLimit), uint64(0)
 	for pass := range 2 {
 		for i := range m.rows.journal {
 			u := &m.rows.journal[i]
@@ -125,7 +101,7 @@ func (m *Machine) watchItem() error {
 			if w == nil || u.changed == m.rows.item {
 				continue // the change does not concern this table, or the item changed the row earlier
 			}
-			w.meter, w.entries = lang.Meter{Limit: limit}, 0
+			w.meter, w.entries, w.cost = lang.Meter{Limit: limit}, 0, 0
 			var err error
 			if pass == 0 {
 				err = m.watchBefore(w, u)
@@ -138,7 +114,12 @@ func (m *Machine) watchItem() error {
 			// The checks of all rows of an item share one budget, as they will with the
 			// new schema. Their cost also counts for the entry.
 			limit -= min(limit, w.meter.Used)
-			m.meter.Used += w.meter.Used + w.entries
+			m.meter.Used += w.meter.Used + w.entries + w.cost
+			if converting += w.cost; converting > itemConversionCost {
+				c.addViolation(Violation{Place: "tables." + w.look.Table.Name, Detail: fmt.Sprintf("converting the rows that revision %d wrote exceeds the cost limit; simplify from, or write fewer rows at once", m.revision)})
+				c.phase = PhaseFailed
+				return nil
+			}
 		}
 	}
 	return nil
@@ -147,14 +128,24 @@ func (m *Machine) watchItem() error {
 // watchBefore removes the index entries of the old row. This happens for all rows before
 // any entry is added, because two rows may exchange their values.
 func (m *Machine) watchBefore(w *watch, u *undo) error {
-	if u.row.IsNull() {
+	if u.row.IsNull() || len(w.look.Indexes) == 0 {
 		return nil
 	}
-	row := w.carried(u.row)
+	before, err := w.carried(u.enc)
+	if err != nil || before.failed != nil {
+		return err // a row that can't be converted has no entries
+	}
+	var after nextRow
+	if !u.at.row.IsNull() {
+		if after, err = w.carried(u.at.enc); err != nil {
+			return err
+		}
+	}
+	row := before.row
 	tuple := w.look.Table.KeyOf(nil, row)
 	own := appendTuple(nil, tuple)
 	for i, x := range w.look.Indexes {
-		if after := u.at.row; !after.IsNull() && sameColumns(x, row, w.carried(after)) {
+		if !after.row.IsNull() && sameColumns(x, row, after.row) {
 			continue
 		}
 		k := appendIndexKey(nil, x, tuple, row)
@@ -177,12 +168,20 @@ func (m *Machine) watchBefore(w *watch, u *undo) error {
 	return nil
 }
 
-// watchAfter checks the new row and adds its index entries.
+// watchAfter converts and checks the new row and adds its index entries.
 func (m *Machine) watchAfter(c *change, w *watch, s *slot) error {
 	if s.row.IsNull() {
 		return nil
 	}
-	v, err := m.checkAndIndex(w, w.carried(s.row))
+	next, err := w.carried(s.enc)
+	if err != nil {
+		return err
+	}
+	if next.stored != nil {
+		m.written += len(next.stored) - len(s.enc)
+		s.enc = m.rows.keepEncoded(next.stored)
+	}
+	v, err := m.checkAndIndex(w, next)
 	if v != nil {
 		v.Detail += fmt.Sprintf("; revision %d wrote it", s.rev)
 		c.addViolation(*v)
@@ -193,7 +192,11 @@ func (m *Machine) watchAfter(c *change, w *watch, s *slot) error {
 
 // checkAndIndex checks a row, converted to the new schema, and adds its entries to the
 // new indexes. It returns the row's violation of the change, if any.
-func (m *Machine) checkAndIndex(w *watch, row value.Value) (*Violation, error) {
+func (m *Machine) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
+	if next.failed != nil {
+		return next.failed, nil
+	}
+	row := next.row
 	tuple := w.look.Table.KeyOf(nil, row)
 	if v := w.check(tuple, row); v != nil {
 		return v, nil
@@ -258,7 +261,7 @@ func (c *change) warmFilters(r Reader) error {
 	return nil
 }
 
-// applyBackfill checks and indexes more of the rows that existed before the change. It is
+// applyBackfill converts, checks and indexes more rows that are older than the change. It is
 // applied on its own, after all earlier entries have been committed.
 func (m *Machine) applyBackfill() error {
 	e, err := m.reader.Backfill()
@@ -307,13 +310,18 @@ func (m *Machine) backfillTable(c *change, left *budget) error {
 	it := m.store.NewIter(from, prefixEnd(start))
 	ok := it.First()
 	for ; ok && left.some(); ok = it.Next() {
-		row, _, err := decodeRow(it.Value(), w.look.Table)
-		if err != nil {
-			return closeWith(it, fmt.Errorf("row of table %s is damaged: %w", w.look.Table.Name, err))
-		}
 		before := m.written
-		w.meter, w.entries = lang.Meter{Limit: program.CostLimit}, 0
-		v, err := m.checkAndIndex(w, row)
+		w.meter, w.entries, w.cost = lang.Meter{Limit: program.CostLimit}, 0, 0
+		next, err := w.carried(it.Value())
+		if err != nil {
+			return closeWith(it, err)
+		}
+		if next.stored != nil {
+			m.rows.rewrite(it.Key(), next.stored)
+			m.written += len(it.Key()) + len(next.stored)
+			left.cost -= rowPutCost
+		}
+		v, err := m.checkAndIndex(w, next)
 		if err != nil {
 			return closeWith(it, err)
 		}
@@ -324,7 +332,7 @@ func (m *Machine) backfillTable(c *change, left *budget) error {
 		c.cursor = append(c.cursor[:0], it.Key()[prefixBytes:]...)
 		left.rows--
 		left.bytes -= len(it.Value()) + m.written - before
-		left.cost -= rowLookCost + int(w.meter.Used+w.entries)
+		left.cost -= rowLookCost + int(w.meter.Used+w.entries+w.cost)
 	}
 	if !ok && it.Err() == nil {
 		c.look++

@@ -20,7 +20,7 @@ func compileTables(doc *Document, env *lang.Env, ps *tree.Problems) []*Table {
 		section.Fail(tree.Invalid, "%d tables; a schema has at most %d", len(entries), MaxTables)
 		return nil
 	}
-	switch n, size := countExpressions(entries); {
+	switch n, size := countExpressions(entries, env); {
 	case n > MaxTableExpressions:
 		section.Fail(tree.Invalid, "%d defaults and checks; a schema has at most %d", n, MaxTableExpressions)
 		return nil
@@ -42,10 +42,13 @@ func compileTables(doc *Document, env *lang.Env, ps *tree.Problems) []*Table {
 
 // countExpressions returns the number of defaults and checks and their total size, before
 // they are compiled.
-func countExpressions(tables []tree.Entry) (n, size int) {
+func countExpressions(tables []tree.Entry, env *lang.Env) (n, size int) {
 	for _, t := range tables {
 		for _, col := range t.Value.Field("columns").Entries() {
 			if x := col.Value.Field("default"); x.Here() {
+				n, size = n+1, size+len(x.Node.Text)
+			}
+			if x := col.Value.Field("from"); x.Here() && env.Version() >= lang.EvolutionVersion {
 				n, size = n+1, size+len(x.Node.Text)
 			}
 		}
@@ -107,7 +110,7 @@ func compileColumns(t *Table, c tree.Cursor, env *lang.Env) {
 	}
 	scope := lang.NewScope(lang.TxFull)
 	for _, e := range entries {
-		if ColumnName(e.Value, "column", e.Key) && e.Value.Object([]string{"type"}, Renamable(env, "optional", "default")...) {
+		if ColumnName(e.Value, "column", e.Key) && e.Value.Object([]string{"type"}, columnFields(env)...) {
 			t.Columns = append(t.Columns, compileColumn(e.Key, e.Value, env, scope))
 		}
 	}
@@ -125,6 +128,7 @@ func compileColumn(name string, c tree.Cursor, env *lang.Env, scope *lang.Scope)
 		return col
 	}
 	col.Type.Nullable = col.Optional
+	col.from = sourceOf(c.Field("from"), env)
 	if def := c.Field("default"); def.Here() {
 		col.Default = Expression(def, env, scope, &col.Type)
 		col.defaultText = string(def.Node.AppendCanonical(nil))

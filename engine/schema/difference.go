@@ -14,11 +14,13 @@ type Change struct {
 	Look           []Look   // tables whose rows must be checked before the new schema can be activated
 }
 
-// Look is a table whose existing rows must conform to new indexes or checks.
+// Look is a table whose existing rows must be converted, or conform to new indexes or checks.
 type Look struct {
 	Table   *Table // of the new schema
 	Indexes []*Index
 	Checks  []*Check
+
+	Conversions []Conversion
 }
 
 // Difference returns the effects of replacing a schema by its successor. It only compares
@@ -34,18 +36,18 @@ func Difference(old, next *Schema) Change {
 		if before == nil {
 			continue
 		}
-		look := Look{Table: t}
+		look := Look{Table: t, Conversions: conversions(old, t)}
 		for _, x := range t.Indexes {
 			if before.indexByID(x.ID) == nil {
 				look.Indexes = append(look.Indexes, x)
 			}
 		}
 		for _, k := range t.Checks {
-			if !before.hasCheck(k) {
+			if !before.hasCheck(k) || len(look.Conversions) > 0 {
 				look.Checks = append(look.Checks, k)
 			}
 		}
-		if len(look.Indexes)+len(look.Checks) > 0 {
+		if len(look.Indexes)+len(look.Checks)+len(look.Conversions) > 0 {
 			c.Look = append(c.Look, look)
 		}
 	}

@@ -12,9 +12,9 @@ import (
 
 // Evolve compiles a document as the successor of an old schema, which is nil at first.
 // Tables, optional columns, columns with defaults, indexes and checks can be added, and
-// everything can be renamed or dropped. Any other change is a problem. tx belongs to the entry that
-// applies the document. The defaults of new columns are evaluated in it once, for all
-// existing rows.
+// everything can be renamed or dropped. A column with a new "from" is computed from the old
+// row. Any other change is a problem. tx belongs to the entry that applies the document.
+// The defaults of new columns are evaluated in it once, for all existing rows.
 //
 // The schema is nil if and only if there are problems.
 func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Change, []Problem) {
@@ -123,6 +123,11 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 	l := TableLayout{Name: t.Name, ID: numbers.ID, NextColumn: numbers.NextColumn}
 	for i := range t.Columns {
 		col := &t.Columns[i]
+		if e.converts(t, i, before) {
+			l.Columns = append(l.Columns, ColumnLayout{Name: col.Name, ID: l.NextColumn})
+			l.NextColumn++
+			continue
+		}
 		if was := numbers.column(before.formerName(col)); was != nil {
 			e.sameColumn(t, col, before)
 			l.Columns = append(l.Columns, *was)
@@ -132,8 +137,9 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 		l.Columns = append(l.Columns, ColumnLayout{Name: col.Name, ID: l.NextColumn, Fill: e.fill(t, col)})
 		l.NextColumn++
 	}
+	renumbered := func(column int) bool { return l.Columns[column].ID >= numbers.NextColumn }
 	for _, x := range t.Indexes {
-		if was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom)); was != nil && sameIndex(t, x, before, was) {
+		if was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom)); was != nil && sameIndex(t, x, before, was) && !slices.ContainsFunc(x.Columns, renumbered) {
 			l.Indexes = append(l.Indexes, IndexLayout{Name: x.Name, ID: was.ID})
 			continue
 		}
@@ -146,7 +152,7 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 func (e *evolution) sameColumn(t *Table, col *Column, before *Table) {
 	i, _ := before.Predecessor(col)
 	was := &before.Columns[i]
-	const remedy = "; add another column and drop this one later"
+	remedy := e.remedy(t, col, was)
 	switch {
 	case was.Type.Kind != col.Type.Kind:
 		e.place(t, "columns", col.Name, "type").Fail(tree.Invalid, "the type of column %s.%s was %s and can't be changed to %s%s", t.Name, col.Name, was.Type.Kind, col.Type.Kind, remedy)
@@ -168,7 +174,11 @@ func presence(c *Column) string {
 func (e *evolution) fill(t *Table, col *Column) value.Value {
 	c := e.place(t, "columns", col.Name)
 	if col.MustBeGiven() {
-		c.Fail(tree.Invalid, "the new column %s.%s must be optional or have a default, since rows may exist", t.Name, col.Name)
+		hint := ""
+		if e.layout.Language >= lang.EvolutionVersion {
+			hint = "; or compute its values from the old row with the field from"
+		}
+		c.Fail(tree.Invalid, "the new column %s.%s must be optional or have a default, since rows may exist%s", t.Name, col.Name, hint)
 		return value.Value{}
 	}
 	v, fault := evalFill(col, e.tx)

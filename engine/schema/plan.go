@@ -14,7 +14,7 @@ import (
 type Plan struct {
 	Adds    []string
 	Drops   []string // with their data, if they have any
-	Changes []string // indexes that are rebuilt, and procedures with a new text
+	Changes []string // converted columns, indexes that are rebuilt, and procedures with a new text
 	Lost    []Lost   // the dropped tables and columns
 	Renames []Rename
 	Retires []Rename // old names that stop working
@@ -72,6 +72,9 @@ func (p *Plan) table(before, t *Table) {
 		col := &t.Columns[i]
 		if was, ok := before.Predecessor(col); ok {
 			p.names(at+".columns.", before.Columns[was].Name, before.Columns[was].RenamedFrom, col.Name, col.RenamedFrom)
+			if before.Columns[was].ID != col.ID {
+				p.Changes = append(p.Changes, at+".columns."+col.Name)
+			}
 		} else {
 			p.Adds = append(p.Adds, at+".columns."+col.Name)
 		}

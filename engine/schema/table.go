@@ -126,6 +126,7 @@ type Column struct {
 	RenamedFrom string // the old name, which also works; may be empty
 
 	defaultText string // canonical text of the default, to detect changes
+	from        source
 }
 
 // MustBeGiven reports whether an insert must set the column.

@@ -1,0 +1,118 @@
+package engine
+
+import (
+	"fmt"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/rows"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
+)
+
+// A converted column gets a new number. While the change is in progress, backfills and
+// writes store its value in the row, where the present schema doesn't see it. The row keeps
+// its revision and its old values. So activating the schema switches all rows at once, and
+// earlier revisions stay readable.
+
+const (
+	// rowConversionCost limits the conversions of one row, and itemConversionCost those of
+	// all rows that a transaction writes. Exceeding one fails the change, not the transaction.
+	rowConversionCost  = program.CostLimit
+	itemConversionCost = 10 * program.CostLimit
+	// rowPutCost is the cost of storing a converted row.
+	rowPutCost = 150
+)
+
+// converter has what a watch needs to compute columns.
+type converter struct {
+	cost    uint64 // of expressions, since the caller reset it
+	ids     []rows.ColumnID
+	values  []value.Value
+	encoded []byte
+}
+
+// nextRow is a row under the new schema.
+type nextRow struct {
+	row    value.Value
+	stored []byte     // with the computed columns, nil if there are none; valid until the next row
+	failed *Violation // a column can't be computed; the row is null
+}
+
+// carried returns a stored row as the new schema will show it.
+func (w *watch) carried(stored []byte) (n nextRow, err error) {
+	if len(w.look.Conversions) > 0 {
+		n.stored, n.failed, err = w.convert(stored)
+		stored = n.stored
+	}
+	if err == nil && n.failed == nil {
+		n.row, _, err = decodeRow(stored, w.look.Table)
+	}
+	if err != nil {
+		return n, fmt.Errorf("row of table %s is damaged: %w", w.look.Table.Name, err)
+	}
+	return n, nil
+}
+
+// convert adds the computed columns to a stored row.
+func (w *watch) convert(stored []byte) ([]byte, *Violation, error) {
+	old, _, err := decodeRow(stored, w.present)
+	if err != nil {
+		return nil, nil, err
+	}
+	// Each row has a meter of its own, so that it always converts with the same result.
+	checks := w.meter
+	w.meter = lang.Meter{Limit: rowConversionCost}
+	defer func() { w.cost, w.meter = w.cost+w.meter.Used, checks }()
+	w.ids, w.values = w.ids[:0], w.values[:0]
+	size := 0
+	for i := range w.look.Conversions {
+		c := &w.look.Conversions[i]
+		v, fault := c.Eval(&w.frame, old)
+		if fault != nil {
+			return nil, w.unconverted(c, old, fault.Message()), nil
+		}
+		if size += v.Size().Bytes; size > program.MaxBytesWritten {
+			return nil, w.unconverted(c, old, fmt.Sprintf("the result is larger than %d bytes", program.MaxBytesWritten)), nil
+		}
+		w.ids, w.values = append(w.ids, c.Column.ID), append(w.values, v)
+	}
+	w.meter.Used += uint64(size / 8)
+	w.encoded, err = rows.With(w.encoded[:0], stored, w.ids, w.values)
+	return w.encoded, nil, err
+}
+
+func (w *watch) unconverted(c *schema.Conversion, old value.Value, why string) *Violation {
+	return w.violation("columns."+c.Column.Name+".from", keyText(w.present.KeyOf(nil, old)), "can't be converted: %s", why)
+}
+
+// rewrite replaces the stored form of a row outside of a transaction. The present schema
+// must show the same row.
+func (o *overlay) rewrite(key, stored []byte) {
+	o.release()
+	o.update(o.locate(key), key, stored)
+	o.sorted.addRow(string(key), stored)
+}
+
+// reserveColumns keeps later columns from showing the values of an abandoned change.
+func (m *Machine) reserveColumns(c *change) {
+	if !c.what.Converts() {
+		return
+	}
+	present := *m.compiled // readers share it
+	present.Schema = present.Reserving(c.next.Schema)
+	m.compiled = &present
+	m.storeSchema(m.compiled)
+}
+
+// conversionProblems rejects conversions in a format whose rows can't store them.
+func conversionProblems(what *schema.Change, format uint32) []schema.Problem {
+	if format >= formatConversions || !what.Converts() {
+		return nil
+	}
+	return []schema.Problem{{Fault: tree.Invalid, Pointer: "tables", JSONPointer: "/tables", Detail: `converting a column with from needs format 3; run "lockstep cluster format 3"`}}
+}
+
+// formatConversions is the first format whose rows can have columns of a later schema.
+const formatConversions = 3

@@ -1,0 +1,144 @@
+package schema
+
+import (
+	"slices"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
+)
+
+// source is the field "from" of a column. It refers to the row of the previous schema, so
+// it is compiled only by the change that runs it.
+type source struct {
+	text string // canonical; empty: the column has no such field
+	node *tree.Node
+	env  *lang.Env
+}
+
+// columnFields returns the optional fields of a column.
+func columnFields(env *lang.Env) []string {
+	fields := Renamable(env, "optional", "default")
+	if env.Version() >= lang.EvolutionVersion {
+		fields = append(fields, "from")
+	}
+	return fields
+}
+
+func sourceOf(c tree.Cursor, env *lang.Env) source {
+	if !c.Here() {
+		return source{}
+	}
+	if c.Node.Kind == tree.List || c.Node.Kind == tree.Map {
+		c.Fail(tree.Malformed, `from must be an expression, such as "string(old.zip)"`)
+	}
+	return source{text: string(c.Node.AppendCanonical(nil)), node: c.Node, env: env}
+}
+
+// compileFrom compiles the source of a column, which is at c. It can't use tx, because
+// the result must not depend on when a row is converted.
+func compileFrom(c tree.Cursor, col *Column, before *Table) *lang.Expr {
+	old := lang.Var{Name: "old", Type: lang.Type{Kind: lang.KObject, Object: before.RowType}, Slot: RowSlot}
+	return Expression(c, col.from.env, lang.NewScope(lang.TxNone).With(old), &col.Type)
+}
+
+const keyRemedy = `; add another table and copy the rows with "lockstep schema run"`
+
+// converts reports whether a column must be computed, because its source is new or
+// changed. It then needs a new number.
+func (e *evolution) converts(t *Table, column int, before *Table) bool {
+	col := &t.Columns[column]
+	if col.from.text == "" {
+		return false
+	}
+	if at, ok := before.Predecessor(col); ok && before.Columns[at].from.text == col.from.text {
+		return false
+	}
+	c := e.place(t, "columns", col.Name, "from")
+	if t.IsKey(column) {
+		c.Fail(tree.Invalid, "the column %s.%s is part of the key and can't be converted"+keyRemedy, t.Name, col.Name)
+	} else {
+		compileFrom(c, col, before)
+	}
+	return true
+}
+
+// remedy says how an existing column can be changed.
+func (e *evolution) remedy(t *Table, col, was *Column) string {
+	switch {
+	case e.layout.Language < lang.EvolutionVersion:
+		return "; add another column and drop this one later"
+	case slices.Contains(keyNames(t), col.Name):
+		return ", because it is part of the key" + keyRemedy
+	case col.from.text != "":
+		return " with the same from, which runs only if it is new or changed; change its text"
+	}
+	example := "old." + was.Name
+	if col.Type.Kind != was.Type.Kind && col.Type.Kind != lang.KJSON {
+		example = col.Type.Kind.String() + "(" + example + ")"
+	}
+	return ` without converting its values; add a field such as from: "` + example + `"`
+}
+
+// Conversion computes a column from a row of the previous schema.
+type Conversion struct {
+	Column *Column
+
+	expr     *lang.Expr
+	replaces int // position in the old row; -1: the column is new
+}
+
+// conversions returns the computed columns of a table, ascending by number.
+func conversions(old *Schema, t *Table) (list []Conversion) {
+	before, first := old.TableByID(t.ID), old.NextColumn(t.ID)
+	for _, i := range t.Stored {
+		col := &t.Columns[i]
+		if col.from.text == "" || col.ID < first {
+			continue
+		}
+		at, ok := before.Predecessor(col)
+		if !ok {
+			at = -1
+		}
+		var none tree.Problems // Evolve has accepted the expression
+		list = append(list, Conversion{Column: col, expr: compileFrom(tree.Root(col.from.node, &none), col, before), replaces: at})
+	}
+	return list
+}
+
+// Eval computes the value. f needs at least RowSlot+1 slots. If the expression meets a null,
+// an optional column becomes null, as in SQL, unless it would lose a value that way.
+func (c *Conversion) Eval(f *lang.Frame, old value.Value) (value.Value, *lang.Fault) {
+	f.Slots[RowSlot] = old
+	v, fault := c.expr.Eval(f)
+	switch {
+	case fault == nil:
+		return lang.Conform(v, c.Column.Type)
+	case fault.FromNull() && c.Column.Optional && (c.replaces < 0 || old.Field(c.replaces).IsNull()):
+		return value.Value{}, nil
+	}
+	return value.Value{}, fault
+}
+
+// Converts reports whether the change computes any column.
+func (c *Change) Converts() bool {
+	return slices.ContainsFunc(c.Look, func(l Look) bool { return len(l.Conversions) > 0 })
+}
+
+// NextColumn returns the lowest column number that a table has not used yet.
+func (s *Schema) NextColumn(table uint32) uint32 {
+	return s.Layout.table(s.TableByID(table).Name).NextColumn
+}
+
+// Reserving returns a copy of the schema that never assigns the column numbers of an
+// abandoned successor, because rows may have values under them.
+func (s *Schema) Reserving(abandoned *Schema) *Schema {
+	c := *s
+	c.Layout.Tables = slices.Clone(s.Layout.Tables)
+	for i := range c.Layout.Tables {
+		if l := &c.Layout.Tables[i]; abandoned.TableByID(l.ID) != nil {
+			l.NextColumn = abandoned.NextColumn(l.ID)
+		}
+	}
+	return &c
+}
