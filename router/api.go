@@ -245,6 +245,15 @@ type SchemaPlan struct {
 	Drops   []string     `json:"drops,omitempty"`   // including their data
 	Lost    []SchemaLoss `json:"lost,omitempty"`    // the tables and columns among the drops
 	Passes  []SchemaPass `json:"passes,omitempty"`
+
+	Renames []SchemaRename `json:"renames,omitempty"`
+	Retires []SchemaRename `json:"retires,omitempty"` // old names that stop working
+}
+
+// SchemaRename is a path with a new name, and the old name.
+type SchemaRename struct {
+	Place string `json:"place"`
+	From  string `json:"from"`
 }
 
 // SchemaLoss is a table or a column that is dropped with its data.
@@ -255,7 +264,7 @@ type SchemaLoss struct {
 }
 
 func (p *SchemaPlan) empty() bool {
-	return len(p.Adds)+len(p.Changes)+len(p.Drops)+len(p.Passes) == 0
+	return len(p.Adds)+len(p.Changes)+len(p.Drops)+len(p.Passes)+len(p.Renames)+len(p.Retires) == 0
 }
 
 // SchemaPass is a table that a change must scan.

@@ -1425,6 +1425,14 @@ components:
         adds: {type: array, items: {type: string}}
         changes: {type: array, items: {type: string}, description: 'Such as rebuilt indexes and changed procedures'}
         drops: {type: array, items: {type: string}, description: 'Dropped with all their data'}
+        renames:
+          type: array
+          description: Renamed with all their data
+          items: {type: object, properties: {place: {type: string}, from: {type: string, description: The old name}}}
+        retires:
+          type: array
+          description: Old names that stop working
+          items: {type: object, properties: {place: {type: string}, from: {type: string, description: The old name}}}
         lost: {type: array, items: {$ref: '#/components/schemas/SchemaLoss'}, description: 'The tables and columns among the drops'}
         passes: {type: array, items: {$ref: '#/components/schemas/SchemaPass'}}
     SchemaLoss:

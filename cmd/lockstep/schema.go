@@ -186,6 +186,8 @@ type schemaAnswer struct {
 			Rows  uint64   `json:"rows"`
 			All   bool     `json:"all"`
 		} `json:"passes"`
+
+		Renames, Retires []struct{ Place, From string }
 	} `json:"plan"`
 }
 
@@ -223,6 +225,12 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 			}
 			lines = append(lines, fmt.Sprintf("  %-8s %s%s", part.what, name, after))
 		}
+	}
+	for _, r := range result.Plan.Renames {
+		lines = append(lines, fmt.Sprintf("  renames  %s to %s; both names work", r.From, r.Place))
+	}
+	for _, r := range result.Plan.Retires {
+		lines = append(lines, fmt.Sprintf("  retires  %s, the old name of %s", r.From, r.Place))
 	}
 	for _, p := range result.Plan.Passes {
 		rows := fmt.Sprintf("the %d rows", p.Rows)

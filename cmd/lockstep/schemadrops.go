@@ -34,7 +34,8 @@ func (l *lost) extent() string {
 // dropsRefused is the server's refusal to drop data.
 type dropsRefused struct {
 	Plan struct {
-		Lost []lost `json:"lost"`
+		Adds []string `json:"adds"`
+		Lost []lost   `json:"lost"`
 	} `json:"plan"`
 	Dropping struct {
 		Schema       uint64 `json:"schema"`
@@ -62,6 +63,9 @@ func (a *app) putWithDrops(ctx context.Context, cl *client.Client, group string,
 		d := &destruction{does: "drops data of " + group, name: group, back: restoreHint(ctx, cl, group, &r)}
 		for _, l := range r.Plan.Lost {
 			d.parts = append(d.parts, l.Place+", "+l.extent())
+		}
+		if len(r.Plan.Adds) > 0 {
+			d.back += "\nTo rename instead, add renamed_from: OLD_NAME under the new name."
 		}
 		if err := a.confirm(d); err != nil {
 			return nil, err

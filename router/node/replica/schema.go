@@ -255,12 +255,18 @@ func (c *Replica) dropsData(doc *rehearsal, revision uint64) error {
 	return &router.Problem{
 		Code: "drops_data", Group: c.Group, Plan: &doc.plan,
 		Dropping: &router.Dropping{Schema: doc.base, Revision: revision, LogFromStart: err == nil && first <= 1},
-		Detail:   fmt.Sprintf("it would drop %s with all data; without drops=refuse, and with the header If-Match: \"%d\", this and nothing else is dropped", strings.Join(places, ", "), doc.base),
+		Detail:   fmt.Sprintf("it would drop %s with all data; without drops=refuse, and with the header If-Match: \"%d\", this and nothing else is dropped; to rename instead, add renamed_from: OLD_NAME under the new name", strings.Join(places, ", "), doc.base),
 	}
 }
 
 func planOf(r *engine.Rehearsal) router.SchemaPlan {
 	plan := router.SchemaPlan{Adds: r.Plan.Adds, Changes: r.Plan.Changes, Drops: r.Plan.Drops}
+	for _, name := range r.Plan.Renames {
+		plan.Renames = append(plan.Renames, router.SchemaRename(name))
+	}
+	for _, name := range r.Plan.Retires {
+		plan.Retires = append(plan.Retires, router.SchemaRename(name))
+	}
 	for _, l := range r.Lost {
 		plan.Lost = append(plan.Lost, router.SchemaLoss{Place: l.Place, Rows: l.Rows, All: l.All})
 	}
