@@ -191,7 +191,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	o, done := m.adoptGuess(g)
 	if !done {
 		prog, params, ok := bind(m.compiled, it)
-		if !ok || prog.ImportsInto() != nil && m.format < FormatImports {
+		if !ok || (prog.ImportsInto() != nil || prog.Over != nil) && m.format < FormatImports {
 			return outcome.Verdict{Kind: outcome.StaleSchema}, nil
 		}
 		m.revision++

@@ -110,7 +110,7 @@ func (e *executor) runFor(it *entry.Item, prog *program.Program, nowMillis int64
 	}
 	pass, abort := e.callers.judge.Admit(&access.Request{
 		Who: access.Who{Name: it.ID.Caller, Token: it.Token}, NowMillis: nowMillis,
-		Program: prog, Inline: it.Proc < 0, Params: e.frame.Slots[0], Meter: &e.meter,
+		Program: prog, Inline: prog.Name == "", Params: e.frame.Slots[0], Meter: &e.meter,
 	})
 	if abort != nil {
 		return value.Value{}, abort, nil

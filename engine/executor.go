@@ -44,7 +44,14 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 	if e.callers.byStamp {
 		judged = b.TimeMillis
 	}
-	result, abort, err := e.runFor(it, prog, judged)
+	var result value.Value
+	var abort *program.Abort
+	var err error
+	if prog.Over != nil {
+		result, abort, err = e.runOver(b, it, prog.Over, nowMillis, judged)
+	} else {
+		result, abort, err = e.runFor(it, prog, judged)
+	}
 	if err != nil {
 		return outcome.Outcome{}, err
 	}

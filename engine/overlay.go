@@ -101,16 +101,19 @@ func (o *overlay) lastWriter(s *slot) uint64 {
 }
 
 // rollback undoes the changes of the present item.
-func (o *overlay) rollback() {
-	for i := len(o.journal) - 1; i >= 0; i-- {
+func (o *overlay) rollback() { o.rollbackTo(0, 0) }
+
+// rollbackTo keeps the present item's first changes of rows and index entries, and undoes the rest.
+func (o *overlay) rollbackTo(rows, entries int) {
+	for i := len(o.journal) - 1; i >= rows; i-- {
 		u := &o.journal[i]
 		s := u.at
 		s.row, s.rev, s.enc, s.changed, s.before = u.row, u.rev, u.enc, u.changed, u.before
 		s.dirty = u.dirty
 		o.sorted.addRow(s.key, s.enc)
 	}
-	o.journal = o.journal[:0]
-	o.rollbackIndexes(0)
+	o.journal = o.journal[:rows]
+	o.rollbackIndexes(entries)
 }
 
 // rollbackIndexes undoes the present item's changes of index entries, except the first ones.

@@ -42,6 +42,9 @@ func ParseTransaction(raw []byte, c *Compiled) (Typed, *Refusal) {
 	if refusal != nil {
 		return Typed{}, refusal
 	}
+	if doc.over != nil && c != nil {
+		return p.overBatch(doc, c)
+	}
 	if doc.procedure != "" {
 		return p.checkedCall(doc, c)
 	}
@@ -305,6 +308,7 @@ type document struct {
 	id, procedure                string
 	params, steps, result, types jsontext.Value
 	batch                        jsontext.Value // of an import
+	over                         jsontext.Value
 }
 
 // document splits a document into its fields and checks their types.
@@ -371,6 +375,11 @@ func (d *document) field(name string, v jsontext.Value, mayHaveID bool) *Refusal
 		d.steps, wanted, what = v, '[', "a list of steps"
 	case "return":
 		d.result = v
+	case "over":
+		if !mayHaveID {
+			return refusal(CodeMalformed, "/over", "a query only reads; over belongs in a transaction")
+		}
+		d.over, wanted, what = v, '{', "an object"
 	case "import":
 		if !mayHaveID {
 			return refusal(CodeMalformed, "/import", "a query only reads; import belongs in a transaction")
@@ -402,6 +411,8 @@ func (d *document) field(name string, v jsontext.Value, mayHaveID bool) *Refusal
 // shape rejects combinations of fields that are not allowed.
 func (d *document) shape() *Refusal {
 	switch {
+	case d.over != nil && d.procedure == "":
+		return refusal(CodeMalformed, "/over", `"over" needs the field "procedure"`)
 	case d.batch != nil && (d.procedure != "" || d.steps != nil || d.params != nil || d.result != nil || d.types != nil):
 		return refusal(CodeMalformed, "/import", `only "id" may stand next to "import"`)
 	case d.procedure == "" && d.steps == nil && d.batch == nil:

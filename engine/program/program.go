@@ -19,6 +19,7 @@ type Program struct {
 	ResultType lang.Type // type of Run's result; json if it depends on the values
 
 	KnownReads []KnownRead // only of procedures
+	Over       *Over       // nil unless it is a batch of a run over a table
 
 	steps  []step
 	uses   []Use

@@ -7,13 +7,13 @@ import (
 	"lockstep/engine/program"
 )
 
-// checkImports refuses imports as long as older programs may have to execute the group's log.
-func (c *Replica) checkImports() *program.Refusal {
+// checkBatches refuses imports and runs as long as older programs may have to execute the group's log.
+func (c *Replica) checkBatches(what string) *program.Refusal {
 	if c.State.Position().Format >= engine.FormatImports {
 		return nil
 	}
 	return &program.Refusal{Status: 422, Code: program.CodeInvalid,
-		Detail: fmt.Sprintf("imports need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatImports)}
+		Detail: fmt.Sprintf("%s need format %d: upgrade all nodes, then run: lockstep cluster format %[2]d", what, engine.FormatImports)}
 }
 
 // Imports lists the caller's imports into a table.

@@ -1,0 +1,100 @@
+package engine
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"lockstep/engine/program"
+	"lockstep/engine/value"
+)
+
+// runProgress is what a group records about the latest run of a procedure over a table. All
+// callers share it, and it never expires: otherwise a repeated command could call the
+// procedure twice for a row. The overlay treats it like an index entry, so it is committed
+// and undone together with the rows.
+type runProgress struct {
+	number          int64
+	marks           int64  // names the marks of inserted rows; the revision of the first run
+	next, end       string // encoded keys: the rows from next on and before end are left
+	constants       string // JSON
+	called, skipped int64
+	done            bool
+	time            value.Value // of the last batch
+}
+
+func runKey(table uint32, procedure string) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{spaceMeta, 'O', 'p'}, table), procedure...)
+}
+
+// markKey is where a run notes that its procedure has inserted a row ahead of the cursor.
+func (p *runProgress) markKey(tuple string) []byte {
+	return append(binary.BigEndian.AppendUint64([]byte{spaceMeta, 'O', 'm'}, uint64(p.marks)), tuple...)
+}
+
+// mark distinguishes this run's marks from those of an abandoned run.
+func (p *runProgress) mark() []byte { return binary.AppendVarint(nil, p.number) }
+
+// loadRun returns the zero value if there was no run.
+func loadRun(rows *overlay, o *program.Over) (runProgress, error) {
+	for _, name := range o.Names {
+		raw, err := rows.lookupIndex(runKey(o.Table.ID, name))
+		if err != nil {
+			return runProgress{}, err
+		}
+		if raw == nil {
+			continue
+		}
+		v, _, err := value.DecodeBinary(raw)
+		f := v.Elems()
+		if err != nil || len(f) != 9 {
+			return runProgress{}, fmt.Errorf("%w: progress of a run over %s", errState, o.Table.Name)
+		}
+		return runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8]}, nil
+	}
+	return runProgress{}, nil
+}
+
+func (p *runProgress) save(rows *overlay, o *program.Over) {
+	for _, name := range o.Names {
+		rows.writeIndex(runKey(o.Table.ID, name), nil)
+	}
+	rows.writeIndex(runKey(o.Table.ID, o.Procedure.Name), value.AppendBinary(nil, value.OfList([]value.Value{
+		value.OfInt(p.number), value.OfInt(p.marks), value.OfBytes(p.next), value.OfBytes(p.end), value.OfString(p.constants),
+		value.OfInt(p.called), value.OfInt(p.skipped), value.OfBool(p.done), p.time,
+	})))
+}
+
+// finish deletes some of the marks. The run is done when none is left.
+func (p *runProgress) finish(rows *overlay) error {
+	b := &bounds{low: p.markKey(""), high: prefixEnd(p.markKey(""))}
+	var marks []string
+	err := merge(rows.store, b, false, &rows.gaps, rows.entriesBetween(b, false), func(over *indexSlot, key, _ []byte) (bool, error) {
+		if over == nil {
+			marks = append(marks, string(key))
+		} else if over.value != nil {
+			marks = append(marks, over.key)
+		}
+		return len(marks) < program.MaxOverRows, nil
+	})
+	for _, key := range marks {
+		rows.writeIndex([]byte(key), nil)
+	}
+	p.done = len(marks) < program.MaxOverRows
+	return err
+}
+
+// The shapes of a batch's result. They are read-only.
+var (
+	runResultShape = value.NewShape("run", []string{"called", "done", "failed", "run", "skipped", "time"})
+	failedRowShape = value.NewShape("failed", []string{"code", "key", "message", "step"})
+)
+
+func (p *runProgress) result(failed []value.Value) value.Value {
+	return value.OfObject(runResultShape, []value.Value{
+		value.OfInt(p.called), value.OfBool(p.done), value.OfList(failed), value.OfInt(p.number), value.OfInt(p.skipped), p.time,
+	})
+}
+
+func failedRow(key []value.Value, a *program.Abort) value.Value {
+	return value.OfObject(failedRowShape, []value.Value{value.OfString(a.Code), value.OfList(key), value.OfString(a.Message), value.OfString(a.Step)})
+}

@@ -1,0 +1,65 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+)
+
+// MaxOverRows is the limit of OverBatch.Rows.
+const MaxOverRows = 1000
+
+// OverBatch is one transaction of a run over a table. It calls a procedure for the next rows and
+// moves the cursor that the group records. So it is safe to repeat a batch after any error.
+type OverBatch struct {
+	Table     string `json:"table"`
+	Procedure string `json:"-"`
+	// Params are the same for all rows. The other params get the columns of the same name.
+	Params map[string]any `json:"-"`
+	// Run is the number of the latest run to continue it, or the next number to start a new one.
+	// Without Run and Rows, the batch only checks the params and returns the progress.
+	Run  int64 `json:"run,omitempty"`
+	Rows int   `json:"rows,omitempty"`
+	// SkipFailed passes rows whose call aborts. Otherwise the cursor stops at the first one.
+	SkipFailed bool `json:"skip_failed,omitempty"`
+}
+
+// OverProgress describes the latest run of a procedure over a table.
+type OverProgress struct {
+	Run     int64       `json:"run"` // 0: there was none
+	Called  int64       `json:"called"`
+	Skipped int64       `json:"skipped"`
+	Done    bool        `json:"done"`
+	Time    time.Time   `json:"time,omitzero"`    // of the last batch
+	Failed  []FailedRow `json:"failed,omitempty"` // in this batch
+}
+
+// FailedRow is a row whose call aborted and had no effect.
+type FailedRow struct {
+	Key     json.RawMessage `json:"key"`
+	Code    string          `json:"code"`
+	Step    string          `json:"step"`
+	Message string          `json:"message"`
+}
+
+// RunOver executes one batch.
+func (c *Client) RunOver(ctx context.Context, group string, b *OverBatch) (*OverProgress, error) {
+	fields := map[string]any{"procedure": b.Procedure, "over": b}
+	if len(b.Params) > 0 {
+		fields["params"] = b.Params
+	}
+	doc, err := json.Marshal(fields)
+	if err != nil {
+		return nil, fmt.Errorf("client: writing a batch of a run: %w", err)
+	}
+	o, err := c.Transact(ctx, group, doc, "")
+	if err != nil {
+		return nil, err
+	}
+	var p OverProgress
+	if err := json.Unmarshal(o.Result, &p); err != nil {
+		return nil, fmt.Errorf("client: reading the progress of a run: %w", err)
+	}
+	return &p, nil
+}
