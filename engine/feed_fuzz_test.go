@@ -20,7 +20,7 @@ func FuzzFeedRecord(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, src []byte) {
 		n := 0
-		err := decodeFeed(make([]byte, 9), src, func(e *Event) bool {
+		err := decodeFeed(make([]byte, 9), src, nil, func(e *Event) bool {
 			n++
 			_ = e.AppendJSON(nil)
 			return true

@@ -33,6 +33,8 @@ type RowChange struct {
 	Table    string
 	Key      []value.Value
 	Old, New value.Value // objects with the table's columns; null if the row did not exist, or was deleted
+
+	RenamedFrom string // the table's old name, while that works
 }
 
 // Op returns insert, update or delete.
@@ -134,9 +136,13 @@ func (v *View) Emitted(after uint64, limit int) (list []Emitted, earliest uint64
 }
 
 func (v *View) feedRecords(after uint64, yield func(*Event) bool) error {
+	names, err := v.feedNames()
+	if err != nil {
+		return err
+	}
 	return v.eachRecord(after, func(key, record []byte) (bool, error) {
 		more := true
-		err := decodeFeed(key, record, func(e *Event) bool {
+		err := decodeFeed(key, record, names, func(e *Event) bool {
 			if e.Revision > after {
 				more = yield(e)
 			}
@@ -163,6 +169,7 @@ func (v *View) eachRecord(after uint64, visit func(key, record []byte) (more boo
 type feedReader struct {
 	src    []byte
 	tables []feedTable
+	names  *feedNames // nil: tables keep their recorded names
 	err    error
 
 	millis   int64      // time of the record
@@ -197,9 +204,13 @@ type feedTable struct {
 	at    []int
 	key   []int // positions in the shape
 	none  []value.Value
+
+	// These are set by feedNames.
+	number      uint32
+	renamedFrom string
 }
 
-func decodeFeed(key, src []byte, yield func(*Event) bool) error {
+func decodeFeed(key, src []byte, names *feedNames, yield func(*Event) bool) error {
 	if len(src) == 0 || len(key) != 9 {
 		return errFeed
 	}
@@ -213,6 +224,7 @@ func decodeFeed(key, src []byte, yield func(*Event) bool) error {
 		return errFeed
 	}
 	d := openChanges(src)
+	d.names = names
 	for d.nextTransaction() {
 		e := Event{Revision: d.revision, TimeMillis: d.millis, ID: d.id()}
 		for range d.count() {
@@ -331,6 +343,11 @@ func (d *feedReader) table() *feedTable {
 		}
 		t.key = append(t.key, int(at))
 	}
+	if d.names != nil {
+		if err := d.names.identify(&t, d.revision); err != nil {
+			d.fail(err)
+		}
+	}
 	d.tables = append(d.tables, t)
 	return &d.tables[number]
 }
@@ -354,6 +371,9 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 
 func (c *RowChange) appendJSON(dst []byte) []byte {
 	dst = value.AppendJSONString(append(dst, `{"table":`...), c.Table)
+	if c.RenamedFrom != "" {
+		dst = value.AppendJSONString(append(dst, `,"renamed_from":`...), c.RenamedFrom)
+	}
 	dst = append(append(append(dst, `,"op":"`...), c.Op()...), `","key":`...)
 	dst = value.AppendJSON(dst, value.OfList(c.Key))
 	if !c.Old.IsNull() {

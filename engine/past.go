@@ -90,15 +90,20 @@ func (v *View) timeOf(revision uint64) (millis int64, err error) {
 // store would have them. It reads about a megabyte of the feed, and returns the revision
 // after which to continue. t is from the schema of a view that v.At returned.
 func (v *View) CollectReplaced(t *schema.Table, revision, after uint64, put func(key, value []byte)) (reached uint64, err error) {
+	names, err := v.feedNames()
+	if err != nil {
+		return 0, err
+	}
 	reached, size := v.pos.Revision, 0
 	err = v.eachRecord(after, func(_, record []byte) (bool, error) {
 		d := openChanges(record)
+		d.names = names
 		for d.nextTransaction() {
 			d.part() // the id
 			for range d.count() {
 				// A later table of the same name has no rows that are old enough.
 				c := d.storedChange()
-				if d.err != nil || d.revision <= after || c.kind == changeInsert || c.table.name != t.Name {
+				if d.err != nil || d.revision <= after || c.kind == changeInsert || !c.table.is(t) {
 					continue
 				}
 				if row := d.rowBefore(&c, revision); row != nil {

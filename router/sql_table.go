@@ -89,8 +89,8 @@ func (st *statement) openTable() (resultRows, error) {
 }
 
 // selectColumns puts the key before the other columns. The revision comes first, so that clients can
-// tell a row from a problem document by its start.
-func (r *tableRows) selectColumns(t *schema.Table, withRevision bool) {
+// tell a row from a problem document by its start. Only JSON has the revision and, last, the old names.
+func (r *tableRows) selectColumns(t *schema.Table, asJSON bool) {
 	r.fields = slices.Clone(t.Key)
 	for i := range t.Columns {
 		if !t.IsKey(i) {
@@ -100,7 +100,11 @@ func (r *tableRows) selectColumns(t *schema.Table, withRevision bool) {
 	for _, i := range r.fields {
 		r.columns = append(r.columns, sql.Column{Name: t.Columns[i].Name, Type: t.Columns[i].Type.Kind.String()})
 	}
-	if withRevision {
+	if asJSON {
+		for _, a := range t.RowType.Shape.Aliases {
+			r.fields = append(r.fields, a.Field)
+			r.columns = append(r.columns, sql.Column{Name: a.Name, Type: t.Columns[a.Field].Type.Kind.String()})
+		}
 		r.fields = slices.Insert(r.fields, 0, t.RevisionIndex())
 		r.columns = slices.Insert(r.columns, 0, sql.Column{Name: schema.RevisionField, Type: "int"})
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -112,12 +111,20 @@ func (s *sqliteImport) propose(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	var existing struct{ Tables map[string]json.RawMessage }
+	var existing struct {
+		Tables map[string]struct {
+			RenamedFrom string `json:"renamed_from"`
+		}
+	}
 	if err := decodeAnswer(current.Document, &existing); err != nil {
 		return err
 	}
+	known := map[string]bool{}
+	for name, t := range existing.Tables {
+		known[name], known[t.RenamedFrom] = true, true
+	}
 	for _, t := range s.tables {
-		isNew := existing.Tables[t.Name] == nil
+		isNew := !known[t.Name]
 		if isNew && s.resume != "" {
 			return fmt.Errorf("%s has no table %s, so import %s didn't include it: name a table, or leave out --resume", s.group, t.Name, s.resume)
 		}

@@ -101,6 +101,7 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 		at.Fail(tree.Invalid, "the group's schema has no procedure %q", r.Name)
 		return rule, false
 	}
+	rule.name = c.schema.Procs[i].Name // the role may use an old name
 	before := c.ps.Len()
 	params := lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: c.schema.Procs[i].ParamsType}, Slot: paramsSlot}
 	scope := lang.NewScope(lang.TxNone).With(c.caller, params)
@@ -117,7 +118,10 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 		if rule.rows == nil {
 			rule.rows = map[string]*gate{}
 		}
-		rule.rows[row.Table] = &gate{read: x, write: x}
+		if rule.rows[t.Name] != nil {
+			place.Fail(tree.Invalid, "%s and %s are the same table; keep one condition", t.RenamedFrom, t.Name)
+		}
+		rule.rows[t.Name] = &gate{read: x, write: x}
 	}
 	return rule, c.ps.Len() == before
 }
@@ -133,6 +137,9 @@ func (c *compiler) tables(list tree.Cursor, rules []Rule) (out []tableRule) {
 			}
 			if c.ps.Len() > before {
 				continue
+			}
+			if t != nil {
+				r.name = t.Name // the role may use an old name
 			}
 		}
 		out = append(out, r)

@@ -40,7 +40,8 @@ func (c *compiler) rowStep(body tree.Cursor, name string, replace bool) step {
 		return nil
 	}
 	row := body.Field("row")
-	given := c.columns(s.table, row, nil, false)
+	given, repeated := c.columns(s.table, row, nil, false)
+	s.repeated = repeated
 	s.columns = c.filled(s.table, row, given, nil)
 	s.as = c.as(body, s.table, false)
 	return s
@@ -58,7 +59,8 @@ func (c *compiler) setStep(body tree.Cursor, name string, upsert bool) step {
 	s.key = c.key(s.table, body.Field("key"))
 	row := lang.Type{Kind: lang.KObject, Object: s.table.RowType, Nullable: upsert}
 	set := body.Field("set")
-	given := c.columns(s.table, set, &lang.Var{Name: "row", Type: row, Slot: schema.RowSlot}, true)
+	given, repeated := c.columns(s.table, set, &lang.Var{Name: "row", Type: row, Slot: schema.RowSlot}, true)
+	s.repeated = repeated
 	for i, x := range given {
 		if x != nil {
 			s.set = append(s.set, assignment{i, x})
@@ -71,12 +73,12 @@ func (c *compiler) setStep(body tree.Cursor, name string, upsert bool) step {
 	return s
 }
 
-// columns compiles the entries of row or set. The result has an element for each column
-// of the table, nil if there is no entry.
-func (c *compiler) columns(t *schema.Table, at tree.Cursor, row *lang.Var, set bool) []*lang.Expr {
-	given := make([]*lang.Expr, len(t.Columns))
+// columns compiles the entries of row or set. given has an element for each column
+// of the table, nil if there is no entry. repeated has the second entries of renamed columns.
+func (c *compiler) columns(t *schema.Table, at tree.Cursor, row *lang.Var, set bool) (given []*lang.Expr, repeated []assignment) {
+	given = make([]*lang.Expr, len(t.Columns))
 	if !at.Here() || !at.IsMap() {
-		return given
+		return given, nil
 	}
 	for _, e := range at.Entries() {
 		i, ok := t.Column(e.Key)
@@ -87,11 +89,13 @@ func (c *compiler) columns(t *schema.Table, at tree.Cursor, row *lang.Var, set b
 			e.Value.Fail(tree.Invalid, "the table %s has no column %q; %s", t.Name, e.Key, listed("columns", t.RowType.Shape.Fields[:len(t.Columns)]))
 		case set && t.IsKey(i):
 			e.Value.Fail(tree.Invalid, "the column %q is part of the key of %s and can't be set; delete the row and insert another", e.Key, t.Name)
+		case given[i] != nil:
+			repeated = append(repeated, assignment{i, c.exprWith(e.Value, row, &t.Columns[i].Type)})
 		default:
 			given[i] = c.exprWith(e.Value, row, &t.Columns[i].Type)
 		}
 	}
-	return given
+	return given, repeated
 }
 
 // filled adds the defaults of missing columns. A missing column without a default that
@@ -104,7 +108,7 @@ func (c *compiler) filled(t *schema.Table, at tree.Cursor, given []*lang.Expr, k
 		case given[i] != nil:
 			all[i] = given[i]
 		case known != nil && known(i):
-		case at.Field(col.Name).Here(): // already reported as an error
+		case at.Field(col.Name).Here(), col.RenamedFrom != "" && at.Field(col.RenamedFrom).Here(): // already reported as an error
 		case col.MustBeGiven():
 			at.Fail(tree.Invalid, "the column %q of %s must be given: it is not optional and has no default", col.Name, t.Name)
 		default:

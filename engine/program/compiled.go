@@ -30,7 +30,7 @@ type queryForm struct {
 	refusal string
 }
 
-// Procedure returns the index of a procedure in Procs.
+// Procedure returns the index in Procs of the procedure with a name or old name.
 func (c *Compiled) Procedure(name string) (int, bool) {
 	i, ok := c.byName[name]
 	return i, ok
@@ -101,6 +101,9 @@ func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
 			continue
 		}
 		c.byName[e.Key] = len(c.Procs)
+		if from := schema.OldName(e.Value.Node); from != "" {
+			c.byName[from] = len(c.Procs)
+		}
 		c.Procs = append(c.Procs, p)
 		c.queries = append(c.queries, sync.OnceValue(func() queryForm { return c.asQuery(p, e) }))
 	}
@@ -108,7 +111,7 @@ func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
 }
 
 func (c *Compiled) compileProcedure(name string, at tree.Cursor, tx lang.TxScope, z *compileBudget) *Program {
-	if !at.Object(nil, "params", "steps", "return") {
+	if !at.Object(nil, schema.Renamable(c.env, "params", "steps", "return")...) {
 		return nil
 	}
 	params, ok := paramsType(at.Field("params"))

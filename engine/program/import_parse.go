@@ -39,7 +39,7 @@ func (p *parser) importBatch(doc document, c *Compiled) (Typed, *Refusal) {
 		switch {
 		case !ok:
 			return Typed{}, refusal(CodeInvalid, "/import/columns/"+itoa(i), noColumn(t, name.Str()))
-		case slices.Contains(w.columns, at):
+		case slices.ContainsFunc(d.columns[:i], func(other value.Value) bool { return other.Str() == name.Str() }):
 			return Typed{}, refusal(CodeMalformed, "/import/columns/"+itoa(i), "the column "+quote(name.Str())+" is named twice")
 		}
 		w.columns = append(w.columns, at)
@@ -119,6 +119,8 @@ type rowTyper struct {
 	table   *schema.Table
 	columns []int  // of rows that are lists
 	cells   []byte // of the present row
+
+	renamed map[int]value.Value // the present row's values of renamed columns
 }
 
 func (w *rowTyper) rows(dst []byte) ([]byte, *Refusal) {
@@ -149,6 +151,7 @@ func (w *rowTyper) rows(dst []byte) ([]byte, *Refusal) {
 // row reads the cells of one row into w.cells and counts them, or says what is wrong.
 func (w *rowTyper) row(named bool) (count int, column, message string) {
 	w.cells = w.cells[:0]
+	clear(w.renamed)
 	i := 0
 	for ; w.dec.PeekKind() != ']' && w.dec.PeekKind() != '}'; i++ {
 		var at int
@@ -171,6 +174,9 @@ func (w *rowTyper) row(named bool) (count int, column, message string) {
 		v, problem := lang.DecodeJSON(w.dec, c.Type)
 		if problem != nil {
 			return 0, c.Name, c.Name + " " + problem.Reason
+		}
+		if c.RenamedFrom != "" && !w.agrees(at, v) {
+			return 0, c.Name, disagreement(w.table, at)
 		}
 		w.cells = value.AppendBinary(binary.AppendUvarint(w.cells, uint64(at)), v)
 		count++

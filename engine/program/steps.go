@@ -54,6 +54,8 @@ type rowStep struct {
 	columns []*lang.Expr // for each column the given expression, or the default; nil is null
 	replace bool         // upsert: an existing row is replaced
 	as      int
+
+	repeated []assignment // see agree
 }
 
 func (s *rowStep) run(r *run) (*Abort, error) {
@@ -70,6 +72,9 @@ func (s *rowStep) run(r *run) (*Abort, error) {
 			return faulted(s.at, fault), nil
 		}
 		fields[i] = v
+	}
+	if abort := r.agree(s.at, s.table, s.repeated, fields); abort != nil {
+		return abort, nil
 	}
 	key := r.key[:0]
 	for _, c := range s.table.Key {
@@ -97,6 +102,8 @@ type setStep struct {
 	insert []*lang.Expr // upsert: for each column the value in a new row, from set or the default; nil is null
 	upsert bool
 	as     int
+
+	repeated []assignment // see agree
 }
 
 // assignment is one entry of set.
@@ -120,6 +127,9 @@ func (s *setStep) run(r *run) (*Abort, error) {
 	} else {
 		copy(fields, old.Elems())
 		abort = s.assign(r, fields)
+	}
+	if abort == nil {
+		abort = r.agree(s.at, s.table, s.repeated, fields)
 	}
 	if abort != nil {
 		return abort, nil

@@ -51,6 +51,11 @@ func (h *rehearsal) compareTables() ([]TableDiff, error) {
 	diffs := []TableDiff{}
 	for _, name := range tableNames(before, after) {
 		c := comparison{a: sideOf(before, name), b: sideOf(after, name), examples: h.diffs.examples}
+		if t := c.b.table; t != nil && t.Name != name {
+			continue // it is compared under its new name
+		} else if t != nil && c.a.table == nil {
+			c.a = sideOf(before, t.RenamedFrom)
+		}
 		c.diff.Table, c.diff.Examples = name, []RowDiff{}
 		if err := c.run(); err != nil {
 			return nil, err
@@ -214,7 +219,7 @@ func (c *comparison) pairColumns() {
 	}
 	for j := range c.b.table.Columns {
 		name := c.b.table.Columns[j].Name
-		if _, ok := c.a.table.Column(name); !ok {
+		if _, ok := c.a.table.Predecessor(&c.b.table.Columns[j]); !ok {
 			c.diff.ColumnsAfter = append(c.diff.ColumnsAfter, name)
 		}
 	}

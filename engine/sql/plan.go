@@ -18,7 +18,7 @@ import (
 type table struct {
 	*schema.Table
 	conn *conn
-	// order maps SQLite's columns to the schema's: the key, the others, and the revision.
+	// order maps SQLite's columns to the schema's: the key, the others, old names, and the revision.
 	order []int
 	size  float64 // estimated rows; 0 until it is needed
 }
@@ -30,6 +30,9 @@ func newTable(c *conn, t *schema.Table) *table {
 			order = append(order, column)
 		}
 	}
+	for _, a := range t.RowType.Shape.Aliases {
+		order = append(order, a.Field)
+	}
 	return &table{Table: t, conn: c, order: append(order, t.RevisionIndex())}
 }
 
@@ -37,8 +40,11 @@ func newTable(c *conn, t *schema.Table) *table {
 // combines several indexes for an OR.
 func (t *table) declaration() string {
 	var columns, names []string
-	for _, column := range t.order[:len(t.Columns)] {
+	for i, column := range t.order[:len(t.order)-1] {
 		name, typ := sqlite3.QuoteIdentifier(t.Columns[column].Name), sqlTypes[kindOf(t.Table, column)]
+		if i >= len(t.Columns) {
+			name = sqlite3.QuoteIdentifier(t.Columns[column].RenamedFrom)
+		}
 		text := name + " " + typ.declared + " COLLATE " + typ.collation
 		if !t.Columns[column].Optional {
 			text += " NOT NULL" // otherwise min() can't use an index

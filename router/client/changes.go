@@ -56,6 +56,8 @@ type RowChange struct {
 	Key   json.RawMessage `json:"key"`
 	Old   json.RawMessage `json:"old,omitempty"`
 	New   json.RawMessage `json:"new,omitempty"`
+
+	RenamedFrom string `json:"renamed_from,omitempty"` // the table's old name, while that works
 }
 
 // Message is a message that a transaction emitted.

@@ -39,8 +39,8 @@ func Open(ctx context.Context, cl *client.Client, group, table string, revision 
 	}
 	e.Revision = e.first.Revision
 	err = e.readSchema(ctx)
-	e.Tables = slices.DeleteFunc(e.Tables, func(t *Table) bool { return table != "" && t.Name != table })
-	if err == nil && (len(e.Tables) == 0 || e.Tables[0].Name != first) {
+	e.Tables = slices.DeleteFunc(e.Tables, func(t *Table) bool { return table != "" && !t.hasName(table) })
+	if err == nil && (len(e.Tables) == 0 || !e.Tables[0].hasName(first)) {
 		err = errors.New("the schema changed while the export started: try again")
 	}
 	if err != nil {

@@ -17,6 +17,9 @@ type Table struct {
 	columns []column // the key, then the others by name, as the server sends them
 	key     []string
 	indexes map[string]index
+
+	renamedFrom string
+	oldColumns  []string // old names, which follow the columns in a row
 }
 
 type column struct {
@@ -41,9 +44,14 @@ func (c cell) isNull() bool { return string(c.json) == "null" }
 func parseTables(document []byte) (tables []*Table, err error) {
 	var doc struct {
 		Tables map[string]struct {
-			Columns map[string]column
-			Key     []string
-			Indexes map[string]index
+			Columns map[string]struct {
+				Type        string
+				Optional    bool
+				RenamedFrom string `json:"renamed_from"`
+			}
+			RenamedFrom string `json:"renamed_from"`
+			Key         []string
+			Indexes     map[string]index
 		}
 	}
 	if err := json.Unmarshal(document, &doc); err != nil {
@@ -51,15 +59,22 @@ func parseTables(document []byte) (tables []*Table, err error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(doc.Tables)) {
 		d := doc.Tables[name]
-		t := &Table{Name: name, key: d.Key, indexes: d.Indexes}
+		t := &Table{Name: name, key: d.Key, indexes: d.Indexes, renamedFrom: d.RenamedFrom}
 		others := slices.DeleteFunc(slices.Sorted(maps.Keys(d.Columns)), func(c string) bool { return slices.Contains(d.Key, c) })
 		for _, c := range slices.Concat(d.Key, others) {
 			t.columns = append(t.columns, column{c, d.Columns[c].Type, d.Columns[c].Optional})
+		}
+		for _, c := range slices.Sorted(maps.Keys(d.Columns)) {
+			if from := d.Columns[c].RenamedFrom; from != "" {
+				t.oldColumns = append(t.oldColumns, from)
+			}
 		}
 		tables = append(tables, t)
 	}
 	return tables, nil
 }
+
+func (t *Table) hasName(name string) bool { return name == t.Name || name == t.renamedFrom }
 
 // place names a cell for a message.
 func (t *Table) place(row []cell, i int) string {
@@ -94,6 +109,9 @@ func (s *splitter) split(t *Table, row []byte) ([]cell, error) {
 			c.text = s.texts[start:]
 		}
 		s.cells = append(s.cells, c)
+	}
+	for _, name := range t.oldColumns {
+		ok = ok && s.member(row, name) != nil
 	}
 	if !ok || s.decoder.PeekKind() != '}' {
 		return nil, fmt.Errorf("a row doesn't match the schema: %.200s", row)

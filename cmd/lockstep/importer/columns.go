@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +19,9 @@ type Matcher struct {
 	table  table
 	folded map[string][]string // the table's columns by their folded names
 	rules  []rule
+
+	// Old names are sent as they are, so the server compares the values if a file has both.
+	newNames map[string]string // of renamed columns, by their old names
 }
 
 type table struct {
@@ -26,7 +30,10 @@ type table struct {
 		Type     string          `json:"type"`
 		Optional bool            `json:"optional"`
 		Default  json.RawMessage `json:"default"`
+
+		RenamedFrom string `json:"renamed_from"`
 	} `json:"columns"`
+	RenamedFrom string `json:"renamed_from"`
 }
 
 // rule is a --map, or an --ignore if it has no column.
@@ -58,14 +65,25 @@ func NewMatcher(document []byte, name string, mapped, ignored []string) (*Matche
 		return nil, fmt.Errorf("reading the schema: %w", err)
 	}
 	t, ok := doc.Tables[name]
+	for _, other := range doc.Tables {
+		if name != "" && other.RenamedFrom == name {
+			t, ok = other, true
+		}
+	}
 	if len(doc.Tables) == 0 {
 		return nil, fmt.Errorf("the group has no tables: create %s with lockstep schema apply", name)
 	} else if !ok {
 		return nil, fmt.Errorf("the group has no table %q; it has %s", name, strings.Join(slices.Sorted(maps.Keys(doc.Tables)), ", "))
 	}
-	m := &Matcher{name: name, table: t, folded: map[string][]string{}}
+	m := &Matcher{name: name, table: t, folded: map[string][]string{}, newNames: map[string]string{}}
 	for _, c := range m.columns() {
 		m.folded[fold(c)] = append(m.folded[fold(c)], c)
+		if from := t.Columns[c].RenamedFrom; from != "" {
+			m.newNames[from] = c
+			if fold(from) != fold(c) {
+				m.folded[fold(from)] = append(m.folded[fold(from)], from)
+			}
+		}
 	}
 	for _, text := range mapped {
 		i := strings.LastIndexByte(text, '=')
@@ -90,7 +108,7 @@ func (m *Matcher) columns() []string { return slices.Sorted(maps.Keys(m.table.Co
 
 // named returns the column with this name, or else the only one with the same folded name.
 func (m *Matcher) named(name string) string {
-	if _, ok := m.table.Columns[name]; ok {
+	if _, ok := m.table.Columns[name]; ok || m.newNames[name] != "" {
 		return name
 	}
 	if alike := m.folded[fold(name)]; len(alike) == 1 {
@@ -118,7 +136,7 @@ func (m *Matcher) match(name string) (match Match, known bool) {
 			return Match{Name: name}, false
 		}
 	}
-	return Match{name, column, m.table.Columns[column].Type}, true
+	return Match{name, column, m.table.Columns[cmp.Or(m.newNames[column], column)].Type}, true
 }
 
 // typeOf is tabular.Options.Type. Ignored names count as text, because they help to find the header.
@@ -196,7 +214,8 @@ func (m *Matcher) unusedRule(names []string) error {
 func (m *Matcher) missingColumn(given []string, onlyKey bool) error {
 	for _, name := range m.columns() {
 		c := m.table.Columns[name]
-		if !c.Optional && c.Default == nil && !slices.Contains(given, name) && (!onlyKey || slices.Contains(m.table.Key, name)) {
+		present := slices.ContainsFunc(given, func(g string) bool { return g == name || m.newNames[g] == name })
+		if !c.Optional && c.Default == nil && !present && (!onlyKey || slices.Contains(m.table.Key, name)) {
 			return fmt.Errorf("%s needs the column %s: add it to the input, or give it a default in the schema", m.name, name)
 		}
 	}

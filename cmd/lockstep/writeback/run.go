@@ -160,6 +160,9 @@ func (j *tableJob) compare(ctx context.Context, rows []row) ([]write, error) {
 	var writes []write
 	for i, r := range rows {
 		delete(r, schema.RevisionField)
+		for _, c := range j.table.Columns {
+			delete(r, c.RenamedFrom)
+		}
 		w := write{Values: r}
 		if len(found[i]) > 0 {
 			columns := j.table.differences(r, found[i][0])

@@ -19,7 +19,10 @@ type table struct {
 		Type     string          `json:"type"`
 		Optional bool            `json:"optional"`
 		Default  json.RawMessage `json:"default"`
+
+		RenamedFrom string `json:"renamed_from"`
 	} `json:"columns"`
+	RenamedFrom string `json:"renamed_from"`
 }
 
 // row keeps values as JSON, so that they are written exactly as they were read.
@@ -44,11 +47,11 @@ func (j *job) tables(ctx context.Context) ([]*table, error) {
 	}
 	var chosen []*table
 	for _, name := range names {
-		t := source[name]
+		t := named(source, name)
 		if t == nil {
 			return nil, fmt.Errorf("%s has no table %q; it has %s", j.Source, name, strings.Join(all, ", "))
 		}
-		if err := t.fits(target[name]); err != nil {
+		if err := t.fits(named(target, name).withNamesOf(t)); err != nil {
 			return nil, fmt.Errorf("table %s: %w in %s; change the schema of either group, or choose other --tables", name, err, j.Target)
 		}
 		if t.name = name; !slices.Contains(chosen, t) {
@@ -70,6 +73,35 @@ func (j *job) schema(ctx context.Context, group string) (map[string]*table, erro
 		return nil, fmt.Errorf("reading the schema of %s: %w", group, err)
 	}
 	return doc.Tables, nil
+}
+
+// named returns the table with a name or old name, or nil.
+func named(tables map[string]*table, name string) *table {
+	for _, t := range tables {
+		if name != "" && t.RenamedFrom == name {
+			return t
+		}
+	}
+	return tables[name]
+}
+
+// withNamesOf returns a table with the old names of those columns that the source hasn't renamed.
+func (t *table) withNamesOf(source *table) *table {
+	if t == nil {
+		return nil
+	}
+	out := &table{Key: slices.Clone(t.Key), Columns: maps.Clone(t.Columns)}
+	for name, c := range t.Columns {
+		if _, ok := source.Columns[c.RenamedFrom]; !ok {
+			continue
+		}
+		delete(out.Columns, name)
+		out.Columns[c.RenamedFrom] = c
+		if i := slices.Index(out.Key, name); i >= 0 {
+			out.Key[i] = c.RenamedFrom
+		}
+	}
+	return out
 }
 
 func (t *table) fits(target *table) error {

@@ -93,6 +93,9 @@ func (f *feedFilter) refresh(v *replica.View) error {
 	if f.initialized && rules == f.rules && v.Compiled() == f.schema {
 		return nil
 	}
+	if err := f.followRenames(v.Compiled()); err != nil {
+		return err
+	}
 	f.rules, f.schema = rules, v.Compiled()
 	f.sees = func(table string) bool { return rules == nil || rules.SeesAll(v.Who, now.UnixMilli(), table) }
 	if !f.initialized {
@@ -111,7 +114,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 func (f *feedFilter) show(who string) error {
 	var lost []string
 	for _, name := range f.tableNames() {
-		wanted := f.all || slices.Contains(f.tables, name)
+		wanted := f.all || f.lists(f.table(name))
 		switch sees := wanted && f.sees(name); {
 		case sees && !f.shown[name]:
 			f.shown[name], f.unannounced = true, f.all
@@ -149,14 +152,14 @@ func (f *feedFilter) tableNames() (names []string) {
 func (f *feedFilter) check() error {
 	tables := f.tableNames()
 	for _, name := range f.tables {
-		if !slices.Contains(tables, name) {
+		if f.table(name) == nil {
 			detail := fmt.Sprintf("tables: the schema has no table %q; it has %s", name, listed(tables))
 			return &router.Problem{Code: program.CodeUnknownTable, Detail: detail, Errors: []program.PointerDetail{{Pointer: "?tables", Detail: detail}}}
 		}
 	}
 	for _, c := range f.outline.Compared {
 		switch ops := []string{"insert", "update", "delete"}; {
-		case c.Field == "table" && !slices.Contains(tables, c.Text):
+		case c.Field == "table" && f.table(c.Text) == nil:
 			return invalidWhere(fmt.Sprintf("the schema has no table %q; it has %s", c.Text, listed(tables)), "")
 		case c.Field == "op" && !slices.Contains(ops, c.Text):
 			return invalidWhere(fmt.Sprintf("op is never %q; it is %s", c.Text, listed(ops)), "")
@@ -165,11 +168,14 @@ func (f *feedFilter) check() error {
 	var columns []string
 	if f.schema != nil {
 		for _, t := range f.schema.Tables {
-			if len(f.tables) > 0 && !slices.Contains(f.tables, t.Name) {
+			if len(f.tables) > 0 && !f.lists(t) {
 				continue
 			}
 			for i := range t.Columns {
 				columns = append(columns, t.Columns[i].Name)
+			}
+			for _, a := range t.RowType.Shape.Aliases {
+				columns = append(columns, a.Name)
 			}
 		}
 	}
@@ -205,6 +211,12 @@ func (f *feedFilter) apply(e *engine.Event) (bool, error) {
 		}
 		return !wanted
 	})
+	for i := range e.Changes {
+		// A reader that only knows a table's old name gets that name.
+		if c := &e.Changes[i]; c.RenamedFrom != "" && f.names(c.RenamedFrom) && !f.names(c.Table) {
+			c.Table, c.RenamedFrom = c.RenamedFrom, ""
+		}
+	}
 	e.Messages = slices.DeleteFunc(e.Messages, func(m engine.Message) bool {
 		return !f.messages || !f.all && !slices.Contains(f.topics, m.Topic)
 	})
@@ -221,6 +233,9 @@ func (f *feedFilter) wants(c *engine.RowChange) (bool, error) {
 	}
 	s := f.frame.Slots
 	s[whereTable], s[whereOp] = value.OfString(c.Table), value.OfString(c.Op())
+	if c.RenamedFrom != "" && f.compares(c.RenamedFrom) && !f.compares(c.Table) {
+		s[whereTable] = value.OfString(c.RenamedFrom)
+	}
 	s[whereKey], _ = value.AsJSON(value.OfList(c.Key))
 	s[whereOld], _ = value.AsJSON(c.Old)
 	s[whereNew], _ = value.AsJSON(c.New)
