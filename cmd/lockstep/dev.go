@@ -28,7 +28,8 @@ func (a *app) devCommand() *cobra.Command {
 		Short: "Run a cluster of real processes on this machine, ready for curl",
 		Long: `Start a cluster of processes on 127.0.0.1 and create a group with the bank example (or
 --schema). The command prints addresses and sample requests, and runs until Ctrl-C. The
-data is kept for the next run with the same folder.
+data is kept for the next run with the same folder. If --schema then differs from the
+group's schema, the command shows the difference and offers to apply it.
 
 Nodes serve HTTP on consecutive ports from --port, and talk to each other on ports from
 --port + 100. A node that exits stays down, so you can try failures. To start it again:
@@ -42,7 +43,7 @@ lockstep dev restart NODE.`,
 				return err
 			}
 			o.Notice = a.notices()
-			return a.dev(cmd.Context(), o, asJSON)
+			return a.dev(cmd.Context(), o, schema, asJSON)
 		}),
 	}
 	f := c.Flags()
@@ -94,7 +95,7 @@ func (a *app) notices() func(string) {
 	}
 }
 
-func (a *app) dev(ctx context.Context, o dev.Options, asJSON bool) error {
+func (a *app) dev(ctx context.Context, o dev.Options, schemaFile string, asJSON bool) error {
 	ctx, cancel := untilSignal(ctx, syscall.SIGHUP) // otherwise the nodes would outlive a closed terminal
 	defer cancel()
 	began := time.Now()
@@ -114,7 +115,14 @@ func (a *app) dev(ctx context.Context, o dev.Options, asJSON bool) error {
 	if err != nil {
 		return err
 	}
-	if err := a.announce(c, asJSON, o, time.Since(began)); err != nil {
+	took := time.Since(began)
+	if info := c.Info(); schemaFile != "" && !c.Fresh() {
+		a.offerSchema(ctx, devSchema{info.Nodes[0].HTTP, info.Group, schemaFile, o.Schema}, !asJSON && a.canAsk())
+		if ctx.Err() != nil {
+			return c.Stop()
+		}
+	}
+	if err := a.announce(c, asJSON, o, took); err != nil {
 		return errors.Join(err, c.Stop())
 	}
 	<-ctx.Done()

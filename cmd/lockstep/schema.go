@@ -17,7 +17,7 @@ import (
 
 func (a *app) schemaCommand() *cobra.Command {
 	return a.parentCommand("schema", "Show, check, test and apply a group's schema",
-		a.schemaGet(), a.schemaApply(), a.schemaCheck(), a.schemaTest())
+		a.schemaGet(), a.schemaApply(), a.schemaCheck(), a.schemaDiff(), a.schemaTest())
 }
 
 func (a *app) schemaGet() *cobra.Command {
@@ -97,6 +97,7 @@ func (a *app) schemaCheck() *cobra.Command {
 	var (
 		conn connection
 		form format
+		base baseline
 	)
 	c := &cobra.Command{
 		Use:   "check [GROUP] FILE",
@@ -104,17 +105,25 @@ func (a *app) schemaCheck() *cobra.Command {
 		Long: `Compile and type-check a schema document. This needs no server.
 
 With a group, also compare the document with the current schema and test new indexes and
-checks on the rows. The command lists additions, changes, drops and offending rows.`,
+checks on the rows. The command lists additions, changes, drops and offending rows.
+
+With --against, compare it with another file instead, without a cluster. The exit code is
+1 if the change is invalid, drops data or breaks callers; --allow accepts the last two.`,
 		Example: `  lockstep schema check schema.yaml
-  lockstep schema check bank schema.yaml`,
+  lockstep schema check bank schema.yaml
+  lockstep schema check schema.yaml --against deployed.yaml`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("against") || cmd.Flags().Changed("allow") {
+				return a.checkAgainst(form, base, args)
+			}
 			if len(args) == 1 {
 				return a.checkSchema(args[0])
 			}
 			return a.putSchema(cmd, &conn, form, args[0], args[1], client.SchemaOptions{DryRun: true}, true)
 		}),
 	}
+	base.flags(c)
 	conn.flags(c)
 	form.flag(c)
 	return c

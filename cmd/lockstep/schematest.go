@@ -13,7 +13,7 @@ const schemaTestHelp = `Test procedures against the real engine, without a clust
 test begins from a fresh state. A test file is YAML:
 
   schema: schema.yaml             # a path relative to this file, or the document itself
-  language: 2                     # the language version (default: the first that
+  language: 2                     # the language version (default: the newest that
                                   # the schema compiles in)
   time: 2026-01-01T00:00:00Z      # initial tx.now (this is the default)
   seed: any text                  # seeds tx.uuid and tx.random

@@ -52,7 +52,9 @@ func newReplica(env *lang.Env, under *underTest, s stamp) (*replica, error) {
 	}
 	r := &replica{env: env, store: st, stamp: s}
 	r.machine, err = engine.Open(memory{st}, engine.Options{Local: session, Env: env, Trace: r.onTrace})
-	if err == nil && under.language != env.Version() {
+	if err == nil && under.initial {
+		_, err = r.order(entry.AppendFormat(nil, &entry.Format{Origin: r.origin(), TimeMillis: s.millis, Version: engine.NewestFormat}))
+	} else if err == nil && under.language != env.Version() {
 		_, err = r.order(entry.AppendLanguage(nil, &entry.Language{Origin: r.origin(), TimeMillis: s.millis, Version: under.language}))
 	}
 	if err == nil {

@@ -2,6 +2,7 @@ package schematest
 
 import (
 	"fmt"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -27,6 +28,7 @@ type underTest struct {
 	doc      *schema.Document
 	compiled *program.Compiled
 	language uint32 // the version that it is compiled in
+	initial  bool   // the group starts in that version, so no revision is used to switch
 	coverage *Coverage
 }
 
@@ -59,7 +61,7 @@ func (s *Suite) Add(path string) error {
 
 // schema compiles a schema, once.
 func (s *Suite) schema(source *schemaSource) (*underTest, error) {
-	if u := s.schemas[source.path]; u != nil && (source.language == 0 || source.language == u.language) {
+	if u := s.schemas[source.path]; u != nil && (source.language == 0 || source.language == u.language && !u.initial) {
 		return u, nil
 	}
 	doc, problems := schema.Parse(source.src)
@@ -72,7 +74,7 @@ func (s *Suite) schema(source *schemaSource) (*underTest, error) {
 		versions = []uint32{source.language}
 	}
 	if problems == nil {
-		u.compiled, u.language, problems = compileIn(s.env, doc, versions)
+		u.compiled, u.language, problems = compileIn(s.env, nil, doc, versions)
 	}
 	if problems != nil {
 		bad := &testfile.BadFile{}
@@ -81,20 +83,25 @@ func (s *Suite) schema(source *schemaSource) (*underTest, error) {
 		}
 		return nil, bad
 	}
+	if source.language == 0 && u.language == slices.Max(versions) {
+		// Test files contain revisions. They count a switch only if the schema needs one.
+		_, _, needs := program.Build(nil, doc, s.env)
+		u.initial = needs == nil
+	}
 	u.coverage = newCoverage(source.path, doc)
 	s.schemas[source.path] = u
 	return u, nil
 }
 
-// compileIn compiles a schema in the first language version that accepts it. If none does, it
-// returns the first version's problems.
-func compileIn(env *lang.Env, doc *schema.Document, versions []uint32) (c *program.Compiled, version uint32, first []schema.Problem) {
-	for _, version := range versions {
+// compileIn compiles a schema in the newest language version that accepts it. If none does, it
+// returns the newest version's problems.
+func compileIn(env *lang.Env, old *program.Compiled, doc *schema.Document, versions []uint32) (c *program.Compiled, version uint32, first []schema.Problem) {
+	for _, version := range slices.Backward(versions) {
 		at, err := env.At(version)
 		if err != nil {
 			continue
 		}
-		c, _, problems := program.Build(nil, doc, at)
+		c, _, problems := program.Build(old, doc, at)
 		if problems == nil {
 			return c, version, nil
 		}
@@ -107,8 +114,14 @@ func compileIn(env *lang.Env, doc *schema.Document, versions []uint32) (c *progr
 
 // Compile returns a schema's problems, or nil if any language version accepts it.
 func Compile(env *lang.Env, doc *schema.Document) []schema.Problem {
-	_, _, problems := compileIn(env, doc, env.Versions())
+	_, problems := Build(env, nil, doc)
 	return problems
+}
+
+// Build compiles the successor of old, which may be nil, in the newest version that accepts it.
+func Build(env *lang.Env, old *program.Compiled, doc *schema.Document) (*program.Compiled, []schema.Problem) {
+	c, _, problems := compileIn(env, old, doc, env.Versions())
+	return c, problems
 }
 
 // Report returns the results so far.
@@ -269,8 +282,9 @@ func (e *expectation) compare(d *testfile.Differ, got response, place string) {
 	if n := e.fields["emitted"]; n != nil {
 		d.Compare(n, got.messages(), place+"emitted")
 	}
+	// An expected message may omit the position and the values, so it holds in all language versions.
 	for _, f := range []struct{ name, got string }{{"code", got.Code}, {"step", got.Step}, {"message", got.Message}} {
-		if n := e.fields[f.name]; n != nil && testfile.Follow(n).Value != f.got {
+		if n := e.fields[f.name]; n != nil && testfile.Follow(n).Value != f.got && !program.Extends(f.got, testfile.Follow(n).Value) {
 			d.Add(n, place+f.name, testfile.Follow(n).Value, f.got)
 		}
 	}

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"lockstep/router/client"
+)
+
+// devSchema is the file that dev --schema names, and the existing group that it is meant for.
+type devSchema struct {
+	server, group, file string
+	document            []byte
+}
+
+// offerSchema compares the file with the group's schema. A failure is only reported, because the
+// cluster is needed to fix it.
+func (a *app) offerSchema(ctx context.Context, s devSchema, ask bool) {
+	if err := a.updateSchema(ctx, s, ask); err != nil && ctx.Err() == nil {
+		fmt.Fprintf(a.err, "lockstep dev: --schema: %v\n%s\n", err, s.advice())
+	}
+}
+
+func (a *app) updateSchema(ctx context.Context, s devSchema, ask bool) error {
+	cl, err := client.New(client.Config{Servers: []string{s.server}, UserAgent: "lockstep-dev"})
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	read, cancel := context.WithTimeout(ctx, client.DefaultTimeout)
+	defer cancel()
+	current, err := cl.Schema(read, s.group)
+	if err != nil {
+		return fmt.Errorf("reading the schema of %s: %w", s.group, err)
+	}
+	r, err := reviewSchemas("the schema of "+s.group, current.Document, s.file, s.document)
+	if err != nil {
+		return fmt.Errorf("the group %s keeps its schema: %w", s.group, err)
+	}
+	if !r.Changed {
+		return nil
+	}
+	fmt.Fprintf(a.err, "%s differs from the schema of the group %s:\n%s", s.file, s.group, r.lines())
+	if !ask || !a.agrees(ctx, s.group, r.DropsData) {
+		fmt.Fprintf(a.err, "The group keeps its schema. %s\n\n", s.advice())
+		return nil
+	}
+	// The user agreed to this difference only.
+	stop := a.progress(changeProgress(ctx, cl, s.group, false))
+	_, err = cl.PutSchema(ctx, s.group, s.document, client.SchemaOptions{IfMatch: current.ETag, RefuseDrops: !r.DropsData})
+	stop()
+	if err == nil {
+		fmt.Fprintf(a.err, "%s: applied\n\n", s.group)
+	}
+	return err
+}
+
+// agrees asks whether to apply a schema. A drop needs the group's name, as in schema apply.
+func (a *app) agrees(ctx context.Context, group string, drops bool) bool {
+	if drops {
+		fmt.Fprintf(a.err, "This drops data. Type %s to apply it, or press Enter to skip: ", group)
+	} else {
+		fmt.Fprint(a.err, "Apply it? [y/N] ")
+	}
+	// dev handles Ctrl-C itself, so the signal does not end the read.
+	answer := make(chan string, 1)
+	go func() {
+		var word string
+		if _, err := fmt.Fscanln(a.in, &word); err != nil {
+			word = ""
+		}
+		answer <- word
+	}()
+	select {
+	case <-ctx.Done():
+		return false
+	case word := <-answer:
+		if drops {
+			return word == group
+		}
+		return strings.EqualFold(word, "y") || strings.EqualFold(word, "yes")
+	}
+}
+
+func (s devSchema) advice() string {
+	file := s.file
+	if !plainShellWord.MatchString(file) {
+		file = "'" + strings.ReplaceAll(file, "'", `'\''`) + "'"
+	}
+	return fmt.Sprintf("To apply the file: lockstep schema apply %s %s --server %s", s.group, file, s.server)
+}
+
+// canAsk reports whether a person can answer. A background job would be stopped by reading.
+func (a *app) canAsk() bool {
+	in, ok := a.in.(*os.File)
+	if !ok || !isInteractive(unescaped(a.err)) {
+		return false
+	}
+	foreground, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCGPGRP)
+	return err == nil && foreground == syscall.Getpgrp()
+}
