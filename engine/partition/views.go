@@ -120,8 +120,12 @@ func (p *Partition) openSharedView() (*sharedView, error) {
 // Rehearse finds out what a schema document would do. It checks at most the given number
 // of rows (0: all), until stop is closed.
 func (v *View) Rehearse(document []byte, rows uint64, stop <-chan struct{}) engine.Rehearsal {
-	r := v.View.Rehearse(document, v.env, rows, stop)
-	schema.HintLanguage(r.Problems, v.env.Version())
+	env, err := v.env.At(v.Position().Language)
+	if err != nil {
+		return engine.Rehearsal{Err: err}
+	}
+	r := v.View.Rehearse(document, env, rows, stop)
+	schema.HintLanguage(r.Problems, env.Version())
 	return r
 }
 
