@@ -1061,6 +1061,18 @@ components:
         steps: {type: array, items: {type: object}}
         return: {}
         import: {$ref: '#/components/schemas/ImportBatch'}
+        over:
+          type: object
+          description: >-
+            Calls `procedure` for the next rows of a table and moves a recorded cursor; needs format 3. Params that are not in `params` get
+            the column of the same name. Without `run` and `rows`, nothing is called. The result has `run`, `called`, `skipped`, `done`, `time`,
+            and this batch's `failed` rows with `key`, `code`, `step` and `message`.
+          required: [table]
+          properties:
+            table: {type: string}
+            run: {type: integer, description: 'The number of the latest run continues it; the next number starts a new run'}
+            rows: {type: integer, minimum: 0, maximum: 1000}
+            skip_failed: {type: boolean, description: 'Pass rows whose call aborts, instead of stopping at the first one'}
     ImportBatch:
       type: object
       description: >-

@@ -1,0 +1,171 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/router/client"
+)
+
+// runLogEvery is the time between progress lines if standard error is no terminal.
+const runLogEvery = 10 * time.Second
+
+// tableRun is one use of lockstep schema run.
+type tableRun struct {
+	*app
+	conn                   connection
+	form                   format
+	batch                  client.OverBatch
+	rows                   int
+	again, restart, status bool
+
+	cl    *client.Client
+	group string
+}
+
+func (a *app) schemaRun() *cobra.Command {
+	r := &tableRun{app: a}
+	c := &cobra.Command{
+		Use:   "run GROUP PROCEDURE --over TABLE [NAME=TEXT | NAME:=JSON]…",
+		Short: "Call a procedure once for every row of a table",
+		Long: `Call a procedure exactly once for every row of a table, in small transactions. Each
+param gets the row's column of the same name, unless you give it a value.
+
+The group records the progress. Repeat the command to continue an interrupted run.
+After a finished run, the command changes nothing unless you add --again.
+
+If a call aborts, the run stops at that row and names it.`,
+		Example: `  lockstep schema run shop move_address --over customers
+  lockstep schema run shop raise_price --over products percent:=3 --again`,
+		Args: cobra.MinimumNArgs(2),
+		RunE: a.runs(r.command),
+	}
+	r.conn.flags(c)
+	r.form.flag(c)
+	f := c.Flags()
+	f.StringVar(&r.batch.Table, "over", "", "call the procedure for the rows of `TABLE`")
+	f.IntVar(&r.rows, "batch", 500, "at most `N` rows in one transaction")
+	f.BoolVar(&r.batch.SkipFailed, "skip-failed", false, "skip rows whose call aborts, and list them on standard error")
+	f.BoolVar(&r.again, "again", false, "start a new run if the last one has finished")
+	f.BoolVar(&r.restart, "restart", false, "start at the first row even if the last run is unfinished")
+	f.BoolVar(&r.status, "status", false, "only check the params and show the progress")
+	return c
+}
+
+func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
+	switch {
+	case r.batch.Table == "":
+		return usagef("name the table with --over TABLE")
+	case r.rows < 1 || r.rows > client.MaxOverRows:
+		return usagef("--batch is a number from 1 to %d", client.MaxOverRows)
+	case r.status && (r.again || r.restart || r.batch.SkipFailed):
+		return usagef("--status runs nothing: leave out --again, --restart and --skip-failed")
+	}
+	r.group, r.batch.Procedure = args[0], args[1]
+	if r.batch.Params, err = parseParams(args[2:]); err != nil {
+		return err
+	}
+	if r.cl, err = r.conn.client(); err != nil {
+		return err
+	}
+	defer r.cl.Close()
+	p, err := r.send(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if r.status {
+		return r.report(p)
+	}
+	r.batch.Run, r.batch.Rows = p.Run, r.rows
+	fresh := p.Run == 0 || r.restart || p.Done && r.again
+	if fresh {
+		r.batch.Run++
+	}
+	// A finished run gets a batch too, because the group then compares the params.
+	last, err := r.batches(cmd.Context())
+	switch {
+	case client.HasCode(err, "conflict") && p.Done && !fresh:
+		fmt.Fprintln(r.err, "The last run has finished. Add --again to start a new one.")
+	case client.HasCode(err, "conflict"):
+		fmt.Fprintln(r.err, "Continue the latest run with its params, or abandon it with --restart.")
+	case err != nil && r.restart:
+		fmt.Fprintf(r.err, "If --status shows run %d, repeat the command without --restart to continue.\n", r.batch.Run)
+	case err != nil && r.again:
+		fmt.Fprintf(r.err, "Repeat the command to continue, unless --status shows that run %d has finished.\n", r.batch.Run)
+	case err != nil:
+		fmt.Fprintln(r.err, "Repeat the command to continue.")
+	case !fresh && p.Done:
+		fmt.Fprintln(r.err, "Nothing was changed: the run had already finished. Add --again to start a new one.")
+	case !fresh:
+		fmt.Fprintf(r.err, "Continued after %d rows.\n", p.Called+p.Skipped)
+	}
+	if last != nil {
+		if failed := r.report(last); err == nil {
+			err = failed
+		}
+	}
+	return err
+}
+
+func (r *tableRun) send(ctx context.Context) (*client.OverProgress, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.conn.timeout)
+	defer cancel()
+	return r.cl.RunOver(ctx, r.group, &r.batch)
+}
+
+// batches sends batches until the run ends. It returns the last known progress, also with an error.
+func (r *tableRun) batches(ctx context.Context) (last *client.OverProgress, err error) {
+	var rows atomic.Int64
+	text := func() string {
+		return fmt.Sprintf("%s over %s: %d rows", r.batch.Procedure, r.batch.Table, rows.Load())
+	}
+	stop := r.progress(text)
+	defer func() { stop() }()
+	for logged := time.Now(); ctx.Err() == nil; {
+		// Ctrl-C waits for the answer, which may list skipped rows.
+		p, err := r.send(context.WithoutCancel(ctx))
+		if err != nil {
+			return last, err
+		}
+		last = p
+		rows.Store(p.Called + p.Skipped)
+		for _, f := range p.Failed {
+			what := fmt.Sprintf("row %s of %s: %s at %s: %s", f.Key, r.batch.Table, f.Code, f.Step, f.Message)
+			if !r.batch.SkipFailed {
+				return p, fmt.Errorf("stopped at %s; fix the row or the procedure, or add --skip-failed", what)
+			}
+			stop()
+			fmt.Fprintln(r.err, "skipped", plain(what))
+			stop = r.progress(text)
+		}
+		if p.Failed = nil; p.Done {
+			return p, nil
+		}
+		if !isTerminal(r.err) && time.Since(logged) > runLogEvery {
+			fmt.Fprintln(r.err, text())
+			logged = time.Now()
+		}
+	}
+	return last, &exitError{exitUnavailable, errors.New("the run was interrupted")}
+}
+
+func (r *tableRun) report(p *client.OverProgress) error {
+	return r.showValue(r.form, p, func(w io.Writer) error {
+		state := "is unfinished"
+		if p.Done {
+			state = "finished at " + p.Time.Format(time.RFC3339)
+		}
+		state = fmt.Sprintf("run %d %s: %d called, %d skipped", p.Run, state, p.Called, p.Skipped)
+		if p.Run == 0 {
+			state = "not started"
+		}
+		_, err := fmt.Fprintf(w, "%s over %s: %s\n", r.batch.Procedure, r.batch.Table, state)
+		return err
+	})
+}
