@@ -17,7 +17,7 @@ import (
 
 func (a *app) schemaCommand() *cobra.Command {
 	return a.parentCommand("schema", "Show, check, test and apply a group's schema",
-		a.schemaGet(), a.schemaApply(), a.schemaCheck(), a.schemaDiff(), a.schemaTest())
+		a.schemaGet(), a.schemaApply(), a.schemaCheck(), a.schemaDiff(), a.schemaTest(), a.schemaRun())
 }
 
 func (a *app) schemaGet() *cobra.Command {
