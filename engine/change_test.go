@@ -61,7 +61,11 @@ func (s *scene) change() string {
 
 // rehearse shows what a schema document would do.
 func (s *scene) rehearse(doc string) string {
-	r := s.view().Rehearse([]byte(doc), s.env, 0, nil)
+	env, err := s.env.At(s.machine.Position().Language)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	r := s.view().Rehearse([]byte(doc), env, 0, nil)
 	var out strings.Builder
 	for _, p := range r.Problems {
 		fmt.Fprintf(&out, "problem: %s\n", p)
