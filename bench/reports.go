@@ -30,6 +30,9 @@ func (cfg *CertifyConfig) record(of *course) record {
 
 func (c *SchemaChangeConfig) record(of *course) record {
 	what := "two indexes and a check on the table that transfers change"
+	if c.Convert {
+		what = "a renamed column and two converted ones in the table that transfers change"
+	}
 	if c.Kill {
 		what += "; the primary is killed in the middle"
 	}

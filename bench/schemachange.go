@@ -20,6 +20,7 @@ type SchemaChangeConfig struct {
 	Rows        int    // number of accounts, all of which the change must read
 	Connections int    // each sends one transfer after another; spread over the nodes
 	Check       string // expression of the new check on a row; empty: a cheap one
+	Convert     bool   // rename a column and convert others instead
 	Kill        bool   // kill the primary during the change, and restart it afterwards
 	Seed        uint64
 
@@ -54,6 +55,9 @@ type SchemaChange struct {
 
 // changedSchema returns the bank's schema with the additions.
 func (c *SchemaChangeConfig) changedSchema() []byte {
+	if c.Convert {
+		return []byte(convertedSchema())
+	}
 	const index, check = "      by_owner: {columns: [owner]}\n", "    checks:\n"
 	text := strings.Replace(bank.Schema, index, index+
 		"      by_balance: {columns: [balance]}\n"+
@@ -69,6 +73,9 @@ func (c *SchemaChangeConfig) changedSchema() []byte {
 // the result; the folder of a cluster that bench started is then kept.
 func RunSchemaChange(ctx context.Context, cfg SchemaChangeConfig) (*SchemaChange, error) {
 	cfg.Cluster.Schema = bank.Schema
+	if cfg.Convert {
+		cfg.Cluster.Schema = convertibleSchema()
+	}
 	cfg.Progress = orDiscard(cfg.Progress)
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -122,7 +129,14 @@ func (cfg *SchemaChangeConfig) measure(ctx context.Context, c *Cluster) (*Schema
 	if result.Checks, _, err = audit(ctx, c, t, s, pool.book(), maxResend, cfg.Progress); err != nil {
 		return nil, err
 	}
-	held, err := checkIndex(ctx, c, t)
+	check := checkIndex
+	if cfg.Convert {
+		check = checkConverted
+		if !cfg.Kill {
+			result.Checks = append(result.Checks, checkNoneRejected(result.Errors))
+		}
+	}
+	held, err := check(ctx, c, t)
 	if err != nil {
 		return nil, err
 	}

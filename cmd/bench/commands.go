@@ -181,6 +181,7 @@ func (a *app) schemaCommand() *cobra.Command {
 until the change takes effect, and the longest time between two successive commits
 seen by any client.`,
 		Example: `  bench schema --rows 1000000 --connections 64
+  bench schema --rows 1000000 --convert
   bench schema --rows 100000 --kill -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -197,6 +198,7 @@ seen by any client.`,
 	f := cmd.Flags()
 	f.IntVar(&cfg.Rows, "rows", 1_000_000, "accounts that the change must scan")
 	f.IntVar(&cfg.Connections, "connections", 64, "connections, one transfer at a time on each")
+	f.BoolVar(&cfg.Convert, "convert", false, "rename a column and convert two instead; fail on a wrong value or, without --kill, a rejected request")
 	f.BoolVar(&cfg.Kill, "kill", false, "kill the primary in the middle of the change")
 	return cmd
 }
