@@ -143,3 +143,13 @@ call: [{procedure: move, when: params.id < 30}]`})
 		}
 	}
 }
+
+func TestARunContinuesAfterRenames(t *testing.T) {
+	s := overScene(t, 3)
+	s.language(&datadriven.TestData{CmdArgs: []datadriven.CmdArg{{Key: "version", Vals: []string{"4"}}}})
+	s.over("add", `"by": 1`, `"run": 1, "rows": 2`, `"called":2`)
+	renames := strings.NewReplacer("  add:", "  raise:\n    renamed_from: add", "  t: {", "  u: {renamed_from: t, ", "v: {type", "w: {renamed_from: v, type")
+	t.Log(s.schema(&datadriven.TestData{Input: renames.Replace(overSchema)}))
+	s.over("raise", `"by": 1`, `"run": 1, "rows": 2`, `"called":3,"done":true`)
+	s.wantCount("u", "row.w == 1", 3)
+}

@@ -46,6 +46,7 @@ func TestImportCommand(t *testing.T) {
 			},
 		})
 	})
+	t.Run("schema run", func(t *testing.T) { killAndContinueRun(t, info, cl) })
 	t.Run("killed and resumed", func(t *testing.T) { killAndResumeImport(t, info, cl) })
 }
 

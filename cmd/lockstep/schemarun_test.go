@@ -1,0 +1,77 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"lockstep/cmd/lockstep/dev"
+	"lockstep/router/client"
+	"lockstep/txlog/testkit/wait"
+)
+
+const runSchema = `
+tables:
+  t: {columns: {id: {type: int}, v: {type: int, default: 0}}, key: [id]}
+procedures:
+  add:
+    params: {id: int, v: int, by: int}
+    steps:
+      - update: {table: t, key: [params.id], set: {v: params.v + params.by + 0 / (params.id - 2990)}}
+`
+
+// The run is killed, continued by two processes at once, and stopped by a failing row.
+func killAndContinueRun(t *testing.T, info dev.Info, cl *client.Client) {
+	server := "--server=" + addresses(info)
+	schema, rows := filepath.Join(t.TempDir(), "schema.yaml"), filepath.Join(t.TempDir(), "rows.csv")
+	csv := []byte("id\n")
+	for i := range 3000 {
+		csv = fmt.Appendln(csv, i)
+	}
+	for name, content := range map[string][]byte{schema: []byte(runSchema), rows: csv} {
+		if err := os.WriteFile(name, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(t, "group", "create", "runs", "--copies=3", server)
+	must(t, "schema", "apply", "runs", schema, server)
+	must(t, "import", "runs", "t", rows, server)
+	start := func(args ...string) *process {
+		p := &process{t: t, cmd: command(t, append([]string{"schema", "run", "runs", "add", "--over", "t", server}, args...)...)}
+		p.cmd.Stdout, p.cmd.Stderr = &p.errs, &p.errs
+		if err := p.cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { p.end(syscall.SIGKILL) })
+		return p
+	}
+	ends := func(p *process, code int, text string) {
+		t.Helper()
+		if got := p.end(0); got != code || !strings.Contains(p.errs.String(), text) {
+			t.Fatalf("exit code %d, want %d and %q:\n%s", got, code, text, &p.errs)
+		}
+		t.Log(&p.errs)
+	}
+	ends(start(), exitRefused, `t has no column "by"`)
+	p := start("by:=1", "--batch=1")
+	wait.Until(t, "the first rows", func() (string, bool) {
+		got, err := cl.RunOver(t.Context(), "runs", &client.OverBatch{Table: "t", Procedure: "add", Params: map[string]any{"by": 1}})
+		return fmt.Sprint(got, err), err == nil && got.Called > 0
+	})
+	p.end(syscall.SIGKILL)
+	ends(start("by:=1", "--status"), exitDone, "run 1 is unfinished")
+	ends(start("by:=2"), exitRefused, "other params")
+	for _, p := range []*process{start("by:=1", "--batch=50"), start("by:=1", "--batch=50", "--again")} {
+		ends(p, exitRefused, "stopped at row [2990]")
+	}
+	ends(start("by:=1", "--skip-failed"), exitDone, "skipped row [2990]")
+	ends(start("by:=1"), exitDone, "Nothing was changed")
+	ends(start("by:=10", "--again"), exitRefused, "run 2 is unfinished: 2990 called")
+	ends(start("by:=100", "--restart", "--skip-failed"), exitDone, "2999 called, 1 skipped")
+	if got := must(t, "sql", "runs", server, "select count(*) from t where v = iif(id < 2990, 111, 101)"); !strings.Contains(got, "2999") {
+		t.Errorf("rows that each run changed once: %s", got)
+	}
+}
