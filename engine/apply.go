@@ -150,6 +150,7 @@ func deferred(rest []outcome.Verdict) {
 func (m *Machine) advance(stamp int64) {
 	m.tick(stamp)
 	m.retention.advance(stamp)
+	m.expireDrops()
 	if before := m.feedKept.trim(m.retention.clock); before > 0 {
 		m.trimFeed(before)
 	}

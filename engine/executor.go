@@ -14,6 +14,7 @@ type executor struct {
 	rows     overlay
 	held     *tasks
 	callers  *callers
+	dropped  *drops
 	revision uint64 // of the last item
 	trace    func(*program.Trace)
 
@@ -29,8 +30,8 @@ type executor struct {
 	written int   // bytes of outcomes, rows and index entries since the last commit
 }
 
-func (e *executor) init(held *tasks, who *callers, trace func(*program.Trace)) {
-	e.held, e.callers, e.trace = held, who, trace
+func (e *executor) init(held *tasks, who *callers, dropped *drops, trace func(*program.Trace)) {
+	e.held, e.callers, e.dropped, e.trace = held, who, dropped, trace
 	e.frame.Meter, e.frame.Tx, e.frame.Arena = &e.meter, &e.tx, &e.rows.values
 }
 

@@ -115,6 +115,7 @@ type Machine struct {
 	sessions    sessions
 	tasks       tasks
 	access      callers // who may do what
+	drops       drops
 
 	judged Judged
 
@@ -191,7 +192,7 @@ func Open(store Store, opt Options) (*Machine, error) {
 		sessions: sessions{byID: map[uint64]*window{}},
 	}
 	m.rows.init(m.store, store, opt.memory())
-	m.executor.init(&m.tasks, &m.access, opt.Trace)
+	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
 	m.speculation.init(opt.Cores, m)
 	if err := m.load(); err != nil {
 		return nil, fmt.Errorf("load the copy's state: %w", err)
@@ -240,7 +241,7 @@ func (m *Machine) load() error {
 	if err != nil || !ok {
 		return err
 	}
-	if err := errors.Join(m.loadSessions(), m.loadTasks(), m.loadAccess(), m.loadFeed()); err != nil {
+	if err := errors.Join(m.loadSessions(), m.loadTasks(), m.loadAccess(), m.loadFeed(), m.loadDrops()); err != nil {
 		return err
 	}
 	if m.compiled, err = loadSchema(m.store, m.schema, m.opt.Env); err != nil {

@@ -31,7 +31,7 @@ type pastSchema struct {
 	version uint64 // 0: the group had no schema
 	until   uint64 // the revision that replaced it
 
-	tables, indexes []uint32 // were dropped then; their data is kept as long as this schema
+	tables, indexes []uint32 // were dropped then; their data is kept at least as long as this schema
 	narrowed        []uint32 // tables whose stored rows have more than later schemas decode
 }
 
@@ -79,16 +79,16 @@ func (m *Machine) recordSkip(from uint64) {
 	m.trimHistory(h.earliest)
 }
 
-// retireSchema is called when next replaces the present schema.
-func (m *Machine) retireSchema(next *program.Compiled, change *schema.Change) {
+// retireSchema is called when the present schema has replaced old, which is nil at first.
+func (m *Machine) retireSchema(old *program.Compiled, change *schema.Change) {
 	h := &m.log.history
 	past := pastSchema{until: m.revision, tables: change.DroppedTables, indexes: change.DroppedIndexes}
 	if !h.on {
-		m.deleteDropped(&past)
+		m.deleteUnused(past.tables, past.indexes)
 		return
 	}
-	if old := m.compiled; old != nil {
-		past.version, past.narrowed = old.Version, narrowedTables(old.Schema, next.Schema)
+	if old != nil {
+		past.version, past.narrowed = old.Version, narrowedTables(old.Schema, m.compiled.Schema)
 		m.batch.Set(pastKey(schemaKey(), old.Version), old.Doc.Canonical())
 		m.batch.Set(pastKey(layoutKey(), old.Version), old.Layout.AppendBinary(nil))
 	}
@@ -129,24 +129,14 @@ func (m *Machine) trimHistory(earliest uint64) {
 	for ; len(h.skips) > 0 && h.skips[0].after < h.earliest; h.skips = h.skips[1:] {
 		h.earliest = max(h.earliest, h.skips[0].before)
 	}
-	for ; len(h.schemas) > 0 && h.schemas[0].until <= h.earliest; h.schemas = h.schemas[1:] {
+	for len(h.schemas) > 0 && h.schemas[0].until <= h.earliest {
 		past := &h.schemas[0]
-		m.deleteDropped(past)
+		h.schemas = h.schemas[1:]
+		m.deleteUnused(past.tables, past.indexes)
 		m.batch.Delete(pastKey(schemaKey(), past.version))
 		m.batch.Delete(pastKey(layoutKey(), past.version))
 	}
 	m.batch.Set(historyKey(), h.append(nil))
-}
-
-func (m *Machine) deleteDropped(past *pastSchema) {
-	for _, id := range past.tables {
-		start := prefixKey(spaceRows, id)
-		m.batch.DeleteRange(start, prefixEnd(start))
-	}
-	for _, id := range past.indexes {
-		start := prefixKey(spaceIndexes, id)
-		m.batch.DeleteRange(start, prefixEnd(start))
-	}
 }
 
 func (h *history) append(dst []byte) []byte {

@@ -45,6 +45,9 @@ func refusedChange(code, message string, version uint64) outcome.Outcome {
 }
 
 func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
+	if e.Restore.Name != "" {
+		return m.restoreDrop(e.Restore, e.IfMatch), nil
+	}
 	doc, problems := schema.Parse(e.Document)
 	if problems != nil {
 		return refusedChange(CodeInvalid, joinProblems(problems), m.schema), nil
@@ -106,8 +109,13 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	m.revision++
 	m.schema = m.revision
 	next.Version = m.schema
-	m.retireSchema(next, &what)
+	old := m.compiled
 	m.compiled = next
+	if old != nil && m.format >= FormatDrops {
+		m.keepDrops(old.Schema)
+	}
+	m.retireSchema(old, &what)
+	m.expireDrops()
 	m.storeSchema(next)
 	m.rows.drop()
 	m.chainSchema(next.Doc)

@@ -73,7 +73,7 @@ func (a *speculation) init(c Cores, m *Machine) {
 		e := &executor{}
 		e.rows.init(m.store, m.store.Store, func() int { return 0 })
 		e.rows.fork, e.rows.hold = &fork{base: &m.rows}, true
-		e.init(&m.tasks, &m.access, nil)
+		e.init(&m.tasks, &m.access, &m.drops, nil)
 		a.workers = append(a.workers, e)
 	}
 }

@@ -69,8 +69,14 @@ func (e *executor) Put(t *schema.Table, key []value.Value, row, old value.Value)
 		}
 	}
 	e.scratch = appendRow(e.scratch[:0], t, e.revision, row)
-	e.written += len(s.key) + len(e.scratch)
-	e.rows.write(s, row, e.revision, e.rows.keepEncoded(e.scratch))
+	stored := e.scratch
+	if columns := e.dropped.columns[t.ID]; len(columns) > 0 {
+		if stored, err = carryDropped(stored, s.enc, columns); err != nil {
+			return nil, fmt.Errorf("row of table %s is damaged: %w", t.Name, err)
+		}
+	}
+	e.written += len(s.key) + len(stored)
+	e.rows.write(s, row, e.revision, e.rows.keepEncoded(stored))
 	return nil, nil
 }
 

@@ -99,6 +99,12 @@ func (r *Reader) Schema() (Schema, error) {
 	s.IfMatch = r.uvarint("if_match")
 	s.IfBegun = r.uvarint("if_begun")
 	s.Document = r.bytes(MaxBytes, "document")
+	if len(s.Document) == 0 && len(r.src) > 0 {
+		s.Restore = Restore{string(r.bytes(MaxBytes, "restore")), string(r.bytes(MaxBytes, "as")), r.uvarint("revision")}
+		if s.Restore.Name == "" {
+			r.fail("restore")
+		}
+	}
 	r.end()
 	return s, r.bad
 }

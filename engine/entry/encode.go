@@ -76,7 +76,11 @@ func AppendSchema(dst []byte, s *Schema) []byte {
 	dst = appendOrigin(append(dst, Version, byte(KindSchema)), s.Origin, s.TimeMillis)
 	dst = binary.AppendUvarint(dst, s.IfMatch)
 	dst = binary.AppendUvarint(dst, s.IfBegun)
-	return appendBytes(dst, s.Document)
+	dst = appendBytes(dst, s.Document)
+	if r := s.Restore; r.Name != "" {
+		dst = binary.AppendUvarint(appendBytes(appendBytes(dst, []byte(r.Name)), []byte(r.As)), r.Revision)
+	}
+	return dst
 }
 
 func AppendBackfill(dst []byte, b *Backfill) []byte {

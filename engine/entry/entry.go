@@ -112,7 +112,15 @@ type Schema struct {
 	// IfBegun: apply only if this is the number of changes that were begun, plus one; 0:
 	// always. So an entry that is late or repeated does not restart an abandoned change.
 	IfBegun  uint64
-	Document []byte // canonical JSON of the document
+	Document []byte  // canonical JSON of the document
+	Restore  Restore // if it has a name, there is no document
+}
+
+// Restore names a dropped table or column to bring back. It needs format 3.
+type Restore struct {
+	Name     string // TABLE or TABLE.COLUMN
+	As       string // its new name; may be empty
+	Revision uint64 // that dropped it; 0: there must be only one such drop
 }
 
 // NoSchema as IfMatch requires that the group has no schema.

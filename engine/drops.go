@@ -1,0 +1,163 @@
+package engine
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"lockstep/engine/schema"
+)
+
+// FormatDrops is the first format that keeps dropped tables and columns.
+const FormatDrops = 3
+
+// Limits of the dropped tables and columns that are kept. The oldest ones go first.
+const (
+	dropMillis   = 24 * 60 * 60 * 1000
+	maxDrops     = 1000
+	maxDropBytes = 16 << 20 // of their definitions
+)
+
+// drop is a dropped table or column that can be restored. It is replicated state.
+type drop struct {
+	schema.Dropped
+	number   uint64 // orders the drops in the store
+	revision uint64 // that dropped it
+	millis   int64  // tx.now of that revision
+	clock    int64  // retention clock of that revision
+	bytes    int
+}
+
+// drops has the kept drops. It changes only before the transactions of an entry run.
+type drops struct {
+	list    []*drop            // oldest first
+	columns map[uint32][]*drop // by table number, in the order of their column numbers
+	bytes   int
+}
+
+func dropsPrefix() []byte { return []byte{spaceMeta, 'k'} }
+
+func (d *drop) key() []byte { return binary.BigEndian.AppendUint64(dropsPrefix(), d.number) }
+
+// leftMillis returns how long the drop is still kept. A day must pass on both clocks: tx.now
+// can jump ahead, and the retention clock gains if timestamps go back and forth.
+func (d *drop) leftMillis(now, clock int64) int64 {
+	return dropMillis - min(now-d.millis, clock-d.clock)
+}
+
+func newDrops(list []*drop) drops {
+	ds := drops{list: list, columns: map[uint32][]*drop{}}
+	for _, d := range list {
+		ds.bytes += d.bytes
+		if d.Column != "" {
+			columns := ds.columns[d.Table.ID]
+			at, _ := slices.BinarySearchFunc(columns, d, func(a, b *drop) int { return cmp.Compare(a.Table.Columns[0].ID, b.Table.Columns[0].ID) })
+			ds.columns[d.Table.ID] = slices.Insert(columns, at, d)
+		}
+	}
+	return ds
+}
+
+// keepDrops records what the present schema dropped from its predecessor.
+func (m *Machine) keepDrops(old *schema.Schema) {
+	list := m.drops.list
+	for _, dropped := range schema.Drops(old, m.compiled.Schema, m.changeTx(m.revision)) {
+		d := &drop{Dropped: dropped, revision: m.revision, millis: m.nowMillis, clock: m.retention.clock}
+		if len(list) > 0 {
+			d.number = list[len(list)-1].number + 1
+		}
+		var raw []byte
+		for _, n := range [...]uint64{d.number, d.revision, uint64(d.millis), uint64(d.clock)} {
+			raw = binary.AppendUvarint(raw, n)
+		}
+		raw = d.AppendBinary(raw)
+		m.batch.Set(d.key(), raw)
+		d.bytes, list = len(raw), append(list, d)
+	}
+	m.drops = newDrops(list)
+}
+
+// expireDrops gives up the drops that are too old or too many. The values of a column
+// disappear when their rows are written.
+func (m *Machine) expireDrops() {
+	list, bytes := m.drops.list, m.drops.bytes
+	var tables, indexes []uint32
+	for ; len(list) > 0; list = list[1:] {
+		d := list[0]
+		if len(list) <= maxDrops && bytes <= maxDropBytes && d.leftMillis(m.nowMillis, m.retention.clock) > 0 {
+			break
+		}
+		bytes -= d.bytes
+		m.batch.Delete(d.key())
+		if d.Column == "" {
+			tables = append(tables, d.Table.ID)
+		}
+		for _, x := range d.Table.Indexes {
+			indexes = append(indexes, x.ID)
+		}
+	}
+	if len(list) < len(m.drops.list) {
+		m.drops = newDrops(slices.Clone(list))
+		m.deleteUnused(tables, indexes)
+	}
+}
+
+// deleteUnused deletes the data of tables and indexes, unless the present schema, a kept
+// drop or an earlier revision needs it. The last of these to let go deletes it.
+func (m *Machine) deleteUnused(tables, indexes []uint32) {
+	if len(tables)+len(indexes) == 0 {
+		return
+	}
+	usedTables, usedIndexes := map[uint32]bool{}, map[uint32]bool{}
+	layouts := slices.Clone(m.compiled.Layout.Tables)
+	for _, d := range m.drops.list {
+		if d.Column == "" {
+			layouts = append(layouts, d.Table)
+		}
+	}
+	for _, t := range layouts {
+		usedTables[t.ID] = true
+		for _, x := range t.Indexes {
+			usedIndexes[x.ID] = true
+		}
+	}
+	for _, past := range m.log.history.schemas {
+		for _, id := range past.tables {
+			usedTables[id] = true
+		}
+		for _, id := range past.indexes {
+			usedIndexes[id] = true
+		}
+	}
+	m.deletePrefixes(spaceRows, tables, usedTables)
+	m.deletePrefixes(spaceIndexes, indexes, usedIndexes)
+}
+
+func (m *Machine) deletePrefixes(space byte, ids []uint32, except map[uint32]bool) {
+	for _, id := range ids {
+		if !except[id] {
+			start := prefixKey(space, id)
+			m.batch.DeleteRange(start, prefixEnd(start))
+		}
+	}
+}
+
+func (m *Machine) loadDrops() (err error) {
+	m.drops, err = loadDrops(m.store)
+	return err
+}
+
+func loadDrops(r Reader) (drops, error) {
+	var list []*drop
+	it := r.NewIter(dropsPrefix(), prefixEnd(dropsPrefix()))
+	for ok := it.First(); ok; ok = it.Next() {
+		s := stateReader{src: slices.Clone(it.Value())}
+		d := &drop{number: uint64(s.number()), revision: uint64(s.number()), millis: s.number(), clock: s.number(), bytes: len(it.Value())}
+		var err error
+		if d.Dropped, err = schema.DecodeDropped(s.src); err != nil {
+			return drops{}, closeWith(it, err)
+		}
+		list = append(list, d)
+	}
+	return newDrops(list), closeWith(it, it.Err())
+}
