@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
@@ -142,6 +143,8 @@ type View interface {
 	Query(raw []byte, o QueryOptions) (QueryAnswer, *program.Refusal, error)
 	// Imports lists the caller's imports into a table.
 	Imports(table string) ([]program.Progress, *program.Refusal, error)
+	// Drops lists the dropped tables and columns that can be restored.
+	Drops() ([]engine.Drop, error)
 	// Outcome looks up a transaction's recorded outcome.
 	Outcome(id entry.ID) (outcome.Outcome, bool, error)
 	Close()
@@ -227,6 +230,8 @@ type SchemaPut struct {
 	DryRun      bool   // only check
 	RefuseDrops bool   // refuse to drop tables and columns
 	Language    uint32 // language version to switch to, with the current schema; 0 keeps it
+
+	Restore entry.Restore // if it has a name, this drop is undone, and there is no document
 }
 
 // SchemaResult is the result of a SchemaPut.

@@ -185,7 +185,7 @@ func needs(r route, m methods) callers.Right {
 		}
 	case routeTokens, routeToken, routeCallers, routeCaller, routeRoles, routeRole, routeAudit, routeExport, routeTrust, routeSkip, routeRecover, routeRestore:
 		return callers.Administer
-	case routeSchema:
+	case routeSchema, routeRestoreDrop:
 		if m != get {
 			return callers.Administer
 		}

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
@@ -263,6 +264,8 @@ type fakeView struct {
 	outcomes map[entry.ID]outcome.Outcome
 	compiled *program.Compiled
 }
+
+func (*fakeView) Drops() ([]engine.Drop, error) { return nil, nil }
 
 func (v *fakeView) Revision() uint64 { return v.revision }
 func (v *fakeView) Close()           {}

@@ -53,7 +53,7 @@ func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
 		return otherwise
 	}
 	h := &rq.ctx.Request.Header
-	writes := rq.route == routeTransactions || rq.route == routeTrust || rq.route == routeSkip || rq.route == routeSchema && methodOf(h) == put
+	writes := rq.route == routeTransactions || rq.route == routeTrust || rq.route == routeSkip || rq.route == routeRestoreDrop || rq.route == routeSchema && methodOf(h) == put
 	key := ""
 	if rq.route == routeTransactions {
 		// This node must know the id in case the response is lost.

@@ -352,7 +352,7 @@ paths:
       operationId: getSchema
       summary: The schema, as JSON or YAML
       parameters:
-        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures, under `derived`'}
+        - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures and the kept drops, under `derived`'}
         - {$ref: '#/components/parameters/consistency'}
         - {$ref: '#/components/parameters/min_revision'}
         - {$ref: '#/components/parameters/at_revision'}
@@ -372,11 +372,26 @@ paths:
         - {$ref: '#/components/parameters/if_match'}
         - {$ref: '#/components/parameters/if_none_match'}
         - {name: language, in: query, schema: {type: integer, minimum: 1}, description: The language version to switch to}
-        - {name: drops, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, dropping tables or columns fails with drops_data. By default they are dropped with all their data'}
+        - {name: drops, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, dropping tables or columns fails with drops_data. By default they are dropped, and can be restored for a day'}
       requestBody: {content: {application/json: {schema: {type: object}}, application/yaml: {schema: {type: object}}}}
       responses:
         '200': {$ref: '#/components/responses/SchemaResult'}
         '201': {$ref: '#/components/responses/SchemaResult'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/schema/restore:
+    parameters: [{$ref: '#/components/parameters/group'}]
+    post:
+      tags: [groups]
+      operationId: restoreDrop
+      summary: Bring back a dropped table or column with its data
+      description: 'The schema lists the kept drops under `derived.dropped`, with name, revision, time and kept_until. A required column without a default has becomes_optional, and is restored as an optional column.'
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}, description: TABLE or TABLE.COLUMN}
+        - {name: as, in: query, schema: {type: string}, description: A new name for the table or column}
+        - {name: revision, in: query, schema: {type: integer, minimum: 1}, description: 'The revision of the drop, if the name was dropped more than once'}
+        - {$ref: '#/components/parameters/if_match'}
+      responses:
+        '200': {$ref: '#/components/responses/SchemaResult'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/verify:
     parameters: [{$ref: '#/components/parameters/group'}]
@@ -1463,6 +1478,7 @@ components:
         schema: {type: integer, description: 'The current schema version. Send it as If-Match to drop no more than the plan lists'}
         revision: {type: integer, description: 'The current revision, which still has the data'}
         log_from_start: {type: boolean, description: 'The copy''s log has the whole history, so `lockstep group fork` can restore any revision'}
+        kept: {type: boolean, description: '`lockstep schema restore` can bring the data back for a day'}
     SchemaPass:
       type: object
       description: 'A table that a change must scan.'

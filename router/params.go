@@ -62,6 +62,7 @@ var parameterTable = [routeCount][]parameter{
 	routeChanges: {{"from", get, anyText}, {"follow", get, yesOrNo}, {"tables", get, anyText}, {"topics", get, anyText}, {"where", get, anyText}},
 	routeRestore: {{"from", post, anyText}, {"at", post, anyText}, {"nodes", post, anyText},
 		{"copies", post, number(1, math.MaxInt32)}, {"by", post, anyText}},
+	routeRestoreDrop: {{"name", post, anyText}, {"as", post, anyText}, {"revision", post, number(1, math.MaxUint64)}},
 	routePartitions:  {{"wait", post, yesOrNo}},
 	routePartition:   {{"wait", del, yesOrNo}},
 	routeTasks:       {{"group", get, anyText}},

@@ -57,6 +57,8 @@ type Dropping struct {
 	// LogFromStart means that the replica's log has the whole history, so lockstep group fork can
 	// restore any revision.
 	LogFromStart bool `json:"log_from_start"`
+	// Kept means that lockstep schema restore can bring the data back for a day.
+	Kept bool `json:"kept,omitempty"`
 }
 
 func (p *Problem) Error() string {

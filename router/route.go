@@ -27,6 +27,7 @@ const (
 	routeRows
 	routeImports
 	routeSchema
+	routeRestoreDrop
 	routeVerify
 	routeExport
 	routeChanges
@@ -107,6 +108,7 @@ var routeTable = [routeCount]routeSpec{
 	routeRows:         {"rows", get},
 	routeImports:      {"imports", get},
 	routeSchema:       {"schema", get | put},
+	routeRestoreDrop:  {"schema_restore", post},
 	routeVerify:       {"verify", post},
 	routeExport:       {"export", get},
 	routeChanges:      {"changes", get},
@@ -304,6 +306,10 @@ func routeWithin(segments []string) route {
 			return routeTransaction
 		case "partitions":
 			return routePartition
+		case "schema":
+			if segments[1] == "restore" {
+				return routeRestoreDrop
+			}
 		}
 	case 3:
 		if segments[0] == "tables" && segments[2] == "rows" {

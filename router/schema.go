@@ -32,7 +32,14 @@ func (s *Server) getSchema(rq *request, f *localGroup, v View) (*Problem, bool) 
 	h.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
 	doc := catalog.Document()
 	if rq.boolParam("types", true) {
-		doc = withDerived(doc, catalog)
+		derived := catalog.AppendDerived(nil)
+		if rq.atRevision() == 0 {
+			var err error
+			if derived, err = withDrops(derived, v); err != nil {
+				return problemOf(err), false
+			}
+		}
+		doc = withDerived(doc, derived)
 	}
 	if !wantsYAML(&rq.ctx.Request.Header) {
 		rq.ctx.SetContentTypeBytes(typeJSON)
@@ -49,8 +56,8 @@ func (s *Server) getSchema(rq *request, f *localGroup, v View) (*Problem, bool) 
 }
 
 // withDerived inserts the derived fields before the document's own.
-func withDerived(doc []byte, catalog Catalog) []byte {
-	out := append([]byte(`{"`+schema.Derived+`":`), catalog.AppendDerived(nil)...)
+func withDerived(doc, derived []byte) []byte {
+	out := append([]byte(`{"`+schema.Derived+`":`), derived...)
 	if rest := doc[1:]; len(rest) > 1 {
 		out = append(append(out, ','), rest...)
 		return out
@@ -64,6 +71,11 @@ func (s *Server) putSchema(rq *request, f *localGroup) *Problem {
 	if p := language(rq, &change); p != nil {
 		return p
 	}
+	return s.changeSchema(rq, f, change)
+}
+
+// changeSchema makes a change and responds with its result.
+func (s *Server) changeSchema(rq *request, f *localGroup, change SchemaPut) *Problem {
 	if p := s.awaitPrimary(rq); p != nil {
 		return p
 	}

@@ -369,6 +369,8 @@ func (s *Server) serveGroup(rq *request) *Problem {
 			return s.putSchema(rq, f)
 		}
 		return s.read(rq, f, s.getSchema)
+	case routeRestoreDrop:
+		return s.restoreDrop(rq, f)
 	case routeTransaction:
 		return s.getOutcome(rq, f)
 	case routeTrust:

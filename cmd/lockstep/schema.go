@@ -17,7 +17,7 @@ import (
 
 func (a *app) schemaCommand() *cobra.Command {
 	return a.parentCommand("schema", "Show, check, test and apply a group's schema",
-		a.schemaGet(), a.schemaApply(), a.schemaCheck(), a.schemaDiff(), a.schemaTest(), a.schemaRun())
+		a.schemaGet(), a.schemaApply(), a.schemaRestore(), a.schemaCheck(), a.schemaDiff(), a.schemaTest(), a.schemaRun())
 }
 
 func (a *app) schemaGet() *cobra.Command {
@@ -32,7 +32,9 @@ func (a *app) schemaGet() *cobra.Command {
 		Short:   "Show a group's schema",
 		Long: `Show a group's tables, and its procedures with their param and result types. -o yaml or
 json prints the document, ready to edit and apply. --types adds the types in the field
-"derived", which is ignored when the document is applied.`,
+"derived", which is ignored when the document is applied.
+
+The default output and "derived" also list the drops that "schema restore" can undo.`,
 		Example: "  lockstep schema get bank -o yaml > schema.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
@@ -218,7 +220,7 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 		what, after string
 		names       []string
 	}{
-		{"drops", ", with all its data", result.Plan.Drops}, // first: it can't be undone
+		{"drops", ", with all its data", result.Plan.Drops}, // first: it matters most
 		{"changes", "", result.Plan.Changes},
 		{"adds", "", result.Plan.Adds},
 	} {

@@ -41,6 +41,7 @@ type dropsRefused struct {
 		Schema       uint64 `json:"schema"`
 		Revision     uint64 `json:"revision"`
 		LogFromStart bool   `json:"log_from_start"`
+		Kept         bool   `json:"kept"`
 	} `json:"dropping"`
 }
 
@@ -85,13 +86,20 @@ func (a *app) putWithDrops(ctx context.Context, cl *client.Client, group string,
 // confirmation.
 func (a *app) noteLastRevision(r *dropsRefused, answer json.RawMessage) {
 	var done struct{ Version uint64 }
-	if json.Unmarshal(answer, &done) == nil && r.Dropping.LogFromStart && done.Version > r.Dropping.Revision+1 {
+	if json.Unmarshal(answer, &done) == nil && !r.Dropping.Kept && r.Dropping.LogFromStart && done.Version > r.Dropping.Revision+1 {
 		fmt.Fprintf(a.err, "The last revision with this data is now %d.\n", done.Version-1)
 	}
 }
 
 // restoreHint explains how to get dropped data back.
 func restoreHint(ctx context.Context, cl *client.Client, group string, r *dropsRefused) string {
+	if r.Dropping.Kept {
+		name := "TABLE[.COLUMN]"
+		if len(r.Plan.Lost) == 1 {
+			name = strings.Replace(strings.TrimPrefix(r.Plan.Lost[0].Place, "tables."), ".columns.", ".", 1)
+		}
+		return fmt.Sprintf("To get it back within a day: lockstep schema restore %s %s", group, name)
+	}
 	if r.Dropping.LogFromStart {
 		return fmt.Sprintf("To get it back, as long as the log reaches back to the group's beginning: lockstep group fork %s@%d %s-before", group, r.Dropping.Revision, group)
 	}

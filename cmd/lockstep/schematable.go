@@ -21,7 +21,8 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 			Key []string `json:"key"`
 		} `json:"tables"`
 		Derived struct {
-			Language   int `json:"language"`
+			Language   int           `json:"language"`
+			Dropped    []client.Drop `json:"dropped"`
 			Procedures map[string]struct {
 				Params    map[string]string `json:"params"`
 				Result    string            `json:"result"`
@@ -65,7 +66,10 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 		}
 		procedures.add(name, strings.Join(params, ", "), p.Result, writes)
 	}
-	return procedures.write(w)
+	if err := procedures.write(w); err != nil {
+		return err
+	}
+	return dropsTable(w, doc.Derived.Dropped)
 }
 
 func sortedNames[V any](m map[string]V) []string {

@@ -93,8 +93,10 @@ DELETE /v1/auth/tokens/Alice
 DELETE /v1/roles/teller
 GET /v1/audit
 POST /v1/groups  {"name": "bank", "nodes": ["n1"]}
+PUT /v1/groups/bank/schema  {"tables": {"old": {"columns": {"id": {"type": "int"}}, "key": ["id"]}}}
 PUT /v1/groups/bank/schema  BANK
 GET /v1/groups/bank/schema
+POST /v1/groups/bank/schema/restore?name=old
 POST /v1/groups/bank/transactions  {"id": "first", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}
 GET /v1/groups/bank/transactions/first
 POST /v1/groups/bank/sql  {"sql": "select *, null from accounts where id = ?", "params": ["a"]}

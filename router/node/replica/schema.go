@@ -24,6 +24,9 @@ const schemaAttempts = 8
 // the schema that it was checked against and the number of earlier changes. So a late or repeated
 // entry can't undo another change or restart an abandoned one.
 func (c *Replica) PutSchema(ctx context.Context, put router.SchemaPut) (router.SchemaResult, error) {
+	if put.Restore.Name != "" {
+		return c.restoreDrop(ctx, put)
+	}
 	if put.Language != 0 {
 		return c.switchLanguage(ctx, put)
 	}
@@ -254,7 +257,7 @@ func (c *Replica) dropsData(doc *rehearsal, revision uint64) error {
 	first, err := c.Log.FirstEntry()
 	return &router.Problem{
 		Code: "drops_data", Group: c.Group, Plan: &doc.plan,
-		Dropping: &router.Dropping{Schema: doc.base, Revision: revision, LogFromStart: err == nil && first <= 1},
+		Dropping: &router.Dropping{Schema: doc.base, Revision: revision, LogFromStart: err == nil && first <= 1, Kept: c.State.Position().Format >= engine.FormatDrops},
 		Detail:   fmt.Sprintf("it would drop %s with all data; without drops=refuse, and with the header If-Match: \"%d\", this and nothing else is dropped; to rename instead, add renamed_from: OLD_NAME under the new name", strings.Join(places, ", "), doc.base),
 	}
 }

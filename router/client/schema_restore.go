@@ -1,0 +1,54 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Drop is a dropped table or column that can be restored.
+type Drop struct {
+	Name      string    `json:"name"`     // TABLE or TABLE.COLUMN
+	Revision  uint64    `json:"revision"` // that dropped it
+	Time      time.Time `json:"time"`
+	KeptUntil time.Time `json:"kept_until"` // at least
+	// BecomesOptional means that the column was required and had no default, so that rows
+	// inserted after the drop have no value for it.
+	BecomesOptional bool `json:"becomes_optional,omitempty"`
+}
+
+// Drops lists the dropped tables and columns that a group still keeps, oldest first.
+func (c *Client) Drops(ctx context.Context, group string) ([]Drop, error) {
+	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "schema")})
+	if err != nil {
+		return nil, err
+	}
+	var doc struct{ Derived struct{ Dropped []Drop } }
+	err = a.decode(&doc)
+	return doc.Derived.Dropped, err
+}
+
+// RestoreDropOptions are the options of RestoreDrop.
+type RestoreDropOptions struct {
+	As       string // new name of the table or column; empty: its own
+	Revision uint64 // of the drop, if the name was dropped more than once
+}
+
+// RestoreDrop brings back a dropped TABLE or TABLE.COLUMN, and returns the server's answer.
+func (c *Client) RestoreDrop(ctx context.Context, group, name string, o RestoreDropOptions) (json.RawMessage, error) {
+	query := url.Values{"name": {name}}
+	if o.As != "" {
+		query.Set("as", o.As)
+	}
+	if o.Revision != 0 {
+		query.Set("revision", strconv.FormatUint(o.Revision, 10))
+	}
+	a, err := c.do(ctx, &call{method: http.MethodPost, path: groupPath(group, "schema", "restore"), query: query, write: true, long: true})
+	if err != nil {
+		return nil, err
+	}
+	return a.body, nil
+}

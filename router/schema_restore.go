@@ -1,0 +1,50 @@
+package router
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"lockstep/engine/entry"
+	"lockstep/engine/schema"
+)
+
+// keptDrop is an element of derived.dropped.
+type keptDrop struct {
+	Name            string    `json:"name"`
+	Revision        uint64    `json:"revision"`
+	Time            time.Time `json:"time"`
+	KeptUntil       time.Time `json:"kept_until"`
+	BecomesOptional bool      `json:"becomes_optional,omitempty"`
+}
+
+// withDrops adds what can be restored to the derived fields of a schema.
+func withDrops(derived []byte, v View) ([]byte, error) {
+	drops, err := v.Drops()
+	if err != nil || len(drops) == 0 {
+		return derived, err
+	}
+	list, now := make([]keptDrop, len(drops)), time.Now().UTC()
+	for i, d := range drops {
+		// The day doesn't pass while the group is idle, except for one second.
+		until := now.Add(time.Duration(d.LeftMillis)*time.Millisecond - time.Second).Truncate(time.Minute)
+		list[i] = keptDrop{d.Name, d.Revision, time.UnixMilli(d.TimeMillis).UTC(), until, d.Relaxed}
+	}
+	return append(appendMember(derived[:len(derived)-1], `,"dropped":`, list), '}'), nil
+}
+
+// restoreDrop brings back a dropped table or column.
+func (s *Server) restoreDrop(rq *request, f *localGroup) *Problem {
+	args := rq.ctx.QueryArgs()
+	r := entry.Restore{Name: string(args.Peek("name")), As: string(args.Peek("as"))}
+	r.Revision, _ = strconv.ParseUint(string(args.Peek("revision")), 10, 64) // validated by parameterTable
+	switch {
+	case len(rq.body.b) > 0:
+		return &Problem{Code: "malformed", Detail: "this request has no body; use the parameters name, as and revision"}
+	case r.Name == "" || len(r.Name) > 2*schema.MaxNameBytes+1:
+		return &Problem{Code: "malformed", Detail: "name: give a dropped TABLE or TABLE.COLUMN"}
+	case args.Has("as") && (r.As == "" || len(r.As) > schema.MaxNameBytes):
+		return &Problem{Code: "malformed", Detail: fmt.Sprintf("as: a name has 1 to %d bytes", schema.MaxNameBytes)}
+	}
+	return s.changeSchema(rq, f, SchemaPut{Restore: r})
+}
