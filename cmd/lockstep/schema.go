@@ -74,7 +74,8 @@ func (a *app) schemaApply() *cobra.Command {
 		Short: "Replace a group's schema and wait until it is in effect",
 		Long: `Replace a group's schema with the YAML or JSON document in FILE (- is standard input),
 and wait until it is in effect. Tables and columns that the document lacks are dropped
-with their data, even if you only renamed them. On a terminal the command lists them and
+with their data; "schema restore" can undo that for a day. To rename one, use
+renamed_from. On a terminal the command lists the drops and
 asks for the group's name. In a script it lists them on standard error, explains how to
 get the data back, and continues.
 

@@ -291,8 +291,8 @@ func TestEarlierRevisionsEndWithTheFeed(t *testing.T) {
 	l.expect(l.view(), earliest(), first)
 	pass(3600)
 	l.expect(l.view(), earliest(), last)
-	if n, err := engine.CountRows(machineStore{l.store}, []uint32{dropped}, nil); n > 0 || err != nil {
-		t.Errorf("the dropped table still has %d rows: %v", n, err)
+	if n, err := engine.CountRows(machineStore{l.store}, []uint32{dropped}, nil); n != 4 || err != nil {
+		t.Errorf("the dropped table must be kept for a day, but has %d rows: %v", n, err)
 	}
 	l.layers.expire()
 	if names, err := l.disk.List("copy"); err != nil || strings.Contains(fmt.Sprint(names), "temporary") {
