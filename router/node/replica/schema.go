@@ -159,6 +159,9 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal
 	}
 	defer view.Close()
 	doc := rehearsal{base: view.Position().Schema}
+	if doc.base == 0 {
+		view.ExpectFormat(c.set.Catalog.ClusterFormat())
+	}
 	if doc.begun, doc.ends, err = view.ChangeEnds(); err != nil {
 		return doc, err
 	}
