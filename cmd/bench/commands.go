@@ -23,7 +23,8 @@ func (a *app) throughputCommand() *cobra.Command {
 		Short: "Measure transactions per second and their latency",
 		Long: `Measure committed transactions per second and request latency (with --batch, of the
 whole request). Each connection sends its next request when the previous one is
-answered. Connections are spread over the nodes. yardstick_per_second is the rate of
+answered. Single transactions go to the primary unless you add --spread; batches and
+reads go to all nodes. yardstick_per_second is the rate of
 an empty HTTP handler with the same number of connections in the same run.
 
 With --rate, requests start on a schedule and latency counts from the scheduled time.

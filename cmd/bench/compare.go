@@ -21,7 +21,9 @@ func (a *app) compareCommand() *cobra.Command {
 		Short: "Run the same transfers on Lockstep and on other systems",
 		Long: `Move money between accounts with Lockstep and with each installed peer. The systems
 take turns and get the same number of connections. The results are printed side by
-side, with versions and settings.
+side, with versions and settings. Rates are medians. A ratio is the median of the ratios
+within each turn, so it can differ from the ratio of the rates. Clients of Lockstep,
+Redis and PostgreSQL use the primary; those of etcd and rqlite use all nodes.
 
 Peers: ` + strings.Join(peers.Names(), ", ") + `. Each runs as three processes in a
 temporary folder, with settings that make acknowledged writes durable. All systems run
