@@ -21,6 +21,7 @@ var histories = []history{
 	{"jobs", makeJobs}, {"ratelimit", makeRateLimit}, {"kitchen", makeKitchen},
 	{"typed", makeTyped},
 	{"imports", makeImports},
+	{"evolution", makeEvolution},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its
