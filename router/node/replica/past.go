@@ -22,29 +22,45 @@ func (c *Replica) ViewAt(who access.Who, revision uint64, poll func() error) (ro
 		defer v.Close()
 		return nil, rewindProblem(err, revision, v.Position().Revision)
 	}
+	return c.pastViewFor(who, v, present), nil
+}
+
+func (c *Replica) pastViewFor(who access.Who, v *partition.View, present *program.Compiled) *View {
 	shown := c.viewFor(who, v)
 	if present != v.Compiled() {
 		shown.laterSchema = present
 	}
-	return shown, nil
+	return shown
+}
+
+// restrictedInPast reports whether the view has an earlier schema, and its caller may not read everything.
+func (v *View) restrictedInPast() bool {
+	return v.laterSchema != nil && v.Rules != nil && !v.Rules.SeesAll(v.Who, v.Now().UnixMilli(), "")
 }
 
 // guardReplaced refuses a procedure that was changed or removed since the view's revision, unless the
 // caller may read everything. A role permits today's procedure, and the earlier one may show more.
 func (v *View) guardReplaced(name string) *program.Refusal {
-	if name == "" || v.laterSchema == nil || v.Rules == nil || v.Rules.SeesAll(v.Who, v.Now().UnixMilli(), "") ||
-		procedureText(v.Compiled(), name) == procedureText(v.laterSchema, name) {
+	if name == "" || !v.restrictedInPast() || v.Compiled().SameProcedure(v.laterSchema.Schema, name) {
 		return nil
 	}
 	return forbidden(&program.Abort{Code: access.Code, Step: access.Step,
 		Message: fmt.Sprintf("at_revision: %s has changed since revision %d, and %s may not call its earlier version: use a later revision", name, v.Revision(), v.Who.Name)})
 }
 
-func procedureText(c *program.Compiled, name string) string {
-	if _, ok := c.Procedure(name); !ok {
-		return ""
+// guardReused refuses a program that reads a renamed table or column whose earlier name means
+// another one today. A role that uses the name would permit the wrong rows.
+func (v *View) guardReused(p *program.Program) *program.Refusal {
+	if !v.restrictedInPast() {
+		return nil
 	}
-	return string(c.Doc.Cursor(nil).Field("procedures").Field(name).Node.AppendCanonical(nil))
+	for _, use := range p.Uses() {
+		if name := v.Compiled().ReusedName(v.laterSchema.Schema, use.Table); name != "" {
+			return forbidden(&program.Abort{Code: access.Code, Step: access.Step,
+				Message: fmt.Sprintf("at_revision: the name %s meant something else at revision %d, so the roles of %s don't apply: use a later revision", name, v.Revision(), v.Who.Name)})
+		}
+	}
+	return nil
 }
 
 // PinnedView is like ViewAt, but only for table streams. It keeps the snapshot for the next one.
@@ -53,7 +69,7 @@ func (c *Replica) PinnedView(who access.Who, revision uint64, poll func() error)
 	if err != nil {
 		return nil, rewindProblem(err, revision, c.State.Position().Revision)
 	}
-	return c.viewFor(who, v), nil
+	return c.pastViewFor(who, v, c.State.Compiled()), nil
 }
 
 func rewindProblem(err error, revision, present uint64) error {

@@ -27,6 +27,9 @@ func (v *View) RowFilter(table string) (engine.RowFilter, error) {
 	if t == nil {
 		return nil, nil // it was dropped while a statement reads an older snapshot
 	}
+	if refusal := v.guardReused(program.Reading(t)); refusal != nil {
+		return nil, refusal
+	}
 	pass, abort := v.Rules.Admit(&access.Request{
 		Who: v.Who, NowMillis: now.UnixMilli(), Inline: true, Program: program.Reading(t),
 		Meter: &lang.Meter{Limit: program.CostLimit},

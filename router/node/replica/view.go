@@ -92,6 +92,9 @@ func (v *View) guard(rq access.Request) *program.Refusal {
 	if v.Rules == nil || !v.Rules.On() {
 		return nil
 	}
+	if refusal := v.guardReused(rq.Program); refusal != nil {
+		return refusal
+	}
 	rq.Who, rq.NowMillis, rq.Meter = v.Who, v.Now().UnixMilli(), &lang.Meter{Limit: uint64(max(1, v.queryBudget)) * program.CostLimit}
 	pass, abort := v.Rules.Admit(&rq)
 	if abort != nil {

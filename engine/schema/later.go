@@ -1,0 +1,36 @@
+package schema
+
+// SameProcedure reports whether a later schema has a procedure of s unchanged, under the same
+// name or with it as its old name.
+func (s *Schema) SameProcedure(later *Schema, name string) bool {
+	was, section := member(s.Doc.root.Get("procedures"), name), later.Doc.root.Get("procedures")
+	is := member(section, name)
+	if is == nil {
+		is = member(section, newNames(section)[name])
+	}
+	return was != nil && is != nil && sameProcedure(was, is)
+}
+
+// ReusedName returns a name of a table of s, or of one of its columns, that means another one in
+// a later schema, although the first one still exists. It returns "" if there is none.
+func (s *Schema) ReusedName(later *Schema, table string) string {
+	was := s.Table(table)
+	if was == nil || later.TableByID(was.ID) == nil {
+		return ""
+	}
+	is := later.TableByID(was.ID)
+	for _, name := range [...]string{was.Name, was.RenamedFrom} {
+		if other := later.Table(name); other != nil && other != is {
+			return name
+		}
+	}
+	for i := range was.Columns {
+		at, kept := is.ColumnByID(was.Columns[i].ID)
+		for _, name := range [...]string{was.Columns[i].Name, was.Columns[i].RenamedFrom} {
+			if other, used := is.Column(name); kept && used && other != at {
+				return was.Name + "." + name
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,44 @@
+package schema_test
+
+import (
+	"testing"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+)
+
+func TestNamesInLaterSchemas(t *testing.T) {
+	env, err := lang.NewEnv()
+	if err == nil {
+		env, err = env.At(lang.EvolutionVersion)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	const id = "key: [id], columns: {id: {type: int}"
+	var first, last *schema.Schema
+	for i, step := range []struct {
+		tables, procedures, reused string
+		same                       bool
+	}{
+		{"t: {" + id + ", a: {type: int}}}", "p: {return: 1}", "", true},
+		{"u: {renamed_from: t, " + id + ", b: {type: int, renamed_from: a}}}", "q: {return: 1, renamed_from: p}", "", true},
+		{"u: {" + id + ", b: {type: int}}}", "q: {return: 2, renamed_from: p}", "", false},
+		{"u: {" + id + ", b: {type: int}, a: {type: int, default: 0}}}", "q: {return: 1}", "t.a", false},
+		{"u: {" + id + "}}, t: {" + id + "}}", "", "t", false},
+	} {
+		doc, problems := schema.Parse([]byte("tables: {" + step.tables + "}\nprocedures: {" + step.procedures + "}"))
+		if problems == nil {
+			last, _, problems = schema.Evolve(last, doc, env, &lang.Tx{})
+		}
+		if problems != nil {
+			t.Fatal(i, problems)
+		}
+		if first == nil {
+			first = last
+		}
+		if reused, same := first.ReusedName(last, "t"), first.SameProcedure(last, "p"); reused != step.reused || same != step.same {
+			t.Errorf("step %d: got %q and %t, want %q and %t", i, reused, same, step.reused, step.same)
+		}
+	}
+}
