@@ -42,3 +42,12 @@ func TestNamesInLaterSchemas(t *testing.T) {
 		}
 	}
 }
+
+// A stored schema has sorted fields, and the user's file doesn't.
+func TestPlanIgnoresTheOrderOfFields(t *testing.T) {
+	file, _ := schema.Parse([]byte("procedures: {p: {steps: [], return: 1}}"))
+	stored, _ := schema.Parse(file.Canonical())
+	if plan := schema.PlanOf(&schema.Schema{Doc: stored}, &schema.Schema{Doc: file}); len(plan.Changes) > 0 {
+		t.Errorf("got the changes %v, want none", plan.Changes)
+	}
+}

@@ -185,9 +185,9 @@ func (p *Plan) names(section, was, wasFrom, is, isFrom string) {
 // sameProcedure compares two definitions, except for their old names.
 func sameProcedure(a, b *tree.Node) bool {
 	text := func(n *tree.Node) (text []byte) {
-		for i, key := range n.Keys {
+		for _, key := range slices.Sorted(slices.Values(n.Keys)) {
 			if key != RenamedFrom {
-				text = n.Items[i].AppendCanonical(append(text, key...))
+				text = n.Get(key).AppendCanonical(append(text, key...))
 			}
 		}
 		return text
