@@ -230,6 +230,9 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 			if strings.Contains(name, ".indexes.") || strings.Contains(name, ".checks[") || strings.HasPrefix(name, "procedures.") {
 				after = ""
 			}
+			if part.what == "changes" && strings.Contains(name, ".columns.") {
+				after = ": from replaces its value in every row"
+			}
 			for _, l := range result.Plan.Lost {
 				if l.Place == name {
 					after += ", " + l.extent()

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -60,7 +62,8 @@ func restoredDropText(w io.Writer, group, name string, o client.RestoreDropOptio
 	}
 	for _, d := range drops {
 		if d.BecomesOptional && d.Name == name && (o.Revision == 0 || o.Revision == d.Revision) {
-			text += "\nThe column is now optional, because it has no default for rows inserted after the drop."
+			text += "\nThe column is now optional, because it has no default for rows inserted after the drop." +
+				"\nIn your file, mark it optional, or make it required again with from: \"old." + cmp.Or(o.As, name[strings.LastIndex(name, ".")+1:]) + "\"."
 		}
 	}
 	_, err := fmt.Fprintf(w, "%s\nAdd it to your schema file, or the next apply drops it again. For its definition: lockstep schema show %s -o yaml\n", text, group)

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"slices"
+	"strings"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema/tree"
@@ -32,7 +33,32 @@ func sourceOf(c tree.Cursor, env *lang.Env) source {
 	if c.Node.Kind == tree.List || c.Node.Kind == tree.Map {
 		c.Fail(tree.Malformed, `from must be an expression, such as "string(old.zip)"`)
 	}
-	return source{text: string(c.Node.AppendCanonical(nil)), node: c.Node, env: env}
+	bare := *c.Node
+	bare.Text = withoutSpaces(bare.Text)
+	return source{text: string(bare.AppendCanonical(nil)), node: c.Node, env: env}
+}
+
+// withoutSpaces removes white space outside of quotes, so that formatting an expression does
+// not convert the rows again. It leaves text alone whose quotes only a parser could match.
+func withoutSpaces(text string) string {
+	for _, hard := range []string{`\`, `"""`, "'''", "//"} {
+		if strings.Contains(text, hard) {
+			return text
+		}
+	}
+	var quote rune
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == quote:
+			quote = 0
+		case quote != 0:
+		case r == '"' || r == '\'':
+			quote = r
+		case strings.ContainsRune(" \t\r\n", r):
+			return -1
+		}
+		return r
+	}, text)
 }
 
 // compileFrom compiles the source of a column, which is at c. It can't use tx, because
@@ -71,7 +97,7 @@ func (e *evolution) remedy(t *Table, col, was *Column) string {
 	case slices.Contains(keyNames(t), col.Name):
 		return ", because it is part of the key" + keyRemedy
 	case col.from.text != "":
-		return " with the same from, which runs only if it is new or changed; change its text"
+		return ` with the same from, which has already run; write one that starts from the present values, such as "old.` + was.Name + `" to keep them`
 	}
 	example := "old." + was.Name
 	if col.Type.Kind != was.Type.Kind && col.Type.Kind != lang.KJSON {

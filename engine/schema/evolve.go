@@ -176,7 +176,7 @@ func (e *evolution) fill(t *Table, col *Column) value.Value {
 	if col.MustBeGiven() {
 		hint := ""
 		if e.layout.Language >= lang.EvolutionVersion {
-			hint = "; or compute its values from the old row with the field from"
+			hint = "; or compute its values from the old row with the field from; if you renamed a column, add renamed_from"
 		}
 		c.Fail(tree.Invalid, "the new column %s.%s must be optional or have a default, since rows may exist%s", t.Name, col.Name, hint)
 		return value.Value{}
