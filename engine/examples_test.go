@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -47,6 +48,10 @@ func examples() []example {
 	}
 }
 
+// culprit matches what version 4 of the language adds to the end of a message. It has a
+// transcript of its own.
+var culprit = regexp.MustCompile(`( \(at position |; the row has )(\\.|[^"\\])*"`)
+
 // TestExamples runs a transcript for each application under testdata. In addition to the
 // commands of other transcripts it has: example, which applies the schema; load, which
 // sends data.ndjson; and traffic transactions=N [pause=MS], which counts the outcomes of
@@ -78,7 +83,7 @@ func TestExamples(t *testing.T) {
 				case "traffic":
 					return s.traffic(d, x)
 				}
-				return s.command(t, d)
+				return culprit.ReplaceAllString(s.command(t, d), `"`)
 			})
 		})
 	}

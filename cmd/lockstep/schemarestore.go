@@ -66,7 +66,7 @@ func restoredDropText(w io.Writer, group, name string, o client.RestoreDropOptio
 				"\nIn your file, mark it optional, or make it required again with from: \"old." + cmp.Or(o.As, name[strings.LastIndex(name, ".")+1:]) + "\"."
 		}
 	}
-	_, err := fmt.Fprintf(w, "%s\nAdd it to your schema file, or the next apply drops it again. For its definition: lockstep schema show %s -o yaml\n", text, group)
+	_, err := fmt.Fprintf(w, "%s\nAdd it to your schema file, or the next apply drops it again. For its definition: lockstep schema show %s --output=yaml\n", text, group)
 	return err
 }
 

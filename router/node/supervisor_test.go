@@ -45,6 +45,7 @@ func TestTheSupervisorAssignsTasks(t *testing.T) {
 			left = append(left, n)
 		}
 	}
+	gone.must("GET", "/v1/groups/bank/schema", "") // it can give back only what its replica knows that it holds
 	gone.stop()
 	s := left[0].untilTask("sweep", "held by another", func(s *router.TaskStatus) bool { return s.Holder != "" && s.Holder != first.Holder })
 	reasons := ""
