@@ -43,6 +43,10 @@ func (adm *Admin) SetFormat(ctx context.Context, version uint32) error {
 	adm.Supervisor.Reassess()
 	ctx, cancel := context.WithTimeout(ctx, timing.PropagateWait)
 	defer cancel()
-	_, _ = process.Await(ctx, adm.Self, func() (struct{}, bool) { return struct{}{}, len(adm.Monitor.Format().Pending) == 0 })
+	// The primary's verdict can arrive before this node's catalog has applied the change.
+	_, _ = process.Await(ctx, adm.Self, func() (struct{}, bool) {
+		f := adm.Monitor.Format()
+		return struct{}{}, f.Version >= version && len(f.Pending) == 0
+	})
 	return nil
 }
