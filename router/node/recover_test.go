@@ -76,10 +76,16 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	t.Parallel()
 	nodes, n4 := lost(t, nil)
 	n1, n5 := nodes[0], nodes[4]
-	status, header, text := n4.ask("GET", "/v1/groups/bank/tables/accounts/rows?key=a7&consistency=local", "", nil)
-	if status != 200 || header.Get("Lockstep-Majority") != "none" {
-		t.Errorf("without a majority a read got %d %v %s", status, header, text)
-	}
+	eventually(t, func() error { // n4 may need an election timeout to notice
+		status, header, text := n4.ask("GET", "/v1/groups/bank/tables/accounts/rows?key=a7&consistency=local", "", nil)
+		if status != 200 {
+			t.Fatalf("without a majority a read got %d %s", status, text)
+		}
+		if header.Get("Lockstep-Majority") != "none" {
+			return fmt.Errorf("a read without a majority is not marked: %v", header)
+		}
+		return nil
+	})
 	p := n1.plan("bank")
 	if p.Node != "n4" || len(p.Copies) != 3 || len(p.Warnings) != 4 || p.Copies[1].Status != "unavailable" || p.Copies[1].Revision == 0 {
 		t.Fatalf("the plan is %+v", p)
@@ -97,7 +103,7 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	if status, _, text := n1.ask("GET", "/v1/groups/bank/recover", "", nil); status != 409 || !strings.Contains(text, "quorum_present") {
 		t.Errorf("recovered already: %d %s", status, text)
 	}
-	status, header, text = n1.ask("GET", "/v1/groups/bank/tables/accounts/rows?key=a7", "", nil)
+	status, header, text := n1.ask("GET", "/v1/groups/bank/tables/accounts/rows?key=a7", "", nil)
 	if status != 200 || header.Get("Lockstep-Majority") != "" {
 		t.Errorf("afterwards a read got %d %v %s", status, header, text)
 	}
