@@ -18,6 +18,7 @@ import (
 //	   reuse: see applyBegin
 //	3  imports, packed outcomes, and what reads of earlier revisions need. New groups
 //	   start with version 4 of the language
+//	4  topics. New groups start with version 5 of the language
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
@@ -29,13 +30,15 @@ const (
 	FormatHistory = 3
 	// formatPacked is the first format that packs outcomes into records (packed.go).
 	formatPacked = 3
+	// FormatServices is the first format with topics.
+	FormatServices = 4
 	// NewestFormat is the newest format that this program supports.
-	NewestFormat = 3
+	NewestFormat = 4
 )
 
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
-var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion}
+var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion}
 
 func knownFormat(f uint32) error {
 	if f > NewestFormat {

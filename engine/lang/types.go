@@ -24,6 +24,9 @@ const TypedVersion uint32 = 3
 // of aborts (packages schema and program).
 const EvolutionVersion uint32 = 4
 
+// ServicesVersion adds topics to schemas, with their steps (packages schema and program).
+const ServicesVersion uint32 = 5
+
 // Kind is the outermost part of a static type.
 type Kind uint8
 
