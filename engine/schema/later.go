@@ -12,10 +12,10 @@ func (s *Schema) SameProcedure(later *Schema, name string) bool {
 }
 
 // ReusedName returns a name of a table of s, or of one of its columns, that means another one in
-// a later schema, although the first one still exists. It returns "" if there is none.
+// a later schema. A converted column still means the same. It returns "" if there is none.
 func (s *Schema) ReusedName(later *Schema, table string) string {
 	was := s.Table(table)
-	if was == nil || later.TableByID(was.ID) == nil {
+	if was == nil {
 		return ""
 	}
 	is := later.TableByID(was.ID)
@@ -24,10 +24,14 @@ func (s *Schema) ReusedName(later *Schema, table string) string {
 			return name
 		}
 	}
+	if is == nil {
+		return ""
+	}
 	for i := range was.Columns {
 		at, kept := is.ColumnByID(was.Columns[i].ID)
 		for _, name := range [...]string{was.Columns[i].Name, was.Columns[i].RenamedFrom} {
-			if other, used := is.Column(name); kept && used && other != at {
+			other, used := is.Column(name)
+			if used && (kept && other != at || !kept && is.Columns[other].from.text == "") {
 				return was.Name + "." + name
 			}
 		}

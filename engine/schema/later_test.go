@@ -26,6 +26,10 @@ func TestNamesInLaterSchemas(t *testing.T) {
 		{"u: {" + id + ", b: {type: int}}}", "q: {return: 2, renamed_from: p}", "", false},
 		{"u: {" + id + ", b: {type: int}, a: {type: int, default: 0}}}", "q: {return: 1}", "t.a", false},
 		{"u: {" + id + "}}, t: {" + id + "}}", "", "t", false},
+		{"u: {" + id + ", a: {type: int, default: 0}}}", "", "t.a", false},
+		{"u: {" + id + "}}", "", "", false},
+		{"v: {" + id + "}}", "", "", false},
+		{"t: {" + id + "}}", "", "t", false},
 	} {
 		doc, problems := schema.Parse([]byte("tables: {" + step.tables + "}\nprocedures: {" + step.procedures + "}"))
 		if problems == nil {

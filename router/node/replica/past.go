@@ -48,7 +48,7 @@ func (v *View) guardReplaced(name string) *program.Refusal {
 		Message: fmt.Sprintf("at_revision: %s has changed since revision %d, and %s may not call its earlier version: use a later revision", name, v.Revision(), v.Who.Name)})
 }
 
-// guardReused refuses a program that reads a renamed table or column whose earlier name means
+// guardReused refuses a program that reads a renamed or dropped table or column whose earlier name means
 // another one today. A role that uses the name would permit the wrong rows.
 func (v *View) guardReused(p *program.Program) *program.Refusal {
 	if !v.restrictedInPast() {
