@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -167,6 +168,7 @@ func settings() []setting {
 			func(c *serveConfig, t string) error { c.node.WebhookHosts = splitList(t); return nil }, nil},
 		{"tasks-webhook-secret", "TEXT", oneValue, "secret that signs webhook calls (X-Lockstep-Signature-256); prefer the file or the environment to this flag",
 			func(c *serveConfig, t string) error { c.node.WebhookSecret = t; return nil }, nil},
+		{"tasks-secrets", "NAME=VALUE,...", pairs, "secrets that push consumers may name; prefer the file or the environment to this flag", setSecrets, nil},
 		{"backup-dir", "DIR", oneValue, "destination of this node's backups: a folder, or s3://BUCKET/PREFIX (default none)",
 			func(c *serveConfig, t string) error { c.node.BackupDir = t; return nil }, nil},
 		{"backup-endpoint", "URL", oneValue, "address of the object store, for example https://s3.example.org (default AWS_ENDPOINT_URL, or Amazon's)",
@@ -201,6 +203,14 @@ func settings() []setting {
 		{"debug", "ADDR", oneValue, "loopback address that serves the node's log and profiles, such as 127.0.0.1:7600 (default none)",
 			func(c *serveConfig, t string) error { c.debug = t; return checkDebugAddress(t) }, nil},
 	}
+}
+
+// setSecrets replaces the error of parsePairs, which quotes its input.
+func setSecrets(c *serveConfig, text string) (err error) {
+	if c.node.Secrets, err = parsePairs(splitList(text)); err != nil {
+		return errors.New("write NAME=VALUE, with each name once and no comma in a value")
+	}
+	return nil
 }
 
 // source provides settings. Flags override the environment, which overrides the file.

@@ -49,6 +49,7 @@ var layers = []string{
 	"router/jobs",
 	"router/backups",
 	"router/node/traces",
+	"router/push",
 	"router/tasks",
 	"router/spread",
 	"router/callers",

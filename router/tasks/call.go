@@ -31,12 +31,12 @@ type notice struct {
 	Payload stdjson.RawMessage `json:"payload"`
 }
 
-// newHTTP returns the client for webhooks and health checks. It uses no proxy and follows no
+// NewHTTPClient returns a client for webhooks and health checks. It uses no proxy and follows no
 // redirects, which could lead to unlisted hosts.
-func newHTTP() *http.Client {
+func NewHTTPClient(idlePerHost int) *http.Client {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.Proxy = nil
-	t.MaxIdleConnsPerHost = 2
+	t.MaxIdleConnsPerHost = idlePerHost
 	return &http.Client{
 		Transport:     t,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

@@ -115,7 +115,7 @@ func (d *Definition) validRun() *Wrong {
 		return w
 	}
 	if d.Webhook != "" {
-		if w := validURL("/webhook", d.Webhook); w != nil {
+		if w := ValidURL("/webhook", d.Webhook); w != nil {
 			return w
 		}
 	}
@@ -139,7 +139,7 @@ func (d *Definition) validHealth() *Wrong {
 		return wrong("/health", "give http, a URL that answers with 2xx, or run, a command that exits with 0")
 	}
 	if h.HTTP != "" {
-		if w := validURL("/health/http", h.HTTP); w != nil {
+		if w := ValidURL("/health/http", h.HTTP); w != nil {
 			return w
 		}
 	}
@@ -179,7 +179,8 @@ func validCommand(pointer string, words []string) *Wrong {
 	return nil
 }
 
-func validURL(pointer, text string) *Wrong {
+// ValidURL checks a URL that a node is to call.
+func ValidURL(pointer, text string) *Wrong {
 	u, err := url.Parse(text)
 	if err != nil || len(text) > maxURLBytes || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
 		return wrong(pointer, "write a URL such as https://example.org/hooks/lockstep, without a password in it")

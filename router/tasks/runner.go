@@ -64,7 +64,7 @@ func New(cfg Config) *Runner {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	r := &Runner{
-		cfg: cfg, http: newHTTP(), events: make(chan func(time.Time), maxEvents),
+		cfg: cfg, http: NewHTTPClient(2), events: make(chan func(time.Time), maxEvents),
 		asked: map[string]time.Time{}, asking: map[string]bool{}, runs: map[uint64]*kept{}, outputs: map[Key]*output{}, changed: make(chan struct{}),
 	}
 	r.cfg.Times = cfg.Times.withDefaults()

@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/sql"
 	"lockstep/router/backups"
+	"lockstep/router/push"
 )
 
 // Config is the configuration of a node. Start from Defaults.
@@ -76,6 +77,8 @@ type Config struct {
 	Commands      []string
 	WebhookHosts  []string
 	WebhookSecret string
+	// Secrets has the values of the secrets that push consumers name.
+	Secrets push.Secrets
 	// BackupDir is a folder or s3://BUCKET/PREFIX. If it is empty, this node makes no backups. They
 	// are encrypted for the public keys in BackupRecipients. BackupIdentity is the file with a secret
 	// key to read them. BackupKeep and BackupMaxAge limit their number per group and their age; 0

@@ -76,6 +76,9 @@ func (c *Config) Validate() error {
 	if err := c.TaskAllowList().Valid(); err != nil {
 		return err
 	}
+	if err := c.Secrets.Valid(); err != nil {
+		return err
+	}
 	if err := c.validateBackups(); err != nil {
 		return err
 	}

@@ -1,0 +1,33 @@
+package push
+
+import "time"
+
+const (
+	maxHeaders     = 32
+	maxHeaderBytes = 8 << 10
+	// maxResponseBytes is how much of a response is read, so that its connection can be reused.
+	maxResponseBytes = 64 << 10
+	maxReasonBytes   = 300
+
+	// maxRequests limits the concurrent requests of one worker.
+	maxRequests = 64
+
+	// The delay of a failed message doubles from firstDelay to maxDelay. A receiver may ask for up to
+	// maxRetryAfter.
+	firstDelay    = time.Second
+	maxDelay      = 5 * time.Minute
+	maxRetryAfter = time.Hour
+
+	// After failing failures in a row, a worker pauses between requests. While the receiver is
+	// unavailable, the pause doubles from firstPause to maxPause.
+	failing    = 3
+	firstPause = 100 * time.Millisecond
+	maxPause   = 10 * time.Second
+
+	// queueWait limits a change to the group, and queuePause follows one that failed.
+	queueWait  = 30 * time.Second
+	queuePause = 500 * time.Millisecond
+
+	// failuresKept is how long a task avoids a node on which it failed.
+	failuresKept = 10 * time.Minute
+)

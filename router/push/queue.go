@@ -1,0 +1,42 @@
+package push
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+)
+
+// Consumer has the settings of a push consumer that matter to its task.
+type Consumer struct {
+	Topic, Name string
+	Target      Target
+	Ordered     bool // one request at a time
+	Paused      bool
+	Timeout     time.Duration // of a request
+}
+
+// Task returns the name of the consumer's task.
+func (c *Consumer) Task() string { return TaskName(c.Topic, c.Name) }
+
+// Message is a message that is leased to this node.
+type Message struct {
+	ID       string          `json:"id"`
+	Offset   uint64          `json:"offset"`
+	Revision uint64          `json:"revision"`
+	Key      string          `json:"key,omitempty"`
+	Value    json.RawMessage `json:"value"`
+	Time     time.Time       `json:"time"`
+	Dead     any             `json:"dead,omitempty"` // the origin of a dead letter
+	Attempt  int             `json:"attempt"`
+	Receipt  string          `json:"-"`
+}
+
+// Queue is a consumer in its group.
+type Queue interface {
+	// Wait returns when Receive would probably return a message. It changes nothing.
+	Wait(ctx context.Context) error
+	// Receive leases up to limit messages, for longer than Consumer.Timeout. It does not wait for any.
+	Receive(ctx context.Context, limit int) ([]Message, error)
+	Ack(ctx context.Context, receipt string) error
+	Retry(ctx context.Context, receipt string, after time.Duration, reason string) error
+}
