@@ -98,6 +98,10 @@ func (v *View) Rehearse(document []byte, env *lang.Env, limit uint64, stop <-cha
 func (v *View) losses(lost []schema.Lost, stop <-chan struct{}) (losses []Loss, err error) {
 	counted := map[*schema.Table]Loss{}
 	for _, l := range lost {
+		if l.Topic != nil {
+			losses = append(losses, Loss{Place: l.Place})
+			continue
+		}
 		c, done := counted[l.Table]
 		if !done {
 			if c.Rows, c.All, err = v.count(l.Table, stop); err != nil {

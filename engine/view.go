@@ -222,6 +222,14 @@ func (v *View) Delete(*schema.Table, []value.Value, value.Value) error { return 
 // Emit returns an error, because queries have no steps that write.
 func (v *View) Emit(string, value.Value) error { return errReadOnly }
 
+// Append returns an error, because queries have no steps that write.
+func (v *View) Append(*schema.Topic, string, int64, value.Value) (*program.Abort, error) {
+	return nil, errReadOnly
+}
+
+// Ack returns an error, because queries have no steps that write.
+func (v *View) Ack(*schema.Topic, string, string) (*program.Abort, error) { return nil, errReadOnly }
+
 // Revision returns the snapshot's revision.
 func (v *View) Revision() int64 { return int64(v.pos.Revision) }
 

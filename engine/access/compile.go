@@ -16,6 +16,9 @@ type rights struct {
 	read, write []tableRule
 	emit        []string
 	readsAll    bool // all rows of all tables, so that read-only procedures may run as queries
+
+	appends, readTopics []string
+	consume             []ConsumeRule
 }
 
 type callRule struct {
@@ -31,14 +34,10 @@ type tableRule struct {
 
 func builtin() map[string]*rights {
 	all := []tableRule{{name: All}}
-	everything := &rights{call: []callRule{{name: All}}, read: all, write: all, emit: []string{All}, readsAll: true}
+	everything := &rights{call: []callRule{{name: All}}, read: all, write: all, emit: []string{All}, consume: []ConsumeRule{{Topic: All}}, readsAll: true}
 	return map[string]*rights{
 		Reader: {read: all, readsAll: true}, Writer: everything, Admin: everything, Operator: {},
 	}
-}
-
-func (r *rights) emits(topic string) bool {
-	return slices.Contains(r.emit, All) || slices.Contains(r.emit, topic)
 }
 
 // The slots of the variables in conditions.
@@ -73,7 +72,7 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	if ps == nil {
 		ps = new(tree.Problems)
 	}
-	out := &rights{emit: r.Emit}
+	out := &rights{emit: r.Emit, appends: r.Append, consume: r.Consume}
 	if s == nil {
 		return out
 	}
@@ -87,6 +86,12 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	}
 	out.read = c.tables(top.Field("read"), r.Read)
 	out.write = c.tables(top.Field("write"), r.Write)
+	c.checkTopics(top)
+	for _, rule := range r.Read {
+		if rule.Topic {
+			out.readTopics = append(out.readTopics, rule.Name)
+		}
+	}
 	out.readsAll = slices.ContainsFunc(out.read, func(t tableRule) bool { return t.name == All })
 	return out
 }
@@ -128,6 +133,9 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 
 func (c *compiler) tables(list tree.Cursor, rules []Rule) (out []tableRule) {
 	for i, at := range list.Elements() {
+		if rules[i].Topic {
+			continue
+		}
 		r := tableRule{name: rules[i].Name}
 		if r.name != All {
 			before := c.ps.Len()

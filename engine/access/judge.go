@@ -106,12 +106,7 @@ func (j *Judge) Admit(rq *Request) (*Pass, *program.Abort) {
 	if free(c.Roles) {
 		return &Pass{}, nil
 	}
-	var list []*rights
-	for _, name := range c.Roles {
-		if role := j.roles[name]; role != nil {
-			list = append(list, role())
-		}
-	}
+	list := j.rightsOf(c.Roles)
 	p := &Pass{frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
 	if rq.Inline {
 		return p.inline(rq, list)
@@ -140,21 +135,30 @@ func (j *Judge) SeesAll(who Who, nowMillis int64, table string) bool {
 	if j.Free(who, nowMillis) {
 		return true
 	}
-	c, known := j.Find(who)
-	if !known || c.ExpiresMillis != 0 && nowMillis >= c.ExpiresMillis {
-		return false
-	}
-	var list []*rights
-	for _, name := range c.Roles {
-		if role := j.roles[name]; role != nil {
-			list = append(list, role())
-		}
-	}
+	list := j.rightsAt(who, nowMillis)
 	if table == "" {
 		return slices.ContainsFunc(list, func(r *rights) bool { return r.readsAll })
 	}
 	g := gateOf(list, table)
 	return g.readAll || g.writeAll
+}
+
+// rightsAt returns the permissions of a caller; none if its token is not valid at that time.
+func (j *Judge) rightsAt(who Who, nowMillis int64) []*rights {
+	c, known := j.Find(who)
+	if !known || c.ExpiresMillis != 0 && nowMillis >= c.ExpiresMillis {
+		return nil
+	}
+	return j.rightsOf(c.Roles)
+}
+
+func (j *Judge) rightsOf(roles []string) (list []*rights) {
+	for _, name := range roles {
+		if role := j.roles[name]; role != nil {
+			list = append(list, role())
+		}
+	}
+	return list
 }
 
 func refuse(step, message string) *program.Abort {
@@ -193,8 +197,8 @@ func (p *Pass) call(rq *Request, list []*rights) (*Pass, *program.Abort) {
 func (p *Pass) inline(rq *Request, list []*rights) (*Pass, *program.Abort) {
 	for _, use := range rq.Program.Uses() {
 		if use.Table == "" {
-			if !slices.ContainsFunc(list, func(r *rights) bool { return r.emits(use.Topic) }) {
-				return nil, refuse(use.Step, rq.Name+" may not emit to "+use.Topic)
+			if !slices.ContainsFunc(list, func(r *rights) bool { return r.permits(use) }) {
+				return nil, refuse(use.Step, TopicRefusal(rq.Name, use))
 			}
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 )
 
@@ -29,16 +30,20 @@ type Role struct {
 	Name  string
 	Group string // a group's name, or a pattern; All: every group
 	Call  []Rule // procedures
-	Read  []Rule // tables; permission to write a row includes reading it
+	Read  []Rule // tables and topics; permission to write a row includes reading it
 	Write []Rule // tables
 	Emit  []string
+
+	Append  []string // declared topics
+	Consume []ConsumeRule
 
 	root *tree.Node // the parsed document, for the places of problems
 }
 
 // Rule permits access to what it names, if its conditions are fulfilled.
 type Rule struct {
-	Name string // of a procedure or table, or All
+	Name  string // of a procedure, table or topic, or All
+	Topic bool   // it names a topic, and has no conditions
 	// When is an expression over caller, and over the params of a procedure or the row of
 	// a table; empty: always.
 	When string
@@ -53,7 +58,7 @@ type RowRule struct{ Table, When string }
 // Parse parses a role document in YAML or JSON, for the latest version of the language.
 // If the role is nil, there is at least one problem, and each names its place. Check
 // checks the expressions.
-func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.CallerVersion, src) }
+func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.ServicesVersion, src) }
 
 // ParseIn parses a role for a version of the language. Execution depends on roles, so all
 // replicas must interpret them in the same way, whichever program they run. New fields
@@ -65,7 +70,11 @@ func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 		return nil, problems
 	}
 	var ps tree.Problems
-	r := readRole(tree.Root(root, &ps), fieldsOf(language))
+	top := tree.Root(root, &ps)
+	if places := topicPlaces(top); len(places) > 0 && !schema.NeedServices(places[0], language, "a permission for a declared topic") {
+		return nil, ps.List()
+	}
+	r := readRole(top, fieldsOf(language))
 	if !ps.None() {
 		return nil, ps.List()
 	}
@@ -76,6 +85,9 @@ func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 // name.
 func fieldsOf(language uint32) []string {
 	fields := []string{"group", "call", "read", "write", "emit"}
+	if language >= lang.ServicesVersion {
+		fields = append(fields, "append", "consume")
+	}
 	if language == lang.TrialVersion {
 		fields = append(fields, "trial") // without a meaning, for tests of new fields
 	}
@@ -115,9 +127,9 @@ func readRole(top tree.Cursor, fields []string) *Role {
 		}
 	}
 	conditions := 0
-	r.Call = readRules(top.Field("call"), "procedure", &conditions)
-	r.Read = readRules(top.Field("read"), "table", &conditions)
-	r.Write = readRules(top.Field("write"), "table", &conditions)
+	r.Call = readRules(top.Field("call"), "procedure", false, &conditions)
+	r.Read = readRules(top.Field("read"), "table", true, &conditions)
+	r.Write = readRules(top.Field("write"), "table", false, &conditions)
 	for _, e := range few(top.Field("emit")) {
 		topic, ok := e.Text()
 		if ok && topic == "" {
@@ -125,11 +137,12 @@ func readRole(top tree.Cursor, fields []string) *Role {
 		}
 		r.Emit = append(r.Emit, topic)
 	}
+	r.readTopicRules(top)
 	if conditions > MaxConditions {
 		top.Fail(tree.Invalid, "%d conditions; a role has at most %d", conditions, MaxConditions)
 	}
-	if top.Problems.None() && len(r.Call)+len(r.Read)+len(r.Write)+len(r.Emit) == 0 {
-		top.Fail(tree.Invalid, "the role allows nothing: say what its holders may call, read, write or emit")
+	if top.Problems.None() && len(r.Call)+len(r.Read)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume) == 0 {
+		top.Fail(tree.Invalid, "the role allows nothing: say what its holders may call, read, write, emit, append or consume")
 	}
 	return r
 }
@@ -147,10 +160,15 @@ func few(list tree.Cursor) []tree.Cursor {
 }
 
 // readRules reads a list of names and of objects with conditions.
-func readRules(list tree.Cursor, kind string, conditions *int) (rules []Rule) {
+func readRules(list tree.Cursor, kind string, orTopics bool, conditions *int) (rules []Rule) {
 	for _, e := range few(list) {
 		if e.Node.Kind == tree.String {
 			rules = append(rules, Rule{Name: readTarget(e, kind)})
+			continue
+		}
+		if topic := e.Field("topic"); orTopics && topic.Here() {
+			e.Object([]string{"topic"})
+			rules = append(rules, Rule{Name: readTopic(topic), Topic: true})
 			continue
 		}
 		optional := []string{"when"}
@@ -252,6 +270,9 @@ type form struct {
 	Read  []ruleForm `json:"read,omitempty"`
 	Write []ruleForm `json:"write,omitempty"`
 	Emit  []string   `json:"emit,omitempty"`
+
+	Append  []string      `json:"append,omitempty"`
+	Consume []ConsumeRule `json:"consume,omitempty"`
 }
 
 type ruleForm struct {
@@ -261,6 +282,9 @@ type ruleForm struct {
 
 // MarshalJSON returns just the name of a rule without conditions.
 func (f ruleForm) MarshalJSON() ([]byte, error) {
+	if f.rule.Topic {
+		return json.Marshal(map[string]string{"topic": f.rule.Name})
+	}
 	if f.rule.When == "" && f.rule.Rows == nil {
 		return json.Marshal(f.rule.Name)
 	}
@@ -288,7 +312,7 @@ func (r *Role) MarshalJSON() ([]byte, error) {
 		return out
 	}
 	return json.Marshal(form{
-		Role: r.Name, Group: r.Group, Emit: r.Emit,
+		Role: r.Name, Group: r.Group, Emit: r.Emit, Append: r.Append, Consume: r.Consume,
 		Call: forms(r.Call, "procedure"), Read: forms(r.Read, "table"), Write: forms(r.Write, "table"),
 	})
 }

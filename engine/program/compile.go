@@ -198,7 +198,14 @@ func (c *compiler) steps(at tree.Cursor, name string, depth int) []step {
 	return list
 }
 
-const stepNames = "get, scan, insert, update, upsert, delete, require, let, if, each, expect, expect_task, emit"
+// stepNames lists the steps of the language version for messages.
+func (c *compiler) stepNames() string {
+	names := "get, scan, insert, update, upsert, delete, require, let, if, each, expect, expect_task, emit"
+	if c.env.Version() >= lang.ServicesVersion {
+		names += ", ack"
+	}
+	return names
+}
 
 // step compiles one step. It is an object with one field, whose name is the kind of the
 // step.
@@ -208,7 +215,7 @@ func (c *compiler) step(at tree.Cursor, name string, depth int) step {
 	}
 	entries := at.Entries()
 	if len(entries) != 1 {
-		at.Fail(tree.Malformed, "a step is an object with one field, its kind (%s); this one has %d", stepNames, len(entries))
+		at.Fail(tree.Malformed, "a step is an object with one field, its kind (%s); this one has %d", c.stepNames(), len(entries))
 		return nil
 	}
 	body := entries[0].Value
@@ -225,14 +232,14 @@ func (c *compiler) step(at tree.Cursor, name string, depth int) step {
 		return c.ifStep(body, name, depth)
 	case "each":
 		return c.eachStep(body, name, depth)
-	case "insert", "update", "upsert", "delete", "expect", "expect_task", "emit":
+	case "insert", "update", "upsert", "delete", "expect", "expect_task", "emit", "ack":
 		if c.query {
 			body.Fail(tree.Invalid, "a query only reads; %s belongs in a transaction", kind)
 			return nil
 		}
 		return c.writingStep(kind, body, name)
 	default:
-		body.Fail(tree.Malformed, "unknown step %q; steps are %s", kind, stepNames)
+		body.Fail(tree.Malformed, "unknown step %q; steps are %s", kind, c.stepNames())
 	}
 	return nil
 }
@@ -253,6 +260,8 @@ func (c *compiler) writingStep(kind string, body tree.Cursor, name string) step 
 		return c.deleteStep(body, name)
 	case "emit":
 		return c.emitStep(body, name)
+	case "ack":
+		return c.ackStep(body, name)
 	case "expect_task":
 		return c.expectTaskStep(body, name)
 	default:

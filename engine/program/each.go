@@ -138,40 +138,6 @@ func (c *compiler) bindText(at tree.Cursor, t lang.Type) int {
 	return c.bind(at, name, t)
 }
 
-// emitStep adds a message to the change feed.
-type emitStep struct {
-	at    string
-	topic string
-	value *lang.Expr
-}
-
-func (s *emitStep) run(r *run) (*Abort, error) {
-	if abort := r.begin(s.at); abort != nil {
-		return abort, nil
-	}
-	v, fault := s.value.Eval(r.f)
-	if fault != nil {
-		return faulted(s.at, fault), nil
-	}
-	if v.TooLarge() {
-		return tooLarge(s.at), nil
-	}
-	if abort := r.chargeWrite(s.at, rowBytes(v)+len(s.topic)); abort != nil {
-		return abort, nil
-	}
-	return nil, r.st.Emit(s.topic, v)
-}
-
-// emitStep compiles an emit step.
-func (c *compiler) emitStep(body tree.Cursor, name string) step {
-	if !body.Object([]string{"topic", "value"}) {
-		return nil
-	}
-	s := &emitStep{at: name, value: c.expr(body.Field("value"), nil)}
-	s.topic = label(body.Field("topic"), "topic")
-	return s
-}
-
 // expectTaskStep aborts unless a task is held under an epoch.
 type expectTaskStep struct {
 	at    string

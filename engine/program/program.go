@@ -65,6 +65,11 @@ type State interface {
 	TaskEpoch(task string) (int64, error)
 	// Emit adds a message to the change feed.
 	Emit(topic string, v value.Value) error
+	// Append adds a message to a declared topic. The key may be empty.
+	Append(t *schema.Topic, key string, delayMillis int64, v value.Value) (*Abort, error)
+	// Ack acknowledges a delivery. The receipt must belong to the topic unless that is nil,
+	// and to the consumer unless that is empty.
+	Ack(t *schema.Topic, consumer, receipt string) (*Abort, error)
 }
 
 // The system's codes of aborts.

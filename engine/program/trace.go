@@ -128,6 +128,8 @@ func planOf(s step) StepTrace {
 		return StepTrace{Step: s.at, Kind: "each"}
 	case *emitStep:
 		return StepTrace{Step: s.at, Kind: "emit"}
+	case *ackStep:
+		return StepTrace{Step: s.at, Kind: "ack"}
 	case *expectTaskStep:
 		return StepTrace{Step: s.at, Kind: "expect_task"}
 	}

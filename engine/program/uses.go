@@ -1,14 +1,37 @@
 package program
 
-import "lockstep/engine/schema"
+import (
+	"slices"
 
-// Use is the access of one step to a table, or the topic that it emits to. Permissions to
+	"lockstep/engine/schema"
+)
+
+// Use is the access of one step to a table or a topic. Permissions to
 // run a program depend on these (package engine/access).
 type Use struct {
 	Step   string // as in aborts
-	Table  string // empty: it emits
-	Topic  string
+	Table  string // empty: it uses a topic
+	Topic  string // empty: any
 	Writes bool
+
+	Right    TopicRight
+	Consumer string // with TopicConsume; empty: any
+}
+
+// TopicRight is a way to use a topic.
+type TopicRight uint8
+
+// The ways to use a topic. All but the first concern declared topics.
+const (
+	TopicEmit TopicRight = iota
+	TopicAppend
+	TopicConsume
+	TopicRead
+)
+
+// UsesTopics reports whether the program uses a declared topic.
+func (p *Program) UsesTopics() bool {
+	return slices.ContainsFunc(p.uses, func(u Use) bool { return u.Right != TopicEmit })
 }
 
 // Uses returns the uses of all steps, including nested ones, in the order of the program.
@@ -37,7 +60,17 @@ func usesOf(list []step, into []Use) []Use {
 		case *deleteStep:
 			add(s.at, s.table, true)
 		case *emitStep:
-			into = append(into, Use{Step: s.at, Topic: s.topic, Writes: true})
+			use := Use{Step: s.at, Topic: s.topic, Writes: true}
+			if s.declared != nil {
+				use.Right = TopicAppend
+			}
+			into = append(into, use)
+		case *ackStep:
+			use := Use{Step: s.at, Right: TopicConsume, Consumer: s.consumer, Writes: true}
+			if s.topic != nil {
+				use.Topic = s.topic.Name
+			}
+			into = append(into, use)
 		case *ifStep:
 			into = usesOf(s.otherwise, usesOf(s.then, into))
 		case *eachStep:

@@ -258,9 +258,13 @@ func bind(t *Table, layout *TableLayout) (ok bool) {
 	return true
 }
 
-// assemble creates a schema from tables that have their numbers.
-func assemble(doc *Document, layout Layout, tables []*Table) *Schema {
+// assemble creates a schema from tables and topics that have their numbers.
+func assemble(doc *Document, layout Layout, tables []*Table, topics []*Topic) *Schema {
 	s := &Schema{Language: layout.Language, Doc: doc, Layout: layout, Tables: tables, byName: map[string]*Table{}, byID: map[uint32]*Table{}}
+	s.Topics, s.topicByID = topics, map[uint32]*Topic{}
+	for _, t := range topics {
+		s.topicByID[t.ID] = t
+	}
 	slices.SortFunc(s.Tables, func(a, b *Table) int { return strings.Compare(a.Name, b.Name) })
 	for _, t := range tables {
 		s.byName[t.Name], s.byID[t.ID] = t, t

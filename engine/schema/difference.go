@@ -12,6 +12,9 @@ type Change struct {
 	DroppedTables  []uint32 // numbers of tables whose rows and index entries are deleted
 	DroppedIndexes []uint32 // numbers of indexes whose entries are deleted, including those of dropped tables
 	Look           []Look   // tables whose rows must be checked before the new schema can be activated
+
+	AddsTopics    bool
+	DroppedTopics []uint32 // numbers of topics whose messages and consumers are deleted
 }
 
 // Look is a table whose existing rows must be converted, or conform to new indexes or checks.
@@ -27,7 +30,10 @@ type Look struct {
 // numbers, so that a replica that is opened during a change gets the same result as the
 // ones that began it. old is nil at first.
 func Difference(old, next *Schema) Change {
-	var c Change
+	c := Change{AddsTopics: len(next.topicsNotIn(old)) > 0}
+	for _, t := range old.topicsNotIn(next) {
+		c.DroppedTopics = append(c.DroppedTopics, t.ID)
+	}
 	if old == nil {
 		return c
 	}

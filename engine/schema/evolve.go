@@ -22,7 +22,7 @@ func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Ch
 	if checkRenames(old, doc, env, &ps); !ps.None() {
 		return nil, Change{}, ps.List()
 	}
-	tables := compileTables(doc, env, &ps)
+	tables, topics := compileTables(doc, env, &ps), compileTopics(doc, env, &ps)
 	if !ps.None() {
 		return nil, Change{}, ps.List()
 	}
@@ -30,6 +30,7 @@ func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Ch
 	if old != nil {
 		e.layout.NextTable, e.layout.NextIndex = old.Layout.NextTable, old.Layout.NextIndex
 	}
+	e.topics(old, topics)
 	for _, t := range tables {
 		var before *Table
 		if old != nil {
@@ -44,7 +45,7 @@ func Evolve(old *Schema, doc *Document, env *lang.Env, tx *lang.Tx) (*Schema, Ch
 	if !ps.None() {
 		return nil, Change{}, ps.List()
 	}
-	next := assemble(doc, e.layout, tables)
+	next := assemble(doc, e.layout, tables, topics)
 	return next, Difference(old, next), nil
 }
 
@@ -62,7 +63,7 @@ func Load(canonical, layout []byte, env *lang.Env) (*Schema, error) {
 		return nil, fmt.Errorf("schema: the stored schema: %w", err)
 	}
 	var ps tree.Problems
-	tables := compileTables(doc, env, &ps)
+	tables, topics := compileTables(doc, env, &ps), compileTopics(doc, env, &ps)
 	if !ps.None() {
 		return nil, fmt.Errorf("schema: compiling the stored schema document: %s", ps.List()[0])
 	}
@@ -71,7 +72,10 @@ func Load(canonical, layout []byte, env *lang.Env) (*Schema, error) {
 			return nil, fmt.Errorf("%w: it does not know all of table %s", errLayout, t.Name)
 		}
 	}
-	return assemble(doc, numbers, tables), nil
+	if !bindTopics(topics, numbers.Topics) {
+		return nil, fmt.Errorf("%w: it has other topics than the document", errLayout)
+	}
+	return assemble(doc, numbers, tables, topics), nil
 }
 
 type evolution struct {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/schema/tree"
 )
 
 // HintLanguage explains how to switch the language version, in problems about fields that need a
@@ -22,4 +23,15 @@ func HintLanguage(problems []Problem, version uint32) {
 				lang.EvolutionVersion, version, lang.EvolutionVersion)
 		}
 	}
+}
+
+// NeedServices reports whether a language version has the features of lang.ServicesVersion.
+// If not, it adds a problem that explains how to switch.
+func NeedServices(c tree.Cursor, version uint32, feature string) bool {
+	if version < lang.ServicesVersion {
+		c.Fail(tree.Malformed, "%s needs language version %d, and the group has %d. "+
+			"After `lockstep cluster format 4`, switch with the current schema: lockstep schema apply GROUP FILE --language %[2]d",
+			feature, lang.ServicesVersion, version)
+	}
+	return version >= lang.ServicesVersion
 }

@@ -17,6 +17,14 @@ type Layout struct {
 	NextTable uint32 // number of the next new table
 	NextIndex uint32 // number of the next new index
 	Tables    []TableLayout
+	LastTopic uint32 // number of the newest topic; 0 if there never was one
+	Topics    []TopicLayout
+}
+
+// TopicLayout has the number of a topic.
+type TopicLayout struct {
+	Name string
+	ID   uint32
 }
 
 // TableLayout has the numbers of a table and its parts, in byte order of their names.
@@ -68,6 +76,7 @@ var errLayout = errors.New("schema: the stored layout is damaged")
 //
 //	format byte, language, next table, next index, tables
 //	table:  name, id, next column, columns (name, id, fill), indexes (name, id)
+//	only if there ever was a topic: last topic, topics (name, id)
 //
 // Numbers are unsigned varints. Lists and names are preceded by their length. Fills are
 // in the binary form of package value.
@@ -84,6 +93,12 @@ func (l *Layout) AppendBinary(dst []byte) []byte {
 		dst = appendNumbers(dst, uint32(len(t.Indexes)))
 		for _, x := range t.Indexes {
 			dst = appendNumbers(appendName(dst, x.Name), x.ID)
+		}
+	}
+	if l.LastTopic > 0 {
+		dst = appendNumbers(dst, l.LastTopic, uint32(len(l.Topics)))
+		for _, t := range l.Topics {
+			dst = appendNumbers(appendName(dst, t.Name), t.ID)
 		}
 	}
 	return dst
@@ -116,6 +131,14 @@ func DecodeLayout(src []byte) (Layout, error) {
 			t.Indexes = append(t.Indexes, IndexLayout{Name: d.name(), ID: d.number()})
 		}
 		l.Tables = append(l.Tables, t)
+	}
+	if len(d.rest) > 0 {
+		if l.LastTopic = d.number(); l.LastTopic == 0 {
+			d.fail()
+		}
+		for range d.count() {
+			l.Topics = append(l.Topics, TopicLayout{Name: d.name(), ID: d.number()})
+		}
 	}
 	if d.err == nil && len(d.rest) > 0 {
 		d.err = fmt.Errorf("%w: %d bytes follow it", errLayout, len(d.rest))

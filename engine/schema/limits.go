@@ -24,6 +24,15 @@ const (
 	fillCost            = 100_000   // maximum cost of evaluating a default
 )
 
+// The limits and defaults of topics, which are also part of the language version.
+const (
+	MaxTopics           = 1_000 // in a schema
+	MaxMessageKeyBytes  = 1024
+	MaxDelayMillis      = 366 * dayMillis
+	defaultTopicBytes   = 10 << 30
+	defaultRetainMillis = 7 * dayMillis
+)
+
 // DocumentLimits returns the limits for parsing a schema document.
 func DocumentLimits() tree.Limits {
 	return tree.Limits{Bytes: MaxDocumentBytes, Depth: maxDocumentDepth, Nodes: maxDocumentNodes}

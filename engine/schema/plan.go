@@ -15,15 +15,16 @@ type Plan struct {
 	Adds    []string
 	Drops   []string // with their data, if they have any
 	Changes []string // converted columns, indexes that are rebuilt, and procedures with a new text
-	Lost    []Lost   // the dropped tables and columns
+	Lost    []Lost   // the dropped tables, columns and topics
 	Renames []Rename
 	Retires []Rename // old names that stop working
 }
 
-// Lost is a table or a column that is dropped with its data.
+// Lost is a table, a column or a topic that is dropped with its data.
 type Lost struct {
 	Place string
-	Table *Table // the table with the rows
+	Table *Table // the table with the rows; nil for a topic
+	Topic *Topic
 }
 
 // PlanOf compares a schema with its successor. old is nil at first.
@@ -52,6 +53,7 @@ func PlanOf(old, next *Schema) Plan {
 		}
 	}
 	p.procedures(section(was, "procedures"), section(is, "procedures"))
+	p.topics(old, next)
 	slices.Sort(p.Adds)
 	slices.Sort(p.Drops)
 	slices.Sort(p.Changes)
@@ -61,7 +63,7 @@ func PlanOf(old, next *Schema) Plan {
 
 func (p *Plan) lose(place string, t *Table) {
 	p.Drops = append(p.Drops, place)
-	p.Lost = append(p.Lost, Lost{place, t})
+	p.Lost = append(p.Lost, Lost{Place: place, Table: t})
 }
 
 // table compares two versions of a table.

@@ -16,9 +16,11 @@ type Schema struct {
 	Doc      *Document
 	Layout   Layout
 	Tables   []*Table // in byte order of their names
+	Topics   []*Topic // likewise
 
-	byName map[string]*Table
-	byID   map[uint32]*Table
+	byName    map[string]*Table
+	byID      map[uint32]*Table
+	topicByID map[uint32]*Topic
 }
 
 // Table returns the table with a name or old name, or nil.

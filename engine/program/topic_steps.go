@@ -1,0 +1,188 @@
+package program
+
+import (
+	"fmt"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
+)
+
+// The codes of aborts that concern topics.
+const (
+	CodeTopicFull = "topic_full"
+	CodeLeaseLost = "lease_lost"
+)
+
+const nanosPerMilli = 1_000_000
+
+// Filter compiles the filter of a consumer.
+func (c *Compiled) Filter(t *schema.Topic, src string) (*schema.Filter, error) {
+	return t.CompileFilter(c.env, src)
+}
+
+// emitStep adds a message to the change feed, and to its topic if that is declared.
+type emitStep struct {
+	at    string
+	topic string
+	value *lang.Expr
+
+	declared   *schema.Topic // may be nil
+	key, delay *lang.Expr    // may be nil
+}
+
+func (s *emitStep) run(r *run) (*Abort, error) {
+	if abort := r.begin(s.at); abort != nil {
+		return abort, nil
+	}
+	v, fault := s.value.Eval(r.f)
+	if fault != nil {
+		return faulted(s.at, fault), nil
+	}
+	if v.TooLarge() {
+		return tooLarge(s.at), nil
+	}
+	key, delayMillis, abort := s.options(r)
+	if abort != nil {
+		return abort, nil
+	}
+	if abort := r.chargeWrite(s.at, rowBytes(v)+len(s.topic)+len(key)); abort != nil {
+		return abort, nil
+	}
+	if s.declared != nil {
+		if abort, err := r.st.Append(s.declared, key, delayMillis, v); abort != nil || err != nil {
+			return placed(s.at, abort), err
+		}
+	}
+	return nil, r.st.Emit(s.topic, v)
+}
+
+// options evaluates the key and the delay. A negative delay means a time that has come already.
+func (s *emitStep) options(r *run) (key string, delayMillis int64, abort *Abort) {
+	var k, delay value.Value
+	var fault *lang.Fault
+	if s.key != nil {
+		k, fault = s.key.Eval(r.f)
+	}
+	if s.delay != nil && fault == nil {
+		delay, fault = s.delay.Eval(r.f)
+	}
+	switch {
+	case fault != nil:
+		return "", 0, faulted(s.at, fault)
+	case len(k.Str()) > schema.MaxMessageKeyBytes:
+		return "", 0, &Abort{Code: CodeLimitExceeded, Step: s.at, Message: fmt.Sprintf("a message's key has at most %d bytes", schema.MaxMessageKeyBytes)}
+	case delay.Duration() > schema.MaxDelayMillis*nanosPerMilli:
+		return "", 0, &Abort{Code: CodeLimitExceeded, Step: s.at, Message: delayLimit}
+	}
+	return k.Str(), (max(delay.Duration(), 0) + nanosPerMilli - 1) / nanosPerMilli, nil
+}
+
+const delayLimit = "a message's delay is at most 366 days"
+
+// placed adds the step to an abort of the state, which may be nil.
+func placed(at string, abort *Abort) *Abort {
+	if abort != nil {
+		abort.Step, abort.Message = at, clip(abort.Message)
+	}
+	return abort
+}
+
+// emitStep compiles an emit step.
+func (c *compiler) emitStep(body tree.Cursor, name string) step {
+	var optional []string
+	key, delay := body.Field("key"), body.Field("delay")
+	if c.env.Version() >= lang.ServicesVersion {
+		optional = []string{"key", "delay"}
+	}
+	options := key.Here() || delay.Here()
+	if options && !schema.NeedServices(body, c.env.Version(), "a key or a delay") || !body.Object([]string{"topic", "value"}, optional...) {
+		return nil
+	}
+	s := &emitStep{at: name, topic: label(body.Field("topic"), "topic")}
+	s.declared = c.schema.Topic(s.topic)
+	if options && s.declared == nil && s.topic != "" {
+		body.Field("topic").Fail(tree.Invalid, "a key or a delay needs a topic that the schema declares; %s", listed("topics", c.schema.TopicNames()))
+	}
+	s.value = c.message(body.Field("value"), s.declared)
+	s.key = c.expr(key, &lang.Type{Kind: lang.KString, Nullable: true})
+	s.delay = c.delay(delay)
+	return s
+}
+
+// message compiles the value of a message. t is nil if its topic is not declared.
+func (c *compiler) message(at tree.Cursor, t *schema.Topic) *lang.Expr {
+	switch {
+	case t == nil || t.Value.Kind == lang.KJSON:
+		return c.expr(at, nil)
+	case t.Value.Kind != lang.KObject && t.Value.Kind != lang.KList:
+		return c.expr(at, &t.Value)
+	}
+	x := c.expr(at, nil)
+	if x == nil {
+		return nil
+	}
+	x, err := x.Reshaped(t.Value)
+	if err != nil {
+		at.Fail(tree.Invalid, "the message doesn't fit the topic %s: %s", t.Name, err)
+	}
+	return x
+}
+
+// delay compiles an expression, or a plain duration like 5m.
+func (c *compiler) delay(at tree.Cursor) *lang.Expr {
+	if !at.Here() {
+		return nil
+	}
+	millis, plain := schema.ParseDuration(at.Node.Text)
+	if !plain {
+		return c.expr(at, &lang.Type{Kind: lang.KDuration, Nullable: true})
+	}
+	if millis > schema.MaxDelayMillis {
+		at.Fail(tree.Invalid, delayLimit)
+	}
+	return lang.Literal(value.OfDuration(millis*nanosPerMilli), lang.Type{Kind: lang.KDuration})
+}
+
+// ackStep acknowledges a message that a consumer has received.
+type ackStep struct {
+	at       string
+	topic    *schema.Topic // nil: any
+	consumer string        // empty: any
+	receipt  *lang.Expr
+}
+
+func (s *ackStep) run(r *run) (*Abort, error) {
+	if abort := r.begin(s.at); abort != nil {
+		return abort, nil
+	}
+	receipt, fault := s.receipt.Eval(r.f)
+	if fault != nil {
+		return faulted(s.at, fault), nil
+	}
+	if abort := r.chargeWrite(s.at, len(receipt.Str())); abort != nil {
+		return abort, nil
+	}
+	abort, err := r.st.Ack(s.topic, s.consumer, receipt.Str())
+	return placed(s.at, abort), err
+}
+
+// ackStep compiles an ack step.
+func (c *compiler) ackStep(body tree.Cursor, name string) step {
+	if !schema.NeedServices(body, c.env.Version(), "the step ack") || !body.Object([]string{"receipt"}, "topic", "consumer") {
+		return nil
+	}
+	s := &ackStep{at: name, receipt: c.expr(body.Field("receipt"), &lang.Type{Kind: lang.KString})}
+	topic, named := body.Field("topic").Text()
+	switch s.topic = c.schema.Topic(topic); {
+	case named && s.topic == nil:
+		body.Field("topic").Fail(tree.Invalid, "there is no topic %q; %s", topic, listed("topics", c.schema.TopicNames()))
+	case len(c.schema.Topics) == 0:
+		body.Fail(tree.Invalid, "there is nothing to acknowledge; declare a topic in the schema")
+	}
+	if s.consumer, named = body.Field("consumer").Text(); named && !schema.IsConsumerName(s.consumer) {
+		body.Field("consumer").Fail(tree.Invalid, "a consumer's name is no expression; it %s", schema.ConsumerNameForm)
+	}
+	return s
+}
