@@ -35,6 +35,8 @@
 //   - Client.Select reads the rows of an SQL statement into structs. Client.StreamSQL iterates
 //     over a result of any length.
 //   - Client.Changes follows the change feed.
+//   - Client.Topic appends and reads messages. Consumer.Work handles them, renews their leases and
+//     stops cleanly.
 //   - Client.Hold runs a function while a task is assigned to a node. The context may end too
 //     late, so every transaction of a holder should begin with the step of Held.Expect.
 //

@@ -32,6 +32,8 @@ type call struct {
 	id    string // a transaction's id, for errors
 	write bool   // an unanswered attempt may have changed something
 	long  bool   // one attempt may take all the remaining time
+
+	wait time.Duration // how long the server may hold the request on purpose
 }
 
 // answer is a 2xx answer.
@@ -211,7 +213,7 @@ func (t *tries) failure(c *Client, r *call) error {
 
 // attempt sends the request once.
 func (c *Client) attempt(ctx context.Context, server string, r *call) (*answer, error) {
-	limit := c.cfg.AttemptTimeout
+	limit := c.cfg.AttemptTimeout + r.wait
 	if r.long || len(c.servers) == 1 {
 		limit = 0
 	}

@@ -1,0 +1,131 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+const (
+	// DefaultGrace is how long Work may finish its messages after it was told to stop. Kubernetes
+	// kills a process after 30 seconds.
+	DefaultGrace = 20 * time.Second
+	// workWait is how long a receive of Work waits. It is short because stopping waits for it: a node
+	// could still lease messages to an abandoned request.
+	workWait = 2 * time.Second
+	// lastRequestTime is how long a stopping worker waits for a request beyond its normal end.
+	lastRequestTime = 3 * time.Second
+	// longestBackoff limits the default time before a failed message returns.
+	longestBackoff = 5 * time.Minute
+	// maxReasonBytes limits the part of a handler's error that the group stores.
+	maxReasonBytes = 1000
+)
+
+// ErrLeaseLost is the cause of a handler's context if another worker may have the message.
+var ErrLeaseLost = errors.New("the lease was lost: another worker may have the message")
+
+// ErrAcknowledged is returned by a handler whose transaction has acknowledged the message with an
+// ack step. It is not a failure.
+var ErrAcknowledged = errors.New("the message is already acknowledged")
+
+// Handler processes a message. It should return soon after its context ends.
+type Handler func(ctx context.Context, d *Delivery) error
+
+// WorkOptions configure Consumer.Work.
+type WorkOptions struct {
+	// Concurrency is the number of handlers that run at once; 0 means 1.
+	Concurrency int
+	// Batch is how many messages each of them receives at once, to handle one after another; 0 means
+	// 1. Larger batches are much faster for short work, but a crash repeats more messages.
+	Batch int
+	// Grace is how long handlers may continue after Work's context has ended; 0 means DefaultGrace.
+	Grace time.Duration
+	// Backoff returns the time before a failed message is delivered again. Nil means up to a second
+	// after the first attempt, doubling up to five minutes.
+	Backoff func(attempt int) time.Duration
+	// OnError receives the errors after which Work continues: failed handlers, lost leases and
+	// outages. It is called concurrently. Nil means slog's default logger.
+	OnError func(error)
+}
+
+// Work receives messages and calls handle for each. If handle returns nil, the message is
+// acknowledged. Otherwise it is retried later, with the error as the reason. Work renews the leases
+// meanwhile, and cancels a handler whose lease was lost or couldn't be renewed in time.
+//
+// When ctx ends, Work finishes the messages that it has and returns nil. After Grace it cancels the
+// handlers and gives the remaining messages back. It waits out outages, and returns an error only
+// if repeating can't help, such as unknown_consumer or forbidden.
+func (c *Consumer) Work(ctx context.Context, o WorkOptions, handle Handler) error {
+	if o.Concurrency < 0 || o.Batch < 0 || o.Grace < 0 {
+		return errors.New("client: Concurrency, Batch and Grace must not be negative")
+	}
+	if o.Backoff == nil {
+		o.Backoff = func(attempt int) time.Duration {
+			return jitter(min(time.Second<<min(max(attempt-1, 0), 16), longestBackoff))
+		}
+	}
+	if o.OnError == nil {
+		o.OnError = func(err error) { slog.Warn("lockstep worker", "topic", c.topic.name, "consumer", c.name, "error", err) }
+	}
+	w := &worker{WorkOptions: o, consumer: c, handle: handle}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	failures := make([]error, max(o.Concurrency, 1))
+	var all sync.WaitGroup
+	for i := range failures {
+		all.Go(func() {
+			defer stop()
+			failures[i] = w.run(ctx)
+		})
+	}
+	all.Wait()
+	return cmp.Or(failures...)
+}
+
+// worker has the arguments of a call of Work.
+type worker struct {
+	WorkOptions
+	consumer *Consumer
+	handle   Handler
+}
+
+// run handles one batch after another until ctx ends.
+func (w *worker) run(ctx context.Context) error {
+	receiving, cancel := outlive(ctx, workWait+lastRequestTime)
+	defer cancel()
+	handling, cancel := outlive(ctx, cmp.Or(w.Grace, DefaultGrace))
+	defer cancel()
+	for ctx.Err() == nil {
+		got, err := w.consumer.Receive(receiving, ReceiveOptions{Max: max(w.Batch, 1), Wait: workWait})
+		switch {
+		case err == nil && len(got.Messages) > 0:
+			w.process(handling, &got)
+		case err == nil || ctx.Err() != nil:
+		case isOutage(err):
+			w.OnError(err)
+			sleep(ctx, jitter(longestPause))
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+func isOutage(err error) bool {
+	var p *Problem
+	var u *Unavailable
+	return errors.As(err, &u) || errors.As(err, &p) && p.Retryable
+}
+
+// outlive returns a context that ends d after its parent.
+func outlive(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	stop := context.AfterFunc(parent, func() {
+		sleep(ctx, d)
+		cancel()
+	})
+	return ctx, func() { stop(); cancel() }
+}
