@@ -192,7 +192,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	o, done := m.adoptGuess(g)
 	if !done {
 		prog, params, ok := bind(m.compiled, it)
-		if !ok || (prog.ImportsInto() != nil || prog.Over != nil) && m.format < FormatImports {
+		if !ok || m.format < formatFor(prog) {
 			return outcome.Verdict{Kind: outcome.StaleSchema}, nil
 		}
 		m.revision++
@@ -267,9 +267,9 @@ func (m *Machine) record(o *outcome.Outcome) {
 	feed := m.recordFeed(o, id)
 
 	// The digest is a hash chain over every executed transaction: the previous digest,
-	// the id, the outcome, each write in order, and the emitted messages. It does not
-	// include the key under which the outcome is stored, because that depends on
-	// retention.
+	// the id, the outcome, each write in order, the emitted messages, and the records of
+	// topics. It does not include the key under which the outcome is stored, because that
+	// depends on retention.
 	d := append(m.probe[:0], m.digest[:]...)
 	d = appendPart(d, id)
 	d = appendPart(d, val)
@@ -281,6 +281,7 @@ func (m *Machine) record(o *outcome.Outcome) {
 	if feed != nil {
 		d = appendPart(d, feed)
 	}
+	d = m.rows.appendRecords(d)
 	m.digest = sha256.Sum256(d)
 	m.probe = d
 }

@@ -103,7 +103,7 @@ func (c *callers) caller(it *entry.Item) value.Value {
 // runFor runs the program of the present item with the caller's permissions. A forbidden
 // step aborts the item like any other failing step.
 func (e *executor) runFor(it *entry.Item, prog *program.Program, nowMillis int64) (value.Value, *program.Abort, error) {
-	if e.callers.judge == nil {
+	if e.callers.judge == nil || prog.Operation != nil && prog.Operation.Own {
 		result, abort, err := e.run(it, prog, e)
 		e.nameValues(abort, it, prog, nowMillis)
 		return result, abort, err

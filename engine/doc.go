@@ -18,6 +18,9 @@
 // Outcomes (packed.go) and the change feed (feed.go) are appended in the order of
 // execution, many to a record, so that the store doesn't have to sort or merge them.
 //
+// An operation is a transaction with a Go function instead of steps (operations.go). Topics
+// and consumers change through operations (package topic).
+//
 // # Rows in memory
 //
 // Changed and recently used rows are cached in their stored form (rowcache.go). An item
@@ -53,7 +56,7 @@
 // # Replicated state
 //
 // The state consists of rows, index entries, outcomes, session windows, the change feed,
-// tasks, the schema, a schema change in progress, the access table, and counters
+// topics, tasks, the schema, a schema change in progress, the access table, and counters
 // (keyspace.go). Snapshots and the content digest cover all of it. Formats of log and state
 // change only at an entry that raises the group's format (format.go), so old logs always
 // replay to the same bytes.

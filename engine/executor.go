@@ -5,6 +5,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/topic"
 	"lockstep/engine/value"
 )
 
@@ -17,6 +18,7 @@ type executor struct {
 	dropped  *drops
 	revision uint64 // of the last item
 	trace    func(*program.Trace)
+	topicEnv func() topic.Env // nil in speculation
 
 	frame   lang.Frame
 	meter   lang.Meter
@@ -94,6 +96,9 @@ func (e *executor) prepare(b *entry.Batch, it *entry.Item, prog *program.Program
 
 // run runs the program of the present item on the rows that its caller may see.
 func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State) (value.Value, *program.Abort, error) {
+	if prog.Operation != nil {
+		return e.runOperation(prog.Operation)
+	}
 	if prog.ImportsInto() != nil {
 		return e.runImport(prog, rows, it.ID.Caller)
 	}

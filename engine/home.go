@@ -1,6 +1,10 @@
 package engine
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"lockstep/engine/topic"
+)
 
 // Home has what a group's log takes from the catalog of its cluster. A state that is
 // restored into another cluster or group takes these values from there, because revisions
@@ -17,7 +21,7 @@ type Home struct {
 	// must be higher.
 	Revision, Epoch uint64
 	// Another means that the state becomes that of another group, whose nodes have never
-	// held any of its tasks.
+	// held any of its tasks. Its push consumers are paused.
 	Another bool
 }
 
@@ -45,6 +49,10 @@ func (m *Machine) MoveTo(h Home) error {
 			m.tasks.markDirty(m.tasks.list[i].Name)
 		}
 		m.tasks.list = nil
+		m.rows.begin()
+		if err := topic.PausePush(overlayRecords{&m.executor}, m.topicEnv()); err != nil {
+			return err
+		}
 	}
 	m.epoch = max(m.epoch, h.Epoch)
 	if h.Revision > m.revision {

@@ -19,11 +19,13 @@ const (
 	spaceTasks    = 0x07 // tasks by name, with their last assignments
 	spaceChange   = 0x08 // the schema change in progress, and the results of the last ones
 	spacePacked   = 0x09 // packed outcomes by slice
-	spaceEnd      = 0x0a
+	spaceMessages = 0x0a // messages by topic, then offset (package topic)
+	spaceTopics   = 0x0b // counters, ids and consumers by topic
+	spaceEnd      = 0x0c
 )
 
 // TableEnd returns where an SSTable that begins with a key must end (store.Options).
-// Outcomes and the change feed are only appended to. In SSTables of their own they are
+// Outcomes, messages and the feed are only appended to. In SSTables of their own they are
 // not rewritten when compactions merge rows and the records of each commit. They must
 // also come after the rows: a compaction takes along the new SSTables next to its own, as
 // far as the next old one.
@@ -41,6 +43,8 @@ func TableEnd(first []byte) []byte {
 		return []byte{spaceTasks}
 	case space < spacePacked:
 		return []byte{spacePacked}
+	case space < spaceTopics: // packed outcomes, or messages
+		return []byte{space + 1}
 	}
 	return nil
 }

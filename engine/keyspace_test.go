@@ -19,6 +19,8 @@ func TestTablesHoldWhatGrowsOrWhatChanges(t *testing.T) {
 		{{spaceFeed, 0, 0, 0, 0, 0, 0, 0, 1}, {spaceFeed, 0xff}},
 		{{spaceTasks, 'a'}, changeKey()},
 		{packedKey(1, packedRecord, 0), packedKey(1, packedBlock, 0), packedKey(2, packedRecord, 0)},
+		{prefixKey(spaceMessages, 1), prefixKey(spaceMessages, 2)},
+		{prefixKey(spaceTopics, 1), prefixKey(spaceTopics, 2)},
 	}
 	for i, part := range parts {
 		for j, first := range part {

@@ -193,6 +193,7 @@ func Open(store Store, opt Options) (*Machine, error) {
 	}
 	m.rows.init(m.store, store, opt.memory())
 	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
+	m.initTopics()
 	m.speculation.init(opt.Cores, m)
 	if err := m.load(); err != nil {
 		return nil, fmt.Errorf("load the copy's state: %w", err)

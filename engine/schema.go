@@ -115,6 +115,7 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 		m.keepDrops(old.Schema)
 	}
 	m.retireSchema(old, &what)
+	deleteTopics(m.batch, what.DroppedTopics)
 	m.expireDrops()
 	m.storeSchema(next)
 	m.rows.drop()

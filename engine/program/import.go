@@ -6,7 +6,6 @@ import (
 
 	"lockstep/engine/lang"
 	"lockstep/engine/schema"
-	"lockstep/engine/value"
 )
 
 // A batch of an import is logged like an inline transaction. Its source is importPrefix,
@@ -89,16 +88,9 @@ func (c *Compiled) compileImport(source []byte) (*Program, *Refusal) {
 		}
 		im.columns = append(im.columns, at)
 	}
-	params, fields := &lang.ObjectType{}, []string(nil)
-	for _, p := range importParams {
-		params.Fields, fields = append(params.Fields, p.Type), append(fields, p.Name)
-	}
-	params.Shape = value.NewShape("import", fields)
-	return &Program{
-		Params: importParams[:], ParamsType: params, forms: paramForms(importParams[:]), Slots: schema.FirstSlot,
-		ResultType: lang.Type{Kind: lang.KJSON}, uses: []Use{{Step: importStep, Table: t.Name, Writes: true}},
-		importer: im, scratch: c.scratch,
-	}, nil
+	p := c.builtIn("import", importParams[:])
+	p.importer, p.uses = im, []Use{{Step: importStep, Table: t.Name, Writes: true}}
+	return p, nil
 }
 
 func (c *Compiled) importTable(name string) (*schema.Table, *Refusal) {

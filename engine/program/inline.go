@@ -12,6 +12,9 @@ import (
 // is cached. All replicas accept or reject the same texts, because that depends only on
 // the text and the schema.
 func (c *Compiled) Inline(source []byte) (*Program, *Refusal) {
+	if IsOperation(source) {
+		return c.compileOperation(source)
+	}
 	if IsOver(source) {
 		return c.compileOver(source)
 	}

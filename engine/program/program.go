@@ -20,6 +20,7 @@ type Program struct {
 
 	KnownReads []KnownRead // only of procedures
 	Over       *Over       // nil unless it is a batch of a run over a table
+	Operation  *Operation  // nil unless the engine runs a function instead of steps
 
 	steps  []step
 	uses   []Use

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -42,36 +41,13 @@ func (c *Replica) Execute(ctx context.Context, doc []byte) (outcome.Outcome, err
 	if err != nil {
 		return outcome.Outcome{}, err
 	}
-	r := order.Request{}
-	r.Item.Fingerprint = fingerprint
-	for {
-		compiled := c.State.Compiled()
-		if compiled == nil {
-			return outcome.Outcome{}, errors.New("the group has no schema yet")
-		}
-		typed, refusal := program.ParseTransaction(doc, compiled)
-		if refusal != nil {
-			return outcome.Outcome{}, refusal
-		}
-		r.Item = entry.Item{ID: r.Item.ID, Fingerprint: fingerprint, Proc: int32(typed.Proc), Params: typed.Params, Source: typed.Source}
-		r.SchemaVersion = compiled.Version
-		v, err := c.Order(ctx, &r)
-		switch {
-		case err != nil:
-			return outcome.Outcome{}, err
-		case v.Kind == outcome.StaleSchema:
-			if err := c.State.WaitRevision(ctx, compiled.Version+1); err != nil {
-				return outcome.Outcome{}, err
-			}
-			continue
-		case v.Kind != outcome.Executed && v.Kind != outcome.Duplicate:
-			return outcome.Outcome{}, fmt.Errorf("the log gave no outcome (verdict %d)", v.Kind)
-		case !v.Outcome.Committed:
-			return v.Outcome, &router.Problem{Code: v.Outcome.Code, Group: c.Group, Step: v.Outcome.Step, Detail: v.Outcome.Message}
-		}
-		// The node reads the catalog next, so its replica must have the change.
-		return v.Outcome, c.State.WaitRevision(ctx, v.Outcome.Revision)
+	o, err := c.executeTyped(ctx, fingerprint, func(compiled *program.Compiled) (program.Typed, *program.Refusal) {
+		return program.ParseTransaction(doc, compiled)
+	})
+	if err == nil && !o.Committed {
+		err = &router.Problem{Code: o.Code, Group: c.Group, Step: o.Step, Detail: o.Message}
 	}
+	return o, err
 }
 
 // Assign orders an assignment with the epoch after last. It returns false if another one came

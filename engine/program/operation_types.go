@@ -1,0 +1,49 @@
+package program
+
+import "lockstep/engine/lang"
+
+// operations declares the operations by name. It is read-only. Durations are in milliseconds.
+var operations = map[string]operationType{
+	"topic.append":    {1, []Param{scalarParam("messages", lang.KBytes)}, usesTopicEnd},
+	"topic.housekeep": {1, nil, nil},
+	"topic.configure": {3, []Param{scalarParam("config", lang.KBytes), scalarParam("end", lang.KBool), scalarParam("revision", lang.KUint)}, usesDeadLetters},
+	"topic.seek":      {2, []Param{scalarParam("end", lang.KBool), scalarParam("revision", lang.KUint)}, usesWholeTopic},
+	"topic.remove":    {2, nil, usesWholeTopic},
+	"topic.pause":     {2, []Param{scalarParam("paused", lang.KBool)}, usesConsumer},
+	"topic.receive":   {2, []Param{scalarParam("lease", lang.KInt), scalarParam("max", lang.KInt)}, usesConsumer},
+	"topic.ack":       {2, []Param{stringsParam("receipts")}, usesConsumer},
+	"topic.retry":     {2, []Param{scalarParam("after", lang.KInt), scalarParam("reason", lang.KString), stringsParam("receipts")}, usesConsumer},
+	"topic.extend":    {2, []Param{scalarParam("lease", lang.KInt), stringsParam("receipts")}, usesConsumer},
+	"topic.redrive":   {2, []Param{scalarParam("max", lang.KInt)}, usesConsumer},
+}
+
+// OperationStep is the step in the aborts of operations.
+const OperationStep = "operation"
+
+func scalarParam(name string, kind lang.Kind) Param { return Param{name, lang.Type{Kind: kind}} }
+
+func stringsParam(name string) Param {
+	return Param{name, lang.Type{Kind: lang.KList, Elem: &lang.Type{Kind: lang.KString}}}
+}
+
+func usesTopicEnd(targets []string) []Use {
+	return []Use{{Step: OperationStep, Topic: targets[0], Right: TopicAppend, Writes: true}}
+}
+
+func usesWholeTopic(targets []string) []Use {
+	return []Use{{Step: OperationStep, Topic: targets[0], Right: TopicConsume, Writes: true}}
+}
+
+func usesConsumer(targets []string) []Use {
+	uses := usesWholeTopic(targets)
+	uses[0].Consumer = targets[1]
+	return uses
+}
+
+// usesDeadLetters takes a third target: the topic for dead letters, which may be empty.
+func usesDeadLetters(targets []string) []Use {
+	if targets[2] == "" {
+		return usesWholeTopic(targets)
+	}
+	return append(usesWholeTopic(targets), usesTopicEnd(targets[2:])...)
+}

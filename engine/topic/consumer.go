@@ -1,0 +1,210 @@
+package topic
+
+import (
+	"cmp"
+	"slices"
+
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+)
+
+// consumer is a consumer that a call has opened.
+type consumer struct {
+	tx     *txn
+	log    *log
+	name   string
+	stored []byte
+
+	Config
+	progress
+	created                   uint64
+	paused                    bool
+	acknowledged, redelivered uint64
+	lastError                 string
+
+	// Dead messages have their own area, because they outlive a seek.
+	deadArea  uint64
+	dead      queue
+	deadBytes int64
+}
+
+// progress is the part of a consumer that a seek replaces.
+type progress struct {
+	area                            uint64
+	prefix                          []byte // of the area
+	cursor                          uint64 // the first offset that it has not seen
+	lastReceive                     uint64 // revision of the last delivery
+	pending, ready, leased, delayed queue
+}
+
+func (c *consumer) fields(to *codec) {
+	c.Config.fields(to)
+	numbers(to, &c.created, &c.acknowledged, &c.redelivered, &c.deadArea, &c.area, &c.cursor, &c.lastReceive)
+	numbers(to, &c.deadBytes)
+	flags(to, &c.paused)
+	texts(to, &c.lastError)
+	for _, q := range []*queue{&c.pending, &c.ready, &c.leased, &c.delayed, &c.dead} {
+		q.fields(to)
+	}
+}
+
+func (c *consumer) bindQueues() {
+	c.prefix = c.log.areaPrefix(c.area)
+	c.pending.bind(c.tx, c.prefix, areaPending)
+	c.ready.bind(c.tx, c.prefix, areaReady)
+	c.leased.bind(c.tx, c.prefix, areaLeased)
+	c.delayed.bind(c.tx, c.prefix, areaDelayed)
+	c.dead.bind(c.tx, c.log.areaPrefix(c.deadArea), areaDead)
+}
+
+func (l *log) areaPrefix(area uint64) []byte { return numbered(subkey(l.state, keyArea, ""), area) }
+
+func (l *log) newArea() uint64 {
+	l.areas++
+	return l.areas
+}
+
+func (tx *txn) consumer(ref Ref) (*consumer, error) {
+	l, err := tx.log(ref.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if c := l.consumer(ref.Consumer); c != nil {
+		return c, nil
+	}
+	return nil, abort(CodeUnknownConsumer, "topic %s has no consumer %s; create it first", l.Name, quote(ref.Consumer))
+}
+
+// consumer opens a consumer; nil if there is none.
+func (l *log) consumer(name string) *consumer {
+	for _, c := range l.opened {
+		if c.name == name {
+			return c
+		}
+	}
+	c := &consumer{tx: l.tx, log: l, name: name}
+	if c.stored = l.tx.load(subkey(l.state, keyConsumer, name), c); c.stored == nil {
+		return nil
+	}
+	c.bindQueues()
+	l.opened = append(l.opened, c)
+	return c
+}
+
+// consumerNames reads a sorted list. A scan would pass over many old versions of busy consumers.
+func (l *log) consumerNames() (all names) {
+	l.tx.get(subkey(l.state, keyNames, ""), &all)
+	return all
+}
+
+func (l *log) setConsumerNames(all names) {
+	slices.Sort(all)
+	l.tx.put(subkey(l.state, keyNames, ""), &all)
+}
+
+func (l *log) consumers() (all []*consumer) {
+	for _, name := range l.consumerNames() {
+		if c := l.consumer(name); l.tx.expect(c != nil, l.state) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// configure creates a consumer, or changes its settings and keeps its position.
+func (l *log) configure(name string, cfg Config, from From) (Configured, error) {
+	cfg.Mode, cfg.LeaseMillis = cmp.Or(cfg.Mode, Shared), cmp.Or(cfg.LeaseMillis, DefaultLeaseMillis)
+	if cfg.DeadLetters != "" {
+		cfg.Attempts = cmp.Or(cfg.Attempts, DefaultAttempts)
+	}
+	if err := l.checkConfig(&cfg); err != nil {
+		return Configured{}, err
+	}
+	c := l.consumer(name)
+	if c == nil {
+		return Configured{Created: true}, l.create(name, cfg, from)
+	}
+	if cfg.Mode != c.Mode && c.pending.count > 0 {
+		return Configured{}, abort(program.CodeConflict, "mode: consumer %s is %s and has messages in progress; acknowledge them or seek before you change its mode", name, c.Mode)
+	}
+	c.Config = cfg
+	return Configured{}, nil
+}
+
+func (l *log) checkConfig(cfg *Config) error {
+	switch {
+	case cfg.Mode != Ordered && cfg.Mode != Shared:
+		return invalid("mode must be ordered or shared, not %s", quote(cfg.Mode))
+	case cfg.Attempts < 0 || cfg.Attempts > MaxAttempts:
+		return invalid("attempts must be between 1 and %d", MaxAttempts)
+	case cfg.DeadLetters == l.Name:
+		return invalid("dead_letters must name another topic than %s", l.Name)
+	case cfg.DeadLetters != "" && l.tx.Schema.Topic(cfg.DeadLetters) == nil:
+		return invalid("dead_letters: there is no topic %s; declare it under topics in the schema", quote(cfg.DeadLetters))
+	case len(encode(cfg)) > maxConfigBytes:
+		return invalid("the settings of a consumer may have at most %d bytes; shorten its filter or headers", maxConfigBytes)
+	}
+	_, err := l.filter(cfg.Filter)
+	return cmp.Or(err, checkDuration("lease", cfg.LeaseMillis, MaxLeaseMillis))
+}
+
+func checkDuration(field string, millis, limit int64) error {
+	if millis < 0 || millis > limit {
+		return invalid("%s must not be negative or longer than %dd", field, limit/day)
+	}
+	return nil
+}
+
+func (l *log) create(name string, cfg Config, from From) error {
+	if !schema.IsConsumerName(name) {
+		return invalid("%s is no name for a consumer: a name %s", quote(name), schema.ConsumerNameForm)
+	}
+	others := l.consumerNames()
+	if len(others) >= MaxConsumers {
+		return abort(program.CodeLimitExceeded, "topic %s has %d consumers, which is the limit; delete unused ones", l.Name, MaxConsumers)
+	}
+	l.setConsumerNames(append(others, name))
+	c := &consumer{tx: l.tx, log: l, name: name, Config: cfg, created: l.tx.Revision, deadArea: l.newArea()}
+	l.opened = append(l.opened, c)
+	return c.seek(from)
+}
+
+// seek moves the cursor and forgets the pending messages, which makes their receipts invalid.
+func (c *consumer) seek(from From) error {
+	offset, err := c.log.offsetOf(from)
+	if err != nil {
+		return err
+	}
+	c.log.discard(c.area, &c.pending)
+	c.progress = progress{area: c.log.newArea(), cursor: offset}
+	c.bindQueues()
+	return nil
+}
+
+func (c *consumer) remove() {
+	l := c.log
+	l.discard(c.area, &c.pending)
+	l.discard(c.deadArea, &c.dead)
+	l.deadBytes -= c.deadBytes
+	l.setConsumerNames(slices.DeleteFunc(l.consumerNames(), func(name string) bool { return name == c.name }))
+	l.opened = slices.DeleteFunc(l.opened, func(other *consumer) bool { return other == c })
+	c.tx.delete(subkey(l.state, keyConsumer, c.name))
+}
+
+// PausePush pauses all push consumers, so that a fork or a restored group calls no webhooks.
+func PausePush(s Store, env Env) error {
+	_, err := update(s, env, func(tx *txn) error {
+		for _, c := range tx.pushed() {
+			c.paused = true
+		}
+		return nil
+	})
+	return err
+}
+
+func (tx *txn) pushed() (all []*consumer) {
+	for _, t := range tx.declared() {
+		all = append(all, tx.open(t).consumers()...)
+	}
+	return slices.DeleteFunc(all, func(c *consumer) bool { return c.Push == nil })
+}

@@ -1,0 +1,31 @@
+// Package topic keeps a group's topics and consumers in an ordered key-value store.
+//
+// # How data flows
+//
+//	Append, Receive, Ack, … → program.Typed → the log → Run → Store
+//	emit and ack steps → EmitStep, AckStep → Store
+//	a snapshot → Reader
+//
+// A topic is a list of messages with dense offsets, stored many to a record (log.go). A consumer
+// is a cursor in that list. Only messages that the cursor has passed and nobody has acknowledged
+// have a record of their own (pending.go):
+//
+//	cursor → blocked → delayed → ready → leased → acknowledged
+//	                      ↑        ↑       │
+//	                      └────────┴───────┴→ dead, until Redrive
+//
+// A message skips the states that it does not need. It is blocked while an earlier message with
+// its key is pending. A consumer keeps a copy of each dead message, so these don't hold back
+// retention. The copy is deleted when the dead letter leaves its topic; without a dead letter it stays.
+//
+// # Time
+//
+// Delays and retention use tx.now. Leases and ids use a clock that one entry moves by at most a
+// second, so leases don't expire during an outage. Nothing happens without an entry:
+// Reader.Due tells the primary when to log housekeeping (housekeep.go).
+//
+// # What it never does
+//
+// It keeps nothing in memory between calls, except compiled filters. It reads no clock and checks no
+// rights. It does not undo its writes after an abort; the engine does that.
+package topic

@@ -1,0 +1,223 @@
+package topic
+
+import (
+	"bytes"
+	"encoding/binary"
+	"sort"
+	"strconv"
+
+	"lockstep/engine/schema"
+)
+
+// log is a topic that a call has opened.
+type log struct {
+	*schema.Topic
+	tx              *txn
+	messages, state []byte // prefixes of its keys
+	stored          []byte
+	opened          []*consumer
+	window          []Message // those that were read last
+
+	first, next     uint64 // offsets
+	trimmedRevision uint64 // of the last message that retention deleted
+	areas           uint64 // number of the last area
+	bytes           int64  // of its segments
+	deadBytes       int64  // of its consumers' dead messages
+	sweepAtMillis   int64  // no sweep is due before this tx.now
+	ids, garbage    queue
+}
+
+func (l *log) fields(c *codec) {
+	numbers(c, &l.first, &l.next, &l.trimmedRevision, &l.areas)
+	numbers(c, &l.bytes, &l.deadBytes, &l.sweepAtMillis)
+	l.ids.fields(c)
+	l.garbage.fields(c)
+}
+
+// segment is a record of messages from one append. Its key is its last offset, so one seek
+// finds the segment of any message.
+type segment struct {
+	first, revision uint64
+	timeMillis      int64
+	messages        []Message
+	bytes           int64 // as stored, with its key
+}
+
+func (s *segment) fields(c *codec) {
+	numbers(c, &s.first, &s.revision)
+	numbers(c, &s.timeMillis)
+	list(c, &s.messages, (*Message).content)
+}
+
+func (s *segment) end() uint64 { return s.first + uint64(len(s.messages)) }
+
+func (tx *txn) log(name string) (*log, error) {
+	if tx.Schema == nil || tx.Schema.Topic(name) == nil {
+		return nil, abort(CodeUnknownTopic, "there is no topic %s; declare it under topics in the schema", quote(name))
+	}
+	return tx.open(tx.Schema.Topic(name)), nil
+}
+
+func (tx *txn) open(t *schema.Topic) *log {
+	for _, l := range tx.logs {
+		if l.ID == t.ID {
+			return l
+		}
+	}
+	l := &log{
+		Topic: t, tx: tx,
+		messages: binary.BigEndian.AppendUint32([]byte{tx.MessageSpace}, t.ID),
+		state:    binary.BigEndian.AppendUint32([]byte{tx.StateSpace}, t.ID),
+	}
+	l.ids.bind(tx, l.state, keyIDsByAge)
+	l.garbage.bind(tx, l.state, keyGarbage)
+	l.stored = tx.load(subkey(l.state, keyHeader, ""), l)
+	tx.logs = append(tx.logs, l)
+	return l
+}
+
+func (l *log) save() {
+	for _, c := range l.opened {
+		l.tx.putIfChanged(subkey(l.state, keyConsumer, c.name), c, c.stored)
+	}
+	l.tx.putIfChanged(subkey(l.state, keyHeader, ""), l, l.stored)
+}
+
+// append appends the drafts whose ids are new.
+func (l *log) append(drafts []Draft) (Appended, error) {
+	result := Appended{FirstOffset: l.next}
+	if len(drafts) == 0 || len(drafts) > MaxAppend {
+		return result, invalid("an append must have 1 to %d messages, not %d", MaxAppend, len(drafts))
+	}
+	messages := make([]Message, 0, len(drafts))
+	for i, d := range drafts {
+		if err := d.Check(); err != nil {
+			return result, invalid("message %d: %v", i+1, err)
+		}
+		if d.ID == "" || l.claimID(d.ID, l.next+uint64(len(messages))) {
+			messages = append(messages, Message{ID: d.ID, Key: d.Key, Value: d.Value, DelayMillis: d.DelayMillis})
+		}
+	}
+	l.rememberIDs(messages)
+	result.Appended, result.Duplicates = len(messages), len(drafts)-len(messages)
+	result.ID = Message{ID: drafts[0].ID, Revision: l.tx.Revision, Offset: l.next}.named().ID
+	return result, l.write(messages)
+}
+
+// claimID reports whether an id is new, and then stores it.
+func (l *log) claimID(id string, offset uint64) bool {
+	key, at := subkey(l.state, keyID, id), number(offset)
+	if l.tx.get(key, &at) {
+		return false
+	}
+	l.tx.put(key, &at)
+	return true
+}
+
+// rememberIDs lists the ids of the next messages by age, so that a sweep can delete them.
+func (l *log) rememberIDs(messages []Message) {
+	var ids names
+	for i := range messages {
+		if id := messages[i].ID; id != "" {
+			ids = append(ids, id)
+		}
+		if len(ids) == recordMessages || len(ids) > 0 && i == len(messages)-1 {
+			l.ids.add(place{l.tx.ClockMillis, l.next + uint64(i)}, &ids)
+			ids = ids[:0]
+		}
+	}
+}
+
+// write stores all messages at the end of the topic, or none if they don't fit.
+func (l *log) write(messages []Message) error {
+	var keys, records [][]byte
+	next, total := l.next, int64(0)
+	for len(messages) > 0 {
+		n, size := 0, 0
+		for ; n < min(len(messages), recordMessages) && size < recordBytes; n++ {
+			size += messages[n].size()
+		}
+		s := segment{first: next, revision: l.tx.Revision, timeMillis: l.tx.NowMillis, messages: messages[:n]}
+		key, raw := numbered(l.messages, s.end()-1), encode(&s)
+		keys, records = append(keys, key), append(records, raw)
+		next, total, messages = s.end(), total+int64(len(key)+len(raw)), messages[n:]
+	}
+	if used := l.bytes + l.deadBytes; total > 0 && used+total > l.MaxBytes {
+		return abort(CodeFull, "topic %s has %d of at most %d bytes and no room for %d more; let its consumers catch up, redrive their dead messages, delete unused consumers, or raise max_size", l.Name, used, l.MaxBytes, total)
+	}
+	for i, key := range keys {
+		l.tx.set(key, records[i])
+	}
+	l.next, l.bytes = next, l.bytes+total
+	return nil
+}
+
+func (m *Message) size() int { return len(m.ID) + len(m.Key) + len(m.Value) }
+
+func (m *Message) dueMillis() int64 { return m.TimeMillis + m.DelayMillis }
+
+// named gives a message an id if its sender did not. The id has the revision, because a
+// recovery may reuse offsets.
+func (m Message) named() Message {
+	if m.ID == "" {
+		m.ID = strconv.FormatUint(m.Revision, 10) + "-" + strconv.FormatUint(m.Offset, 10)
+	}
+	return m
+}
+
+// segments reads the segments of up to n messages, from a retained offset on.
+func (l *log) segments(offset uint64, n int) (found []segment) {
+	from, size := numbered(l.messages, offset), 0
+	l.tx.scan(l.messages, from, func(key, raw []byte) bool {
+		s := segment{bytes: int64(len(key) + len(raw))}
+		if !l.tx.expect(decode(bytes.Clone(raw), &s), key) {
+			return false
+		}
+		for i := range s.messages {
+			m := &s.messages[i]
+			m.Offset, m.Revision, m.TimeMillis = s.first+uint64(i), s.revision, s.timeMillis
+		}
+		found, size = append(found, s), size+len(raw)
+		return s.end() < min(offset+uint64(n), l.next) && size < readAheadBytes
+	})
+	if !l.tx.expect(len(found) > 0 && found[0].first <= offset && offset < found[0].end(), from) {
+		return nil
+	}
+	return found
+}
+
+// message returns a retained message. It reads further ahead as long as the offsets are consecutive.
+func (l *log) message(offset uint64) Message {
+	ahead := 1
+	if n := uint64(len(l.window)); n > 0 && offset >= l.window[0].Offset {
+		if i := offset - l.window[0].Offset; i < n {
+			return l.window[i]
+		} else if i == n {
+			ahead = min(4*len(l.window), recordMessages)
+		}
+	}
+	l.window = l.window[:0]
+	for _, s := range l.segments(offset, ahead) {
+		l.window = append(l.window, s.messages...)
+	}
+	if len(l.window) == 0 {
+		return Message{} // the txn has the error
+	}
+	return l.window[offset-l.window[0].Offset]
+}
+
+// offsetOf returns the offset of the first message at or after a position.
+func (l *log) offsetOf(from From) (uint64, error) {
+	switch {
+	case from.End:
+		return l.next, nil
+	case from.Revision == 0:
+		return l.first, nil
+	case from.Revision > l.tx.Revision:
+		return 0, invalid("from: the group has not reached revision %d; it is at %d", from.Revision, l.tx.Revision)
+	case from.Revision < l.trimmedRevision:
+		return 0, abort(CodeTrimmed, "topic %s only retains the messages after revision %d; begin there, or at its start", l.Name, l.trimmedRevision)
+	}
+	n := sort.Search(int(l.next-l.first), func(i int) bool { return l.message(l.first+uint64(i)).Revision > from.Revision })
+	return l.first + uint64(n), nil
+}

@@ -1,0 +1,203 @@
+package topic
+
+import "cmp"
+
+// state is the state of a pending message. The numbers are stored.
+type state int
+
+const (
+	unsaved state = iota // it has no record yet
+	blocked
+	delayed
+	ready
+	leased
+)
+
+// pending is a message that a consumer's cursor has passed, and that is neither acknowledged nor dead.
+type pending struct {
+	offset uint64
+	state  state
+	// dueMillis is the end of its lease by Env.ClockMillis, or else of its delay by tx.now.
+	dueMillis int64
+	key       string // empty if no other message has to wait for it
+	successor uint64 // offset of the next message with its key, plus one; 0: none
+	copied    bool   // the consumer has the message, because the topic had deleted it
+	size      int    // of the message
+
+	attempts, failures int
+	delivery
+}
+
+// delivery describes the last time that a message was given to a worker.
+type delivery struct {
+	revision, incarnation uint64
+	failed                bool   // it has been counted as a failure
+	returned              bool   // the worker has given it back
+	reason                string // why, if the message is about to be dead
+}
+
+func (p *pending) fields(c *codec) {
+	numbers(c, &p.state)
+	numbers(c, &p.dueMillis)
+	numbers(c, &p.successor, &p.revision, &p.incarnation)
+	numbers(c, &p.attempts, &p.failures, &p.size)
+	flags(c, &p.copied, &p.failed, &p.returned)
+	texts(c, &p.key, &p.reason)
+}
+
+func (c *consumer) find(offset uint64) (*pending, bool) {
+	p := &pending{offset: offset}
+	return p, c.tx.get(c.pending.key(place{offset: offset}), p)
+}
+
+// load reads a message that must be pending.
+func (c *consumer) load(offset uint64) *pending {
+	p, ok := c.find(offset)
+	c.tx.expect(ok, c.prefix)
+	return p
+}
+
+func (c *consumer) store(p *pending) { c.tx.put(c.pending.key(place{offset: p.offset}), p) }
+
+func (c *consumer) copyKey(offset uint64) []byte {
+	return numbered(subkey(c.prefix, areaCopy, ""), offset)
+}
+
+// message reads a message from the topic or the consumer's copies. A pending one is always found.
+func (c *consumer) message(offset uint64) (m Message, ok bool) {
+	if c.log.first <= offset && offset < c.log.next {
+		return c.log.message(offset), true
+	}
+	ok = c.tx.get(c.copyKey(offset), &m)
+	return m, ok
+}
+
+// queueOf returns the queue for a message's state, nil if there is none, and its place there.
+func (c *consumer) queueOf(p *pending) (*queue, place) {
+	switch p.state {
+	case delayed:
+		return &c.delayed, place{p.dueMillis, p.offset}
+	case leased:
+		return &c.leased, place{p.dueMillis, p.offset}
+	case ready:
+		return &c.ready, place{offset: p.offset}
+	}
+	return nil, place{}
+}
+
+// move stores a message in a new state.
+func (c *consumer) move(p *pending, to state, dueMillis int64) {
+	if q, at := c.queueOf(p); q != nil {
+		q.remove(at)
+	}
+	from := p.state
+	p.state, p.dueMillis = to, dueMillis
+	if q, at := c.queueOf(p); q != nil {
+		q.add(at, new(number))
+	}
+	if from == unsaved {
+		c.pending.add(place{offset: p.offset}, p)
+	} else {
+		c.store(p)
+	}
+}
+
+// offer makes a message available from a time on.
+func (c *consumer) offer(p *pending, atMillis int64) {
+	if atMillis > c.tx.NowMillis {
+		c.move(p, delayed, atMillis)
+	} else {
+		c.move(p, ready, 0)
+	}
+}
+
+// admit lines a message up behind the others with its key. If it need not wait, its state is
+// still unsaved, so that leasing it takes no extra writes.
+func (c *consumer) admit(m *Message) *pending {
+	p := &pending{offset: m.Offset, size: m.size(), copied: m.Offset < c.log.first}
+	if p.copied {
+		c.tx.put(c.copyKey(m.Offset), m)
+	}
+	if m.Key != "" && c.Mode == Shared {
+		p.key = m.Key
+		key := subkey(c.prefix, areaTail, m.Key)
+		var tail number
+		if c.tx.get(key, &tail) {
+			last := c.load(uint64(tail))
+			last.successor = m.Offset + 1
+			c.store(last)
+			c.move(p, blocked, m.dueMillis())
+		}
+		tail = number(m.Offset)
+		c.tx.put(key, &tail)
+	}
+	if p.state == unsaved && m.dueMillis() > c.tx.NowMillis {
+		c.move(p, delayed, m.dueMillis())
+	}
+	return p
+}
+
+// finish forgets a message and unblocks the next one with its key.
+func (c *consumer) finish(p *pending) {
+	if q, at := c.queueOf(p); q != nil {
+		q.remove(at)
+	}
+	c.pending.remove(place{offset: p.offset})
+	if p.copied {
+		c.tx.delete(c.copyKey(p.offset))
+	}
+	if p.successor > 0 {
+		next := c.load(p.successor - 1)
+		c.offer(next, next.dueMillis)
+	} else if p.key != "" {
+		c.tx.delete(subkey(c.prefix, areaTail, p.key))
+	}
+}
+
+// fail ends a delivery without success. The message is offered again at a time, or is dead.
+func (c *consumer) fail(p *pending, atMillis int64, reason string) {
+	if p.state == leased {
+		if !p.failed {
+			p.failures++
+		}
+		p.failed, c.lastError = true, reason
+		c.releaseAfter(p.offset)
+	}
+	switch {
+	case c.Attempts == 0 || p.failures < c.Attempts:
+		c.offer(p, atMillis)
+	case c.tx.spent(): // copying messages is costly, so leave it to housekeeping
+		p.reason = reason
+		c.move(p, leased, c.tx.ClockMillis)
+	default:
+		m, ok := c.message(p.offset)
+		c.tx.expect(ok, c.prefix)
+		c.finish(p)
+		c.bury(m, p.attempts, reason)
+	}
+}
+
+// releaseAfter takes back the rest of an ordered consumer's batch. That is no failure of these
+// messages, or one bad message would take its whole batch to the dead letters.
+func (c *consumer) releaseAfter(offset uint64) {
+	if c.Mode != Ordered {
+		return
+	}
+	for _, at := range c.leased.front(MaxBatch) {
+		if at.offset > offset {
+			c.move(c.load(at.offset), ready, 0)
+		}
+	}
+}
+
+// catchUp ends the leases and delays whose time has come, as far as the budget allows.
+func (c *consumer) catchUp() {
+	for at := range c.leased.drain(c.tx.ClockMillis) {
+		if p := c.load(at.offset); p.state == leased { // releaseAfter may have taken it
+			c.fail(p, 0, cmp.Or(p.reason, "the lease expired"))
+		}
+	}
+	for at := range c.delayed.drain(c.tx.NowMillis) {
+		c.move(c.load(at.offset), ready, 0)
+	}
+}

@@ -1,0 +1,96 @@
+package topic
+
+import (
+	"cmp"
+
+	"lockstep/engine/schema"
+)
+
+// batch collects the messages of one Receive.
+type batch struct {
+	c            *consumer
+	result       Received
+	limit, bytes int
+}
+
+func (c *consumer) receive(limit, leaseMillis int64) (Received, error) {
+	if limit < 0 || limit > MaxBatch {
+		return Received{}, invalid("max must be between 1 and %d", MaxBatch)
+	}
+	filter, err := c.log.filter(c.Filter)
+	if err = cmp.Or(err, checkDuration("lease", leaseMillis, MaxLeaseMillis)); err != nil {
+		return Received{}, err
+	}
+	b := batch{c: c, limit: max(int(limit), 1), result: Received{
+		Revision: c.tx.Revision, Incarnation: c.tx.Incarnation, LeaseMillis: cmp.Or(leaseMillis, c.LeaseMillis),
+	}}
+	if c.catchUp(); c.available() {
+		b.takePending()
+		b.takeNew(filter)
+	}
+	b.result.More = c.receivable()
+	return b.result, nil
+}
+
+// available reports whether a message may be handed out, or the cursor may move.
+func (c *consumer) available() bool {
+	if c.paused {
+		return false
+	}
+	if c.Mode == Shared || c.pending.count == 0 {
+		return c.ready.count > 0 || c.cursor < c.log.next
+	}
+	oldest, _ := c.pending.first()
+	next, ok := c.ready.first()
+	return c.leased.count == 0 && ok && next == oldest
+}
+
+// receivable reports whether a Receive would make progress.
+func (c *consumer) receivable() bool {
+	return c.available() || !c.paused && (c.leased.due(c.tx.ClockMillis) || c.delayed.due(c.tx.NowMillis))
+}
+
+func (b *batch) full() bool {
+	return len(b.result.Offsets) == b.limit || b.bytes >= maxReceiveBytes || b.c.tx.spent()
+}
+
+// takePending leases messages that have waited. An ordered consumer stops at one that still waits.
+func (b *batch) takePending() {
+	c, from := b.c, &b.c.ready
+	if c.Mode == Ordered {
+		from = &c.pending
+	}
+	for _, at := range from.front(b.limit) {
+		p := c.load(at.offset)
+		if p.state != ready || b.full() {
+			return
+		}
+		b.lease(p)
+	}
+}
+
+// takeNew moves the cursor. Messages that can't be leased don't count towards the limit.
+func (b *batch) takeNew(filter *schema.Filter) {
+	c := b.c
+	for c.cursor < c.log.next && !b.full() && (c.Mode == Shared || c.pending.count == c.leased.count) {
+		m := c.log.message(c.cursor)
+		c.cursor++
+		if !c.passes(filter, &m) {
+			continue
+		}
+		if p := c.admit(&m); p.state == unsaved {
+			b.lease(p)
+		}
+	}
+}
+
+func (b *batch) lease(p *pending) {
+	c, r := b.c, &b.result
+	if p.attempts++; p.attempts > 1 {
+		c.redelivered++
+	}
+	p.delivery, c.lastReceive = delivery{revision: r.Revision, incarnation: r.Incarnation}, r.Revision
+	c.move(p, leased, c.tx.ClockMillis+r.LeaseMillis)
+	r.Offsets, r.Attempts = append(r.Offsets, p.offset), append(r.Attempts, p.attempts)
+	b.bytes += p.size
+}

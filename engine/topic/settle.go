@@ -1,0 +1,130 @@
+package topic
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// receipt identifies a delivery. A group never uses a revision twice, so a receipt can't match
+// after a seek, or in a new consumer with the same name. It is no secret: rights protect a consumer.
+type receipt struct {
+	Ref
+	offset, revision, incarnation uint64
+}
+
+func (r receipt) String() string {
+	text := append(make([]byte, 0, 64), r.Topic+":"+r.Consumer...)
+	for _, n := range []uint64{r.offset, r.revision, r.incarnation} {
+		text = strconv.AppendUint(append(text, ':'), n, 10)
+	}
+	return string(text)
+}
+
+func parseReceipt(text string) (r receipt, ok bool) {
+	parts := strings.SplitN(text, ":", 5)
+	if len(parts) != 5 {
+		return r, false
+	}
+	r.Ref = Ref{parts[0], parts[1]}
+	for i, field := range []*uint64{&r.offset, &r.revision, &r.incarnation} {
+		n, err := strconv.ParseUint(parts[2+i], 10, 64)
+		if err != nil {
+			return receipt{}, false
+		}
+		*field = n
+	}
+	return r, true
+}
+
+// held finds the message of a receipt, unless it is finished or was given to somebody else.
+func (c *consumer) held(r receipt) (*pending, bool) {
+	if r.Ref != (Ref{c.log.Name, c.name}) || r.incarnation != c.tx.Incarnation {
+		return nil, false
+	}
+	p, ok := c.find(r.offset)
+	return p, ok && p.attempts > 0 && p.revision == r.revision && p.incarnation == r.incarnation
+}
+
+// settle calls apply once for each delivery that is still held, in the order of the topic.
+// apply returns false if the lease is lost nevertheless.
+func (c *consumer) settle(receipts []string, apply func(*pending) bool) (result Settled, err error) {
+	if len(receipts) > MaxBatch {
+		return result, invalid("a request may have at most %d receipts; send several", MaxBatch)
+	}
+	type claim struct {
+		receipt
+		text string
+	}
+	claims := make([]claim, len(receipts))
+	for i, text := range receipts {
+		r, _ := parseReceipt(text) // what is no receipt matches nothing, and is reported as lost
+		claims[i] = claim{r, clip(text, maxReceiptBytes)}
+	}
+	slices.SortFunc(claims, func(a, b claim) int { return cmp.Or(cmp.Compare(a.offset, b.offset), cmp.Compare(a.text, b.text)) })
+	for _, claim := range slices.Compact(claims) {
+		if p, ok := c.held(claim.receipt); ok && apply(p) {
+			result.Count++
+		} else {
+			result.Lost = append(result.Lost, claim.text)
+		}
+	}
+	return result, nil
+}
+
+func (c *consumer) ack(p *pending) bool {
+	c.finish(p)
+	c.acknowledged++
+	return true
+}
+
+func (c *consumer) retry(receipts []string, afterMillis int64, reason string) (Settled, error) {
+	if err := checkDuration("after", afterMillis, MaxDelayMillis); err != nil {
+		return Settled{}, err
+	}
+	reason = cmp.Or(clip(reason, maxReasonBytes), "the worker asked for a retry")
+	return c.settle(receipts, func(p *pending) bool {
+		p.returned = true
+		c.fail(p, c.tx.NowMillis+afterMillis, reason)
+		return true
+	})
+}
+
+// extend renews leases from now on, even expired ones if nobody else has taken over.
+func (c *consumer) extend(receipts []string, leaseMillis int64) (Settled, error) {
+	if err := checkDuration("lease", leaseMillis, MaxLeaseMillis); err != nil {
+		return Settled{}, err
+	}
+	return c.settle(receipts, func(p *pending) bool {
+		if p.returned || c.Mode == Ordered && p.revision != c.lastReceive {
+			return false
+		}
+		c.move(p, leased, c.tx.ClockMillis+cmp.Or(leaseMillis, c.LeaseMillis))
+		return true
+	})
+}
+
+// AckStep acknowledges a message within a transaction, or aborts. Empty fields of ref are taken
+// from the receipt.
+func AckStep(s Store, env Env, ref Ref, text string) (cost uint64, err error) {
+	return update(s, env, func(tx *txn) error {
+		r, ok := parseReceipt(text)
+		if !ok {
+			return abort(CodeLeaseLost, "%s is no receipt; use the field receipt of a received message", quote(text))
+		}
+		if r.Ref != (Ref{cmp.Or(ref.Topic, r.Topic), cmp.Or(ref.Consumer, r.Consumer)}) {
+			return abort(CodeLeaseLost, "receipt %s belongs to another topic or consumer than the step names", quote(text))
+		}
+		c, err := tx.consumer(r.Ref)
+		if err != nil {
+			return abort(CodeLeaseLost, "the consumer of receipt %s does not exist", quote(text))
+		}
+		p, ok := c.held(r)
+		if !ok {
+			return abort(CodeLeaseLost, "receipt %s is no longer valid: its message was acknowledged, given to another worker or taken back", quote(text))
+		}
+		c.ack(p)
+		return nil
+	})
+}

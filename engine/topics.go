@@ -1,0 +1,69 @@
+package engine
+
+import (
+	"errors"
+
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/topic"
+	"lockstep/engine/value"
+)
+
+// topicEnvAt describes the group's state to package topic.
+func topicEnvAt(pos Position, r *retention, c *program.Compiled, filters *topic.Filters) topic.Env {
+	return topic.Env{
+		Schema: c, Filters: filters, MessageSpace: spaceMessages, StateSpace: spaceTopics,
+		Revision: pos.Revision, Incarnation: pos.Incarnation,
+		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.clock, KeepIDsMillis: r.span(),
+	}
+}
+
+// initTopics lets the machine's own executor use topics. Speculation never does.
+func (m *Machine) initTopics() {
+	filters := new(topic.Filters)
+	m.topicEnv = func() topic.Env { return topicEnvAt(m.Position(), &m.retention, m.compiled, filters) }
+}
+
+// Topics reads the topics and consumers of the view. It checks no rights.
+func (v *View) Topics() *topic.Reader {
+	return topic.NewReader(viewRecords{v.reader}, topicEnvAt(v.pos, &v.retention, v.compiled, nil))
+}
+
+// Append appends the message of an emit step to a declared topic.
+func (e *executor) Append(t *schema.Topic, key string, delayMillis int64, v value.Value) (*program.Abort, error) {
+	e.scratch = value.AppendJSON(e.scratch[:0], v)
+	draft := topic.Draft{Key: key, Value: e.scratch, DelayMillis: delayMillis}
+	return e.chargeStep(topic.EmitStep(overlayRecords{e}, e.topicEnv(), t.Name, draft))
+}
+
+// Ack acknowledges the message of an ack step.
+func (e *executor) Ack(t *schema.Topic, consumer, receipt string) (*program.Abort, error) {
+	ref := topic.Ref{Consumer: consumer}
+	if t != nil {
+		ref.Topic = t.Name
+	}
+	return e.chargeStep(topic.AckStep(overlayRecords{e}, e.topicEnv(), ref, receipt))
+}
+
+// chargeStep adds the cost of a step to the transaction, and separates aborts from errors.
+func (e *executor) chargeStep(cost uint64, err error) (*program.Abort, error) {
+	var abort *program.Abort
+	if err != nil && !errors.As(err, &abort) {
+		return nil, err
+	}
+	if fault := e.meter.Charge(cost); fault != nil && abort == nil {
+		abort = &program.Abort{Code: fault.Code(), Message: fault.Message(), Fault: fault}
+	}
+	return abort, nil
+}
+
+// deleteTopics deletes the messages and consumers of dropped topics. The overlay has none of
+// them, because a commit precedes every schema change.
+func deleteTopics(b Batch, ids []uint32) {
+	for _, id := range ids {
+		for _, space := range []byte{spaceMessages, spaceTopics} {
+			start := prefixKey(space, id)
+			b.DeleteRange(start, prefixEnd(start))
+		}
+	}
+}
