@@ -106,8 +106,11 @@ func (m *Machine) reserveColumns(c *change) {
 	m.storeSchema(m.compiled)
 }
 
-// conversionProblems rejects conversions in a format whose rows can't store them.
+// conversionProblems rejects conversions and topics in a format that can't store them.
 func conversionProblems(what *schema.Change, format uint32) []schema.Problem {
+	if format < FormatServices && what.AddsTopics {
+		return []schema.Problem{{Fault: tree.Invalid, Pointer: "topics", JSONPointer: "/topics", Detail: `topics need format 4; run "lockstep cluster format 4"`}}
+	}
 	if format >= formatConversions || !what.Converts() {
 		return nil
 	}

@@ -65,6 +65,7 @@ func FuzzRole(f *testing.F) {
 	for _, doc := range []string{
 		"role: teller\ncall: [transfer]\n",
 		"role: r\ngroup: 'orders-*'\ncall: [{procedure: p, when: \"params.a < 1\", rows: {t: \"row.x == caller.name\"}}]\nread: ['*']\nemit: [a]\n",
+		"role: r\nappend: [a]\nconsume: [a, {topic: b, consumer: c}]\nread: [{topic: a}, t]\n",
 		`{"role": "r", "write": [{"table": "t", "when": "true"}]}`,
 	} {
 		f.Add([]byte(doc))
@@ -95,10 +96,13 @@ func TestWhatIsWrongWithARole(t *testing.T) {
 	for doc, want := range map[string]string{
 		"call: [a]":              `the field "role" is missing`,
 		"role: admin\ncall: [a]": "role (line 1): admin is built in; choose another name",
-		"role: r":                "the role allows nothing: say what its holders may call, read, write or emit",
-		"role: r\ncalls: [a]":    `calls (line 2): unknown field "calls"; known here: role, group, call, read, write, emit`,
+		"role: r":                "the role allows nothing: say what its holders may call, read, write, emit, append or consume",
+		"role: r\ncalls: [a]":    `calls (line 2): unknown field "calls"; known here: role, group, call, read, write, emit, append, consume`,
 		"role: r\ncall: [{procedure: '*', when: 'true'}]": "call[0] (line 2): a condition is for one procedure, for each has its own fields: name it",
 		"role: r\nread: [{table: a, rows: {b: x}}]":       `read[0].rows (line 2): unknown field "rows"; known here: table, when`,
+		"role: r\nread: [{topic: a, when: x}]":            `unknown field "when"; known here: topic`,
+		"role: r\nconsume: [{topic: a, consumer: ''}]":    "leave it out to permit all",
+		"role: r\nconsume: [{consumer: c}]":               `the field "topic" is missing`,
 		"role: r\nread: ['a b']":                          `read[0] (line 2): "a b" is no name of a table; * stands for all of them`,
 	} {
 		_, problems := access.Parse([]byte(doc))

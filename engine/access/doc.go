@@ -25,10 +25,13 @@
 //	  - {procedure: close, rows: {accounts: "row.owner == caller.name"}}
 //	read:
 //	  - {table: accounts, when: "row.owner == caller.name"}
+//	  - {topic: rates}
+//	append: [payments]
+//	consume: [{topic: payments, consumer: billing}]
 //
 // Everything that no role of the caller permits is denied. A permitted procedure may use all
-// tables; only `rows` restricts its rows. Inline steps and queries need permission for their
-// tables. Scans skip hidden rows, while requests for a particular hidden row are denied.
+// tables and topics; only `rows` restricts its rows. Inline steps and queries need permission
+// for each. Scans skip hidden rows, while requests for a particular hidden row are denied.
 //
 // The fields of a role belong to a language version, like expressions (ParseIn). So programs
 // of different ages make the same decisions.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine/lang"
 	"lockstep/engine/program"
 )
 
@@ -73,6 +74,9 @@ func (s *story) block(kind, text string) string {
 	var out strings.Builder
 	one := s.query
 	switch kind {
+	case "yaml version=5":
+		s.language(lang.ServicesVersion)
+		return s.schema(text)
 	case "yaml":
 		return s.schema(text)
 	case "json tx":

@@ -2,6 +2,7 @@ package program_test
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -18,6 +19,7 @@ import (
 type memory struct {
 	revision int64
 	emitted  []string
+	options  string                            // of the message that is being emitted
 	rows     map[string]map[string]value.Value // table, encoded key
 	before   map[string]map[string]value.Value
 }
@@ -128,8 +130,31 @@ func (m *memory) TaskEpoch(task string) (int64, error) {
 }
 
 func (m *memory) Emit(topic string, v value.Value) error {
-	m.emitted = append(m.emitted, topic+" "+string(value.AppendJSON(nil, v)))
+	m.emitted = append(m.emitted, topic+" "+string(value.AppendJSON(nil, v))+m.options)
+	m.options = ""
 	return nil
+}
+
+// Append finds the topic named "full" to be full.
+func (m *memory) Append(t *schema.Topic, key string, delayMillis int64, _ value.Value) (*program.Abort, error) {
+	if t.Name == "full" {
+		return &program.Abort{Code: program.CodeTopicFull, Message: "it is full"}, nil
+	}
+	if key != "" {
+		m.options += ", key " + key
+	}
+	if delayMillis != 0 {
+		m.options += fmt.Sprintf(", delay %dms", delayMillis)
+	}
+	return nil, nil
+}
+
+// Ack accepts only the receipt "valid".
+func (m *memory) Ack(t *schema.Topic, consumer, receipt string) (*program.Abort, error) {
+	if receipt == "valid" {
+		return nil, nil
+	}
+	return &program.Abort{Code: program.CodeLeaseLost, Message: fmt.Sprintf("any topic: %t, consumer %q", t == nil, consumer)}, nil
 }
 
 // table returns all rows of a table in key order.

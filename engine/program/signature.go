@@ -30,7 +30,7 @@ func (c *Compiled) Signatures() []Signature {
 	return list
 }
 
-// AppendDerived appends the signatures and the language version as JSON. They are shown
+// AppendDerived appends the signatures, the types of topics and the language version as JSON. They are shown
 // as the field schema.Derived of the schema document.
 func (c *Compiled) AppendDerived(dst []byte) []byte {
 	dst = append(dst, `{"language":`...)
@@ -46,6 +46,13 @@ func (c *Compiled) AppendDerived(dst []byte) []byte {
 		dst = value.AppendJSONString(append(dst, `},"result":`...), s.Result)
 		dst = append(dst, `,"reads_only":`...)
 		dst = append(strconv.AppendBool(dst, s.ReadsOnly), '}')
+	}
+	if len(c.Topics) > 0 {
+		dst = append(dst, `},"topics":{`...)
+		for i, t := range c.Topics {
+			dst = value.AppendJSONString(comma(dst, i), t.Name)
+			dst = append(value.AppendJSONString(append(dst, `:{"value":`...), t.Value.Structure()), '}')
+		}
 	}
 	return append(dst, "}}"...)
 }

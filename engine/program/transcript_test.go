@@ -17,6 +17,8 @@ import (
 // TestTranscripts runs the transcripts in testdata. Commands:
 //
 //	schema            applies the document, or shows its errors
+//	language version=N  selects the version for the next schema
+//	told              is like tx, and also shows messages
 //	tx [cost=N]       runs each line as a transaction; a rejected one gets no revision
 //	doc               runs the whole input as one transaction document
 //	query             answers each line as a query
@@ -47,6 +49,13 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 			d.ScanArgs(t, "cost", &cost)
 		}
 		return lines(d.Input, func(line string) string { return s.tx(line, cost) })
+	case "language":
+		var version int
+		d.ScanArgs(t, "version", &version)
+		s.language(uint32(version))
+		return ""
+	case "told":
+		return lines(d.Input, s.told)
 	case "doc":
 		return s.tx(d.Input, program.CostLimit)
 	case "query":
@@ -64,6 +73,13 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	}
 	t.Fatalf("unknown command %s", d.Cmd)
 	return ""
+}
+
+func (s *story) language(version uint32) {
+	var err error
+	if s.env, err = s.env.At(version); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 func lines(input string, f func(string) string) string {

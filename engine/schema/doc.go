@@ -1,4 +1,4 @@
-// Package schema compiles a schema document to the tables that transactions use.
+// Package schema compiles a schema document to the tables and topics that transactions use.
 //
 // # How data flows
 //
@@ -17,6 +17,9 @@
 // Tables, columns, indexes and procedures are kept in byte order of their names, because the
 // canonical form does not preserve the order of the document. Rows are objects of
 // [Table.RowType]: the columns in that order, followed by [RevisionField].
+//
+// A [Topic] has a number too. Its messages are stored as JSON, which [Topic.Normalize] checks and
+// a [Filter] reads.
 //
 // # What it never does
 //
