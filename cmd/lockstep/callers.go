@@ -292,8 +292,11 @@ func (a *app) roleApply() *cobra.Command {
     - {procedure: deposit, when: "params.amount <= 1000"}
   read:
     - {table: accounts, when: "row.owner == caller.name"}
+    - {topic: rates}
   write: []                        # tables
-  emit: []                         # topics
+  emit: []                         # topics, declared or not
+  append: [payments]               # declared topics
+  consume: [refunds, {topic: payments, consumer: billing}]
 
 A request is refused unless one of the caller's roles allows it.`,
 		Args: cobra.ExactArgs(1),

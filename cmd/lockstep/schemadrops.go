@@ -12,15 +12,20 @@ import (
 	"lockstep/router/client"
 )
 
-// lost is a table or a column that a schema drops with its data.
+// lost is a table, a column or a topic that a schema drops with its data.
 type lost struct {
 	Place string `json:"place"`
 	Rows  uint64 `json:"rows"`
 	All   bool   `json:"all"`
 }
 
-// extent formats the number of affected rows.
+func (l *lost) isTopic() bool { return strings.HasPrefix(l.Place, "topics.") }
+
+// extent formats the number of affected rows or messages.
 func (l *lost) extent() string {
+	if l.isTopic() {
+		return counted(l.Rows, "message") + " and all consumers"
+	}
 	rows := counted(l.Rows, "row")
 	if !l.All {
 		rows = "more than " + rows
@@ -62,10 +67,12 @@ func (a *app) putWithDrops(ctx context.Context, cl *client.Client, group string,
 			return nil, err
 		}
 		d := &destruction{does: "drops data of " + group, name: group, back: restoreHint(ctx, cl, group, &r)}
+		renamable := false
 		for _, l := range r.Plan.Lost {
+			renamable = renamable || !l.isTopic()
 			d.parts = append(d.parts, l.Place+", "+l.extent())
 		}
-		if len(r.Plan.Adds) > 0 {
+		if renamable && len(r.Plan.Adds) > 0 {
 			d.back += "\nTo rename instead, add renamed_from: OLD_NAME under the new name."
 		}
 		if err := a.confirm(d); err != nil {

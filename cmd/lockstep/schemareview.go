@@ -53,6 +53,11 @@ func (r *review) compare(old, next *program.Compiled) {
 			r.table(was, is)
 		}
 	}
+	for _, was := range old.Topics {
+		if is := next.TopicByID(was.ID); is != nil && !is.Value.Provides(was.Value) {
+			r.breaks("topics."+is.Name, "consumers get %s instead of %s", is.Value.Structure(), was.Value.Structure())
+		}
+	}
 	r.procedures(old, next)
 	for _, name := range plan.Renames {
 		r.add("renames", name.Place, "from "+name.From)

@@ -10,7 +10,7 @@ import (
 	"lockstep/router/client"
 )
 
-// schemaTable lists tables and procedures. The document must include derived types.
+// schemaTable lists tables, topics and procedures. The document must include derived types.
 func schemaTable(w io.Writer, s *client.Schema) error {
 	var doc struct {
 		Tables map[string]struct {
@@ -28,6 +28,9 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 				Result    string            `json:"result"`
 				ReadsOnly bool              `json:"reads_only"`
 			} `json:"procedures"`
+			Topics map[string]struct {
+				Value string `json:"value"`
+			} `json:"topics"`
 		} `json:"derived"`
 	}
 	if err := decodeAnswer(s.Document, &doc); err != nil {
@@ -53,6 +56,16 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 		return err
 	}
 	fmt.Fprintln(w)
+	if len(doc.Derived.Topics) > 0 {
+		topics := newTable(w, "TOPIC", "VALUE")
+		for _, name := range sortedNames(doc.Derived.Topics) {
+			topics.add(name, doc.Derived.Topics[name].Value)
+		}
+		if err := topics.write(w); err != nil {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
 	procedures := newTable(w, "PROCEDURE", "PARAMS", "RESULT", "WRITES")
 	for _, name := range sortedNames(doc.Derived.Procedures) {
 		p := doc.Derived.Procedures[name]

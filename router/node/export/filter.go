@@ -98,12 +98,19 @@ func (f *feedFilter) refresh(v *replica.View) error {
 	}
 	f.rules, f.schema = rules, v.Compiled()
 	f.sees = func(table string) bool { return rules == nil || rules.SeesAll(v.Who, now.UnixMilli(), table) }
+	hidden := func(topic string) bool {
+		if f.sees("") {
+			return false
+		}
+		return f.schema == nil || f.schema.Topic(topic) == nil || !rules.MayTopic(v.Who, now.UnixMilli(), program.Use{Topic: topic, Right: program.TopicRead})
+	}
+	messages := f.all && f.sees("") || len(f.topics) > 0 && !slices.ContainsFunc(f.topics, hidden)
 	if !f.initialized {
 		if err := f.check(); err != nil {
 			return err
 		}
 	}
-	if err := f.show(v.Who.Name); err != nil {
+	if err := f.show(v.Who.Name, messages); err != nil {
 		return err
 	}
 	f.initialized = true
@@ -111,7 +118,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 }
 
 // show updates what the feed shows. Losing access to an existing table or to messages is an error.
-func (f *feedFilter) show(who string) error {
+func (f *feedFilter) show(who string, messages bool) error {
 	var lost []string
 	for _, name := range f.tableNames() {
 		wanted := f.all || f.lists(f.table(name))
@@ -122,7 +129,6 @@ func (f *feedFilter) show(who string) error {
 			lost = append(lost, "every row of "+name)
 		}
 	}
-	messages := (f.all || len(f.topics) > 0) && f.sees("")
 	if !messages && (f.messages || len(f.topics) > 0) {
 		lost = append(lost, "all that transactions emit")
 	}

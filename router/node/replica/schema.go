@@ -254,14 +254,18 @@ func (c *Replica) brokenRows(first []engine.Violation, count uint64, extent stri
 // that it was rehearsed with (see precondition), so it never drops more than is listed here.
 func (c *Replica) dropsData(doc *rehearsal, revision uint64) error {
 	var places []string
+	kept, hint := c.State.Position().Format >= engine.FormatDrops, "; to rename instead, add renamed_from: OLD_NAME under the new name"
 	for _, l := range doc.plan.Lost {
+		if strings.HasPrefix(l.Place, "topics.") {
+			kept, hint = false, "; a topic is deleted at once, with its consumers"
+		}
 		places = append(places, l.Place)
 	}
 	first, err := c.Log.FirstEntry()
 	return &router.Problem{
 		Code: "drops_data", Group: c.Group, Plan: &doc.plan,
-		Dropping: &router.Dropping{Schema: doc.base, Revision: revision, LogFromStart: err == nil && first <= 1, Kept: c.State.Position().Format >= engine.FormatDrops},
-		Detail:   fmt.Sprintf("it would drop %s with all data; without drops=refuse, and with the header If-Match: \"%d\", this and nothing else is dropped; to rename instead, add renamed_from: OLD_NAME under the new name", strings.Join(places, ", "), doc.base),
+		Dropping: &router.Dropping{Schema: doc.base, Revision: revision, LogFromStart: err == nil && first <= 1, Kept: kept},
+		Detail:   fmt.Sprintf("it would drop %s with all data; without drops=refuse, and with the header If-Match: \"%d\", this and nothing else is dropped%s", strings.Join(places, ", "), doc.base, hint),
 	}
 }
 
