@@ -212,6 +212,8 @@ type ChangesOptions struct {
 	Tables []string `json:"tables,omitempty"`
 	Topics []string `json:"topics,omitempty"`
 	Where  string   `json:"where,omitempty"`
+
+	Topic *TopicRead `json:"topic,omitempty"`
 }
 
 // Recording is a started recording (see package recording) or change feed.

@@ -40,7 +40,8 @@ type Action struct {
 // other administrative changes do if the caller is known.
 func (s *Server) audited(rq *request) bool {
 	method := methodOf(&rq.ctx.Request.Header)
-	if s.cfg.Audit == nil || s.cfg.Callers == nil || method.reads() || rq.forwarded || needs(rq.route, method) == needsCaller || rq.route == routeExplain {
+	data := needs(rq.route, method) == needsCaller && !rq.route.managesConsumer()
+	if s.cfg.Audit == nil || s.cfg.Callers == nil || method.reads() || rq.forwarded || data || rq.route == routeExplain {
 		return false
 	}
 	switch rq.route {

@@ -163,6 +163,9 @@ func needs(r route, m methods) callers.Right {
 	if r.public() {
 		return needsNothing
 	}
+	if r.isTopic() {
+		return needsCaller
+	}
 	switch r {
 	case routeTransactions, routeTransaction, routeQuery, routeSQL, routeRows, routeImports, routeChanges:
 		return needsCaller

@@ -20,6 +20,11 @@ func (s *Server) changes(rq *request) *Problem {
 	if p != nil {
 		return p
 	}
+	return s.serveFeed(rq, o)
+}
+
+// serveFeed streams changes or a topic's messages.
+func (s *Server) serveFeed(rq *request, o ChangesOptions) *Problem {
 	// Like recordings, feeds are relayed by the node and never forwarded.
 	if rq.forwarded {
 		return &Problem{Code: "starting", Detail: "this node has no copy of the group"}

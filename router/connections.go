@@ -138,16 +138,18 @@ func setLinger(conn net.Conn, on bool) {
 }
 
 // onHangUp calls gone when the client closes conn, or at the latest in stop. It discards what the
-// client sends, so conn can't serve another request.
-func onHangUp(conn net.Conn, gone func()) (stop func()) {
+// client sends, and stop reports that: conn can't serve another request then.
+func onHangUp(conn net.Conn, gone func()) (stop func() (discarded bool)) {
 	_ = conn.SetReadDeadline(time.Time{})
 	var reading sync.WaitGroup
+	var n int64
 	reading.Go(func() {
-		_, _ = io.Copy(io.Discard, conn)
+		n, _ = io.Copy(io.Discard, conn)
 		gone()
 	})
-	return func() {
+	return func() bool {
 		_ = conn.SetReadDeadline(time.Unix(1, 0))
 		reading.Wait()
+		return n > 0
 	}
 }

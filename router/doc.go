@@ -26,6 +26,9 @@
 // A SQL statement (sql.go) is such a read. It shares the node with other work (sql_usage.go), and
 // its result may be a stream (sql_stream.go), also from another node (sql_relay.go).
 //
+// A change to a topic or consumer (topics.go) is a transaction that the router builds
+// (operation.go). Workers that wait for messages take turns, and log nothing (topics_poll.go).
+//
 // A request for a group without a local replica is forwarded, at most once (forward.go).
 // Recordings and change feeds are streamed (export.go).
 //

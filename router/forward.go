@@ -53,12 +53,13 @@ func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
 		return otherwise
 	}
 	h := &rq.ctx.Request.Header
-	writes := rq.route == routeTransactions || rq.route == routeTrust || rq.route == routeSkip || rq.route == routeRestoreDrop || rq.route == routeSchema && methodOf(h) == put
+	hasID := rq.route == routeTransactions || rq.isOperation()
+	writes := hasID || rq.route == routeTrust || rq.route == routeSkip || rq.route == routeRestoreDrop || rq.route == routeSchema && methodOf(h) == put
 	key := ""
-	if rq.route == routeTransactions {
+	if hasID {
 		// This node must know the id in case the response is lost.
 		raw := h.Peek("Idempotency-Key") // the other node refuses an empty key
-		if key = string(raw); raw == nil && documentID(rq.body.b) == "" {
+		if key = string(raw); raw == nil && (rq.isOperation() || documentID(rq.body.b) == "") {
 			key = s.idPrefix + "-" + randomHex(8)
 		}
 	}

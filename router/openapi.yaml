@@ -27,6 +27,7 @@ servers:
   - {url: /}
 tags:
   - {name: data, description: 'Transactions and reads'}
+  - {name: topics, description: 'Topics and their consumers'}
   - {name: groups, description: 'Groups, their schemas, settings and copies'}
   - {name: recovery, description: 'Operator decisions: trust a copy, skip a transaction, recover a group'}
   - {name: nodes, description: 'Nodes and join tokens'}
@@ -420,6 +421,168 @@ paths:
         '200':
           description: The feed
           content: {text/event-stream: {schema: {type: string}}, application/x-ndjson: {schema: {type: string}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics:
+    parameters: [{$ref: '#/components/parameters/group'}]
+    get:
+      tags: [topics]
+      operationId: listTopics
+      summary: The topics that the caller has a right to, with their consumers
+      responses:
+        '200': {description: The topics, content: {application/json: {schema: {type: object, required: [topics], properties: {topics: {type: array, items: {$ref: '#/components/schemas/Topic'}}}}}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}]
+    post:
+      tags: [topics]
+      operationId: appendMessages
+      summary: Append a message, or many
+      description: 'With `application/x-ndjson`, each line is a message. All are appended or none, up to 50,000 messages or 4 MiB. After `topic_full`, try again with a new Idempotency-Key.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/NewMessage'}}, application/x-ndjson: {schema: {type: string}}}}
+      responses:
+        '200': {description: The result, content: {application/json: {schema: {$ref: '#/components/schemas/Appended'}}}}
+        default: {$ref: '#/components/responses/Problem'}
+    get:
+      tags: [topics]
+      operationId: readMessages
+      summary: Stream a topic's messages
+      description: 'A stream that follows also has heartbeats with only a `revision`. A stream that fails ends with a problem document. To continue one, ask for the offset after the last message. If retention has deleted requested messages, the answer is 410 `compacted`.'
+      parameters:
+        - {name: from, in: query, schema: {type: string}, description: 'Start after this revision. 0 and start mean the oldest stored message. The default is end, or start with follow=false'}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0}, description: Start at this message instead}
+        - {name: follow, in: query, schema: {type: boolean, default: true}, description: 'If false, stop after the existing messages'}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: Stop after this many messages}
+      responses:
+        '200': {description: One Message on each line, content: {application/x-ndjson: {schema: {type: string}}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}]
+    get:
+      tags: [topics]
+      operationId: listConsumers
+      summary: A topic's consumers
+      responses:
+        '200': {description: The consumers, content: {application/json: {schema: {type: object, required: [consumers], properties: {consumers: {type: array, items: {$ref: '#/components/schemas/Consumer'}}}}}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers/{consumer}:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    get:
+      tags: [topics]
+      operationId: getConsumer
+      summary: A consumer's settings and progress
+      responses:
+        '200': {$ref: '#/components/responses/Consumer'}
+        default: {$ref: '#/components/responses/Problem'}
+    put:
+      tags: [topics]
+      operationId: putConsumer
+      summary: Create a consumer, or replace its settings
+      description: 'An existing consumer keeps its position. Changes to push consumers also need the role operator.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/ConsumerSpec'}}}}
+      responses:
+        '200': {$ref: '#/components/responses/Consumer'}
+        '201': {$ref: '#/components/responses/Consumer'}
+        default: {$ref: '#/components/responses/Problem'}
+    delete:
+      tags: [topics]
+      operationId: deleteConsumer
+      summary: Delete a consumer
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      responses:
+        '200': {description: It is deleted, content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string}, revision: {type: integer}}}}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers/{consumer}/receive:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    post:
+      tags: [topics]
+      operationId: receiveMessages
+      summary: Lease messages to a worker
+      description: 'Waits until there is a message, for at most `wait` (0s by default, up to 5m). That time doesn''t count towards the request''s timeout. A node that stops answers early. A retry with the same Idempotency-Key returns the same deliveries.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, minimum: 1, maximum: 1000, default: 1}, wait: {$ref: '#/components/schemas/Duration'}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
+      responses:
+        '200': {description: 'The messages, if any', content: {application/json: {schema: {type: object, required: [messages, lease], properties: {messages: {type: array, items: {$ref: '#/components/schemas/Message'}}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers/{consumer}/ack:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    post:
+      tags: [topics]
+      operationId: ackMessages
+      summary: Acknowledge messages
+      description: 'If some receipts are no longer valid, the others still take effect, and 409 `lease_lost` lists the lost ones.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}}}}}}
+      responses:
+        '200': {$ref: '#/components/responses/Settled'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers/{consumer}/retry:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    post:
+      tags: [topics]
+      operationId: retryMessages
+      summary: Give messages back for another attempt
+      description: 'If some receipts are no longer valid, the others still take effect, and 409 `lease_lost` lists the lost ones.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}, after: {$ref: '#/components/schemas/Duration'}, reason: {type: string}}}}}}
+      responses:
+        '200': {$ref: '#/components/responses/Settled'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers/{consumer}/extend:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    post:
+      tags: [topics]
+      operationId: extendLeases
+      summary: Renew leases
+      description: 'If some receipts are no longer valid, the others still take effect, and 409 `lease_lost` lists the lost ones.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
+      responses:
+        '200': {$ref: '#/components/responses/Settled'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers/{consumer}/pause:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    post:
+      tags: [topics]
+      operationId: pauseConsumer
+      summary: Stop deliveries
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      responses:
+        '200': {$ref: '#/components/responses/Consumer'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers/{consumer}/resume:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    post:
+      tags: [topics]
+      operationId: resumeConsumer
+      summary: Continue deliveries
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      responses:
+        '200': {$ref: '#/components/responses/Consumer'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers/{consumer}/seek:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    post:
+      tags: [topics]
+      operationId: seekConsumer
+      summary: Move a consumer to another position
+      description: 'Earlier receipts become invalid.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {content: {application/json: {schema: {type: object, required: [from], properties: {from: {$ref: '#/components/schemas/TopicPosition'}}}}}}
+      responses:
+        '200': {$ref: '#/components/responses/Consumer'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/topics/{topic}/consumers/{consumer}/redrive:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    post:
+      tags: [topics]
+      operationId: redriveConsumer
+      summary: Deliver a consumer's dead letters again
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, minimum: 1}}}}}}
+      responses:
+        '200': {description: 'The result; repeat the request while `more` is true', content: {application/json: {schema: {type: object, required: [revision, count, more], properties: {revision: {type: integer}, count: {type: integer}, more: {type: boolean}}}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/export:
     parameters: [{$ref: '#/components/parameters/group'}]
@@ -977,6 +1140,9 @@ paths:
 components:
   parameters:
     group: {name: group, in: path, required: true, schema: {type: string}}
+    topic: {name: topic, in: path, required: true, schema: {type: string}}
+    consumer: {name: consumer, in: path, required: true, schema: {type: string}}
+    idempotency_key: {name: Idempotency-Key, in: header, schema: {type: string}, description: 'A retry with the same key is executed only once'}
     node: {name: node, in: path, required: true, schema: {type: string}}
     task: {name: task, in: path, required: true, schema: {type: string}}
     of_group: {name: group, in: query, schema: {type: string}, description: 'Needed for tasks that every group has: primary, verify, backup'}
@@ -1015,6 +1181,8 @@ components:
       description: The result
       content: {application/json: {schema: {$ref: '#/components/schemas/RoleResult'}}}
     Problem: {description: A refusal, content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+    Consumer: {description: The consumer, content: {application/json: {schema: {$ref: '#/components/schemas/Consumer'}}}}
+    Settled: {description: All receipts were valid, content: {application/json: {schema: {type: object, required: [revision, count], properties: {revision: {type: integer}, count: {type: integer}}}}}}
     State: {description: The check passed, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
     Group: {description: The group, content: {application/json: {schema: {$ref: '#/components/schemas/GroupStatus'}}}}
     Partition: {description: The copy, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionStatus'}}}}
@@ -1056,6 +1224,7 @@ components:
         revision: {type: integer}
         group: {type: string}
         step: {type: string, description: The step that aborted}
+        receipts: {type: array, items: {type: string}, description: Those whose leases were lost}
         explain: {type: object}
         errors:
           type: array
@@ -1245,6 +1414,88 @@ components:
         status: {type: integer, description: 'The HTTP status, or 0 if the node stopped before it responded'}
         detail: {type: string}
         request: {type: string}
+    Duration: {type: string, description: 'Such as 500ms, 30s or 7d'}
+    Receipts: {type: array, maxItems: 1000, items: {type: string}}
+    TopicPosition: {description: 'The start, the end, or the messages after a revision', oneOf: [{type: string, enum: [start, end]}, {type: integer, minimum: 0}]}
+    NewMessage:
+      type: object
+      required: [value]
+      properties:
+        value: {nullable: true, description: 'Of the topic''s type'}
+        key: {type: string, description: 'Messages with the same key are delivered in order'}
+        id: {type: string, description: 'Repeating it appends nothing, for as long as transaction ids are kept'}
+        delay: {$ref: '#/components/schemas/Duration'}
+    Appended:
+      type: object
+      required: [revision, appended, duplicates]
+      properties:
+        revision: {type: integer}
+        appended: {type: integer}
+        duplicates: {type: integer}
+        first_offset: {type: integer}
+        id: {type: string, description: 'Of a single message'}
+    Message:
+      type: object
+      required: [id, offset, revision, value, time]
+      properties:
+        id: {type: string}
+        offset: {type: integer}
+        revision: {type: integer}
+        key: {type: string}
+        value: {nullable: true}
+        time: {type: string, format: date-time}
+        dead: {type: object, properties: {topic: {type: string}, consumer: {type: string}, attempts: {type: integer}, reason: {type: string}}, description: 'Where a dead letter comes from'}
+        receipt: {type: string, description: 'Of this delivery; only from receive'}
+        attempt: {type: integer, description: 'From 1; only from receive'}
+    Topic:
+      type: object
+      required: [name, messages, bytes, max_size, first_offset, next_offset, consumers]
+      properties:
+        name: {type: string}
+        messages: {type: integer}
+        bytes: {type: integer}
+        max_size: {type: integer}
+        first_offset: {type: integer}
+        next_offset: {type: integer}
+        oldest: {type: string, format: date-time}
+        consumers: {type: array, items: {$ref: '#/components/schemas/Consumer'}}
+    Push:
+      type: object
+      required: [url]
+      properties:
+        url: {type: string}
+        headers: {type: object, additionalProperties: {type: string}, description: 'Only operators see the values'}
+        secret: {type: string, description: 'The name of a secret in the nodes'' configuration'}
+    ConsumerSpec:
+      type: object
+      properties:
+        from: {$ref: '#/components/schemas/TopicPosition'}
+        mode: {type: string, enum: [ordered, shared], default: shared}
+        lease: {$ref: '#/components/schemas/Duration'}
+        attempts: {type: integer, description: 'By default 5 with dead_letters, and otherwise unlimited'}
+        dead_letters: {type: string, description: 'A declared topic'}
+        filter: {type: string, description: 'An expression over value and key'}
+        push: {$ref: '#/components/schemas/Push'}
+    Consumer:
+      type: object
+      required: [name, topic, mode, lease, paused, waiting, leased, acknowledged, redelivered, dead]
+      properties:
+        name: {type: string}
+        topic: {type: string}
+        mode: {type: string, enum: [ordered, shared]}
+        lease: {$ref: '#/components/schemas/Duration'}
+        attempts: {type: integer}
+        dead_letters: {type: string}
+        filter: {type: string}
+        push: {$ref: '#/components/schemas/Push'}
+        paused: {type: boolean}
+        waiting: {type: integer, description: 'Includes delayed messages, and those that the filter has not seen yet'}
+        leased: {type: integer}
+        acknowledged: {type: integer}
+        redelivered: {type: integer}
+        dead: {type: integer}
+        oldest: {type: string, format: date-time, description: 'When the first unacknowledged message became due'}
+        last_error: {type: string}
     ClusterStatus:
       type: object
       description: 'The cluster, as the node that answers sees it.'

@@ -115,6 +115,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"TaskDefinition": tasks.Definition{}, "TaskHealth": tasks.Health{}, "TaskExecution": tasks.State{}, "TaskRun": jobs.Run{},
 		"Caller": CallerStatus{}, "CallerSpec": CallerSpec{}, "NewCaller": NewCaller{}, "CallersResult": CallersResult{}, "RoleResult": RoleResult{}, "Action": Action{},
 		"BackupList": BackupList{}, "Backup": BackupStatus{}, "BackupPlace": BackupPlace{}, "BackupCheck": BackupCheck{},
+		"Topic": topicStatus{}, "Consumer": consumerStatus{}, "ConsumerSpec": consumerSpec{}, "NewMessage": draftSpec{}, "Appended": appendResult{},
 		"PolicyResult": PolicyResult{}, "Unready": Unready{}, "Explanation": policy.Explanation{}, "CandidateExplanation": policy.CandidateExplanation{},
 		"RequireExplained": policy.RequireExplained{}, "PreferExplained": policy.PreferExplained{}, "NotUsed": policy.NotUsed{},
 	} {

@@ -78,6 +78,7 @@ var parameterTable = [routeCount][]parameter{
 	routeNodeReplace: {{"wait", post, yesOrNo}},
 	routeRole:        {{"dry_run", put, yesOrNo}},
 	routeAudit:       {{"limit", get, number(1, MaxActions)}},
+	routeTopic:       {{"from", get, anyText}, {"offset", get, number(0, math.MaxInt64)}, {"follow", get, yesOrNo}, {"limit", get, number(1, math.MaxInt64)}},
 	routeBackups:     {{"group", get, anyText}},
 }
 

@@ -14,6 +14,7 @@ import (
 // Values of a problem's outcome field.
 const (
 	notApplied     = "not_applied"
+	outcomeApplied = "applied"
 	outcomeUnknown = "unknown"
 )
 
@@ -43,6 +44,9 @@ type Problem struct {
 	window, opens string
 
 	explained []byte // trace of an aborted query, as JSON
+
+	receipts []string // whose leases were lost
+	partial  bool     // the rest of the request took effect
 
 	aborted bool // Code comes from an abort, not from ruleTable
 	unknown bool // the outcome is unknown although the table says otherwise
@@ -87,12 +91,16 @@ var ruleTable = [...]rule{
 	{"unknown_group", 404, "No such group", false, notApplied, false},
 	{"unknown_procedure", 404, "No such procedure", false, notApplied, false},
 	{"unknown_table", 404, "No such table", false, notApplied, false},
+	{"unknown_topic", 404, "No such topic", false, notApplied, false},
+	{"unknown_consumer", 404, "No such consumer", false, notApplied, false},
 	{"unknown_transaction", 404, "No outcome of this transaction is known", false, outcomeUnknown, false},
 	{"unknown_revision", 404, "The group has no such revision", false, notApplied, false},
 	{"not_found", 404, "Not found", false, notApplied, false},
 	{"method_not_allowed", 405, "The method is not allowed here", false, notApplied, false},
 	{"already_exists", 409, "It already exists with a different definition", false, notApplied, false},
 	{"fenced", 409, "The task is held under another epoch", false, notApplied, false},
+	{"lease_lost", 409, "The receipt is no longer valid", false, notApplied, false},
+	{"topic_full", 409, "The topic is full", false, notApplied, false},
 	{"change_in_progress", 409, "Another change is under way", true, notApplied, false},
 	{"drops_data", 409, "Data would be dropped", false, notApplied, false},
 	{"node_unavailable", 409, "The node does not answer", true, notApplied, false},
@@ -135,6 +143,8 @@ func (p *Problem) rule() rule {
 		if r.code == p.Code {
 			if p.unknown {
 				r.outcome = outcomeUnknown
+			} else if p.partial {
+				r.outcome = outcomeApplied
 			}
 			return r
 		}
@@ -215,6 +225,9 @@ func (p *Problem) appendJSON(dst []byte) []byte {
 	}
 	if p.Broken > 0 {
 		dst = strconv.AppendUint(append(dst, `,"rows_broken":`...), p.Broken, 10)
+	}
+	if p.receipts != nil {
+		dst = appendMember(dst, `,"receipts":`, p.receipts)
 	}
 	if p.Plan != nil {
 		dst = appendMember(dst, `,"plan":`, p.Plan)

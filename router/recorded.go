@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/topic"
 	"lockstep/router/order"
 )
 
@@ -18,7 +19,7 @@ import (
 // params: for example, the largest uint doesn't fit in a param of type json.
 func dependsOnSchema(r *program.Refusal) bool {
 	switch r.Code {
-	case program.CodeUnknownProcedure, program.CodeUnknownTable, program.CodeInvalid:
+	case program.CodeUnknownProcedure, program.CodeUnknownTable, topic.CodeUnknownTopic, program.CodeInvalid:
 		return true
 	case program.CodeMalformed:
 		return len(r.Errors) > 0 && strings.HasPrefix(r.Errors[0].Pointer, "/params/")

@@ -66,6 +66,18 @@ const (
 	routeBackupVerify
 	routeConsole
 	routeHandbook
+	routeTopics // topics.go relies on the order from here to routeRedrive
+	routeTopic
+	routeConsumers
+	routeConsumer
+	routeReceive
+	routeAck
+	routeRetry
+	routeExtend
+	routePause
+	routeResume
+	routeSeek
+	routeRedrive
 	routeCount
 )
 
@@ -147,13 +159,26 @@ var routeTable = [routeCount]routeSpec{
 	routeBackupVerify: {"backup_verify", post},
 	routeConsole:      {"console", get | options},
 	routeHandbook:     {"handbook", get},
+	routeTopics:       {"topics", get},
+	routeTopic:        {"topic", get | post},
+	routeConsumers:    {"consumers", get},
+	routeConsumer:     {"consumer", get | put | del},
+	routeReceive:      {"consumer_receive", post},
+	routeAck:          {"consumer_ack", post},
+	routeRetry:        {"consumer_retry", post},
+	routeExtend:       {"consumer_extend", post},
+	routePause:        {"consumer_pause", post},
+	routeResume:       {"consumer_resume", post},
+	routeSeek:         {"consumer_seek", post},
+	routeRedrive:      {"consumer_redrive", post},
 }
 
 // target is where a request goes.
 type target struct {
-	route route
-	group string
-	arg   string // a transaction's id, a table's, a node's or a task's name
+	route    route
+	group    string
+	arg      string // a transaction's id, a table's, a topic's, a node's or a task's name
+	consumer string
 }
 
 // locate resolves a raw path. It splits before unescaping, so an id may contain a slash.
@@ -196,11 +221,11 @@ func locate(path []byte) target {
 	if !ok {
 		return target{}
 	}
-	return target{route: routeWithin(segments[1:n]), group: segments[0], arg: segments[2]}
+	return target{route: routeWithin(segments[1:n]), group: segments[0], arg: segments[2], consumer: segments[4]}
 }
 
 // split returns a path's unescaped segments.
-func split(path []byte) (segments [4]string, n int, ok bool) {
+func split(path []byte) (segments [6]string, n int, ok bool) {
 	rest := string(path)
 	for more := true; more; n++ {
 		if n == len(segments) {
@@ -262,6 +287,9 @@ func locateNode(path []byte) target {
 
 // routeWithin finds the route below a group.
 func routeWithin(segments []string) route {
+	if len(segments) > 0 && segments[0] == "topics" {
+		return routeWithinTopics(segments[1:])
+	}
 	switch len(segments) {
 	case 0:
 		return routeGroup

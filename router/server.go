@@ -54,6 +54,7 @@ type Server struct {
 
 	sqlPool  sql.Pool
 	sqlSlots sqlSlots
+	pollers  pollers
 
 	lineBuffers sync.Pool // *bufio.Reader
 
@@ -167,10 +168,8 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx, forwarded bool) {
 	if p := s.serve(rq); p != nil {
 		s.refuse(rq, p)
 	}
-	select {
-	case <-s.stopping: // send the client to another node, even if Shutdown didn't wait for it
+	if s.isStopping() { // send the client to another node, even if Shutdown didn't wait for it
 		ctx.SetConnectionClose()
-	default:
 	}
 }
 
@@ -343,6 +342,9 @@ func (s *Server) serveGroup(rq *request) *Problem {
 	}
 	if f == nil && rq.forwarded {
 		return rq.noReplica()
+	}
+	if rq.route.isTopic() {
+		return s.serveTopics(rq, f)
 	}
 	if rq.route == routeTransactions && isLines(&rq.ctx.Request.Header) {
 		return s.transactions(rq, f)

@@ -122,7 +122,7 @@ func (q *sqlRequest) watch() context.Context {
 		parent = context.Background()
 	}
 	ctx, cancel := context.WithCancelCause(parent)
-	stopReading := func() {}
+	stopReading := func() bool { return false }
 	if !q.rq.forwarded {
 		q.rq.ctx.SetConnectionClose()
 		stopReading = onHangUp(q.rq.ctx.Conn(), func() { cancel(clientGone()) })

@@ -96,6 +96,8 @@ type GroupHealth struct {
 	Tasks []TaskBrief `json:"tasks,omitempty"`
 	// FailedRuns has the last backup and verification, if they failed. They are shown as troubles.
 	FailedRuns []jobs.Run `json:"-"`
+	// TopicTroubles come from the primary. They are shown with the other troubles.
+	TopicTroubles []Trouble `json:"-"`
 }
 
 // TaskBrief names a task's holder.
@@ -214,7 +216,7 @@ func groupTroubles(g *GroupStatus) (out []Trouble) {
 	for i := range g.FailedRuns {
 		out = append(out, failedRunTrouble(&g.FailedRuns[i]))
 	}
-	return append(out, vacantTasks(g)...)
+	return slices.Concat(out, vacantTasks(g), g.TopicTroubles)
 }
 
 // vacantTasks reports a group's tasks that have too few holders or none, with one trouble per task.

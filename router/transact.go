@@ -20,9 +20,10 @@ import (
 type call struct {
 	srv         *Server
 	group       *localGroup
-	raw         []byte // the document, parsed again if the schema changes
-	own         []byte // buffer for raw if the call must own it
-	key         string // from the Idempotency-Key header, if any
+	raw         []byte     // the document, parsed again if the schema changes
+	op          *operation // if set, there is no document
+	own         []byte     // buffer for raw if the call must own it
+	key         string     // from the Idempotency-Key header, if any
 	who         access.Who
 	spare       string // fallback id; if empty, the orderer generates one
 	deadline    time.Time
@@ -70,7 +71,7 @@ func (s *Server) putCall(c *call) {
 	}
 	c.group, c.raw, c.key, c.spare, c.problem, c.who = nil, nil, "", "", nil, access.Who{}
 	c.keyed, c.caughtUp, c.begun, c.retryIfFull, c.waiting, c.cost = false, false, false, false, false, 0
-	c.answer = order.Answer{}
+	c.op, c.answer = nil, order.Answer{}
 	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
 	s.calls.Put(c)
 }
@@ -87,7 +88,7 @@ const (
 // begin type-checks and submits the document.
 func (c *call) begin() step {
 	catalog := c.group.catalog()
-	typed, refusal := catalog.ParseTransaction(c.raw)
+	typed, refusal := c.parse(catalog)
 	if refusal != nil {
 		return c.refuseBySchema(refusal)
 	}
@@ -136,7 +137,7 @@ func (c *call) identify(inDocument string) (entry.ID, *Problem) {
 		}
 		c.keyed = true
 	}
-	print, err := c.canonical.Fingerprint(c.raw, "id")
+	print, err := c.fingerprint()
 	if err != nil {
 		return entry.ID{}, &Problem{Code: "malformed", Detail: err.Error()}
 	}
@@ -376,12 +377,7 @@ func problemOf(err error) *Problem {
 
 // transact serves one transaction.
 func (s *Server) transact(rq *request, f *localGroup) *Problem {
-	key, present, p := idempotencyKey(&rq.ctx.Request.Header)
-	if p == nil && present {
-		if wrong := entry.CheckKey(key); wrong != "" {
-			p = badKey("Idempotency-Key: " + wrong)
-		}
-	}
+	key, present, p := checkedKey(rq)
 	if p != nil {
 		return p
 	}

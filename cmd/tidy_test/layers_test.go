@@ -31,6 +31,8 @@ var layers = []string{
 	"router/node/verify",
 	"router/node/membership",
 	"router/node/leadership",
+	"router/node/topics",
+	"router/node/due",
 	"router/node/export",
 	"router/node/remote",
 	"router/node/monitor",

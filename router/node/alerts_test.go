@@ -55,6 +55,11 @@ var alertCases = []alertCase{{
 	fires: []string{"LockstepTaskVacant"},
 	once:  (*faultyCluster).loseVerifier,
 }, {
+	name:    "a consumer fails and its topic fills up",
+	fires:   []string{"LockstepTopicNearlyFull", "LockstepConsumerBehind", "LockstepDeadLetters"},
+	lowered: [][2]string{{"oldest_seconds) > 900", "oldest_seconds) > 3"}},
+	once:    func(c *faultyCluster) { c.n1.neglectTopic() },
+}, {
 	name:  "wrong clock and little disk space",
 	fires: []string{"LockstepClockWrong", "LockstepDiskScarce"},
 	once: func(c *faultyCluster) {

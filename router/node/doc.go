@@ -21,6 +21,7 @@
 //	verify       compares the replicas of a group
 //	membership   adds, promotes and removes the members of a group
 //	leadership   records and moves primaries
+//	topics, due  watches topics; proposes work when it is due
 //	export       recordings and change feeds
 //	remote       sends requests and reads to other nodes
 //	monitor      heartbeats, and the status derived from them

@@ -8,10 +8,12 @@ import (
 	"lockstep/router"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/due"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/supervisor"
+	"lockstep/router/node/topics"
 	"lockstep/router/order"
 	"lockstep/txlog"
 )
@@ -35,6 +37,7 @@ func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Learn(uint64(id
 
 // ReplicaOpened starts the work that lasts as long as a replica is open.
 func (n hooks) ReplicaOpened(c *replica.Replica) {
+	n.self.Go(func() { due.Run(n.self, c, "topics", topics.Housekeeping) })
 	n.self.Go(func() { n.leadership.RecordPrimaries(c) })
 	n.self.Go(func() { n.workload.WatchTasks(c) })
 }
@@ -52,6 +55,7 @@ func (n hooks) CompletePrimaryReport(c *replica.Replica, r *monitor.ReplicaRepor
 	r.Tasks = monitor.ReportTasks(partition.Tasks{List: supervisor.TasksToReport(c)})
 	r.Wanted, r.WantedWhy = n.leadership.Wanted(c)
 	n.membership.AddToReport(c, r)
+	r.TopicTroubles = topics.Troubles(n.self, c)
 }
 
 // Answer passes another node's question to the part that can answer it.

@@ -30,11 +30,11 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		t.Fatal(err)
 	}
 	client := &http.Client{Transport: c, Timeout: patience}
-	epoch, token, backup := "", "", "" // as they were told
+	epoch, token, backup, receipt := "", "", "", "" // as they were told
 	for _, step := range strings.Split(strings.TrimSpace(describedSteps), "\n") {
 		request, body, _ := strings.Cut(step, "  ")
 		method, path, _ := strings.Cut(request, " ")
-		known := strings.NewReplacer("BANK", bank.Schema, "EPOCH", epoch, "TOKEN", token, "BACKUP", backup)
+		known := strings.NewReplacer("BANK", bank.Schema, "EPOCH", epoch, "TOKEN", token, "BACKUP", backup, "RECEIPT", receipt)
 		rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+n1.cfg.HTTP+known.Replace(path), strings.NewReader(known.Replace(body)))
 		if err != nil {
 			t.Fatal(err)
@@ -56,6 +56,9 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		}
 		if found := regexp.MustCompile(`"file":"([^"]+)"`).FindSubmatch(text); found != nil {
 			backup = string(found[1])
+		}
+		if found := regexp.MustCompile(`"receipt":"([^"]+)"`).FindSubmatch(text); found != nil {
+			receipt = string(found[1])
 		}
 	}
 	if err := c.Wrong(); err != nil {
@@ -110,6 +113,24 @@ GET /v1/groups/bank/export
 GET /v1/groups/bank/changes?from=0&follow=false
 GET /v1/groups/bank/history
 POST /v1/groups/copied/restore?from=bank&nodes=n1
+POST /v1/groups  {"name": "queue", "nodes": ["n1"]}
+PUT /v1/groups/queue/schema  {"topics": {"jobs": {}}}
+POST /v1/groups/queue/topics/jobs  {"value": 1, "key": "a"}
+GET /v1/groups/queue/topics/jobs?follow=false
+PUT /v1/groups/queue/topics/jobs/consumers/work
+POST /v1/groups/queue/topics/jobs/consumers/work/receive
+POST /v1/groups/queue/topics/jobs/consumers/work/extend  {"receipts": ["RECEIPT"]}
+POST /v1/groups/queue/topics/jobs/consumers/work/retry  {"receipts": ["RECEIPT"], "reason": "busy"}
+POST /v1/groups/queue/topics/jobs/consumers/work/receive  {"wait": "10s"}
+POST /v1/groups/queue/topics/jobs/consumers/work/ack  {"receipts": ["RECEIPT"]}
+POST /v1/groups/queue/topics/jobs/consumers/work/pause
+POST /v1/groups/queue/topics/jobs/consumers/work/resume
+POST /v1/groups/queue/topics/jobs/consumers/work/seek  {"from": "start"}
+POST /v1/groups/queue/topics/jobs/consumers/work/redrive
+GET /v1/groups/queue/topics/jobs/consumers/work
+GET /v1/groups/queue/topics/jobs/consumers
+GET /v1/groups/queue/topics
+DELETE /v1/groups/queue/topics/jobs/consumers/work
 GET /v1/groups/bank/settings
 PUT /v1/groups/bank/settings  {"replace_after": "30m"}
 POST /v1/groups/bank/partitions  {"node": "n2"}

@@ -236,3 +236,28 @@ groups:
           summary: 'The {{ $labels.task }} of {{ $labels.group }} should have begun {{ $value | humanizeDuration }} ago.'
           runbook: 'lockstep policy explain {{ $labels.task }} --group {{ $labels.group }} shows why each node is excluded.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepJobOverdue'
+  - name: lockstep-topics
+    rules:
+      - alert: LockstepTopicNearlyFull
+        expr: max by (group, topic) (lockstep_topic_bytes / lockstep_topic_max_bytes) > 0.8
+        labels: {severity: warning}
+        annotations:
+          summary: 'The topic {{ $labels.topic }} of {{ $labels.group }} is {{ $value | humanizePercentage }} full.'
+          runbook: 'Let its consumers catch up, delete unused ones, or raise max_size in the schema.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepTopicNearlyFull'
+      - alert: LockstepConsumerBehind
+        expr: min by (group, topic, consumer) (lockstep_consumer_oldest_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The consumer {{ $labels.consumer }} of {{ $labels.topic }} in {{ $labels.group }} is {{ $value | humanizeDuration }} behind.'
+          runbook: 'lockstep consumer get {{ $labels.group }} {{ $labels.topic }} {{ $labels.consumer }} shows whether it is paused, and its last error.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepConsumerBehind'
+      - alert: LockstepDeadLetters
+        expr: min by (group, topic, consumer) (lockstep_consumer_dead) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The consumer {{ $labels.consumer }} of {{ $labels.topic }} in {{ $labels.group }} has {{ $value }} dead letters.'
+          runbook: 'Remove the cause, then run lockstep consumer redrive {{ $labels.group }} {{ $labels.topic }} {{ $labels.consumer }}.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepDeadLetters'

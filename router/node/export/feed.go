@@ -16,6 +16,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
+	"lockstep/engine/topic"
 	"lockstep/router"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
@@ -30,6 +31,9 @@ func (ex *Exporter) Changes(ctx context.Context, group string, o router.ChangesO
 	}
 	if c := ex.Replicas.Serving(group); c != nil {
 		return ex.openFeed(ctx, c, o)
+	}
+	if err := replica.CheckTopicFormat(ex.Catalog.Current().Format); err != nil && o.Topic != nil {
+		return nil, err // an older node would answer with changes
 	}
 	return ex.relayed(ctx, service.Changes, exportQuestion{Group: group, Changes: &o})
 }
@@ -50,7 +54,8 @@ type changeFeed struct {
 	replica     *replica.Replica
 	o           router.ChangesOptions
 	filter      *feedFilter
-	at          uint64 // events up to this revision were collected or filtered out
+	cursor      *topicCursor // nil unless the feed shows a topic
+	at          uint64       // events up to this revision were collected or filtered out
 	lastRefresh time.Time
 	buf         []byte
 	lastWrite   time.Time
@@ -95,7 +100,7 @@ func (f *changeFeed) begin(ctx context.Context) error {
 }
 
 // staleCodes are the codes that an outdated replica may return by mistake.
-var staleCodes = []string{"unknown_revision", program.CodeUnknownTable, program.CodeInvalid, access.Code}
+var staleCodes = []string{"unknown_revision", program.CodeUnknownTable, topic.CodeUnknownTopic, program.CodeInvalid, access.Code}
 
 func (f *changeFeed) start() error {
 	at := f.replica.State.Position().Revision
@@ -155,6 +160,9 @@ func (f *changeFeed) next(ctx context.Context) (more bool, err error) {
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
+	if f.cursor != nil && f.cursor.next >= f.cursor.end {
+		return false, nil
+	}
 	before := f.at
 	if err := f.collect(); err != nil {
 		return false, err
@@ -207,6 +215,13 @@ func (f *changeFeed) collect() error {
 	}
 	defer v.Close()
 	shown := v.(*replica.View)
+	if f.o.Topic != nil {
+		if err := f.collectMessages(shown); err != nil {
+			return router.TopicError(err)
+		}
+		f.lastRefresh = time.Now()
+		return nil
+	}
 	if err := f.filter.refresh(shown); err != nil {
 		return err
 	}

@@ -118,6 +118,8 @@ type ReplicaReport struct {
 	Tasks     []TaskReport `json:"tasks,omitempty"`
 	Wanted    string       `json:"wanted,omitempty"`
 	WantedWhy string       `json:"wanted_why,omitempty"`
+	// TopicTroubles also come only from the primary.
+	TopicTroubles []router.Trouble `json:"topic_troubles,omitempty"`
 
 	Change *router.SchemaChange `json:"schema_change,omitempty"`
 }

@@ -1,0 +1,81 @@
+package due
+
+import (
+	"context"
+	"time"
+
+	"lockstep/engine/program"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+)
+
+const (
+	// readPause is the least time between two readings of a busy group's schedule.
+	readPause = 25 * time.Millisecond
+	// maxSleep limits a wait for due work, because the nodes' clock may be corrected meanwhile.
+	maxSleep = 10 * time.Second
+	// stepWait limits one operation, and retryPause follows one that failed.
+	stepWait   = 5 * time.Second
+	retryPause = 250 * time.Millisecond
+)
+
+// Schedule returns a group's next operation and its time in Unix milliseconds, or 0 if there is
+// none. The answer may only change with the group's revision.
+type Schedule func(*replica.Replica) (op program.Typed, atMillis int64, err error)
+
+// Run follows a schedule whenever this node is the primary, until the replica closes or the node
+// stops. work names it in the node's log.
+func Run(self *process.Process, c *replica.Replica, work string, next Schedule) {
+	elected := make(chan struct{}, 1)
+	c.Watch(func() {
+		select {
+		case elected <- struct{}{}:
+		default:
+		}
+	})
+	for failing := false; self.Ctx.Err() == nil && !process.Closed(c.State.Closed()); {
+		if !c.Log.IsLeader() {
+			select {
+			case <-elected:
+			case <-c.State.Closed():
+			case <-self.Ctx.Done():
+			}
+			continue
+		}
+		err := step(self, c, next)
+		if err != nil && !failing && !self.Draining.Load() {
+			self.Log.Info("retrying work that is due", "group", c.Group, "work", work, "reason", err)
+		}
+		if failing = err != nil; failing {
+			process.Sleep(self.Ctx, retryPause)
+		}
+	}
+}
+
+// step proposes the next operation, or waits until the schedule must be read again.
+func step(self *process.Process, c *replica.Replica, next Schedule) error {
+	revision, began := c.State.Position().Revision, time.Now()
+	op, at, err := next(c)
+	if err != nil {
+		return err
+	}
+	sleep := maxSleep
+	if at != 0 {
+		sleep = min(sleep, time.UnixMilli(at).Sub(self.Clock.Now()))
+	}
+	if sleep > 0 {
+		ctx, cancel := context.WithTimeout(self.Ctx, sleep)
+		defer cancel()
+		process.Sleep(ctx, readPause)
+		_ = c.State.WaitRevision(ctx, revision+1) // Run notices a closed replica
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(self.Ctx, stepWait)
+	defer cancel()
+	o, err := c.Operate(ctx, op)
+	if err != nil {
+		return err
+	}
+	process.Sleep(ctx, min(time.Since(began), readPause)) // a backlog leaves time for clients
+	return c.State.WaitRevision(ctx, o.Revision)
+}

@@ -1,0 +1,81 @@
+package export
+
+import (
+	"fmt"
+	"math"
+
+	"lockstep/engine/program"
+	"lockstep/engine/topic"
+	"lockstep/router"
+	"lockstep/router/node/replica"
+)
+
+// topicCursor is the position of a feed that shows a topic's messages.
+type topicCursor struct {
+	id        uint32 // of the topic, whose name may be used again
+	next, end uint64 // offsets; the feed stops before end
+}
+
+func newTopicCursor(r *topic.Reader, id uint32, o *router.ChangesOptions) (*topicCursor, error) {
+	last, err := r.Offset(o.Topic.Name, topic.From{End: true})
+	if err != nil {
+		return nil, err
+	}
+	c := &topicCursor{id: id, end: last}
+	if o.Topic.Offset != nil {
+		c.next = *o.Topic.Offset
+	} else if c.next, err = r.Offset(o.Topic.Name, topic.From{End: o.Now, Revision: o.From}); err != nil {
+		return nil, err
+	}
+	if c.next > last {
+		return nil, &router.Problem{Code: program.CodeInvalid, Detail: fmt.Sprintf("offset: the topic has not reached %d; its next message gets %d", c.next, last)}
+	}
+	if o.Follow {
+		c.end = math.MaxUint64
+	}
+	if o.Topic.Limit > 0 {
+		c.end = c.next + min(o.Topic.Limit, c.end-c.next)
+	}
+	return c, nil
+}
+
+// collectMessages buffers a topic's next messages, up to about feedPiece bytes.
+func (f *changeFeed) collectMessages(v *replica.View) error {
+	name, r := f.o.Topic.Name, v.Topics()
+	declared, err := v.DeclaredTopic(name)
+	if err != nil {
+		return err
+	}
+	if err := v.CheckTopic(program.Use{Topic: name, Right: program.TopicRead}); err != nil {
+		return err
+	}
+	if f.cursor == nil {
+		if f.cursor, err = newTopicCursor(r, declared.ID, &f.o); err != nil {
+			return err
+		}
+		if f.o.Now && f.o.Follow { // the reader must know where to resume
+			f.at = v.Revision()
+			f.buf = f.appendPosition(f.buf)
+		}
+	}
+	c := f.cursor
+	if c.id != declared.ID {
+		return &router.Problem{Code: topic.CodeUnknownTopic, Detail: fmt.Sprintf("the topic %q was dropped and declared again: read it from its start", name)}
+	}
+	for c.next < c.end && len(f.buf) < feedPiece {
+		list, err := r.Read(name, c.next, int(min(c.end-c.next, topic.MaxBatch)))
+		if err != nil {
+			return err
+		}
+		if len(list) == 0 {
+			f.at = v.Revision()
+			break
+		}
+		for i := range list {
+			f.buf = append(router.AppendMessage(f.buf, &list[i]), '\n')
+		}
+		last := &list[len(list)-1]
+		c.next, f.at = last.Offset+1, last.Revision-1 // its revision may have more messages
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+package replica
+
+import (
+	"fmt"
+
+	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/router"
+)
+
+var (
+	_ router.TopicCatalog = (*schemaCatalog)(nil)
+	_ router.TopicView    = (*View)(nil)
+)
+
+// CheckTopicFormat refuses topics as long as older programs may be part of the cluster.
+func CheckTopicFormat(format uint32) error {
+	if format >= engine.FormatServices {
+		return nil
+	}
+	return &router.Problem{Code: program.CodeInvalid,
+		Detail: fmt.Sprintf("topics need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
+}
+
+func (s *schemaCatalog) Topic(name string) (*schema.Topic, error) {
+	return findTopic(s.compiled, s.replica.State.Position().Format, name)
+}
+
+func (s *schemaCatalog) CheckFilter(t *schema.Topic, source string) error {
+	_, err := s.compiled.Filter(t, source)
+	return err
+}
+
+// DeclaredTopic finds a topic in the view's schema. A refusal is a *router.Problem.
+func (v *View) DeclaredTopic(name string) (*schema.Topic, error) {
+	return findTopic(v.Compiled(), v.Position().Format, name)
+}
+
+func findTopic(compiled *program.Compiled, format uint32, name string) (*schema.Topic, error) {
+	if compiled == nil {
+		return nil, router.UnknownTopic(name)
+	}
+	if err := CheckTopicFormat(format); err != nil {
+		return nil, err
+	}
+	if t := compiled.Topic(name); t != nil {
+		return t, nil
+	}
+	return nil, router.UnknownTopic(name)
+}
+
+// KnowsTopic reports whether the caller has any right to a topic.
+func (v *View) KnowsTopic(name string) bool {
+	return v.Rules == nil || !v.Rules.On() || v.Rules.KnowsTopic(v.Who, v.Now().UnixMilli(), name)
+}
+
+// CheckTopic returns a *router.Problem if the caller may not read or consume a topic.
+func (v *View) CheckTopic(use program.Use) error {
+	if v.Rules == nil || !v.Rules.On() {
+		return nil
+	}
+	now := v.Now()
+	if err := v.Directory.Knows(v.Who, now); err != nil {
+		return router.Unauthenticated(err.Error())
+	}
+	if v.Rules.MayTopic(v.Who, now.UnixMilli(), use) {
+		return nil
+	}
+	return &router.Problem{Code: access.Code, Detail: access.TopicRefusal(v.Who.Name, use)}
+}

@@ -1,0 +1,96 @@
+package topics
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"lockstep/engine/topic"
+	"lockstep/router"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+)
+
+const (
+	// nearlyFull and behindAfter are also the thresholds of the alert rules.
+	nearlyFull  = 0.8
+	behindAfter = 15 * time.Minute
+	// maxTroubles limits what one group adds to every heartbeat.
+	maxTroubles = 8
+	// surveyEvery is how often a primary looks for troubles.
+	surveyEvery = 2 * time.Second
+)
+
+// survey holds a replica's last known troubles.
+type survey struct {
+	mu       sync.Mutex
+	running  bool
+	ended    time.Time
+	troubles []router.Trouble
+}
+
+// Troubles returns what was recently wrong with a group's topics. It reads them in the background,
+// because heartbeats must not wait for the disk.
+func Troubles(self *process.Process, c *replica.Replica) []router.Trouble {
+	if !hasTopics(c) {
+		return nil
+	}
+	s := replica.Local[survey](c)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.running && time.Since(s.ended) >= surveyEvery {
+		s.running = true
+		self.GoUnlessStopping(func() {
+			all, _ := list(c) // an unreadable replica is reported by itself
+			found := diagnose(c.Group, all, self.Clock.Now())
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.running, s.ended, s.troubles = false, time.Now(), found
+		})
+	}
+	return s.troubles
+}
+
+// diagnose lists full topics first, so that the limit cuts off lesser troubles.
+func diagnose(group string, all []topic.Status, now time.Time) (out []router.Trouble) {
+	add := func(severity, what, affects, do string) {
+		out = append(out, router.Trouble{Severity: severity, Group: group, What: what, Affects: affects, Do: do})
+	}
+	for _, t := range all {
+		if share := float64(t.Bytes) / float64(t.MaxSize); share > nearlyFull {
+			add(router.Warning, fmt.Sprintf("the topic %s of %s is %.0f%% full", t.Name, group, 100*share),
+				"when it is full, appends and transactions that emit to it fail (409 topic_full)",
+				"let its consumers catch up, delete unused ones, or change max_size or retain in the schema")
+		}
+	}
+	for _, t := range all {
+		for _, c := range t.Consumers {
+			name := fmt.Sprintf("the consumer %s of the topic %s of %s", c.Name, t.Name, group)
+			path := group + " " + t.Name + " " + c.Name
+			if age(c.OldestMillis, now) > behindAfter {
+				do := "start more workers, or look at the last error: lockstep consumer get "
+				if c.Paused {
+					do = "it is paused: lockstep consumer resume "
+				}
+				add(router.Warning, fmt.Sprintf("%s is more than %.0f minutes behind", name, behindAfter.Minutes()), "its messages wait, and the topic grows", do+path)
+			}
+			if c.Dead > 0 {
+				add(router.Notice, fmt.Sprintf("%s has dead letters: %d", name, c.Dead), "these messages were not handled",
+					"remove the cause, then send them again: lockstep consumer redrive "+path)
+			}
+		}
+	}
+	if more := len(out) - maxTroubles; more > 1 {
+		out = out[:maxTroubles]
+		add(router.Notice, fmt.Sprintf("the topics of %s have %d more troubles", group, more), "", "lockstep topic list "+group)
+	}
+	return out
+}
+
+// age returns the time since millis, or 0 if that is unset or in the future.
+func age(millis int64, now time.Time) time.Duration {
+	if millis == 0 {
+		return 0
+	}
+	return max(now.Sub(time.UnixMilli(millis)), 0)
+}

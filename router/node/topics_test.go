@@ -1,0 +1,275 @@
+package node_test
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/router"
+)
+
+const (
+	queueSchema = `{"topics": {"jobs": {"value": {"n": "int"}}, "failed": {}, "small": {"max_size": "1MiB"}}}`
+	queueTopics = "/v1/groups/queue/topics"
+	queueJobs   = queueTopics + "/jobs"
+	queueWork   = queueJobs + "/consumers/work"
+)
+
+type leasedJob struct {
+	ID, Receipt string
+	Attempt     int
+	Value       struct{ N int }
+}
+
+func (j leasedJob) receipts() string { return fmt.Sprintf(`{"receipts": [%q]}`, j.Receipt) }
+
+func (m *member) createQueue(nodes string) {
+	m.must("POST", "/v1/groups", `{"name": "queue", "nodes": [`+nodes+`]}`)
+	m.must("PUT", "/v1/groups/queue/schema", queueSchema)
+}
+
+// neglectTopic makes a nearly full topic whose consumer soon has a dead letter.
+func (m *member) neglectTopic() {
+	m.createQueue(`"n1"`)
+	m.must("PUT", queueTopics+"/small/consumers/slow", `{"attempts": 1, "lease": "100ms"}`)
+	for range 30 {
+		m.must("POST", queueTopics+"/small", fmt.Sprintf(`{"value": "%30000d"}`, 0))
+	}
+	m.must("POST", queueTopics+"/small/consumers/slow/receive", "")
+}
+
+// leaseJob receives exactly one message. It may be called from any goroutine.
+func (m *member) leaseJob(body string) leasedJob {
+	m.t.Helper()
+	_, text := m.as("", "POST", queueWork+"/receive", body)
+	var got struct{ Messages []leasedJob }
+	if err := json.Unmarshal([]byte(text), &got); err != nil || len(got.Messages) != 1 {
+		m.t.Errorf("receive %s: %s", body, text)
+		return leasedJob{}
+	}
+	return got.Messages[0]
+}
+
+// postKeyed sends a request with an idempotency key.
+func (m *member) postKeyed(key, path, body string) string {
+	rq, err := http.NewRequest("POST", "http://"+m.cfg.HTTP+path, strings.NewReader(body))
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	rq.Header.Set("Idempotency-Key", key)
+	rs, err := http.DefaultClient.Do(rq)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	defer rs.Body.Close()
+	text, _ := io.ReadAll(rs.Body) // the caller checks the text
+	return string(text)
+}
+
+func (m *member) appendJobs(lines string) string {
+	_, _, text := m.ask("POST", queueJobs, ndjson, []byte(lines))
+	return text
+}
+
+func (m *member) queueRevision() (revision int) {
+	_, h, _ := m.ask("GET", queueTopics, "", nil)
+	if _, err := fmt.Sscan(h.Get("Lockstep-Revision"), &revision); err != nil {
+		m.t.Fatal(err)
+	}
+	return revision
+}
+
+func wantParts(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%s is missing in %.600s", part, text)
+		}
+	}
+}
+
+// Every node gives the same answers, with or without a copy.
+func TestTopicsAtAnyNode(t *testing.T) {
+	t.Parallel()
+	for i, name := range []string{"with a copy", "without a copy"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := cluster(t, i+1, 1)[i]
+			m.createQueue(`"n1"`)
+			m.must("PUT", queueWork, `{"attempts": 2, "dead_letters": "failed"}`)
+			checkTopicRefusals(t, m)
+			checkAppendAndRead(t, m)
+			checkLeases(t, m)
+			checkLongPolls(t, m)
+			checkFilteredReceive(t, m)
+			checkTopicRights(t, m)
+		})
+	}
+}
+
+func checkTopicRefusals(t *testing.T, m *member) {
+	m.refuses("POST", queueTopics+"/none", `{"value": 1}`, 404, "unknown_topic", "none")
+	m.refuses("GET", queueTopics+"/none", "", 404, "unknown_topic", "none")
+	m.refuses("POST", queueJobs+"/consumers/none/receive", "", 404, "unknown_consumer", "none")
+	m.refuses("POST", queueJobs+"/consumers/none/pause", "", 404, "unknown_consumer", "none")
+	m.refuses("POST", queueJobs, `{"value": {"n": true}}`, 422, "invalid", "/value/n")
+	m.refuses("POST", queueJobs, `{"valeu": 1}`, 400, "malformed", "/valeu")
+	m.refuses("GET", queueJobs+"?offset=7", "", 422, "invalid", "offset")
+	m.refuses("PUT", queueWork, `{"mode": "fast"}`, 422, "invalid", "mode")
+	m.refuses("PUT", queueWork, `{"filter": "value.m == 1"}`, 422, "invalid", "/filter")
+	m.refuses("PUT", queueWork, `{"from": "middle"}`, 422, "invalid", "/from")
+	m.refuses("POST", queueWork+"/receive", `{"max": 0}`, 422, "invalid", "/max")
+	m.refuses("POST", queueWork+"/receive", `{"wait": "1d"}`, 422, "invalid", "to 5m")
+	m.refuses("POST", queueWork+"/ack", "", 422, "invalid", "/receipts")
+	wantParts(t, m.appendJobs(`{"value": {"n": 1}}`+"\n\n{}"), "line 3: /value")
+}
+
+func checkAppendAndRead(t *testing.T, m *member) {
+	rs, err := (&http.Client{Timeout: patience}).Get("http://" + m.cfg.HTTP + queueJobs + "?from=0&limit=2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rs.Body.Close()
+	first := m.postKeyed("a", queueJobs, `{"value": {"n": 1}, "id": "one"}`)
+	wantParts(t, first, `"appended":1`, `"first_offset":0`, `"id":"one"`)
+	wantParts(t, m.postKeyed("a", queueJobs, `{"id":"one","value":{"n":1}}`), first)
+	wantParts(t, m.postKeyed("a", queueJobs, `{"value": {"n": 2}}`), "idempotency_key_reused")
+	wantParts(t, m.appendJobs(`{"value": {"n": 1}, "id": "one"}`+"\r\n"+`{"value": {"n": 2}, "key": "k"}`), `"appended":1,"duplicates":1`)
+	followed, err := io.ReadAll(rs.Body)
+	stored := m.must("GET", queueJobs+"?follow=false", "")
+	if err != nil || strings.Count(stored, "\n") != 2 {
+		t.Errorf("%v: %s", err, stored)
+	}
+	wantParts(t, string(followed), strings.Fields(stored)...)
+	wantParts(t, m.must("GET", queueJobs+"?offset=1&limit=1", ""), `"key":"k","value":{"n":2}`)
+}
+
+func checkLeases(t *testing.T, m *member) {
+	held, lost := m.leaseJob(""), m.leaseJob(`{"lease": "200ms"}`)
+	again := m.leaseJob(`{"wait": "30s"}`)
+	if again.ID != lost.ID || again.Attempt != 2 {
+		t.Errorf("%+v came back as %+v", lost, again)
+	}
+	_, text := m.as("", "POST", queueWork+"/ack", fmt.Sprintf(`{"receipts": [%q, %q]}`, held.Receipt, lost.Receipt))
+	wantParts(t, text, `"code":"lease_lost","outcome":"applied"`, `"receipts":["`+lost.Receipt+`"]`)
+	m.must("POST", queueWork+"/retry", `{"reason": "broken", `+again.receipts()[1:])
+	wantParts(t, m.must("GET", queueTopics+"/failed?from=0&limit=1", ""), `"attempts":2,"reason":"broken"`)
+	wantParts(t, m.must("POST", queueWork+"/redrive", ""), `"count":1`)
+	m.must("POST", queueWork+"/ack", m.leaseJob(`{"wait": "30s"}`).receipts())
+	wantParts(t, m.must("GET", queueWork, ""), `"waiting":0,"leased":0,"acknowledged":2`)
+}
+
+func checkLongPolls(t *testing.T, m *member) {
+	// A worker that hangs up stops waiting.
+	conn, err := net.Dial("tcp", m.cfg.HTTP)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprintf(conn, "POST %s/receive HTTP/1.1\r\nHost: %s\r\nContent-Length: 13\r\n\r\n"+`{"wait":"5m"}`, queueWork, m.cfg.HTTP)
+	_ = conn.(*net.TCPConn).CloseWrite()
+	_ = conn.SetDeadline(time.Now().Add(patience))
+	status, _ := bufio.NewReader(conn).ReadString('\n')
+	wantParts(t, status, "200 OK")
+
+	const workers = 40
+	before, began := m.queueRevision(), time.Now()
+	got := make(chan leasedJob, workers)
+	for range workers {
+		go func() { got <- m.leaseJob(`{"wait": "1m"}`) }()
+	}
+	m.awaitMetric(fmt.Sprint("lockstep_http_in_flight ", workers+1))
+	wantParts(t, m.must("POST", queueWork+"/receive", `{"wait": "200ms"}`), `{"messages":[],"lease":"30s"}`)
+	for n := range workers {
+		m.must("POST", queueJobs, fmt.Sprintf(`{"value": {"n": %d}}`, n))
+		if job := <-got; job.Value.N != n {
+			t.Errorf("message %d: %+v", n, job)
+		}
+	}
+	housekeeping := 5 + int(3*time.Since(began).Seconds())
+	if logged := m.queueRevision() - before; logged > 2*workers+housekeeping {
+		t.Errorf("%d messages for waiting workers took %d transactions", workers, logged)
+	}
+}
+
+// A receive that takes several operations is still repeatable.
+func checkFilteredReceive(t *testing.T, m *member) {
+	const picky = queueJobs + "/consumers/picky"
+	m.must("PUT", picky, `{"from": "end", "filter": "value.n == 7"}`)
+	m.appendJobs(strings.Repeat(`{"value": {"n": 0}}`+"\n", 49_000) + strings.Repeat(`{"value": {"n": 7}}`+"\n", 2))
+	first := m.postKeyed("r", picky+"/receive", "")
+	wantParts(t, first, `"value":{"n":7}`)
+	wantParts(t, m.postKeyed("r", picky+"/receive", `{"wait": "1s"}`), first)
+	if n := strings.Count(m.must("GET", queueJobs+"?follow=false&offset=42", ""), "\n"); n != 49_002 {
+		t.Errorf("read %d messages", n)
+	}
+}
+
+func checkTopicRights(t *testing.T, m *member) {
+	hook, push := queueTopics+"/small/consumers/hook", `{"push": {"url": "http://`+m.cfg.HTTP+`/healthz", "headers": {"X-Key": "private"}}}`
+	m.must("PUT", hook, push)
+	m.must("PUT", "/v1/roles/handler", `{"role": "handler", "group": "queue", "consume": ["small", {"topic": "jobs", "consumer": "work"}]}`)
+	admin, worker := m.grant("", "root", "admin"), m.grant("", "ann", "handler")
+	m.as(admin, "PUT", "/v1/auth", `{"enabled": true}`)
+	for _, c := range [][4]string{
+		{"POST", queueWork + "/receive", "", `"receipt"`},
+		{"POST", queueJobs + "/consumers/picky/receive", "", "forbidden"},
+		{"POST", queueJobs, `{"value": {"n": 1}}`, "forbidden"},
+		{"GET", queueJobs + "?limit=1&from=0", "", "forbidden"},
+		{"DELETE", queueWork, "", "forbidden"},
+		{"GET", queueTopics + "/failed/consumers", "", "forbidden"},
+		{"GET", queueTopics, "", `{"topics":[{"name":"jobs"`},
+		{"GET", hook, "", `"X-Key":"(hidden)"`},
+		{"POST", hook + "/receive", "", "webhook"},
+		{"POST", hook + "/resume", "", "forbidden"},
+		{"PUT", hook + "2", push, "forbidden"},
+		{"PUT", hook + "2", "", `"name":"hook2"`},
+	} {
+		if _, text := m.as(worker, c[0], c[1], c[2]); !strings.Contains(text, c[3]) {
+			t.Errorf("%v: %s", c, text)
+		}
+	}
+}
+
+// The next primary expires leases and releases delayed messages, although nobody writes.
+func TestTopicsAfterAFailover(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 3, 1)
+	m := nodes[0]
+	m.createQueue(`"n1", "n2", "n3"`)
+	m.handOver("queue", "n3")
+	m.must("PUT", queueWork, "")
+	m.appendJobs(`{"value": {"n": 1}}` + "\n" + `{"value": {"n": 2}, "delay": "2s"}`)
+	m.leaseJob(`{"lease": "1s"}`)
+	nodes[2].crash()
+	awaits(t, "a new primary", func() bool {
+		status, _ := m.as("", "GET", queueWork, "")
+		return status == 200
+	})
+	attempts := map[int]int{}
+	for range 2 {
+		job := m.leaseJob(`{"wait": "1m"}`)
+		attempts[job.Value.N] = job.Attempt
+	}
+	if attempts[1] != 2 || attempts[2] != 1 {
+		t.Errorf("attempts by message: %v", attempts)
+	}
+}
+
+func TestTopicsInTheStatus(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 2, 1)
+	m := nodes[1]
+	m.neglectTopic()
+	m.untilStatus("the topic's troubles", func(s *router.ClusterStatus) bool {
+		return trouble(s, "% full") != nil && trouble(s, "has dead letters: 1") != nil
+	})
+	nodes[0].awaitMetric(`lockstep_consumer_dead{consumer="slow",group="queue",topic="small"} 1`)
+	m.refuses("POST", queueTopics+"/small", fmt.Sprintf(`{"value": "%200000d"}`, 0), 409, "topic_full", "small")
+}

@@ -1,0 +1,136 @@
+package router
+
+import (
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/go-json-experiment/json"
+
+	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/engine/value"
+	"lockstep/router/order"
+)
+
+// operation is a transaction that the router builds from a request, such as an append to a topic.
+// It has an id and runs once, like any other.
+type operation struct {
+	key         string // from the Idempotency-Key header, if any
+	fingerprint entry.Fingerprint
+	build       buildFunc
+}
+
+// buildFunc builds an operation's transaction. It is called again if the schema changes.
+type buildFunc func(Catalog) (program.Typed, *Problem)
+
+// isOperation reports whether a request is executed as an operation.
+func (rq *request) isOperation() bool {
+	return rq.route.isTopic() && !methodOf(&rq.ctx.Request.Header).reads()
+}
+
+// newOperation identifies a request whose body was read. A retry may differ in the ignored fields.
+func newOperation(rq *request, build buildFunc, ignored ...string) (*operation, *Problem) {
+	key, _, p := checkedKey(rq)
+	if p != nil {
+		return nil, p
+	}
+	body := rq.body.b
+	if !isLines(&rq.ctx.Request.Header) {
+		var c value.Canonicalizer
+		if canonical, err := c.Fingerprint(body, ignored...); err == nil { // build reports the error
+			body = canonical[:]
+		}
+	}
+	h := sha256.New()
+	fmt.Fprintf(h, "%s %s\n", rq.ctx.Method(), rq.ctx.Path())
+	h.Write(body)
+	return &operation{key: key, build: build, fingerprint: entry.Fingerprint(h.Sum(nil))}, nil
+}
+
+// checkedKey returns the request's valid idempotency key, if it has one.
+func checkedKey(rq *request) (key string, present bool, p *Problem) {
+	key, present, p = idempotencyKey(&rq.ctx.Request.Header)
+	if p == nil && present {
+		if wrong := entry.CheckKey(key); wrong != "" {
+			p = badKey("Idempotency-Key: " + wrong)
+		}
+	}
+	return key, present, p
+}
+
+// parse returns the call's transaction under a schema.
+func (c *call) parse(catalog Catalog) (program.Typed, *program.Refusal) {
+	if c.op == nil {
+		return catalog.ParseTransaction(c.raw)
+	}
+	typed, p := c.op.build(catalog)
+	if p != nil {
+		return typed, &program.Refusal{Code: p.Code, Detail: p.Detail, Errors: p.Errors}
+	}
+	return typed, nil
+}
+
+// fingerprint identifies what the client sent, whatever the schema.
+func (c *call) fingerprint() (entry.Fingerprint, error) {
+	if c.op != nil {
+		return c.op.fingerprint, nil
+	}
+	return c.canonical.Fingerprint(c.raw, "id")
+}
+
+// operate executes an operation, and decodes its result unless that is nil.
+func (s *Server) operate(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *Problem) {
+	if op.key != "" {
+		s.keyWindow(rq, f)
+	}
+	if f.Crowded(rq.caller.Who().Name) {
+		return 0, problemOf(order.ErrOverloaded)
+	}
+	c := s.getCall(f, nil, rq.deadline)
+	defer s.putCall(c)
+	c.op, c.key, c.who = op, op.key, rq.caller.Who()
+	c.run()
+	if p := c.end(); p != nil {
+		return 0, p
+	}
+	o := c.outcome()
+	f.tally.add(o)
+	s.stampPrimary(rq, f)
+	s.stamp(rq, o.Revision)
+	return o.Revision, decodeResult(o, result)
+}
+
+// recall is like operate, but only looks for an earlier outcome in the local replica. The revision
+// is 0 if there is none.
+func (s *Server) recall(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *Problem) {
+	if op.key == "" {
+		return 0, nil
+	}
+	c := s.getCall(f, nil, rq.deadline)
+	defer s.putCall(c)
+	c.who = rq.caller.Who()
+	c.req.Item = entry.Item{ID: entry.ParseID(op.key), Fingerprint: op.fingerprint}
+	c.req.Item.ID.Caller = c.who.Name
+	if found, p := c.recorded(); !found {
+		return 0, p
+	}
+	if p := c.end(); p != nil {
+		return 0, p
+	}
+	return c.outcome().Revision, decodeResult(c.outcome(), result)
+}
+
+func decodeResult(o *outcome.Outcome, result any) *Problem {
+	if !o.Committed {
+		p := engineProblem(o.Code, o.Message)
+		p.ID, p.Revision = o.ID.String(), o.Revision
+		return p
+	}
+	if result != nil {
+		if err := json.Unmarshal(o.Result, result); err != nil {
+			return problemOf(err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,249 @@
+package router
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/topic"
+	"lockstep/router/units"
+)
+
+// TopicCatalog is a Catalog that can declare topics.
+type TopicCatalog interface {
+	// Topic finds a topic. Refusals are a *Problem.
+	Topic(name string) (*schema.Topic, error)
+	// CheckFilter compiles a consumer's filter, with a better message than an outcome could have.
+	CheckFilter(t *schema.Topic, source string) error
+}
+
+// TopicView is a View with topics.
+type TopicView interface {
+	View
+	// Topics returns a reader that checks no rights.
+	Topics() *topic.Reader
+	// KnowsTopic reports whether the caller has any right to a topic.
+	KnowsTopic(name string) bool
+	// CheckTopic returns a *Problem if the caller lacks a right.
+	CheckTopic(use program.Use) error
+}
+
+// isTopic reports whether a route is below a group's topics.
+func (r route) isTopic() bool { return r >= routeTopics && r <= routeRedrive }
+
+// managesConsumer reports whether a route is for those who set up consumers, and not for workers.
+func (r route) managesConsumer() bool {
+	return r == routeConsumer || r >= routePause && r <= routeRedrive
+}
+
+// routeWithinTopics finds the route below a group's topics.
+func routeWithinTopics(segments []string) route {
+	switch n := len(segments); {
+	case n == 0:
+		return routeTopics
+	case n == 1:
+		return routeTopic
+	case segments[1] != "consumers":
+		return routeUnknown
+	case n == 2:
+		return routeConsumers
+	case n == 3:
+		return routeConsumer
+	}
+	for r := routeReceive; r <= routeRedrive; r++ {
+		if routeTable[r].name == "consumer_"+segments[3] {
+			return r
+		}
+	}
+	return routeUnknown
+}
+
+// ref returns the consumer in the path.
+func (t *target) ref() topic.Ref { return topic.Ref{Topic: t.arg, Consumer: t.consumer} }
+
+// topicRequest is a request below a group's topics.
+type topicRequest struct {
+	*request
+	srv   *Server
+	local *localGroup // nil without a local replica
+}
+
+// serveTopics serves all routes of topics and consumers. f is nil without a local replica.
+func (s *Server) serveTopics(rq *request, f *localGroup) *Problem {
+	t := topicRequest{rq, s, f}
+	method, limit := methodOf(&rq.ctx.Request.Header), maxDocumentBytes
+	if rq.route == routeTopic {
+		if method == get {
+			return t.readMessages()
+		}
+		limit = maxAppendBytes
+	}
+	if p := s.readBody(rq, limit); p != nil {
+		return p
+	}
+	if rq.route.managesConsumer() {
+		rq.about = rq.arg + "/" + rq.consumer
+	}
+	if f != nil {
+		s.stampLag(rq, f)
+	}
+	switch {
+	case rq.route == routeReceive:
+		return t.receive()
+	case f == nil:
+		return s.serveElsewhere(rq)
+	case method == get:
+		return s.read(rq, f, t.describe)
+	case rq.route == routeTopic:
+		return t.appendMessages()
+	case rq.route.managesConsumer():
+		return t.manageConsumer(method)
+	}
+	return t.settle()
+}
+
+// decode reads the body strictly. An empty one has no fields.
+func (t topicRequest) decode(into any) *Problem {
+	if len(bytes.TrimSpace(t.body.b)) == 0 {
+		t.body.b = append(t.body.b, "{}"...)
+	}
+	if err := json.Unmarshal(t.body.b, into, json.RejectUnknownMembers(true)); err != nil {
+		return malformedJSON(err)
+	}
+	return nil
+}
+
+// declared finds the request's topic in a schema.
+func (t topicRequest) declared(c Catalog) (*schema.Topic, *Problem) {
+	topics, ok := c.(TopicCatalog)
+	if !ok {
+		return nil, UnknownTopic(t.arg)
+	}
+	found, err := topics.Topic(t.arg)
+	if err != nil {
+		return nil, problemOf(err)
+	}
+	return found, nil
+}
+
+// ifDeclared builds a transaction that needs nothing from the schema but the topic.
+func (t topicRequest) ifDeclared(typed program.Typed) buildFunc {
+	return func(c Catalog) (program.Typed, *Problem) {
+		_, p := t.declared(c)
+		return typed, p
+	}
+}
+
+// execute runs the request as one operation.
+func (t topicRequest) execute(build buildFunc, result any) (revision uint64, p *Problem) {
+	op, p := newOperation(t.request, build)
+	if p != nil {
+		return 0, p
+	}
+	return t.srv.operate(t.request, t.local, op, result)
+}
+
+// catchUp waits until the local replica has everything that was acknowledged.
+func (t topicRequest) catchUp() *Problem {
+	return t.srv.linearize(t.local, t.deadline, t.srv.patience(t.deadline))
+}
+
+// inspect calls read with a snapshot of the local replica.
+func (t topicRequest) inspect(read func(TopicView) error) *Problem {
+	v, err := t.local.View(t.caller.Who())
+	if err != nil {
+		return replicaClosed(err)
+	}
+	defer v.Close()
+	return inspectTopics(v, read)
+}
+
+// inspectAfter is inspect for the answer to a committed operation. A failure doesn't undo that.
+func (t topicRequest) inspectAfter(revision uint64, read func(TopicView) error) *Problem {
+	p := t.srv.reachRevision(t.local, revision, t.deadline)
+	if p == nil {
+		p = t.inspect(read)
+	}
+	if p != nil {
+		p.unknown = true
+	}
+	return p
+}
+
+func inspectTopics(v View, read func(TopicView) error) *Problem {
+	topics, ok := v.(TopicView)
+	if !ok {
+		return &Problem{Code: "not_implemented", Detail: "this node has no topics"}
+	}
+	if err := read(topics); err != nil {
+		return readFailed(TopicError(err))
+	}
+	return nil
+}
+
+// UnknownTopic returns the problem for a topic that the schema doesn't declare.
+func UnknownTopic(name string) *Problem {
+	return &Problem{Code: topic.CodeUnknownTopic, Detail: fmt.Sprintf("the schema has no topic %q: declare it under topics", name)}
+}
+
+// TopicError converts the refusal of a topic.Reader to a *Problem. Other errors stay as they are.
+func TopicError(err error) error {
+	if abort, ok := errors.AsType[*program.Abort](err); ok {
+		return engineProblem(abort.Code, abort.Message)
+	}
+	return err
+}
+
+// engineProblem converts an abort whose code no user has chosen, so it can have its own status.
+func engineProblem(code, detail string) *Problem {
+	if code == topic.CodeTrimmed {
+		code = "compacted"
+	}
+	known := slices.ContainsFunc(ruleTable[:], func(r rule) bool { return r.code == code })
+	return &Problem{Code: code, Detail: detail, aborted: !known}
+}
+
+// parseMillis parses a duration between least and most milliseconds. An empty one is 0.
+func parseMillis(pointer, text string, least, most int64) (int64, *Problem) {
+	if text == "" {
+		return 0, nil
+	}
+	d, err := units.Duration(text)
+	if err != nil {
+		return 0, invalidAt(pointer, err.Error())
+	}
+	if d < time.Duration(least)*time.Millisecond || d > time.Duration(most)*time.Millisecond {
+		return 0, invalidAt(pointer, "write a duration from "+formatMillis(least)+" to "+formatMillis(most))
+	}
+	return ceil(d, time.Millisecond), nil
+}
+
+// formatMillis writes a duration in the largest unit that divides it, up to hours.
+func formatMillis(millis int64) string {
+	switch d := time.Duration(millis) * time.Millisecond; {
+	case d >= time.Hour && d%time.Hour == 0:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	case d >= time.Minute && d%time.Minute == 0:
+		return fmt.Sprintf("%dm", d/time.Minute)
+	case d%time.Second == 0:
+		return fmt.Sprintf("%ds", d/time.Second)
+	}
+	return fmt.Sprintf("%dms", millis)
+}
+
+// parseCount checks an optional number from 1 to most. A missing one is 0.
+func parseCount(pointer string, n *int, most int) (int, *Problem) {
+	switch {
+	case n == nil:
+		return 0, nil
+	case *n < 1 || *n > most:
+		return 0, invalidAt(pointer, fmt.Sprintf("write a whole number from 1 to %d, or leave it out", most))
+	}
+	return *n, nil
+}

@@ -1,0 +1,201 @@
+package router
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/topic"
+	"lockstep/engine/value"
+)
+
+// appendResult answers an append.
+type appendResult struct {
+	Revision    uint64  `json:"revision"`
+	Appended    int     `json:"appended"`
+	Duplicates  int     `json:"duplicates"`
+	FirstOffset *uint64 `json:"first_offset,omitempty"`
+	ID          string  `json:"id,omitempty"`
+}
+
+// appendMessages appends one message, or all lines of the body together.
+func (t topicRequest) appendMessages() *Problem {
+	var done topic.Appended
+	revision, p := t.execute(t.buildAppend, &done)
+	if p != nil {
+		return p
+	}
+	answer := appendResult{Revision: revision, Appended: done.Appended, Duplicates: done.Duplicates}
+	if done.Appended > 0 {
+		answer.FirstOffset = &done.FirstOffset
+	}
+	if done.Appended+done.Duplicates == 1 {
+		answer.ID = done.ID
+	}
+	return t.srv.answerDocument(t.request, fasthttp.StatusOK, answer)
+}
+
+func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *Problem) {
+	var d draftParser
+	if d.topic, p = t.declared(c); p != nil {
+		return typed, p
+	}
+	body := bytes.TrimPrefix(t.body.b, []byte("\ufeff"))
+	d.values = make([]byte, 0, len(body))
+	if isLines(&t.ctx.Request.Header) {
+		p = d.addLines(body)
+	} else if p = d.add(body); p != nil && p.Code == "malformed" && bytes.Contains(body, []byte("\n{")) {
+		p.Detail += "; several messages need Content-Type: application/x-ndjson"
+	}
+	if p != nil {
+		return typed, p
+	}
+	if typed = topic.Append(t.arg, d.drafts); len(typed.Params) > topic.MaxAppendBytes {
+		return typed, appendTooLarge()
+	}
+	return typed, nil
+}
+
+func appendTooLarge() *Problem {
+	return &Problem{Code: "too_large", Detail: fmt.Sprintf("one request appends at most %d messages or %d bytes: send several requests", topic.MaxAppend, topic.MaxAppendBytes)}
+}
+
+// draftParser collects the messages of an append.
+type draftParser struct {
+	topic  *schema.Topic
+	drafts []topic.Draft
+	values []byte    // holds the values of all drafts
+	doc    draftSpec // reused for each line
+}
+
+// draftSpec is a message as its sender writes it.
+type draftSpec struct {
+	Value jsontext.Value `json:"value"`
+	Key   string         `json:"key"`
+	ID    string         `json:"id"`
+	Delay string         `json:"delay"`
+}
+
+func (d *draftParser) addLines(body []byte) *Problem {
+	number := 0
+	for line := range bytes.Lines(body) {
+		if number++; len(bytes.TrimSpace(line)) == 0 {
+			continue
+		}
+		if len(d.drafts) == topic.MaxAppend {
+			return appendTooLarge()
+		}
+		if p := d.add(line); p != nil {
+			p.Detail = fmt.Sprintf("line %d: %s", number, p.Detail)
+			return p
+		}
+	}
+	if len(d.drafts) == 0 {
+		return &Problem{Code: "malformed", Detail: `the body has no messages: write {"value": …} on each line`}
+	}
+	return nil
+}
+
+func (d *draftParser) add(raw []byte) *Problem {
+	d.doc = draftSpec{Value: d.doc.Value[:0]}
+	if err := json.Unmarshal(raw, &d.doc, json.RejectUnknownMembers(true)); err != nil {
+		return malformedJSON(err)
+	}
+	if len(d.doc.Value) == 0 {
+		return invalidAt("/value", "is missing")
+	}
+	delay, p := parseMillis("/delay", d.doc.Delay, 0, schema.MaxDelayMillis)
+	if p != nil {
+		return p
+	}
+	values, wrong := d.topic.Normalize(d.values, d.doc.Value)
+	if wrong != nil {
+		return invalidAt("/value"+wrong.Pointer, wrong.Reason)
+	}
+	draft := topic.Draft{ID: d.doc.ID, Key: d.doc.Key, Value: values[len(d.values):], DelayMillis: delay}
+	if err := draft.Check(); err != nil {
+		return &Problem{Code: "invalid", Detail: err.Error()}
+	}
+	d.values, d.drafts = values, append(d.drafts, draft)
+	return nil
+}
+
+// TopicRead makes a feed show a topic's stored messages instead of the group's changes.
+type TopicRead struct {
+	Name   string  `json:"name"`
+	Offset *uint64 `json:"offset,omitempty"` // if set, it replaces the feed's From
+	Limit  uint64  `json:"limit,omitempty"`  // 0 for all messages
+}
+
+// readMessages streams a topic's messages.
+func (t topicRequest) readMessages() *Problem {
+	args := t.ctx.QueryArgs()
+	o := ChangesOptions{Who: t.caller.Who(), Follow: t.boolParam("follow", true), Topic: &TopicRead{Name: t.arg}}
+	o.Topic.Limit, _ = strconv.ParseUint(string(args.Peek("limit")), 10, 64) // parameters has checked both numbers
+	offset, _ := strconv.ParseUint(string(args.Peek("offset")), 10, 64)
+	switch {
+	case args.Has("offset") && args.Has("from"):
+		return &Problem{Code: "malformed", Detail: "offset: give it or from, not both"}
+	case args.Has("offset"):
+		o.Topic.Offset = &offset
+	case args.Has("from"):
+		from, ok := parseFrom(string(args.Peek("from")))
+		if !ok {
+			return &Problem{Code: "malformed", Detail: "from: " + fromForm}
+		}
+		o.From, o.Now = from.Revision, from.End
+	default:
+		o.Now = o.Follow
+	}
+	t.ctx.Response.ImmediateHeaderFlush = o.Follow // the first message may take long
+	return t.srv.serveFeed(t.request, o)
+}
+
+const fromForm = "write start, end, or a revision to get the messages after it"
+
+func parseFrom(text string) (from topic.From, ok bool) {
+	switch text {
+	case "start":
+		return from, true
+	case "end", "now":
+		return topic.From{End: true}, true
+	}
+	revision, err := strconv.ParseUint(text, 10, 63)
+	return topic.From{Revision: revision}, err == nil
+}
+
+// AppendMessage appends a message as JSON.
+func AppendMessage(dst []byte, m *topic.Message) []byte {
+	return append(openMessage(dst, m), '}')
+}
+
+func appendDelivery(dst []byte, d *topic.Delivery) []byte {
+	dst = value.AppendJSONString(append(openMessage(dst, &d.Message), `,"receipt":`...), d.Receipt)
+	return append(strconv.AppendInt(append(dst, `,"attempt":`...), int64(d.Attempt), 10), '}')
+}
+
+// openMessage appends a message without its closing brace.
+func openMessage(dst []byte, m *topic.Message) []byte {
+	dst = value.AppendJSONString(append(dst, `{"id":`...), m.ID)
+	dst = strconv.AppendUint(append(dst, `,"offset":`...), m.Offset, 10)
+	dst = strconv.AppendUint(append(dst, `,"revision":`...), m.Revision, 10)
+	if m.Key != "" {
+		dst = value.AppendJSONString(append(dst, `,"key":`...), m.Key)
+	}
+	dst = append(append(dst, `,"value":`...), m.Value...)
+	dst = append(outcome.AppendTime(append(dst, `,"time":"`...), m.TimeMillis), '"')
+	if d := m.Dead; d != nil {
+		dst = value.AppendJSONString(append(dst, `,"dead":{"topic":`...), d.Topic)
+		dst = value.AppendJSONString(append(dst, `,"consumer":`...), d.Consumer)
+		dst = strconv.AppendInt(append(dst, `,"attempts":`...), int64(d.Attempts), 10)
+		dst = append(value.AppendJSONString(append(dst, `,"reason":`...), d.Reason), '}')
+	}
+	return dst
+}

@@ -1,0 +1,159 @@
+package router
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/valyala/fasthttp"
+)
+
+// pollers queues a node's waiting receive requests by consumer. Only the first of each queue
+// watches the group, so a message wakes one worker on each node, however many are waiting.
+type pollers struct {
+	mu       sync.Mutex
+	queues   map[target]*pollQueue
+	forPeers atomic.Int64 // waits on behalf of nodes without a replica
+}
+
+type pollQueue struct {
+	turn    chan struct{} // holds an element while a request has the turn
+	members int
+}
+
+// join adds a request to its consumer's queue. The request takes the turn by sending.
+func (ps *pollers) join(to target) (turn chan struct{}, leave func()) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.queues == nil {
+		ps.queues = map[target]*pollQueue{}
+	}
+	q := ps.queues[to]
+	if q == nil {
+		q = &pollQueue{turn: make(chan struct{}, 1)}
+		ps.queues[to] = q
+	}
+	q.members++
+	return q.turn, func() {
+		ps.mu.Lock()
+		defer ps.mu.Unlock()
+		if q.members--; q.members == 0 {
+			delete(ps.queues, to)
+		}
+	}
+}
+
+// poll waits for messages after a try that found none. That try's answer stands if the time is
+// over, the client has gone or the node stops.
+func (r *receiver) poll(until time.Time) *Problem {
+	allowed, release := r.srv.grantOf(r.request).while(r.srv.ctx)
+	defer release()
+	ctx, cancel := context.WithDeadline(allowed, until)
+	defer cancel()
+	stop := onHangUp(r.ctx.Conn(), cancel) // a message for a client that has gone would wait out its lease
+	defer func() {
+		if discarded := stop(); discarded {
+			r.ctx.SetConnectionClose()
+		}
+		_ = r.ctx.Conn().SetReadDeadline(time.Time{})
+	}()
+	turn, leave := r.srv.pollers.join(r.target)
+	defer leave()
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-ctx.Done():
+	}
+	for ctx.Err() == nil && !r.srv.isStopping() {
+		var p *Problem
+		if r.local, p = r.srv.find(r.group); p != nil { // replicas come and go
+			return p
+		}
+		await := r.awaitLocal
+		if r.local == nil {
+			await = r.awaitRemote
+		}
+		if !await(ctx) || ctx.Err() != nil {
+			continue
+		}
+		r.deadline = time.Now().Add(r.timeout)
+		if done, p := r.try(); done || p != nil {
+			return p
+		}
+	}
+	return revocationCause(ctx)
+}
+
+// awaitLocal reports whether another try is worthwhile. It waits for at most pollRound.
+func (r *receiver) awaitLocal(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, pollRound)
+	defer cancel()
+	for ctx.Err() == nil {
+		checked := time.Now()
+		ready, revision, p := r.ready()
+		if ready || p != nil { // the try reports the problem
+			return true
+		}
+		if r.local.WaitRevision(ctx, revision+1) != nil {
+			return ctx.Err() == nil
+		}
+		sleepUntil(ctx, checked.Add(pollPause))
+	}
+	return false
+}
+
+// headerAwait marks a forwarded receive request that only waits for messages. It leases none,
+// because only the first node can see whether the client is still there.
+const headerAwait = "Lockstep-Await"
+
+// awaitRemote is awaitLocal on another node.
+func (r *receiver) awaitRemote(ctx context.Context) bool {
+	h, began := &r.ctx.Request.Header, time.Now()
+	h.Set(headerAwait, "true")
+	defer h.Del(headerAwait)
+	deadline := began.Add(pollRound + r.timeout)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	raw, _, err := r.srv.cfg.Forwarder.Forward(ctx, r.group, func() ([]byte, error) {
+		return r.srv.encodeRequest(r.request, r.body.b, deadline, "", "")
+	})
+	var answer fasthttp.Response
+	if err != nil || decodeAnswer(raw, &answer) != nil || answer.StatusCode() != fasthttp.StatusNoContent {
+		return true
+	}
+	sleepUntil(ctx, began.Add(pollRound)) // a busy node answers at once
+	return false
+}
+
+// awaitForPeer answers awaitRemote, with 204 if there is nothing to receive.
+func (r *receiver) awaitForPeer() *Problem {
+	patience := pollRound
+	defer r.srv.pollers.forPeers.Add(-1)
+	if r.srv.pollers.forPeers.Add(1) > maxPeerPolls {
+		patience = pollPause
+	}
+	ctx, cancel := context.WithTimeout(r.srv.ctx, patience)
+	defer cancel()
+	if !r.awaitLocal(ctx) {
+		r.ctx.SetStatusCode(fasthttp.StatusNoContent)
+	}
+	return nil
+}
+
+func sleepUntil(ctx context.Context, at time.Time) {
+	select {
+	case <-time.After(time.Until(at)):
+	case <-ctx.Done():
+	}
+}
+
+// isStopping reports whether shutdown has started.
+func (s *Server) isStopping() bool {
+	select {
+	case <-s.stopping:
+		return true
+	default:
+		return false
+	}
+}

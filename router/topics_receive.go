@@ -1,0 +1,149 @@
+package router
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/topic"
+)
+
+// receiver serves one receive request. That may take several operations: another worker may be
+// faster, or an operation may find only filtered messages.
+type receiver struct {
+	topicRequest
+	op          *operation
+	key         string // the client's; op has the key of the next operation
+	empty       int    // operations that found nothing
+	leaseMillis int64
+}
+
+// receive leases messages to the caller. It logs nothing while there are none.
+func (t topicRequest) receive() *Problem {
+	var doc struct {
+		Max   *int   `json:"max"`
+		Wait  string `json:"wait"`
+		Lease string `json:"lease"`
+	}
+	if p := t.decode(&doc); p != nil {
+		return p
+	}
+	most, badMax := parseCount("/max", doc.Max, topic.MaxBatch)
+	wait, badWait := parseMillis("/wait", doc.Wait, 0, maxReceiveWait.Milliseconds())
+	lease, badLease := parseMillis("/lease", doc.Lease, 1, topic.MaxLeaseMillis)
+	op, badID := newOperation(t.request, t.ifDeclared(topic.Receive(t.ref(), most, lease)), "wait")
+	if p := cmp.Or(badMax, badWait, badLease, badID); p != nil {
+		return p
+	}
+	r := &receiver{topicRequest: t, op: op, key: op.key, leaseMillis: lease}
+	h := &t.ctx.Request.Header
+	if t.forwarded && h.Peek(headerAwait) != nil {
+		return r.awaitForPeer()
+	}
+	h.Del(headerAwait) // clients must not set it
+	done, p := r.try()
+	if !done && p == nil && wait > 0 && !t.forwarded {
+		p = r.poll(t.start.Add(time.Duration(wait) * time.Millisecond))
+	}
+	if p != nil && r.key != "" {
+		p.ID = r.key
+	}
+	return p
+}
+
+// try answers with the messages that are available now. done is false if there are none; a later
+// try may then replace the answer.
+func (r *receiver) try() (done bool, p *Problem) {
+	if r.local == nil {
+		p := r.srv.serveElsewhere(r.request)
+		return !bytes.HasPrefix(r.ctx.Response.Body(), []byte(`{"messages":[]`)), p
+	}
+	for current := false; ; {
+		got, revision, p := r.next(current)
+		switch {
+		case p != nil:
+			return true, p
+		case len(got.Offsets) > 0:
+			return true, r.deliver(revision, &got)
+		case revision != 0:
+			// The next key follows from the client's, so that a retry finds the same outcomes.
+			if r.empty++; r.key != "" {
+				r.op.key = fmt.Sprintf("receive-%x-%d", sha256.Sum256([]byte(r.key)), r.empty)
+			}
+			p = r.srv.reachRevision(r.local, revision, r.deadline)
+		case current:
+			r.answer(nil, r.leaseMillis)
+			return false, nil
+		default:
+			current, p = true, r.catchUp()
+		}
+		if p != nil {
+			return true, p
+		}
+	}
+}
+
+// next returns the result of the next operation, or revision 0 if that isn't worth logging. Only a
+// current replica may refuse the request.
+func (r *receiver) next(current bool) (got topic.Received, revision uint64, p *Problem) {
+	ready, _, p := r.ready()
+	if p != nil {
+		if !current {
+			p = nil
+		}
+		return got, 0, p
+	}
+	revision, p = r.srv.recall(r.request, r.local, r.op, &got)
+	if revision == 0 && p == nil && ready {
+		revision, p = r.srv.operate(r.request, r.local, r.op, &got)
+	}
+	return got, revision, p
+}
+
+// ready reports whether an operation would make progress at the local replica's revision.
+func (r *receiver) ready() (ready bool, revision uint64, p *Problem) {
+	p = r.inspect(func(v TopicView) error {
+		if err := v.CheckTopic(consuming(r.arg, r.consumer)); err != nil {
+			return err
+		}
+		topics := v.Topics()
+		c, err := topics.Consumer(r.ref())
+		if err != nil {
+			return err
+		}
+		if c.Push != nil {
+			return &Problem{Code: "invalid", Detail: "this consumer pushes its messages to a webhook: receive from another one"}
+		}
+		revision, r.leaseMillis = v.Revision(), cmp.Or(r.leaseMillis, c.LeaseMillis)
+		ready, err = topics.Ready(r.ref())
+		return err
+	})
+	return ready, revision, p
+}
+
+// deliver answers with the leased messages. The outcome has only their offsets.
+func (r *receiver) deliver(revision uint64, got *topic.Received) *Problem {
+	return r.inspectAfter(revision, func(v TopicView) error {
+		list, err := v.Topics().Deliveries(r.ref(), got)
+		if err == nil {
+			r.srv.stamp(r.request, revision)
+			r.answer(list, got.LeaseMillis)
+		}
+		return err
+	})
+}
+
+func (r *receiver) answer(list []topic.Delivery, leaseMillis int64) {
+	out := r.srv.getBuffer()
+	out.b = append(out.b, `{"messages":[`...)
+	for i := range list {
+		out.b = appendDelivery(comma(out.b, i), &list[i])
+	}
+	out.b = fmt.Appendf(out.b, `],"lease":%q}`, formatMillis(leaseMillis))
+	r.ctx.SetStatusCode(fasthttp.StatusOK)
+	r.srv.answerJSON(r.request, out)
+}

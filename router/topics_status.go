@@ -1,0 +1,129 @@
+package router
+
+import (
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/outcome"
+	"lockstep/engine/topic"
+	"lockstep/router/callers"
+)
+
+// topicStatus describes a topic.
+type topicStatus struct {
+	Name        string           `json:"name"`
+	Messages    uint64           `json:"messages"`
+	Bytes       int64            `json:"bytes"`
+	MaxSize     int64            `json:"max_size"`
+	FirstOffset uint64           `json:"first_offset"`
+	NextOffset  uint64           `json:"next_offset"`
+	Oldest      string           `json:"oldest,omitempty"`
+	Consumers   []consumerStatus `json:"consumers"`
+}
+
+// consumerStatus describes a consumer.
+type consumerStatus struct {
+	Name         string      `json:"name"`
+	Topic        string      `json:"topic"`
+	Mode         string      `json:"mode"`
+	Lease        string      `json:"lease"`
+	Attempts     int         `json:"attempts,omitempty"`
+	DeadLetters  string      `json:"dead_letters,omitempty"`
+	Filter       string      `json:"filter,omitempty"`
+	Push         *topic.Push `json:"push,omitempty"`
+	Paused       bool        `json:"paused"`
+	Waiting      uint64      `json:"waiting"`
+	Leased       uint64      `json:"leased"`
+	Acknowledged uint64      `json:"acknowledged"`
+	Redelivered  uint64      `json:"redelivered"`
+	Dead         uint64      `json:"dead"`
+	Oldest       string      `json:"oldest,omitempty"`
+	LastError    string      `json:"last_error,omitempty"`
+}
+
+// describe answers with the topics, a topic's consumers, or one consumer. It is a readFunc.
+func (t topicRequest) describe(_ *request, _ *localGroup, v View) (*Problem, bool) {
+	var doc any
+	p := inspectTopics(v, func(v TopicView) (err error) {
+		doc, err = t.description(v)
+		return err
+	})
+	if p != nil {
+		return p, false
+	}
+	return t.srv.answerDocument(t.request, fasthttp.StatusOK, doc), false
+}
+
+func (t topicRequest) description(v TopicView) (any, error) {
+	sees := func(name string) bool { return v.KnowsTopic(name) || t.checkOperator() == nil }
+	switch {
+	case t.route == routeTopics:
+		all, err := v.Topics().List()
+		shown := []topicStatus{}
+		for i := range all {
+			if sees(all[i].Name) {
+				shown = append(shown, t.topicStatus(v, &all[i]))
+			}
+		}
+		return map[string]any{"topics": shown}, err
+	case !sees(t.arg):
+		return nil, &Problem{Code: "forbidden", Detail: fmt.Sprintf("%s may not see the topic %q: it needs a role that may read it, append to it or consume it", t.caller.Name, t.arg)}
+	case t.route == routeConsumers:
+		s, err := v.Topics().Topic(t.arg)
+		return map[string]any{"consumers": t.topicStatus(v, &s).Consumers}, err
+	}
+	c, err := v.Topics().Consumer(t.ref())
+	return t.consumerStatus(v, &c), err
+}
+
+// checkOperator refuses a caller that may not manage the group's tasks.
+func (t topicRequest) checkOperator() *Problem {
+	if t.directory == nil || !t.directory.On {
+		return nil
+	}
+	return permitted(t.caller, callers.Operate, t.group)
+}
+
+func (t topicRequest) topicStatus(v TopicView, s *topic.Status) topicStatus {
+	out := topicStatus{
+		Name: s.Name, Messages: s.Messages, Bytes: s.Bytes, MaxSize: s.MaxSize, FirstOffset: s.FirstOffset, NextOffset: s.NextOffset,
+		Oldest: optionalTime(s.OldestMillis), Consumers: make([]consumerStatus, len(s.Consumers)),
+	}
+	for i := range s.Consumers {
+		out.Consumers[i] = t.consumerStatus(v, &s.Consumers[i])
+	}
+	return out
+}
+
+// hiddenText replaces what the caller may not see.
+const hiddenText = "(hidden)"
+
+func (t topicRequest) consumerStatus(v TopicView, c *topic.ConsumerStatus) consumerStatus {
+	out := consumerStatus{
+		Name: c.Name, Topic: c.Topic, Mode: c.Mode, Lease: formatMillis(c.LeaseMillis), Attempts: c.Attempts, DeadLetters: c.DeadLetters,
+		Filter: c.Filter, Push: c.Push, Paused: c.Paused, Waiting: c.Waiting, Leased: c.Leased, Acknowledged: c.Acknowledged,
+		Redelivered: c.Redelivered, Dead: c.Dead, Oldest: optionalTime(c.OldestMillis), LastError: c.LastError,
+	}
+	if t.checkOperator() == nil {
+		return out
+	}
+	// An error may quote a message, and a header may hold a credential.
+	if c.LastError != "" && v.CheckTopic(consuming(c.Topic, c.Name)) != nil {
+		out.LastError = hiddenText
+	}
+	if c.Push != nil {
+		out.Push = &topic.Push{URL: c.Push.URL, Secret: c.Push.Secret, Headers: map[string]string{}}
+		for name := range c.Push.Headers {
+			out.Push.Headers[name] = hiddenText
+		}
+	}
+	return out
+}
+
+func optionalTime(millis int64) string {
+	if millis == 0 {
+		return ""
+	}
+	return string(outcome.AppendTime(nil, millis))
+}
