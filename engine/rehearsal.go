@@ -32,10 +32,10 @@ type Pass struct {
 	All   bool     // the table has no more rows
 }
 
-// Loss is a table or a column that a change drops.
+// Loss is a table, a column or a topic that a change drops.
 type Loss struct {
 	Place string // tables.accounts.columns.limit
-	Rows  uint64 // rows that have it, at most lossRows
+	Rows  uint64 // rows that have it, at most lossRows; or messages
 	All   bool   // these are all
 }
 
@@ -99,7 +99,11 @@ func (v *View) losses(lost []schema.Lost, stop <-chan struct{}) (losses []Loss, 
 	counted := map[*schema.Table]Loss{}
 	for _, l := range lost {
 		if l.Topic != nil {
-			losses = append(losses, Loss{Place: l.Place})
+			status, err := v.Topics().Topic(l.Topic.Name)
+			if err != nil {
+				return nil, err
+			}
+			losses = append(losses, Loss{Place: l.Place, Rows: status.Messages, All: true})
 			continue
 		}
 		c, done := counted[l.Table]

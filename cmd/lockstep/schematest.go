@@ -48,6 +48,15 @@ as above, right after it. Without expect a transaction has to commit; an empty
 "expect:" is filled in by --update. In place of a transaction "assign: TASK" assigns
 a task, under epochs 1, 2, and so on, for procedures with expect_task.
 
+Requests to topics also stand in place of transactions. $receipt1 is the receipt of the
+first message that the test received, and so on. With after, leases and delays run out.
+
+  - consumer: {topic: orders, name: billing}   # also mode, lease, attempts, dead_letters, filter
+  - append: {topic: orders, value: {id: 7}}    # also key, id, delay
+  - receive: {topic: orders, consumer: billing, max: 10}
+    expect: {result: [{value: {id: 7}, attempt: 1}]}   # and key, if it has one
+  - {procedure: bill, params: {receipt: $receipt1}}
+
 Coverage counts all steps of the schema's procedures, and both branches of each if.
 
 Exit codes: 0 all passed, 1 a test failed or coverage is too low, 2 a file or its

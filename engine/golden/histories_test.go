@@ -22,6 +22,7 @@ var histories = []history{
 	{"typed", makeTyped},
 	{"imports", makeImports},
 	{"evolution", makeEvolution},
+	{"topics", makeTopics},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

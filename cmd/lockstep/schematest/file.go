@@ -13,6 +13,7 @@ import (
 
 	"lockstep/cmd/lockstep/testfile"
 	"lockstep/engine/access"
+	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
 )
 
@@ -67,10 +68,11 @@ type test struct {
 type action struct {
 	node   *yaml.Node // the mapping
 	query  bool
-	assign string // the task that is assigned, in place of a transaction
-	label  string // its name in messages
-	proc   string // the procedure that it names, or empty
-	doc    []byte // the document, as JSON
+	assign string      // the task that is assigned, in place of a transaction
+	topic  topicAction // in place of a transaction, or nil
+	label  string      // its name in messages
+	proc   string      // the procedure that it names, or empty
+	doc    []byte      // the document, as JSON
 	id     string
 	after  time.Duration
 	caller identity
@@ -219,9 +221,13 @@ func (r *reader) test(n *yaml.Node, s stamp) test {
 // action reads a transaction, or a query if it has the field query.
 func (r *reader) action(n *yaml.Node, number int) action {
 	a := action{node: testfile.Follow(n), id: fmt.Sprintf("t%d", number)}
-	fields := r.Fields(n, "a transaction", "procedure", "params", "steps", "return", "types", "query", "assign", "id", "caller", "after", "expect")
+	fields := r.Fields(n, "a transaction", "procedure", "params", "steps", "return", "types", "query", "assign", "append", "consumer", "receive", "id", "caller", "after", "expect")
 	if after := fields["after"]; after != nil {
-		d, err := time.ParseDuration(r.Text(after, "after"))
+		text := r.Text(after, "after")
+		d, err := time.ParseDuration(text)
+		if millis, ok := schema.ParseDuration(text); ok && err != nil { // it has days
+			d, err = time.Duration(millis)*time.Millisecond, nil
+		}
 		if err != nil || d < 0 || d%time.Millisecond != 0 {
 			r.Fail(after, "after must be a duration in whole milliseconds, such as 90s or 1h30m")
 		}
@@ -239,6 +245,9 @@ func (r *reader) action(n *yaml.Node, number int) action {
 		if len(fields) > 1 && (len(fields) > 2 || fields["after"] == nil) {
 			r.Fail(n, "assign can only be combined with after")
 		}
+		return a
+	}
+	if r.topicAction(&a, fields) {
 		return a
 	}
 	body := n

@@ -28,11 +28,12 @@ type replica struct {
 	sequence uint64
 	epoch    uint64               // of the latest task assignment
 	known    uint64               // version of the access table
-	given    uint64               // number of given rows inserted so far
+	given    uint64               // number of given rows and operations so far
+	receipts []string             // of the messages received so far
 	trace    func(*program.Trace) // of the procedure that runs, or nil
 }
 
-// The ids of given rows use a separate session, so that they never collide with a test's ids.
+// The ids of given rows and operations use a separate session, so that they never collide with a test's ids.
 const (
 	session      = 1
 	givenSession = 2
@@ -52,7 +53,7 @@ func newReplica(env *lang.Env, under *underTest, s stamp) (*replica, error) {
 	}
 	r := &replica{env: env, store: st, stamp: s}
 	r.machine, err = engine.Open(memory{st}, engine.Options{Local: session, Env: env, Trace: r.onTrace})
-	if err == nil && under.initial {
+	if err == nil && (under.initial || len(under.compiled.Topics) > 0) {
 		_, err = r.order(entry.AppendFormat(nil, &entry.Format{Origin: r.origin(), TimeMillis: s.millis, Version: engine.NewestFormat}))
 	} else if err == nil && under.language != env.Version() {
 		_, err = r.order(entry.AppendLanguage(nil, &entry.Language{Origin: r.origin(), TimeMillis: s.millis, Version: under.language}))
@@ -264,7 +265,12 @@ func (r *replica) rows(table string) (rows []value.Value, err error) {
 }
 
 // pass advances the time of the next entry.
-func (r *replica) pass(d time.Duration) { r.stamp.millis += d.Milliseconds() }
+func (r *replica) pass(d time.Duration) error {
+	until := r.stamp.millis + d.Milliseconds()
+	err := r.keepHouse(until)
+	r.stamp.millis = until
+	return err
+}
 
 // insert adds a given row with an inline transaction, so that checks and defaults apply.
 func (r *replica) insert(t *schema.Table, columns []string, row map[string]json.RawMessage) (response, error) {

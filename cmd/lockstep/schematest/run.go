@@ -177,16 +177,21 @@ func (r *testRun) all(env *lang.Env, given []tableRows) (err error) {
 // action runs one transaction or query and compares its outcome.
 func (r *testRun) action(a *action, place string) error {
 	place += " " + a.label + ": "
-	r.replica.pass(a.after)
+	if err := r.replica.pass(a.after); err != nil {
+		return err
+	}
 	if a.assign != "" {
 		return r.replica.assign(a.assign)
 	}
 	if a.proc != "" {
 		r.replica.trace = r.under.coverage.tracer(a.proc)
 	}
-	do := func() (response, error) { return r.replica.transact(a.doc, a.id, a.caller) }
+	do := func() (response, error) { return r.replica.transact(r.withReceipts(a), a.id, a.caller) }
 	if a.query {
 		do = func() (response, error) { return r.replica.query(a.doc, a.caller) }
+	}
+	if a.topic != nil {
+		do = func() (response, error) { return a.topic(r.replica) }
 	}
 	got, err := do()
 	r.replica.trace = nil
