@@ -135,6 +135,7 @@ func readTask(f tree.Cursor) string {
 	task, ok := f.Text()
 	switch {
 	case !ok:
+	case KindOf(task) == KindPush && len(task) <= maxPushName && plainName(task, "-_.:*?"):
 	case len(task) > MaxNameBytes:
 		f.Fail(tree.Invalid, "the name has %d bytes; at most %d are taken", len(task), MaxNameBytes)
 	case !plainName(task, "-_./*?"):

@@ -68,7 +68,7 @@ func Variables() []Variable {
 		{"group.available", integer, "of these, on available nodes", nil},
 		{"group.zones", countsType(), "label zone to the data copies there; a zone without one reads as 0", nil},
 		{"task.name", text, "", nil},
-		{"task.kind", text, "built-in tasks have their own", []string{TaskPrimary, TaskReader, TaskBackup, TaskVerify, TaskCopy, KindApplication}},
+		{"task.kind", text, "built-in tasks have their own", []string{TaskPrimary, TaskReader, TaskBackup, TaskVerify, TaskCopy, KindPush, KindApplication}},
 		{"task.holder", text, "who holds it, or ''; of several the candidate if it is one, else the first", nil},
 		{"task.held_for", span, "for how long", nil},
 		{"task.labels", labels, "likewise", nil},

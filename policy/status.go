@@ -3,6 +3,7 @@ package policy
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -36,11 +37,17 @@ const (
 // name.
 const KindApplication = "application"
 
+// KindPush is the kind of the tasks named push:TOPIC:CONSUMER, which post messages to a webhook.
+const KindPush = "push"
+
 // KindOf returns the kind of a task.
 func KindOf(task string) string {
 	switch task {
 	case TaskPrimary, TaskReader, TaskBackup, TaskVerify, TaskCopy:
 		return task
+	}
+	if strings.HasPrefix(task, KindPush+":") {
+		return KindPush
 	}
 	return KindApplication
 }

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"lockstep/engine/schema/tree"
@@ -10,11 +11,14 @@ import (
 // maxTaskName is the length of the longest name that a task can have.
 const maxTaskName = 63
 
+// maxPushName is longer, because a push task has the names of a topic and a consumer.
+const maxPushName = 255
+
 // neverMatches returns why no task can ever match a name or pattern, or an empty string.
 func neverMatches(pattern string) string {
 	var why string
 	switch lower := strings.ToLower(pattern); {
-	case pattern == "":
+	case pattern == "" || KindOf(pattern) == KindPush:
 		return ""
 	case strings.Contains(pattern, "/"):
 		why = "task names contain no '/'; select groups with the field groups"
@@ -63,4 +67,16 @@ func oneTypo(a, b string) bool {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
 	return len(a) <= 1 && len(b) <= 1 || len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
+}
+
+// NamesPush reports whether the policy names push tasks or their kind, which older programs don't know.
+func (p *Policy) NamesPush() bool {
+	for _, x := range slices.Concat(p.require, p.prefer) {
+		for _, c := range x.outline.Compared {
+			if c.Field == "task.kind" && c.Text == KindPush {
+				return true
+			}
+		}
+	}
+	return KindOf(p.Task) == KindPush
 }

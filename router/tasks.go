@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
 	"lockstep/router/jobs"
+	"lockstep/router/push"
 	"lockstep/router/tasks"
 
 	strict "github.com/go-json-experiment/json"
@@ -52,7 +53,7 @@ type TaskPut struct {
 type TaskStatus struct {
 	Task   string `json:"task"`
 	Group  string `json:"group"`
-	Kind   string `json:"kind"`   // application, or the name of a task that every group has
+	Kind   string `json:"kind"`   // application, push, or the name of a task that every group has
 	Status string `json:"status"` // assigned or unassigned
 	Holder string `json:"holder"` // a node; empty if unassigned
 	Epoch  uint64 `json:"epoch"`  // of the last assignment; 0: there was none
@@ -170,7 +171,10 @@ func (s *Server) serveTasks(rq *request) *Problem {
 // findTask finds the group of the task that a request names.
 func (s *Server) findTask(ctx context.Context, rq *request) *Problem {
 	group := string(rq.ctx.QueryArgs().Peek("group"))
-	if tasks.BuiltIn(rq.arg) {
+	if push.IsTask(rq.arg) && group == "" {
+		return &Problem{Code: "ambiguous", Detail: "any group may have a task " + strconv.Quote(rq.arg) + ": say which with ?group="}
+	}
+	if tasks.BuiltIn(rq.arg) || push.IsTask(rq.arg) {
 		if group == "" {
 			return &Problem{Code: "ambiguous", Detail: "every group has a task " + rq.arg + ": say which with ?group="}
 		}
@@ -308,6 +312,9 @@ func invalidTask(err error) *Problem {
 }
 
 func (s *Server) deleteTask(ctx context.Context, rq *request) *Problem {
+	if push.IsTask(rq.arg) {
+		return &Problem{Code: "invalid", Detail: "a push task ends with its consumer: pause or delete that (lockstep consumer)"}
+	}
 	if tasks.BuiltIn(rq.arg) {
 		detail := rq.arg + " is a task that every group has, and can't be deleted: "
 		if rq.arg == "verify" || rq.arg == "backup" {

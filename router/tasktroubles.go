@@ -8,6 +8,7 @@ import (
 
 	"lockstep/router/callers"
 	"lockstep/router/jobs"
+	"lockstep/router/push"
 	"lockstep/router/tasks"
 )
 
@@ -32,6 +33,12 @@ func failedTaskTroubles(n *NodeStatus) (out []Trouble) {
 
 func failingTrouble(node string, f TaskFailure) Trouble {
 	t := Trouble{Severity: Warning, Node: node, Group: f.Group}
+	if push.IsTask(f.Task) {
+		t.What = fmt.Sprintf("the task %s of %s can't deliver from %s: %s", f.Task, f.Group, node, f.Why)
+		t.Affects = "the consumer's messages wait, or become dead letters after their last attempt"
+		t.Do = "fix the cause, or change or pause the consumer: lockstep consumer list " + f.Group
+		return t
+	}
 	if f.Refused {
 		t.What = fmt.Sprintf("%s holds the task %s of %s, but can't run it: %s", node, f.Task, f.Group, f.Why)
 		t.Affects = "the task is not running"
@@ -50,6 +57,9 @@ func failedTrouble(n *NodeStatus, f tasks.Failure) Trouble {
 		What:    fmt.Sprintf("the task %s of %s failed %d times on %s: %s", f.Task, f.Group, f.Count, n.Name, f.Why),
 		Affects: "the task avoids this node for ten minutes, if another can run it",
 		Do:      fmt.Sprintf("fix the cause on %s; lockstep task get %s shows the task's holder", n.Name, f.Task),
+	}
+	if push.IsTask(f.Task) {
+		t.Do = fmt.Sprintf("fix the cause on %s or at the receiver; lockstep task list shows the task's holder", n.Name)
 	}
 	if f.Unable {
 		t.What = fmt.Sprintf("%s can't run the task %s of %s: %s", n.Name, f.Task, f.Group, f.Why)

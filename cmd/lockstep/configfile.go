@@ -136,7 +136,7 @@ func joinScalars(nodes []*yaml.Node, join func([]string) string) (string, error)
 			return "", fmt.Errorf("line %d: expected plain values", n.Line)
 		}
 		if strings.Contains(n.Value, ",") {
-			return "", fmt.Errorf("line %d: %q: a comma separates values and can't be part of one", n.Line, n.Value)
+			return "", fmt.Errorf("line %d: a comma separates values and can't be part of one", n.Line) // the value may be a secret
 		}
 		texts[i] = n.Value
 	}

@@ -15,6 +15,7 @@
 //	overview.js   groups, nodes, partitions and tasks (the patent's FIG. 3)
 //	group.js      a group's copies and schema
 //	data.js       tables, queries, transactions
+//	topics.js     topics, consumers and the newest messages
 //	sql.js        the SQL editor; sqlresult.js and sqlchart.js show its results
 //	policies.js   policies and the nodes that they choose
 //	backups.js    each group's backups

@@ -28,6 +28,9 @@ const (
 	queueWait  = 30 * time.Second
 	queuePause = 500 * time.Millisecond
 
+	// leaseMargin leaves time to record the result of a slow request.
+	leaseMargin = 2 * time.Second
+
 	// failuresKept is how long a task avoids a node on which it failed.
 	failuresKept = 10 * time.Minute
 )

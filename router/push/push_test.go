@@ -83,7 +83,7 @@ type settlement struct {
 	reason string // empty after Ack
 }
 
-func (q *oneMessage) Wait(ctx context.Context) error {
+func (q *oneMessage) Wait(ctx context.Context, _ *Consumer) error {
 	select {
 	case <-q.ready:
 		return nil
@@ -92,7 +92,7 @@ func (q *oneMessage) Wait(ctx context.Context) error {
 	}
 }
 
-func (q *oneMessage) Receive(context.Context, int) ([]Message, error) {
+func (q *oneMessage) Receive(context.Context, int, time.Duration) ([]Message, error) {
 	return []Message{{ID: "a.b\n", Value: []byte(`9007199254740993`), Attempt: 1}}, nil
 }
 
@@ -177,12 +177,14 @@ func TestANodeNeedsTheHostAndTheSecrets(t *testing.T) {
 	} {
 		r, _, c := start(t, func(http.ResponseWriter, *http.Request) { t.Error("the receiver was called") }, change)
 		for _, when := range []string{"while it is held", "after it has moved"} {
-			if f := r.Failures(func(tasks.Key) *Consumer { return c }); len(f) != 1 || !f[0].Unable || !strings.Contains(f[0].Why, want) {
+			r.Forget(func(tasks.Key) *Consumer { return c })
+			if f := r.Failures(); len(f) != 1 || !f[0].Unable || !strings.Contains(f[0].Why, want) {
 				t.Errorf("%s: want %q, got %+v", when, want, f)
 			}
 			r.Hold(nil)
 		}
-		if f := r.Failures(func(tasks.Key) *Consumer { return nil }); f != nil {
+		r.Forget(func(tasks.Key) *Consumer { return nil })
+		if f := r.Failures(); f != nil {
 			t.Errorf("after the consumer was deleted: %+v", f)
 		}
 	}

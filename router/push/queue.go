@@ -26,17 +26,27 @@ type Message struct {
 	Key      string          `json:"key,omitempty"`
 	Value    json.RawMessage `json:"value"`
 	Time     time.Time       `json:"time"`
-	Dead     any             `json:"dead,omitempty"` // the origin of a dead letter
+	Dead     *Dead           `json:"dead,omitempty"`
 	Attempt  int             `json:"attempt"`
 	Receipt  string          `json:"-"`
 }
 
+// Dead says where a dead letter comes from.
+type Dead struct {
+	Topic    string `json:"topic"`
+	Consumer string `json:"consumer"`
+	Offset   uint64 `json:"offset"`
+	Attempts int    `json:"attempts"`
+	Reason   string `json:"reason"`
+}
+
 // Queue is a consumer in its group.
 type Queue interface {
-	// Wait returns when Receive would probably return a message. It changes nothing.
-	Wait(ctx context.Context) error
-	// Receive leases up to limit messages, for longer than Consumer.Timeout. It does not wait for any.
-	Receive(ctx context.Context, limit int) ([]Message, error)
+	// Wait returns when Receive would probably return a message. It fails if the consumer no longer has
+	// these settings.
+	Wait(ctx context.Context, as *Consumer) error
+	// Receive leases up to limit messages. It does not wait for any.
+	Receive(ctx context.Context, limit int, lease time.Duration) ([]Message, error)
 	Ack(ctx context.Context, receipt string) error
 	Retry(ctx context.Context, receipt string, after time.Duration, reason string) error
 }

@@ -126,9 +126,8 @@ func (r *Runner) Failing() []tasks.State {
 	return slices.DeleteFunc(r.States(), func(s tasks.State) bool { return s.Phase != tasks.PhaseRefused && s.Failures < failing })
 }
 
-// Failures returns the tasks that should avoid this node. It forgets those whose consumer was changed
-// or deleted: current returns a task's consumer, or nil.
-func (r *Runner) Failures(current func(tasks.Key) *Consumer) (out []tasks.Failure) {
+// Failures returns the tasks that should avoid this node.
+func (r *Runner) Failures() (out []tasks.Failure) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, w := range r.workers {
@@ -140,13 +139,28 @@ func (r *Runner) Failures(current func(tasks.Key) *Consumer) (out []tasks.Failur
 		}
 	}
 	for _, key := range slices.SortedFunc(maps.Keys(r.failures), compareKeys) {
-		if f := r.failures[key]; time.Since(f.seen) < failuresKept && reflect.DeepEqual(current(key), &f.consumer) {
+		if f := r.failures[key]; time.Since(f.seen) < failuresKept {
 			out = append(out, f.Failure)
 		} else {
 			delete(r.failures, key)
 		}
 	}
 	return out
+}
+
+// Forget drops the failures of consumers that were changed or deleted. current returns a task's
+// consumer, or nil. It is called without the lock, so a slow read never delays a heartbeat.
+func (r *Runner) Forget(current func(tasks.Key) *Consumer) {
+	r.mu.Lock()
+	failures := maps.Clone(r.failures)
+	r.mu.Unlock()
+	for key, f := range failures {
+		if !reflect.DeepEqual(current(key), &f.consumer) {
+			r.mu.Lock()
+			delete(r.failures, key)
+			r.mu.Unlock()
+		}
+	}
 }
 
 func compareKeys(a, b tasks.Key) int {

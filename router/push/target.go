@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"lockstep/policy"
 	"lockstep/router/tasks"
 )
 
@@ -69,11 +70,8 @@ func validHeaders(headers map[string]string) error {
 	return nil
 }
 
-// Kind is the kind of the tasks that deliver messages.
-const Kind = "push"
-
 // TaskName returns the name of a push consumer's task. No application's task has a colon in its name.
-func TaskName(topic, consumer string) string { return Kind + ":" + topic + ":" + consumer }
+func TaskName(topic, consumer string) string { return policy.KindPush + ":" + topic + ":" + consumer }
 
 // IsTask reports whether a task or slot belongs to a push consumer.
-func IsTask(name string) bool { return strings.HasPrefix(name, Kind+":") }
+func IsTask(name string) bool { return policy.KindOf(name) == policy.KindPush }

@@ -44,6 +44,9 @@ func (w *worker) run(ctx, kill context.Context) {
 			case <-time.After(queuePause):
 			case <-ctx.Done():
 			}
+			w.mu.Lock()
+			w.queueError = nil // the next attempt may wait for a long time
+			w.mu.Unlock()
 		}
 	}
 }
@@ -81,7 +84,7 @@ func (w *worker) awaitRoom(ctx context.Context) bool {
 
 // receive leases as many messages as can be posted at once.
 func (w *worker) receive(ctx, kill context.Context) ([]Message, error) {
-	if err := w.Queue.Wait(ctx); err != nil {
+	if err := w.Queue.Wait(ctx, &w.Consumer); err != nil {
 		return nil, err
 	}
 	room, _ := w.room()
@@ -91,7 +94,7 @@ func (w *worker) receive(ctx, kill context.Context) ([]Message, error) {
 	// A stop doesn't interrupt this, or the messages would be stuck until their leases expire.
 	leasing, cancel := context.WithTimeout(kill, queueWait)
 	defer cancel()
-	return w.Queue.Receive(leasing, room)
+	return w.Queue.Receive(leasing, room, w.Consumer.Timeout+leaseMargin)
 }
 
 // deliver posts a message and records the result in the group.

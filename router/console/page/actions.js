@@ -54,6 +54,28 @@ const actions = {
     return `The policy ${policy} is deleted.`;
   }),
 
+  pause: ({ group, topic, name }) => ask(`Pause ${name}?`, "Pause", [h("p", null, `It gets no messages of ${topic} until you resume it. They wait in the topic.`)], async () => {
+    await call("POST", path("groups", group, "topics", topic, "consumers", name, "pause"), { body: {} });
+    return `${name} is paused.`;
+  }),
+
+  resume: ({ group, topic, name, url }) => ask(`Resume ${name}?`, "Resume", [h("p", null, `It gets the waiting messages of ${topic}.`),
+    url && h("p", { class: "warning" }, "They are posted to ", h("code", null, url), ". In a forked or restored group, the receiver may have got them before.")], async () => {
+    await call("POST", path("groups", group, "topics", topic, "consumers", name, "resume"), { body: {} });
+    return `${name} is resumed.`;
+  }),
+
+  redrive: ({ group, topic, name, dead }) => ask(`Redrive the dead letters of ${name}?`, "Redrive", [h("p", null, "This consumer gets them again, with the same ids. Other consumers don't.")], async tell => {
+    let sent = 0;
+    for (let more = true; more && sent < Number(dead);) { // messages that die again must not keep this going
+      const done = await call("POST", path("groups", group, "topics", topic, "consumers", name, "redrive"), { body: {} });
+      sent += done.count;
+      more = done.more;
+      tell(`Redriving: ${number(sent)} so far`, sent / dead);
+    }
+    return `${name} gets ${plural(sent, "message")} again.`;
+  }),
+
   backup: ({ group }) => ask(`Back up ${group} now?`, "Back up", [h("p", null, "The node with the backup task creates it. Transactions continue.")], async tell => {
     const task = "/v1/tasks/backup", of = "?group=" + encodeURIComponent(group), run = await call("POST", `${task}/run${of}&wait=false`, { body: {} });
     return follow(tell, () => call("GET", task + of), ({ runs }) => {

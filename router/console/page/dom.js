@@ -26,7 +26,7 @@ export function fill(element, ...children) {
 }
 
 // A button is replaced if its action changes, so that a click in progress can't start the wrong one.
-const does = e => e.nodeName === "BUTTON" ? [e.dataset.do, e.dataset.group, e.dataset.node, e.dataset.name].join("/") : "";
+const does = e => e.nodeName === "BUTTON" ? [e.dataset.do, e.dataset.group, e.dataset.node, e.dataset.topic, e.dataset.name].join("/") : "";
 
 function merge(old, wanted) {
   const list = [...wanted.childNodes];

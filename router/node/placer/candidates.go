@@ -30,7 +30,9 @@ func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 		in, held = pl.remoteInput(cat, group)
 	}
 	in.Task, in.Holders = policy.Task{Name: task}, placement.Holders(in.Now, task, held)
-	switch task {
+	switch policy.KindOf(task) {
+	case policy.KindPush:
+		pl.pushToPlace(cat, group, task).Into(in)
 	case policy.TaskCopy:
 		in.Candidates, in.Holders = pl.freeNodes(cat, group), nil
 	case policy.TaskBackup:
@@ -46,12 +48,17 @@ func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 
 // TaskToPlace returns an application's task with the failures that the nodes report.
 func (pl *Placer) TaskToPlace(cat *catalog.Catalog, t catalog.Task) placement.Task {
-	out := placement.Task{Name: t.Name, Labels: t.Definition.Labels, Failures: map[string]policy.Failures{}}
-	for _, p := range cat.Replicas(t.Group) {
+	return placement.Task{Name: t.Name, Labels: t.Definition.Labels, Failures: pl.failuresOf(cat, t.Group, t.Name, t.Version)}
+}
+
+// failuresOf returns the failures of one version of a task by node.
+func (pl *Placer) failuresOf(cat *catalog.Catalog, group, task string, version uint64) map[string]policy.Failures {
+	out := map[string]policy.Failures{}
+	for _, p := range cat.Replicas(group) {
 		r, _ := pl.Monitor.CachedReport(p.Node)
 		for _, f := range r.Failures {
-			if f.Task == t.Name && f.Version == t.Version {
-				out.Failures[cat.NodeName(p.Node)] = policy.Failures{Count: int64(f.Count), Unable: f.Unable}
+			if f.Group == group && f.Task == task && f.Version == version {
+				out[cat.NodeName(p.Node)] = policy.Failures{Count: int64(f.Count), Unable: f.Unable}
 			}
 		}
 	}

@@ -98,6 +98,9 @@ func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.P
 	if p.ReadsFailures() && pl.Catalog.ClusterFormat() == engine.FirstFormat {
 		return result, &router.Problem{Code: "invalid", Detail: "task.failures needs format 2, because older nodes would ignore the policy: upgrade all nodes and raise the cluster's format"}
 	}
+	if p.NamesPush() && pl.Catalog.ClusterFormat() < engine.FormatServices {
+		return result, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("push tasks need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
+	}
 	row, there := cat.Policy(put.Name)
 	same := there && row.Document == string(doc)
 	if !same {

@@ -106,7 +106,7 @@ func (sup *Supervisor) supervise(c *replica.Replica, wakes uint64) {
 	if t, ok := tasks.Find(policy.TaskPrimary); ok && t.Holder == uint64(sup.Self.ID) {
 		leader.Since = time.UnixMilli(t.SinceMillis)
 	}
-	plan := placement.Make(sup.Placer.PolicySet(), in, leader, sup.groupTasks(cat, c.Group), held)
+	plan := placement.Make(sup.Placer.PolicySet(), in, leader, sup.groupTasks(cat, c), held)
 	for _, f := range plan.Failed {
 		sup.Placer.CountFailures(f.Policy, c.Group, f.Task, f.Expressions)
 	}
@@ -166,14 +166,14 @@ func (sup *Supervisor) leaseTimeout() time.Duration {
 }
 
 // groupTasks returns the group's tasks that need a holder, except primary.
-func (sup *Supervisor) groupTasks(cat *catalog.Catalog, group string) []placement.Task {
-	out := []placement.Task{{Name: policy.TaskVerify}, sup.Placer.BackupToPlace(cat, group)}
+func (sup *Supervisor) groupTasks(cat *catalog.Catalog, c *replica.Replica) []placement.Task {
+	out := []placement.Task{{Name: policy.TaskVerify}, sup.Placer.BackupToPlace(cat, c.Group)}
 	for _, t := range cat.Tasks {
-		if t.Group == group && t.Unreadable == nil {
+		if t.Group == c.Group && t.Unreadable == nil {
 			out = append(out, sup.Placer.TaskToPlace(cat, t))
 		}
 	}
-	return out
+	return append(out, sup.Placer.PushesToPlace(cat, c)...)
 }
 
 // orderAssignments orders assignments one by one, because each takes the next epoch. It stops at

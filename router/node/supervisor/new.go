@@ -79,6 +79,7 @@ type Placer interface {
 	GroupInput(cat *catalog.Catalog, c *replica.Replica) *policy.Input
 	HeldSlots(cat *catalog.Catalog, list []engine.Task) []placement.Held
 	PolicySet() *policy.Set
+	PushesToPlace(cat *catalog.Catalog, c *replica.Replica) []placement.Task
 	TaskInput(group, task string) (policy.Input, error)
 	TaskToPlace(cat *catalog.Catalog, t catalog.Task) placement.Task
 }

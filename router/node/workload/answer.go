@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"lockstep/router"
@@ -15,7 +16,7 @@ import (
 func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 	switch q.Op {
 	case "states":
-		return wl.runner.States(), nil
+		return wl.states(), nil
 	case "logs":
 		return wl.runner.Output(tasks.Key{Group: q.Group, Task: q.Task}), nil
 	}
@@ -40,6 +41,11 @@ func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 	return nil, fmt.Errorf("this node does not know the question %q", q.Op)
 }
 
+// states describes the commands, webhooks and pushes of this node.
+func (wl *Runner) states() []tasks.State {
+	return slices.Concat(wl.runner.States(), wl.pushes.States())
+}
+
 // addExecutions asks the holders for the state of their tasks.
 func (wl *Runner) addExecutions(ctx context.Context, list []router.TaskStatus) {
 	ctx, cancel := context.WithTimeout(ctx, taskStateWait)
@@ -57,7 +63,7 @@ func (wl *Runner) addExecutions(ctx context.Context, list []router.TaskStatus) {
 		asking.Go(func() {
 			var got []tasks.State
 			if row.ID == wl.Self.ID {
-				got = wl.runner.States()
+				got = wl.states()
 			} else if err := wl.Remote.AskNode(ctx, row.ID, remote.Question{Op: "states"}, &got); err != nil {
 				return // the task is shown without its execution
 			}

@@ -5,8 +5,11 @@
 // The catalog's table tasks has the definitions. Each group's log has the assignments: holder,
 // epoch and reason. A status combines both, from the local replica or from a node that has one.
 //
-// Run passes this node's assignments to package tasks (commands and webhooks) and package jobs
-// (backup and verify). A group's primary unassigns deleted tasks. A stopping node ends and
+// Run passes this node's assignments to package tasks (commands and webhooks), package jobs
+// (backup and verify) and package push. A push task is defined by its consumer, in the group's own
+// state.
+//
+// A group's primary unassigns deleted tasks. A stopping node ends and
 // releases its tasks before it hands over its groups.
 //
 // # What it never does

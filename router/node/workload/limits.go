@@ -19,6 +19,8 @@ const (
 	verifyJobTime = 15 * time.Minute
 	// recheckEvery is how often Run checks the assignments without being woken.
 	recheckEvery = time.Second
+	// pushCheckEvery limits how often a push task without messages opens a view of a busy group.
+	pushCheckEvery = 20 * time.Millisecond
 	// taskStopWait limits how long a stopping node waits for its tasks.
 	taskStopWait = 15 * time.Second
 )

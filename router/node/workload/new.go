@@ -13,6 +13,7 @@ import (
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
+	"lockstep/router/push"
 	"lockstep/router/tasks"
 	"lockstep/txlog"
 )
@@ -23,6 +24,7 @@ type Runner struct {
 
 	runner  *tasks.Runner // commands and webhooks
 	jobs    *jobs.Runner  // backups and verifications
+	pushes  *push.Runner  // push consumers
 	recheck chan struct{} // wakes Run
 }
 
@@ -31,6 +33,7 @@ func New(d Deps) *Runner {
 	wl := &Runner{Deps: d, recheck: make(chan struct{}, 1)}
 	wl.startRunner()
 	wl.startJobs()
+	wl.pushes = push.New(push.Config{Allow: *d.Self.Config.TaskAllowList(), Secrets: d.Self.Config.Secrets, Log: d.Self.Log})
 	return wl
 }
 
@@ -40,6 +43,7 @@ func (wl *Runner) Close() {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	wl.runner.Stop(ended)
+	wl.pushes.Stop(ended)
 }
 
 // Collector returns the metrics of backups and verifications.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
+	"lockstep/router/push"
 	"lockstep/router/tasks"
 )
 
@@ -27,6 +29,8 @@ func (wl *Runner) Run() {
 			held, lost := wl.heldTasks(before)
 			wl.runner.Hold(held, lost)
 			wl.jobs.Hold(wl.heldJobs())
+			wl.pushes.Hold(wl.heldPushes())
+			wl.forgetPushFailures()
 			clear(before)
 			for _, h := range held {
 				before[h.Key] = true
@@ -128,19 +132,27 @@ type heldSlot struct {
 // deletedTasks returns assigned tasks that were deleted or moved to another group. It covers the
 // groups that this node leads.
 func (wl *Runner) deletedTasks() (left []heldSlot) {
-	cat := wl.Catalog.Current()
 	for _, c := range wl.Replicas.All() {
 		if c.Log == nil || !c.Log.IsLeader() || c.Orderer() == nil {
 			continue
 		}
 		for _, t := range c.State.Tasks().List {
-			name := tasks.SlotOf(t.Name)
-			if _, defined := cat.TaskOf(c.Group, name); t.Holder != 0 && !defined && !tasks.BuiltIn(name) {
+			if t.Holder != 0 && !wl.defined(c, t.Name, recheckEvery/2) {
 				left = append(left, heldSlot{c, t.Name})
 			}
 		}
 	}
 	return left
+}
+
+// defined reports whether a slot's task exists. For a push task, the answer may be maxAge old.
+func (wl *Runner) defined(c *replica.Replica, slot string, maxAge time.Duration) bool {
+	name := tasks.SlotOf(slot)
+	if push.IsTask(name) {
+		return c.PushConsumers(maxAge)[name] != nil
+	}
+	_, ok := wl.Catalog.Current().TaskOf(c.Group, name)
+	return ok || tasks.BuiltIn(name)
 }
 
 // unassignDeleted takes deleted tasks from their holders.
@@ -153,7 +165,7 @@ func (wl *Runner) unassignDeleted(left []heldSlot) {
 		if wl.Self.Ctx.Err() != nil {
 			return
 		}
-		if _, defined := wl.Catalog.Current().TaskOf(p.replica.Group, tasks.SlotOf(p.slot)); err == nil && !defined {
+		if err == nil && !wl.defined(p.replica, p.slot, 0) {
 			err = wl.unassign(p)
 		}
 		if err != nil {
@@ -178,9 +190,15 @@ func (wl *Runner) unassign(p heldSlot) error {
 // commands may still write.
 func (wl *Runner) Stop(ctx context.Context) {
 	held, _ := wl.heldTasks(nil)
+	for _, h := range wl.heldPushes() {
+		held = append(held, tasks.Held{Key: h.Key, Epoch: h.Epoch})
+	}
 	wl.jobs.Stop()
 	ending, cancel := context.WithTimeout(ctx, taskStopWait)
+	var stopping sync.WaitGroup
+	stopping.Go(func() { wl.pushes.Stop(ending) })
 	wl.runner.Stop(ending)
+	stopping.Wait()
 	cancel()
 	if len(held) == 0 {
 		return
@@ -208,7 +226,7 @@ func (wl *Runner) FailingTasks() (out []router.TaskFailure) {
 	if wl.runner == nil {
 		return nil
 	}
-	for _, s := range wl.runner.Failing() {
+	for _, s := range slices.Concat(wl.runner.Failing(), wl.pushes.Failing()) {
 		if len(out) == reportedFailures {
 			break
 		}
@@ -227,8 +245,10 @@ func (wl *Runner) RecentFailures() []tasks.Failure {
 	if wl.runner == nil {
 		return nil
 	}
-	return slices.DeleteFunc(wl.runner.Failures(), func(f tasks.Failure) bool {
+	failures := slices.DeleteFunc(wl.runner.Failures(), func(f tasks.Failure) bool {
 		t, ok := wl.Catalog.Current().Task(f.Task)
 		return !ok || t.Version != f.Version
 	})
+	pushes := wl.pushes.Failures()
+	return append(failures, pushes[:min(len(pushes), reportedFailures)]...)
 }

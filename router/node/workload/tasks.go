@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
+	"lockstep/router/push"
 	"lockstep/router/tasks"
 	"lockstep/txlog"
 )
@@ -90,6 +92,7 @@ func (wl *Runner) localTasks(ctx context.Context, c *replica.Replica) []router.T
 		}
 	}
 	slices.Sort(names)
+	names = append(names, slices.Sorted(maps.Keys(c.PushConsumers(0)))...)
 	for _, t := range cat.Tasks {
 		if t.Group == c.Group {
 			names = append(names, t.Name)
@@ -109,6 +112,9 @@ func (wl *Runner) localTasks(ctx context.Context, c *replica.Replica) []router.T
 // epoch.
 func (wl *Runner) localTask(ctx context.Context, c *replica.Replica, name string, after *uint64) (router.TaskStatus, error) {
 	stale := !wl.catchUp(ctx, c)
+	if push.IsTask(name) && c.PushConsumers(0)[name] == nil {
+		return router.TaskStatus{}, &router.Problem{Code: "not_found", Group: c.Group, Detail: fmt.Sprintf("there is no task %q: the group has no such push consumer", name)}
+	}
 	if now := c.State.Tasks(); after != nil && *after > now.Epoch && !stale {
 		// The epoch is from a deleted group with the same name. Wait for the next change.
 		last := lastEpoch(now, name)
@@ -179,10 +185,7 @@ func lastEpoch(now partition.Tasks, name string) (last uint64) {
 
 // taskStatus combines a task's assignments with its definition.
 func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) router.TaskStatus {
-	s := router.TaskStatus{Task: name, Group: group, Kind: "application", Status: "unassigned", History: []router.TaskAssignment{}}
-	if tasks.BuiltIn(name) {
-		s.Kind = name
-	}
+	s := router.TaskStatus{Task: name, Group: group, Kind: policy.KindOf(name), Status: "unassigned", History: []router.TaskAssignment{}}
 	if row, ok := cat.Task(name); ok && row.Group == group {
 		s.Version, s.Definition = row.Version, row.Definition
 	}

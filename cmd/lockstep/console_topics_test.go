@@ -1,0 +1,62 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+)
+
+func TestTopicsInABrowser(t *testing.T) {
+	v, there := openBrowser(t)
+	if !there {
+		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
+		return
+	}
+	var repaired atomic.Bool
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !repaired.Load() {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}))
+	t.Cleanup(receiver.Close)
+	t.Setenv("LOCKSTEP_TASKS_WEBHOOK_HOSTS", receiver.Listener.Addr().String())
+	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
+	shop := shopAt(t, info.Nodes[0].HTTP)
+	shop("PUT", "orders/consumers/billing", fmt.Sprintf(`{"attempts": 1, "dead_letters": "orders_dead", "push": {"url": %q}}`, receiver.URL))
+	shop("PUT", "orders/consumers/shipping", `{"mode": "ordered", "filter": "key != ''"}`)
+	shop("POST", "orders", `{"key": "<b>alice</b>", "value": {"total": 9007199254740993}}`)
+	complaints := v.complaints()
+	confirm := func(action, result string) {
+		t.Helper()
+		v.press("button[data-name=billing][data-do=" + action + "]")
+		v.press("dialog button.main")
+		v.sees("dialog .done", result)
+		v.press("dialog button")
+	}
+
+	v.load("http://" + info.Nodes[0].HTTP + "/console/#/groups/shop/topics")
+	v.sees("#topic-orders td", "answered 500")
+	v.sees("#topic-orders_dead", "1 message")
+	v.equals(texts("td[data-of=Waiting]"), "0|1")
+	v.audit("topics")
+	v.phone("topics-phone")
+
+	v.press("td[data-of='Dead letters'] a")
+	v.sees("#messages td", "<b>alice</b>")
+	v.sees("#messages td", "9007199254740993")
+	v.sees("#messages td", "billing of orders gave up after 1 attempt")
+	v.audit("dead-letters")
+
+	v.open("#/groups/shop/topics/orders")
+	confirm("pause", "billing is paused")
+	confirm("redrive", "billing gets 1 message again")
+	repaired.Store(true)
+	confirm("resume", "billing is resumed")
+	v.sees("#topic-orders td", "up to date")
+	v.waits("no dead letters", `!document.querySelector("[data-do=redrive]")`)
+	for _, message := range complaints() {
+		t.Errorf("the browser's console: %s", message)
+	}
+}

@@ -1,0 +1,141 @@
+package workload
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"time"
+
+	"lockstep/engine/program"
+	"lockstep/engine/topic"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+	"lockstep/router/push"
+	"lockstep/router/tasks"
+)
+
+// heldPushes returns the push tasks that this node holds.
+func (wl *Runner) heldPushes() (held []push.Held) {
+	for _, c := range wl.Replicas.All() {
+		var consumers map[string]*push.Consumer
+		for _, t := range c.State.Tasks().List {
+			if t.Holder != uint64(wl.Self.ID) || !push.IsTask(t.Name) {
+				continue
+			}
+			if consumers == nil {
+				consumers = c.PushConsumers(0)
+			}
+			if p := consumers[tasks.SlotOf(t.Name)]; p != nil {
+				queue := pushQueue{wl, c, topic.Ref{Topic: p.Topic, Consumer: p.Name}}
+				held = append(held, push.Held{Key: tasks.Key{Group: c.Group, Task: t.Name}, Epoch: t.Epoch, Consumer: *p, Queue: queue})
+			}
+		}
+	}
+	return held
+}
+
+// forgetPushFailures drops the failures of consumers that were changed or deleted.
+func (wl *Runner) forgetPushFailures() {
+	wl.pushes.Forget(func(key tasks.Key) *push.Consumer {
+		if c := wl.Replicas.Get(key.Group); c != nil {
+			return c.PushConsumers(recheckEvery)[key.Task]
+		}
+		return nil
+	})
+}
+
+// pushQueue implements push.Queue with the group's own operations.
+type pushQueue struct {
+	runner  *Runner
+	replica *replica.Replica
+	ref     topic.Ref
+}
+
+func (q pushQueue) Wait(ctx context.Context, as *push.Consumer) error {
+	for ctx.Err() == nil {
+		next := time.Now().Add(pushCheckEvery)
+		ready, revision, err := q.ready(as)
+		if ready || err != nil {
+			return err
+		}
+		if err := q.replica.State.WaitRevision(ctx, revision+1); err != nil {
+			return err
+		}
+		process.Sleep(ctx, time.Until(next))
+	}
+	return ctx.Err()
+}
+
+func (q pushQueue) ready(as *push.Consumer) (ready bool, revision uint64, err error) {
+	v, err := q.replica.State.View()
+	if err != nil {
+		return false, 0, err
+	}
+	defer v.Close()
+	if ready, err = v.Topics().Ready(q.ref); ready && err == nil {
+		err = q.checkSettings(v.Topics(), as)
+	}
+	return ready, v.Position().Revision, err
+}
+
+// checkSettings keeps new messages from going to a former URL.
+func (q pushQueue) checkSettings(r *topic.Reader, as *push.Consumer) error {
+	s, err := r.Consumer(q.ref)
+	if err == nil && !reflect.DeepEqual(replica.PushConsumer(&s), as) {
+		q.runner.Wake()
+		return errors.New("the consumer has changed")
+	}
+	return err
+}
+
+func (q pushQueue) Receive(ctx context.Context, limit int, lease time.Duration) ([]push.Message, error) {
+	o, err := q.replica.Operate(ctx, topic.Receive(q.ref, limit, min(lease.Milliseconds(), topic.MaxLeaseMillis)))
+	if err != nil {
+		return nil, err
+	}
+	var received topic.Received
+	if err := json.Unmarshal(o.Result, &received); err != nil {
+		return nil, err
+	}
+	v, err := q.replica.State.View()
+	if err != nil {
+		return nil, err
+	}
+	defer v.Close()
+	deliveries, err := v.Topics().Deliveries(q.ref, &received)
+	if err != nil {
+		return nil, err
+	}
+	messages := make([]push.Message, len(deliveries))
+	for i, d := range deliveries {
+		messages[i] = push.Message{
+			ID: d.ID, Offset: d.Offset, Revision: d.Revision, Key: d.Key, Value: d.Value, Time: time.UnixMilli(d.TimeMillis).UTC(),
+			Dead: (*push.Dead)(d.Dead), Attempt: d.Attempt, Receipt: d.Receipt,
+		}
+	}
+	return messages, nil
+}
+
+func (q pushQueue) Ack(ctx context.Context, receipt string) error {
+	return q.settle(ctx, topic.Ack(q.ref, []string{receipt}))
+}
+
+func (q pushQueue) Retry(ctx context.Context, receipt string, after time.Duration, reason string) error {
+	return q.settle(ctx, topic.Retry(q.ref, []string{receipt}, after.Milliseconds(), reason))
+}
+
+func (q pushQueue) settle(ctx context.Context, operation program.Typed) error {
+	o, err := q.replica.Operate(ctx, operation)
+	if err != nil {
+		return err
+	}
+	var settled topic.Settled
+	if err := json.Unmarshal(o.Result, &settled); err != nil {
+		return err
+	}
+	if len(settled.Lost) > 0 {
+		return errors.New("the lease was lost")
+	}
+	return nil
+}
