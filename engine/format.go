@@ -74,11 +74,11 @@ func (m *Machine) applyFormat() error {
 	return nil
 }
 
-// ExpectFormat gives a view without a schema the language that the group will have once it is
-// raised to a format. So its first schema can be rehearsed before that.
+// ExpectFormat gives a view without a schema the format and language that the group will have once
+// it is raised. So its first schema can be rehearsed before that.
 func (v *View) ExpectFormat(f uint32) {
 	if v.compiled == nil && f > v.pos.Format && f <= NewestFormat {
-		v.pos.Language = formatLanguage[f]
+		v.pos.Format, v.pos.Language = f, formatLanguage[f]
 	}
 }
 
