@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"lockstep/testdata/jobs"
+	"lockstep/testdata/priorities"
 	"lockstep/testdata/ratelimit"
 	"lockstep/testdata/reservations"
 )
@@ -22,7 +22,7 @@ func exampleWorkloads() (all []Workload) {
 	)
 }
 
-// jobQueues is the workload of the example jobs.
+// jobQueues is the workload of the example priorities.
 type jobQueues struct {
 	*dependentDocuments
 	queues int
@@ -31,13 +31,13 @@ type jobQueues struct {
 const jobsPerQueue = 50 // at the beginning
 
 func makeJobs(cfg *ThroughputConfig) workload {
-	return &jobQueues{newDependentDocuments(cfg, func(seed uint64, _ string) dependentGenerator { return jobs.NewTraffic(seed, cfg.Size) }), cfg.Size}
+	return &jobQueues{newDependentDocuments(cfg, func(seed uint64, _ string) dependentGenerator { return priorities.NewTraffic(seed, cfg.Size) }), cfg.Size}
 }
 
-func (j *jobQueues) schema() string { return jobs.Schema }
+func (j *jobQueues) schema() string { return priorities.Schema }
 
 func (j *jobQueues) fill(ctx context.Context, g *groupRun) error {
-	return listed("queues", j.run, jobs.Load(j.seed, j.queues, jobsPerQueue), 1).inOrder().send(ctx, g.servers, g.progress)
+	return listed("queues", j.run, priorities.Load(j.seed, j.queues, jobsPerQueue), 1).inOrder().send(ctx, g.servers, g.progress)
 }
 
 // check finds lost and duplicate jobs. Each queued job must be in the queue, dead or completed, and

@@ -18,7 +18,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 	"lockstep/testdata/bank"
-	"lockstep/testdata/jobs"
+	"lockstep/testdata/priorities"
 	"lockstep/testdata/ratelimit"
 	"lockstep/testdata/reservations"
 	"lockstep/testdata/shop"
@@ -38,11 +38,11 @@ func examples() []example {
 	seats := reservations.Size{Events: 2, Rows: 4}
 	goods := shop.Size{Warehouses: 2, Districts: 2, Customers: 12, Items: 40}
 	booking := reservations.NewTraffic(1, seats)
-	work := jobs.NewTraffic(1, 2)
+	work := priorities.NewTraffic(1, 2)
 	return []example{
 		{"bank", bank.Schema, bank.Load(1, 20), bank.NewTraffic(1, 20).Next, nil},
 		{"reservations", reservations.Schema, reservations.Load(1, seats), booking.Next, booking.Answer},
-		{"jobs", jobs.Schema, jobs.Load(1, 2, 5), work.Next, work.Answer},
+		{"priorities", priorities.Schema, priorities.Load(1, 2, 5), work.Next, work.Answer},
 		{"ratelimit", ratelimit.Schema, ratelimit.Load(), ratelimit.NewTraffic(1, 20).Next, nil},
 		{"shop", shop.Schema, shop.Load(1, goods), shop.NewTraffic(1, goods).Next, nil},
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"lockstep/testdata/bank"
-	"lockstep/testdata/jobs"
+	"lockstep/testdata/priorities"
 	"lockstep/testdata/ratelimit"
 	"lockstep/testdata/reservations"
 	"lockstep/testdata/shop"
@@ -79,8 +79,8 @@ func makeReservations(t testing.TB) *primary {
 }
 
 func makeJobs(t testing.TB) *primary {
-	traffic := jobs.NewTraffic(2, 3)
-	return newPrimary(t, 4, 60).run(application{jobs.Schema, jobs.Load(1, 3, 20), traffic.Next, traffic.Answer, 3500})
+	traffic := priorities.NewTraffic(2, 3)
+	return newPrimary(t, 4, 60).run(application{priorities.Schema, priorities.Load(1, 3, 20), traffic.Next, traffic.Answer, 3500})
 }
 
 func makeRateLimit(t testing.TB) *primary {

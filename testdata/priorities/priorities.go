@@ -1,6 +1,6 @@
-// Package jobs is an example application: a job queue with priorities, expiring leases, exponential
+// Package priorities is an example application: a job queue with priorities, expiring leases, exponential
 // backoff and dead letters.
-package jobs
+package priorities
 
 import (
 	_ "embed" // for Schema
