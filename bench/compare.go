@@ -70,6 +70,11 @@ type CompareConfig struct {
 	// runs only during its turn.
 	Tuned []func(context.Context) (Peer, error)
 
+	// Brokers start the systems whose topics are compared with Lockstep's. Messages is the most that
+	// a turn appends and consumes; 0: topics are not compared.
+	Brokers  []func(context.Context) (Broker, error)
+	Messages int
+
 	// Progress receives messages about the progress; nil: none. It must return quickly.
 	Progress func(string)
 }
@@ -79,6 +84,9 @@ func (c *CompareConfig) Validate() error {
 	if c.Repeat < 1 || c.Repeat > maxRepeat {
 		return fmt.Errorf("repeat %d: must be 1 to %d", c.Repeat, maxRepeat)
 	}
+	if c.Messages < 0 || c.Messages > maxMessages {
+		return fmt.Errorf("messages %d: must be 0 to %d", c.Messages, maxMessages)
+	}
 	if c.Kills < 0 || c.Kills > maxRepeat {
 		return fmt.Errorf("kills %d: must be 0 to %d", c.Kills, maxRepeat)
 	}
@@ -87,16 +95,17 @@ func (c *CompareConfig) Validate() error {
 
 // Comparison is the result of RunCompare. It has no figures if a check failed.
 type Comparison struct {
-	Connections int        `json:"connections"`
-	Accounts    int        `json:"accounts"`
-	Repeat      int        `json:"repeat"`
-	Seconds     float64    `json:"seconds"` // duration of each measurement
-	Yardstick   *float64   `json:"yardstick_per_second,omitempty"`
-	Sync        *Latency   `json:"disk_sync_ms,omitempty"`
-	Machine     string     `json:"machine,omitempty"`
-	Notes       []string   `json:"notes,omitempty"`
-	Peers       []Compared `json:"peers,omitempty"`
-	Checks      Checks     `json:"checks"`
+	Connections int              `json:"connections"`
+	Accounts    int              `json:"accounts"`
+	Repeat      int              `json:"repeat"`
+	Seconds     float64          `json:"seconds"` // duration of each measurement
+	Yardstick   *float64         `json:"yardstick_per_second,omitempty"`
+	Sync        *Latency         `json:"disk_sync_ms,omitempty"`
+	Machine     string           `json:"machine,omitempty"`
+	Notes       []string         `json:"notes,omitempty"`
+	Peers       []Compared       `json:"peers,omitempty"`
+	Brokers     []ComparedBroker `json:"brokers,omitempty"`
+	Checks      Checks           `json:"checks"`
 
 	kept record
 }
@@ -196,8 +205,13 @@ func (r *Comparison) measure(ctx context.Context, cfg *CompareConfig, own *ownPe
 			return err
 		}
 	}
+	if r.Checks.OK() && cfg.Messages > 0 {
+		if err := r.compareBrokers(ctx, cfg, own.cluster); err != nil {
+			return err
+		}
+	}
 	if !r.Checks.OK() {
-		r.Yardstick = nil
+		r.Yardstick, r.Brokers = nil, nil
 		return nil
 	}
 	for _, s := range all {

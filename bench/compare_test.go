@@ -71,7 +71,7 @@ func TestAComparisonNamesTheWinner(t *testing.T) {
 		p, tuned := &till{loses: loses}, &till{}
 		result, err := RunCompare(ctx, CompareConfig{
 			Cluster:     ClusterConfig{Binary: build(t), Dir: dir, Group: "bench"},
-			Connections: 4, Accounts: 100, Duration: 600 * time.Millisecond, Repeat: 2, Seed: 1, Kills: 1,
+			Connections: 4, Accounts: 100, Duration: 600 * time.Millisecond, Repeat: 2, Seed: 1, Kills: 1, Messages: 250,
 			Peers: []func(context.Context) (Peer, error){func(context.Context) (Peer, error) { return p, nil }},
 			Tuned: []func(context.Context) (Peer, error){func(context.Context) (Peer, error) { return tuned, nil }},
 		})
@@ -88,8 +88,11 @@ func TestAComparisonNamesTheWinner(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(result.Peers) != 4 || len(result.Checks) != 10 || p.kills != 1 || tuned.kills != 1 || !tuned.closed {
+		if len(result.Peers) != 4 || len(result.Checks) != 11 || p.kills != 1 || tuned.kills != 1 || !tuned.closed {
 			t.Fatalf("got the lines %+v, the checks %+v", result.Peers, result.Checks)
+		}
+		if b := result.Brokers; len(b) != 1 || b[0].Appended <= 0 || b[0].Consumed <= 0 {
+			t.Errorf("got the brokers %+v", b)
 		}
 		for i, sooner := range []bool{false, true, false, true} {
 			l := result.Peers[i]

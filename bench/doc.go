@@ -29,7 +29,8 @@
 //	RunNewCopy       newcopy.go      the same while a group gets another copy
 //	RunOverload      overload.go     more transactions than the cluster can execute
 //	RunScaling       scaling.go      several throughput runs with one parameter varied each
-//	RunCompare       compare.go      other databases (package peers) with the same transfers
+//	RunTopics        topics.go       shared workers while nodes are killed; appends; a backlog
+//	RunCompare       compare.go      other databases (package peers) with the same transfers and messages
 //	RunChaos         chaos.go        processes killed by a plan made from a seed (strikes.go)
 //	RunNetwork       network.go      links cut, slow or lossy (package wire)
 //	RunDay           day.go          operators' actions and failures, one after another

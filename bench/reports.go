@@ -225,7 +225,7 @@ func (r *Comparison) Reports(ctx context.Context) []report.Result {
 	for i, p := range r.Peers {
 		one := common
 		if one.System = p.Name + " " + p.Version; i == 0 {
-			one.System = "Lockstep " + p.Version
+			one.System, one.Tables = "Lockstep "+p.Version, r.brokerTables()
 		} else {
 			one.Notes = nil // the notes are about the whole run
 		}

@@ -11,6 +11,11 @@
 //	rqlite      two UPDATEs in one request; a CHECK of the table rejects an overdraft
 //	postgresql  two UPDATEs in one transaction and one round trip, in key order
 //
+// FindBrokers returns the peers that have topics:
+//
+//	redis       pipelined XADDs; XREADGROUP and one XACK; each batch ends with WAIT
+//	nats        asynchronous publishing and a pull consumer, with and without a sync for each write
+//
 // For peers with a built-in failover, RunCompare also kills the primary (bench.Survivor), with the
 // default settings and with the fastest ones. redis and postgresql need another program for a
 // failover, which isn't part of the comparison.

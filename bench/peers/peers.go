@@ -31,18 +31,20 @@ type kind struct {
 	name    string
 	program string // the program to look for
 	from    string // how to get it
-	start   start
-	tuned   start // with settings for a fast failover; nil: it has no built-in failover
+	start   start  // nil: it has no transfers
+	tuned   start  // with settings for a fast failover; nil: it has no built-in failover
+	brokers []startBroker
 }
 
 type start func(ctx context.Context, program, dir string) (bench.Peer, error)
 
 func kinds() []kind {
 	return []kind{
-		{"etcd", "etcd", "Debian's package etcd-server", startEtcd, startTunedEtcd},
-		{"rqlite", "rqlited", "a release of rqlite, 8 or later, on PATH", startRqlite, startTunedRqlite},
-		{"redis", "redis-server", "Debian's package redis-server", startRedis, nil},
-		{"postgresql", "postgres", "Debian's package postgresql", startPostgres, nil},
+		{"etcd", "etcd", "Debian's package etcd-server", startEtcd, startTunedEtcd, nil},
+		{"rqlite", "rqlited", "a release of rqlite, 8 or later, on PATH", startRqlite, startTunedRqlite, nil},
+		{"redis", "redis-server", "Debian's package redis-server", startRedis, nil, []startBroker{startRedisStreams}},
+		{"postgresql", "postgres", "Debian's package postgresql", startPostgres, nil, nil},
+		{"nats", "nats-server", "a release of nats-server, 2.10 or later, on PATH", nil, nil, []startBroker{startDefaultNATS, startSyncedNATS}},
 	}
 }
 
@@ -76,7 +78,9 @@ func Find(names []string, dir string) (found, tuned []Start, missing []string, e
 			missing = append(missing, fmt.Sprintf("%s is not installed (%s)", k.name, k.from))
 			continue
 		}
-		found = append(found, k.ready(k.start, program, dir))
+		if k.start != nil {
+			found = append(found, k.ready(k.start, program, dir))
+		}
 		if k.tuned != nil {
 			tuned = append(tuned, k.ready(k.tuned, program, dir))
 		}

@@ -112,6 +112,9 @@ func TestPeersMoveMoney(t *testing.T) {
 			t.Logf("NOT TESTED: %v", err)
 			continue
 		}
+		if len(found) == 0 {
+			continue // it has only topics
+		}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*startTime)
 		defer cancel()
 		began := time.Now()

@@ -176,19 +176,24 @@ type redisTeller struct {
 func (t *redisTeller) Transfer(ctx context.Context, x bench.Transfer) (bool, error) {
 	pipe := t.client.Pipeline()
 	moved := t.transfer.EvalSha(ctx, pipe, []string{redisKey(x.From), redisKey(x.To)}, x.Amount)
-	copies := pipe.Do(ctx, "WAIT", redisReplicas, redisWait.Milliseconds())
-	if _, err := pipe.Exec(ctx); err != nil {
-		return false, err
-	}
-	n, err := copies.Int()
-	if err == nil && n < redisReplicas {
-		err = fmt.Errorf("no replica had a transfer within %v", redisWait)
-	}
-	if err != nil {
+	if err := execReplicated(ctx, pipe); err != nil {
 		return false, err
 	}
 	done, err := moved.Int()
 	return done == 1, err
+}
+
+// execReplicated sends a pipeline, and waits until a majority has its writes.
+func execReplicated(ctx context.Context, pipe redis.Pipeliner) error {
+	copies := pipe.Do(ctx, "WAIT", redisReplicas, redisWait.Milliseconds())
+	if _, err := pipe.Exec(ctx); err != nil {
+		return err
+	}
+	n, err := copies.Int()
+	if err == nil && n < redisReplicas {
+		err = fmt.Errorf("no replica had a write within %v", redisWait)
+	}
+	return err
 }
 
 func (t *redisTeller) Close() error { return t.client.Close() }

@@ -18,7 +18,7 @@ func (a *app) compareCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "compare",
-		Short: "Run the same transfers on Lockstep and on other systems",
+		Short: "Run the same transfers and messages on Lockstep and on other systems",
 		Long: `Move money between accounts with Lockstep and with each installed peer. The systems
 take turns and get the same number of connections. The results are printed side by
 side, with versions and settings. Rates are medians. A ratio is the median of the ratios
@@ -31,7 +31,11 @@ throughout, and are idle between their turns.
 
 Then the primary of each system with built-in failover is killed (kill -9) --kills times
 under load. The gap is the longest time between two successive commits seen by any
-client. If failover depends on settings, the system also appears with tuned settings.`,
+client. If failover depends on settings, the system also appears with tuned settings.
+
+Lockstep's topics are compared with Redis Streams and NATS JetStream. Each turn appends
+--messages in batches of 100, or fewer if --duration ends first. Then shared workers
+receive and acknowledge them.`,
 		Example: `  bench compare
   bench compare --connections 64 --duration 10s --peers etcd -o json`,
 		Args: cobra.NoArgs,
@@ -49,7 +53,7 @@ client. If failover depends on settings, the system also appears with tuned sett
 				for _, start := range tuned {
 					cfg.Tuned = append(cfg.Tuned, start)
 				}
-				missing = not
+				missing, cfg.Brokers = not, peers.FindBrokers(names, c.cluster.Dir)
 				return cfg.Validate()
 			}
 			return a.execute(&c, validate, func(progress func(string)) error {
@@ -73,5 +77,6 @@ client. If failover depends on settings, the system also appears with tuned sett
 	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time per turn")
 	f.IntVar(&cfg.Repeat, "repeat", 3, "turns per system; the result shows medians")
 	f.IntVar(&cfg.Kills, "kills", 5, "how often to kill each system's primary; 0 means never")
+	f.IntVar(&cfg.Messages, "messages", 200_000, "messages per turn; 0 compares only transfers")
 	return cmd
 }

@@ -1,0 +1,171 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"lockstep/router/client"
+)
+
+// abandonEvery is the number of batches of which one is never acknowledged, as if its worker died.
+const abandonEvery = 200
+
+// Deliveries has the figures of shared workers while nodes are killed.
+type Deliveries struct {
+	Messages  int     `json:"messages"`
+	Kills     int     `json:"kills"`
+	Abandoned int64   `json:"abandoned"` // deliveries that workers dropped on purpose
+	Repeated  int     `json:"repeated"`
+	PerSecond float64 `json:"handled_per_second"` // including outages, and waiting for leases to expire
+}
+
+// sharedRun sends numbered messages through shared workers, and records every delivery.
+type sharedRun struct {
+	*TopicsConfig
+	broker *ownBroker
+	began  time.Time
+
+	batches, abandoned, handled atomic.Int64
+
+	mu  sync.Mutex
+	log deliveryLog
+}
+
+func (c *TopicsConfig) deliver(ctx context.Context, b *ownBroker, result *Topics) (Checks, error) {
+	r := &sharedRun{TopicsConfig: c, broker: b, began: time.Now(), log: deliveryLog{messages: c.Messages, lease: c.Lease}}
+	if err := beside(ctx, r.workers, r.drive); err != nil {
+		return nil, err
+	}
+	result.Deliveries = &Deliveries{
+		Messages: c.Messages, Kills: c.Kills, Abandoned: r.abandoned.Load(), Repeated: len(r.log.all) - c.Messages,
+		PerSecond: float64(c.Messages) / time.Since(r.began).Seconds(),
+	}
+	waiting, err := b.checkWaiting(ctx, 0)
+	return append(r.log.check(), waiting), err
+}
+
+// drive appends the messages in one round per kill. The kill comes in the middle of the round,
+// while appends, receives and acknowledgements are under way.
+func (r *sharedRun) drive(ctx context.Context) error {
+	rounds := max(r.Kills, 1)
+	for round := range rounds {
+		from, to := r.Messages*round/rounds, r.Messages*(round+1)/rounds
+		if err := r.send(ctx, from, (from+to)/2); err != nil {
+			return err
+		}
+		r.await(ctx, from+(to-from)/4)
+		both, ctx := errgroup.WithContext(ctx)
+		both.Go(func() error { return r.send(ctx, (from+to)/2, to) })
+		if r.Kills > 0 {
+			both.Go(func() error { return r.kill(ctx, round) })
+		}
+		if err := both.Wait(); err != nil {
+			return err
+		}
+	}
+	r.await(ctx, r.Messages)
+	return ctx.Err()
+}
+
+// send appends one request at a time, so the order of the numbers is the topic's order.
+func (r *sharedRun) send(ctx context.Context, from, to int) error {
+	for from < to {
+		var batch []client.NewMessage
+		for ; from < to && len(batch) < 10*messageBatch; from++ {
+			batch = append(batch, client.NewMessage{Value: messageValue(from), Key: r.log.key(from)})
+		}
+		if _, err := r.broker.queue(0).topic.Append(ctx, batch...); err != nil {
+			return fmt.Errorf("appending: %w", err)
+		}
+	}
+	return nil
+}
+
+// await waits until count messages are handled. If progress ends, the checks say what is missing.
+func (r *sharedRun) await(ctx context.Context, count int) {
+	last, since := int64(-1), time.Now()
+	for r.handled.Load() < int64(count) && time.Since(since) < patience && rest(ctx, pollEvery) {
+		if now := r.handled.Load(); now != last {
+			last, since = now, time.Now()
+			r.Progress(fmt.Sprintf("%d of %d messages handled", now, r.Messages))
+		}
+	}
+}
+
+// kill kills and restarts the primary, all nodes, and any one node, in turn.
+func (r *sharedRun) kill(ctx context.Context, round int) error {
+	ctx, cancel := context.WithTimeout(ctx, startTime)
+	defer cancel()
+	c := r.broker.cluster
+	victims := c.Nodes()
+	switch round % 3 {
+	case 0:
+		primary, err := primaryNode(ctx, c)
+		if err != nil {
+			return err
+		}
+		victims = []*Node{primary}
+	case 2:
+		victims = []*Node{victims[round/3%len(victims)]}
+	}
+	c.Kill(victims...)
+	for _, n := range victims {
+		if err := c.Start(n); err != nil {
+			return err
+		}
+	}
+	return c.WaitReady(ctx)
+}
+
+func (r *sharedRun) workers(ctx context.Context, stop <-chan struct{}) error {
+	all, ctx := errgroup.WithContext(ctx)
+	for i := range r.Connections {
+		all.Go(func() error {
+			for {
+				select {
+				case <-stop:
+					return nil
+				default:
+				}
+				if err := r.handleBatch(ctx, r.broker.queue(i).consumer); err != nil {
+					return fmt.Errorf("worker %d: %w", i, err)
+				}
+			}
+		})
+	}
+	return all.Wait()
+}
+
+func (r *sharedRun) handleBatch(ctx context.Context, c *client.Consumer) error {
+	asked := time.Since(r.began)
+	got, err := c.Receive(ctx, client.ReceiveOptions{Max: messageBatch, Wait: 200 * time.Millisecond})
+	if err != nil || len(got.Messages) == 0 {
+		return err
+	}
+	arrived := time.Since(r.began)
+	lost := receiptsOf(&got)
+	if r.batches.Add(1)%abandonEvery == 1 {
+		r.abandoned.Add(int64(len(lost)))
+	} else {
+		err := c.Ack(ctx, lost...)
+		if lost = client.LostReceipts(err); err != nil && lost == nil {
+			return err
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range got.Messages {
+		r.log.all = append(r.log.all, delivery{
+			number: messageNumber(m.Value), id: m.ID, attempt: m.Attempt, asked: asked, arrived: arrived,
+			acknowledged: !slices.Contains(lost, m.Receipt),
+		})
+	}
+	r.handled.Add(int64(len(got.Messages) - len(lost)))
+	return nil
+}
