@@ -51,6 +51,10 @@ type TopicReadOptions struct {
 func (t *Topic) Read(ctx context.Context, o TopicReadOptions) iter.Seq2[*TopicMessage, error] {
 	return func(yield func(*TopicMessage, error) bool) {
 		c, o := t.client, o
+		if err := t.pinEnd(ctx, &o); err != nil {
+			yield(nil, err)
+			return
+		}
 		for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
 			body, err := c.begin(ctx, &call{method: http.MethodGet, path: t.path(), query: o.query(), header: http.Header{"Accept": {typeNDJSON}}})
 			if err != nil {
@@ -76,12 +80,29 @@ func (t *Topic) Read(ctx context.Context, o TopicReadOptions) iter.Seq2[*TopicMe
 	}
 }
 
+// pinEnd turns Now into an offset. Otherwise a failover before the first message would move the
+// beginning. If the topic isn't listed, reading it gives the reason.
+func (t *Topic) pinEnd(ctx context.Context, o *TopicReadOptions) error {
+	if !o.Now || o.Offset != nil {
+		return nil
+	}
+	list, err := t.client.Topics(ctx, t.group)
+	for _, info := range list.Topics {
+		if info.Name == t.name {
+			o.Offset = &info.NextOffset
+		}
+	}
+	return err
+}
+
 func (o *TopicReadOptions) query() url.Values {
 	query := url.Values{"follow": {strconv.FormatBool(o.Follow)}}
 	switch {
 	case o.Offset != nil:
 		query.Set("offset", strconv.FormatUint(*o.Offset, 10))
-	case !o.Now:
+	case o.Now:
+		query.Set("from", string(FromEnd))
+	default:
 		query.Set("from", strconv.FormatUint(o.From, 10))
 	}
 	return query
@@ -109,9 +130,7 @@ func (o *TopicReadOptions) read(body io.Reader, yield func(*TopicMessage, error)
 		switch {
 		case m.Code != "":
 			return problemOf("", 0, http.Header{}, line)
-		case m.ID == "": // a heartbeat
-			o.From, o.Now = m.Revision, false
-		default:
+		case m.ID != "": // not a heartbeat
 			o.Offset = new(m.Offset + 1)
 			if !yield(&m.TopicMessage, nil) {
 				return nil
