@@ -147,6 +147,7 @@ var importers = map[string][]string{
 	"go.etcd.io/etcd":                   {"bench/peers"},
 	"go.uber.org/zap":                   {"bench/peers"},
 	"github.com/redis/go-redis/v9":      {"bench/peers"},
+	"github.com/nats-io":                {"bench/peers"},
 	"github.com/jackc/pgx/v5":           {"bench/peers"},
 }
 
@@ -227,7 +228,7 @@ func TestLibrariesAreImportedInOnePlace(t *testing.T) {
 // benchOnly lists bench's packages and the client libraries of other databases. Only bench may be
 // linked with them, not lockstep.
 var benchOnly = []string{
-	"go.etcd.io/etcd/...", "go.uber.org/zap/...", "github.com/redis/...", "github.com/jackc/...",
+	"go.etcd.io/etcd/...", "go.uber.org/zap/...", "github.com/redis/...", "github.com/jackc/...", "github.com/nats-io/...",
 	module + "/bench/...",
 }
 
