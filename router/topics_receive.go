@@ -111,7 +111,7 @@ func (r *receiver) ready() (ready bool, revision uint64, p *Problem) {
 			return err
 		}
 		topics := v.Topics()
-		c, err := topics.Consumer(r.ref())
+		c, err := topics.Config(r.ref())
 		if err != nil {
 			return err
 		}

@@ -3,7 +3,6 @@ package program
 import (
 	"bytes"
 	"crypto/sha256"
-	"net/url"
 	"strings"
 
 	"lockstep/engine/lang"
@@ -16,6 +15,11 @@ import (
 const (
 	operationPrefix = "op "
 	ownPrefix       = "own "
+)
+
+var (
+	escapeTarget   = strings.NewReplacer("%", "%25", " ", "%20")
+	unescapeTarget = strings.NewReplacer("%25", "%", "%20", " ")
 )
 
 // Operation is a transaction that the engine executes with a Go function instead of steps.
@@ -39,7 +43,7 @@ type operationType struct {
 func NewOperation(name string, targets []string, params ...value.Value) Typed {
 	source := []byte(operationPrefix + name)
 	for _, t := range targets {
-		source = append(append(source, ' '), url.PathEscape(t)...)
+		source = append(append(source, ' '), escapeTarget.Replace(t)...)
 	}
 	return Typed{Proc: -1, Source: source, Params: appendParams(nil, params)}
 }
@@ -71,8 +75,7 @@ func (c *Compiled) compileOperation(source []byte) (*Program, *Refusal) {
 	op := &Operation{Name: words[1], Targets: words[2:], Own: bytes.HasPrefix(source, []byte(ownPrefix))}
 	declared, ok := operations[op.Name]
 	for i, escaped := range op.Targets {
-		target, err := url.PathUnescape(escaped)
-		op.Targets[i], ok = strings.ToValidUTF8(target, "\uFFFD"), ok && err == nil
+		op.Targets[i] = strings.ToValidUTF8(unescapeTarget.Replace(escaped), "\uFFFD")
 	}
 	if !ok || len(op.Targets) != declared.targets || declared.uses == nil && !op.Own {
 		return nil, refusal(CodeInvalid, "", "there is no operation "+quote(string(source)))

@@ -51,6 +51,16 @@ func (r *Reader) Consumer(ref Ref) (s ConsumerStatus, err error) {
 	return s, tx.end(err)
 }
 
+// Config returns the settings of a consumer. It is cheaper than Consumer, because it reads no messages.
+func (r *Reader) Config(ref Ref) (Config, error) {
+	tx := r.begin()
+	c, err := tx.consumer(ref)
+	if err != nil {
+		return Config{}, tx.end(err)
+	}
+	return c.Config, nil
+}
+
 // Pushed describes all push consumers. It reads no messages, so it leaves out OldestMillis.
 func (r *Reader) Pushed() (all []ConsumerStatus, err error) {
 	tx := r.begin()
