@@ -1916,7 +1916,7 @@ components:
       properties:
         task: {type: string}
         group: {type: string}
-        kind: {type: string, description: 'Application, or the name of a task that every group has'}
+        kind: {type: string, description: 'Application, push, or the name of a task that every group has'}
         status: {type: string, description: 'Assigned or unassigned'}
         holder: {type: string, description: 'A node; empty if unassigned'}
         epoch: {type: integer, description: 'The epoch of the last assignment, or 0 if there was none'}

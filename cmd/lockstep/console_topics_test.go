@@ -23,7 +23,7 @@ func TestTopicsInABrowser(t *testing.T) {
 	t.Cleanup(receiver.Close)
 	t.Setenv("LOCKSTEP_TASKS_WEBHOOK_HOSTS", receiver.Listener.Addr().String())
 	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
-	shop := shopAt(t, info.Nodes[0].HTTP)
+	shop := shopAt(t, info)
 	shop("PUT", "orders/consumers/billing", fmt.Sprintf(`{"attempts": 1, "dead_letters": "orders_dead", "push": {"url": %q}}`, receiver.URL))
 	shop("PUT", "orders/consumers/shipping", `{"mode": "ordered", "filter": "key != ''"}`)
 	shop("POST", "orders", `{"key": "<b>alice</b>", "value": {"total": 9007199254740993}}`)
@@ -40,6 +40,7 @@ func TestTopicsInABrowser(t *testing.T) {
 	v.sees("#topic-orders td", "answered 500")
 	v.sees("#topic-orders_dead", "1 message")
 	v.equals(texts("td[data-of=Waiting]"), "0|1")
+	v.sees("#topic-orders", "appends/s: 0")
 	v.audit("topics")
 	v.phone("topics-phone")
 

@@ -12,14 +12,15 @@ import (
 	"syscall"
 	"testing"
 
+	"lockstep/cmd/lockstep/dev"
 	"lockstep/txlog/testkit/wait"
 )
 
 // shopAt creates the group shop with two topics. It returns a function for requests below its topics.
-func shopAt(t *testing.T, address string) func(method, path, body string) string {
+func shopAt(t *testing.T, info dev.Info) func(method, path, body string) string {
 	send := func(method, path, body string) string {
 		t.Helper()
-		rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+address+"/v1/groups"+path, strings.NewReader(body))
+		rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+info.Nodes[0].HTTP+"/v1/groups"+path, strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -36,7 +37,7 @@ func shopAt(t *testing.T, address string) func(method, path, body string) string
 		}
 		return string(text)
 	}
-	send("POST", "", `{"name": "shop"}`)
+	send("POST", "", fmt.Sprintf(`{"name": "shop", "copies": %d}`, len(info.Nodes)))
 	send("PUT", "/shop/schema", `{"topics": {"orders": {}, "orders_dead": {}}}`)
 	return func(method, path, body string) string {
 		t.Helper()
@@ -68,7 +69,7 @@ func TestPushSurvivesAKilledHolder(t *testing.T) {
 	t.Setenv("LOCKSTEP_TASKS_WEBHOOK_HOSTS", receiver.Listener.Addr().String())
 	t.Setenv("LOCKSTEP_TASKS_SECRETS", "key=whsec_dGVzdA==")
 	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 3)))
-	shop := shopAt(t, info.Nodes[0].HTTP)
+	shop := shopAt(t, info)
 	for n := range messages {
 		shop("POST", "orders", fmt.Sprintf(`{"value": %d}`, n))
 		want = append(want, n)

@@ -63,7 +63,7 @@ function consumerOf(group, c, acks) {
     [c.dead > 0 ? is("warning", number(c.dead)) : "0", c.dead_letters && h("small", null, "in ", link(group, c.dead_letters))]];
   return h("tr", null,
     h("th", { scope: "row" }, c.name, h("small", null, c.mode, c.push && ", pushes to " + c.push.url), c.filter && h("small", null, h("code", null, c.filter))),
-    h("td", null, c.paused ? is("warning", "paused") : open ? is("notice", "has messages") : is("available", "up to date"),
+    h("td", null, c.paused ? is("warning", "paused") : c.dead > 0 ? is("warning", "has dead letters") : open ? is("notice", "has messages") : is("available", "up to date"),
       c.last_error && (open || c.dead > 0) && h("small", null, "Last error: ", c.last_error)),
     cells.map((cell, i) => h("td", { "data-of": columns[i] }, cell)),
     h("td", null, h("div", { class: "buttons" }, c.paused ? button("resume", "Resume", { "data-url": c.push?.url }) : button("pause", "Pause"),
