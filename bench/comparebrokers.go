@@ -61,6 +61,10 @@ func (r *Comparison) compareBrokers(ctx context.Context, cfg *CompareConfig, c *
 	var all []*brokerTurns
 	for _, start := range slices.Insert(slices.Clone(cfg.Brokers), 0, own) {
 		broker, err := start(ctx)
+		if errors.Is(err, errors.ErrUnsupported) { // the installed version is too old
+			r.Notes = append(r.Notes, err.Error())
+			continue
+		}
 		if err != nil {
 			return err
 		}

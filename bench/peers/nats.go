@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -24,8 +25,14 @@ type natsBroker struct {
 	leader    string            // address of the stream's leader, which all clients use
 }
 
+// natsWithoutSync matches the versions before 2.10, such as Debian 12's.
+var natsWithoutSync = regexp.MustCompile(`^2\.\d\.`)
+
 // startSyncedNATS syncs before it confirms a message, like the other systems.
 func startSyncedNATS(ctx context.Context, program, dir string) (bench.Broker, error) {
+	if v, _ := version(ctx, program); natsWithoutSync.MatchString(v) { // startNATS reports an error
+		return nil, fmt.Errorf("%w: sync_interval needs version 2.10, not %s, so nats-synced is left out", errors.ErrUnsupported, v)
+	}
 	return startNATS(ctx, program, dir, "sync_interval: always", bench.About{Name: "nats-synced", Settings: "JetStream, 3 replicas, sync_interval always"})
 }
 
