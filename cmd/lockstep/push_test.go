@@ -79,7 +79,7 @@ func TestPushSurvivesAKilledHolder(t *testing.T) {
 
 	holder := func() string {
 		var task struct{ Holder string }
-		if err := json.Unmarshal([]byte(must(t, "task", "get", "push:orders:billing", "--group", "shop", "--json", "--server", addresses(info))), &task); err != nil {
+		if err := json.Unmarshal([]byte(must(t, "task", "get", "push:orders:billing", "--group", "shop", "-o", "json", "--server", addresses(info))), &task); err != nil {
 			t.Fatal(err)
 		}
 		return task.Holder
