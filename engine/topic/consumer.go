@@ -141,6 +141,8 @@ func (l *log) checkConfig(cfg *Config) error {
 		return invalid("dead_letters must name another topic than %s", l.Name)
 	case cfg.DeadLetters != "" && l.tx.Schema.Topic(cfg.DeadLetters) == nil:
 		return invalid("dead_letters: there is no topic %s; declare it under topics in the schema", quote(cfg.DeadLetters))
+	case cfg.DeadLetters != "" && !l.tx.Schema.Topic(cfg.DeadLetters).Value.Accepts(l.Value):
+		return invalid("dead_letters: the type of %s doesn't accept the messages of %s; name a topic with the same value type, or with json", cfg.DeadLetters, l.Name)
 	case len(encode(cfg)) > maxConfigBytes:
 		return invalid("the settings of a consumer may have at most %d bytes; shorten its filter or headers", maxConfigBytes)
 	}

@@ -24,10 +24,11 @@ func (c *consumer) bury(m Message, attempts int, reason string) {
 		letter := d.message
 		letter.DelayMillis = 0
 		letter.Dead = &Dead{Topic: c.log.Name, Consumer: c.name, Offset: m.Offset, Attempts: attempts, Reason: reason}
-		if l, err := c.tx.log(c.DeadLetters); err == nil && l.write([]Message{letter}) == nil {
+		// The schema may have changed since the consumer's settings were checked.
+		if l, err := c.tx.log(c.DeadLetters); err == nil && l.Value.Accepts(c.log.Value) && l.write([]Message{letter}) == nil {
 			d.letterTopic, d.letterOffset = l.ID, l.next-1
 		} else {
-			c.lastError = "topic " + c.DeadLetters + " is full or was dropped, so the consumer keeps a dead message until a redrive: " + reason
+			c.lastError = "topic " + c.DeadLetters + " is full, has another type or was dropped, so the consumer keeps a dead message until a redrive: " + reason
 		}
 	}
 	c.dead.add(place{offset: m.Offset}, d)

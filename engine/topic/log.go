@@ -143,7 +143,7 @@ func (l *log) write(messages []Message) error {
 		next, total, messages = s.end(), total+int64(len(key)+len(raw)), messages[n:]
 	}
 	if used := l.bytes + l.deadBytes; total > 0 && used+total > l.MaxBytes {
-		return abort(CodeFull, "topic %s has %d of at most %d bytes and no room for %d more; let its consumers catch up, redrive their dead messages, delete unused consumers, or raise max_size", l.Name, used, l.MaxBytes, total)
+		return abort(CodeFull, "topic %s has %d of at most %d bytes and no room for %d more; let its consumers catch up, redrive their dead messages, delete unused consumers, lower retain, or raise max_size", l.Name, used, l.MaxBytes, total)
 	}
 	for i, key := range keys {
 		l.tx.set(key, records[i])
