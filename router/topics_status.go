@@ -2,6 +2,7 @@ package router
 
 import (
 	"fmt"
+	"net/url"
 
 	"github.com/valyala/fasthttp"
 
@@ -108,17 +109,26 @@ func (t topicRequest) consumerStatus(v TopicView, c *topic.ConsumerStatus) consu
 	if t.checkOperator() == nil {
 		return out
 	}
-	// An error may quote a message, and a header may hold a credential.
+	// An error may quote a message, and a header or URL may hold a credential.
 	if c.LastError != "" && v.CheckTopic(consuming(c.Topic, c.Name)) != nil {
 		out.LastError = hiddenText
 	}
 	if c.Push != nil {
-		out.Push = &topic.Push{URL: c.Push.URL, Secret: c.Push.Secret, Headers: map[string]string{}}
+		out.Push = &topic.Push{URL: hidePath(c.Push.URL), Secret: c.Push.Secret, Headers: map[string]string{}}
 		for name := range c.Push.Headers {
 			out.Push.Headers[name] = hiddenText
 		}
 	}
 	return out
+}
+
+// hidePath keeps only the scheme and host of a webhook's URL.
+func hidePath(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return hiddenText
+	}
+	return u.Scheme + "://" + u.Host + "/" + hiddenText
 }
 
 func optionalTime(millis int64) string {
