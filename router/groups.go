@@ -5,6 +5,7 @@ import (
 	stdjson "encoding/json"
 	"errors"
 	"net/url"
+	"reflect"
 	"strconv"
 
 	"lockstep/engine/entry"
@@ -94,7 +95,7 @@ func malformedJSON(err error) *Problem {
 	case errors.As(err, &semantic) && errors.Is(err, json.ErrUnknownName):
 		pointer, detail = string(semantic.JSONPointer), "unknown field"
 	case errors.As(err, &semantic):
-		pointer, detail = string(semantic.JSONPointer), "this value has the wrong JSON type"
+		pointer, detail = string(semantic.JSONPointer), "this value has the wrong JSON type"+wantedType(semantic.GoType)
 	case errors.As(err, &syntactic) && errors.Is(err, jsontext.ErrDuplicateName):
 		pointer, detail = string(syntactic.JSONPointer), "the field appears twice"
 	case errors.As(err, &syntactic):
@@ -106,6 +107,24 @@ func malformedJSON(err error) *Problem {
 		p.Detail = pointer + ": " + detail
 	}
 	return p
+}
+
+// wantedType completes a message about a value that doesn't fit a field of type t.
+func wantedType(t reflect.Type) string {
+	if t == nil {
+		return ""
+	}
+	switch t.Kind() {
+	case reflect.String:
+		return ": write a string"
+	case reflect.Bool:
+		return ": write true or false"
+	case reflect.Int, reflect.Int64, reflect.Uint32, reflect.Uint64:
+		return ": write a whole number"
+	case reflect.Slice:
+		return ": write a list"
+	}
+	return ""
 }
 
 func pointerDetail(pointer, detail string) []program.PointerDetail {

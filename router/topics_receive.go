@@ -19,6 +19,7 @@ type receiver struct {
 	op          *operation
 	key         string // the client's; op has the key of the next operation
 	empty       int    // operations that found nothing
+	waits       bool   // a poll follows a try that finds nothing
 	leaseMillis int64
 }
 
@@ -39,7 +40,7 @@ func (t topicRequest) receive() *Problem {
 	if p := cmp.Or(badMax, badWait, badLease, badID); p != nil {
 		return p
 	}
-	r := &receiver{topicRequest: t, op: op, key: op.key, leaseMillis: lease}
+	r := &receiver{topicRequest: t, op: op, key: op.key, waits: wait > 0, leaseMillis: lease}
 	h := &t.ctx.Request.Header
 	if t.forwarded && h.Peek(headerAwait) != nil {
 		return r.awaitForPeer()
@@ -62,6 +63,7 @@ func (r *receiver) try() (done bool, p *Problem) {
 		p := r.srv.serveElsewhere(r.request)
 		return !bytes.HasPrefix(r.ctx.Response.Body(), []byte(`{"messages":[]`)), p
 	}
+	halfway := time.Now().Add(time.Until(r.deadline) / 2)
 	for current := false; ; {
 		got, revision, p := r.next(current)
 		switch {
@@ -75,6 +77,10 @@ func (r *receiver) try() (done bool, p *Problem) {
 				r.op.key = fmt.Sprintf("receive-%x-%d", sha256.Sum256([]byte(r.key)), r.empty)
 			}
 			p = r.srv.reachRevision(r.local, revision, r.deadline)
+			if p == nil && r.waits && time.Now().After(halfway) { // the poll continues with a new deadline
+				r.answer(nil, r.leaseMillis)
+				return false, nil
+			}
 		case current:
 			r.answer(nil, r.leaseMillis)
 			return false, nil
