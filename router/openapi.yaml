@@ -478,7 +478,7 @@ paths:
       tags: [topics]
       operationId: putConsumer
       summary: Create a consumer, or replace its settings
-      description: 'An existing consumer keeps its position. Changes to push consumers also need the role operator.'
+      description: 'An existing consumer keeps its position; a `from` other than that of its creation or last seek is a conflict. Changes to push consumers also need the role operator.'
       parameters: [{$ref: '#/components/parameters/idempotency_key'}]
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/ConsumerSpec'}}}}
       responses:
@@ -525,7 +525,7 @@ paths:
       summary: Give messages back for another attempt
       description: 'If some receipts are no longer valid, the others still take effect, and 409 `lease_lost` lists the lost ones.'
       parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}, after: {$ref: '#/components/schemas/Duration'}, reason: {type: string}}}}}}
+      requestBody: {content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}, after: {$ref: '#/components/schemas/Duration'}, reason: {type: string}, count: {type: boolean, default: true, description: 'If false, the delivery does not count towards attempts, and reason is not allowed'}}}}}}
       responses:
         '200': {$ref: '#/components/responses/Settled'}
         default: {$ref: '#/components/responses/Problem'}

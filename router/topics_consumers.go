@@ -82,11 +82,16 @@ func (t topicRequest) guardPush() *Problem {
 }
 
 func (t topicRequest) putConsumer() *Problem {
-	spec := consumerSpec{From: jsontext.Value(`"start"`)}
+	var spec consumerSpec
 	if p := t.decode(&spec); p != nil {
 		return p
 	}
-	from, badFrom := decodeFrom(spec.From)
+	var from topic.From
+	var badFrom *Problem
+	if len(spec.From) > 0 {
+		from, badFrom = decodeFrom(spec.From)
+		from.Start = from == topic.From{}
+	}
 	lease, badLease := parseMillis("/lease", spec.Lease, 1, topic.MaxLeaseMillis)
 	attempts, badAttempts := parseCount("/attempts", spec.Attempts, topic.MaxAttempts)
 	if p := cmp.Or(badFrom, badLease, badAttempts, t.checkPush(spec.Push)); p != nil {
@@ -199,6 +204,7 @@ func (t topicRequest) parseSettlement() (typed program.Typed, p *Problem) {
 		Receipts []string `json:"receipts"`
 		After    string   `json:"after"`
 		Reason   string   `json:"reason"`
+		Count    *bool    `json:"count"`
 		Lease    string   `json:"lease"`
 	}
 	switch p := t.decode(&doc); {
@@ -212,6 +218,14 @@ func (t topicRequest) parseSettlement() (typed program.Typed, p *Problem) {
 		return typed, invalidAt("/reason", "only retry takes it")
 	case doc.Lease != "" && t.route != routeExtend:
 		return typed, invalidAt("/lease", "only extend takes it")
+	case doc.Count != nil && t.route != routeRetry:
+		return typed, invalidAt("/count", "only retry takes it")
+	case doc.Count != nil && !*doc.Count:
+		if doc.Reason != "" {
+			return typed, invalidAt("/reason", "only a retry that counts keeps a reason; leave out reason or count")
+		}
+		after, p := parseMillis("/after", doc.After, 0, topic.MaxDelayMillis)
+		return topic.Release(t.ref(), doc.Receipts, after), p
 	case t.route == routeRetry:
 		after, p := parseMillis("/after", doc.After, 0, topic.MaxDelayMillis)
 		return topic.Retry(t.ref(), doc.Receipts, after, doc.Reason), p

@@ -86,6 +86,9 @@ func (c *courier) act(ref topic.Ref) {
 		c.operate(topic.Ack(ref, c.take(ref, 4)))
 	case 4:
 		c.operate(topic.Retry(ref, c.take(ref, 1), int64(n%2)*1500, "busy"))
+		if n%3 == 0 {
+			c.operate(topic.Release(ref, c.take(ref, 1), 0))
+		}
 	case 5:
 		c.operate(topic.Extend(ref, c.take(ref, 1), 4000))
 	case 6, 7:

@@ -6,13 +6,14 @@ import "lockstep/engine/lang"
 var operations = map[string]operationType{
 	"topic.append":    {1, []Param{scalarParam("messages", lang.KBytes)}, usesTopicEnd},
 	"topic.housekeep": {1, nil, nil},
-	"topic.configure": {3, []Param{scalarParam("config", lang.KBytes), scalarParam("end", lang.KBool), scalarParam("revision", lang.KUint)}, usesDeadLetters},
+	"topic.configure": {3, []Param{scalarParam("config", lang.KBytes), scalarParam("end", lang.KBool), scalarParam("revision", lang.KUint), scalarParam("start", lang.KBool)}, usesDeadLetters},
 	"topic.seek":      {2, []Param{scalarParam("end", lang.KBool), scalarParam("revision", lang.KUint)}, usesWholeTopic},
 	"topic.remove":    {2, nil, usesWholeTopic},
 	"topic.pause":     {2, []Param{scalarParam("paused", lang.KBool)}, usesConsumer},
 	"topic.receive":   {2, []Param{scalarParam("lease", lang.KInt), scalarParam("max", lang.KInt)}, usesConsumer},
 	"topic.ack":       {2, []Param{stringsParam("receipts")}, usesConsumer},
 	"topic.retry":     {2, []Param{scalarParam("after", lang.KInt), scalarParam("reason", lang.KString), stringsParam("receipts")}, usesConsumer},
+	"topic.release":   {2, []Param{scalarParam("after", lang.KInt), stringsParam("receipts")}, usesConsumer},
 	"topic.extend":    {2, []Param{scalarParam("lease", lang.KInt), stringsParam("receipts")}, usesConsumer},
 	"topic.redrive":   {2, []Param{scalarParam("max", lang.KInt)}, usesConsumer},
 }

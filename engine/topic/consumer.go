@@ -18,6 +18,7 @@ type consumer struct {
 	Config
 	progress
 	created                   uint64
+	origin, sought            From // as given at its creation and its last seek
 	paused                    bool
 	acknowledged, redelivered uint64
 	lastError                 string
@@ -41,7 +42,8 @@ func (c *consumer) fields(to *codec) {
 	c.Config.fields(to)
 	numbers(to, &c.created, &c.acknowledged, &c.redelivered, &c.deadArea, &c.area, &c.cursor, &c.lastReceive)
 	numbers(to, &c.deadBytes)
-	flags(to, &c.paused)
+	numbers(to, &c.origin.Revision, &c.sought.Revision)
+	flags(to, &c.paused, &c.origin.End, &c.sought.End)
 	texts(to, &c.lastError)
 	for _, q := range []*queue{&c.pending, &c.ready, &c.leased, &c.delayed, &c.dead} {
 		q.fields(to)
@@ -111,8 +113,9 @@ func (l *log) consumers() (all []*consumer) {
 	return all
 }
 
-// configure creates a consumer, or changes its settings and keeps its position.
-func (l *log) configure(name string, cfg Config, from From) (Configured, error) {
+// configure creates a consumer, or changes its settings and keeps its position. A zero from
+// means that the caller named no position, unless start is set.
+func (l *log) configure(name string, cfg Config, from From, start bool) (Configured, error) {
 	cfg.Mode, cfg.LeaseMillis = cmp.Or(cfg.Mode, Shared), cmp.Or(cfg.LeaseMillis, DefaultLeaseMillis)
 	if cfg.DeadLetters != "" {
 		cfg.Attempts = cmp.Or(cfg.Attempts, DefaultAttempts)
@@ -123,6 +126,9 @@ func (l *log) configure(name string, cfg Config, from From) (Configured, error) 
 	c := l.consumer(name)
 	if c == nil {
 		return Configured{Created: true}, l.create(name, cfg, from)
+	}
+	if (start || from != From{}) && from != c.origin && from != c.sought {
+		return Configured{}, abort(program.CodeConflict, "from: consumer %s exists and began at another position; use seek to move it, or leave from out to keep its position", name)
 	}
 	if cfg.Mode != c.Mode && c.pending.count > 0 {
 		return Configured{}, abort(program.CodeConflict, "mode: consumer %s is %s and has messages in progress; acknowledge them or seek before you change its mode", name, c.Mode)
@@ -166,7 +172,7 @@ func (l *log) create(name string, cfg Config, from From) error {
 		return abort(program.CodeLimitExceeded, "topic %s has %d consumers, which is the limit; delete unused ones", l.Name, MaxConsumers)
 	}
 	l.setConsumerNames(append(others, name))
-	c := &consumer{tx: l.tx, log: l, name: name, Config: cfg, created: l.tx.Revision, deadArea: l.newArea()}
+	c := &consumer{tx: l.tx, log: l, name: name, Config: cfg, origin: from, created: l.tx.Revision, deadArea: l.newArea()}
 	l.opened = append(l.opened, c)
 	return c.seek(from)
 }
@@ -178,6 +184,10 @@ func (c *consumer) seek(from From) error {
 		return err
 	}
 	c.log.discard(c.area, &c.pending)
+	if err := c.rescueCopies(); err != nil {
+		return err
+	}
+	c.sought = from
 	c.progress = progress{area: c.log.newArea(), cursor: offset}
 	c.bindQueues()
 	return nil

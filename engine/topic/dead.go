@@ -1,5 +1,7 @@
 package topic
 
+import "lockstep/engine/program"
+
 // deadCopy is a consumer's copy of a dead message.
 type deadCopy struct {
 	message Message
@@ -19,7 +21,7 @@ func (c *consumer) bury(m Message, attempts int, reason string) {
 	if earlier, ok := c.findDead(m.Offset); ok { // from before a seek
 		c.removeDead(earlier)
 	}
-	d := &deadCopy{message: m.named()}
+	d := &deadCopy{message: c.log.named(m)}
 	if c.DeadLetters != "" {
 		letter := d.message
 		letter.DelayMillis = 0
@@ -33,6 +35,25 @@ func (c *consumer) bury(m Message, attempts int, reason string) {
 	}
 	c.dead.add(place{offset: m.Offset}, d)
 	c.countDead(d.message.size())
+}
+
+// rescueCopies makes redriven messages dead again if the topic has deleted them, because no seek
+// could reach them. It leaves the area inconsistent, so the caller must have discarded that.
+func (c *consumer) rescueCopies() error {
+	for at := range c.pending.drain(0) {
+		if at.offset >= c.log.first {
+			return nil
+		}
+		m, ok := c.message(at.offset)
+		c.tx.expect(ok, c.prefix)
+		c.pending.remove(at)
+		c.dead.add(at, &deadCopy{message: m})
+		c.countDead(m.size())
+	}
+	if at, ok := c.pending.first(); ok && at.offset < c.log.first {
+		return abort(program.CodeConflict, "consumer %s has more redriven messages than a seek can keep, and topic %s no longer has them; let workers finish them first, or delete the consumer to discard them", c.name, c.log.Name)
+	}
+	return nil
 }
 
 func (c *consumer) countDead(bytes int) {

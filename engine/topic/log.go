@@ -100,7 +100,7 @@ func (l *log) append(drafts []Draft) (Appended, error) {
 	}
 	l.rememberIDs(messages)
 	result.Appended, result.Duplicates = len(messages), len(drafts)-len(messages)
-	result.ID = Message{ID: drafts[0].ID, Revision: l.tx.Revision, Offset: l.next}.named().ID
+	result.ID = l.named(Message{ID: drafts[0].ID, Revision: l.tx.Revision, Offset: l.next}).ID
 	return result, l.write(messages)
 }
 
@@ -143,7 +143,7 @@ func (l *log) write(messages []Message) error {
 		next, total, messages = s.end(), total+int64(len(key)+len(raw)), messages[n:]
 	}
 	if used := l.bytes + l.deadBytes; total > 0 && used+total > l.MaxBytes {
-		return abort(CodeFull, "topic %s has %d of at most %d bytes and no room for %d more; let its consumers catch up, redrive their dead messages, delete unused consumers, lower retain, or raise max_size", l.Name, used, l.MaxBytes, total)
+		return l.full(used, total)
 	}
 	for i, key := range keys {
 		l.tx.set(key, records[i])
@@ -152,15 +152,37 @@ func (l *log) write(messages []Message) error {
 	return nil
 }
 
+// full explains why an append does not fit, and whether waiting can help.
+func (l *log) full(used, total int64) error {
+	if total > l.MaxBytes {
+		return abort(CodeFull, "an append of %d bytes never fits topic %s, whose max_size is %d; append less at once, or raise max_size", total, l.Name, l.MaxBytes)
+	}
+	if kept := l.keptForEver(); kept+total > l.MaxBytes {
+		return abort(CodeFull, "topic %s keeps %d of at most %d bytes because retain has a size and no age, so waiting makes no room for %d more; append less at once, lower retain.size, set retain.age, or raise max_size", l.Name, kept, l.MaxBytes, total)
+	}
+	return abort(CodeFull, "topic %s has %d of at most %d bytes and no room for %d more; let its consumers catch up, redrive their dead messages, delete unused consumers, lower retain, or raise max_size", l.Name, used, l.MaxBytes, total)
+}
+
+// keptForEver returns a size below which trimming will not take the topic.
+func (l *log) keptForEver() int64 {
+	if l.RetainMillis > 0 || l.first == l.next {
+		return 0
+	}
+	if oldest := l.segments(l.first, 1); oldest != nil && l.retains(&oldest[0]) {
+		return l.bytes
+	}
+	return l.RetainBytes
+}
+
 func (m *Message) size() int { return len(m.ID) + len(m.Key) + len(m.Value) }
 
 func (m *Message) dueMillis() int64 { return m.TimeMillis + m.DelayMillis }
 
 // named gives a message an id if its sender did not. The id has the revision, because a
-// recovery may reuse offsets.
-func (m Message) named() Message {
+// recovery may reuse offsets, and the topic's number, because a transaction may write several topics.
+func (l *log) named(m Message) Message {
 	if m.ID == "" {
-		m.ID = strconv.FormatUint(m.Revision, 10) + "-" + strconv.FormatUint(m.Offset, 10)
+		m.ID = strconv.FormatUint(m.Revision, 10) + "-" + strconv.FormatUint(uint64(l.ID), 10) + "-" + strconv.FormatUint(m.Offset, 10)
 	}
 	return m
 }

@@ -120,7 +120,7 @@ func (r *Reader) Read(topic string, offset uint64, limit int) (found []Message, 
 	for _, s := range l.segments(offset, limit) {
 		for _, m := range s.messages {
 			if m.Offset >= offset && len(found) < limit {
-				found = append(found, m.named())
+				found = append(found, l.named(m))
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func (r *Reader) Deliveries(ref Ref, got *Received) ([]Delivery, error) {
 	all := make([]Delivery, 0, len(got.Offsets))
 	for i, offset := range got.Offsets {
 		if m, ok := c.message(offset); ok {
-			all = append(all, Delivery{m.named(), receipt{ref, offset, got.Revision, got.Incarnation}.String(), got.Attempts[i]})
+			all = append(all, Delivery{c.log.named(m), receipt{ref, offset, got.Revision, got.Incarnation}.String(), got.Attempts[i]})
 		}
 	}
 	return all, tx.err

@@ -53,6 +53,7 @@ const (
 	opReceive   = "topic.receive"
 	opAck       = "topic.ack"
 	opRetry     = "topic.retry"
+	opRelease   = "topic.release"
 	opExtend    = "topic.extend"
 	opRedrive   = "topic.redrive"
 )
@@ -63,10 +64,11 @@ func Append(topic string, messages []Draft) program.Typed {
 }
 
 // PutConsumer returns the operation that creates a consumer at a position, or replaces its
-// settings and keeps its position. Its result is Configured.
+// settings and keeps its position. Then from must be zero, or that of its creation or last seek.
+// Its result is Configured.
 func PutConsumer(ref Ref, cfg Config, from From) program.Typed {
 	targets := []string{ref.Topic, ref.Consumer, cfg.DeadLetters}
-	return program.NewOperation(opConfigure, targets, recordValue(&cfg), value.OfBool(from.End), value.OfUint(from.Revision))
+	return program.NewOperation(opConfigure, targets, recordValue(&cfg), value.OfBool(from.End), value.OfUint(from.Revision), value.OfBool(from.Start))
 }
 
 // DeleteConsumer returns the operation that deletes a consumer.
@@ -95,6 +97,11 @@ func Ack(ref Ref, receipts []string) program.Typed { return ref.operation(opAck,
 // Retry returns the operation that gives messages back as failed. Its result is Settled.
 func Retry(ref Ref, receipts []string, afterMillis int64, reason string) program.Typed {
 	return ref.operation(opRetry, value.OfInt(afterMillis), textValue(reason), listValue(receipts))
+}
+
+// Release returns the operation that gives messages back without counting a failure. Its result is Settled.
+func Release(ref Ref, receipts []string, afterMillis int64) program.Typed {
+	return ref.operation(opRelease, value.OfInt(afterMillis), listValue(receipts))
 }
 
 // Extend returns the operation that renews leases; 0 means the consumer's lease. Its result is Settled.

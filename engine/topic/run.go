@@ -56,7 +56,7 @@ func (tx *txn) run(op *program.Operation, args arguments) (any, error) {
 			return nil, err
 		}
 		cfg.DeadLetters = op.Targets[2] // rights were checked for this one
-		return l.configure(op.Targets[1], cfg, args.from())
+		return l.configure(op.Targets[1], cfg, args.from(), args.get("start").Bool())
 	case opHousekeep:
 		l.housekeep()
 		return nil, nil
@@ -76,6 +76,8 @@ func (c *consumer) run(name string, args arguments) (any, error) {
 		return c.settle(args.receipts(), c.ack)
 	case opRetry:
 		return c.retry(args.receipts(), args.get("after").Int(), args.get("reason").Str())
+	case opRelease:
+		return c.release(args.receipts(), args.get("after").Int())
 	case opExtend:
 		return c.extend(args.receipts(), args.get("lease").Int())
 	case opRedrive:

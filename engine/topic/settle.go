@@ -91,6 +91,24 @@ func (c *consumer) retry(receipts []string, afterMillis int64, reason string) (S
 	})
 }
 
+// release gives messages back without counting a failure. It undoes none that was counted.
+func (c *consumer) release(receipts []string, afterMillis int64) (Settled, error) {
+	if err := checkDuration("after", afterMillis, MaxDelayMillis); err != nil {
+		return Settled{}, err
+	}
+	return c.settle(receipts, func(p *pending) bool {
+		if p.reason != "" { // it is about to be dead
+			return true
+		}
+		if p.state == leased {
+			c.releaseAfter(p.offset)
+		}
+		p.returned = true
+		c.offer(p, c.tx.NowMillis+afterMillis)
+		return true
+	})
+}
+
 // extend renews leases from now on, even expired ones if nobody else has taken over.
 func (c *consumer) extend(receipts []string, leaseMillis int64) (Settled, error) {
 	if err := checkDuration("lease", leaseMillis, MaxLeaseMillis); err != nil {

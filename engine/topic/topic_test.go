@@ -118,6 +118,34 @@ func TestIDsAreKeptLikeThoseOfTransactions(t *testing.T) {
 	same(t, "appended", result[topic.Appended](g, op).Appended, 1)
 }
 
+func TestAFullTopicSaysIfWaitingCannotHelp(t *testing.T) {
+	g := newGroup(t, "jobs: {retain: {size: 1KiB}, max_size: 4KiB}")
+	g.send(1, "", strconv.Quote(strings.Repeat("x", 3000)))
+	for size, want := range map[int]string{2000: "waiting makes no room", 5000: "never fits"} {
+		o := g.try(topic.Append("jobs", copies(1, "", strconv.Quote(strings.Repeat("x", size)))))
+		same(t, o.Message, strings.Contains(o.Message, want), true)
+	}
+}
+
+func TestGeneratedIDsDifferBetweenTopics(t *testing.T) {
+	g := newGroup(t, "a: {}, b: {}")
+	g.do(g.steps(`{"emit": {"topic": "a", "value": "1"}}, {"emit": {"topic": "b", "value": "1"}}`))
+	same(t, "equal ids", must(g.read().Read("a", 0, 1))[0].ID == must(g.read().Read("b", 0, 1))[0].ID, false)
+}
+
+func TestPutRefusesAnotherPosition(t *testing.T) {
+	g := newGroup(t, "jobs: {}")
+	put := func(from topic.From) string { return g.try(topic.PutConsumer(worker, topic.Config{}, from)).Code }
+	start, end := topic.From{Start: true}, topic.From{End: true}
+	same(t, "new", put(end), "")
+	g.send(1, "", "1")
+	same(t, "the same or none", put(end)+put(topic.From{}), "")
+	same(t, "another", put(start), program.CodeConflict)
+	same(t, "waiting", g.status().Waiting, 1)
+	g.do(topic.Seek(worker, start))
+	same(t, "after a seek", put(start)+put(end), "")
+}
+
 func TestRevisionsLeadToOffsets(t *testing.T) {
 	g := newGroup(t, "jobs: {}")
 	before := g.Position().Revision

@@ -15,7 +15,7 @@ const (
 
 // Message is a message of a topic.
 type Message struct {
-	ID         string // given by the sender, or made of revision and offset
+	ID         string // given by the sender, or made of revision, topic number and offset
 	Offset     uint64 // the first message of a topic has 0
 	Revision   uint64
 	Key        string // empty: none
@@ -66,6 +66,7 @@ type Push struct {
 
 // From is a position in a topic. The zero value is the oldest retained message.
 type From struct {
+	Start    bool // like the zero value, but PutConsumer knows that the caller asked for it
 	End      bool
 	Revision uint64 // the messages after this revision
 }
@@ -120,7 +121,7 @@ type Received struct {
 	More bool `json:"more"`
 }
 
-// Settled is the result of Ack, Retry and Extend. They commit even if leases were lost.
+// Settled is the result of Ack, Retry, Release and Extend. They commit even if leases were lost.
 type Settled struct {
 	Count int      `json:"count"`
 	Lost  []string `json:"lost"` // receipts

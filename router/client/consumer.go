@@ -101,7 +101,8 @@ func (c *Consumer) Info(ctx context.Context) (info ConsumerInfo, err error) {
 }
 
 // Put creates the consumer or replaces its settings. An existing consumer keeps its position, so
-// every worker can call Put when it starts.
+// every worker can call Put when it starts. Put fails if From is set and is neither that of the
+// consumer's creation nor of its last Seek.
 func (c *Consumer) Put(ctx context.Context, cfg ConsumerConfig) (info ConsumerInfo, err error) {
 	info.Raw, err = c.send(ctx, identifiedCall(http.MethodPut, c.topic.path("consumers", c.name), ""), cfg, &info)
 	return info, err
@@ -182,6 +183,7 @@ type receiptRequest struct {
 	Receipts []string      `json:"receipts"`
 	After    time.Duration `json:"after,omitempty"`
 	Reason   string        `json:"reason,omitempty"`
+	Count    *bool         `json:"count,omitzero"`
 	Lease    time.Duration `json:"lease,omitempty"`
 }
 
@@ -194,6 +196,11 @@ func (c *Consumer) Ack(ctx context.Context, receipts ...string) error {
 // Retry gives messages back, to be delivered again after a time. Dead letters keep the reason.
 func (c *Consumer) Retry(ctx context.Context, after time.Duration, reason string, receipts ...string) error {
 	return c.settle(ctx, "retry", receiptRequest{Receipts: receipts, After: after, Reason: reason})
+}
+
+// Release is like Retry for messages whose work has not begun. It uses up none of their attempts.
+func (c *Consumer) Release(ctx context.Context, after time.Duration, receipts ...string) error {
+	return c.settle(ctx, "retry", receiptRequest{Receipts: receipts, After: after, Count: new(bool)})
 }
 
 // Extend renews leases from now on. A lease of 0 means the consumer's.

@@ -47,7 +47,7 @@ func (w *worker) process(ctx context.Context, got *Received) {
 	var renewing sync.WaitGroup
 	renewing.Go(func() { w.renew(requests, l, got.Lease) })
 
-	var done []string
+	var done, interrupted []string
 	acknowledge := func() {
 		w.report("acknowledging", w.consumer.Ack(requests, done...))
 		l.drop(nil, done...)
@@ -61,7 +61,8 @@ func (w *worker) process(ctx context.Context, got *Received) {
 	for i := range got.Messages {
 		d := &got.Messages[i]
 		err := context.Cause(handlers[i])
-		if err == nil {
+		started := err == nil
+		if started {
 			err = w.handle(handlers[i], d)
 		}
 		if err == nil {
@@ -73,6 +74,9 @@ func (w *worker) process(ctx context.Context, got *Received) {
 			continue
 		}
 		if ctx.Err() != nil {
+			if started { // it counts, or a message that hangs its handler would never be dead
+				interrupted = append(interrupted, d.Receipt)
+			}
 			break
 		}
 		acknowledge() // first, or an ordered consumer would repeat these too
@@ -88,8 +92,12 @@ func (w *worker) process(ctx context.Context, got *Received) {
 		}
 	}
 	acknowledge()
+	if err := w.consumer.Retry(requests, 0, "the worker stopped", interrupted...); LostReceipts(err) == nil {
+		w.report("giving a message back", err)
+	}
+	l.drop(nil, interrupted...)
 	rest := l.receipts()
-	if err := w.consumer.Retry(requests, 0, "the worker gave the message back", rest...); LostReceipts(err) == nil {
+	if err := w.consumer.Release(requests, 0, rest...); LostReceipts(err) == nil {
 		w.report("giving messages back", err)
 	}
 	l.drop(nil, rest...)

@@ -71,7 +71,7 @@ func TestWorkSettlesEveryMessage(t *testing.T) {
 		{client.Shared, nil, []string{"ack{[a,b,c]}"}},
 		{client.Shared, client.ErrAcknowledged, []string{"ack{[a,c]}"}},
 		{client.Shared, errors.New("no"), []string{"ack{[a]}", failed, "ack{[c]}"}},
-		{client.Ordered, errors.New("no"), []string{"ack{[a]}", failed, "retry{[c],reason:the worker gave the message back}"}},
+		{client.Ordered, errors.New("no"), []string{"ack{[a]}", failed, "retry{[c],count:false}"}},
 	} {
 		n, c := queueNode(t, x.mode, "1d", nil)
 		workOneBatch(t, n, c, 0, func(context.Context) error { return x.err }, x.want...)
@@ -80,7 +80,7 @@ func TestWorkSettlesEveryMessage(t *testing.T) {
 
 func TestWorkGivesMessagesBackAfterTheGrace(t *testing.T) {
 	n, c := queueNode(t, client.Shared, "1h", nil)
-	workOneBatch(t, n, c, time.Millisecond, untilCancelled, "ack{[a]}", "retry{[b,c],reason:the worker gave the message back}")
+	workOneBatch(t, n, c, time.Millisecond, untilCancelled, "ack{[a]}", "retry{[b],reason:the worker stopped}", "retry{[c],count:false}")
 }
 
 func TestWorkRenewsUntilALeaseIsLost(t *testing.T) {

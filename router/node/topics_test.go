@@ -158,8 +158,11 @@ func checkLeases(t *testing.T, m *member) {
 	}
 	_, text := m.as("", "POST", queueWork+"/ack", fmt.Sprintf(`{"receipts": [%q, %q]}`, held.Receipt, lost.Receipt))
 	wantParts(t, text, `"code":"lease_lost","outcome":"applied"`, `"receipts":["`+lost.Receipt+`"]`)
+	m.refuses("POST", queueWork+"/ack", `{"count": false, `+again.receipts()[1:], 422, "invalid", "/count")
+	m.must("POST", queueWork+"/retry", `{"count": false, `+again.receipts()[1:])
+	again = m.leaseJob(`{"wait": "30s"}`)
 	m.must("POST", queueWork+"/retry", `{"reason": "broken", `+again.receipts()[1:])
-	wantParts(t, m.must("GET", queueTopics+"/failed?from=0&limit=1", ""), `"attempts":2,"reason":"broken"`)
+	wantParts(t, m.must("GET", queueTopics+"/failed?from=0&limit=1", ""), `"attempts":3,"reason":"broken"`)
 	wantParts(t, m.must("POST", queueWork+"/redrive", ""), `"count":1`)
 	m.must("POST", queueWork+"/ack", m.leaseJob(`{"wait": "30s"}`).receipts())
 	wantParts(t, m.must("GET", queueWork, ""), `"waiting":0,"leased":0,"acknowledged":2`)
@@ -202,6 +205,9 @@ func checkLongPolls(t *testing.T, m *member) {
 func checkFilteredReceive(t *testing.T, m *member) {
 	const picky = queueJobs + "/consumers/picky"
 	m.must("PUT", picky, `{"from": "end", "filter": "value.n == 7"}`)
+	m.must("PUT", picky, `{"filter": "value.n == 7"}`)
+	_, moved := m.as("", "PUT", picky, `{"from": "start"}`)
+	wantParts(t, moved, `"conflict"`, "use seek")
 	m.appendJobs(strings.Repeat(`{"value": {"n": 0}}`+"\n", 49_000) + strings.Repeat(`{"value": {"n": 7}}`+"\n", 2))
 	first := m.postKeyed("r", picky+"/receive", "")
 	wantParts(t, first, `"value":{"n":7}`)
