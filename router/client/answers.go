@@ -20,6 +20,11 @@ type Outcome struct {
 	Message  string          `json:"message,omitempty"`
 	Step     string          `json:"step,omitempty"`
 
+	// These belong to transactions across groups, whose Status may also be preparing or prepared.
+	Parts   []PartOutcome `json:"parts,omitempty"`
+	Part    *int          `json:"part,omitempty"`   // index of the part that aborted
+	Expires time.Time     `json:"expires,omitzero"` // end of the hold
+
 	// Raw is the document as it was received.
 	Raw json.RawMessage `json:"-"`
 }
@@ -92,6 +97,7 @@ type Status struct {
 	Catalog CatalogStatus `json:"catalog"`
 	// Troubles are the current problems, the most severe first.
 	Troubles []Trouble `json:"troubles"`
+	InDoubt  []InDoubt `json:"in_doubt,omitempty"`
 
 	Raw json.RawMessage `json:"-"`
 }

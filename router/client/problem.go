@@ -30,6 +30,7 @@ type Problem struct {
 	Group     string   `json:"group,omitempty"`    //
 	Revision  uint64   `json:"revision,omitempty"` // of the recorded abort
 	Step      string   `json:"step,omitempty"`     // of the recorded abort
+	Part      *int     `json:"part,omitempty"`     // index of the part that failed, in a transaction across groups
 	Errors    []Detail `json:"errors,omitempty"`   // positions in the input
 
 	// RetryAfter is the document's retry_after_ms, or else the Retry-After header; 0 if there is
@@ -87,7 +88,9 @@ func place(pointer string) string {
 
 // Recorded reports whether the problem is a recorded outcome: a transaction that was ordered and
 // aborted.
-func (p *Problem) Recorded() bool { return p.Status == http.StatusConflict && p.Revision > 0 }
+func (p *Problem) Recorded() bool {
+	return p.Status == http.StatusConflict && (p.Revision > 0 || p.Type == "/problems/aborted" && p.ID != "")
+}
 
 // doubted returns the problem of a transaction of which an earlier attempt may have been applied,
 // which only the client knows. Raw is changed too, because programs display it.
