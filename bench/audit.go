@@ -13,6 +13,10 @@ import (
 // the new answers; 0 stands for a transaction that was not resent. It resends at most `most`
 // transactions, evenly spread over the book.
 func resend(ctx context.Context, load documents, s *servers, b book, most int, progress func(string)) (book, error) {
+	batch := resendBatch
+	if _, across := load.(*acrossTransfers); across {
+		batch, most = 1, min(most, maxResendAcross)
+	}
 	stride := max(1, (b.size()+most-1)/most)
 	again := make(book, len(b))
 	var tally tally
@@ -28,7 +32,7 @@ func resend(ctx context.Context, load documents, s *servers, b book, most int, p
 				}
 				w.number, w.page = page, make([]answer, len(b[page]))
 				again[page] = w.page
-				if err := w.resend(ctx, b[page], stride); err != nil {
+				if err := w.resend(ctx, b[page], stride, batch); err != nil {
 					return err
 				}
 				progress(fmt.Sprintf("checking that acknowledged ids are found: %d", tally.acknowledged()))
@@ -47,20 +51,20 @@ type partialDocuments interface {
 }
 
 // resend sends every stride-th acknowledged transaction of a page again.
-func (w *worker) resend(ctx context.Context, page []answer, stride int) error {
+func (w *worker) resend(ctx context.Context, page []answer, stride, batch int) error {
 	w.pending = w.pending[:0]
 	some, _ := w.load.(partialDocuments)
 	for number := 0; number < len(page); number += stride {
 		if page[number].definite() && (some == nil || some.has(w.number, number)) {
 			w.pending = append(w.pending, waiting{number: number})
 		}
-		if len(w.pending) == resendBatch {
-			if err := w.settle(ctx, time.Now(), true); err != nil {
+		if len(w.pending) == batch {
+			if err := w.settle(ctx, time.Now(), batch > 1); err != nil {
 				return err
 			}
 		}
 	}
-	return w.settle(ctx, time.Now(), true)
+	return w.settle(ctx, time.Now(), batch > 1)
 }
 
 // auditBook checks that each transaction has one outcome, and that the cluster still finds it.

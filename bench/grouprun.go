@@ -85,6 +85,9 @@ func (c *ThroughputConfig) fill(ctx context.Context, cluster *Cluster, f *groupR
 			return err
 		}
 	}
+	if c.kind.across {
+		formRing(f.groups)
+	}
 	return nil
 }
 

@@ -31,14 +31,21 @@ func (r reply) definite() bool { return r.kind == committed || r.kind == aborted
 
 // answerForm has the fields of an outcome and of a problem.
 type answerForm struct {
-	ID        string `json:"id"`
-	Revision  uint64 `json:"revision"`
-	Type      string `json:"type"`
-	Code      string `json:"code"`
-	Detail    string `json:"detail"`
-	Outcome   string `json:"outcome"`
-	Status    any    `json:"status"` // text in an outcome, a number in a problem
-	Retryable bool   `json:"retryable"`
+	ID        string     `json:"id"`
+	Revision  uint64     `json:"revision"`
+	Type      string     `json:"type"`
+	Code      string     `json:"code"`
+	Detail    string     `json:"detail"`
+	Outcome   string     `json:"outcome"`
+	Status    any        `json:"status"` // text in an outcome, a number in a problem
+	Retryable bool       `json:"retryable"`
+	Parts     []partForm `json:"parts"` // of a transaction across groups
+}
+
+// partForm is the outcome of one part.
+type partForm struct {
+	Revision uint64          `json:"revision"`
+	Result   json.RawMessage `json:"result"`
 }
 
 // readReply parses an answer. wantID is the id that was sent. A fast path recognizes commits and
@@ -53,6 +60,9 @@ func readReply(doc, wantID []byte) (reply, error) {
 	var f answerForm
 	if err := json.Unmarshal(doc, &f); err != nil {
 		return reply{}, fmt.Errorf("an answer is not valid JSON: %w: %.200q", err, doc)
+	}
+	if f.Revision == 0 && len(f.Parts) > 0 {
+		f.Revision = f.Parts[0].Revision // the workers put the coordinating group first
 	}
 	r := reply{id: f.ID, revision: f.Revision, code: f.Code, detail: f.Detail}
 	switch {

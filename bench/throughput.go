@@ -100,7 +100,11 @@ func (c *ThroughputConfig) validate() error {
 		return fmt.Errorf("rate %v: must be above 0, and at most 10 million per second", c.Rate)
 	case c.Repeat > maxRepeat:
 		return fmt.Errorf("repeat %d: must be 1 to %d", c.Repeat, maxRepeat)
-	case c.Groups < 1 || c.Groups > c.Connections:
+	case c.kind.across && c.Batch > 1:
+		return fmt.Errorf("batch %d: each transaction across groups needs its own request", c.Batch)
+	case c.kind.across && (c.Groups < 2 || c.Groups > c.Connections+1):
+		return fmt.Errorf("groups %d: must be 2 to %d, one more than the number of connections", c.Groups, c.Connections+1)
+	case !c.kind.across && (c.Groups < 1 || c.Groups > c.Connections):
 		return fmt.Errorf("groups %d: must be 1 to %d, the number of connections", c.Groups, c.Connections)
 	}
 	return nil

@@ -37,6 +37,7 @@ type Workload struct {
 	// shared: the workload doesn't touch other data, so it can use an existing group.
 	shared bool
 	reads  bool
+	across bool // each transaction has parts in two groups
 	make   func(cfg *ThroughputConfig) workload
 }
 
@@ -53,6 +54,7 @@ func Workloads() []Workload {
 	all := []Workload{
 		{Name: "transfer", What: "money moved between two accounts", Unit: "accounts", Size: 100_000, shared: true, make: makeTransfers},
 		{Name: "groups", What: "the same, spread over several groups", Unit: "accounts", Size: 10_000, Groups: 10, shared: true, make: makeTransfers},
+		{Name: "across", What: "money moved from one group to another", Unit: "accounts", Size: 10_000, Groups: 2, across: true, make: makeAcrossTransfers},
 		{Name: "read", What: "rows read by their keys", Unit: "accounts", Size: 10_000, shared: true, reads: true, make: makeRowReads},
 		{Name: "smallbank", What: "SmallBank's six procedures", Unit: "customers", Size: 10_000, make: makeSmallBank},
 	}

@@ -66,7 +66,7 @@ func work(t *testing.T, c *Cluster, w Workload) {
 	case w.Name == "transfer":
 		cfg.Rate, cfg.Repeat = 500, 2
 	}
-	if w.reads {
+	if w.reads || w.across {
 		cfg.Batch = 1
 	}
 	if w.shared {

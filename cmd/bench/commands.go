@@ -75,7 +75,7 @@ and their distribution, and checks that no update is lost.`,
 	f.IntVar(&cfg.Size, "size", 0, "accounts, records, warehouses …: how much data each group has (default: see above)")
 	f.Float64Var(&skew, "skew", 0, "skew of key choice in ycsb, transfer and read, from 0 to below 1 (default for ycsb: 0.99)")
 	f.Float64Var(&cfg.Scale, "scale", 0.1, "for shop: `SHARE` of TPC-C's customers and items per warehouse")
-	f.IntVar(&cfg.Groups, "groups", 0, "number of groups, each with its own data (default 1, or 10 for the workload groups)")
+	f.IntVar(&cfg.Groups, "groups", 0, "number of groups, each with its own data (default 1; 10 for the workload groups, 2 for across)")
 	f.SetNormalizeFunc(sizeNames)
 	f.StringVar(&certify.Backoff, "backoff", "advised", "for certify, backoff after a conflict: "+strings.Join(bench.Backoffs(), ", "))
 	f.StringVar(&cfg.Consistency, "consistency", "linearizable", "consistency of reads: "+strings.Join(bench.Consistencies(), ", "))
