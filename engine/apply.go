@@ -151,6 +151,7 @@ func (m *Machine) advance(stamp int64) {
 	m.tick(stamp)
 	m.retention.advance(stamp)
 	m.expireDrops()
+	m.parts.Claims.Expire(m.nowMillis)
 	if before := m.feedKept.trim(m.retention.clock); before > 0 {
 		m.trimFeed(before)
 	}
@@ -161,6 +162,9 @@ func (m *Machine) advance(stamp int64) {
 		m.filters.drop(b.id)
 		m.dropPending(start)
 		m.packed.drop(m.batch, b.id)
+		if m.format >= FormatServices {
+			m.rows.dropRecords(m.batch, receiptKey(b.id, ""))
+		}
 	}
 	if !rolled {
 		return
@@ -189,6 +193,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 		return outcome.Verdict{Kind: outcome.StaleSchema}, nil
 	}
 	m.access.prepareJudge(m.compiled, m.env)
+	m.parts.begin()
 	o, done := m.adoptGuess(g)
 	if !done {
 		prog, params, ok := bind(m.compiled, it)
@@ -202,6 +207,14 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 		var err error
 		if o, err = m.attempt(b, it, prog, params, m.nowMillis, wanted); err != nil {
 			return outcome.Verdict{}, err
+		}
+		if m.parts.tracked {
+			if r := m.parts.request; r != nil && r.Token != "" && m.opt.Spent != nil {
+				m.opt.Spent(r.Token, m.meter.Used, b.TimeMillis)
+			}
+			if why := m.admit(prog, &o); why != "" {
+				return outcome.Verdict{Kind: outcome.Held, Outcome: outcome.Outcome{Code: outcome.CodeHeld, Message: why}}, nil
+			}
 		}
 	}
 	if o.Committed {
@@ -264,7 +277,7 @@ func (m *Machine) record(o *outcome.Outcome) {
 	size := looseKeyBytes + len(id) + len(val) // about the same if packed, with its index entry
 	bucket.bytes += int64(size)
 	m.written += size
-	feed := m.recordFeed(o, id)
+	feed := m.recordFeed(o, m.parts.feedID(id))
 
 	// The digest is a hash chain over every executed transaction: the previous digest,
 	// the id, the outcome, each write in order, the emitted messages, and the records of

@@ -6,6 +6,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
+	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 )
@@ -162,7 +163,7 @@ func (c *change) addViolation(v Violation) {
 }
 
 // CodeStaleStep is the verdict on a backfill or finish that names another change or step
-// than the present one. It had no effect.
+// than the present one, or that must wait for prepared parts. It had no effect.
 const CodeStaleStep = "stale_step"
 
 // answerStep gives the proposer of a step its verdict.
@@ -193,6 +194,10 @@ func (m *Machine) applyFinish() error {
 	if e.Abandon && c.phase != PhaseFailed {
 		c.phase = PhaseFailed
 		c.addViolation(Violation{Detail: "the change was given up before it was complete"})
+	}
+	if c.phase == PhaseBuilt && m.parts.holds(part.OnSchema, "", m.nowMillis) {
+		m.answerStep(e.Origin, false) // the primary proposes it again
+		return nil
 	}
 	if c.phase == PhaseBuilt {
 		if place, fault := c.next.Refill(m.compiled.Schema, &c.what, m.changeTx(m.revision+1)); fault != nil {

@@ -21,6 +21,9 @@
 // An operation is a transaction with a Go function instead of steps (operations.go). Topics
 // and consumers change through operations (package topic).
 //
+// A part of a transaction across groups is prepared and decided by two operations (parts.go,
+// package part). In between, items that meet its marks are undone and get the verdict Held.
+//
 // # Rows in memory
 //
 // Changed and recently used rows are cached in their stored form (rowcache.go). An item
@@ -56,7 +59,7 @@
 // # Replicated state
 //
 // The state consists of rows, index entries, outcomes, session windows, the change feed,
-// topics, tasks, the schema, a schema change in progress, the access table, and counters
+// topics, tasks, prepared parts, the schema and its change, the access table, and counters
 // (keyspace.go). Snapshots and the content digest cover all of it. Formats of log and state
 // change only at an entry that raises the group's format (format.go), so old logs always
 // replay to the same bytes.

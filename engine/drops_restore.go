@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
+	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 )
@@ -76,6 +77,9 @@ func (m *Machine) restoreDrop(r entry.Restore, ifMatch uint64) outcome.Outcome {
 	next, err := program.Load(doc, layout, m.env)
 	if err != nil {
 		return refuse(CodeInvalid, err.Error())
+	}
+	if m.parts.holds(part.OnSchema, "", m.nowMillis) {
+		return heldEntry("the schema")
 	}
 	m.batch.Delete(found.key())
 	m.drops = newDrops(slices.DeleteFunc(m.drops.list, func(d *drop) bool { return d == found }))

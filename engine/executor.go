@@ -19,6 +19,7 @@ type executor struct {
 	revision uint64 // of the last item
 	trace    func(*program.Trace)
 	topicEnv func() topic.Env // nil in speculation
+	parts    participant
 
 	frame   lang.Frame
 	meter   lang.Meter
@@ -50,9 +51,12 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 	var result value.Value
 	var abort *program.Abort
 	var err error
-	if prog.Over != nil {
+	switch {
+	case prog.Over != nil:
 		result, abort, err = e.runOver(b, it, prog.Over, nowMillis, judged)
-	} else {
+	case isPartOperation(prog):
+		result, abort, err = e.runPart(b, prog.Operation, nowMillis, judged)
+	default:
 		result, abort, err = e.runFor(it, prog, judged)
 	}
 	if err != nil {

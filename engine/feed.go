@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/rows"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -86,7 +87,8 @@ const (
 
 	// withAge adds how many revisions earlier the old row was written.
 	withAge = 0x10
-	// withOriginal adds the old row as the store had it, with the columns that were dropped since.
+	// withOriginal adds the old row as the store had it, with the columns that were dropped since,
+	// and with the revision at which it appeared.
 	withOriginal = 0x20
 )
 
@@ -190,6 +192,9 @@ func (l *feedLog) change(r []byte, c *program.Compiled, u *undo, store Reader) [
 		l.err = cmp.Or(l.err, err, missing(ok, "old row of a change"))
 		r[kind] |= withOriginal
 		r = appendPart(r, original)
+	case rows.Late(u.enc):
+		r[kind] |= withOriginal
+		r = appendPart(r, u.enc)
 	case r[kind] == changeUpdate:
 		r[kind] |= withAge
 		r = binary.AppendUvarint(r, l.last-u.rev)

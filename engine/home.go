@@ -49,6 +49,7 @@ func (m *Machine) MoveTo(h Home) error {
 			m.tasks.markDirty(m.tasks.list[i].Name)
 		}
 		m.tasks.list = nil
+		m.discardParts()
 		m.rows.begin()
 		if err := topic.PausePush(overlayRecords{&m.executor}, m.topicEnv()); err != nil {
 			return err

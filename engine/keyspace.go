@@ -21,7 +21,9 @@ const (
 	spacePacked   = 0x09 // packed outcomes by slice
 	spaceMessages = 0x0a // messages by topic, then offset (package topic)
 	spaceTopics   = 0x0b // counters, ids and consumers by topic
-	spaceEnd      = 0x0c
+	spaceParts    = 0x0c // prepared parts of transactions across groups, and their receipts
+	spaceAcross   = 0x0d // transactions across groups that this group coordinates
+	spaceEnd      = 0x0e
 )
 
 // TableEnd returns where an SSTable that begins with a key must end (store.Options).

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"lockstep/engine/outcome"
+	"lockstep/engine/part"
 	"lockstep/engine/program"
 )
 
@@ -25,7 +26,7 @@ func (m *Machine) applyLanguage() error {
 	}
 	if m.awaited(l.Origin) {
 		o.TimeMillis = m.nowMillis
-		m.applied = append(m.applied, Applied{Sequence: l.Sequence, Verdicts: []outcome.Verdict{{Kind: outcome.Executed, Outcome: o}}})
+		m.applied = append(m.applied, Applied{Sequence: l.Sequence, Verdicts: entryVerdicts(o)})
 	}
 	return nil
 }
@@ -50,6 +51,9 @@ func (m *Machine) switchLanguage(version uint32, ifMatch uint64) (outcome.Outcom
 		next, what, problems := program.BuildAt(m.compiled, m.compiled.Doc, env, m.changeTx(m.revision+1))
 		if problems != nil {
 			return refusedChange(CodeInvalid, joinProblems(problems), m.schema), nil
+		}
+		if m.parts.holds(part.OnSchema, "", m.nowMillis) {
+			return heldEntry("the schema"), nil
 		}
 		m.activate(next, what)
 	}

@@ -175,6 +175,9 @@ type Position struct {
 	Feed bool
 	// Format is the format of the group's log and state (format.go).
 	Format uint32
+	// Prepared is the number of transactions across groups that have prepared parts here. Views
+	// leave it 0: see View.Prepared.
+	Prepared int
 }
 
 func (o *Options) memory() func() int {
@@ -194,6 +197,7 @@ func Open(store Store, opt Options) (*Machine, error) {
 	m.rows.init(m.store, store, opt.memory())
 	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
 	m.initTopics()
+	m.parts.retention = &m.retention
 	m.speculation.init(opt.Cores, m)
 	if err := m.load(); err != nil {
 		return nil, fmt.Errorf("load the copy's state: %w", err)
@@ -208,6 +212,7 @@ func (m *Machine) Position() Position {
 		Digest: m.digest, KeyWindowMillis: m.retention.windowMillis(), Incarnation: m.incarnation,
 		Settings: m.settings, KeyRetentionMillis: m.retention.span(),
 		Access: m.access.version, AccessPrint: m.access.print, Feed: m.log.on, Format: m.format,
+		Prepared: m.parts.Len(),
 	}
 }
 
@@ -242,7 +247,7 @@ func (m *Machine) load() error {
 	if err != nil || !ok {
 		return err
 	}
-	if err := errors.Join(m.loadSessions(), m.loadTasks(), m.loadAccess(), m.loadFeed(), m.loadDrops()); err != nil {
+	if err := errors.Join(m.loadSessions(), m.loadTasks(), m.loadAccess(), m.loadFeed(), m.loadDrops(), m.parts.load(m.store)); err != nil {
 		return err
 	}
 	if m.compiled, err = loadSchema(m.store, m.schema, m.opt.Env); err != nil {
@@ -452,6 +457,7 @@ func (m *Machine) fill() {
 	}
 	m.packed.fill(m.batch)
 	m.fillTasks()
+	m.parts.fill(m.batch)
 	for _, w := range m.sessions.dirty {
 		w.dirty = false
 		m.scratch = w.append(m.scratch[:0])

@@ -16,6 +16,8 @@ import (
 //   - the replaced rows: those that were written at R or before, and updated or deleted
 //     after R. The change feed has each of them once.
 //
+// A row of a transaction across groups counts as written by its decide (rows.Appeared).
+//
 // Later transactions only add to the replaced rows of R. They can therefore be collected
 // step by step, and be shared by views of different snapshots.
 
@@ -159,7 +161,7 @@ func (d *feedReader) rowBefore(c *storedChange, revision uint64) []byte {
 
 // writtenBy reports whether a stored row was written at a revision or before.
 func writtenBy(row []byte, revision uint64) (bool, error) {
-	written, err := rows.Revision(row)
+	written, err := rows.Appeared(row)
 	return err == nil && written <= revision, err
 }
 

@@ -85,6 +85,7 @@ func (e *executor) Scan(t *schema.Table, span *program.Span, visit func(value.Va
 
 // scanRows merges the rows of the store with changed rows.
 func (e *executor) scanRows(t *schema.Table, b *bounds, desc bool, visit func(value.Value) bool) error {
+	e.parts.scan(t)
 	return merge(e.rows.store, b, desc, &e.rows.gaps, e.rows.rowsBetween(b, desc), func(over changedRow, key, raw []byte) (bool, error) {
 		if over.deleted {
 			return true, nil
@@ -105,6 +106,7 @@ func (e *executor) scanRows(t *schema.Table, b *bounds, desc bool, visit func(va
 
 // scanIndex merges the entries of an index with changed ones and reads the row of each.
 func (e *executor) scanIndex(t *schema.Table, b *bounds, span *program.Span, visit func(value.Value) bool) error {
+	e.parts.scan(t)
 	var rowKey []byte
 	return merge(e.rows.store, b, span.Desc, &e.rows.gaps, e.rows.entriesBetween(b, span.Desc), func(over *indexSlot, _, tuple []byte) (bool, error) {
 		if over != nil {

@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
+	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -35,7 +36,7 @@ func (m *Machine) applySchema() error {
 	}
 	if m.awaited(e.Origin) {
 		o.TimeMillis = m.nowMillis
-		m.applied = append(m.applied, Applied{Sequence: e.Sequence, Verdicts: []outcome.Verdict{{Kind: outcome.Executed, Outcome: o}}})
+		m.applied = append(m.applied, Applied{Sequence: e.Sequence, Verdicts: entryVerdicts(o)})
 	}
 	return nil
 }
@@ -80,6 +81,9 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 	if !none {
 		m.beginChange(next)
 		return m.inProgress(), nil
+	}
+	if m.parts.holds(part.OnSchema, "", m.nowMillis) {
+		return heldEntry("the schema"), nil
 	}
 	m.activate(next, what)
 	return outcome.Outcome{Committed: true, Revision: m.schema}, nil

@@ -87,6 +87,9 @@ func (m *Machine) speculate(b *entry.Batch, wanted bool) error {
 	if len(a.workers) == 0 || len(m.items) < a.From || b.SchemaVersion != m.schema || m.compiled == nil || m.trace != nil || m.fault != nil {
 		return nil
 	}
+	if !m.parts.Idle() {
+		return nil // guesses are not checked against marks
+	}
 	if a.left > 0 && !a.Always {
 		a.left--
 		return nil
@@ -168,7 +171,7 @@ func (e *executor) guess(g *guess, c *program.Compiled, b *entry.Batch, it *entr
 
 // adoptGuess applies a guess if executing the item now would give the same result.
 func (m *Machine) adoptGuess(g *guess) (o outcome.Outcome, done bool) {
-	if g == nil || g.revision == 0 {
+	if g == nil || g.revision == 0 || m.parts.tracked {
 		return o, false
 	}
 	m.speculation.tried++

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
+	"lockstep/engine/part"
 	"lockstep/engine/program"
 )
 
@@ -114,6 +115,8 @@ func (m *Machine) applyAssign() error {
 	case a.Epoch != m.epoch+1:
 		o.Code = program.CodeFenced
 		o.Message = fmt.Sprintf("the group's last epoch is %d, so that the next one is %d", m.epoch, m.epoch+1)
+	case m.parts.holds(part.OnTask, strings.Clone(a.Task), m.nowMillis):
+		o = heldEntry("the holder of task " + a.Task)
 	case !m.tasks.assign(a.Task, Assignment{Holder: a.Holder, Epoch: a.Epoch, SinceMillis: m.nowMillis, Reason: a.Reason, Text: a.Text}):
 		o.Code = CodeTooMany
 		o.Message = fmt.Sprintf("the group has %d tasks that are held, and can have no more", maxTasks)
@@ -122,7 +125,7 @@ func (m *Machine) applyAssign() error {
 		o.Committed = true
 	}
 	if m.awaited(a.Origin) {
-		m.applied = append(m.applied, Applied{Sequence: a.Sequence, Verdicts: []outcome.Verdict{{Kind: outcome.Executed, Outcome: o}}})
+		m.applied = append(m.applied, Applied{Sequence: a.Sequence, Verdicts: entryVerdicts(o)})
 	}
 	return nil
 }
@@ -136,6 +139,7 @@ func (m *Machine) Tasks() ([]Task, uint64) { return m.tasks.list, m.epoch }
 
 // TaskEpoch returns the epoch under which a task is held; 0 if nobody holds it.
 func (e *executor) TaskEpoch(name string) (int64, error) {
+	e.parts.use(part.OnTask, part.Reads, name)
 	if i, ok := e.held.find(name); ok {
 		return e.held.list[i].Held(), nil
 	}

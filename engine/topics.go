@@ -33,6 +33,7 @@ func (v *View) Topics() *topic.Reader {
 func (e *executor) Append(t *schema.Topic, key string, delayMillis int64, v value.Value) (*program.Abort, error) {
 	e.scratch = value.AppendJSON(e.scratch[:0], v)
 	draft := topic.Draft{Key: key, Value: e.scratch, DelayMillis: delayMillis}
+	e.parts.emit(t, draft)
 	return e.chargeStep(topic.EmitStep(overlayRecords{e}, e.topicEnv(), t.Name, draft))
 }
 
@@ -42,6 +43,7 @@ func (e *executor) Ack(t *schema.Topic, consumer, receipt string) (*program.Abor
 	if t != nil {
 		ref.Topic = t.Name
 	}
+	e.parts.ack(receipt)
 	return e.chargeStep(topic.AckStep(overlayRecords{e}, e.topicEnv(), ref, receipt))
 }
 

@@ -80,6 +80,7 @@ var layers = []string{
 	"engine/partition",
 	"engine/model",
 	"engine",
+	"engine/part",
 	"engine/topic",
 	"engine/access",
 	"engine/program",

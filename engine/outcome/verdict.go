@@ -28,18 +28,26 @@ const (
 	// The item was not executed. The primary orders it again, so this verdict never
 	// leaves the primary.
 	Deferred Kind = 6
+	// Held: it met a mark of a transaction across groups. It had no effect and may be ordered
+	// again. The outcome has only CodeHeld and a message.
+	Held Kind = 7
 )
+
+// CodeHeld is the code of the verdict Held.
+const CodeHeld = "row_held"
+
+func (k Kind) hasOutcome() bool { return k == Executed || k == Duplicate || k == Held }
 
 // Verdict is the result of one item of an entry.
 type Verdict struct {
 	Kind    Kind
-	Outcome Outcome // of Executed and Duplicate
+	Outcome Outcome // of Executed, Duplicate and Held
 }
 
 // AppendVerdict appends the binary form, in which routers send verdicts to each other.
 func AppendVerdict(dst []byte, v *Verdict) []byte {
 	dst = append(dst, byte(v.Kind))
-	if v.Kind == Executed || v.Kind == Duplicate {
+	if v.Kind.hasOutcome() {
 		dst = v.Outcome.Append(dst)
 	}
 	return dst
@@ -48,11 +56,11 @@ func AppendVerdict(dst []byte, v *Verdict) []byte {
 // DecodeVerdict decodes the verdict on an item at the start of src. The result refers to
 // src.
 func DecodeVerdict(src []byte, id entry.ID) (v Verdict, rest []byte, err error) {
-	if len(src) == 0 || src[0] < byte(Executed) || src[0] > byte(Expired) {
+	if len(src) == 0 || src[0] < byte(Executed) || src[0] > byte(Expired) && src[0] != byte(Held) {
 		return Verdict{}, nil, fmt.Errorf("%w: kind of verdict", ErrCorrupt)
 	}
 	v.Kind, rest = Kind(src[0]), src[1:]
-	if v.Kind == Executed || v.Kind == Duplicate {
+	if v.Kind.hasOutcome() {
 		v.Outcome, rest, err = Decode(rest, id)
 	}
 	return v, rest, err

@@ -4,6 +4,9 @@ import "lockstep/engine/lang"
 
 // operations declares the operations by name. It is read-only. Durations are in milliseconds.
 var operations = map[string]operationType{
+	"part.prepare": {0, []Param{scalarParam("request", lang.KBytes)}, nil},
+	"part.decide":  {0, []Param{scalarParam("request", lang.KBytes)}, nil},
+
 	"topic.append":    {1, []Param{scalarParam("messages", lang.KBytes)}, usesTopicEnd},
 	"topic.housekeep": {1, nil, nil},
 	"topic.configure": {3, []Param{scalarParam("config", lang.KBytes), scalarParam("end", lang.KBool), scalarParam("revision", lang.KUint), scalarParam("start", lang.KBool)}, usesDeadLetters},

@@ -130,6 +130,13 @@ func (h *rehearsal) stand() {
 // change activates the new schema, in as many steps as necessary. A change in progress is
 // abandoned, because the rest of it in the recording will be ignored.
 func (h *rehearsal) change(revision uint64, nowMillis int64) error {
+	if err := h.copy.Settle(); err != nil {
+		return err
+	}
+	if h.copy.Position().Prepared > 0 {
+		h.report.From = revision + 1 // a schema change waits for prepared parts
+		return nil
+	}
 	h.copy.StandAt(revision, nowMillis)
 	if under, _ := h.copy.Change(); under != nil {
 		if _, err := h.apply(entry.AppendFinish(nil, &entry.Finish{TimeMillis: nowMillis, Change: under.ID, Abandon: true})); err != nil {
@@ -260,7 +267,7 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 		if v, err = h.copy.ExecuteAt(b, &typed, o.Revision, o.TimeMillis); err != nil {
 			return err
 		}
-		if v.Kind != outcome.Executed {
+		if v.Kind != outcome.Executed && v.Kind != outcome.Held {
 			return errors.New("it was typed for the new schema, which then does not take it")
 		}
 	}

@@ -3,6 +3,7 @@ package replay
 import (
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
+	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -29,8 +30,12 @@ func (t *typer) retype(c *program.Compiled, it *entry.Item) (entry.Item, *progra
 		if refusal != nil {
 			return entry.Item{}, refusal
 		}
-		if _, err := p.DecodeParams(it.Params); err != nil {
+		params, err := p.DecodeParams(it.Params)
+		if err != nil {
 			return entry.Item{}, &program.Refusal{Code: program.CodeInvalid, Detail: err.Error()}
+		}
+		if p.Operation != nil && p.Operation.Name == part.OpPrepare {
+			return t.retypePart(c, *it, params)
 		}
 		return *it, nil
 	}
@@ -42,6 +47,18 @@ func (t *typer) retype(c *program.Compiled, it *entry.Item) (entry.Item, *progra
 	again := *it
 	again.Proc = int32(p.proc)
 	return again, nil
+}
+
+// retypePart types the program within a prepare.
+func (t *typer) retypePart(c *program.Compiled, it entry.Item, params value.Value) (entry.Item, *program.Refusal) {
+	var request part.Prepare
+	if part.DecodeRequest(params, &request) != nil || request.IsBarrier() || request.Program.Proc >= len(c.Procs) {
+		return it, nil
+	}
+	inner, refusal := t.retype(c, request.Item())
+	request.Program = program.Typed{Proc: int(inner.Proc), Params: inner.Params, Source: inner.Source}
+	it.Params = request.Operation().Params
+	return it, refusal
 }
 
 func (t *typer) plan(c *program.Compiled, proc int) plan {

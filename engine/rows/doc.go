@@ -19,5 +19,8 @@
 // [With] can add columns beyond the horizon. The format is then 2, and these columns are
 // written even if they are null.
 //
+// [AppearingAt] adds 0x10 to the format, and after it a varint: the revision from which on
+// readers see the row. Transactions across groups write a row before they commit.
+//
 // Each row has exactly one encoding.
 package rows

@@ -97,10 +97,15 @@ func Revision(src []byte) (uint64, error) {
 
 // open decodes the header of a row.
 func open(src []byte) (d value.Decoder, rev uint64, horizon ColumnID, err error) {
-	if len(src) == 0 || src[0] != format && src[0] != formatExtended {
+	if len(src) == 0 || src[0]&^flagLate != format && src[0]&^flagLate != formatExtended {
 		return d, 0, 0, ErrFormat
 	}
 	d = value.NewDecoder(src[1:])
+	if Late(src) {
+		if _, err = d.Uvarint(); err != nil {
+			return d, 0, 0, fmt.Errorf("reading when a row appeared: %w", err)
+		}
+	}
 	if rev, err = d.Uvarint(); err != nil {
 		return d, 0, 0, fmt.Errorf("reading the revision of a row: %w", err)
 	}
@@ -116,7 +121,7 @@ func open(src []byte) (d value.Decoder, rev uint64, horizon ColumnID, err error)
 
 // highest returns the highest column number that a row may have.
 func highest(row []byte, horizon ColumnID) ColumnID {
-	if row[0] == formatExtended {
+	if row[0]&^flagLate == formatExtended {
 		return 1<<32 - 1
 	}
 	return horizon

@@ -18,10 +18,12 @@ func With(dst, row []byte, cols []ColumnID, vals []value.Value) ([]byte, error) 
 		return nil, err
 	}
 	start, written := len(dst), ColumnID(0)
-	dst = binary.AppendUvarint(binary.AppendUvarint(append(dst, format), rev), uint64(horizon))
+	late := row[0] & flagLate
+	dst = append(append(dst, format|late), row[1:revisionOffset(row)]...)
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, rev), uint64(horizon))
 	put := func(id ColumnID, v value.Value) {
 		if id > horizon {
-			dst[start] = formatExtended
+			dst[start] = formatExtended | late
 		} else if v.IsNull() {
 			return
 		}

@@ -142,7 +142,7 @@ func (l *log) write(messages []Message) error {
 		keys, records = append(keys, key), append(records, raw)
 		next, total, messages = s.end(), total+int64(len(key)+len(raw)), messages[n:]
 	}
-	if used := l.bytes + l.deadBytes; total > 0 && used+total > l.MaxBytes {
+	if used := l.bytes + l.deadBytes; total > 0 && used+total > l.MaxBytes && !l.tx.overfill {
 		return l.full(used, total)
 	}
 	for i, key := range keys {

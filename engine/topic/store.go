@@ -39,6 +39,8 @@ type Env struct {
 	StampMillis           int64 // the primary's time at the last entry
 	ClockMillis           int64 // the clock that can't jump
 	KeepIDsMillis         int64 // by that clock
+
+	overfill bool // appends ignore max_size
 }
 
 // In Env.StateSpace, one of these bytes follows the topic's id. They are part of the format on disk.

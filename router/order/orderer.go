@@ -314,8 +314,9 @@ func (o *Orderer) release(r *Request) {
 // settle answers all who wait for p with the log's verdict.
 func (o *Orderer) settle(p *pending, v *outcome.Verdict, fx *effects) {
 	p.doubt-- // this attempt isn't open any more
-	if p.conditional && p.doubt > 0 && !v.Outcome.Committed {
+	if (p.conditional || v.Kind == outcome.Held) && p.doubt > 0 && !v.Outcome.Committed {
 		// It may have been refused because an earlier attempt had already made the change.
+		// If it is held, an earlier attempt may still arrive after the mark is gone.
 		o.refuse(p, ErrOutcomeUnknown, fx)
 		return
 	}

@@ -17,6 +17,13 @@ import (
 
 // Order submits a request and waits for its answer.
 func (c *Replica) Order(ctx context.Context, r *order.Request) (outcome.Verdict, error) {
+	if r.Schema != nil || r.Language != nil || r.Assign != nil {
+		return c.orderUnheld(ctx, r)
+	}
+	return c.orderOnce(ctx, r)
+}
+
+func (c *Replica) orderOnce(ctx context.Context, r *order.Request) (outcome.Verdict, error) {
 	done := make(chan order.Answer, 1)
 	r.Deadline = DeadlineOf(ctx)
 	r.Done = func(a order.Answer) { done <- a }

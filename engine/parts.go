@@ -1,0 +1,221 @@
+package engine
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"lockstep/engine/entry"
+	"lockstep/engine/part"
+	"lockstep/engine/program"
+	"lockstep/engine/rows"
+	"lockstep/engine/topic"
+	"lockstep/engine/value"
+)
+
+// participant is the group's side of transactions across groups (package part). That of a
+// speculating executor stays empty.
+type participant struct {
+	part.Set
+	retention *retention
+	uses      []part.Mark // of the present item, if it is tracked
+	partItem
+}
+
+// partItem is what the present item does to the participant. The Set changes only when the item
+// has committed.
+type partItem struct {
+	tracked   bool
+	request   *part.Prepare  // nil unless it is a prepare
+	prepared  *part.Prepared // the record that the prepare builds
+	decided   []string       // attempts
+	committed *part.Prepared // whose changes it has applied
+}
+
+// isPartOperation reports whether runPart executes a program.
+func isPartOperation(prog *program.Program) bool {
+	return prog.Operation != nil && (prog.Operation.Name == part.OpPrepare || prog.Operation.Name == part.OpDecide)
+}
+
+func partAbort(code, format string, args ...any) *program.Abort {
+	return &program.Abort{Code: code, Step: program.OperationStep, Message: fmt.Sprintf(format, args...)}
+}
+
+func (e *executor) runPart(b *entry.Batch, op *program.Operation, nowMillis, judgedAt int64) (value.Value, *program.Abort, error) {
+	if op.Name == part.OpPrepare {
+		request := new(part.Prepare)
+		if err := part.DecodeRequest(e.frame.Slots[0], request); err != nil {
+			return value.Value{}, partAbort(program.CodeInvalid, "%v", err), nil
+		}
+		return e.preparePart(b, request, nowMillis, judgedAt)
+	}
+	var request part.Decide
+	if err := part.DecodeRequest(e.frame.Slots[0], &request); err != nil {
+		return value.Value{}, partAbort(program.CodeInvalid, "%v", err), nil
+	}
+	decided, err := e.decide(request)
+	return decided.Value(), nil, err
+}
+
+// preparePart runs a part on top of the attempt's earlier ones, and sets all their changes aside.
+func (e *executor) preparePart(b *entry.Batch, request *part.Prepare, nowMillis, judgedAt int64) (result value.Value, abort *program.Abort, err error) {
+	p, abort, err := e.resumeAttempt(request, nowMillis)
+	if abort != nil || err != nil {
+		return result, abort, err
+	}
+	e.parts.partItem = partItem{tracked: true, request: request, prepared: p}
+	e.parts.use(part.OnSchema, part.Reads, "")
+	if request.IsBarrier() {
+		e.parts.use(part.OnGroup, part.Reads, "")
+		return result, e.setAside(p), nil
+	}
+	it := request.Item()
+	prog, params, ok := bind(e.topicEnv().Schema, it)
+	if !ok || prog.Operation != nil || prog.Over != nil || prog.ImportsInto() != nil {
+		return result, partAbort(program.CodeInvalid, "a part must be a procedure or steps that fit the group's schema"), nil
+	}
+	overhead := e.meter.Used + sourceCost*uint64(len(it.Source))
+	e.prepare(b, it, prog, params, nowMillis)
+	result, abort, err = e.runFor(it, prog, judgedAt)
+	e.meter.Used += overhead
+	if abort == nil && err == nil {
+		abort = e.setAside(p)
+	}
+	return result, abort, err
+}
+
+// resumeAttempt applies the earlier parts of an attempt, and begins its next record.
+func (e *executor) resumeAttempt(request *part.Prepare, nowMillis int64) (*part.Prepared, *program.Abort, error) {
+	earlier := e.parts.Find(request.Attempt)
+	if earlier == nil {
+		if _, found, err := findReceipt(overlayRecords{e}, e.parts.retention, request.Attempt); found || err != nil {
+			return nil, partAbort(part.CodeDecided, "the part arrived after the decision on its transaction"), err
+		}
+		return &part.Prepared{
+			Attempt: request.Attempt, ID: request.ID, Note: bytes.Clone(request.Note),
+			SinceMillis: nowMillis, Revision: e.revision, Parts: []int{request.Index},
+		}, nil, nil
+	}
+	if last := slices.Max(earlier.Parts); request.Index <= last {
+		return nil, partAbort(program.CodeInvalid, "part %d arrived after part %d", request.Index, last), nil
+	}
+	p := *earlier
+	p.Parts = append(slices.Clip(p.Parts), request.Index)
+	p.Changes = part.Changes{Messages: slices.Clip(p.Messages), Acks: slices.Clip(p.Acks)}
+	return &p, nil, e.applyChanges(&earlier.Changes)
+}
+
+// setAside moves the changes of the present item into a record, and stores that instead.
+func (e *executor) setAside(p *part.Prepared) *program.Abort {
+	e.useWrites()
+	p.Marks = slices.Clone(part.Distinct(slices.Concat(p.Marks, e.parts.uses)))
+	for i := range e.rows.journal {
+		if u := &e.rows.journal[i]; u.changed != e.rows.item {
+			p.Rows = append(p.Rows, part.Write{Key: []byte(u.at.key), Value: bytes.Clone(u.at.enc)})
+		}
+	}
+	for _, u := range e.rows.indexUndo {
+		// The records of topics are made again, because others append to them meanwhile.
+		if u.at.key[0] == spaceIndexes {
+			p.Entries = append(p.Entries, part.Write{Key: []byte(u.at.key), Value: u.at.value})
+		}
+	}
+	p.Emitted, p.Feed = e.emitted.count, bytes.Clone(e.emitted.bytes)
+	e.rows.rollback()
+	e.emitted.reset()
+	record := part.Encode(p)
+	if p.Bytes = len(record); p.Bytes > part.MaxBytes {
+		return partAbort(program.CodeLimitExceeded, "the parts in one group may keep at most %d bytes of changes and marks; use fewer rows at once", part.MaxBytes)
+	}
+	overlayRecords{e}.Set(preparedKey(p.Attempt), record)
+	return nil
+}
+
+// decide applies or discards the parts of an attempt within the present item. An item may commit
+// only one attempt, because the change feed has one id for each revision.
+func (e *executor) decide(request part.Decide) (part.Decided, error) {
+	records, p := overlayRecords{e}, e.parts.Find(request.Attempt)
+	if p == nil || slices.Contains(e.parts.decided, request.Attempt) {
+		if r, found, err := findReceipt(records, e.parts.retention, request.Attempt); found || err != nil {
+			return r.Decided, err
+		}
+	}
+	d := part.Decided{Status: part.Aborted, Revision: e.revision}
+	switch {
+	case request.Commit && p == nil:
+		d.Status = part.Missing
+	case request.Commit:
+		d.Status, e.parts.committed = part.Committed, p
+		if err := e.applyChanges(&p.Changes); err != nil {
+			return d, err
+		}
+	}
+	if p != nil {
+		d.Parts = len(p.Parts)
+		records.Set(preparedKey(p.Attempt), nil)
+		e.parts.decided = append(e.parts.decided, p.Attempt)
+	}
+	bucket := e.parts.retention.current()
+	key := receiptKey(bucket.id, request.Attempt)
+	receipt := part.Encode(&part.Receipt{Attempt: request.Attempt, Decided: d, Manifest: request.Manifest})
+	records.Set(key, receipt)
+	bucket.bytes += int64(len(key) + len(receipt))
+	return d, nil
+}
+
+// applyChanges makes prepared changes those of the present item.
+func (e *executor) applyChanges(c *part.Changes) error {
+	env := e.topicEnv()
+	for _, w := range c.Rows {
+		if err := e.applyRow(env.Schema, w); err != nil {
+			return fmt.Errorf("apply a prepared row: %w", err)
+		}
+	}
+	for _, w := range c.Entries {
+		overlayRecords{e}.Set(w.Key, w.Value)
+	}
+	e.emitted.count += c.Emitted
+	e.emitted.bytes = append(e.emitted.bytes, c.Feed...)
+	e.meter.Used += uint64(len(c.Rows)*rowPutCost + len(c.Entries)*entryPutCost)
+	for _, m := range c.Messages {
+		cost, err := topic.EmitPrepared(overlayRecords{e}, env, m.Topic, topic.Draft{Key: m.Key, Value: m.Value, DelayMillis: m.DelayMillis})
+		if e.meter.Used += cost; err != nil {
+			return err
+		}
+	}
+	cost, err := topic.AckPrepared(overlayRecords{e}, env, c.Acks)
+	e.meter.Used += cost
+	return err
+}
+
+// applyRow writes a row that keeps the revision of its prepare, but appears only now.
+func (e *executor) applyRow(c *program.Compiled, w part.Write) error {
+	t := c.TableByID(keyTable(string(w.Key)))
+	s, err := e.slotAt(t, w.Key)
+	if err != nil {
+		return err
+	}
+	e.written += len(w.Key) + len(w.Value)
+	if w.Value == nil {
+		e.rows.write(s, value.Value{}, 0, nil)
+		return nil
+	}
+	stored, err := rows.AppearingAt(w.Value, e.revision)
+	if err != nil {
+		return err
+	}
+	row, revision, err := decodeRowIn(&e.rows.values, stored, t)
+	if err == nil {
+		e.rows.write(s, row, revision, stored)
+	}
+	return err
+}
+
+// feedID returns the id under which the change feed shows the present item. Readers know a
+// transaction across groups by its own id, not by that of its decide.
+func (p *participant) feedID(item []byte) []byte {
+	if p.committed == nil {
+		return item
+	}
+	return appendID(nil, p.committed.ID)
+}

@@ -1,0 +1,154 @@
+package engine
+
+import (
+	"bytes"
+	"slices"
+
+	"lockstep/engine/outcome"
+	"lockstep/engine/part"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/topic"
+)
+
+// begin starts an item. What it uses is only noted if there is something to conflict with.
+func (p *participant) begin() {
+	p.partItem, p.uses = partItem{tracked: !p.Idle()}, p.uses[:0]
+}
+
+func (p *participant) use(kind part.Kind, mode part.Mode, key string) {
+	if p.tracked {
+		p.uses = append(p.uses, part.Mark{Kind: kind, Mode: mode, Key: key})
+	}
+}
+
+func (p *participant) read(kind part.Kind, key []byte) {
+	if p.tracked {
+		p.use(kind, part.Reads, string(key))
+	}
+}
+
+func (p *participant) scan(t *schema.Table) {
+	if p.tracked {
+		p.read(part.OnTable, prefixKey(spaceRows, t.ID))
+	}
+}
+
+func (p *participant) emit(t *schema.Topic, d topic.Draft) {
+	if r := p.prepared; r != nil {
+		r.Messages = append(r.Messages, part.Message{Topic: t.Name, Key: d.Key, Value: bytes.Clone(d.Value), DelayMillis: d.DelayMillis})
+	}
+}
+
+// ack marks the message, because its lease may end before the decision. The ack step of the next
+// worker then has to wait.
+func (p *participant) ack(receipt string) {
+	if !p.tracked {
+		return
+	}
+	p.use(part.OnDelivery, part.Writes, topic.MessageOf(receipt))
+	p.use(part.OnGroup, part.WritesWithin, "")
+	if r := p.prepared; r != nil {
+		r.Acks = append(r.Acks, receipt)
+	}
+}
+
+// useWrites notes the changes of the present item.
+func (e *executor) useWrites() {
+	if len(e.rows.journal) > 0 || e.emitted.count > 0 {
+		e.parts.use(part.OnGroup, part.WritesWithin, "")
+	}
+	for i := range e.rows.journal {
+		key := e.rows.journal[i].at.key
+		e.parts.use(part.OnTable, part.WritesWithin, key[:prefixBytes])
+		e.parts.use(part.OnRow, part.Writes, key)
+	}
+	if len(e.rows.indexUndo) == 0 {
+		return
+	}
+	c := e.topicEnv().Schema
+	for _, u := range e.rows.indexUndo {
+		if key := u.at.key; key[0] == spaceIndexes && tableOfUnique(c, key) != nil {
+			e.parts.use(part.OnUnique, part.Writes, key)
+		}
+	}
+}
+
+// tableOfUnique returns the table of an index entry; nil unless the index is unique.
+func tableOfUnique(c *program.Compiled, key string) *schema.Table {
+	id := keyTable(key)
+	for _, t := range c.Tables {
+		if slices.ContainsFunc(t.Indexes, func(x *schema.Index) bool { return x.ID == id && x.Unique }) {
+			return t
+		}
+	}
+	return nil
+}
+
+// admit checks a tracked item against the marks after it has run. If it is held, admit undoes it
+// and says why. That includes an abort, because the decision may remove its reason.
+func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string) {
+	p := &e.parts
+	if o.Committed && p.prepared != nil && !p.Fits(p.prepared) {
+		held = "the group has too many prepared parts; commit or abort some transactions across groups, or try again"
+	} else if prog.Operation == nil || p.request != nil {
+		e.useWrites()
+		if use, ok := p.Admit(part.Distinct(p.uses), p.request, o.TimeMillis); !ok {
+			held = heldMessage(e.topicEnv().Schema, use)
+		}
+	}
+	switch {
+	case held != "":
+		e.rows.rollback()
+		e.emitted.reset()
+		e.revision--
+	case o.Committed && p.prepared != nil:
+		p.Put(p.prepared)
+	case o.Committed:
+		for _, attempt := range p.decided {
+			p.Remove(attempt)
+		}
+	}
+	return held
+}
+
+// holds reports whether prepared parts keep an entry from changing the schema or a task.
+func (p *participant) holds(kind part.Kind, key string, nowMillis int64) bool {
+	_, ok := p.Admit([]part.Mark{{Kind: kind, Mode: part.Writes, Key: key}}, nil, nowMillis)
+	return !ok
+}
+
+// heldEntry is the reason for an entry that the participant holds.
+func heldEntry(what string) outcome.Outcome {
+	return outcome.Outcome{Code: outcome.CodeHeld, Message: what + " can't change while a transaction across groups uses it" + heldAdvice}
+}
+
+// entryVerdicts returns the verdict on an entry without transactions.
+func entryVerdicts(o outcome.Outcome) []outcome.Verdict {
+	if o.Code == outcome.CodeHeld {
+		return []outcome.Verdict{{Kind: outcome.Held, Outcome: o}}
+	}
+	return []outcome.Verdict{{Kind: outcome.Executed, Outcome: o}}
+}
+
+const heldAdvice = "; try again, or see lockstep status for transactions in doubt"
+
+// heldMessage names no keys, because the caller may lack the right to see them.
+func heldMessage(c *program.Compiled, use part.Mark) string {
+	what := "the group"
+	switch use.Kind {
+	case part.OnSchema:
+		return "a schema change is waiting for earlier transactions across groups" + heldAdvice
+	case part.OnTable:
+		what = "rows of " + c.TableByID(keyTable(use.Key)).Name
+	case part.OnRow:
+		what = "a row of " + c.TableByID(keyTable(use.Key)).Name
+	case part.OnUnique:
+		what = "a unique value of " + tableOfUnique(c, use.Key).Name
+	case part.OnTask:
+		what = "a task"
+	case part.OnDelivery:
+		what = "the message of an ack step"
+	}
+	return "a transaction across groups holds " + what + heldAdvice
+}

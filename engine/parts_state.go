@@ -1,0 +1,121 @@
+package engine
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+
+	"lockstep/engine/keys"
+	"lockstep/engine/part"
+	"lockstep/engine/topic"
+)
+
+func claimsKey() []byte                 { return []byte{spaceParts, 'c'} }
+func preparedKey(attempt string) []byte { return append([]byte{spaceParts, 'p'}, attempt...) }
+func receiptsPrefix() []byte            { return []byte{spaceParts, 'r'} }
+
+// receiptKey puts a receipt into a bucket of outcomes, with which it is dropped.
+func receiptKey(bucket uint32, attempt string) []byte {
+	return append(binary.BigEndian.AppendUint32(receiptsPrefix(), bucket), attempt...)
+}
+
+func findReceipt(records topic.Source, kept *retention, attempt string) (r part.Receipt, found bool, err error) {
+	for _, b := range slices.Backward(kept.buckets) {
+		raw, err := records.Get(receiptKey(b.id, attempt))
+		if err != nil {
+			return r, false, err
+		}
+		if raw != nil {
+			err = part.Decode(raw, &r)
+			return r, err == nil, err
+		}
+	}
+	return r, false, nil
+}
+
+func loadPrepared(r Reader) (all []*part.Prepared, err error) {
+	scanErr := viewRecords{r}.Scan(preparedKey(""), preparedKey(""), func(_, record []byte) bool {
+		p := &part.Prepared{Bytes: len(record)}
+		all, err = append(all, p), part.Decode(bytes.Clone(record), p)
+		return err == nil
+	})
+	return all, errors.Join(err, scanErr)
+}
+
+func (p *participant) load(r Reader) error {
+	all, err := loadPrepared(r)
+	if err != nil {
+		return err
+	}
+	for _, prepared := range all {
+		p.Put(prepared)
+	}
+	raw, ok, err := r.Get(claimsKey(), nil)
+	if !ok {
+		return err
+	}
+	return part.Decode(raw, &p.Claims)
+}
+
+// fill adds the claims to a commit. The other records are in the overlay.
+func (p *participant) fill(b Batch) {
+	if p.Claims.Changed {
+		p.Claims.Changed = false
+		put(b, claimsKey(), part.Encode(&p.Claims), !p.Claims.Empty())
+	}
+}
+
+// dropRecords deletes the records with a prefix at the next commit, also those not committed yet.
+func (o *overlay) dropRecords(b Batch, prefix []byte) {
+	b.DeleteRange(prefix, prefixEnd(prefix))
+	for _, s := range o.indexDirty {
+		if strings.HasPrefix(s.key, string(prefix)) {
+			s.value = nil
+		}
+	}
+}
+
+// discardParts forgets all prepared parts and receipts. A commit must follow before the next entry.
+func (m *Machine) discardParts() {
+	m.parts.Set = part.Set{}
+	m.rows.dropRecords(m.batch, []byte{spaceParts})
+}
+
+// Prepared returns the attempts that wait for their decision.
+func (v *View) Prepared() ([]*part.Prepared, error) { return loadPrepared(v.reader) }
+
+// Receipt returns how an attempt ended in this group.
+func (v *View) Receipt(attempt string) (r part.Receipt, found bool, err error) {
+	return findReceipt(viewRecords{v.reader}, &v.retention, attempt)
+}
+
+// Receipts visits all receipts until visit returns false.
+func (v *View) Receipts(visit func(part.Receipt) bool) (err error) {
+	scanErr := viewRecords{v.reader}.Scan(receiptsPrefix(), receiptsPrefix(), func(_, record []byte) bool {
+		var r part.Receipt
+		err = part.Decode(bytes.Clone(record), &r)
+		return err == nil && visit(r)
+	})
+	return errors.Join(err, scanErr)
+}
+
+// Marked names the tables and rows that one of the view's attempts has marked, such as
+// accounts and accounts["alice"]. It checks no rights.
+func (v *View) Marked(p *part.Prepared) (tables, rows []string) {
+	for _, mark := range p.Marks {
+		if mark.Kind != part.OnTable && mark.Kind != part.OnRow {
+			continue
+		}
+		t := v.compiled.TableByID(keyTable(mark.Key))
+		if tables = append(tables, t.Name); mark.Kind == part.OnTable {
+			continue
+		}
+		if tuple, _, err := keys.Decode([]byte(mark.Key[prefixBytes:]), t.KeyKinds(), nil); err == nil {
+			rows = append(rows, t.Name+keyText(tuple))
+		}
+	}
+	slices.Sort(tables)
+	return slices.Compact(tables), slices.Compact(rows)
+}

@@ -1,0 +1,40 @@
+package replica
+
+import (
+	"context"
+	"time"
+
+	"lockstep/engine/outcome"
+	"lockstep/router"
+	"lockstep/router/order"
+)
+
+const (
+	// heldPause is short enough to renew the claim of a held entry (package part).
+	heldPause = 50 * time.Millisecond
+	// heldMargin is left of the deadline, so that the last try gets a definite answer.
+	heldMargin = 500 * time.Millisecond
+	// heldAssignWait is short, because the supervisor has other tasks to assign and comes back.
+	heldAssignWait = time.Second
+)
+
+// orderUnheld orders a change of the schema or of a task. It waits for the transactions across
+// groups that use them.
+func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Verdict, error) {
+	began, deadline := time.Now(), DeadlineOf(ctx)
+	for {
+		v, err := c.orderOnce(ctx, r)
+		if err != nil || v.Kind != outcome.Held {
+			return v, err
+		}
+		held := &router.Problem{Code: outcome.CodeHeld, Group: c.Group, Detail: v.Outcome.Message}
+		if time.Until(deadline) < heldMargin || r.Assign != nil && time.Since(began) > heldAssignWait {
+			return v, held
+		}
+		select {
+		case <-time.After(heldPause):
+		case <-ctx.Done():
+			return v, held
+		}
+	}
+}
