@@ -23,6 +23,7 @@ var histories = []history{
 	{"imports", makeImports},
 	{"evolution", makeEvolution},
 	{"topics", makeTopics},
+	{"parts", makeParts},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

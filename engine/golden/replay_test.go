@@ -54,8 +54,8 @@ func replay(t testing.TB, name string, log []logged, w way) string {
 	return got.text(name, log)
 }
 
-// part returns the log up to the checkpoint of the flag -until.
-func part(log []logged) []logged {
+// untilFlag returns the log up to the checkpoint of the flag -until.
+func untilFlag(log []logged) []logged {
 	for i := range log {
 		if log[i].checkpoint != 0 && log[i].checkpoint == uint64(*until) {
 			return log[:i+1]
@@ -127,7 +127,7 @@ func TestReplay(t *testing.T) {
 				text := p.report.text(h.name, p.log)
 				p.must(os.WriteFile(dir+h.name+".txt", []byte(text), 0o644))
 			}
-			log, want := part(readLog(t, h.name)), readText(t, h.name+".txt")
+			log, want := untilFlag(readLog(t, h.name)), readText(t, h.name+".txt")
 			for _, w := range ways[len(ways)-*tried:] {
 				got := replay(t, h.name, log, w)
 				if *until > 0 {

@@ -148,6 +148,8 @@ func verdictLine(v *outcome.Verdict, id string) string {
 		return id + " is too old to tell"
 	case outcome.Deferred:
 		return id + " is deferred"
+	case outcome.Held:
+		return "held: " + v.Outcome.Message
 	}
 	return fmt.Sprintf("verdict %d", v.Kind)
 }
