@@ -2,6 +2,7 @@ package golden
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/part"
 	"lockstep/engine/program"
+	rehearse "lockstep/engine/replay"
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
 )
@@ -182,5 +184,19 @@ func TestPartsNeedTheRightsOfTheirCaller(t *testing.T) {
 		r := p.request("by-"+caller, 0, cell("set", 1, 1))
 		r.ID.Caller, r.Token = caller, caller
 		p.expect(p.operate(r.Operation()), code)
+	}
+}
+
+// The new procedure changes the numbers of all others, also within prepares.
+func TestPartsAreRehearsed(t *testing.T) {
+	p := stillParticipant(t)
+	file, err := os.Open(dir + "parts.recording")
+	p.must(err)
+	defer file.Close()
+	report, err := rehearse.Run(t.Context(), file, rehearse.Options{
+		Dir: t.TempDir(), Env: p.env, At: 200, Schema: fmt.Appendf(nil, partsSchema+"  add: {steps: [], return: '1'}\n", ""),
+	})
+	if p.must(err); !report.Rehearsal.Equal || report.Rehearsal.Transactions < 1000 {
+		t.Errorf("%+v", report.Rehearsal)
 	}
 }
