@@ -323,6 +323,8 @@ func (m *Machine) known(it *entry.Item) (bool, outcome.Verdict, error) {
 		case windowBelow:
 			return true, outcome.Verdict{Kind: outcome.Expired}, nil
 		}
+	} else if m.coordinator.Has(it.ID) {
+		return true, outcome.Verdict{Kind: outcome.KeyReused}, nil
 	}
 	o, ok, err := m.recorded(it.ID)
 	if !ok && err == nil && it.ID.Caller != "" {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"lockstep/engine/across"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
@@ -20,6 +21,8 @@ type executor struct {
 	trace    func(*program.Trace)
 	topicEnv func() topic.Env // nil in speculation
 	parts    participant
+
+	coordinator across.Coordinator // empty in speculation
 
 	frame   lang.Frame
 	meter   lang.Meter

@@ -175,9 +175,9 @@ type Position struct {
 	Feed bool
 	// Format is the format of the group's log and state (format.go).
 	Format uint32
-	// Prepared is the number of transactions across groups that have prepared parts here. Views
-	// leave it 0: see View.Prepared.
-	Prepared int
+	// Prepared and Coordinated count the transactions across groups that have prepared parts or
+	// open records here. Views leave them 0, and have methods with these names.
+	Prepared, Coordinated int
 }
 
 func (o *Options) memory() func() int {
@@ -199,7 +199,7 @@ func Open(store Store, opt Options) (*Machine, error) {
 	m.initTopics()
 	m.parts.retention = &m.retention
 	m.speculation.init(opt.Cores, m)
-	if err := m.load(); err != nil {
+	if err := errors.Join(m.load(), m.loadCoordinator()); err != nil {
 		return nil, fmt.Errorf("load the copy's state: %w", err)
 	}
 	return m, nil
@@ -212,7 +212,7 @@ func (m *Machine) Position() Position {
 		Digest: m.digest, KeyWindowMillis: m.retention.windowMillis(), Incarnation: m.incarnation,
 		Settings: m.settings, KeyRetentionMillis: m.retention.span(),
 		Access: m.access.version, AccessPrint: m.access.print, Feed: m.log.on, Format: m.format,
-		Prepared: m.parts.Len(),
+		Prepared: m.parts.Len(), Coordinated: m.coordinator.Len(),
 	}
 }
 

@@ -28,6 +28,8 @@ func (e *executor) runOperation(op *program.Operation) (result value.Value, abor
 	switch subject, _, _ := strings.Cut(op.Name, "."); subject {
 	case "topic":
 		result, cost, err = topic.Run(overlayRecords{e}, e.topicEnv(), op, e.frame.Slots[0])
+	case "coordinator":
+		result, err = e.coordinator.Run(op.Name, e.frame.Slots[0])
 	default:
 		err = fmt.Errorf("%w: operation %s has no function", ErrInternal, op.Name)
 	}

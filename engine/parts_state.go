@@ -119,3 +119,9 @@ func (v *View) Marked(p *part.Prepared) (tables, rows []string) {
 	slices.Sort(tables)
 	return slices.Compact(tables), slices.Compact(rows)
 }
+
+// AllPrepared returns the attempts with prepared parts, oldest first. They never change.
+func (m *Machine) AllPrepared() []*part.Prepared { return m.parts.All() }
+
+// Prepared returns the prepared parts of an attempt, or nil.
+func (m *Machine) Prepared(attempt string) *part.Prepared { return m.parts.Find(attempt) }

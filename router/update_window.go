@@ -49,6 +49,14 @@ func (c *call) submit() step {
 	return ordering
 }
 
+// CheckUpdates returns the problem for an update at a time when the windows allow none, or nil.
+func CheckUpdates(w *windows.Windows, now time.Time) *Problem {
+	if closure, closed := w.Closed(windows.Updates, now); closed {
+		return windowClosed(&closure, windows.Updates, now)
+	}
+	return nil
+}
+
 // windowClosed returns the problem for a request during a closed window.
 func windowClosed(closure *windows.Closure, kind windows.Kind, now time.Time) *Problem {
 	what := "transactions"

@@ -2,6 +2,7 @@ package part
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -145,4 +146,9 @@ func (s *Set) oldestAgainst(use Mark, own *Prepared) (oldest *Prepared) {
 		}
 	}
 	return oldest
+}
+
+// All returns the prepared attempts, oldest first.
+func (s *Set) All() []*Prepared {
+	return slices.SortedFunc(maps.Values(s.attempts), func(a, b *Prepared) int { return cmp.Compare(a.Revision, b.Revision) })
 }

@@ -19,6 +19,18 @@ var operations = map[string]operationType{
 	"topic.release":   {2, []Param{scalarParam("after", lang.KInt), stringsParam("receipts")}, usesConsumer},
 	"topic.extend":    {2, []Param{scalarParam("lease", lang.KInt), stringsParam("receipts")}, usesConsumer},
 	"topic.redrive":   {2, []Param{scalarParam("max", lang.KInt)}, usesConsumer},
+
+	"coordinator.begin":  coordinatorStep(),
+	"coordinator.hold":   coordinatorStep(),
+	"coordinator.commit": coordinatorStep(),
+	"coordinator.abort":  coordinatorStep(),
+	"coordinator.expire": coordinatorStep(),
+	"coordinator.adopt":  coordinatorStep(),
+	"coordinator.finish": {0, []Param{scalarParam("attempts", lang.KBytes)}, nil},
+}
+
+func coordinatorStep() operationType {
+	return operationType{params: []Param{scalarParam("hold", lang.KInt), scalarParam("incarnation", lang.KUint), scalarParam("record", lang.KBytes)}}
 }
 
 // OperationStep is the step in the aborts of operations.

@@ -23,6 +23,7 @@
 //	leadership   records and moves primaries
 //	topics, due  watches topics; proposes work when it is due
 //	export       recordings and change feeds
+//	crossing     transactions across groups
 //	remote       sends requests and reads to other nodes
 //	monitor      heartbeats, and the status derived from them
 //	replica      this node's replicas: state, log and orderer

@@ -6,6 +6,7 @@ import (
 	"lockstep/router/node/backup"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/certs"
+	"lockstep/router/node/crossing"
 	"lockstep/router/node/export"
 	"lockstep/router/node/join"
 	"lockstep/router/node/leadership"
@@ -28,6 +29,7 @@ type parts struct {
 	replicas   *replica.Set
 	monitor    *monitor.Monitor
 	remote     *remote.Caller
+	crossing   *crossing.Service
 	exporter   *export.Exporter
 	leadership *leadership.Leadership
 	membership *membership.Membership
@@ -58,6 +60,9 @@ func (n *Node) wire() (err error) {
 	})
 	n.remote = remote.New(remote.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Monitor: n.monitor, Hooks: hooks{n},
+	})
+	n.crossing = crossing.New(crossing.Deps{
+		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	})
 	n.exporter = export.New(export.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,

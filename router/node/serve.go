@@ -67,6 +67,7 @@ func (n *Node) servePeers() {
 	n.peers.HandleCall(service.Digest, n.verifier.AnswerDigest)
 	n.peers.HandleCall(service.Recover, n.recovery.AnswerRecover)
 	n.peers.HandleCall(service.Questions, n.remote.Serve)
+	n.peers.HandleCall(service.Across, n.crossing.Groups.Answer)
 	n.peers.HandleCall(service.Forward, n.answerForward)
 	n.peers.HandleCall(service.Join, n.joiner.AnswerJoin, peer.AllowUnknownCluster)
 }

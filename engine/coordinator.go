@@ -1,0 +1,62 @@
+package engine
+
+import (
+	"lockstep/engine/across"
+	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
+	"lockstep/engine/part"
+)
+
+// coordinatorHost lets package across change a Machine.
+type coordinatorHost struct {
+	overlayRecords
+	m *Machine
+}
+
+func (m *Machine) loadCoordinator() error {
+	return m.coordinator.Load(coordinatorHost{overlayRecords{&m.executor}, m}, spaceAcross)
+}
+
+// Scan reads the store directly, because it is only used before anything has changed.
+func (h coordinatorHost) Scan(prefix, from []byte, visit func(key, record []byte) bool) error {
+	return viewRecords{h.m.store}.Scan(prefix, from, visit)
+}
+
+func (h coordinatorHost) Outcome(id entry.ID) (outcome.Outcome, bool, error) { return h.m.recorded(id) }
+
+func (h coordinatorHost) Decide(d part.Decide) (part.Decided, error) { return h.m.decide(d) }
+
+func (h coordinatorHost) Now() (int64, uint64) { return h.m.retention.lastStamp, h.m.incarnation }
+
+// Retain relies on an open slice of packed outcomes, which exists since the attempt's begin.
+func (h coordinatorHost) Retain(o outcome.Outcome) {
+	m, bucket := h.m, h.m.retention.current()
+	o.Revision, o.TimeMillis = m.revision, m.nowMillis
+	m.probe = appendID(m.probe[:0], o.ID)
+	n := len(m.probe)
+	m.probe = o.Append(m.probe)
+	m.packed.add(m.batch, bucket.id, m.probe[:n], m.probe[n:])
+	bucket.bytes += int64(looseKeyBytes + len(m.probe))
+	m.written += looseKeyBytes + len(m.probe)
+}
+
+// Coordinated returns the open records of the transactions that this group coordinates.
+func (m *Machine) Coordinated() []*across.Record { return m.coordinator.Open() }
+
+// coordinatorView lets package across read a View.
+type coordinatorView struct {
+	viewRecords
+	v *View
+}
+
+func (c coordinatorView) Outcome(id entry.ID) (outcome.Outcome, bool, error) { return c.v.Outcome(id) }
+
+func (v *View) acrossReader() across.Reader {
+	return across.Reader{Store: coordinatorView{viewRecords{v.reader}, v}, Space: spaceAcross}
+}
+
+// Coordinated returns the open records of the transactions that this group coordinates.
+func (v *View) Coordinated() ([]*across.Record, error) { return v.acrossReader().Open() }
+
+// Across returns the open or finished record of a transaction across groups, or nil.
+func (v *View) Across(id entry.ID) (*across.Record, error) { return v.acrossReader().Find(id) }

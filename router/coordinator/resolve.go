@@ -1,0 +1,214 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockstep/engine/across"
+	"lockstep/engine/entry"
+	"lockstep/engine/program"
+	"lockstep/router/order"
+)
+
+// Status returns the record of an id, or nil if no transaction across groups has it.
+func (d *Driver) Status(ctx context.Context, group string, id entry.ID) (*across.Record, error) {
+	home, err := d.groups.Find(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	r, _, err := d.settle(ctx, home, id)
+	return r, err
+}
+
+// Decide commits or aborts a held transaction. It returns the final record, which has the other
+// decision if that came first.
+func (d *Driver) Decide(ctx context.Context, group string, id entry.ID, commit bool) (*across.Record, error) {
+	home, err := d.groups.Find(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	for n := 0; ; n++ {
+		r, pos, err := d.settle(ctx, home, id)
+		switch {
+		case err != nil && n > 0:
+			return nil, unknown(err)
+		case err != nil:
+			return nil, err
+		case r == nil:
+			return nil, ErrUnknown
+		case r.Status.Decided():
+			return r, nil
+		case !commit:
+			err = d.abortFor(ctx, r, pos, across.Failure{Part: -1, Code: across.CodeAbortedByCaller, Message: "the caller aborted the transaction"})
+		case r.Status == across.Preparing:
+			return nil, ErrNotPrepared
+		default:
+			err = d.commitHeld(ctx, r, pos)
+		}
+		if !errors.Is(err, errAgain) {
+			return nil, err
+		}
+		if n > 0 && !pause(ctx, n) {
+			return nil, order.ErrOutcomeUnknown
+		}
+	}
+}
+
+// Push continues an open record: it delivers the decision, or aborts after the deadline.
+func (d *Driver) Push(ctx context.Context, r *across.Record) error {
+	_, _, err := d.settle(ctx, r.Coordinator, r.ID)
+	return err
+}
+
+// Resolve asks the coordinating group about parts that group g has prepared with a note, and
+// decides them if their attempt has ended.
+func (d *Driver) Resolve(ctx context.Context, g across.Group, note []byte) error {
+	asked, err := across.Decode(note)
+	if err != nil {
+		return err
+	}
+	if asked.FirstPart(g) < 0 { // g was copied from the group that took part, and must not speak for it
+		_, err = d.tell(ctx, g, asked.Decision().Operation())
+		return err
+	}
+	r, pos, err := d.groups.Lookup(ctx, asked.Coordinator, asked.ID)
+	switch {
+	case errors.Is(err, ErrGone):
+		if r, _, err = d.survey(ctx, asked); r == nil {
+			r = asked
+		}
+	case err != nil:
+	case r == nil || r.Attempt != asked.Attempt:
+		if err = d.abort(ctx, asked, pos, across.Abort); errors.Is(err, errAgain) {
+			return nil
+		}
+	case !r.Status.Decided():
+		return nil
+	}
+	if err == nil {
+		_, err = d.tell(ctx, g, r.Decision().Operation())
+	}
+	return err
+}
+
+// settle reads a record, which may be nil, and advances it as far as possible.
+func (d *Driver) settle(ctx context.Context, home across.Group, id entry.ID) (*across.Record, Position, error) {
+	for n := 0; ; n++ {
+		r, pos, err := d.groups.Lookup(ctx, home, id)
+		if r != nil {
+			r, err = d.advance(ctx, r, pos)
+		}
+		if !errors.Is(err, errAgain) {
+			return r, pos, err
+		}
+		if n > 0 && !pause(ctx, n) {
+			return nil, pos, order.ErrDeadline
+		}
+	}
+}
+
+// advance takes the step that is due for a record. Like the functions below, it returns errAgain
+// after it has proposed a change: the record must be read again, whoever came first.
+func (d *Driver) advance(ctx context.Context, r *across.Record, pos Position) (*across.Record, error) {
+	switch {
+	case r.Status.Decided():
+		return d.complete(ctx, r)
+	case r.Late(pos.NowMillis):
+		return nil, d.abort(ctx, r, pos, across.Expire)
+	}
+	return r, d.recall(ctx, r, pos)
+}
+
+// commitHeld commits unless a group has lost its part while the application was deciding.
+func (d *Driver) commitHeld(ctx context.Context, r *across.Record, pos Position) error {
+	manifest, lost, err := d.survey(ctx, r)
+	switch {
+	case err != nil:
+		return err
+	case manifest != nil:
+		return errAgain
+	case lost >= 0:
+		message := fmt.Sprintf("group %s has lost its prepared part", r.Parts[lost].Group.Name)
+		return d.abortFor(ctx, r, pos, across.Failure{Part: lost, Code: across.CodePartLost, Message: message})
+	}
+	if _, err := d.groups.Operate(ctx, r.Coordinator, across.Commit(r, pos.Incarnation)); err != nil {
+		return err
+	}
+	return errAgain
+}
+
+func (d *Driver) abortFor(ctx context.Context, r *across.Record, pos Position, why across.Failure) error {
+	r = r.Clone()
+	r.Failure = &why
+	return d.abort(ctx, r, pos, across.Abort)
+}
+
+// abort proposes the end of an undecided or unknown attempt. Everybody but its driver does it here.
+func (d *Driver) abort(ctx context.Context, r *across.Record, pos Position, op func(*across.Record, uint64) program.Typed) error {
+	if err := d.recall(ctx, r, pos); err != nil {
+		return err
+	}
+	o, err := d.groups.Operate(ctx, r.Coordinator, op(r, pos.Incarnation))
+	if err != nil {
+		return err
+	}
+	if o.Committed && r.Status == across.Preparing && r.Failure == nil {
+		_ = d.deliver(ctx, r) // no record is left to deliver it from; groups that miss it will ask
+	}
+	return errAgain
+}
+
+// recall looks for a commit that the coordinating group has lost in a recovery. It returns nil if
+// there is none.
+func (d *Driver) recall(ctx context.Context, r *across.Record, pos Position) error {
+	if r.Incarnation == pos.Incarnation {
+		return nil
+	}
+	manifest, _, err := d.survey(ctx, r)
+	if manifest == nil {
+		return err
+	}
+	if err := d.Adopt(ctx, manifest, pos.Incarnation); err != nil {
+		return err
+	}
+	return errAgain
+}
+
+// Adopt records a commit again in a later incarnation of its coordinating group, and delivers it.
+func (d *Driver) Adopt(ctx context.Context, manifest *across.Record, incarnation uint64) error {
+	r := manifest.Clone()
+	// One group has committed, so all must, even if the id has been taken meanwhile.
+	o, err := d.groups.Operate(ctx, r.Coordinator, across.Adopt(r, incarnation))
+	if err == nil && !o.Committed && r.FirstPart(r.Coordinator) >= 0 {
+		_, err = d.tell(ctx, r.Coordinator, r.Decision().Operation())
+	}
+	if err != nil {
+		return err
+	}
+	return d.deliver(ctx, r)
+}
+
+// survey asks an attempt's groups. It returns the manifest if one of them has committed. Otherwise
+// all must answer, and lost is a part that is not prepared, or -1.
+func (d *Driver) survey(ctx context.Context, r *across.Record) (manifest *across.Record, lost int, err error) {
+	groups := r.Groups()
+	found, errs := make([]Inspection, len(groups)), make([]error, len(groups))
+	together(len(groups), func(i int) { found[i], errs[i] = d.groups.Inspect(ctx, groups[i], r.Attempt) })
+	for i, g := range groups {
+		if len(found[i].Manifest) > 0 {
+			manifest, err = across.Decode(found[i].Manifest)
+			return manifest, -1, err
+		}
+		if errs[i] != nil && !errors.Is(errs[i], ErrGone) {
+			err = &PartError{r.FirstPart(g), g.Name, errs[i]}
+		}
+	}
+	for i, p := range r.Parts {
+		if !slices.Contains(found[slices.Index(groups, p.Group)].Prepared, i) {
+			return nil, i, err
+		}
+	}
+	return nil, -1, err
+}
