@@ -317,6 +317,8 @@ type ClusterStatus struct {
 	Format FormatStatus `json:"format,omitzero"`
 	// Troubles are sorted by severity, worst first.
 	Troubles []Trouble `json:"troubles,omitempty"`
+	// InDoubt has the oldest transactions in doubt of each group.
+	InDoubt []InDoubt `json:"in_doubt,omitempty"`
 }
 
 // NodeStatus is one node.

@@ -167,7 +167,7 @@ func needs(r route, m methods) callers.Right {
 		return needsCaller
 	}
 	switch r {
-	case routeTransactions, routeTransaction, routeQuery, routeSQL, routeRows, routeImports, routeChanges:
+	case routeTransactions, routeTransaction, routeCommit, routeAbort, routeQuery, routeSQL, routeRows, routeImports, routeChanges:
 		return needsCaller
 	case routeTaskRelease:
 		return callers.Work
@@ -229,6 +229,15 @@ func permitted(who *callers.Token, right callers.Right, group string) *Problem {
 		where = " in the group " + group
 	}
 	return &Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role " + right.String() + where}
+}
+
+// visibleStatus returns what the caller may see of the cluster's status.
+func (s *Server) visibleStatus(rq *request) ClusterStatus {
+	status := s.cfg.Cluster.Status()
+	status.Groups = s.visibleGroups(rq, status.Groups)
+	status.InDoubt = listInDoubt(rq, status.Groups)
+	hideOutput(rq, status.Troubles)
+	return status
 }
 
 // visibleGroups removes the groups in which the caller has no role.

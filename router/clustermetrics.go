@@ -1,6 +1,10 @@
 package router
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 // clusterMetrics exports this node's view of the cluster status at each scrape.
 type clusterMetrics struct {
@@ -10,7 +14,7 @@ type clusterMetrics struct {
 	diverged, held                  *prometheus.Desc
 	quorum, copies, made            *prometheus.Desc
 	elsewhere, vacant, failing      *prometheus.Desc
-	full                            *prometheus.Desc
+	full, inDoubt, stuck            *prometheus.Desc
 
 	available, age, cpu, memory, disk, crowded *prometheus.Desc
 	certificate                                *prometheus.Desc
@@ -40,6 +44,8 @@ func newClusterMetrics(cluster Cluster) *clusterMetrics {
 		vacant:    group("tasks_vacant", "Tasks that need a holder and have none."),
 		failing:   group("tasks_failing", "Tasks that fail on the nodes that hold them."),
 		full:      group("disk_full", "1 if the group accepts no writes because too few copies have disk space."),
+		inDoubt:   group("in_doubt", "Transactions across groups that wait for a decision in this group, except very recent ones."),
+		stuck:     group("in_doubt_stuck", "1 if a transaction across groups is in doubt and won't end by itself."),
 
 		available: peer("available", "1 if this node considers a node available."),
 		age:       peer("heartbeat_age_seconds", "Time since a node's last heartbeat."),
@@ -58,7 +64,7 @@ func newClusterMetrics(cluster Cluster) *clusterMetrics {
 // Describe implements prometheus.Collector.
 func (m *clusterMetrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		m.revision, m.lag, m.primary, m.keeping, m.diverged, m.held, m.quorum, m.copies, m.made, m.elsewhere, m.vacant, m.failing, m.full,
+		m.revision, m.lag, m.primary, m.keeping, m.diverged, m.held, m.quorum, m.copies, m.made, m.elsewhere, m.vacant, m.failing, m.full, m.inDoubt, m.stuck,
 		m.available, m.age, m.cpu, m.memory, m.disk, m.crowded, m.certificate, m.catalog, m.troubles,
 	} {
 		ch <- d
@@ -103,6 +109,8 @@ func (m *clusterMetrics) group(gauge gauging, g *GroupStatus) {
 	gauge(m.keeping, float64(g.KeyWindowSeconds), g.Name)
 	gauge(m.elsewhere, boolValue(g.Wanted != ""), g.Name)
 	gauge(m.full, boolValue(len(g.Full) > 0), g.Name)
+	gauge(m.inDoubt, float64(len(g.InDoubt)+g.MoreInDoubt), g.Name)
+	gauge(m.stuck, boolValue(slices.ContainsFunc(g.InDoubt, InDoubt.stuck)), g.Name)
 	copies, vacant := 0, 0
 	for _, p := range g.Partitions {
 		if p.Kind == kindWitness { // it has no revision

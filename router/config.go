@@ -38,6 +38,8 @@ type Config struct {
 	Audit Audit
 	// Backups lists and verifies backups. It is optional.
 	Backups Backups
+	// Across runs transactions across groups. It is optional.
+	Across Across
 	// Tracer starts request spans. If nil, tracing is off and costs nothing.
 	Tracer trace.Tracer
 	// Registry is served at /metrics, so other parts of the node can add their metrics. If nil, the

@@ -29,6 +29,7 @@ type metrics struct {
 
 	outcomes  *prometheus.CounterVec   // by group and outcome
 	durations *prometheus.HistogramVec // by group
+	across    *prometheus.HistogramVec // by status
 }
 
 // latencyBuckets go from a local read to a deadline, in seconds.
@@ -76,8 +77,11 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster) (*metrics, error
 	m.durations = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "lockstep_transaction_seconds", Help: "Time from receiving a single transaction's headers to its outcome.", Buckets: latencyBuckets(),
 	}, []string{"group"})
+	m.across = prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		Name: "lockstep_across_seconds", Help: "Time to answer a transaction across groups, or its commit or abort, by the resulting status.", Buckets: latencyBuckets(),
+	}, []string{"status"})
 	for _, c := range []prometheus.Collector{
-		answers, seconds, m.refusals, inFlight, m.lines, m.rounds, m.forwarded, m.hedged, m.limited.counts, m.outcomes, m.durations, newClusterMetrics(cluster),
+		answers, seconds, m.refusals, inFlight, m.lines, m.rounds, m.forwarded, m.hedged, m.limited.counts, m.outcomes, m.durations, m.across, newClusterMetrics(cluster),
 		// The standard process_* and go_* metrics.
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewGoCollector(),
 	} {

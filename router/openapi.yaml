@@ -189,6 +189,7 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Outcome'}}
             application/x-ndjson: {schema: {type: string}}
+        '202': {description: 'The transaction has a hold and is prepared', content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/transactions/{id}:
     parameters: [{$ref: '#/components/parameters/group'}, {name: id, in: path, required: true, schema: {type: string}}]
@@ -198,7 +199,27 @@ paths:
       summary: Get a transaction's outcome
       description: 'Returns 404 with `outcome` unknown if nothing is recorded. A proposal may still be in flight.'
       responses:
-        '200': {description: 'Committed, aborted or pending', content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
+        '200': {description: 'Committed, aborted or pending; across groups also preparing or prepared', content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/transactions/{id}/commit:
+    parameters: [{$ref: '#/components/parameters/group'}, {name: id, in: path, required: true, schema: {type: string}}]
+    post:
+      tags: [data]
+      operationId: commitTransaction
+      summary: Commit a transaction that was prepared with a hold
+      description: 'It may be repeated. If the transaction has aborted, the answer is 409 with `hold_expired`, `aborted_by_caller` or the code of a part.'
+      responses:
+        '200': {description: The committed transaction, content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/transactions/{id}/abort:
+    parameters: [{$ref: '#/components/parameters/group'}, {name: id, in: path, required: true, schema: {type: string}}]
+    post:
+      tags: [data]
+      operationId: abortTransaction
+      summary: Abort a transaction that was prepared with a hold
+      description: 'It may be repeated. If the transaction has committed, the answer is 409 `already_committed`.'
+      responses:
+        '200': {description: The aborted transaction, content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/query:
     parameters: [{$ref: '#/components/parameters/group'}]
@@ -1223,6 +1244,7 @@ components:
         id: {type: string, description: The transaction id}
         revision: {type: integer}
         group: {type: string}
+        part: {type: integer, description: The index of the part that failed}
         step: {type: string, description: The step that aborted}
         receipts: {type: array, items: {type: string}, description: Those whose leases were lost}
         explain: {type: object}
@@ -1237,13 +1259,15 @@ components:
         reasons: {type: array, items: {$ref: '#/components/schemas/Unready'}}
     Transaction:
       type: object
-      description: 'A procedure of the schema with its params, ad hoc steps, or a batch of an import.'
+      description: 'A procedure of the schema with its params, ad hoc steps, parts in several groups, or a batch of an import.'
       properties:
         id: {type: string, description: 'Ensures that the transaction is executed once, however often it is sent; not for queries'}
         procedure: {type: string}
         params: {type: object}
         steps: {type: array, items: {type: object}}
         return: {}
+        parts: {type: array, minItems: 1, maxItems: 32, items: {$ref: '#/components/schemas/Part'}, description: 'All of them happen or none; needs format 4; not for streams'}
+        hold: {type: string, description: 'Only prepare the parts, and abort them after this time, such as 30s; at most 5m'}
         import: {$ref: '#/components/schemas/ImportBatch'}
         over:
           type: object
@@ -1275,6 +1299,34 @@ components:
         to: {type: integer, description: The new position}
         note: {type: string, maxLength: 8192, description: Stored with the position}
         done: {type: boolean, description: This is the last batch}
+    Part:
+      type: object
+      description: A procedure call or steps in one group.
+      required: [group]
+      properties:
+        group: {type: string}
+        procedure: {type: string}
+        params: {type: object}
+        steps: {type: array, items: {type: object}}
+        return: {}
+        types: {type: object}
+        as: {type: string, description: Names the result}
+        with: {type: object, additionalProperties: {type: string}, description: Params as expressions over the results of earlier parts}
+        barrier: {type: boolean, description: 'Instead of steps: holds back all writes to the group, for a consistent backup; needs the role admin'}
+    InDoubt:
+      type: object
+      description: A transaction across groups that a group has yet to apply or discard.
+      required: [id, coordinator, group, status, since]
+      properties:
+        id: {type: string}
+        coordinator: {type: string}
+        group: {type: string}
+        status: {type: string, description: 'Of the part: prepared, or missing after a recovery'}
+        since: {type: string, format: date-time}
+        expires: {type: string, format: date-time, description: 'The end of its hold, if that is known'}
+        tables: {type: array, items: {type: string}}
+        rows: {type: array, items: {type: string}, description: Some of the held rows; only for admins}
+        remedy: {type: string, description: What to do if it is stuck}
     Outcome:
       type: object
       description: The outcome of a transaction.
@@ -1283,7 +1335,12 @@ components:
         id: {type: string}
         group: {type: string}
         revision: {type: integer}
-        status: {type: string, enum: [committed, aborted, pending]}
+        status: {type: string, enum: [committed, aborted, pending, preparing, prepared]}
+        expires: {type: string, format: date-time, description: The end of the hold}
+        parts:
+          type: array
+          items: {type: object, required: [group], properties: {group: {type: string}, as: {type: string}, revision: {type: integer}, result: {nullable: true}}}
+        part: {type: integer, description: The index of the part that aborted}
         time: {type: string, format: date-time}
         result: {nullable: true, description: Set for a commit}
         code: {type: string, description: Set for an abort}
@@ -1509,6 +1566,7 @@ components:
         open: {type: boolean, description: 'Other machines can reach the cluster, and authentication is off'}
         format: {$ref: '#/components/schemas/Format'}
         troubles: {type: array, items: {$ref: '#/components/schemas/Trouble'}, description: 'Sorted by severity, worst first'}
+        in_doubt: {type: array, items: {$ref: '#/components/schemas/InDoubt'}, description: 'The oldest of each group; a trouble says if there are more'}
     Format:
       type: object
       description: 'The format of the cluster''s logs and data.'

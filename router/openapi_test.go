@@ -105,7 +105,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 	for name, of := range map[string]any{
 		"ClusterStatus": ClusterStatus{}, "NodeStatus": NodeStatus{}, "CertificateStatus": CertificateStatus{}, "GroupStatus": GroupStatus{}, "GroupFault": GroupFault{},
 		"PartitionStatus": PartitionStatus{}, "Progress": Progress{}, "Divergence": Divergence{}, "CatalogStatus": CatalogStatus{},
-		"Recovered": Recovered{}, "LostRevisions": LostRevisions{}, "TaskBrief": TaskBrief{}, "TaskFailure": TaskFailure{}, "Trouble": Trouble{},
+		"Recovered": Recovered{}, "LostRevisions": LostRevisions{}, "TaskBrief": TaskBrief{}, "TaskFailure": TaskFailure{}, "Trouble": Trouble{}, "InDoubt": InDoubt{},
 		"SchemaChange": SchemaChange{}, "SchemaPlan": SchemaPlan{}, "SchemaPass": SchemaPass{}, "SchemaLoss": SchemaLoss{}, "Dropping": Dropping{},
 		"Node": NodeDetail{}, "NodeChange": NodeChange{}, "GroupSpec": GroupSpec{}, "PartitionSpec": PartitionSpec{}, "Removal": Removal{},
 		"Handover": Handover{}, "VerifyReport": VerifyReport{}, "VerifiedCopy": VerifiedCopy{},

@@ -43,6 +43,8 @@ type Problem struct {
 	// The closed window that refused the request, and when it opens (RFC 3339).
 	window, opens string
 
+	part *int // index of the part that failed, in a transaction across groups
+
 	explained []byte // trace of an aborted query, as JSON
 
 	receipts []string // whose leases were lost
@@ -99,6 +101,8 @@ var ruleTable = [...]rule{
 	{"method_not_allowed", 405, "The method is not allowed here", false, notApplied, false},
 	{"already_exists", 409, "It already exists with a different definition", false, notApplied, false},
 	{"fenced", 409, "The task is held under another epoch", false, notApplied, false},
+	{"row_held", 409, "A transaction across groups holds the rows", true, notApplied, true},
+	{"already_committed", 409, "The transaction has already committed", false, notApplied, false},
 	{"lease_lost", 409, "The receipt is no longer valid", false, notApplied, false},
 	{"topic_full", 409, "The topic is full", false, notApplied, false},
 	{"change_in_progress", 409, "Another change is under way", true, notApplied, false},
@@ -204,6 +208,9 @@ func (p *Problem) appendJSON(dst []byte) []byte {
 	}
 	if p.Group != "" {
 		dst = value.AppendJSONString(append(dst, `,"group":`...), p.Group)
+	}
+	if p.part != nil {
+		dst = strconv.AppendInt(append(dst, `,"part":`...), int64(*p.part), 10)
 	}
 	if p.Step != "" {
 		dst = value.AppendJSONString(append(dst, `,"step":`...), p.Step)

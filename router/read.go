@@ -343,12 +343,16 @@ func (s *Server) recordedOutcome(rq *request, f *localGroup, id entry.ID) (bool,
 	}
 	defer v.Close()
 	o, found, err := v.Outcome(id)
-	if err == nil && !found && id.Caller != "" { // it may predate authentication
+	coordinated, acrossErr := isAcross(v, id)
+	if err == nil && acrossErr == nil && !found && !coordinated && id.Caller != "" { // it may predate authentication
 		id.Caller = ""
-		o, found, err = v.Outcome(id)
+		return s.recordedOutcome(rq, f, id)
 	}
-	if err != nil {
+	if err := errors.Join(err, acrossErr); err != nil {
 		return false, readFailed(err)
+	}
+	if coordinated {
+		return true, s.serveAcross(rq, f, id, (*acrossRequest).status)
 	}
 	s.stamp(rq, v.Revision())
 	if !found {

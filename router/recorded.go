@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 	"lockstep/router/order"
+	"lockstep/router/parts"
 )
 
 // A document that is refused now may have been executed under an earlier schema, and its client may
@@ -36,6 +37,9 @@ func dependsOnSchema(r *program.Refusal) bool {
 // schema, because V refuses the document; its entry records that and is skipped. Only a later
 // schema could accept the document, and only from a request that is still open then.
 func (c *call) refuseBySchema(r *program.Refusal) step {
+	if parts.Has(c.raw) {
+		return c.refuse(invalidAt("/parts", "a transaction across groups can't be a line of a stream: send it as its own request"))
+	}
 	if !dependsOnSchema(r) {
 		return c.refuse(refused(r)) // no schema could have accepted it
 	}

@@ -22,6 +22,8 @@ const (
 	routeGroupHealth
 	routeTransactions
 	routeTransaction
+	routeCommit
+	routeAbort
 	routeQuery
 	routeSQL
 	routeRows
@@ -84,6 +86,9 @@ const (
 // isQuery reports whether a route is a read that may run for long.
 func (r route) isQuery() bool { return r == routeQuery || r == routeSQL }
 
+// decides reports whether a route ends the hold of a transaction across groups.
+func (r route) decides() bool { return r == routeCommit || r == routeAbort }
+
 // methods is a set of the methods that a route takes.
 type methods uint8
 
@@ -115,6 +120,8 @@ var routeTable = [routeCount]routeSpec{
 	routeGroupHealth:  {"group_health", get | options},
 	routeTransactions: {"transactions", post},
 	routeTransaction:  {"transaction", get},
+	routeCommit:       {"transaction_commit", post},
+	routeAbort:        {"transaction_abort", post},
 	routeQuery:        {"query", post},
 	routeSQL:          {"sql", post},
 	routeRows:         {"rows", get},
@@ -340,6 +347,12 @@ func routeWithin(segments []string) route {
 			}
 		}
 	case 3:
+		if segments[0] == "transactions" && segments[2] == "commit" {
+			return routeCommit
+		}
+		if segments[0] == "transactions" && segments[2] == "abort" {
+			return routeAbort
+		}
 		if segments[0] == "tables" && segments[2] == "rows" {
 			return routeRows
 		}

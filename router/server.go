@@ -19,6 +19,7 @@ import (
 	"lockstep/engine/sql"
 	"lockstep/router/callers"
 	"lockstep/router/console"
+	"lockstep/router/parts"
 	"lockstep/router/spread"
 )
 
@@ -55,6 +56,7 @@ type Server struct {
 	sqlPool  sql.Pool
 	sqlSlots sqlSlots
 	pollers  pollers
+	parts    parts.Parser
 
 	lineBuffers sync.Pool // *bufio.Reader
 
@@ -276,10 +278,7 @@ func (s *Server) serveRoute(rq *request) *Problem {
 	case routeHandbook:
 		return s.handbook(rq)
 	case routeStatus:
-		status := s.cfg.Cluster.Status()
-		status.Groups = s.visibleGroups(rq, status.Groups)
-		hideOutput(rq, status.Troubles)
-		return s.answerDocument(rq, fasthttp.StatusOK, status)
+		return s.answerDocument(rq, fasthttp.StatusOK, s.visibleStatus(rq))
 	case routeGroups:
 		return s.groups(rq)
 	case routeTasks, routeTask, routeTaskRelease, routeTaskLogs, routeTaskRun:
@@ -375,6 +374,8 @@ func (s *Server) serveGroup(rq *request) *Problem {
 		return s.restoreDrop(rq, f)
 	case routeTransaction:
 		return s.getOutcome(rq, f)
+	case routeCommit, routeAbort:
+		return s.serveAcross(rq, f, rq.callersID(rq.arg), (*acrossRequest).decide)
 	case routeTrust:
 		return s.trust(rq)
 	case routeSkip:
@@ -461,7 +462,7 @@ func (s *Server) refuse(rq *request, p *Problem) {
 		s.setRetryAfter(p, f)
 	}
 	p.setHeaders(&rq.ctx.Response.Header)
-	if p.Revision != 0 {
+	if p.Revision != 0 && (p.part == nil || p.Group == rq.group) { // the header is about the group in the path
 		s.stamp(rq, p.Revision)
 	}
 	s.metrics.refusals.WithLabelValues(p.label()).Inc()

@@ -98,6 +98,8 @@ type GroupHealth struct {
 	FailedRuns []jobs.Run `json:"-"`
 	// TopicTroubles come from the primary. They are shown with the other troubles.
 	TopicTroubles []Trouble `json:"-"`
+	// Doubts come from the primary too. They are shown in one list for the cluster.
+	Doubts `json:"-"`
 }
 
 // TaskBrief names a task's holder.
@@ -216,7 +218,7 @@ func groupTroubles(g *GroupStatus) (out []Trouble) {
 	for i := range g.FailedRuns {
 		out = append(out, failedRunTrouble(&g.FailedRuns[i]))
 	}
-	return slices.Concat(out, vacantTasks(g), g.TopicTroubles)
+	return slices.Concat(out, vacantTasks(g), g.TopicTroubles, doubtTroubles(g))
 }
 
 // vacantTasks reports a group's tasks that have too few holders or none, with one trouble per task.

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 	"lockstep/router/order"
+	"lockstep/router/parts"
 	"lockstep/router/windows"
 )
 
@@ -27,12 +28,13 @@ type call struct {
 	who         access.Who
 	spare       string // fallback id; if empty, the orderer generates one
 	deadline    time.Time
-	keyed       bool // the client supplied the id
-	caughtUp    bool // the replica has already caught up for this call
-	begun       bool // submitted at least once
-	retryIfFull bool // retry if the queue is full (stream lines)
-	waiting     bool // a goroutine waits on answered; otherwise done settles the call
-	abandoned   bool // never answered, so the orderer owns it forever
+	heldSince   time.Time // when it first met a held row
+	keyed       bool      // the client supplied the id
+	caughtUp    bool      // the replica has already caught up for this call
+	begun       bool      // submitted at least once
+	retryIfFull bool      // retry if the queue is full (stream lines)
+	waiting     bool      // a goroutine waits on answered; otherwise done settles the call
+	abandoned   bool      // never answered, so the orderer owns it forever
 
 	canonical value.Canonicalizer // its buffers are reused
 
@@ -71,7 +73,7 @@ func (s *Server) putCall(c *call) {
 	}
 	c.group, c.raw, c.key, c.spare, c.problem, c.who = nil, nil, "", "", nil, access.Who{}
 	c.keyed, c.caughtUp, c.begun, c.retryIfFull, c.waiting, c.cost = false, false, false, false, false, 0
-	c.op, c.answer = nil, order.Answer{}
+	c.op, c.answer, c.heldSince = nil, order.Answer{}, time.Time{}
 	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
 	s.calls.Put(c)
 }
@@ -189,7 +191,7 @@ func (c *call) unsettled() bool {
 	if c.answer.Err != nil {
 		return c.retryIfFull && errors.Is(c.answer.Err, order.ErrOverloaded) || c.keyed && isPermanent(c.answer.Err)
 	}
-	return c.answer.Verdict.Kind == outcome.StaleSchema
+	return c.answer.Verdict.Kind == outcome.StaleSchema || c.answer.Verdict.Kind == outcome.Held
 }
 
 // run completes the call on the caller's goroutine.
@@ -224,6 +226,10 @@ func (c *call) follow(at step) {
 				return
 			case c.answer.Err != nil:
 				pause = c.backOff(pause)
+			case c.answer.Verdict.Kind == outcome.Held:
+				if c.problem = c.awaitRelease(); c.problem != nil {
+					return
+				}
 			default:
 				if c.problem = c.awaitNewSchema(); c.problem != nil {
 					return
@@ -240,7 +246,7 @@ func (c *call) follow(at step) {
 }
 
 // settle completes a stream line on its own goroutine. It handles the rare cases: the replica must
-// catch up, the schema changed, or the queue is full.
+// catch up, the schema changed, a row is held, or the queue is full.
 func (c *call) settle(at step) {
 	defer c.srv.recoverPanic("a transaction of a stream")
 	c.waiting = true
@@ -389,6 +395,9 @@ func (s *Server) transact(rq *request, f *localGroup) *Problem {
 		p.Group = f.name
 		s.setRetryAfter(p, f)
 		return p
+	}
+	if parts.Has(rq.body.b) {
+		return s.serveAcross(rq, f, rq.callersID(key), (*acrossRequest).run)
 	}
 	c := s.getCall(f, rq.body.b, rq.deadline)
 	c.key, c.who = key, rq.caller.Who()

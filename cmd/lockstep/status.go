@@ -84,7 +84,7 @@ func statusTable(w io.Writer, s *client.Status) error {
 			}
 		}
 	}
-	return errors.Join(writeDivergences(w, s), writeTroubles(w, s))
+	return errors.Join(writeInDoubt(w, s), writeDivergences(w, s), writeTroubles(w, s))
 }
 
 // tolerates formats how many members may fail. Older versions don't report it.

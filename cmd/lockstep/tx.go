@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +23,10 @@ type txFlags struct {
 	file    string
 	id      string
 	outcome string
+	across  string
+	hold    string
+	commit  string
+	abort   string
 	stream  bool
 	ordered bool
 	quiet   bool
@@ -38,20 +45,40 @@ document with the same id is safe and returns the recorded outcome.
 With --stream each input line is a transaction. The answers are printed in the same
 order, one per line.
 
-Exit codes: 0 committed, 1 aborted or refused, 3 unavailable or unknown.`,
+With --across the file has parts in several groups, and all of them happen or none.
+GROUP coordinates them; the default is the first part's group. With --hold they are only
+prepared, until --commit or --abort.
+
+Exit codes: 0 done as asked, 1 aborted or refused, 3 unavailable or unknown.`,
 		Example: `  lockstep tx bank transfer from=alice to=bob amount:=30
   lockstep tx bank '{"procedure": "transfer", "params": {"from": "alice", "to": "bob", "amount": 30}}'
   lockstep tx bank --file transaction.json --id order-1042
   lockstep tx bank --stream --file transfers.ndjson > answers.ndjson
-  lockstep tx bank --outcome order-1042`,
-		Args: cobra.MinimumNArgs(1),
-		RunE: a.runs(func(cmd *cobra.Command, args []string) error { return a.tx(cmd, f, args[0], args[1:]) }),
+  lockstep tx bank --outcome order-1042
+  lockstep tx --across payment.json --id order-7 --hold 30s
+  lockstep tx eu --commit order-7`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if f.across != "" {
+				return nil
+			}
+			return cobra.MinimumNArgs(1)(cmd, args)
+		},
+		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return a.tx(cmd, f, "", nil)
+			}
+			return a.tx(cmd, f, args[0], args[1:])
+		}),
 	}
 	f.connection.flags(c)
 	f.format.flag(c)
 	c.Flags().StringVarP(&f.file, "file", "f", "", "read the document or the lines from `FILE`; - is standard input")
 	c.Flags().StringVar(&f.id, "id", "", "the transaction's id, 1 to 255 printable characters (default: a new one)")
 	c.Flags().StringVar(&f.outcome, "outcome", "", "send nothing, ask for the outcome of the transaction `ID`")
+	c.Flags().StringVar(&f.across, "across", "", "send the transaction across groups in `FILE`; - is standard input")
+	c.Flags().StringVar(&f.hold, "hold", "", "with --across: only prepare it, and abort it after `DURATION`")
+	c.Flags().StringVar(&f.commit, "commit", "", "commit the prepared transaction `ID`")
+	c.Flags().StringVar(&f.abort, "abort", "", "abort the prepared transaction `ID`")
 	c.Flags().BoolVar(&f.stream, "stream", false, "send each line of --file (default standard input) as a transaction")
 	c.Flags().BoolVar(&f.ordered, "ordered", false, "with --stream: one after another, ending at the first refusal")
 	c.Flags().BoolVar(&f.quiet, "quiet", false, "with --stream: show only what did not commit")
@@ -59,8 +86,17 @@ Exit codes: 0 committed, 1 aborted or refused, 3 unavailable or unknown.`,
 }
 
 func (a *app) tx(cmd *cobra.Command, f *txFlags, group string, args []string) error {
+	sends := len(args) > 0 || f.file != "" || f.stream
 	switch {
-	case f.outcome != "" && (len(args) > 0 || f.file != "" || f.id != "" || f.stream):
+	case len(slices.DeleteFunc([]string{f.across, f.commit, f.abort, f.outcome}, func(s string) bool { return s == "" })) > 1:
+		return usagef("give only one of --across, --commit, --abort and --outcome")
+	case f.across != "" && sends:
+		return usagef("--across reads its own file: leave out the document, --file and --stream")
+	case f.across == "" && f.hold != "":
+		return usagef("--hold needs --across")
+	case f.commit+f.abort != "" && (sends || f.id != ""):
+		return usagef("--commit and --abort take only an id: leave out the document, --file, --id and --stream")
+	case f.outcome != "" && (sends || f.id != ""):
 		return usagef("--outcome sends nothing: leave out the document, --file, --id and --stream")
 	case f.stream && (len(args) > 0 || f.id != ""):
 		return usagef("--stream takes its lines from --file or standard input: leave out the document and --id")
@@ -84,17 +120,33 @@ func (a *app) tx(cmd *cobra.Command, f *txFlags, group string, args []string) er
 		}
 		return a.showOutcome(f.format, o)
 	}
-	doc, err := a.transaction(args, f.file)
-	if err != nil {
-		return err
-	}
-	stop := a.waiting("waiting for the outcome")
-	o, err := cl.Transact(ctx, group, doc, f.id)
-	stop()
+	o, err := a.sendTx(ctx, cl, f, group, args)
 	if err != nil {
 		return a.showAbort(f.format, err)
 	}
 	return a.showOutcome(f.format, o)
+}
+
+// sendTx sends a transaction, or the decision about one.
+func (a *app) sendTx(ctx context.Context, cl *client.Client, f *txFlags, group string, args []string) (_ *client.Outcome, err error) {
+	var doc []byte
+	var first string
+	if f.across != "" {
+		doc, first, err = a.acrossDocument(f)
+	} else if f.commit+f.abort == "" {
+		doc, err = a.transaction(args, f.file)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer a.waiting("waiting for the outcome")()
+	switch {
+	case f.commit != "":
+		return cl.Commit(ctx, group, f.commit)
+	case f.abort != "":
+		return cl.Abort(ctx, group, f.abort)
+	}
+	return cl.Transact(ctx, cmp.Or(group, first), doc, f.id)
 }
 
 // transaction builds the document from an argument, a file, or a procedure name and params.
@@ -154,6 +206,15 @@ func (a *app) showOutcome(f format, o *client.Outcome) error {
 		if o.Revision > 0 {
 			t.add("revision", o.Revision)
 		}
+		if len(o.Parts) > 0 {
+			t.add("coordinator", o.Group)
+		}
+		if !o.Expires.IsZero() {
+			t.add("expires", o.Expires.Format(time.RFC3339))
+		}
+		if o.Part != nil {
+			t.add("part", *o.Part)
+		}
 		if o.Code != "" {
 			t.add("code", o.Code)
 			t.add("step", o.Step)
@@ -162,7 +223,7 @@ func (a *app) showOutcome(f format, o *client.Outcome) error {
 		if len(o.Result) > 0 {
 			t.add("result", cell(o.Result))
 		}
-		return t.write(w)
+		return errors.Join(t.write(w), writeParts(w, o))
 	})
 }
 

@@ -28,6 +28,8 @@ type Part struct {
 	// As names the part's result. With computes params from the results of earlier parts, in CEL.
 	As   string            `json:"as,omitempty"`
 	With map[string]string `json:"with,omitempty"`
+	// Barrier makes a part without steps that holds back all writes to its group. It needs the role admin.
+	Barrier bool `json:"barrier,omitempty"`
 }
 
 // PartOutcome is the outcome of a part. Unmarshal reads its Result.

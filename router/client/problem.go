@@ -53,6 +53,9 @@ type Detail struct {
 func (p *Problem) Error() string {
 	var b strings.Builder
 	b.WriteString(p.Code)
+	if p.Part != nil {
+		fmt.Fprintf(&b, " in part %d (group %s)", *p.Part, p.Group)
+	}
 	if p.Detail != "" {
 		b.WriteString(": ")
 		b.WriteString(p.Detail)

@@ -60,6 +60,14 @@ var alertCases = []alertCase{{
 	lowered: [][2]string{{"oldest_seconds) > 900", "oldest_seconds) > 3"}},
 	once:    func(c *faultyCluster) { c.n1.neglectTopic() },
 }, {
+	name:  "a coordinator is lost during a hold",
+	fires: []string{"LockstepTransactionInDoubt"},
+	once: func(c *faultyCluster) {
+		c.n1.createRegions("n3", "n1")
+		c.n1.must("POST", euTransactions, bothDeposits(`"hold": "1m"`, "5"))
+		c.n3.crash()
+	},
+}, {
 	name:  "wrong clock and little disk space",
 	fires: []string{"LockstepClockWrong", "LockstepDiskScarce"},
 	once: func(c *faultyCluster) {

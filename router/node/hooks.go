@@ -8,6 +8,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/doubts"
 	"lockstep/router/node/due"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/remote"
@@ -56,6 +57,7 @@ func (n hooks) CompletePrimaryReport(c *replica.Replica, r *monitor.ReplicaRepor
 	r.Wanted, r.WantedWhy = n.leadership.Wanted(c)
 	n.membership.AddToReport(c, r)
 	r.TopicTroubles = topics.Troubles(n.self, c)
+	r.Doubts = doubts.Recent(n.self, c)
 }
 
 // Answer passes another node's question to the part that can answer it.

@@ -102,6 +102,10 @@ GET /v1/groups/bank/schema
 POST /v1/groups/bank/schema/restore?name=old
 POST /v1/groups/bank/transactions  {"id": "first", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}
 GET /v1/groups/bank/transactions/first
+POST /v1/groups/bank/transactions  {"id": "yes", "hold": "1m", "parts": [{"group": "bank", "steps": [], "as": "a"}]}
+POST /v1/groups/bank/transactions/yes/commit
+POST /v1/groups/bank/transactions  {"id": "no", "hold": "1m", "parts": [{"group": "bank", "steps": []}]}
+POST /v1/groups/bank/transactions/no/abort
 POST /v1/groups/bank/sql  {"sql": "select *, null from accounts where id = ?", "params": ["a"]}
 POST /v1/groups/bank/query?explain=true  {"procedure": "balance", "params": {"id": "a"}}
 POST /v1/groups/bank/transactions  {"import": {"table": "accounts", "id": "first", "to": 1}}

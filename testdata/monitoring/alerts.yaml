@@ -28,6 +28,14 @@ groups:
           summary: 'The group {{ $labels.group }} rejects changes until an operator decides.'
           runbook: 'lockstep status shows the reason and the two commands to choose from.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepGroupHeld'
+      - alert: LockstepTransactionInDoubt
+        expr: max by (group) (lockstep_group_in_doubt_stuck) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A transaction across groups is stuck in {{ $labels.group }}.'
+          runbook: 'lockstep status names the transaction, its rows and the remedy.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepTransactionInDoubt'
       - alert: LockstepGroupDiskFull
         expr: max by (group) (lockstep_group_disk_full) == 1
         labels: {severity: critical}

@@ -1,15 +1,15 @@
 // The overview: groups, nodes, their partitions and tasks (the patent's FIG. 3).
 
-import { h, fill, is, number, plural, percent, span } from "./dom.js";
+import { h, fill, is, number, plural, percent, span, clock, grid } from "./dom.js";
 import { beats, rates, latencies, last } from "./recent.js";
 import { plot, lag, beat, events } from "./charts.js";
 
 const severities = { critical: "bad", warning: "warn", notice: "idle" };
 
 export function overview(page) {
-  const head = h("div", { class: "head" }), wrong = h("div"), map = h("div"), plots = h("div", { class: "columns" }), log = h("div");
+  const head = h("div", { class: "head" }), wrong = h("div"), map = h("div"), doubts = h("div"), plots = h("div", { class: "columns" }), log = h("div");
   fill(head, h("h1", { tabindex: -1 }, "Loading …"));
-  page.append(head, wrong, map, plots, log);
+  page.append(head, wrong, map, plots, doubts, log);
   return {
     title: "Overview",
     draw(status) {
@@ -22,6 +22,7 @@ export function overview(page) {
         h("div", { class: "card" }, plot("Transactions per second", [{ name: "now", values: all, now: last(all) }], { least: 10 })),
         h("div", { class: "card" }, plot(`Latency at ${status.node}`, [{ name: "median", values: half, now: last(half) }, { name: "99th percentile", values: most, now: last(most) }],
           { unit: " ms", least: 5, empty: "no transactions at this node" })));
+      fill(doubts, inDoubt(status.in_doubt ?? []));
       fill(log, h("h2", null, "Events"), h("div", { class: "card" }, events()));
     },
   };
@@ -44,6 +45,12 @@ export function troubleList(troubles) {
   return h("ul", { class: "troubles", "aria-label": "Problems" }, troubles.map(t =>
     h("li", { class: severities[t.severity] }, h("span", { class: "is " + severities[t.severity] }, t.severity), " ", h("strong", null, t.what),
       (t.affects || t.do) && h("dl", null, t.affects && [h("dt", null, "Affects"), h("dd", null, t.affects)], t.do && [h("dt", null, "Fix"), h("dd", null, commands(t.do))]))));
+}
+
+// inDoubt lists the transactions across groups that are not applied yet.
+function inDoubt(list) {
+  return list.length > 0 && [h("h2", null, "Transactions in doubt"), grid(["Id", "Coordinator", "Group", "Status", "Since", "Expires", "Holds"], list.map(d =>
+    [d.id, d.coordinator, d.group, h("span", { class: d.remedy ? "is bad" : "is idle", title: d.remedy }, d.status), clock(d.since), d.expires ? clock(d.expires) : "–", (d.rows ?? d.tables ?? []).join(", ")]))];
 }
 
 // commands formats the lockstep commands in a text as code.

@@ -28,6 +28,7 @@ func (mon *Monitor) Status() router.ClusterStatus {
 	for i := range s.Groups {
 		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
 	}
+	router.ExplainDoubts(s.Groups, mon.Self.Clock.Now())
 	s.Troubles = router.Diagnose(&s)
 	return s
 }

@@ -120,6 +120,7 @@ type ReplicaReport struct {
 	WantedWhy string       `json:"wanted_why,omitempty"`
 	// TopicTroubles also come only from the primary.
 	TopicTroubles []router.Trouble `json:"topic_troubles,omitempty"`
+	router.Doubts
 
 	Change *router.SchemaChange `json:"schema_change,omitempty"`
 }

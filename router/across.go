@@ -1,0 +1,210 @@
+package router
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"lockstep/engine/across"
+	"lockstep/engine/entry"
+	"lockstep/engine/program"
+	"lockstep/router/callers"
+	"lockstep/router/coordinator"
+	"lockstep/router/parts"
+)
+
+// Across runs transactions across groups; see coordinator.Driver.
+type Across interface {
+	Run(ctx context.Context, t *coordinator.Transaction) (*across.Record, error)
+	Decide(ctx context.Context, group string, id entry.ID, commit bool) (*across.Record, error)
+	Status(ctx context.Context, group string, id entry.ID) (*across.Record, error)
+}
+
+// acrossRequest is a request about a transaction that a local group coordinates.
+type acrossRequest struct {
+	*request
+	srv   *Server
+	local *localGroup
+	id    entry.ID
+}
+
+// callersID returns the id that a key has for the request's caller.
+func (rq *request) callersID(key string) entry.ID {
+	return entry.ID{Key: key, Caller: rq.caller.Who().Name}
+}
+
+// serveAcross calls one of acrossRequest's handlers.
+func (s *Server) serveAcross(rq *request, f *localGroup, id entry.ID, handle func(*acrossRequest, context.Context) *Problem) *Problem {
+	if s.cfg.Across == nil {
+		return &Problem{Code: "not_implemented", Detail: "this node runs no transactions across groups"}
+	}
+	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	defer cancel()
+	s.keyWindow(rq, f)
+	a := &acrossRequest{request: rq, srv: s, local: f, id: id}
+	p := handle(a, ctx)
+	if p != nil {
+		p.ID = a.id.Key
+	}
+	return p
+}
+
+// run executes the transaction in the body.
+func (a *acrossRequest) run(ctx context.Context) *Problem {
+	doc, refusal := a.srv.parts.Parse(a.body.b)
+	if refusal != nil {
+		return refused(refusal)
+	}
+	fingerprint, p := a.identify(doc.ID)
+	if p == nil {
+		p = a.checkCoordinator(ctx)
+	}
+	if p != nil {
+		return p
+	}
+	t := &coordinator.Transaction{Coordinator: a.group, ID: a.id, Fingerprint: fingerprint, Who: a.caller.Who(), Hold: doc.Hold}
+	for _, part := range doc.Parts {
+		if part.Barrier && a.directory != nil && a.directory.On { // the groups check the rights to all other parts
+			if p := permitted(a.caller, callers.Administer, part.Group); p != nil {
+				return p
+			}
+		}
+		t.Parts = append(t.Parts, coordinator.Part{Group: part.Group, As: part.As, Needs: part.Needs, Barrier: part.Barrier, Document: part.Document})
+	}
+	r, err := a.srv.cfg.Across.Run(ctx, t)
+	if err != nil {
+		return locateInParts(acrossProblem(err), doc)
+	}
+	a.observe(r)
+	if r.Status == across.Aborted {
+		return failureOf(r)
+	}
+	return a.answer(r)
+}
+
+// identify sets the id by the same rules as for any transaction.
+func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *Problem) {
+	c := a.srv.getCall(a.local, a.body.b, a.deadline)
+	defer a.srv.putCall(c)
+	c.key, c.spare = a.id.Key, a.srv.idPrefix+"-"+randomHex(8)
+	id, p := c.identify(inDocument)
+	if id.Session != 0 {
+		p = invalidAt("/id", "ids that begin with ls- belong to transactions in one group: use an id of your own")
+	}
+	a.id = a.callersID(id.Key)
+	return c.req.Item.Fingerprint, p
+}
+
+// checkCoordinator keeps a caller from storing outcomes in a group where it has no role. A retry
+// still gets the outcome of what the caller did while it had one.
+func (a *acrossRequest) checkCoordinator(ctx context.Context) *Problem {
+	if a.directory == nil || !a.directory.On || a.caller.May(callers.View, a.group) {
+		return nil
+	}
+	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
+	switch {
+	case err != nil:
+		return acrossProblem(err)
+	case r == nil:
+		return &Problem{Code: "forbidden", Detail: a.caller.Name + " has no role in the group " + a.group + ": send the transaction to the group of one of its parts"}
+	}
+	return nil
+}
+
+// decide commits or aborts a transaction with a hold.
+func (a *acrossRequest) decide(ctx context.Context) *Problem {
+	if wrong := entry.CheckKey(a.id.Key); wrong != "" {
+		return badKey(wrong)
+	}
+	if body := strings.Join(strings.Fields(string(a.body.b)), ""); body != "" && body != "{}" {
+		return &Problem{Code: "malformed", Detail: "this request takes no body"}
+	}
+	commit := a.route == routeCommit
+	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, commit)
+	if errors.Is(err, coordinator.ErrUnknown) && a.id.Caller != "" { // it may predate authentication
+		r, err = a.srv.cfg.Across.Decide(ctx, a.group, entry.ID{Key: a.id.Key}, commit)
+	}
+	if err != nil {
+		return acrossProblem(err)
+	}
+	a.observe(r)
+	switch {
+	case commit && r.Status == across.Aborted:
+		return failureOf(r)
+	case !commit && r.Status == across.Committed:
+		return &Problem{Code: "already_committed", Detail: "the transaction has committed: only another transaction can undo it"}
+	}
+	return a.answer(r)
+}
+
+// status reports how far the transaction is.
+func (a *acrossRequest) status(ctx context.Context) *Problem {
+	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
+	if err == nil && r == nil { // the attempt has just ended without an outcome
+		err = coordinator.ErrUnknown
+	}
+	if err != nil {
+		return acrossProblem(err)
+	}
+	return a.answer(r)
+}
+
+func (a *acrossRequest) observe(r *across.Record) {
+	a.srv.metrics.across.WithLabelValues(r.Status.String()).Observe(time.Since(a.start).Seconds())
+}
+
+// acrossView is a View that knows the transactions that its group coordinates.
+type acrossView interface {
+	Across(id entry.ID) (*across.Record, error)
+}
+
+// isAcross reports whether an id belongs to a transaction across groups.
+func isAcross(v View, id entry.ID) (bool, error) {
+	records, ok := v.(acrossView)
+	if !ok || id.Key == "" {
+		return false, nil
+	}
+	r, err := records.Across(id)
+	return r != nil, err
+}
+
+// acrossProblem converts an error of Across.
+func acrossProblem(err error) (p *Problem) {
+	var part *coordinator.PartError
+	var refusal *program.Refusal
+	switch {
+	case errors.As(err, &part):
+		p = acrossProblem(part.Err)
+		p.Group, p.part = part.Group, &part.Part
+		return p
+	case errors.As(err, &refusal):
+		return refused(refusal)
+	case errors.Is(err, coordinator.ErrRowHeld):
+		return rowHeld()
+	case errors.Is(err, coordinator.ErrGone):
+		return &Problem{Code: "unknown_group", Detail: err.Error()}
+	case errors.Is(err, coordinator.ErrKeyReused):
+		return &Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
+	case errors.Is(err, coordinator.ErrUnknown):
+		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction of yours with this id; to be sure, send the same document under the same id again"}
+	case errors.Is(err, coordinator.ErrNotPrepared):
+		return &Problem{Code: "change_in_progress", Detail: "the transaction is still preparing: commit it when it is prepared"}
+	}
+	return problemOf(err)
+}
+
+// locateInParts makes the pointers in a part's problem refer to what the client sent.
+func locateInParts(p *Problem, doc *parts.Document) *Problem {
+	if p.part == nil || len(p.Errors) == 0 {
+		return p
+	}
+	detail, own := strings.TrimPrefix(p.Detail, p.Errors[0].Pointer+": "), p.Errors
+	p.Errors = nil
+	for _, e := range own {
+		e.Pointer = doc.Locate(*p.part, e.Pointer)
+		p.Errors = append(p.Errors, e)
+	}
+	p.Detail = p.Errors[0].Pointer + ": " + detail
+	return p
+}

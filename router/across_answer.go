@@ -1,0 +1,69 @@
+package router
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/access"
+	"lockstep/engine/across"
+)
+
+// acrossOutcome is the state of a transaction across groups.
+type acrossOutcome struct {
+	ID      string        `json:"id"`
+	Group   string        `json:"group"` // the coordinator
+	Status  string        `json:"status"`
+	Expires time.Time     `json:"expires,omitzero"`
+	Code    string        `json:"code,omitempty"`
+	Message string        `json:"message,omitempty"`
+	Part    *int          `json:"part,omitempty"`
+	Step    string        `json:"step,omitempty"`
+	Parts   []partOutcome `json:"parts,omitempty"`
+}
+
+type partOutcome struct {
+	Group    string          `json:"group"`
+	As       string          `json:"as,omitempty"`
+	Revision uint64          `json:"revision,omitempty"`
+	Result   json.RawMessage `json:"result,omitempty"`
+}
+
+// answer responds with a record.
+func (a *acrossRequest) answer(r *across.Record) *Problem {
+	o, status := acrossOutcome{ID: a.id.Key, Group: a.group, Status: r.Status.String()}, fasthttp.StatusOK
+	for _, part := range r.Parts {
+		shown := partOutcome{Group: part.Group.Name, As: part.As}
+		if r.Status != across.Aborted {
+			shown.Revision, shown.Result = part.Revision, part.Result
+		}
+		if shown.Group == a.group && shown.Revision != 0 {
+			a.srv.stamp(a.request, shown.Revision)
+		}
+		o.Parts = append(o.Parts, shown)
+	}
+	switch r.Status {
+	case across.Prepared:
+		o.Expires = time.UnixMilli(r.DeadlineMillis).UTC()
+		if a.route == routeTransactions {
+			status = fasthttp.StatusAccepted
+		}
+	case across.Aborted:
+		p := failureOf(r)
+		o.Code, o.Message, o.Part, o.Step = p.Code, p.Detail, p.part, p.Step
+	}
+	a.srv.stampPrimary(a.request, a.local)
+	return a.srv.answerDocument(a.request, status, o)
+}
+
+// failureOf is an aborted transaction as a problem.
+func failureOf(r *across.Record) *Problem {
+	f := r.Failure
+	p := &Problem{aborted: f.Code != access.Code, Code: f.Code, Detail: f.Message, Step: f.Step}
+	if f.Part >= 0 {
+		part := &r.Parts[f.Part]
+		p.Group, p.Revision, p.part = part.Group.Name, part.PreparedAt, &f.Part
+	}
+	return p
+}

@@ -1,0 +1,127 @@
+package node_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/router"
+	"lockstep/testdata/bank"
+)
+
+const (
+	euTransactions = "/v1/groups/eu/transactions"
+	usTransactions = "/v1/groups/us/transactions"
+	depositOne     = `{"id": "one", "procedure": "deposit", "params": {"id": "a", "amount": 1}}`
+)
+
+// createRegions creates the banks eu and us on one node each. Both have 100 in the account a.
+func (m *member) createRegions(eu, us string) {
+	for group, node := range map[string]string{"eu": eu, "us": us} {
+		m.must("POST", "/v1/groups", fmt.Sprintf(`{"name": %q, "nodes": [%q]}`, group, node))
+		m.must("PUT", "/v1/groups/"+group+"/schema", bank.Schema)
+		m.must("POST", "/v1/groups/"+group+"/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
+	}
+}
+
+// bothDeposits pays 10 into eu's account, and a computed amount into that of us.
+func bothDeposits(fields, amount string) string {
+	return fmt.Sprintf(`{%s, "parts": [{"group": "eu", "procedure": "deposit", "params": {"id": "a", "amount": 10}, "as": "balance"},
+		{"group": "us", "procedure": "deposit", "params": {"id": "a"}, "with": {"amount": %q}}]}`, fields, amount)
+}
+
+// expecter returns a function that sends a request with a token and checks the answer.
+func (m *member) expecter(token string) func(method, path, body string, status int, texts ...string) {
+	return func(method, path, body string, status int, texts ...string) {
+		m.t.Helper()
+		got, answer := m.as(token, method, path, body)
+		ok := got == status
+		for _, text := range texts {
+			ok = ok && strings.Contains(answer, text)
+		}
+		if !ok {
+			m.t.Errorf("%s %s: %d %s, want %d with %q", method, path, got, answer, status, texts)
+		}
+	}
+}
+
+// No node has both groups, and the one that takes the requests has neither.
+func TestPartsOverHTTP(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 3, 1)[2]
+	m.createRegions("n1", "n2")
+	expect := m.expecter("")
+	for range 2 {
+		expect("POST", euTransactions, bothDeposits(`"id": "paid"`, "balance / 10"), 200, `"status":"committed"`, `"result":110`, `"result":111`)
+		expect("POST", euTransactions, bothDeposits(`"id": "bad"`, "-1"), 409, `"code":"bad_amount"`, `"group":"us"`, `"part":1`)
+	}
+	expect("GET", euTransactions+"/paid", "", 200, `"as":"balance","revision":`)
+	expect("GET", euTransactions+"/bad", "", 200, `"status":"aborted"`, `"part":1`)
+	expect("POST", euTransactions, bothDeposits(`"id": "paid"`, "1"), 422, "idempotency_key_reused")
+	expect("POST", euTransactions, `{"id": "paid", "steps": []}`, 422, "idempotency_key_reused")
+	expect("POST", euTransactions, bothDeposits(`"id": "type"`, "balance > 0"), 422, `"pointer":"/parts/1/with/amount"`)
+	expect("POST", euTransactions, bothDeposits(`"id": "zero"`, "balance / 0"), 409, `"step":"with.amount"`)
+	expect("POST", euTransactions, `{"parts": [{"group": "asia", "steps": []}]}`, 404, "unknown_group", `"group":"asia"`)
+	expect("POST", euTransactions+"/none/commit", "", 404, "unknown_transaction")
+	if _, _, text := m.ask("POST", euTransactions, "application/x-ndjson", []byte(`{"parts": []}`)); !strings.Contains(text, "its own request") {
+		t.Errorf("in a stream: %s", text)
+	}
+
+	expect("POST", euTransactions, bothDeposits(`"id": "held", "hold": "1m"`, "5"), 202, `"status":"prepared"`, `"expires"`, `"result":116`)
+	expect("GET", euTransactions+"/held", "", 200, `"status":"prepared"`)
+	expect("GET", "/v1/groups/us/tables/accounts/rows?key=a", "", 200, `"balance":111`)
+	expect("POST", usTransactions, depositOne, 409, `"code":"row_held","outcome":"not_applied","retryable":true`)
+	m.untilStatus("both parts in doubt", func(s *router.ClusterStatus) bool {
+		return len(s.InDoubt) == 2 && !s.InDoubt[1].Expires.IsZero() && len(s.InDoubt[1].Rows) > 0 && trouble(s, "in doubt") == nil
+	})
+	for range 2 {
+		expect("POST", euTransactions+"/held/commit", "", 200, `"status":"committed"`)
+		expect("POST", euTransactions+"/held/abort", "", 409, "already_committed")
+		expect("POST", usTransactions, depositOne, 200, `"result":117`)
+	}
+	expect("POST", euTransactions, bothDeposits(`"id": "undone", "hold": "1m"`, "5"), 202)
+	for range 2 {
+		expect("POST", euTransactions+"/undone/abort", "", 200, `"status":"aborted"`)
+		expect("POST", euTransactions+"/undone/commit", "", 409, "aborted_by_caller")
+	}
+	expect("POST", euTransactions, bothDeposits(`"id": "late", "hold": "300ms"`, "5"), 202)
+	m.showsText(euTransactions+"/late", "hold_expired")
+	expect("POST", euTransactions+"/late/commit", "", 409, "hold_expired")
+	m.untilStatus("nothing in doubt", func(s *router.ClusterStatus) bool { return len(s.InDoubt) == 0 })
+	expect("POST", euTransactions, bothDeposits(`"id": "last"`, "1"), 200, `"result":130`, `"result":118`)
+}
+
+func TestPartsWithoutACoordinatorAreReported(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 3, 1)
+	m := nodes[0]
+	m.createRegions("n3", "n1")
+	m.must("POST", euTransactions, bothDeposits(`"id": "held", "hold": "1m"`, "5"))
+	nodes[2].crash()
+	m.untilStatus("the stuck part", func(s *router.ClusterStatus) bool { return trouble(s, "its part in us is prepared") != nil })
+	m.awaitMetric(`lockstep_group_in_doubt_stuck{group="us"} 1`)
+}
+
+func TestPartsNeedRights(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	m.createRegions("n1", "n1")
+	early := bothDeposits(`"id": "early"`, "5")
+	m.must("POST", euTransactions, early)
+	for _, group := range []string{"eu", "us"} {
+		m.must("PUT", "/v1/roles/"+group, fmt.Sprintf(`{"role": %q, "group": %[1]q, "call": [{"procedure": "deposit"}]}`, group))
+	}
+	admin := m.expecter(m.grant("", "root", "admin"))
+	local, global := m.expecter(m.grant("", "local", "eu")), m.expecter(m.grant("", "global", "eu", "us"))
+	admin("PUT", "/v1/auth", `{"enabled": true}`, 200)
+	global("POST", euTransactions, early, 200, `"result":110`)
+
+	held := bothDeposits(`"id": "held", "hold": "1m"`, "5")
+	local("POST", euTransactions, held, 403, `"group":"us"`, `"part":1`)
+	local("POST", usTransactions, held, 403, "no role in the group us")
+	local("POST", euTransactions, `{"parts": [{"group": "eu", "barrier": true}]}`, 403, "admin")
+	global("POST", euTransactions, held, 202, `"result":120`)
+	local("POST", euTransactions+"/held/abort", "", 404)
+	local("GET", euTransactions+"/held", "", 404)
+	global("POST", euTransactions+"/held/commit", "", 200)
+}

@@ -1,0 +1,10 @@
+// Package parts reads the document of a transaction across groups.
+//
+//	body ─► Parser.Parse ─► Document ─► Part.Document(earlier results) ─► an ordinary transaction
+//
+// Parse checks everything that doesn't depend on a schema, including the expressions of "with".
+// They see results as json values, exactly as the client does. So a document means the same on
+// every node, whichever groups have copies there.
+//
+// The package never checks a part against its group's schema, and executes nothing.
+package parts
