@@ -20,7 +20,7 @@ import (
 )
 
 func (a *app) backupCommand() *cobra.Command {
-	return a.parentCommand("backup", "List and verify backups, and create an encryption key", a.backupList(), a.backupVerify(), a.backupKey())
+	return a.parentCommand("backup", "List and verify backups, and create an encryption key", a.backupList(), a.backupCut(), a.backupVerify(), a.backupKey())
 }
 
 func (a *app) backupList() *cobra.Command {

@@ -48,9 +48,9 @@ func (f *restoreFlags) check() error {
 
 func (a *app) restoreCommand() *cobra.Command {
 	var f restoreFlags
-	var group string
+	var group, cutFile, suffix string
 	c := &cobra.Command{
-		Use:   "restore FILE… --group NAME",
+		Use:   "restore FILE… (--group NAME | --cut FILE)",
 		Short: "Create a new group from a backup",
 		Long: `Create a new group from a backup or any recording (lockstep replay export), in any
 cluster. The file is checked first. Then a node executes it and compares its digests.
@@ -62,18 +62,29 @@ files, such as full backups and the logs between them, the command picks those i
 The new group's revisions jump by a million, so that no old revision is reused. An
 existing group is never changed, and an interrupted restore leaves nothing behind.
 
-The pattern 'bank-*' means the backups of the group bank, not those of bank-noon.`,
+The pattern 'bank-*' means the backups of the group bank, not those of bank-noon.
+
+--cut restores several groups at one consistent point (lockstep backup cut).`,
 		Example: `  lockstep restore bank.lockstep --group bank
   lockstep restore bank.lockstep --group bank-noon --at 2026-01-31T12:00:00Z
   lockstep restore 'backups/bank-*' --group bank-noon --at 2026-01-31T12:00:00Z
-  lockstep restore 's3://backups/bank-*' --group bank --identity backup.key`,
+  lockstep restore 's3://backups/bank-*' --group bank --identity backup.key
+  lockstep restore 'backups/*' --cut friday.json --suffix -friday`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
-			if group == "" {
+			switch {
+			case cutFile != "" && (group != "" || f.At != ""):
+				return usagef("--cut names the groups and revisions: leave out --group and --at")
+			case cutFile == "" && suffix != "":
+				return usagef("--suffix needs --cut")
+			case cutFile == "" && group == "":
 				return usagef("name the new group with --group NAME")
 			}
 			if err := f.check(); err != nil {
 				return err
+			}
+			if cutFile != "" {
+				return a.restoreCut(cmd, &f, args, cutFile, suffix)
 			}
 			return a.restore(cmd, &f, args, group)
 		}),
@@ -81,6 +92,8 @@ The pattern 'bank-*' means the backups of the group bank, not those of bank-noon
 	f.flags(c)
 	f.from.flags(c)
 	c.Flags().StringVar(&group, "group", "", "the `NAME` of the new group")
+	c.Flags().StringVar(&cutFile, "cut", "", "restore all groups of the cut in this `FILE`")
+	c.Flags().StringVar(&suffix, "suffix", "", "with --cut: append `TEXT` to the names of the groups")
 	c.Flags().StringVar(&f.At, "at", "", "the last `REVISION` to restore, or a TIME such as 2026-01-31T12:00:00Z")
 	return c
 }
@@ -101,6 +114,11 @@ func (a *app) restore(cmd *cobra.Command, f *restoreFlags, names []string, group
 	if files, err = filesToRestore(files, f.At); err != nil {
 		return err
 	}
+	return a.restoreFiles(cmd, f, files, group)
+}
+
+// restoreFiles checks the files and sends them as one recording.
+func (a *app) restoreFiles(cmd *cobra.Command, f *restoreFlags, files []*backups.File, group string) error {
 	var n atomic.Uint64
 	var size uint64
 	var parts []io.Reader

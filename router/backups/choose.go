@@ -54,3 +54,9 @@ func (f *File) pattern(group string) string {
 	dir, _ := filepath.Split(f.name)
 	return dir + group + "-*"
 }
+
+// WholeUpTo reports whether a file has a whole state from the given run or an earlier one.
+func WholeUpTo(name string, run uint64) bool {
+	b, ok := read(name)
+	return ok && !b.Log && b.run <= run
+}

@@ -1,0 +1,234 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/router/backups"
+	"lockstep/router/client"
+	"lockstep/txlog/outfile"
+)
+
+const (
+	// cutHold is the longest time for which a cut holds updates, even if the command is killed.
+	cutHold = 3 * time.Second
+	// cutPatience outlasts the longest hold of another transaction. cutPause lies between two tries.
+	cutPatience = 6 * time.Minute
+	cutPause    = time.Second
+)
+
+// cut names revisions that several groups had at one instant, when no transaction across them was
+// half applied.
+type cut struct {
+	Time   time.Time  `json:"time"`
+	Groups []cutPoint `json:"groups"`
+}
+
+// cutPoint is a group's revision in a cut. The owner identifies the backups that lead there.
+type cutPoint struct {
+	Group    string `json:"group"`
+	Revision uint64 `json:"revision"`
+	backups.Owner
+}
+
+func (a *app) backupCut() *cobra.Command {
+	var f taskFlags
+	var out string
+	c := &cobra.Command{
+		Use:   "cut GROUP GROUP… --out FILE",
+		Short: "Back up several groups at one consistent point",
+		Long: `Back up several groups, so that every transaction across them is restored completely or
+not at all. The command runs each group's backup, holds their updates for a moment to
+note their revisions, and runs the backups again to save the log up to there.
+
+FILE gets the revisions, for lockstep restore --cut. The data goes to backup.dir.`,
+		Example: `  lockstep backup cut eu us --out friday.json`,
+		Args:    cobra.MinimumNArgs(2),
+		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
+			if out == "" {
+				return usagef("name the file for the cut with --out FILE")
+			}
+			if !cmd.Flags().Changed("timeout") {
+				f.conn.timeout = operationTimeout
+			}
+			return a.writeCut(cmd, &f, slices.Compact(slices.Sorted(slices.Values(args))), out)
+		}),
+	}
+	f.conn.flags(c)
+	f.form.flag(c)
+	c.Flags().StringVar(&out, "out", "", "the `FILE` to write; - is standard output")
+	return c
+}
+
+func (a *app) writeCut(cmd *cobra.Command, f *taskFlags, groups []string, out string) error {
+	target, err := a.outFile(out, outfile.Create)
+	if err != nil {
+		return usagef("--out: %w", err)
+	}
+	defer target.Discard()
+	f.conn.needsMajority(cmd)
+	ctx, cl, release, err := f.conn.open(cmd)
+	if err != nil {
+		return err
+	}
+	defer release()
+	c, err := a.backUpCut(ctx, cl, groups)
+	if err != nil {
+		return err
+	}
+	doc, err := json.Marshal(c)
+	if err != nil {
+		return err
+	}
+	if _, err = fmt.Fprintf(target, "%s\n", doc); err == nil {
+		err = target.Commit()
+	}
+	if err != nil || isOutput(out) {
+		return err
+	}
+	return a.show(f.form, doc, func(w io.Writer) error {
+		t := newTable(w, "GROUP", "REVISION")
+		for _, p := range c.Groups {
+			t.add(p.Group, p.Revision)
+		}
+		return t.write(w)
+	})
+}
+
+// backUpCut takes a cut between two backups of each group. The first has a state before the cut,
+// and the second has the log from there.
+func (a *app) backUpCut(ctx context.Context, cl *client.Client, groups []string) (c cut, err error) {
+	before := make([]*client.TaskRun, len(groups))
+	for i, group := range groups {
+		if before[i], err = a.runBackup(ctx, cl, group); err != nil {
+			return c, err
+		}
+	}
+	if c, err = a.awaitCut(ctx, cl, groups); err != nil {
+		return c, err
+	}
+	for i := range c.Groups {
+		p := &c.Groups[i]
+		for reached := false; !reached; { // a run may have begun before the cut, or on a copy that lags
+			if _, err := a.runBackup(ctx, cl, p.Group); err != nil {
+				return c, err
+			}
+			task, err := cl.Task(ctx, p.Group, "backup")
+			if err != nil {
+				return c, err
+			}
+			if reached, err = p.reachedBy(task.Runs, before[i].ID); err != nil {
+				return c, err
+			}
+		}
+		if err := p.checkBase(ctx, cl, before[i]); err != nil {
+			return c, err
+		}
+	}
+	return c, nil
+}
+
+func (a *app) runBackup(ctx context.Context, cl *client.Client, group string) (*client.TaskRun, error) {
+	for {
+		run, err := a.runTask(ctx, cl, &taskFlags{group: group}, "backup", true)
+		if err != nil {
+			return nil, err
+		}
+		if run.Status != "running" || ctx.Err() != nil {
+			return run, runError(run, true)
+		}
+	}
+}
+
+// awaitCut tries again while other transactions hold rows.
+func (a *app) awaitCut(ctx context.Context, cl *client.Client, groups []string) (cut, error) {
+	defer a.waiting("waiting for the transactions across " + strings.Join(groups, ", "))()
+	ctx, cancel := context.WithTimeout(ctx, cutPatience)
+	defer cancel()
+	for {
+		c, err := takeCut(ctx, cl, groups)
+		if !client.HasCode(err, "row_held") {
+			return c, err
+		}
+		select {
+		case <-ctx.Done():
+			return c, err
+		case <-time.After(cutPause):
+		}
+	}
+}
+
+// takeCut reads the revisions while a barrier is prepared in every group. The commit proves that
+// the barriers stood all that time. Its own revisions would not do: once two groups are released, a
+// third could record the commit of a later transaction between them.
+func takeCut(ctx context.Context, cl *client.Client, groups []string) (cut, error) {
+	t := client.Across{ID: client.NewID(), Hold: cutHold}
+	for _, group := range groups {
+		t.Parts = append(t.Parts, client.Part{Group: group, Barrier: true})
+	}
+	if _, err := cl.TransactAcross(ctx, groups[0], t); err != nil {
+		return cut{}, err
+	}
+	c := cut{Time: time.Now().UTC().Truncate(time.Millisecond)}
+	for _, group := range groups {
+		r, err := cl.Query(ctx, group, []byte(`{"steps": [{"let": {"cut": "true"}}], "return": "cut"}`), client.ReadOptions{})
+		if err != nil {
+			_, abortErr := cl.Abort(ctx, groups[0], t.ID)
+			return c, errors.Join(err, abortErr)
+		}
+		c.Groups = append(c.Groups, cutPoint{Group: group, Revision: r.Revision})
+	}
+	_, err := cl.Commit(ctx, groups[0], t.ID)
+	return c, err
+}
+
+// reachedBy reports whether the runs after the given one saved the log up to the point, and notes
+// whose log it is. The runs are ordered newest first. A gap is an error.
+func (p *cutPoint) reachedBy(runs []client.TaskRun, after uint64) (bool, error) {
+	for _, run := range slices.Backward(runs) {
+		if run.ID <= after || run.Status != "done" {
+			continue
+		}
+		var saved struct {
+			Log  string
+			Next struct{ Revision uint64 }
+		}
+		if err := decodeAnswer(run.Result, &saved); err != nil {
+			return false, err
+		}
+		if saved.Log == "" {
+			return false, fmt.Errorf("the backup of %s lacks the log up to the cut, because the log was compacted or the task moved to another node: repeat the command, if possible under less load", p.Group)
+		}
+		if saved.Next.Revision >= p.Revision {
+			p.Owner = backups.OwnerOf(saved.Log)
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// checkBase makes sure that retention has left a whole state from before the point.
+func (p *cutPoint) checkBase(ctx context.Context, cl *client.Client, before *client.TaskRun) error {
+	doc, err := cl.Backups(ctx, p.Group)
+	if err != nil {
+		return err
+	}
+	var list struct{ Backups []struct{ Name string } }
+	if err := decodeAnswer(doc, &list); err != nil {
+		return err
+	}
+	for _, b := range list.Backups {
+		if backups.OwnerOf(b.Name) == p.Owner && backups.WholeUpTo(b.Name, before.ID) {
+			return nil
+		}
+	}
+	return fmt.Errorf("no backup of %s from before the cut is left: raise backup.keep or backup.max_age on node %s", p.Group, before.Node)
+}
