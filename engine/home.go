@@ -21,7 +21,8 @@ type Home struct {
 	// must be higher.
 	Revision, Epoch uint64
 	// Another means that the state becomes that of another group, whose nodes have never
-	// held any of its tasks. Its push consumers are paused.
+	// held any of its tasks. Its push consumers are paused, and it has no share in undecided
+	// transactions across groups.
 	Another bool
 }
 
@@ -51,6 +52,7 @@ func (m *Machine) MoveTo(h Home) error {
 		m.tasks.list = nil
 		m.discardParts()
 		m.rows.begin()
+		m.coordinator.Detach()
 		if err := topic.PausePush(overlayRecords{&m.executor}, m.topicEnv()); err != nil {
 			return err
 		}

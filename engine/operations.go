@@ -26,6 +26,8 @@ func formatFor(prog *program.Program) uint32 {
 func (e *executor) runOperation(op *program.Operation) (result value.Value, abort *program.Abort, err error) {
 	var cost uint64
 	switch subject, _, _ := strings.Cut(op.Name, "."); subject {
+	case "loss":
+		err = e.runLoss(op.Name)
 	case "topic":
 		result, cost, err = topic.Run(overlayRecords{e}, e.topicEnv(), op, e.frame.Slots[0])
 	case "coordinator":

@@ -186,7 +186,7 @@ func needs(r route, m methods) callers.Right {
 		if m != get {
 			return callers.Administer
 		}
-	case routeTokens, routeToken, routeCallers, routeCaller, routeRoles, routeRole, routeAudit, routeExport, routeTrust, routeSkip, routeRecover, routeRestore:
+	case routeTokens, routeToken, routeCallers, routeCaller, routeRoles, routeRole, routeAudit, routeExport, routeTrust, routeSkip, routeRepair, routeRecover, routeRestore:
 		return callers.Administer
 	case routeSchema, routeRestoreDrop:
 		if m != get {

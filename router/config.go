@@ -40,6 +40,8 @@ type Config struct {
 	Backups Backups
 	// Across runs transactions across groups. It is optional.
 	Across Across
+	// Repairs applies the parts of such transactions that a recovery has lost. It is optional.
+	Repairs Repairs
 	// Tracer starts request spans. If nil, tracing is off and costs nothing.
 	Tracer trace.Tracer
 	// Registry is served at /metrics, so other parts of the node can add their metrics. If nil, the

@@ -151,6 +151,9 @@ func unknownGroup(name string) *Problem {
 
 // verify compares a group's replicas.
 func (s *Server) verify(rq *request) *Problem {
+	if p := s.awaitPrimary(rq); p != nil {
+		return p
+	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
 	report, err := s.cfg.Cluster.Verify(ctx, rq.group)

@@ -751,6 +751,59 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/Group'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/repair:
+    parameters: [{$ref: '#/components/parameters/group'}]
+    get:
+      tags: [recovery]
+      operationId: listMissingParts
+      summary: The parts of committed transactions across groups that a recovery has lost
+      responses:
+        '200':
+          description: Oldest first
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [missing]
+                properties:
+                  more: {type: integer, description: How many are not listed}
+                  searching: {type: boolean, description: Some groups have not answered yet}
+                  missing:
+                    type: array
+                    items:
+                      type: object
+                      required: [revision, id, coordinator, since, documents]
+                      properties:
+                        revision: {type: integer, description: Of the lost prepare}
+                        id: {type: string}
+                        caller: {type: string}
+                        coordinator: {type: string}
+                        since: {type: string, format: date-time}
+                        documents: {type: array, items: {}, description: The group's parts as ordinary transactions}
+        default: {$ref: '#/components/responses/Problem'}
+    post:
+      tags: [recovery]
+      operationId: repairPart
+      summary: Apply or discard a missing part, at most once
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object, required: [revision], properties: {revision: {type: integer}, discard: {type: boolean}}}
+      responses:
+        '200':
+          description: The part is no longer missing
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, status, revision]
+                properties:
+                  id: {type: string}
+                  status: {type: string, enum: [applied, discarded]}
+                  revision: {type: integer}
+                  results: {type: array, items: {}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/recover:
     parameters: [{$ref: '#/components/parameters/group'}]
     get:

@@ -111,6 +111,7 @@ var ruleTable = [...]rule{
 	{"node_draining", 409, "The node is draining or drained", false, notApplied, false},
 	{"node_dedicated", 409, "The node is reserved for another group", false, notApplied, false},
 	{"node_in_use", 409, "The node is in use", false, notApplied, false},
+	{"in_doubt", 409, "A transaction across groups is unfinished", false, notApplied, false},
 	{"quorum_present", 409, "The group has its majority", false, notApplied, false},
 	{"no_copy", 409, "No copy of the group answers", false, notApplied, false},
 	{"quorum_at_risk", 409, "The group would be left without a majority", false, notApplied, false},

@@ -35,6 +35,7 @@ const (
 	routeChanges
 	routeTrust
 	routeSkip
+	routeRepair
 	routeRecover
 	routeRestore
 	routePrimary
@@ -133,6 +134,7 @@ var routeTable = [routeCount]routeSpec{
 	routeChanges:      {"changes", get},
 	routeTrust:        {"trust", post},
 	routeSkip:         {"skip", post},
+	routeRepair:       {"repair", get | post},
 	routeRecover:      {"recover", get | post},
 	routeRestore:      {"restore", post},
 	routePrimary:      {"primary", post},
@@ -324,6 +326,8 @@ func routeWithin(segments []string) route {
 			return routeTrust
 		case "skip":
 			return routeSkip
+		case "repair":
+			return routeRepair
 		case "recover":
 			return routeRecover
 		case "restore":

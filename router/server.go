@@ -378,12 +378,11 @@ func (s *Server) serveGroup(rq *request) *Problem {
 		return s.serveAcross(rq, f, rq.callersID(rq.arg), (*acrossRequest).decide)
 	case routeTrust:
 		return s.trust(rq)
+	case routeRepair:
+		return s.repair(rq)
 	case routeSkip:
 		return s.skip(rq)
 	case routeVerify:
-		if p := s.awaitPrimary(rq); p != nil {
-			return p
-		}
 		return s.verify(rq)
 	case routeQuery:
 		return s.read(rq, f, s.query)

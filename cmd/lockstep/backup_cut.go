@@ -25,9 +25,9 @@ const (
 	cutPause    = time.Second
 )
 
-// cut names revisions that several groups had at one instant, when no transaction across them was
+// groupCut names revisions that several groups had at one instant, when no transaction across them was
 // half applied.
-type cut struct {
+type groupCut struct {
 	Time   time.Time  `json:"time"`
 	Groups []cutPoint `json:"groups"`
 }
@@ -105,7 +105,7 @@ func (a *app) writeCut(cmd *cobra.Command, f *taskFlags, groups []string, out st
 
 // backUpCut takes a cut between two backups of each group. The first has a state before the cut,
 // and the second has the log from there.
-func (a *app) backUpCut(ctx context.Context, cl *client.Client, groups []string) (c cut, err error) {
+func (a *app) backUpCut(ctx context.Context, cl *client.Client, groups []string) (c groupCut, err error) {
 	before := make([]*client.TaskRun, len(groups))
 	for i, group := range groups {
 		if before[i], err = a.runBackup(ctx, cl, group); err != nil {
@@ -149,7 +149,7 @@ func (a *app) runBackup(ctx context.Context, cl *client.Client, group string) (*
 }
 
 // awaitCut tries again while other transactions hold rows.
-func (a *app) awaitCut(ctx context.Context, cl *client.Client, groups []string) (cut, error) {
+func (a *app) awaitCut(ctx context.Context, cl *client.Client, groups []string) (groupCut, error) {
 	defer a.waiting("waiting for the transactions across " + strings.Join(groups, ", "))()
 	ctx, cancel := context.WithTimeout(ctx, cutPatience)
 	defer cancel()
@@ -169,15 +169,15 @@ func (a *app) awaitCut(ctx context.Context, cl *client.Client, groups []string) 
 // takeCut reads the revisions while a barrier is prepared in every group. The commit proves that
 // the barriers stood all that time. Its own revisions would not do: once two groups are released, a
 // third could record the commit of a later transaction between them.
-func takeCut(ctx context.Context, cl *client.Client, groups []string) (cut, error) {
+func takeCut(ctx context.Context, cl *client.Client, groups []string) (groupCut, error) {
 	t := client.Across{ID: client.NewID(), Hold: cutHold}
 	for _, group := range groups {
 		t.Parts = append(t.Parts, client.Part{Group: group, Barrier: true})
 	}
 	if _, err := cl.TransactAcross(ctx, groups[0], t); err != nil {
-		return cut{}, err
+		return groupCut{}, err
 	}
-	c := cut{Time: time.Now().UTC().Truncate(time.Millisecond)}
+	c := groupCut{Time: time.Now().UTC().Truncate(time.Millisecond)}
 	for _, group := range groups {
 		r, err := cl.Query(ctx, group, []byte(`{"steps": [{"let": {"cut": "true"}}], "return": "cut"}`), client.ReadOptions{})
 		if err != nil {

@@ -59,6 +59,9 @@ func TestACutKeepsTheTotal(t *testing.T) {
 		}
 	}
 	must(t, "restore", all, "--cut", file, "--suffix", "-cut")
+	if out := must(t, "group", "repair", "us-cut", "--apply"); out != "No part is known to be missing.\n" {
+		t.Errorf("a restored group needs repair: %s", out)
+	}
 	// The barriers are gone, or this would be held.
 	if _, err := cl.TransactAcross(t.Context(), "us-cut", client.Across{Parts: []client.Part{add("bank-cut", -1), add("us-cut", 1)}}); err != nil {
 		t.Fatal(err)

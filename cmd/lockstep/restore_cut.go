@@ -53,7 +53,7 @@ func (a *app) restoreCut(cmd *cobra.Command, f *restoreFlags, names []string, fi
 	return nil
 }
 
-func readCut(file string) (c cut, err error) {
+func readCut(file string) (c groupCut, err error) {
 	in, err := os.Open(file)
 	if err != nil {
 		return c, err
@@ -68,7 +68,7 @@ func readCut(file string) (c cut, err error) {
 	return c, nil
 }
 
-func checkNewGroups(cmd *cobra.Command, conn *connection, c cut, suffix string) error {
+func checkNewGroups(cmd *cobra.Command, conn *connection, c groupCut, suffix string) error {
 	ctx, cl, release, err := conn.open(cmd)
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ var layers = []string{
 	"bench/...",
 	"router/node", // the composition root
 	"router/node/nodetest",
+	"router/node/repair",
 	"router/node/recovery",
 	"router/node/reconcile",
 	"router/node/workload",

@@ -4,6 +4,8 @@ import "lockstep/engine/lang"
 
 // operations declares the operations by name. It is read-only. Durations are in milliseconds.
 var operations = map[string]operationType{
+	"loss.report":  {0, []Param{scalarParam("request", lang.KBytes)}, nil},
+	"loss.repair":  {0, []Param{scalarParam("request", lang.KBytes)}, nil},
 	"part.prepare": {0, []Param{scalarParam("request", lang.KBytes)}, nil},
 	"part.decide":  {0, []Param{scalarParam("request", lang.KBytes)}, nil},
 

@@ -12,6 +12,7 @@ import (
 	"lockstep/router/node/due"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/repair"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/supervisor"
 	"lockstep/router/node/topics"
@@ -41,6 +42,7 @@ func (n hooks) ReplicaOpened(c *replica.Replica) {
 	n.self.Go(func() { due.Run(n.self, c, "topics", topics.Housekeeping) })
 	n.self.Go(func() { n.leadership.RecordPrimaries(c) })
 	n.self.Go(func() { n.workload.WatchTasks(c) })
+	n.self.Go(func() { n.repairer.Watch(c) })
 }
 
 // CompleteReport adds to this node's report what the upper parts know.
@@ -58,6 +60,7 @@ func (n hooks) CompletePrimaryReport(c *replica.Replica, r *monitor.ReplicaRepor
 	n.membership.AddToReport(c, r)
 	r.TopicTroubles = topics.Troubles(n.self, c)
 	r.Doubts = doubts.Recent(n.self, c)
+	repair.AddToReport(c, &r.Doubts)
 }
 
 // Answer passes another node's question to the part that can answer it.
@@ -67,6 +70,8 @@ func (n hooks) Answer(ctx context.Context, q remote.Question) (any, error) {
 		return n.backups.ListLocal(ctx, q.Group), nil
 	case "backup":
 		return n.backups.CheckLocal(ctx, q.Document)
+	case repair.OpManifests, repair.OpUnfinished:
+		return n.repairer.Answer(ctx, q)
 	case "history":
 		return n.supervisor.AnswerHistory(q)
 	case "explain":

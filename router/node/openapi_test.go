@@ -65,12 +65,12 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		t.Error(err)
 	}
 	// A healthy group refuses these. Package router checks their types against the description.
-	if refused := []string{"planRecovery", "recoverGroup", "skipTransaction", "trustCopy"}; !slices.Equal(c.Unseen(), refused) {
+	if refused := []string{"planRecovery", "recoverGroup", "repairPart", "skipTransaction", "trustCopy"}; !slices.Equal(c.Unseen(), refused) {
 		t.Errorf("never succeeded: %v; want only %v", c.Unseen(), refused)
 	}
 }
 
-var refusedWhileWell = regexp.MustCompile(`/(recover|trust|skip)$`)
+var refusedWhileWell = regexp.MustCompile(`/(recover|repair|trust|skip)$`)
 
 // describedSteps are requests, and after two spaces their bodies.
 const describedSteps = `
@@ -144,6 +144,8 @@ POST /v1/groups/bank/primary  {"node": "n2"}
 POST /v1/groups/bank/primary  {"node": "n1"}
 POST /v1/groups/bank/trust  {"node": "n1"}
 POST /v1/groups/bank/skip  {"revision": 2, "reason": "none"}
+GET /v1/groups/bank/repair
+POST /v1/groups/bank/repair  {"revision": 2}
 GET /v1/groups/bank/recover
 POST /v1/groups/bank/recover  {"token": "none"}
 GET /v1/groups

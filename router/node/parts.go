@@ -16,6 +16,7 @@ import (
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/recovery"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/repair"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/supervisor"
 	"lockstep/router/node/verify"
@@ -44,6 +45,7 @@ type parts struct {
 	workload   *workload.Runner
 	reconciler *reconcile.Reconciler
 	recovery   *recovery.Planner
+	repairer   *repair.Repairer
 }
 
 // wire creates the parts above the catalog and connects them. None of them runs yet.
@@ -126,5 +128,8 @@ func (n *Node) wire() (err error) {
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Monitor: n.monitor,
 		Reconciler: n.reconciler,
 	})
+	n.repairer = &repair.Repairer{
+		Driver: n.crossing.Driver, Groups: n.crossing.Groups, Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
+	}
 	return nil
 }

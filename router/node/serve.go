@@ -23,6 +23,7 @@ import (
 	"lockstep/router/node/reconcile"
 	"lockstep/router/node/recovery"
 	"lockstep/router/node/remote"
+	"lockstep/router/node/repair"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/service"
 	"lockstep/router/node/supervisor"
@@ -100,6 +101,7 @@ type (
 		*backup.Manager
 		*reconcile.Reconciler
 		*recovery.Planner
+		repairer *repair.Repairer
 	}
 	policiesAPI struct {
 		*placer.Placer
@@ -111,6 +113,14 @@ type (
 	}
 )
 
+// DeleteGroup deletes a group unless a transaction across groups still needs it.
+func (c *clusterAPI) DeleteGroup(ctx context.Context, group string, wait bool) (router.Removal, error) {
+	if err := c.repairer.MayDelete(ctx, group); err != nil {
+		return router.Removal{}, err
+	}
+	return c.Admin.DeleteGroup(ctx, group, wait)
+}
+
 // newRouter puts the HTTP interface in front of the parts.
 func (n *Node) newRouter() error {
 	own := &n.self.Config
@@ -121,11 +131,11 @@ func (n *Node) newRouter() error {
 	cfg := router.Defaults()
 	cfg.Cluster = &clusterAPI{
 		n.catalog, n.replicas, n.monitor, n.exporter, n.leadership, n.verifier,
-		n.admin, n.joiner, n.backups, n.reconciler, n.recovery,
+		n.admin, n.joiner, n.backups, n.reconciler, n.recovery, n.repairer,
 	}
 	cfg.Policies, cfg.Readers = &policiesAPI{n.placer, n.supervisor}, &readersAPI{n.placer, n.remote}
 	cfg.Forwarder, cfg.Tasks, cfg.Settings, cfg.Backups = n.remote, n.workload, n.admin, n.backups
-	cfg.Across = n.crossing
+	cfg.Across, cfg.Repairs = n.repairer, n.repairer
 	cfg.Callers, cfg.Audit = n.authority, n.authority
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now

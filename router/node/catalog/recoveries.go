@@ -51,6 +51,23 @@ func (c *Catalog) RecoveriesOf(g Group) (out []router.Recovered) {
 	return out
 }
 
+// KeptAfter returns the revisions from which a group was rebuilt after an incarnation. Restores
+// don't count.
+func (c *Catalog) KeptAfter(g Group, incarnation uint64) (revisions []uint64) {
+	if g.Origin == nil {
+		return nil
+	}
+	// Each recovery has its own shard and raises the incarnation by one.
+	shards := append(slices.Clone(g.Origin.Formers), g.Shard)
+	for _, r := range c.Recoveries {
+		i := slices.Index(shards, r.shard)
+		if r.Group == g.Name && r.Backup == "" && i >= 0 && g.Incarnation > incarnation+uint64(len(shards)-1-i) {
+			revisions = append(revisions, r.Revision)
+		}
+	}
+	return revisions
+}
+
 // LastIncarnation returns the highest known incarnation of any group of this name, including
 // deleted ones. It is 0 if none was rebuilt.
 func (c *Catalog) LastIncarnation(group string) (last uint64) {

@@ -1,0 +1,84 @@
+package engine
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+
+	"lockstep/engine/part"
+	"lockstep/engine/program"
+)
+
+func lossesPrefix() []byte { return []byte{spaceParts, 'l'} }
+func searchedKey() []byte  { return []byte{spaceParts, 's'} }
+
+func lossKey(revision uint64) []byte { return binary.BigEndian.AppendUint64(lossesPrefix(), revision) }
+
+// reportedKey outlives the repair, because another group may report the same loss later.
+func reportedKey(revision uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{spaceParts, 'k'}, revision)
+}
+
+// runLoss executes the operations that follow a recovery. The error may be a *program.Abort.
+func (e *executor) runLoss(name string) error {
+	var report part.Report
+	var repair part.Repair
+	switch params := e.frame.Slots[0]; {
+	case name == part.OpReport && part.DecodeRequest(params, &report) == nil:
+		return listLosses(overlayRecords{e}, report)
+	case name == part.OpRepair && part.DecodeRequest(params, &repair) == nil:
+		return e.repairLoss(repair)
+	}
+	return partAbort(program.CodeInvalid, "the request is damaged")
+}
+
+func listLosses(records overlayRecords, r part.Report) error {
+	for _, l := range r.Losses {
+		reported, err := records.Get(reportedKey(l.Revision))
+		if err != nil {
+			return err
+		}
+		if reported == nil {
+			records.Set(reportedKey(l.Revision), []byte{1})
+			records.Set(lossKey(l.Revision), part.Encode(&l))
+		}
+	}
+	if r.Searched != 0 {
+		records.Set(searchedKey(), binary.AppendUvarint(nil, r.Searched))
+	}
+	return nil
+}
+
+func (e *executor) repairLoss(r part.Repair) error {
+	records := overlayRecords{e}
+	listed, err := records.Get(lossKey(r.Revision))
+	switch {
+	case err != nil:
+		return err
+	case listed == nil:
+		return partAbort(part.CodeRepaired, "the part is not missing")
+	case r.Attempt != "" && e.parts.Find(r.Attempt) == nil:
+		return partAbort(part.CodeDecided, "the repair took too long")
+	case r.Attempt != "":
+		_, err = e.decide(part.Decide{Attempt: r.Attempt, Commit: true})
+	}
+	records.Set(lossKey(r.Revision), nil)
+	return err
+}
+
+// Losses visits the losses that await repair in their original order, until visit returns false.
+func (v *View) Losses(visit func(part.Loss) bool) (err error) {
+	scanErr := viewRecords{v.reader}.Scan(lossesPrefix(), lossesPrefix(), func(_, record []byte) bool {
+		var l part.Loss
+		err = part.Decode(bytes.Clone(record), &l)
+		return err == nil && visit(l)
+	})
+	return errors.Join(err, scanErr)
+}
+
+// Searched returns the incarnation before which all losses have been reported.
+func (v *View) Searched() (uint64, error) {
+	raw, err := viewRecords{v.reader}.Get(searchedKey())
+	incarnation, _ := binary.Uvarint(raw)
+	return incarnation, err
+}

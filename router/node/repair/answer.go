@@ -1,0 +1,121 @@
+package repair
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"lockstep/engine/across"
+	"lockstep/engine/part"
+	"lockstep/router/node/remote"
+)
+
+// The questions that Answer takes.
+const (
+	OpManifests  = "manifests"
+	OpUnfinished = "unfinished"
+)
+
+// Answer answers another node's question.
+func (rp *Repairer) Answer(ctx context.Context, q remote.Question) (any, error) {
+	if q.Op == OpUnfinished {
+		return rp.unfinished(ctx, q.Group)
+	}
+	var in inquiry
+	if err := json.Unmarshal([]byte(q.Document), &in); err != nil {
+		return nil, err
+	}
+	return rp.manifests(ctx, q.Group, in)
+}
+
+// inquiry asks for the commits that a recovered group may have lost.
+type inquiry struct {
+	Group       across.Group `json:"group"`
+	Incarnation uint64       `json:"incarnation"`
+	// Kept has, for each recovery, a revision up to which nothing was lost.
+	Kept []uint64 `json:"kept"`
+	// After is the Next of the previous page.
+	After string `json:"after,omitempty"`
+}
+
+// page is a part of the answer to an inquiry.
+type page struct {
+	Manifests [][]byte `json:"manifests"`
+	Next      string   `json:"next,omitempty"`
+	// Undecided has the attempts that this group coordinates and that may yet commit with a lost part.
+	Undecided []string `json:"undecided,omitempty"`
+}
+
+func (in *inquiry) mayLackPart(p across.Part) bool {
+	return p.Group == in.Group && slices.ContainsFunc(in.Kept, func(kept uint64) bool { return kept < p.PreparedAt && p.PreparedAt <= kept+skipped })
+}
+
+func (in *inquiry) mayLackRecord(r *across.Record) bool {
+	return r.Coordinator == in.Group && r.Incarnation < in.Incarnation && slices.ContainsFunc(in.Kept, func(kept uint64) bool { return kept < r.Revision+driverLag })
+}
+
+func (in *inquiry) concerns(r *across.Record) bool {
+	return r.Status == across.Committed && (in.mayLackRecord(r) || slices.ContainsFunc(r.Parts, in.mayLackPart))
+}
+
+func (rp *Repairer) askManifests(ctx context.Context, group string, in inquiry) (p page, err error) {
+	if rp.Replicas.Serving(group) != nil {
+		return rp.manifests(ctx, group, in)
+	}
+	doc, err := json.Marshal(in)
+	if err == nil {
+		err = rp.Remote.AskGroup(ctx, group, remote.Question{Op: OpManifests, Group: group, Document: string(doc)}, &p)
+	}
+	return p, err
+}
+
+func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p page, err error) {
+	c, err := rp.local(group)
+	if err != nil {
+		return p, err
+	}
+	v, err := freshView(ctx, c)
+	if err != nil {
+		return p, err
+	}
+	defer v.Close()
+	open, err := v.Coordinated()
+	if err != nil {
+		return p, err
+	}
+	for _, r := range open {
+		switch {
+		case in.After != "":
+		case in.concerns(r):
+			p.Manifests = append(p.Manifests, r.Encode())
+		case r.Status == across.Preparing && r.FirstPart(in.Group) >= 0: // the commit of a hold checks the parts itself
+			p.Undecided = append(p.Undecided, r.Attempt)
+		}
+	}
+	err = p.fill(ctx, in, v.Receipts)
+	return p, err
+}
+
+// fill adds manifests from a group's receipts until the page is full.
+func (p *page) fill(ctx context.Context, in inquiry, receipts func(func(part.Receipt) bool) error) (err error) {
+	skipping, size := in.After != "", 0
+	scanErr := receipts(func(receipt part.Receipt) bool {
+		if skipping || len(receipt.Manifest) == 0 {
+			skipping = skipping && receipt.Attempt != in.After
+			return true
+		}
+		var r *across.Record
+		if r, err = across.Decode(receipt.Manifest); err == nil && in.concerns(r) {
+			p.Manifests = append(p.Manifests, receipt.Manifest)
+			if size += len(receipt.Manifest); size >= pageBytes {
+				p.Next = receipt.Attempt
+			}
+		}
+		return err == nil && p.Next == "" && ctx.Err() == nil
+	})
+	if skipping {
+		err = errors.New("receipts have expired during the search")
+	}
+	return errors.Join(err, scanErr, ctx.Err())
+}

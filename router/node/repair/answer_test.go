@@ -1,0 +1,46 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"lockstep/engine/across"
+	"lockstep/engine/entry"
+	"lockstep/engine/part"
+)
+
+func TestPagesHaveEachLostPartOnce(t *testing.T) {
+	us := across.Group{Name: "us", Shard: 3}
+	receipts := func(visit func(part.Receipt) bool) error {
+		for _, g := range []across.Group{us, {Name: "us", Shard: 2}} {
+			for _, at := range []uint64{9, 10, 11, 12, 13, 11 + skipped} {
+				r := across.Record{ID: entry.ID{Key: "t"}, Status: across.Committed, Parts: []across.Part{{Group: g, PreparedAt: at, Document: make([]byte, pageBytes/2)}}}
+				if !visit(part.Receipt{Attempt: fmt.Sprint(g, at), Manifest: r.Encode()}) {
+					return nil
+				}
+			}
+		}
+		return nil
+	}
+	in := inquiry{Group: us, Incarnation: 1, Kept: []uint64{10}}
+	var found []uint64
+	for range 2 {
+		var p page
+		if err := p.fill(t.Context(), in, receipts); err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range p.Manifests {
+			r, _ := across.Decode(m)
+			found = append(found, r.Parts[0].PreparedAt)
+		}
+		in.After = p.Next
+	}
+	if want := []uint64{11, 12, 13}; !slices.Equal(found, want) || in.After != "" {
+		t.Errorf("found %v with next %q, want %v", found, in.After, want)
+	}
+	in.After = "expired"
+	if err := new(page).fill(t.Context(), in, receipts); err == nil {
+		t.Error("a page after an expired receipt passes for the last one")
+	}
+}

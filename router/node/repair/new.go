@@ -1,0 +1,53 @@
+package repair
+
+import (
+	"context"
+
+	"lockstep/engine/partition"
+	"lockstep/router"
+	"lockstep/router/coordinator"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/process"
+	"lockstep/router/node/remote"
+	"lockstep/router/node/replica"
+)
+
+// Repairer finds and repairs what the node's groups have lost. It wraps the node's driver.
+type Repairer struct {
+	*coordinator.Driver
+	Groups   coordinator.Groups
+	Self     *process.Process
+	Catalog  Catalog
+	Replicas Replicas
+	Remote   Remote
+}
+
+// Catalog is implemented by catalog.Store.
+type Catalog interface {
+	Current() *catalog.Catalog
+}
+
+// Replicas is implemented by replica.Set.
+type Replicas interface {
+	Serving(name string) *replica.Replica
+}
+
+// Remote is implemented by remote.Caller.
+type Remote interface {
+	AskGroup(ctx context.Context, group string, q remote.Question, into any) error
+}
+
+func (rp *Repairer) local(group string) (*replica.Replica, error) {
+	if c := rp.Replicas.Serving(group); c != nil {
+		return c, nil
+	}
+	return nil, &router.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group is not open"}
+}
+
+// freshView returns a view with every acknowledged transaction. The caller closes it.
+func freshView(ctx context.Context, c *replica.Replica) (*partition.View, error) {
+	if err := c.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	return c.State.View()
+}

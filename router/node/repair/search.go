@@ -1,0 +1,233 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"lockstep/engine"
+	"lockstep/engine/across"
+	"lockstep/engine/part"
+	"lockstep/engine/partition"
+	"lockstep/engine/program"
+	"lockstep/router"
+	"lockstep/router/coordinator"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/crossing"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+)
+
+// progress is what a replica knows of its group's search. Each recovery opens a new replica.
+type progress struct {
+	done    atomic.Bool
+	heard   sync.Map // the names of the groups that have answered
+	missing atomic.Pointer[router.Doubts]
+}
+
+// Watch searches whenever this node is the primary of a recovered group, until all groups have
+// answered. Other replicas search only for the sake of a request (Run).
+func (rp *Repairer) Watch(c *replica.Replica) {
+	if g, ok := rp.Catalog.Current().Group(c.Group); c.Group == catalog.SystemGroup || ok && g.Origin == nil {
+		return
+	}
+	rp.Self.GoUnlessStopping(func() { rp.watchMissing(c) })
+	state := replica.Local[progress](c)
+	for pause := watchPause; rp.isOpen(c) && !state.done.Load(); process.Sleep(rp.Self.Ctx, pause) {
+		if !c.Log.IsLeader() {
+			continue
+		}
+		if err := rp.searchAll(c); err != nil && rp.isOpen(c) {
+			rp.Self.Log.Info("still asking the other groups what a recovery has lost", "group", c.Group, "reason", err)
+			pause = min(2*pause, maxSearchPause)
+		}
+	}
+}
+
+func (rp *Repairer) isOpen(c *replica.Replica) bool {
+	return rp.Self.Ctx.Err() == nil && !process.Closed(c.State.Closed())
+}
+
+// Run runs a transaction, but only after the coordinating group has got back the ids that it may
+// have lost. Otherwise a repeated request would run twice in the other groups.
+func (rp *Repairer) Run(ctx context.Context, t *coordinator.Transaction) (*across.Record, error) {
+	c, err := rp.local(t.Coordinator)
+	if err != nil {
+		return nil, err
+	}
+	in, err := rp.pending(c)
+	for i := 0; in != nil && err == nil && i < len(t.Parts); i++ {
+		name := t.Parts[i].Group
+		_, heard := replica.Local[progress](c).heard.Load(name)
+		if _, exists := rp.Catalog.Current().Group(name); exists && !heard {
+			_, err = rp.search(ctx, c, name, *in)
+		}
+	}
+	if err != nil {
+		return nil, &router.Problem{Code: "unavailable", Group: c.Group, Detail: fmt.Sprintf("the group was recovered, and must first ask the others what it has lost: %v", err)}
+	}
+	return rp.Driver.Run(ctx, t)
+}
+
+// pending returns what a group has yet to ask the others, or nil.
+func (rp *Repairer) pending(c *replica.Replica) (*inquiry, error) {
+	state := replica.Local[progress](c)
+	if state.done.Load() {
+		return nil, nil
+	}
+	cat, at := rp.Catalog.Current(), c.State.Position()
+	g, ok := cat.Group(c.Group)
+	if !ok || g.Shard != c.Shard || g.Origin != nil && at.Incarnation < g.Incarnation {
+		return nil, errors.New("it is still being rebuilt")
+	}
+	v, err := c.State.View()
+	if err != nil {
+		return nil, err
+	}
+	defer v.Close()
+	searched, err := v.Searched()
+	if err != nil {
+		return nil, err
+	}
+	in := &inquiry{Group: crossing.Identity(g), Incarnation: g.Incarnation, Kept: cat.KeptAfter(g, searched)}
+	if len(in.Kept) == 0 || len(cat.Groups) < 2 || at.Format < engine.FormatServices {
+		state.done.Store(true)
+		return nil, nil
+	}
+	return in, nil
+}
+
+// searchAll asks every group, including the recovered one, which may have got a decide since.
+func (rp *Repairer) searchAll(c *replica.Replica) error {
+	in, err := rp.pending(c)
+	if in == nil {
+		return err
+	}
+	for _, g := range rp.Catalog.Current().Groups {
+		if g.Name != c.Group {
+			err = errors.Join(err, rp.searchDecided(c, g.Name, *in))
+		}
+	}
+	if err = errors.Join(err, rp.searchDecided(c, c.Group, *in)); err == nil {
+		_, err = c.Operate(rp.Self.Ctx, part.Report{Searched: in.Incarnation}.Operation())
+	}
+	return err
+}
+
+// searchDecided searches a group until the attempts that were undecided at first have ended.
+func (rp *Repairer) searchDecided(c *replica.Replica, group string, in inquiry) error {
+	ctx, cancel := context.WithTimeout(rp.Self.Ctx, searchWait)
+	defer cancel()
+	waiting, err := rp.search(ctx, c, group, in)
+	for err == nil && len(waiting) > 0 {
+		process.Sleep(ctx, settleWait)
+		var still []string
+		still, err = rp.search(ctx, c, group, in)
+		waiting = slices.DeleteFunc(waiting, func(attempt string) bool { return !slices.Contains(still, attempt) })
+	}
+	return err
+}
+
+// search takes in what one group knows. It may be repeated, also by several nodes at once.
+func (rp *Repairer) search(ctx context.Context, c *replica.Replica, group string, in inquiry) (undecided []string, err error) {
+	for {
+		p, err := rp.askManifests(ctx, group, in)
+		if err != nil {
+			return nil, fmt.Errorf("ask group %s: %w", group, err)
+		}
+		undecided = append(undecided, p.Undecided...)
+		for manifests := range slices.Chunk(p.Manifests, maxTakers) {
+			if err := rp.takeAll(ctx, c, &in, manifests); err != nil {
+				return nil, err
+			}
+		}
+		if in.After = p.Next; p.Next == "" {
+			replica.Local[progress](c).heard.Store(group, true)
+			return undecided, nil
+		}
+	}
+}
+
+func (rp *Repairer) takeAll(ctx context.Context, c *replica.Replica, in *inquiry, manifests [][]byte) error {
+	v, err := freshView(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	errs := make([]error, len(manifests))
+	var takers sync.WaitGroup
+	for i, manifest := range manifests {
+		r, forgotten, err := in.read(v, manifest)
+		if errs[i] = err; err == nil {
+			takers.Go(func() { errs[i] = rp.take(ctx, c, in, r, forgotten) })
+		}
+	}
+	takers.Wait()
+	return errors.Join(errs...)
+}
+
+// read decodes a manifest, and reports whether the group coordinated the commit but has forgotten it.
+func (in *inquiry) read(v *partition.View, manifest []byte) (r *across.Record, forgotten bool, err error) {
+	if r, err = across.Decode(manifest); err != nil || !in.mayLackRecord(r) {
+		return r, false, err
+	}
+	known, err := v.Across(r.ID)
+	return r, known == nil || !known.Status.Decided(), err
+}
+
+// take restores what it can of a commit, and lists the rest as missing.
+func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r *across.Record, forgotten bool) error {
+	if slices.ContainsFunc(r.Parts, in.mayLackPart) {
+		if err := reportLoss(ctx, c, in.Group, r); err != nil {
+			return err
+		}
+	}
+	if !forgotten {
+		return nil
+	}
+	return rp.Adopt(ctx, r, in.Incarnation)
+}
+
+// reportLoss repeats the decide, whose answer says how many of the group's parts have survived.
+func reportLoss(ctx context.Context, c *replica.Replica, g across.Group, r *across.Record) error {
+	o, err := c.Operate(ctx, r.Decision().Operation())
+	if err != nil {
+		return err
+	}
+	decided, err := part.ParseDecided(o.Result)
+	if err != nil {
+		return err
+	}
+	if decided.Status != part.Committed {
+		decided.Parts = 0
+	}
+	own := slices.DeleteFunc(slices.Clone(r.Parts), func(p across.Part) bool { return p.Group != g })
+	lost := own[min(decided.Parts, len(own)):]
+	loss := part.Loss{ID: r.ID, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
+	for _, p := range lost {
+		if len(p.Document) > 0 {
+			loss.Documents = append(loss.Documents, p.Document)
+		}
+	}
+	if slices.ContainsFunc(loss.Documents, func(doc []byte) bool { return mayWrite(c.State.Compiled(), doc) }) {
+		loss.Revision = lost[0].PreparedAt
+		_, err = c.Operate(ctx, part.Report{Losses: []part.Loss{loss}}.Operation())
+	}
+	return err
+}
+
+// mayWrite is also true if the document doesn't fit the schema, whose last change may be lost too.
+func mayWrite(schema *program.Compiled, doc []byte) bool {
+	typed, refusal := program.ParseTransaction(doc, schema)
+	if refusal != nil {
+		return true
+	}
+	if typed.Proc >= 0 {
+		return !schema.Procs[typed.Proc].ReadOnly
+	}
+	prog, refusal := schema.Inline(typed.Source)
+	return refusal != nil || !prog.ReadOnly
+}

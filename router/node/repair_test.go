@@ -1,0 +1,130 @@
+package node_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"lockstep/router"
+	"lockstep/testdata/bank"
+)
+
+func (m *member) createBank(group, nodes string, accounts ...string) {
+	m.must("POST", "/v1/groups", fmt.Sprintf(`{"name": %q, "nodes": [%s]}`, group, nodes))
+	m.must("PUT", "/v1/groups/"+group+"/schema", bank.Schema)
+	for _, id := range accounts {
+		m.must("POST", "/v1/groups/"+group+"/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": %q, "owner": "A", "balance": 100}}`, id))
+	}
+}
+
+// payment moves 10 from eu to us. Its id is also the account in both.
+func payment(id, more string) string {
+	const part = `{"group": %q, "steps": [{"update": {"table": "accounts", "key": ["'%s'"], "set": {"balance": "row.balance + %d"}}}]}`
+	return fmt.Sprintf(`{"id": %q, "parts": [`+part+`, `+part+`]%s}`, id, "eu", id, -10, "us", id, 10, more)
+}
+
+const longHold = `, "hold": "5m"`
+
+func (m *member) awaitBalance(group, id string, want int) {
+	m.t.Helper()
+	eventually(m.t, func() error {
+		_, _, text := m.ask("GET", "/v1/groups/"+group+"/tables/accounts/rows?key="+id, "", nil)
+		if !strings.Contains(text, fmt.Sprintf(`"balance":%d,`, want)) {
+			return fmt.Errorf("%s has %s, want a balance of %d", group, text, want)
+		}
+		return nil
+	})
+}
+
+// The group us is recovered from a copy that missed several steps, as coordinator and as participant.
+func TestARecoveredGroupFindsWhatItLost(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 6, 0)
+	n1, n4 := nodes[0], nodes[3]
+	const eu, us, repair = "/v1/groups/eu/transactions", "/v1/groups/us/transactions", "/v1/groups/us/repair"
+	ids := []string{"decide", "decision", "part", "all", "unwanted", "undecided"}
+	n1.createBank("eu", `"n1"`, ids...)
+	n1.createBank("us", `"n5", "n4", "n6"`, ids...)
+	expect := n1.expecter("")
+	expect("POST", eu, payment("decide", longHold), 202)
+	expect("POST", us, payment("decision", longHold), 202)
+	n4.awaitBalance("us", "decision", 100) // a linearizable read, so n4 has both
+	n4.stop()
+
+	n1.must("POST", eu+"/decide/commit", "")
+	n1.must("POST", us+"/decision/commit", "")
+	n1.must("POST", eu, payment("part", ""))
+	n1.must("POST", us, payment("all", ""))
+	n1.must("POST", eu, payment("unwanted", ""))
+	n1.must("POST", eu, `{"parts": [{"group": "eu", "barrier": true}, {"group": "us", "steps": [{"get": {"table": "accounts", "key": ["'all'"], "as": "a"}}]}]}`)
+	expect("POST", eu, payment("undecided", longHold), 202)
+	nodes[4].crash()
+	nodes[5].crash()
+	n4.start()
+	n1.showsText("/v1/groups/us/recover", `"token"`)
+	n1.rebuild("us")
+
+	expect("POST", us, payment("all", ""), 200, "committed") // must not run again
+	expect("POST", eu+"/undecided/commit", "", 409, "part_lost")
+	var list router.MissingParts
+	eventually(t, func() error {
+		list = router.MissingParts{}
+		if err := json.Unmarshal([]byte(n1.must("GET", repair, "")), &list); err != nil || list.Searching {
+			return fmt.Errorf("the list is %+v, %v", list, err)
+		}
+		return nil
+	})
+	if !slices.EqualFunc(list.Missing, ids[2:5], func(m router.MissingPart, id string) bool { return m.ID == id }) {
+		t.Fatalf("missing are %+v, want %v", list, ids[2:5])
+	}
+	n1.showsText("/v1/status", fmt.Sprintf("lockstep group repair us@%d --apply", list.Missing[0].Revision))
+	n1.must("POST", us, `{"steps": [{"delete": {"table": "accounts", "key": ["'unwanted'"]}}]}`)
+	expect("POST", repair, fmt.Sprintf(`{"revision": %d}`, list.Missing[2].Revision), 409, "still missing")
+	for _, m := range list.Missing {
+		order := fmt.Sprintf(`{"revision": %d, "discard": %t}`, m.Revision, m.ID == "unwanted")
+		expect("POST", repair, order, 200, m.ID)
+		expect("POST", repair, order, 404)
+	}
+	for id, moved := range map[string]int{"decide": 10, "decision": 10, "part": 10, "all": 10, "undecided": 0} {
+		n1.awaitBalance("eu", id, 100-moved)
+		n1.awaitBalance("us", id, 100+moved)
+	}
+	n1.untilStatus("nothing is in doubt", func(s *router.ClusterStatus) bool { return len(s.InDoubt) == 0 })
+}
+
+// A fork aborts only its own parts, and a group in doubt can't be deleted.
+func TestForkAndDeletionDuringAHold(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 3, 0)
+	n1 := nodes[0]
+	n1.createBank("eu", `"n1"`, "a", "b")
+	n1.createBank("us", `"n2"`, "a", "b")
+	n1.createBank("hub", `"n2"`)
+	expect := n1.expecter("")
+	n1.must("POST", "/v1/groups/hub/transactions", payment("b", ""))
+	expect("POST", "/v1/groups/hub/transactions", payment("a", longHold), 202)
+	for _, group := range []string{"eu", "hub"} {
+		expect("DELETE", "/v1/groups/"+group, "", 409, "in_doubt")
+		n1.must("POST", "/v1/groups/"+group+"-fork/restore?nodes=n1&from="+group, "")
+	}
+	expect("GET", "/v1/groups/hub-fork/transactions/b", "", 200, "committed")
+	expect("POST", "/v1/groups/hub-fork/transactions/a/abort", "", 404)
+	n1.must("POST", "/v1/groups/eu-fork/transactions", `{"procedure": "transfer", "params": {"from": "a", "to": "b", "amount": 1}}`)
+
+	n1.must("POST", "/v1/groups/hub/transactions/a/commit", "")
+	for group, want := range map[string]int{"eu": 90, "us": 110, "eu-fork": 99} {
+		n1.awaitBalance(group, "a", want)
+	}
+	n1.must("DELETE", "/v1/groups/hub-fork", "")
+	n1.must("DELETE", "/v1/groups/hub", "")
+
+	// A decision that is not delivered yet becomes an outcome of the fork.
+	expect("POST", "/v1/groups/eu/transactions", payment("b", longHold), 202)
+	nodes[1].stop()
+	n1.must("POST", "/v1/groups/eu/transactions/b/abort", "")
+	n1.must("POST", "/v1/groups/late/restore?nodes=n1&from=eu", "")
+	n1.showsText("/v1/groups/late/transactions/b", "aborted_by_caller")
+	n1.must("DELETE", "/v1/groups/late", "")
+}
