@@ -23,6 +23,7 @@ import (
 // registers can't show.
 type lister struct {
 	cluster *Cluster
+	across  []string // the groups that the lists are spread over; none: all are in the cluster's group
 	run     string
 	seed    uint64
 	origin  time.Time
@@ -46,10 +47,15 @@ func (l *lister) work(ctx context.Context, stop <-chan struct{}) error {
 	return g.Wait()
 }
 
-func (l *lister) client(ctx context.Context, number int, stop <-chan struct{}) error {
-	all := l.cluster.Servers()
+// clientAt returns a client that prefers one of the nodes, and gives up after listPatience.
+func (c *Cluster) clientAt(number int) (*client.Client, error) {
+	all := c.Servers()
 	at := number % len(all)
-	cl, err := l.cluster.newClient(client.Config{Servers: append(append([]string{}, all[at:]...), all[:at]...), Timeout: listPatience, DialPatience: -1})
+	return c.newClient(client.Config{Servers: slices.Concat(all[at:], all[:at]), Timeout: listPatience, DialPatience: -1})
+}
+
+func (l *lister) client(ctx context.Context, number int, stop <-chan struct{}) error {
+	cl, err := l.cluster.clientAt(number)
 	if err != nil {
 		return err
 	}
@@ -97,25 +103,18 @@ func (l *lister) plan(random *rand.Rand) []serial.Op {
 	return ops
 }
 
-// send sends a transaction, or a query if it only reads, and fills in what it saw. happened is
-// false if the transaction was certainly not executed.
+// send sends a transaction and fills in what it saw. happened is false if the transaction was
+// certainly not executed.
 func (l *lister) send(ctx context.Context, cl *client.Client, t *serial.Tx, id string) (happened bool, err error) {
 	var result json.RawMessage
-	doc, writes := listDocument(t.Ops)
-	if writes {
-		var o *client.Outcome
-		if o, err = cl.Transact(ctx, l.cluster.Group, doc, id); err == nil {
-			result = o.Result
-		}
-	} else {
-		var r *client.Result
-		if r, err = cl.Query(ctx, l.cluster.Group, doc, client.ReadOptions{}); err == nil {
-			result = r.Result
-		}
+	if len(l.across) == 0 {
+		result, err = visit(ctx, cl, l.cluster.Group, t.Ops, id)
+	} else if result, err = l.visitAcross(ctx, cl, t.Ops, id); !temporary(err) {
+		return false, err
 	}
 	if err != nil {
 		t.Outcome = outcomeOf(err)
-		return writes && t.Outcome != serial.Committed, context.Cause(ctx)
+		return appends(t.Ops) && t.Outcome != serial.Committed, context.Cause(ctx)
 	}
 	var seen [][]int64
 	if err := json.Unmarshal(result, &seen); err != nil || len(seen) != len(t.Ops) {
@@ -143,8 +142,28 @@ func outcomeOf(err error) serial.Outcome {
 	return serial.Unknown
 }
 
-func listDocument(ops []serial.Op) (doc []byte, writes bool) {
-	writes = slices.ContainsFunc(ops, func(op serial.Op) bool { return !op.Read })
+// visit sends operations to one group, as a query if they only read, and returns the lists that they saw.
+func visit(ctx context.Context, cl *client.Client, group string, ops []serial.Op, id string) (json.RawMessage, error) {
+	if !appends(ops) {
+		r, err := cl.Query(ctx, group, listDocument(ops), client.ReadOptions{})
+		if err != nil {
+			return nil, err
+		}
+		return r.Result, nil
+	}
+	o, err := cl.Transact(ctx, group, listDocument(ops), id)
+	if err != nil {
+		return nil, err
+	}
+	return o.Result, nil
+}
+
+func appends(ops []serial.Op) bool {
+	return slices.ContainsFunc(ops, func(op serial.Op) bool { return !op.Read })
+}
+
+func listDocument(ops []serial.Op) []byte {
+	writes := appends(ops)
 	parts := make([]string, len(ops))
 	for i, op := range ops {
 		switch {
@@ -157,9 +176,9 @@ func listDocument(ops []serial.Op) (doc []byte, writes bool) {
 		}
 	}
 	if writes {
-		return fmt.Appendf(nil, `{"procedure":"visit","params":{"visits":[%s]}}`, strings.Join(parts, ",")), true
+		return fmt.Appendf(nil, `{"procedure":"visit","params":{"visits":[%s]}}`, strings.Join(parts, ","))
 	}
-	return fmt.Appendf(nil, `{"procedure":"look","params":{"lists":[%s]}}`, strings.Join(parts, ",")), false
+	return fmt.Appendf(nil, `{"procedure":"look","params":{"lists":[%s]}}`, strings.Join(parts, ","))
 }
 
 // checkLists checks that all transactions on lists, including reads from every copy, are strictly

@@ -89,6 +89,7 @@ type storm struct {
 	day     *day // for the operators' actions
 	rivals  *contenders
 	holders *taskHolders
+	across  *acrossTrial
 	course  *course
 	faults  []stormFault // the faults to draw from
 	began   time.Time
@@ -164,7 +165,11 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 		return err
 	}
 	defer t.close()
-	s := &storm{StormConfig: cfg, trial: t, course: newCourse(), faults: cfg.drawn(), began: time.Now(), result: result}
+	across, err := newAcrossTrial(ctx, c, cfg.Seed)
+	if err != nil {
+		return err
+	}
+	s := &storm{StormConfig: cfg, trial: t, across: across, course: newCourse(), faults: cfg.drawn(), began: time.Now(), result: result}
 	if len(s.faults) == 0 && len(cfg.Script) == 0 {
 		return fmt.Errorf("%w here: %s", ErrFault, strings.Join(cfg.Faults, ", "))
 	}
@@ -179,7 +184,9 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 	}
 	err = t.during(ctx, func(ctx context.Context) error {
 		return beside(ctx, s.rivals.work, func(ctx context.Context) error {
-			return beside(ctx, s.holders.work, s.injectAndRecover)
+			return beside(ctx, s.holders.work, func(ctx context.Context) error {
+				return beside(ctx, across.work, s.injectAndRecover)
+			})
 		})
 	})
 	stop()
@@ -190,6 +197,12 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 	if result.kept.version, err = c.version(ctx); err != nil {
 		return err
 	}
+	// This comes first: ending a transaction in doubt takes a revision, and the trial expects quiet.
+	cfg.Progress("checking the transactions across groups")
+	spanning, err := across.check(ctx)
+	if err != nil {
+		return err
+	}
 	if result.Checks, err = t.check(ctx, maxResend); err != nil {
 		return err
 	}
@@ -197,7 +210,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 	if err != nil {
 		return err
 	}
-	result.Checks = append(append(result.Checks, rivals...), checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
+	result.Checks = append(slices.Concat(result.Checks, rivals, spanning), checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
 	return result.Checks.Failure()
 }
 
@@ -391,9 +404,18 @@ func (s *storm) whole(ctx context.Context) error {
 	})
 }
 
-// equal compares the copies. It returns an error if some are still missing.
+// equal compares the copies of every group. It returns an error if some are still missing.
 func (s *storm) equal(ctx context.Context) error {
-	v, err := s.cluster.Client().Verify(ctx, s.cluster.Group, compareTime)
+	for _, group := range s.across.groups {
+		if err := s.equalIn(ctx, group); err != nil {
+			return fmt.Errorf("group %s: %w", group, err)
+		}
+	}
+	return nil
+}
+
+func (s *storm) equalIn(ctx context.Context, group string) error {
+	v, err := s.cluster.Client().Verify(ctx, group, compareTime)
 	if err != nil {
 		return err
 	}

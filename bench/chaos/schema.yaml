@@ -36,6 +36,23 @@ tables:
       number:   {type: int}
     key: [list, position]
 
+  # Money that moves across groups. Each part of a payment leaves a leg.
+  wallets:
+    columns:
+      id:      {type: int}
+      balance: {type: int}
+    key: [id]
+    checks:
+      - {expr: "row.balance >= 0", code: overdraft}
+
+  legs:
+    columns:
+      payment:  {type: string}
+      revision: {type: int}
+      wallet:   {type: int}
+      amount:   {type: int}
+    key: [payment, revision]
+
 procedures:
   # Opens an account with an initial balance.
   open:
@@ -106,3 +123,26 @@ procedures:
           collect: "found.map(e, e.number)"
           into: seen
     return: "seen"
+
+  # Adds an amount, which may be negative, to a wallet. It is one part of a payment.
+  pay:
+    params: {payment: string, wallet: int, amount: int}
+    steps:
+      - update: {table: wallets, key: ["params.wallet"], set: {balance: "row.balance + params.amount"}}
+      - insert:
+          table: legs
+          row: {payment: "params.payment", revision: "tx.revision", wallet: "params.wallet", amount: "params.amount"}
+    return: "{'amount': params.amount}"
+
+  # Returns how often a payment was applied in this group.
+  count_legs:
+    params: {payment: string}
+    steps:
+      - scan: {table: legs, prefix: ["params.payment"], limit: 1000, as: found}
+    return: "size(found)"
+
+  # Returns the balances of all wallets.
+  wallet_balances:
+    steps:
+      - scan: {table: wallets, limit: 1000, as: found}
+    return: "found.map(w, w.balance)"

@@ -23,7 +23,8 @@ func (a *app) stormCommand() *cobra.Command {
 		Short: "Inject all kinds of faults, alone and combined, and check the results",
 		Long: `Inject waves of faults into four nodes while transfers run. Then end all faults, wait
 until the cluster is healthy, and check the same properties as bench chaos. A run that
-completes too few operations fails.
+completes too few operations fails. Other clients send transactions across three groups,
+which must be atomic and serialisable, and must not stay in doubt.
 
 Faults: ` + strings.Join(bench.StormFaults(), ", ") + `.
   damage-…   a file of a stopped node gets a flipped bit or is truncated
