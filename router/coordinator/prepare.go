@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"hash/crc32"
 	"slices"
 	"time"
 
@@ -43,7 +43,7 @@ func (a *attempt) prepare(ctx context.Context) error {
 			a.send(ctx, &calls[i])
 		}
 	})
-	for waits, spare := 0, rand.N(2+2*a.attempts); ; {
+	for waits, spare := 0, a.spareTries(); ; {
 		held, failed := a.collect(calls)
 		if err := cmp.Or(err, failed); err != nil || a.record.Failure != nil {
 			return err
@@ -67,6 +67,12 @@ func (a *attempt) prepare(ctx context.Context) error {
 		}
 		together(len(calls), func(i int) { a.send(ctx, &calls[i]) })
 	}
+}
+
+// spareTries returns how often the attempt may wait out of order. Rivals must differ in that. It
+// follows from the attempt's random name, so that the model check can repeat an attempt.
+func (a *attempt) spareTries() int {
+	return int(crc32.ChecksumIEEE([]byte(a.record.Attempt)) % uint32(2+2*a.attempts))
 }
 
 // lastGroup returns the highest name of a group with a prepared part.
