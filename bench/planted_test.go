@@ -35,7 +35,18 @@ func plants() []plant {
 	some := func(bug, which string) string {
 		return put + "\tif planted == \"" + bug + "\" && strings.HasSuffix(e.tx.ID, \"7\") && " + which + " {\n\t\treturn nil, nil\n\t}\n"
 	}
+	const deliver, oneKill = "router/coordinator/deliver.go", "1 0s 5s kill 4\n"
+	const decide, clone, mark = "\top := decision.Operation()\n", "\tr = r.Clone()\n", "\t\ts.holders[mark] = append(s.holders[mark], p)\n"
+	// The other groups presume that some committed attempts have aborted.
+	const lost = "\tif planted == \"decision\" && r.Attempt < \"C\" {\n\t\top = part.Decide{Attempt: r.Attempt}.Operation()\n\t}\n"
+	// The answer doesn't wait until the other groups have applied the decision.
+	const early = "\tif planted == \"early\" {\n\t\tgo func(ctx context.Context, r *across.Record) {\n" +
+		"\t\t\tif pause(ctx, 10) && d.deliver(ctx, r) == nil {\n\t\t\t\td.finishLater(r)\n\t\t\t}\n\t\t}(context.Background(), r.Clone())\n\t\treturn r, nil\n\t}\n"
+	const unmarked = "\t\tif planted == \"mark\" && (mark.Kind == OnTable || mark.Kind == OnRow) {\n\t\t\tcontinue\n\t\t}\n"
 	return []plant{
+		{"decision", deliver, decide, decide + lost, oneKill, []string{"across_atomic", "across_total"}},
+		{"early", deliver, clone, clone + early, oneKill, []string{"across_visible"}},
+		{"mark", "engine/part/marks.go", mark, unmarked + mark, oneKill, []string{"across_total"}},
 		{"money", "engine/state.go", put, some("money", `t.Name == "accounts" && len(e.rows.journal) == 1`), "", []string{"money_conserved"}},
 		{"newest", "engine/scan.go", scan, scan + missing, "", []string{"serialisable"}},
 		{"copy", "engine/state.go", put, some("copy", `t.Name == "ledger" && slices.Contains(os.Args, "n2")`), "", []string{"digests_equal"}},
