@@ -99,7 +99,7 @@ func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *Problem
 // checkCoordinator keeps a caller from storing outcomes in a group where it has no role. A retry
 // still gets the outcome of what the caller did while it had one.
 func (a *acrossRequest) checkCoordinator(ctx context.Context) *Problem {
-	if a.directory == nil || !a.directory.On || a.caller.May(callers.View, a.group) {
+	if a.directory == nil || !a.directory.On || a.directory.HasRole(a.caller, a.group) {
 		return nil
 	}
 	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)

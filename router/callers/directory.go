@@ -83,6 +83,15 @@ func (d *Directory) Table(group string) access.Table {
 	return t
 }
 
+// HasRole reports whether a token has a role for a group's data: a user-defined one, or a built-in
+// one that may view the group.
+func (d *Directory) HasRole(t *Token, group string) bool {
+	return t.May(View, group) || slices.ContainsFunc(t.Grants, func(g Grant) bool {
+		r, ok := d.Role(g.Role)
+		return ok && access.Covers(g.Group, group) && access.Covers(r.Group, group)
+	})
+}
+
 // Right is a permission that is not about rows or procedures.
 type Right int
 

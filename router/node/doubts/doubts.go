@@ -26,11 +26,10 @@ const (
 
 // survey holds a replica's last known doubts.
 type survey struct {
-	mu       sync.Mutex
-	running  bool
-	ended    time.Time
-	revision uint64
-	doubts   router.Doubts
+	mu      sync.Mutex
+	running bool
+	ended   time.Time
+	doubts  router.Doubts
 }
 
 // Recent returns what was recently in doubt. It reads in the background, because heartbeats must
@@ -39,16 +38,15 @@ func Recent(self *process.Process, c *replica.Replica) router.Doubts {
 	at, s := c.State.Position(), replica.Local[survey](c)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at.Prepared == 0 {
-		s.doubts.InDoubt, s.doubts.MoreInDoubt = nil, 0
-	}
-	if !s.running && time.Since(s.ended) >= surveyEvery && (at.Prepared > 0 || at.Revision != s.revision) {
+	if at.Prepared+at.Coordinated == 0 {
+		s.doubts = router.Doubts{}
+	} else if !s.running && time.Since(s.ended) >= surveyEvery {
 		s.running = true
 		self.GoUnlessStopping(func() {
 			found, _ := read(c, self.Clock.Now()) // an unreadable replica is reported by itself
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			s.running, s.ended, s.revision, s.doubts = false, time.Now(), at.Revision, found
+			s.running, s.ended, s.doubts = false, time.Now(), found
 		})
 	}
 	return s.doubts

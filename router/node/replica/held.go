@@ -18,8 +18,8 @@ const (
 	heldAssignWait = time.Second
 )
 
-// orderUnheld orders a change of the schema or of a task. It waits for the transactions across
-// groups that use them.
+// orderUnheld orders a change of the schema or of a task, or one of the group's own transactions.
+// It waits for the transactions across groups that hold what it needs.
 func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Verdict, error) {
 	began, deadline := time.Now(), DeadlineOf(ctx)
 	for {

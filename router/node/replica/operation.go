@@ -42,7 +42,7 @@ func (c *Replica) executeTyped(ctx context.Context, fingerprint entry.Fingerprin
 		}
 		r.Item = entry.Item{ID: r.Item.ID, Fingerprint: fingerprint, Proc: int32(typed.Proc), Params: typed.Params, Source: typed.Source}
 		r.SchemaVersion = compiled.Version
-		v, err := c.Order(ctx, &r)
+		v, err := c.orderUnheld(ctx, &r)
 		switch {
 		case err != nil:
 			return outcome.Outcome{}, err
