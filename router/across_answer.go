@@ -54,7 +54,14 @@ func (a *acrossRequest) answer(r *across.Record) *Problem {
 		o.Code, o.Message, o.Part, o.Step = p.Code, p.Detail, p.part, p.Step
 	}
 	a.srv.stampPrimary(a.request, a.local)
-	return a.srv.answerDocument(a.request, status, o)
+	a.ctx.SetStatusCode(status)
+	a.ctx.SetContentTypeBytes(typeJSON)
+	enc := json.NewEncoder(a.ctx)
+	enc.SetEscapeHTML(false) // results read as in any other outcome
+	if err := enc.Encode(o); err != nil {
+		return problemOf(err)
+	}
+	return nil
 }
 
 // failureOf is an aborted transaction as a problem.
