@@ -141,14 +141,15 @@ func pause(ctx context.Context, tries int) bool {
 	return ctx.Err() == nil
 }
 
-// together calls f for 0 to n-1 concurrently and waits for all calls.
+// together calls f for 0 to n-1 concurrently and waits for all calls. The last one usually starts
+// first, which lets a begin share an entry with the prepare in its group.
 func together(n int, f func(i int)) {
 	var wg sync.WaitGroup
-	for i := 1; i < n; i++ {
+	for i := range n - 1 {
 		wg.Go(func() { f(i) })
 	}
 	if n > 0 {
-		f(0)
+		f(n - 1)
 	}
 	wg.Wait()
 }

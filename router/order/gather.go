@@ -79,3 +79,22 @@ func (g *gathering) stop() {
 		g.timer.Stop()
 	}
 }
+
+// returningOf counts the transactions whose senders may come back after the answer.
+func returningOf(refs []ref) (n int) {
+	for _, r := range refs {
+		if p := r.alive(); p == nil || p.first == nil || p.first.Linger == 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// endLinger sends a request that has waited in vain for another one.
+func (o *Orderer) endLinger() {
+	var fx effects
+	o.mu.Lock()
+	o.kick(&fx)
+	o.mu.Unlock()
+	o.perform(&fx)
+}

@@ -179,7 +179,11 @@ func (o *Orderer) Submit(r *Request) {
 		r.Done(Answer{Err: err})
 		return
 	}
-	o.kick(&fx)
+	if r.Linger > 0 && o.waiting.count == 1 {
+		time.AfterFunc(r.Linger, o.endLinger)
+	} else {
+		o.kick(&fx)
+	}
 	o.mu.Unlock()
 	o.perform(&fx)
 }

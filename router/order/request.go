@@ -47,6 +47,9 @@ type Request struct {
 	// Patience ends the request before its deadline if it has waited this long while no primary
 	// could be reached. Zero: it waits until the deadline.
 	Patience time.Duration
+	// Linger lets the request wait this long for another one, instead of starting an entry itself.
+	// Its sender is not expected to come back after the answer (gather.go).
+	Linger time.Duration
 	// Attempted means that an earlier attempt under the same id may have been proposed, so that no
 	// error can be definite. It is up to date when Done is called. After a StaleSchema verdict the
 	// caller checks the transaction against the new schema and submits it again with the same

@@ -181,6 +181,7 @@ func (o *Orderer) Applied(sequence uint64, verdicts []outcome.Verdict) {
 	}
 	o.forget(b)
 	o.lastLanded = max(o.lastLanded, sequence)
+	returning := returningOf(b.refs)
 	if len(verdicts) != len(b.refs) {
 		o.cfg.Logger.Error("an entry was applied with a wrong number of verdicts; proposing its transactions again",
 			"group", o.cfg.Group, "sequence", sequence, "verdicts", len(verdicts), "transactions", len(b.refs))
@@ -190,7 +191,7 @@ func (o *Orderer) Applied(sequence uint64, verdicts []outcome.Verdict) {
 	}
 	if o.inFlight == 0 && o.cfg.Pipeline == 1 {
 		now := o.cfg.Now()
-		o.gather.begin(len(b.refs), o.waiting.count, o.waiting.count, now.Sub(b.left), now)
+		o.gather.begin(returning, o.waiting.count, o.waiting.count, now.Sub(b.left), now)
 	}
 	o.recycleBatch(b)
 	fx.pump = true

@@ -1,10 +1,14 @@
 package crossing
 
-import "time"
+import (
+	"time"
+
+	"lockstep/engine/across"
+)
 
 const (
 	// flushPause lets decisions gather, so that one item finishes many.
-	flushPause = 20 * time.Millisecond
+	flushPause = 50 * time.Millisecond
 	// sweepEvery is how often a primary looks at open attempts.
 	sweepEvery = 250 * time.Millisecond
 	// driverGrace is how long a primary leaves an attempt to its driver.
@@ -21,3 +25,10 @@ const (
 	patience   = 4 * time.Second
 	retryPause = 50 * time.Millisecond
 )
+
+// lingers has order.Request.Linger by operation. With entries of their own, these would delay the
+// next prepare by a round. It is read-only.
+var lingers = map[string]time.Duration{
+	string(across.Begin(&across.Record{}).Source): 500 * time.Microsecond,
+	string(across.Finish(nil).Source):             10 * time.Millisecond,
+}

@@ -103,6 +103,7 @@ func (gs *Groups) fill(r *order.Request, c *replica.Replica, q *question) (err e
 		return &router.Problem{Code: program.CodeInvalid, Group: c.Group, Detail: "group " + c.Group + " has no schema yet: run lockstep schema apply"}
 	case q.Prepare == nil:
 		op = *q.Operate
+		r.Linger = lingers[string(op.Source)]
 	default:
 		if op, err = gs.checkPart(c, compiled, q.Prepare); err != nil {
 			return err
