@@ -71,6 +71,9 @@ func (t Typed) Fingerprint() [16]byte {
 }
 
 func (c *Compiled) compileOperation(source []byte) (*Program, *Refusal) {
+	if p := c.inline.get(lang.TxFull, source); p != nil {
+		return p, nil
+	}
 	words := strings.Split(string(source), " ")
 	op := &Operation{Name: words[1], Targets: words[2:], Own: bytes.HasPrefix(source, []byte(ownPrefix))}
 	declared, ok := operations[op.Name]
@@ -84,6 +87,7 @@ func (c *Compiled) compileOperation(source []byte) (*Program, *Refusal) {
 	if p.Operation = op; !op.Own {
 		p.uses = declared.uses(op.Targets)
 	}
+	c.inline.put(lang.TxFull, source, p)
 	return p, nil
 }
 
