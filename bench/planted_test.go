@@ -84,7 +84,11 @@ func sown(t *testing.T) string {
 	overlay := map[string]map[string]string{"Replace": {}}
 	for file, text := range texts {
 		if strings.Contains(text, "os.Args, \"n2\"") { // the bugs need these imports
-			text = strings.Replace(text, "import (\n", "import (\n\t\"os\"\n\t\"slices\"\n\t\"strings\"\n", 1)
+			for _, name := range []string{"os", "slices", "strings"} {
+				if line := "\t\"" + name + "\"\n"; !strings.Contains(text, line) {
+					text = strings.Replace(text, "import (\n", "import (\n"+line, 1)
+				}
+			}
 		}
 		place := filepath.Join(dir, strings.ReplaceAll(file, "/", "_"))
 		if err := os.WriteFile(place, []byte(text), 0o600); err != nil {

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"testing/cryptotest"
 	"testing/synctest"
-	"time"
 
 	"lockstep/engine/across"
 	"lockstep/engine/entry"
@@ -78,13 +77,16 @@ func (m *model) replay(a *actor, answers map[send]*answer) *actorState {
 	cryptotest.SetGlobalRandom(m.t, a.seed)
 	ctx, cancel := context.WithCancel(m.t.Context())
 	x := &execution{model: m, answers: answers, sent: map[*message]int{}, killed: ctx.Done()}
+	stalled := make(chan struct{})
+	x.stall = sync.OnceFunc(func() { close(stalled) })
 	x.driver = coordinator.New(x)
 	var running sync.WaitGroup
 	running.Go(func() {
+		defer x.stall()
 		a.job(ctx, x)
 		_ = x.driver.Flush(ctx) // the primary makes up for a failure
 	})
-	time.Sleep(500 * time.Millisecond) // simulated: longer than all pauses, shorter than any timeout
+	<-stalled // pauses pass in simulated time
 	synctest.Wait()
 	s := &actorState{a, answers, slices.Clone(x.waiting), slices.Clone(x.reports), map[receipt]*actorState{}}
 	cancel()
@@ -99,6 +101,7 @@ type execution struct {
 	model   *model
 	driver  *coordinator.Driver
 	answers map[send]*answer
+	stall   func() // reports that the job has ended or needs an answer
 	killed  <-chan struct{}
 	reports []clientReport
 
@@ -122,6 +125,7 @@ func (x *execution) ask(group string, m message) *answer {
 	}
 	x.mu.Unlock()
 	if a == nil {
+		x.stall()
 		<-x.killed
 		return &answer{err: context.Canceled}
 	}
