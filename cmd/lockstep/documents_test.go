@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"lockstep/cmd/lockstep/documents"
-	"lockstep/txlog/testkit/ports"
 )
 
 var rewriteDocuments = flag.Bool("rewrite.documents", false, "update the documents with the actual output")
@@ -224,12 +223,5 @@ func startSession(t *testing.T, port int) *documents.Session {
 // documentPort returns the first of enough ports for seven nodes.
 func documentPort(t *testing.T) int {
 	t.Helper()
-	const nodes = 7
-	first := freePort(t, nodes)
-	for range nodes - 1 { // so that the next document gets others
-		if _, err := ports.Take(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return first
+	return freePort(t, 7)
 }

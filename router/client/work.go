@@ -68,7 +68,7 @@ func (c *Consumer) Work(ctx context.Context, o WorkOptions, handle Handler) erro
 		}
 	}
 	if o.OnError == nil {
-		o.OnError = func(err error) { slog.Warn("lockstep worker", "topic", c.topic.name, "consumer", c.name, "error", err) }
+		o.OnError = func(err error) { slog.Warn("a worker failed", "topic", c.topic.name, "consumer", c.name, "error", err) }
 	}
 	w := &worker{WorkOptions: o, consumer: c, handle: handle}
 	ctx, stop := context.WithCancel(ctx)

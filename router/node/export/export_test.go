@@ -24,7 +24,7 @@ func openFilter(t *testing.T, o router.ChangesOptions) *feedFilter {
 		t.Fatal(err)
 	}
 	f.sees = func(string) bool { return true }
-	if err := f.show("reader"); err != nil {
+	if err := f.show("reader", f.sees("")); err != nil {
 		t.Fatal(err)
 	}
 	return f
@@ -57,7 +57,7 @@ func TestFilterKeepsOnlyRequestedChanges(t *testing.T) {
 func TestLosingAccessEndsTheFeed(t *testing.T) {
 	f := openFilter(t, router.ChangesOptions{})
 	f.sees = func(string) bool { return false }
-	if err := f.show("reader"); !hasCode(err, "forbidden") {
+	if err := f.show("reader", f.sees("")); !hasCode(err, "forbidden") {
 		t.Errorf("got %v, want forbidden", err)
 	}
 }

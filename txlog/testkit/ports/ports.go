@@ -34,6 +34,8 @@ type taken struct {
 
 	mu   sync.Mutex
 	next int
+	// promised marks the ports ahead of next that were given as offsets. Their user may not listen yet.
+	promised [blockSize]bool
 }
 
 // Take returns a free port of this process's block. The ports at the given offsets are free too. It
@@ -45,12 +47,17 @@ func Take(offsets ...int) (int, error) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for range blockSize {
+	for range 2 * blockSize {
 		port := b.next
 		if b.next++; b.next == b.start+blockSize {
 			b.next = b.start + 1
 		}
-		if b.free(port) && b.allFree(port, offsets) {
+		if b.promised[port-b.start] {
+			b.promised[port-b.start] = false
+		} else if b.free(port) && b.allFree(port, offsets) {
+			for _, o := range offsets {
+				b.promised[port+o-b.start] = o > 0
+			}
 			return port, nil
 		}
 	}
@@ -76,7 +83,7 @@ func (b *taken) allFree(port int, offsets []int) bool {
 }
 
 func (b *taken) free(port int) bool {
-	if port >= b.start+blockSize {
+	if port >= b.start+blockSize || b.promised[port-b.start] {
 		return false
 	}
 	l, err := net.Listen("tcp", Address(port))

@@ -13,12 +13,12 @@ func TestPortsAreFreeAndDiffer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", ports.Address(port+1))
+	l, err := net.Listen("tcp", ports.Address(port+2))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	seen := map[int]bool{port: true, port + 1: true}
+	seen := map[int]bool{port: true, port + 1: true, port + 2: true, port + 100: true}
 	for range 100 {
 		next, err := ports.Take()
 		if err != nil {
