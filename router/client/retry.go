@@ -19,6 +19,9 @@ import (
 // codeHeld is the problem of a group that temporarily accepts no updates.
 const codeHeld = "held"
 
+// leastHeldAttempt is the time that must be left to try again after row_held.
+const leastHeldAttempt = 300 * time.Millisecond
+
 // call is a request, which may be sent several times.
 type call struct {
 	method      string
@@ -95,7 +98,7 @@ func (c *Client) do(ctx context.Context, r *call) (*answer, error) {
 			}
 			t.wait = 0
 		}
-		if !sleep(ctx, wait) {
+		if heldToTheEnd(ctx, err, wait) || !sleep(ctx, wait) {
 			return nil, t.failure(c, r)
 		}
 	}
@@ -121,6 +124,13 @@ func beyond(ctx context.Context, wait time.Duration) bool {
 func closedBeyond(ctx context.Context, err error) bool {
 	var p *Problem
 	return errors.As(err, &p) && p.Code == codeHeld && p.Outcome == NotApplied && beyond(ctx, p.RetryAfter)
+}
+
+// heldToTheEnd reports whether a row is held and too little time is left after wait. An attempt
+// that the deadline cuts off would turn this definite refusal into an unknown outcome.
+func heldToTheEnd(ctx context.Context, err error, wait time.Duration) bool {
+	var p *Problem
+	return errors.As(err, &p) && p.Code == "row_held" && beyond(ctx, wait+leastHeldAttempt)
 }
 
 // hopeless reports whether no server could be connected to for DialPatience and nothing can have
