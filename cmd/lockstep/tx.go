@@ -61,6 +61,9 @@ Exit codes: 0 done as asked, 1 aborted or refused, 3 unavailable or unknown.`,
 			if f.across != "" {
 				return nil
 			}
+			if len(args) == 0 && f.commit+f.abort+f.outcome != "" {
+				return usagef("name the group that the transaction was sent to: lockstep tx GROUP …")
+			}
 			return cobra.MinimumNArgs(1)(cmd, args)
 		},
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
@@ -217,7 +220,9 @@ func (a *app) showOutcome(f format, o *client.Outcome) error {
 		}
 		if o.Code != "" {
 			t.add("code", o.Code)
-			t.add("step", o.Step)
+			if o.Step != "" || len(o.Parts) == 0 {
+				t.add("step", o.Step)
+			}
 			t.add("message", o.Message)
 		}
 		if len(o.Result) > 0 {
