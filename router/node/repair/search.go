@@ -181,7 +181,7 @@ func (in *inquiry) read(v *partition.View, manifest []byte) (r *across.Record, f
 // take restores what it can of a commit, and lists the rest as missing.
 func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r *across.Record, forgotten bool) error {
 	if slices.ContainsFunc(r.Parts, in.mayLackPart) {
-		if err := reportLoss(ctx, c, in.Group, r); err != nil {
+		if err := reportLoss(ctx, c, in, r); err != nil {
 			return err
 		}
 	}
@@ -192,7 +192,7 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 }
 
 // reportLoss repeats the decide, whose answer says how many of the group's parts have survived.
-func reportLoss(ctx context.Context, c *replica.Replica, g across.Group, r *across.Record) error {
+func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *across.Record) error {
 	o, err := c.Operate(ctx, r.Decision().Operation())
 	if err != nil {
 		return err
@@ -201,11 +201,7 @@ func reportLoss(ctx context.Context, c *replica.Replica, g across.Group, r *acro
 	if err != nil {
 		return err
 	}
-	if decided.Status != part.Committed {
-		decided.Parts = 0
-	}
-	own := slices.DeleteFunc(slices.Clone(r.Parts), func(p across.Part) bool { return p.Group != g })
-	lost := own[min(decided.Parts, len(own)):]
+	lost := in.lostParts(r, decided)
 	loss := part.Loss{ID: r.ID, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
 	for _, p := range lost {
 		if len(p.Document) > 0 {
@@ -217,6 +213,20 @@ func reportLoss(ctx context.Context, c *replica.Replica, g across.Group, r *acro
 		_, err = c.Operate(ctx, part.Report{Losses: []part.Loss{loss}}.Operation())
 	}
 	return err
+}
+
+// lostParts returns the group's parts of a commit that it has not applied.
+func (in *inquiry) lostParts(r *across.Record, decided part.Decided) []across.Part {
+	own := slices.DeleteFunc(slices.Clone(r.Parts), func(p across.Part) bool { return p.Group != in.Group })
+	switch decided.Status {
+	case part.Committed:
+		return own[min(decided.Parts, len(own)):]
+	case part.Missing:
+		// Parts that survived were applied by an earlier decide, whose receipt has expired.
+		return own[max(0, slices.IndexFunc(own, in.mayLackPart)):]
+	default:
+		return own
+	}
 }
 
 // mayWrite is also true if the document doesn't fit the schema, whose last change may be lost too.
