@@ -22,6 +22,9 @@ const (
 	appendBytes = 256 << 10
 )
 
+// lineFormat is the hint for a file of bare values, an array, or indented JSON.
+const lineFormat = `write one message per line, such as {"value": {"total": 30}, "key": "alice"}`
+
 func (a *app) topicAppendCommand() *cobra.Command {
 	var (
 		conn connection
@@ -100,6 +103,9 @@ func (a *app) appendFile(ctx context.Context, topic *client.Topic, file string) 
 	var done atomic.Int64 // lines
 	defer a.progress(func() string { return fmt.Sprintf("%d lines appended", done.Load()) })()
 	failed := func(err error) error {
+		if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == "malformed" {
+			err = fmt.Errorf("%w\n%s", err, lineFormat)
+		}
 		if n := done.Load(); n > 0 {
 			return fmt.Errorf("in the request whose line 1 is line %d of the input: %w\nlines 1 to %d were appended", n+1, err, n)
 		}
