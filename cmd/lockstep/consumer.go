@@ -153,7 +153,7 @@ func (a *app) consumerSeekCommand() *cobra.Command {
 	var from client.Position
 	c := a.requestCommand(consumerUsage("seek", "Move a consumer, to repeat or skip messages"), request{
 		what:     fixedText("moving the consumer"),
-		destroys: positionLost("forgets which messages %s has handled"),
+		destroys: positionLost("replaces the position of the consumer %s"),
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			info, err := consumerOf(cl, args).Seek(ctx, from)
 			return info.Raw, err
