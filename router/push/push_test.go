@@ -2,6 +2,7 @@ package push
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -76,6 +77,7 @@ func TestPaceFollowsTheReceiver(t *testing.T) {
 type oneMessage struct {
 	ready   chan struct{}
 	settled chan settlement
+	change  error // why the consumer's settings are outdated once the message is leased
 }
 
 type settlement struct {
@@ -96,6 +98,12 @@ func (q *oneMessage) Receive(context.Context, int, time.Duration) ([]Message, er
 	return []Message{{ID: "a.b\n", Value: []byte(`9007199254740993`), Attempt: 1}}, nil
 }
 
+func (q *oneMessage) Check(*Consumer) error { return q.change }
+
+func (q *oneMessage) Release(ctx context.Context, receipts []string) error {
+	return q.Retry(ctx, receipts[0], 0, "released")
+}
+
 func (q *oneMessage) Ack(ctx context.Context, receipt string) error {
 	return q.Retry(ctx, receipt, 0, "")
 }
@@ -107,6 +115,10 @@ func (q *oneMessage) Retry(_ context.Context, _ string, after time.Duration, rea
 
 // start runs a task that posts one message to handle.
 func start(t *testing.T, handle http.HandlerFunc, change func(*Config, *Consumer)) (*Runner, *oneMessage, *Consumer) {
+	return startWith(t, &oneMessage{}, handle, change)
+}
+
+func startWith(t *testing.T, q *oneMessage, handle http.HandlerFunc, change func(*Config, *Consumer)) (*Runner, *oneMessage, *Consumer) {
 	server := httptest.NewServer(handle)
 	t.Cleanup(server.Close)
 	cfg := Config{Allow: tasks.Allow{Hosts: []string{server.Listener.Addr().String()}}, Secrets: Secrets{"key": "k", "token": "t"}, Log: slog.New(slog.DiscardHandler)}
@@ -115,7 +127,8 @@ func start(t *testing.T, handle http.HandlerFunc, change func(*Config, *Consumer
 	if change != nil {
 		change(&cfg, &c)
 	}
-	r, q := New(cfg), &oneMessage{make(chan struct{}, 1), make(chan settlement, 1)}
+	r := New(cfg)
+	q.ready, q.settled = make(chan struct{}, 1), make(chan settlement, 1)
 	t.Cleanup(func() { r.Stop(t.Context()) })
 	q.ready <- struct{}{}
 	r.Hold([]Held{{Key: tasks.Key{Group: "shop", Task: c.Task()}, Epoch: 1, Consumer: c, Queue: q}})
@@ -140,6 +153,14 @@ func TestALostTaskFinishesItsRequest(t *testing.T) {
 	r.Stop(t.Context())
 	if len(q.settled) != 1 || <-q.settled != (settlement{}) {
 		t.Error("the message was not acknowledged")
+	}
+}
+
+func TestAMessageLeasedAfterAChangeIsNotSentToTheFormerURL(t *testing.T) {
+	changed := &oneMessage{change: errors.New("the consumer has changed")}
+	_, q, _ := startWith(t, changed, func(http.ResponseWriter, *http.Request) { t.Error("the former receiver was called") }, nil)
+	if got := <-q.settled; got.reason != "released" {
+		t.Errorf("got %+v, want a release", got)
 	}
 }
 

@@ -47,6 +47,11 @@ type Queue interface {
 	Wait(ctx context.Context, as *Consumer) error
 	// Receive leases up to limit messages. It does not wait for any.
 	Receive(ctx context.Context, limit int, lease time.Duration) ([]Message, error)
+	// Check fails if the consumer no longer has these settings. It sees every change that was ordered
+	// before an earlier Receive.
+	Check(as *Consumer) error
+	// Release gives messages back without counting a failure.
+	Release(ctx context.Context, receipts []string) error
 	Ack(ctx context.Context, receipt string) error
 	Retry(ctx context.Context, receipt string, after time.Duration, reason string) error
 }

@@ -94,7 +94,27 @@ func (w *worker) receive(ctx, kill context.Context) ([]Message, error) {
 	// A stop doesn't interrupt this, or the messages would be stuck until their leases expire.
 	leasing, cancel := context.WithTimeout(kill, queueWait)
 	defer cancel()
-	return w.Queue.Receive(leasing, room, w.Consumer.Timeout+leaseMargin)
+	messages, err := w.Queue.Receive(leasing, room, w.Consumer.Timeout+leaseMargin)
+	if err != nil || len(messages) == 0 {
+		return nil, err
+	}
+	// Wait saw only this node's replica, so the group may have ordered a change before the Receive.
+	if err := w.Queue.Check(&w.Consumer); err != nil {
+		w.release(leasing, messages)
+		return nil, err
+	}
+	return messages, nil
+}
+
+// release gives back messages that were not posted.
+func (w *worker) release(ctx context.Context, messages []Message) {
+	receipts := make([]string, len(messages))
+	for i := range messages {
+		receipts[i] = messages[i].Receipt
+	}
+	if err := w.Queue.Release(ctx, receipts); err != nil {
+		w.log.Info("messages were not given back; they return when their leases expire", "error", err)
+	}
 }
 
 // deliver posts a message and records the result in the group.

@@ -117,6 +117,19 @@ func (q pushQueue) Receive(ctx context.Context, limit int, lease time.Duration) 
 	return messages, nil
 }
 
+func (q pushQueue) Check(as *push.Consumer) error {
+	v, err := q.replica.State.View()
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	return q.checkSettings(v.Topics(), as)
+}
+
+func (q pushQueue) Release(ctx context.Context, receipts []string) error {
+	return q.settle(ctx, topic.Release(q.ref, receipts, 0))
+}
+
 func (q pushQueue) Ack(ctx context.Context, receipt string) error {
 	return q.settle(ctx, topic.Ack(q.ref, []string{receipt}))
 }
