@@ -3,16 +3,12 @@ package router
 import (
 	"context"
 	stdjson "encoding/json"
-	"errors"
 	"net/url"
-	"reflect"
 	"strconv"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 )
 
@@ -51,8 +47,8 @@ func (s *Server) groups(rq *request) *Problem {
 
 func parseGroup(raw []byte) (GroupSpec, *Problem) {
 	var spec GroupSpec
-	if err := json.Unmarshal(raw, &spec, json.RejectUnknownMembers(true)); err != nil {
-		return spec, malformedJSON(err)
+	if p := decodeStrict(raw, &spec); p != nil {
+		return spec, p
 	}
 	var wrong *Problem
 	switch {
@@ -83,48 +79,6 @@ func validGroupName(name string) bool {
 
 func invalidGroupName() *Problem {
 	return invalidAt("/name", "a group's name begins with a letter and has at most "+strconv.Itoa(maxGroupName)+" lower-case letters, digits, '-' and '_'")
-}
-
-// malformedJSON describes a JSON error in our own words, because the library's messages aren't
-// stable.
-func malformedJSON(err error) *Problem {
-	pointer, detail := "", "this is not JSON"
-	var semantic *json.SemanticError
-	var syntactic *jsontext.SyntacticError
-	switch {
-	case errors.As(err, &semantic) && errors.Is(err, json.ErrUnknownName):
-		pointer, detail = string(semantic.JSONPointer), "unknown field"
-	case errors.As(err, &semantic):
-		pointer, detail = string(semantic.JSONPointer), "this value has the wrong JSON type"+wantedType(semantic.GoType)
-	case errors.As(err, &syntactic) && errors.Is(err, jsontext.ErrDuplicateName):
-		pointer, detail = string(syntactic.JSONPointer), "the field appears twice"
-	case errors.As(err, &syntactic):
-		pointer = string(syntactic.JSONPointer)
-		detail = "this is not JSON, or something follows it, after " + strconv.FormatInt(syntactic.ByteOffset, 10) + " bytes"
-	}
-	p := &Problem{Code: "malformed", Detail: detail, Errors: pointerDetail(pointer, detail)}
-	if pointer != "" {
-		p.Detail = pointer + ": " + detail
-	}
-	return p
-}
-
-// wantedType completes a message about a value that doesn't fit a field of type t.
-func wantedType(t reflect.Type) string {
-	if t == nil {
-		return ""
-	}
-	switch t.Kind() {
-	case reflect.String:
-		return ": write a string"
-	case reflect.Bool:
-		return ": write true or false"
-	case reflect.Int, reflect.Int64, reflect.Uint32, reflect.Uint64:
-		return ": write a whole number"
-	case reflect.Slice:
-		return ": write a list"
-	}
-	return ""
 }
 
 func pointerDetail(pointer, detail string) []program.PointerDetail {
@@ -169,8 +123,8 @@ func (s *Server) trust(rq *request) *Problem {
 	var choice struct {
 		Node string `json:"node"`
 	}
-	if err := json.Unmarshal(rq.body.b, &choice, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(rq.body.b, &choice); p != nil {
+		return p
 	}
 	if choice.Node == "" {
 		return invalidAt("/node", "name the node whose copy is right")
@@ -190,8 +144,8 @@ func (s *Server) skip(rq *request) *Problem {
 		Revision uint64 `json:"revision"`
 		Reason   string `json:"reason"`
 	}
-	if err := json.Unmarshal(rq.body.b, &order, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(rq.body.b, &order); p != nil {
+		return p
 	}
 	switch {
 	case order.Revision == 0:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/url"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 )
 
@@ -129,8 +128,8 @@ func (s *Server) adminBody(rq *request, v any) *Problem {
 	if len(rq.body.b) == 0 {
 		return nil
 	}
-	if err := json.Unmarshal(rq.body.b, v, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(rq.body.b, v); p != nil {
+		return p
 	}
 	return nil
 }

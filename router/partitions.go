@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/url"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 )
 
@@ -63,8 +62,8 @@ func (s *Server) partitions(rq *request) *Problem {
 		return p
 	}
 	var spec PartitionSpec
-	if err := json.Unmarshal(rq.body.b, &spec, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(rq.body.b, &spec); p != nil {
+		return p
 	}
 	rq.about = spec.Node
 	switch {

@@ -3,7 +3,6 @@ package router
 import (
 	"context"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 )
 
@@ -33,8 +32,8 @@ func (s *Server) primary(rq *request) *Problem {
 	var wish struct {
 		Node string `json:"node"`
 	}
-	if err := json.Unmarshal(rq.body.b, &wish, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(rq.body.b, &wish); p != nil {
+		return p
 	}
 	if rq.about = wish.Node; wish.Node == "" {
 		return invalidAt("/node", "name the node that should become primary")

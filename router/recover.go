@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 )
 
@@ -106,8 +105,8 @@ func (s *Server) recover(rq *request) *Problem {
 		return p
 	}
 	var order RecoveryOrder
-	if err := json.Unmarshal(rq.body.b, &order, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(rq.body.b, &order); p != nil {
+		return p
 	}
 	switch {
 	case order.Token == "":

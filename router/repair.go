@@ -5,7 +5,6 @@ import (
 	stdjson "encoding/json"
 	"time"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/access"
@@ -68,8 +67,8 @@ func (s *Server) repair(rq *request) *Problem {
 		return s.answerDocument(rq, fasthttp.StatusOK, list)
 	}
 	var order RepairOrder
-	if err := json.Unmarshal(rq.body.b, &order, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(rq.body.b, &order); p != nil {
+		return p
 	}
 	if order.Revision == 0 {
 		return invalidAt("/revision", "give the revision of a missing part, as GET lists it")

@@ -13,7 +13,6 @@ import (
 	"lockstep/router/push"
 	"lockstep/router/tasks"
 
-	strict "github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 )
 
@@ -359,8 +358,8 @@ func (s *Server) releaseTask(ctx context.Context, rq *request) *Problem {
 	var ask struct {
 		Epoch uint64 `json:"epoch"`
 	}
-	if err := strict.Unmarshal(rq.body.b, &ask, strict.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(rq.body.b, &ask); p != nil {
+		return p
 	}
 	if ask.Epoch == 0 {
 		return invalidAt("/epoch", "give the epoch under which the task is held, from GET /v1/tasks/"+rq.arg)

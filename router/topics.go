@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/go-json-experiment/json"
-
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
@@ -113,8 +111,8 @@ func (t topicRequest) decode(into any) *Problem {
 	if len(bytes.TrimSpace(t.body.b)) == 0 {
 		t.body.b = append(t.body.b, "{}"...)
 	}
-	if err := json.Unmarshal(t.body.b, into, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(t.body.b, into); p != nil {
+		return p
 	}
 	return nil
 }

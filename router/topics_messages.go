@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
@@ -105,8 +104,8 @@ func (d *draftParser) addLines(body []byte) *Problem {
 
 func (d *draftParser) add(raw []byte) *Problem {
 	d.doc = draftSpec{Value: d.doc.Value[:0]}
-	if err := json.Unmarshal(raw, &d.doc, json.RejectUnknownMembers(true)); err != nil {
-		return malformedJSON(err)
+	if p := decodeStrict(raw, &d.doc); p != nil {
+		return p
 	}
 	if len(d.doc.Value) == 0 {
 		return invalidAt("/value", "is missing")

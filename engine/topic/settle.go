@@ -22,6 +22,12 @@ func (r receipt) String() string {
 	return string(text)
 }
 
+// IsReceipt reports whether a text has the form of a receipt.
+func IsReceipt(text string) bool {
+	_, ok := parseReceipt(text)
+	return ok
+}
+
 func parseReceipt(text string) (r receipt, ok bool) {
 	parts := strings.SplitN(text, ":", 5)
 	if len(parts) != 5 {

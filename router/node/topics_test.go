@@ -158,6 +158,8 @@ func checkLeases(t *testing.T, m *member) {
 	}
 	_, text := m.as("", "POST", queueWork+"/ack", fmt.Sprintf(`{"receipts": [%q, %q]}`, held.Receipt, lost.Receipt))
 	wantParts(t, text, `"code":"lease_lost","outcome":"applied"`, `"receipts":["`+lost.Receipt+`"]`)
+	_, text = m.as("", "POST", queueWork+"/ack", fmt.Sprintf(`{"receipts": [%q]}`, again.ID))
+	wantParts(t, text, `"code":"lease_lost"`, `is no receipt`)
 	m.refuses("POST", queueWork+"/ack", `{"count": false, `+again.receipts()[1:], 422, "invalid", "/count")
 	m.must("POST", queueWork+"/retry", `{"count": false, `+again.receipts()[1:])
 	again = m.leaseJob(`{"wait": "30s"}`)
