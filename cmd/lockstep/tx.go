@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"lockstep/router/client"
 )
@@ -155,14 +157,14 @@ func (a *app) sendTx(ctx context.Context, cl *client.Client, f *txFlags, group s
 // transaction builds the document from an argument, a file, or a procedure name and params.
 func (a *app) transaction(args []string, file string) ([]byte, error) {
 	if len(args) == 0 {
-		return a.document("", file)
+		return a.txDocument("", file)
 	}
 	first := strings.TrimSpace(args[0])
 	if first == "-" || strings.HasPrefix(first, "{") {
 		if len(args) > 1 {
 			return nil, usagef("put the params in the document, or give a procedure's name instead")
 		}
-		return a.document(first, file)
+		return a.txDocument(first, file)
 	}
 	if file != "" {
 		return nil, usagef("give a procedure or --file, not both")
@@ -176,6 +178,16 @@ func (a *app) transaction(args []string, file string) ([]byte, error) {
 		return nil, fmt.Errorf("writing the document: %w", err)
 	}
 	return doc, nil
+}
+
+// txDocument reads a transaction. Windows programs may save it with a byte order mark, or as UTF-16.
+func (a *app) txDocument(given, file string) ([]byte, error) {
+	doc, err := a.document(given, file)
+	if err != nil {
+		return nil, err
+	}
+	doc, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), doc)
+	return doc, err
 }
 
 // parseParams reads NAME=TEXT and NAME:=JSON.

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -12,26 +14,35 @@ import (
 
 // acrossDocument reads the file of --across and adds --hold. It also returns the first part's group.
 func (a *app) acrossDocument(f *txFlags) (doc []byte, first string, err error) {
-	if doc, err = a.document("", f.across); err != nil {
+	if doc, err = a.txDocument("", f.across); err != nil {
 		return nil, "", err
+	}
+	name := f.across
+	if name == "-" {
+		name = "standard input"
 	}
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(doc, &fields); err != nil {
-		return nil, "", usagef("%s is not a JSON object: %v", f.across, err)
+		var syntax *json.SyntaxError
+		if errors.As(err, &syntax) {
+			line := 1 + bytes.Count(doc[:max(syntax.Offset-1, 0)], []byte("\n"))
+			return nil, "", usagef("%s is not JSON: line %d: %v", name, line, err)
+		}
+		return nil, "", usagef(`%s is not a JSON object: write {"parts": […]}`, name)
 	}
 	var parts []struct{ Group string }
 	if json.Unmarshal(fields["parts"], &parts) != nil || len(parts) == 0 || parts[0].Group == "" {
-		return nil, "", usagef(`%s needs a list of parts, each with its group: {"parts": [{"group": "eu", "procedure": …}, …]}`, f.across)
+		return nil, "", usagef(`%s needs a list of parts, each with its group: {"parts": [{"group": "eu", "procedure": …}, …]}`, name)
 	}
 	if f.id != "" && fields["id"] != nil {
 		var own string
 		if json.Unmarshal(fields["id"], &own) != nil || own != f.id {
-			return nil, "", usagef("%s has another id: leave out --id", f.across)
+			return nil, "", usagef("%s has another id: leave out --id", name)
 		}
 	}
 	if f.hold != "" {
 		if fields["hold"] != nil {
-			return nil, "", usagef("%s already has a hold: leave out --hold", f.across)
+			return nil, "", usagef("%s already has a hold: leave out --hold", name)
 		}
 		fields["hold"], _ = json.Marshal(f.hold) // text can always be encoded
 		doc, err = json.Marshal(fields)

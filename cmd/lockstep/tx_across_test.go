@@ -1,0 +1,32 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAcrossReadsFilesFromWindows(t *testing.T) {
+	const want = "{\"parts\": [\r\n{\"group\": \"eu\"}]}"
+	utf16 := "\xff\xfe" + strings.Join(strings.Split(want, ""), "\x00") + "\x00"
+	for _, file := range []string{want, "\ufeff" + want, utf16} {
+		a := &app{in: strings.NewReader(file)}
+		doc, first, err := a.acrossDocument(&txFlags{across: "-"})
+		if err != nil || first != "eu" || string(doc) != want {
+			t.Errorf("%q: got %q, %q, %v", file, doc, first, err)
+		}
+	}
+}
+
+func TestAcrossExplainsABadFile(t *testing.T) {
+	for file, want := range map[string]string{
+		"":                       "standard input is not JSON: line 1",
+		"{\"parts\": [\n{},]\n}": "standard input is not JSON: line 2",
+		`[{"group": "eu"}]`:      `write {"parts"`,
+		`{"part": []}`:           "standard input needs a list of parts",
+	} {
+		a := &app{in: strings.NewReader(file)}
+		if _, _, err := a.acrossDocument(&txFlags{across: "-"}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", file, err, want)
+		}
+	}
+}
