@@ -58,7 +58,7 @@ func (a *acrossRequest) run(ctx context.Context) *Problem {
 	}
 	fingerprint, p := a.identify(doc.ID)
 	if p == nil {
-		p = a.checkCoordinator(ctx)
+		p = a.checkCaller(ctx, doc, fingerprint)
 	}
 	if p != nil {
 		return p
@@ -96,18 +96,37 @@ func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *Problem
 	return c.req.Item.Fingerprint, p
 }
 
-// checkCoordinator keeps a caller from storing outcomes in a group where it has no role. A retry
-// still gets the outcome of what the caller did while it had one.
-func (a *acrossRequest) checkCoordinator(ctx context.Context) *Problem {
-	if a.directory == nil || !a.directory.On || a.directory.HasRole(a.caller, a.group) {
+// checkCaller checks the rights that no group checks. A retry still gets the outcome of what the
+// caller did while it had them.
+func (a *acrossRequest) checkCaller(ctx context.Context, doc *parts.Document, fingerprint entry.Fingerprint) *Problem {
+	refusal := a.missingRight(doc)
+	if refusal == nil {
 		return nil
 	}
 	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
 	switch {
 	case err != nil:
 		return acrossProblem(err)
-	case r == nil:
+	case r == nil || r.Fingerprint != fingerprint:
+		return refusal
+	}
+	return nil
+}
+
+// missingRight keeps a caller from storing outcomes in a group where it has no role, and from
+// blocking the writers of a group that it may only read.
+func (a *acrossRequest) missingRight(doc *parts.Document) *Problem {
+	if a.directory == nil || !a.directory.On {
+		return nil
+	}
+	if !a.directory.HasRole(a.caller, a.group) {
 		return &Problem{Code: "forbidden", Detail: a.caller.Name + " has no role in the group " + a.group + ": send the transaction to the group of one of its parts"}
+	}
+	for i, part := range doc.Parts {
+		if doc.Hold > 0 && !a.directory.MayChange(a.caller, part.Group) {
+			return &Problem{Code: "forbidden", Group: part.Group, part: &i,
+				Detail: a.caller.Name + " may not hold rows in the group " + part.Group + ": a hold needs a role that writes or calls procedures there"}
+		}
 	}
 	return nil
 }

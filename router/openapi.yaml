@@ -1320,7 +1320,7 @@ components:
         steps: {type: array, items: {type: object}}
         return: {}
         parts: {type: array, minItems: 1, maxItems: 32, items: {$ref: '#/components/schemas/Part'}, description: 'All of them happen or none; needs format 4; not for streams'}
-        hold: {type: string, description: 'Only prepare the parts, and abort them after this time, such as 30s; at most 5m'}
+        hold: {type: string, description: 'Only prepare the parts, and abort them after this time, such as 30s; at most 5m; needs a role that writes or calls procedures in the group of each part'}
         import: {$ref: '#/components/schemas/ImportBatch'}
         over:
           type: object

@@ -92,6 +92,21 @@ func (d *Directory) HasRole(t *Token, group string) bool {
 	})
 }
 
+// MayChange reports whether a token has a role that permits more than reading a group's data.
+func (d *Directory) MayChange(t *Token, group string) bool {
+	return slices.ContainsFunc(t.Grants, func(g Grant) bool {
+		if !access.Covers(g.Group, group) {
+			return false
+		}
+		custom, ok := d.Role(g.Role)
+		if !ok {
+			return g.Role == access.Writer || g.Role == access.Admin
+		}
+		r, _ := access.Parse([]byte(custom.Document))
+		return r != nil && access.Covers(r.Group, group) && len(r.Call)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume) > 0
+	})
+}
+
 // Right is a permission that is not about rows or procedures.
 type Right int
 

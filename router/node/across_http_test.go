@@ -125,3 +125,20 @@ func TestPartsNeedRights(t *testing.T) {
 	local("GET", euTransactions+"/held", "", 404)
 	global("POST", euTransactions+"/held/commit", "", 200)
 }
+
+func TestReadersCannotHoldRows(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	m.createRegions("n1", "n1")
+	m.must("PUT", "/v1/roles/audit", `{"role": "audit", "read": ["accounts"]}`)
+	admin := m.expecter(m.grant("", "root", "admin"))
+	reader, auditor := m.expecter(m.grant("", "ann", "reader", "writer@eu")), m.expecter(m.grant("", "bob", "audit"))
+	admin("PUT", "/v1/auth", `{"enabled": true}`, 200)
+	const read = `"parts": [{"group": "us", "steps": [{"get": {"table": "accounts", "key": ["'a'"], "as": "a"}}], "return": "a.balance"}]}`
+	reader("POST", euTransactions, `{"id": "look", `+read, 200, `"result":100`)
+	reader("POST", euTransactions, `{"hold": "5m", `+read, 403, "may not hold rows in the group us")
+	reader("POST", euTransactions, `{"id": "look", "hold": "5m", `+read, 403, "may not hold rows")
+	auditor("POST", euTransactions, `{"hold": "5m", `+read, 403, "may not hold rows")
+	admin("POST", usTransactions, depositOne, 200)
+	admin("POST", euTransactions, `{"hold": "5m", `+read, 202)
+}
