@@ -141,7 +141,7 @@ func (a *acrossRequest) decide(ctx context.Context) *Problem {
 	}
 	commit := a.route == routeCommit
 	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, commit)
-	if errors.Is(err, coordinator.ErrUnknown) && a.id.Caller != "" { // it may predate authentication
+	if errors.Is(err, coordinator.ErrUnknown) && a.id.Caller != "" && a.mayChangeCoordinator() { // it may predate authentication
 		r, err = a.srv.cfg.Across.Decide(ctx, a.group, entry.ID{Key: a.id.Key}, commit)
 	}
 	if err != nil {
@@ -155,6 +155,10 @@ func (a *acrossRequest) decide(ctx context.Context) *Problem {
 		return &Problem{Code: "already_committed", Detail: "the transaction has committed: only another transaction can undo it"}
 	}
 	return a.answer(r)
+}
+
+func (a *acrossRequest) mayChangeCoordinator() bool {
+	return a.directory == nil || !a.directory.On || a.directory.MayChange(a.caller, a.group)
 }
 
 // status reports how far the transaction is.

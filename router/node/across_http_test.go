@@ -142,3 +142,15 @@ func TestReadersCannotHoldRows(t *testing.T) {
 	admin("POST", usTransactions, depositOne, 200)
 	admin("POST", euTransactions, `{"hold": "5m", `+read, 202)
 }
+
+func TestHoldsFromBeforeAuthenticationNeedAWriter(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 1)[0]
+	m.createRegions("n1", "n1")
+	m.must("POST", euTransactions, bothDeposits(`"id": "held", "hold": "1m"`, "5"))
+	admin := m.expecter(m.grant("", "root", "admin"))
+	reader, writer := m.expecter(m.grant("", "ann", "reader")), m.expecter(m.grant("", "bob", "writer"))
+	admin("PUT", "/v1/auth", `{"enabled": true}`, 200)
+	reader("POST", euTransactions+"/held/abort", "", 404)
+	writer("POST", euTransactions+"/held/commit", "", 200, `"status":"committed"`)
+}
