@@ -204,13 +204,17 @@ func acrossProblem(err error) (p *Problem) {
 	case errors.As(err, &refusal):
 		return refused(refusal)
 	case errors.Is(err, coordinator.ErrRowHeld):
-		return rowHeld()
+		p = rowHeld()
+		if why, ok := strings.CutPrefix(err.Error(), coordinator.ErrRowHeld.Error()+": "); ok {
+			p.Detail = why
+		}
+		return p
 	case errors.Is(err, coordinator.ErrGone):
 		return &Problem{Code: "unknown_group", Detail: err.Error()}
 	case errors.Is(err, coordinator.ErrKeyReused):
 		return &Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
 	case errors.Is(err, coordinator.ErrUnknown):
-		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction of yours with this id; to be sure, send the same document under the same id again"}
+		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction of yours with this id; ask the group that you sent it to, or send the same document there again"}
 	case errors.Is(err, coordinator.ErrNotPrepared):
 		return &Problem{Code: "change_in_progress", Detail: "the transaction is still preparing: commit it when it is prepared"}
 	}

@@ -92,3 +92,18 @@ func checkWindows(settings map[string]any) *Problem {
 	}
 	return p
 }
+
+// ClosedWindow is the part of a Problem about a closed window. Nodes pass it on beside the
+// Problem, whose JSON lacks it.
+type ClosedWindow struct {
+	Name, Opens string
+	RetryAfter  time.Duration
+}
+
+// Window returns the window that has refused the request, if any.
+func (p *Problem) Window() ClosedWindow { return ClosedWindow{p.window, p.opens, p.retryAfter} }
+
+// SetWindow restores what Window returned on another node.
+func (p *Problem) SetWindow(w ClosedWindow) {
+	p.window, p.opens, p.retryAfter = w.Name, w.Opens, w.RetryAfter
+}

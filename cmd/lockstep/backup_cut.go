@@ -160,7 +160,7 @@ func (a *app) awaitCut(ctx context.Context, cl *client.Client, groups []string) 
 		}
 		select {
 		case <-ctx.Done():
-			return c, err
+			return c, fmt.Errorf("the cut needs a moment without prepared transactions; wait for those that lockstep status lists, or pass a longer --timeout: %w", err)
 		case <-time.After(cutPause):
 		}
 	}

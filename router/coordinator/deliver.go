@@ -64,6 +64,9 @@ func (d *Driver) tell(ctx context.Context, g across.Group, decide program.Typed)
 			return 0, fmt.Errorf("group %s has not applied the decision: %s", g.Name, o.Code)
 		}
 		decided, err := part.ParseDecided(o.Result)
+		if decided.Status == part.Missing { // a recovery has lost the part, so no revision has applied it
+			return 0, err
+		}
 		return decided.Revision, err
 	}
 }

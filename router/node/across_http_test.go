@@ -1,12 +1,15 @@
 package node_test
 
 import (
+	"crypto/rand"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/router"
 	"lockstep/testdata/bank"
+	"lockstep/txlog/testkit/wait"
 )
 
 const (
@@ -89,6 +92,14 @@ func TestPartsOverHTTP(t *testing.T) {
 	expect("POST", euTransactions+"/late/commit", "", 409, "hold_expired")
 	m.untilStatus("nothing in doubt", func(s *router.ClusterStatus) bool { return len(s.InDoubt) == 0 })
 	expect("POST", euTransactions, bothDeposits(`"id": "last"`, "1"), 200, `"result":130`, `"result":118`)
+
+	now := time.Now().UTC()
+	m.must("PUT", "/v1/groups/us/settings", fmt.Sprintf(`{"update_windows": [{"deny": "updates", "name": "audit", "from": %q, "to": %q}]}`,
+		now.Add(-time.Hour).Format("15:04"), now.Add(time.Hour).Format("15:04")))
+	wait.Until(t, "the closed window of another node's group", func() (string, bool) {
+		_, text := m.as("", "POST", euTransactions, bothDeposits(`"id": "`+rand.Text()+`"`, "1"))
+		return text, strings.Contains(text, `"window":"audit:`) && strings.Contains(text, `"opens_at"`)
+	})
 }
 
 func TestPartsWithoutACoordinatorAreReported(t *testing.T) {

@@ -39,10 +39,11 @@ type answer struct {
 
 // reply has an answer or one kind of error.
 type reply struct {
-	Answer  answer           `json:",omitzero"`
-	Refusal *program.Refusal `json:",omitzero"`
-	Problem *router.Problem  `json:",omitzero"`
-	Error   string           `json:",omitzero"` // a key of definiteErrors
+	Answer  answer              `json:",omitzero"`
+	Refusal *program.Refusal    `json:",omitzero"`
+	Problem *router.Problem     `json:",omitzero"`
+	Window  router.ClosedWindow `json:",omitzero"` // of the Problem
+	Error   string              `json:",omitzero"` // a key of definiteErrors
 }
 
 // definiteErrors names the errors that say that a call had no effect. It is read-only.
@@ -72,6 +73,7 @@ func (gs *Groups) ask(ctx context.Context, node txlog.NodeID, q *question) (answ
 	case r.Refusal != nil:
 		err = r.Refusal
 	case r.Problem != nil:
+		r.Problem.SetWindow(r.Window)
 		err = r.Problem
 	case r.Error != "":
 		if err = definiteErrors[r.Error]; err == nil {
@@ -94,6 +96,9 @@ func (gs *Groups) Answer(ctx context.Context, _ uint64, raw []byte) ([]byte, err
 	a, err := gs.serve(ctx, c, &q)
 	r := reply{Answer: a}
 	if err == nil || errors.As(err, &r.Refusal) || errors.As(err, &r.Problem) {
+		if r.Problem != nil {
+			r.Window = r.Problem.Window()
+		}
 		return json.Marshal(r)
 	}
 	for name, definite := range definiteErrors {

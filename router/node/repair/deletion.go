@@ -25,7 +25,7 @@ func (rp *Repairer) MayDelete(ctx context.Context, group string) error {
 			return ctx.Err()
 		}
 		if time.Now().After(giveUp) {
-			return &router.Problem{Code: "in_doubt", Group: group, Detail: fmt.Sprintf("the group takes part in the unfinished transaction %q: commit or abort it, or wait until it ends; see lockstep status", id)}
+			return &router.Problem{Code: "in_doubt", Group: group, Detail: fmt.Sprintf("the group takes part in the unfinished transaction %q: let its caller commit or abort it, or wait until it ends; see lockstep status", id)}
 		}
 	}
 }
