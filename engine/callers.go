@@ -103,6 +103,10 @@ func (c *callers) caller(it *entry.Item) value.Value {
 // runFor runs the program of the present item with the caller's permissions. A forbidden
 // step aborts the item like any other failing step.
 func (e *executor) runFor(it *entry.Item, prog *program.Program, nowMillis int64) (value.Value, *program.Abort, error) {
+	if prog.UsesTimers {
+		who, judge := access.Who{Name: it.ID.Caller, Token: it.Token}, e.callers.judge
+		e.asker = asker{Who: who, restricted: judge != nil && !judge.Free(who, nowMillis), inline: prog.Name == "", nowMillis: nowMillis}
+	}
 	if e.callers.judge == nil || prog.Operation != nil && prog.Operation.Own {
 		result, abort, err := e.run(it, prog, e)
 		e.nameValues(abort, it, prog, nowMillis)

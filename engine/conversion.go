@@ -106,8 +106,11 @@ func (m *Machine) reserveColumns(c *change) {
 	m.storeSchema(m.compiled)
 }
 
-// conversionProblems rejects conversions and topics in a format that can't store them.
-func conversionProblems(what *schema.Change, format uint32) []schema.Problem {
+// formatProblems rejects conversions and topics in a format that can't store them.
+func formatProblems(next *program.Compiled, what *schema.Change, format uint32) []schema.Problem {
+	if format < FormatTimers && (next.MakesCalls() || next.ExpiresRows()) {
+		return []schema.Problem{{Fault: tree.Invalid, Detail: `schedules, delayed calls and expiring rows need format 5; run "lockstep cluster format 5"`}}
+	}
 	if format < FormatServices && what.AddsTopics {
 		return []schema.Problem{{Fault: tree.Invalid, Pointer: "topics", JSONPointer: "/topics", Detail: `topics need format 4; run "lockstep cluster format 4"`}}
 	}

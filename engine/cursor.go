@@ -30,6 +30,7 @@ type Cursor struct {
 	index   *schema.Index // nil: the key
 	visible RowFilter     // nil: all rows
 	step    func() error
+	now     value.Value // rows expire by it
 
 	it       Iterator // nil if the range is one key
 	desc     bool
@@ -52,10 +53,10 @@ type Cursor struct {
 	entry        []value.Value
 }
 
-// Cursor returns a cursor over a table's key, or over one of its indexes. It skips the rows that
-// visible rejects. It calls step for every row, also a skipped one, and stops at its error.
+// Cursor returns a cursor over a table's key, or over one of its indexes. It skips expired rows and
+// those that visible rejects. It calls step for every row, also a skipped one, and stops at its error.
 func (v *View) Cursor(t *schema.Table, x *schema.Index, visible RowFilter, step func() error) *Cursor {
-	c := &Cursor{reader: v.reader, table: t, index: x, visible: visible, step: step, slots: make([]int, len(t.Columns))}
+	c := &Cursor{reader: v.reader, table: t, index: x, visible: visible, step: step, now: v.now(), slots: make([]int, len(t.Columns))}
 	if x != nil {
 		c.entryColumns, c.entryKinds = slices.Concat(x.Columns, t.Key), slices.Concat(x.Kinds(t), t.KeyKinds())
 	}
@@ -134,8 +135,16 @@ func (c *Cursor) settle(ok bool) (err error) {
 }
 
 func (c *Cursor) admit() (visible bool, err error) {
-	if err := c.step(); err != nil || c.visible == nil {
-		return err == nil, err
+	if err := c.step(); err != nil {
+		return false, err
+	}
+	if x := c.table.Expiry; x != nil {
+		if at, err := c.storedValue(x.Columns[0]); err != nil || schema.Reached(at, c.now) {
+			return false, err
+		}
+	}
+	if c.visible == nil {
+		return true, nil
 	}
 	if err := c.load(); err != nil {
 		return false, err
@@ -170,6 +179,10 @@ func (c *Cursor) Value(column int) (value.Value, error) {
 	if c.visible != nil {
 		return c.row.Field(column), nil
 	}
+	return c.storedValue(column)
+}
+
+func (c *Cursor) storedValue(column int) (value.Value, error) {
 	if at := slices.Index(c.entryColumns, column); at >= 0 {
 		return c.entryValue(at)
 	}

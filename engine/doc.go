@@ -21,6 +21,9 @@
 // An operation is a transaction with a Go function instead of steps (operations.go). Topics
 // and consumers change through operations (package topic).
 //
+// Schedules and delayed calls run as operations too (timers.go, package timer). Expired rows are
+// hidden from all reads, and removed by operations (expiry.go).
+//
 // A part of a transaction across groups is prepared and decided by two operations (parts.go,
 // package part). In between, items that meet its marks are undone and get the verdict Held.
 //
@@ -59,7 +62,7 @@
 // # Replicated state
 //
 // The state consists of rows, index entries, outcomes, session windows, the change feed,
-// topics, tasks, prepared parts, the schema and its change, the access table, and counters
+// topics, timers, tasks, prepared parts, the schema and its change, the access table, and counters
 // (keyspace.go). Snapshots and the content digest cover all of it. Formats of log and state
 // change only at an entry that raises the group's format (format.go), so old logs always
 // replay to the same bytes.

@@ -21,6 +21,8 @@ type executor struct {
 	trace    func(*program.Trace)
 	topicEnv func() topic.Env // nil in speculation
 	parts    participant
+	asker    asker
+	arrivals Arrivals
 
 	coordinator across.Coordinator // empty in speculation
 
@@ -59,6 +61,8 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 		result, abort, err = e.runOver(b, it, prog.Over, nowMillis, judged)
 	case isPartOperation(prog):
 		result, abort, err = e.runPart(b, prog.Operation, nowMillis, judged)
+	case isTimerOperation(prog):
+		result, abort, err = e.runTimer(b, it, prog.Operation, nowMillis)
 	default:
 		result, abort, err = e.runFor(it, prog, judged)
 	}

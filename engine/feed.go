@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"lockstep/engine/outcome"
-	"lockstep/engine/program"
 	"lockstep/engine/rows"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -159,10 +158,20 @@ func (m *Machine) recordChanges(o *outcome.Outcome, id []byte) {
 	r = append(r, 0)
 	for i := range m.rows.journal {
 		// Several writes of one row by an item are one change.
-		if u := &m.rows.journal[i]; u.changed != m.rows.item && !(u.row.IsNull() && u.at.row.IsNull()) {
-			r = l.change(r, m.compiled, u, m.rows.rows)
+		u := &m.rows.journal[i]
+		if u.changed == m.rows.item || u.row.IsNull() && u.at.row.IsNull() {
+			continue
+		}
+		t := m.compiled.TableByID(keyTable(u.at.key))
+		if !u.at.row.IsNull() && t.Expired(u.row, instant(m.nowMillis)) {
+			// The new row is not an update of one that had ended.
+			ended := *u
+			ended.at = &slot{key: u.at.key}
+			r, u = l.change(r, t, &ended, m.rows.rows), &undo{at: u.at}
 			n++
 		}
+		r = l.change(r, t, u, m.rows.rows)
+		n++
 	}
 	r = binary.AppendUvarint(counted(r, count, n), uint64(m.emitted.count))
 	l.record = append(r, m.emitted.bytes...)
@@ -172,8 +181,7 @@ func (m *Machine) recordChanges(o *outcome.Outcome, id []byte) {
 }
 
 // change appends the change of a row.
-func (l *feedLog) change(r []byte, c *program.Compiled, u *undo, store Reader) []byte {
-	t := c.TableByID(keyTable(u.at.key))
+func (l *feedLog) change(r []byte, t *schema.Table, u *undo, store Reader) []byte {
 	number := slices.Index(l.tables, t.ID)
 	if number < 0 {
 		number = len(l.tables)

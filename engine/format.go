@@ -19,6 +19,7 @@ import (
 //	3  imports, packed outcomes, and what reads of earlier revisions need. New groups
 //	   start with version 4 of the language
 //	4  topics. New groups start with version 5 of the language
+//	5  timers. New groups start with version 6 of the language
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
@@ -32,13 +33,15 @@ const (
 	formatPacked = 3
 	// FormatServices is the first format with topics.
 	FormatServices = 4
+	// FormatTimers is the first format with schedules, delayed calls and expiring rows.
+	FormatTimers = 5
 	// NewestFormat is the newest format that this program supports.
-	NewestFormat = 4
+	NewestFormat = 5
 )
 
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
-var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion}
+var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion}
 
 func knownFormat(f uint32) error {
 	if f > NewestFormat {

@@ -3,6 +3,7 @@ package engine
 import (
 	"encoding/binary"
 
+	"lockstep/engine/timer"
 	"lockstep/engine/topic"
 )
 
@@ -21,7 +22,7 @@ type Home struct {
 	// must be higher.
 	Revision, Epoch uint64
 	// Another means that the state becomes that of another group, whose nodes have never
-	// held any of its tasks. Its push consumers are paused, and it has no share in undecided
+	// held any of its tasks. Its push consumers and timers are paused, and it has no share in undecided
 	// transactions across groups.
 	Another bool
 }
@@ -54,6 +55,9 @@ func (m *Machine) MoveTo(h Home) error {
 		m.rows.begin()
 		m.coordinator.Detach()
 		if err := topic.PausePush(overlayRecords{&m.executor}, m.topicEnv()); err != nil {
+			return err
+		}
+		if err := m.updateTimers(func(w *timer.Writer) error { w.PauseCopy(); return nil }); err != nil {
 			return err
 		}
 	}

@@ -4,26 +4,28 @@ import (
 	"encoding/binary"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/timer"
 )
 
 // The first byte of a key in the store says what is stored under it. These bytes are part
 // of the format on disk.
 const (
-	spaceApplied  = 0x00 // the applied position, verdicts, faults and postponed entries: everything outside of the content digest
-	spaceMeta     = 0x01 // counters, schema, layout
-	spaceSessions = 0x02 // windows of router sessions
-	spaceOutcomes = 0x03 // loose outcomes by time bucket, then id
-	spaceRows     = 0x04 // rows by table, then key
-	spaceIndexes  = 0x05 // index entries by index, then columns
-	spaceFeed     = 0x06 // the change feed by revision
-	spaceTasks    = 0x07 // tasks by name, with their last assignments
-	spaceChange   = 0x08 // the schema change in progress, and the results of the last ones
-	spacePacked   = 0x09 // packed outcomes by slice
-	spaceMessages = 0x0a // messages by topic, then offset (package topic)
-	spaceTopics   = 0x0b // counters, ids and consumers by topic
-	spaceParts    = 0x0c // prepared parts of transactions across groups, and their receipts
-	spaceAcross   = 0x0d // transactions across groups that this group coordinates
-	spaceEnd      = 0x0e
+	spaceApplied  = 0x00        // the applied position, verdicts, faults and postponed entries: everything outside of the content digest
+	spaceMeta     = 0x01        // counters, schema, layout
+	spaceSessions = 0x02        // windows of router sessions
+	spaceOutcomes = 0x03        // loose outcomes by time bucket, then id
+	spaceRows     = 0x04        // rows by table, then key
+	spaceIndexes  = 0x05        // index entries by index, then columns
+	spaceFeed     = 0x06        // the change feed by revision
+	spaceTasks    = 0x07        // tasks by name, with their last assignments
+	spaceChange   = 0x08        // the schema change in progress, and the results of the last ones
+	spacePacked   = 0x09        // packed outcomes by slice
+	spaceMessages = 0x0a        // messages by topic, then offset (package topic)
+	spaceTopics   = 0x0b        // counters, ids and consumers by topic
+	spaceParts    = 0x0c        // prepared parts of transactions across groups, and their receipts
+	spaceAcross   = 0x0d        // transactions across groups that this group coordinates
+	spaceTimers   = timer.Space // delayed calls and the state of schedules
+	spaceEnd      = spaceTimers + 1
 )
 
 // TableEnd returns where an SSTable that begins with a key must end (store.Options).

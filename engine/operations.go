@@ -3,7 +3,6 @@ package engine
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
@@ -13,6 +12,8 @@ import (
 // formatFor returns the first format that can execute a program.
 func formatFor(prog *program.Program) uint32 {
 	switch {
+	case prog.UsesTimers, isTimerOperation(prog):
+		return FormatTimers
 	case prog.Operation != nil:
 		return FormatServices
 	case prog.ImportsInto() != nil, prog.Over != nil:
@@ -25,7 +26,7 @@ func formatFor(prog *program.Program) uint32 {
 // work, so their cost only counts towards that of the entry.
 func (e *executor) runOperation(op *program.Operation) (result value.Value, abort *program.Abort, err error) {
 	var cost uint64
-	switch subject, _, _ := strings.Cut(op.Name, "."); subject {
+	switch op.Subject() {
 	case "loss":
 		err = e.runLoss(op.Name)
 	case "topic":

@@ -88,7 +88,8 @@ func runConflict(format string, args ...any) *program.Abort {
 
 // findEnd limits the run to the present last key, so that it ends although the table grows.
 func (b *overBatch) findEnd() error {
-	return b.e.Scan(b.Table, &program.Span{Desc: true}, func(row value.Value) bool {
+	all := spanBounds(b.Table, &program.Span{})
+	return b.e.scanRows(b.Table, &all, true, func(row value.Value) bool {
 		b.progress.end = string(appendTuple(nil, b.Table.KeyOf(nil, row))) + "\x00"
 		return false
 	})
@@ -157,7 +158,7 @@ func (b *overBatch) row(key []value.Value, tuple string) (*program.Abort, error)
 // call runs the procedure with the caller's rights. It undoes a call that aborts.
 func (b *overBatch) call(row value.Value, tuple string) (*program.Abort, error) {
 	e, p := b.e, &b.progress
-	writes, entries, emitted, limits := len(e.rows.journal), len(e.rows.indexUndo), e.emitted, e.limits
+	before, limits := e.savepoint(), e.limits
 	e.prepare(b.entry, b.item, b.Procedure, b.Params(row, b.Constants), b.nowMillis)
 	e.limits = limits
 	b.calls++
@@ -165,12 +166,11 @@ func (b *overBatch) call(row value.Value, tuple string) (*program.Abort, error) 
 	_, abort, err := e.runFor(b.item, b.Procedure, b.judgedAt)
 	b.cost += e.meter.Used
 	if abort != nil || err != nil {
-		e.rows.rollbackTo(writes, entries)
-		e.emitted = emitted
+		e.rollbackTo(before)
 		return abort, err
 	}
 	p.called++
-	for _, u := range e.rows.journal[writes:] {
+	for _, u := range e.rows.journal[before.rows:] {
 		if at := u.at.key[prefixBytes:]; u.rev == 0 && keyTable(u.at.key) == b.Table.ID && tuple < at && at < p.end {
 			e.rows.writeIndex(p.markKey(at), p.mark())
 		}

@@ -113,16 +113,11 @@ func (o *overlay) rollbackTo(rows, entries int) {
 		o.sorted.addRow(s.key, s.enc)
 	}
 	o.journal = o.journal[:rows]
-	o.rollbackIndexes(entries)
-}
-
-// rollbackIndexes undoes the present item's changes of index entries, except the first ones.
-func (o *overlay) rollbackIndexes(kept int) {
-	for i := len(o.indexUndo) - 1; i >= kept; i-- {
+	for i := len(o.indexUndo) - 1; i >= entries; i-- {
 		u := &o.indexUndo[i]
 		u.at.value, u.at.known = u.value, u.known
 	}
-	o.indexUndo = o.indexUndo[:kept]
+	o.indexUndo = o.indexUndo[:entries]
 }
 
 // lookupIndex returns the value of an index entry, nil if there is none.

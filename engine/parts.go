@@ -101,13 +101,13 @@ func (e *executor) resumeAttempt(request *part.Prepare, nowMillis int64) (*part.
 	}
 	p := *earlier
 	p.Parts = append(slices.Clip(p.Parts), request.Index)
-	p.Changes = part.Changes{Messages: slices.Clip(p.Messages), Acks: slices.Clip(p.Acks)}
+	p.Changes = part.Changes{Messages: slices.Clip(p.Messages), Acks: slices.Clip(p.Acks), Timers: slices.Clip(p.Timers)}
 	return &p, nil, e.applyChanges(&earlier.Changes)
 }
 
 // setAside moves the changes of the present item into a record, and stores that instead.
 func (e *executor) setAside(p *part.Prepared) *program.Abort {
-	e.useWrites()
+	e.useWrites(savepoint{})
 	p.Marks = slices.Clone(part.Distinct(slices.Concat(p.Marks, e.parts.uses)))
 	for i := range e.rows.journal {
 		if u := &e.rows.journal[i]; u.changed != e.rows.item {
@@ -115,7 +115,7 @@ func (e *executor) setAside(p *part.Prepared) *program.Abort {
 		}
 	}
 	for _, u := range e.rows.indexUndo {
-		// The records of topics are made again, because others append to them meanwhile.
+		// The records of topics and timers are made again, because others change their counters meanwhile.
 		if u.at.key[0] == spaceIndexes {
 			p.Entries = append(p.Entries, part.Write{Key: []byte(u.at.key), Value: u.at.value})
 		}
@@ -184,8 +184,10 @@ func (e *executor) applyChanges(c *part.Changes) error {
 		}
 	}
 	cost, err := topic.AckPrepared(overlayRecords{e}, env, c.Acks)
-	e.meter.Used += cost
-	return err
+	if e.meter.Used += cost; err != nil {
+		return err
+	}
+	return e.applyTimers(c.Timers)
 }
 
 // applyRow writes a row that keeps the revision of its prepare, but appears only now.

@@ -53,21 +53,39 @@ func (p *participant) ack(receipt string) {
 	}
 }
 
-// useWrites notes the changes of the present item.
-func (e *executor) useWrites() {
-	if len(e.rows.journal) > 0 || e.emitted.count > 0 {
+// timer marks the id of a delayed call.
+func (p *participant) timer(id string) {
+	p.use(part.OnTimer, part.Writes, id)
+	p.use(part.OnGroup, part.WritesWithin, "")
+}
+
+// heldSince checks a piece of an operation against the marks, after it has run.
+func (e *executor) heldSince(from savepoint) bool {
+	p := &e.parts
+	if !p.tracked {
+		return false
+	}
+	e.useWrites(from)
+	_, ok := p.Admit(part.Distinct(p.uses), nil, program.CeilMillis(e.tx.Now))
+	p.uses = p.uses[:0]
+	return !ok
+}
+
+// useWrites notes the changes of the present item since a savepoint.
+func (e *executor) useWrites(from savepoint) {
+	if len(e.rows.journal) > from.rows || e.emitted.count > from.emitted.count {
 		e.parts.use(part.OnGroup, part.WritesWithin, "")
 	}
-	for i := range e.rows.journal {
+	for i := from.rows; i < len(e.rows.journal); i++ {
 		key := e.rows.journal[i].at.key
 		e.parts.use(part.OnTable, part.WritesWithin, key[:prefixBytes])
 		e.parts.use(part.OnRow, part.Writes, key)
 	}
-	if len(e.rows.indexUndo) == 0 {
+	if len(e.rows.indexUndo) == from.entries {
 		return
 	}
 	c := e.topicEnv().Schema
-	for _, u := range e.rows.indexUndo {
+	for _, u := range e.rows.indexUndo[from.entries:] {
 		if key := u.at.key; key[0] == spaceIndexes && tableOfUnique(c, key) != nil {
 			e.parts.use(part.OnUnique, part.Writes, key)
 		}
@@ -92,7 +110,7 @@ func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string
 	if o.Committed && p.prepared != nil && !p.Fits(p.prepared) {
 		held = "the group has too many prepared parts; commit or abort some transactions across groups, or try again"
 	} else if prog.Operation == nil || p.request != nil {
-		e.useWrites()
+		e.useWrites(savepoint{})
 		if use, ok := p.Admit(part.Distinct(p.uses), p.request, o.TimeMillis); !ok {
 			held = heldMessage(e.topicEnv().Schema, use)
 		}
@@ -147,6 +165,8 @@ func heldMessage(c *program.Compiled, use part.Mark) string {
 		what = "a unique value of " + tableOfUnique(c, use.Key).Name
 	case part.OnTask:
 		what = "a task"
+	case part.OnTimer:
+		what = "a delayed call"
 	case part.OnDelivery:
 		what = "the message of an ack step"
 	}

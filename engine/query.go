@@ -78,9 +78,10 @@ func (v *View) Run(p *program.Program, params value.Value, o QueryOptions) (Quer
 	f := lang.Frame{
 		Slots: make([]value.Value, max(p.Slots, 1)),
 		Meter: &meter,
-		Tx:    &lang.Tx{Revision: int64(v.pos.Revision), Now: instant(v.pos.NowMillis)},
+		Tx:    &lang.Tx{Revision: int64(v.pos.Revision), Now: v.now()},
 	}
-	f.Slots[0] = params
+	f.Slots[0], v.meter = params, &meter
+	defer func() { v.meter = nil }()
 	p.SetCaller(&f, o.Caller)
 	a := QueryAnswer{Trace: x.Trace}
 	x.Truncated = &a.Truncated

@@ -13,15 +13,16 @@ import (
 
 // Rehearsal describes what a schema document would do.
 type Rehearsal struct {
-	Canonical []byte           // the document as it would be logged
-	Changed   bool             // false: it is the same as the present one
-	Plan      schema.Plan      // what it adds, drops and changes
-	Lost      []Loss           // tables and columns that would be dropped with their data
-	Passes    []Pass           // tables whose rows must be checked
-	Problems  []schema.Problem // errors in the document
-	Broken    uint64           // number of rows that violate it, among those checked
-	First     []Violation      // the first of these
-	Err       error            // the replica could not be read, or ErrStopped
+	Canonical []byte              // the document as it would be logged
+	Schedules []*program.Schedule // as the document declares them
+	Changed   bool                // false: it is the same as the present one
+	Plan      schema.Plan         // what it adds, drops and changes
+	Lost      []Loss              // tables and columns that would be dropped with their data
+	Passes    []Pass              // tables whose rows must be checked
+	Problems  []schema.Problem    // errors in the document
+	Broken    uint64              // number of rows that violate it, among those checked
+	First     []Violation         // the first of these
+	Err       error               // the replica could not be read, or ErrStopped
 }
 
 // Pass is a table whose rows must be checked for a change.
@@ -71,7 +72,7 @@ func (v *View) Rehearse(document []byte, env *lang.Env, limit uint64, stop <-cha
 	tx := lang.Tx{Revision: int64(v.pos.Revision) + 1, Now: instant(v.pos.NowMillis)}
 	next, change, problems := program.BuildAt(v.compiled, doc, env, &tx)
 	if problems == nil {
-		problems = conversionProblems(&change, v.pos.Format)
+		problems = formatProblems(next, &change, v.pos.Format)
 	}
 	if problems != nil {
 		r.Problems = problems
@@ -81,7 +82,7 @@ func (v *View) Rehearse(document []byte, env *lang.Env, limit uint64, stop <-cha
 	if v.compiled != nil {
 		old = v.compiled.Schema
 	}
-	r.Plan = schema.PlanOf(old, next.Schema)
+	r.Plan, r.Schedules = schema.PlanOf(old, next.Schema), next.Schedules
 	if r.Lost, r.Err = v.losses(r.Plan.Lost, stop); r.Err != nil {
 		return r
 	}
@@ -180,7 +181,7 @@ func places(look *schema.Look) []string {
 		out = append(out, "tables."+look.Table.Name+".columns."+c.Column.Name+".from")
 	}
 	for _, x := range look.Indexes {
-		out = append(out, "tables."+look.Table.Name+".indexes."+x.Name)
+		out = append(out, "tables."+look.Table.Name+"."+x.Place())
 	}
 	for _, c := range look.Checks {
 		out = append(out, fmt.Sprintf("tables.%s.checks[%d] (%s)", look.Table.Name, slices.Index(look.Table.Checks, c), c.Code))

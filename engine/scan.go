@@ -77,10 +77,12 @@ func (e *executor) Scan(t *schema.Table, span *program.Span, visit func(value.Va
 	}
 	b := spanBounds(t, span)
 	e.rows.order()
-	if span.Index == nil {
-		return e.scanRows(t, &b, span.Desc, visit)
-	}
-	return e.scanIndex(t, &b, span, visit)
+	return scanLive(t, e.tx.Now, &e.meter, visit, func(visit func(value.Value) bool) error {
+		if span.Index == nil {
+			return e.scanRows(t, &b, span.Desc, visit)
+		}
+		return e.scanIndex(t, &b, span, visit)
+	})
 }
 
 // scanRows merges the rows of the store with changed rows.
@@ -129,6 +131,10 @@ func (e *executor) scanIndex(t *schema.Table, b *bounds, span *program.Span, vis
 
 // Scan visits the rows of a span at the view's revision.
 func (v *View) Scan(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
+	return scanLive(t, v.now(), v.meter, visit, func(visit func(value.Value) bool) error { return v.scanStored(t, span, visit) })
+}
+
+func (v *View) scanStored(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
 	b := spanBounds(t, span)
 	nothing := func(func(changedRow) bool) {}
 	return merge(v.reader, &b, span.Desc, nil, nothing, func(_ changedRow, _, raw []byte) (bool, error) {

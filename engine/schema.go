@@ -69,7 +69,7 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 	}
 	next, what, problems := program.BuildAt(m.compiled, doc, m.env, m.changeTx(m.revision+1))
 	if problems == nil {
-		problems = conversionProblems(&what, m.format)
+		problems = formatProblems(next, &what, m.format)
 	}
 	if problems != nil {
 		return refusedChange(CodeInvalid, joinProblems(problems), m.schema), nil
@@ -123,6 +123,7 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	m.expireDrops()
 	m.storeSchema(next)
 	m.rows.drop()
+	m.declareSchedules(old)
 	m.chainSchema(next.Doc)
 }
 

@@ -20,7 +20,7 @@ func (e *executor) Revision() int64 { return int64(e.revision) }
 // Get returns a row as the present item sees it, null if there is none.
 func (e *executor) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 	s, err := e.slot(t, key)
-	if err != nil || s == nil {
+	if err != nil || s == nil || e.expired(t, s.row) {
 		return value.Value{}, err
 	}
 	return s.row, nil
@@ -30,7 +30,7 @@ func (e *executor) Get(t *schema.Table, key []value.Value) (value.Value, error) 
 // was no row.
 func (e *executor) LastWriter(t *schema.Table, key []value.Value) (int64, error) {
 	s, err := e.slot(t, key)
-	if err != nil || s == nil {
+	if err != nil || s == nil || s.changed != e.rows.item && e.expired(t, s.row) {
 		return 0, err
 	}
 	return int64(e.rows.lastWriter(s)), nil
@@ -64,9 +64,12 @@ func (e *executor) Put(t *schema.Table, key []value.Value, row, old value.Value)
 		return &program.Abort{Code: "cost_exceeded", Message: fmt.Sprintf("the key of a row of %s is longer than %d bytes", t.Name, keys.MaxKey)}, nil
 	}
 	if len(t.Indexes) > 0 {
-		kept := len(e.rows.indexUndo)
+		before := e.savepoint()
+		if e.expired(t, s.row) {
+			e.removeExpired(t, s)
+		}
 		if abort, err := e.putIndexes(t, key, row, old); abort != nil || err != nil {
-			e.rows.rollbackIndexes(kept) // an import continues with its next row
+			e.rollbackTo(before) // an import continues with its next row
 			return abort, err
 		}
 	}
@@ -88,11 +91,15 @@ func (e *executor) Delete(t *schema.Table, key []value.Value, old value.Value) e
 	if err != nil || s == nil {
 		return err
 	}
+	e.remove(t, s, key, old)
+	return nil
+}
+
+func (e *executor) remove(t *schema.Table, s *slot, key []value.Value, old value.Value) {
 	for _, x := range t.Indexes {
 		e.rows.writeIndex(appendIndexKey(nil, x, key, old), nil)
 	}
 	e.rows.write(s, value.Value{}, 0, nil)
-	return nil
 }
 
 // putIndexes replaces the index entries of the old row by those of the new one.
@@ -108,10 +115,14 @@ func (e *executor) putIndexes(t *schema.Table, key []value.Value, row, old value
 		if x.Unique && !hasNull(x, row) {
 			e.parts.read(part.OnUnique, to)
 			holder, err := e.rows.lookupIndex(to)
+			free := holder == nil
+			if err == nil && !free {
+				free, err = e.freeUnique(t, holder)
+			}
 			if err != nil {
 				return nil, err
 			}
-			if holder != nil {
+			if !free {
 				return &program.Abort{Code: "unique_violation", Message: fmt.Sprintf("another row of %s has the same values in the unique index %s", t.Name, x.Name), Columns: t.Names(x.Columns)}, nil
 			}
 		}

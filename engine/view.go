@@ -27,6 +27,7 @@ type View struct {
 	buf        []byte
 	key        []byte
 	guard      func(program.State) program.State // nil: no rows are hidden
+	meter      *lang.Meter                       // of the running query, or nil
 }
 
 // Limits of a page of rows.
@@ -206,8 +207,14 @@ func (v *View) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 		return value.Value{}, nil
 	}
 	row, _, err := readRow(v.reader, t, v.key, &v.buf)
+	if t.Expired(row, v.now()) {
+		return value.Value{}, nil
+	}
 	return row, err
 }
+
+// now returns the time by which rows expire.
+func (v *View) now() value.Value { return instant(v.pos.NowMillis) }
 
 var errReadOnly = errors.New("a query can't write")
 
@@ -229,6 +236,12 @@ func (v *View) Append(*schema.Topic, string, int64, value.Value) (*program.Abort
 
 // Ack returns an error, because queries have no steps that write.
 func (v *View) Ack(*schema.Topic, string, string) (*program.Abort, error) { return nil, errReadOnly }
+
+// Later returns an error, because queries have no steps that write.
+func (v *View) Later(*program.Call) (*program.Abort, error) { return nil, errReadOnly }
+
+// Forget returns an error, because queries have no steps that write.
+func (v *View) Forget(string) (bool, *program.Abort, error) { return false, nil, errReadOnly }
 
 // Revision returns the snapshot's revision.
 func (v *View) Revision() int64 { return int64(v.pos.Revision) }

@@ -193,6 +193,22 @@ func (p *Pass) call(rq *Request, list []*rights) (*Pass, *program.Abort) {
 	return p, nil
 }
 
+// AdmitDelayed checks a call that the group is to make later, for a caller that Admit has accepted.
+// rq.Inline says whose steps ask for it. The call runs without conditions on rows. So a rule with
+// such conditions is enough only if a procedure of the schema asks.
+func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
+	c, _ := j.Find(rq.Who)
+	p := &Pass{frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}
+	// The right to read everything permits read-only procedures, but not storing a call.
+	writing := *rq.Program
+	writing.ReadOnly = false
+	_, abort := p.call(&Request{Who: rq.Who, Program: &writing}, j.rightsOf(c.Roles))
+	if abort == nil && p.gates != nil && rq.Inline {
+		return refuse(Step, rq.Name+" may call "+rq.Program.Name+" only on some rows, but a delayed call runs as the group; put the step into a procedure")
+	}
+	return abort
+}
+
 // inline checks steps by the tables that they use.
 func (p *Pass) inline(rq *Request, list []*rights) (*Pass, *program.Abort) {
 	for _, use := range rq.Program.Uses() {

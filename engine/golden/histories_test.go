@@ -24,6 +24,7 @@ var histories = []history{
 	{"evolution", makeEvolution},
 	{"topics", makeTopics},
 	{"parts", makeParts},
+	{"timers", makeTimers},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

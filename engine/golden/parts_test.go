@@ -80,7 +80,7 @@ func (p *participant) rows(revision uint64) string {
 	p.must(v.Rewind(revision, func() error { return nil }))
 	var text []byte
 	t := v.Compiled().Tables[0]
-	for _, x := range []*schema.Index{nil, t.Indexes[0]} {
+	for _, x := range []*schema.Index{nil, t.Index("by_n")} {
 		p.must(v.Scan(t, &program.Span{Index: x}, func(row value.Value) bool { text = value.AppendJSON(text, row); return true }))
 	}
 	return string(text)

@@ -43,7 +43,7 @@ func NewEnv() (*Env, error) {
 		return nil, err
 	}
 	e.versions = map[uint32]*Env{Version: e}
-	for _, v := range []uint32{CallerVersion, TypedVersion, EvolutionVersion, ServicesVersion} { // with the same functions at the same cost
+	for _, v := range []uint32{CallerVersion, TypedVersion, EvolutionVersion, ServicesVersion, TimersVersion} { // with the same functions at the same cost
 		later := *e
 		later.version = v
 		e.versions[v] = &later
@@ -185,7 +185,7 @@ func (e *Env) check(src string, s *Scope, reg *registry) (checked *ast.AST, work
 		}
 	}
 	if s.tx != TxNone {
-		if err := env.AddIdents(decls.NewVariable("tx", reg.celType(txType(s.tx)))); err != nil {
+		if err := env.AddIdents(decls.NewVariable("tx", reg.celType(e.txType(s.tx)))); err != nil {
 			return nil, 0, &Problem{Line: 1, Column: 1, Message: "the name tx can't be declared"}
 		}
 	}

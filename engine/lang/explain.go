@@ -200,10 +200,10 @@ func (x *explainer) nearby(name string) []string {
 func (x *explainer) undefinedField(sel ast.SelectExpr) (message, hint string) {
 	field := sel.FieldName()
 	if isIdent(sel.Operand(), "tx") {
-		if field == "id" {
-			return "tx.id can't be used here", "a query has tx.revision and tx.now only"
+		if field == "id" || field == "due" && x.env.version >= TimersVersion {
+			return "tx." + field + " can't be used here", "a query has tx.revision and tx.now only"
 		}
-		return "tx has no field " + field, "it has " + strings.Join(txType(x.scope.tx).Object.Shape.Fields, ", ")
+		return "tx has no field " + field, "it has " + strings.Join(x.env.txType(x.scope.tx).Object.Shape.Fields, ", ")
 	}
 	t := x.typeOf(sel.Operand())
 	if t.Object == nil {

@@ -17,6 +17,7 @@ type Tx struct {
 	ID       string
 	Revision int64
 	Now      value.Value // a timestamp in milliseconds
+	Due      value.Value // when a timer was to make this call; null: no timer makes it
 	Seed     [16]byte    // of the entry; uuid and random are derived from it and ID
 }
 

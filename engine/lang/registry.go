@@ -160,17 +160,22 @@ func (r *registry) NewValue(string, map[string]ref.Val) ref.Val {
 }
 
 // txType returns the object type of `tx` in a scope.
-func txType(s TxScope) Type {
-	if s == TxQuery {
+func (e *Env) txType(s TxScope) Type {
+	switch {
+	case s == TxQuery:
 		return Type{Kind: KObject, Object: queryTx}
+	case e.version >= TimersVersion:
+		return Type{Kind: KObject, Object: timedTx}
 	}
 	return Type{Kind: KObject, Object: fullTx}
 }
 
-// The two forms of tx. txField depends on the names of the fields.
+// The forms of tx. txField depends on the names of the fields.
 var (
 	fullTx = &ObjectType{Name: "tx", Shape: value.NewShape("tx", []string{"revision", "now", "id"}),
 		Fields: []Type{{Kind: KInt}, {Kind: KTimestamp}, {Kind: KString}}}
+	timedTx = &ObjectType{Name: "tx", Shape: value.NewShape("tx", []string{"revision", "now", "id", "due"}),
+		Fields: []Type{{Kind: KInt}, {Kind: KTimestamp}, {Kind: KString}, {Kind: KTimestamp}}}
 	queryTx = &ObjectType{Name: "tx", Shape: value.NewShape("tx", []string{"revision", "now"}),
 		Fields: []Type{{Kind: KInt}, {Kind: KTimestamp}}}
 )

@@ -70,6 +70,10 @@ func fieldsFit(place string, t Type, want *ObjectType) error {
 	return nil
 }
 
+// Portable returns a value of type t without objects. So it can be stored without its type, and
+// Conform can convert it to a later version of that type.
+func Portable(v value.Value, t Type) value.Value { return objectsToMaps(v, t) }
+
 // objectsToMaps replaces objects by maps wherever the type wants an object, because conform
 // converts only maps.
 func objectsToMaps(v value.Value, want Type) value.Value {

@@ -11,7 +11,7 @@ type TxScope int
 // The scopes of tx.
 const (
 	TxNone  TxScope = iota // nothing: checks
-	TxFull                 // id, revision, now, uuid(n), random(n): transactions and defaults
+	TxFull                 // id, revision, now, due, uuid(n), random(n): transactions and defaults
 	TxQuery                // revision and now: queries
 )
 

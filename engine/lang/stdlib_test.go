@@ -92,7 +92,7 @@ func (p *page) eval(src string) (result string, cost uint64, bad bool) {
 }
 
 func (p *page) write(sections []librarySection) {
-	fmt.Fprintf(&p.out, libraryPreface, ServicesVersion)
+	fmt.Fprintf(&p.out, libraryPreface, TimersVersion)
 	fmt.Fprintf(&p.out, libraryCosts, bytesPerUnit, keyUnits, hashUnits, patternUnitsPerByte, MaxPatternProgram)
 	for _, s := range sections {
 		fmt.Fprintf(&p.out, "\n## %s\n", s.title)

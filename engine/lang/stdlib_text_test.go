@@ -165,6 +165,7 @@ func librarySections() []librarySection {
 const timeText = "`tx.now` is the time that the group's primary stamped into the log entry, in milliseconds. It is the same on every copy, now and\n" +
 	"at every replay, and never goes back within a group; all transactions of one entry share it. No function reads a clock. In\n" +
 	"defaults and transactions it is the entry's, in a query the snapshot's. All parts are in UTC: time zones are left out.\n\n" +
+	"From version 6 on, `tx.due` is the time for which a [timer](../program/LANGUAGE.md#timers) planned the call.\n\n" +
 	"For expiry, store the time and compare it: `tx.now - row.leased > duration('5m')`. The beginning of a day is\n" +
 	"`timestamp(int(t) - int(t) % 86400)`:\n\n" +
 	"> timestamp(int(tx.now) - int(tx.now) % 86400)\n"

@@ -23,9 +23,9 @@ func (c *compiler) isTx(e ast.Expr) bool {
 	return isIdent(e, "tx") && c.scope.tx != TxNone
 }
 
-// txField compiles tx.id, tx.revision and tx.now, which are never null.
+// txField compiles the fields of tx, which are never null.
 func (c *compiler) txField(id int64, field string, test bool) (node, *Problem) {
-	_, t, ok := txType(c.scope.tx).Object.Field(field)
+	_, t, ok := c.env.txType(c.scope.tx).Object.Field(field)
 	if !ok {
 		return node{}, c.problem(id, "tx."+field+" can't be used here", "")
 	}
@@ -41,6 +41,13 @@ func (c *compiler) txField(id int64, field string, test bool) (node, *Problem) {
 		n.eval = func(f *Frame) (value.Value, *Fault) { return value.OfInt(f.Tx.Revision), nil }
 	case "now":
 		n.eval = func(f *Frame) (value.Value, *Fault) { return f.Tx.Now, nil }
+	case "due":
+		n.eval = func(f *Frame) (value.Value, *Fault) {
+			if f.Tx.Due.IsNull() {
+				return f.Tx.Now, nil
+			}
+			return f.Tx.Due, nil
+		}
 	default:
 		n.eval = func(f *Frame) (value.Value, *Fault) { return value.OfString(f.Tx.ID), nil }
 	}

@@ -27,6 +27,10 @@ const EvolutionVersion uint32 = 4
 // ServicesVersion adds topics to schemas, with their steps (packages schema and program).
 const ServicesVersion uint32 = 5
 
+// TimersVersion adds tx.due. It also adds schedules, delayed calls and expiring rows (packages
+// schema and program).
+const TimersVersion uint32 = 6
+
 // Kind is the outermost part of a static type.
 type Kind uint8
 

@@ -19,6 +19,7 @@ const (
 	OnUnique   Kind = 5 // the key of an entry of a unique index
 	OnTask     Kind = 6 // its name
 	OnDelivery Kind = 7 // topic, consumer and offset
+	OnTimer    Kind = 8 // the id of a delayed call, whether it exists or not
 )
 
 // Mode says how something is used. The numbers are stored.

@@ -23,6 +23,7 @@ type Changes struct {
 	Acks          []string // receipts of deliveries
 	Emitted       int      // number of messages in Feed
 	Feed          []byte   // as the change feed stores them
+	Timers        []Write  // delayed calls by id, in order
 }
 
 // Write sets a key of the store, or deletes it if Value is nil.
@@ -56,6 +57,9 @@ func (p *Prepared) fields(c *codec) {
 	list(c, &p.Acks, func(s *string, c *codec) { texts(c, s) })
 	numbers(c, &p.Emitted)
 	texts(c, &p.Feed)
+	if len(p.Timers) > 0 || c.reading && len(c.buf) > 0 { // records from before timers end here
+		list(c, &p.Timers, (*Write).fields)
+	}
 }
 
 func (w *Write) fields(c *codec) {

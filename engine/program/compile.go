@@ -13,6 +13,7 @@ import (
 type compiler struct {
 	env     *lang.Env
 	schema  *schema.Schema
+	callees map[string]callee // the procedures that timers may call
 	scratch *scratch
 	budget  *compileBudget // shared by all programs of a schema
 	query   bool           // only steps that read are allowed
@@ -24,6 +25,7 @@ type compiler struct {
 	count      int            // steps so far
 	writes     bool
 	scans      bool
+	timers     bool
 	mismatched map[string]bool // names that the branches of an if bound with different types
 	inlined    bool            // an unknown table has an error code of its own
 	// seesCaller is set if an expression may use the caller.
@@ -67,7 +69,7 @@ func (z *compileBudget) take(at tree.Cursor) bool {
 func (c *Compiled) newCompiler(tx lang.TxScope, params *lang.ObjectType, z *compileBudget) *compiler {
 	variable := lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: params}, Slot: schema.ParamsSlot}
 	comp := &compiler{
-		env: c.env, schema: c.Schema, scratch: c.scratch, budget: z, query: tx == lang.TxQuery,
+		env: c.env, schema: c.Schema, callees: c.callees, scratch: c.scratch, budget: z, query: tx == lang.TxQuery,
 		base:  lang.NewScope(tx).With(variable),
 		slots: map[string]int{}, next: schema.FirstSlot, mismatched: map[string]bool{},
 	}
@@ -97,7 +99,7 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 	}
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
 	p.uses = usesOf(p.steps, nil)
-	p.SeesCaller = c.seesCaller
+	p.SeesCaller, p.UsesTimers = c.seesCaller, c.timers
 	if name != "" {
 		p.KnownReads = p.knownReads()
 	}
@@ -204,6 +206,9 @@ func (c *compiler) stepNames() string {
 	if c.env.Version() >= lang.ServicesVersion {
 		names += ", ack"
 	}
+	if c.env.Version() >= lang.TimersVersion {
+		names += ", later, forget"
+	}
 	return names
 }
 
@@ -232,7 +237,7 @@ func (c *compiler) step(at tree.Cursor, name string, depth int) step {
 		return c.ifStep(body, name, depth)
 	case "each":
 		return c.eachStep(body, name, depth)
-	case "insert", "update", "upsert", "delete", "expect", "expect_task", "emit", "ack":
+	case "insert", "update", "upsert", "delete", "expect", "expect_task", "emit", "ack", "later", "forget":
 		if c.query {
 			body.Fail(tree.Invalid, "a query only reads; %s belongs in a transaction", kind)
 			return nil
@@ -262,6 +267,10 @@ func (c *compiler) writingStep(kind string, body tree.Cursor, name string) step 
 		return c.emitStep(body, name)
 	case "ack":
 		return c.ackStep(body, name)
+	case "later":
+		return c.laterStep(body, name)
+	case "forget":
+		return c.forgetStep(body, name)
 	case "expect_task":
 		return c.expectTaskStep(body, name)
 	default:

@@ -15,8 +15,10 @@ import (
 // Compiled is a schema with its compiled procedures. It is safe for concurrent use.
 type Compiled struct {
 	*schema.Schema
-	Procs []*Program // in byte order of their names
+	Procs     []*Program  // in byte order of their names
+	Schedules []*Schedule // likewise
 
+	callees map[string]callee
 	env     *lang.Env
 	byName  map[string]int
 	queries []func() queryForm // parallel to Procs; compiled on first use
@@ -82,7 +84,7 @@ func Load(canonical, layout []byte, env *lang.Env) (*Compiled, error) {
 	return c, nil
 }
 
-// compileAll compiles all procedures of a schema.
+// compileAll compiles all procedures and schedules of a schema.
 func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
 	c := &Compiled{Schema: s, env: env, byName: map[string]int{}, scratch: &scratch{}, inline: newInlineCache(MaxCachedInlines)}
 	section := s.Doc.Cursor(ps).Field("procedures")
@@ -92,6 +94,9 @@ func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
 		return c
 	}
 	z := schemaBudget()
+	if env.Version() >= lang.TimersVersion {
+		c.callees = calleesOf(entries)
+	}
 	for _, e := range entries {
 		if !schema.Name(e.Value, "procedure", e.Key) {
 			continue
@@ -107,6 +112,7 @@ func compileAll(s *schema.Schema, env *lang.Env, ps *tree.Problems) *Compiled {
 		c.Procs = append(c.Procs, p)
 		c.queries = append(c.queries, sync.OnceValue(func() queryForm { return c.asQuery(p, e) }))
 	}
+	c.compileSchedules(s.Doc.Cursor(ps).Field("schedules"), z)
 	return c
 }
 

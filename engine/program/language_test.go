@@ -2,7 +2,6 @@ package program_test
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -77,6 +76,9 @@ func (s *story) block(kind, text string) string {
 	case "yaml version=5":
 		s.language(lang.ServicesVersion)
 		return s.schema(text)
+	case "yaml version=6":
+		s.language(lang.TimersVersion)
+		return s.schema(text)
 	case "yaml":
 		return s.schema(text)
 	case "json tx":
@@ -96,7 +98,10 @@ func (s *story) told(doc string) string {
 	before := len(s.state.emitted)
 	out := s.tx(doc, program.CostLimit)
 	for _, message := range s.state.emitted[before:] {
-		out += fmt.Sprintf("  emitted %s\n", message)
+		if !strings.HasPrefix(message, "later ") {
+			message = "emitted " + message
+		}
+		out += "  " + message + "\n"
 	}
 	return out
 }

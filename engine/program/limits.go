@@ -82,6 +82,19 @@ const (
 	inlineNodes          = 20_000     // values in the JSON of steps
 )
 
+// The limits of timers, which are also part of the language version.
+const (
+	MaxSchedules      = 1_000    // in a schema
+	MaxCallIDBytes    = 255      // of a delayed call
+	MaxCallParamBytes = 64 << 10 // deep size of a timer's params
+	MaxAttempts       = 100      // of one call
+	MaxRetryMillis    = 60 * 60 * 1000
+	minEveryMillis    = 1000
+	retryMillis       = 10_000                       // the first pause, unless another is declared
+	maxLaterMillis    = 100 * 366 * 24 * 3600 * 1000 // from now
+	maxCronBytes      = 256
+)
+
 // inlineLimits returns the limits of the canonical text, which includes the type of each
 // param.
 func inlineLimits() tree.Limits {

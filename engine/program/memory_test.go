@@ -157,6 +157,16 @@ func (m *memory) Ack(t *schema.Topic, consumer, receipt string) (*program.Abort,
 	return &program.Abort{Code: program.CodeLeaseLost, Message: fmt.Sprintf("any topic: %t, consumer %q", t == nil, consumer)}, nil
 }
 
+// Later shows the call among the emitted messages.
+func (m *memory) Later(c *program.Call) (*program.Abort, error) {
+	due, _ := value.TimestampOfMillis(c.DueMillis)
+	m.emitted = append(m.emitted, fmt.Sprintf("later %s: %s %s at %s, %d attempts", c.ID, c.Procedure, value.AppendJSON(nil, c.Params), value.AppendTimestamp(nil, due), c.Retry.Attempts))
+	return nil, nil
+}
+
+// Forget finds only the call "pending".
+func (m *memory) Forget(id string) (bool, *program.Abort, error) { return id == "pending", nil, nil }
+
 // table returns all rows of a table in key order.
 func (m *memory) table(name string) []value.Value {
 	var list []value.Value

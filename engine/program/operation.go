@@ -31,6 +31,12 @@ type Operation struct {
 	Own bool
 }
 
+// Subject returns the first part of the name, which says what executes the operation.
+func (op *Operation) Subject() string {
+	subject, _, _ := strings.Cut(op.Name, ".")
+	return subject
+}
+
 // operationType declares an operation. It is part of the meaning of the log.
 type operationType struct {
 	targets int

@@ -22,6 +22,17 @@ var operations = map[string]operationType{
 	"topic.extend":    {2, []Param{scalarParam("lease", lang.KInt), stringsParam("receipts")}, usesConsumer},
 	"topic.redrive":   {2, []Param{scalarParam("max", lang.KInt)}, usesConsumer},
 
+	"timer.call":   {0, []Param{scalarParam("id", lang.KString)}, nil},
+	"timer.run":    {1, []Param{scalarParam("after", lang.KInt), scalarParam("due", lang.KInt)}, nil},
+	"timer.miss":   {1, []Param{scalarParam("after", lang.KInt), scalarParam("count", lang.KInt), scalarParam("until", lang.KInt)}, nil},
+	"timer.expire": {1, []Param{scalarParam("rows", lang.KInt)}, nil},
+	"timer.tick":   {0, nil, nil},
+	"timer.pause":  {1, nil, nil},
+	"timer.resume": {1, []Param{scalarParam("skip", lang.KBool)}, nil},
+	"timer.rerun":  {1, nil, nil},
+	"timer.retry":  {0, []Param{scalarParam("id", lang.KString)}, nil},
+	"timer.forget": {0, []Param{scalarParam("id", lang.KString)}, nil},
+
 	"coordinator.begin":  coordinatorStep(),
 	"coordinator.hold":   coordinatorStep(),
 	"coordinator.commit": coordinatorStep(),

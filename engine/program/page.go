@@ -98,7 +98,7 @@ func (s *scanStep) runPage(r *run, span *Span, g collector) (*Abort, error) {
 			s.resume(span, p.page.After)
 		}
 		if err := r.st.Scan(s.table, span, p.visit); err != nil || p.abort != nil {
-			return p.abort, err
+			return s.stopped(p.abort, err)
 		}
 	}
 	r.matched, p.page.Taken = p.matched, p.matched

@@ -16,6 +16,7 @@ type Program struct {
 	ReadOnly   bool      // no step writes
 	Scans      bool      // a step scans
 	SeesCaller bool      // an expression may use the caller: SetCaller adds it to a frame
+	UsesTimers bool      // a step makes or forgets a delayed call
 	ResultType lang.Type // type of Run's result; json if it depends on the values
 
 	KnownReads []KnownRead // only of procedures
@@ -48,7 +49,8 @@ type State interface {
 	// Get returns the row with a key, an object of t.RowType, or null.
 	Get(t *schema.Table, key []value.Value) (row value.Value, err error)
 	// Scan calls visit for each row of a span, in order, as this transaction sees it,
-	// until visit returns false. visit must not change the state.
+	// until visit returns false. visit must not change the state. If passing over expired rows
+	// costs too much, the error is an *Abort.
 	Scan(t *schema.Table, span *Span, visit func(row value.Value) bool) error
 	// Put writes a row. old is the previous row, or null. The state also updates the
 	// indexes. If a unique index forbids the row, Put returns an abort with
@@ -71,6 +73,10 @@ type State interface {
 	// Ack acknowledges a delivery. The receipt must belong to the topic unless that is nil,
 	// and to the consumer unless that is empty.
 	Ack(t *schema.Topic, consumer, receipt string) (*Abort, error)
+	// Later stores a delayed call. It replaces one with the same id.
+	Later(c *Call) (*Abort, error)
+	// Forget deletes a delayed call, and reports whether there was one.
+	Forget(id string) (bool, *Abort, error)
 }
 
 // The system's codes of aborts.

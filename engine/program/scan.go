@@ -65,7 +65,7 @@ func (s *scanStep) run(r *run) (*Abort, error) {
 		return s.runPage(r, &span, g)
 	}
 	if err := r.st.Scan(s.table, &span, g.visit); err != nil || g.abort != nil {
-		return g.abort, err
+		return s.stopped(g.abort, err)
 	}
 	r.matched = g.matched
 	if g.more {
@@ -109,6 +109,14 @@ func (s *scanStep) bounds(r *run, span *Span) *Abort {
 		return abort
 	}
 	return r.checkTuple(s.at, longest, span.Prefix, all[n+len(s.from):])
+}
+
+// stopped returns why a scan ended early. The state may have a reason of its own.
+func (s *scanStep) stopped(abort *Abort, err error) (*Abort, error) {
+	if own, ok := err.(*Abort); ok {
+		return placed(s.at, own), nil
+	}
+	return abort, err
 }
 
 // collector collects the rows of a scan.

@@ -105,27 +105,29 @@ func (c *compiler) emitStep(body tree.Cursor, name string) step {
 	if options && s.declared == nil && s.topic != "" {
 		body.Field("topic").Fail(tree.Invalid, "a key or a delay needs a topic that the schema declares; %s", listed("topics", c.schema.TopicNames()))
 	}
-	s.value = c.message(body.Field("value"), s.declared)
+	if s.declared == nil || s.declared.Value.Kind == lang.KJSON {
+		s.value = c.expr(body.Field("value"), nil)
+	} else {
+		s.value = c.shaped(body.Field("value"), &s.declared.Value, "the message doesn't fit the topic "+s.declared.Name)
+	}
 	s.key = c.expr(key, &lang.Type{Kind: lang.KString, Nullable: true})
 	s.delay = c.delay(delay)
 	return s
 }
 
-// message compiles the value of a message. t is nil if its topic is not declared.
-func (c *compiler) message(at tree.Cursor, t *schema.Topic) *lang.Expr {
-	switch {
-	case t == nil || t.Value.Kind == lang.KJSON:
-		return c.expr(at, nil)
-	case t.Value.Kind != lang.KObject && t.Value.Kind != lang.KList:
-		return c.expr(at, &t.Value)
+// shaped compiles an expression for a declared type. Objects fit if their fields do. misfit begins
+// the problem if they don't.
+func (c *compiler) shaped(at tree.Cursor, want *lang.Type, misfit string) *lang.Expr {
+	if want.Kind != lang.KObject && want.Kind != lang.KList {
+		return c.expr(at, want)
 	}
 	x := c.expr(at, nil)
 	if x == nil {
 		return nil
 	}
-	x, err := x.Reshaped(t.Value)
+	x, err := x.Reshaped(*want)
 	if err != nil {
-		at.Fail(tree.Invalid, "the message doesn't fit the topic %s: %s", t.Name, err)
+		at.Fail(tree.Invalid, "%s: %s", misfit, err)
 	}
 	return x
 }

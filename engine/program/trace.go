@@ -130,6 +130,10 @@ func planOf(s step) StepTrace {
 		return StepTrace{Step: s.at, Kind: "emit"}
 	case *ackStep:
 		return StepTrace{Step: s.at, Kind: "ack"}
+	case *laterStep:
+		return StepTrace{Step: s.at, Kind: "later"}
+	case *forgetStep:
+		return StepTrace{Step: s.at, Kind: "forget"}
 	case *expectTaskStep:
 		return StepTrace{Step: s.at, Kind: "expect_task"}
 	}

@@ -65,7 +65,11 @@ func countExpressions(tables []tree.Entry, env *lang.Env) (n, size int) {
 }
 
 func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
-	if !c.Object([]string{"columns", "key"}, Renamable(env, "indexes", "checks")...) {
+	optional, expires := Renamable(env, "indexes", "checks"), c.Field("expires")
+	if env.Version() >= lang.TimersVersion {
+		optional = append(optional, "expires")
+	}
+	if expires.Here() && !NeedTimers(expires, env.Version(), "the field expires") || !c.Object([]string{"columns", "key"}, optional...) {
 		return nil
 	}
 	t := &Table{Name: name, RenamedFrom: OldName(c.Node)}
@@ -77,6 +81,7 @@ func compileTable(name string, c tree.Cursor, env *lang.Env) *Table {
 	t.RowType = rowType(t)
 	compileKey(t, c.Field("key"))
 	compileIndexes(t, c.Field("indexes"), env)
+	compileExpiry(t, expires)
 	compileChecks(t, c.Field("checks"), env)
 	return t
 }

@@ -32,8 +32,8 @@ func Parse(src []byte) (*Document, []Problem) {
 	}
 	var ps tree.Problems
 	top := tree.Root(root, &ps)
-	if top.Object(nil, "tables", "procedures", "topics") {
-		for _, section := range []string{"tables", "procedures", "topics"} {
+	if sections := []string{"tables", "procedures", "topics", "schedules"}; top.Object(nil, sections...) {
+		for _, section := range sections {
 			if part := top.Field(section); part.Here() && part.Node.Kind != tree.Null {
 				part.IsMap()
 			}

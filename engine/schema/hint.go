@@ -28,10 +28,19 @@ func HintLanguage(problems []Problem, version uint32) {
 // NeedServices reports whether a language version has the features of lang.ServicesVersion.
 // If not, it adds a problem that explains how to switch.
 func NeedServices(c tree.Cursor, version uint32, feature string) bool {
-	if version < lang.ServicesVersion {
+	return needLanguage(c, version, feature, lang.ServicesVersion, 4)
+}
+
+// NeedTimers is like NeedServices for lang.TimersVersion.
+func NeedTimers(c tree.Cursor, version uint32, feature string) bool {
+	return needLanguage(c, version, feature, lang.TimersVersion, 5)
+}
+
+func needLanguage(c tree.Cursor, version uint32, feature string, needed, format uint32) bool {
+	if version < needed {
 		c.Fail(tree.Malformed, "%s needs language version %d, and the group has %d. "+
-			"After `lockstep cluster format 4`, switch with the current schema: lockstep schema apply GROUP FILE --language %[2]d",
-			feature, lang.ServicesVersion, version)
+			"After `lockstep cluster format %d`, switch with the current schema: lockstep schema apply GROUP FILE --language %[2]d",
+			feature, needed, version, format)
 	}
-	return version >= lang.ServicesVersion
+	return version >= needed
 }

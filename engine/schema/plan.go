@@ -53,6 +53,7 @@ func PlanOf(old, next *Schema) Plan {
 		}
 	}
 	p.procedures(section(was, "procedures"), section(is, "procedures"))
+	p.schedules(section(was, "schedules"), section(is, "schedules"))
 	p.topics(old, next)
 	slices.Sort(p.Adds)
 	slices.Sort(p.Drops)
@@ -89,17 +90,17 @@ func (p *Plan) table(before, t *Table) {
 	for _, x := range t.Indexes {
 		was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom))
 		if was == nil {
-			p.Adds = append(p.Adds, at+".indexes."+x.Name)
+			p.Adds = append(p.Adds, at+"."+x.Place())
 			continue
 		}
 		p.names(at+".indexes.", was.Name, was.RenamedFrom, x.Name, x.RenamedFrom)
 		if was.ID != x.ID {
-			p.Changes = append(p.Changes, at+".indexes."+x.Name)
+			p.Changes = append(p.Changes, at+"."+x.Place())
 		}
 	}
 	for _, x := range before.Indexes {
 		if t.Index(x.Name) == nil {
-			p.Drops = append(p.Drops, at+".indexes."+x.Name)
+			p.Drops = append(p.Drops, at+"."+x.Place())
 		}
 	}
 	for i, k := range t.Checks {
@@ -131,6 +132,22 @@ func (p *Plan) procedures(was, is *tree.Node) {
 	for _, name := range was.Keys {
 		if is.Get(name) == nil && renamed[name] == "" {
 			p.Drops = append(p.Drops, "procedures."+name)
+		}
+	}
+}
+
+// schedules compares the texts of schedules.
+func (p *Plan) schedules(was, is *tree.Node) {
+	for i, name := range is.Keys {
+		if former := was.Get(name); former == nil {
+			p.Adds = append(p.Adds, "schedules."+name)
+		} else if !slices.Equal(former.AppendCanonical(nil), is.Items[i].AppendCanonical(nil)) {
+			p.Changes = append(p.Changes, "schedules."+name)
+		}
+	}
+	for _, name := range was.Keys {
+		if is.Get(name) == nil {
+			p.Drops = append(p.Drops, "schedules."+name)
 		}
 	}
 }

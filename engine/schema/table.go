@@ -38,6 +38,7 @@ type Table struct {
 	Indexes []*Index // in byte order of their names
 	Checks  []*Check // in the order of the document
 	RowType *lang.ObjectType
+	Expiry  *Index // the one of Indexes that orders the rows by their expiry; nil: they never expire
 
 	RenamedFrom string // the old name, which also works; may be empty
 

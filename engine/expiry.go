@@ -1,0 +1,167 @@
+package engine
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"lockstep/engine/keys"
+	"lockstep/engine/lang"
+	"lockstep/engine/part"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/timer"
+	"lockstep/engine/value"
+)
+
+// An expired row is absent for every reader, but stays in the store until an entry removes it: a
+// sweep, or a write that needs its key or a unique value. Its table's index of expiries
+// (schema.ExpiryIndex) leads the sweeps.
+
+// These limits are part of the meaning of the log.
+const (
+	// expiredRowCost is the cost of passing over an expired row in a scan, or of removing one.
+	expiredRowCost = 100
+	// sweepBytes ends a sweep of large rows early.
+	sweepBytes = 1 << 20
+)
+
+// expired reports whether a row has expired for the present item.
+func (e *executor) expired(t *schema.Table, row value.Value) bool { return t.Expired(row, e.tx.Now) }
+
+// removeExpired deletes the expired row of a slot.
+func (e *executor) removeExpired(t *schema.Table, s *slot) {
+	first := s.changed != e.rows.item
+	e.written += len(s.key) + len(s.enc)
+	e.remove(t, s, t.KeyOf(nil, s.row), s.row)
+	if first {
+		s.before = 0 // for the item, there was no row
+	}
+}
+
+// freeUnique removes the row that holds a unique value if it has expired.
+func (e *executor) freeUnique(t *schema.Table, holder []byte) (freed bool, err error) {
+	if t.Expiry == nil {
+		return false, nil
+	}
+	key := append(prefixKey(spaceRows, t.ID), holder...)
+	e.parts.read(part.OnRow, key)
+	s, err := e.slotAt(t, key)
+	if freed = err == nil && e.expired(t, s.row); freed {
+		e.removeExpired(t, s)
+	}
+	return freed, err
+}
+
+// scanLive runs a scan without the expired rows. meter pays for them; it may be nil.
+func scanLive(t *schema.Table, now value.Value, meter *lang.Meter, visit func(value.Value) bool, scan func(visit func(value.Value) bool) error) error {
+	if t.Expiry == nil {
+		return scan(visit)
+	}
+	var fault *lang.Fault
+	err := scan(func(row value.Value) bool {
+		if !t.Expired(row, now) {
+			return visit(row)
+		}
+		if meter != nil {
+			fault = meter.Charge(expiredRowCost + uint64(row.Size().Bytes/16))
+		}
+		return fault == nil
+	})
+	if err == nil && fault != nil {
+		return &program.Abort{Code: fault.Code(), Message: "the scan met too many expired rows of " + t.Name + " that are not removed yet; narrow it, or try again later"}
+	}
+	return err
+}
+
+// expiries visits the entries of a table's index of expiries in order, without the nulls.
+func expiries(records timer.Source, t *schema.Table, visit func(at value.Value, key []byte) bool) error {
+	prefix := prefixKey(spaceIndexes, t.Expiry.ID)
+	var damaged error
+	err := records.Scan(prefix, prefixEnd(keys.Append(slices.Clip(prefix), value.Value{})), func(entry, key []byte) bool {
+		var at value.Value
+		at, _, damaged = keys.DecodeOne(entry[prefixBytes:], value.Timestamp)
+		return damaged == nil && visit(at, key)
+	})
+	if damaged != nil {
+		return fmt.Errorf("the expiries of table %s are damaged: %w", t.Name, damaged)
+	}
+	return err
+}
+
+// firstExpiries returns when the next row of each table expires.
+func firstExpiries(records timer.Source, c *program.Compiled) (first []timer.Expiry, err error) {
+	for _, t := range c.Tables {
+		if t.Expiry == nil || err != nil {
+			continue
+		}
+		err = expiries(records, t, func(at value.Value, _ []byte) bool {
+			first = append(first, timer.Expiry{Table: t.Name, AtMillis: max(program.CeilMillis(at), 1)})
+			return false
+		})
+	}
+	return first, err
+}
+
+// Expiries returns when the next row of each table expires. That is in the past for rows that are
+// not removed yet.
+func (v *View) Expiries() ([]timer.Expiry, error) {
+	if v.compiled == nil {
+		return nil, nil
+	}
+	return firstExpiries(viewRecords{v.reader}, v.compiled)
+}
+
+// sweep removes the rows that expired first. It leaves those that prepared parts hold.
+func (e *executor) sweep(t *schema.Table, limit int) (removed int, err error) {
+	prefix := prefixKey(spaceRows, t.ID)
+	var due [][]byte
+	err = expiries(overlayRecords{e}, t, func(at value.Value, key []byte) bool {
+		if !schema.Reached(at, e.tx.Now) {
+			return false
+		}
+		due = append(due, slices.Concat(prefix, key))
+		return len(due) < limit
+	})
+	if err != nil {
+		return 0, err
+	}
+	slices.SortFunc(due, bytes.Compare)
+	ahead := &lookAhead{Reader: e.rows.rows, prefix: prefix}
+	e.rows.rows = ahead
+	defer func() { e.rows.rows = ahead.close() }()
+	size := 0
+	for _, key := range due {
+		s, err := e.slotAt(t, key)
+		if err != nil {
+			return 0, err
+		}
+		if !e.expired(t, s.row) {
+			return 0, fmt.Errorf("%w: an expiry of table %s leads to no expired row", errState, t.Name)
+		}
+		before := e.savepoint()
+		size += s.row.Size().Bytes + 8*s.row.Size().Nodes
+		e.meter.Used += expiredRowCost + uint64(len(t.Indexes))*entryPutCost
+		if e.removeExpired(t, s); e.heldSince(before) {
+			e.rollbackTo(before)
+		} else {
+			removed++
+		}
+		if size > sweepBytes {
+			break
+		}
+	}
+	return removed, nil
+}
+
+// countExpiring adds the present item's new rows with an expiry to the arrivals.
+func (m *Machine) countExpiring() {
+	if m.format < FormatTimers {
+		return
+	}
+	for i := range m.rows.journal {
+		if u := &m.rows.journal[i]; u.rev == 0 && m.compiled.TableByID(keyTable(u.at.key)).Expiry != nil {
+			m.arrivals.Rows++
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package program
+
+import (
+	"slices"
+	"strconv"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+	"lockstep/engine/value"
+)
+
+// Call is a call of a procedure that the group makes by itself.
+type Call struct {
+	ID        string // of a delayed call; empty in a schedule
+	Procedure string
+	// Params is a map without objects and nulls, so it outlasts changes of the procedure's types.
+	Params    value.Value
+	DueMillis int64 // tx.due
+	Retry     Retry
+}
+
+// Retry says how a call that aborts is tried again.
+type Retry struct {
+	Attempts    int   // in total
+	AfterMillis int64 // the first pause
+}
+
+// PauseMillis returns the pause after a number of failed attempts. It doubles up to an hour, but
+// is never shorter than the first one.
+func (r Retry) PauseMillis(failed int) int64 {
+	pause := r.AfterMillis
+	for ; failed > 1 && pause < MaxRetryMillis; failed-- {
+		pause = min(2*pause, MaxRetryMillis)
+	}
+	return pause
+}
+
+// Bind finds the procedure of a call in this schema, and gives the params its types.
+func (c *Compiled) Bind(call *Call) (*Program, value.Value, *Abort) {
+	at, ok := c.Procedure(call.Procedure)
+	if !ok {
+		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: "the schema no longer has the procedure " + call.Procedure}
+	}
+	p := c.Procs[at]
+	params, fault := lang.Conform(call.Params, lang.Type{Kind: lang.KObject, Object: p.ParamsType})
+	if fault != nil {
+		return p, params, &Abort{Code: CodeInvalid, Step: "params", Message: clip("the params no longer fit " + p.Name + ": " + fault.Message())}
+	}
+	return p, params, nil
+}
+
+// callee is what a caller needs to know of a procedure.
+type callee struct {
+	name   string           // the present one
+	params *lang.ObjectType // nil if they have an error
+}
+
+// calleesOf reads the procedures' params before any steps are compiled, because procedures may call
+// each other. Errors are reported when each procedure is compiled.
+func calleesOf(procedures []tree.Entry) map[string]callee {
+	callees := map[string]callee{}
+	for _, e := range procedures {
+		at := e.Value.Field("params")
+		at.Problems = new(tree.Problems)
+		params, _ := paramsType(at)
+		callees[e.Key] = callee{e.Key, params}
+		if old := schema.OldName(e.Value.Node); old != "" {
+			callees[old] = callees[e.Key]
+		}
+	}
+	return callees
+}
+
+// invocation is the compiled form of the fields call, params and retry.
+type invocation struct {
+	callee
+	args  []*lang.Expr // parallel to the callee's params; nil is null
+	retry Retry
+}
+
+// evaluate returns the call without its id and time.
+func (in *invocation) evaluate(f *lang.Frame, at string) (Call, *Abort) {
+	var names, values []value.Value
+	for i, x := range in.args {
+		if x == nil {
+			continue
+		}
+		v, fault := x.Eval(f)
+		if fault != nil {
+			return Call{}, faulted(at, fault)
+		}
+		if v.TooLarge() || rowBytes(v) > MaxCallParamBytes {
+			return Call{}, paramsTooLarge(at)
+		}
+		if !v.IsNull() {
+			names, values = append(names, value.OfString(in.params.Shape.Fields[i])), append(values, lang.Portable(v, in.params.Fields[i]))
+		}
+	}
+	params, _ := value.OfMap(names, values) // the names are distinct
+	if params.TooLarge() || rowBytes(params) > MaxCallParamBytes {
+		return Call{}, paramsTooLarge(at)
+	}
+	return Call{Procedure: in.name, Params: params, Retry: in.retry}, nil
+}
+
+func paramsTooLarge(at string) *Abort {
+	return &Abort{Code: CodeLimitExceeded, Step: at, Message: "the params of a timer have at most " + strconv.Itoa(MaxCallParamBytes) + " bytes; keep larger data in a table"}
+}
+
+// invocation compiles the fields that schedules and the step later share.
+func (c *compiler) invocation(body tree.Cursor) (in invocation) {
+	in.retry = readRetry(body.Field("retry"))
+	name, ok := body.Field("call").Text()
+	if !ok {
+		return in
+	}
+	if in.callee, ok = c.callees[name]; !ok {
+		body.Field("call").Fail(tree.Invalid, "there is no procedure %q; %s", name, listed("procedures", sortedNames(c.callees)))
+	}
+	given := body.Field("params")
+	if in.params == nil || given.Here() && !given.IsMap() {
+		return in
+	}
+	known := in.params.Shape.Fields
+	for _, e := range given.Entries() {
+		if !slices.Contains(known, e.Key) {
+			e.Value.Fail(tree.Invalid, "the procedure %s has no param %q; %s", name, e.Key, listed("params", known))
+		}
+	}
+	for i, param := range known {
+		t := &in.params.Fields[i]
+		if !given.Field(param).Here() && !t.Nullable {
+			body.Fail(tree.Invalid, "the param %q (%s) of %s is missing; give it under params", param, t.Structure(), name)
+		}
+		in.args = append(in.args, c.shaped(given.Field(param), t, "the value doesn't fit the param "+param))
+	}
+	return in
+}
+
+func readRetry(at tree.Cursor) Retry {
+	r := Retry{Attempts: 1, AfterMillis: retryMillis}
+	if !at.Here() || !at.Object([]string{"attempts"}, "after") {
+		return r
+	}
+	if n := at.Field("attempts"); n.Here() {
+		var err error
+		if r.Attempts, err = strconv.Atoi(n.Node.Text); err != nil || n.Node.Kind != tree.Int || r.Attempts < 1 || r.Attempts > MaxAttempts {
+			n.Fail(tree.Invalid, "a number from 1 to %d is wanted here; it includes the first attempt", MaxAttempts)
+		}
+	}
+	if after := at.Field("after"); after.Here() {
+		var ok bool
+		if r.AfterMillis, ok = schema.ParseDuration(after.Node.Text); !ok || r.AfterMillis == 0 {
+			after.Fail(tree.Invalid, "a duration above zero is wanted here, such as 10s or 5m")
+		}
+	}
+	return r
+}

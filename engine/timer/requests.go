@@ -1,0 +1,83 @@
+package timer
+
+import (
+	"lockstep/engine/program"
+	"lockstep/engine/value"
+)
+
+const (
+	opCall   = "timer.call"
+	opRun    = "timer.run"
+	opMiss   = "timer.miss"
+	opExpire = "timer.expire"
+	opTick   = "timer.tick"
+	opPause  = "timer.pause"
+	opResume = "timer.resume"
+	opRerun  = "timer.rerun"
+	opRetry  = "timer.retry"
+	opForget = "timer.forget"
+)
+
+// The codes of operations that abort. They had no effect.
+const (
+	// CodeStale means that the work was done already, is paused or is not due.
+	CodeStale           = "stale"
+	CodeUnknownSchedule = "unknown_schedule"
+	CodeUnknownCall     = "unknown_call"
+	// CodeNotFailed means that there is nothing to retry.
+	CodeNotFailed = "not_failed"
+)
+
+// The results of MakeCall and RunSchedule.
+const (
+	ResultCommitted = "committed"
+	ResultAborted   = "aborted"
+	ResultHeld      = "held" // by a transaction across groups; that counts as no attempt
+)
+
+// MaxExpiredRows limits the rows that one Expire removes.
+const MaxExpiredRows = 2000
+
+// Only the group may run these operations. Whoever submits one for a caller must first check that
+// the caller may operate the group.
+func request(name string, targets []string, params ...value.Value) program.Typed {
+	return program.NewOperation(name, targets, params...).Own()
+}
+
+// MakeCall makes the next attempt of a delayed call that is due.
+func MakeCall(id string) program.Typed { return request(opCall, nil, value.OfString(id)) }
+
+// RunSchedule makes the run that follows the due time after, or the next attempt of the unfinished run.
+func RunSchedule(name string, afterMillis, dueMillis int64) program.Typed {
+	return request(opRun, []string{name}, value.OfInt(afterMillis), value.OfInt(dueMillis))
+}
+
+// MissRuns records that count runs after one due time and up to another will never be made.
+func MissRuns(name string, afterMillis, count, untilMillis int64) program.Typed {
+	return request(opMiss, []string{name}, value.OfInt(afterMillis), value.OfInt(count), value.OfInt(untilMillis))
+}
+
+// Expire removes up to some expired rows of a table. Its result is their number.
+func Expire(table string, rows int) program.Typed {
+	return request(opExpire, []string{table}, value.OfInt(int64(rows)))
+}
+
+// Tick only moves the group's time.
+func Tick() program.Typed { return request(opTick, nil) }
+
+// Pause pauses a schedule. Without a name, it pauses all schedules and delayed calls.
+func Pause(schedule string) program.Typed { return request(opPause, []string{schedule}) }
+
+// Resume ends the Pause of the same name. With skip, the runs that are due by now count as missed.
+func Resume(schedule string, skip bool) program.Typed {
+	return request(opResume, []string{schedule}, value.OfBool(skip))
+}
+
+// Rerun gives the last run of a schedule new attempts, if it has failed.
+func Rerun(schedule string) program.Typed { return request(opRerun, []string{schedule}) }
+
+// Retry gives a failed call new attempts.
+func Retry(id string) program.Typed { return request(opRetry, nil, value.OfString(id)) }
+
+// Forget deletes a delayed call.
+func Forget(id string) program.Typed { return request(opForget, nil, value.OfString(id)) }

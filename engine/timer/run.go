@@ -1,0 +1,258 @@
+package timer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// Host is the group that runs an operation. Its changes are undone if the operation aborts.
+type Host interface {
+	// Make calls a procedure as the group. It undoes the call if that aborts or is held.
+	Make(c *program.Call) (Attempt, error)
+	// CallOf returns the call for a run of a schedule.
+	CallOf(s *program.Schedule, dueMillis int64) (program.Call, *program.Abort)
+	// RemoveExpired removes up to some expired rows, and returns their number.
+	RemoveExpired(t *schema.Table, rows int) (int, error)
+	// Timers runs a change of the timers. Make may change them too, so it must be called outside.
+	Timers(change func(*Writer) error) error
+}
+
+// Attempt is the end of a call. The zero value means that it has committed.
+type Attempt struct {
+	Abort *program.Abort
+	Held  bool // it met a transaction across groups
+}
+
+func (a Attempt) result() value.Value {
+	switch {
+	case a.Held:
+		return value.OfString(ResultHeld)
+	case a.Abort != nil:
+		return value.OfString(ResultAborted)
+	}
+	return value.OfString(ResultCommitted)
+}
+
+// A held call is tried again after a quarter of the time that it has waited, within these limits.
+const (
+	minHeldMillis = 100
+	maxHeldMillis = 5000
+)
+
+// after updates the attempts of a call that has not committed.
+func (a *Attempts) after(end Attempt, retry program.Retry, dueMillis, nowMillis int64) {
+	if end.Held {
+		a.AtMillis = nowMillis + min(max((nowMillis-dueMillis)/4, minHeldMillis), maxHeldMillis)
+		return
+	}
+	a.Failure = Failure{end.Abort.Code, end.Abort.Step, clip(end.Abort.Message, maxMessageBytes)}
+	if a.AtMillis, a.Aborted = 0, a.Aborted+1; a.Aborted < retry.Attempts {
+		a.AtMillis = nowMillis + retry.PauseMillis(a.Aborted)
+	}
+}
+
+// Execute runs an operation. A *program.Abort is its outcome; other errors come from the store.
+func Execute(h Host, op *program.Operation, params value.Value) (result value.Value, err error) {
+	p := params.Elems()
+	switch op.Name {
+	case opCall:
+		return makeCall(h, p[0].Str())
+	case opRun:
+		return runSchedule(h, op.Targets[0], p[0].Int(), p[1].Int())
+	case opExpire:
+		return expire(h, op.Targets[0], p[0].Int())
+	}
+	return result, h.Timers(func(w *Writer) error {
+		switch op.Name {
+		case opTick:
+			return nil
+		case opMiss:
+			return w.miss(op.Targets[0], p[0].Int(), p[1].Int(), p[2].Int())
+		case opPause:
+			return w.pause(op.Targets[0], true, false)
+		case opResume:
+			return w.pause(op.Targets[0], false, p[0].Bool())
+		case opRerun:
+			return w.rerun(op.Targets[0])
+		case opRetry, opForget:
+			return w.repair(p[0].Str(), op.Name == opRetry)
+		}
+		return fmt.Errorf("operation %s has no function", op.Name)
+	})
+}
+
+func stale() error { return &program.Abort{Code: CodeStale} }
+
+// makeCall removes the call before it runs, so that its procedure can use the id again.
+func makeCall(h Host, id string) (value.Value, error) {
+	var d *Delayed
+	err := h.Timers(func(w *Writer) error {
+		if d = w.Call(id); d == nil || d.Failed() || d.AtMillis > w.nowMillis || w.counters().Paused {
+			return stale()
+		}
+		w.remove(d)
+		w.counters().Made++
+		return nil
+	})
+	if err != nil {
+		return value.Value{}, err
+	}
+	end, err := h.Make(&d.Call)
+	if err != nil || end == (Attempt{}) {
+		return end.result(), err
+	}
+	return end.result(), h.Timers(func(w *Writer) error {
+		if w.counters().Made--; !end.Held {
+			w.counters().Aborted++
+		}
+		d.after(end, d.Retry, d.DueMillis, w.nowMillis)
+		w.insert(d)
+		return nil
+	})
+}
+
+// continued returns a schedule if it is running and has not changed since the due time after.
+func (w *Writer) continued(name string, afterMillis int64) *Schedule {
+	if s := w.Schedule(name); s != nil && s.LastDueMillis == afterMillis && !s.Paused && !w.Summary().Paused {
+		return s
+	}
+	return nil
+}
+
+// begin adds a run, and forgets the oldest one.
+func (s *Schedule) begin(r Run) {
+	s.Runs = slices.Insert(s.Runs[:min(len(s.Runs), KeptRuns-1)], 0, r)
+}
+
+func runSchedule(h Host, name string, afterMillis, dueMillis int64) (value.Value, error) {
+	var s *Schedule
+	err := h.Timers(func(w *Writer) error {
+		if s = w.continued(name, afterMillis); s == nil {
+			return stale()
+		}
+		switch r := s.Unfinished(); {
+		case r != nil && r.DueMillis == dueMillis && r.AtMillis <= w.nowMillis:
+		case r == nil && max(afterMillis, s.SkipUntilMillis) < dueMillis && dueMillis <= w.nowMillis:
+			s.begin(Run{DueMillis: dueMillis})
+			s.LastDueMillis = dueMillis
+		default:
+			return stale()
+		}
+		return nil
+	})
+	if err != nil {
+		return value.Value{}, err
+	}
+	var end Attempt
+	call, abort := h.CallOf(s.Schedule, dueMillis)
+	if end.Abort = abort; abort == nil {
+		if end, err = h.Make(&call); err != nil {
+			return value.Value{}, err
+		}
+	}
+	return end.result(), h.Timers(func(w *Writer) error {
+		r := &s.Runs[0]
+		r.TimeMillis, r.Revision = w.nowMillis, w.revision
+		if end == (Attempt{}) {
+			r.Attempts = Attempts{Aborted: r.Aborted}
+			s.Committed++
+		} else if r.after(end, s.Retry(), dueMillis, w.nowMillis); r.AtMillis == 0 {
+			s.Failed++
+		}
+		w.save(s)
+		return nil
+	})
+}
+
+func (w *Writer) miss(name string, afterMillis, count, untilMillis int64) error {
+	s := w.continued(name, afterMillis)
+	if s == nil || s.Unfinished() != nil || count < 1 || untilMillis <= afterMillis || untilMillis > w.nowMillis {
+		return stale()
+	}
+	if len(s.Runs) == 0 || s.Runs[0].Missed == 0 {
+		s.begin(Run{})
+	}
+	s.Runs[0] = Run{DueMillis: untilMillis, Missed: s.Runs[0].Missed + count, TimeMillis: w.nowMillis, Revision: w.revision}
+	s.LastDueMillis, s.Missed = untilMillis, s.Missed+count
+	w.save(s)
+	return nil
+}
+
+func expire(h Host, table string, rows int64) (removed value.Value, err error) {
+	err = h.Timers(func(w *Writer) error {
+		t := w.Schema.Table(table)
+		if t == nil || t.Expiry == nil {
+			return stale()
+		}
+		n, err := h.RemoveExpired(t, int(min(max(rows, 1), MaxExpiredRows)))
+		w.counters().Expired += int64(n)
+		removed = value.OfInt(int64(n))
+		return err
+	})
+	return removed, err
+}
+
+func unknownSchedule(name string) error {
+	return abort(CodeUnknownSchedule, "the schema has no schedule %+q; lockstep schedule list shows those that it has", clip(name, schema.MaxNameBytes))
+}
+
+func (w *Writer) pause(name string, paused, skip bool) error {
+	var concerned []*Schedule
+	if name == "" {
+		w.counters().Paused, concerned = paused, w.Schedules()
+	} else if s := w.Schedule(name); s != nil {
+		s.Paused, concerned = paused, []*Schedule{s}
+	} else {
+		return unknownSchedule(name)
+	}
+	for _, s := range concerned {
+		if skip {
+			s.SkipUntilMillis = w.nowMillis
+		}
+		w.save(s)
+	}
+	return nil
+}
+
+// rerun makes the failed run the unfinished one. It had no effect, so it still happens at most once.
+func (w *Writer) rerun(name string) error {
+	s := w.Schedule(name)
+	if s == nil {
+		return unknownSchedule(name)
+	}
+	failed := s.Failing()
+	if failed == nil {
+		return abort(CodeNotFailed, "the last run of %s has not failed", name)
+	}
+	again := Run{DueMillis: failed.DueMillis, Attempts: Attempts{AtMillis: w.nowMillis, Failure: failed.Failure}}
+	if waiting := s.Unfinished(); waiting == nil {
+		s.begin(again)
+	} else if waiting == failed {
+		waiting.Attempts = again.Attempts
+	} else {
+		return abort(CodeNotFailed, "a later run of %s has begun; call its procedure yourself", name)
+	}
+	w.save(s)
+	return nil
+}
+
+// repair retries or forgets a delayed call.
+func (w *Writer) repair(id string, retry bool) error {
+	d := w.Call(id)
+	switch {
+	case d == nil:
+		return abort(CodeUnknownCall, "there is no delayed call %+q; it may have run, or been forgotten", clip(id, program.MaxCallIDBytes))
+	case retry && d.Code == "":
+		return abort(CodeNotFailed, "the call %+q has not failed", id)
+	}
+	if w.remove(d); retry {
+		d.Attempts = Attempts{AtMillis: cmp.Or(w.nowMillis, 1), Failure: d.Failure}
+		w.insert(d)
+	}
+	return nil
+}

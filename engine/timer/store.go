@@ -1,0 +1,135 @@
+package timer
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"lockstep/engine/program"
+	"lockstep/engine/value"
+)
+
+// Source reads an ordered key-value store.
+type Source interface {
+	// Get returns a record, or nil.
+	Get(key []byte) ([]byte, error)
+	// Scan visits the records with a prefix, from a key on, until visit returns false.
+	Scan(prefix, from []byte, visit func(key, record []byte) bool) error
+}
+
+// Store is a Source that a transaction can change.
+type Store interface {
+	Source
+	// Set keeps a record without copying it. A nil record deletes the key.
+	Set(key, record []byte)
+}
+
+// Space is the first byte of this package's keys. One of the other bytes follows it. They are part
+// of the format on disk.
+const (
+	Space = 0x0e
+
+	keyCall     = 'c' // id → delayed call
+	keyFailed   = 'f' // id of a failed call
+	keySummary  = 'h'
+	keyQueue    = 'q' // time of the next attempt, id
+	keySchedule = 's' // name → state
+)
+
+func key(kind byte, name string) []byte {
+	return append(append(make([]byte, 0, 2+len(name)), Space, kind), name...)
+}
+
+const queueHead = 2 + 8
+
+func queueKey(atMillis int64, id string) []byte {
+	k := append(make([]byte, 0, queueHead+len(id)), Space, keyQueue)
+	return append(binary.BigEndian.AppendUint64(k, uint64(atMillis)), id...)
+}
+
+// listed is the record of keys that say everything themselves. It is read-only.
+var listed = []byte{1}
+
+var errDamaged = errors.New("a record of a timer is damaged")
+
+// Reader reads the timers of a group. It keeps the first error of its Source: after that it finds
+// nothing, and Err returns the error.
+type Reader struct {
+	Source Source
+	Schema *program.Compiled // nil before the first
+	err    error
+}
+
+// Err returns the first error of the reads so far.
+func (r *Reader) Err() error { return r.err }
+
+// get decodes a record and returns its size, 0 if there is none.
+func (r *Reader) get(key []byte, into record) int {
+	if r.err != nil {
+		return 0
+	}
+	raw, err := r.Source.Get(key)
+	if raw != nil && !decode(raw, into) {
+		err = fmt.Errorf("%w: key %x", errDamaged, key)
+	}
+	if r.err = err; err != nil {
+		return 0
+	}
+	return len(raw)
+}
+
+// keys visits the keys of a kind.
+func (r *Reader) keys(kind byte, from []byte, visit func(key []byte) bool) {
+	if r.err == nil {
+		err := r.Source.Scan(key(kind, ""), from, func(key, _ []byte) bool { return visit(key) })
+		r.err = cmp.Or(r.err, err)
+	}
+}
+
+// record is anything that is stored. One method lists its fields for both directions.
+type record interface{ fields(*codec) }
+
+// codec appends fields to buf in the binary form of package value, or reads them from it.
+type codec struct {
+	buf              []byte
+	reading, damaged bool
+}
+
+func encode(r record) []byte {
+	c := codec{buf: make([]byte, 0, 64)}
+	r.fields(&c)
+	return c.buf
+}
+
+func decode(raw []byte, r record) bool {
+	c := codec{buf: raw, reading: true}
+	r.fields(&c)
+	return !c.damaged && len(c.buf) == 0
+}
+
+// value writes v and returns it, or returns the next value.
+func (c *codec) value(v value.Value) value.Value {
+	if !c.reading {
+		c.buf = value.AppendBinary(c.buf, v)
+		return v
+	}
+	v, rest, err := value.DecodeBinary(c.buf)
+	c.buf, c.damaged = rest, c.damaged || err != nil
+	return v
+}
+
+func numbers[T ~int | ~int64 | ~uint64](c *codec, fields ...*T) {
+	for _, f := range fields {
+		*f = T(c.value(value.OfInt(int64(*f))).Int())
+	}
+}
+
+// texts stores bytes, because a clipped message need not be valid text.
+func (c *codec) texts(fields ...*string) {
+	for _, f := range fields {
+		*f = c.value(value.OfBytes(*f)).Str()
+	}
+}
+
+func (c *codec) flag(f *bool) { *f = c.value(value.OfBool(*f)).Bool() }

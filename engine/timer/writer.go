@@ -1,0 +1,120 @@
+package timer
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"lockstep/engine/program"
+)
+
+// Writer changes the timers of a group within one transaction.
+type Writer struct {
+	Reader
+	store     Store
+	nowMillis int64
+	revision  uint64
+	summary   *Summary // nil: it is unchanged
+}
+
+// Update runs f and stores the counters that it has changed. It prefers an error of the store to
+// that of f, which may only be its consequence.
+func Update(s Store, schema *program.Compiled, nowMillis int64, revision uint64, f func(*Writer) error) error {
+	w := Writer{Reader: Reader{Source: s, Schema: schema}, store: s, nowMillis: nowMillis, revision: revision}
+	err := f(&w)
+	if w.summary != nil {
+		s.Set(key(keySummary, ""), encode(w.summary))
+	}
+	return cmp.Or(w.err, err)
+}
+
+// counters returns the Summary for a change.
+func (w *Writer) counters() *Summary {
+	if w.summary == nil {
+		s := w.Summary()
+		w.summary = &s
+	}
+	return w.summary
+}
+
+// Replace replaces the delayed call of an id, as Call has returned it, by a new one. Both may be nil.
+func (w *Writer) Replace(old *Delayed, c *program.Call) {
+	if old != nil {
+		w.remove(old)
+	}
+	if c != nil {
+		w.insert(&Delayed{Call: *c, Revision: w.revision, Attempts: Attempts{AtMillis: max(c.DueMillis, w.nowMillis, 1)}})
+	}
+}
+
+// CheckRoom returns an abort if the group has too many delayed calls.
+func (w *Writer) CheckRoom() error {
+	if s := w.counters(); s.Pending+s.Failed > MaxCalls || s.Bytes > MaxBytes {
+		return abort(program.CodeLimitExceeded, "a group holds at most %d delayed calls with %d GiB in total; forget some, or wait until they have run", MaxCalls, MaxBytes>>30)
+	}
+	return nil
+}
+
+func (w *Writer) insert(d *Delayed) {
+	record := encode(d)
+	d.bytes = len(record)
+	w.store.Set(key(keyCall, d.ID), record)
+	w.list(d, listed, 1)
+}
+
+func (w *Writer) remove(d *Delayed) {
+	w.store.Set(key(keyCall, d.ID), nil)
+	w.list(d, nil, -1)
+}
+
+// list adds a call to the queue or the failed ones, or takes it from there.
+func (w *Writer) list(d *Delayed, record []byte, count int64) {
+	s := w.counters()
+	s.Bytes += count * int64(d.bytes+2*len(d.ID))
+	if d.Failed() {
+		s.Failed += count
+		w.store.Set(key(keyFailed, d.ID), record)
+	} else {
+		s.Pending += count
+		w.store.Set(queueKey(d.AtMillis, d.ID), record)
+	}
+}
+
+func (w *Writer) save(s *Schedule) { w.store.Set(key(keySchedule, s.Name), encode(s)) }
+
+// Declare adapts the state of schedules to a new schema. old may be nil. A new timing applies only to
+// the future.
+func (w *Writer) Declare(old *program.Compiled) {
+	if old != nil {
+		for _, was := range old.Schedules {
+			if w.Schema.Schedule(was.Name) == nil {
+				w.store.Set(key(keySchedule, was.Name), nil)
+			}
+		}
+	}
+	for _, declared := range w.Schema.Schedules {
+		if was := old.Schedule(declared.Name); was == nil || was.Timing != declared.Timing {
+			s := cmp.Or(w.Schedule(declared.Name), &Schedule{Schedule: declared})
+			s.LastDueMillis = max(s.LastDueMillis, w.nowMillis)
+			w.save(s)
+		}
+	}
+}
+
+// PauseCopy pauses the timers of a state that becomes another group, if it makes any calls.
+func (w *Writer) PauseCopy() {
+	if w.Schema != nil && w.Schema.MakesCalls() || w.Summary().Pending > 0 {
+		w.counters().Paused = true
+	}
+}
+
+func abort(code, format string, args ...any) error {
+	return &program.Abort{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+func clip(text string, size int) string {
+	if len(text) <= size {
+		return text
+	}
+	return strings.ToValidUTF8(text[:size], "") + "…"
+}

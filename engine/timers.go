@@ -1,0 +1,194 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+
+	"lockstep/engine/access"
+	"lockstep/engine/entry"
+	"lockstep/engine/part"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/timer"
+	"lockstep/engine/value"
+)
+
+// timerCost is the cost of reading and changing a timer.
+const timerCost = entryGetCost + 3*entryPutCost
+
+// isTimerOperation reports whether runTimer executes a program.
+func isTimerOperation(prog *program.Program) bool {
+	return prog.Operation != nil && prog.Operation.Subject() == "timer"
+}
+
+// timerHost lets package timer use an executor for one operation.
+type timerHost struct {
+	*executor
+	entry     *entry.Batch
+	item      *entry.Item
+	nowMillis int64
+}
+
+func (e *executor) runTimer(b *entry.Batch, it *entry.Item, op *program.Operation, nowMillis int64) (value.Value, *program.Abort, error) {
+	result, err := timer.Execute(timerHost{e, b, it, nowMillis}, op, e.frame.Slots[0])
+	e.meter.Used += timerCost
+	if abort, ok := errors.AsType[*program.Abort](err); ok {
+		abort.Step = program.OperationStep
+		return value.Value{}, abort, nil
+	}
+	return result, nil, err
+}
+
+func (h timerHost) Timers(change func(*timer.Writer) error) error { return h.updateTimers(change) }
+
+func (e *executor) updateTimers(change func(*timer.Writer) error) error {
+	env := e.topicEnv()
+	return timer.Update(overlayRecords{e}, env.Schema, env.NowMillis, e.revision, change)
+}
+
+func (h timerHost) CallOf(s *program.Schedule, dueMillis int64) (program.Call, *program.Abort) {
+	h.tx.Due, _ = value.TimestampOfMillis(dueMillis)
+	call, abort := s.Call(&h.tx, &h.meter)
+	call.DueMillis = dueMillis
+	return call, abort
+}
+
+// Make gives the call the limits of a whole transaction.
+func (h timerHost) Make(c *program.Call) (end timer.Attempt, err error) {
+	e, before, spent := h.executor, h.savepoint(), h.meter.Used
+	prog, params, abort := e.topicEnv().Schema.Bind(c)
+	if end.Abort = abort; abort == nil {
+		e.prepare(h.entry, h.item, prog, params, h.nowMillis)
+		e.tx.Due, _ = value.TimestampOfMillis(c.DueMillis)
+		e.asker = asker{}
+		if _, end.Abort, err = e.run(h.item, prog, e); err != nil {
+			return end, err
+		}
+		e.meter.Used += spent
+	}
+	if end.Abort != nil {
+		e.rollbackTo(before)
+	}
+	if c.ID != "" {
+		e.parts.timer(c.ID)
+	}
+	if end.Held = e.heldSince(before); end.Held {
+		e.rollbackTo(before)
+	}
+	return end, nil
+}
+
+func (h timerHost) RemoveExpired(t *schema.Table, rows int) (int, error) { return h.sweep(t, rows) }
+
+// asker is the caller of the present program, as far as timers concern it. The zero value may do
+// everything.
+type asker struct {
+	access.Who
+	restricted bool
+	inline     bool // the steps are the caller's own
+	nowMillis  int64
+}
+
+// mayDelay checks that the caller could make a call itself.
+func (e *executor) mayDelay(c *program.Call) *program.Abort {
+	if !e.asker.restricted {
+		return nil
+	}
+	prog, params, abort := e.topicEnv().Schema.Bind(c)
+	if abort != nil {
+		return &program.Abort{Code: access.Code, Message: "the delayed call with this id no longer fits the schema; an operator can forget it"}
+	}
+	return e.callers.judge.AdmitDelayed(&access.Request{
+		Who: e.asker.Who, NowMillis: e.asker.nowMillis, Program: prog, Inline: e.asker.inline, Params: params, Meter: &e.meter,
+	})
+}
+
+// Later stores the call of a later step.
+func (e *executor) Later(c *program.Call) (*program.Abort, error) {
+	if abort := e.mayDelay(c); abort != nil {
+		return abort, nil
+	}
+	_, abort, err := e.replaceCall(c.ID, c)
+	return abort, err
+}
+
+// Forget deletes the call of a forget step.
+func (e *executor) Forget(id string) (bool, *program.Abort, error) { return e.replaceCall(id, nil) }
+
+// replaceCall gives an id to another call, or to none. The schema decides which ids its procedures
+// use. A caller's own steps can only take the id of a call that the caller could have made.
+func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *program.Abort, err error) {
+	e.parts.timer(id)
+	if r := e.parts.prepared; r != nil {
+		r.Timers = append(r.Timers, part.Write{Key: []byte(id), Value: timer.EncodeCall(c)})
+	}
+	abort, err = e.chargeStep(timerCost, e.updateTimers(func(w *timer.Writer) error {
+		old := w.Call(id)
+		if found = old != nil; found && e.asker.inline {
+			if refused := e.mayDelay(&old.Call); refused != nil {
+				return refused
+			}
+		}
+		if w.Replace(old, c); c == nil || found {
+			return nil
+		}
+		e.arrivals.Calls++
+		return w.CheckRoom()
+	}))
+	return found, abort, err
+}
+
+// applyTimers makes the changes that a part has prepared. The room was checked then.
+func (e *executor) applyTimers(changes []part.Write) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	e.meter.Used += uint64(len(changes)) * timerCost
+	return e.updateTimers(func(w *timer.Writer) error {
+		for _, change := range changes {
+			c, err := timer.DecodeCall(string(change.Key), change.Value)
+			if err != nil {
+				return err
+			}
+			w.Replace(w.Call(string(change.Key)), c)
+		}
+		return nil
+	})
+}
+
+// declareSchedules is called when the present schema has replaced old, which is nil at first.
+func (m *Machine) declareSchedules(old *program.Compiled) {
+	m.rows.begin()
+	m.log.err = cmp.Or(m.log.err, m.updateTimers(func(w *timer.Writer) error {
+		w.Declare(old)
+		return nil
+	}))
+}
+
+// Arrivals counts new work for timers since a Machine was opened. It is not replicated. A primary
+// uses it to keep up with its clients.
+type Arrivals struct {
+	Calls int64 // delayed calls
+	Rows  int64 // new rows that expire
+}
+
+// Arrivals returns the present counts.
+func (m *Machine) Arrivals() Arrivals { return m.arrivals }
+
+// Agenda returns the work of timers at a time, with up to maxCalls delayed calls. Unlike a View, it
+// needs no commit, and it remembers where the store has only deleted keys. It affects no result.
+func (m *Machine) Agenda(nowMillis int64, maxCalls int) (timer.Agenda, error) {
+	if m.format < FormatTimers || m.compiled == nil {
+		return timer.Agenda{}, nil
+	}
+	records := overlayRecords{&m.executor}
+	r := timer.Reader{Source: records, Schema: m.compiled}
+	a, err := r.Agenda(nowMillis, maxCalls), error(nil)
+	a.Expiries, err = firstExpiries(records, m.compiled)
+	return a, errors.Join(r.Err(), err)
+}
+
+// Timers reads the schedules and delayed calls of the view. It checks no rights.
+func (v *View) Timers() *timer.Reader {
+	return &timer.Reader{Source: viewRecords{v.reader}, Schema: v.compiled}
+}
