@@ -21,6 +21,9 @@
 // source. Transactions that can't be typed against the new schema are counted and have no
 // effect.
 //
+// Timers run when they ran in the recording, with the new procedures. So a rehearsal doesn't
+// try a new timing, and it makes no run or delayed call that only the new schema has.
+//
 // Two outcomes are equal if both are commits with the same result, or aborts with the same
 // code and message. Two rows are equal if the columns that both schemas have are equal.
 //

@@ -26,7 +26,7 @@ type Rehearsal struct {
 
 // OutcomeDiff is one kind of difference in the outcomes of one procedure.
 type OutcomeDiff struct {
-	Procedure string    `json:"procedure"` // empty: inline steps
+	Procedure string    `json:"procedure"` // or an operation of timers; empty: inline steps
 	Kind      string    `json:"kind"`
 	Count     uint64    `json:"count"`
 	Examples  []Example `json:"examples"`
@@ -109,6 +109,8 @@ func (d *outcomeDiffs) compare(p pair) {
 	key := diffKey{kind: kind}
 	if p.item.Proc >= 0 {
 		key.procedure = p.compiled.Procs[p.item.Proc].Name
+	} else if prog := timerOperation(p.compiled, p.item); prog != nil {
+		key.procedure = timerName(prog.Operation)
 	}
 	if d.byKey == nil {
 		d.byKey = map[diffKey]*OutcomeDiff{}

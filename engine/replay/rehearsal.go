@@ -261,6 +261,11 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 	if h.holds {
 		typed, refusal = h.typer.retype(c, it)
 	}
+	if h.holds && refusal == nil && o.Committed {
+		if err := h.continueSchedule(&typed); err != nil {
+			return err
+		}
+	}
 	var v outcome.Verdict
 	if refusal == nil {
 		var err error
