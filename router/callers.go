@@ -163,7 +163,7 @@ func needs(r route, m methods) callers.Right {
 	if r.public() {
 		return needsNothing
 	}
-	if r.isTopic() {
+	if r.isTopic() || r.isTimer() && m == get {
 		return needsCaller
 	}
 	switch r {
@@ -209,6 +209,14 @@ func (s *Server) authorize(rq *request) *Problem {
 		return nil
 	}
 	return permitted(rq.caller, needs(rq.route, methodOf(&rq.ctx.Request.Header)), rq.group)
+}
+
+// checkOperator refuses a caller that may not operate the group.
+func (rq *request) checkOperator() *Problem {
+	if rq.directory == nil || !rq.directory.On {
+		return nil
+	}
+	return permitted(rq.caller, callers.Operate, rq.group)
 }
 
 // permitted refuses a caller that lacks a right in a group. It assumes that authentication is on.

@@ -28,6 +28,7 @@ servers:
 tags:
   - {name: data, description: 'Transactions and reads'}
   - {name: topics, description: 'Topics and their consumers'}
+  - {name: timers, description: 'Schedules, delayed calls and expiring rows. Reading needs the right to read all tables, or the role operator. Changes need the role operator.'}
   - {name: groups, description: 'Groups, their schemas, settings and copies'}
   - {name: recovery, description: 'Operator decisions: trust a copy, skip a transaction, recover a group'}
   - {name: nodes, description: 'Nodes and join tokens'}
@@ -604,6 +605,120 @@ paths:
       requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, minimum: 1}}}}}}
       responses:
         '200': {description: 'The result; repeat the request while `more` is true', content: {application/json: {schema: {type: object, required: [revision, count, more], properties: {revision: {type: integer}, count: {type: integer}, more: {type: boolean}}}}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/timers:
+    parameters: [{$ref: '#/components/parameters/group'}]
+    get:
+      tags: [timers]
+      operationId: getTimers
+      summary: The group's schedules, and counts of its delayed calls and expired rows
+      responses:
+        '200': {$ref: '#/components/responses/Timers'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/timers/pause:
+    parameters: [{$ref: '#/components/parameters/group'}]
+    post:
+      tags: [timers]
+      operationId: pauseTimers
+      summary: Stop all schedules and delayed calls
+      description: 'Rows still expire.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      responses:
+        '200': {$ref: '#/components/responses/Timers'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/timers/resume:
+    parameters: [{$ref: '#/components/parameters/group'}]
+    post:
+      tags: [timers]
+      operationId: resumeTimers
+      summary: Continue schedules and delayed calls
+      description: 'A schedule that was paused by its name stays paused. Delayed calls that are overdue run at once, even with `skip_missed`.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {$ref: '#/components/requestBodies/Resume'}
+      responses:
+        '200': {$ref: '#/components/responses/Timers'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/schedules/{schedule}:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/schedule'}]
+    get:
+      tags: [timers]
+      operationId: getSchedule
+      summary: A schedule and its last runs
+      responses:
+        '200': {$ref: '#/components/responses/Schedule'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/schedules/{schedule}/pause:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/schedule'}]
+    post:
+      tags: [timers]
+      operationId: pauseSchedule
+      summary: Stop a schedule
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      responses:
+        '200': {$ref: '#/components/responses/Schedule'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/schedules/{schedule}/resume:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/schedule'}]
+    post:
+      tags: [timers]
+      operationId: resumeSchedule
+      summary: Continue a schedule
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      requestBody: {$ref: '#/components/requestBodies/Resume'}
+      responses:
+        '200': {$ref: '#/components/responses/Schedule'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/schedules/{schedule}/retry:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/schedule'}]
+    post:
+      tags: [timers]
+      operationId: retrySchedule
+      summary: Give the last run new attempts
+      description: 'The answer is `not_failed` unless that run has aborted.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      responses:
+        '200': {$ref: '#/components/responses/Schedule'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/later:
+    parameters: [{$ref: '#/components/parameters/group'}]
+    get:
+      tags: [timers]
+      operationId: listDelayedCalls
+      summary: Delayed calls in the order of their ids
+      parameters:
+        - {name: failed, in: query, schema: {type: boolean}, description: 'Only calls that have used up their attempts'}
+        - {$ref: '#/components/parameters/after'}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+      responses:
+        '200': {description: 'A page; it is the last one if it has no `next`', content: {application/json: {schema: {type: object, required: [calls], properties: {calls: {type: array, items: {$ref: '#/components/schemas/DelayedCall'}}, next: {type: string}}}}}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/later/{call}:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/call'}]
+    get:
+      tags: [timers]
+      operationId: getDelayedCall
+      summary: A delayed call
+      responses:
+        '200': {description: The call, content: {application/json: {schema: {$ref: '#/components/schemas/DelayedCall'}}}}
+        default: {$ref: '#/components/responses/Problem'}
+    delete:
+      tags: [timers]
+      operationId: forgetDelayedCall
+      summary: Delete a delayed call
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      responses:
+        '200': {$ref: '#/components/responses/CallChange'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/groups/{group}/later/{call}/retry:
+    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/call'}]
+    post:
+      tags: [timers]
+      operationId: retryDelayedCall
+      summary: Give a delayed call new attempts, beginning now
+      description: 'The answer is `not_failed` unless the call has aborted.'
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      responses:
+        '200': {$ref: '#/components/responses/CallChange'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/groups/{group}/export:
     parameters: [{$ref: '#/components/parameters/group'}]
@@ -1216,6 +1331,8 @@ components:
     group: {name: group, in: path, required: true, schema: {type: string}}
     topic: {name: topic, in: path, required: true, schema: {type: string}}
     consumer: {name: consumer, in: path, required: true, schema: {type: string}}
+    schedule: {name: schedule, in: path, required: true, schema: {type: string}}
+    call: {name: call, in: path, required: true, schema: {type: string}, description: 'The id of a delayed call, percent-encoded: a slash is %2F'}
     idempotency_key: {name: Idempotency-Key, in: header, schema: {type: string}, description: 'A retry with the same key is executed only once'}
     node: {name: node, in: path, required: true, schema: {type: string}}
     task: {name: task, in: path, required: true, schema: {type: string}}
@@ -1234,6 +1351,7 @@ components:
     Lag: {description: Last known number of revisions that this copy is behind the primary, schema: {type: integer}}
     ETag: {description: The version, schema: {type: string}}
   requestBodies:
+    Resume: {content: {application/json: {schema: {type: object, properties: {skip_missed: {type: boolean, description: 'Count the runs of schedules that are due by now as missed'}}}}}}
     NodeName: {required: true, content: {application/json: {schema: {type: object, required: [node], properties: {node: {type: string}}}}}}
   responses:
     Authentication:
@@ -1256,6 +1374,9 @@ components:
       content: {application/json: {schema: {$ref: '#/components/schemas/RoleResult'}}}
     Problem: {description: A refusal, content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
     Consumer: {description: The consumer, content: {application/json: {schema: {$ref: '#/components/schemas/Consumer'}}}}
+    Timers: {description: The timers, content: {application/json: {schema: {$ref: '#/components/schemas/Timers'}}}}
+    Schedule: {description: The schedule, content: {application/json: {schema: {$ref: '#/components/schemas/Schedule'}}}}
+    CallChange: {description: The result, content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string, enum: [pending, forgotten]}, revision: {type: integer}}}}}}
     Settled: {description: All receipts were valid, content: {application/json: {schema: {type: object, required: [revision, count], properties: {revision: {type: integer}, count: {type: integer}}}}}}
     State: {description: The check passed, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
     Group: {description: The group, content: {application/json: {schema: {$ref: '#/components/schemas/GroupStatus'}}}}
@@ -1402,7 +1523,7 @@ components:
     Settings:
       type: object
       description: A group's settings.
-      required: [last_copy, replace_after, heartbeat, heartbeat_timeout, heartbeat_retries, key_retention, update_windows]
+      required: [last_copy, replace_after, heartbeat, heartbeat_timeout, heartbeat_retries, key_retention, timers_per_second, update_windows]
       properties:
         last_copy: {type: string, enum: [stop, serve], description: 'What happens when copies fail one after the other'}
         replace_after: {type: string}
@@ -1410,6 +1531,7 @@ components:
         heartbeat_timeout: {type: string}
         heartbeat_retries: {type: integer}
         key_retention: {type: string, description: How long the outcomes of client-supplied ids are kept}
+        timers_per_second: {type: integer, description: The most delayed calls and runs of schedules}
         update_windows: {type: array, items: {type: object}}
     Policy:
       type: object
@@ -1576,6 +1698,78 @@ components:
         url: {type: string}
         headers: {type: object, additionalProperties: {type: string}, description: 'Only operators see the values'}
         secret: {type: string, description: 'The name of a secret in the nodes'' configuration'}
+    Timers:
+      type: object
+      required: [paused, schedules, calls, expiry]
+      properties:
+        paused: {type: boolean, description: 'No schedule and no delayed call runs. A forked or restored group begins like this.'}
+        schedules: {type: array, items: {$ref: '#/components/schemas/Schedule'}}
+        calls:
+          type: object
+          required: [pending, failed, made]
+          properties:
+            pending: {type: integer}
+            failed: {type: integer, description: 'Calls that have used up their attempts'}
+            made: {type: integer, description: 'Calls that have committed since the group began'}
+            next: {type: string, format: date-time, description: 'When the first pending call is due'}
+        expiry:
+          type: object
+          required: [removed, tables]
+          properties:
+            removed: {type: integer, description: 'Expired rows that were removed since the group began'}
+            tables: {type: array, items: {type: object, required: [name], properties: {name: {type: string}, next: {type: string, format: date-time, description: 'When its first row expires'}}}}
+    Schedule:
+      type: object
+      required: [name, procedure, missed_policy, paused, all_paused, committed, failed, missed, runs]
+      properties:
+        name: {type: string}
+        cron: {type: string}
+        time_zone: {type: string}
+        every: {type: string}
+        procedure: {type: string}
+        missed_policy: {type: string, enum: [catch_up, latest, skip]}
+        paused: {type: boolean, description: 'The schedule was paused by its name'}
+        all_paused: {type: boolean, description: 'All timers of the group are paused'}
+        next: {type: string, format: date-time, description: 'The next due time, or the next attempt of an unfinished run. It is in the past if the schedule is behind.'}
+        unreadable: {type: string, description: 'Why this node cannot compute `next`'}
+        committed: {type: integer}
+        failed: {type: integer, description: 'Runs that have used up their attempts'}
+        missed: {type: integer}
+        runs: {type: array, description: 'The last ten, newest first', items: {$ref: '#/components/schemas/ScheduleRun'}}
+    ScheduleRun:
+      type: object
+      required: [due, outcome, aborted]
+      properties:
+        due: {type: string, format: date-time}
+        outcome: {type: string, enum: [committed, failed, missed, retrying, pending]}
+        missed: {type: integer, description: 'How many runs were missed in a row; `due` is that of the last one'}
+        time: {type: string, format: date-time, description: 'Of the last attempt'}
+        revision: {type: integer}
+        next: {type: string, format: date-time, description: 'The next attempt'}
+        aborted: {type: integer, description: 'Attempts that have aborted'}
+        error: {$ref: '#/components/schemas/CallFailure'}
+    DelayedCall:
+      type: object
+      required: [id, status, procedure, params, due, attempts, revision, aborted]
+      properties:
+        id: {type: string}
+        status: {type: string, enum: [pending, retrying, failed]}
+        procedure: {type: string}
+        params: {type: object, additionalProperties: true}
+        due: {type: string, format: date-time}
+        attempts: {type: integer, description: 'How many attempts it gets'}
+        revision: {type: integer, description: 'Of the transaction that asked for the call'}
+        next: {type: string, format: date-time, description: 'The next attempt'}
+        aborted: {type: integer, description: 'Attempts that have aborted'}
+        error: {$ref: '#/components/schemas/CallFailure'}
+    CallFailure:
+      type: object
+      description: Why the last attempt aborted
+      required: [code]
+      properties:
+        code: {type: string}
+        step: {type: string}
+        message: {type: string}
     ConsumerSpec:
       type: object
       properties:

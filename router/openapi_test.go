@@ -116,6 +116,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"Caller": CallerStatus{}, "CallerSpec": CallerSpec{}, "NewCaller": NewCaller{}, "CallersResult": CallersResult{}, "RoleResult": RoleResult{}, "Action": Action{},
 		"BackupList": BackupList{}, "Backup": BackupStatus{}, "BackupPlace": BackupPlace{}, "BackupCheck": BackupCheck{},
 		"Topic": topicStatus{}, "Consumer": consumerStatus{}, "ConsumerSpec": consumerSpec{}, "NewMessage": draftSpec{}, "Appended": appendResult{},
+		"Timers": timersStatus{}, "Schedule": scheduleStatus{}, "ScheduleRun": runStatus{}, "DelayedCall": delayedStatus{}, "CallFailure": failureStatus{},
 		"PolicyResult": PolicyResult{}, "Unready": Unready{}, "Explanation": policy.Explanation{}, "CandidateExplanation": policy.CandidateExplanation{},
 		"RequireExplained": policy.RequireExplained{}, "PreferExplained": policy.PreferExplained{}, "NotUsed": policy.NotUsed{},
 	} {

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 
@@ -26,7 +27,7 @@ type buildFunc func(Catalog) (program.Typed, *Problem)
 
 // isOperation reports whether a request is executed as an operation.
 func (rq *request) isOperation() bool {
-	return rq.route.isTopic() && !methodOf(&rq.ctx.Request.Header).reads()
+	return (rq.route.isTopic() || rq.route.isTimer()) && !methodOf(&rq.ctx.Request.Header).reads()
 }
 
 // newOperation identifies a request whose body was read. A retry may differ in the ignored fields.
@@ -131,6 +132,17 @@ func decodeResult(o *outcome.Outcome, result any) *Problem {
 		if err := json.Unmarshal(o.Result, result); err != nil {
 			return problemOf(err)
 		}
+	}
+	return nil
+}
+
+// decode reads the body strictly. An empty one has no fields.
+func (rq *request) decode(into any) *Problem {
+	if len(bytes.TrimSpace(rq.body.b)) == 0 {
+		rq.body.b = append(rq.body.b, "{}"...)
+	}
+	if p := decodeStrict(rq.body.b, into); p != nil {
+		return p
 	}
 	return nil
 }

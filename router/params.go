@@ -79,6 +79,7 @@ var parameterTable = [routeCount][]parameter{
 	routeRole:        {{"dry_run", put, yesOrNo}},
 	routeAudit:       {{"limit", get, number(1, MaxActions)}},
 	routeTopic:       {{"from", get, anyText}, {"offset", get, number(0, math.MaxInt64)}, {"follow", get, yesOrNo}, {"limit", get, number(1, math.MaxInt64)}},
+	routeLater:       {{"failed", get, yesOrNo}, {"after", get, anyText}, {"limit", get, number(1, maxPageRows)}},
 	routeBackups:     {{"group", get, anyText}},
 }
 

@@ -81,6 +81,16 @@ const (
 	routeResume
 	routeSeek
 	routeRedrive
+	routeTimers // timers.go relies on the order from here to routeLaterRetry
+	routeTimersPause
+	routeTimersResume
+	routeSchedule
+	routeSchedulePause
+	routeScheduleResume
+	routeScheduleRetry
+	routeLater
+	routeLaterCall
+	routeLaterRetry
 	routeCount
 )
 
@@ -180,13 +190,24 @@ var routeTable = [routeCount]routeSpec{
 	routeResume:       {"consumer_resume", post},
 	routeSeek:         {"consumer_seek", post},
 	routeRedrive:      {"consumer_redrive", post},
+
+	routeTimers:         {"timers", get},
+	routeTimersPause:    {"timers_pause", post},
+	routeTimersResume:   {"timers_resume", post},
+	routeSchedule:       {"schedule", get},
+	routeSchedulePause:  {"schedule_pause", post},
+	routeScheduleResume: {"schedule_resume", post},
+	routeScheduleRetry:  {"schedule_retry", post},
+	routeLater:          {"later", get},
+	routeLaterCall:      {"later_call", get | del},
+	routeLaterRetry:     {"later_retry", post},
 }
 
 // target is where a request goes.
 type target struct {
 	route    route
 	group    string
-	arg      string // a transaction's id, a table's, a topic's, a node's or a task's name
+	arg      string // the id of a transaction or delayed call, or the name of a table, topic, schedule, node or task
 	consumer string
 }
 
@@ -364,7 +385,7 @@ func routeWithin(segments []string) route {
 			return routeImports
 		}
 	}
-	return routeUnknown
+	return routeWithinTimers(segments)
 }
 
 // unescape decodes percent-encoding, and reports whether it was valid.

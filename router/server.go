@@ -3,13 +3,11 @@ package router
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math"
 	"net"
 	"runtime/debug"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -362,6 +360,9 @@ func (s *Server) serveGroup(rq *request) *Problem {
 		return s.serveElsewhere(rq)
 	}
 	s.stampLag(rq, f)
+	if rq.route.isTimer() {
+		return s.serveTimers(rq, f)
+	}
 	switch rq.route {
 	case routeTransactions:
 		return s.transact(rq, f)
@@ -472,28 +473,4 @@ func (s *Server) refuse(rq *request, p *Problem) {
 	rq.ctx.SetContentTypeBytes(typeProblem)
 	rq.ctx.SetBody(out.b)
 	s.putBuffer(out)
-}
-
-// brokenRequest responds to input that can't be read as HTTP.
-func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
-	if _, bare := err.(net.Error); bare { // fasthttp wraps errors that occur inside the headers
-		// No request arrived, so close without a response. Browsers and proxies open connections in
-		// advance, and would mistake it for the response to their next request. A client that sends
-		// no body after 100 Continue looks the same.
-		_ = ctx.Conn().SetWriteDeadline(time.Unix(1, 0))
-		return
-	}
-	p := &Problem{Code: "malformed", Detail: "this is not a valid HTTP request"}
-	var small *fasthttp.ErrSmallBuffer
-	switch {
-	case errors.As(err, &small):
-		p = &Problem{Code: "header_too_large", Detail: "the request headers are over " + strconv.Itoa(s.cfg.HeaderBytes) + " bytes"}
-	case isTimeout(err):
-		p = &Problem{Code: "deadline_exceeded", Detail: "the request did not arrive in time"}
-	}
-	setLinger(ctx.Conn(), !isTimeout(err)) // a slow client has had its time
-	rq := &request{ctx: ctx, start: ctx.Time()}
-	s.refuse(rq, p)
-	s.complete(rq)
-	s.metrics.observe(routeUnknown, ctx.Response.StatusCode(), 0)
 }

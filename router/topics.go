@@ -1,7 +1,6 @@
 package router
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -104,17 +103,6 @@ func (s *Server) serveTopics(rq *request, f *localGroup) *Problem {
 		return t.manageConsumer(method)
 	}
 	return t.settle()
-}
-
-// decode reads the body strictly. An empty one has no fields.
-func (t topicRequest) decode(into any) *Problem {
-	if len(bytes.TrimSpace(t.body.b)) == 0 {
-		t.body.b = append(t.body.b, "{}"...)
-	}
-	if p := decodeStrict(t.body.b, into); p != nil {
-		return p
-	}
-	return nil
 }
 
 // declared finds the request's topic in a schema.

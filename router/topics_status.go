@@ -8,7 +8,6 @@ import (
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/topic"
-	"lockstep/router/callers"
 )
 
 // topicStatus describes a topic.
@@ -76,14 +75,6 @@ func (t topicRequest) description(v TopicView) (any, error) {
 	}
 	c, err := v.Topics().Consumer(t.ref())
 	return t.consumerStatus(v, &c), err
-}
-
-// checkOperator refuses a caller that may not manage the group's tasks.
-func (t topicRequest) checkOperator() *Problem {
-	if t.directory == nil || !t.directory.On {
-		return nil
-	}
-	return permitted(t.caller, callers.Operate, t.group)
 }
 
 func (t topicRequest) topicStatus(v TopicView, s *topic.Status) topicStatus {

@@ -25,6 +25,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	for _, n := range []*member{n1, n2, n3} {
 		n.awaitReady()
 	}
+	n1.failTimers()
 	c, err := described.New(router.OpenAPI())
 	if err != nil {
 		t.Fatal(err)
@@ -135,6 +136,17 @@ GET /v1/groups/queue/topics/jobs/consumers/work
 GET /v1/groups/queue/topics/jobs/consumers
 GET /v1/groups/queue/topics
 DELETE /v1/groups/queue/topics/jobs/consumers/work
+POST /v1/groups/timed/timers/pause
+GET /v1/groups/timed/timers
+POST /v1/groups/timed/schedules/often/pause
+POST /v1/groups/timed/schedules/often/retry
+POST /v1/groups/timed/schedules/nightly/resume
+GET /v1/groups/timed/schedules/often
+GET /v1/groups/timed/later?limit=1
+GET /v1/groups/timed/later/doomed
+POST /v1/groups/timed/later/doomed/retry
+DELETE /v1/groups/timed/later/doomed
+POST /v1/groups/timed/timers/resume  {"skip_missed": true}
 GET /v1/groups/bank/settings
 PUT /v1/groups/bank/settings  {"replace_after": "30m"}
 POST /v1/groups/bank/partitions  {"node": "n2"}
@@ -157,7 +169,7 @@ GET /v1/nodes
 GET /v1/nodes/n2
 PATCH /v1/nodes/n2  {"labels": {"zone": "eu-1", "old": null}}
 GET /v1/format
-PUT /v1/format  {"version": 4}
+PUT /v1/format  {"version": 5}
 GET /v1/tokens
 PUT /v1/tokens  {"required": false}
 POST /v1/tokens  {"ttl": "1h"}

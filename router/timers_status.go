@@ -1,0 +1,234 @@
+package router
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/outcome"
+	"lockstep/engine/timer"
+	"lockstep/engine/value"
+	"lockstep/router/timetable"
+)
+
+// maxCallPageBytes ends a page of delayed calls with large params early.
+const maxCallPageBytes = 1 << 20
+
+// timersStatus describes all timers of a group.
+type timersStatus struct {
+	Paused    bool             `json:"paused"`
+	Schedules []scheduleStatus `json:"schedules"`
+	Calls     struct {
+		Pending int64  `json:"pending"`
+		Failed  int64  `json:"failed"`
+		Made    int64  `json:"made"`
+		Next    string `json:"next,omitempty"`
+	} `json:"calls"`
+	Expiry struct {
+		Removed int64           `json:"removed"`
+		Tables  []expiringTable `json:"tables"`
+	} `json:"expiry"`
+}
+
+type expiringTable struct {
+	Name string `json:"name"`
+	Next string `json:"next,omitempty"`
+}
+
+// scheduleStatus describes a schedule.
+type scheduleStatus struct {
+	Name         string      `json:"name"`
+	Cron         string      `json:"cron,omitempty"`
+	TimeZone     string      `json:"time_zone,omitempty"`
+	Every        string      `json:"every,omitempty"`
+	Procedure    string      `json:"procedure"`
+	MissedPolicy string      `json:"missed_policy"`
+	Paused       bool        `json:"paused"`
+	AllPaused    bool        `json:"all_paused"`
+	Next         string      `json:"next,omitempty"`
+	Unreadable   string      `json:"unreadable,omitempty"`
+	Committed    int64       `json:"committed"`
+	Failed       int64       `json:"failed"`
+	Missed       int64       `json:"missed"`
+	Runs         []runStatus `json:"runs"`
+}
+
+// runStatus describes a run, or some that were missed one after the other.
+type runStatus struct {
+	Due      string `json:"due"`
+	Outcome  string `json:"outcome"`
+	Missed   int64  `json:"missed,omitempty"`
+	Time     string `json:"time,omitempty"`
+	Revision uint64 `json:"revision,omitempty"`
+	attemptsStatus
+}
+
+// delayedStatus describes a delayed call.
+type delayedStatus struct {
+	ID        string          `json:"id"`
+	Status    string          `json:"status"`
+	Procedure string          `json:"procedure"`
+	Params    json.RawMessage `json:"params"`
+	Due       string          `json:"due"`
+	Attempts  int             `json:"attempts"`
+	Revision  uint64          `json:"revision"`
+	attemptsStatus
+}
+
+type attemptsStatus struct {
+	Next    string         `json:"next,omitempty"`
+	Aborted int            `json:"aborted"`
+	Error   *failureStatus `json:"error,omitempty"`
+}
+
+type failureStatus struct {
+	Code    string `json:"code"`
+	Step    string `json:"step,omitempty"`
+	Message string `json:"message,omitempty"`
+}
+
+type delayedPage struct {
+	Calls []delayedStatus `json:"calls"`
+	Next  string          `json:"next,omitempty"`
+}
+
+// describe answers with what the route names. It is a readFunc.
+func (t timerRequest) describe(_ *request, _ *localGroup, view View) (*Problem, bool) {
+	v, ok := view.(TimerView)
+	if !ok {
+		return &Problem{Code: "not_implemented", Detail: "this node has no timers"}, false
+	}
+	// Ids, params and the messages of failures may quote any row.
+	if t.checkOperator() != nil && !v.ReadsAll() {
+		return &Problem{Code: "forbidden", Detail: t.caller.Name + " may not see the timers: it needs a role that may read all tables, or the role operator"}, false
+	}
+	if p := t.checkName(); p != nil {
+		return p, false
+	}
+	r := v.Timers()
+	doc, p := t.description(v, r)
+	if err := r.Err(); err != nil {
+		return readFailed(err), false
+	}
+	if p != nil {
+		return p, false
+	}
+	return t.srv.answerDocument(t.request, fasthttp.StatusOK, doc), false
+}
+
+func (t timerRequest) description(v TimerView, r *timer.Reader) (any, *Problem) {
+	switch t.route {
+	case routeTimers, routeTimersPause, routeTimersResume:
+		return describeTimers(v, r)
+	case routeLater:
+		args := t.ctx.QueryArgs()
+		return pageOfCalls(r, string(args.Peek("after")), pageLimit(args), t.boolParam("failed", false)), nil
+	case routeLaterCall:
+		if d := r.Call(t.arg); d != nil {
+			return describeCall(d), nil
+		}
+		return nil, &Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", t.arg)}
+	}
+	if s := r.Schedule(t.arg); s != nil {
+		return describeSchedule(s, r.Summary().Paused), nil
+	}
+	return nil, &Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", t.arg)}
+}
+
+func describeTimers(v TimerView, r *timer.Reader) (out timersStatus, _ *Problem) {
+	sum := r.Summary()
+	out.Paused, out.Schedules = sum.Paused, []scheduleStatus{}
+	for _, s := range r.Schedules() {
+		out.Schedules = append(out.Schedules, describeSchedule(s, sum.Paused))
+	}
+	_, next := r.Due(0, 0)
+	out.Calls.Pending, out.Calls.Failed, out.Calls.Made, out.Calls.Next = sum.Pending, sum.Failed, sum.Made, optionalTime(next)
+	out.Expiry.Removed, out.Expiry.Tables = sum.Expired, []expiringTable{}
+	if r.Schema == nil {
+		return out, nil
+	}
+	expiries, err := v.Expiries()
+	if err != nil {
+		return out, readFailed(err)
+	}
+	first := map[string]int64{}
+	for _, e := range expiries {
+		first[e.Table] = e.AtMillis
+	}
+	for _, table := range r.Schema.Tables {
+		if table.Expiry != nil {
+			out.Expiry.Tables = append(out.Expiry.Tables, expiringTable{table.Name, optionalTime(first[table.Name])})
+		}
+	}
+	return out, nil
+}
+
+func describeSchedule(s *timer.Schedule, allPaused bool) scheduleStatus {
+	out := scheduleStatus{
+		Name: s.Name, Cron: s.Cron, TimeZone: s.TimeZone, Procedure: s.Procedure(), MissedPolicy: string(s.Schedule.Missed),
+		Paused: s.Paused, AllPaused: allPaused,
+		Committed: s.Committed, Failed: s.Failed, Missed: s.Missed, Runs: make([]runStatus, len(s.Runs)),
+	}
+	if next, err := timetable.Upcoming(s); err != nil {
+		out.Unreadable = err.Error()
+	} else {
+		out.Next = optionalTime(next)
+	}
+	if s.EveryMillis > 0 {
+		out.Every = formatMillis(s.EveryMillis)
+	}
+	for i, r := range s.Runs {
+		out.Runs[i] = runStatus{optionalTime(r.DueMillis), outcomeOfRun(&r), r.Missed, optionalTime(r.TimeMillis), r.Revision, describeAttempts(&r.Attempts)}
+	}
+	return out
+}
+
+func outcomeOfRun(r *timer.Run) string {
+	switch {
+	case r.Missed > 0:
+		return "missed"
+	case r.AtMillis == 0 && r.Code == "":
+		return "committed"
+	}
+	return stateOfAttempts(&r.Attempts)
+}
+
+// stateOfAttempts is the state of a call that has not committed.
+func stateOfAttempts(a *timer.Attempts) string {
+	switch {
+	case a.AtMillis == 0:
+		return "failed"
+	case a.Code != "":
+		return "retrying"
+	}
+	return "pending"
+}
+
+func describeAttempts(a *timer.Attempts) attemptsStatus {
+	out := attemptsStatus{Next: optionalTime(a.AtMillis), Aborted: a.Aborted}
+	if a.Code != "" {
+		out.Error = &failureStatus{a.Code, a.Step, a.Message}
+	}
+	return out
+}
+
+func describeCall(d *timer.Delayed) delayedStatus {
+	return delayedStatus{
+		ID: d.ID, Status: stateOfAttempts(&d.Attempts), Procedure: d.Procedure, Params: value.AppendJSON(nil, d.Params),
+		Due: string(outcome.AppendTime(nil, d.DueMillis)), Attempts: d.Retry.Attempts, Revision: d.Revision, attemptsStatus: describeAttempts(&d.Attempts),
+	}
+}
+
+func pageOfCalls(r *timer.Reader, after string, limit int, onlyFailed bool) delayedPage {
+	page, size := delayedPage{Calls: []delayedStatus{}}, 0
+	for i, d := range r.Calls(after, limit+1, onlyFailed) {
+		if i == limit || size > maxCallPageBytes {
+			page.Next = page.Calls[i-1].ID
+			break
+		}
+		page.Calls = append(page.Calls, describeCall(d))
+		size += len(page.Calls[i].Params)
+	}
+	return page
+}
