@@ -1,0 +1,203 @@
+package client
+
+import (
+	"context"
+	stdjson "encoding/json"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Timers refers to a group's schedules, delayed calls and expiring rows. It is safe for concurrent
+// use. Changes need the role operator.
+type Timers struct {
+	client *Client
+	group  string
+}
+
+// Timers returns a reference to a group's timers. It sends no request.
+func (c *Client) Timers(group string) *Timers { return &Timers{c, group} }
+
+// TimersInfo describes all timers of a group. Its times are zero if nothing is due.
+type TimersInfo struct {
+	// Paused stops schedules and delayed calls, but not the expiry of rows.
+	Paused    bool           `json:"paused"`
+	Schedules []ScheduleInfo `json:"schedules"`
+	Calls     struct {
+		Pending uint64    `json:"pending"`
+		Failed  uint64    `json:"failed"`
+		Made    uint64    `json:"made"`
+		Next    time.Time `json:"next"`
+	} `json:"calls"`
+	Expiry struct {
+		Removed uint64 `json:"removed"`
+		Tables  []struct {
+			Name string    `json:"name"`
+			Next time.Time `json:"next"`
+		} `json:"tables"`
+	} `json:"expiry"`
+
+	Raw stdjson.RawMessage `json:"-"`
+}
+
+// ScheduleInfo describes a schedule. It has either Cron and TimeZone, or Every.
+type ScheduleInfo struct {
+	Name         string        `json:"name"`
+	Cron         string        `json:"cron"`
+	TimeZone     string        `json:"time_zone"`
+	Every        time.Duration `json:"every"`
+	Procedure    string        `json:"procedure"`
+	MissedPolicy string        `json:"missed_policy"`
+	Paused       bool          `json:"paused"`     // by its name
+	AllPaused    bool          `json:"all_paused"` // as TimersInfo.Paused
+	Next         time.Time     `json:"next"`       // in the past if the schedule is behind
+	Unreadable   string        `json:"unreadable"` // why Next is unknown
+	Committed    uint64        `json:"committed"`
+	Failed       uint64        `json:"failed"`
+	Missed       uint64        `json:"missed"`
+	Runs         []ScheduleRun `json:"runs"` // newest first
+
+	Raw stdjson.RawMessage `json:"-"` // nil within a list
+}
+
+// ScheduleRun is a run of a schedule, or some that were missed one after the other.
+type ScheduleRun struct {
+	Due      time.Time `json:"due"`
+	Outcome  string    `json:"outcome"` // committed, failed, missed, retrying or pending
+	Missed   uint64    `json:"missed"`
+	Time     time.Time `json:"time"` // of the last attempt
+	Revision uint64    `json:"revision"`
+	CallAttempts
+}
+
+// CallAttempts says how far a timer's call has come.
+type CallAttempts struct {
+	Next    time.Time    `json:"next"` // zero if there is no further attempt
+	Aborted int          `json:"aborted"`
+	Error   *CallFailure `json:"error"` // of the last attempt
+}
+
+// CallFailure is the abort of an attempt.
+type CallFailure struct {
+	Code    string `json:"code"`
+	Step    string `json:"step"`
+	Message string `json:"message"`
+}
+
+// DelayedCall is a call that a step later has asked for.
+type DelayedCall struct {
+	ID        string             `json:"id"`
+	Status    string             `json:"status"` // pending, retrying or failed
+	Procedure string             `json:"procedure"`
+	Params    stdjson.RawMessage `json:"params"`
+	Due       time.Time          `json:"due"`
+	Attempts  int                `json:"attempts"` // how many it gets
+	Revision  uint64             `json:"revision"` // of the transaction that asked for it
+	CallAttempts
+
+	Raw stdjson.RawMessage `json:"-"` // nil within a list
+}
+
+// CallsOptions select a page of delayed calls.
+type CallsOptions struct {
+	Failed bool   // only calls that have used up their attempts
+	After  string // Next of the previous page
+	Limit  int    // 0 means the server's default
+}
+
+// CallsPage has delayed calls in the order of their ids.
+type CallsPage struct {
+	Calls []DelayedCall      `json:"calls"`
+	Next  string             `json:"next"` // empty on the last page
+	Raw   stdjson.RawMessage `json:"-"`
+}
+
+// Info returns the schedules, and counts of the delayed calls and expired rows.
+func (t *Timers) Info(ctx context.Context) (info TimersInfo, err error) {
+	info.Raw, err = t.get(ctx, nil, &info, "timers")
+	return info, err
+}
+
+// Pause stops all schedules and delayed calls.
+func (t *Timers) Pause(ctx context.Context) (info TimersInfo, err error) {
+	info.Raw, err = t.post(ctx, false, &info, "timers", "pause")
+	return info, err
+}
+
+// Resume ends a Pause. With skipMissed, the runs of schedules that are due by now count as missed.
+// Delayed calls are never skipped.
+func (t *Timers) Resume(ctx context.Context, skipMissed bool) (info TimersInfo, err error) {
+	info.Raw, err = t.post(ctx, skipMissed, &info, "timers", "resume")
+	return info, err
+}
+
+// Schedule returns a schedule with its last runs.
+func (t *Timers) Schedule(ctx context.Context, name string) (info ScheduleInfo, err error) {
+	info.Raw, err = t.get(ctx, nil, &info, "schedules", name)
+	return info, err
+}
+
+// PauseSchedule stops one schedule.
+func (t *Timers) PauseSchedule(ctx context.Context, name string) (info ScheduleInfo, err error) {
+	info.Raw, err = t.post(ctx, false, &info, "schedules", name, "pause")
+	return info, err
+}
+
+// ResumeSchedule is like Resume, but ends a PauseSchedule.
+func (t *Timers) ResumeSchedule(ctx context.Context, name string, skipMissed bool) (info ScheduleInfo, err error) {
+	info.Raw, err = t.post(ctx, skipMissed, &info, "schedules", name, "resume")
+	return info, err
+}
+
+// RetrySchedule gives the last run new attempts. The error is not_failed unless that run has aborted.
+func (t *Timers) RetrySchedule(ctx context.Context, name string) (info ScheduleInfo, err error) {
+	info.Raw, err = t.post(ctx, false, &info, "schedules", name, "retry")
+	return info, err
+}
+
+// Calls returns a page of delayed calls.
+func (t *Timers) Calls(ctx context.Context, o CallsOptions) (page CallsPage, err error) {
+	query := url.Values{}
+	if o.Failed {
+		query.Set("failed", "true")
+	}
+	if o.After != "" {
+		query.Set("after", o.After)
+	}
+	if o.Limit != 0 {
+		query.Set("limit", strconv.Itoa(o.Limit))
+	}
+	page.Raw, err = t.get(ctx, query, &page, "later")
+	return page, err
+}
+
+// Call returns a delayed call. The error is unknown_call if it has committed or was forgotten.
+func (t *Timers) Call(ctx context.Context, id string) (d DelayedCall, err error) {
+	d.Raw, err = t.get(ctx, nil, &d, "later", id)
+	return d, err
+}
+
+// RetryCall gives a delayed call new attempts. The error is not_failed unless it has aborted.
+func (t *Timers) RetryCall(ctx context.Context, id string) error {
+	_, err := t.post(ctx, false, nil, "later", id, "retry")
+	return err
+}
+
+// ForgetCall deletes a delayed call.
+func (t *Timers) ForgetCall(ctx context.Context, id string) error {
+	_, err := t.client.topicCall(ctx, identifiedCall(http.MethodDelete, groupPath(t.group, "later", id), ""), nil)
+	return err
+}
+
+func (t *Timers) get(ctx context.Context, query url.Values, into any, path ...string) (stdjson.RawMessage, error) {
+	return t.client.topicCall(ctx, &call{method: http.MethodGet, path: groupPath(t.group, path...), query: query}, into)
+}
+
+func (t *Timers) post(ctx context.Context, skipMissed bool, into any, path ...string) (stdjson.RawMessage, error) {
+	r := identifiedCall(http.MethodPost, groupPath(t.group, path...), "")
+	if r.group = t.group; skipMissed {
+		r.body, r.contentType = []byte(`{"skip_missed":true}`), typeJSON
+	}
+	return t.client.topicCall(ctx, r, into)
+}
