@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestTopicsInABrowser(t *testing.T) {
+func TestTopicsAndTimersInABrowser(t *testing.T) {
 	v, there := openBrowser(t)
 	if !there {
 		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")
@@ -41,6 +41,7 @@ func TestTopicsInABrowser(t *testing.T) {
 	v.sees("#topic-orders_dead", "1 message")
 	v.equals(texts("td[data-of=Waiting]"), "0|1")
 	v.sees("#topic-orders", "appends/s: 0")
+	v.sees("#topic-orders", "of 10 GiB")
 	v.audit("topics")
 	v.phone("topics-phone")
 
@@ -57,6 +58,9 @@ func TestTopicsInABrowser(t *testing.T) {
 	confirm("resume", "billing is resumed")
 	v.sees("#topic-orders td", "up to date")
 	v.waits("no dead letters", `!document.querySelector("[data-do=redrive]")`)
+
+	failTimers(t, addresses(info))
+	v.consoleTimers()
 	for _, message := range complaints() {
 		t.Errorf("the browser's console: %s", message)
 	}

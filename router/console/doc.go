@@ -16,6 +16,7 @@
 //	group.js      a group's copies and schema
 //	data.js       tables, queries, transactions
 //	topics.js     topics, consumers and the newest messages
+//	timers.js     schedules, delayed calls and expiring rows
 //	sql.js        the SQL editor; sqlresult.js and sqlchart.js show its results
 //	policies.js   policies and the nodes that they choose
 //	backups.js    each group's backups

@@ -65,6 +65,31 @@ const actions = {
     return `${name} is resumed.`;
   }),
 
+  pauseTimers: ({ group, name }) => ask(`Pause ${name ?? "all timers of " + group}?`, "Pause", [
+    h("p", null, name ? "It doesn't run until you resume it." : "No schedule or delayed call runs until you resume them. Rows still expire."),
+  ], async () => {
+    await call("POST", path("groups", group, ...name ? ["schedules", name] : ["timers"], "pause"), { body: {} });
+    return name ? `${name} is paused.` : "The timers are paused.";
+  }),
+
+  resumeTimers: ({ group, name }) => ask(`Resume ${name ?? "the timers of " + group}?`, "Resume", [
+    h("p", null, "Runs that became due meanwhile are made or skipped, as the schema says.", !name && " Overdue delayed calls run at once."),
+    h("label", { class: "check" }, h("input", { type: "checkbox", name: "skip" }), "Skip all runs of schedules that are due by now"),
+  ], async (_, form) => {
+    await call("POST", path("groups", group, ...name ? ["schedules", name] : ["timers"], "resume"), { body: { skip_missed: form.has("skip") } });
+    return name ? `${name} is resumed.` : "The timers are resumed.";
+  }),
+
+  retryRun: ({ group, name }) => ask(`Retry the last run of ${name}?`, "Retry", [h("p", null, "Its attempts have changed nothing. It keeps its due time.")], async () => {
+    await call("POST", path("groups", group, "schedules", name, "retry"), { body: {} });
+    return `The last run of ${name} gets new attempts.`;
+  }),
+
+  retryCall: ({ group, name }) => ask(`Retry ${name}?`, "Retry", [h("p", null, "Its attempts have changed nothing. It keeps its params.")], async () => {
+    await call("POST", path("groups", group, "later", name, "retry"), { body: {} });
+    return `${name} gets new attempts.`;
+  }),
+
   redrive: ({ group, topic, name, dead }) => ask(`Redrive the dead letters of ${name}?`, "Redrive", [h("p", null, "This consumer gets them again, with the same ids. Other consumers don't.")], async tell => {
     let sent = 0;
     for (let more = true; more && sent < Number(dead);) { // messages that die again must not keep this going

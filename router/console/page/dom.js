@@ -54,6 +54,12 @@ export const percent = share => share === undefined ? "?" : Math.round(share * 1
 
 export const size = bytes => bytes < 1e6 ? number(Math.ceil(bytes / 1e3)) + " kB" : bytes < 1e9 ? number(bytes / 1e6) + " MB" : number(bytes / 1e9) + " GB";
 
+// binarySize is for sizes that a schema declares in KiB, MiB and so on.
+export function binarySize(bytes) {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"], i = Math.max(0, units.findLastIndex((_, i) => bytes >= 1024 ** i));
+  return `${number(bytes / 1024 ** i)} ${units[i]}`;
+}
+
 export function span(ms) {
   if (ms < 1000) return Math.round(ms) + " ms";
   const s = Math.round(ms / 1000);

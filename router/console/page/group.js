@@ -7,9 +7,10 @@ import { plot, lag, events } from "./charts.js";
 import { behind, role, spare, troubleList } from "./overview.js";
 import { tables, query, transact } from "./data.js";
 import { topics } from "./topics.js";
+import { timers } from "./timers.js";
 import { sql } from "./sql.js";
 
-const parts = { "": ["Copies", copies], tables: ["Tables", tables], topics: ["Topics", topics], sql: ["SQL", sql], transact: ["Transaction", transact], query: ["Query", query], schema: ["Schema", schema] };
+const parts = { "": ["Copies", copies], tables: ["Tables", tables], topics: ["Topics", topics], timers: ["Timers", timers], sql: ["SQL", sql], transact: ["Transaction", transact], query: ["Query", query], schema: ["Schema", schema] };
 
 export function group(page, [name, part = "", ...rest], state) {
   const at = "#/groups/" + encodeURIComponent(name ?? ""), head = h("div", { class: "head" }), body = h("div", { class: "stack" });

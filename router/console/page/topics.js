@@ -1,7 +1,7 @@
 // A group's topics with their consumers, and the newest messages of one topic.
 
 import { ahead, call, path } from "./api.js";
-import { h, fill, busy, clock, grid, is, number, plural, refusal, size, span } from "./dom.js";
+import { h, fill, binarySize, busy, clock, grid, is, number, plural, refusal, span } from "./dom.js";
 import { read, write } from "./exact.js";
 
 const every = 1000; // milliseconds between refreshes
@@ -47,7 +47,7 @@ function topicOf(group, t, samples) {
   const full = t.bytes / Number(t.max_size);
   return h("section", { id: "topic-" + t.name },
     h("div", { class: "head" }, h("h2", null, link(group, t.name)), full >= .8 && h("span", { class: "tag warn" }, Math.floor(full * 100) + "% full"),
-      h("span", { class: "quiet" }, `${plural(t.messages, "message")}, ${size(t.bytes)} of ${size(Number(t.max_size))}`, t.oldest && `, oldest ${age(t.oldest)}`,
+      h("span", { class: "quiet" }, `${plural(t.messages, "message")}, ${binarySize(t.bytes)} of ${binarySize(Number(t.max_size))}`, t.oldest && `, oldest ${age(t.oldest)}`,
         `, appends/s: ${rate(samples, all => named(all, t.name)?.next_offset)}`)),
     !t.consumers?.length ? h("p", { class: "card empty" }, "The topic has no consumers.") : h("div", { class: "scroll" }, h("table", { class: "list consumers" },
       h("thead", null, h("tr", null, ["Consumer", "Status", ...columns, "Actions"].map(words => h("th", { scope: "col" }, words)))),
