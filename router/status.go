@@ -96,8 +96,9 @@ type GroupHealth struct {
 	Tasks []TaskBrief `json:"tasks,omitempty"`
 	// FailedRuns has the last backup and verification, if they failed. They are shown as troubles.
 	FailedRuns []jobs.Run `json:"-"`
-	// TopicTroubles come from the primary. They are shown with the other troubles.
+	// TopicTroubles and TimerTroubles come from the primary. They are shown with the other troubles.
 	TopicTroubles []Trouble `json:"-"`
+	TimerTroubles []Trouble `json:"-"`
 	// Doubts come from the primary too. They are shown in one list for the cluster.
 	Doubts `json:"-"`
 }
@@ -218,7 +219,7 @@ func groupTroubles(g *GroupStatus) (out []Trouble) {
 	for i := range g.FailedRuns {
 		out = append(out, failedRunTrouble(&g.FailedRuns[i]))
 	}
-	return slices.Concat(out, vacantTasks(g), g.TopicTroubles, doubtTroubles(g))
+	return slices.Concat(out, vacantTasks(g), g.TopicTroubles, g.TimerTroubles, doubtTroubles(g))
 }
 
 // vacantTasks reports a group's tasks that have too few holders or none, with one trouble per task.

@@ -24,6 +24,7 @@ list) is taken as it is, anything else as text.
   heartbeat_retries              and unavailable after this many timeouts
   last_copy, replace_after       serve: witnesses replace copies that stay down
   key_retention                  how long clients' keys are kept
+  timers_per_second              the most delayed calls and runs of schedules
   update_windows                 when updates or heavy queries are refused`,
 		Example: `  lockstep group settings bank
   lockstep group settings bank heartbeat=50ms heartbeat_retries=5 key_retention=7d

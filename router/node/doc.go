@@ -21,6 +21,7 @@
 //	verify       compares the replicas of a group
 //	membership   adds, promotes and removes the members of a group
 //	leadership   records and moves primaries
+//	timers       runs schedules and delayed calls, and removes expired rows
 //	topics, due  watches topics; proposes work when it is due
 //	export       recordings and change feeds
 //	crossing     transactions across groups

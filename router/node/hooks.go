@@ -15,6 +15,7 @@ import (
 	"lockstep/router/node/repair"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/supervisor"
+	"lockstep/router/node/timers"
 	"lockstep/router/node/topics"
 	"lockstep/router/order"
 	"lockstep/txlog"
@@ -40,6 +41,7 @@ func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Learn(uint64(id
 // ReplicaOpened starts the work that lasts as long as a replica is open.
 func (n hooks) ReplicaOpened(c *replica.Replica) {
 	n.self.Go(func() { due.Run(n.self, c, "topics", topics.Housekeeping) })
+	n.self.Go(func() { timers.Run(n.self, n.catalog, c) })
 	n.self.Go(func() { n.leadership.RecordPrimaries(c) })
 	n.self.Go(func() { n.workload.WatchTasks(c) })
 	n.self.Go(func() { n.repairer.Watch(c) })
@@ -58,7 +60,7 @@ func (n hooks) CompletePrimaryReport(c *replica.Replica, r *monitor.ReplicaRepor
 	r.Tasks = monitor.ReportTasks(partition.Tasks{List: supervisor.TasksToReport(c)})
 	r.Wanted, r.WantedWhy = n.leadership.Wanted(c)
 	n.membership.AddToReport(c, r)
-	r.TopicTroubles = topics.Troubles(n.self, c)
+	r.TopicTroubles, r.TimerTroubles = topics.Troubles(n.self, c), timers.Troubles(n.self, c)
 	r.Doubts = doubts.Recent(n.self, c)
 	repair.AddToReport(c, &r.Doubts)
 }

@@ -27,6 +27,7 @@ import (
 	"lockstep/router/node/replica"
 	"lockstep/router/node/service"
 	"lockstep/router/node/supervisor"
+	"lockstep/router/node/timers"
 	"lockstep/router/node/topics"
 	"lockstep/router/node/traces"
 	"lockstep/router/node/verify"
@@ -188,7 +189,7 @@ func (n *Node) metrics() (*prometheus.Registry, error) {
 	registry := prometheus.NewRegistry()
 	for _, c := range slices.Concat(
 		[]prometheus.Collector{info, n.workload.Collector()}, n.monitor.Collectors(isNode),
-		[]prometheus.Collector{topics.Collector(n.replicas.All, n.self.Clock.Now)},
+		[]prometheus.Collector{topics.Collector(n.replicas.All, n.self.Clock.Now), timers.Collector(n.self, n.replicas.All)},
 		n.replicas.Collectors(isGroup), n.verifier.Collectors(isGroup), n.placer.Collectors(isGroup),
 	) {
 		if err := registry.Register(c); err != nil {

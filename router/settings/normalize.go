@@ -33,7 +33,7 @@ func normal(key, text string) any {
 	switch key {
 	case "last_copy":
 		return strings.ToLower(strings.TrimSpace(text))
-	case "heartbeat_retries":
+	case "heartbeat_retries", KeyTimersPerSecond:
 		if n, err := strconv.Atoi(text); err == nil {
 			return n
 		}

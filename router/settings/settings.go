@@ -23,6 +23,9 @@ const (
 	LastCopyServe = "serve"
 )
 
+// KeyTimersPerSecond names the setting that older nodes don't know.
+const KeyTimersPerSecond = "timers_per_second"
+
 // Limits.
 const (
 	// Several heartbeats must be missing before a copy is replaced.
@@ -31,6 +34,8 @@ const (
 	// Clients need their keys for a while to retry. Their outcomes need disk space.
 	minKeyRetention = time.Minute
 	maxKeyRetention = 31 * 24 * time.Hour
+	// No group makes more calls than this.
+	maxTimersPerSecond = 1_000_000
 	// MaxBytes limits the JSON object.
 	MaxBytes = 16 << 10
 )
@@ -41,6 +46,8 @@ type Settings struct {
 	ReplaceAfter time.Duration
 	Supervision  supervision.Config
 	KeyRetention time.Duration
+	// TimersPerSecond limits delayed calls and runs of schedules together.
+	TimersPerSecond int
 	// Windows is nil if there are none. WindowsText is the setting as it was written.
 	Windows     *windows.Windows
 	WindowsText json.RawMessage
@@ -48,7 +55,10 @@ type Settings struct {
 
 // Defaults returns the settings of a group that sets none.
 func Defaults() Settings {
-	return Settings{LastCopy: LastCopyStop, ReplaceAfter: time.Minute, Supervision: supervision.Defaults(), KeyRetention: 24 * time.Hour}
+	return Settings{
+		LastCopy: LastCopyStop, ReplaceAfter: time.Minute, Supervision: supervision.Defaults(), KeyRetention: 24 * time.Hour,
+		TimersPerSecond: 20_000,
+	}
 }
 
 // Problem is an error in a setting.
@@ -87,6 +97,12 @@ func forms() []form {
 		{"key_retention", func(raw json.RawMessage, s *Settings) error {
 			return span(raw, &s.KeyRetention, minKeyRetention, maxKeyRetention)
 		}, func(s *Settings) any { return Span(s.KeyRetention) }},
+		{KeyTimersPerSecond, func(raw json.RawMessage, s *Settings) error {
+			if err := json.Unmarshal(raw, &s.TimersPerSecond); err != nil || s.TimersPerSecond < 1 || s.TimersPerSecond > maxTimersPerSecond {
+				return fmt.Errorf("a whole number from 1 to %d is wanted; lockstep schedule pause stops timers", maxTimersPerSecond)
+			}
+			return nil
+		}, func(s *Settings) any { return s.TimersPerSecond }},
 		{"update_windows", nil, func(s *Settings) any { // read by readWindows, which may find several problems
 			if s.WindowsText == nil {
 				return []string{}

@@ -22,6 +22,7 @@ func TestSettingsAreMerged(t *testing.T) {
 		{change: `{"hartbeat": "1s"}`, wrong: "/hartbeat: there is no such setting; there are last_copy, replace_after, heartbeat,"},
 		{change: `{"heartbeat": 100}`, wrong: `/heartbeat: a duration as text is wanted, such as "10ms"`},
 		{change: `{"heartbeat": "1s"}`, wrong: "/heartbeat_timeout: heartbeat_timeout is 300ms; it is at least twice the heartbeat of 1s, for one may be late"},
+		{change: `{"timers_per_second": 0}`, wrong: "/timers_per_second: a whole number from 1 to 1000000 is wanted"},
 		{change: `{"heartbeat_retries": 0}`, wrong: "/heartbeat_retries: a whole number from 1 to 100 is wanted"},
 		{change: `{"last_copy": "go"}`, wrong: "/last_copy: one of stop, serve is wanted"},
 		{change: `{"key_retention": "1s"}`, wrong: "/key_retention: a duration from 1m to 744h is wanted"},
@@ -48,7 +49,7 @@ func TestSettingsAreMerged(t *testing.T) {
 	s, _ := settings.Parse(now)
 	all, err := json.Marshal(s)
 	want := `{"heartbeat":"100ms","heartbeat_retries":3,"heartbeat_timeout":"300ms","key_retention":"48h","last_copy":"serve","replace_after":"1m",` +
-		`"update_windows":[{"deny":"updates","from":"22:00","to":"02:00","days":"sat"}]}`
+		`"timers_per_second":20000,"update_windows":[{"deny":"updates","from":"22:00","to":"02:00","days":"sat"}]}`
 	if err != nil || string(all) != want {
 		t.Errorf("shown as %s (%v), want %s", all, err, want)
 	}

@@ -87,8 +87,11 @@ func CheckSpec(spec router.GroupSpec) error {
 	return nil
 }
 
-// ChooseNodes returns the nodes for a new group's replicas.
+// ChooseNodes returns the nodes for a new group's replicas. It refuses a spec that this cluster can't meet.
 func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]catalog.Node, error) {
+	if err := checkSettingsFormat(cat, spec.Name, spec.Settings); err != nil {
+		return nil, prefixPointers(err, "/settings")
+	}
 	c := adm.Placer.RankedCluster(cat, spec.Labels)
 	chosen, refusal := c.On(spec.Name, spec.Nodes)
 	if len(spec.Nodes) == 0 {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/router"
 	"lockstep/router/node/catalog"
@@ -47,6 +48,13 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 		next, problems := settings.Merge(g.RawSettings, change)
 		if problems != nil {
 			return settings.Settings{}, settingsProblem(group, problems)
+		}
+		var stored map[string]any
+		if err := json.Unmarshal(next, &stored); err != nil {
+			return settings.Settings{}, err
+		}
+		if err := checkSettingsFormat(adm.Catalog.Current(), group, stored); err != nil {
+			return settings.Settings{}, err
 		}
 		if all, _ := settings.Parse(next); g.LastCopy.Serve && all.LastCopy == settings.LastCopyStop {
 			if err := adm.checkStop(g); err != nil {
@@ -127,6 +135,18 @@ func settingsProblem(group string, list []settings.Problem) error {
 	}
 	p.Detail = strings.Join(texts, "; ")
 	return p
+}
+
+// checkSettingsFormat refuses a setting that older nodes of the cluster may not know. They would
+// refuse every later change of the group's settings.
+func checkSettingsFormat(cat *catalog.Catalog, group string, given map[string]any) error {
+	if _, ok := given[settings.KeyTimersPerSecond]; !ok || cat.Format >= engine.FormatTimers {
+		return nil
+	}
+	return settingsProblem(group, []settings.Problem{{
+		Pointer: "/" + settings.KeyTimersPerSecond,
+		Detail:  fmt.Sprintf("this needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatTimers),
+	}})
 }
 
 // checkSameSpec rejects a spec whose labels or settings differ from the existing group's. Labels

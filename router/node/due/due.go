@@ -12,8 +12,8 @@ import (
 const (
 	// readPause is the least time between two readings of a busy group's schedule.
 	readPause = 25 * time.Millisecond
-	// maxSleep limits a wait for due work, because the nodes' clock may be corrected meanwhile.
-	maxSleep = 10 * time.Second
+	// MaxSleep limits a wait for due work, because the nodes' clock may be corrected meanwhile.
+	MaxSleep = 10 * time.Second
 	// stepWait limits one operation, and retryPause follows one that failed.
 	stepWait   = 5 * time.Second
 	retryPause = 250 * time.Millisecond
@@ -26,6 +26,11 @@ type Schedule func(*replica.Replica) (op program.Typed, atMillis int64, err erro
 // Run follows a schedule whenever this node is the primary, until the replica closes or the node
 // stops. work names it in the node's log.
 func Run(self *process.Process, c *replica.Replica, work string, next Schedule) {
+	WhilePrimary(self, c, work, func() error { return step(self, c, next) })
+}
+
+// WhilePrimary is Run for work that plans its own steps. A step waits if nothing is due.
+func WhilePrimary(self *process.Process, c *replica.Replica, work string, step func() error) {
 	elected := make(chan struct{}, 1)
 	c.Watch(func() {
 		select {
@@ -42,7 +47,7 @@ func Run(self *process.Process, c *replica.Replica, work string, next Schedule) 
 			}
 			continue
 		}
-		err := step(self, c, next)
+		err := step()
 		if err != nil && !failing && !self.Draining.Load() {
 			self.Log.Info("retrying work that is due", "group", c.Group, "work", work, "reason", err)
 		}
@@ -52,6 +57,14 @@ func Run(self *process.Process, c *replica.Replica, work string, next Schedule) 
 	}
 }
 
+// Await waits until a group has passed a revision and a pause is over, but no longer than limit.
+func Await(self *process.Process, c *replica.Replica, revision uint64, pause, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(self.Ctx, limit)
+	defer cancel()
+	process.Sleep(ctx, pause)
+	_ = c.State.WaitRevision(ctx, revision+1) // WhilePrimary notices a closed replica
+}
+
 // step proposes the next operation, or waits until the schedule must be read again.
 func step(self *process.Process, c *replica.Replica, next Schedule) error {
 	revision, began := c.State.Position().Revision, time.Now()
@@ -59,15 +72,12 @@ func step(self *process.Process, c *replica.Replica, next Schedule) error {
 	if err != nil {
 		return err
 	}
-	sleep := maxSleep
+	sleep := MaxSleep
 	if at != 0 {
 		sleep = min(sleep, time.UnixMilli(at).Sub(self.Clock.Now()))
 	}
 	if sleep > 0 {
-		ctx, cancel := context.WithTimeout(self.Ctx, sleep)
-		defer cancel()
-		process.Sleep(ctx, readPause)
-		_ = c.State.WaitRevision(ctx, revision+1) // Run notices a closed replica
+		Await(self, c, revision, readPause, sleep)
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(self.Ctx, stepWait)

@@ -261,7 +261,8 @@ func (mon *Monitor) addHealth(cat *catalog.Catalog, s *router.GroupStatus, at Re
 			away = append(away, fmt.Sprintf("%s is %s", p.Node, p.Status))
 		}
 	}
-	s.Wanted, s.WantedWhy, s.TopicTroubles, s.Doubts = at.Wanted, at.WantedWhy, at.TopicTroubles, at.Doubts
+	s.Wanted, s.WantedWhy, s.Doubts = at.Wanted, at.WantedWhy, at.Doubts
+	s.TopicTroubles, s.TimerTroubles = at.TopicTroubles, at.TimerTroubles
 	for _, t := range at.Tasks {
 		s.Tasks = append(s.Tasks, router.TaskBrief{Task: t.Task, Holder: cat.HolderName(t.Holder), Epoch: t.Epoch,
 			Since: time.UnixMilli(t.Since).UTC(), Reason: t.Reason, Why: t.Why})

@@ -118,8 +118,9 @@ type ReplicaReport struct {
 	Tasks     []TaskReport `json:"tasks,omitempty"`
 	Wanted    string       `json:"wanted,omitempty"`
 	WantedWhy string       `json:"wanted_why,omitempty"`
-	// TopicTroubles also come only from the primary.
+	// TopicTroubles and TimerTroubles also come only from the primary.
 	TopicTroubles []router.Trouble `json:"topic_troubles,omitempty"`
+	TimerTroubles []router.Trouble `json:"timer_troubles,omitempty"`
 	router.Doubts
 
 	Change *router.SchemaChange `json:"schema_change,omitempty"`

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"time"
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
@@ -26,6 +28,31 @@ func (c *Replica) Operate(ctx context.Context, op program.Typed) (outcome.Outcom
 		err = &program.Abort{Code: o.Code, Step: o.Step, Message: o.Message}
 	}
 	return o, err
+}
+
+// OperateAll orders the group's own operations together and in order, and returns an answer for
+// each. Unlike Operate, it tries none again, and this replica may not show their effects yet. The
+// group must have a schema.
+func (c *Replica) OperateAll(ctx context.Context, ops []program.Typed) []order.Answer {
+	requests, answers := make([]order.Request, len(ops)), make([]order.Answer, len(ops))
+	version, deadline := c.State.Compiled().Version, DeadlineOf(ctx)
+	var open sync.WaitGroup
+	open.Add(len(ops))
+	for i, op := range ops {
+		op = op.Own()
+		requests[i] = order.Request{
+			Item:          entry.Item{Fingerprint: op.Fingerprint(), Proc: int32(op.Proc), Params: op.Params, Source: op.Source},
+			SchemaVersion: version, Deadline: deadline,
+			Linger: time.Millisecond, // the next entry must not wait for them as for returning clients
+			Done: func(a order.Answer) {
+				answers[i] = a
+				open.Done()
+			},
+		}
+	}
+	c.orderer.Load().SubmitAll(requests)
+	open.Wait() // the answers always arrive by the deadline
+	return answers
 }
 
 // executeTyped orders a transaction without a caller, and types it again if the schema has changed.

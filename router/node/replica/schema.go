@@ -15,6 +15,7 @@ import (
 	"lockstep/engine/schema/tree"
 	"lockstep/router"
 	"lockstep/router/order"
+	"lockstep/router/timetable"
 )
 
 // schemaAttempts limits the retries if another change comes between the rehearsal and the log.
@@ -188,6 +189,7 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal
 	}
 	r := view.Rehearse(put.Document, limit, ctx.Done())
 	doc.canonical, doc.changed, doc.plan = r.Canonical, r.Changed, planOf(&r)
+	r.Problems = append(r.Problems, timetable.Check(r.Schedules)...) // the engine can't read cron
 	switch {
 	case errors.Is(r.Err, engine.ErrStopped) && ctx.Err() != nil:
 		return doc, ctx.Err()

@@ -1,0 +1,75 @@
+package timers
+
+import (
+	"fmt"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+)
+
+const (
+	// behindAfter is also the threshold of the alert rule.
+	behindAfter = 5 * time.Minute
+	// maxTroubles limits what one group adds to every heartbeat.
+	maxTroubles = 8
+	// surveyEvery is how often a primary looks for troubles.
+	surveyEvery = 2 * time.Second
+)
+
+// Troubles returns what was recently wrong with a group's timers.
+func Troubles(self *process.Process, c *replica.Replica) []router.Trouble {
+	s := replica.Local[survey](c)
+	s.refresh(self, c, surveyEvery)
+	if f := s.last(); f != nil {
+		return diagnose(c.Group, f, groupMillis(self, c))
+	}
+	return nil
+}
+
+// diagnose lists the troubles of the whole group first, so that the limit cuts off lesser ones.
+func diagnose(group string, f *findings, nowMillis int64) (out []router.Trouble) {
+	add := func(severity, what, affects, do string) {
+		out = append(out, router.Trouble{Severity: severity, Group: group, What: what, Affects: affects, Do: do})
+	}
+	if f.Paused {
+		add(router.Notice, "the timers of "+group+" are paused", "its schedules and delayed calls don't run",
+			"forked and restored groups begin like this; if they should run: lockstep schedule resume "+group)
+	}
+	late := func(kind, what, affects, do string) {
+		if f.behind(kind, nowMillis) > behindAfter {
+			add(router.Warning, fmt.Sprintf("%s of %s are more than %.0f minutes behind", what, group, behindAfter.Minutes()), affects, do)
+		}
+	}
+	faster := "a backlog gives way to clients; if it doesn't shrink, check timers_per_second: lockstep group settings " + group
+	late(kindSchedules, "the schedules", "their runs are late", faster)
+	late(kindCalls, "the delayed calls", "they are made late", faster)
+	late(kindRows, "the removals of expired rows", "the rows are invisible, but take space and slow down scans",
+		"a backlog gives way to clients; if it doesn't shrink, look for a transaction across groups that holds the rows")
+	if f.Failed > 0 {
+		add(router.Warning, fmt.Sprintf("%s has failed delayed calls: %d", group, f.Failed), "they have used up their attempts, and had no effect",
+			"find the cause with lockstep later list "+group+", then use lockstep later retry or forget")
+	}
+	for _, s := range f.schedules {
+		name, path := "the schedule "+s.Name+" of "+group, group+" "+s.Name
+		if err := f.unreadable[s.Name]; err != nil {
+			add(router.Warning, fmt.Sprintf("%s can't be read: %v", name, err), "it doesn't run", "correct its cron or time_zone in the schema, or upgrade the primary's node")
+		}
+		if r := s.Failing(); r != nil {
+			affects := "its last run had no effect"
+			if s.Unfinished() != nil {
+				affects = "its later runs wait for the next attempt"
+			}
+			add(router.Warning, name+" is failing with "+r.Code, affects, "find the cause with lockstep schedule get "+path+", then: lockstep schedule retry "+path)
+		}
+		if s.Paused {
+			add(router.Notice, name+" is paused", "it doesn't run", "lockstep schedule resume "+path)
+		}
+	}
+	if more := len(out) - maxTroubles; more > 1 {
+		out = out[:maxTroubles]
+		add(router.Notice, fmt.Sprintf("the schedules of %s have %d more troubles", group, more), "", "lockstep schedule list "+group)
+	}
+	return out
+}
