@@ -158,6 +158,9 @@ func (a *app) putSchema(cmd *cobra.Command, conn *connection, form format, group
 	if err != nil {
 		return err
 	}
+	if o.DryRun {
+		a.warnOfSchema(file, doc)
+	}
 	return a.show(form, answer, func(w io.Writer) error {
 		return schemaText(w, group, answer, o.DryRun)
 	})
@@ -227,8 +230,13 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	} {
 		for _, name := range part.names {
 			after := part.after
-			if strings.Contains(name, ".indexes.") || strings.Contains(name, ".checks[") || strings.HasPrefix(name, "procedures.") {
+			if strings.Contains(name, ".indexes.") || strings.Contains(name, ".checks[") || strings.HasPrefix(name, "procedures.") || strings.HasPrefix(name, "schedules.") {
 				after = ""
+			}
+			if _, ok := expiringTable(name); ok {
+				if after = ": the rows whose time has passed are deleted"; part.what == "drops" {
+					after = ""
+				}
 			}
 			if part.what == "changes" && strings.Contains(name, ".columns.") {
 				after = ": from replaces its value in every row"
@@ -269,10 +277,20 @@ func (a *app) checkSchema(file string) error {
 		return err
 	}
 	if len(problems) == 0 {
+		a.warnOfSchema(file, src)
 		_, err := fmt.Fprintf(a.out, "%s: correct\n", file)
 		return err
 	}
 	return &exitError{exitRefused, problemsOf(file, problems)}
+}
+
+// warnOfSchema prints the probable mistakes of a document that was found valid.
+func (a *app) warnOfSchema(file string, src []byte) {
+	if doc, problems := schema.Parse(src); len(problems) == 0 {
+		for _, w := range schematest.Warnings(doc) {
+			fmt.Fprintf(a.err, "%s:%d: warning: %s: %s\n", file, w.Line, w.Pointer, w.Detail)
+		}
+	}
 }
 
 func compileSchema(src []byte) ([]schema.Problem, error) {

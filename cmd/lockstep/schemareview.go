@@ -3,7 +3,9 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"lockstep/cmd/lockstep/schematest"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
@@ -45,8 +47,19 @@ func (r *review) compare(old, next *program.Compiled) {
 		}
 		r.add("drops", place, detail)
 	}
+	for _, place := range slices.Concat(plan.Adds, plan.Changes) {
+		if name, ok := expiringTable(place); ok {
+			t := next.Table(name)
+			r.DropsData = true
+			r.add("drops", "tables."+name, "the rows whose time in "+t.Columns[t.Expiry.Columns[0]].Name+" has passed")
+		}
+	}
+	delayed := schematest.DelayedProcedures(old.Doc)
 	for _, name := range plan.Retires {
 		r.breaks(name.Place, "the old name %s stops working", name.From)
+		if is, ok := strings.CutPrefix(name.Place, "procedures."); ok && (slices.Contains(delayed, is) || slices.Contains(delayed, name.From)) {
+			r.breaks(name.Place, "delayed calls from before its renaming may fail")
+		}
 	}
 	for _, was := range old.Tables {
 		if is := next.TableByID(was.ID); is != nil {
@@ -58,7 +71,7 @@ func (r *review) compare(old, next *program.Compiled) {
 			r.breaks("topics."+is.Name, "consumers get %s instead of %s", is.Value.Structure(), was.Value.Structure())
 		}
 	}
-	r.procedures(old, next)
+	r.procedures(old, next, delayed)
 	for _, name := range plan.Renames {
 		r.add("renames", name.Place, "from "+name.From)
 	}
@@ -71,6 +84,15 @@ func (r *review) compare(old, next *program.Compiled) {
 	for _, place := range plan.Adds {
 		r.add("adds", place, "")
 	}
+}
+
+// expiringTable returns the table if a place of a plan is its field expires.
+func expiringTable(place string) (name string, ok bool) {
+	parts := strings.Split(place, ".")
+	if len(parts) != 3 || parts[0] != "tables" || parts[2] != "expires" {
+		return "", false
+	}
+	return parts[1], true
 }
 
 // conversions lists the columns that are computed for existing rows, and returns their places.
@@ -105,24 +127,34 @@ func (r *review) table(was, is *schema.Table) {
 		}
 	}
 	for _, x := range was.Indexes {
-		if is.Index(x.Name) == nil {
+		if x != was.Expiry && is.Index(x.Name) == nil {
 			r.breaks("tables."+is.Name+".indexes."+x.Name, "scans can no longer use it")
 		}
 	}
 }
 
 // procedures compares signatures. A result can change with a table, so the text does not tell.
-func (r *review) procedures(old, next *program.Compiled) {
+// delayed has the procedures that later steps call.
+func (r *review) procedures(old, next *program.Compiled, delayed []string) {
+	breaksCalls := func(was, place string) {
+		if slices.Contains(delayed, was) {
+			r.breaks(place, "its pending delayed calls may fail")
+		}
+	}
 	before, after := old.Signatures(), next.Signatures()
 	for i, was := range old.Procs {
 		j, ok := next.Procedure(was.Name)
 		if !ok {
 			r.breaks("procedures."+was.Name, "it can no longer be called")
+			breaksCalls(was.Name, "procedures."+was.Name)
 			continue
 		}
 		is := next.Procs[j]
 		place := "procedures." + is.Name
-		r.params(place, was, is)
+		known := len(r.Changes)
+		if r.params(place, was, is); len(r.Changes) > known {
+			breaksCalls(was.Name, place)
+		}
 		if !is.ResultType.Provides(was.ResultType) {
 			r.breaks(place, "the result changes from %s to %s", before[i].Result, after[j].Result)
 		}

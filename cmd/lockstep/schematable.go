@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -10,7 +11,7 @@ import (
 	"lockstep/router/client"
 )
 
-// schemaTable lists tables, topics and procedures. The document must include derived types.
+// schemaTable lists tables, topics, schedules and procedures. The document must include derived types.
 func schemaTable(w io.Writer, s *client.Schema) error {
 	var doc struct {
 		Tables map[string]struct {
@@ -18,8 +19,15 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 				Type     string `json:"type"`
 				Optional bool   `json:"optional"`
 			} `json:"columns"`
-			Key []string `json:"key"`
+			Key     []string `json:"key"`
+			Expires string   `json:"expires"`
 		} `json:"tables"`
+		Schedules map[string]struct {
+			Cron     string `json:"cron"`
+			TimeZone string `json:"time_zone"`
+			Every    string `json:"every"`
+			Call     string `json:"call"`
+		} `json:"schedules"`
 		Derived struct {
 			Language   int           `json:"language"`
 			Dropped    []client.Drop `json:"dropped"`
@@ -48,6 +56,9 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 			if t.Columns[c].Optional {
 				text += "?"
 			}
+			if c == t.Expires {
+				text += " (expires)"
+			}
 			columns = append(columns, text)
 		}
 		tables.add(name, strings.Join(t.Key, ", "), strings.Join(columns, ", "))
@@ -62,6 +73,21 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 			topics.add(name, doc.Derived.Topics[name].Value)
 		}
 		if err := topics.write(w); err != nil {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
+	if len(doc.Schedules) > 0 {
+		schedules := newTable(w, "SCHEDULE", "WHEN", "CALLS")
+		for _, name := range sortedNames(doc.Schedules) {
+			s := doc.Schedules[name]
+			when := "every " + s.Every
+			if s.Cron != "" {
+				when = s.Cron + " in " + cmp.Or(s.TimeZone, "UTC")
+			}
+			schedules.add(name, when, s.Call)
+		}
+		if err := schedules.write(w); err != nil {
 			return err
 		}
 		fmt.Fprintln(w)

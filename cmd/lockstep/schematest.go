@@ -57,6 +57,15 @@ first message that the test received, and so on. With after, leases and delays r
     expect: {result: [{value: {id: 7}, attempt: 1}]}   # and key, if it has one
   - {procedure: bill, params: {receipt: $receipt1}}
 
+While time passes, schedules, delayed calls and their retries run, and expired rows are
+removed, each at its due time. "wait" only lets time pass. A timer's call that aborts fails
+the test, unless the next expect lists it. A test has at most 10,000 runs of timers.
+
+  - wait: 30m
+    expect:                          # also rows; a transaction can expect these too
+      pending: [cancel-7]            # all delayed calls by id, or {id, call, due, params}
+      timer_aborts: [already_paid]   # codes, or {code, call, id, schedule, due, step, message}
+
 Coverage counts all steps of the schema's procedures, and both branches of each if.
 
 Exit codes: 0 all passed, 1 a test failed or coverage is too low, 2 a file or its

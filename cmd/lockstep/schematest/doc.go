@@ -14,5 +14,6 @@
 // the steps in the schema document.
 //
 // Tests are deterministic. Each starts with a new store, time only advances if a transaction says
-// so, and random values come from the seed. The package never uses the network or the clock.
+// so, and random values come from the seed. While time advances, timers run at their due times. The
+// package never uses the network or the clock.
 package schematest

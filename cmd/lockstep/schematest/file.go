@@ -68,6 +68,7 @@ type test struct {
 type action struct {
 	node   *yaml.Node // the mapping
 	query  bool
+	wait   bool        // only time passes
 	assign string      // the task that is assigned, in place of a transaction
 	topic  topicAction // in place of a transaction, or nil
 	label  string      // its name in messages
@@ -221,15 +222,19 @@ func (r *reader) test(n *yaml.Node, s stamp) test {
 // action reads a transaction, or a query if it has the field query.
 func (r *reader) action(n *yaml.Node, number int) action {
 	a := action{node: testfile.Follow(n), id: fmt.Sprintf("t%d", number)}
-	fields := r.Fields(n, "a transaction", "procedure", "params", "steps", "return", "types", "query", "assign", "append", "consumer", "receive", "id", "caller", "after", "expect")
-	if after := fields["after"]; after != nil {
-		text := r.Text(after, "after")
+	fields := r.Fields(n, "a transaction", "procedure", "params", "steps", "return", "types", "query", "assign", "append", "consumer", "receive", "wait", "id", "caller", "after", "expect")
+	passes := "after"
+	if a.wait = fields["wait"] != nil; a.wait {
+		passes = "wait"
+	}
+	if after := fields[passes]; after != nil {
+		text := r.Text(after, passes)
 		d, err := time.ParseDuration(text)
 		if millis, ok := schema.ParseDuration(text); ok && err != nil { // it has days
 			d, err = time.Duration(millis)*time.Millisecond, nil
 		}
 		if err != nil || d < 0 || d%time.Millisecond != 0 {
-			r.Fail(after, "after must be a duration in whole milliseconds, such as 90s or 1h30m")
+			r.Fail(after, "%s must be a duration in whole milliseconds, such as 90s or 1h30m", passes)
 		}
 		a.after = d
 	}
@@ -240,6 +245,13 @@ func (r *reader) action(n *yaml.Node, number int) action {
 		a.caller = r.caller(by)
 	}
 	a.expect = fields["expect"]
+	if a.wait {
+		a.label = "wait"
+		if len(fields) > 1 && (len(fields) > 2 || a.expect == nil) {
+			r.Fail(n, "wait can only be combined with expect")
+		}
+		return a
+	}
 	if task := fields["assign"]; task != nil {
 		a.assign, a.label = r.Text(task, "assign"), "assign"
 		if len(fields) > 1 && (len(fields) > 2 || fields["after"] == nil) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"lockstep/engine"
 	"lockstep/engine/access"
@@ -53,7 +52,7 @@ func newReplica(env *lang.Env, under *underTest, s stamp) (*replica, error) {
 	}
 	r := &replica{env: env, store: st, stamp: s}
 	r.machine, err = engine.Open(memory{st}, engine.Options{Local: session, Env: env, Trace: r.onTrace})
-	if err == nil && (under.initial || len(under.compiled.Topics) > 0) {
+	if err == nil && (under.initial || len(under.compiled.Topics) > 0 || under.compiled.MakesCalls() || under.compiled.ExpiresRows()) {
 		_, err = r.order(entry.AppendFormat(nil, &entry.Format{Origin: r.origin(), TimeMillis: s.millis, Version: engine.NewestFormat}))
 	} else if err == nil && under.language != env.Version() {
 		_, err = r.order(entry.AppendLanguage(nil, &entry.Language{Origin: r.origin(), TimeMillis: s.millis, Version: under.language}))
@@ -264,9 +263,8 @@ func (r *replica) rows(table string) (rows []value.Value, err error) {
 	}
 }
 
-// pass advances the time of the next entry.
-func (r *replica) pass(d time.Duration) error {
-	until := r.stamp.millis + d.Milliseconds()
+// moveTo advances the time of the next entry.
+func (r *replica) moveTo(until int64) error {
 	err := r.keepHouse(until)
 	r.stamp.millis = until
 	return err

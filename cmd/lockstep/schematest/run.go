@@ -1,6 +1,7 @@
 package schematest
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -103,6 +104,9 @@ func compileIn(env *lang.Env, old *program.Compiled, doc *schema.Document, versi
 		}
 		c, _, problems := program.Build(old, doc, at)
 		if problems == nil {
+			if problems = timingProblems(c, doc); len(problems) > 0 {
+				return nil, 0, problems
+			}
 			return c, version, nil
 		}
 		if first == nil {
@@ -142,6 +146,8 @@ type testRun struct {
 	under   *underTest
 	replica *replica
 	update  bool
+
+	timerRuns int // so far
 	testfile.Result
 }
 
@@ -164,7 +170,11 @@ func (r *testRun) all(env *lang.Env, given []tableRows) (err error) {
 		return err
 	}
 	for i := range r.test.actions {
-		if err := r.action(&r.test.actions[i], fmt.Sprintf("transactions[%d]", i)); err != nil {
+		a := &r.test.actions[i]
+		if err := r.action(a, fmt.Sprintf("transactions[%d]", i)); errors.Is(err, errTooManyTimers) {
+			r.reader.Fail(a.node, "the test needs more than %d runs of timers; let less time pass, and check that no call delays itself by 0s", maxTimerRuns)
+			return r.reader.Err()
+		} else if err != nil {
 			return err
 		}
 	}
@@ -174,15 +184,34 @@ func (r *testRun) all(env *lang.Env, given []tableRows) (err error) {
 	return r.reader.Err()
 }
 
-// action runs one transaction or query and compares its outcome.
+// action lets an action's time pass, runs it, and compares the state after it.
 func (r *testRun) action(a *action, place string) error {
 	place += " " + a.label + ": "
-	if err := r.replica.pass(a.after); err != nil {
+	failed, err := r.pass(a.after)
+	if err != nil {
+		return err
+	}
+	want := r.expectation(a)
+	if err := r.expectAborts(want, failed, place); err != nil {
 		return err
 	}
 	if a.assign != "" {
 		return r.replica.assign(a.assign)
 	}
+	if !a.wait {
+		if want, err = r.request(want, place); err != nil {
+			return err
+		}
+	}
+	if err := r.expectPending(want.fields["pending"], place); err != nil {
+		return err
+	}
+	return r.rows(want.fields["rows"], place)
+}
+
+// request runs one transaction or query and compares its outcome. An update may replace the expectation.
+func (r *testRun) request(want *expectation, place string) (*expectation, error) {
+	a := want.action
 	if a.proc != "" {
 		r.replica.trace = r.under.coverage.tracer(a.proc)
 	}
@@ -196,23 +225,22 @@ func (r *testRun) action(a *action, place string) error {
 	got, err := do()
 	r.replica.trace = nil
 	if err != nil {
-		return fmt.Errorf("%s:%d: %w", r.reader.File, a.node.Line, err)
+		return nil, fmt.Errorf("%s:%d: %w", r.reader.File, a.node.Line, err)
 	}
 	r.under.coverage.recordCall(a.proc, got)
-	want := r.expectation(a)
 	before := len(r.Diff.List)
 	want.compare(&r.Diff, got, place)
 	if r.update && (len(r.Diff.List) > before || want.empty) {
 		if a.expect != nil {
 			if err := testfile.OwnCopy(a.expect); err != nil {
-				return err
+				return nil, err
 			}
 			want = r.expectation(a)
 		}
 		want.amend(got)
 		r.Diff.List, r.Changed = r.Diff.List[:before], true
 	}
-	return r.rows(want.fields["rows"], place)
+	return want, nil
 }
 
 // expectation is the expected outcome of one action.
@@ -224,7 +252,10 @@ type expectation struct {
 	status string                // expected; empty: the code decides
 }
 
-var outcomeFields = []string{"status", "result", "code", "step", "message", "emitted", "rows"}
+var (
+	stateFields   = []string{"rows", "pending", "timer_aborts"}
+	outcomeFields = append([]string{"status", "result", "code", "step", "message", "emitted"}, stateFields...)
+)
 
 func (r *testRun) expectation(a *action) *expectation {
 	e := &expectation{action: a, node: a.expect, status: committed, fields: map[string]*yaml.Node{}}
@@ -232,6 +263,10 @@ func (r *testRun) expectation(a *action) *expectation {
 		e.status = answered
 	}
 	if a.expect == nil {
+		return e
+	}
+	if a.wait {
+		e.fields = r.reader.Fields(a.expect, "the expect of a wait", stateFields...)
 		return e
 	}
 	if e.empty = testfile.IsNull(testfile.Follow(a.expect)); e.empty {

@@ -105,10 +105,15 @@ func (r *reader) receiveAction(n *yaml.Node) topicAction {
 
 // operate applies an operation on topics in its own entry.
 func (r *replica) operate(op program.Typed) (response, error) {
-	compiled := r.machine.Compiled()
-	if len(compiled.Topics) == 0 {
+	if len(r.machine.Compiled().Topics) == 0 {
 		return response{Status: refused, Code: topic.CodeUnknownTopic, Message: "the schema has no topics"}, nil
 	}
+	return r.apply(op)
+}
+
+// apply applies any operation in its own entry.
+func (r *replica) apply(op program.Typed) (response, error) {
+	compiled := r.machine.Compiled()
 	r.given++
 	v, err := r.order(entry.AppendBatch(nil, &entry.Batch{
 		Origin: r.origin(), TimeMillis: r.stamp.millis, Seed: r.stamp.seed, SchemaVersion: compiled.Version,
