@@ -60,6 +60,11 @@ var alertCases = []alertCase{{
 	lowered: [][2]string{{"oldest_seconds) > 900", "oldest_seconds) > 3"}},
 	once:    func(c *faultyCluster) { c.n1.neglectTopic() },
 }, {
+	name:    "timers fail, fall behind and stay paused",
+	fires:   []string{"LockstepScheduleFailing", "LockstepDelayedCallsFailed", "LockstepTimersBehind", "LockstepTimersPaused"},
+	lowered: [][2]string{{"timers_behind_seconds) > 300", "timers_behind_seconds) > 3"}},
+	once:    func(c *faultyCluster) { c.n1.neglectTimers() },
+}, {
 	name:  "a coordinator is lost during a hold",
 	fires: []string{"LockstepTransactionInDoubt"},
 	once: func(c *faultyCluster) {

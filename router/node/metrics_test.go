@@ -29,6 +29,7 @@ func TestMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 	n.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	_, _, _ = n.ask("GET", "/v1/groups/none", "", nil) // a refusal to be counted
 	n.neglectTopic()
+	n.neglectTimers()
 	text := n.must("GET", "/metrics", "")
 	problems, err := promlint.New(strings.NewReader(text)).Lint()
 	if err != nil || len(problems) > 0 {

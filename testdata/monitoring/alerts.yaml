@@ -269,3 +269,37 @@ groups:
           summary: 'The consumer {{ $labels.consumer }} of {{ $labels.topic }} in {{ $labels.group }} has {{ $value }} dead letters.'
           runbook: 'Remove the cause, then run lockstep consumer redrive {{ $labels.group }} {{ $labels.topic }} {{ $labels.consumer }}.'
           runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepDeadLetters'
+  - name: lockstep-timers
+    rules:
+      - alert: LockstepScheduleFailing
+        expr: min by (group, schedule) (lockstep_schedule_failing) > 0 or max by (group, schedule) (lockstep_schedule_unreadable) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The schedule {{ $labels.schedule }} of {{ $labels.group }} is failing.'
+          runbook: 'lockstep schedule get {{ $labels.group }} {{ $labels.schedule }} shows the error.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepScheduleFailing'
+      - alert: LockstepDelayedCallsFailed
+        expr: min by (group) (lockstep_delayed_calls_failed) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.group }} has {{ $value }} failed delayed calls.'
+          runbook: 'lockstep later list {{ $labels.group }} shows the errors. Remove the cause, then retry or forget the calls.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepDelayedCallsFailed'
+      - alert: LockstepTimersBehind
+        expr: min by (group, kind) (lockstep_timers_behind_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The timers of {{ $labels.group }} are more than five minutes behind with their {{ $labels.kind }}.'
+          runbook: 'A backlog gives way to clients. If it does not shrink, check timers_per_second with lockstep group settings {{ $labels.group }}.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepTimersBehind'
+      - alert: LockstepTimersPaused
+        expr: min by (group) (lockstep_timers_paused) > 0
+        for: 1h
+        labels: {severity: notice}
+        annotations:
+          summary: 'The schedules and delayed calls of {{ $labels.group }} have been paused for an hour.'
+          runbook: 'Forked and restored groups begin like this. If they should run: lockstep schedule resume {{ $labels.group }}.'
+          runbook_url: '{{ with query "lockstep_node_info" }}{{ . | first | label "url" }}{{ end }}/alerts/LockstepTimersPaused'

@@ -303,3 +303,47 @@ tests:
               summary: 'The policies have preferred another primary of bank for half an hour.'
               runbook: 'lockstep status shows what blocks the handover; often the preferred node''s copy is behind.'
               runbook_url: '/alerts/LockstepPrimaryMisplaced'
+  - name: Timers that fail, fall behind or stay paused
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_schedule_failing{group="shop",schedule="interest",instance="a"}', values: '1x100'}
+      - {series: 'lockstep_delayed_calls_failed{group="shop",instance="a"}', values: '3x100'}
+      - {series: 'lockstep_timers_behind_seconds{group="shop",kind="calls",instance="a"}', values: '0+60x100'}
+      - {series: 'lockstep_timers_paused{group="shop",instance="a"}', values: '1x100'}
+    alert_rule_test:
+      - {alertname: LockstepScheduleFailing, eval_time: 0m}
+      - alertname: LockstepScheduleFailing
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: shop, schedule: interest}
+            exp_annotations:
+              summary: 'The schedule interest of shop is failing.'
+              runbook: 'lockstep schedule get shop interest shows the error.'
+              runbook_url: '/alerts/LockstepScheduleFailing'
+      - {alertname: LockstepDelayedCallsFailed, eval_time: 0m}
+      - alertname: LockstepDelayedCallsFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: shop}
+            exp_annotations:
+              summary: 'shop has 3 failed delayed calls.'
+              runbook: 'lockstep later list shop shows the errors. Remove the cause, then retry or forget the calls.'
+              runbook_url: '/alerts/LockstepDelayedCallsFailed'
+      - {alertname: LockstepTimersBehind, eval_time: 10m}
+      - alertname: LockstepTimersBehind
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, group: shop, kind: calls}
+            exp_annotations:
+              summary: 'The timers of shop are more than five minutes behind with their calls.'
+              runbook: 'A backlog gives way to clients. If it does not shrink, check timers_per_second with lockstep group settings shop.'
+              runbook_url: '/alerts/LockstepTimersBehind'
+      - {alertname: LockstepTimersPaused, eval_time: 50m}
+      - alertname: LockstepTimersPaused
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: notice, group: shop}
+            exp_annotations:
+              summary: 'The schedules and delayed calls of shop have been paused for an hour.'
+              runbook: 'Forked and restored groups begin like this. If they should run: lockstep schedule resume shop.'
+              runbook_url: '/alerts/LockstepTimersPaused'

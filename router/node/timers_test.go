@@ -1,0 +1,136 @@
+package node_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/router"
+	"lockstep/router/node"
+)
+
+const (
+	// In beatSchema, a repeated run would abort, and a missed one would leave a gap.
+	beatSchema = `
+tables:
+  beats: {columns: {due: {type: timestamp}}, key: [due]}
+  visits: {columns: {id: {type: string}, ends: {type: timestamp}}, key: [id], expires: ends}
+procedures:
+  beat: {steps: [{insert: {table: beats, row: {due: tx.due}}}]}
+  nothing: {steps: [{require: {expr: "true", code: never}}]}
+  fail: {steps: [{require: {expr: "false", code: broken}}]}
+`
+	everySecond      = "schedules: {beat: {every: 1s, call: beat}}"
+	beatGroup        = "/v1/groups/beat"
+	beatTransactions = beatGroup + "/transactions"
+)
+
+func (m *member) createBeat(nodes, schedules string) {
+	m.must("POST", "/v1/groups", `{"name": "beat", "nodes": [`+nodes+`]}`)
+	m.must("PUT", beatGroup+"/schema", beatSchema+schedules)
+}
+
+// delayCalls delays some calls of a procedure.
+func (m *member) delayCalls(procedure, in string, count int) {
+	steps := make([]string, count)
+	for i := range steps {
+		steps[i] = fmt.Sprintf(`{"later": {"id": "'%s-%d'", "in": "duration('%s')", "call": %[1]q}}`, procedure, i, in)
+	}
+	m.must("POST", beatTransactions, `{"steps": [`+strings.Join(steps, ",")+`]}`)
+}
+
+// neglectTimers makes a failing schedule, a failed call, a backlog and a paused fork.
+func (m *member) neglectTimers() {
+	m.createBeat(`"n1"`, "schedules: {fail: {every: 1s, call: fail}}")
+	m.delayCalls("fail", "0s", 1)
+	m.awaitMetric(`lockstep_delayed_calls_failed{group="beat"} 1`)
+	m.must("PUT", beatGroup+"/settings", `{"timers_per_second": 2}`)
+	m.delayCalls("nothing", "0s", 100)
+	m.restore("/v1/groups/copy/restore?from=beat", nil)
+}
+
+// awaitBeats waits for some more runs than before, checks that none is missing, and returns their number.
+func (m *member) awaitBeats(before, more int) int {
+	m.t.Helper()
+	var page struct{ Rows []struct{ Due time.Time } }
+	awaits(m.t, fmt.Sprintf("%d runs after the first %d", more, before), func() bool {
+		status, text := m.as("", "GET", beatGroup+"/tables/beats/rows?limit=1000", "")
+		return status == 200 && json.Unmarshal([]byte(text), &page) == nil && len(page.Rows) >= before+more
+	})
+	for i, row := range page.Rows {
+		if want := page.Rows[0].Due.Add(time.Duration(i) * time.Second); !row.Due.Equal(want) {
+			m.t.Fatalf("run %d was due at %v, want %v", i, row.Due, want)
+		}
+	}
+	return len(page.Rows)
+}
+
+func TestTimersOfAnIdleGroup(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0)[0]
+	m.createBeat(`"n1"`, "")
+	m.must("POST", beatTransactions, `{"steps": [{"insert": {"table": "visits", "row": {"id": "'gone'", "ends": "tx.now + duration('200ms')"}}}]}`)
+	awaits(t, "the row is gone", func() bool { return !strings.Contains(m.must("GET", beatGroup+"/tables/visits/rows", ""), "gone") })
+	m.awaitMetric(`lockstep_expired_rows_total{group="beat"} 1`)
+	m.delayCalls("nothing", "200ms", 100)
+	m.awaitMetric(`lockstep_delayed_calls_made_total{group="beat"} 100`)
+
+	for _, query := range []string{"", "?dry_run=true"} {
+		m.refuses("PUT", beatGroup+"/schema"+query, beatSchema+`schedules: {beat: {cron: "0 0 30 2 *", call: beat}}`, 422, "invalid", "schedules.beat.cron: this time never comes")
+	}
+	m.must("PUT", beatGroup+"/schema", beatSchema+everySecond)
+	m.awaitBeats(0, 1)
+}
+
+func TestAScheduleThroughAFailoverAndAJumpOfTheClock(t *testing.T) {
+	t.Parallel()
+	var clock wrongClock
+	nodes := cluster(t, 3, 0, func(cfg *node.Config) { node.SetClock(cfg, clock.now) })
+	m := nodes[0]
+	m.createBeat(`"n1", "n2", "n3"`, everySecond)
+	m.handOver("beat", "n3")
+	runs := m.awaitBeats(0, 1)
+	nodes[2].crash()
+	runs = m.awaitBeats(runs, 2)
+	clock.off.Store(int64(2 * time.Minute))
+	m.awaitBeats(runs, 100)
+	m.awaitMetric(`lockstep_schedule_runs_total{group="beat",outcome="failed",schedule="beat"} 0`)
+}
+
+// Only entries move tx.now while it is ahead of the clock, and no client makes any here.
+func TestAScheduleAfterTheClockWasSetBack(t *testing.T) {
+	t.Parallel()
+	var clock wrongClock
+	m := cluster(t, 1, 0, func(cfg *node.Config) { node.SetClock(cfg, clock.now) })[0]
+	m.createBeat(`"n1"`, everySecond)
+	runs := m.awaitBeats(0, 1)
+	clock.off.Store(int64(-time.Hour))
+	m.awaitBeats(runs, 2)
+	m.awaitMetric(`lockstep_schedule_runs_total{group="beat",outcome="failed",schedule="beat"} 0`)
+}
+
+func TestTimersInTheStatus(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0)[0]
+	m.neglectTimers()
+	m.restore("/v1/groups/back/restore", []byte(m.must("GET", beatGroup+"/export", "")))
+	s := m.untilStatus("the timers' troubles", func(s *router.ClusterStatus) bool {
+		return trouble(s, "the schedule fail of beat is failing with broken") != nil && trouble(s, "beat has failed delayed calls: 1") != nil &&
+			trouble(s, "the timers of copy are paused") != nil && trouble(s, "the timers of back are paused") != nil
+	})
+	if do := trouble(&s, "the timers of back are paused").Do; !strings.HasSuffix(do, "lockstep schedule resume back") {
+		t.Errorf("the remedy is %q", do)
+	}
+	m.awaitMetric(`lockstep_timers_paused{group="copy"} 1`)
+}
+
+func TestTimersNeedTheirFormat(t *testing.T) {
+	t.Parallel()
+	m := cluster(t, 1, 0, func(cfg *node.Config) { node.KnowFormat(cfg, 4) })[0]
+	m.refuses("POST", "/v1/groups", `{"name": "beat", "copies": 1, "settings": {"timers_per_second": 5}}`, 422, "invalid", "lockstep cluster format 5")
+	m.must("POST", "/v1/groups", `{"name": "beat", "copies": 1}`)
+	m.refuses("PUT", beatGroup+"/settings", `{"timers_per_second": 5}`, 422, "invalid", "lockstep cluster format 5")
+	m.refuses("PUT", beatGroup+"/schema", beatSchema+everySecond, 400, "malformed", "format 5")
+}
