@@ -30,6 +30,7 @@
 //	RunOverload      overload.go     more transactions than the cluster can execute
 //	RunScaling       scaling.go      several throughput runs with one parameter varied each
 //	RunTopics        topics.go       shared workers while nodes are killed; appends; a backlog
+//	RunTimers        timers.go       a schedule through failovers; many delayed calls; expiring rows
 //	RunCompare       compare.go      other databases (package peers) with the same transfers and messages
 //	RunChaos         chaos.go        processes killed by a plan made from a seed (strikes.go)
 //	RunNetwork       network.go      links cut, slow or lossy (package wire)
