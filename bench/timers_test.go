@@ -1,12 +1,10 @@
 package bench
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
 
-	"lockstep/bench/tamper"
 	"lockstep/router/client"
 )
 
@@ -15,9 +13,6 @@ func TestTimersRunOnce(t *testing.T) {
 		Cluster: ClusterConfig{Binary: build(t), Dir: folder(t), Group: "bench"}, Connections: 4,
 		Failovers: 2, Jump: 10 * time.Second, Calls: 510, Rows: 2100, Duration: 100 * time.Millisecond, Loaded: time.Second,
 	})
-	if errors.Is(err, tamper.ErrClock) {
-		t.Skip(err)
-	}
 	if err != nil {
 		t.Fatal(err)
 	}
