@@ -221,7 +221,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 		if err := m.watchItem(); err != nil {
 			return outcome.Verdict{}, err
 		}
-		m.countExpiring()
+		m.countExpiring(!done && !m.tx.Due.IsNull())
 	}
 	m.record(&o)
 	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}, nil

@@ -155,8 +155,8 @@ func (e *executor) sweep(t *schema.Table, limit int) (removed int, err error) {
 }
 
 // countExpiring adds the present item's new rows with an expiry to the arrivals.
-func (m *Machine) countExpiring() {
-	if m.format < FormatTimers {
+func (m *Machine) countExpiring(byTimer bool) {
+	if m.format < FormatTimers || byTimer {
 		return
 	}
 	for i := range m.rows.journal {

@@ -132,7 +132,9 @@ func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *p
 		if w.Replace(old, c); c == nil || found {
 			return nil
 		}
-		e.arrivals.Calls++
+		if e.tx.Due.IsNull() {
+			e.arrivals.Calls++
+		}
 		return w.CheckRoom()
 	}))
 	return found, abort, err
@@ -165,7 +167,8 @@ func (m *Machine) declareSchedules(old *program.Compiled) {
 	}))
 }
 
-// Arrivals counts new work for timers since a Machine was opened. It is not replicated. A primary
+// Arrivals counts the work that clients have created for timers since a Machine was opened.
+// It is not replicated. A primary
 // uses it to keep up with its clients.
 type Arrivals struct {
 	Calls int64 // delayed calls

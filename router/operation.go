@@ -20,6 +20,7 @@ type operation struct {
 	key         string // from the Idempotency-Key header, if any
 	fingerprint entry.Fingerprint
 	build       buildFunc
+	anyTime     bool // closed update windows don't refuse it
 }
 
 // buildFunc builds an operation's transaction. It is called again if the schema changes.

@@ -150,6 +150,7 @@ func (t timerRequest) execute(typed program.Typed) (revision uint64, p *Problem)
 		}
 		return typed, nil
 	}}
+	op.anyTime = true // timers keep running in a closed window, so operators must be able to stop them
 	return t.srv.operate(t.request, t.local, op, nil)
 }
 

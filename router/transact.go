@@ -112,7 +112,7 @@ func (c *call) begin() step {
 	if at, stop := c.checkRights(&typed); stop {
 		return at
 	}
-	if w := c.group.Windows(); w != nil && !c.begun {
+	if w := c.group.Windows(); w != nil && !c.begun && !(c.op != nil && c.op.anyTime) {
 		now := c.srv.cfg.Now()
 		if closure, closed := w.Closed(windows.Updates, now); closed {
 			return c.refuseByWindow(&closure, now)

@@ -59,7 +59,8 @@ func IsOperation(source []byte) bool {
 	return bytes.HasPrefix(source, []byte(operationPrefix)) || bytes.HasPrefix(source, []byte(ownPrefix))
 }
 
-// Own marks an operation as the group's own. Never use it on behalf of a request.
+// Own marks an operation as the group's own. The engine then checks no rights, so
+// whoever uses it for a request must check them first.
 func (t Typed) Own() Typed {
 	if rest, ok := bytes.CutPrefix(t.Source, []byte(operationPrefix)); ok {
 		t.Source = append([]byte(ownPrefix), rest...)
