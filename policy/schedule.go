@@ -1,18 +1,15 @@
 package policy
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/hashicorp/cronexpr"
-
 	"lockstep/engine/schema/tree"
+	"lockstep/policy/cron"
 )
 
-// readSchedule reads a schedule with cron's five fields. The library accepts more (seconds, years,
-// keywords), which is refused here.
+// readSchedule reads a schedule with cron's five fields.
 func readSchedule(f tree.Cursor, task string) string {
 	text, ok := f.Text()
 	if !ok {
@@ -22,35 +19,17 @@ func readSchedule(f tree.Cursor, task string) string {
 		f.Fail(tree.Invalid, "only backup and verify run on a schedule, not %s", task)
 		return text
 	}
-	if err := checkSchedule(text); err != nil {
+	if _, err := parseSchedule(text); err != nil {
 		f.Fail(tree.Invalid, "%s", err)
 	}
 	return text
 }
 
-const scheduleForm = "five fields are wanted, minute, hour, day of month, month and day of week, as \"0 3 * * *\" (03:00 UTC)"
-
-func checkSchedule(text string) error {
-	s, err := parseSchedule(text)
-	if err != nil {
-		return err
+func parseSchedule(text string) (*cron.Expression, error) {
+	if len(text) > MaxNameBytes || strings.ContainsAny(text, "\n\r") {
+		return nil, fmt.Errorf("not a schedule: it is one line of at most %d bytes", MaxNameBytes)
 	}
-	// Four years contain every possible date.
-	if s.Next(time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero() {
-		return errors.New("this time never comes")
-	}
-	return nil
-}
-
-func parseSchedule(text string) (*cronexpr.Expression, error) {
-	if len(text) > MaxNameBytes || len(strings.Fields(text)) != 5 || strings.ContainsAny(text, "\n\r@") {
-		return nil, errors.New("not a schedule: " + scheduleForm)
-	}
-	s, err := cronexpr.Parse(text)
-	if err != nil {
-		return nil, fmt.Errorf("not a schedule: %w; %s", err, scheduleForm)
-	}
-	return s, nil
+	return cron.Parse(text)
 }
 
 // NextRun returns the next time of a schedule in UTC, and false if there is none.
@@ -59,6 +38,6 @@ func NextRun(schedule string, after time.Time) (time.Time, bool) {
 	if err != nil {
 		return time.Time{}, false
 	}
-	next := s.Next(after.UTC())
-	return next, !next.IsZero()
+	next, ok := s.Next(after.UnixMilli())
+	return time.UnixMilli(next).UTC(), ok
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/engine"
 	"lockstep/router/node"
@@ -59,6 +60,10 @@ func TestTimerRoutesAtANodeWithoutACopy(t *testing.T) {
 	wantParts(t, m.postKeyed("k", timedGroup+"/timers/pause", ""), `{"paused":false`)
 	wantParts(t, m.postKeyed("k", timedGroup+"/timers/resume", ""), "idempotency_key_reused")
 
+	// The operator's requests below must work although updates are refused.
+	now := time.Now().UTC()
+	m.must("PUT", timedGroup+"/settings", fmt.Sprintf(`{"update_windows": [{"deny": "updates", "from": %q, "to": %q}]}`,
+		now.Add(-time.Hour).Format("15:04"), now.Add(time.Hour).Format("15:04")))
 	m.as(tokens["admin"], "PUT", "/v1/auth", `{"enabled": true}`)
 	m.wantAnswers("", [][4]string{{"GET", timedGroup + "/timers", "", "unauthenticated"}})
 	m.wantAnswers(tokens["guest"], [][4]string{{"GET", timedGroup + "/timers", "", "forbidden"}, {"GET", oddCall, "", "forbidden"}})

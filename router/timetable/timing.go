@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
+	"lockstep/policy/cron"
 )
 
 // maxCached limits the parsed timings, because dry runs can bring any number of them.
@@ -15,7 +16,7 @@ const maxCached = 4096
 
 // calendar is a parsed timing with cron.
 type calendar struct {
-	cron             *cron
+	cron             *cron.Expression
 	zone             *time.Location
 	cronErr, zoneErr error
 }
@@ -31,7 +32,7 @@ func calendarOf(t program.Timing) *calendar {
 	c := cache.calendars[t]
 	if c == nil {
 		c = &calendar{}
-		c.cron, c.cronErr = parseCron(t.Cron)
+		c.cron, c.cronErr = cron.Parse(t.Cron)
 		c.zone, c.zoneErr = loadZone(t.TimeZone)
 		if cache.calendars == nil || len(cache.calendars) >= maxCached {
 			cache.calendars = map[program.Timing]*calendar{}
@@ -79,7 +80,7 @@ func Next(t program.Timing, afterMillis int64) (int64, error) {
 
 // next searches one period between changes of the clocks after the other.
 func (c *calendar) next(afterMillis int64) (int64, error) {
-	once := !c.cron.everyHour
+	once := !c.cron.EveryHour()
 	for within := afterMillis; ; {
 		offset := offsetAt(c.zone, within)
 		start, end := period(c.zone, within)
@@ -88,7 +89,7 @@ func (c *calendar) next(afterMillis int64) (int64, error) {
 			// The clocks have shown these times before they were set back.
 			shown = max(shown, start-1+offsetAt(c.zone, start-1))
 		}
-		due, ok := c.cron.next(shown)
+		due, ok := c.cron.Next(shown)
 		switch {
 		case !ok:
 			return 0, errors.New("cron has no further time before the year 2100")

@@ -54,8 +54,6 @@ func TestCheck(t *testing.T) {
 		{"0 0 3 * * *", "UTC", "five fields"},
 		{"60 * * * *", "UTC", "minute field"},
 		{"0 0 30 2 *", "UTC", "never comes"},
-		{"0 22-2 * * *", "UTC", "runs backwards"},
-		{"0 0 * 1,nov-feb *", "UTC", "runs backwards"},
 		{"0 3 * * *", "Local", "schedules.s.time_zone: there is no time zone"},
 		{"0 3 * * *", "Europe", "an IANA name"},
 		{"0 3 * * *", "new york", "did you mean America/New_York?"},

@@ -1,4 +1,4 @@
-package timetable
+package cron
 
 import (
 	"errors"
@@ -14,15 +14,16 @@ import (
 
 const cronForm = `five fields are wanted, minute, hour, day of month, month and day of week, as "0 3 * * *" (daily at 03:00)`
 
-// cron is a parsed expression. It knows only what clocks show, and nothing of zones, because the
+// Expression is a parsed expression. It knows only what clocks show, and nothing of zones, because the
 // library leaves out or repeats runs when clocks change.
-type cron struct {
+type Expression struct {
 	mu         sync.Mutex // the library's Next changes the expression
 	expression *cronexpr.Expression
 	everyHour  bool
 }
 
-func parseCron(text string) (*cron, error) {
+// Parse reads an expression. Its errors are meant for the user.
+func Parse(text string) (*Expression, error) {
 	// The library also accepts seconds, years and keywords.
 	fields := strings.Fields(strings.ToLower(text))
 	if len(fields) != 5 || strings.Contains(text, "@") {
@@ -34,10 +35,7 @@ func parseCron(text string) (*cron, error) {
 	for i := range fields {
 		entries := strings.Split(fields[i], ",")
 		for j := range entries {
-			var err error
-			if entries[j], err = mend(entries[j], i == 4); err != nil {
-				return nil, err
-			}
+			entries[j] = mend(entries[j], i)
 		}
 		fields[i] = strings.Join(entries, ",")
 	}
@@ -50,36 +48,36 @@ func parseCron(text string) (*cron, error) {
 	if expression.Next(start).IsZero() {
 		return nil, errors.New("this time never comes; check the day of the month and the month")
 	}
-	return &cron{expression: expression, everyHour: hours.NextN(start.Add(-time.Second), 24)[23].Day() == 1}, nil
+	return &Expression{expression: expression, everyHour: hours.NextN(start.Add(-time.Second), 24)[23].Day() == 1}, nil
 }
 
-// mend rewrites or refuses an entry that the library accepts but gets wrong. The library finds
+// bounds has the lowest and the highest value of each field. It is read-only.
+var bounds = [...]struct{ low, high int }{{0, 59}, {0, 23}, {1, 31}, {1, 12}, weekdays: {0, 6}}
+
+const weekdays = 4
+
+// mend rewrites an entry of a field that the library accepts but gets wrong. The library finds
 // nothing in a range that runs backwards, and may panic then. Among weekdays, it leaves Sunday out
 // of 5-7, and takes 01 for Sunday.
-func mend(entry string, weekdays bool) (string, error) {
-	if weekdays && len(entry) > 1 && entry[0] == '0' && entry[1] >= '0' && entry[1] <= '7' {
+func mend(entry string, field int) string {
+	if field == weekdays && len(entry) > 1 && entry[0] == '0' && entry[1] >= '0' && entry[1] <= '7' {
 		entry = entry[1:]
 	}
-	span, stepText, _ := strings.Cut(entry, "/")
+	span, step, _ := strings.Cut(entry, "/")
 	from, to, isRange := strings.Cut(span, "-")
 	if !isRange {
-		return entry, nil
+		return entry
 	}
+	low, size := bounds[field].low, bounds[field].high-bounds[field].low+1
 	first, last := number(from), number(to)
-	if weekdays && last == 0 && first > 0 {
-		last = 7
+	if last < first {
+		last += size
 	}
-	if first > last {
-		return "", fmt.Errorf("the range %s runs backwards; write two ranges, as 22-23,0-2", span)
+	var values []string
+	for n := first; n <= last; n += max(number(step), 1) {
+		values = append(values, strconv.Itoa(low+(n-low)%size))
 	}
-	if !weekdays {
-		return entry, nil
-	}
-	var days []string
-	for day := first; day <= last; day += max(number(stepText), 1) {
-		days = append(days, strconv.Itoa(day%7))
-	}
-	return strings.Join(days, ","), nil
+	return strings.Join(values, ",")
 }
 
 var (
@@ -96,8 +94,11 @@ func number(text string) int {
 	return max(slices.Index(monthNames, name)+1, slices.Index(weekdayNames, name))
 }
 
-// next returns the first matching time after one. Both are what a clock shows, counted like UTC.
-func (c *cron) next(shownMillis int64) (int64, bool) {
+// EveryHour reports whether the field of hours has all 24.
+func (c *Expression) EveryHour() bool { return c.everyHour }
+
+// Next returns the first matching time after one. Both are what a clock shows, counted like UTC.
+func (c *Expression) Next(shownMillis int64) (int64, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.expression.Next(time.UnixMilli(shownMillis).UTC())
