@@ -129,10 +129,7 @@ func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *p
 				return refused
 			}
 		}
-		if w.Replace(old, c); c == nil || found {
-			return nil
-		}
-		if e.tx.Due.IsNull() {
+		if w.Replace(old, c); c != nil && !found && e.tx.Due.IsNull() {
 			e.arrivals.Calls++
 		}
 		return w.CheckRoom()

@@ -15,6 +15,7 @@ type Writer struct {
 	nowMillis int64
 	revision  uint64
 	summary   *Summary // nil: it is unchanged
+	before    Summary  // set together with summary
 }
 
 // Update runs f and stores the counters that it has changed. It prefers an error of the store to
@@ -32,7 +33,7 @@ func Update(s Store, schema *program.Compiled, nowMillis int64, revision uint64,
 func (w *Writer) counters() *Summary {
 	if w.summary == nil {
 		s := w.Summary()
-		w.summary = &s
+		w.summary, w.before = &s, s
 	}
 	return w.summary
 }
@@ -47,9 +48,11 @@ func (w *Writer) Replace(old *Delayed, c *program.Call) {
 	}
 }
 
-// CheckRoom returns an abort if the group has too many delayed calls.
+// CheckRoom returns an abort if this Writer has increased the number or the size of the delayed
+// calls beyond its limit. So a full group still lets calls be forgotten or postponed.
 func (w *Writer) CheckRoom() error {
-	if s := w.counters(); s.Pending+s.Failed > MaxCalls || s.Bytes > MaxBytes {
+	s, was := w.summary, &w.before
+	if s != nil && (s.Pending+s.Failed > max(MaxCalls, was.Pending+was.Failed) || s.Bytes > max(MaxBytes, was.Bytes)) {
 		return abort(program.CodeLimitExceeded, "a group holds at most %d delayed calls with %d GiB in total; forget some, or wait until they have run", MaxCalls, MaxBytes>>30)
 	}
 	return nil
