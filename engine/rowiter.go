@@ -34,20 +34,30 @@ func PositionOf(r Reader) (Position, error) {
 // RowIter iterates over a table's rows in key order. It must be closed.
 type RowIter struct {
 	table *schema.Table
+	now   value.Value // rows expire by it
 	it    Iterator
 	begun bool
 	err   error
 }
 
-// Rows iterates over all rows of a table of the view's schema.
+// Rows iterates over the rows of a table of the view's schema, without the expired ones.
 func (v *View) Rows(t *schema.Table) *RowIter {
 	start := prefixKey(spaceRows, t.ID)
-	return &RowIter{table: t, it: v.reader.NewIter(start, prefixEnd(start))}
+	return &RowIter{table: t, now: v.now(), it: v.reader.NewIter(start, prefixEnd(start))}
 }
 
 // Next moves to the next row, at first to the first. It returns false at the end or after
 // an error.
 func (r *RowIter) Next() bool {
+	for r.move() {
+		if r.table.Expiry == nil || !r.table.Expired(r.Row(), r.now) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *RowIter) move() bool {
 	if r.err != nil {
 		return false
 	}

@@ -260,6 +260,26 @@ func TestAScanPaysForExpiredRows(t *testing.T) {
 	w.call(0, timed("find", 0, 0, 0), "[0]")
 }
 
+// Rehearsals compare tables in this way.
+func TestRowsOfAViewLeaveOutExpiredOnes(t *testing.T) {
+	w := newStopwatch(t, "")
+	for id, life := range []int{1000, 5000, 1000, 5000, 1000} {
+		w.call(0, timed("add", id, id, life), "null")
+	}
+	w.at(1000, timer.Tick(), "null")
+	v, err := w.View()
+	w.must(err)
+	defer v.Close()
+	var ids []int64
+	rows := v.Rows(v.Compiled().Table("cells"))
+	for rows.Next() {
+		ids = append(ids, rows.Row().Field(0).Int())
+	}
+	if w.must(rows.Close()); fmt.Sprint(ids) != "[1 3]" {
+		t.Errorf("got the rows %v, want [1 3]", ids)
+	}
+}
+
 func TestTimersNeedTheirFormat(t *testing.T) {
 	p := stillParticipant(t)
 	p.expect(p.order(entry.AppendLanguage(nil, &entry.Language{Origin: p.origin(), TimeMillis: p.now, Version: 6}))[0].Outcome, passes)
