@@ -202,7 +202,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 		}
 		m.revision++
 		if m.mustSkip() {
-			return m.skip(it), nil
+			return m.skip(it, prog)
 		}
 		var err error
 		if o, err = m.attempt(b, it, prog, params, m.nowMillis, wanted); err != nil {

@@ -8,6 +8,8 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/engine/timer"
 )
 
 // Fault describes an entry that this program can't execute because of a bug. All replicas
@@ -142,16 +144,22 @@ func (m *Machine) mustSkip() bool {
 	return m.fault != nil && slices.Contains(m.fault.Passed, uint64(m.item))
 }
 
-// skip records the outcome of a transaction that an operator had skipped.
-func (m *Machine) skip(it *entry.Item) outcome.Verdict {
+// skip records the outcome of a transaction that an operator had skipped. A timer's call would
+// come again at once, so it pauses the timers.
+func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Verdict, error) {
 	m.rows.begin()
 	m.emitted.reset()
+	if isTimerOperation(prog) {
+		if err := m.updateTimers((*timer.Writer).PauseAll); err != nil {
+			return outcome.Verdict{}, err
+		}
+	}
 	o := outcome.Outcome{
 		ID: it.ID, Fingerprint: it.Fingerprint, Revision: m.revision, TimeMillis: m.nowMillis,
 		Code: codeSkipped, Message: "an operator had it passed over: " + m.fault.Why,
 	}
 	m.record(&o)
-	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}
+	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}, nil
 }
 
 // applySkip ignores a Skip on a replica that has not halted at its fault.

@@ -57,7 +57,7 @@ func (m *Machine) MoveTo(h Home) error {
 		if err := topic.PausePush(overlayRecords{&m.executor}, m.topicEnv()); err != nil {
 			return err
 		}
-		if err := m.updateTimers(func(w *timer.Writer) error { w.PauseCopy(); return nil }); err != nil {
+		if err := m.updateTimers((*timer.Writer).PauseAll); err != nil {
 			return err
 		}
 	}

@@ -203,10 +203,13 @@ func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
 	writing := *rq.Program
 	writing.ReadOnly = false
 	_, abort := p.call(&Request{Who: rq.Who, Program: &writing}, j.rightsOf(c.Roles))
-	if abort == nil && p.gates != nil && rq.Inline {
+	switch {
+	case abort != nil:
+		return refuse(Step, abort.Message+"; a delayed call needs the same right as a direct one")
+	case p.gates != nil && rq.Inline:
 		return refuse(Step, rq.Name+" may call "+rq.Program.Name+" only on some rows, but a delayed call runs as the group; put the step into a procedure")
 	}
-	return abort
+	return nil
 }
 
 // inline checks steps by the tables that they use.

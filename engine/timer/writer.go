@@ -104,11 +104,13 @@ func (w *Writer) Declare(old *program.Compiled) {
 	}
 }
 
-// PauseCopy pauses the timers of a state that becomes another group, if it makes any calls.
-func (w *Writer) PauseCopy() {
+// PauseAll pauses the group's timers if it makes any calls. A group without them stays ready for
+// its first ones.
+func (w *Writer) PauseAll() error {
 	if w.Schema != nil && w.Schema.MakesCalls() || w.Summary().Pending > 0 {
 		w.counters().Paused = true
 	}
+	return nil
 }
 
 func abort(code, format string, args ...any) error {

@@ -49,7 +49,7 @@ func diagnose(group string, f *findings, nowMillis int64) (out []router.Trouble)
 		"a backlog gives way to clients; if it doesn't shrink, look for a transaction across groups that holds the rows")
 	if f.Failed > 0 {
 		add(router.Warning, fmt.Sprintf("%s has failed delayed calls: %d", group, f.Failed), "they have used up their attempts, and had no effect",
-			"find the cause with lockstep later list "+group+", then use lockstep later retry or forget")
+			"find the cause with lockstep later list "+group+" --failed, then use lockstep later retry or forget")
 	}
 	for _, s := range f.schedules {
 		name, path := "the schedule "+s.Name+" of "+group, group+" "+s.Name
