@@ -1,9 +1,11 @@
 package engine
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/program"
 	"lockstep/engine/timer"
 )
 
@@ -51,6 +53,28 @@ func TableEnd(first []byte) []byte {
 		return []byte{space + 1}
 	}
 	return nil
+}
+
+// TableEndIn is like TableEnd, but also gives SSTables of their own to the expiring tables of a
+// schema, which may be nil, and to their indexes of expiries. Rows are added at one end of these and
+// removed at the other. An SSTable that also had other tables would overlap everything in between.
+func TableEndIn(c *program.Compiled, first []byte) []byte {
+	end := TableEnd(first)
+	if c == nil || first[0] != spaceRows && first[0] != spaceIndexes {
+		return end
+	}
+	for _, t := range c.Tables {
+		if t.Expiry == nil {
+			continue
+		}
+		rows, index := prefixKey(spaceRows, t.ID), prefixKey(spaceIndexes, t.Expiry.ID)
+		for _, border := range [...][]byte{rows, prefixEnd(rows), index, prefixEnd(index)} {
+			if bytes.Compare(first, border) < 0 && bytes.Compare(border, end) < 0 {
+				end = border
+			}
+		}
+	}
+	return end
 }
 
 // AppendOnly returns the prefixes of keys that are written in order (store.Options).

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
 )
 
 // TableEnd gives the append-only parts of the store SSTables of their own.
@@ -38,6 +40,16 @@ func TestTablesHoldWhatGrowsOrWhatChanges(t *testing.T) {
 	for _, first := range [][]byte{dropped, append(bytes.Clone(dropped), 0x80)} {
 		if end := TableEnd(first); !bytes.Equal(end, prefixKey(spaceOutcomes, 2)) {
 			t.Errorf("an SSTable that begins with the range of a dropped bucket, at %x, ends at %x", first, end)
+		}
+	}
+}
+
+func TestExpiringTablesHaveTheirOwnSSTables(t *testing.T) {
+	c := &program.Compiled{Schema: &schema.Schema{Tables: []*schema.Table{{ID: 1}, {ID: 2, Expiry: &schema.Index{ID: 7}}, {ID: 3}}}}
+	first := append(prefixKey(spaceRows, 1), 'k')
+	for _, want := range [][]byte{prefixKey(spaceRows, 2), prefixKey(spaceRows, 3), prefixKey(spaceIndexes, 7), prefixKey(spaceIndexes, 8), {spaceFeed}} {
+		if first = TableEndIn(c, first); !bytes.Equal(first, want) {
+			t.Fatalf("an SSTable ends at %x, want %x", first, want)
 		}
 	}
 }

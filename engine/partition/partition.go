@@ -131,7 +131,8 @@ func (p *Partition) Open(<-chan struct{}) (uint64, error) {
 		return p.machine.Position().Index, nil
 	}
 	opt := p.cfg.Store
-	opt.OnFatal, opt.TableEnd, opt.AppendOnly = p.fatal, engine.TableEnd, engine.AppendOnly()
+	opt.OnFatal, opt.AppendOnly = p.fatal, engine.AppendOnly()
+	opt.TableEnd = func(first []byte) []byte { return engine.TableEndIn(p.Compiled(), first) }
 	st, err := store.Open(opt)
 	if err != nil {
 		return 0, fmt.Errorf("open the copy of group %s: %w", p.cfg.Group, err)
