@@ -131,6 +131,11 @@ func (m *Machine) deleteUnused(tables, indexes []uint32) {
 	}
 	m.deletePrefixes(spaceRows, tables, usedTables)
 	m.deletePrefixes(spaceIndexes, indexes, usedIndexes)
+	for _, id := range indexes {
+		if !usedIndexes[id] && m.format >= FormatTimers {
+			m.batch.Delete(floorKey(id))
+		}
+	}
 }
 
 func (m *Machine) deletePrefixes(space byte, ids []uint32, except map[uint32]bool) {

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -74,14 +75,41 @@ func scanLive(t *schema.Table, now value.Value, meter *lang.Meter, visit func(va
 	return err
 }
 
+// floorKey is where an index of expiries has its floor: an entry before which it has only nulls.
+// Without that, every reader would pass over the deleted entries of all earlier sweeps.
+func floorKey(index uint32) []byte {
+	return binary.BigEndian.AppendUint32([]byte{spaceTimers, timer.KeyExpiryFloor}, index)
+}
+
+// lowerFloor is called for each row that is written. Only one that has expired already can be below
+// the floor, because sweeps never raise that beyond the present.
+func (e *executor) lowerFloor(t *schema.Table, row value.Value) error {
+	if !e.expired(t, row) {
+		return nil
+	}
+	entry := appendIndexKey(nil, t.Expiry, t.KeyOf(nil, row), row)
+	floor, err := e.rows.lookupIndex(floorKey(t.Expiry.ID))
+	if bytes.Compare(entry, floor) < 0 {
+		e.rows.writeIndex(floorKey(t.Expiry.ID), entry)
+	}
+	return err
+}
+
 // expiries visits the entries of a table's index of expiries in order, without the nulls.
-func expiries(records timer.Source, t *schema.Table, visit func(at value.Value, key []byte) bool) error {
+func expiries(records timer.Source, t *schema.Table, visit func(at value.Value, entry, key []byte) bool) error {
 	prefix := prefixKey(spaceIndexes, t.Expiry.ID)
+	floor, err := records.Get(floorKey(t.Expiry.ID))
+	if err != nil {
+		return err
+	}
+	if floor == nil {
+		floor = prefixEnd(keys.Append(slices.Clip(prefix), value.Value{}))
+	}
 	var damaged error
-	err := records.Scan(prefix, prefixEnd(keys.Append(slices.Clip(prefix), value.Value{})), func(entry, key []byte) bool {
+	err = records.Scan(prefix, floor, func(entry, key []byte) bool {
 		var at value.Value
 		at, _, damaged = keys.DecodeOne(entry[prefixBytes:], value.Timestamp)
-		return damaged == nil && visit(at, key)
+		return damaged == nil && visit(at, entry, key)
 	})
 	if damaged != nil {
 		return fmt.Errorf("the expiries of table %s are damaged: %w", t.Name, damaged)
@@ -95,7 +123,7 @@ func firstExpiries(records timer.Source, c *program.Compiled) (first []timer.Exp
 		if t.Expiry == nil || err != nil {
 			continue
 		}
-		err = expiries(records, t, func(at value.Value, _ []byte) bool {
+		err = expiries(records, t, func(at value.Value, _, _ []byte) bool {
 			first = append(first, timer.Expiry{Table: t.Name, AtMillis: max(program.CeilMillis(at), 1)})
 			return false
 		})
@@ -116,14 +144,18 @@ func (v *View) Expiries() ([]timer.Expiry, error) {
 func (e *executor) sweep(t *schema.Table, limit int) (removed int, err error) {
 	prefix := prefixKey(spaceRows, t.ID)
 	var due [][]byte
-	err = expiries(overlayRecords{e}, t, func(at value.Value, key []byte) bool {
+	var first, last []byte // entries
+	err = expiries(overlayRecords{e}, t, func(at value.Value, entry, key []byte) bool {
 		if !schema.Reached(at, e.tx.Now) {
 			return false
+		}
+		if last = append(last[:0], entry...); first == nil {
+			first = bytes.Clone(entry)
 		}
 		due = append(due, slices.Concat(prefix, key))
 		return len(due) < limit
 	})
-	if err != nil {
+	if err != nil || len(due) == 0 {
 		return 0, err
 	}
 	slices.SortFunc(due, bytes.Compare)
@@ -151,6 +183,11 @@ func (e *executor) sweep(t *schema.Table, limit int) (removed int, err error) {
 			break
 		}
 	}
+	floor := last
+	if removed < len(due) {
+		floor = first
+	}
+	e.rows.writeIndex(floorKey(t.Expiry.ID), floor)
 	return removed, nil
 }
 

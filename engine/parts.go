@@ -207,10 +207,11 @@ func (e *executor) applyRow(c *program.Compiled, w part.Write) error {
 		return err
 	}
 	row, revision, err := decodeRowIn(&e.rows.values, stored, t)
-	if err == nil {
-		e.rows.write(s, row, revision, stored)
+	if err != nil {
+		return err
 	}
-	return err
+	e.rows.write(s, row, revision, stored)
+	return e.lowerFloor(t, row)
 }
 
 // feedID returns the id under which the change feed shows the present item. Readers know a

@@ -72,6 +72,9 @@ func (e *executor) Put(t *schema.Table, key []value.Value, row, old value.Value)
 			e.rollbackTo(before) // an import continues with its next row
 			return abort, err
 		}
+		if err := e.lowerFloor(t, row); err != nil {
+			return nil, err
+		}
 	}
 	e.scratch = appendRow(e.scratch[:0], t, e.revision, row)
 	stored := e.scratch

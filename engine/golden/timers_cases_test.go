@@ -290,3 +290,22 @@ func TestTimersNeedTheirFormat(t *testing.T) {
 		t.Errorf("format 4 executed a forget step: %+v", v)
 	}
 }
+
+// Scans begin at a floor that rises as timers are done. Timers that arrive below it must lower it.
+func TestTimersBelowTheFloorAreFound(t *testing.T) {
+	w := newStopwatch(t, "")
+	w.call(0, timed("add", 1, 1, 5000), "null")
+	w.expect(w.prepare("a", timed("add", 2, 2, 1000)), passes)
+	w.at(6000, timer.Expire("cells", 10), "1")
+	w.decide("a", true)
+	w.at(6000, timer.Expire("cells", 10), "1")
+	w.call(6000, timed("add", 3, 3, -60_000), "null")
+	w.at(6000, timer.Expire("cells", 10), "1")
+
+	w.call(6000, timed("remind", 1, 1, 60_000), "null")
+	many := `{"params": {"all": [` + strings.Repeat("1,", 1100) + `1]}, "types": {"all": ["int"]}, "steps": [{"each": {"in": "params.all", "as": "i",
+		"do": [{"later": {"id": "'2'", "in": "1h", "call": "note", "params": {"text": "''"}}}]}}]}`
+	w.call(6000, many, "null")
+	w.call(6000, timed("remind", 3, 1, 1000), "null")
+	w.read(func(r *timer.Reader) any { ids, _ := r.Due(w.now+3_600_000, 10); return ids }, "[3 1 2]")
+}

@@ -84,10 +84,7 @@ func (s *Store) pebbleOptions(fs vfs.FS, fail *failure) *pebble.Options {
 			return pebble.SpanPolicy{}, end(first), nil
 		}
 	}
-	// Queues and expiring rows put a dense run of deletions into every flush. Pebble would answer
-	// each with a compaction of up to 40 times its size, which took more CPU than all transactions.
-	// The usual compactions, and those that reads trigger, remove the deleted keys too.
-	o.Experimental.TombstoneDenseCompactionThreshold = -1
+	o.Experimental.TombstoneDenseCompactionThreshold = -1 // see purge
 	o.EnsureDefaults()
 	return o
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -20,11 +21,26 @@ const (
 // holds write.mu.
 func (c *contents) sinkWhenDue() {
 	w := &c.write
-	if w.flushes++; w.flushes < sinkFlushes || len(w.appendOnly) == 0 || !isDone(w.sinking) || !c.enter() {
+	if w.flushes++; w.flushes < sinkFlushes || len(w.appendOnly) == 0 || !isDone(w.sinking) {
+		return
+	}
+	w.flushes = 0
+	c.inBackground(&w.sinking, func(ctx context.Context) (err error) {
+		for _, prefix := range w.appendOnly {
+			err = errors.Join(err, c.sink(ctx, prefix))
+		}
+		return err
+	})
+}
+
+// inBackground starts some work unless the work before it is still running. running is closed at its
+// end. The caller holds write.mu.
+func (c *contents) inBackground(running *<-chan struct{}, work func(context.Context) error) {
+	if !isDone(*running) || !c.enter() {
 		return
 	}
 	done := make(chan struct{})
-	w.flushes, w.sinking = 0, done
+	*running = done
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		defer cancel()
@@ -33,10 +49,8 @@ func (c *contents) sinkWhenDue() {
 	go func() {
 		defer close(done)
 		defer c.leave()
-		for _, prefix := range w.appendOnly {
-			if err := c.sink(ctx, prefix); err != nil && ctx.Err() == nil {
-				backgroundError(c.fail, err)
-			}
+		if err := work(ctx); err != nil && ctx.Err() == nil {
+			backgroundError(c.fail, err)
 		}
 	}()
 }

@@ -18,6 +18,7 @@ type writeState struct {
 	appendOnly [][]byte        // of Options
 	flushes    int             // since sink was last started
 	sinking    <-chan struct{} // closed when it has ended
+	purging    <-chan struct{} // likewise for purge
 }
 
 // Batch is a set of changes that become visible, and durable, together. They are applied
@@ -190,6 +191,7 @@ func (c *contents) beginFlush() error {
 	}
 	w.flushing, w.pending = done, 0
 	c.sinkWhenDue()
+	c.purgeWhenFlushed()
 	return nil
 }
 

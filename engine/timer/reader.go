@@ -43,7 +43,7 @@ func (r *Reader) Calls(after string, limit int, onlyFailed bool) (calls []*Delay
 // Due returns the ids of up to limit delayed calls that are due at a time, the earliest first.
 // nextMillis is when the first of the others is due; 0 if there are none.
 func (r *Reader) Due(nowMillis int64, limit int) (ids []string, nextMillis int64) {
-	r.keys(keyQueue, key(keyQueue, ""), func(key []byte) bool {
+	r.queue(r.Summary().floor, func(key []byte) bool {
 		if at := int64(binary.BigEndian.Uint64(key[2:])); at > nowMillis || len(ids) == limit {
 			nextMillis = at
 			return false
@@ -52,6 +52,11 @@ func (r *Reader) Due(nowMillis int64, limit int) (ids []string, nextMillis int64
 		return true
 	})
 	return ids, nextMillis
+}
+
+// queue visits the keys of the queue in order.
+func (r *Reader) queue(floor string, visit func(key []byte) bool) {
+	r.keys(keyQueue, []byte(max(floor, string(key(keyQueue, "")))), visit)
 }
 
 // Schedule returns the state of a schedule, or nil if the schema has none of that name.

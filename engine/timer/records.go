@@ -9,6 +9,8 @@ const (
 	MaxBytes = 10 << 30
 	// KeptRuns is how many runs of a schedule are remembered.
 	KeptRuns = 10
+	// floorEvery is the number of dequeued calls after which the queue's floor is raised.
+	floorEvery = 1024
 	// maxMessageBytes limits the message of a failure.
 	maxMessageBytes = 300
 )
@@ -22,11 +24,18 @@ type Summary struct {
 	// These count since the group began: delayed calls that committed, their attempts that
 	// aborted, and removed rows.
 	Made, Aborted, Expired int64
+
+	// floor is a key before which the queue is empty, so that scans needn't pass over the deleted
+	// keys there. It is raised after some calls have been dequeued.
+	floor    string
+	dequeued int
 }
 
 func (s *Summary) fields(c *codec) {
 	c.flag(&s.Paused)
 	numbers(c, &s.Pending, &s.Failed, &s.Bytes, &s.Made, &s.Aborted, &s.Expired)
+	numbers(c, &s.dequeued)
+	c.texts(&s.floor)
 }
 
 // Failure is the abort of an attempt. Its Code is empty if there was none.

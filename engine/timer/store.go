@@ -35,6 +35,9 @@ const (
 	keySummary  = 'h'
 	keyQueue    = 'q' // time of the next attempt, id
 	keySchedule = 's' // name → state
+
+	// KeyExpiryFloor is followed by the number of an index. Package engine owns these records.
+	KeyExpiryFloor = 'x'
 )
 
 func key(kind byte, name string) []byte {

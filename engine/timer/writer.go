@@ -24,6 +24,7 @@ func Update(s Store, schema *program.Compiled, nowMillis int64, revision uint64,
 	w := Writer{Reader: Reader{Source: s, Schema: schema}, store: s, nowMillis: nowMillis, revision: revision}
 	err := f(&w)
 	if w.summary != nil {
+		w.raiseFloor()
 		s.Set(key(keySummary, ""), encode(w.summary))
 	}
 	return cmp.Or(w.err, err)
@@ -79,8 +80,27 @@ func (w *Writer) list(d *Delayed, record []byte, count int64) {
 		w.store.Set(key(keyFailed, d.ID), record)
 	} else {
 		s.Pending += count
-		w.store.Set(queueKey(d.AtMillis, d.ID), record)
+		place := queueKey(d.AtMillis, d.ID)
+		if w.store.Set(place, record); record == nil {
+			s.dequeued++
+		} else if string(place) < s.floor {
+			s.floor = string(place)
+		}
 	}
+}
+
+// raiseFloor moves the queue's floor to its first call now and then.
+func (w *Writer) raiseFloor() {
+	s := w.summary
+	if s.dequeued < floorEvery {
+		return
+	}
+	from := s.floor
+	s.floor, s.dequeued = string([]byte{Space, keyQueue, 0xff}), 0 // after every time
+	w.queue(from, func(first []byte) bool {
+		s.floor = string(first)
+		return false
+	})
 }
 
 func (w *Writer) save(s *Schedule) { w.store.Set(key(keySchedule, s.Name), encode(s)) }
