@@ -84,6 +84,10 @@ func (l *loop) step() error {
 	if err != nil {
 		return err
 	}
+	if o := l.replica.Orderer(); o != nil {
+		requests := o.Stats()
+		l.pace.sample(requests.UnderWay+requests.Foreign > 0)
+	}
 	l.pace.observe(time.Now(), l.revision, arrivals, l.readPerSecond())
 	allowed := l.pace.allowed()
 	if at := agenda.NextCallMillis; at != 0 && at <= now && allowed.calls > 0 {

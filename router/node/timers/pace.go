@@ -8,9 +8,11 @@ import (
 )
 
 const (
-	// backlogShare is the part of the time that a backlog gets while clients are active. It may save
-	// up to savedTime of it.
-	backlogShare = 0.1
+	// backlogShare is the part of the time that a backlog gets while clients keep the group busy. It
+	// costs them about three times that, because the store compacts afterwards. If clients are mostly
+	// idle, a backlog gets up to idleShare more. It may save up to savedTime.
+	backlogShare = 0.035
+	idleShare    = 0.5
 	savedTime    = 20 * time.Millisecond
 	// activeFor is how long clients count as active after a transaction.
 	activeFor = 200 * time.Millisecond
@@ -42,6 +44,7 @@ type pace struct {
 	revision uint64 // the last one seen, plus the operations since then
 	arrivals engine.Arrivals
 
+	idle                  float64 // recent share of the samples that found no request of a client
 	lastClient            time.Time
 	saved                 time.Duration // for the backlog; negative while it must rest
 	portion               int
@@ -65,12 +68,20 @@ func (p *pace) observe(now time.Time, revision uint64, arrivals engine.Arrivals,
 	recent := min(freshFor.Seconds()/max(passed.Seconds(), 1e-9), 1)
 	p.freshCalls = kept*p.freshCalls + recent*float64(max(arrivals.Calls-p.arrivals.Calls, 0))
 	p.freshRows = kept*p.freshRows + recent*float64(max(arrivals.Rows-p.arrivals.Rows, 0))
-	p.saved = min(p.saved+time.Duration(backlogShare*float64(passed)), savedTime)
+	p.saved = min(p.saved+time.Duration((backlogShare+idleShare*p.idle*p.idle)*float64(passed)), savedTime)
 	if !p.hasClients(now) {
 		p.saved = savedTime
 	}
 	p.tokens = min(p.tokens+passed.Seconds()*float64(perSecond), burst)
 	p.observed, p.revision, p.arrivals = now, revision, arrivals
+}
+
+// sample notes whether a request of a client is in progress between two steps.
+func (p *pace) sample(busy bool) {
+	const weight = 1.0 / 16
+	if p.idle *= 1 - weight; !busy {
+		p.idle += weight
+	}
 }
 
 func (p *pace) hasClients(now time.Time) bool { return now.Sub(p.lastClient) < activeFor }
