@@ -1,0 +1,12 @@
+//go:build clients
+
+package conformance
+
+import (
+	"testing"
+
+	"go.uber.org/goleak"
+)
+
+// No goroutine outlives what started it.
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
