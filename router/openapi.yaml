@@ -1,5 +1,6 @@
 # The HTTP interface of Lockstep: every node serves this text at /openapi.yaml, and tests
-# hold each route and each answer against it.
+# hold each route and each answer against it. Code generators limit what it may use: the rules are
+# in TestDescriptionSuitsGenerators.
 openapi: 3.0.3
 info:
   title: Lockstep
@@ -23,8 +24,21 @@ info:
     Refusals are problem documents (RFC 9457). Programs should use `code`, `outcome` and
     `retryable`, never `detail`. `outcome` says whether a transaction was applied, was not, or may
     have been.
+
+    A request body may be compressed, with `Content-Encoding` gzip or zstd. Any other encoding is
+    refused with 415 `unsupported_encoding`. Large responses and streams are compressed if
+    `Accept-Encoding` asks for it.
+
+    In params, results, rows and messages, an int beyond ±(2^53-1) is a string of digits. Requests
+    may use that form for any int.
+
+    Some operations also take or return NDJSON, CSV or YAML, if `Content-Type` or `Accept` asks for
+    it. Code generators can't handle other media types beside JSON. So `content` has the default,
+    and `x-other-content` lists the others in the same form.
 servers:
   - {url: /}
+# Authentication may be off, and a client certificate can replace the token.
+security: [{bearer: []}, {}]
 tags:
   - {name: data, description: 'Transactions and reads'}
   - {name: topics, description: 'Topics and their consumers'}
@@ -41,26 +55,28 @@ paths:
     get:
       tags: [node]
       operationId: getHealth
+      security: []
       summary: Check that the process is alive
       responses:
-        '200': {$ref: '#/components/responses/State'}
-        default: {$ref: '#/components/responses/Problem'}
-    options: {tags: [node], operationId: checkHealth, summary: The same for proxies that check with OPTIONS, responses: {'200': {$ref: '#/components/responses/State'}, default: {$ref: '#/components/responses/Problem'}}}
+        '200': {$ref: '#/components/responses/StateAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    options: {tags: [node], operationId: checkHealth, security: [], summary: The same for proxies that check with OPTIONS, responses: {'200': {$ref: '#/components/responses/StateAnswer'}, default: {$ref: '#/components/responses/ProblemAnswer'}}}
   /readyz:
     get:
       tags: [node]
       operationId: getReadiness
+      security: []
       summary: Check whether the node should get requests
       description: |
         Returns 503 with `reasons` if it should not. A group without a majority doesn't count,
         because local reads and other groups still work. Use `/v1/groups/{group}/health` to check
         one group.
       responses:
-        '200': {$ref: '#/components/responses/State'}
-        default: {$ref: '#/components/responses/Problem'}
-    options: {tags: [node], operationId: checkReadiness, summary: The same for proxies that check with OPTIONS, responses: {'200': {$ref: '#/components/responses/State'}, default: {$ref: '#/components/responses/Problem'}}}
+        '200': {$ref: '#/components/responses/StateAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    options: {tags: [node], operationId: checkReadiness, security: [], summary: The same for proxies that check with OPTIONS, responses: {'200': {$ref: '#/components/responses/StateAnswer'}, default: {$ref: '#/components/responses/ProblemAnswer'}}}
   /:
-    options: {tags: [node], operationId: checkRoot, summary: 'The same as `/readyz`, for proxies whose check has no path', responses: {'200': {$ref: '#/components/responses/State'}, default: {$ref: '#/components/responses/Problem'}}}
+    options: {tags: [node], operationId: checkRoot, security: [], summary: 'The same as `/readyz`, for proxies whose check has no path', responses: {'200': {$ref: '#/components/responses/StateAnswer'}, default: {$ref: '#/components/responses/ProblemAnswer'}}}
   /metrics:
     get:
       tags: [node]
@@ -68,41 +84,44 @@ paths:
       summary: Metrics for Prometheus
       responses:
         '200': {description: The text format of Prometheus, content: {text/plain: {schema: {type: string}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /openapi.yaml:
     get:
       tags: [node]
       operationId: getDescription
       summary: This text
       responses:
-        '200': {description: OpenAPI 3.0, content: {application/yaml: {schema: {type: object, required: [openapi, paths]}}, application/json: {schema: {type: object, required: [openapi, paths]}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/DescriptionAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /console/:
     get:
       tags: [node]
       operationId: getConsole
+      security: []
       summary: The web console
       responses:
         '200': {description: A page for browsers, content: {text/html: {schema: {type: string}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /problems/{code}:
     get:
       tags: [node]
       operationId: getProblem
+      security: []
       summary: Explain a problem type and its fix
       parameters: [{name: code, in: path, required: true, schema: {type: string}}]
       responses:
         '200': {description: The handbook's section, content: {text/plain: {schema: {type: string}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /alerts/{alert}:
     get:
       tags: [node]
       operationId: getAlert
+      security: []
       summary: Show the runbook for an alert
       parameters: [{name: alert, in: path, required: true, schema: {type: string}}]
       responses:
         '200': {description: The handbook's section, content: {text/plain: {schema: {type: string}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/status:
     get:
       tags: [node]
@@ -110,7 +129,7 @@ paths:
       summary: Show the cluster's status and troubles
       responses:
         '200': {description: As this node sees it, content: {application/json: {schema: {$ref: '#/components/schemas/ClusterStatus'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups:
     get:
       tags: [groups]
@@ -122,49 +141,50 @@ paths:
           content:
             application/json:
               schema: {type: object, required: [groups], properties: {groups: {type: array, items: {$ref: '#/components/schemas/GroupStatus'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     post:
       tags: [groups]
       operationId: createGroup
       summary: Create a group
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/GroupSpec'}}}}
       responses:
-        '200': {$ref: '#/components/responses/Group'}
-        '201': {$ref: '#/components/responses/Group'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/GroupAnswer'}
+        '201': {$ref: '#/components/responses/GroupAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [groups]
       operationId: getGroup
       summary: One group
       responses:
-        '200': {$ref: '#/components/responses/Group'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/GroupAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [groups]
       operationId: deleteGroup
       summary: Delete a group and all its data
-      parameters: [{$ref: '#/components/parameters/wait'}]
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
       responses:
-        '200': {$ref: '#/components/responses/Removal'}
-        '202': {$ref: '#/components/responses/Removal'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/RemovalAnswer'}
+        '202': {$ref: '#/components/responses/RemovalAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/health:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [groups]
       operationId: getGroupHealth
+      security: []
       summary: Check whether the group accepts updates through this node
       description: |
         For health checks of proxies. It needs no token and responds immediately from local state. A
         503 has the code that an update would be refused with.
       responses:
-        '200': {$ref: '#/components/responses/State'}
-        default: {$ref: '#/components/responses/Problem'}
-    options: {tags: [groups], operationId: checkGroupHealth, summary: The same for proxies that check with OPTIONS, responses: {'200': {$ref: '#/components/responses/State'}, default: {$ref: '#/components/responses/Problem'}}}
+        '200': {$ref: '#/components/responses/StateAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    options: {tags: [groups], operationId: checkGroupHealth, security: [], summary: The same for proxies that check with OPTIONS, responses: {'200': {$ref: '#/components/responses/StateAnswer'}, default: {$ref: '#/components/responses/ProblemAnswer'}}}
   /v1/groups/{group}/transactions:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [data]
       operationId: transact
@@ -180,20 +200,33 @@ paths:
         - {name: Idempotency-Key, in: header, schema: {type: string}, description: 'The transaction id, if the document has none'}
       requestBody:
         required: true
-        content:
-          application/json: {schema: {$ref: '#/components/schemas/Transaction'}}
-          application/x-ndjson: {schema: {type: string}}
+        content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}
+        x-other-content: {application/x-ndjson: {schema: {type: string, description: One Transaction on each line}}}
       responses:
         '200':
           description: 'The committed transaction, or the lines of a stream'
-          headers: {Lockstep-Revision: {$ref: '#/components/headers/Revision'}, Lockstep-Lag: {$ref: '#/components/headers/Lag'}}
-          content:
-            application/json: {schema: {$ref: '#/components/schemas/Outcome'}}
-            application/x-ndjson: {schema: {type: string}}
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+          x-other-content: {application/x-ndjson: {schema: {type: string, description: One Outcome or Problem on each line}}}
         '202': {description: 'The transaction has a hold and is prepared', content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/procedures/{procedure}:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: procedure, in: path, required: true, schema: {type: string}}]
+    post:
+      tags: [data]
+      operationId: callProcedure
+      summary: Call a procedure with its params as the body
+      description: 'The same as a transaction with `procedure` and `params`. `/v1/groups/{group}/openapi.yaml` has the types of each procedure.'
+      parameters: [{name: Idempotency-Key, in: header, schema: {type: string}, description: The transaction id}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: true}}}}
+      responses:
+        '200':
+          description: The committed transaction
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/transactions/{id}:
-    parameters: [{$ref: '#/components/parameters/group'}, {name: id, in: path, required: true, schema: {type: string}}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: id, in: path, required: true, schema: {type: string}}]
     get:
       tags: [data]
       operationId: getOutcome
@@ -201,9 +234,9 @@ paths:
       description: 'Returns 404 with `outcome` unknown if nothing is recorded. A proposal may still be in flight.'
       responses:
         '200': {description: 'Committed, aborted or pending; across groups also preparing or prepared', content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/transactions/{id}/commit:
-    parameters: [{$ref: '#/components/parameters/group'}, {name: id, in: path, required: true, schema: {type: string}}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: id, in: path, required: true, schema: {type: string}}]
     post:
       tags: [data]
       operationId: commitTransaction
@@ -211,9 +244,9 @@ paths:
       description: 'It may be repeated. If the transaction has aborted, the answer is 409 with `hold_expired`, `aborted_by_caller` or the code of a part.'
       responses:
         '200': {description: The committed transaction, content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/transactions/{id}/abort:
-    parameters: [{$ref: '#/components/parameters/group'}, {name: id, in: path, required: true, schema: {type: string}}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: id, in: path, required: true, schema: {type: string}}]
     post:
       tags: [data]
       operationId: abortTransaction
@@ -221,40 +254,30 @@ paths:
       description: 'It may be repeated. If the transaction has committed, the answer is 409 `already_committed`.'
       responses:
         '200': {description: The aborted transaction, content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/query:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [data]
       operationId: query
       summary: Run read-only steps at one consistent revision
       parameters:
-        - {$ref: '#/components/parameters/consistency'}
-        - {$ref: '#/components/parameters/min_revision'}
-        - {$ref: '#/components/parameters/at_revision'}
-        - {$ref: '#/components/parameters/max_lag_ms'}
+        - {$ref: '#/components/parameters/ConsistencyParam'}
+        - {$ref: '#/components/parameters/MinRevisionParam'}
+        - {$ref: '#/components/parameters/AtRevisionParam'}
+        - {$ref: '#/components/parameters/MaxLagMsParam'}
         - {name: explain, in: query, schema: {type: boolean}, description: Also report what each step read}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: 'Page size of the scan'}
-        - {$ref: '#/components/parameters/after'}
-      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 10000}, description: 'Page size of the scan'}
+        - {$ref: '#/components/parameters/AfterParam'}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/QueryDocument'}}}}
       responses:
         '200':
           description: The result
-          headers: {Lockstep-Revision: {$ref: '#/components/headers/Revision'}, Lockstep-Lag: {$ref: '#/components/headers/Lag'}}
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [revision, result]
-                properties:
-                  revision: {type: integer}
-                  result: {nullable: true}
-                  next: {type: string, description: 'Cursor for the next page; absent at the end'}
-                  truncated: {type: array, items: {type: string}, description: 'Steps whose scan reached its own `limit` while its range had more rows; absent if there are none'}
-                  explain: {type: object}
-        default: {$ref: '#/components/responses/Problem'}
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/QueryResult'}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/sql:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [data]
       operationId: sql
@@ -263,49 +286,26 @@ paths:
         The dialect is SQLite's. A JSON answer has at most 16 MiB. `Accept: application/x-ndjson` or `text/csv` streams a
         result of any length, with no deadline unless `timeout` is given. A stream that fails ends without its final chunk.
       parameters:
-        - {$ref: '#/components/parameters/consistency'}
-        - {$ref: '#/components/parameters/min_revision'}
-        - {$ref: '#/components/parameters/at_revision'}
-        - {$ref: '#/components/parameters/max_lag_ms'}
+        - {$ref: '#/components/parameters/ConsistencyParam'}
+        - {$ref: '#/components/parameters/MinRevisionParam'}
+        - {$ref: '#/components/parameters/AtRevisionParam'}
+        - {$ref: '#/components/parameters/MaxLagMsParam'}
         - {name: explain, in: query, schema: {type: boolean}, description: Return the plan instead of the rows}
         - {name: raw, in: query, schema: {type: boolean}, description: 'In CSV, put no apostrophe before text that a spreadsheet would run as a formula'}
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [sql]
-              properties:
-                sql: {type: string}
-                params: {description: 'A list for `?` and `$1`, or an object for `:name`'}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Statement'}}}}
       responses:
         '200':
           description: The result
-          headers: {Lockstep-Revision: {$ref: '#/components/headers/Revision'}, Lockstep-Lag: {$ref: '#/components/headers/Lag'}}
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [revision, columns, rows]
-                properties:
-                  revision: {type: integer}
-                  columns:
-                    type: array
-                    items:
-                      type: object
-                      required: [name, type]
-                      properties:
-                        name: {type: string}
-                        type: {type: string, enum: [bool, int, uint, double, string, bytes, timestamp, duration, json, any]}
-                  rows: {type: array, items: {type: array, items: {nullable: true}}}
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/StatementResult'}}}
+          x-other-content:
             application/x-ndjson:
               schema: {type: string, description: 'A line with `revision` and `columns`, an array for each row, then `{"complete":true,"rows":N}` or a problem'}
             text/csv:
               schema: {type: string, description: 'RFC 4180 with a header line. Null is an empty field. After a failure, the last line is an unclosed quote with the error'}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/tables/{table}/rows:
-    parameters: [{$ref: '#/components/parameters/group'}, {name: table, in: path, required: true, schema: {type: string}}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: table, in: path, required: true, schema: {type: string}}]
     get:
       tags: [data]
       operationId: getRows
@@ -318,27 +318,23 @@ paths:
         - {name: prefix, in: query, schema: {type: array, items: {type: string}}, description: 'One value per leading column of the sort order'}
         - {name: index, in: query, schema: {type: string}, description: 'The index to sort by; the primary key by default'}
         - {name: raw, in: query, schema: {type: boolean}, description: 'In CSV, put no apostrophe before text that a spreadsheet would run as a formula'}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
-        - {$ref: '#/components/parameters/after'}
-        - {$ref: '#/components/parameters/consistency'}
-        - {$ref: '#/components/parameters/min_revision'}
-        - {$ref: '#/components/parameters/at_revision'}
-        - {$ref: '#/components/parameters/max_lag_ms'}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 100}}
+        - {$ref: '#/components/parameters/AfterParam'}
+        - {$ref: '#/components/parameters/ConsistencyParam'}
+        - {$ref: '#/components/parameters/MinRevisionParam'}
+        - {$ref: '#/components/parameters/AtRevisionParam'}
+        - {$ref: '#/components/parameters/MaxLagMsParam'}
       responses:
         '200':
           description: 'The row with its `_revision`; or a page with `rows`, and `next` unless it is the last'
-          headers: {Lockstep-Revision: {$ref: '#/components/headers/Revision'}, Lockstep-Lag: {$ref: '#/components/headers/Lag'}}
-          content:
-            application/json:
-              schema:
-                anyOf:
-                  - {type: object, required: [_revision], properties: {_revision: {type: integer}}}
-                  - {type: object, required: [revision, rows], properties: {revision: {type: integer}, rows: {type: array, items: {type: object}}, next: {type: string}}}
-            application/x-ndjson: {schema: {type: string}}
-            text/csv: {schema: {type: string}}
-        default: {$ref: '#/components/responses/Problem'}
+          headers: {Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}, Lockstep-Lag: {$ref: '#/components/headers/LagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/RowOrPage'}}}
+          x-other-content:
+            application/x-ndjson: {schema: {type: string, description: One Row on each line}}
+            text/csv: {schema: {type: string, description: RFC 4180 with a header line}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/tables/{table}/imports:
-    parameters: [{$ref: '#/components/parameters/group'}, {name: table, in: path, required: true, schema: {type: string}}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: table, in: path, required: true, schema: {type: string}}]
     get:
       tags: [data]
       operationId: listImports
@@ -360,49 +356,62 @@ paths:
                       required: [id, position, inserted, updated, skipped, note, done, time]
                       properties:
                         id: {type: string}
-                        position: {type: integer}
-                        inserted: {type: integer}
-                        updated: {type: integer}
-                        skipped: {type: integer}
+                        position: {type: integer, format: int64}
+                        inserted: {type: integer, format: int64}
+                        updated: {type: integer, format: int64}
+                        skipped: {type: integer, format: int64}
                         note: {type: string}
                         done: {type: boolean}
                         time: {type: string, format: date-time, description: Of the last batch}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/schema:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [groups]
       operationId: getSchema
       summary: The schema, as JSON or YAML
       parameters:
         - {name: types, in: query, schema: {type: boolean, default: true}, description: 'With the types of procedures and the kept drops, under `derived`'}
-        - {$ref: '#/components/parameters/consistency'}
-        - {$ref: '#/components/parameters/min_revision'}
-        - {$ref: '#/components/parameters/at_revision'}
-        - {$ref: '#/components/parameters/max_lag_ms'}
+        - {$ref: '#/components/parameters/ConsistencyParam'}
+        - {$ref: '#/components/parameters/MinRevisionParam'}
+        - {$ref: '#/components/parameters/AtRevisionParam'}
+        - {$ref: '#/components/parameters/MaxLagMsParam'}
       responses:
         '200':
           description: 'The document, in a form that PUT accepts'
-          headers: {ETag: {$ref: '#/components/headers/ETag'}}
-          content: {application/json: {schema: {type: object}}, application/yaml: {schema: {type: object}}}
-        default: {$ref: '#/components/responses/Problem'}
+          headers: {ETag: {$ref: '#/components/headers/ETagHeader'}}
+          content: {application/json: {schema: {type: object, additionalProperties: true}}}
+          x-other-content: {application/yaml: {schema: {type: object, additionalProperties: true}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     put:
       tags: [groups]
       operationId: putSchema
       summary: Replace the schema and wait until the change is complete
       parameters:
-        - {$ref: '#/components/parameters/dry_run'}
-        - {$ref: '#/components/parameters/if_match'}
-        - {$ref: '#/components/parameters/if_none_match'}
-        - {name: language, in: query, schema: {type: integer, minimum: 1}, description: The language version to switch to}
+        - {$ref: '#/components/parameters/DryRunParam'}
+        - {$ref: '#/components/parameters/IfMatchParam'}
+        - {$ref: '#/components/parameters/IfNoneMatchParam'}
+        - {name: language, in: query, schema: {type: integer, format: int64, minimum: 1}, description: The language version to switch to}
         - {name: drops, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, dropping tables or columns fails with drops_data. By default they are dropped, and can be restored for a day'}
-      requestBody: {content: {application/json: {schema: {type: object}}, application/yaml: {schema: {type: object}}}}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, additionalProperties: true}}}
+        x-other-content: {application/yaml: {schema: {type: object, additionalProperties: true}}}
       responses:
-        '200': {$ref: '#/components/responses/SchemaResult'}
-        '201': {$ref: '#/components/responses/SchemaResult'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/SchemaResultAnswer'}
+        '201': {$ref: '#/components/responses/SchemaResultAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/openapi.yaml:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    get:
+      tags: [groups]
+      operationId: getGroupOpenAPI
+      summary: Describe the group's own procedures, with the types of its schema
+      responses:
+        '200': {$ref: '#/components/responses/DescriptionAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/schema/restore:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [groups]
       operationId: restoreDrop
@@ -411,22 +420,22 @@ paths:
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}, description: TABLE or TABLE.COLUMN}
         - {name: as, in: query, schema: {type: string}, description: A new name for the table or column}
-        - {name: revision, in: query, schema: {type: integer, minimum: 1}, description: 'The revision of the drop, if the name was dropped more than once'}
-        - {$ref: '#/components/parameters/if_match'}
+        - {name: revision, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'The revision of the drop, if the name was dropped more than once'}
+        - {$ref: '#/components/parameters/IfMatchParam'}
       responses:
-        '200': {$ref: '#/components/responses/SchemaResult'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/SchemaResultAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/verify:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [groups]
       operationId: verifyGroup
       summary: Compare all copies at one revision
       responses:
         '200': {description: Their digests, content: {application/json: {schema: {$ref: '#/components/schemas/VerifyReport'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/changes:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [data]
       operationId: followChanges
@@ -438,33 +447,39 @@ paths:
         - {name: follow, in: query, schema: {type: boolean, default: true}, description: 'If false, stop after the existing changes'}
         - {name: tables, in: query, schema: {type: string}, description: 'Only changes to these comma-separated tables. The caller must be allowed to read all their rows'}
         - {name: topics, in: query, schema: {type: string}, description: 'Only messages on these topics'}
+        - {name: access_token, in: query, schema: {type: string}, description: 'A session token, for EventSource, which can''t set the Authorization header. Other tokens are refused here'}
         - {name: where, in: query, schema: {type: string}, description: 'Only changes for which this expression over table, op, key, old and new is true. It may use columns of the tables in the feed'}
       responses:
         '200':
-          description: The feed
-          content: {text/event-stream: {schema: {type: string}}, application/x-ndjson: {schema: {type: string}}}
-        default: {$ref: '#/components/responses/Problem'}
+          description: The feed. The schema describes the data of one event, or one line
+          content:
+            text/event-stream: {schema: {$ref: '#/components/schemas/ChangeEvent'}}
+            application/x-ndjson: {schema: {$ref: '#/components/schemas/ChangeEvent'}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [topics]
       operationId: listTopics
       summary: The topics that the caller has a right to, with their consumers
       responses:
         '200': {description: The topics, content: {application/json: {schema: {type: object, required: [topics], properties: {topics: {type: array, items: {$ref: '#/components/schemas/Topic'}}}}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}]
     post:
       tags: [topics]
       operationId: appendMessages
       summary: Append a message, or many
       description: 'With `application/x-ndjson`, each line is a message. All are appended or none, up to 50,000 messages or 4 MiB. After `topic_full`, try again with a new Idempotency-Key.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/NewMessage'}}, application/x-ndjson: {schema: {type: string}}}}
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/NewMessage'}}}
+        x-other-content: {application/x-ndjson: {schema: {type: string, description: One NewMessage on each line}}}
       responses:
         '200': {description: The result, content: {application/json: {schema: {$ref: '#/components/schemas/Appended'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     get:
       tags: [topics]
       operationId: readMessages
@@ -472,256 +487,256 @@ paths:
       description: 'A stream that follows also has heartbeats with only a `revision`. A stream that fails ends with a problem document. To continue one, ask for the offset after the last message. If retention has deleted requested messages, the answer is 410 `compacted`.'
       parameters:
         - {name: from, in: query, schema: {type: string}, description: 'Start after this revision. 0 and start mean the oldest stored message. The default is end, or start with follow=false'}
-        - {name: offset, in: query, schema: {type: integer, minimum: 0}, description: Start at this message instead}
+        - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: Start at this message instead}
         - {name: follow, in: query, schema: {type: boolean, default: true}, description: 'If false, stop after the existing messages'}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: Stop after this many messages}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1}, description: Stop after this many messages}
       responses:
         '200': {description: One Message on each line, content: {application/x-ndjson: {schema: {type: string}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}]
     get:
       tags: [topics]
       operationId: listConsumers
       summary: A topic's consumers
       responses:
         '200': {description: The consumers, content: {application/json: {schema: {type: object, required: [consumers], properties: {consumers: {type: array, items: {$ref: '#/components/schemas/Consumer'}}}}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
     get:
       tags: [topics]
       operationId: getConsumer
       summary: A consumer's settings and progress
       responses:
-        '200': {$ref: '#/components/responses/Consumer'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/ConsumerAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     put:
       tags: [topics]
       operationId: putConsumer
       summary: Create a consumer, or replace its settings
       description: 'An existing consumer keeps its position; a `from` other than that of its creation or last seek is a conflict. Changes to push consumers also need the role operator.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/ConsumerSpec'}}}}
       responses:
-        '200': {$ref: '#/components/responses/Consumer'}
-        '201': {$ref: '#/components/responses/Consumer'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/ConsumerAnswer'}
+        '201': {$ref: '#/components/responses/ConsumerAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [topics]
       operationId: deleteConsumer
       summary: Delete a consumer
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
-        '200': {description: It is deleted, content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string}, revision: {type: integer}}}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {description: It is deleted, content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string}, revision: {type: integer, format: int64}}}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/receive:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
     post:
       tags: [topics]
       operationId: receiveMessages
       summary: Lease messages to a worker
       description: 'Waits until there is a message, for at most `wait` (0s by default, up to 5m). That time doesn''t count towards the request''s timeout. A node that stops answers early. A retry with the same Idempotency-Key returns the same deliveries.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, minimum: 1, maximum: 1000, default: 1}, wait: {$ref: '#/components/schemas/Duration'}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, format: int64, minimum: 1, maximum: 1000, description: 1 by default}, wait: {$ref: '#/components/schemas/Duration'}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
       responses:
         '200': {description: 'The messages, if any', content: {application/json: {schema: {type: object, required: [messages, lease], properties: {messages: {type: array, items: {$ref: '#/components/schemas/Message'}}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/ack:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
     post:
       tags: [topics]
       operationId: ackMessages
       summary: Acknowledge messages
       description: 'If some receipts are no longer valid, the others still take effect, and 409 `lease_lost` lists the lost ones.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}}}}}}
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Settled'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/SettledAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/retry:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
     post:
       tags: [topics]
       operationId: retryMessages
       summary: Give messages back for another attempt
       description: 'If some receipts are no longer valid, the others still take effect, and 409 `lease_lost` lists the lost ones.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}, after: {$ref: '#/components/schemas/Duration'}, reason: {type: string}, count: {type: boolean, default: true, description: 'If false, the delivery does not count towards attempts, and reason is not allowed'}}}}}}
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}, after: {$ref: '#/components/schemas/Duration'}, reason: {type: string}, count: {type: boolean, description: 'True by default. If false, the delivery does not count towards attempts, and reason is not allowed'}}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Settled'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/SettledAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/extend:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
     post:
       tags: [topics]
       operationId: extendLeases
       summary: Renew leases
       description: 'If some receipts are no longer valid, the others still take effect, and 409 `lease_lost` lists the lost ones.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [receipts], properties: {receipts: {$ref: '#/components/schemas/Receipts'}, lease: {$ref: '#/components/schemas/Duration'}}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Settled'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/SettledAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/pause:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
     post:
       tags: [topics]
       operationId: pauseConsumer
       summary: Stop deliveries
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
-        '200': {$ref: '#/components/responses/Consumer'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/ConsumerAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/resume:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
     post:
       tags: [topics]
       operationId: resumeConsumer
       summary: Continue deliveries
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
-        '200': {$ref: '#/components/responses/Consumer'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/ConsumerAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/seek:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
     post:
       tags: [topics]
       operationId: seekConsumer
       summary: Move a consumer to another position
       description: 'Earlier receipts become invalid.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {content: {application/json: {schema: {type: object, required: [from], properties: {from: {$ref: '#/components/schemas/TopicPosition'}}}}}}
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [from], properties: {from: {$ref: '#/components/schemas/TopicPosition'}}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Consumer'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/ConsumerAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/redrive:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/topic'}, {$ref: '#/components/parameters/consumer'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
     post:
       tags: [topics]
       operationId: redriveConsumer
       summary: Deliver a consumer's dead letters again
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, minimum: 1}}}}}}
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody: {content: {application/json: {schema: {type: object, properties: {max: {type: integer, format: int64, minimum: 1}}}}}}
       responses:
-        '200': {description: 'The result; repeat the request while `more` is true', content: {application/json: {schema: {type: object, required: [revision, count, more], properties: {revision: {type: integer}, count: {type: integer}, more: {type: boolean}}}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {description: 'The result; repeat the request while `more` is true', content: {application/json: {schema: {type: object, required: [revision, count, more], properties: {revision: {type: integer, format: int64}, count: {type: integer, format: int64}, more: {type: boolean}}}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/timers:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [timers]
       operationId: getTimers
       summary: The group's schedules, and counts of its delayed calls and expired rows
       responses:
-        '200': {$ref: '#/components/responses/Timers'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/TimersAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/timers/pause:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [timers]
       operationId: pauseTimers
       summary: Stop all schedules and delayed calls
       description: 'Rows still expire.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
-        '200': {$ref: '#/components/responses/Timers'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/TimersAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/timers/resume:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [timers]
       operationId: resumeTimers
       summary: Continue schedules and delayed calls
       description: 'A schedule that was paused by its name stays paused. Delayed calls that are overdue run at once, even with `skip_missed`.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {$ref: '#/components/requestBodies/Resume'}
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody: {$ref: '#/components/requestBodies/ResumeRequest'}
       responses:
-        '200': {$ref: '#/components/responses/Timers'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/TimersAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/schedules/{schedule}:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/schedule'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/ScheduleParam'}]
     get:
       tags: [timers]
       operationId: getSchedule
       summary: A schedule and its last runs
       responses:
-        '200': {$ref: '#/components/responses/Schedule'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/ScheduleAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/schedules/{schedule}/pause:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/schedule'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/ScheduleParam'}]
     post:
       tags: [timers]
       operationId: pauseSchedule
       summary: Stop a schedule
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
-        '200': {$ref: '#/components/responses/Schedule'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/ScheduleAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/schedules/{schedule}/resume:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/schedule'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/ScheduleParam'}]
     post:
       tags: [timers]
       operationId: resumeSchedule
       summary: Continue a schedule
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
-      requestBody: {$ref: '#/components/requestBodies/Resume'}
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
+      requestBody: {$ref: '#/components/requestBodies/ResumeRequest'}
       responses:
-        '200': {$ref: '#/components/responses/Schedule'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/ScheduleAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/schedules/{schedule}/retry:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/schedule'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/ScheduleParam'}]
     post:
       tags: [timers]
       operationId: retrySchedule
       summary: Give the last run new attempts
       description: 'The answer is `not_failed` unless that run has aborted.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
-        '200': {$ref: '#/components/responses/Schedule'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/ScheduleAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/later:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [timers]
       operationId: listDelayedCalls
       summary: Delayed calls in the order of their ids
       parameters:
         - {name: failed, in: query, schema: {type: boolean}, description: 'Only calls that have used up their attempts'}
-        - {$ref: '#/components/parameters/after'}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {$ref: '#/components/parameters/AfterParam'}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 100}}
       responses:
         '200': {description: 'A page; it is the last one if it has no `next`', content: {application/json: {schema: {type: object, required: [calls], properties: {calls: {type: array, items: {$ref: '#/components/schemas/DelayedCall'}}, next: {type: string}}}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/later/{call}:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/call'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/CallParam'}]
     get:
       tags: [timers]
       operationId: getDelayedCall
       summary: A delayed call
       responses:
         '200': {description: The call, content: {application/json: {schema: {$ref: '#/components/schemas/DelayedCall'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [timers]
       operationId: forgetDelayedCall
       summary: Delete a delayed call
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
-        '200': {$ref: '#/components/responses/CallChange'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/CallChangeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/later/{call}/retry:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/call'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/CallParam'}]
     post:
       tags: [timers]
       operationId: retryDelayedCall
       summary: Give a delayed call new attempts, beginning now
       description: 'The answer is `not_failed` unless the call has aborted.'
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}]
+      parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
-        '200': {$ref: '#/components/responses/CallChange'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/CallChangeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/export:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [groups]
       operationId: exportGroup
@@ -731,9 +746,9 @@ paths:
         - {name: follow, in: query, schema: {type: string}, description: 'How long to keep recording new entries, such as 30s'}
       responses:
         '200': {description: For lockstep replay, content: {application/vnd.lockstep.recording: {schema: {type: string, format: binary}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/history:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [groups]
       operationId: getHistory
@@ -741,9 +756,9 @@ paths:
       parameters: [{name: since, in: query, schema: {type: string}, description: 'A time, such as 2026-01-01T10:00:00Z, or an age, such as 1h30m'}]
       responses:
         '200': {description: 'One object per line; the header Lockstep-Missing names nodes that did not answer', content: {application/x-ndjson: {schema: {type: string}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/restore:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [recovery]
       operationId: restoreGroup
@@ -753,7 +768,7 @@ paths:
         - {name: from, in: query, schema: {type: string}, description: 'A group to fork, instead of a recording in the body'}
         - {name: at, in: query, schema: {type: string}, description: 'The last revision or time to restore; everything by default'}
         - {name: nodes, in: query, schema: {type: string}, description: 'Comma-separated names'}
-        - {name: copies, in: query, schema: {type: integer, minimum: 1}}
+        - {name: copies, in: query, schema: {type: integer, format: int64, minimum: 1}}
         - {name: by, in: query, schema: {type: string}, description: 'The requester, for the record'}
       requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
@@ -768,40 +783,40 @@ paths:
                     required: [recording, restored_revision, restored_time, transactions, digests]
                     properties:
                       recording: {type: string, description: 'The recorded group'}
-                      restored_revision: {type: integer}
+                      restored_revision: {type: integer, format: int64}
                       restored_time: {type: string, format: date-time}
-                      transactions: {type: integer, description: 'Executed again'}
-                      digests: {type: integer, description: 'Number of verified digests'}
-        default: {$ref: '#/components/responses/Problem'}
+                      transactions: {type: integer, format: int64, description: 'Executed again'}
+                      digests: {type: integer, format: int64, description: 'Number of verified digests'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/settings:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [groups]
       operationId: getSettings
       summary: 'Get all settings, including defaults'
       responses:
-        '200': {$ref: '#/components/responses/Settings'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/SettingsAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     put:
       tags: [groups]
       operationId: putSettings
       summary: Change the given settings; null resets one to its default
-      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: true}}}}
       responses:
-        '200': {$ref: '#/components/responses/Settings'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/SettingsAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/primary:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [groups]
       operationId: handOver
       summary: 'Hand over to another primary; requests wait meanwhile, and none is lost'
-      requestBody: {$ref: '#/components/requestBodies/NodeName'}
+      requestBody: {$ref: '#/components/requestBodies/NodeNameRequest'}
       responses:
         '200': {description: The check passed, content: {application/json: {schema: {$ref: '#/components/schemas/Handover'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/partitions:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [groups]
       operationId: listPartitions
@@ -812,48 +827,48 @@ paths:
           content:
             application/json:
               schema: {type: object, required: [partitions], properties: {partitions: {type: array, items: {$ref: '#/components/schemas/PartitionStatus'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     post:
       tags: [groups]
       operationId: addPartition
       summary: Add a copy on a node
-      parameters: [{$ref: '#/components/parameters/wait'}]
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionSpec'}}}}
       responses:
-        '200': {$ref: '#/components/responses/Partition'}
-        '201': {$ref: '#/components/responses/Partition'}
-        '202': {$ref: '#/components/responses/Partition'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/PartitionAnswer'}
+        '201': {$ref: '#/components/responses/PartitionAnswer'}
+        '202': {$ref: '#/components/responses/PartitionAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/partitions/{node}:
-    parameters: [{$ref: '#/components/parameters/group'}, {$ref: '#/components/parameters/node'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/NodeParam'}]
     get:
       tags: [groups]
       operationId: getPartition
       summary: One copy
       responses:
-        '200': {$ref: '#/components/responses/Partition'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/PartitionAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [groups]
       operationId: removePartition
       summary: Remove and wipe a copy
-      parameters: [{$ref: '#/components/parameters/wait'}]
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
       responses:
-        '200': {$ref: '#/components/responses/Removal'}
-        '202': {$ref: '#/components/responses/Removal'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/RemovalAnswer'}
+        '202': {$ref: '#/components/responses/RemovalAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/trust:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [recovery]
       operationId: trustCopy
       summary: Declare one copy correct if the copies differ and no majority agrees
-      requestBody: {$ref: '#/components/requestBodies/NodeName'}
+      requestBody: {$ref: '#/components/requestBodies/NodeNameRequest'}
       responses:
-        '200': {$ref: '#/components/responses/Group'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/GroupAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/skip:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     post:
       tags: [recovery]
       operationId: skipTransaction
@@ -862,12 +877,12 @@ paths:
         required: true
         content:
           application/json:
-            schema: {type: object, required: [revision, reason], properties: {revision: {type: integer}, reason: {type: string, description: Kept with the transaction's outcome}}}
+            schema: {type: object, required: [revision, reason], properties: {revision: {type: integer, format: int64}, reason: {type: string, description: Kept with the transaction's outcome}}}
       responses:
-        '200': {$ref: '#/components/responses/Group'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/GroupAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/repair:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [recovery]
       operationId: listMissingParts
@@ -881,7 +896,7 @@ paths:
                 type: object
                 required: [missing]
                 properties:
-                  more: {type: integer, description: How many are not listed}
+                  more: {type: integer, format: int64, description: How many are not listed}
                   searching: {type: boolean, description: Some groups have not answered yet}
                   missing:
                     type: array
@@ -889,13 +904,13 @@ paths:
                       type: object
                       required: [revision, id, coordinator, since, documents]
                       properties:
-                        revision: {type: integer, description: Of the lost prepare}
+                        revision: {type: integer, format: int64, description: Of the lost prepare}
                         id: {type: string}
                         caller: {type: string}
                         coordinator: {type: string}
                         since: {type: string, format: date-time}
                         documents: {type: array, items: {}, description: The group's parts as ordinary transactions}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     post:
       tags: [recovery]
       operationId: repairPart
@@ -904,7 +919,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {type: object, required: [revision], properties: {revision: {type: integer}, discard: {type: boolean}}}
+            schema: {type: object, required: [revision], properties: {revision: {type: integer, format: int64}, discard: {type: boolean}}}
       responses:
         '200':
           description: The part is no longer missing
@@ -916,18 +931,18 @@ paths:
                 properties:
                   id: {type: string}
                   status: {type: string, enum: [applied, discarded]}
-                  revision: {type: integer}
+                  revision: {type: integer, format: int64}
                   results: {type: array, items: {}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/recover:
-    parameters: [{$ref: '#/components/parameters/group'}]
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
     get:
       tags: [recovery]
       operationId: planRecovery
       summary: Plan the recovery of a group without a majority; changes nothing
       responses:
         '200': {description: The plan, content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryPlan'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     post:
       tags: [recovery]
       operationId: recoverGroup
@@ -935,7 +950,7 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryOrder'}}}}
       responses:
         '200': {description: The group accepts updates, content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryResult'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/nodes:
     get:
       tags: [nodes]
@@ -947,87 +962,87 @@ paths:
           content:
             application/json:
               schema: {type: object, required: [nodes], properties: {nodes: {type: array, items: {$ref: '#/components/schemas/Node'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/nodes/{node}:
-    parameters: [{$ref: '#/components/parameters/node'}]
+    parameters: [{$ref: '#/components/parameters/NodeParam'}]
     get:
       tags: [nodes]
       operationId: getNode
       summary: One node
       responses:
-        '200': {$ref: '#/components/responses/Node'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/NodeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     patch:
       tags: [nodes]
       operationId: changeNode
       summary: Change a node's labels or the group that it is reserved for
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/NodeChange'}}}}
       responses:
-        '200': {$ref: '#/components/responses/Node'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/NodeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [nodes]
       operationId: removeNode
       summary: Remove a node permanently
       parameters:
-        - {$ref: '#/components/parameters/wait'}
+        - {$ref: '#/components/parameters/WaitParam'}
         - {name: force, in: query, schema: {type: boolean}, description: 'Remove it even if it has copies, as long as no group loses its majority or its last copy'}
       responses:
-        '200': {$ref: '#/components/responses/Node'}
-        '202': {$ref: '#/components/responses/Node'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/NodeAnswer'}
+        '202': {$ref: '#/components/responses/NodeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/nodes/{node}/drain:
-    parameters: [{$ref: '#/components/parameters/node'}]
+    parameters: [{$ref: '#/components/parameters/NodeParam'}]
     post:
       tags: [nodes]
       operationId: drainNode
       summary: Take a node out of service
-      parameters: [{$ref: '#/components/parameters/wait'}]
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
       requestBody:
         content: {application/json: {schema: {type: object, properties: {partitions: {type: boolean, description: Also move its copies to other nodes}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Node'}
-        '202': {$ref: '#/components/responses/Node'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/NodeAnswer'}
+        '202': {$ref: '#/components/responses/NodeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/nodes/{node}/undrain:
-    parameters: [{$ref: '#/components/parameters/node'}]
+    parameters: [{$ref: '#/components/parameters/NodeParam'}]
     post:
       tags: [nodes]
       operationId: undrainNode
       summary: Return a node to service
-      parameters: [{$ref: '#/components/parameters/wait'}]
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
       responses:
-        '200': {$ref: '#/components/responses/Node'}
-        '202': {$ref: '#/components/responses/Node'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/NodeAnswer'}
+        '202': {$ref: '#/components/responses/NodeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/nodes/{node}/replace:
-    parameters: [{$ref: '#/components/parameters/node'}]
+    parameters: [{$ref: '#/components/parameters/NodeParam'}]
     post:
       tags: [nodes]
       operationId: replaceNode
       summary: 'Move all copies to another node, then remove this one'
-      parameters: [{$ref: '#/components/parameters/wait'}]
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [with], properties: {with: {type: string}}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Node'}
-        '202': {$ref: '#/components/responses/Node'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/NodeAnswer'}
+        '202': {$ref: '#/components/responses/NodeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tokens:
     get:
       tags: [nodes]
       operationId: listTokens
       summary: 'List the join tokens, without their secrets'
       responses:
-        '200': {$ref: '#/components/responses/Tokens'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/TokensAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     put:
       tags: [nodes]
       operationId: requireToken
       summary: Set whether nodes need a join token
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [required], properties: {required: {type: boolean}}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Tokens'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/TokensAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     post:
       tags: [nodes]
       operationId: createToken
@@ -1035,7 +1050,7 @@ paths:
       requestBody: {content: {application/json: {schema: {type: object, properties: {ttl: {type: string, description: 'How long the token is valid, such as 24h; unlimited by default'}}}}}}
       responses:
         '201': {description: 'The token, which is shown only once', content: {application/json: {schema: {$ref: '#/components/schemas/Token'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tokens/{id}:
     parameters: [{name: id, in: path, required: true, schema: {type: string}}]
     delete:
@@ -1044,31 +1059,31 @@ paths:
       summary: Revoke a join token; nodes that used it stay
       responses:
         '200': {description: Deleted, content: {application/json: {schema: {type: object, required: [id, status], properties: {id: {type: string}, status: {type: string}}}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/format:
     get:
       tags: [nodes]
       operationId: getFormat
       summary: The format that the cluster writes
       responses:
-        '200': {$ref: '#/components/responses/Format'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/FormatAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     put:
       tags: [nodes]
       operationId: putFormat
       summary: Raise the format after an upgrade; this is irreversible
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [version], properties: {version: {type: integer, minimum: 1}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [version], properties: {version: {type: integer, format: int64, minimum: 1}}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Format'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/FormatAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/auth:
     get:
       tags: [access]
       operationId: getAuthentication
       summary: Show the authentication mode and the caller
       responses:
-        '200': {$ref: '#/components/responses/Authentication'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/AuthenticationAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     put:
       tags: [access]
       operationId: putAuthentication
@@ -1076,8 +1091,25 @@ paths:
       description: Turning it on requires an admin token in the request.
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [enabled], properties: {enabled: {type: boolean}}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Authentication'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/AuthenticationAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/auth/session:
+    post:
+      tags: [access]
+      operationId: createSession
+      summary: Issue a short-lived token, such as for a browser
+      description: >-
+        The session token is used as a bearer token. It never has more rights than the caller, ends with the caller's token, and
+        can't issue sessions. The request is safe to repeat.
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/SessionSpec'}}}}
+      responses:
+        '200': {description: The session, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}
+        '400': {$ref: '#/components/responses/ProblemAnswer'}
+        '401': {$ref: '#/components/responses/ProblemAnswer'}
+        '403': {$ref: '#/components/responses/ProblemAnswer'}
+        '409': {$ref: '#/components/responses/ProblemAnswer'}
+        '503': {$ref: '#/components/responses/ProblemAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/auth/tokens:
     get:
       tags: [access]
@@ -1089,7 +1121,7 @@ paths:
           content:
             application/json:
               schema: {type: object, required: [enabled, tokens], properties: {enabled: {type: boolean}, tokens: {type: array, items: {$ref: '#/components/schemas/Caller'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     post:
       tags: [access]
       operationId: createCaller
@@ -1097,7 +1129,7 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CallerSpec'}}}}
       responses:
         '201': {description: 'The token, which is shown only once', content: {application/json: {schema: {$ref: '#/components/schemas/NewCaller'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/auth/tokens/{name}:
     parameters: [{name: name, in: path, required: true, schema: {type: string}, description: 'A caller, for all its tokens, or the id of one token'}]
     put:
@@ -1106,15 +1138,15 @@ paths:
       summary: Change a caller's per-node limits
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CallerLimits'}}}}
       responses:
-        '200': {$ref: '#/components/responses/AccessChange'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/AccessChangeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [access]
       operationId: revokeCaller
       summary: Revoke tokens; their transactions no longer commit
       responses:
-        '200': {$ref: '#/components/responses/AccessChange'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/AccessChangeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/roles:
     get:
       tags: [access]
@@ -1126,9 +1158,9 @@ paths:
           content:
             application/json:
               schema: {type: object, required: [builtin, roles], properties: {builtin: {type: array, items: {type: string}}, roles: {type: array, items: {$ref: '#/components/schemas/Role'}}}}
-        default: {$ref: '#/components/responses/Problem'}
-  /v1/roles/{role}:
-    parameters: [{name: role, in: path, required: true, schema: {type: string}}]
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/roles/{name}:
+    parameters: [{name: name, in: path, required: true, schema: {type: string}}]
     get:
       tags: [access]
       operationId: getRole
@@ -1136,40 +1168,44 @@ paths:
       responses:
         '200':
           description: 'The document, in a form that PUT accepts'
-          headers: {ETag: {$ref: '#/components/headers/ETag'}}
-          content: {application/json: {schema: {$ref: '#/components/schemas/Role'}}, application/yaml: {schema: {$ref: '#/components/schemas/Role'}}}
-        default: {$ref: '#/components/responses/Problem'}
+          headers: {ETag: {$ref: '#/components/headers/ETagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/Role'}}}
+          x-other-content: {application/yaml: {schema: {$ref: '#/components/schemas/Role'}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     put:
       tags: [access]
       operationId: putRole
       summary: Store a role, or only check it
-      parameters: [{$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/if_match'}, {$ref: '#/components/parameters/if_none_match'}]
-      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Role'}}, application/yaml: {schema: {$ref: '#/components/schemas/Role'}}}}
+      parameters: [{$ref: '#/components/parameters/DryRunParam'}, {$ref: '#/components/parameters/IfMatchParam'}, {$ref: '#/components/parameters/IfNoneMatchParam'}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/Role'}}}
+        x-other-content: {application/yaml: {schema: {$ref: '#/components/schemas/Role'}}}
       responses:
-        '200': {$ref: '#/components/responses/RoleResult'}
-        '201': {$ref: '#/components/responses/RoleResult'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/RoleResultAnswer'}
+        '201': {$ref: '#/components/responses/RoleResultAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [access]
       operationId: deleteRole
       summary: Delete a role
-      parameters: [{$ref: '#/components/parameters/if_match'}]
+      parameters: [{$ref: '#/components/parameters/IfMatchParam'}]
       responses:
-        '200': {$ref: '#/components/responses/AccessChange'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/AccessChangeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/audit:
     get:
       tags: [access]
       operationId: getAudit
       summary: Show the audit log
-      parameters: [{name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}}]
+      parameters: [{name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 10000}}]
       responses:
         '200':
           description: 'One document, or one line per action'
           content:
             application/json: {schema: {type: object, required: [actions], properties: {actions: {type: array, items: {$ref: '#/components/schemas/Action'}}, truncated: {type: array, items: {type: string}, description: 'Contains `actions` if older ones were omitted; otherwise absent'}}}}
-            application/x-ndjson: {schema: {type: string}}
-        default: {$ref: '#/components/responses/Problem'}
+          x-other-content: {application/x-ndjson: {schema: {type: string, description: One Action on each line}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/backups:
     get:
       tags: [groups]
@@ -1178,7 +1214,7 @@ paths:
       parameters: [{name: group, in: query, schema: {type: string}, description: 'Only this group, which may have been deleted'}]
       responses:
         '200': {description: The newest first, content: {application/json: {schema: {$ref: '#/components/schemas/BackupList'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/backups/{backup}/verify:
     parameters: [{name: backup, in: path, required: true, schema: {type: string}}]
     post:
@@ -1188,82 +1224,83 @@ paths:
       description: 'Returns 422 if the backup is damaged, or is encrypted and no node has its key. `lockstep backup verify` also replays it, on any machine.'
       responses:
         '200': {description: The backup is intact, content: {application/json: {schema: {$ref: '#/components/schemas/BackupCheck'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tasks:
     get:
       tags: [tasks]
       operationId: listTasks
       summary: The tasks of a group, or of all
-      parameters: [{$ref: '#/components/parameters/of_group'}]
+      parameters: [{$ref: '#/components/parameters/OfGroupParam'}]
       responses:
         '200':
           description: By group and name
           content:
             application/json:
               schema: {type: object, required: [tasks], properties: {tasks: {type: array, items: {$ref: '#/components/schemas/Task'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tasks/{task}:
-    parameters: [{$ref: '#/components/parameters/task'}]
+    parameters: [{$ref: '#/components/parameters/TaskParam'}]
     get:
       tags: [tasks]
       operationId: getTask
       summary: Show a task and its current and past holders
       parameters:
-        - {$ref: '#/components/parameters/of_group'}
-        - {name: after_epoch, in: query, schema: {type: integer, minimum: 0}, description: 'Wait for an assignment with a later epoch, or until the deadline. An epoch that the group has not reached waits for the next assignment'}
+        - {$ref: '#/components/parameters/OfGroupParam'}
+        - {name: after_epoch, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Wait for an assignment with a later epoch, or until the deadline. An epoch that the group has not reached waits for the next assignment'}
       responses:
-        '200': {$ref: '#/components/responses/Task'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/TaskAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     put:
       tags: [tasks]
       operationId: putTask
       summary: Define a task
-      parameters: [{$ref: '#/components/parameters/if_match'}, {$ref: '#/components/parameters/if_none_match'}]
+      parameters: [{$ref: '#/components/parameters/IfMatchParam'}, {$ref: '#/components/parameters/IfNoneMatchParam'}]
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: '#/components/schemas/TaskDefinition'}}, application/yaml: {schema: {$ref: '#/components/schemas/TaskDefinition'}}}
+        content: {application/json: {schema: {$ref: '#/components/schemas/TaskDefinition'}}}
+        x-other-content: {application/yaml: {schema: {$ref: '#/components/schemas/TaskDefinition'}}}
       responses:
-        '200': {$ref: '#/components/responses/Task'}
-        '201': {$ref: '#/components/responses/Task'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/TaskAnswer'}
+        '201': {$ref: '#/components/responses/TaskAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [tasks]
       operationId: deleteTask
       summary: Delete a task
-      parameters: [{$ref: '#/components/parameters/if_match'}]
+      parameters: [{$ref: '#/components/parameters/IfMatchParam'}]
       responses:
         '200': {description: Deleted, content: {application/json: {schema: {type: object, required: [task, deleted], properties: {task: {type: string}, deleted: {type: boolean}}}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tasks/{task}/release:
-    parameters: [{$ref: '#/components/parameters/task'}, {$ref: '#/components/parameters/of_group'}]
+    parameters: [{$ref: '#/components/parameters/TaskParam'}, {$ref: '#/components/parameters/OfGroupParam'}]
     post:
       tags: [tasks]
       operationId: releaseTask
       summary: Release a task
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [epoch], properties: {epoch: {type: integer, minimum: 1, description: The epoch under which the task is held}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [epoch], properties: {epoch: {type: integer, format: int64, minimum: 1, description: The epoch under which the task is held}}}}}}
       responses:
-        '200': {$ref: '#/components/responses/Task'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/TaskAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tasks/{task}/logs:
-    parameters: [{$ref: '#/components/parameters/task'}, {$ref: '#/components/parameters/of_group'}]
+    parameters: [{$ref: '#/components/parameters/TaskParam'}, {$ref: '#/components/parameters/OfGroupParam'}]
     get:
       tags: [tasks]
       operationId: getTaskLogs
       summary: Show the latest output of a task's command
       responses:
         '200': {description: The output on the holder, content: {application/json: {schema: {$ref: '#/components/schemas/TaskLogs'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/tasks/{task}/run:
-    parameters: [{$ref: '#/components/parameters/task'}, {$ref: '#/components/parameters/of_group'}]
+    parameters: [{$ref: '#/components/parameters/TaskParam'}, {$ref: '#/components/parameters/OfGroupParam'}]
     post:
       tags: [tasks]
       operationId: runTask
       summary: Run verify or backup now
-      parameters: [{$ref: '#/components/parameters/wait'}]
+      parameters: [{$ref: '#/components/parameters/WaitParam'}]
       responses:
         '200': {description: It has ended, content: {application/json: {schema: {$ref: '#/components/schemas/TaskRun'}}}}
         '202': {description: It is running, content: {application/json: {schema: {$ref: '#/components/schemas/TaskRun'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/policies:
     get:
       tags: [policies]
@@ -1275,9 +1312,9 @@ paths:
           content:
             application/json:
               schema: {type: object, required: [policies], properties: {policies: {type: array, items: {$ref: '#/components/schemas/Policy'}}, stale: {type: boolean}}}
-        default: {$ref: '#/components/responses/Problem'}
-  /v1/policies/{policy}:
-    parameters: [{name: policy, in: path, required: true, schema: {type: string}}]
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/policies/{name}:
+    parameters: [{name: name, in: path, required: true, schema: {type: string}}]
     get:
       tags: [policies]
       operationId: getPolicy
@@ -1285,27 +1322,31 @@ paths:
       responses:
         '200':
           description: 'The document, in a form that PUT accepts'
-          headers: {ETag: {$ref: '#/components/headers/ETag'}}
-          content: {application/json: {schema: {$ref: '#/components/schemas/Policy'}}, application/yaml: {schema: {$ref: '#/components/schemas/Policy'}}}
-        default: {$ref: '#/components/responses/Problem'}
+          headers: {ETag: {$ref: '#/components/headers/ETagHeader'}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/Policy'}}}
+          x-other-content: {application/yaml: {schema: {$ref: '#/components/schemas/Policy'}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     put:
       tags: [policies]
       operationId: putPolicy
       summary: Store a policy, or only check it
-      parameters: [{$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/if_match'}, {$ref: '#/components/parameters/if_none_match'}]
-      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Policy'}}, application/yaml: {schema: {$ref: '#/components/schemas/Policy'}}}}
+      parameters: [{$ref: '#/components/parameters/DryRunParam'}, {$ref: '#/components/parameters/IfMatchParam'}, {$ref: '#/components/parameters/IfNoneMatchParam'}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/Policy'}}}
+        x-other-content: {application/yaml: {schema: {$ref: '#/components/schemas/Policy'}}}
       responses:
-        '200': {$ref: '#/components/responses/PolicyResult'}
-        '201': {$ref: '#/components/responses/PolicyResult'}
-        default: {$ref: '#/components/responses/Problem'}
+        '200': {$ref: '#/components/responses/PolicyResultAnswer'}
+        '201': {$ref: '#/components/responses/PolicyResultAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
     delete:
       tags: [policies]
       operationId: deletePolicy
       summary: Delete a policy
-      parameters: [{$ref: '#/components/parameters/if_match'}]
+      parameters: [{$ref: '#/components/parameters/IfMatchParam'}]
       responses:
         '200': {description: Deleted, content: {application/json: {schema: {type: object, required: [policy, deleted], properties: {policy: {type: string}, deleted: {type: boolean}}}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/placements/explain:
     post:
       tags: [policies]
@@ -1321,40 +1362,46 @@ paths:
               properties:
                 group: {type: string}
                 task: {type: string}
-                nodes: {type: object, description: 'Hypothetical status fields, by node', additionalProperties: {type: object}}
+                nodes: {type: object, description: 'Hypothetical status fields, by node', additionalProperties: {type: object, additionalProperties: true}}
                 policy: {$ref: '#/components/schemas/Policy'}
       responses:
         '200': {description: Each candidate and the choice, content: {application/json: {schema: {$ref: '#/components/schemas/Explanation'}}}}
-        default: {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
 components:
+  securitySchemes:
+    bearer: {type: http, scheme: bearer, description: 'A token from `lockstep token create`, or a session token'}
   parameters:
-    group: {name: group, in: path, required: true, schema: {type: string}}
-    topic: {name: topic, in: path, required: true, schema: {type: string}}
-    consumer: {name: consumer, in: path, required: true, schema: {type: string}}
-    schedule: {name: schedule, in: path, required: true, schema: {type: string}}
-    call: {name: call, in: path, required: true, schema: {type: string}, description: 'The id of a delayed call, percent-encoded: a slash is %2F'}
-    idempotency_key: {name: Idempotency-Key, in: header, schema: {type: string}, description: 'A retry with the same key is executed only once'}
-    node: {name: node, in: path, required: true, schema: {type: string}}
-    task: {name: task, in: path, required: true, schema: {type: string}}
-    of_group: {name: group, in: query, schema: {type: string}, description: 'Needed for tasks that every group has: primary, verify, backup'}
-    wait: {name: wait, in: query, schema: {type: boolean, default: true}, description: 'If false, respond immediately with 202 and a Location to poll'}
-    dry_run: {name: dry_run, in: query, schema: {type: boolean}, description: 'Only check the document'}
-    if_none_match: {name: If-None-Match, in: header, schema: {type: string, enum: ['*']}, description: 'Only create; 412 if the resource exists'}
-    if_match: {name: If-Match, in: header, schema: {type: string}, description: 'The ETag of the version to replace; 412 if it is no longer current'}
-    consistency: {name: consistency, in: query, schema: {type: string, enum: [linearizable, session, bounded, local], default: linearizable}}
-    at_revision: {name: at_revision, in: query, schema: {type: integer, minimum: 1}, description: 'Read the state at this revision. If it is older than the change feed: 410 `compacted` with the earliest available `revision`'}
-    min_revision: {name: min_revision, in: query, schema: {type: integer, minimum: 0}, description: 'For session: the revision that the copy must have'}
-    max_lag_ms: {name: max_lag_ms, in: query, schema: {type: integer, minimum: 0}, description: 'For bounded: how stale the response may be'}
-    after: {name: after, in: query, schema: {type: string}, description: '`next` from the previous page'}
+    GroupParam: {name: group, in: path, required: true, schema: {type: string}}
+    TopicParam: {name: topic, in: path, required: true, schema: {type: string}}
+    ConsumerParam: {name: consumer, in: path, required: true, schema: {type: string}}
+    ScheduleParam: {name: schedule, in: path, required: true, schema: {type: string}}
+    CallParam: {name: call, in: path, required: true, schema: {type: string}, description: 'The id of a delayed call, percent-encoded: a slash is %2F'}
+    IdempotencyKeyParam: {name: Idempotency-Key, in: header, schema: {type: string}, description: 'A retry with the same key is executed only once'}
+    NodeParam: {name: node, in: path, required: true, schema: {type: string}}
+    TaskParam: {name: task, in: path, required: true, schema: {type: string}}
+    OfGroupParam: {name: group, in: query, schema: {type: string}, description: 'Needed for tasks that every group has: primary, verify, backup'}
+    WaitParam: {name: wait, in: query, schema: {type: boolean, default: true}, description: 'If false, respond immediately with 202 and a Location to poll'}
+    DryRunParam: {name: dry_run, in: query, schema: {type: boolean}, description: 'Only check the document'}
+    IfNoneMatchParam: {name: If-None-Match, in: header, schema: {type: string, enum: ['*']}, description: 'Only create; 412 if the resource exists'}
+    IfMatchParam: {name: If-Match, in: header, schema: {type: string}, description: 'The ETag of the version to replace; 412 if it is no longer current'}
+    ConsistencyParam: {name: consistency, in: query, schema: {type: string, enum: [linearizable, session, bounded, local], default: linearizable}}
+    AtRevisionParam: {name: at_revision, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'Read the state at this revision. If it is older than the change feed: 410 `compacted` with the earliest available `revision`'}
+    MinRevisionParam: {name: min_revision, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'For session: the revision that the copy must have'}
+    MaxLagMsParam: {name: max_lag_ms, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'For bounded: how stale the response may be'}
+    AfterParam: {name: after, in: query, schema: {type: string}, description: '`next` from the previous page'}
   headers:
-    Revision: {description: The revision that the answer reflects, schema: {type: integer}}
-    Lag: {description: Last known number of revisions that this copy is behind the primary, schema: {type: integer}}
-    ETag: {description: The version, schema: {type: string}}
+    RevisionHeader: {description: The revision that the answer reflects, schema: {type: integer, format: int64}}
+    LagHeader: {description: Last known number of revisions that this copy is behind the primary, schema: {type: integer, format: int64}}
+    ETagHeader: {description: The version, schema: {type: string}}
   requestBodies:
-    Resume: {content: {application/json: {schema: {type: object, properties: {skip_missed: {type: boolean, description: 'Count the runs of schedules that are due by now as missed'}}}}}}
-    NodeName: {required: true, content: {application/json: {schema: {type: object, required: [node], properties: {node: {type: string}}}}}}
+    ResumeRequest: {content: {application/json: {schema: {type: object, properties: {skip_missed: {type: boolean, description: 'Count the runs of schedules that are due by now as missed'}}}}}}
+    NodeNameRequest: {required: true, content: {application/json: {schema: {type: object, required: [node], properties: {node: {type: string}}}}}}
   responses:
-    Authentication:
+    DescriptionAnswer:
+      description: OpenAPI 3.0
+      content: {application/yaml: {schema: {description: The document. Some generated clients parse it and others return its text}}}
+      x-other-content: {application/json: {schema: {type: object, additionalProperties: true}}}
+    AuthenticationAnswer:
       description: The authentication mode and the caller
       content:
         application/json:
@@ -1366,37 +1413,37 @@ components:
               caller: {$ref: '#/components/schemas/Caller'}
               admins: {type: array, items: {type: string}}
               pending: {type: array, items: {type: string}}
-    AccessChange:
+    AccessChangeAnswer:
       description: The result
       content: {application/json: {schema: {$ref: '#/components/schemas/CallersResult'}}}
-    RoleResult:
+    RoleResultAnswer:
       description: The result
       content: {application/json: {schema: {$ref: '#/components/schemas/RoleResult'}}}
-    Problem: {description: A refusal, content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
-    Consumer: {description: The consumer, content: {application/json: {schema: {$ref: '#/components/schemas/Consumer'}}}}
-    Timers: {description: The timers, content: {application/json: {schema: {$ref: '#/components/schemas/Timers'}}}}
-    Schedule: {description: The schedule, content: {application/json: {schema: {$ref: '#/components/schemas/Schedule'}}}}
-    CallChange: {description: The result, content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string, enum: [pending, forgotten]}, revision: {type: integer}}}}}}
-    Settled: {description: All receipts were valid, content: {application/json: {schema: {type: object, required: [revision, count], properties: {revision: {type: integer}, count: {type: integer}}}}}}
-    State: {description: The check passed, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
-    Group: {description: The group, content: {application/json: {schema: {$ref: '#/components/schemas/GroupStatus'}}}}
-    Partition: {description: The copy, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionStatus'}}}}
-    Removal: {description: Progress of the removal, content: {application/json: {schema: {$ref: '#/components/schemas/Removal'}}}}
-    Settings: {description: All settings, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
-    Node: {description: The node, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
-    Format: {description: The format, content: {application/json: {schema: {$ref: '#/components/schemas/Format'}}}}
-    Tokens: {description: The tokens without their secrets, content: {application/json: {schema: {$ref: '#/components/schemas/TokenList'}}}}
-    Task: {description: The task, headers: {ETag: {$ref: '#/components/headers/ETag'}}, content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
-    PolicyResult: {description: The result, headers: {ETag: {$ref: '#/components/headers/ETag'}}, content: {application/json: {schema: {$ref: '#/components/schemas/PolicyResult'}}}}
-    SchemaResult:
+    ProblemAnswer: {description: A refusal, content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+    ConsumerAnswer: {description: The consumer, content: {application/json: {schema: {$ref: '#/components/schemas/Consumer'}}}}
+    TimersAnswer: {description: The timers, content: {application/json: {schema: {$ref: '#/components/schemas/Timers'}}}}
+    ScheduleAnswer: {description: The schedule, content: {application/json: {schema: {$ref: '#/components/schemas/Schedule'}}}}
+    CallChangeAnswer: {description: The result, content: {application/json: {schema: {type: object, required: [status, revision], properties: {status: {type: string, enum: [pending, forgotten]}, revision: {type: integer, format: int64}}}}}}
+    SettledAnswer: {description: All receipts were valid, content: {application/json: {schema: {type: object, required: [revision, count], properties: {revision: {type: integer, format: int64}, count: {type: integer, format: int64}}}}}}
+    StateAnswer: {description: The check passed, content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}}
+    GroupAnswer: {description: The group, content: {application/json: {schema: {$ref: '#/components/schemas/GroupStatus'}}}}
+    PartitionAnswer: {description: The copy, content: {application/json: {schema: {$ref: '#/components/schemas/PartitionStatus'}}}}
+    RemovalAnswer: {description: Progress of the removal, content: {application/json: {schema: {$ref: '#/components/schemas/Removal'}}}}
+    SettingsAnswer: {description: All settings, content: {application/json: {schema: {$ref: '#/components/schemas/Settings'}}}}
+    NodeAnswer: {description: The node, content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}}
+    FormatAnswer: {description: The format, content: {application/json: {schema: {$ref: '#/components/schemas/Format'}}}}
+    TokensAnswer: {description: The tokens without their secrets, content: {application/json: {schema: {$ref: '#/components/schemas/TokenList'}}}}
+    TaskAnswer: {description: The task, headers: {ETag: {$ref: '#/components/headers/ETagHeader'}}, content: {application/json: {schema: {$ref: '#/components/schemas/Task'}}}}
+    PolicyResultAnswer: {description: The result, headers: {ETag: {$ref: '#/components/headers/ETagHeader'}}, content: {application/json: {schema: {$ref: '#/components/schemas/PolicyResult'}}}}
+    SchemaResultAnswer:
       description: The result
-      headers: {ETag: {$ref: '#/components/headers/ETag'}}
+      headers: {ETag: {$ref: '#/components/headers/ETagHeader'}}
       content:
         application/json:
           schema:
             type: object
             required: [group, version, created, changed, dry_run]
-            properties: {group: {type: string}, version: {type: integer}, created: {type: boolean}, changed: {type: boolean}, dry_run: {type: boolean}, plan: {$ref: '#/components/schemas/SchemaPlan'}}
+            properties: {group: {type: string}, version: {type: integer, format: int64}, created: {type: boolean}, changed: {type: boolean}, dry_run: {type: boolean}, plan: {$ref: '#/components/schemas/SchemaPlan'}}
   schemas:
     Problem:
       type: object
@@ -1405,28 +1452,28 @@ components:
       properties:
         type: {type: string, description: /problems/ and the code's kind}
         title: {type: string}
-        status: {type: integer}
+        status: {type: integer, format: int64}
         detail: {type: string, description: For people; it may change}
         code: {type: string, description: 'For programs: a server code, or the code of an abort'}
         outcome: {type: string, enum: [not_applied, applied, unknown]}
         retryable: {type: boolean}
-        retry_after_ms: {type: integer}
+        retry_after_ms: {type: integer, format: int64}
         limit: {type: string, enum: [rate, concurrency, max_bytes, cost], description: 'The limit that the caller has reached'}
         caller: {type: string, description: The caller that the limit belongs to}
         opens_at: {type: string, format: date-time, description: When the group accepts such requests again}
         window: {type: string}
         id: {type: string, description: The transaction id}
-        revision: {type: integer}
+        revision: {type: integer, format: int64}
         group: {type: string}
-        part: {type: integer, description: The index of the part that failed}
+        part: {type: integer, format: int64, description: The index of the part that failed}
         step: {type: string, description: The step that aborted}
         receipts: {type: array, items: {type: string}, description: Those whose leases were lost}
-        explain: {type: object}
+        explain: {type: object, additionalProperties: true}
         errors:
           type: array
           description: Places in the input
           items: {type: object, required: [pointer, detail], properties: {pointer: {type: string}, detail: {type: string}, snippet: {type: string}}}
-        rows_broken: {type: integer, description: Rows that break the schema}
+        rows_broken: {type: integer, format: int64, description: Rows that break the schema}
         plan: {$ref: '#/components/schemas/SchemaPlan'}
         dropping: {$ref: '#/components/schemas/Dropping'}
         schema_change: {$ref: '#/components/schemas/SchemaChange'}
@@ -1437,9 +1484,10 @@ components:
       properties:
         id: {type: string, description: 'Ensures that the transaction is executed once, however often it is sent; not for queries'}
         procedure: {type: string}
-        params: {type: object}
-        steps: {type: array, items: {type: object}}
+        params: {type: object, additionalProperties: true}
+        steps: {type: array, items: {type: object, additionalProperties: true}}
         return: {}
+        types: {$ref: '#/components/schemas/ParamTypes'}
         parts: {type: array, minItems: 1, maxItems: 32, items: {$ref: '#/components/schemas/Part'}, description: 'All of them happen or none; needs format 4; not for streams'}
         hold: {type: string, description: 'Only prepare the parts, and abort them after this time, such as 30s; at most 5m; needs a role that writes or calls procedures in the group of each part'}
         import: {$ref: '#/components/schemas/ImportBatch'}
@@ -1452,9 +1500,90 @@ components:
           required: [table]
           properties:
             table: {type: string}
-            run: {type: integer, description: 'The number of the latest run continues it; the next number starts a new run'}
-            rows: {type: integer, minimum: 0, maximum: 1000}
+            run: {type: integer, format: int64, description: 'The number of the latest run continues it; the next number starts a new run'}
+            rows: {type: integer, format: int64, minimum: 0, maximum: 1000}
             skip_failed: {type: boolean, description: 'Pass rows whose call aborts, instead of stopping at the first one'}
+    QueryDocument:
+      type: object
+      description: A procedure of the schema with its params, or ad hoc steps. It only reads.
+      properties:
+        procedure: {type: string}
+        params: {type: object, additionalProperties: true}
+        steps: {type: array, items: {type: object, additionalProperties: true}}
+        return: {}
+        types: {$ref: '#/components/schemas/ParamTypes'}
+    ParamTypes:
+      type: object
+      additionalProperties: true
+      description: 'The types of params of ad hoc steps, such as {"at": "timestamp", "lines": [{"id": "int"}]}. Other params get their type from their value.'
+    QueryResult:
+      type: object
+      required: [revision, result]
+      properties:
+        revision: {type: integer, format: int64}
+        result: {nullable: true}
+        next: {type: string, description: 'Cursor for the next page; absent at the end'}
+        truncated: {type: array, items: {type: string}, description: 'Steps whose scan reached its own `limit` while its range had more rows; absent if there are none'}
+        explain: {type: object, additionalProperties: true}
+    Statement:
+      type: object
+      required: [sql]
+      properties:
+        sql: {type: string}
+        params: {description: 'A list for `?` and `$1`, or an object for `:name`'}
+    StatementResult:
+      type: object
+      required: [revision, columns, rows]
+      properties:
+        revision: {type: integer, format: int64}
+        columns:
+          type: array
+          items:
+            type: object
+            required: [name, type]
+            properties:
+              name: {type: string}
+              type: {type: string, enum: [bool, int, uint, double, string, bytes, timestamp, duration, json, any]}
+        rows: {type: array, items: {type: array, items: {nullable: true}}}
+    RowOrPage:
+      description: 'A row if the request has `key`, and otherwise a page. Only a row has `_revision`.'
+      anyOf: [{$ref: '#/components/schemas/Row'}, {$ref: '#/components/schemas/Page'}]
+    Row:
+      type: object
+      description: The columns of a row by name.
+      required: [_revision]
+      properties:
+        _revision: {type: integer, format: int64, description: The revision that wrote it last}
+      additionalProperties: true
+    Page:
+      type: object
+      required: [revision, rows]
+      properties:
+        revision: {type: integer, format: int64}
+        rows: {type: array, items: {$ref: '#/components/schemas/Row'}}
+        next: {type: string, description: 'Cursor for the next page; absent at the end'}
+    ChangeEvent:
+      type: object
+      description: 'The effects of a committed transaction. A heartbeat has only `revision`. A Problem instead of an event ends the feed.'
+      required: [revision]
+      properties:
+        revision: {type: integer, format: int64}
+        id: {type: string, description: The transaction id}
+        time: {type: string, format: date-time}
+        changes: {type: array, items: {$ref: '#/components/schemas/RowChange'}}
+        emitted: {type: array, items: {type: object, required: [topic, value], properties: {topic: {type: string}, value: {nullable: true}}}}
+        tables: {type: array, items: {type: string}, description: The tables that the feed includes}
+        messages: {type: boolean, description: The feed includes messages}
+    RowChange:
+      type: object
+      required: [table, op, key]
+      properties:
+        table: {type: string}
+        op: {type: string, enum: [insert, update, delete]}
+        key: {type: array, items: {}}
+        old: {type: object, additionalProperties: true}
+        new: {type: object, additionalProperties: true}
+        renamed_from: {type: string, description: 'The table''s old name, while that works'}
     ImportBatch:
       type: object
       description: >-
@@ -1466,11 +1595,11 @@ components:
         table: {type: string}
         columns: {type: array, items: {type: string}, description: The columns of rows that are arrays}
         rows: {type: array, maxItems: 5000, items: {}, description: "Arrays or objects. Null counts as missing if the column can't be null."}
-        existing: {type: string, enum: [reject, skip, update], default: reject, description: 'update sets the given columns and keeps the others'}
+        existing: {type: string, enum: [reject, skip, update], description: 'The default is reject; update sets the given columns and keeps the others'}
         dry_run: {type: boolean}
         id: {type: string, description: The name under which the progress is recorded}
-        from: {type: integer, description: 'The recorded position, 0 at first; any other aborts with conflict'}
-        to: {type: integer, description: The new position}
+        from: {type: integer, format: int64, description: 'The recorded position, 0 at first; any other aborts with conflict'}
+        to: {type: integer, format: int64, description: The new position}
         note: {type: string, maxLength: 8192, description: Stored with the position}
         done: {type: boolean, description: This is the last batch}
     Part:
@@ -1480,10 +1609,10 @@ components:
       properties:
         group: {type: string}
         procedure: {type: string}
-        params: {type: object}
-        steps: {type: array, items: {type: object}}
+        params: {type: object, additionalProperties: true}
+        steps: {type: array, items: {type: object, additionalProperties: true}}
         return: {}
-        types: {type: object}
+        types: {$ref: '#/components/schemas/ParamTypes'}
         as: {type: string, description: Names the result}
         with: {type: object, additionalProperties: {type: string}, description: Params as expressions over the results of earlier parts}
         barrier: {type: boolean, description: 'Instead of steps: holds back all writes to the group, for a consistent backup; needs the role admin'}
@@ -1508,13 +1637,13 @@ components:
       properties:
         id: {type: string}
         group: {type: string}
-        revision: {type: integer}
+        revision: {type: integer, format: int64}
         status: {type: string, enum: [committed, aborted, pending, preparing, prepared]}
         expires: {type: string, format: date-time, description: The end of the hold}
         parts:
           type: array
-          items: {type: object, required: [group], properties: {group: {type: string}, as: {type: string}, revision: {type: integer}, result: {nullable: true}}}
-        part: {type: integer, description: The index of the part that aborted}
+          items: {type: object, required: [group], properties: {group: {type: string}, as: {type: string}, revision: {type: integer, format: int64}, result: {nullable: true}}}
+        part: {type: integer, format: int64, description: The index of the part that aborted}
         time: {type: string, format: date-time}
         result: {nullable: true, description: Set for a commit}
         code: {type: string, description: Set for an abort}
@@ -1529,10 +1658,10 @@ components:
         replace_after: {type: string}
         heartbeat: {type: string}
         heartbeat_timeout: {type: string}
-        heartbeat_retries: {type: integer}
+        heartbeat_retries: {type: integer, format: int64}
         key_retention: {type: string, description: How long the outcomes of client-supplied ids are kept}
-        timers_per_second: {type: integer, description: The most delayed calls and runs of schedules}
-        update_windows: {type: array, items: {type: object}}
+        timers_per_second: {type: integer, format: int64, description: The most delayed calls and runs of schedules}
+        update_windows: {type: array, items: {type: object, additionalProperties: true}}
     Policy:
       type: object
       description: 'Requirements and preferences for placing a task.'
@@ -1542,14 +1671,14 @@ components:
         task: {type: string}
         groups: {type: string}
         require: {type: array, items: {type: string}}
-        prefer: {type: array, items: {type: object, required: [expr], properties: {expr: {type: string}, weight: {type: number}}}}
+        prefer: {type: array, items: {type: object, required: [expr], properties: {expr: {type: string}, weight: {type: number, format: double}}}}
         hold: {type: string}
-        margin: {type: number}
-        priority: {type: integer}
-        count: {type: integer}
+        margin: {type: number, format: double}
+        priority: {type: integer, format: int64}
+        count: {type: integer, format: int64}
         schedule: {type: string}
         enabled: {type: boolean}
-        version: {type: integer, description: In lists}
+        version: {type: integer, format: int64, description: In lists}
         warnings: {type: array, items: {type: string}}
         problem: {type: string, description: Why the node can't use the policy}
     Caller:
@@ -1561,10 +1690,10 @@ components:
         name: {type: string}
         roles: {type: array, items: {type: string}}
         certificate: {type: boolean, description: 'The caller uses client certificates with this name instead of a token'}
-        rate: {type: integer, description: 'Requests and stream lines per second and node; unlimited if absent'}
-        concurrency: {type: integer, description: 'Requests in flight per node, and lines in flight per stream; unlimited if absent'}
-        max_bytes: {type: integer, description: 'Largest request body or stream line; the general limit applies if absent'}
-        cost: {type: integer, description: 'Cost units of transactions and queries per second and node (one transaction may use 1000000); unlimited if absent'}
+        rate: {type: integer, format: int64, description: 'Requests and stream lines per second and node; unlimited if absent'}
+        concurrency: {type: integer, format: int64, description: 'Requests in flight per node, and lines in flight per stream; unlimited if absent'}
+        max_bytes: {type: integer, format: int64, description: 'Largest request body or stream line; the general limit applies if absent'}
+        cost: {type: integer, format: int64, description: 'Cost units of transactions and queries per second and node (one transaction may use 1000000); unlimited if absent'}
         made: {type: string, format: date-time}
         expires: {type: string, format: date-time}
         expired: {type: boolean}
@@ -1576,18 +1705,18 @@ components:
         roles: {type: array, items: {type: string}, description: 'ROLE, or ROLE@GROUP for one group'}
         expires: {type: string, description: 'Lifetime, such as 90d, 12h or 30m; unlimited by default'}
         certificate: {type: boolean}
-        rate: {type: integer, minimum: 0}
-        concurrency: {type: integer, minimum: 0}
-        max_bytes: {type: integer, minimum: 0}
-        cost: {type: integer, minimum: 0}
+        rate: {type: integer, format: int64, minimum: 0}
+        concurrency: {type: integer, format: int64, minimum: 0}
+        max_bytes: {type: integer, format: int64, minimum: 0}
+        cost: {type: integer, format: int64, minimum: 0}
     CallerLimits:
       type: object
       description: 'Only the given limits change; 0 removes a limit.'
       properties:
-        rate: {type: integer, minimum: 0}
-        concurrency: {type: integer, minimum: 0}
-        max_bytes: {type: integer, minimum: 0}
-        cost: {type: integer, minimum: 0}
+        rate: {type: integer, format: int64, minimum: 0}
+        concurrency: {type: integer, format: int64, minimum: 0}
+        max_bytes: {type: integer, format: int64, minimum: 0}
+        cost: {type: integer, format: int64, minimum: 0}
     NewCaller:
       type: object
       required: [id, name, roles, made, status]
@@ -1597,15 +1726,28 @@ components:
         name: {type: string}
         roles: {type: array, items: {type: string}}
         certificate: {type: boolean}
-        rate: {type: integer}
-        concurrency: {type: integer}
-        max_bytes: {type: integer}
-        cost: {type: integer}
+        rate: {type: integer, format: int64}
+        concurrency: {type: integer, format: int64}
+        max_bytes: {type: integer, format: int64}
+        cost: {type: integer, format: int64}
         made: {type: string, format: date-time}
         expires: {type: string, format: date-time}
         expired: {type: boolean}
         status: {type: string}
         pending: {type: array, items: {type: string}}
+    SessionSpec:
+      type: object
+      properties:
+        role: {type: string, description: 'Limits the session to this role; by default it has all rights of the caller'}
+        expires: {type: string, description: 'Lifetime; 10m by default, at most 12h'}
+    Session:
+      type: object
+      required: [token, caller, expires]
+      properties:
+        token: {type: string}
+        caller: {type: string}
+        role: {type: string}
+        expires: {type: string, format: date-time}
     CallersResult:
       type: object
       required: [status]
@@ -1614,14 +1756,35 @@ components:
         pending: {type: array, items: {type: string}, description: 'Groups whose logs do not have it yet'}
     Role:
       type: object
+      description: 'What the holders of a role may do. In its lists, * stands for all procedures, tables or topics.'
       required: [role]
-      properties: {role: {type: string}}
+      properties:
+        role: {type: string}
+        group: {type: string, description: 'A name, or a pattern in which * stands for any text; all groups by default'}
+        call: {type: array, items: {$ref: '#/components/schemas/Rule'}}
+        read: {type: array, items: {$ref: '#/components/schemas/Rule'}}
+        write: {type: array, items: {$ref: '#/components/schemas/Rule'}}
+        emit: {type: array, items: {type: string}}
+        append: {type: array, items: {type: string}}
+        consume: {type: array, items: {$ref: '#/components/schemas/Rule'}}
+    Rule:
+      description: 'The name of a procedure, table or topic, or an object that narrows the right.'
+      oneOf: [{type: string}, {$ref: '#/components/schemas/DetailedRule'}]
+    DetailedRule:
+      type: object
+      properties:
+        procedure: {type: string, description: In `call`}
+        table: {type: string, description: In `read` and `write`}
+        topic: {type: string, description: In `read` and `consume`}
+        consumer: {type: string, description: In `consume`}
+        when: {type: string, description: A condition on the params or the row}
+        rows: {type: object, additionalProperties: {type: string}, description: 'In `call`: conditions on rows, by table'}
     RoleResult:
       type: object
       required: [role, version, created, changed, dry_run, document]
       properties:
         role: {type: string}
-        version: {type: integer}
+        version: {type: integer, format: int64}
         created: {type: boolean}
         changed: {type: boolean}
         dry_run: {type: boolean}
@@ -1634,7 +1797,7 @@ components:
       description: 'An entry of the audit log.'
       required: [number, time, caller, from, node, action, status, request]
       properties:
-        number: {type: integer}
+        number: {type: integer, format: int64}
         time: {type: string, format: date-time}
         caller: {type: string, description: 'Empty if anonymous'}
         token: {type: string}
@@ -1643,12 +1806,12 @@ components:
         action: {type: string}
         group: {type: string}
         target: {type: string}
-        status: {type: integer, description: 'The HTTP status, or 0 if the node stopped before it responded'}
+        status: {type: integer, format: int64, description: 'The HTTP status, or 0 if the node stopped before it responded'}
         detail: {type: string}
         request: {type: string}
     Duration: {type: string, description: 'Such as 500ms, 30s or 7d'}
     Receipts: {type: array, maxItems: 1000, items: {type: string}}
-    TopicPosition: {description: 'The start, the end, or the messages after a revision', oneOf: [{type: string, enum: [start, end]}, {type: integer, minimum: 0}]}
+    TopicPosition: {description: 'The start, the end, or the messages after a revision', oneOf: [{type: string, enum: [start, end]}, {type: integer, format: int64, minimum: 0}]}
     NewMessage:
       type: object
       required: [value]
@@ -1661,34 +1824,34 @@ components:
       type: object
       required: [revision, appended, duplicates]
       properties:
-        revision: {type: integer}
-        appended: {type: integer}
-        duplicates: {type: integer}
-        first_offset: {type: integer}
+        revision: {type: integer, format: int64}
+        appended: {type: integer, format: int64}
+        duplicates: {type: integer, format: int64}
+        first_offset: {type: integer, format: int64}
         id: {type: string, description: 'Of a single message'}
     Message:
       type: object
       required: [id, offset, revision, value, time]
       properties:
         id: {type: string}
-        offset: {type: integer}
-        revision: {type: integer}
+        offset: {type: integer, format: int64}
+        revision: {type: integer, format: int64}
         key: {type: string}
         value: {nullable: true}
         time: {type: string, format: date-time}
-        dead: {type: object, properties: {topic: {type: string}, consumer: {type: string}, attempts: {type: integer}, reason: {type: string}}, description: 'Where a dead letter comes from'}
+        dead: {type: object, properties: {topic: {type: string}, consumer: {type: string}, attempts: {type: integer, format: int64}, reason: {type: string}}, description: 'Where a dead letter comes from'}
         receipt: {type: string, description: 'Of this delivery; only from receive'}
-        attempt: {type: integer, description: 'From 1; only from receive'}
+        attempt: {type: integer, format: int64, description: 'From 1; only from receive'}
     Topic:
       type: object
       required: [name, messages, bytes, max_size, first_offset, next_offset, consumers]
       properties:
         name: {type: string}
-        messages: {type: integer}
-        bytes: {type: integer}
-        max_size: {type: integer}
-        first_offset: {type: integer}
-        next_offset: {type: integer}
+        messages: {type: integer, format: int64}
+        bytes: {type: integer, format: int64}
+        max_size: {type: integer, format: int64}
+        first_offset: {type: integer, format: int64}
+        next_offset: {type: integer, format: int64}
         oldest: {type: string, format: date-time}
         consumers: {type: array, items: {$ref: '#/components/schemas/Consumer'}}
     Push:
@@ -1708,15 +1871,15 @@ components:
           type: object
           required: [pending, failed, made]
           properties:
-            pending: {type: integer}
-            failed: {type: integer, description: 'Calls that have used up their attempts'}
-            made: {type: integer, description: 'Calls that have committed since the group began'}
+            pending: {type: integer, format: int64}
+            failed: {type: integer, format: int64, description: 'Calls that have used up their attempts'}
+            made: {type: integer, format: int64, description: 'Calls that have committed since the group began'}
             next: {type: string, format: date-time, description: 'When the first pending call is due'}
         expiry:
           type: object
           required: [removed, tables]
           properties:
-            removed: {type: integer, description: 'Expired rows that were removed since the group began'}
+            removed: {type: integer, format: int64, description: 'Expired rows that were removed since the group began'}
             tables: {type: array, items: {type: object, required: [name], properties: {name: {type: string}, next: {type: string, format: date-time, description: 'When its first row expires'}}}}
     Schedule:
       type: object
@@ -1732,9 +1895,9 @@ components:
         all_paused: {type: boolean, description: 'All timers of the group are paused'}
         next: {type: string, format: date-time, description: 'The next due time, or the next attempt of an unfinished run. It is in the past if the schedule is behind.'}
         unreadable: {type: string, description: 'Why this node cannot compute `next`'}
-        committed: {type: integer}
-        failed: {type: integer, description: 'Runs that have used up their attempts'}
-        missed: {type: integer}
+        committed: {type: integer, format: int64}
+        failed: {type: integer, format: int64, description: 'Runs that have used up their attempts'}
+        missed: {type: integer, format: int64}
         runs: {type: array, description: 'The last ten, newest first', items: {$ref: '#/components/schemas/ScheduleRun'}}
     ScheduleRun:
       type: object
@@ -1742,11 +1905,11 @@ components:
       properties:
         due: {type: string, format: date-time}
         outcome: {type: string, enum: [committed, failed, missed, retrying, pending]}
-        missed: {type: integer, description: 'How many runs were missed in a row; `due` is that of the last one'}
+        missed: {type: integer, format: int64, description: 'How many runs were missed in a row; `due` is that of the last one'}
         time: {type: string, format: date-time, description: 'Of the last attempt'}
-        revision: {type: integer}
+        revision: {type: integer, format: int64}
         next: {type: string, format: date-time, description: 'The next attempt'}
-        aborted: {type: integer, description: 'Attempts that have aborted'}
+        aborted: {type: integer, format: int64, description: 'Attempts that have aborted'}
         error: {$ref: '#/components/schemas/CallFailure'}
     DelayedCall:
       type: object
@@ -1757,10 +1920,10 @@ components:
         procedure: {type: string}
         params: {type: object, additionalProperties: true}
         due: {type: string, format: date-time}
-        attempts: {type: integer, description: 'How many attempts it gets'}
-        revision: {type: integer, description: 'Of the transaction that asked for the call'}
+        attempts: {type: integer, format: int64, description: 'How many attempts it gets'}
+        revision: {type: integer, format: int64, description: 'Of the transaction that asked for the call'}
         next: {type: string, format: date-time, description: 'The next attempt'}
-        aborted: {type: integer, description: 'Attempts that have aborted'}
+        aborted: {type: integer, format: int64, description: 'Attempts that have aborted'}
         error: {$ref: '#/components/schemas/CallFailure'}
     CallFailure:
       type: object
@@ -1774,9 +1937,9 @@ components:
       type: object
       properties:
         from: {$ref: '#/components/schemas/TopicPosition'}
-        mode: {type: string, enum: [ordered, shared], default: shared}
+        mode: {type: string, enum: [ordered, shared], description: The default is shared}
         lease: {$ref: '#/components/schemas/Duration'}
-        attempts: {type: integer, description: 'By default 5 with dead_letters, and otherwise unlimited'}
+        attempts: {type: integer, format: int64, description: 'By default 5 with dead_letters, and otherwise unlimited'}
         dead_letters: {type: string, description: 'A declared topic'}
         filter: {type: string, description: 'An expression over value and key'}
         push: {$ref: '#/components/schemas/Push'}
@@ -1788,16 +1951,16 @@ components:
         topic: {type: string}
         mode: {type: string, enum: [ordered, shared]}
         lease: {$ref: '#/components/schemas/Duration'}
-        attempts: {type: integer}
+        attempts: {type: integer, format: int64}
         dead_letters: {type: string}
         filter: {type: string}
         push: {$ref: '#/components/schemas/Push'}
         paused: {type: boolean}
-        waiting: {type: integer, description: 'Includes delayed messages, and those that the filter has not seen yet'}
-        leased: {type: integer}
-        acknowledged: {type: integer}
-        redelivered: {type: integer}
-        dead: {type: integer}
+        waiting: {type: integer, format: int64, description: 'Includes delayed messages, and those that the filter has not seen yet'}
+        leased: {type: integer, format: int64}
+        acknowledged: {type: integer, format: int64}
+        redelivered: {type: integer, format: int64}
+        dead: {type: integer, format: int64}
         oldest: {type: string, format: date-time, description: 'When the first unacknowledged message became due'}
         last_error: {type: string}
     ClusterStatus:
@@ -1819,8 +1982,8 @@ components:
       description: 'The format of the cluster''s logs and data.'
       required: [version, newest]
       properties:
-        version: {type: integer}
-        newest: {type: integer, description: 'The latest format that all nodes support'}
+        version: {type: integer, format: int64}
+        newest: {type: integer, format: int64, description: 'The latest format that all nodes support'}
         pending: {type: array, items: {type: string}, description: 'Groups that still write an earlier one'}
     NodeStatus:
       type: object
@@ -1834,15 +1997,15 @@ components:
         reason: {type: string, description: 'Explains `status`. `code` is the short form, and `since` is when the status changed'}
         code: {type: string}
         since: {type: string, format: date-time}
-        heartbeat_age_ms: {type: integer, description: 'Time since the last heartbeat'}
+        heartbeat_age_ms: {type: integer, format: int64, description: 'Time since the last heartbeat'}
         labels: {type: object, additionalProperties: {type: string}}
         os: {type: string}
         arch: {type: string}
-        uptime_seconds: {type: integer}
-        cpu: {type: number, description: '`cpu`, `memory_free` and `disk_free` are fractions; absent if unknown'}
-        memory_free: {type: number}
-        disk_free: {type: number}
-        clock_ahead_ms: {type: integer, description: 'How far its clock is ahead of the time that the nodes agree on; absent if unknown'}
+        uptime_seconds: {type: integer, format: int64}
+        cpu: {type: number, format: double, description: '`cpu`, `memory_free` and `disk_free` are fractions; absent if unknown'}
+        memory_free: {type: number, format: double}
+        disk_free: {type: number, format: double}
+        clock_ahead_ms: {type: integer, format: int64, description: 'How far its clock is ahead of the time that the nodes agree on; absent if unknown'}
         disk_low: {type: boolean, description: 'The node lacks the disk space to accept writes'}
         dedicated: {type: string, description: 'The group that the node is reserved for, if any'}
         holds: {type: array, items: {type: string}, description: 'The tasks that the node holds, as group/task'}
@@ -1863,13 +2026,13 @@ components:
       properties:
         name: {type: string}
         primary: {type: string, description: 'A node''s name; empty while there is none'}
-        revision: {type: integer}
-        incarnation: {type: integer, description: 'How often the group was rebuilt from one of its copies'}
-        schema_version: {type: integer}
-        key_window_seconds: {type: integer}
-        time_ahead_ms: {type: integer, description: 'How far the time of the group (`tx.now`) is ahead of the clocks of the nodes, if at all'}
+        revision: {type: integer, format: int64}
+        incarnation: {type: integer, format: int64, description: 'How often the group was rebuilt from one of its copies'}
+        schema_version: {type: integer, format: int64}
+        key_window_seconds: {type: integer, format: int64}
+        time_ahead_ms: {type: integer, format: int64, description: 'How far the time of the group (`tx.now`) is ahead of the clocks of the nodes, if at all'}
         durability: {type: string}
-        tolerates: {type: integer, description: 'How many arbitrary members can fail now without stopping updates; -1 if updates have already stopped because the group has no majority, no primary or no disk space, or is held'}
+        tolerates: {type: integer, format: int64, description: 'How many arbitrary members can fail now without stopping updates; -1 if updates have already stopped because the group has no majority, no primary or no disk space, or is held'}
         held: {type: string, description: 'If set, why the group accepts no changes and what to do'}
         fault: {$ref: '#/components/schemas/GroupFault'}
         full: {type: array, items: {type: string}, description: 'Nodes with a copy and a nearly full disk, if there are enough of them to block writes'}
@@ -1888,7 +2051,7 @@ components:
       required: [id, revision, reason, nodes]
       properties:
         id: {type: string, description: 'The transaction id; empty for other log entries'}
-        revision: {type: integer}
+        revision: {type: integer, format: int64}
         reason: {type: string}
         nodes: {type: array, items: {type: string}, description: 'Nodes whose copies are stuck'}
     PartitionStatus:
@@ -1899,8 +2062,8 @@ components:
         node: {type: string}
         role: {type: string}
         status: {type: string}
-        revision: {type: integer}
-        lag: {type: integer}
+        revision: {type: integer, format: int64}
+        lag: {type: integer, format: int64}
         kind: {type: string, description: 'Data or witness. A witness votes but has no data'}
         votes: {type: boolean, description: 'The copy counts towards majorities: it has joined and was not replaced'}
         leaving: {type: boolean, description: 'The copy is being removed and wiped'}
@@ -1913,8 +2076,8 @@ components:
       description: 'How far a joining copy has caught up.'
       required: [revision, of]
       properties:
-        revision: {type: integer, description: 'The revision of the copy; `of` is that of the primary'}
-        of: {type: integer}
+        revision: {type: integer, format: int64, description: 'The revision of the copy; `of` is that of the primary'}
+        of: {type: integer, format: int64}
     Divergence:
       type: object
       description: 'How a copy was found to differ from the majority.'
@@ -1923,9 +2086,9 @@ components:
         found: {type: string, format: date-time}
         kind: {type: string, description: 'The digest that showed it: running or content'}
         reason: {type: string}
-        equal_revision: {type: integer, description: 'The last revision at which the copy was known to be equal, or 0. It differed at `revision`'}
-        revision: {type: integer}
-        replica: {type: integer, description: 'The replica id; the rebuilt copy gets a new one'}
+        equal_revision: {type: integer, format: int64, description: 'The last revision at which the copy was known to be equal, or 0. It differed at `revision`'}
+        revision: {type: integer, format: int64}
+        replica: {type: integer, format: int64, description: 'The replica id; the rebuilt copy gets a new one'}
         evidence: {type: string, description: 'File on the node'}
     CatalogStatus:
       type: object
@@ -1936,7 +2099,7 @@ components:
         reason: {type: string}
         voters: {type: array, items: {type: string}, description: 'The nodes that vote on it, and `away` those of them that do not answer'}
         away: {type: array, items: {type: string}}
-        incarnation: {type: integer, description: 'How often the catalog was rebuilt from one copy. `recoveries` has the details'}
+        incarnation: {type: integer, format: int64, description: 'How often the catalog was rebuilt from one copy. `recoveries` has the details'}
         recoveries: {type: array, items: {$ref: '#/components/schemas/Recovered'}}
     Recovered:
       type: object
@@ -1946,7 +2109,7 @@ components:
         time: {type: string, format: date-time}
         by: {type: string}
         node: {type: string, description: '`node` and `revision` identify the copy that the group was rebuilt from'}
-        revision: {type: integer}
+        revision: {type: integer, format: int64}
         backup: {type: string, description: 'The recording that the group was restored from'}
         may_be_lost: {type: array, items: {$ref: '#/components/schemas/LostRevisions'}}
     LostRevisions:
@@ -1955,8 +2118,8 @@ components:
       required: [node, from, to]
       properties:
         node: {type: string}
-        from: {type: integer}
-        to: {type: integer}
+        from: {type: integer, format: int64}
+        to: {type: integer, format: int64}
     TaskBrief:
       type: object
       description: 'A task and its holder.'
@@ -1964,7 +2127,7 @@ components:
       properties:
         task: {type: string}
         holder: {type: string, description: 'Empty: nobody'}
-        epoch: {type: integer}
+        epoch: {type: integer, format: int64}
         since: {type: string, format: date-time}
         reason: {type: string}
         why: {type: string}
@@ -1976,7 +2139,7 @@ components:
         group: {type: string}
         task: {type: string}
         refused: {type: boolean, description: 'The node''s configuration forbids the task. Otherwise `times` counts consecutive failures of its command or webhook'}
-        times: {type: integer}
+        times: {type: integer, format: int64}
         why: {type: string}
     Trouble:
       type: object
@@ -1995,12 +2158,12 @@ components:
       description: 'A schema change in progress. Clients do not see the new schema yet.'
       required: [change, version, state, started, rows_done]
       properties:
-        change: {type: integer, description: 'Its number in the group'}
-        version: {type: integer, description: 'The version of the schema that is still current'}
+        change: {type: integer, format: int64, description: 'Its number in the group'}
+        version: {type: integer, format: int64, description: 'The version of the schema that is still current'}
         state: {type: string, description: 'Building, built or failed'}
         started: {type: string, description: 'RFC 3339'}
-        rows_done: {type: integer, description: 'Rows scanned so far. `rows_total` is an estimate, or 0 while the rows are being counted'}
-        rows_total: {type: integer}
+        rows_done: {type: integer, format: int64, description: 'Rows scanned so far. `rows_total` is an estimate, or 0 while the rows are being counted'}
+        rows_total: {type: integer, format: int64}
     SchemaPlan:
       type: object
       description: 'The effects of a schema document by path, such as tables.accounts.columns.limit or procedures.transfer.'
@@ -2024,15 +2187,15 @@ components:
       required: [place, rows, all]
       properties:
         place: {type: string}
-        rows: {type: integer, description: 'Affected rows that were counted'}
+        rows: {type: integer, format: int64, description: 'Affected rows that were counted'}
         all: {type: boolean, description: 'The count is complete'}
     Dropping:
       type: object
       description: 'Details about a schema that would drop data.'
       required: [schema, revision, log_from_start]
       properties:
-        schema: {type: integer, description: 'The current schema version. Send it as If-Match to drop no more than the plan lists'}
-        revision: {type: integer, description: 'The current revision, which still has the data'}
+        schema: {type: integer, format: int64, description: 'The current schema version. Send it as If-Match to drop no more than the plan lists'}
+        revision: {type: integer, format: int64, description: 'The current revision, which still has the data'}
         log_from_start: {type: boolean, description: 'The copy''s log has the whole history, so `lockstep group fork` can restore any revision'}
         kept: {type: boolean, description: '`lockstep schema restore` can bring the data back for a day'}
     SchemaPass:
@@ -2042,7 +2205,7 @@ components:
       properties:
         table: {type: string}
         for: {type: array, items: {type: string}, description: 'The new indexes and checks'}
-        rows: {type: integer, description: 'Rows that were scanned'}
+        rows: {type: integer, format: int64, description: 'Rows that were scanned'}
         all: {type: boolean, description: 'The whole table was scanned'}
     Node:
       type: object
@@ -2079,9 +2242,9 @@ components:
       properties:
         name: {type: string}
         nodes: {type: array, items: {type: string}}
-        copies: {type: integer}
+        copies: {type: integer, format: int64}
         labels: {type: object, additionalProperties: {type: string}}
-        settings: {type: object}
+        settings: {type: object, additionalProperties: true}
     PartitionSpec:
       type: object
       description: 'A copy to add.'
@@ -2106,13 +2269,13 @@ components:
       properties:
         name: {type: string}
         primary: {type: string, description: 'A node''s name; empty while there is none'}
-        revision: {type: integer}
-        incarnation: {type: integer, description: 'How often the group was rebuilt from one of its copies'}
-        schema_version: {type: integer}
-        key_window_seconds: {type: integer}
-        time_ahead_ms: {type: integer, description: 'How far the time of the group (`tx.now`) is ahead of the clocks of the nodes, if at all'}
+        revision: {type: integer, format: int64}
+        incarnation: {type: integer, format: int64, description: 'How often the group was rebuilt from one of its copies'}
+        schema_version: {type: integer, format: int64}
+        key_window_seconds: {type: integer, format: int64}
+        time_ahead_ms: {type: integer, format: int64, description: 'How far the time of the group (`tx.now`) is ahead of the clocks of the nodes, if at all'}
         durability: {type: string}
-        tolerates: {type: integer, description: 'How many arbitrary members can fail now without stopping updates; -1 if updates have already stopped because the group has no majority, no primary or no disk space, or is held'}
+        tolerates: {type: integer, format: int64, description: 'How many arbitrary members can fail now without stopping updates; -1 if updates have already stopped because the group has no majority, no primary or no disk space, or is held'}
         held: {type: string, description: 'If set, why the group accepts no changes and what to do'}
         fault: {$ref: '#/components/schemas/GroupFault'}
         full: {type: array, items: {type: string}, description: 'Nodes with a copy and a nearly full disk, if there are enough of them to block writes'}
@@ -2127,14 +2290,14 @@ components:
         tasks: {type: array, items: {$ref: '#/components/schemas/TaskBrief'}, description: 'A limited number of tasks that have or need a holder'}
         from: {type: string, description: 'The previous primary'}
         changed: {type: boolean, description: 'False if the node was already primary'}
-        pause_ms: {type: number, description: 'How long the group''s transactions waited, in milliseconds'}
+        pause_ms: {type: number, format: double, description: 'How long the group''s transactions waited, in milliseconds'}
     VerifyReport:
       type: object
       description: 'Compares a group''s copies at one revision.'
       required: [group, revision, equal, partitions]
       properties:
         group: {type: string}
-        revision: {type: integer}
+        revision: {type: integer, format: int64}
         equal: {type: boolean}
         partitions: {type: array, items: {$ref: '#/components/schemas/VerifiedCopy'}}
     VerifiedCopy:
@@ -2143,7 +2306,7 @@ components:
       required: [node, revision]
       properties:
         node: {type: string}
-        revision: {type: integer}
+        revision: {type: integer, format: int64}
         digest: {type: string}
         error: {type: string}
     RecoveryPlan:
@@ -2154,8 +2317,8 @@ components:
         group: {type: string}
         token: {type: string, description: 'Identifies the plan. Sending it back executes the plan, unless the facts have changed'}
         node: {type: string, description: 'The node with the copy to rebuild from: the reachable one that would win an election'}
-        revision: {type: integer, description: 'The applied revision of that copy. `unapplied` counts its later log entries, which are applied first'}
-        unapplied: {type: integer}
+        revision: {type: integer, format: int64, description: 'The applied revision of that copy. `unapplied` counts its later log entries, which are applied first'}
+        unapplied: {type: integer, format: int64}
         copies: {type: array, items: {$ref: '#/components/schemas/SurvivingCopy'}, description: 'All copies. Unavailable ones have their last known state'}
         may_be_lost: {type: array, items: {$ref: '#/components/schemas/LostRevisions'}, description: 'Revisions that only unavailable copies are known to have'}
         warnings: {type: array, items: {type: string}, description: 'Warnings for the operator'}
@@ -2167,9 +2330,9 @@ components:
         node: {type: string}
         status: {type: string, description: 'Available, unavailable, diverged, replaced (while its node was down, so it lacks later updates) or none (it has no data)'}
         kind: {type: string}
-        revision: {type: integer}
-        last_term: {type: integer, description: '`last_term` and `last_index` identify its last log entry'}
-        last_index: {type: integer}
+        revision: {type: integer, format: int64}
+        last_term: {type: integer, format: int64, description: '`last_term` and `last_index` identify its last log entry'}
+        last_index: {type: integer, format: int64}
         last_heard: {type: string, format: date-time, description: 'The last contact with an unavailable copy'}
     RecoveryOrder:
       type: object
@@ -2186,8 +2349,8 @@ components:
         group: {type: string}
         status: {type: string, description: 'Recovered, or recovering'}
         node: {type: string}
-        incarnation: {type: integer, description: 'How often the group was rebuilt. Each recovery skips a million revisions'}
-        revision: {type: integer}
+        incarnation: {type: integer, format: int64, description: 'How often the group was rebuilt. Each recovery skips a million revisions'}
+        revision: {type: integer, format: int64}
     TokenList:
       type: object
       description: 'The join tokens without their secrets.'
@@ -2224,12 +2387,12 @@ components:
         kind: {type: string, description: 'Application, push, or the name of a task that every group has'}
         status: {type: string, description: 'Assigned or unassigned'}
         holder: {type: string, description: 'A node; empty if unassigned'}
-        epoch: {type: integer, description: 'The epoch of the last assignment, or 0 if there was none'}
+        epoch: {type: integer, format: int64, description: 'The epoch of the last assignment, or 0 if there was none'}
         since: {type: string, format: date-time, description: '`since`, `reason` and `why` describe the last assignment'}
         reason: {type: string}
         why: {type: string}
         holders: {type: array, items: {$ref: '#/components/schemas/TaskHolder'}, description: 'The slots of a task with several holders'}
-        version: {type: integer, description: '`version` and the definition are set for application tasks'}
+        version: {type: integer, format: int64, description: '`version` and the definition are set for application tasks'}
         labels: {type: object, additionalProperties: {type: string}}
         payload: {description: 'Any JSON, for use by the application'}
         run: {type: array, items: {type: string}, description: 'A command and its arguments, which the node''s configuration must allow. `webhook` is the alternative. With neither, the application watches who holds the task'}
@@ -2260,10 +2423,10 @@ components:
         name: {type: string}
         group: {type: string}
         time: {type: string, format: date-time}
-        bytes: {type: integer}
+        bytes: {type: integer, format: int64}
         log: {type: boolean, description: 'A log that can restore any time since the previous backup. It requires that backup'}
         cluster: {type: string, description: 'The cluster that created it. If absent, no cluster deletes it'}
-        shard: {type: integer, description: 'Identifies the group''s log in that cluster. A recreated group has a different one'}
+        shard: {type: integer, format: int64, description: 'Identifies the group''s log in that cluster. A recreated group has a different one'}
         place: {type: string, description: 'A folder of the node, or s3://BUCKET/PREFIX'}
         node: {type: string, description: 'A node that has it'}
     BackupPlace:
@@ -2284,10 +2447,10 @@ components:
         node: {type: string, description: 'The node that read it'}
         group: {type: string}
         log: {type: boolean}
-        from: {type: integer, description: '`from` and `to` are revisions; `time` belongs to the last one'}
-        to: {type: integer}
+        from: {type: integer, format: int64, description: '`from` and `to` are revisions; `time` belongs to the last one'}
+        to: {type: integer, format: int64}
         time: {type: string, format: date-time}
-        transactions: {type: integer}
+        transactions: {type: integer, format: int64}
     TaskHolder:
       type: object
       description: 'One slot of a task with several holders.'
@@ -2295,7 +2458,7 @@ components:
       properties:
         slot: {type: string, description: 'Its name in the log and in expect_task: task, task#2 …'}
         holder: {type: string}
-        epoch: {type: integer}
+        epoch: {type: integer, format: int64}
         since: {type: string, format: date-time}
         reason: {type: string}
         why: {type: string}
@@ -2307,7 +2470,7 @@ components:
       properties:
         slot: {type: string, description: 'For a task with several holders; absent for the first slot'}
         holder: {type: string, description: 'Empty if the task was unassigned'}
-        epoch: {type: integer}
+        epoch: {type: integer, format: int64}
         since: {type: string, format: date-time}
         reason: {type: string}
         why: {type: string}
@@ -2348,7 +2511,7 @@ components:
         run: {type: array, items: {type: string}}
         interval: {type: string, description: 'Time between checks (5s). Each takes at most `timeout` (1s), and `failures` (3) consecutive failures restart the command. The first check runs after `delay` (one `interval`)'}
         timeout: {type: string}
-        failures: {type: integer}
+        failures: {type: integer, format: int64}
         delay: {type: string}
     TaskExecution:
       type: object
@@ -2357,13 +2520,13 @@ components:
       properties:
         group: {type: string}
         task: {type: string}
-        epoch: {type: integer}
+        epoch: {type: integer, format: int64}
         phase: {type: string}
         detail: {type: string, description: 'Why, and what to do'}
         since: {type: string, format: date-time}
-        pid: {type: integer}
-        restarts: {type: integer, description: 'Since it was assigned'}
-        failures: {type: integer, description: 'Consecutive failures of the command or webhook'}
+        pid: {type: integer, format: int64}
+        restarts: {type: integer, format: int64, description: 'Since it was assigned'}
+        failures: {type: integer, format: int64, description: 'Consecutive failures of the command or webhook'}
         exit: {type: string, description: 'How the command ended last'}
         next: {type: string, format: date-time, description: 'When it is started or called again'}
         health: {type: string, description: 'Healthy or unhealthy, as last checked'}
@@ -2372,11 +2535,11 @@ components:
       description: 'One run of a job.'
       required: [id, group, task, node, epoch, by, started, status]
       properties:
-        id: {type: integer}
+        id: {type: integer, format: int64}
         group: {type: string}
         task: {type: string}
         node: {type: string}
-        epoch: {type: integer, description: 'The epoch under which the task was held, or 0 if it had no holder'}
+        epoch: {type: integer, format: int64, description: 'The epoch under which the task was held, or 0 if it had no holder'}
         by: {type: string}
         started: {type: string, format: date-time}
         ended: {type: string, format: date-time}
@@ -2389,7 +2552,7 @@ components:
       required: [policy, version, created, changed, dry_run, document]
       properties:
         policy: {type: string}
-        version: {type: integer, description: 'The current version, or 0 if there is none'}
+        version: {type: integer, format: int64, description: 'The current version, or 0 if there is none'}
         created: {type: boolean, description: 'There was none before'}
         changed: {type: boolean, description: 'False if the same policy was already stored'}
         dry_run: {type: boolean}
@@ -2411,7 +2574,7 @@ components:
         cause: {type: string, description: 'The cause of a change'}
         policy: {type: string}
         hold: {type: string}
-        margin: {type: number}
+        margin: {type: number, format: double}
         candidates: {type: array, items: {$ref: '#/components/schemas/CandidateExplanation'}}
         not_used: {type: array, items: {$ref: '#/components/schemas/NotUsed'}}
     CandidateExplanation:
@@ -2421,7 +2584,7 @@ components:
       properties:
         node: {type: string}
         eligible: {type: boolean}
-        score: {type: number}
+        score: {type: number, format: double}
         reason: {type: string, description: 'Why it is not eligible'}
         require: {type: array, items: {$ref: '#/components/schemas/RequireExplained'}}
         prefer: {type: array, items: {$ref: '#/components/schemas/PreferExplained'}}
@@ -2439,9 +2602,9 @@ components:
       required: [expr, weight, points]
       properties:
         expr: {type: string}
-        weight: {type: number}
+        weight: {type: number, format: double}
         value: {}
-        points: {type: number, description: 'What it adds to the score'}
+        points: {type: number, format: double, description: 'What it adds to the score'}
         error: {type: string}
     NotUsed:
       type: object

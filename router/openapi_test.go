@@ -2,6 +2,7 @@ package router
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"net/http"
 	"reflect"
@@ -132,6 +133,57 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		slices.Sort(described)
 		if !slices.Equal(members, described) {
 			t.Errorf("%s has the members\n%v, and openapi.yaml describes\n%v", name, members, described)
+		}
+	}
+}
+
+// openapi.yaml has nothing that is known to break a code generator.
+func TestDescriptionSuitsGenerators(t *testing.T) {
+	obstacles, err := described.Obstacles(openAPI)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, o := range obstacles {
+		t.Error(o)
+	}
+}
+
+// Each kind of obstacle is found if it gets into openapi.yaml.
+func TestObstaclesToGeneratorsAreFound(t *testing.T) {
+	for _, c := range []struct{ old, new, want string }{
+		{"GroupParam", "task_line", "TaskLine"},
+		{"QueryDocument", "Query", "queryParams"},
+		{"RowOrPage", "TransactResponse", "the operation transact"},
+		{"params: {type: object, additionalProperties: true}", "params: {type: object}", "additionalProperties"},
+		{"/v1/roles/{name}:\n    parameters: [{name: name,", "/v1/roles/{role}:\n    parameters: [{name: role,", "path parameter role"},
+		{"content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}", "content: {application/json: {}, text/csv: {}}", "x-other-content"},
+		{"content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}", "content: {application/json: {}, application/x-ndjson: {}}", "x-other-content"},
+		{"anyOf: [{$ref: '#/components/schemas/Row'},", "anyOf: [{type: object, additionalProperties: true},", "named schema"},
+		{"requestBody: {required: true, content", "requestBody: {content", "required: true"},
+		{"security: [{bearer: []}, {}]", "", "security"},
+		{"securitySchemes:", "x-schemes:", "security"},
+		{", format: int64", "", "int64"},
+		{", format: double", "", "double"},
+		{"dry_run: {type: boolean}", "dry_run: {type: boolean, default: false}", "default"},
+	} {
+		obstacles, err := described.Obstacles([]byte(strings.ReplaceAll(string(openAPI), c.old, c.new)))
+		if err != nil || !strings.Contains(strings.Join(obstacles, "\n"), c.want) {
+			t.Errorf("%q instead of %q: got %q, %v; want an obstacle with %q", c.new, c.old, obstacles, err, c.want)
+		}
+	}
+}
+
+// Generated types allow only the described fields, so a document's fields must all be there.
+func TestFieldsOfDocumentsAreDescribed(t *testing.T) {
+	schemas := description(t).Doc().Components.Schemas
+	for name, want := range map[string]string{
+		"QueryDocument": "params procedure return steps types",
+		"Transaction":   "hold id import over params parts procedure return steps types",
+		"Part":          "as barrier group params procedure return steps types with",
+		"Role":          "append call consume emit group read role write",
+	} {
+		if got := strings.Join(slices.Sorted(maps.Keys(schemas[name].Value.Properties)), " "); got != want {
+			t.Errorf("%s has the fields %s, and openapi.yaml describes %s", name, want, got)
 		}
 	}
 }

@@ -100,9 +100,11 @@ POST /v1/groups  {"name": "bank", "nodes": ["n1"]}
 PUT /v1/groups/bank/schema  {"tables": {"old": {"columns": {"id": {"type": "int"}}, "key": ["id"]}}}
 PUT /v1/groups/bank/schema  BANK
 GET /v1/groups/bank/schema
+GET /v1/groups/bank/openapi.yaml
 POST /v1/groups/bank/schema/restore?name=old
 POST /v1/groups/bank/transactions  {"id": "first", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}
 GET /v1/groups/bank/transactions/first
+POST /v1/groups/bank/procedures/deposit  {"id": "a", "amount": 1}
 POST /v1/groups/bank/transactions  {"id": "yes", "hold": "1m", "parts": [{"group": "bank", "steps": [], "as": "a"}]}
 POST /v1/groups/bank/transactions/yes/commit
 POST /v1/groups/bank/transactions  {"id": "no", "hold": "1m", "parts": [{"group": "bank", "steps": []}]}

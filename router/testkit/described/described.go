@@ -1,12 +1,13 @@
-// Package described checks a server's responses against its OpenAPI description in tests. It sits
-// between client and server and records the responses that it has seen.
 package described
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -32,6 +33,10 @@ type Checker struct {
 
 // New parses and validates a description.
 func New(text []byte) (*Checker, error) {
+	text, err := withOtherContent(text)
+	if err != nil {
+		return nil, err
+	}
 	doc, err := openapi3.NewLoader().LoadFromData(text)
 	if err != nil {
 		return nil, fmt.Errorf("read the description: %w", err)
@@ -46,7 +51,22 @@ func New(text []byte) (*Checker, error) {
 	return c, nil
 }
 
-// Doc returns the description.
+// withOtherContent moves the media types of x-other-content to content, so that they are validated too.
+func withOtherContent(text []byte) ([]byte, error) {
+	doc, err := parse(text)
+	if err != nil {
+		return nil, err
+	}
+	walk("", doc, func(_ string, o object) {
+		if content := field(o, "content"); content != nil {
+			maps.Copy(content, field(o, otherContent))
+			delete(o, otherContent)
+		}
+	})
+	return json.Marshal(doc)
+}
+
+// Doc returns the description, with all media types under content.
 func (c *Checker) Doc() *openapi3.T { return c.doc }
 
 // RoundTrip forwards a request and records an error if the response does not match the description.
@@ -88,9 +108,17 @@ func (c *Checker) check(rq *http.Request, rs *http.Response, body []byte) {
 	if err := openapi3filter.ValidateResponse(rq.Context(), input); err != nil {
 		c.note(fmt.Errorf("%s %s: the answer %d %s is not as described: %w", rq.Method, rq.URL.Path, rs.StatusCode, body, err))
 	}
+	if kind := rs.Header.Get("Content-Type"); !structured(kind) && len(body) > 0 && !hasMediaType(route.Operation, rs.StatusCode, kind) {
+		c.note(fmt.Errorf("%s %s: the answer %d has the media type %q, which is not described", rq.Method, rq.URL.Path, rs.StatusCode, kind))
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.seen[seenAs(route.Operation.OperationID, rs.StatusCode/100 == 2)] = true
+}
+
+func hasMediaType(o *openapi3.Operation, status int, contentType string) bool {
+	answer := cmp.Or(o.Responses.Status(status), o.Responses.Default())
+	return answer != nil && answer.Value.Content.Get(contentType) != nil
 }
 
 func seenAs(operation string, done bool) string { return fmt.Sprint(operation, " ", done) }
