@@ -167,7 +167,7 @@ func needs(r route, m methods) callers.Right {
 		return needsCaller
 	}
 	switch r {
-	case routeTransactions, routeTransaction, routeCommit, routeAbort, routeQuery, routeSQL, routeRows, routeImports, routeChanges:
+	case routeTransactions, routeTransaction, routeProcedure, routeCommit, routeAbort, routeQuery, routeSQL, routeRows, routeImports, routeChanges:
 		return needsCaller
 	case routeTaskRelease:
 		return callers.Work

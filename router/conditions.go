@@ -54,7 +54,7 @@ func (rq *request) conditions() *Problem {
 			return refuse(name, "write requests don't support it; if GET returns an ETag, send that as If-Match")
 		}
 	}
-	if rq.route != routeTransactions && !rq.isOperation() && !rq.route.isQuery() && rq.route != routeExplain && method == post && h.PeekCanonical(headerIdempotencyKey) != nil {
+	if rq.route != routeTransactions && rq.route != routeProcedure && !rq.isOperation() && !rq.route.isQuery() && rq.route != routeExplain && method == post && h.PeekCanonical(headerIdempotencyKey) != nil {
 		return refuse(headerIdempotencyKey, "it is for transactions; other requests have no recorded outcome")
 	}
 	match, none := h.PeekCanonical(headerIfMatch), h.PeekCanonical(headerIfNoneMatch)

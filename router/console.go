@@ -37,12 +37,13 @@ func (s *Server) consoleFile(rq *request) *Problem {
 	if !ok {
 		return &Problem{Code: "not_found", Detail: "the console has no such file"}
 	}
-	h.Set(fasthttp.HeaderETag, f.ETag)
+	h.Set(fasthttp.HeaderETag, "W/"+f.ETag)        // weak, because the file may be compressed
 	h.Set(fasthttp.HeaderCacheControl, "no-cache") // the page and its scripts must match after an upgrade
 	h.Set(fasthttp.HeaderContentSecurityPolicy, console.Policy)
 	h.Set(fasthttp.HeaderXContentTypeOptions, "nosniff")
 	h.Set(fasthttp.HeaderReferrerPolicy, "no-referrer")
-	if bytes.Equal(rq.ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), []byte(f.ETag)) {
+	if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), []byte(f.ETag)) {
+		h.Add(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
 		rq.ctx.SetStatusCode(fasthttp.StatusNotModified)
 		return nil
 	}

@@ -39,11 +39,10 @@ func (s *Server) export(rq *request) *Problem {
 // write streams rec until the connection closes or the caller loses its rights. A response that
 // follows the group may be idle for long, so its connection is watched.
 func (s *Server) write(rq *request, rec Recording, follows bool, out *pacedWriter) {
-	rq.stream = true
 	if follows {
 		rq.ctx.SetConnectionClose()
 	}
-	rq.ctx.SetBodyStream(&exportStream{srv: s, rq: rq, rec: rec, out: out, follows: follows, standing: s.grantOf(rq)}, -1)
+	s.streamAnswer(rq, &exportStream{srv: s, rq: rq, rec: rec, out: out, follows: follows, standing: s.grantOf(rq)}, follows)
 }
 
 func exportOptions(rq *request) (o ExportOptions, p *Problem) {

@@ -117,6 +117,8 @@ func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, nam
 	for _, hop := range [...]string{"Connection", "Expect", "Transfer-Encoding", "Keep-Alive", "Te", "Trailer", "Upgrade", headerSpareIDs} {
 		h.Del(hop)
 	}
+	h.Del(fasthttp.HeaderContentEncoding) // bodies and answers are plain between nodes
+	h.Del(fasthttp.HeaderAcceptEncoding)
 	h.SetHost("lockstep")
 	h.Set("Request-Timeout", strconv.FormatFloat(max(time.Until(deadline).Seconds(), 0.001), 'f', 3, 64))
 	h.SetBytesV(headerRequestID, rq.ctx.Response.Header.Peek(headerRequestID))

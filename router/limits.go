@@ -31,6 +31,16 @@ const (
 	maxForwardBytes = 64 << 20
 )
 
+// Limits of compressed answers.
+const (
+	// minCompressedBytes is the smallest answer that is compressed. A smaller one fits in a packet.
+	minCompressedBytes = 1400
+	// maxCompressedFeeds and maxCompressedStreams limit the encoders that streams hold, each of up to
+	// 1 MiB. Further streams are plain. Feeds count separately, because they stay open while idle.
+	maxCompressedFeeds   = 64
+	maxCompressedStreams = 32
+)
+
 // Limits of new connections.
 const (
 	// maxHandshakes limits concurrent TLS handshakes. Beyond it, the oldest is dropped.

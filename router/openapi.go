@@ -7,6 +7,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/router/describe"
 )
 
 // openAPI describes the API (OpenAPI 3.0). Tests validate every route and response against it.
@@ -29,4 +31,27 @@ func (s *Server) describe(rq *request) *Problem {
 	rq.ctx.SetContentTypeBytes(typeYAML)
 	rq.ctx.SetBody(openAPI)
 	return nil
+}
+
+// describeGroup serves the description of a group's own procedures, tables and topics.
+func (s *Server) describeGroup(rq *request, f *localGroup, v View) (*Problem, bool) {
+	compiled := v.Unguarded().Compiled()
+	if compiled == nil {
+		return &Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
+	}
+	doc, err := describe.Group(f.name, compiled)
+	if err != nil {
+		return problemOf(err), false
+	}
+	rq.ctx.Response.Header.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
+	if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept), typeJSON) {
+		return s.answerDocument(rq, fasthttp.StatusOK, doc), false
+	}
+	text, err := doc.YAML()
+	if err != nil {
+		return problemOf(err), false
+	}
+	rq.ctx.SetContentTypeBytes(typeYAML)
+	rq.ctx.SetBody(text)
+	return nil, false
 }

@@ -144,7 +144,7 @@ func (o *origins) takes(origin []byte) bool {
 }
 
 // exposed lists the response headers that pages of other origins may read.
-const exposed = "Allow, Content-Disposition, Date, Etag, Location, Lockstep-Key-Window, Lockstep-Lag, Lockstep-Majority, Lockstep-Missing, " +
+const exposed = "Accept-Encoding, Allow, Content-Disposition, Content-Encoding, Date, Etag, Location, Lockstep-Key-Window, Lockstep-Lag, Lockstep-Majority, Lockstep-Missing, " +
 	"Lockstep-Primary, Lockstep-Revision, Lockstep-Served-By, Retry-After, Www-Authenticate, X-Request-Id"
 
 // setCORSHeaders adds the CORS headers for an allowed origin.

@@ -123,6 +123,7 @@ var ruleTable = [...]rule{
 	{"compacted", 410, "The requested changes are no longer kept", false, notApplied, false},
 	{"changed", 412, "It has changed since it was read", false, notApplied, false},
 	{"too_large", 413, "The request is too large", false, notApplied, false},
+	{"unsupported_encoding", 415, "The body's encoding is not supported", false, notApplied, false},
 	{"invalid", 422, "The request is not valid", false, notApplied, false},
 	{"idempotency_key_reused", 422, "The id was used with another document", false, notApplied, false},
 	{"overloaded", 429, "Too many requests are waiting", true, notApplied, true},

@@ -14,6 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/router/callers"
+	"lockstep/router/compress"
 )
 
 // headerRequestID names a request in logs, on all nodes that it passes.
@@ -32,11 +33,12 @@ type request struct {
 	caller       *callers.Token     // nil if anonymous
 	about        string             // its subject, if the path doesn't name it
 	precondition Precondition
-	entered      bool    // it counts towards its caller's limits until leave
-	forwarded    bool    // sent by another node, so it isn't forwarded again
-	body         *buffer // read by readBody, returned to the pool after the answer
-	traced       *traced // nil if not traced
-	stream       bool    // the answer is still being written when the handler returns
+	encoding     compress.Encoding // of the body
+	entered      bool              // it counts towards its caller's limits until leave
+	forwarded    bool              // sent by another node, so it isn't forwarded again
+	body         *buffer           // read by readBody, returned to the pool after the answer
+	traced       *traced           // nil if not traced
+	stream       bool              // the answer is still being written when the handler returns
 }
 
 // buffer is a body's bytes, kept for the next request unless it grew large.
@@ -136,6 +138,9 @@ func randomHex(n int) string {
 func (s *Server) readBody(rq *request, all int) *Problem {
 	limit := rq.sizeLimit(all)
 	rq.body = s.getBuffer()
+	if rq.encoding != compress.Identity {
+		return s.readCompressed(rq, all)
+	}
 	stream := rq.ctx.RequestBodyStream()
 	if stream == nil { // forwarded, or without a body
 		if rq.forwarded {
@@ -172,6 +177,9 @@ func brokenBody(rq *request, err error) *Problem {
 	rq.ctx.SetConnectionClose()
 	if isTimeout(err) {
 		return &Problem{Code: "deadline_exceeded", Detail: "the body did not arrive in time"}
+	}
+	if isCorrupt(err) {
+		return &Problem{Code: "malformed", Detail: "the body can't be decompressed: " + err.Error()}
 	}
 	return &Problem{Code: "malformed", Detail: "the body broke off: " + err.Error()}
 }

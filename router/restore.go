@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/router/callers"
+	"lockstep/router/compress"
 )
 
 // Restores creates groups from recordings. Refusals are a *Problem.
@@ -70,7 +71,7 @@ func (s *Server) restore(rq *request) *Problem {
 	if from != "" {
 		done, err = s.cfg.Cluster.Fork(ctx, spec, from)
 	} else {
-		done, err = s.cfg.Cluster.Restore(ctx, spec, &idleTimeoutReader{body: body, conn: rq.ctx.Conn(), idle: s.cfg.StreamIdle, last: s.stopping})
+		done, err = s.restoreBody(ctx, rq, spec, body)
 	}
 	if err != nil {
 		s.drainAll(rq, body)
@@ -80,6 +81,22 @@ func (s *Server) restore(rq *request) *Problem {
 		return problemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusCreated, done)
+}
+
+// restoreBody restores the recording in a body, which may be compressed.
+func (s *Server) restoreBody(ctx context.Context, rq *request, spec RestoreSpec, body io.Reader) (Restored, error) {
+	from := &idleTimeoutReader{body: body, conn: rq.ctx.Conn(), idle: s.cfg.StreamIdle, last: s.stopping}
+	if rq.encoding == compress.Identity {
+		return s.cfg.Cluster.Restore(ctx, spec, from)
+	}
+	plain := s.coders.NewReader(rq.encoding, body)
+	defer plain.Release()
+	from.body = plain
+	done, err := s.cfg.Cluster.Restore(ctx, spec, from)
+	if err != nil && isCorrupt(plain.Err()) {
+		return done, brokenBody(rq, plain.Err())
+	}
+	return done, err
 }
 
 // drainAll discards the rest of a refused recording. Otherwise the client would get a connection

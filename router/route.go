@@ -22,6 +22,7 @@ const (
 	routeGroupHealth
 	routeTransactions
 	routeTransaction
+	routeProcedure
 	routeCommit
 	routeAbort
 	routeQuery
@@ -29,6 +30,7 @@ const (
 	routeRows
 	routeImports
 	routeSchema
+	routeGroupOpenAPI
 	routeRestoreDrop
 	routeVerify
 	routeExport
@@ -131,6 +133,7 @@ var routeTable = [routeCount]routeSpec{
 	routeGroupHealth:  {"group_health", get | options},
 	routeTransactions: {"transactions", post},
 	routeTransaction:  {"transaction", get},
+	routeProcedure:    {"procedure", post},
 	routeCommit:       {"transaction_commit", post},
 	routeAbort:        {"transaction_abort", post},
 	routeQuery:        {"query", post},
@@ -138,6 +141,7 @@ var routeTable = [routeCount]routeSpec{
 	routeRows:         {"rows", get},
 	routeImports:      {"imports", get},
 	routeSchema:       {"schema", get | put},
+	routeGroupOpenAPI: {"group_openapi", get},
 	routeRestoreDrop:  {"schema_restore", post},
 	routeVerify:       {"verify", post},
 	routeExport:       {"export", get},
@@ -207,7 +211,7 @@ var routeTable = [routeCount]routeSpec{
 type target struct {
 	route    route
 	group    string
-	arg      string // the id of a transaction or delayed call, or the name of a table, topic, schedule, node or task
+	arg      string // the id of a transaction or delayed call, or the name of a procedure, table, topic, schedule, node or task
 	consumer string
 }
 
@@ -335,6 +339,8 @@ func routeWithin(segments []string) route {
 			return routeSQL
 		case "schema":
 			return routeSchema
+		case "openapi.yaml":
+			return routeGroupOpenAPI
 		case "verify":
 			return routeVerify
 		case "changes":
@@ -364,6 +370,8 @@ func routeWithin(segments []string) route {
 		switch segments[0] {
 		case "transactions":
 			return routeTransaction
+		case "procedures":
+			return routeProcedure
 		case "partitions":
 			return routePartition
 		case "schema":

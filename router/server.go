@@ -16,6 +16,7 @@ import (
 
 	"lockstep/engine/sql"
 	"lockstep/router/callers"
+	"lockstep/router/compress"
 	"lockstep/router/console"
 	"lockstep/router/parts"
 	"lockstep/router/spread"
@@ -58,6 +59,9 @@ type Server struct {
 
 	lineBuffers sync.Pool // *bufio.Reader
 
+	coders                             compress.Coders
+	compressedStreams, compressedFeeds chan struct{} // semaphores
+
 	streams  sync.Map      // *stream being served
 	stopping chan struct{} // closed when shutdown starts
 	once     sync.Once
@@ -86,6 +90,7 @@ func New(cfg Config) (*Server, error) {
 	s.conns.byHost = map[string]int{}
 	s.heavy = newHeavyGate(cfg.HeavyQueries)
 	s.sqlSlots = newSQLSlots(cfg.HeavyQueries)
+	s.compressedStreams, s.compressedFeeds = make(chan struct{}, maxCompressedStreams), make(chan struct{}, maxCompressedFeeds)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.calls.New = func() any { return newCall(s) }
 	s.buffers.New = func() any { return &buffer{b: make([]byte, 0, 1024)} }
@@ -184,6 +189,7 @@ func (s *Server) finish(rq *request) {
 		s.refuse(rq, &Problem{Code: "internal", Detail: "an internal error occurred; see the node's log"})
 	}
 	s.complete(rq)
+	s.compressAnswer(rq)
 	if rq.body != nil {
 		s.putBuffer(rq.body)
 	}
@@ -253,6 +259,9 @@ func (s *Server) checkRequest(rq *request) *Problem {
 		return p
 	}
 	if p := rq.parameters(); p != nil {
+		return p
+	}
+	if p := rq.checkEncoding(); p != nil {
 		return p
 	}
 	return rq.conditions()
@@ -353,6 +362,11 @@ func (s *Server) serveGroup(rq *request) *Problem {
 	if p := s.readBody(rq, limit); p != nil {
 		return p
 	}
+	if rq.route == routeProcedure {
+		if p := s.asTransaction(rq); p != nil {
+			return p
+		}
+	}
 	if rq.route == routeSQL || rq.wantsTable() {
 		return s.serveSQL(rq, f)
 	}
@@ -371,6 +385,8 @@ func (s *Server) serveGroup(rq *request) *Problem {
 			return s.putSchema(rq, f)
 		}
 		return s.read(rq, f, s.getSchema)
+	case routeGroupOpenAPI:
+		return s.read(rq, f, s.describeGroup)
 	case routeRestoreDrop:
 		return s.restoreDrop(rq, f)
 	case routeTransaction:

@@ -25,9 +25,8 @@ type sqlStream struct {
 
 // stream makes source the response's body.
 func (q *sqlRequest) stream(source rowSource) {
-	q.rq.stream = true
 	q.rq.ctx.Response.Header.Set("X-Accel-Buffering", "no") // a proxy would store an endless result
-	q.rq.ctx.SetBodyStream(&sqlStream{sqlRequest: q, source: source}, -1)
+	q.srv.streamAnswer(q.rq, &sqlStream{sqlRequest: q, source: source}, false)
 }
 
 // Read is unused, because the server calls WriteTo.

@@ -14,6 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/outcome"
+	"lockstep/router/compress"
 )
 
 // stream is a request with one transaction per line. The response has one line for each, in order.
@@ -29,11 +30,12 @@ type stream struct {
 	conn    net.Conn // nil for a forwarded request, whose body is in memory
 	spare   string   // the forwarding node's id prefix for lines without an id
 
-	lines  lineReader
-	queue  chan *call
-	window window
-	stop   chan struct{} // closed when answers can't be written any more
-	pumped chan struct{} // closed when the pump has ended
+	decoder *compress.Reader // nil if the lines are plain
+	lines   lineReader
+	queue   chan *call
+	window  window
+	stop    chan struct{} // closed when answers can't be written any more
+	pumped  chan struct{} // closed when the pump has ended
 
 	grant *grant
 	while context.Context // ends when the caller loses its rights
@@ -65,7 +67,7 @@ func (s *Server) transactions(rq *request, f *localGroup) *Problem {
 	st := &stream{
 		srv: s, group: f, rq: rq,
 		ordered: rq.boolParam("ordered", false),
-		queue:   make(chan *call, depth(h.ContentLength())),
+		queue:   make(chan *call, depth(rq)),
 		stop:    make(chan struct{}), pumped: make(chan struct{}),
 		timer: time.NewTimer(time.Hour), grant: s.grantOf(rq),
 	}
@@ -88,10 +90,9 @@ func (s *Server) transactions(rq *request, f *localGroup) *Problem {
 		st.collect()
 		return nil
 	}
-	rq.stream = true
 	// Send the headers early, so that a slow sender knows that the stream was accepted.
 	rq.ctx.Response.ImmediateHeaderFlush = h.ContentLength() < 0 || h.ContentLength() > prefetchedBytes
-	rq.ctx.SetBodyStream(st, -1)
+	s.streamAnswer(rq, st, false)
 	return nil
 }
 
@@ -103,6 +104,12 @@ func (st *stream) attach() *Problem {
 		if halfDuplex(&st.rq.ctx.Request.Header) {
 			var p *Problem
 			if body, p = st.srv.readAhead(st.rq, body); p != nil {
+				return p
+			}
+		}
+		if st.rq.encoding != compress.Identity {
+			var p *Problem
+			if body, p = st.decompress(body); p != nil {
 				return p
 			}
 		}
@@ -118,9 +125,10 @@ func (st *stream) attach() *Problem {
 	return nil
 }
 
-// depth returns the queue length needed for a body of n bytes.
-func depth(n int) int {
-	if n < 0 {
+// depth returns the queue length needed for a request's body.
+func depth(rq *request) int {
+	n := rq.ctx.Request.Header.ContentLength()
+	if n < 0 || rq.encoding != compress.Identity {
 		return maxStreamLines
 	}
 	return min(maxStreamLines, n/2+1)
@@ -179,6 +187,9 @@ func (st *stream) end() {
 	}
 	st.lines.from.Reset(nil)
 	st.srv.lineBuffers.Put(st.lines.from)
+	if st.decoder != nil {
+		st.decoder.Release()
+	}
 	if st.rq.stream {
 		st.srv.metrics.observe(routeTransactions, fasthttp.StatusOK, time.Since(st.rq.start))
 		st.rq.traced.end(fasthttp.StatusOK)
@@ -272,6 +283,9 @@ func (st *stream) broken(err error, number int) *Problem {
 	}
 	if isTimeout(err) {
 		return &Problem{Code: "deadline_exceeded", Detail: "the next line did not arrive in time," + at}
+	}
+	if isCorrupt(err) {
+		return &Problem{Code: "malformed", Detail: "the stream can't be decompressed" + at + ": " + err.Error()}
 	}
 	return &Problem{Code: "malformed", Detail: "the stream broke off" + at}
 }

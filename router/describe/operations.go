@@ -1,0 +1,114 @@
+package describe
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+)
+
+func (b *builder) procedure(p *program.Program, steps []any) {
+	name := b.names.claim(p.Name, "call", "Input", "Outcome", "AbortCode")
+	conflict := "An abort, or rows that a transaction across groups holds."
+	found := map[string]bool{}
+	if b.abortCodes(steps, found); len(found) > 0 {
+		codes := slices.Sorted(maps.Keys(found))
+		conflict += " The schema declares these codes: " + strings.Join(codes, ", ") + "."
+		b.component(name+"AbortCode", object{"type": "string", "enum": codes,
+			"description": "The codes that the schema declares for " + p.Name + ". Built-in codes, such as not_found, occur too."})
+	}
+	b.add("/procedures/"+p.Name, operation{
+		id: "call" + name, tag: "procedures", summary: "Call the procedure " + p.Name, conflict: conflict,
+		parameters: []object{idempotencyKey()},
+		body:       b.component(name+"Input", b.fields(p.ParamsType, sent)),
+		answer: b.component(name+"Outcome", record(object{
+			"id": text(), "group": text(), "revision": integer(), "time": timestamp(),
+			"status": object{"type": "string", "description": "Always committed"}, "result": b.schema(p.ResultType, received),
+		})),
+	})
+}
+
+// abortCodes collects the codes of require steps, and of the checks of the tables that steps write.
+func (b *builder) abortCodes(steps []any, found map[string]bool) {
+	for _, step := range steps {
+		kinds, _ := step.(object)
+		for kind, value := range kinds {
+			body, _ := value.(object)
+			switch kind {
+			case "require":
+				code, _ := body["code"].(string)
+				found[code] = true
+			case "insert", "update", "upsert":
+				name, _ := body["table"].(string)
+				if t := b.compiled.Table(name); t != nil {
+					for _, check := range t.Checks {
+						found[check.Code] = true
+					}
+				}
+			case "if", "each":
+				for _, field := range body {
+					nested, _ := field.([]any)
+					b.abortCodes(nested, found)
+				}
+			}
+		}
+	}
+}
+
+// table describes pages only. The parameter key has another kind of answer, and a prefix can name
+// one row as well.
+func (b *builder) table(t *schema.Table) {
+	name := b.names.claim(t.Name, "list", "Row", "Page")
+	row := b.component(name+"Row", b.fields(t.RowType, received))
+	b.rows[t.RowType] = name + "Row"
+	var key []string
+	for _, at := range t.Key {
+		key = append(key, t.Columns[at].Name)
+	}
+	parameters := []object{
+		parameter("query", "prefix", "Values of the leading columns of the index, or of the key ("+strings.Join(key, ", ")+"). A whole key gives one row.", list(text())),
+		parameter("query", "limit", "The most rows of the page", object{"type": "integer", "format": "int64", "minimum": 1}),
+		parameter("query", "after", "The field next of the previous page", text()),
+		parameter("query", "at_revision", "Read the rows as they were at this revision", integer()),
+	}
+	var indexes []string
+	for _, index := range t.Indexes {
+		indexes = append(indexes, index.Name)
+	}
+	if indexes != nil {
+		parameters = append(parameters, parameter("query", "index", "Sort by this index instead of the key: "+strings.Join(indexes, ", "), text()))
+	}
+	b.add("/tables/"+t.Name+"/rows", operation{
+		id: "list" + name, tag: "tables", summary: "Read a page of the table " + t.Name, parameters: parameters,
+		answer: b.component(name+"Page", record(object{"revision": integer(), "rows": list(row), "next": text()}, "next")),
+	})
+}
+
+func (b *builder) topic(t *schema.Topic) {
+	name := b.names.claim(t.Name, "append receive ack", "Draft", "Message")
+	path := "/topics/" + t.Name
+	b.add(path, operation{
+		id: "append" + name, tag: "topics", summary: "Append a message to the topic " + t.Name, parameters: []object{idempotencyKey()},
+		body: b.component(name+"Draft", record(object{"value": b.schema(t.Value, sent), "key": text(), "id": text(), "delay": duration()}, "key", "id", "delay")),
+		answer: record(object{"revision": integer(), "appended": integer(), "duplicates": integer(), "first_offset": integer(), "id": text()},
+			"first_offset", "id"),
+	})
+	message := b.component(name+"Message", record(object{
+		"id": text(), "offset": integer(), "revision": integer(), "key": text(), "value": b.schema(t.Value, received), "time": timestamp(),
+		"receipt": text(), "attempt": integer(),
+		"dead": record(object{"topic": text(), "consumer": text(), "attempts": integer(), "reason": text()}),
+	}, "key", "dead"))
+	ofConsumer := []object{parameter("path", "consumer", "The consumer's name", text()), idempotencyKey()}
+	b.add(path+"/consumers/{consumer}/receive", operation{
+		id: "receive" + name, tag: "topics", summary: "Lease messages of the topic " + t.Name, parameters: ofConsumer,
+		body:   record(object{"max": integer(), "wait": duration(), "lease": duration()}, "max", "wait", "lease"),
+		answer: record(object{"messages": list(message), "lease": duration()}),
+	})
+	b.add(path+"/consumers/{consumer}/ack", operation{
+		id: "ack" + name, tag: "topics", summary: "Acknowledge messages of the topic " + t.Name, parameters: ofConsumer,
+		body:   record(object{"receipts": list(text())}),
+		answer: record(object{"revision": integer(), "count": integer()}),
+	})
+}

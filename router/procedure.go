@@ -1,0 +1,30 @@
+package router
+
+import (
+	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/engine/value"
+)
+
+// asTransaction turns the call of a procedure, whose body was read, into the transaction that it
+// stands for. So both forms share their ids, and nodes of earlier versions can serve it.
+func (s *Server) asTransaction(rq *request) *Problem {
+	if isLines(&rq.ctx.Request.Header) {
+		return &Problem{Code: "malformed", Detail: "Content-Type: this path takes one JSON object; send a stream to /v1/groups/" + rq.group + "/transactions"}
+	}
+	var params jsontext.Value // exactly one value, so that the body can't add fields to the document
+	if p := rq.decode(&params); p != nil {
+		return p
+	}
+	if params.Kind() != '{' {
+		return &Problem{Code: "malformed", Detail: `the body has the procedure's params: write an object, such as {"amount": 5}`}
+	}
+	doc := value.AppendJSONString(append(rq.body.b[:0], `{"procedure":`...), rq.arg)
+	rq.body.b = append(append(append(doc, `,"params":`...), params...), '}')
+	if len(rq.body.b) > rq.sizeLimit(maxDocumentBytes) {
+		return s.tooLarge(rq, "the transaction", maxDocumentBytes)
+	}
+	rq.target = target{route: routeTransactions, group: rq.group}
+	rq.ctx.URI().SetPath("/v1/groups/" + rq.group + "/transactions") // in case it is forwarded
+	return nil
+}

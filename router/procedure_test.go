@@ -1,0 +1,27 @@
+package router
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAProcedureCallIsATransaction(t *testing.T) {
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
+	c := clientOf(t, ln)
+	const params = `{"from": "alice", "to": "bob", "amount": 1}`
+	_, _, want := send(t, c, "POST", bankTransactions, smallTransfer, "Idempotency-Key", "k")
+	if status, _, got := send(t, c, "POST", "/v1/groups/bank/procedures/transfer", params, "Idempotency-Key", "k"); status != 200 || got != want {
+		t.Errorf("%d %s, want %s", status, got, want)
+	}
+	for _, test := range []struct{ name, body, code string }{
+		{"transfer", `{"from": "alice", "to": "bob", "amount": 1000}`, "insufficient_funds"},
+		{"transfer", params + `, "id": "other"`, "malformed"},
+		{"transfer", `[]`, "malformed"},
+		{"transfer", ``, "invalid"},
+		{"no%22such", `{}`, "unknown_procedure"},
+	} {
+		if _, _, got := send(t, c, "POST", "/v1/groups/bank/procedures/"+test.name, test.body); !strings.Contains(got, `"code":"`+test.code+`"`) {
+			t.Errorf("%s %s: %s", test.name, test.body, got)
+		}
+	}
+}
