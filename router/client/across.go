@@ -88,9 +88,6 @@ func (c *Client) Abort(ctx context.Context, coordinator, id string) (*Outcome, e
 }
 
 func (c *Client) decide(ctx context.Context, group, id, decision string) (*Outcome, error) {
-	a, err := c.do(ctx, &call{method: http.MethodPost, path: groupPath(group, "transactions", id, decision), group: group, id: id, write: true})
-	if err != nil {
-		return nil, err
-	}
-	return a.outcome()
+	o, _, err := c.doOutcome(ctx, &call{method: http.MethodPost, path: groupPath(group, "transactions", id, decision), group: group, id: id, write: true})
+	return o, err
 }

@@ -141,7 +141,7 @@ func changesCall(group string, o *ChangesOptions) *call {
 func readChanges(body io.Reader, o *ChangesOptions, yield func(*Event, error) bool) (more bool, err error) {
 	lines := bufio.NewReaderSize(body, 64<<10)
 	for {
-		line, err := lines.ReadBytes('\n')
+		line, err := readLine(lines)
 		if err != nil {
 			return true, errors.Join(errEnded, err)
 		}

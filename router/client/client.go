@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/base64"
@@ -42,7 +43,7 @@ type Config struct {
 	TLS *tls.Config
 
 	// Transport sends the requests. It has its own TLS settings. Nil means one that keeps
-	// connections open.
+	// connections open and follows HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
 	Transport http.RoundTripper
 
 	// Token authenticates this client; lockstep token create makes one. Use it only with TLS,
@@ -51,6 +52,14 @@ type Config struct {
 
 	// UserAgent is the name of the program; empty means "lockstep-client".
 	UserAgent string
+
+	// Compression is Gzip or Zstd to compress large bodies and streams in both directions; empty:
+	// none. Nodes of earlier versions refuse compressed bodies.
+	Compression string
+
+	// AddHeaders, if set, is called for each attempt with a context derived from the call's. It
+	// adds headers such as traceparent. The client's own headers take precedence.
+	AddHeaders func(ctx context.Context, h http.Header)
 
 	// OnRetry, if set, is called for each failed attempt that will be repeated, for logs and
 	// progress. It must not block.
@@ -65,7 +74,8 @@ type Client struct {
 	http    *http.Client
 	current atomic.Int64 // index of the server that answered last
 
-	primaries primaries
+	primaries  primaries
+	compressor compressor
 }
 
 // New checks the configuration. It doesn't connect yet.
@@ -73,7 +83,11 @@ func New(cfg Config) (*Client, error) {
 	if len(cfg.Servers) == 0 {
 		return nil, errors.New("client: no servers given: name at least one node's HTTP address")
 	}
+	if cfg.Compression != "" && cfg.Compression != Gzip && cfg.Compression != Zstd {
+		return nil, fmt.Errorf("client: compression %q is not supported: use gzip or zstd, or leave it empty", cfg.Compression)
+	}
 	c := &Client{cfg: cfg, primaries: primaries{patience: shortcutPatience, byGroup: map[string]int{}, avoided: map[int]avoidance{}}}
+	c.compressor.encoding = cfg.Compression
 	for _, s := range cfg.Servers {
 		base, err := c.base(s)
 		if err != nil {
@@ -105,13 +119,14 @@ func setDefault(d *time.Duration, value time.Duration) {
 
 func newTransport(settings *tls.Config) *http.Transport {
 	return &http.Transport{
-		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
-		MaxIdleConnsPerHost: idleConnections,
-		IdleConnTimeout:     time.Minute,
-		TLSClientConfig:     settings,
-		TLSHandshakeTimeout: dialTimeout,
-		DisableCompression:  true,
+		Proxy:                  http.ProxyFromEnvironment,
+		OnProxyConnectResponse: checkTunnel,
+		DialContext:            (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		MaxIdleConnsPerHost:    idleConnections,
+		IdleConnTimeout:        time.Minute,
+		TLSClientConfig:        settings,
+		TLSHandshakeTimeout:    dialTimeout,
+		DisableCompression:     true,
 		// A server that is asked before a large body is sent (Expect) answers within this.
 		ExpectContinueTimeout: expectPatience,
 	}

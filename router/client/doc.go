@@ -40,6 +40,9 @@
 //   - Client.Hold runs a function while a task is assigned to a node. The context may end too
 //     late, so every transaction of a holder should begin with the step of Held.Expect.
 //
+// README.md shows how a program outside the repository uses the package, and explains proxies,
+// compression, traces and sessions. testdata/retries.json has the retry rules as data.
+//
 // Answers contain large integers as strings, because many JSON parsers would round them. Unmarshal
 // reads both forms.
 //

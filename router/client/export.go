@@ -71,17 +71,14 @@ func (c *Client) open(ctx context.Context, server string, r *call) (*http.Respon
 	if err != nil {
 		return nil, err
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.send(req)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w", r.method, server+r.path, explained(unwrapURL(err)))
+		return nil, fmt.Errorf("%s %s: %w", r.method, server+r.path, err)
 	}
 	if resp.StatusCode/100 == 2 {
 		return resp, nil
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))
-	if err != nil {
-		return nil, fmt.Errorf("%s %s: reading the answer: %w", r.method, server+r.path, err)
-	}
-	return nil, problemOf(server, resp.StatusCode, resp.Header, body)
+	_, err = c.readAnswer(server, req, resp)
+	return nil, err
 }

@@ -18,9 +18,12 @@ func (c *Client) Fetch(ctx context.Context, server, path string) ([]byte, error)
 		return nil, err
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
 	if err != nil {
 		return nil, fmt.Errorf("GET %s: reading the answer: %w", base+path, err)
+	}
+	if len(text) > maxAnswerBytes {
+		return nil, fmt.Errorf("GET %s: the answer is larger than %d bytes", base+path, maxAnswerBytes)
 	}
 	return text, nil
 }

@@ -77,7 +77,7 @@ func (c *Client) Import(ctx context.Context, group string, b *ImportBatch) (*Imp
 		doc = append(append(doc, `,"rows":`...), b.Rows...)
 	}
 	id := NewID()
-	a, err := c.do(ctx, &call{
+	_, a, err := c.doOutcome(ctx, &call{
 		method: http.MethodPost, path: groupPath(group, "transactions"), body: append(doc, "}}"...),
 		contentType: typeJSON, header: http.Header{"Idempotency-Key": {id}}, id: id, write: true,
 	})

@@ -16,6 +16,9 @@ const (
 	Unknown    = "unknown"     // it may take effect later; send the same document under the same id to find out
 )
 
+// codeUnexpected is the client's code for an answer that no node wrote.
+const codeUnexpected = "unexpected_answer"
+
 // Problem is a refusal or an abort: the server's application/problem+json document. Decide by Code,
 // Outcome and Retryable, never by Detail.
 type Problem struct {
@@ -122,7 +125,7 @@ func problemOf(server string, status int, header http.Header, body []byte) *Prob
 	if err := json.Unmarshal(body, p); err != nil || p.Code == "" || status == http.StatusTooManyRequests && p.Outcome == "" && !p.Retryable {
 		p = &Problem{
 			Title:     http.StatusText(status),
-			Code:      "unexpected_answer",
+			Code:      codeUnexpected,
 			Detail:    fmt.Sprintf("%s answered %d with what is no problem document: %s", server, status, excerpt(body)),
 			Outcome:   Unknown,
 			Retryable: status == http.StatusTooManyRequests || status == http.StatusBadGateway || status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout,

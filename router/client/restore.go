@@ -75,17 +75,10 @@ func (c *Client) upload(ctx context.Context, server string, r *call, body io.Rea
 		req.Header.Set("Content-Type", "application/vnd.lockstep.recording")
 		req.Header.Set("Expect", "100-continue") // a refusal comes before all is sent
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.send(req)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w", r.method, server+r.path, unwrapURL(err))
+		return nil, fmt.Errorf("%s %s: %w", r.method, server+r.path, err)
 	}
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))
-	if err != nil {
-		return nil, fmt.Errorf("%s %s: reading the answer: %w", r.method, server+r.path, err)
-	}
-	if resp.StatusCode/100 != 2 {
-		return nil, problemOf(server, resp.StatusCode, resp.Header, answer)
-	}
-	return answer, nil
+	return c.readAnswer(server, req, resp)
 }

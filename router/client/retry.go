@@ -5,9 +5,9 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -37,6 +37,9 @@ type call struct {
 	long  bool   // one attempt may take all the remaining time
 
 	wait time.Duration // how long the server may hold the request on purpose
+
+	// read, if set, decodes a 2xx answer. If it fails, the attempt counts as unanswered.
+	read func(*answer) error
 }
 
 // answer is a 2xx answer.
@@ -171,7 +174,7 @@ func (t *tries) note(r *call, err error) (again bool) {
 func neverSent(err error) bool {
 	var op *net.OpError
 	var dns *net.DNSError
-	return errors.As(err, &op) && op.Op == "dial" || errors.As(err, &dns) || distrust(err)
+	return errors.As(err, &op) && (op.Op == "dial" || op.Op == opProxyConnect) || errors.As(err, &dns) || distrust(err)
 }
 
 // distrust reports whether one side refused the other's certificate. That happens before a request
@@ -234,28 +237,38 @@ func (c *Client) attempt(ctx context.Context, server string, r *call) (*answer, 
 		return nil, err
 	}
 	req.Header.Set("Request-Timeout", seconds(asked))
-	resp, err := c.http.Do(req)
+	resp, err := c.send(req)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w", r.method, server+r.path, explained(unwrapURL(err)))
+		return nil, fmt.Errorf("%s %s: %w", r.method, server+r.path, err)
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
+	body, err := c.readAnswer(server, req, resp)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: reading the answer: %w", r.method, server+r.path, err)
-	}
-	if len(body) > maxAnswerBytes {
-		return nil, &Problem{Status: resp.StatusCode, Code: "too_large", Outcome: Unknown, Server: server,
-			Detail: fmt.Sprintf("the answer is larger than %d bytes: ask for less at once", maxAnswerBytes)}
-	}
-	if resp.StatusCode/100 != 2 {
-		return nil, problemOf(server, resp.StatusCode, resp.Header, body)
+		return nil, err
 	}
 	// Earlier versions ignore the parameter and answer with the present state.
 	if at := r.query.Get("at_revision"); at != "" && revision(resp.Header) != 0 && at != strconv.FormatUint(revision(resp.Header), 10) {
 		return nil, &Problem{Status: http.StatusNotImplemented, Code: "not_implemented", Outcome: NotApplied, Server: server,
 			Detail: "the node runs an earlier version without at_revision: upgrade it first"}
 	}
-	return &answer{server: server, status: resp.StatusCode, header: resp.Header, body: body}, nil
+	a := &answer{server: server, status: resp.StatusCode, header: resp.Header, body: body}
+	if err := r.check(a); err != nil {
+		return nil, &Problem{Status: a.status, Code: codeUnexpected, Outcome: Unknown, Retryable: true, ID: r.id, Server: server,
+			Detail: err.Error() + c.through(req)}
+	}
+	return a, nil
+}
+
+// check refuses a 2xx answer that no node wrote, such as damaged JSON or a proxy's login page.
+func (r *call) check(a *answer) error {
+	if r.read != nil {
+		return r.read(a)
+	}
+	kind := a.header.Get("Content-Type")
+	if len(a.body) > 0 && (strings.HasPrefix(kind, typeJSON) || strings.HasPrefix(kind, "text/html")) && !json.Valid(a.body) {
+		return fmt.Errorf("%s answered %d with what is no JSON: %s", a.server, a.status, excerpt(a.body))
+	}
+	return nil
 }
 
 // attemptTime returns the time for one attempt to tell the server, and a context that ends a little
@@ -282,13 +295,13 @@ func (c *Client) request(ctx context.Context, server string, r *call) (*http.Req
 	if len(r.query) > 0 {
 		target += "?" + r.query.Encode()
 	}
-	var body io.Reader
-	if r.body != nil {
-		body = bytes.NewReader(r.body)
-	}
-	req, err := http.NewRequestWithContext(ctx, r.method, target, body)
+	body, encoding, err := c.compressor.compress(r.body)
 	if err != nil {
-		return nil, fmt.Errorf("client: making the request for %s: %w", target, err)
+		return nil, err
+	}
+	req, err := c.newRequest(ctx, r.method, target, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
 	}
 	for name, values := range r.header {
 		req.Header[name] = values
@@ -296,18 +309,24 @@ func (c *Client) request(ctx context.Context, server string, r *call) (*http.Req
 	if r.body != nil {
 		req.Header.Set("Content-Type", r.contentType)
 	}
-	req.Header.Set("User-Agent", c.cfg.UserAgent)
-	c.authorize(req)
+	if encoding != "" {
+		req.Header.Set("Content-Encoding", encoding)
+	}
+	if r.write {
+		forbidReplay(req)
+	}
 	return req, nil
 }
 
-// unwrapURL removes net/http's "Post \"url\":", because our errors already have that.
-func unwrapURL(err error) error {
-	var u *url.Error
-	if errors.As(err, &u) {
-		return u.Err
+// forbidReplay stops net/http from silently repeating a request with an Idempotency-Key when a
+// reused connection breaks. We would see only the second result, and could report not_applied
+// although the first request was applied.
+func forbidReplay(req *http.Request) {
+	req.GetBody = nil // it can't repeat a body without this
+	if key, ok := req.Header["Idempotency-Key"]; ok && req.Body == http.NoBody {
+		delete(req.Header, "Idempotency-Key")
+		req.Header["idempotency-key"] = key // it looks only for the usual spelling
 	}
-	return err
 }
 
 // sleep waits for d or the end of ctx, and reports whether there is time left.

@@ -101,15 +101,19 @@ func (s *Stream) attempt(server string) (answered int, err error) {
 	defer cancel(nil)
 	body, pipe := io.Pipe()
 	defer body.Close()
+	req, err := s.request(ctx, server, body)
+	if err != nil {
+		return 0, err
+	}
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		s.write(ctx, pipe)
+		pipe.CloseWithError(s.c.compressor.stream(pipe, func(w io.Writer) error { return s.write(ctx, w) }))
 	}()
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
-		s.watch(ctx, cancel)
+		s.watch(ctx, cancel, req)
 	}()
 	defer func() {
 		cancel(nil)
@@ -119,22 +123,18 @@ func (s *Stream) attempt(server string) (answered int, err error) {
 		<-watched
 	}()
 
-	req, err := s.request(ctx, server, body)
+	resp, err := s.c.send(req)
 	if err != nil {
-		return 0, err
-	}
-	resp, err := s.c.http.Do(req)
-	if err != nil {
-		return 0, fmt.Errorf("stream to %s: %w", server, causeOr(ctx, unwrapURL(err)))
+		return 0, fmt.Errorf("stream to %s: %w", server, s.causeOr(ctx, req, err))
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		doc, _ := io.ReadAll(io.LimitReader(resp.Body, maxLineBytes))
-		return 0, problemOf(server, resp.StatusCode, resp.Header, doc)
+		_, err := s.c.readAnswer(server, req, resp)
+		return 0, err
 	}
 	answered, err = s.read(server, resp.Body)
 	if err != nil {
-		return answered, fmt.Errorf("stream to %s: %w", server, causeOr(ctx, err))
+		return answered, fmt.Errorf("stream to %s: %w", server, s.causeOr(ctx, req, err))
 	}
 	return answered, nil
 }
@@ -144,22 +144,24 @@ func (s *Stream) request(ctx context.Context, server string, body io.Reader) (*h
 	if s.o.Ordered {
 		target += "?ordered=true"
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, target, body)
+	req, err := s.c.newRequest(ctx, http.MethodPost, target, body)
 	if err != nil {
-		return nil, fmt.Errorf("client: making the request for %s: %w", target, err)
+		return nil, err
 	}
 	req.Header.Set("Content-Type", typeNDJSON)
-	req.Header.Set("User-Agent", s.c.cfg.UserAgent)
-	s.c.authorize(req)
+	if s.c.cfg.Compression != "" {
+		req.Header.Set("Content-Encoding", s.c.cfg.Compression)
+	}
 	return req, nil
 }
 
-// causeOr returns the reason why this client ended the connection, if it did.
-func causeOr(ctx context.Context, err error) error {
+// causeOr returns the reason why this client ended the connection, if it did, and otherwise err.
+// Both name the proxy.
+func (s *Stream) causeOr(ctx context.Context, req *http.Request, err error) error {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
-		return cause
+		err = cause
 	}
-	return err
+	return s.c.withProxy(req, err)
 }
 
 // wake makes all goroutines check the stream's state.
@@ -169,17 +171,16 @@ func (s *Stream) wake() {
 	s.changed.Broadcast()
 }
 
-// write sends the queued lines, several at once, and ends the request after the last one.
-func (s *Stream) write(ctx context.Context, pipe *io.PipeWriter) {
+// write sends the queued lines, several at once, and returns after the last one.
+func (s *Stream) write(ctx context.Context, w io.Writer) error {
 	var chunk []byte
 	for {
 		chunk = s.take(ctx, chunk[:0])
 		if len(chunk) == 0 {
-			pipe.Close()
-			return
+			return nil
 		}
-		if _, err := pipe.Write(chunk); err != nil {
-			return
+		if _, err := w.Write(chunk); err != nil {
+			return err
 		}
 	}
 }
@@ -209,7 +210,7 @@ func (s *Stream) take(ctx context.Context, chunk []byte) []byte {
 }
 
 // watch ends a connection that has unanswered lines but returns no answers.
-func (s *Stream) watch(ctx context.Context, cancel context.CancelCauseFunc) {
+func (s *Stream) watch(ctx context.Context, cancel context.CancelCauseFunc, req *http.Request) {
 	tick := time.NewTicker(s.o.Stall / 4)
 	defer tick.Stop()
 	for {
@@ -221,7 +222,7 @@ func (s *Stream) watch(ctx context.Context, cancel context.CancelCauseFunc) {
 		}
 		switch {
 		case s.overdue():
-			s.abandon(s.lateness())
+			s.abandon(s.lateness(req))
 		case s.stalled():
 			cancel(fmt.Errorf("no answer for %v", s.o.Stall))
 		default:
@@ -240,7 +241,7 @@ func (s *Stream) stalled() bool {
 }
 
 // lateness returns the error of a stream whose lines are only refused temporarily or not answered.
-func (s *Stream) lateness() error {
+func (s *Stream) lateness(req *http.Request) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.refusal != nil {
@@ -249,7 +250,7 @@ func (s *Stream) lateness() error {
 		return &p
 	}
 	return &Unavailable{Servers: s.c.Servers(), Attempts: 1, Outcome: Unknown,
-		Last: fmt.Errorf("no line of the stream was answered for %v", s.c.cfg.Timeout)}
+		Last: fmt.Errorf("no line of the stream was answered for %v%s", s.c.cfg.Timeout, s.c.through(req))}
 }
 
 // read reads answers until the body ends. It returns no error if nothing was left unanswered.

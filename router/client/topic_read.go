@@ -113,7 +113,7 @@ func (o *TopicReadOptions) query() url.Values {
 func (o *TopicReadOptions) read(body io.Reader, yield func(*TopicMessage, error) bool) error {
 	lines := bufio.NewReaderSize(body, chunkBytes)
 	for {
-		line, err := lines.ReadBytes('\n')
+		line, err := readLine(lines)
 		if err == io.EOF && len(line) == 0 && !o.Follow {
 			return nil // a broken connection gives io.ErrUnexpectedEOF
 		}
@@ -125,7 +125,7 @@ func (o *TopicReadOptions) read(body io.Reader, yield func(*TopicMessage, error)
 			Code string `json:"code"`
 		}
 		if err := json.Unmarshal(line, &m); err != nil {
-			return &Problem{Code: "unexpected_answer", Outcome: NotApplied, Detail: fmt.Sprintf("a line is not a message: %s", excerpt(line))}
+			return &Problem{Code: codeUnexpected, Outcome: NotApplied, Detail: fmt.Sprintf("a line is not a message: %s", excerpt(line))}
 		}
 		switch {
 		case m.Code != "":

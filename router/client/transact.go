@@ -42,31 +42,38 @@ func (c *Client) Transact(ctx context.Context, group string, doc []byte, id stri
 		r.id = id
 		r.header.Set("Idempotency-Key", id)
 	}
-	a, err := c.do(ctx, r)
+	o, a, err := c.doOutcome(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	c.learnPrimary(group, a)
-	return a.outcome()
+	return o, nil
 }
 
 // Outcome returns a transaction's outcome by its id. While it is being ordered, the status is
 // "pending". An unknown id is a *Problem with the code unknown_transaction and an unknown outcome.
 // Only sending the document again under the same id settles it.
 func (c *Client) Outcome(ctx context.Context, group, id string) (*Outcome, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "transactions", id), id: id})
-	if err != nil {
-		return nil, err
-	}
-	return a.outcome()
+	o, _, err := c.doOutcome(ctx, &call{method: http.MethodGet, path: groupPath(group, "transactions", id), id: id})
+	return o, err
 }
 
-func (a *answer) outcome() (*Outcome, error) {
-	o := &Outcome{Raw: a.body}
-	if err := a.decode(o); err != nil {
-		return nil, err
+// doOutcome makes a call whose answer is an outcome. No other 2xx answer acknowledges a write.
+func (c *Client) doOutcome(ctx context.Context, r *call) (o *Outcome, a *answer, err error) {
+	r.read = func(a *answer) error {
+		o = &Outcome{Raw: a.body}
+		if err := a.decode(o); err != nil {
+			return err
+		}
+		if r.write && o.Status == "" {
+			return fmt.Errorf("%s answered %d with what is no outcome: %s", a.server, a.status, excerpt(a.body))
+		}
+		return nil
 	}
-	return o, nil
+	if a, err = c.do(ctx, r); err != nil {
+		return nil, nil, err
+	}
+	return o, a, nil
 }
 
 // documentID returns a document's own id, empty if it has none.

@@ -1,0 +1,81 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+)
+
+// newRequest returns a request with the headers that all requests have.
+func (c *Client) newRequest(ctx context.Context, method, target string, body io.Reader) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(ctx, method, target, body)
+	if err != nil {
+		return nil, fmt.Errorf("client: making the request for %s: %w", target, err)
+	}
+	if c.cfg.AddHeaders != nil {
+		c.cfg.AddHeaders(ctx, req.Header)
+	}
+	req.Header.Set("User-Agent", c.cfg.UserAgent)
+	if c.cfg.Compression != "" {
+		req.Header.Set("Accept-Encoding", c.cfg.Compression)
+	}
+	c.authorize(req)
+	return req, nil
+}
+
+// send sends a request once. The body of the response is decompressed. All errors name the proxy,
+// including those of reading the body.
+func (c *Client) send(req *http.Request) (*http.Response, error) {
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return nil, c.withProxy(req, explained(unwrapURL(err)))
+	}
+	resp.Body = &namedBody{decompressed(resp), c, req}
+	return resp, nil
+}
+
+// unwrapURL removes net/http's "Post \"url\":", because our errors already have that.
+func unwrapURL(err error) error {
+	var u *url.Error
+	if errors.As(err, &u) {
+		return u.Err
+	}
+	return err
+}
+
+// readAnswer reads a whole answer. It returns a *Problem unless the status is 2xx.
+func (c *Client) readAnswer(server string, req *http.Request, resp *http.Response) ([]byte, error) {
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s %s: reading the answer: %w", req.Method, server+req.URL.EscapedPath(), err)
+	case len(body) > maxAnswerBytes:
+		return nil, &Problem{Status: resp.StatusCode, Code: "too_large", Outcome: Unknown, Server: server,
+			Detail: fmt.Sprintf("the answer is larger than %d bytes: ask for less at once", maxAnswerBytes)}
+	case resp.StatusCode/100 != 2:
+		p := problemOf(server, resp.StatusCode, resp.Header, body)
+		if p.Raw == nil { // no node wrote it, so the proxy may have
+			p.Detail += c.through(req)
+		}
+		return nil, p
+	}
+	return body, nil
+}
+
+// readLine reads a line of a feed, with its line break. A line has the same limit as an answer.
+func readLine(lines *bufio.Reader) (line []byte, err error) {
+	for {
+		part, err := lines.ReadSlice('\n')
+		if line = append(line, part...); len(line) > maxAnswerBytes {
+			return nil, &Problem{Code: "too_large", Outcome: NotApplied,
+				Detail: fmt.Sprintf("a line of the answer is larger than %d bytes: ask for less at once", maxAnswerBytes)}
+		}
+		if err != bufio.ErrBufferFull {
+			return line, err
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// SessionOptions limit a session.
+type SessionOptions struct {
+	Role    string        // the session has only this role's rights; empty: all the caller's rights
+	Expires time.Duration // how long it is valid, at most 12 hours; 0: 10 minutes
+}
+
+// Session is a short-lived token, such as for a web page.
+type Session struct {
+	Token   string    `json:"token"`
+	Caller  string    `json:"caller"`
+	Role    string    `json:"role,omitempty"`
+	Expires time.Time `json:"expires"`
+}
+
+// Session issues a session. It never has more rights than this client, ends with this client's
+// token, and can't issue further sessions.
+func (c *Client) Session(ctx context.Context, o SessionOptions) (*Session, error) {
+	fields := map[string]string{}
+	if o.Role != "" {
+		fields["role"] = o.Role
+	}
+	if o.Expires != 0 {
+		fields["expires"] = durationText(o.Expires)
+	}
+	body, err := json.Marshal(fields)
+	if err != nil {
+		return nil, fmt.Errorf("client: writing the request: %w", err)
+	}
+	a, err := c.do(ctx, &call{method: http.MethodPost, path: "/v1/auth/session", body: body, contentType: typeJSON})
+	if err != nil {
+		return nil, err
+	}
+	s := &Session{}
+	if json.Unmarshal(a.body, s) != nil || s.Token == "" { // the error has no excerpt, which could show a token
+		return nil, fmt.Errorf("%s answered %d with what is no session", a.server, a.status)
+	}
+	return s, nil
+}

@@ -1,0 +1,35 @@
+package client_test
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/router/client"
+)
+
+func TestSessionsAreIssued(t *testing.T) {
+	n := newNode(t, func(_ int, w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"token":"secret","caller":"shop","role":"reader","expires":"2026-11-23T10:10:00Z"}`)
+	})
+	c := newClient(t, client.Config{}, n.URL)
+	want := client.Session{Token: "secret", Caller: "shop", Role: "reader", Expires: time.Date(2026, 11, 23, 10, 10, 0, 0, time.UTC)}
+	for body, o := range map[string]client.SessionOptions{`{}`: {}, `{"expires":"600s","role":"reader"}`: {Role: "reader", Expires: 10 * time.Minute}} {
+		if s, err := c.Session(t.Context(), o); err != nil || *s != want {
+			t.Errorf("got %+v, %v", s, err)
+		}
+		all := n.requests()
+		if sent := all[len(all)-1]; sent.method != http.MethodPost || sent.path != "/v1/auth/session" || sent.body != body {
+			t.Errorf("sent %+v, want %s", sent, body)
+		}
+	}
+}
+
+func TestAnUnreadableSessionShowsNoToken(t *testing.T) {
+	c, _ := answering(t, `{"token":"secret","expires":"soon"}`)
+	if _, err := c.Session(t.Context(), client.SessionOptions{}); err == nil || strings.Contains(err.Error(), "secret") {
+		t.Errorf("got %v", err)
+	}
+}
