@@ -1,0 +1,168 @@
+import type { Outcome, Row, Shaped, Step, Transaction } from "./documents.js";
+import { shaped } from "./documents.js";
+import { cancelled, hasCode, LockstepError } from "./errors.js";
+import type { Group } from "./group.js";
+import { check, type Key, keyValues, type ReadOptions, readNames } from "./options.js";
+import type { Scalar } from "./shape.js";
+import { jitter, longestPause, now, sleep } from "./time.js";
+
+/** Every consistency is safe, because stale rows are detected when the writes are certified. */
+export interface CertifyOptions extends ReadOptions {
+  /** Limits the attempts; 50 by default. */
+  attempts?: number;
+  /** Returns the pause after a conflict, of which the first has number 1. By default the server's advice counts. */
+  backoff?: (conflict: number, error: LockstepError) => number;
+}
+
+export interface Certified<T> extends Outcome {
+  /** What compute returned in the attempt that committed. */
+  value: T;
+  attempts: number;
+}
+
+/** A value that was added as a param. In a template string it becomes its expression. */
+export class Param {
+  constructor(private readonly name: string) {}
+
+  toString(): string {
+    return `params.${this.name}`;
+  }
+
+  toJSON(): string {
+    return this.toString();
+  }
+}
+
+type Values = Readonly<Record<string, unknown>>;
+
+/** One attempt of certify: the rows that were read, and what to write. Values never become expressions. */
+export class Attempt {
+  readonly #read: (table: string, key: Key) => Promise<Row | null>;
+  readonly #expects: Step[] = [];
+  readonly #steps: Step[] = [];
+  readonly #params: Record<string, unknown> = {};
+  readonly #types: Record<string, Scalar> = {};
+  #count = 0;
+  #result: string | undefined;
+
+  constructor(read: (table: string, key: Key) => Promise<Row | null>) {
+    this.#read = read;
+  }
+
+  /** Reads a row, and makes the writes depend on it being unchanged, or still missing. */
+  async row<T = Row>(table: string, key: Key, options: Shaped = {}): Promise<T | null> {
+    check(options, ["shape"]);
+    const row = await this.#read(table, key);
+    this.expect(table, key, row ? row._revision : 0);
+    return shaped<T | null>(options.shape, row);
+  }
+
+  /** Makes the writes depend on the revision of a row that was read in another way. 0 means that it is missing. */
+  expect(table: string, key: Key, revision: number): void {
+    this.#expects.push({ expect: { table, key: this.#key(key), revision: this.param(revision, "int") } });
+  }
+
+  insert(table: string, row: Values): void {
+    this.step({ insert: { table, row: this.#named(row) } });
+  }
+
+  upsert(table: string, row: Values): void {
+    this.step({ upsert: { table, row: this.#named(row) } });
+  }
+
+  update(table: string, key: Key, set: Values): void {
+    this.step({ update: { table, key: this.#key(key), set: this.#named(set) } });
+  }
+
+  delete(table: string, key: Key): void {
+    this.step({ delete: { table, key: this.#key(key) } });
+  }
+
+  /** Adds any step of the language. Its expressions refer to values through param. */
+  step(step: Step): void {
+    this.#steps.push(step);
+  }
+
+  /** Sets the expression for the transaction's result. */
+  return(expression: string): void {
+    this.#result = expression;
+  }
+
+  /** Adds a value as a param. Give its type if JavaScript doesn't show it, as for a duration or a whole double. */
+  param(value: unknown, type: Scalar | undefined = typeOf(value)): Param {
+    if (value instanceof Param) return value;
+    const name = `p${this.#count++}`;
+    this.#params[name] = value;
+    if (type) this.#types[name] = type;
+    return new Param(name);
+  }
+
+  /** The transaction so far: first the expect steps, then the writes. */
+  get document(): Transaction {
+    return {
+      steps: [...this.#expects, ...this.#steps],
+      params: this.#params,
+      types: this.#types,
+      return: this.#result,
+    };
+  }
+
+  #key(key: Key): Param[] {
+    return keyValues(key).map((value) => this.param(value));
+  }
+
+  /** Columns are sorted, so that all attempts have the same text, which nodes have already compiled. */
+  #named(values: Values): Record<string, Param> {
+    const names = Object.keys(values).filter((name) => name !== "_revision" && values[name] !== undefined);
+    return Object.fromEntries(names.sort().map((name) => [name, this.param(values[name])]));
+  }
+}
+
+function typeOf(value: unknown): Scalar | undefined {
+  if (value instanceof Uint8Array) return "bytes";
+  if (value instanceof Date) return "timestamp";
+  if (typeof value === "bigint") return value < 2n ** 63n ? "int" : "uint";
+  return typeof value === "object" && value !== null ? "json" : undefined;
+}
+
+/**
+ * The server's advice is a place at the end of a queue. A client that has lost several times waits only a part of it,
+ * so that it isn't left behind.
+ */
+function advised(conflict: number, error: LockstepError): number {
+  if (error.retryAfter <= 0) return jitter(Math.min(5 * 2 ** (conflict - 1), longestPause));
+  return error.retryAfter * Math.min(1, 2 / conflict) * (1 + Math.random() / 4);
+}
+
+export async function certify<T>(
+  group: Group,
+  compute: (attempt: Attempt) => T | Promise<T>,
+  options: CertifyOptions & { timeout: number },
+): Promise<Certified<T>> {
+  check(options, readNames, "attempts", "backoff");
+  const { attempts: limit = 50, backoff = advised, timeout, signal, headers, ...consistency } = options;
+  const deadline = now() + timeout;
+  const rest = () => ({ signal, headers, timeout: Math.max(deadline - now(), 1) });
+  let read: ReadOptions = consistency;
+  for (let attempts = 1; ; attempts++) {
+    const attempt = new Attempt((table, key) => group.row(table, key, { ...read, ...rest() }));
+    const value = await compute(attempt);
+    try {
+      // Each attempt has a new id, because the old one would return its conflict again.
+      return { ...(await group.transact(attempt.document, rest())), value, attempts };
+    } catch (error) {
+      if (!hasCode(error, "conflict") || !error.recorded) throw error;
+      const pause = backoff(attempts, error);
+      if (attempts >= limit || now() + pause >= deadline) {
+        const detail = `each of ${attempts} attempts met a conflict: ${error.problem.detail}`;
+        throw new LockstepError(
+          { code: "contended", outcome: "not_applied", retryable: true, detail },
+          { cause: error },
+        );
+      }
+      if (!(await sleep(pause, signal)) && signal) throw cancelled(signal);
+      const minRevision = Math.max(read.minRevision ?? 0, error.problem.revision ?? 0);
+      read = (read.consistency ?? "linearizable") === "linearizable" ? {} : { consistency: "session", minRevision };
+    }
+  }
+}

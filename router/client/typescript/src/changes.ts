@@ -1,0 +1,84 @@
+import type { Cluster } from "./cluster.js";
+import { type Row, shaped } from "./documents.js";
+import { CallbackError, documentOf, type FollowOptions, follow } from "./follow.js";
+import { callNames, check } from "./options.js";
+import type { Shape } from "./shape.js";
+
+export interface ChangesOptions extends FollowOptions {
+  /** The feed begins after this revision. By default it begins now. To continue later, store the last event's. */
+  from?: number;
+  /** If false, the feed ends after the existing events. */
+  follow?: boolean;
+  tables?: readonly string[];
+  topics?: readonly string[];
+  /** An expression over table, op, key, old and new that selects changes. */
+  where?: string;
+  /** Decodes old and new, by the name of the table. */
+  shapes?: Readonly<Record<string, Shape>>;
+  /** Is told what a feed without tables and topics includes, at the beginning and whenever that changes. */
+  onShown?: (tables: string[], messages: boolean) => void;
+}
+
+export interface RowChange {
+  table: string;
+  op: "insert" | "update" | "delete";
+  key: unknown[];
+  old?: Row;
+  new?: Row;
+  renamed_from?: string;
+}
+
+/** The effects of a committed transaction. */
+export interface ChangeEvent {
+  revision: number;
+  id: string;
+  time: string;
+  changes: RowChange[];
+  emitted: { topic: string; value: unknown }[];
+}
+
+export async function* changes(cluster: Cluster, path: string, options: ChangesOptions): AsyncGenerator<ChangeEvent> {
+  check(options, callNames, "from", "follow", "tables", "topics", "where", "shapes", "onShown", "stall");
+  const filter = { tables: options.tables?.join(","), topics: options.topics?.join(","), where: options.where };
+  let { from } = options;
+  let shown = "";
+  const show = (tables: string[], messages: boolean) => {
+    if (shown === `${tables} ${messages}`) return; // every server reports it again
+    shown = `${tables} ${messages}`;
+    try {
+      options.onShown?.(tables, messages);
+    } catch (cause) {
+      throw new CallbackError("onShown failed", { cause });
+    }
+  };
+  yield* follow(
+    cluster,
+    {
+      call: () => ({ method: "GET", path, query: { ...filter, from, follow: options.follow } }),
+      async *read(lines, reply, moved) {
+        from ??= reply.revision; // otherwise a failure before the first line would move "now"
+        for await (const line of lines) {
+          const document = documentOf(line, reply.server);
+          if (typeof document.revision !== "number") throw new Error("a line of the feed has no revision");
+          if (Array.isArray(document.tables)) show(document.tables, document.messages === true);
+          from = document.revision;
+          moved();
+          if (document.id) yield eventOf(document as unknown as ChangeEvent, options.shapes ?? {});
+          else if (options.follow === false) return; // the feed was searched up to here
+        }
+        throw new Error("the server ended the feed");
+      },
+    },
+    options,
+  );
+}
+
+function eventOf(event: ChangeEvent, shapes: Readonly<Record<string, Shape>>): ChangeEvent {
+  const { revision, id, time, changes = [], emitted = [] } = event;
+  for (const change of changes) {
+    if (!Object.hasOwn(shapes, change.table)) continue;
+    if (change.old) change.old = shaped(shapes[change.table], change.old);
+    if (change.new) change.new = shaped(shapes[change.table], change.new);
+  }
+  return { revision, id, time, changes, emitted };
+}

@@ -1,0 +1,156 @@
+import { type Answer, Cluster } from "./cluster.js";
+import { Group } from "./group.js";
+import { stringify } from "./json.js";
+import { type CallOptions, callNames, check, pathOf, type Query } from "./options.js";
+import { Task, type TaskInfo } from "./task.js";
+import { duration } from "./time.js";
+import { type Token, Tokens } from "./tokens.js";
+import type { TlsOptions, Transport } from "./transport.js";
+import { FetchTransport } from "./transport-fetch.js";
+import { type HeaderSource, Wire } from "./wire.js";
+
+/** Only servers is required. All times are milliseconds. */
+export interface ClientOptions {
+  /** The HTTP addresses of nodes, as "host:port" or a URL. A string may have several, separated by commas. */
+  servers: string | readonly string[];
+  token?: Token;
+  /** With it, servers without a scheme use HTTPS. */
+  tls?: TlsOptions;
+  /** The time for all attempts of a call; 30 s by default. */
+  timeout?: number;
+  /** The time for one attempt if there is another server to try; 5 s by default. */
+  attemptTimeout?: number;
+  /** How long a call continues if no server can be connected to; 2 s by default. */
+  dialPatience?: number;
+  /** How long a call continues after no_quorum if nothing can have been applied; until its timeout by default. */
+  quorumPatience?: number;
+  /** Headers for all requests. A function is called once for each call, and can return the current traceparent. */
+  headers?: HeaderSource;
+  /** Compresses large bodies and asks for compressed answers. Nodes of earlier versions refuse such bodies. */
+  compression?: "gzip";
+  /** Is told of each failed attempt that will be repeated. */
+  onRetry?: (server: string, error: unknown) => void;
+  /** Sends the requests instead of the runtime's own means, for example through a proxy. */
+  fetch?: typeof fetch;
+}
+
+const clientNames = [
+  "servers",
+  "token",
+  "tls",
+  "timeout",
+  "attemptTimeout",
+  "dialPatience",
+  "quorumPatience",
+  "headers",
+  "compression",
+  "onRetry",
+  "fetch",
+];
+
+/** A short-lived token. */
+export interface Session {
+  token: string;
+  caller: string;
+  role?: string;
+  /** RFC 3339. */
+  expires: string;
+}
+
+export interface SessionOptions extends CallOptions {
+  /** By default the session has all the caller's rights. */
+  role?: string;
+  /** Its lifetime; ten minutes by default. */
+  expires?: number;
+}
+
+export interface RequestOptions extends CallOptions {
+  query?: Query;
+  /** A string is sent as it is, and anything else as JSON. */
+  body?: unknown;
+}
+
+/** Sends requests to one cluster. It connects when it is first used. */
+export class Client {
+  readonly #cluster: Cluster;
+
+  constructor(options: ClientOptions) {
+    if (!options?.servers?.length)
+      throw new TypeError('name at least one node: new Client({ servers: ["127.0.0.1:7400"] })');
+    check(options, clientNames);
+    const { servers, tls, compression } = options;
+    check(tls ?? {}, ["ca", "cert", "key"]);
+    if (!tls?.cert !== !tls?.key) throw new TypeError("give both tls.cert and tls.key, or neither");
+    if (compression !== undefined && compression !== "gzip") throw new TypeError('the only compression is "gzip"');
+    const urls = (typeof servers === "string" ? servers.split(",") : servers).map((server) =>
+      baseUrl(server, tls ? "https" : "http"),
+    );
+    const tokens = new Tokens(options.token);
+    const transport = options.fetch ? new FetchTransport(tls, options.fetch) : this.createTransport(tls);
+    this.#cluster = new Cluster(urls, new Wire(transport, tokens, options.headers, compression !== undefined), {
+      timeout: options.timeout ?? 30_000,
+      attemptTimeout: options.attemptTimeout ?? 5000,
+      dialPatience: options.dialPatience ?? 2000,
+      quorumPatience: options.quorumPatience ?? Infinity,
+      onRetry: options.onRetry,
+    });
+  }
+
+  protected createTransport(tls: TlsOptions | undefined): Transport {
+    return new FetchTransport(tls, undefined);
+  }
+
+  /** Refers to a group. It sends no request. */
+  group(name: string): Group {
+    return new Group(this.#cluster, name);
+  }
+
+  /** Refers to a task. The tasks that every group has need the group's name. */
+  task(name: string, group?: string): Task {
+    return new Task(this.#cluster, name, group);
+  }
+
+  async tasks(options: CallOptions & { group?: string } = {}): Promise<TaskInfo[]> {
+    check(options, callNames, "group");
+    const call = { method: "GET", path: pathOf("tasks"), query: { group: options.group } };
+    return (await this.#cluster.json<{ tasks: TaskInfo[] }>(call, options)).tasks;
+  }
+
+  /** Issues a short-lived token, for example for a browser. It never has more rights than this client. */
+  async session(options: SessionOptions = {}): Promise<Session> {
+    check(options, callNames, "role", "expires");
+    const body = stringify({ role: options.role, expires: duration(options.expires) });
+    return this.#cluster.json({ method: "POST", path: pathOf("auth", "session"), body }, options);
+  }
+
+  /**
+   * Sends any request of the API, and repeats it like all others. Administrative requests are safe to repeat.
+   * Don't send transactions this way, because it adds no id.
+   */
+  async request<T = unknown>(method: string, path: string, options: RequestOptions = {}): Promise<Answer<T>> {
+    check(options, callNames, "query", "body");
+    if (!/^(GET|POST|PUT|PATCH|DELETE)$/.test(method)) throw new TypeError(`the API has no method ${method}`);
+    if (!/^\/[^?#\s]*$/.test(path)) throw new TypeError(`${path} is not a path: begin with / and use the option query`);
+    const { query, body } = options;
+    if (method === "GET" && body !== undefined) throw new TypeError("a GET request has no body");
+    const text = body === undefined || typeof body === "string" ? body : stringify(body);
+    const write = method !== "GET";
+    return this.#cluster.fetch({ method, path, query, body: text, write, long: write }, options, true);
+  }
+
+  /** Releases the connections. Later calls fail, and running ones may. Idle connections never keep a process alive. */
+  close(): void {
+    this.#cluster.close();
+  }
+}
+
+function baseUrl(server: string, scheme: string): string {
+  const text = server.includes("://") ? server.trim() : `${scheme}://${server.trim()}`;
+  try {
+    const url = new URL(text);
+    if (/^https?:$/.test(url.protocol) && url.href === `${url.origin}/`) return url.origin;
+  } catch {
+    // The error below says more.
+  }
+  throw new TypeError(`the server "${server}" is not an address: write host:port or https://host:port, without a path`);
+}

@@ -1,0 +1,243 @@
+import { cancelled, excerpt, LockstepError } from "./errors.js";
+import { parse } from "./json.js";
+import type { CallOptions } from "./options.js";
+import { Primaries } from "./primaries.js";
+import type { Reply } from "./reply.js";
+import { now, Scope, sleep } from "./time.js";
+import { Tries } from "./tries.js";
+import { ndjson, type Request, type Wire } from "./wire.js";
+
+/** The client waits this much longer than the server, so that the server's answer arrives in time. */
+const answerGrace = 250;
+/** How long a remembered primary may take. The nodes need about as long to replace a frozen one. */
+const shortcutPatience = 200;
+/** The time that must be left to try again after row_held. */
+const leastHeldAttempt = 300;
+/** Nodes refuse a longer Request-Timeout. */
+const longestAsked = 600_000;
+
+export interface Call extends Request {
+  /** The group whose primary is asked first. */
+  group?: string;
+  /** The transaction's id, for errors. */
+  id?: string;
+  /** An unanswered attempt may have changed something. */
+  write?: boolean;
+  /** One attempt may take all the remaining time. */
+  long?: boolean;
+  /** The timeout limits only the search for a server, and not an attempt of open. */
+  unlimited?: boolean;
+  /** How long the server may hold the request on purpose. */
+  wait?: number;
+  /** The addresses have worked before, so refused connections don't end the call early. */
+  resumed?: boolean;
+}
+
+export interface Answer<T> {
+  body: T;
+  status: number;
+  header(name: string): string | undefined;
+}
+
+export interface Patience {
+  timeout: number;
+  attemptTimeout: number;
+  dialPatience: number;
+  quorumPatience: number;
+  onRetry?: (server: string, error: unknown) => void;
+}
+
+type Attempt<T> = (server: string, left: number, signal: AbortSignal | undefined) => Promise<T>;
+
+/** Repeats a request on one server after another, until there is an answer or the time is up. */
+export class Cluster {
+  readonly #primaries = new Primaries();
+  readonly #closed = new Scope();
+  #current = 0;
+
+  constructor(
+    readonly servers: readonly string[],
+    readonly wire: Wire,
+    readonly patience: Patience,
+  ) {}
+
+  /** The server that answered last. */
+  get current(): string {
+    return this.#server(this.#current);
+  }
+
+  /** Makes the next call begin elsewhere. */
+  passOver(server: string, error: unknown): void {
+    if (server === this.current) this.#current++;
+    this.patience.onRetry?.(server, error);
+  }
+
+  async json<T>(call: Call, options: CallOptions): Promise<T> {
+    return (await this.fetch<T>(call, options)).body;
+  }
+
+  /** Returns a whole answer. With anyType, one that doesn't claim to be JSON is returned as text. */
+  async fetch<T>(call: Call, options: CallOptions, anyType = false): Promise<Answer<T>> {
+    const request = await this.wire.prepare(call, options.headers);
+    return this.#repeat(call, options, async (server, left, signal) => {
+      const asked = Math.min(askedTime(left), this.#attemptLimit(call));
+      const reply = await this.wire.send(server, request, asked + answerGrace, asked, signal);
+      const text = await reply.text();
+      checkRevision(call, reply);
+      if (call.group !== undefined) this.#learnPrimary(call.group, reply);
+      const plain = anyType && !reply.header("content-type")?.includes("json");
+      return { body: (plain ? text : readBody(text, reply)) as T, status: reply.status, header: reply.header };
+    });
+  }
+
+  /** Returns an answer of lines as soon as it begins. The server gets a deadline only if the call is long. */
+  async open(call: Call, options: CallOptions): Promise<Reply> {
+    const request = await this.wire.prepare({ ...call, headers: { accept: ndjson } }, options.headers);
+    return this.#repeat(call, options, async (server, remaining, signal) => {
+      const left = call.unlimited ? Infinity : remaining;
+      const asked = call.long && left < Infinity ? askedTime(left) : Infinity;
+      const reply = await this.wire.send(server, request, Math.min(left, this.#attemptLimit(call)), asked, signal);
+      try {
+        checkRevision(call, reply);
+        if (!reply.header("content-type")?.startsWith(ndjson)) throw outdated(reply, "this stream");
+      } catch (error) {
+        reply.close();
+        throw error;
+      }
+      return reply;
+    });
+  }
+
+  /** Throws if the client was closed. */
+  checkOpen(outcome: "unknown" | "not_applied" = "not_applied", id?: string): void {
+    if (this.#closed.signal.aborted) throw cancelled(this.#closed.signal, outcome, id);
+  }
+
+  close(): void {
+    this.#closed.abort(new Error("the client was closed"));
+    this.wire.close();
+  }
+
+  /** Reports whether every server was tried, and waiting longer is against the client's settings. */
+  hopeless(tries: Tries, since: number): boolean {
+    if (tries.attempts < this.servers.length) return false;
+    if (!tries.reached) return since >= this.patience.dialPatience;
+    return tries.problem?.code === "no_quorum" && !tries.doubt && since >= this.patience.quorumPatience;
+  }
+
+  async #repeat<T>(call: Call, options: CallOptions, attempt: Attempt<T>): Promise<T> {
+    const { signal } = options;
+    const began = now();
+    const deadline = began + (options.timeout ?? this.patience.timeout + (call.wait ?? 0));
+    const left = () => deadline - now();
+    const tries = new Tries(this.servers, call.write ?? false, call.id);
+    tries.reached = call.resumed ?? false;
+    const checkRunning = () => {
+      const outcome = tries.doubt ? "unknown" : "not_applied";
+      if (signal?.aborted) throw cancelled(signal, outcome, call.id);
+      this.checkOpen(outcome, call.id);
+    };
+    checkRunning();
+    const direct = await this.#shortcut(call, tries, left(), signal, attempt);
+    if (direct) return direct;
+    for (let n = this.#current; ; n++) {
+      checkRunning();
+      const server = this.#server(n);
+      let error: unknown;
+      try {
+        const answer = await attempt(server, left(), signal);
+        this.#current = n % this.servers.length;
+        return answer;
+      } catch (caught) {
+        error = caught;
+      }
+      tries.attempts++;
+      const refusal = error instanceof LockstepError ? error : undefined;
+      // held is a setting of the group, so every node would answer the same. Other advice is about one node.
+      const closed = refusal?.code === "held" && refusal.outcome === "not_applied" && refusal.retryAfter > left();
+      if (!tries.note(error) || closed) {
+        this.#current = n % this.servers.length;
+        throw tries.failure();
+      }
+      checkRunning();
+      if (this.hopeless(tries, now() - began)) throw tries.failure();
+      this.patience.onRetry?.(server, error);
+      const wait = tries.nextPause();
+      // An attempt that the deadline cuts off would turn the definite refusal row_held into an unknown outcome.
+      if (wait + (refusal?.code === "row_held" ? leastHeldAttempt : 0) >= left()) throw tries.failure();
+      await sleep(wait, signal);
+    }
+  }
+
+  /** Asks the group's primary directly, which saves a hop. Without an answer, the usual attempts follow. */
+  async #shortcut<T>(
+    call: Call,
+    tries: Tries,
+    left: number,
+    signal: AbortSignal | undefined,
+    attempt: Attempt<T>,
+  ): Promise<T | undefined> {
+    const { group } = call;
+    const server = group === undefined ? undefined : this.#primaries.of(group);
+    if (group === undefined || !server || server === this.current || left < 2 * shortcutPatience) return undefined;
+    const brief = new Scope(signal).limit(shortcutPatience);
+    try {
+      const answer = await attempt(server, left, brief.signal);
+      this.#primaries.tried(server, true);
+      return answer;
+    } catch (error) {
+      const again = tries.note(error);
+      if (again && signal?.aborted) return undefined;
+      this.#primaries.tried(server, !again);
+      // The node may have left the cluster, and would refuse for ever.
+      if (!tries.problem?.recorded) this.#primaries.set(group, undefined);
+      if (!again) throw tries.failure();
+      this.patience.onRetry?.(server, error);
+      return undefined;
+    } finally {
+      brief.close();
+    }
+  }
+
+  /** Only configured addresses count, so a client never bypasses its proxy or sends its token elsewhere. */
+  #learnPrimary(group: string, reply: Reply): void {
+    const address = reply.header("lockstep-primary")?.toLowerCase();
+    if (!address && reply.server === this.#primaries.of(group)) return;
+    this.#primaries.set(
+      group,
+      this.servers.find((server) => server.endsWith(`://${address}`)),
+    );
+  }
+
+  #attemptLimit(call: Call): number {
+    return call.long || this.servers.length === 1 ? Infinity : this.patience.attemptTimeout + (call.wait ?? 0);
+  }
+
+  #server(n: number): string {
+    return this.servers[n % this.servers.length] as string;
+  }
+}
+
+function askedTime(left: number): number {
+  return Math.min(Math.max(left - Math.min(answerGrace, left / 10), 1), longestAsked);
+}
+
+function readBody(text: string, reply: Reply): unknown {
+  try {
+    return parse(text);
+  } catch {
+    throw new Error(`${reply.server} answered ${reply.status} without JSON: ${excerpt(text)}`);
+  }
+}
+
+/** Earlier versions ignore at_revision and answer with the present state. */
+function checkRevision(call: Call, reply: Reply): void {
+  const wanted = call.query?.at_revision;
+  if (wanted && reply.revision && reply.revision !== Number(wanted)) throw outdated(reply, "at_revision");
+}
+
+function outdated(reply: Reply, feature: string): LockstepError {
+  const detail = `the node runs an earlier version without ${feature}: upgrade it first`;
+  const problem = { code: "not_implemented", outcome: "not_applied", retryable: false, status: 501, detail } as const;
+  return new LockstepError(problem, { server: reply.server });
+}

@@ -1,0 +1,181 @@
+import type { Call, Cluster } from "./cluster.js";
+import { shaped } from "./documents.js";
+import { stringify } from "./json.js";
+import { type CallOptions, callNames, check, newId } from "./options.js";
+import type { Shape } from "./shape.js";
+import { duration, millisOf } from "./time.js";
+import type { Message } from "./topic.js";
+import { type Handler, type WorkOptions, work } from "./work.js";
+
+/** An end of the topic, or the position after a revision. */
+export type Position = "start" | "end" | number;
+
+export interface ConsumerSettings {
+  /** Only for a new consumer. */
+  from?: Position;
+  /** ordered hands out one batch at a time. shared gives each message to one of many workers, in order per key. */
+  mode?: "ordered" | "shared";
+  lease?: number;
+  /** The deliveries before a message is dead. */
+  attempts?: number;
+  /** The topic for dead messages. */
+  deadLetters?: string;
+  /** An expression that selects messages. */
+  filter?: string;
+  push?: { url: string; headers?: Record<string, string>; secret?: string };
+}
+
+export interface ConsumerInfo {
+  name: string;
+  topic: string;
+  mode: "ordered" | "shared";
+  lease: string;
+  attempts?: number;
+  dead_letters?: string;
+  filter?: string;
+  push?: ConsumerSettings["push"];
+  paused: boolean;
+  waiting: number;
+  leased: number;
+  acknowledged: number;
+  redelivered: number;
+  dead: number;
+  oldest?: string;
+  last_error?: string;
+}
+
+export interface ReceiveOptions extends CallOptions {
+  max?: number;
+  /** How long to wait for the first message. */
+  wait?: number;
+  /** Instead of the consumer's. */
+  lease?: number;
+}
+
+/** A message that is leased to a worker. */
+export interface Delivery<T = unknown> extends Message<T> {
+  receipt: string;
+  /** From 1. */
+  attempt: number;
+}
+
+/** Returns a call that takes effect once, however often it is sent. */
+export function identifiedCall(method: string, path: string, id = newId()): Call & { headers: Record<string, string> } {
+  if (!/^[!-~]+$/.test(id))
+    throw new TypeError("this id is sent as a header, so it must be printable ASCII without spaces");
+  return { method, path, id, write: true, headers: { "idempotency-key": id } };
+}
+
+/**
+ * A position in a topic that the group remembers. If ack, retry, release or extend throw lease_lost, the error's
+ * problem.receipts lists the lost ones, and the others took effect.
+ */
+export class Consumer<T = unknown> {
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly group: string,
+    private readonly path: string,
+    private readonly shape: Shape | undefined,
+  ) {}
+
+  /** Creates the consumer or replaces its settings. It keeps its position, so every worker can call put at its start. */
+  async put(settings: ConsumerSettings = {}, options: CallOptions = {}): Promise<ConsumerInfo> {
+    check(options, callNames);
+    const { lease, deadLetters, ...rest } = settings;
+    const body = stringify({ dead_letters: deadLetters, ...rest, lease: duration(lease) });
+    return this.cluster.json({ ...identifiedCall("PUT", this.path), body }, options);
+  }
+
+  async info(options: CallOptions = {}): Promise<ConsumerInfo> {
+    check(options, callNames);
+    return this.cluster.json({ method: "GET", path: this.path }, options);
+  }
+
+  async delete(options: CallOptions = {}): Promise<void> {
+    check(options, callNames);
+    await this.cluster.json(identifiedCall("DELETE", this.path), options);
+  }
+
+  pause(options: CallOptions = {}): Promise<ConsumerInfo> {
+    return this.#act("pause", {}, options);
+  }
+
+  resume(options: CallOptions = {}): Promise<ConsumerInfo> {
+    return this.#act("resume", {}, options);
+  }
+
+  /** Moves the consumer, to repeat or skip messages. Earlier receipts become invalid. */
+  seek(from: Position, options: CallOptions = {}): Promise<ConsumerInfo> {
+    return this.#act("seek", { from }, options);
+  }
+
+  /** Delivers dead letters again. more says whether another call may find further ones. */
+  redrive({ max, ...options }: CallOptions & { max?: number } = {}): Promise<{ count: number; more: boolean }> {
+    return this.#act("redrive", { max }, options);
+  }
+
+  /** Leases messages, or none if none arrive in time. Most programs use work instead. */
+  async receive(options: ReceiveOptions = {}): Promise<{ messages: Delivery<T>[]; lease: number }> {
+    check(options, callNames, "max", "wait", "lease");
+    const { max, wait, lease } = options;
+    const call = identifiedCall("POST", `${this.path}/receive`);
+    const body = stringify({ max, wait: duration(wait), lease: duration(lease) });
+    const group = wait ? undefined : this.group; // the shortcut would take a waiting primary for a frozen one
+    const got = await this.cluster.json<{ messages: Delivery[]; lease: string }>(
+      { ...call, body, wait, group },
+      options,
+    );
+    const messages = got.messages.map((message) => ({
+      ...message,
+      value: shaped<T>(this.shape, message.value, call.id),
+    }));
+    return { messages, lease: millisOf(got.lease) };
+  }
+
+  ack(receipts: readonly string[], options: CallOptions = {}): Promise<void> {
+    return this.#settle("ack", receipts, {}, options);
+  }
+
+  /** Gives messages back, to be delivered again after a time. Dead letters keep the reason. */
+  retry(
+    receipts: readonly string[],
+    { after, reason, ...options }: CallOptions & { after?: number; reason?: string } = {},
+  ): Promise<void> {
+    return this.#settle("retry", receipts, { after: duration(after), reason }, options);
+  }
+
+  /** Like retry, for messages whose work has not begun. It uses up none of their attempts. */
+  release(receipts: readonly string[], { after, ...options }: CallOptions & { after?: number } = {}): Promise<void> {
+    return this.#settle("retry", receipts, { after: duration(after), count: false }, options);
+  }
+
+  /** Renews leases from now on. */
+  extend(receipts: readonly string[], { lease, ...options }: CallOptions & { lease?: number } = {}): Promise<void> {
+    return this.#settle("extend", receipts, { lease: duration(lease) }, options);
+  }
+
+  /**
+   * Calls handle for each message, and renews the leases meanwhile. A message is acknowledged if handle returns, and
+   * retried later if it throws. After the signal, work finishes its messages and returns. It waits out outages, and
+   * throws only if repeating can't help, as after unknown_consumer or forbidden.
+   */
+  work(handle: Handler<T>, options: WorkOptions = {}): Promise<void> {
+    // Values are decoded for each message, so one that doesn't fit fails alone and can become a dead letter.
+    const plain = new Consumer(this.cluster, this.group, this.path, undefined);
+    return work(
+      plain,
+      (message, signal) => handle({ ...message, value: shaped<T>(this.shape, message.value) }, signal),
+      options,
+    );
+  }
+
+  async #settle(action: string, receipts: readonly string[], more: object, options: CallOptions): Promise<void> {
+    if (receipts.length > 0) await this.#act(action, { receipts, ...more }, options);
+  }
+
+  async #act<R>(action: string, body: object, options: CallOptions): Promise<R> {
+    check(options, callNames);
+    const call = identifiedCall("POST", `${this.path}/${action}`);
+    return this.cluster.json({ ...call, body: stringify(body), group: this.group }, options);
+  }
+}

@@ -1,0 +1,89 @@
+import { LockstepError, messageOf } from "./errors.js";
+import { decode, type Shape } from "./shape.js";
+
+/** A step of the language, such as {get: {table, key, as}}. */
+export type Step = Readonly<Record<string, unknown>>;
+
+/** A procedure with its params, or steps. */
+export interface QueryDocument {
+  procedure?: string;
+  params?: object;
+  steps?: readonly Step[];
+  return?: unknown;
+  /** The types of params that JSON doesn't show, such as {"at": "timestamp"}. */
+  types?: object;
+}
+
+export interface Transaction extends QueryDocument {
+  id?: string;
+  parts?: readonly Part[];
+  hold?: string;
+  import?: object;
+  over?: object;
+}
+
+/** What a transaction across groups does in one group. */
+export interface Part extends QueryDocument {
+  group: string;
+  /** Names the result, which expressions in the with of later parts can use. */
+  as?: string;
+  with?: Record<string, string>;
+  barrier?: boolean;
+}
+
+export interface Outcome<T = unknown> {
+  id: string;
+  group: string;
+  revision: number;
+  status: "committed" | "aborted" | "pending" | "preparing" | "prepared";
+  time?: string;
+  result: T;
+  /** These three describe an abort. */
+  code?: string;
+  message?: string;
+  step?: string;
+  /** These three belong to transactions across groups. */
+  parts?: { group: string; as?: string; revision?: number; result?: unknown }[];
+  part?: number;
+  expires?: string;
+}
+
+export interface QueryResult<T = unknown> {
+  revision: number;
+  result: T;
+  /** The option after for the next page. */
+  next?: string;
+  /** The steps whose scan ended at its own limit although more rows matched. */
+  truncated?: string[];
+  explain?: Record<string, unknown>;
+}
+
+export type Row = Record<string, unknown> & { _revision: number };
+
+export interface Page<T = Row> {
+  revision: number;
+  rows: T[];
+  next?: string;
+}
+
+export interface Shaped {
+  /** Decodes the result, the rows or the messages. Without it, large ints and bytes stay strings. */
+  shape?: Shape;
+}
+
+/** Decodes a value. If that fails for a transaction, the error must still say that it was applied. */
+export function shaped<T>(shape: Shape | undefined, value: unknown, applied?: string): T {
+  try {
+    return shape === undefined ? (value as T) : decode<T>(shape, value);
+  } catch (cause) {
+    const outcome = applied === undefined ? "not_applied" : "applied";
+    const problem = {
+      code: "unexpected_answer",
+      outcome,
+      retryable: false,
+      id: applied,
+      detail: messageOf(cause),
+    } as const;
+    throw new LockstepError(problem, { cause });
+  }
+}

@@ -1,0 +1,215 @@
+import { type Attempt, type Certified, type CertifyOptions, certify } from "./certify.js";
+import { type ChangeEvent, type ChangesOptions, changes } from "./changes.js";
+import type { Cluster } from "./cluster.js";
+import {
+  type Outcome,
+  type Page,
+  type Part,
+  type QueryDocument,
+  type QueryResult,
+  type Row,
+  type Shaped,
+  shaped,
+  type Transaction,
+} from "./documents.js";
+import { hasCode } from "./errors.js";
+import { stringify } from "./json.js";
+import {
+  type CallOptions,
+  callNames,
+  check,
+  type Key,
+  keyTexts,
+  pathOf,
+  type ReadOptions,
+  readNames,
+  readQuery,
+  type WriteOptions,
+  writeNames,
+} from "./options.js";
+import { type PageOptions, pages, streamRows, type TableOptions } from "./rows.js";
+import { type SqlOptions, type SqlParams, type SqlResult, type SqlStream, sql, streamSql } from "./sql.js";
+import { identified, type Line, type StreamOptions, stream } from "./stream.js";
+import { duration } from "./time.js";
+import { Topic, type TopicInfo } from "./topic.js";
+
+export interface TransactOptions extends WriteOptions, Shaped {}
+
+export interface RowOptions extends ReadOptions, Shaped {}
+
+export interface QueryOptions extends ReadOptions, Shaped {
+  /** Returns a page with at most this many rows of the query's scan. */
+  limit?: number;
+  /** The next of the previous page. */
+  after?: string;
+  explain?: boolean;
+}
+
+export interface AcrossOptions extends WriteOptions {
+  /** Only prepares the transaction. It aborts after this time unless commit is called. */
+  hold?: number;
+}
+
+/** A group's data. Client.group returns one. */
+export class Group {
+  readonly name: string;
+  readonly #cluster: Cluster;
+
+  constructor(cluster: Cluster, name: string) {
+    this.#cluster = cluster;
+    this.name = name;
+  }
+
+  /** Calls a procedure of the schema as a transaction. */
+  call<T = unknown>(procedure: string, params?: object, options: TransactOptions = {}): Promise<Outcome<T>> {
+    return this.transact({ procedure, params }, options);
+  }
+
+  /**
+   * Executes a transaction once, however many attempts that takes. An abort throws. If an error's outcome is
+   * "unknown", call it again with the same document and the error's id.
+   */
+  async transact<T = unknown>(document: Transaction, options: TransactOptions = {}): Promise<Outcome<T>> {
+    check(options, writeNames, "shape");
+    const { id, body } = identified(document, options.id);
+    const call = { method: "POST", path: this.#path("transactions"), body, id, group: this.name, write: true };
+    const outcome = await this.#cluster.json<Outcome>(call, options);
+    return { ...outcome, result: shaped<T>(options.shape, outcome.result ?? null, id) };
+  }
+
+  /** Looks up an id. The error unknown_transaction doesn't settle it: only sending the document again does. */
+  async outcome(id: string, options: CallOptions = {}): Promise<Outcome> {
+    check(options, callNames);
+    return this.#cluster.json({ method: "GET", path: this.#path("transactions", id), id }, options);
+  }
+
+  /** Executes parts in several groups, all or none. This group stores the id and the outcome. */
+  async across(parts: readonly Part[], options: AcrossOptions = {}): Promise<Outcome> {
+    check(options, writeNames, "hold");
+    const { hold, ...rest } = options;
+    return this.transact({ parts, hold: duration(hold) }, rest);
+  }
+
+  /** Commits a transaction that was prepared with a hold. It may be repeated. */
+  commit(id: string, options: CallOptions = {}): Promise<Outcome> {
+    return this.#decide(id, "commit", options);
+  }
+
+  /** Aborts a transaction that was prepared with a hold. It may be repeated. */
+  abort(id: string, options: CallOptions = {}): Promise<Outcome> {
+    return this.#decide(id, "abort", options);
+  }
+
+  /**
+   * Changes rows with values that compute works out. The writes take effect only if no row that it read has changed.
+   * Otherwise compute is called again, so it must have no other effects.
+   */
+  certify<T>(compute: (attempt: Attempt) => T | Promise<T>, options: CertifyOptions = {}): Promise<Certified<T>> {
+    return certify(this, compute, { ...options, timeout: options.timeout ?? this.#cluster.patience.timeout });
+  }
+
+  /** Sends many transactions as NDJSON, and returns a line for each, in order. It resends unanswered ones. */
+  stream<T = unknown>(
+    documents: Iterable<Transaction> | AsyncIterable<Transaction>,
+    options: StreamOptions = {},
+  ): AsyncGenerator<Line<T>> {
+    return stream(this.#cluster, this.name, documents, options);
+  }
+
+  /** Executes steps or a procedure that only read, at one revision. */
+  async query<T = unknown>(document: QueryDocument, options: QueryOptions = {}): Promise<QueryResult<T>> {
+    check(options, readNames, "shape", "limit", "after", "explain");
+    const { limit, after, explain } = options;
+    const query = { ...readQuery(options), limit, after, explain };
+    const call = { method: "POST", path: this.#path("query"), query, body: stringify(document) };
+    const answer = await this.#cluster.json<QueryResult>(call, options);
+    return { ...answer, result: shaped<T>(options.shape, answer.result) };
+  }
+
+  /** Iterates over the pages of a query's scan. Each is read at its own revision, unless atRevision is set. */
+  async *queryPages<T = unknown>(document: QueryDocument, options: QueryOptions = {}): AsyncGenerator<QueryResult<T>> {
+    let { after } = options;
+    do {
+      const page = await this.query<T>(document, { ...options, limit: options.limit ?? 1000, after });
+      after = page.next;
+      yield page;
+    } while (after);
+  }
+
+  /** Returns a row, or null if there is none. */
+  async row<T = Row>(table: string, key: Key, options: RowOptions = {}): Promise<T | null> {
+    check(options, readNames, "shape");
+    const query = { ...readQuery(options), key: keyTexts(key) };
+    if (query.key.length === 0) throw new TypeError("a key needs at least one value");
+    try {
+      const row = await this.#cluster.json(
+        { method: "GET", path: this.#path("tables", table, "rows"), query },
+        options,
+      );
+      return shaped<T>(options.shape, row);
+    } catch (error) {
+      if (hasCode(error, "not_found")) return null;
+      throw error;
+    }
+  }
+
+  /** Iterates over the rows of all pages. */
+  async *rows<T = Row>(table: string, options: PageOptions = {}): AsyncGenerator<T> {
+    for await (const page of this.pages<T>(table, { ...options, limit: options.limit ?? 1000 })) yield* page.rows;
+  }
+
+  /** Iterates over a table's pages. Each is read at its own revision, unless atRevision is set. */
+  pages<T = Row>(table: string, options: PageOptions = {}): AsyncGenerator<Page<T>> {
+    return pages(this.#cluster, this.#path("tables", table, "rows"), options);
+  }
+
+  /** Iterates over a table of any size at one revision. If a server fails, another one continues. */
+  streamRows<T = Row>(table: string, options: TableOptions = {}): AsyncGenerator<T> {
+    return streamRows(this.#cluster, this.#path("tables", table, "rows"), options);
+  }
+
+  /** Runs a SELECT statement at one revision. The result may have up to 16 MiB. */
+  sql<T = Record<string, unknown>>(
+    statement: string,
+    params?: SqlParams,
+    options: SqlOptions = {},
+  ): Promise<SqlResult<T>> {
+    return sql(this.#cluster, this.#path("sql"), statement, params, options);
+  }
+
+  /** Like sql, for a result of any length. It has no timeout unless one is given. Iterate over it, or close it. */
+  streamSql<T = Record<string, unknown>>(
+    statement: string,
+    params?: SqlParams,
+    options: SqlOptions = {},
+  ): Promise<SqlStream<T>> {
+    return streamSql(this.#cluster, this.#path("sql"), statement, params, options);
+  }
+
+  /** Follows the change feed. If a server fails, another one continues, so no event is missed or repeated. */
+  changes(options: ChangesOptions = {}): AsyncGenerator<ChangeEvent> {
+    return changes(this.#cluster, this.#path("changes"), options);
+  }
+
+  /** Refers to a topic. It sends no request. T is the type of values that are read, and In of those that are appended. */
+  topic<T = unknown, In = T>(name: string, options: Shaped = {}): Topic<T, In> {
+    check(options, ["shape"]);
+    return new Topic(this.#cluster, this.name, name, options.shape);
+  }
+
+  async topics(options: CallOptions = {}): Promise<TopicInfo[]> {
+    check(options, callNames);
+    return (await this.#cluster.json<{ topics: TopicInfo[] }>({ method: "GET", path: this.#path("topics") }, options))
+      .topics;
+  }
+
+  async #decide(id: string, decision: string, options: CallOptions): Promise<Outcome> {
+    check(options, callNames);
+    const path = this.#path("transactions", id, decision);
+    return this.#cluster.json({ method: "POST", path, id, group: this.name, write: true }, options);
+  }
+
+  #path(...rest: string[]): string {
+    return pathOf("groups", this.name, ...rest);
+  }
+}

@@ -1,0 +1,97 @@
+/** An int or uint: a number, or a bigint beyond ±(2^53-1). */
+export type Int = number | bigint;
+
+/** A value of the type json. An integer beyond ±(2^53-1) is a bigint. */
+export type Json = null | boolean | Int | string | Json[] | { [name: string]: Json };
+
+/** Returns a number if that is exact. */
+export function toInt(value: bigint): Int {
+  const number = Number(value);
+  return Number.isSafeInteger(number) ? number : value;
+}
+
+/** Reads JSON like JSON.parse, but an integer beyond ±(2^53-1) becomes a bigint. */
+export function parse(text: string): unknown {
+  const value: unknown = JSON.parse(text);
+  return /\d{16}/.test(text) ? parseExactly(text) : value;
+}
+
+/** Reads valid JSON token by token, because Node 20 doesn't show a reviver the digits of a number. */
+function parseExactly(text: string): unknown {
+  const token = /[[\]{}"]|[^\s,:[\]{}"]+/g;
+  const outer: unknown[][] = [];
+  let items: unknown[] = [];
+  for (let match = token.exec(text); match; match = token.exec(text)) {
+    const word = match[0];
+    if (word === "[" || word === "{") {
+      outer.push(items);
+      items = [];
+    } else if (word === "]" || word === "}") {
+      const value = word === "]" ? items : objectOf(items);
+      items = outer.pop() ?? [];
+      items.push(value);
+    } else if (word === '"') {
+      let end = token.lastIndex;
+      while (text[end] !== '"') end += text[end] === "\\" ? 2 : 1;
+      token.lastIndex = end + 1;
+      items.push(JSON.parse(text.slice(match.index, end + 1)));
+    } else {
+      items.push(/^-?\d{16,}$/.test(word) ? toInt(BigInt(word)) : JSON.parse(word));
+    }
+  }
+  return items[0];
+}
+
+function objectOf(items: unknown[]): object {
+  const entries: [string, unknown][] = [];
+  for (let i = 0; i < items.length; i += 2) entries.push([items[i] as string, items[i + 1]]);
+  return Object.fromEntries(entries); // unlike assignments, this keeps a member named __proto__
+}
+
+/**
+ * Writes JSON like JSON.stringify, with bigint as digits and Uint8Array as base64. It refuses what
+ * JSON.stringify would silently change, such as NaN or a Map.
+ */
+export function stringify(value: unknown, place = ""): string {
+  const refuse = (why: string) => new TypeError(`${place || "the value"} ${why}`);
+  switch (typeof value) {
+    case "string":
+    case "boolean":
+      return JSON.stringify(value);
+    case "bigint":
+      return value.toString();
+    case "number":
+      if (!Number.isFinite(value)) throw refuse(`is ${value}, which JSON can't express`);
+      // Such a number may have been rounded already. With an exponent it is a double, which nodes refuse as an int.
+      return Math.abs(value) > Number.MAX_SAFE_INTEGER ? value.toExponential() : String(value);
+    case "object":
+      break;
+    default:
+      throw refuse(`has the type ${typeof value}, which JSON can't express`);
+  }
+  if (value === null) return "null";
+  if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
+  if (value instanceof Date && Number.isNaN(value.getTime())) throw refuse("is an invalid Date");
+  if (Array.isArray(value)) return `[${Array.from(value, (item, i) => stringify(item, `${place}[${i}]`)).join(",")}]`;
+  if ("toJSON" in value && typeof value.toJSON === "function") return stringify(value.toJSON(), place);
+  const kind = Object.prototype.toString.call(value).slice(8, -1);
+  if (kind !== "Object") throw refuse(`is a ${kind}: use a plain object, an array or a Uint8Array`);
+  const members = Object.entries(value)
+    .filter(([, member]) => member !== undefined)
+    .map(([name, member]) => `${JSON.stringify(name)}:${stringify(member, place ? `${place}.${name}` : name)}`);
+  return `{${members.join(",")}}`;
+}
+
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+export function toBase64(bytes: Uint8Array): string {
+  let binary = "";
+  for (const byte of bytes) binary += String.fromCharCode(byte);
+  return btoa(binary);
+}
+
+export function toBase64Url(bytes: Uint8Array): string {
+  return toBase64(bytes).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+}

@@ -1,0 +1,97 @@
+import { toBase64Url } from "./json.js";
+
+/** The options of every request. All times in this package are milliseconds. */
+export interface CallOptions {
+  /** Ends the call with the code "cancelled". The error's outcome says whether it may have been applied. */
+  signal?: AbortSignal;
+  /** The time for all attempts, instead of the client's. */
+  timeout?: number;
+  /** Further headers, such as traceparent. */
+  headers?: Record<string, string>;
+}
+
+export interface WriteOptions extends CallOptions {
+  /** The group executes each id once. By default the client makes one. */
+  id?: string;
+}
+
+export interface ReadOptions extends CallOptions {
+  /** The default is linearizable. */
+  consistency?: "linearizable" | "session" | "bounded" | "local";
+  /** For session: the copy must have at least this revision. */
+  minRevision?: number;
+  /** For bounded: how far the copy may be behind. */
+  maxLag?: number;
+  /** Reads the state at this revision. */
+  atRevision?: number;
+}
+
+export const callNames = ["signal", "timeout", "headers"];
+export const writeNames = [...callNames, "id"];
+export const readNames = [...callNames, "consistency", "minRevision", "maxLag", "atRevision"];
+
+const positive = ["timeout", "attemptTimeout", "stall", "window", "concurrency", "batch", "attempts", "lease"];
+const notNegative = ["dialPatience", "quorumPatience", "grace", "wait", "maxLag"];
+
+/** Refuses unknown options and impossible amounts. Plain JavaScript has no compiler that would. */
+export function check(options: object, names: readonly string[], ...more: string[]): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (!names.includes(name) && !more.includes(name)) {
+      throw new TypeError(`there is no option "${name}"; the options are ${[...more, ...names].join(", ")}`);
+    }
+    if (value === undefined) continue;
+    if (positive.includes(name) && !(typeof value === "number" && value > 0)) {
+      throw new TypeError(`the option ${name} must be a number above 0, not ${value}`);
+    }
+    if (notNegative.includes(name) && !(typeof value === "number" && value >= 0)) {
+      throw new TypeError(`the option ${name} must be a number of at least 0, not ${value}`);
+    }
+  }
+}
+
+export type Query = Record<string, string | number | boolean | readonly string[] | undefined>;
+
+export function readQuery(options: ReadOptions): Query {
+  return {
+    consistency: options.consistency,
+    min_revision: options.minRevision ?? (options.consistency === "session" ? 0 : undefined),
+    max_lag_ms: options.maxLag,
+    at_revision: options.atRevision,
+  };
+}
+
+export type KeyValue = string | number | bigint | boolean | Uint8Array | Date;
+
+/** The values of a key's columns, or the value of its only column. */
+export type Key = KeyValue | readonly KeyValue[];
+
+export const keyValues = (key: Key): readonly KeyValue[] => (Array.isArray(key) ? key : [key as KeyValue]);
+
+/** Formats a key for a URL. */
+export function keyTexts(key: Key): string[] {
+  return keyValues(key).map((value) => {
+    if (value instanceof Uint8Array) return toBase64Url(value);
+    if (value instanceof Date) return value.toISOString();
+    if (typeof value === "number" && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
+      throw new TypeError(`the key ${value} is not exact: use a bigint`);
+    }
+    if (["string", "number", "bigint", "boolean"].includes(typeof value)) return String(value);
+    throw new TypeError(`a key column can't be ${value}: use a string, number, bigint, boolean, Uint8Array or Date`);
+  });
+}
+
+/** Joins names to a path below /v1. */
+export function pathOf(...names: string[]): string {
+  for (const name of names) {
+    // URLs resolve dots even if they are escaped, so such a name would reach another route.
+    if (typeof name !== "string" || /^\.{0,2}$/.test(name)) {
+      throw new TypeError(`${JSON.stringify(name)} can't be a name in a URL`);
+    }
+  }
+  return `/v1/${names.map(encodeURIComponent).join("/")}`;
+}
+
+/** Returns a new id with 128 random bits. */
+export function newId(): string {
+  return `c-${toBase64Url(crypto.getRandomValues(new Uint8Array(16)))}`;
+}

@@ -1,0 +1,120 @@
+import type { Call, Cluster } from "./cluster.js";
+import { shaped } from "./documents.js";
+import { cancelled, excerpt, incomplete, problemOf } from "./errors.js";
+import { isObject, parse, stringify } from "./json.js";
+import { check, type ReadOptions, readNames, readQuery } from "./options.js";
+import type { Scalar } from "./shape.js";
+
+/** A list for ? and $1, or an object for :name. A Uint8Array is sent as base64, so write bytes(?). */
+export type SqlParams = readonly unknown[] | Readonly<Record<string, unknown>>;
+
+export interface SqlOptions extends ReadOptions {
+  /** Returns the plan instead of the rows. */
+  explain?: boolean;
+}
+
+export interface Column {
+  name: string;
+  /** Values of the type "any" aren't decoded. In a long stream, every expression has that type. */
+  type: Scalar | "any";
+}
+
+export interface SqlResult<T> {
+  revision: number;
+  columns: Column[];
+  /** Objects with a member for each column, decoded by the column's type. */
+  rows: T[];
+}
+
+/** Iterating throws the code "incomplete" if the result breaks off. It can't continue at the same revision. */
+export interface SqlStream<T> extends AsyncIterable<T> {
+  revision: number;
+  columns: Column[];
+  close(): void;
+}
+
+function callOf(path: string, statement: string, params: SqlParams | undefined, options: SqlOptions): Call {
+  check(options, readNames, "explain");
+  const query = { ...readQuery(options), explain: options.explain };
+  return { method: "POST", path, query, body: stringify({ sql: statement, params }), long: true };
+}
+
+function rowReader<T>(columns: Column[]): (values: unknown[]) => T {
+  const repeated = columns.find(({ name }, i) => columns.findIndex((other) => other.name === name) < i);
+  if (repeated) throw new TypeError(`the result has two columns named ${repeated.name}: rename one with "as"`);
+  return (values) =>
+    Object.fromEntries(
+      columns.map(({ name, type }, i) => [name, shaped(type === "any" ? undefined : type, values[i])]),
+    ) as T;
+}
+
+export async function sql<T>(
+  cluster: Cluster,
+  path: string,
+  statement: string,
+  params: SqlParams | undefined,
+  options: SqlOptions,
+): Promise<SqlResult<T>> {
+  const result = await cluster.json<SqlResult<unknown[]>>(callOf(path, statement, params, options), options);
+  return { ...result, rows: result.rows.map(rowReader<T>(result.columns)) };
+}
+
+export async function streamSql<T>(
+  cluster: Cluster,
+  path: string,
+  statement: string,
+  params: SqlParams | undefined,
+  options: SqlOptions,
+): Promise<SqlStream<T>> {
+  const { signal, timeout = Infinity } = options;
+  // The last server that refuses must end the call, even if the statement itself has no limit.
+  const call = { ...callOf(path, statement, params, options), unlimited: timeout === Infinity };
+  const reply = await cluster.open(call, { ...options, timeout: call.unlimited ? undefined : timeout });
+  const lines = reply.lines(timeout);
+  let count = 0;
+  const failure = (error: unknown) => (signal?.aborted ? cancelled(signal) : incomplete(count, error));
+  const next = async (): Promise<unknown> => {
+    const line = await lines.next();
+    if (line.done) throw new Error("the server ended the stream");
+    const value = parse(line.value);
+    if (isObject(value) && value.code) throw problemOf(line.value, reply.server);
+    return value;
+  };
+  const unexpected = (value: unknown) => new Error(`unexpected line ${excerpt(stringify(value))}`);
+
+  let head: { revision: number; columns: Column[] };
+  let read: (values: unknown[]) => T;
+  try {
+    head = (await next()) as typeof head;
+    if (!Array.isArray(head?.columns)) throw unexpected(head);
+  } catch (error) {
+    reply.close();
+    throw failure(error);
+  }
+  try {
+    read = rowReader(head.columns);
+  } catch (error) {
+    reply.close();
+    throw error;
+  }
+  return {
+    revision: head.revision,
+    columns: head.columns,
+    close: () => reply.close(),
+    async *[Symbol.asyncIterator]() {
+      try {
+        let value = await next();
+        for (; Array.isArray(value) && value.length === head.columns.length; value = await next()) {
+          yield read(value);
+          count++;
+        }
+        if (!isObject(value) || !value.complete || value.rows !== count) throw unexpected(value);
+        await lines.next().catch(() => {}); // the result is complete; reading to the end only saves the connection
+      } catch (error) {
+        throw failure(error);
+      } finally {
+        reply.close();
+      }
+    },
+  };
+}

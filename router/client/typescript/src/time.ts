@@ -1,0 +1,94 @@
+/** setTimeout fires at once if it is given more. */
+const longestTimer = 2 ** 31 - 1;
+
+/** The first and the longest pause after all servers were tried. */
+export const firstPause = 20;
+export const longestPause = 1000;
+
+export const now = (): number => performance.now();
+
+/** Returns a random time between half and all of it, so that clients that failed together don't return together. */
+export const jitter = (millis: number): number => (millis * (1 + Math.random())) / 2;
+
+/** Formats milliseconds as a duration of the API. */
+export const duration = (millis: number | undefined): string | undefined =>
+  millis === undefined ? undefined : `${Math.ceil(millis) / 1000}s`;
+
+/** Reads a duration of the API, such as "1m30s", as milliseconds. */
+export function millisOf(text: string): number {
+  const units = { ms: 1, s: 1000, m: 60_000, h: 3600_000, d: 86_400_000 };
+  if (!/^([\d.]+(ms|[smhd]))+$/.test(text)) throw new TypeError(`${JSON.stringify(text)} is not a duration`);
+  let sum = 0;
+  for (const [, count, unit] of text.matchAll(/([\d.]+)(ms|[smhd])/g)) {
+    sum += Number(count) * units[unit as keyof typeof units];
+  }
+  return sum;
+}
+
+// All waiters of a signal share one listener, because Node warns of more than ten.
+const waiters = new WeakMap<AbortSignal, Set<() => void>>();
+
+/** Calls react when the signal is aborted, or at once if it already is. The result stops the waiting. */
+export function onAbort(signal: AbortSignal | undefined, react: () => void): () => void {
+  if (signal?.aborted) react();
+  if (!signal || signal.aborted) return () => {};
+  const all = waiters.get(signal) ?? new Set();
+  if (!waiters.has(signal)) {
+    waiters.set(signal, all);
+    signal.addEventListener("abort", () => {
+      for (const waiter of all) waiter();
+    });
+  }
+  all.add(react);
+  return () => all.delete(react);
+}
+
+/** A signal that ends with its parent or after a time. Close it to release both. */
+export class Scope {
+  readonly #controller = new AbortController();
+  readonly #detach: () => void;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  readonly signal: AbortSignal = this.#controller.signal;
+
+  /** With grace, the scope ends that long after its parent. */
+  constructor(parent?: AbortSignal, grace = 0) {
+    this.#detach = onAbort(parent, () => (grace ? this.limit(grace, parent?.reason) : this.abort(parent?.reason)));
+  }
+
+  /** Replaces the time limit. Infinity removes it. */
+  limit(millis: number, reason?: unknown): this {
+    clearTimeout(this.#timer);
+    if (millis <= longestTimer && !this.signal.aborted) {
+      const late = () => new DOMException(`no answer within ${Math.round(millis)} ms`, "TimeoutError");
+      this.#timer = setTimeout(() => this.abort(reason ?? late()), Math.max(millis, 0));
+    }
+    return this;
+  }
+
+  abort(reason?: unknown): void {
+    clearTimeout(this.#timer);
+    this.#controller.abort(reason);
+  }
+
+  close(): void {
+    clearTimeout(this.#timer);
+    this.#detach();
+  }
+}
+
+/** Waits for the time or the signal, and reports whether the signal is still running. */
+export async function sleep(millis: number, signal?: AbortSignal): Promise<boolean> {
+  if (millis > 0) {
+    const scope = new Scope(signal).limit(millis, "elapsed");
+    await new Promise<void>((resolve) => onAbort(scope.signal, resolve));
+    scope.close();
+  }
+  return !signal?.aborted;
+}
+
+/** Stops waiting for a promise when the signal is aborted. */
+export function until<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    promise.then(resolve, reject).finally(onAbort(signal, () => reject(signal.reason)));
+  });
+}

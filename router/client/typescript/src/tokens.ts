@@ -1,0 +1,57 @@
+import { messageOf } from "./errors.js";
+import { Scope, until } from "./time.js";
+import { Unreachable } from "./transport.js";
+
+/** A token, or a function that gets one. It is called at first, and again whenever the cluster refuses its token. */
+export type Token = string | (() => string | Promise<string>);
+
+/** After this time, a token function that hasn't returned is called again. */
+const patience = 10_000;
+
+/** Keeps the current token. Concurrent requests share one call of the function. */
+export class Tokens {
+  readonly #source: Token | undefined;
+  #token: string | undefined;
+  #pending: Promise<string> | undefined;
+
+  constructor(source: Token | undefined) {
+    this.#source = source;
+    if (source !== undefined && typeof source !== "function") this.#token = checked(source);
+  }
+
+  async get(signal: AbortSignal): Promise<string | undefined> {
+    if (this.#token !== undefined || typeof this.#source !== "function") return this.#token;
+    this.#pending ??= this.#renew(this.#source).finally(() => {
+      this.#pending = undefined;
+    });
+    try {
+      return await until(this.#pending, signal);
+    } catch (cause) {
+      throw new Unreachable(new Error(`the token function failed: ${messageOf(cause)}`, { cause }), true);
+    }
+  }
+
+  /** Forgets a token that was refused, and reports whether there can be another. */
+  refused(token: string | undefined): boolean {
+    if (typeof this.#source !== "function") return false;
+    if (this.#token === token) this.#token = undefined;
+    return true;
+  }
+
+  async #renew(source: () => string | Promise<string>): Promise<string> {
+    const scope = new Scope().limit(patience);
+    try {
+      this.#token = checked(await until(Promise.resolve(source()), scope.signal));
+      return this.#token;
+    } finally {
+      scope.close();
+    }
+  }
+}
+
+/** The error doesn't show the token, because errors end up in logs. */
+function checked(token: unknown): string {
+  const text = typeof token === "string" ? token.trim() : ""; // a token file ends with a line break
+  if (!/^[!-~]+$/.test(text)) throw new TypeError("a token must be a string of printable ASCII without spaces");
+  return text;
+}

@@ -1,0 +1,57 @@
+import { messageOf } from "./errors.js";
+import { type HttpRequest, type HttpResponse, pem, type TlsOptions, type Transport, Unreachable } from "./transport.js";
+
+interface Runtimes {
+  Deno?: { createHttpClient(options: object): { close(): void } };
+  Bun?: unknown;
+}
+
+/** The transport of browsers, Deno and Bun. */
+export class FetchTransport implements Transport {
+  readonly #fetch: typeof fetch;
+  readonly #extras: { client?: { close(): void }; tls?: TlsOptions } = {};
+
+  constructor(tls: TlsOptions | undefined, custom: typeof fetch | undefined) {
+    this.#fetch = (url, init) => (custom ?? fetch)(url, init); // browsers refuse fetch as another object's method
+    const [ca, cert, key] = [tls?.ca, tls?.cert, tls?.key].map(pem);
+    if (!ca && !cert) return;
+    const { Deno, Bun } = globalThis as Runtimes;
+    if (Deno) this.#extras.client = Deno.createHttpClient({ caCerts: ca ? [ca] : [], cert, key });
+    else if (Bun) this.#extras.tls = { ca, cert, key };
+    else
+      throw new TypeError(
+        "this fetch takes no certificates: remove the option tls, and install them where fetch looks",
+      );
+  }
+
+  async send({ url, ...request }: HttpRequest): Promise<HttpResponse> {
+    try {
+      const response = await this.#fetch(url, { ...request, ...this.#extras, redirect: "manual" });
+      return {
+        status: response.status,
+        header: (name) => response.headers.get(name) ?? undefined,
+        body: chunks(response.body),
+      };
+    } catch (error) {
+      throw failedToConnect(error) ? new Unreachable(error, false) : error;
+    }
+  }
+
+  close(): void {
+    this.#extras.client?.close();
+    this.#extras.client = undefined;
+  }
+}
+
+/** Recognizes the errors of Bun and Deno. It only shortens the wait for a wrong address, and never decides an outcome. */
+function failedToConnect(error: unknown): boolean {
+  const code = (error as { code?: unknown } | undefined)?.code;
+  return /ConnectionRefused|ECONNREFUSED|ENOTFOUND|\(Connect\)|certificate/i.test(`${code} ${messageOf(error)}`);
+}
+
+/** Safari can't iterate over a ReadableStream. */
+async function* chunks(body: ReadableStream<Uint8Array> | null): AsyncGenerator<Uint8Array> {
+  if (!body) return;
+  const reader = body.getReader();
+  for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value;
+}

@@ -1,0 +1,50 @@
+import { messageOf } from "./errors.js";
+
+/** Certificates as PEM text or its bytes. Browsers use their own store instead. */
+export interface TlsOptions {
+  /** The cluster's authority. */
+  ca?: string | Uint8Array;
+  /** This client's certificate and key. */
+  cert?: string | Uint8Array;
+  key?: string | Uint8Array;
+}
+
+export interface HttpRequest {
+  url: string;
+  method: string;
+  headers: Record<string, string>;
+  body: Uint8Array<ArrayBuffer> | undefined;
+  signal: AbortSignal;
+}
+
+export interface HttpResponse {
+  status: number;
+  header(name: string): string | undefined;
+  /** The decompressed body. It throws if the connection breaks or the request's signal is aborted. */
+  body: AsyncIterable<Uint8Array>;
+}
+
+/** Sends a request once. It follows no redirects. */
+export interface Transport {
+  send(request: HttpRequest): Promise<HttpResponse>;
+  close(): void;
+}
+
+/** No connection could be made. After every other error of a transport, the request may have been sent. */
+export class Unreachable extends Error {
+  /** False if the runtime may have tried an older connection first, without telling. */
+  readonly neverSent: boolean;
+
+  constructor(cause: unknown, neverSent: boolean) {
+    const text = messageOf(cause);
+    super(
+      /certificate|issuer|unknown ca/i.test(text) ? `${text} (check the options tls.ca, tls.cert and tls.key)` : text,
+      { cause },
+    );
+    this.neverSent = neverSent;
+  }
+}
+
+export function pem(value: string | Uint8Array | undefined): string | undefined {
+  return value instanceof Uint8Array ? new TextDecoder().decode(value) : value;
+}

@@ -1,0 +1,195 @@
+import type { Consumer, Delivery } from "./consumer.js";
+import { hasCode, LockstepError, messageOf } from "./errors.js";
+import { check } from "./options.js";
+import { firstPause, jitter, longestPause, now, Scope, sleep, until } from "./time.js";
+
+/** A handler returns this if its own transaction has acknowledged the message with an ack step. */
+export const acknowledged: unique symbol = Symbol("acknowledged");
+
+/** Processes a message. The signal ends if the lease was lost or the grace is over. */
+export type Handler<T = unknown> = (message: Delivery<T>, signal: AbortSignal) => unknown;
+
+export interface WorkOptions {
+  /** Stops the worker cleanly. */
+  signal?: AbortSignal;
+  /** The number of handlers that run at once; 1 by default. */
+  concurrency?: number;
+  /** How many messages each of them receives at once; 1 by default. More are faster, but a crash repeats more. */
+  batch?: number;
+  /** How long handlers may continue after the signal; 20 s by default. */
+  grace?: number;
+  /** Returns the time before a failed message returns. By default it doubles from a second to five minutes. */
+  backoff?: (attempt: number) => number;
+  /** Receives the errors after which work continues: failed handlers, lost leases and outages. The default logs them. */
+  onError?: (error: unknown, message?: Delivery) => void;
+}
+
+/** How long a receive waits. Stopping waits for it, because a node could still lease messages to an abandoned request. */
+const receiveWait = 2000;
+/** How long a stopping worker waits for a request beyond its normal end. */
+const lastRequestTime = 3000;
+const maxReasonLength = 250;
+
+type Settings = Required<Omit<WorkOptions, "signal">>;
+
+export async function work(consumer: Consumer, handle: Handler, options: WorkOptions): Promise<void> {
+  check(options, ["signal", "concurrency", "batch", "grace", "backoff", "onError"]);
+  const settings: Settings = {
+    concurrency: options.concurrency ?? 1,
+    batch: options.batch ?? 1,
+    grace: options.grace ?? 20_000,
+    backoff: options.backoff ?? ((attempt) => jitter(Math.min(1000 * 2 ** (attempt - 1), 300_000))),
+    onError: options.onError ?? ((error) => console.warn("lockstep: a worker failed:", error)),
+  };
+  if (!Number.isInteger(settings.concurrency)) throw new TypeError("the option concurrency must be a whole number");
+  const running = new Scope(options.signal);
+  const receiving = new Scope(running.signal, receiveWait + lastRequestTime);
+  const handling = new Scope(running.signal, settings.grace);
+  const loop = async () => {
+    while (!running.signal.aborted) {
+      try {
+        const got = await consumer.receive({ max: settings.batch, wait: receiveWait, signal: receiving.signal });
+        if (got.messages.length > 0) await new Batch(consumer, settings, got, handling.signal).process(handle);
+      } catch (error) {
+        if (running.signal.aborted && error instanceof LockstepError) return;
+        if (!(error instanceof LockstepError && error.retryable)) throw error;
+        settings.onError(error);
+        await sleep(jitter(longestPause), running.signal);
+      }
+    }
+  };
+  const ends = await Promise.allSettled(
+    Array.from({ length: settings.concurrency }, () => loop().finally(() => running.abort())),
+  );
+  for (const scope of [running, receiving, handling]) scope.close();
+  for (const end of ends) if (end.status === "rejected") throw end.reason;
+}
+
+/** The messages of one receive, with their leases. */
+class Batch {
+  /** The signals of the handlers of unsettled messages, by receipt. */
+  readonly #held = new Map<string, Scope>();
+  readonly #requests: Scope;
+  #done: string[] = [];
+  #shared: boolean | undefined;
+
+  constructor(
+    private readonly consumer: Consumer,
+    private readonly settings: Settings,
+    private readonly got: { messages: Delivery[]; lease: number },
+    private readonly handling: AbortSignal,
+  ) {
+    this.#requests = new Scope(handling, lastRequestTime);
+    for (const { receipt } of got.messages) this.#held.set(receipt, new Scope(handling));
+  }
+
+  /** Handles the messages in order, and settles every one. */
+  async process(handle: Handler): Promise<void> {
+    const { signal } = this.#requests;
+    const renewing = this.#renew();
+    renewing.catch(() => {}); // it is awaited below
+    try {
+      for (const message of this.got.messages) {
+        if (this.handling.aborted) break;
+        const succeeded = await this.#handle(message, handle);
+        if (!succeeded && (message === this.got.messages.at(-1) || !(await this.#isShared()))) break;
+      }
+      await this.#acknowledge();
+      await this.#giveBack(this.consumer.release([...this.#held.keys()], { signal }));
+    } finally {
+      this.#drop([...this.#held.keys()]);
+      this.#requests.abort();
+      this.#requests.close();
+      await renewing;
+    }
+  }
+
+  async #handle(message: Delivery, handle: Handler): Promise<boolean> {
+    const { receipt } = message;
+    const { signal } = this.#requests;
+    const own = this.#held.get(receipt)?.signal;
+    try {
+      if (!own) throw leaseLost();
+      // A promise can't be stopped, so a handler that outlasts the grace is left behind.
+      const result = await until(Promise.resolve(handle(message, own)), this.handling);
+      if (result === acknowledged) this.#drop([receipt]);
+      else this.#done.push(receipt);
+      return true;
+    } catch (error) {
+      await this.#acknowledge(); // first, or an ordered consumer would repeat these too
+      const stopped = this.handling.aborted;
+      const lost = !this.#held.has(receipt);
+      if (!stopped) this.settings.onError(lost ? leaseLost() : error, message);
+      if (lost) return false;
+      // An interrupted attempt counts, or a message that hangs its handler would never be dead.
+      const after = stopped ? 0 : this.settings.backoff(message.attempt);
+      const reason = stopped ? "the worker stopped" : [...messageOf(error)].slice(0, maxReasonLength).join("");
+      await this.#giveBack(this.consumer.retry([receipt], { after, reason, signal }));
+      this.#drop([receipt]);
+      return false;
+    }
+  }
+
+  async #acknowledge(): Promise<void> {
+    const done = this.#done;
+    this.#done = [];
+    await this.consumer.ack(done, { signal: this.#requests.signal }).catch((error) => this.settings.onError(error));
+    this.#drop(done);
+  }
+
+  /** A message whose lease was lost is already back. */
+  async #giveBack(request: Promise<void>): Promise<void> {
+    await request.catch((error) => hasCode(error, "lease_lost") || this.settings.onError(error));
+  }
+
+  /** If the mode is unknown, keeping the order is the safe choice. */
+  async #isShared(): Promise<boolean> {
+    this.#shared ??= await this.consumer.info({ signal: this.handling }).then(
+      (info) => info.mode === "shared",
+      () => false,
+    );
+    return this.#shared;
+  }
+
+  /** A worker that can't reach the group for a whole lease must assume that others have its messages. */
+  async #renew(): Promise<void> {
+    const { lease } = this.got;
+    const { signal } = this.#requests;
+    const expire = (millis: number) =>
+      setTimeout(() => this.#drop([...this.#held.keys()], leaseLost()), Math.min(millis, 2 ** 31 - 1));
+    let expiry = expire(lease);
+    try {
+      while (await sleep(Math.max(lease / 3, firstPause), signal)) {
+        const sent = now();
+        try {
+          await this.consumer.extend([...this.#held.keys()], { lease, signal });
+        } catch (error) {
+          if (!hasCode(error, "lease_lost")) {
+            if (!signal.aborted) this.settings.onError(error);
+            continue;
+          }
+          this.#drop(error.problem.receipts ?? [], leaseLost());
+        }
+        clearTimeout(expiry);
+        expiry = expire(Math.max(lease - (now() - sent), 0));
+      }
+    } finally {
+      clearTimeout(expiry);
+    }
+  }
+
+  /** Stops renewing leases. With a reason, it also ends their handlers' signals. */
+  #drop(receipts: readonly string[], reason?: LockstepError): void {
+    for (const receipt of receipts) {
+      const scope = this.#held.get(receipt);
+      this.#held.delete(receipt);
+      if (reason) scope?.abort(reason);
+      scope?.close();
+    }
+  }
+}
+
+function leaseLost(): LockstepError {
+  const detail = "another worker may have the message";
+  return new LockstepError({ code: "lease_lost", outcome: "not_applied", retryable: false, detail });
+}
