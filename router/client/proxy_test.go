@@ -98,7 +98,9 @@ func TestBrokenStreamsNameTheProxy(t *testing.T) {
 		http.NewResponseController(w).EnableFullDuplex()
 		io.WriteString(w, "\n")
 		w.(http.Flusher).Flush()
-		panic(http.ErrAbortHandler)
+		if conn, _, err := w.(http.Hijacker).Hijack(); err == nil {
+			conn.Close()
+		}
 	}))
 	defer server.Close()
 	proxy := server.Listener.Addr().String()

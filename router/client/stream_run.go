@@ -35,7 +35,7 @@ func (s *Stream) run() {
 			s.abandon(t.failure(s.c, &call{write: true}))
 			return
 		}
-		if s.c.cfg.OnRetry != nil {
+		if s.c.cfg.OnRetry != nil && s.ctx.Err() == nil {
 			s.c.cfg.OnRetry(s.c.servers[n], err)
 		}
 		if t.attempts%len(s.c.servers) == 0 {
