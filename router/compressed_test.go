@@ -134,6 +134,25 @@ func TestStreamsBeyondTheLimitArePlain(t *testing.T) {
 	})
 }
 
+// The node with the client's connection does all the coding, and forwards calls as transactions. So
+// the other node may run an earlier version.
+func TestNodesExchangePlainTransactions(t *testing.T) {
+	c, w, _ := twoNodes(t)
+	for path, test := range map[string]struct {
+		kind, body string
+		lines      int
+	}{
+		"/v1/groups/bank/procedures/transfer": {"application/json", `{"from": "alice", "to": "bob", "amount": 1}`, 1},
+		bankTransactions:                      {string(typeLines), strings.Repeat(smallTransfer+"\n", 30), 30},
+	} {
+		// Go's transport asks for gzip, and decodes it once.
+		_, _, text := send(t, c, "POST", path, packed(compress.Zstd, test.body), "Content-Type", test.kind, "Content-Encoding", "zstd")
+		if seen := string(w.seen); strings.Count(text, "committed") != test.lines || strings.Contains(seen, "-Encoding") || !strings.HasPrefix(seen, "POST "+bankTransactions) {
+			t.Errorf("%s: %s\nforwarded: %s", path, text, seen)
+		}
+	}
+}
+
 func BenchmarkSmallAnswer(b *testing.B) {
 	for name, accepted := range map[string]string{"plain": "", "accept-encoding": "gzip, deflate, br, zstd"} {
 		b.Run(name, func(b *testing.B) {
