@@ -1,0 +1,77 @@
+"""The client for Lockstep, blocking (Client) and for asyncio (AsyncClient).
+
+Every transaction has an id before it is first sent, and the group executes each id only once. So
+the client repeats a request, on the next server and after a pause, until there is an answer or the
+deadline passes. It never sends one transaction under two ids.
+"""
+
+from ._answers import Outcome, Page, PartOutcome, Read, Result, Session
+from ._blocking import Attempt, Client, Consumer, Group, SQLRows, Stream, Task, Topic
+from ._certify import AsyncAttempt, Certified
+from ._client import AsyncClient
+from ._core import Response, trace
+from ._errors import Aborted, Contended, Incomplete, LeaseLost, LockstepError, Problem, Unavailable
+from ._feed import Change, Emitted, Event
+from ._group import AsyncGroup
+from ._ledger import Line
+from ._messages import Appended, Delivery, Message, NewMessage
+from ._sql import AsyncSQLRows, Column, SQLResult
+from ._stream import AsyncStream
+from ._task import AsyncTask, Held
+from ._topic import AsyncConsumer, AsyncTopic
+from ._values import Duration, Key, Shape, decode, new_id
+from ._work import ACKNOWLEDGED
+
+__all__ = [
+    "ACKNOWLEDGED",
+    "Aborted",
+    "Appended",
+    "AsyncAttempt",
+    "AsyncClient",
+    "AsyncConsumer",
+    "AsyncGroup",
+    "AsyncSQLRows",
+    "AsyncStream",
+    "AsyncTask",
+    "AsyncTopic",
+    "Attempt",
+    "Certified",
+    "Change",
+    "Client",
+    "Column",
+    "Consumer",
+    "Contended",
+    "Delivery",
+    "Duration",
+    "Emitted",
+    "Event",
+    "Group",
+    "Held",
+    "Incomplete",
+    "Key",
+    "LeaseLost",
+    "Line",
+    "LockstepError",
+    "Message",
+    "NewMessage",
+    "Outcome",
+    "Page",
+    "PartOutcome",
+    "Problem",
+    "Read",
+    "Response",
+    "Result",
+    "SQLResult",
+    "SQLRows",
+    "Session",
+    "Shape",
+    "Stream",
+    "Task",
+    "Topic",
+    "Unavailable",
+    "decode",
+    "new_id",
+    "trace",
+]
+
+__version__ = "0.1.0"

@@ -1,0 +1,134 @@
+"""What the cluster answers. `raw` is always the document as it was received."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any, Generic, Literal, TypeVar
+
+from ._errors import Effect, LockstepError
+from ._values import Duration, Shape, decode, parse_timestamp, seconds
+
+T_co = TypeVar("T_co", covariant=True)
+Document = Mapping[str, Any]
+
+
+def shaped(shape: Shape | None, value: Any, effect: Effect = "not_applied") -> Any:
+    """Decode a value. A wrong shape must not hide that a transaction was applied."""
+    try:
+        return value if shape is None else decode(shape, value)
+    except ValueError as error:
+        detail = f"{error}; if the schema has changed, generate the types again"
+        raise LockstepError(detail, code="wrong_shape", outcome=effect) from error
+
+
+def optional_time(text: str | None) -> datetime | None:
+    return parse_timestamp(text) if text else None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Read:
+    """The consistency of a read. The default is linearizable."""
+
+    consistency: Literal["linearizable", "session", "bounded", "local"] | None = None
+    min_revision: int | None = None
+    """For session: the copy must have at least this revision."""
+    max_lag: Duration | None = None
+    """For bounded."""
+    at_revision: int | None = None
+    """Read the state at this revision."""
+
+
+def read_query(read: Read | None) -> dict[str, Any]:
+    if read is None:
+        return {}
+    return {
+        "consistency": read.consistency,
+        "min_revision": read.min_revision or (0 if read.consistency == "session" else None),
+        "max_lag_ms": None if read.max_lag is None else round(seconds(read.max_lag) * 1000),
+        "at_revision": read.at_revision,
+    }
+
+
+@dataclass(frozen=True)
+class PartOutcome:
+    """The outcome of one part of a transaction across groups."""
+
+    group: str
+    revision: int | None
+    result: Any
+
+
+@dataclass(frozen=True)
+class Outcome(Generic[T_co]):
+    """The recorded outcome of a transaction."""
+
+    id: str
+    status: Literal["committed", "aborted", "pending", "preparing", "prepared"]
+    revision: int
+    result: T_co
+    time: datetime | None
+    code: str | None
+    """Why it aborted."""
+    parts: list[PartOutcome]
+    expires: datetime | None
+    """The end of the hold."""
+    raw: Document = field(repr=False)
+
+    @property
+    def committed(self) -> bool:
+        """Whether the transaction took effect."""
+        return self.status == "committed"
+
+
+def outcome_of(raw: Document, shape: Shape | None = None) -> Outcome[Any]:
+    if not isinstance(raw.get("status"), str):
+        raise LockstepError(f"this is not an outcome: {raw!r:.200}", code="unexpected_answer")
+    return Outcome(
+        id=raw.get("id", ""),
+        status=raw["status"],
+        revision=raw.get("revision", 0),
+        result=shaped(shape, raw.get("result"), "applied"),
+        time=optional_time(raw.get("time")),
+        code=raw.get("code"),
+        parts=[
+            PartOutcome(part["group"], part.get("revision"), part.get("result"))
+            for part in raw.get("parts") or ()
+        ],
+        expires=optional_time(raw.get("expires")),
+        raw=raw,
+    )
+
+
+@dataclass(frozen=True)
+class Result(Generic[T_co]):
+    """The answer to a query."""
+
+    revision: int
+    result: T_co
+    next: str | None
+    """The cursor for `after`. The last page has none."""
+    truncated: list[str]
+    """The steps whose scan ended at its own limit although more rows matched."""
+    explain: Document | None
+
+
+@dataclass(frozen=True)
+class Page(Generic[T_co]):
+    """Some rows of a table, at one revision."""
+
+    revision: int
+    rows: list[T_co]
+    next: str | None
+    """The cursor for `after`. The last page has none."""
+
+
+@dataclass(frozen=True)
+class Session:
+    """A short-lived token that has at most the rights of the caller who asked for it."""
+
+    token: str = field(repr=False)
+    caller: str
+    role: str | None
+    expires: datetime

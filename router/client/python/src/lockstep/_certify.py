@@ -1,0 +1,177 @@
+"""The read-compute-write loop."""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+from ._answers import Outcome, Read, shaped
+from ._core import Core
+from ._errors import Aborted, Contended
+from ._retry import LONGEST_PAUSE, jitter
+from ._values import Key, Shape, key_parts
+
+if TYPE_CHECKING:
+    from ._group import AsyncGroup
+
+T = TypeVar("T")
+Backoff = Callable[[int, Aborted], float]
+
+_FIRST_PAUSE = 0.005  # about the duration of a transaction
+_PATIENT_CONFLICTS = 2
+_TYPES = (float, "double"), (bytes, "bytes"), (datetime, "timestamp"), (timedelta, "duration")
+
+
+@dataclass(frozen=True)
+class Certified(Generic[T]):
+    """The attempt that committed. `value` is what the function returned in it."""
+
+    value: T
+    outcome: Outcome[Any]
+    attempts: int
+
+
+class Draft:
+    """The transaction of one attempt."""
+
+    def __init__(self) -> None:
+        self.expects: list[Mapping[str, Any]] = []
+        self.steps: list[Mapping[str, Any]] = []
+        self.params: dict[str, Any] = {}
+        self.types: dict[str, str] = {}
+        self.result: str | None = None
+
+    def document(self) -> dict[str, Any]:
+        optional = {"params": self.params, "types": self.types, "return": self.result}
+        return {"steps": self.expects + self.steps} | {k: v for k, v in optional.items() if v}
+
+
+class Writes:
+    """Says what an attempt writes. Values become params, so they are never read as expressions."""
+
+    def __init__(self, draft: Draft) -> None:
+        self._draft = draft
+
+    def param(self, value: Any, type: str | None = None) -> str:
+        """Add a value as a param and return its expression. `type` overrides the usual type."""
+        name = f"p{len(self._draft.params)}"
+        if declared := type or _type_of(value):
+            self._draft.types[name] = declared
+        self._draft.params[name] = value
+        return f"params.{name}"
+
+    def expect(self, table: str, key: Key, revision: int) -> None:
+        """Make the writes depend on a row's `_revision`. 0 means that the row doesn't exist."""
+        step = {"table": table, "key": self._key(key), "revision": self.param(revision)}
+        self._draft.expects.append({"expect": step})
+
+    def insert(self, table: str, row: Mapping[str, Any]) -> None:
+        """Insert a row."""
+        self.step({"insert": {"table": table, "row": self._columns(row)}})
+
+    def upsert(self, table: str, row: Mapping[str, Any]) -> None:
+        """Insert or replace a whole row."""
+        self.step({"upsert": {"table": table, "row": self._columns(row)}})
+
+    def update(self, table: str, key: Key, columns: Mapping[str, Any]) -> None:
+        """Change columns of a row."""
+        self.step(
+            {"update": {"table": table, "key": self._key(key), "set": self._columns(columns)}}
+        )
+
+    def delete(self, table: str, key: Key) -> None:
+        """Delete a row."""
+        self.step({"delete": {"table": table, "key": self._key(key)}})
+
+    def step(self, step: Mapping[str, Any]) -> None:
+        """Add any step of the language. Its expressions get values from `param`."""
+        self._draft.steps.append(step)
+
+    def returns(self, expression: str) -> None:
+        """Set the expression for the transaction's result."""
+        self._draft.result = expression
+
+    def _key(self, key: Key) -> list[str]:
+        return [self.param(part) for part in key_parts(key)]
+
+    def _columns(self, row: Mapping[str, Any]) -> dict[str, str]:
+        # Sorted, so that all attempts have the same text, which the servers have compiled.
+        return {name: self.param(row[name]) for name in sorted(row)}
+
+
+def _type_of(value: Any) -> str | None:
+    if value is None or isinstance(value, bool | str):
+        return None
+    if isinstance(value, int):
+        return "int" if value < 2**63 else "uint"
+    return next((name for kind, name in _TYPES if isinstance(value, kind)), "json")
+
+
+class AsyncAttempt(Writes):
+    """One attempt of `certify`."""
+
+    def __init__(self, group: AsyncGroup, read: Read | None, deadline: float) -> None:
+        super().__init__(Draft())
+        self._group = group
+        self._read = read
+        self._deadline = deadline
+
+    async def row(self, table: str, key: Key, *, shape: Shape | None = None) -> Any:
+        """Return a row or None, and make the writes depend on that being unchanged."""
+        row = await self._group.row(table, key, read=self._read, timeout=_left(self._deadline))
+        self.expect(table, key, 0 if row is None else int(row["_revision"]))
+        return shaped(shape, row)
+
+
+def _left(deadline: float) -> float:
+    return max(deadline - time.monotonic(), 0.001)
+
+
+def advised(conflicts: int, conflict: Aborted) -> float:
+    """Wait as the server advises. A client that lost often waits less, to not be left behind."""
+    if not conflict.retry_after:
+        return jitter(min(_FIRST_PAUSE * 2 ** min(conflicts - 1, 16), LONGEST_PAUSE))
+    return conflict.retry_after * min(_PATIENT_CONFLICTS / conflicts, 1) * random.uniform(1, 1.25)
+
+
+def _after(read: Read | None, revision: int) -> Read | None:
+    """Read at least the state of the conflict, or the same rows would conflict again."""
+    if read and read.consistency in ("local", "bounded", "session"):
+        return Read(consistency="session", min_revision=max(read.min_revision or 0, revision))
+    return read and replace(read, at_revision=None)
+
+
+async def certify(
+    core: Core,
+    group: AsyncGroup,
+    compute: Callable[[AsyncAttempt], Awaitable[T]],
+    read: Read | None,
+    attempts: int,
+    backoff: Backoff,
+    deadline: float,
+) -> Certified[T]:
+    made = 0
+    while True:
+        attempt = AsyncAttempt(group, read, deadline)
+        value = await compute(attempt)
+        made += 1
+        try:
+            # Each attempt gets a new id, because the same id would return the conflict again.
+            outcome = await group.transact(attempt._draft.document(), timeout=_left(deadline))
+        except Aborted as conflict:
+            if conflict.code != "conflict":
+                raise
+            pause = backoff(made, conflict)
+            if made >= attempts or pause >= _left(deadline):
+                detail = f"each of {made} attempts met a conflict: {conflict.detail}"
+                raise Contended(
+                    detail, code="conflict", outcome="not_applied", retryable=True
+                ) from conflict
+            read = _after(read, conflict.revision or 0)
+        else:
+            return Certified(value, outcome, made)
+        await core.runtime.sleep(pause)

@@ -1,0 +1,179 @@
+"""The configuration of both clients, and the asyncio client."""
+
+from __future__ import annotations
+
+import os
+import re
+import ssl
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, ClassVar, Literal
+
+from ._address import route_to
+from ._answers import Session
+from ._core import Core, Response, Settings
+from ._group import AsyncGroup
+from ._loop import Loop
+from ._retry import Patience, Request, path
+from ._runtime import Runtime
+from ._task import AsyncTask
+from ._values import Duration, encode, new_id, optional_duration, parse_timestamp, positive, present
+
+File = str | os.PathLike[str]
+
+
+class BaseClient:
+    _runtime: ClassVar[Callable[[], Runtime]]
+
+    def __init__(
+        self,
+        servers: str | Sequence[str],
+        token: str | Callable[[], str] | None = None,
+        *,
+        ca: File | None = None,
+        cert: File | None = None,
+        key: File | None = None,
+        tls: ssl.SSLContext | None = None,
+        timeout: Duration = 30,
+        attempt_timeout: Duration = 5,
+        dial_patience: Duration | None = 2,
+        quorum_patience: Duration | None = None,
+        compression: Literal["gzip"] | None = None,
+        headers: Mapping[str, str] | Callable[[], Mapping[str, str]] | None = None,
+        user_agent: str = "lockstep-client-python",
+        on_retry: Callable[[str, Exception], object] | None = None,
+    ) -> None:
+        """Check the configuration and read the certificates. Don't connect yet.
+
+        Args:
+            servers: Nodes as host:port or URLs, in a list or separated by commas.
+            token: A bearer token, or a function that returns the current one.
+            ca: The file with the cluster's authority. With it, `cert` or `tls`, host:port is HTTPS.
+            cert: The file with this client's certificate.
+            key: The file with the certificate's key, unless `cert` has it.
+            tls: A context to use instead of these three files.
+            timeout: The limit of a call that has no timeout of its own.
+            attempt_timeout: The limit of one attempt, if there is another server to try.
+            dial_patience: How long to go on if no server can be connected to.
+            quorum_patience: How long to go on after no_quorum. None means until the deadline.
+            compression: Compresses large bodies and answers. Earlier nodes refuse such bodies.
+            headers: Headers for every request, or a function that returns them.
+            user_agent: The name of the program.
+            on_retry: Gets the server and the error of each attempt that will be repeated.
+        """
+        context = _context(ca, cert, key, tls)
+        listed = servers.split(",") if isinstance(servers, str) else servers
+        if not servers:
+            raise ValueError("servers is empty: name at least one node, such as 127.0.0.1:7400")
+        if compression not in (None, "gzip"):
+            raise ValueError(f"compression is {compression!r}: use 'gzip' or None")
+
+        def all_headers() -> dict[str, str]:
+            secret = token() if callable(token) else token
+            own = {"User-Agent": user_agent, "Authorization": secret and f"Bearer {secret.strip()}"}
+            given = headers() if callable(headers) else headers
+            return {name: value for name, value in own.items() if value} | dict(given or {})
+
+        patience = Patience(
+            positive("timeout", timeout),
+            positive("attempt_timeout", attempt_timeout),
+            None if dial_patience is None else positive("dial_patience", dial_patience),
+            None if quorum_patience is None else positive("quorum_patience", quorum_patience),
+        )
+        routes = [route_to(server, "https" if context else "http", os.environ) for server in listed]
+        settings = Settings(routes, patience, context, bool(compression), all_headers, on_retry)
+        self._core = Core(type(self)._runtime(), settings)
+
+    @property
+    def servers(self) -> list[str]:
+        """The URLs of the servers."""
+        return [route.server.url for route in self._core.routes]
+
+
+def _context(
+    ca: File | None, cert: File | None, key: File | None, given: ssl.SSLContext | None
+) -> ssl.SSLContext | None:
+    if key and not cert:
+        raise ValueError("key needs cert: name the file with the certificate too")
+    if not ca and not cert:
+        return given
+    if given:
+        raise ValueError("give tls, or ca and cert, not both")
+    try:
+        context = ssl.create_default_context(cafile=ca and os.fspath(ca))
+        if cert:
+            context.load_cert_chain(cert, key)
+    except OSError as error:
+        files = present({"ca": ca, "cert": cert, "key": key})
+        named = ", ".join(f"{name}={file}" for name, file in files.items())
+        raise ValueError(f"the certificates can't be read ({named}): {error}") from error
+    return context
+
+
+class AsyncClient(BaseClient):
+    """A client for asyncio. The tasks of one event loop may share it."""
+
+    _runtime = Loop
+
+    async def __aenter__(self) -> AsyncClient:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Close the idle connections, and keep no more. Calls in progress continue."""
+        self._core.pool.close()
+
+    def group(self, name: str) -> AsyncGroup:
+        """Refer to a group. This sends no request."""
+        return AsyncGroup(self._core, name)
+
+    def task(self, name: str, *, group: str | None = None) -> AsyncTask:
+        """Refer to a task. `group` is needed for the tasks that every group has."""
+        return AsyncTask(self._core, name, group)
+
+    async def tasks(
+        self, *, group: str | None = None, timeout: Duration | None = None
+    ) -> list[dict[str, Any]]:
+        """List the tasks of one group or of all."""
+        request = Request("GET", path("tasks"), {"group": group})
+        return list((await self._core.json(request, timeout))["tasks"])
+
+    async def session(
+        self,
+        *,
+        role: str | None = None,
+        expires: Duration | None = None,
+        timeout: Duration | None = None,
+    ) -> Session:
+        """Get a short-lived token, for example for a browser. `role` narrows its rights."""
+        body = encode(present({"role": role, "expires": optional_duration(expires)}))
+        raw = await self._core.json(Request("POST", path("auth", "session"), body=body), timeout)
+        ends = parse_timestamp(raw["expires"])
+        return Session(raw["token"], raw.get("caller", ""), raw.get("role") or None, ends)
+
+    async def request(
+        self,
+        method: str,
+        path: str,
+        body: Mapping[str, Any] | bytes | None = None,
+        *,
+        query: Mapping[str, Any] | None = None,
+        headers: Mapping[str, str] | None = None,
+        timeout: Duration | None = None,
+    ) -> Response:
+        """Call any route, such as GET /v1/status. `body` is JSON unless a Content-Type says more.
+
+        The request is repeated like all others, under one Idempotency-Key.
+        """
+        if not re.fullmatch(r"/[!-~]*", path) or "?" in path or "#" in path:
+            raise ValueError(f"{path!r} is no path: begin with /, escape names, and use query=")
+        data = body if body is None or isinstance(body, bytes) else encode(body)
+        method, named = method.upper(), {k.title(): v for k, v in (headers or {}).items()}
+        write = method not in ("GET", "HEAD")
+        request = Request(
+            method, path, query or {}, data, named, write=write, long=write, json=False
+        )
+        if write and not (isinstance(body, Mapping) and "id" in body):
+            request.id = named.setdefault("Idempotency-Key", new_id())
+        return await self._core.send(request, self._core.deadline(timeout))

@@ -1,0 +1,147 @@
+"""Follows the change feed or a topic, and continues on another server after a failure."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any, Literal, Protocol
+
+from ._answers import Document, shaped
+from ._core import Core, parse_object
+from ._errors import Broken, Problem, problem_from
+from ._retry import FIRST_PAUSE, LONGEST_PAUSE, NDJSON, Request, jitter
+from ._values import Shape, parse_timestamp
+
+# Nodes send a heartbeat at least every ten seconds.
+_SILENCE = 30.0
+
+
+@dataclass(frozen=True)
+class Change:
+    """A transaction's change of a row."""
+
+    table: str
+    op: Literal["insert", "update", "delete"]
+    key: Any
+    old: Any
+    new: Any
+    renamed_from: str | None
+
+
+@dataclass(frozen=True)
+class Emitted:
+    """A message that a transaction emitted."""
+
+    topic: str
+    value: Any
+
+
+@dataclass(frozen=True)
+class Event:
+    """The effects of a committed transaction. To continue later, store its revision."""
+
+    revision: int
+    id: str
+    time: datetime
+    changes: list[Change]
+    emitted: list[Emitted]
+    raw: Document = field(repr=False)
+
+
+def event_of(raw: Document, shapes: Mapping[str, Shape]) -> Event:
+    changes = []
+    for change in raw.get("changes") or ():
+        table, op = change["table"], change["op"]
+        old, new = (shaped(shapes.get(table), change.get(side)) for side in ("old", "new"))
+        changes.append(Change(table, op, change["key"], old, new, change.get("renamed_from")))
+    emitted = [Emitted(m["topic"], m.get("value")) for m in raw.get("emitted") or ()]
+    return Event(raw["revision"], raw["id"], parse_timestamp(raw["time"]), changes, emitted, raw)
+
+
+def names(option: str, given: Sequence[str] | None) -> str | None:
+    if given is not None and (isinstance(given, str) or not given):
+        raise ValueError(f"{option} is {given!r}: give a list with at least one name")
+    return None if given is None else ",".join(given)
+
+
+class Position(Protocol):
+    """Knows where a feed continues."""
+
+    query: dict[str, Any]
+
+    def advance(self, line: Document) -> bool:
+        """Move past a line. Return false if the feed is complete with it."""
+
+    def may_end(self) -> bool:
+        """Report whether a regular end of the answer completes the feed."""
+
+
+class ChangesPosition:
+    def __init__(
+        self, query: dict[str, Any], on_shown: Callable[[list[str], bool], object] | None
+    ) -> None:
+        self.query = query
+        self._on_shown = on_shown
+        self._shown: tuple[list[str], bool] | None = None
+
+    def advance(self, line: Document) -> bool:
+        if self._on_shown and "tables" in line:
+            shown = line["tables"], bool(line.get("messages"))
+            if shown != self._shown:  # every server reports it again
+                self._shown = shown
+                self._on_shown(*shown)
+        self.query["from"] = line.get("revision", 0)
+        return bool(line.get("id") or self.query["follow"])
+
+    def may_end(self) -> bool:
+        return False
+
+
+class TopicPosition:
+    def __init__(self, query: dict[str, Any]) -> None:
+        self.query = query
+
+    def advance(self, line: Document) -> bool:
+        if line.get("id"):
+            self.query |= {"from": None, "offset": line["offset"] + 1}
+        return True
+
+    def may_end(self) -> bool:
+        return not self.query["follow"]
+
+
+async def follow_feed(core: Core, path: str, position: Position) -> AsyncGenerator[Document, None]:
+    """Yield each line that has an id, once. The others are heartbeats."""
+    pause, progress = FIRST_PAUSE, time.monotonic()
+    while True:
+        request = Request("GET", path, position.query, headers={"Accept": NDJSON})
+        connection = await core.open(request, None)
+        route = connection.route
+        try:
+            while data := await connection.read_line(time.monotonic() + _SILENCE):
+                line = parse_object(route, data)
+                if line.get("code"):
+                    raise problem_from(line, route.server.url)
+                if not position.advance(line):
+                    return
+                if line.get("id"):
+                    yield line
+                pause, progress = FIRST_PAUSE, time.monotonic()
+            if position.may_end():
+                return
+            raise Broken(f"{route}: the server ended the feed")
+        except (Broken, Problem) as failure:
+            tries = core.tries(request)
+            tries.attempts = 1
+            # Without this limit, servers that only send what we can't read would hang the caller.
+            stuck = pause == LONGEST_PAUSE and time.monotonic() - progress > core.patience.call
+            if not tries.note(failure) or stuck:
+                raise tries.error() from failure.__cause__
+            core.retrying(route, failure)
+        finally:
+            connection.tcp.close()
+        core.current = (core.routes.index(route) + 1) % len(core.routes)
+        await core.runtime.sleep(jitter(pause))
+        pause = min(2 * pause, LONGEST_PAUSE)

@@ -1,0 +1,332 @@
+"""Transactions and reads in one group."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterable,
+    Awaitable,
+    Callable,
+    Iterable,
+    Mapping,
+    Sequence,
+)
+from contextlib import aclosing
+from typing import Any, TypeVar
+
+from ._answers import Document, Outcome, Page, Read, Result, outcome_of, read_query, shaped
+from ._certify import AsyncAttempt, Backoff, Certified, advised, certify
+from ._core import Core
+from ._errors import LockstepError, Problem
+from ._feed import ChangesPosition, Event, event_of, follow_feed, names
+from ._ledger import Line
+from ._retry import Request, path
+from ._sql import AsyncSQLRows, Params, SQLResult, result_of, statement
+from ._stream import AsyncStream, identified, transact_many
+from ._topic import AsyncTopic
+from ._values import (
+    Duration,
+    Key,
+    Shape,
+    encode,
+    key_parts,
+    new_id,
+    optional_duration,
+    positive,
+    present,
+)
+
+T = TypeVar("T")
+
+WINDOW = 4096
+STALL = 5.0
+ATTEMPTS = 50
+
+
+class AsyncGroup:
+    """A group of the cluster. `timeout` limits a call with all its attempts."""
+
+    def __init__(self, core: Core, name: str) -> None:
+        self._core = core
+        self.name = name
+
+    def _path(self, *names: str) -> str:
+        return path("groups", self.name, *names)
+
+    async def call(
+        self,
+        procedure: str,
+        params: Mapping[str, Any] | None = None,
+        *,
+        id: str | None = None,
+        shape: Shape | None = None,
+        timeout: Duration | None = None,
+    ) -> Outcome[Any]:
+        """Execute a procedure of the schema exactly once. See `transact`."""
+        document = present({"procedure": procedure, "params": params})
+        return await self.transact(document, id=id, shape=shape, timeout=timeout)
+
+    async def transact(
+        self,
+        document: Document,
+        *,
+        id: str | None = None,
+        shape: Shape | None = None,
+        timeout: Duration | None = None,
+    ) -> Outcome[Any]:
+        """Execute a transaction exactly once. An abort raises Aborted.
+
+        All attempts have the same id: the document's own, or `id`, or a new one.
+        """
+        document = identified(document, new_id() if id is None else id)
+        if id is not None and id != document["id"]:
+            raise ValueError(f"the document has the id {document['id']!r}: leave out id={id!r}")
+        body, id = encode(document), document["id"]
+        route = self._path("transactions")
+        request = Request("POST", route, body=body, group=self.name, id=id, write=True)
+        try:
+            return outcome_of(await self._core.json(request, timeout), shape)
+        except LockstepError as error:
+            error.id, error.document = id, json.loads(body)
+            raise
+
+    async def outcome(
+        self, id: str, *, shape: Shape | None = None, timeout: Duration | None = None
+    ) -> Outcome[Any]:
+        """Look up a transaction. After unknown_transaction, only sending it again settles it."""
+        request = Request("GET", self._path("transactions", id), id=id)
+        return outcome_of(await self._core.json(request, timeout), shape)
+
+    async def across(
+        self,
+        parts: Sequence[Document],
+        *,
+        hold: Duration | None = None,
+        id: str | None = None,
+        timeout: Duration | None = None,
+    ) -> Outcome[Any]:
+        """Execute parts in several groups, all or none. This group stores the id and the outcome.
+
+        With `hold`, the transaction is only prepared. It aborts after that time without `commit`.
+        """
+        document = present({"parts": parts, "hold": optional_duration(hold)})
+        return await self.transact(document, id=id, timeout=timeout)
+
+    async def commit(self, id: str, *, timeout: Duration | None = None) -> Outcome[Any]:
+        """Commit a transaction that was prepared with a hold. It may be repeated."""
+        return await self._decide(id, "commit", timeout)
+
+    async def abort(self, id: str, *, timeout: Duration | None = None) -> Outcome[Any]:
+        """Abort a transaction that was prepared with a hold. It may be repeated."""
+        return await self._decide(id, "abort", timeout)
+
+    async def _decide(self, id: str, decision: str, timeout: Duration | None) -> Outcome[Any]:
+        route = self._path("transactions", id, decision)
+        request = Request("POST", route, group=self.name, id=id, write=True)
+        return outcome_of(await self._core.json(request, timeout))
+
+    async def certify(
+        self,
+        compute: Callable[[AsyncAttempt], Awaitable[T]],
+        *,
+        read: Read | None = None,
+        attempts: int = ATTEMPTS,
+        backoff: Backoff = advised,
+        timeout: Duration | None = None,
+    ) -> Certified[T]:
+        """Let `compute` read rows and say what to write. Write only if the rows are unchanged.
+
+        After a conflict, `compute` is called again, so it must have no other effects. Rows are
+        protected, including missing ones, but ranges are not.
+        """
+        positive("attempts", attempts)
+        deadline = self._core.deadline(timeout)
+        return await certify(self._core, self, compute, read, attempts, backoff, deadline)
+
+    def stream(
+        self, *, ordered: bool = False, window: int = WINDOW, stall: Duration = STALL
+    ) -> AsyncStream:
+        """Return a stream of transactions. It connects with the first line.
+
+        `ordered` proposes each line after the previous one has its outcome, and ends at the first
+        refusal. After `stall` without an answer, the stream changes the server. It fails if no line
+        is answered for the client's timeout.
+        """
+        return AsyncStream(self._core, self.name, ordered, window, stall)
+
+    def transact_many(
+        self,
+        documents: Iterable[Document] | AsyncIterable[Document],
+        *,
+        ordered: bool = False,
+        window: int = WINDOW,
+        stall: Duration = STALL,
+    ) -> AsyncGenerator[Line, None]:
+        """Send documents through a `stream` while you iterate over their answers."""
+        return transact_many(self.stream(ordered=ordered, window=window, stall=stall), documents)
+
+    async def query(
+        self,
+        document: Document,
+        *,
+        shape: Shape | None = None,
+        read: Read | None = None,
+        limit: int | None = None,
+        after: str | None = None,
+        explain: bool = False,
+        timeout: Duration | None = None,
+    ) -> Result[Any]:
+        """Execute read-only steps, or a procedure that has only those, at one revision."""
+        query = {**read_query(read), "limit": limit, "after": after, "explain": explain or None}
+        request = Request("POST", self._path("query"), query, encode(document))
+        raw = await self._core.json(request, timeout)
+        result, truncated = shaped(shape, raw.get("result")), raw.get("truncated", [])
+        return Result(raw["revision"], result, raw.get("next"), truncated, raw.get("explain"))
+
+    async def query_pages(
+        self,
+        document: Document,
+        *,
+        page_size: int = 1000,
+        shape: Shape | None = None,
+        read: Read | None = None,
+        timeout: Duration | None = None,
+    ) -> AsyncGenerator[Result[Any], None]:
+        """Iterate over the pages of a query's scan. `timeout` applies to each page."""
+        after = None
+        while True:
+            page = await self.query(
+                document, shape=shape, read=read, limit=page_size, after=after, timeout=timeout
+            )
+            yield page
+            if not (after := page.next):
+                return
+
+    async def row(
+        self,
+        table: str,
+        key: Key,
+        *,
+        shape: Shape | None = None,
+        read: Read | None = None,
+        timeout: Duration | None = None,
+    ) -> Any:
+        """Return a row as a dict with its `_revision`, or None if there is none."""
+        if not key_parts(key):
+            raise ValueError("the key is empty: give one value for each of its columns")
+        query = {**read_query(read), "key": key_parts(key)}
+        request = Request("GET", self._path("tables", table, "rows"), query)
+        try:
+            return shaped(shape, await self._core.json(request, timeout))
+        except Problem as problem:
+            if problem.code == "not_found":
+                return None
+            raise
+
+    async def page(
+        self,
+        table: str,
+        *,
+        index: str | None = None,
+        prefix: Key | None = None,
+        limit: int | None = None,
+        after: str | None = None,
+        shape: Shape | None = None,
+        read: Read | None = None,
+        timeout: Duration | None = None,
+    ) -> Page[Any]:
+        """Return one page of rows, in the order of the key or of an index."""
+        query = {"index": index, "prefix": prefix, "limit": limit, "after": after}
+        request = Request("GET", self._path("tables", table, "rows"), query | read_query(read))
+        raw = await self._core.json(request, timeout)
+        return Page(raw["revision"], [shaped(shape, row) for row in raw["rows"]], raw.get("next"))
+
+    async def rows(
+        self,
+        table: str,
+        *,
+        index: str | None = None,
+        prefix: Key | None = None,
+        page_size: int = 1000,
+        shape: Shape | None = None,
+        read: Read | None = None,
+        timeout: Duration | None = None,
+    ) -> AsyncGenerator[Any, None]:
+        """Iterate over the rows of all pages. `timeout` applies to each page.
+
+        Each page is read at its own revision, unless `read` has `at_revision`.
+        """
+        after = None
+        while True:
+            page = await self.page(
+                table,
+                index=index,
+                prefix=prefix,
+                limit=page_size,
+                after=after,
+                shape=shape,
+                read=read,
+                timeout=timeout,
+            )
+            for row in page.rows:
+                yield row
+            if not (after := page.next):
+                return
+
+    async def sql(
+        self,
+        sql: str,
+        params: Params | None = None,
+        *,
+        read: Read | None = None,
+        explain: bool = False,
+        timeout: Duration | None = None,
+    ) -> SQLResult:
+        """Run a SELECT statement at one revision. `params` is a list for ?, or a dict for :name."""
+        request = statement(self.name, sql, params, read, explain)
+        return result_of(await self._core.json(request, timeout))
+
+    def sql_stream(
+        self,
+        sql: str,
+        params: Params | None = None,
+        *,
+        read: Read | None = None,
+        timeout: Duration | None = None,
+    ) -> AsyncSQLRows:
+        """Run a statement whose result may have any length. Only `timeout` limits its time."""
+        return AsyncSQLRows(self._core, statement(self.name, sql, params, read), timeout)
+
+    async def changes(
+        self,
+        *,
+        after: int | None = None,
+        follow: bool = True,
+        tables: Sequence[str] | None = None,
+        topics: Sequence[str] | None = None,
+        where: str | None = None,
+        shapes: Mapping[str, Shape] | None = None,
+        on_shown: Callable[[list[str], bool], object] | None = None,
+    ) -> AsyncGenerator[Event, None]:
+        """Iterate over the change feed after a revision. No event is missed or repeated.
+
+        Without `after`, the feed begins with the iteration. `shapes` decodes rows by their table.
+        `on_shown` learns which tables an unfiltered feed includes, and whether it has messages.
+        """
+        query = {"from": after, "follow": follow, "where": where}
+        query |= {"tables": names("tables", tables), "topics": names("topics", topics)}
+        feed = follow_feed(self._core, self._path("changes"), ChangesPosition(query, on_shown))
+        async with aclosing(feed):
+            async for line in feed:
+                yield event_of(line, shapes or {})
+
+    def topic(self, name: str, *, shape: Shape | None = None) -> AsyncTopic[Any]:
+        """Refer to a topic. `shape` decodes the values of its messages."""
+        return AsyncTopic(self._core, self.name, name, shape)
+
+    async def topics(self, *, timeout: Duration | None = None) -> list[dict[str, Any]]:
+        """List the topics with their sizes and consumers."""
+        return list(
+            (await self._core.json(Request("GET", self._path("topics")), timeout))["topics"]
+        )

@@ -1,0 +1,44 @@
+"""Remembers which configured server is each group's primary. Asking it first saves a hop."""
+
+from __future__ import annotations
+
+import time
+
+# The nodes need about as long to replace a frozen primary.
+SHORTCUT_PATIENCE = 0.2
+_FIRST_AVOIDANCE = 5.0
+_LONGEST_AVOIDANCE = 600.0
+_MAX_GROUPS = 16_384
+
+
+class Primaries:
+    """Has no lock: these are only hints, so a lost update costs one hop."""
+
+    def __init__(self) -> None:
+        self._by_group: dict[str, int] = {}
+        self._avoided: dict[int, tuple[float, float]] = {}  # until when, and for how long
+
+    def of(self, group: str) -> int | None:
+        server = self._by_group.get(group)
+        if server is None or self._avoided.get(server, (0, 0))[0] > time.monotonic():
+            return None
+        return server
+
+    def set(self, group: str, server: int | None) -> None:
+        if server is None:
+            self._by_group.pop(group, None)
+            return
+        if len(self._by_group) >= _MAX_GROUPS:
+            self._by_group.clear()
+        self._by_group[group] = server
+
+    def tried(self, server: int, *, answered: bool) -> None:
+        """Avoid a server for longer after each failure, because it may be out of our reach."""
+        until, length = self._avoided.get(server, (0.0, 0.0))
+        if until > time.monotonic():
+            return  # concurrent failures count as one
+        if answered:
+            self._avoided.pop(server, None)
+        else:
+            length = min(max(2 * length, _FIRST_AVOIDANCE), _LONGEST_AVOIDANCE)
+            self._avoided[server] = (time.monotonic() + length, length)

@@ -1,0 +1,163 @@
+"""SQL statements and their results."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any
+
+from ._answers import Read, read_query, shaped
+from ._core import Core, parse_object
+from ._errors import Broken, Incomplete, Problem, excerpt, problem_from
+from ._http import Connection
+from ._retry import NDJSON, Request, path
+from ._values import Duration, encode, present
+
+Params = Sequence[Any] | Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class Column:
+    """A column of a result. Its type is one of the schema, or "any"."""
+
+    name: str
+    type: str
+
+
+@dataclass(frozen=True)
+class SQLResult:
+    """The complete result of a statement. Values have the types of their columns."""
+
+    revision: int
+    columns: list[Column]
+    rows: list[tuple[Any, ...]]
+
+    def dicts(self) -> list[dict[str, Any]]:
+        """Return the rows with the names of their columns."""
+        names = [column.name for column in self.columns]
+        if len(set(names)) < len(names):
+            raise ValueError(f"some of the columns {names} have the same name: rename them with AS")
+        return [dict(zip(names, row, strict=True)) for row in self.rows]
+
+
+def statement(
+    group: str, sql: str, params: Params | None, read: Read | None, explain: bool = False
+) -> Request:
+    if isinstance(params, str | bytes):
+        raise TypeError("params is a single value: put it in a list")
+    if isinstance(params, Mapping):
+        params = {name: _param(value) for name, value in params.items()}
+    elif params is not None:
+        params = [_param(value) for value in params]
+    query = {**read_query(read), "explain": explain or None}
+    body = encode(present({"sql": sql, "params": params}))
+    return Request("POST", path("groups", group, "sql"), query, body, long=True)
+
+
+def _param(value: Any) -> Any:
+    # In SQL, a duration is a number of nanoseconds.
+    return value // timedelta(microseconds=1) * 1000 if isinstance(value, timedelta) else value
+
+
+def _columns(head: Mapping[str, Any]) -> list[Column]:
+    return [Column(column["name"], column["type"]) for column in head["columns"]]
+
+
+def _row(columns: list[Column], values: list[Any]) -> tuple[Any, ...]:
+    pairs = zip(columns, values, strict=True)
+    return tuple(value if c.type == "any" else shaped(c.type, value) for c, value in pairs)
+
+
+def result_of(raw: Mapping[str, Any]) -> SQLResult:
+    columns = _columns(raw)
+    return SQLResult(raw["revision"], columns, [_row(columns, row) for row in raw["rows"]])
+
+
+class AsyncSQLRows:
+    """A result of any length. Enter it with `async with`, and iterate over its rows.
+
+    A stream that fails raises Incomplete. It isn't repeated, because the remaining rows would come
+    from another revision.
+    """
+
+    revision: int
+    columns: list[Column]
+
+    def __init__(self, core: Core, request: Request, timeout: Duration | None) -> None:
+        self._core = core
+        self._request = request
+        self._timeout = timeout
+        self._deadline: float | None = None
+        self._connection: Connection | None = None
+        self._count = 0
+        self._complete = False
+
+    async def __aenter__(self) -> AsyncSQLRows:
+        self._deadline = None if self._timeout is None else self._core.deadline(self._timeout)
+        self._request.headers = {"Accept": NDJSON}
+        self._connection = connection = await self._core.open(self._request, self._deadline)
+        try:
+            head = parse_object(connection.route, await connection.read_line(self._deadline) or b"")
+            if "columns" not in head:
+                raise Broken(f"{connection.route}: the answer doesn't begin with its columns")
+        except BaseException as error:
+            self._close()
+            if isinstance(error, Broken):
+                raise self._incomplete(error) from error
+            raise
+        self.revision, self.columns = head["revision"], _columns(head)
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self._close()
+
+    def __aiter__(self) -> AsyncSQLRows:
+        return self
+
+    async def __anext__(self) -> tuple[Any, ...]:
+        if not self._complete:
+            if self._connection is None:
+                raise RuntimeError("the rows are not open: read them within their with statement")
+            try:
+                values = await self._next(self._connection)
+            except BaseException as error:
+                self._close()
+                if isinstance(error, Broken | Problem):
+                    raise self._incomplete(error) from error
+                raise
+            if values is not None:
+                self._count += 1
+                return _row(self.columns, values)
+            self._complete = True
+            self._close()
+        raise StopAsyncIteration
+
+    async def _next(self, connection: Connection) -> list[Any] | None:
+        line = await connection.read_line(self._deadline) or b""
+        try:
+            document = json.loads(line)
+        except ValueError:
+            document = None
+        match document:
+            case list() if len(document) == len(self.columns):
+                return document
+            case {"code": str()}:
+                raise problem_from(document, connection.route.server.url)
+            case {"complete": True, "rows": self._count}:
+                return None
+        raise Broken(f"{connection.route}: the answer ends with {excerpt(line)}")
+
+    def _incomplete(self, cause: Exception) -> Incomplete:
+        return Incomplete(
+            f"the result ended after {self._count} rows: {cause}",
+            code="incomplete",
+            outcome="not_applied",
+            retryable=not isinstance(cause, Problem) or cause.retryable,
+        )
+
+    def _close(self) -> None:
+        if self._connection:
+            self._connection.tcp.close()
+            self._connection = None

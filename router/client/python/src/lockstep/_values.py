@@ -1,0 +1,171 @@
+"""Converts between Python's values and their forms in JSON and URLs."""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+import secrets
+from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime, timedelta, timezone
+from fractions import Fraction
+from typing import Any, TypeAlias
+
+Shape: TypeAlias = str | Mapping[str, Any]
+"""A scalar's name, {"list": shape}, {"map": shape} or {"fields": {name: shape}}."""
+
+KeyPart: TypeAlias = str | int | float | bool | bytes | datetime | timedelta
+Key: TypeAlias = KeyPart | Sequence[KeyPart]
+"""One value, or a tuple with one value for each column."""
+
+Duration: TypeAlias = float | timedelta
+"""Seconds, or a timedelta."""
+
+_MICROSECOND = timedelta(microseconds=1)
+_TIMESTAMP = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)")
+_DURATION_PART = r"(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h|d)"
+_NANOSECONDS = {"ns": 1, "us": 10**3, "µs": 10**3, "ms": 10**6, "s": 10**9}
+_NANOSECONDS |= {"m": 60 * 10**9, "h": 3600 * 10**9, "d": 86400 * 10**9}
+
+
+def new_id() -> str:
+    """Return a new transaction id with 128 random bits."""
+    return "c-" + secrets.token_urlsafe(16)
+
+
+def seconds(duration: Duration) -> float:
+    return duration.total_seconds() if isinstance(duration, timedelta) else duration
+
+
+def positive(name: str, duration: Duration) -> float:
+    if not 0 < seconds(duration) < float("inf"):
+        raise ValueError(f"{name} is {duration!r}: give a positive number")
+    return seconds(duration)
+
+
+def duration_text(duration: Duration) -> str:
+    exact = duration if isinstance(duration, timedelta) else timedelta(seconds=duration)
+    whole, micros = divmod(abs(exact) // _MICROSECOND, 10**6)
+    sign = "-" if exact < timedelta() else ""
+    return f"{sign}{whole}.{micros:06}".rstrip("0").rstrip(".") + "s"
+
+
+def optional_duration(duration: Duration | None) -> str | None:
+    return None if duration is None else duration_text(duration)
+
+
+def present(members: Mapping[str, Any]) -> dict[str, Any]:
+    """Leave out the options that were not given."""
+    return {name: value for name, value in members.items() if value is not None}
+
+
+def _plain(value: object) -> Any:
+    if isinstance(value, bytes | bytearray | memoryview):
+        return base64.b64encode(value).decode()
+    if isinstance(value, datetime):
+        if value.utcoffset() is None:
+            raise ValueError(f"{value!r} has no time zone: add one, such as tzinfo=timezone.utc")
+        return value.astimezone(timezone.utc).isoformat().replace("+00:00", "Z")
+    if isinstance(value, timedelta):
+        return duration_text(value)
+    if isinstance(value, Mapping):
+        return dict(value)
+    if isinstance(value, Sequence):
+        return list(value)
+    raise TypeError(
+        f"Lockstep has no type for {type(value).__name__}: "
+        "use bool, int, float, str, bytes, datetime, timedelta, a list or a dict"
+    )
+
+
+_encoder = json.JSONEncoder(
+    separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_plain
+)
+
+
+def encode(document: object) -> bytes:
+    """Write a document as one line of JSON."""
+    return _encoder.encode(document).encode()
+
+
+def key_parts(key: Key) -> list[KeyPart]:
+    return [key] if isinstance(key, str | bytes) or not isinstance(key, Sequence) else list(key)
+
+
+def url_text(value: KeyPart) -> str:
+    """Write a column of a key, or another value, for a URL."""
+    if isinstance(value, str):
+        return value
+    if isinstance(value, bool | int | float):
+        return _encoder.encode(value)
+    if isinstance(value, bytes):
+        return base64.urlsafe_b64encode(value).decode().rstrip("=")
+    if isinstance(value, datetime | timedelta):
+        return str(_plain(value))
+    raise TypeError(
+        f"a key can't contain {value!r}: use str, int, float, bool, bytes, datetime or timedelta"
+    )
+
+
+def parse_timestamp(text: str) -> datetime:
+    # Before Python 3.11, fromisoformat reads neither Z nor nine digits.
+    match = _TIMESTAMP.fullmatch(text)
+    if not match:
+        raise ValueError(f"{text!r} is not a timestamp")
+    whole, fraction, zone = match.groups("")
+    return datetime.fromisoformat(f"{whole}.{fraction[:6]:0<6}{zone.replace('Z', '+00:00')}")
+
+
+def parse_duration(text: str) -> timedelta:
+    if not re.fullmatch(f"-?(?:{_DURATION_PART})+", text):
+        raise ValueError(f"{text!r} is not a duration")
+    nanos = sum(Fraction(n) * _NANOSECONDS[unit] for n, unit in re.findall(_DURATION_PART, text))
+    return _MICROSECOND * (nanos // 1000) * (-1 if text.startswith("-") else 1)
+
+
+# For each scalar: the types that JSON may have, and the conversion.
+_SCALARS: dict[str, tuple[tuple[type, ...], Callable[[Any], Any]]] = {
+    "bool": ((bool,), bool),
+    "int": ((int, str), int),
+    "uint": ((int, str), int),
+    "double": ((int, float), float),
+    "string": ((str,), str),
+    "bytes": ((str,), lambda text: base64.b64decode(text, validate=True)),
+    "timestamp": ((str,), parse_timestamp),
+    "duration": ((str,), parse_duration),
+}
+
+
+def decode(shape: Shape, value: Any) -> Any:
+    """Convert a value of an answer to int, float, bytes, datetime and timedelta.
+
+    None passes through any shape, and so do fields that the shape doesn't name. Times are cut to
+    microseconds. A value that doesn't fit raises ValueError.
+    """
+    return _decode(shape, value, "value")
+
+
+def _decode(shape: Shape, value: Any, place: str) -> Any:
+    if value is None or shape == "json":
+        return value
+    match shape:
+        case str() if shape in _SCALARS:
+            accepted, convert = _SCALARS[shape]
+            if type(value) in accepted:
+                try:
+                    return convert(value)
+                except ValueError as error:
+                    raise ValueError(f"{place} doesn't fit the shape {shape}: {error}") from None
+        case {"list": item}:
+            if isinstance(value, list):
+                return [_decode(item, v, f"{place}[{i}]") for i, v in enumerate(value)]
+        case {"map": item}:
+            if isinstance(value, dict):
+                return {k: _decode(item, v, f"{place}.{k}") for k, v in value.items()}
+        case {"fields": of}:
+            if isinstance(value, dict):
+                return {k: _decode(of.get(k, "json"), v, f"{place}.{k}") for k, v in value.items()}
+        case _:
+            names = ", ".join([*_SCALARS, "json"])
+            raise ValueError(f"{shape!r} at {place} is no shape: use {names}, list, map or fields")
+    raise ValueError(f"{place} doesn't fit the shape {shape}: it is {value!r:.100}")

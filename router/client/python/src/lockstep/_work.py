@@ -1,0 +1,260 @@
+"""Handles a consumer's messages, renews their leases and stops cleanly."""
+
+from __future__ import annotations
+
+import enum
+import time
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+from ._core import log
+from ._errors import LeaseLost, LockstepError
+from ._messages import Delivery
+from ._retry import FIRST_PAUSE, LONGEST_PAUSE, jitter
+from ._runtime import POLL, Job, Runtime, Stop
+from ._values import Duration, positive, seconds
+
+if TYPE_CHECKING:
+    from ._topic import AsyncConsumer
+
+GRACE = 20.0  # Kubernetes kills a process after 30 seconds
+# Stopping waits for a receive, because a node could lease messages to an abandoned request.
+_RECEIVE_WAIT = 2.0
+_LAST_REQUEST = 3.0  # how long a stopping worker waits for a request beyond its normal end
+_LONGEST_BACKOFF = 300.0
+_RENEWALS = 3  # per lease
+_MAX_REASON = 1000  # bytes
+
+
+class _Result(enum.Enum):
+    ACKNOWLEDGED = enum.auto()
+
+
+ACKNOWLEDGED: Final = _Result.ACKNOWLEDGED
+"""A handler returns this if its transaction has acknowledged the message with an ack step."""
+
+
+def doubling(attempt: int) -> float:
+    """Return up to a second after the first attempt, doubling up to five minutes."""
+    return jitter(min(2.0 ** min(attempt - 1, 16), _LONGEST_BACKOFF))
+
+
+class Worker:
+    """Runs lanes. Each of them receives and handles one batch after another."""
+
+    def __init__(
+        self,
+        runtime: Runtime,
+        consumer: AsyncConsumer[Any],
+        handle: Callable[[Delivery[Any]], Awaitable[object]],
+        batch: int,
+        backoff: Callable[[int], float],
+        on_error: Callable[[Exception], object] | None,
+    ) -> None:
+        positive("batch", batch)
+        self.runtime = runtime
+        self.consumer = consumer
+        self.handle = handle
+        self.backoff = backoff
+        self.out_of_time = False
+        self._size = batch
+        self._on_error = on_error
+        self._monitor = runtime.monitor()
+        self._stopping = False
+        self._batches: dict[int, _Batch] = {}  # by lane
+
+    def report(self, what: str, error: Exception) -> None:
+        if self._on_error:
+            self._on_error(error)
+        else:
+            details = None if isinstance(error, LockstepError) else error
+            log.warning("consumer %s, %s: %s", self.consumer.name, what, error, exc_info=details)
+
+    async def run(self, concurrency: int, stop: Stop | None, grace: Duration) -> None:
+        positive("concurrency", concurrency)
+        if seconds(grace) < 0:
+            raise ValueError(f"grace is {grace!r}: give 0 or more")
+        lanes = [Job(self.runtime, self._monitor, self._lane(n, stop)) for n in range(concurrency)]
+
+        def ending() -> bool:
+            return any(lane.done for lane in lanes) or bool(stop and stop.is_set())
+
+        try:
+            while not await self._monitor.until(ending, time.monotonic() + POLL if stop else None):
+                pass
+        finally:
+            await self._stop(lanes, seconds(grace))
+        for lane in lanes:
+            if isinstance(lane.error, Exception | SystemExit):
+                raise lane.error
+
+    async def _stop(self, lanes: list[Job[None]], grace: float) -> None:
+        def cancel_receives() -> None:
+            for n, lane in enumerate(lanes):
+                if n not in self._batches:
+                    lane.cancel()
+
+        def cancel_handlers() -> None:
+            self.out_of_time = True
+            for batch in list(self._batches.values()):
+                batch.cancel_handlers()
+
+        def ended() -> bool:
+            return all(lane.done for lane in lanes)
+
+        began, receiving = time.monotonic(), _RECEIVE_WAIT + _LAST_REQUEST
+        steps = [(receiving, cancel_receives), (grace, cancel_handlers)]
+        with self._monitor:
+            self._stopping = True
+        try:
+            for after, step in sorted(steps, key=lambda step: step[0]):
+                await self._monitor.until(ended, began + after)
+                step()
+            await self._monitor.until(ended, began + max(receiving, grace + _LAST_REQUEST))
+        finally:
+            cancel_handlers()
+            for lane in lanes:
+                lane.cancel()
+        await self._monitor.until(ended)
+
+    async def _lane(self, n: int, stop: Stop | None) -> None:
+        while not self._stopping and not (stop and stop.is_set()):
+            try:
+                deliveries = await self.consumer.receive(limit=self._size, wait=_RECEIVE_WAIT)
+            except LockstepError as error:
+                if not error.retryable:
+                    raise
+                self.report("receiving", error)
+                pause = jitter(LONGEST_PAUSE)
+                await self._monitor.until(lambda: self._stopping, time.monotonic() + pause)
+                continue
+            if deliveries:
+                batch = self._batches[n] = _Batch(self, deliveries)
+                try:
+                    await batch.process()
+                finally:
+                    del self._batches[n]
+
+
+class _Batch:
+    """Handles messages in order, and settles every one of them."""
+
+    def __init__(self, worker: Worker, deliveries: list[Delivery[Any]]) -> None:
+        self._worker = worker
+        self._consumer = worker.consumer
+        self._deliveries = deliveries
+        self._monitor = worker.runtime.monitor()
+        self._leased = {delivery.receipt: delivery for delivery in deliveries}
+        self._done: list[str] = []  # handled, and not yet acknowledged
+        self._shared: bool | None = None
+
+    def cancel_handlers(self) -> None:
+        for delivery in self._deliveries:
+            delivery.cancelled.set()
+
+    def _drop(self, *receipts: str, lost: bool = False) -> None:
+        with self._monitor:
+            for receipt in receipts:
+                if (delivery := self._leased.pop(receipt, None)) and lost:
+                    delivery.cancelled.set()
+
+    def _receipts(self) -> list[str]:
+        with self._monitor:
+            return list(self._leased)
+
+    async def process(self) -> None:
+        renewing = Job(self._worker.runtime, self._monitor, self._renew())
+        try:
+            for delivery in self._deliveries:
+                if self._worker.out_of_time or not await self._handle(delivery):
+                    break
+            await self._acknowledge()
+            await self._give_back(self._consumer.release(*self._receipts()))
+        finally:
+            self._drop(*self._receipts())
+            await renewing.end()
+        if isinstance(renewing.error, Exception):
+            raise renewing.error
+
+    async def _handle(self, delivery: Delivery[Any]) -> bool:
+        """Handle one message, and report whether the next one may follow."""
+        worker, receipt, failure = self._worker, delivery.receipt, None
+        if not delivery.cancelled.is_set():
+            try:
+                work = partial(worker.handle, delivery)
+                result = await worker.runtime.call_program(work, delivery._cancellation)
+            except Exception as error:
+                failure = error
+            else:
+                if result is ACKNOWLEDGED:
+                    self._drop(receipt)
+                else:
+                    self._done.append(receipt)
+                return True
+        await self._acknowledge()  # first, or an ordered consumer would repeat these too
+        what = f"message {delivery.id}, attempt {delivery.attempt}"
+        if worker.out_of_time:
+            if failure:  # it counts, or a message that hangs its handler would never be dead
+                await self._give_back(self._consumer.retry(receipt, reason="the worker stopped"))
+                self._drop(receipt)
+            return False
+        if failure is None or delivery.cancelled.is_set():
+            lost = LeaseLost(f"another worker may have message {delivery.id}", code="lease_lost")
+            lost.raw, lost.__cause__ = {"receipts": [receipt]}, failure
+            worker.report(what, lost)
+        else:
+            worker.report(what, failure)
+            text = f"{type(failure).__name__}: {failure}".encode(errors="replace")
+            reason, after = (
+                text[:_MAX_REASON].decode(errors="ignore"),
+                worker.backoff(delivery.attempt),
+            )
+            await self._give_back(self._consumer.retry(receipt, after=after, reason=reason))
+            self._drop(receipt)
+        return delivery is not self._deliveries[-1] and await self._is_shared()
+
+    async def _acknowledge(self) -> None:
+        done, self._done = self._done, []
+        try:
+            await self._consumer.ack(*done)
+        except LockstepError as error:
+            self._worker.report("acknowledging", error)
+        self._drop(*done)
+
+    async def _give_back(self, request: Awaitable[None]) -> None:
+        try:
+            await request
+        except LeaseLost:
+            pass  # the group has already taken them back
+        except LockstepError as error:
+            self._worker.report("giving messages back", error)
+
+    async def _is_shared(self) -> bool:
+        if self._shared is None:
+            try:
+                self._shared = (await self._consumer.info())["mode"] == "shared"
+            except LockstepError:
+                self._shared = False  # keeping the order is the safe choice
+        return self._shared
+
+    async def _renew(self) -> None:
+        """Extend the leases. After a whole lease without success, others may have the messages."""
+        lease = self._deliveries[0].lease.total_seconds()
+        expires = time.monotonic() + lease
+        while True:
+            due = min(time.monotonic() + max(lease / _RENEWALS, FIRST_PAUSE), expires)
+            if await self._monitor.until(lambda: not self._leased, due):
+                return
+            sent = time.monotonic()
+            if sent >= expires:
+                self._drop(*self._receipts(), lost=True)
+                return
+            try:
+                await self._consumer.extend(*self._receipts(), lease=lease, timeout=expires - sent)
+            except LeaseLost as error:
+                self._drop(*error.receipts, lost=True)
+            except LockstepError as error:
+                self._worker.report("renewing leases", error)
+                continue
+            expires = sent + lease
