@@ -83,11 +83,10 @@ func New(cfg Config) (*Client, error) {
 	if len(cfg.Servers) == 0 {
 		return nil, errors.New("client: no servers given: name at least one node's HTTP address")
 	}
-	if cfg.Compression != "" && cfg.Compression != Gzip && cfg.Compression != Zstd {
-		return nil, fmt.Errorf("client: compression %q is not supported: use gzip or zstd, or leave it empty", cfg.Compression)
-	}
 	c := &Client{cfg: cfg, primaries: primaries{patience: shortcutPatience, byGroup: map[string]int{}, avoided: map[int]avoidance{}}}
-	c.compressor.encoding = cfg.Compression
+	if err := c.compressor.choose(cfg.Compression); err != nil {
+		return nil, err
+	}
 	for _, s := range cfg.Servers {
 		base, err := c.base(s)
 		if err != nil {

@@ -1,15 +1,11 @@
 package client
 
 import (
-	"bytes"
-	"compress/gzip"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
-	"sync"
 
-	"github.com/klauspost/compress/zstd"
+	"lockstep/router/compress"
 )
 
 // Values of Config.Compression.
@@ -18,125 +14,74 @@ const (
 	Zstd = "zstd"
 )
 
-// encoder is a writer of gzip or zstd.
-type encoder interface {
-	io.WriteCloser
-	Flush() error
-	Reset(io.Writer)
-}
-
-// compressor compresses a client's request bodies. It reuses encoders, because each has about a
-// megabyte of tables.
+// compressor compresses a client's requests and decompresses its answers.
 type compressor struct {
-	encoding string
-	idle     sync.Pool
+	encoding compress.Encoding // of requests
+	coders   compress.Coders
 }
 
-// encoder returns an encoder that writes to w. The caller puts it into idle afterwards.
-func (c *compressor) encoder(w io.Writer) (encoder, error) {
-	if e, ok := c.idle.Get().(encoder); ok {
-		e.Reset(w)
-		return e, nil
+// choose sets the encoding from Config.Compression.
+func (c *compressor) choose(name string) error {
+	if name != "" && name != Gzip && name != Zstd {
+		return fmt.Errorf("client: compression %q is not supported: use gzip or zstd, or leave it empty", name)
 	}
-	if c.encoding == Gzip {
-		return gzip.NewWriterLevel(w, gzip.BestSpeed)
-	}
-	return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(sentWindowBytes))
+	c.encoding, _ = compress.Parse(name) // it knows all three
+	return nil
 }
 
 // compress returns the body to send and its Content-Encoding, which is empty if the body is
 // unchanged.
 func (c *compressor) compress(body []byte) (sent []byte, encoding string, err error) {
-	if c.encoding == "" || len(body) < leastCompressedBytes {
+	if c.encoding == compress.Identity || len(body) < leastCompressedBytes {
 		return body, "", nil
 	}
-	var packed bytes.Buffer
-	err = c.stream(&packed, func(w io.Writer) error {
-		_, err := w.Write(body)
-		return err
-	})
-	if err != nil {
+	if sent, err = c.coders.Append(nil, c.encoding, body); err != nil {
 		return nil, "", fmt.Errorf("client: compressing the request: %w", err)
 	}
-	return packed.Bytes(), c.encoding, nil
+	return sent, c.encoding.String(), nil
 }
 
 // stream compresses what write writes. Each write reaches w at once, so no line waits for later
 // ones.
 func (c *compressor) stream(w io.Writer, write func(io.Writer) error) error {
-	if c.encoding == "" {
+	if c.encoding == compress.Identity {
 		return write(w)
 	}
-	e, err := c.encoder(w)
-	if err != nil {
+	packed := c.coders.NewWriter(c.encoding, w)
+	defer packed.Release()
+	if err := write(packed); err != nil {
 		return err
 	}
-	defer c.idle.Put(e)
-	if err := write(flushing{e}); err != nil {
-		return err
-	}
-	return e.Close()
+	return packed.Finish()
 }
 
-type flushing struct{ encoder }
-
-func (f flushing) Write(p []byte) (int, error) {
-	n, err := f.encoder.Write(p)
-	if err != nil {
-		return n, err
-	}
-	return n, f.Flush()
-}
-
-// decompressed returns the body of a response without its Content-Encoding.
-func decompressed(resp *http.Response) io.ReadCloser {
-	encoding := strings.ToLower(resp.Header.Get("Content-Encoding"))
-	if encoding == "" || encoding == "identity" {
+// decompress returns the body of a response without its Content-Encoding.
+func (c *compressor) decompress(resp *http.Response) io.ReadCloser {
+	name := resp.Header.Get("Content-Encoding")
+	switch encoding, ok := compress.Parse(name); {
+	case !ok:
+		return &plainBody{Closer: resp.Body, err: &Problem{Status: resp.StatusCode, Code: codeUnexpected, Outcome: Unknown,
+			Detail: fmt.Sprintf("the answer has the Content-Encoding %q, but this client reads only gzip and zstd", name)}}
+	case encoding == compress.Identity || resp.ContentLength == 0:
 		return resp.Body
+	default:
+		return &plainBody{Closer: resp.Body, reader: c.coders.NewReader(encoding, resp.Body)}
 	}
-	source := &packedBody{Reader: resp.Body}
-	return &unpackedBody{Closer: resp.Body, source: source,
-		decoder: sync.OnceValues(func() (io.Reader, error) { return newDecoder(encoding, source) })}
 }
 
-// newDecoder returns a decoder that starts no goroutines, so it needn't be closed.
-func newDecoder(encoding string, source io.Reader) (io.Reader, error) {
-	switch encoding {
-	case Gzip:
-		return gzip.NewReader(source)
-	case Zstd:
-		return zstd.NewReader(source, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindowBytes))
-	}
-	return nil, &Problem{Code: codeUnexpected, Outcome: Unknown,
-		Detail: fmt.Sprintf("the answer has the Content-Encoding %q, but this client reads only gzip and zstd", encoding)}
-}
-
-// unpackedBody makes its decoder at the first read. Making one waits for data, and a stream may
-// have none yet.
-type unpackedBody struct {
+// plainBody is a decompressed body. The last Read releases its reader, because Close may be called
+// during a Read.
+type plainBody struct {
 	io.Closer
-	source  *packedBody
-	decoder func() (io.Reader, error)
+	reader *compress.Reader
+	err    error
 }
 
-func (b *unpackedBody) Read(p []byte) (n int, err error) {
-	decoder, err := b.decoder()
-	if err == nil {
-		n, err = decoder.Read(p)
+func (b *plainBody) Read(p []byte) (n int, err error) {
+	if b.err == nil {
+		if n, b.err = b.reader.Read(p); b.err != nil {
+			b.reader.Release()
+		}
 	}
-	if err == io.EOF && b.source.err != nil {
-		err = b.source.err // between frames, zstd takes a broken connection for the end
-	}
-	return n, err
-}
-
-// packedBody remembers the error of its last read.
-type packedBody struct {
-	io.Reader
-	err error
-}
-
-func (b *packedBody) Read(p []byte) (n int, err error) {
-	n, b.err = b.Reader.Read(p)
 	return n, b.err
 }

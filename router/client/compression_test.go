@@ -3,7 +3,6 @@ package client_test
 import (
 	"bufio"
 	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,9 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/klauspost/compress/zstd"
-
 	"lockstep/router/client"
+	"lockstep/router/compress"
 )
 
 func forEachEncoding(t *testing.T, test func(t *testing.T, encoding string)) {
@@ -24,34 +22,16 @@ func forEachEncoding(t *testing.T, test func(t *testing.T, encoding string)) {
 	}
 }
 
-type packer interface {
-	io.WriteCloser
-	Flush() error
-}
-
 // packing compresses a response as the request asks for.
-func packing(w http.ResponseWriter, r *http.Request) packer {
-	w.Header().Set("Content-Encoding", r.Header.Get("Accept-Encoding"))
-	if r.Header.Get("Accept-Encoding") == client.Gzip {
-		z, _ := gzip.NewWriterLevel(w, gzip.BestSpeed)
-		return z
-	}
-	z, _ := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
-	return z
+func packing(w http.ResponseWriter, r *http.Request) *compress.Writer {
+	encoding := compress.Negotiate(r.Header.Get("Accept-Encoding"))
+	w.Header().Set("Content-Encoding", encoding.String())
+	return new(compress.Coders).NewWriter(encoding, w)
 }
 
-func unpacking(t *testing.T, encoding string, body io.Reader) (r io.Reader) {
-	var err error
-	if encoding == client.Gzip {
-		r, err = gzip.NewReader(body)
-	} else {
-		r, err = zstd.NewReader(body, zstd.WithDecoderConcurrency(1))
-	}
-	if err != nil {
-		t.Error(err)
-		return http.NoBody
-	}
-	return r
+func unpacking(name string, body io.Reader) io.Reader {
+	encoding, _ := compress.Parse(name)
+	return new(compress.Coders).NewReader(encoding, body)
 }
 
 var largeDocument = `{"procedure":"note","params":{"text":"` + strings.Repeat("la ", 1000) + `"}}`
@@ -63,7 +43,7 @@ func TestLargeBodiesAreCompressed(t *testing.T) {
 				t.Errorf("request %d has the encoding %q, want %q", n, got, want)
 			}
 			z := packing(w, r)
-			defer z.Close()
+			defer z.Finish()
 			if n == 1 {
 				w.WriteHeader(http.StatusServiceUnavailable)
 				io.WriteString(z, `{"code":"no_quorum","outcome":"not_applied","retryable":true}`)
@@ -82,7 +62,7 @@ func TestLargeBodiesAreCompressed(t *testing.T) {
 			t.Errorf("the small body is %q", sent[0].body)
 		}
 		for _, s := range sent[1:] {
-			doc, err := io.ReadAll(unpacking(t, encoding, strings.NewReader(s.body)))
+			doc, err := io.ReadAll(unpacking(encoding, strings.NewReader(s.body)))
 			if err != nil || string(doc) != largeDocument || len(s.body) > len(doc)/10 {
 				t.Errorf("%d bytes became %q: %v", len(s.body), doc, err)
 			}
@@ -119,7 +99,7 @@ func TestUnknownEncodingsAreErrors(t *testing.T) {
 func TestLimitsApplyToTheDecompressedSize(t *testing.T) {
 	n := newNode(t, func(_ int, w http.ResponseWriter, r *http.Request) {
 		z := packing(w, r)
-		defer z.Close()
+		defer z.Finish()
 		megabyte := bytes.Repeat([]byte(" "), 1<<20)
 		for range 65 {
 			z.Write(megabyte)
@@ -143,7 +123,7 @@ func TestABrokenCompressedAnswerIsNotComplete(t *testing.T) {
 		n := newNode(t, func(_ int, w http.ResponseWriter, r *http.Request) {
 			z := packing(w, r)
 			io.WriteString(z, "the first part")
-			z.Close()
+			z.Finish()
 			w.(http.Flusher).Flush()
 			panic(http.ErrAbortHandler)
 		})
@@ -163,12 +143,11 @@ func TestCompressedStreamsAreNotDelayed(t *testing.T) {
 				t.Errorf("the stream has the encoding %q", got)
 			}
 			z := packing(w, r)
-			defer z.Close()
-			for lines := bufio.NewScanner(unpacking(t, encoding, r.Body)); lines.Scan(); {
+			defer z.Finish()
+			for lines := bufio.NewScanner(unpacking(encoding, r.Body)); lines.Scan(); {
 				var doc struct{ ID string }
 				json.Unmarshal(lines.Bytes(), &doc)
 				fmt.Fprintf(z, `{"id":%q,"status":"committed"}`+"\n", doc.ID)
-				z.Flush()
 				w.(http.Flusher).Flush()
 			}
 		}))

@@ -78,11 +78,6 @@ const (
 	// packet anyway.
 	leastCompressedBytes = 1 << 10
 
-	// sentWindowBytes and maxWindowBytes limit the memory that zstd needs to read a request and an
-	// answer. RFC 9659 allows 8 MiB in HTTP.
-	sentWindowBytes = 1 << 20
-	maxWindowBytes  = 8 << 20
-
 	// DefaultWindow is how many lines of a stream may be unanswered. At 120,000 transactions per
 	// second that is about 30 ms of work, and a few MB of memory.
 	DefaultWindow = 4096

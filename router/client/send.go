@@ -34,7 +34,7 @@ func (c *Client) send(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, c.withProxy(req, explained(unwrapURL(err)))
 	}
-	resp.Body = &namedBody{decompressed(resp), c, req}
+	resp.Body = &namedBody{c.compressor.decompress(resp), c, req}
 	return resp, nil
 }
 
