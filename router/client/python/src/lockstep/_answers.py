@@ -83,8 +83,6 @@ class Outcome(Generic[T_co]):
 
 
 def outcome_of(raw: Document, shape: Shape | None = None) -> Outcome[Any]:
-    if not isinstance(raw.get("status"), str):
-        raise LockstepError(f"this is not an outcome: {raw!r:.200}", code="unexpected_answer")
     return Outcome(
         id=raw.get("id", ""),
         status=raw["status"],

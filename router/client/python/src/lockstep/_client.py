@@ -137,7 +137,7 @@ class AsyncClient(BaseClient):
     ) -> list[dict[str, Any]]:
         """List the tasks of one group or of all."""
         request = Request("GET", path("tasks"), {"group": group})
-        return list((await self._core.json(request, timeout))["tasks"])
+        return list((await self._core.json(request, "tasks", timeout))["tasks"])
 
     async def session(
         self,
@@ -148,7 +148,9 @@ class AsyncClient(BaseClient):
     ) -> Session:
         """Get a short-lived token, for example for a browser. `role` narrows its rights."""
         body = encode(present({"role": role, "expires": optional_duration(expires)}))
-        raw = await self._core.json(Request("POST", path("auth", "session"), body=body), timeout)
+        raw = await self._core.json(
+            Request("POST", path("auth", "session"), body=body), "token", timeout
+        )
         ends = parse_timestamp(raw["expires"])
         return Session(raw["token"], raw.get("caller", ""), raw.get("role") or None, ends)
 

@@ -65,13 +65,13 @@ class Settings:
     on_retry: Callable[[str, Exception], object] | None
 
 
-def parse_object(route: Route, data: bytes) -> dict[str, Any]:
+def parse_object(route: Route, data: bytes, needs: str | None = None) -> dict[str, Any]:
     try:
         document = json.loads(data)
     except ValueError:
         document = None
-    if not isinstance(document, dict):
-        raise Broken(f"{route}: the answer is not a JSON object: {excerpt(data)}")
+    if not isinstance(document, dict) or (needs and needs not in document):
+        raise Broken(f"{route}: the answer is not what a node sends: {excerpt(data)}")
     return document
 
 
@@ -88,6 +88,7 @@ class Core:
         self.compression = settings.compression
         self.pool = Pool(runtime, settings.routes, settings.tls)
         self.current = 0  # the server that answered last
+        self.shortcut_patience = SHORTCUT_PATIENCE
         self._settings = settings
         self._primaries = Primaries()
 
@@ -103,7 +104,9 @@ class Core:
         if self._settings.on_retry:
             self._settings.on_retry(route.server.url, failure)
 
-    async def json(self, request: Request, timeout: Duration | None) -> dict[str, Any]:
+    async def json(self, request: Request, needs: str, timeout: Duration | None) -> dict[str, Any]:
+        """Return an answer with the member `needs`. Any other one can't come from a node."""
+        request.needs = needs
         response = await self.send(request, self.deadline(timeout, request.wait))
         document: dict[str, Any] = response.json
         return document
@@ -172,9 +175,10 @@ class Core:
         if not request.group or request.wait:  # a waiting primary would look like a frozen one
             return None
         n, now = self._primaries.of(request.group), time.monotonic()
-        if n is None or n == self.current or deadline - now < 2 * SHORTCUT_PATIENCE:
+        if n is None or n == self.current or deadline - now < 2 * self.shortcut_patience:
             return None
-        result = await self._attempt(self.routes[n], request, deadline, now + SHORTCUT_PATIENCE)
+        cutoff = now + self.shortcut_patience
+        result = await self._attempt(self.routes[n], request, deadline, cutoff)
         if isinstance(result, Response):
             self._primaries.tried(n, answered=True)
             return result
@@ -210,7 +214,7 @@ class Core:
             finally:
                 self.pool.give_back(connection)
             is_json = request.json or (body and headers.get("content-type", "").startswith(JSON))
-            document = parse_object(route, body) if is_json else None
+            document = parse_object(route, body, request.needs) if is_json else None
         except (Problem, Broken) as failure:
             return failure
         # Earlier versions ignore the parameter and answer with the present state.

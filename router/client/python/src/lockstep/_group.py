@@ -86,7 +86,7 @@ class AsyncGroup:
         route = self._path("transactions")
         request = Request("POST", route, body=body, group=self.name, id=id, write=True)
         try:
-            return outcome_of(await self._core.json(request, timeout), shape)
+            return outcome_of(await self._core.json(request, "status", timeout), shape)
         except LockstepError as error:
             error.id, error.document = id, json.loads(body)
             raise
@@ -96,7 +96,7 @@ class AsyncGroup:
     ) -> Outcome[Any]:
         """Look up a transaction. After unknown_transaction, only sending it again settles it."""
         request = Request("GET", self._path("transactions", id), id=id)
-        return outcome_of(await self._core.json(request, timeout), shape)
+        return outcome_of(await self._core.json(request, "status", timeout), shape)
 
     async def across(
         self,
@@ -124,7 +124,7 @@ class AsyncGroup:
     async def _decide(self, id: str, decision: str, timeout: Duration | None) -> Outcome[Any]:
         route = self._path("transactions", id, decision)
         request = Request("POST", route, group=self.name, id=id, write=True)
-        return outcome_of(await self._core.json(request, timeout))
+        return outcome_of(await self._core.json(request, "status", timeout))
 
     async def certify(
         self,
@@ -180,7 +180,7 @@ class AsyncGroup:
         """Execute read-only steps, or a procedure that has only those, at one revision."""
         query = {**read_query(read), "limit": limit, "after": after, "explain": explain or None}
         request = Request("POST", self._path("query"), query, encode(document))
-        raw = await self._core.json(request, timeout)
+        raw = await self._core.json(request, "revision", timeout)
         result, truncated = shaped(shape, raw.get("result")), raw.get("truncated", [])
         return Result(raw["revision"], result, raw.get("next"), truncated, raw.get("explain"))
 
@@ -218,7 +218,7 @@ class AsyncGroup:
         query = {**read_query(read), "key": key_parts(key)}
         request = Request("GET", self._path("tables", table, "rows"), query)
         try:
-            return shaped(shape, await self._core.json(request, timeout))
+            return shaped(shape, await self._core.json(request, "_revision", timeout))
         except Problem as problem:
             if problem.code == "not_found":
                 return None
@@ -239,7 +239,7 @@ class AsyncGroup:
         """Return one page of rows, in the order of the key or of an index."""
         query = {"index": index, "prefix": prefix, "limit": limit, "after": after}
         request = Request("GET", self._path("tables", table, "rows"), query | read_query(read))
-        raw = await self._core.json(request, timeout)
+        raw = await self._core.json(request, "rows", timeout)
         return Page(raw["revision"], [shaped(shape, row) for row in raw["rows"]], raw.get("next"))
 
     async def rows(
@@ -285,7 +285,7 @@ class AsyncGroup:
     ) -> SQLResult:
         """Run a SELECT statement at one revision. `params` is a list for ?, or a dict for :name."""
         request = statement(self.name, sql, params, read, explain)
-        return result_of(await self._core.json(request, timeout))
+        return result_of(await self._core.json(request, "rows", timeout))
 
     def sql_stream(
         self,
@@ -328,5 +328,7 @@ class AsyncGroup:
     async def topics(self, *, timeout: Duration | None = None) -> list[dict[str, Any]]:
         """List the topics with their sizes and consumers."""
         return list(
-            (await self._core.json(Request("GET", self._path("topics")), timeout))["topics"]
+            (await self._core.json(Request("GET", self._path("topics")), "topics", timeout))[
+                "topics"
+            ]
         )

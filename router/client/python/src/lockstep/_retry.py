@@ -49,6 +49,7 @@ class Request:
     long: bool = False  # one attempt may take all the remaining time
     wait: float = 0.0  # how long the server may hold the request on purpose
     json: bool = True  # an answer is unreadable unless it is a JSON object
+    needs: str | None = None  # the same, unless it has this member
 
 
 @dataclass(frozen=True)

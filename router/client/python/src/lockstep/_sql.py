@@ -99,9 +99,8 @@ class AsyncSQLRows:
         self._request.headers = {"Accept": NDJSON}
         self._connection = connection = await self._core.open(self._request, self._deadline)
         try:
-            head = parse_object(connection.route, await connection.read_line(self._deadline) or b"")
-            if "columns" not in head:
-                raise Broken(f"{connection.route}: the answer doesn't begin with its columns")
+            line = await connection.read_line(self._deadline)
+            head = parse_object(connection.route, line or b"", "columns")
         except BaseException as error:
             self._close()
             if isinstance(error, Broken):

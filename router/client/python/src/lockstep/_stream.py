@@ -236,7 +236,7 @@ class _Link:
         writer = Job(runtime, self._monitor, self._write(connection, head, reader))
         look = min(self._stall, self._core.patience.call) / 4
         try:
-            # A failed write is not the end: the reader finds the server's reason, or the same error.
+            # After a failed write, the reader finds the server's reason or the same error.
             while not await self._monitor.until(
                 lambda: reader.done or ledger.is_over(), time.monotonic() + look
             ):

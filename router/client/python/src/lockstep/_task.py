@@ -52,12 +52,12 @@ class AsyncTask:
 
     async def info(self, *, timeout: Duration | None = None) -> dict[str, Any]:
         """Return the task with its holders and its `version`."""
-        return await self._core.json(Request("GET", self._path, self._query), timeout)
+        return await self._core.json(Request("GET", self._path, self._query), "task", timeout)
 
     async def wait(self, after_epoch: int, *, timeout: Duration | None = None) -> dict[str, Any]:
         """Wait for a later assignment. If there is none in time, return the present state."""
         query = {**self._query, "after_epoch": after_epoch}
-        return await self._core.json(Request("GET", self._path, query, long=True), timeout)
+        return await self._core.json(Request("GET", self._path, query, long=True), "task", timeout)
 
     async def put(
         self, document: Document, *, if_version: int | None = None, timeout: Duration | None = None
@@ -65,21 +65,21 @@ class AsyncTask:
         """Define the task."""
         body, headers = encode(document), _if_match(if_version)
         request = Request("PUT", self._path, {}, body, headers, write=True, long=True)
-        return await self._core.json(request, timeout)
+        return await self._core.json(request, "task", timeout)
 
     async def delete(
         self, *, if_version: int | None = None, timeout: Duration | None = None
     ) -> None:
         """Delete the task. Its holder loses it."""
         headers = _if_match(if_version)
-        request = Request("DELETE", self._path, headers=headers, write=True, json=False)
-        await self._core.json(request, timeout)
+        request = Request("DELETE", self._path, headers=headers, write=True)
+        await self._core.json(request, "deleted", timeout)
 
     async def release(self, epoch: int, *, timeout: Duration | None = None) -> dict[str, Any]:
         """Give back the task that is held under an epoch. It may be repeated."""
         body = encode({"epoch": epoch})
         request = Request("POST", f"{self._path}/release", self._query, body, write=True)
-        return await self._core.json(request, timeout)
+        return await self._core.json(request, "task", timeout)
 
     async def hold(
         self,

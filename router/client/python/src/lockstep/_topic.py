@@ -26,6 +26,10 @@ from ._work import GRACE, Worker, doubling
 T = TypeVar("T")
 Start = Literal["start", "end"] | int
 
+# For each action of a consumer, a member that its answer has.
+_ANSWERS = {"receive": "messages", "pause": "name", "resume": "name", "seek": "name"}
+_ANSWERS |= dict.fromkeys(("ack", "retry", "extend", "redrive"), "count")
+
 
 def _once(
     method: str, route: str, group: str, body: bytes | None, id: str | None = None
@@ -75,7 +79,7 @@ class AsyncTopic(Generic[T]):
             return Appended(0, 0, 0, None, None)
         request = _once("POST", self._path, self._group, b"".join(lines), id)
         request.headers = {**request.headers, "Content-Type": NDJSON if lines[1:] else JSON}
-        raw = await self._core.json(request, timeout)
+        raw = await self._core.json(request, "appended", timeout)
         counts = raw["revision"], raw["appended"], raw["duplicates"]
         return Appended(*counts, raw.get("first_offset"), raw.get("id"))
 
@@ -91,7 +95,7 @@ class AsyncTopic(Generic[T]):
             raise ValueError("give start or offset, not both")
         if start == "end":  # a failover before the first message must not move the beginning
             listed = await self._core.json(
-                Request("GET", path("groups", self._group, "topics")), None
+                Request("GET", path("groups", self._group, "topics")), "topics", None
             )
             ends = (
                 topic["next_offset"] for topic in listed["topics"] if topic["name"] == self.name
@@ -114,7 +118,7 @@ class AsyncTopic(Generic[T]):
     async def consumers(self, *, timeout: Duration | None = None) -> list[dict[str, Any]]:
         """List the consumers with their settings and counts."""
         request = Request("GET", f"{self._path}/consumers")
-        return list((await self._core.json(request, timeout))["consumers"])
+        return list((await self._core.json(request, "consumers", timeout))["consumers"])
 
 
 class AsyncConsumer(Generic[T]):
@@ -132,7 +136,7 @@ class AsyncConsumer(Generic[T]):
     ) -> dict[str, Any]:
         request = _once("POST", f"{self._path}/{action}", self._group, encode(present(body)))
         request.wait = wait
-        return await self._core.json(request, timeout)
+        return await self._core.json(request, _ANSWERS[action], timeout)
 
     async def put(
         self,
@@ -150,15 +154,15 @@ class AsyncConsumer(Generic[T]):
         settings = {"from": start, "mode": mode, "lease": optional_duration(lease), "push": push}
         settings |= {"attempts": attempts, "dead_letters": dead_letters, "filter": filter}
         request = _once("PUT", self._path, self._group, encode(present(settings)))
-        return await self._core.json(request, timeout)
+        return await self._core.json(request, "name", timeout)
 
     async def info(self, *, timeout: Duration | None = None) -> dict[str, Any]:
         """Return the settings, and counts such as waiting, leased and dead."""
-        return await self._core.json(Request("GET", self._path), timeout)
+        return await self._core.json(Request("GET", self._path), "name", timeout)
 
     async def delete(self, *, timeout: Duration | None = None) -> None:
         """Remove the consumer. The topic no longer keeps messages for it."""
-        await self._core.json(_once("DELETE", self._path, self._group, None), timeout)
+        await self._core.json(_once("DELETE", self._path, self._group, None), "status", timeout)
 
     async def pause(self, *, timeout: Duration | None = None) -> dict[str, Any]:
         """Stop deliveries until `resume`."""

@@ -162,7 +162,7 @@ def _decode(shape: Shape, value: Any, place: str) -> Any:
         case {"map": item}:
             if isinstance(value, dict):
                 return {k: _decode(item, v, f"{place}.{k}") for k, v in value.items()}
-        case {"fields": of}:
+        case {"fields": Mapping() as of}:
             if isinstance(value, dict):
                 return {k: _decode(of.get(k, "json"), v, f"{place}.{k}") for k, v in value.items()}
         case _:
