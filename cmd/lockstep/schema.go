@@ -17,7 +17,7 @@ import (
 
 func (a *app) schemaCommand() *cobra.Command {
 	return a.parentCommand("schema", "Show, check, test and apply a group's schema",
-		a.schemaGet(), a.schemaApply(), a.schemaRestore(), a.schemaCheck(), a.schemaDiff(), a.schemaTest(), a.schemaRun())
+		a.schemaGet(), a.schemaApply(), a.schemaRestore(), a.schemaCheck(), a.schemaDiff(), a.schemaTest(), a.schemaRun(), a.schemaTypes())
 }
 
 func (a *app) schemaGet() *cobra.Command {

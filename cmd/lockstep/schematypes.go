@@ -1,0 +1,204 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/typegen"
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/txlog/outfile"
+)
+
+// typesOptions are the flags of schema types.
+type typesOptions struct {
+	conn                     connection
+	language, file, out, pkg string
+	check                    bool
+}
+
+func (a *app) schemaTypes() *cobra.Command {
+	var o typesOptions
+	c := &cobra.Command{
+		Use:   "types {GROUP | --file FILE} --lang ts|python|go",
+		Short: "Generate typed code for a schema",
+		Long: `Generate typed functions for the procedures, tables and topics of a group, for the
+TypeScript, Python or Go client. Procedures that only read are sent as queries.
+
+With --file, the schema comes from a file, and no cluster is needed. The code doesn't
+contain the group's name, so it serves all groups that have the schema.
+
+--check writes nothing. Its exit code is 1 if the file of --out is missing or outdated.`,
+		Example: `  lockstep schema types bank --lang ts --out bank.ts
+  lockstep schema types bank --lang go --package bank --out bank/bank.go
+  lockstep schema types --file schema.yaml --lang python --out bank.py --check`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
+			if err := o.validate(cmd, args); err != nil {
+				return err
+			}
+			code, err := a.generateTypes(cmd, args, &o)
+			switch {
+			case err != nil:
+				return err
+			case o.check:
+				return a.checkTypes(o.out, code, typesCommandLine(cmd, args))
+			case o.out == "" || isOutput(o.out):
+				_, err = a.out.Write(code)
+				return err
+			}
+			return writeTypes(o.out, code)
+		}),
+	}
+	o.conn.flags(c)
+	c.Flags().StringVar(&o.language, "lang", "", "the `LANGUAGE` to generate: ts, python or go")
+	c.Flags().StringVarP(&o.file, "file", "f", "", "read the schema from `FILE` instead of a group (- is standard input)")
+	c.Flags().StringVar(&o.out, "out", "", "write the code to `FILE` (default: standard output)")
+	c.Flags().StringVar(&o.pkg, "package", "schema", "the `NAME` of the Go package")
+	c.Flags().BoolVar(&o.check, "check", false, "only check that the file of --out is up to date")
+	return c
+}
+
+func (o *typesOptions) validate(cmd *cobra.Command, args []string) error {
+	switch {
+	case (len(args) == 0) == (o.file == ""):
+		return usagef("give either a group, or a schema with --file")
+	case o.language == "":
+		return usagef("--lang is missing: use ts, python or go")
+	case o.language != "ts" && o.language != "python" && o.language != "go":
+		return usagef("--lang: unknown language %q: use ts, python or go", o.language)
+	case o.language != "go" && cmd.Flags().Changed("package"):
+		return usagef("--package is only for --lang go")
+	case !typegen.IsGoPackage(o.pkg):
+		return usagef("--package: %q is not a name for a Go package: use one like bank", o.pkg)
+	case o.check && (o.out == "" || isOutput(o.out)):
+		return usagef("--check needs the file to check: add --out FILE")
+	}
+	return nil
+}
+
+func (a *app) generateTypes(cmd *cobra.Command, args []string, o *typesOptions) (code []byte, err error) {
+	var doc []byte
+	if o.file != "" {
+		doc, err = a.typedSchemaOfFile(o.file)
+	} else {
+		doc, err = a.typedSchemaOfGroup(cmd, &o.conn, args[0])
+	}
+	if err != nil {
+		return nil, err
+	}
+	s, err := typegen.Read(doc)
+	if err != nil {
+		return nil, err
+	}
+	for _, warning := range s.Warnings {
+		fmt.Fprintf(a.err, "lockstep: warning: %s\n", warning)
+	}
+	switch o.language {
+	case "ts":
+		return s.TypeScript(), nil
+	case "python":
+		return s.Python(), nil
+	}
+	return s.Go(o.pkg)
+}
+
+func (a *app) typedSchemaOfGroup(cmd *cobra.Command, conn *connection, group string) ([]byte, error) {
+	ctx, cl, release, err := conn.open(cmd)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	defer a.waiting("asking for the schema")()
+	s, err := cl.TypedSchema(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	return s.Document, nil
+}
+
+// typedSchemaOfFile returns the document that a new group with this schema would send.
+func (a *app) typedSchemaOfFile(file string) ([]byte, error) {
+	src, err := a.document("", file)
+	if err != nil {
+		return nil, err
+	}
+	env, err := lang.NewEnv()
+	if err != nil {
+		return nil, fmt.Errorf("making the language's environment: %w", err)
+	}
+	compiled, problems := buildSchema(env, nil, src)
+	if len(problems) > 0 {
+		return nil, &exitError{exitRefused, problemsOf(file, problems)}
+	}
+	doc := compiled.AppendDerived([]byte(`{"` + schema.Derived + `":`))
+	rest := compiled.Doc.Canonical()[len("{"):]
+	if len(rest) > len("}") {
+		doc = append(doc, ',')
+	}
+	return append(doc, rest...), nil
+}
+
+// checkTypes ignores the line ends, because Git may change them in a checkout.
+func (a *app) checkTypes(name string, code []byte, remedy string) error {
+	present, err := os.ReadFile(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%s is missing; run: %s", name, remedy)
+	case err != nil:
+		return usagef("--out: %w", err)
+	case !bytes.Equal(bytes.ReplaceAll(present, []byte("\r\n"), []byte("\n")), code):
+		return fmt.Errorf("%s is outdated; run: %s", name, remedy)
+	}
+	_, err = fmt.Fprintf(a.out, "%s: up to date\n", name)
+	return err
+}
+
+// writeTypes never replaces a file that a person wrote. It leaves an equal file alone, so that
+// build tools see no change.
+func writeTypes(name string, code []byte) error {
+	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+		switch present, err := os.ReadFile(name); {
+		case err != nil:
+			return usagef("--out: %w", err)
+		case bytes.Equal(present, code):
+			return nil
+		case !bytes.Contains(present, []byte(typegen.Header)):
+			return usagef("--out: %s was not generated by this command: choose another file, or remove it first", name)
+		}
+	}
+	err := os.MkdirAll(filepath.Dir(name), 0o777)
+	if err == nil {
+		err = outfile.Write(name, code, outfile.Public)
+	}
+	if err != nil {
+		return usagef("--out: %w", err)
+	}
+	return nil
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// typesCommandLine returns the command that writes the file. It has no token, because CI logs it.
+func typesCommandLine(cmd *cobra.Command, args []string) string {
+	words := append(strings.Fields(cmd.CommandPath()), args...)
+	for _, name := range []string{"file", "lang", "package", "out", "server", "cacert", "cert", "key", "token-file"} {
+		if flag := cmd.Flag(name); flag.Changed {
+			words = append(words, "--"+name, flag.Value.String())
+		}
+	}
+	for i, word := range words {
+		if !plainWord.MatchString(word) {
+			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(words, " ")
+}

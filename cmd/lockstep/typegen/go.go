@@ -1,0 +1,191 @@
+package typegen
+
+import (
+	_ "embed" // for the supporting code
+	"fmt"
+	"go/format"
+	"go/token"
+	"regexp"
+	"slices"
+)
+
+var (
+	//go:embed support/calls.go.txt
+	goCalls string
+	//go:embed support/fields.go.txt
+	goFields string
+	//go:embed support/tables.go.txt
+	goTables string
+	//go:embed support/topics.go.txt
+	goTopics string
+)
+
+// goConvention also reserves the methods for which go vet demands the standard signature.
+var goConvention = convention{
+	typeCase: goCase, memberCase: goCase,
+	reservedProcedures: `Tables Topics GobDecode GobEncode MarshalJSON MarshalXML ReadByte ReadRune
+		UnmarshalJSON UnmarshalXML UnreadByte UnreadRune WriteByte`,
+}
+
+// fitsInTag matches names that encoding/json can take from a struct tag.
+var fitsInTag = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+
+func lacksTags(o *object) bool {
+	return slices.ContainsFunc(o.fields, func(f field) bool { return !fitsInTag.MatchString(f.name) })
+}
+
+// IsGoPackage reports whether generated Go code can have this package name.
+func IsGoPackage(name string) bool { return token.IsIdentifier(name) && name != "_" }
+
+// Go returns a file of the package pkg, for the client in lockstep/router/client.
+func (s *Schema) Go(pkg string) ([]byte, error) {
+	w := &goWriter{Schema: s, names: goConvention.names(s)}
+	w.line("// %s\n\npackage %s\n", Header, pkg)
+	w.imports()
+	w.group()
+	for i, p := range s.procedures {
+		w.procedure(w.names.procedures[i], p)
+	}
+	for _, o := range s.objects {
+		w.object(o)
+	}
+	w.line("%s", goCalls)
+	if slices.ContainsFunc(s.objects, lacksTags) {
+		w.line("%s", goFields)
+	}
+	if len(s.tables) > 0 {
+		w.line("%s", goTables)
+	}
+	if len(s.topics) > 0 {
+		w.line("%s", goTopics)
+	}
+	code, err := format.Source(w.Bytes())
+	if err != nil {
+		return nil, fmt.Errorf("formatting the generated code: %w", err)
+	}
+	return code, nil
+}
+
+type goWriter struct {
+	source
+	*Schema
+	names names
+}
+
+func (w *goWriter) imports() {
+	paths := []string{"context", "encoding/json", "fmt", "reflect", "strings", "time"}
+	if len(w.tables) > 0 {
+		paths = append(paths, "encoding/base64")
+	}
+	if len(w.tables)+len(w.topics) > 0 {
+		paths = append(paths, "iter")
+	}
+	w.line("import (")
+	for _, path := range paths {
+		w.line("%q", path)
+	}
+	w.line("\n%q\n)\n", "lockstep/router/client")
+}
+
+func (w *goWriter) group() {
+	w.line("// Group has the procedures, tables and topics of a group. It is safe for concurrent use.")
+	w.line("type Group struct {")
+	if len(w.tables) > 0 {
+		w.line("Tables struct {")
+		for i, t := range w.tables {
+			w.line("%s Table[%s, %s]", w.names.tables[i], w.names.types[t.key], w.names.types[t.row])
+		}
+		w.line("}")
+	}
+	if len(w.topics) > 0 {
+		w.line("Topics struct {")
+		for i, t := range w.topics {
+			w.line("%s Topic[%s]", w.names.topics[i], w.typeOf(t.value))
+		}
+		w.line("}")
+	}
+	w.line("\nclient *client.Client\nname string\n}\n")
+	w.line("// New returns the group with this name. It sends no request.")
+	w.line("func New(c *client.Client, name string) *Group {\ng := &Group{client: c, name: name}")
+	for i, t := range w.tables {
+		w.line("g.Tables.%s = Table[%s, %s]{g, %q}", w.names.tables[i], w.names.types[t.key], w.names.types[t.row], t.name)
+	}
+	for i, t := range w.topics {
+		w.line("g.Topics.%s = Topic[%s]{c.Topic(name, %q)}", w.names.topics[i], w.typeOf(t.value), t.name)
+	}
+	w.line("return g\n}\n")
+}
+
+func (w *goWriter) procedure(method string, p procedure) {
+	declared, params := "", "struct{}{}"
+	if len(p.params.fields) > 0 {
+		declared, params = "params "+w.names.types[p.params]+", ", "params"
+	}
+	result := w.typeOf(p.result)
+	if p.readsOnly {
+		w.line("// %s runs the procedure %s as a query.", method, p.name)
+		w.line("func (g *Group) %s(ctx context.Context, %so client.ReadOptions) (Answer[%s], error) {", method, declared, result)
+		w.line("return query[%s](ctx, g, %q, %s, o)\n}\n", result, p.name, params)
+		return
+	}
+	w.line("// %s runs the procedure %s as a transaction, once for each id. An empty id means a new one.", method, p.name)
+	w.line("func (g *Group) %s(ctx context.Context, %sid string) (Outcome[%s], error) {", method, declared, result)
+	w.line("return transact[%s](ctx, g, %q, %s, id)\n}\n", result, p.name, params)
+}
+
+func (w *goWriter) object(o *object) {
+	name := w.names.types[o]
+	fields := spell(o.fields, goFieldName, "UnmarshalJSON")
+	tagged := !lacksTags(o)
+	w.line("// %s is %s.\ntype %s struct {", name, o.about, name)
+	for i, f := range o.fields {
+		switch {
+		case !tagged:
+			w.line("%s %s", fields[i], w.typeOf(f.of))
+		case f.optional:
+			w.line("%s %s `json:\"%s,omitzero\"`", fields[i], w.typeOf(f.of), f.name)
+		default:
+			w.line("%s %s `json:\"%s\"`", fields[i], w.typeOf(f.of), f.name)
+		}
+	}
+	w.line("}\n")
+	if tagged {
+		return
+	}
+	w.line("// UnmarshalJSON reads the fields, whose names don't all fit into struct tags.")
+	w.line("func (v *%s) UnmarshalJSON(data []byte) error {\nreturn unmarshalFields(data, map[string]any{", name)
+	for i, f := range o.fields {
+		w.line("%q: &v.%s,", f.name, fields[i])
+	}
+	w.line("})\n}\n")
+}
+
+// goFieldName leaves the name Revision to a column.
+func goFieldName(f field) string {
+	if f.name == revisionField {
+		return "RowRevision"
+	}
+	return goCase(f.name)
+}
+
+var goScalars = map[kind]string{
+	kindNull: "struct{}", kindBool: "bool", kindInt: "int64", kindUint: "uint64", kindDouble: "float64", kindString: "string",
+	kindBytes: "[]byte", kindTimestamp: "time.Time", kindDuration: "Duration", kindJSON: "json.RawMessage",
+}
+
+// typeOf uses a pointer for a nullable type that has no nil of its own.
+func (w *goWriter) typeOf(t *valueType) string {
+	name := goScalars[t.kind]
+	switch t.kind {
+	case kindList:
+		return "[]" + w.typeOf(t.elem)
+	case kindMap:
+		return "map[string]" + w.typeOf(t.elem)
+	case kindObject:
+		name = w.names.types[t.object]
+	}
+	if t.addsNull() && t.kind != kindBytes {
+		return "*" + name
+	}
+	return name
+}

@@ -1,0 +1,93 @@
+package typegen
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// kind is the outermost part of a type. Scalars have their names in schemas and in shapes.
+type kind string
+
+const (
+	kindNull      kind = "null"
+	kindBool      kind = "bool"
+	kindInt       kind = "int"
+	kindUint      kind = "uint"
+	kindDouble    kind = "double"
+	kindString    kind = "string"
+	kindBytes     kind = "bytes"
+	kindTimestamp kind = "timestamp"
+	kindDuration  kind = "duration"
+	kindJSON      kind = "json"
+	kindList      kind = "list"
+	kindMap       kind = "map" // its keys are text in JSON, whatever their type in the schema
+	kindObject    kind = "object"
+)
+
+type valueType struct {
+	kind     kind
+	nullable bool
+	elem     *valueType // of a list or map
+	object   *object
+}
+
+// object is a type with fields. Each is declared under a name.
+type object struct {
+	name   string // before the change of case
+	about  string // completes the sentence "NAME is …"
+	fields []field
+	// onlySent objects never occur in answers, so they need no shape.
+	onlySent bool
+}
+
+type field struct {
+	name string
+	of   *valueType
+	// optional fields may be missing: callers can omit them, and older messages lack them.
+	optional bool
+}
+
+func (o *object) asType() *valueType { return &valueType{kind: kindObject, object: o} }
+
+// needsValues reports whether a caller must give any field.
+func (o *object) needsValues() bool {
+	return slices.ContainsFunc(o.fields, func(f field) bool { return !f.optional })
+}
+
+// addsNull reports whether the type must be written with "or null".
+func (t *valueType) addsNull() bool { return t.nullable && t.kind != kindJSON && t.kind != kindNull }
+
+func scalar(name string) (*valueType, error) {
+	switch k := kind(name); k {
+	case kindNull, kindBool, kindInt, kindUint, kindDouble, kindString, kindBytes, kindTimestamp, kindDuration, kindJSON:
+		return &valueType{kind: k}, nil
+	}
+	return nil, fmt.Errorf("unknown type %q; use a lockstep program that is as new as the cluster", name)
+}
+
+// declaredType reads a type as schemas write it: a scalar's name, [T], or {name: T, "other?": T}.
+func declaredType(declared any) (*valueType, error) {
+	switch declared := declared.(type) {
+	case string:
+		return scalar(declared)
+	case []any:
+		if len(declared) == 1 {
+			elem, err := declaredType(declared[0])
+			return &valueType{kind: kindList, elem: elem}, err
+		}
+	case map[string]any:
+		o := &object{}
+		for _, key := range sortedKeys(declared) {
+			t, err := declaredType(declared[key])
+			if err != nil {
+				return nil, err
+			}
+			name, optional := strings.CutSuffix(key, "?")
+			t.nullable = optional
+			o.fields = append(o.fields, field{name, t, optional})
+		}
+		return o.asType(), nil
+	}
+	return nil, fmt.Errorf("%v is not a type", declared)
+}

@@ -1,0 +1,183 @@
+package typegen
+
+import (
+	_ "embed" // for the supporting code
+	"fmt"
+	"strings"
+)
+
+//go:embed support/tables.ts.txt
+var tsTables string
+
+// tsConvention allows keywords, because any word may follow a dot. It reserves then, which would
+// make await call the procedure, and the methods that every object has.
+var tsConvention = convention{
+	typeCase: pascalCase, memberCase: camelCase,
+	reservedProcedures: "constructor then group tables topics",
+	reservedMembers:    "hasOwnProperty isPrototypeOf propertyIsEnumerable toLocaleString toString valueOf",
+}
+
+// TypeScript returns a module for the package lockstep-client.
+func (s *Schema) TypeScript() []byte {
+	w := &tsWriter{Schema: s, names: tsConvention.names(s)}
+	w.line("// %s\n", Header)
+	w.line("import type * as lockstep from \"lockstep-client\";\n")
+	for _, o := range s.objects {
+		w.object(o)
+	}
+	if len(s.tables) > 0 {
+		w.line("%s", tsTables)
+	}
+	w.line("/** The procedures, tables and topics of a group. */\nexport class TypedGroup {")
+	w.members()
+	for i, p := range s.procedures {
+		w.procedure(w.names.procedures[i], p)
+	}
+	w.line("}")
+	return w.Bytes()
+}
+
+type tsWriter struct {
+	source
+	*Schema
+	names names
+}
+
+func (w *tsWriter) object(o *object) {
+	name := w.names.types[o]
+	w.line("/** %s. */", capital(o.about))
+	if len(o.fields) == 0 {
+		w.line("export type %s = Record<string, never>;\n", name)
+	} else {
+		w.line("export interface %s {", name)
+		for _, f := range o.fields {
+			mark := ""
+			if f.optional {
+				mark = "?"
+			}
+			w.line("  %s%s: %s;", tsProperty(f.name), mark, w.typeOf(f.of))
+		}
+		w.line("}\n")
+	}
+	if o.onlySent {
+		return
+	}
+	if len(o.fields) == 0 {
+		w.line("const %s: lockstep.Shape = { fields: {} };\n", w.shapeOf(o.asType()))
+		return
+	}
+	w.line("const %s: lockstep.Shape = {\n  fields: {", w.shapeOf(o.asType()))
+	for _, f := range o.fields {
+		w.line("    %s: %s,", tsProperty(f.name), w.shapeOf(f.of))
+	}
+	w.line("  },\n};\n")
+}
+
+// members writes the properties and the constructor.
+func (w *tsWriter) members() {
+	if len(w.tables) > 0 {
+		w.line("  readonly tables: {")
+		for i, t := range w.tables {
+			w.line("    readonly %s: Table<%s, %s>;", w.names.tables[i], w.names.types[t.key], w.names.types[t.row])
+		}
+		w.line("  };")
+	}
+	if len(w.topics) > 0 {
+		w.line("  readonly topics: {")
+		for i, t := range w.topics {
+			w.line("    readonly %s: lockstep.Topic<%s>;", w.names.topics[i], w.typeOf(t.value))
+		}
+		w.line("  };")
+	}
+	w.line("  readonly group: lockstep.Group;\n\n  constructor(group: lockstep.Group) {\n    this.group = group;")
+	if len(w.tables) > 0 {
+		w.line("    this.tables = {")
+		for i, t := range w.tables {
+			var key []string
+			for _, f := range t.key.fields {
+				key = append(key, quoted(f.name))
+			}
+			arguments := []string{"group", quoted(t.name), "[" + strings.Join(key, ", ") + "]", w.shapeOf(t.row.asType())}
+			w.list("      "+w.names.tables[i]+": new Table(", arguments, "),", "  ")
+		}
+		w.line("    };")
+	}
+	if len(w.topics) > 0 {
+		w.line("    this.topics = {")
+		for i, t := range w.topics {
+			w.line("      %s: group.topic(%s, { shape: %s }),", w.names.topics[i], quoted(t.name), w.shapeOf(t.value))
+		}
+		w.line("    };")
+	}
+	w.line("  }")
+}
+
+func (w *tsWriter) procedure(method string, p procedure) {
+	var declared []string
+	params := "{}"
+	switch {
+	case p.params.needsValues():
+		declared, params = []string{"params: " + w.names.types[p.params]}, "params"
+	case len(p.params.fields) > 0:
+		declared, params = []string{"params?: " + w.names.types[p.params]}, "params"
+	}
+	how, options, answer := "a transaction, once for each id", "WriteOptions", "Outcome"
+	send, arguments := "call", []string{quoted(p.name), params}
+	if p.readsOnly {
+		how, options, answer = "a query", "ReadOptions", "QueryResult"
+		document := "{ procedure: " + quoted(p.name)
+		if len(declared) > 0 {
+			document += ", params"
+		}
+		send, arguments = "query", []string{document + " }"}
+	}
+	w.line("\n  /** Runs the procedure %s as %s. */", p.name, how)
+	w.list("  "+method+"(", append(declared, "options?: lockstep."+options),
+		fmt.Sprintf("): Promise<lockstep.%s<%s>> {", answer, w.typeOf(p.result)), "  ")
+	w.list("    return this.group."+send+"(", append(arguments, "{ ...options, shape: "+w.shapeOf(p.result)+" }"), ");", "  ")
+	w.line("  }")
+}
+
+func tsProperty(name string) string {
+	switch {
+	case name == "__proto__": // in an object literal, the other forms set the prototype
+		return "[" + quoted(name) + "]"
+	case identifier.MatchString(name):
+		return name
+	}
+	return quoted(name)
+}
+
+var tsScalars = map[kind]string{
+	kindNull: "null", kindBool: "boolean", kindInt: "lockstep.Int", kindUint: "lockstep.Int", kindDouble: "number", kindString: "string",
+	kindBytes: "Uint8Array", kindTimestamp: "string", kindDuration: "string", kindJSON: "lockstep.Json",
+}
+
+func (w *tsWriter) typeOf(t *valueType) string {
+	name := tsScalars[t.kind]
+	switch t.kind {
+	case kindList:
+		if name = w.typeOf(t.elem); t.elem.addsNull() {
+			name = "(" + name + ")"
+		}
+		name += "[]"
+	case kindMap:
+		name = "Record<string, " + w.typeOf(t.elem) + ">"
+	case kindObject:
+		name = w.names.types[t.object]
+	}
+	if t.addsNull() {
+		return name + " | null"
+	}
+	return name
+}
+
+func (w *tsWriter) shapeOf(t *valueType) string {
+	switch t.kind {
+	case kindList, kindMap:
+		return fmt.Sprintf("{ %s: %s }", t.kind, w.shapeOf(t.elem))
+	case kindObject:
+		return "shapeOf" + w.names.types[t.object]
+	}
+	return shapeName(t)
+}
