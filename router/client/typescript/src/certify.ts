@@ -88,7 +88,7 @@ export class Attempt {
     this.#result = expression;
   }
 
-  /** Adds a value as a param. Give its type if JavaScript doesn't show it, as for a duration or a whole double. */
+  /** Adds a value as a param. Give its type if JavaScript doesn't show it, as for a timestamp in a string, a duration or a whole double. */
   param(value: unknown, type: Scalar | undefined = typeOf(value)): Param {
     if (value instanceof Param) return value;
     const name = `p${this.#count++}`;

@@ -4,6 +4,9 @@ import { CallbackError, documentOf, type FollowOptions, follow } from "./follow.
 import { callNames, check } from "./options.js";
 import type { Shape } from "./shape.js";
 
+/** A feed with a filter may not begin its answer before the first heartbeat. */
+const heartbeat = 10_000;
+
 export interface ChangesOptions extends FollowOptions {
   /** The feed begins after this revision. By default it begins now. To continue later, store the last event's. */
   from?: number;
@@ -51,26 +54,34 @@ export async function* changes(cluster: Cluster, path: string, options: ChangesO
       throw new CallbackError("onShown failed", { cause });
     }
   };
-  yield* follow(
-    cluster,
-    {
-      call: () => ({ method: "GET", path, query: { ...filter, from, follow: options.follow } }),
-      async *read(lines, reply, moved) {
-        from ??= reply.revision; // otherwise a failure before the first line would move "now"
-        for await (const line of lines) {
-          const document = documentOf(line, reply.server);
-          if (typeof document.revision !== "number") throw new Error("a line of the feed has no revision");
-          if (Array.isArray(document.tables)) show(document.tables, document.messages === true);
-          from = document.revision;
-          moved();
-          if (document.id) yield eventOf(document as unknown as ChangeEvent, options.shapes ?? {});
-          else if (options.follow === false) return; // the feed was searched up to here
-        }
-        throw new Error("the server ended the feed");
+  const feed = (endless: boolean) =>
+    follow<ChangeEvent>(
+      cluster,
+      {
+        call: () => ({
+          method: "GET",
+          path,
+          query: { ...filter, from, follow: endless },
+          wait: endless ? heartbeat : 0,
+        }),
+        async *read(lines, reply, moved) {
+          for await (const line of lines) {
+            const document = documentOf(line, reply.server);
+            if (typeof document.revision !== "number") throw new Error("a line of the feed has no revision");
+            if (Array.isArray(document.tables)) show(document.tables, document.messages === true);
+            from = document.revision;
+            moved();
+            if (document.id) yield eventOf(document as unknown as ChangeEvent, options.shapes ?? {});
+            else if (!endless) return; // the feed was searched up to here
+          }
+          throw new Error("the server ended the feed");
+        },
       },
-    },
-    options,
-  );
+      options,
+    );
+  // A feed that ends at once turns "now" into a revision. Otherwise a failure before the first line would move it.
+  if (from === undefined || options.follow === false) yield* feed(false);
+  if (options.follow !== false) yield* feed(true);
 }
 
 function eventOf(event: ChangeEvent, shapes: Readonly<Record<string, Shape>>): ChangeEvent {

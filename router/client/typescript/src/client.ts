@@ -24,6 +24,8 @@ export interface ClientOptions {
   dialPatience?: number;
   /** How long a call continues after no_quorum if nothing can have been applied; until its timeout by default. */
   quorumPatience?: number;
+  /** How long a transaction waits for the known primary before it goes to the usual server; 200 ms by default. */
+  shortcutPatience?: number;
   /** Headers for all requests. A function is called once for each call, and can return the current traceparent. */
   headers?: HeaderSource;
   /** Compresses large bodies and asks for compressed answers. Nodes of earlier versions refuse such bodies. */
@@ -42,6 +44,7 @@ const clientNames = [
   "attemptTimeout",
   "dialPatience",
   "quorumPatience",
+  "shortcutPatience",
   "headers",
   "compression",
   "onRetry",
@@ -92,6 +95,7 @@ export class Client {
       attemptTimeout: options.attemptTimeout ?? 5000,
       dialPatience: options.dialPatience ?? 2000,
       quorumPatience: options.quorumPatience ?? Infinity,
+      shortcutPatience: options.shortcutPatience ?? 200,
       onRetry: options.onRetry,
     });
   }

@@ -1,5 +1,4 @@
-import { cancelled, excerpt, LockstepError } from "./errors.js";
-import { parse } from "./json.js";
+import { cancelled, excerpt, LockstepError, parseObject } from "./errors.js";
 import type { CallOptions } from "./options.js";
 import { Primaries } from "./primaries.js";
 import type { Reply } from "./reply.js";
@@ -9,8 +8,6 @@ import { ndjson, type Request, type Wire } from "./wire.js";
 
 /** The client waits this much longer than the server, so that the server's answer arrives in time. */
 const answerGrace = 250;
-/** How long a remembered primary may take. The nodes need about as long to replace a frozen one. */
-const shortcutPatience = 200;
 /** The time that must be left to try again after row_held. */
 const leastHeldAttempt = 300;
 /** Nodes refuse a longer Request-Timeout. */
@@ -27,6 +24,8 @@ export interface Call extends Request {
   long?: boolean;
   /** The timeout limits only the search for a server, and not an attempt of open. */
   unlimited?: boolean;
+  /** Tells a node's answer from that of something else at the same address. */
+  valid?: (body: Record<string, unknown>) => boolean;
   /** How long the server may hold the request on purpose. */
   wait?: number;
   /** The addresses have worked before, so refused connections don't end the call early. */
@@ -44,6 +43,7 @@ export interface Patience {
   attemptTimeout: number;
   dialPatience: number;
   quorumPatience: number;
+  shortcutPatience: number;
   onRetry?: (server: string, error: unknown) => void;
 }
 
@@ -85,8 +85,8 @@ export class Cluster {
       const text = await reply.text();
       checkRevision(call, reply);
       if (call.group !== undefined) this.#learnPrimary(call.group, reply);
-      const plain = anyType && !reply.header("content-type")?.includes("json");
-      return { body: (plain ? text : readBody(text, reply)) as T, status: reply.status, header: reply.header };
+      const plain = anyType && !reply.header("content-type")?.startsWith("application/json");
+      return { body: (plain ? text : readBody(call, text, reply)) as T, status: reply.status, header: reply.header };
     });
   }
 
@@ -96,7 +96,8 @@ export class Cluster {
     return this.#repeat(call, options, async (server, remaining, signal) => {
       const left = call.unlimited ? Infinity : remaining;
       const asked = call.long && left < Infinity ? askedTime(left) : Infinity;
-      const reply = await this.wire.send(server, request, Math.min(left, this.#attemptLimit(call)), asked, signal);
+      const limit = Math.min(left + (call.wait ?? 0), this.#attemptLimit(call));
+      const reply = await this.wire.send(server, request, limit, asked, signal);
       try {
         checkRevision(call, reply);
         if (!reply.header("content-type")?.startsWith(ndjson)) throw outdated(reply, "this stream");
@@ -178,6 +179,7 @@ export class Cluster {
     attempt: Attempt<T>,
   ): Promise<T | undefined> {
     const { group } = call;
+    const { shortcutPatience } = this.patience;
     const server = group === undefined ? undefined : this.#primaries.of(group);
     if (group === undefined || !server || server === this.current || left < 2 * shortcutPatience) return undefined;
     const brief = new Scope(signal).limit(shortcutPatience);
@@ -222,12 +224,10 @@ function askedTime(left: number): number {
   return Math.min(Math.max(left - Math.min(answerGrace, left / 10), 1), longestAsked);
 }
 
-function readBody(text: string, reply: Reply): unknown {
-  try {
-    return parse(text);
-  } catch {
-    throw new Error(`${reply.server} answered ${reply.status} without JSON: ${excerpt(text)}`);
-  }
+function readBody(call: Call, text: string, reply: Reply): unknown {
+  const body = parseObject(text);
+  if (body && (call.valid?.(body) ?? true)) return body;
+  throw new Error(`${reply.server} answered ${reply.status} with something unexpected: ${excerpt(text)}`);
 }
 
 /** Earlier versions ignore at_revision and answer with the present state. */

@@ -87,3 +87,10 @@ export function shaped<T>(shape: Shape | undefined, value: unknown, applied?: st
     throw new LockstepError(problem, { cause });
   }
 }
+
+const statuses: unknown[] = ["committed", "aborted", "pending", "preparing", "prepared"];
+
+export const isOutcome = (body: Record<string, unknown>): boolean => statuses.includes(body.status);
+
+export const hasRevision = (body: Record<string, unknown>): boolean =>
+  typeof (body.revision ?? body._revision) === "number";

@@ -117,7 +117,7 @@ export function problemOf(text: string, server: string, status?: number, retryAf
 /** Reads Retry-After: seconds, or a date from a proxy. */
 function headerAdvice(text: string): number {
   const millis = Number.isNaN(Number(text)) ? Date.parse(text) - Date.now() : Number(text) * 1000;
-  return millis > 0 ? millis : 0;
+  return Math.max(millis || 0, 0);
 }
 
 export function parseObject(text: string): Record<string, unknown> | undefined {

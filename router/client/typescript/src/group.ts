@@ -2,6 +2,8 @@ import { type Attempt, type Certified, type CertifyOptions, certify } from "./ce
 import { type ChangeEvent, type ChangesOptions, changes } from "./changes.js";
 import type { Cluster } from "./cluster.js";
 import {
+  hasRevision,
+  isOutcome,
   type Outcome,
   type Page,
   type Part,
@@ -72,7 +74,15 @@ export class Group {
   async transact<T = unknown>(document: Transaction, options: TransactOptions = {}): Promise<Outcome<T>> {
     check(options, writeNames, "shape");
     const { id, body } = identified(document, options.id);
-    const call = { method: "POST", path: this.#path("transactions"), body, id, group: this.name, write: true };
+    const call = {
+      method: "POST",
+      path: this.#path("transactions"),
+      body,
+      id,
+      group: this.name,
+      write: true,
+      valid: isOutcome,
+    };
     const outcome = await this.#cluster.json<Outcome>(call, options);
     return { ...outcome, result: shaped<T>(options.shape, outcome.result ?? null, id) };
   }
@@ -80,7 +90,7 @@ export class Group {
   /** Looks up an id. The error unknown_transaction doesn't settle it: only sending the document again does. */
   async outcome(id: string, options: CallOptions = {}): Promise<Outcome> {
     check(options, callNames);
-    return this.#cluster.json({ method: "GET", path: this.#path("transactions", id), id }, options);
+    return this.#cluster.json({ method: "GET", path: this.#path("transactions", id), id, valid: isOutcome }, options);
   }
 
   /** Executes parts in several groups, all or none. This group stores the id and the outcome. */
@@ -121,7 +131,7 @@ export class Group {
     check(options, readNames, "shape", "limit", "after", "explain");
     const { limit, after, explain } = options;
     const query = { ...readQuery(options), limit, after, explain };
-    const call = { method: "POST", path: this.#path("query"), query, body: stringify(document) };
+    const call = { method: "POST", path: this.#path("query"), query, body: stringify(document), valid: hasRevision };
     const answer = await this.#cluster.json<QueryResult>(call, options);
     return { ...answer, result: shaped<T>(options.shape, answer.result) };
   }
@@ -143,7 +153,7 @@ export class Group {
     if (query.key.length === 0) throw new TypeError("a key needs at least one value");
     try {
       const row = await this.#cluster.json(
-        { method: "GET", path: this.#path("tables", table, "rows"), query },
+        { method: "GET", path: this.#path("tables", table, "rows"), query, valid: hasRevision },
         options,
       );
       return shaped<T>(options.shape, row);
@@ -206,7 +216,7 @@ export class Group {
   async #decide(id: string, decision: string, options: CallOptions): Promise<Outcome> {
     check(options, callNames);
     const path = this.#path("transactions", id, decision);
-    return this.#cluster.json({ method: "POST", path, id, group: this.name, write: true }, options);
+    return this.#cluster.json({ method: "POST", path, id, group: this.name, write: true, valid: isOutcome }, options);
   }
 
   #path(...rest: string[]): string {

@@ -62,8 +62,10 @@ export function stringify(value: unknown, place = ""): string {
       return value.toString();
     case "number":
       if (!Number.isFinite(value)) throw refuse(`is ${value}, which JSON can't express`);
-      // Such a number may have been rounded already. With an exponent it is a double, which nodes refuse as an int.
-      return Math.abs(value) > Number.MAX_SAFE_INTEGER ? value.toExponential() : String(value);
+      if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return String(value);
+      // Nodes accept it as an int, although it may have been rounded already. A larger one can only be a double.
+      if (Math.abs(value) <= 2 ** 64) throw refuse(`is ${value}, which may have been rounded: pass it as a bigint`);
+      return value.toExponential();
     case "object":
       break;
     default:

@@ -31,7 +31,7 @@ export const writeNames = [...callNames, "id"];
 export const readNames = [...callNames, "consistency", "minRevision", "maxLag", "atRevision"];
 
 const positive = ["timeout", "attemptTimeout", "stall", "window", "concurrency", "batch", "attempts", "lease"];
-const notNegative = ["dialPatience", "quorumPatience", "grace", "wait", "maxLag"];
+const notNegative = ["dialPatience", "quorumPatience", "shortcutPatience", "grace", "wait", "maxLag"];
 
 /** Refuses unknown options and impossible amounts. Plain JavaScript has no compiler that would. */
 export function check(options: object, names: readonly string[], ...more: string[]): void {

@@ -1,5 +1,5 @@
 import type { Cluster } from "./cluster.js";
-import { type Page, type Shaped, shaped } from "./documents.js";
+import { hasRevision, type Page, type Shaped, shaped } from "./documents.js";
 import { hasCode, incomplete, LockstepError, problemOf } from "./errors.js";
 import { type FollowOptions, follow } from "./follow.js";
 import { parse } from "./json.js";
@@ -30,7 +30,7 @@ export async function* pages<T>(cluster: Cluster, path: string, options: PageOpt
   let { after } = options;
   do {
     const query = { ...rangeQuery(options), limit: options.limit, after };
-    const page = await cluster.json<Page<unknown>>({ method: "GET", path, query }, options);
+    const page = await cluster.json<Page<unknown>>({ method: "GET", path, query, valid: hasRevision }, options);
     after = page.next;
     yield { ...page, rows: page.rows.map((row) => shaped<T>(options.shape, row)) };
   } while (after);

@@ -19,7 +19,7 @@ function convert(shape: Shape, value: unknown, place: string): unknown {
   const converted = typeof shape === "string" ? scalar(shape, value) : composite(shape, value, place);
   if (converted !== undefined) return converted;
   throw new TypeError(
-    `${place} is ${stringify(value).slice(0, 80)}, which doesn't fit the shape ${stringify(shape).slice(0, 80)}: compare the shape with the schema`,
+    `${place} is ${typeof value === "object" ? "a list or an object" : String(value).slice(0, 80)}, which doesn't fit the shape ${stringify(shape).slice(0, 80)}: compare the shape with the schema`,
   );
 }
 

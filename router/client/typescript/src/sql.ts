@@ -1,5 +1,5 @@
 import type { Call, Cluster } from "./cluster.js";
-import { shaped } from "./documents.js";
+import { hasRevision, shaped } from "./documents.js";
 import { cancelled, excerpt, incomplete, problemOf } from "./errors.js";
 import { isObject, parse, stringify } from "./json.js";
 import { check, type ReadOptions, readNames, readQuery } from "./options.js";
@@ -36,7 +36,7 @@ export interface SqlStream<T> extends AsyncIterable<T> {
 function callOf(path: string, statement: string, params: SqlParams | undefined, options: SqlOptions): Call {
   check(options, readNames, "explain");
   const query = { ...readQuery(options), explain: options.explain };
-  return { method: "POST", path, query, body: stringify({ sql: statement, params }), long: true };
+  return { method: "POST", path, query, body: stringify({ sql: statement, params }), long: true, valid: hasRevision };
 }
 
 function rowReader<T>(columns: Column[]): (values: unknown[]) => T {

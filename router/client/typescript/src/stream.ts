@@ -69,6 +69,7 @@ class Stream<T> {
   readonly #scope: Scope;
   readonly #timeout: number;
   #waiters: (() => void)[] = [];
+  #reached = false;
   #inputEnded = false;
   #sendingEnded = false;
   #failure: { error: unknown } | undefined;
@@ -168,6 +169,7 @@ class Stream<T> {
     const { cluster } = this;
     const { signal } = this.#scope;
     const tries = new Tries(cluster.servers, true);
+    tries.reached = this.#reached;
     this.#moved = now();
     for (let open = batch; open.length > 0; open = open.filter((item) => !item.line)) {
       cluster.checkOpen();
@@ -181,12 +183,10 @@ class Stream<T> {
       let begun = false;
       try {
         const reply = await cluster.wire.send(server, request, stall, Infinity, signal);
-        begun = tries.reached = true;
+        begun = tries.reached = this.#reached = true;
         await this.#read(reply.lines(stall), server, unanswered);
       } catch (error) {
-        if (!begun || !(error instanceof LockstepError)) {
-          for (const item of unanswered) item.doubt ||= begun || mayHaveApplied(error);
-        }
+        for (const item of unanswered) item.doubt ||= mayHaveApplied(error);
         if (signal.aborted) throw cancelled(signal);
         tries.attempts++;
         const since = now() - this.#moved;

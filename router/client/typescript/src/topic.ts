@@ -1,6 +1,6 @@
 import type { Cluster } from "./cluster.js";
 import { Consumer, type ConsumerInfo, identifiedCall } from "./consumer.js";
-import { shaped } from "./documents.js";
+import { hasRevision, shaped } from "./documents.js";
 import { documentOf, type FollowOptions, follow } from "./follow.js";
 import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, pathOf, type WriteOptions, writeNames } from "./options.js";
@@ -76,7 +76,7 @@ export class Topic<T = unknown, In = T> {
     const body = list.map((message) => `${stringify({ ...message, delay: duration(message.delay) })}\n`).join("");
     const call = identifiedCall("POST", this.#path(), options.id);
     if (list.length > 1) call.headers["content-type"] = ndjson;
-    return this.cluster.json({ ...call, body, group: this.group }, options);
+    return this.cluster.json({ ...call, body, group: this.group, valid: hasRevision }, options);
   }
 
   /** Iterates over messages without consuming them. If a server fails, another one continues. */

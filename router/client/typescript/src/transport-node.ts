@@ -56,7 +56,8 @@ export class NodeTransport implements Transport {
           body: gzip ? pipeline(response, createGunzip(), () => {}) : response, // the reader gets the errors
         });
       });
-      const detach = onAbort(signal, () => request.destroy(new Error("the request was given up")));
+      // An error passed to destroy could reach a socket that is back in the pool, where it would end the process.
+      const detach = onAbort(signal, () => request.destroy());
       request.on("close", () => {
         clearTimeout(dialing);
         detach();

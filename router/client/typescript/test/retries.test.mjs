@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import net from "node:net";
+import { describe, it } from "node:test";
+import { setTimeout } from "node:timers/promises";
+import { Client } from "lockstep-client";
+import { listen, mock } from "./support.mjs";
+
+const file = new URL("../../testdata/retries.json", import.meta.url);
+const { responses, cases, ...unknownSections } = JSON.parse(readFileSync(file));
+
+async function answer(response, { status, headers, json, text, delay_ms, fault, ...unknown }) {
+  assert.deepEqual(unknown, {});
+  if (delay_ms) await setTimeout(delay_ms);
+  if (fault === "hang") return;
+  if (fault === "close") return response.socket.destroy();
+  const body = text ?? JSON.stringify(json);
+  response.writeHead(status, { ...headers, "content-length": Buffer.byteLength(body) });
+  if (fault === "cut") return response.write(body.slice(0, body.length / 2), () => response.socket.end());
+  assert.equal(fault, undefined);
+  response.end(body);
+}
+
+/** The port is that of a connection's near end, so no other server can take it meanwhile. */
+async function refusing(t) {
+  const server = net.createServer();
+  await listen(server);
+  const socket = net.connect({ host: "127.0.0.1", port: server.address().port, localAddress: "127.0.0.1" });
+  await once(socket, "connect");
+  t.after(() => {
+    socket.destroy();
+    server.close();
+  });
+  return `127.0.0.1:${socket.localPort}`;
+}
+
+async function runCase(t, { name, call, servers: kinds, primary, attempts, result, ...settings }) {
+  const { deadline_ms, attempt_timeout_ms, dial_patience_ms, quorum_patience_ms, shortcut_patience_ms, ...unknown } =
+    settings;
+  assert.deepEqual({ ...unknown, ...unknownSections }, {});
+  const seen = [];
+  let priming = primary !== undefined;
+  const start = (index) =>
+    mock(t, ({ method, url, body }, response) => {
+      if (priming) return answer(response.setHeader("lockstep-primary", servers[primary]), responses.committed);
+      const script = responses[attempts[seen.length]?.response ?? "internal"];
+      seen.push({ server: index, at: performance.now(), request: { method, url, body } });
+      return answer(response, script);
+    });
+  const servers = await Promise.all(
+    kinds.map((kind, index) => ({ up: () => start(index), refusing: () => refusing(t) })[kind]()),
+  );
+  const client = new Client({
+    servers,
+    attemptTimeout: attempt_timeout_ms,
+    dialPatience: dial_patience_ms,
+    quorumPatience: quorum_patience_ms,
+    shortcutPatience: shortcut_patience_ms,
+  });
+  t.after(() => client.close());
+  const bank = client.group("bank");
+  if (priming) await bank.call("transfer");
+  priming = false;
+
+  const got = await bank[{ write: "transact", read: "query" }[call]](
+    { procedure: "transfer" },
+    { timeout: deadline_ms },
+  ).then(
+    ({ revision }) => ({ ok: revision === 7 }),
+    ({ code, outcome, retryable }) => ({ ok: false, code, outcome, retryable }),
+  );
+  assert.deepEqual(got, result);
+  assert.equal(seen.length, attempts.length);
+  attempts.forEach(({ server, response, min_pause_ms, ...rest }, i) => {
+    assert.deepEqual(rest, {});
+    assert.equal(seen[i].server, server);
+    assert.deepEqual(seen[i].request, seen[0].request);
+    if (i > 0) assert.ok(seen[i].at - seen[i - 1].at >= min_pause_ms, `the pause before ${response} is too short`);
+    if (call === "write") assert.ok(JSON.parse(seen[i].request.body).id);
+  });
+}
+
+describe("the shared retry cases", { concurrency: 8 }, () => {
+  for (const one of cases) it(one.name, (t) => runCase(t, one));
+});

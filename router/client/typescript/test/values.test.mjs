@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { Client, decode, parse, stringify } from "lockstep-client";
+
+test("parse keeps every digit of an integer, and reads the rest like JSON.parse", () => {
+  const text = String.raw`{"a": [9007199254740991, 9007199254740992, -9007199254740993, 1.2345678901234567890e3, {}, []],
+    "12345678901234567890": "q\\\"12345678901234567890\\", "__proto__": {"n": null, "t": true}, "": ":,]"}`;
+  const expected = JSON.parse(text);
+  expected.a.splice(1, 2, 9007199254740992n, -9007199254740993n);
+  assert.deepEqual(parse(text), expected);
+  assert.deepEqual(parse(stringify(expected)), expected);
+  assert.throws(() => parse("[12345678901234567890"), SyntaxError);
+});
+
+test("stringify refuses what would change, and names the place", () => {
+  const value = { n: 2n ** 64n - 1n, b: Uint8Array.of(255, 0), t: new Date(0), d: 6e23, gone: undefined };
+  assert.equal(stringify(value), '{"n":18446744073709551615,"b":"/wA=","t":"1970-01-01T00:00:00.000Z","d":6e+23}');
+  for (const bad of [2 ** 53, -(2 ** 63), Number.NaN, Infinity, undefined, new Map(), new Date("x"), () => {}]) {
+    assert.throws(() => stringify({ params: { list: [bad] } }), /^TypeError: params\.list\[0\] /);
+  }
+});
+
+test("decode follows the shape", () => {
+  const shape = { fields: { n: { list: "int" }, m: { map: "bytes" }, d: "double", s: "string", j: "json" } };
+  assert.deepEqual(
+    decode(shape, { n: [1, "9007199254740993", null], m: { a: "/wA=" }, d: 10n ** 17n, s: "1", j: "2", toString: "3" }),
+    {
+      n: [1, 9007199254740993n, null],
+      m: { a: Uint8Array.of(255, 0) },
+      d: 1e17,
+      s: "1",
+      j: "2",
+      toString: "3",
+    },
+  );
+  assert.throws(() => decode(shape, { n: [1.5] }), /value\.n\[0\] is 1\.5/);
+  assert.throws(() => decode("integer", 1), /not a shape/);
+});
+
+test("mistakes are refused before anything is sent", async () => {
+  const servers = "127.0.0.1:1";
+  const fetch = () => assert.fail("a request was sent");
+  for (const bad of [
+    { servers: [] },
+    { servers: "ftp://a" },
+    { servers: "a/b" },
+    { timeOut: 1 },
+    { timeout: 0 },
+    { token: "a b" },
+    { tls: { cert: "x" } },
+    { compression: "br" },
+  ]) {
+    assert.throws(() => new Client({ servers, ...bad }), TypeError);
+  }
+  const bank = new Client({ servers, fetch }).group("bank");
+  await assert.rejects(bank.call("p", {}, { ID: "a" }), /no option "ID"/);
+  await assert.rejects(bank.transact({ id: "a" }, { id: "b" }), /has the id a/);
+  await assert.rejects(bank.call("p", {}, { headers: { a: "line\nbreak" } }), TypeError);
+  await assert.rejects(bank.row("t", 2 ** 53), /use a bigint/);
+  await assert.rejects(bank.commit(".."), /can't be a name/);
+});
+
+test("the entry point for browsers imports only its own files", () => {
+  const files = new Set([new URL("../dist/index.js", import.meta.url).href]);
+  for (const file of files) {
+    for (const [, name] of readFileSync(new URL(file), "utf8").matchAll(/(?:from |import ?\(?)"([^"]+)"/g)) {
+      assert.match(name, /^\.\/[\w-]+\.js$/, `in ${file}`);
+      files.add(new URL(name, file).href);
+    }
+  }
+  assert.ok(files.size > 10);
+});
