@@ -1,7 +1,6 @@
 """Starts the program: one dev cluster for most tests, and one node with TLS and tokens."""
 
 import atexit
-import functools
 import json
 import os
 import random
@@ -9,6 +8,7 @@ import shutil
 import socket
 import subprocess
 import tempfile
+from concurrent.futures import Future
 from pathlib import Path
 
 from support import PATIENCE, eventually
@@ -18,6 +18,21 @@ import lockstep
 HERE = Path(__file__).resolve().parent
 PROGRAM = os.path.abspath(os.environ.get("LOCKSTEP_BIN") or HERE.parents[3] / "bin" / "lockstep")
 SCHEMA = HERE / "schema.yaml"
+
+
+def _once(start):
+    """Remember a failure too, or every test would start more processes."""
+    result = Future()
+
+    def get():
+        if not result.done():
+            try:
+                result.set_result(start())
+            except Exception as error:
+                result.set_exception(error)
+        return result.result()
+
+    return get
 
 
 def _folder():
@@ -60,7 +75,7 @@ def _create_group(client, name, copies):
     client.request("PUT", f"/v1/groups/{name}/schema", SCHEMA.read_bytes(), headers=yaml)
 
 
-@functools.cache
+@_once
 def servers():
     """Return the addresses of three nodes with the groups `main` and `other`."""
     folder = _folder()
@@ -74,12 +89,12 @@ def servers():
     return addresses
 
 
-@functools.cache
+@_once
 def secure():
     """Return the address of a node that wants a certificate and a token, its files, and a token."""
     folder, port = _folder(), _free_port()
     address = f"127.0.0.1:{port}"
-    for command in ("ca", "node n1", "client alice"):
+    for command in ("ca", "node n1 --host 127.0.0.1,node.invalid", "client alice"):
         subprocess.check_output([PROGRAM, "cert", *command.split()], cwd=folder)
     node = f"serve --name n1 --data n1 --http {address} --raft 127.0.0.1:{port + 100} --bootstrap"
     tls = "--cacert ca.crt --cert n1.crt --key n1.key --client-cert-auth"
@@ -90,5 +105,5 @@ def secure():
         _create_group(client, "main", 1)
     enable = f"auth enable --out token --server {address} --cacert ca.crt"
     command = [PROGRAM, *enable.split(), "--cert", "alice.crt", "--key", "alice.key"]
-    subprocess.run(command, cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    subprocess.check_output(command, cwd=folder, stderr=subprocess.STDOUT)
     return address, files, (folder / "token").read_text()

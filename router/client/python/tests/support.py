@@ -16,6 +16,7 @@ PATIENCE = 60
 COMMITTED = {"id": "t1", "status": "committed", "revision": 7}
 
 _loop = asyncio.new_event_loop()
+_loop.set_debug(False)  # it would report every pause of a busy machine
 threading.Thread(target=_loop.run_forever, daemon=True).start()
 
 

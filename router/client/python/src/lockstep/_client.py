@@ -20,6 +20,11 @@ from ._values import Duration, encode, new_id, optional_duration, parse_timestam
 
 File = str | os.PathLike[str]
 
+# The routes that need an id to be repeated safely. The others are idempotent.
+_RECORDED = re.compile(
+    r"/v1/groups/[^/]+/(transactions|(procedures|topics|timers|schedules|later)/.+)"
+)
+
 
 class BaseClient:
     _runtime: ClassVar[Callable[[], Runtime]]
@@ -166,7 +171,7 @@ class AsyncClient(BaseClient):
     ) -> Response:
         """Call any route, such as GET /v1/status. `body` is JSON unless a Content-Type says more.
 
-        The request is repeated like all others, under one Idempotency-Key.
+        The request is repeated like all others. A transaction gets an id if it has none.
         """
         if not re.fullmatch(r"/[!-~]*", path) or "?" in path or "#" in path:
             raise ValueError(f"{path!r} is no path: begin with /, escape names, and use query=")
@@ -176,6 +181,6 @@ class AsyncClient(BaseClient):
         request = Request(
             method, path, query or {}, data, named, write=write, long=write, json=False
         )
-        if write and not (isinstance(body, Mapping) and "id" in body):
+        if write and _RECORDED.fullmatch(path) and not (isinstance(body, Mapping) and "id" in body):
             request.id = named.setdefault("Idempotency-Key", new_id())
         return await self._core.send(request, self._core.deadline(timeout))

@@ -47,7 +47,7 @@ class Event:
     time: datetime
     changes: list[Change]
     emitted: list[Emitted]
-    raw: Document = field(repr=False)
+    raw: Document = field(repr=False, compare=False)
 
 
 def event_of(raw: Document, shapes: Mapping[str, Shape]) -> Event:
@@ -71,6 +71,9 @@ class Position(Protocol):
 
     query: dict[str, Any]
 
+    def begin(self, headers: Mapping[str, str]) -> None:
+        """Note where the server begins, so that a failure before the first line skips nothing."""
+
     def advance(self, line: Document) -> bool:
         """Move past a line. Return false if the feed is complete with it."""
 
@@ -85,6 +88,10 @@ class ChangesPosition:
         self.query = query
         self._on_shown = on_shown
         self._shown: tuple[list[str], bool] | None = None
+
+    def begin(self, headers: Mapping[str, str]) -> None:
+        if self.query["from"] is None:
+            self.query["from"] = headers.get("lockstep-revision")
 
     def advance(self, line: Document) -> bool:
         if self._on_shown and "tables" in line:
@@ -103,6 +110,9 @@ class TopicPosition:
     def __init__(self, query: dict[str, Any]) -> None:
         self.query = query
 
+    def begin(self, headers: Mapping[str, str]) -> None:
+        """Do nothing, because the query always says where to begin."""
+
     def advance(self, line: Document) -> bool:
         if line.get("id"):
             self.query |= {"from": None, "offset": line["offset"] + 1}
@@ -119,6 +129,7 @@ async def follow_feed(core: Core, path: str, position: Position) -> AsyncGenerat
         request = Request("GET", path, position.query, headers={"Accept": NDJSON})
         connection = await core.open(request, None)
         route = connection.route
+        position.begin(connection.headers)
         try:
             while data := await connection.read_line(time.monotonic() + _SILENCE):
                 line = parse_object(route, data)

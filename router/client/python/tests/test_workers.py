@@ -1,0 +1,208 @@
+"""Topics, workers and tasks, against a real cluster."""
+
+import asyncio
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import cluster
+from support import PATIENCE, Async, Blocking, eventually, on_loop
+
+import lockstep
+from lockstep import NewMessage, new_id
+
+ORDER = {"fields": {"id": "string", "total": "int"}}
+
+
+class Background(Blocking, unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.client(cluster.servers())
+        self.main = self.cluster.group("main")
+        self.stop, self.errors = threading.Event(), []
+
+    def start(self, call, *args, **options):
+        pool = ThreadPoolExecutor(1)
+        self.addCleanup(pool.shutdown)
+        self.addCleanup(self.stop.set)
+        return pool.submit(call, *args, stop=self.stop, on_error=self.errors.append, **options)
+
+
+class Topics(Background):
+    def setUp(self):
+        super().setUp()
+        self.orders = self.main.topic("orders", shape=ORDER)
+        self.billing = self.orders.consumer("billing")
+        self.addCleanup(self.billing.delete)
+
+    def prepare(self, count, **settings):
+        self.billing.put(start="end", **settings)
+        messages = [NewMessage({"id": new_id(), "total": n}) for n in range(count)]
+        return self.orders.append_many(messages)
+
+    def counts(self, *names):
+        info = self.billing.info()
+        return tuple(info[name] for name in names)
+
+    def test_append_and_read(self):
+        offset = self.prepare(2).first_offset
+        big, id = {"id": "big", "total": 2**62}, new_id()
+        self.assertEqual(self.orders.append(big, key="k", id=id).appended, 1)
+        self.assertEqual(self.orders.append(big, key="k", id=id).duplicates, 1)
+        messages = list(self.orders.read(offset=offset))
+        self.assertEqual([m.value["total"] for m in messages], [0, 1, 2**62])
+        self.assertEqual((messages[2].id, messages[2].key), (id, "k"))
+        self.assertEqual(list(self.orders.read())[-3:], messages)
+        self.assertEqual(list(self.orders.read(start="end")), [])
+        following = self.orders.read(start=messages[1].revision, follow=True)
+        self.assertEqual(next(following), messages[2])
+        appended = self.orders.append(big)
+        self.assertEqual(next(following).id, appended.id)
+        following.close()
+
+    def test_a_consumer_by_hand(self):
+        revision = self.prepare(3, attempts=1, dead_letters="dead").revision
+        self.assertIn("billing", [consumer["name"] for consumer in self.orders.consumers()])
+        self.assertTrue(self.billing.pause()["paused"])
+        self.assertEqual(self.billing.receive(wait=0.01), [])
+        self.billing.resume()
+        a, b, c = (delivery.receipt for delivery in self.billing.receive(limit=3))
+        self.billing.extend(a, lease=60)
+        self.billing.ack(a)
+        self.assertEqual(self.failure(lockstep.LeaseLost, self.billing.ack, a).receipts, [a])
+        self.billing.retry(b, reason="no")
+        self.billing.release(c)
+        self.assertEqual(self.counts("acknowledged", "dead", "waiting"), (1, 1, 1))
+        self.assertEqual(self.billing.redrive()["count"], 1)
+        self.assertEqual(self.billing.seek(revision)["leased"], 0)
+
+    def test_a_worker_retries_and_acknowledges(self):
+        self.prepare(6)
+        seen = []
+
+        def handle(delivery):
+            seen.append((delivery.value["total"], delivery.attempt))
+            if len(seen) == 7:
+                self.stop.set()
+            if (delivery.value["total"], delivery.attempt) == (1, 1):
+                raise KeyError("not yet")
+            if delivery.value["total"] == 2:
+                self.main.call("bill", {"receipt": delivery.receipt, "id": delivery.value["id"]})
+                return lockstep.ACKNOWLEDGED
+
+        options = {"concurrency": 2, "batch": 3, "backoff": lambda _: 0}
+        self.start(self.billing.work, self.function(handle), **options).result(PATIENCE)
+        self.assertCountEqual(seen, [(n, 1) for n in range(6)] + [(1, 2)])
+        self.assertEqual([type(error) for error in self.errors], [KeyError])
+        self.assertEqual(self.counts("acknowledged", "waiting", "leased"), (6, 0, 0))
+
+    def test_an_ordered_consumer_keeps_its_order_after_a_failure(self):
+        self.prepare(3, mode="ordered")
+        seen = []
+
+        def handle(delivery):
+            seen.append(delivery.value["total"])
+            if seen == [0, 1]:
+                raise KeyError("not yet")
+            if seen[-1] == 2:
+                self.stop.set()
+
+        options = {"batch": 3, "backoff": lambda _: 0}
+        self.start(self.billing.work, self.function(handle), **options).result(PATIENCE)
+        self.assertEqual(seen, [0, 1, 1, 2])
+
+    def test_a_lease_is_renewed_until_it_is_lost(self):
+        self.prepare(1, lease=1)
+        rival, told = [], threading.Event()
+
+        def handle(delivery):
+            self.stop.set()
+            rival.extend(self.billing.receive(wait=1.3))
+            rival.append(delivery.cancelled.is_set())
+            self.billing.seek("end")
+            if delivery.cancelled.wait(PATIENCE):
+                told.set()
+                raise InterruptedError
+
+        self.start(self.billing.work, self.function(handle)).result(PATIENCE)
+        self.assertTrue(told.wait(PATIENCE))
+        self.assertEqual(rival, [False])
+        self.assertEqual([type(error) for error in self.errors], [lockstep.LeaseLost])
+
+    def test_after_the_grace_messages_are_given_back(self):
+        self.prepare(3, attempts=1, dead_letters="dead")
+
+        def handle(delivery):
+            self.stop.set()
+            delivery.cancelled.wait(PATIENCE)
+            raise InterruptedError
+
+        self.start(self.billing.work, self.function(handle), batch=3, grace=0.01).result(PATIENCE)
+        self.assertEqual(self.counts("dead", "waiting", "leased"), (1, 2, 0))
+
+    def test_a_worker_ends_if_repeating_cannot_help(self):
+        self.prepare(0)
+        work = self.orders.consumer("nobody").work
+        error = self.failure(lockstep.Problem, work, self.function(print))
+        self.assertEqual(error.code, "unknown_consumer")
+
+
+class AsyncTopics(Async, Topics):
+    def test_a_cancelled_worker_finishes_its_message(self):
+        self.prepare(2)
+
+        async def scenario():
+            async def handle(delivery):
+                if delivery.value["total"] == 0:
+                    worker.cancel()
+                await self.billing.target.info()
+
+            worker = asyncio.create_task(self.billing.target.work(handle, batch=2))
+            await asyncio.wait([worker])
+            return worker.cancelled()
+
+        self.assertTrue(on_loop(scenario()))
+        self.assertEqual(self.counts("acknowledged", "leased"), (2, 0))
+
+
+class Tasks(Background):
+    def setUp(self):
+        super().setUp()
+        self.task = self.cluster.task(type(self).__name__.lower())
+        self.task.put({"group": "other", "payload": {"n": 1}})
+        self.node = eventually(lambda: self.task.wait(0).get("holder"))
+
+    def test_a_holder_is_cancelled_and_fenced(self):
+        other, assignments = self.cluster.group("other"), []
+
+        def work(held):
+            assignments.append(held)
+            held.cancelled.wait(PATIENCE)
+
+        holding = self.start(self.task.hold, self.node, self.function(work), lease=PATIENCE)
+        first = eventually(lambda: assignments)[0]
+        self.assertEqual(first.payload, {"n": 1})
+        self.assertTrue(other.transact({"steps": [first.expect()]}).committed)
+        self.task.release(first.epoch)
+        self.assertTrue(first.cancelled.wait(PATIENCE))
+        error = self.failure(lockstep.Aborted, other.transact, {"steps": [first.expect()]})
+        self.assertEqual(error.code, "fenced")
+        second = eventually(lambda: assignments[1:])[0]
+        self.stop.set()
+        holding.result(PATIENCE)
+        self.assertTrue(second.epoch > first.epoch and second.cancelled.is_set())
+        self.task.delete(if_version=self.task.info()["version"])
+        self.assertNotIn(self.task.name, [task["task"] for task in self.cluster.tasks()])
+
+    def test_work_that_fails_releases_the_task(self):
+        self.addCleanup(self.task.delete)
+
+        def work(held):
+            raise KeyError(held.epoch)
+
+        holding = self.start(self.task.hold, self.node, self.function(work), lease=PATIENCE)
+        epoch = self.failure(KeyError, holding.result, PATIENCE).args[0]
+        self.assertGreater(self.task.wait(epoch)["epoch"], epoch)
+
+
+class AsyncTasks(Async, Tasks):
+    pass
