@@ -35,8 +35,10 @@ export async function* follow<T>(cluster: Cluster, source: Resumable<T>, options
     } catch (error) {
       if (signal?.aborted) throw cancelled(signal);
       // After unauthenticated, the next request renews the token or is refused for good.
-      if (error instanceof LockstepError && !error.retryable && error.code !== "unauthenticated") throw error;
+      const expired = error instanceof LockstepError && error.code === "unauthenticated";
+      if (error instanceof LockstepError && !error.retryable && !expired) throw error;
       if (error instanceof CallbackError) throw error.cause;
+      if (expired) failingSince = undefined;
       failingSince ??= now();
       if (now() - failingSince > timeout) throw error instanceof LockstepError ? error : brokenOff(error, timeout);
       cluster.passOver(reply.server, error);

@@ -51,7 +51,7 @@ export default {
       return {};
     };
     const slow = shop.topic("slow");
-    await slow.consumer("c").put({ mode: "shared", lease: 2000, from: "start" });
+    await slow.consumer("c").put({ mode: "shared", lease: 2000, attempts: 1, deadLetters: "dead", from: "start" });
     await slow.append([{ value: "hangs" }, { value: "waits" }]);
     const stop = new AbortController();
     let lost;
@@ -69,7 +69,12 @@ export default {
       .work(handle, { signal: stop.signal, batch: 2, grace: 50, onError: assert.ifError });
     assert.equal(lost, false);
     const { messages } = await slow.consumer("c").receive({ max: 2 });
-    assert.deepEqual(messages.map(({ value, attempt }) => `${value} ${attempt}`).sort(), ["hangs 2", "waits 1"]);
+    // The interrupted message has used up its only attempt, and the one that never began has not.
+    assert.deepEqual(
+      messages.map(({ value }) => value),
+      ["waits"],
+    );
+    assert.equal((await slow.consumer("c").info()).last_error, "the worker stopped");
   },
 
   async "a task's earlier holder is fenced"(_, { shop, client }) {
