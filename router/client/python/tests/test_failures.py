@@ -30,7 +30,7 @@ def sending(*lines, seen=None, complete=False):
     def script(exchange):
         if seen is not None:
             seen.append(parse_qs(urlsplit(exchange.path).query))
-        exchange.begin(200, {"Transfer-Encoding": "chunked", "Lockstep-Revision": 3})
+        exchange.begin()
         for line in lines:
             exchange.line(line)
         if complete:
@@ -101,15 +101,20 @@ class Failures(Blocking, unittest.TestCase):
 
     def test_the_feed_continues_after_its_last_line(self):
         seen, gone = [], problem("compacted", 410, retryable=False)
+
+        def first(exchange):
+            lines = [{"revision": 3}] if "follow=false" in exchange.path else []
+            sending(*lines, seen=seen)(exchange)
+
         group = self.group(
-            sending(seen=seen),
+            first,
             sending({"revision": 4, "id": "a", "time": TIME}, {"revision": 6}, seen=seen),
             sending({"revision": 7, "id": "b", "time": TIME}, gone, seen=seen),
         )
         feed = group.changes()
         self.assertEqual([next(feed).id, next(feed).id], ["a", "b"])
         self.assertEqual(self.failure(lockstep.Problem, next, feed).code, "compacted")
-        self.assertEqual([query.get("from") for query in seen], [None, ["3"], ["6"]])
+        self.assertEqual([query.get("from") for query in seen], [None, ["3"], ["3"], ["6"]])
 
     def test_a_topic_continues_after_its_last_offset(self):
         def message(offset):

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
 import cluster
-from support import PATIENCE, Async, Blocking, on_loop
+from support import PATIENCE, Async, Blocking, eventually, on_loop
 
 import lockstep
 from lockstep import Aborted, Problem, Read, new_id
@@ -88,7 +88,7 @@ class Live(Blocking, unittest.TestCase):
         query = {"steps": [{"scan": scan}], "return": "all.map(a, a.id)"}
         pages = [page.result for page in self.main.query_pages(query, page_size=2)]
         self.assertEqual(pages, [keys[:2], keys[2:4], keys[4:]])
-        scan["limit"] = 1
+        scan["limit"] = 2
         result = self.main.query(query, explain=True)
         self.assertEqual(
             (result.truncated, result.explain["steps"][0]["kind"]), (["steps[0]"], "scan")
@@ -175,6 +175,14 @@ class Live(Blocking, unittest.TestCase):
         feed.close()
         error = self.failure(Problem, next, self.main.changes(after=10**9))
         self.assertEqual(error.code, "unknown_revision")
+
+    def test_changes_from_now(self):
+        feed = self.main.changes(tables=["accounts"])
+        with ThreadPoolExecutor(1) as pool:
+            first = pool.submit(next, feed)
+            eventually(lambda: self.add(1) and first.done())
+        feed.close()
+        self.assertEqual(first.result().changes[0].op, "update")
 
     def test_compression(self):
         client = self.client(cluster.servers(), compression="gzip")

@@ -1,6 +1,9 @@
 """Topics, workers and tasks, against a real cluster."""
 
 import asyncio
+import signal
+import subprocess
+import sys
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -162,6 +165,29 @@ class AsyncTopics(Async, Topics):
 
         self.assertTrue(on_loop(scenario()))
         self.assertEqual(self.counts("acknowledged", "leased"), (2, 0))
+
+
+class Interrupt(unittest.TestCase):
+    PROGRAM = """
+import signal, sys, lockstep
+signal.signal(signal.SIGINT, signal.default_int_handler)
+topic = lockstep.Client(sys.argv[1]).group("other").topic("dead")
+topic.append(1)
+consumer = topic.consumer("interrupted")
+consumer.put()
+try:
+    consumer.work(lambda _: input("handling\\n"))
+except KeyboardInterrupt:
+    print("acknowledged", consumer.info()["acknowledged"])
+"""
+
+    def test_ctrl_c_lets_a_worker_finish_its_message(self):
+        command = [sys.executable, "-c", self.PROGRAM, cluster.servers()[0]]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+        with subprocess.Popen(command, **pipes) as program:
+            self.assertEqual(program.stdout.readline(), "handling\n")
+            program.send_signal(signal.SIGINT)
+            self.assertEqual(program.communicate("\n", PATIENCE)[0], "acknowledged 1\n")
 
 
 class Tasks(Background):

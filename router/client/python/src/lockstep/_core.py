@@ -148,7 +148,7 @@ class Core:
             tries.attempts += 1
             now = time.monotonic()
             # A statement may compute for a long time before its first row.
-            limit = deadline if request.long else now + self.patience.call
+            limit = deadline if request.long else self.deadline(None, request.wait)
             extra = {} if deadline is None else _timeout_header(server_time(deadline - now))
             try:
                 connection = await self._exchange(self.routes[n], request, extra, limit)

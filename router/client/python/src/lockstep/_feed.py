@@ -14,8 +14,8 @@ from ._errors import Broken, Problem, problem_from
 from ._retry import FIRST_PAUSE, LONGEST_PAUSE, NDJSON, Request, jitter
 from ._values import Shape, parse_timestamp
 
-# Nodes send a heartbeat at least every ten seconds.
-_SILENCE = 30.0
+_HEARTBEAT = 10.0  # a quiet feed may send nothing for this long, not even the head of its answer
+_SILENCE = 3 * _HEARTBEAT
 
 
 @dataclass(frozen=True)
@@ -71,9 +71,6 @@ class Position(Protocol):
 
     query: dict[str, Any]
 
-    def begin(self, headers: Mapping[str, str]) -> None:
-        """Note where the server begins, so that a failure before the first line skips nothing."""
-
     def advance(self, line: Document) -> bool:
         """Move past a line. Return false if the feed is complete with it."""
 
@@ -88,10 +85,6 @@ class ChangesPosition:
         self.query = query
         self._on_shown = on_shown
         self._shown: tuple[list[str], bool] | None = None
-
-    def begin(self, headers: Mapping[str, str]) -> None:
-        if self.query["from"] is None:
-            self.query["from"] = headers.get("lockstep-revision")
 
     def advance(self, line: Document) -> bool:
         if self._on_shown and "tables" in line:
@@ -110,9 +103,6 @@ class TopicPosition:
     def __init__(self, query: dict[str, Any]) -> None:
         self.query = query
 
-    def begin(self, headers: Mapping[str, str]) -> None:
-        """Do nothing, because the query always says where to begin."""
-
     def advance(self, line: Document) -> bool:
         if line.get("id"):
             self.query |= {"from": None, "offset": line["offset"] + 1}
@@ -126,10 +116,9 @@ async def follow_feed(core: Core, path: str, position: Position) -> AsyncGenerat
     """Yield each line that has an id, once. The others are heartbeats."""
     pause, progress = FIRST_PAUSE, time.monotonic()
     while True:
-        request = Request("GET", path, position.query, headers={"Accept": NDJSON})
+        request = Request("GET", path, position.query, headers={"Accept": NDJSON}, wait=_HEARTBEAT)
         connection = await core.open(request, None)
         route = connection.route
-        position.begin(connection.headers)
         try:
             while data := await connection.read_line(time.monotonic() + _SILENCE):
                 line = parse_object(route, data)

@@ -314,12 +314,16 @@ class AsyncGroup:
         Without `after`, the feed begins with the iteration. `shapes` decodes rows by their table.
         `on_shown` learns which tables an unfiltered feed includes, and whether it has messages.
         """
-        query = {"from": after, "follow": follow, "where": where}
+        query: dict[str, Any] = {"from": after, "where": where}
         query |= {"tables": names("tables", tables), "topics": names("topics", topics)}
-        feed = follow_feed(self._core, self._path("changes"), ChangesPosition(query, on_shown))
-        async with aclosing(feed):
-            async for line in feed:
-                yield event_of(line, shapes or {})
+        position = ChangesPosition(query, on_shown)
+        # A feed that doesn't follow names its revision at once. Without that, a failover before
+        # the first line would move the beginning.
+        for following in [False, True] if follow and after is None else [follow]:
+            position.query["follow"] = following
+            async with aclosing(follow_feed(self._core, self._path("changes"), position)) as feed:
+                async for line in feed:
+                    yield event_of(line, shapes or {})
 
     def topic(self, name: str, *, shape: Shape | None = None) -> AsyncTopic[Any]:
         """Refer to a topic. `shape` decodes the values of its messages."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 import time
+from asyncio import CancelledError
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -86,7 +87,7 @@ class Worker:
         finally:
             await self._stop(lanes, seconds(grace))
         for lane in lanes:
-            if isinstance(lane.error, Exception | SystemExit):
+            if lane.error and not isinstance(lane.error, CancelledError):
                 raise lane.error
 
     async def _stop(self, lanes: list[Job[None]], grace: float) -> None:
