@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/router/client"
 	"lockstep/txlog/testkit/wait"
@@ -37,6 +38,7 @@ func goManualBlock(t *testing.T, language string) string {
 func TestAGoProgramOutsideTheRepository(t *testing.T) {
 	c := startCluster(t, clusterOptions{})
 	c.requireTokens(t)
+	c.Token = c.createToken(t, "hello", "writer@bank")
 	dir := filepath.Join(t.TempDir(), "hello")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -117,5 +119,26 @@ func TestTheGoClientCompresses(t *testing.T) {
 			}
 			due = line.Outcome.Revision
 		}
+	}
+}
+
+func TestTheGoClientIssuesSessions(t *testing.T) {
+	c := startCluster(t, clusterOptions{})
+	c.requireTokens(t)
+	session, err := c.client(t).Session(t.Context(), client.SessionOptions{Role: "reader", Expires: time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if left := time.Until(session.Expires); session.Caller != "admin" || session.Role != "reader" || left < 30*time.Minute || left > time.Hour+time.Second {
+		t.Errorf("the session of %q has the role %q for %v", session.Caller, session.Role, left)
+	}
+	c.Token = session.Token
+	reader := c.client(t)
+	if _, err := reader.Rows(t.Context(), c.Group, "accounts", client.PageOptions{}); err != nil {
+		t.Errorf("a read: %v", err)
+	}
+	open := []byte(`{"procedure":"open","params":{"id":"ann","owner":"Ann","balance":1}}`)
+	if _, err := reader.Transact(t.Context(), c.Group, open, ""); !client.HasCode(err, "forbidden") {
+		t.Errorf("a write: %v", err)
 	}
 }
