@@ -45,9 +45,19 @@ func (mem *Membership) ReconcileVoters(ctx context.Context, sys *replica.Replica
 		return nil
 	case plan.Demote:
 		mem.Self.Log.Info("a node loses its vote in the system group to another node", "peer", at)
-		return mem.Catalog.Apply(ctx, sys, catalog.Call("replace_system", map[string]any{"id": txlog.NodeID(step.Node).String(), "replica": step.Replica}))
+		// A node stops its replica as soon as it has a new id. If that replica were still a member,
+		// it would count towards the majority and never vote again.
+		if err := mem.alter(ctx, sys, func() error { return sys.Log.Remove(ctx, step.Replica) }); err != nil {
+			return fmt.Errorf("take the vote from node %s: %w", at, err)
+		}
+		return mem.renumber(ctx, sys, txlog.NodeID(step.Node), step.Replica)
 	}
 	return mem.addFollowers(ctx, sys, cat, &members)
+}
+
+// renumber gives a node a new replica id in the system group, in place of one that was removed.
+func (mem *Membership) renumber(ctx context.Context, sys *replica.Replica, node txlog.NodeID, removed uint64) error {
+	return mem.Catalog.Apply(ctx, sys, catalog.Call("replace_system", map[string]any{"id": node.String(), "replica": removed}))
 }
 
 // hasPendingWork reports whether a node is joining, waiting for a vote, draining or leaving.
@@ -68,7 +78,7 @@ func (mem *Membership) addFollowers(ctx context.Context, sys *replica.Replica, c
 			continue
 		}
 		if slices.Contains(members.Removed, row.Replica) {
-			return mem.Catalog.Apply(ctx, sys, catalog.Call("replace_system", map[string]any{"id": row.ID.String(), "replica": row.Replica}))
+			return mem.renumber(ctx, sys, row.ID, row.Replica)
 		}
 		if err := sys.Log.AddNonVoting(ctx, row.Replica, row.ID); err != nil {
 			return fmt.Errorf("add node %s to the system group: %w", row.Name, err)

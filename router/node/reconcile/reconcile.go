@@ -51,9 +51,10 @@ func (rc *Reconciler) reconcile(ctx context.Context, sys *replica.Replica) error
 		// could form a majority of the old catalog.
 		rc.Catalog.Refresh()
 		rc.Monitor.AskAll(rc.Catalog.Current(), func(txlog.NodeID) bool { return true })
-		if err := rc.rejoinSystem(ctx); err != nil {
-			return err
-		}
+	}
+	// This comes before reading the catalog, because a replica that was removed may be closed.
+	if err := rc.rejoinSystem(ctx); err != nil {
+		return err
 	}
 	if knows, err := rc.knowsCatalog(ctx); err != nil || !knows {
 		return err
