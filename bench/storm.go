@@ -98,7 +98,8 @@ type storm struct {
 
 	mu       sync.Mutex
 	result   *Storm
-	suspects []*Node // nodes that may have ended by themselves
+	suspects []*Node       // nodes that may have ended by themselves
+	struck   map[*Node]int // the number of strokes in progress at each node
 }
 
 // RunStorm starts a cluster, injects waves of faults, and checks that the cluster recovers and that
@@ -274,18 +275,8 @@ func (s *storm) makeWaves(ctx context.Context) error {
 // wave makes strokes that overlap, ends them, and waits until transactions commit.
 func (s *storm) wave(ctx context.Context, strokes []Stroke) error {
 	began := time.Now()
-	s.suspects = nil
-	g, within := errgroup.WithContext(ctx)
-	for _, k := range strokes {
-		g.Go(func() error {
-			rest(within, k.After)
-			if err := s.stroke(within, k); err != nil {
-				return fmt.Errorf("%s: %w", k, err)
-			}
-			return nil
-		})
-	}
-	if err := g.Wait(); err != nil {
+	s.suspects, s.struck = nil, map[*Node]int{}
+	if err := beside(ctx, s.tendSuspects, func(ctx context.Context) error { return s.overlap(ctx, strokes) }); err != nil {
 		return err
 	}
 	for _, n := range s.suspects {
@@ -301,6 +292,23 @@ func (s *storm) wave(ctx context.Context, strokes []Stroke) error {
 	}
 	s.course.note(report.Event{What: strings.Join(names, ", "), Fault: true}, began, time.Now())
 	return err
+}
+
+// overlap makes each stroke at its time, and waits until all have ended.
+func (s *storm) overlap(ctx context.Context, strokes []Stroke) error {
+	g, ctx := errgroup.WithContext(ctx)
+	for _, k := range strokes {
+		g.Go(func() error {
+			rest(ctx, k.After)
+			s.strike(k, 1)
+			defer s.strike(k, -1)
+			if err := s.stroke(ctx, k); err != nil {
+				return fmt.Errorf("%s: %w", k, err)
+			}
+			return nil
+		})
+	}
+	return g.Wait()
 }
 
 // leftOut is the prefix of the message about a stroke that isn't supported here.
@@ -346,20 +354,6 @@ func (s *storm) startAll(nodes []*Node) error {
 		}
 	}
 	return nil
-}
-
-// again restarts a node that has ended by itself. It may do so once more before the wave ends.
-func (s *storm) again(n *Node) error {
-	err := s.cluster.Start(n)
-	n.mayEnd(true)
-	return err
-}
-
-// suspect makes the end of the wave restart the node if it has ended by itself.
-func (s *storm) suspect(n *Node) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.suspects = append(s.suspects, n)
 }
 
 func (s *storm) damaged(what, how string) {
