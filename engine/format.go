@@ -20,6 +20,7 @@ import (
 //	   start with version 4 of the language
 //	4  topics. New groups start with version 5 of the language
 //	5  timers. New groups start with version 6 of the language
+//	6  sessions: see access.Session
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
@@ -35,13 +36,15 @@ const (
 	FormatServices = 4
 	// FormatTimers is the first format with schedules, delayed calls and expiring rows.
 	FormatTimers = 5
+	// FormatSessions is the first format whose transactions can come from a session.
+	FormatSessions = 6
 	// NewestFormat is the newest format that this program supports.
-	NewestFormat = 5
+	NewestFormat = 6
 )
 
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
-var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion}
+var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion, 6: lang.TimersVersion}
 
 func knownFormat(f uint32) error {
 	if f > NewestFormat {

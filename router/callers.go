@@ -27,6 +27,8 @@ type Callers interface {
 	RequireCallers(ctx context.Context, required bool, by *callers.Token) (CallersResult, error)
 	// AddCaller creates a token, or registers a certificate name.
 	AddCaller(ctx context.Context, spec CallerSpec) (NewCaller, error)
+	// IssueSession returns a short-lived token with at most the rights of by.
+	IssueSession(ctx context.Context, by *callers.Token, spec SessionSpec) (Session, error)
 	// LimitCaller changes the limits of the tokens with this name or id.
 	LimitCaller(ctx context.Context, name string, change LimitsChange) (CallersResult, error)
 	// RevokeCaller revokes the tokens with this name or id.
@@ -85,7 +87,15 @@ func (s *Server) identify(rq *request) *Problem {
 		return nil
 	}
 	var err error
-	rq.caller, err = s.authenticate(credentialsOf(rq), rq.directory)
+	c := credentialsOf(rq)
+	rq.caller, err = s.authenticate(c, rq.directory)
+	if errors.Is(err, callers.ErrSessionKey) && rq.directory.On { // another node may have added the key just now
+		if err := s.syncCatalog(rq); err != nil {
+			return problemOf(err)
+		}
+		rq.directory = s.cfg.Callers.Directory()
+		rq.caller, err = s.authenticate(c, rq.directory)
+	}
 	if err == nil || !rq.directory.On {
 		return nil
 	}
@@ -95,6 +105,7 @@ func (s *Server) identify(rq *request) *Problem {
 // credentials identify a caller. They don't alias the request.
 type credentials struct {
 	authorization string // the header
+	inAddress     string // the parameter access_token
 	certificate   string // name in the client certificate, valid until ends
 	ends          time.Time
 	caller        *access.Who // set if another node authenticated the caller
@@ -110,6 +121,11 @@ func credentialsOf(rq *request) (c credentials) {
 	}
 	if c.authorization = string(h.Peek(fasthttp.HeaderAuthorization)); c.authorization != "" {
 		return c
+	}
+	if rq.route == routeChanges {
+		if c.inAddress = string(rq.ctx.QueryArgs().Peek(paramAccessToken)); c.inAddress != "" {
+			return c
+		}
 	}
 	if tls := rq.ctx.TLSConnectionState(); tls != nil && len(tls.VerifiedChains) > 0 {
 		if subject := tls.PeerCertificates[0].Subject; !slices.Contains(subject.OrganizationalUnit, nodeUnit) {
@@ -133,6 +149,11 @@ func (s *Server) authenticate(c credentials, d *callers.Directory) (*callers.Tok
 			return nil, errors.New("the Authorization header must use the Bearer scheme")
 		}
 		return s.cfg.Callers.Identify(strings.TrimSpace(token))
+	case c.inAddress != "":
+		if !callers.IsSession(c.inAddress) {
+			return nil, errors.New("only a session token (POST /v1/auth/session) may be in the address, because proxies log addresses")
+		}
+		return s.cfg.Callers.Identify(c.inAddress)
 	case c.certificate != "":
 		now := s.cfg.Now()
 		if now.After(c.ends) {
@@ -167,7 +188,7 @@ func needs(r route, m methods) callers.Right {
 		return needsCaller
 	}
 	switch r {
-	case routeTransactions, routeTransaction, routeProcedure, routeCommit, routeAbort, routeQuery, routeSQL, routeRows, routeImports, routeChanges:
+	case routeTransactions, routeTransaction, routeProcedure, routeCommit, routeAbort, routeQuery, routeSQL, routeRows, routeImports, routeChanges, routeSession:
 		return needsCaller
 	case routeTaskRelease:
 		return callers.Work

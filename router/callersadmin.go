@@ -101,6 +101,8 @@ func (s *Server) serveCallers(rq *request) *Problem {
 	switch rq.route {
 	case routeAuth:
 		return s.authentication(ctx, rq, method)
+	case routeSession:
+		return s.issueSession(ctx, rq)
 	case routeCallers:
 		if method == get {
 			return s.listCallers(rq)
@@ -244,6 +246,8 @@ func locateCallers(path []byte) target {
 	switch rest {
 	case "auth":
 		return target{route: routeAuth}
+	case "auth/session":
+		return target{route: routeSession}
 	case "auth/tokens":
 		return target{route: routeCallers}
 	case "audit":

@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"lockstep/engine/access"
-
 	"github.com/valyala/fasthttp"
 )
 
@@ -53,9 +51,7 @@ func changesOptions(rq *request) (o ChangesOptions, p *Problem) {
 	o.Events = !bytes.Contains(h.Peek(fasthttp.HeaderAccept), typeLines)
 	o.Where = string(args.Peek("where"))
 	o.Tables, o.Topics = names(args.Peek("tables")), names(args.Peek("topics"))
-	if rq.caller != nil {
-		o.Who = access.Who{Name: rq.caller.Name, Token: rq.caller.ID}
-	}
+	o.Who = rq.caller.Who()
 	field, from := "Last-Event-ID", string(h.Peek("Last-Event-ID"))
 	if from == "" {
 		field, from = "from", string(args.Peek("from"))

@@ -111,7 +111,8 @@ func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, nam
 	h.Del(fasthttp.HeaderAuthorization) // the caller is authenticated; don't spread the secret
 	h.Del(fasthttp.HeaderCookie)
 	if h.Del(headerCaller); rq.caller != nil {
-		h.Set(headerCaller, rq.caller.Name+" "+rq.caller.ID)
+		who := rq.caller.Who()
+		h.Set(headerCaller, who.Name+" "+who.Token)
 	}
 	rq.guard(h)
 	for _, hop := range [...]string{"Connection", "Expect", "Transfer-Encoding", "Keep-Alive", "Te", "Trailer", "Upgrade", headerSpareIDs} {

@@ -62,6 +62,7 @@ const (
 	routeToken
 	routeFormat
 	routeAuth
+	routeSession
 	routeCallers
 	routeCaller
 	routeRoles
@@ -173,6 +174,7 @@ var routeTable = [routeCount]routeSpec{
 	routeToken:        {"token", del},
 	routeFormat:       {"format", get | put},
 	routeAuth:         {"auth", get | put},
+	routeSession:      {"auth_session", post},
 	routeCallers:      {"auth_tokens", get | post},
 	routeCaller:       {"auth_token", put | del},
 	routeRoles:        {"roles", get},

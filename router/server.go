@@ -302,7 +302,7 @@ func (s *Server) serveRoute(rq *request) *Problem {
 		return s.tokens(rq)
 	case routeFormat:
 		return s.format(rq)
-	case routeAuth, routeCallers, routeCaller, routeRoles, routeRole:
+	case routeAuth, routeSession, routeCallers, routeCaller, routeRoles, routeRole:
 		return s.serveCallers(rq)
 	case routeAudit:
 		return s.audit(rq)

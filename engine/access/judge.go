@@ -58,9 +58,13 @@ func (j *Judge) On() bool { return j.table.On }
 func (j *Judge) Find(who Who) (Caller, bool) { return j.table.find(who) }
 
 func (t *Table) find(who Who) (Caller, bool) {
-	i, ok := slices.BinarySearchFunc(t.Callers, who.Token, func(c Caller, id string) int { return strings.Compare(c.ID, id) })
+	id, session := SplitTokenID(who.Token)
+	i, ok := slices.BinarySearchFunc(t.Callers, id, func(c Caller, id string) int { return strings.Compare(c.ID, id) })
 	if !ok || t.Callers[i].Name != who.Name {
 		return Caller{}, false
+	}
+	if session.ExpiresMillis != 0 {
+		return session.restrict(t.Callers[i])
 	}
 	return t.Callers[i], true
 }

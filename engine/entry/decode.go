@@ -357,7 +357,7 @@ func (r *Reader) item(it *Item) {
 		r.fail("flags")
 	}
 	if flags&flagCalled != 0 {
-		it.ID.Caller, it.Token = r.text(MaxCallerBytes, "caller"), r.text(MaxCallerBytes, "token")
+		it.ID.Caller, it.Token = r.text(MaxCallerBytes, "caller"), r.text(MaxTokenBytes, "token")
 		if r.bad == nil && it.ID.Caller == "" {
 			r.fail("caller")
 		}

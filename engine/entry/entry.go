@@ -50,8 +50,10 @@ const (
 	// for retries.
 	MaxKeyRetentionMillis = 31 * 24 * 60 * 60 * 1000
 	MinKeyRetentionMillis = 60 * 1000
-	// MaxCallerBytes limits the names of callers and the ids of tokens.
+	// MaxCallerBytes limits the names of callers.
 	MaxCallerBytes = 64
+	// MaxTokenBytes limits the ids of tokens. That of a session includes the name of a role.
+	MaxTokenBytes = 128
 	// MaxAccessBytes limits the access table.
 	MaxAccessBytes = 1 << 20
 	// MaxIncarnations limits their number, because each skips a million revisions.

@@ -14,6 +14,8 @@ type Directory struct {
 	Tokens []Token // by name, then id
 	Roles  []Role  // user-defined, by name
 
+	SessionKeys SessionKeys
+
 	byID map[string]*Token
 }
 
@@ -54,7 +56,7 @@ func (d *Directory) Role(name string) (Role, bool) {
 // Table returns a group's access table: the callers with roles in it, and those roles' documents.
 func (d *Directory) Table(group string) access.Table {
 	t := access.Table{On: d.On}
-	used := map[string]string{}
+	used := map[string]bool{}
 	for i := range d.Tokens {
 		token := &d.Tokens[i]
 		c := access.Caller{ID: token.ID, Name: token.Name, ExpiresMillis: token.Expires}
@@ -66,7 +68,7 @@ func (d *Directory) Table(group string) access.Table {
 				if !access.Covers(r.Group, group) {
 					continue
 				}
-				used[r.Name] = r.Document
+				used[r.Name] = true
 			}
 			c.Roles = append(c.Roles, g.Role)
 		}
@@ -75,12 +77,28 @@ func (d *Directory) Table(group string) access.Table {
 		}
 	}
 	slices.SortFunc(t.Callers, func(a, b access.Caller) int { return strings.Compare(a.ID, b.ID) })
-	for _, r := range d.Roles {
-		if doc, ok := used[r.Name]; ok {
-			t.Roles = append(t.Roles, doc)
-		}
+	t.Roles = d.documents(func(r Role) bool { return used[r.Name] })
+	if len(d.SessionKeys) == 0 {
+		return t
+	}
+	// A writer's session may have a role that no token has. Such roles are left out only if they
+	// don't fit, because a table that is too large would hold up revocations.
+	all := t
+	all.Roles = d.documents(func(r Role) bool { return access.Covers(r.Group, group) })
+	if len(all.Roles) > len(t.Roles) && len(all.Append(nil)) <= access.MaxTableBytes {
+		return all
 	}
 	return t
+}
+
+// documents returns the documents of the selected roles.
+func (d *Directory) documents(selected func(Role) bool) (list []string) {
+	for _, r := range d.Roles {
+		if selected(r) {
+			list = append(list, r.Document)
+		}
+	}
+	return list
 }
 
 // HasRole reports whether a token has a role for a group's data: a user-defined one, or a built-in

@@ -13,7 +13,8 @@
 // Each node counts a caller's [Usage] separately and compares it with the token's limits.
 //
 // A token is shown once, when it is created. The id inside it finds the stored hash, which is
-// compared in constant time.
+// compared in constant time. A session token is signed instead ([Signer]). It stands for a token
+// with fewer rights, for a short time.
 //
 // # What it never does
 //

@@ -50,6 +50,9 @@ type Token struct {
 	Expires int64 // Unix milliseconds; 0: never
 	Limits
 
+	// Session is set in a copy from InSession.
+	Session access.Session
+
 	// CustomMetrics is set by NewDirectory if a user-defined role has the name Metrics.
 	CustomMetrics bool
 }
@@ -57,12 +60,23 @@ type Token struct {
 // Expired reports whether the token has expired. Execution uses the log's time instead.
 func (t *Token) Expired(now time.Time) bool { return t.Expires != 0 && now.UnixMilli() >= t.Expires }
 
+// valid returns an error if the token has expired.
+func (t *Token) valid(now time.Time) error {
+	switch {
+	case !t.Expired(now):
+		return nil
+	case t.Expires == t.Session.ExpiresMillis:
+		return ErrSessionExpired
+	}
+	return ErrExpired
+}
+
 // Who returns the caller's identity for the log. A nil token is anonymous.
 func (t *Token) Who() access.Who {
 	if t == nil {
 		return access.Who{}
 	}
-	return access.Who{Name: t.Name, Token: t.ID}
+	return access.Who{Name: t.Name, Token: t.Session.TokenID(t.ID)}
 }
 
 const (
@@ -116,6 +130,9 @@ var (
 
 // Identify returns the caller that a secret belongs to.
 func (d *Directory) Identify(secret string, now time.Time) (*Token, error) {
+	if IsSession(secret) {
+		return d.identifySession(secret, now)
+	}
 	t := d.byID[IDOf(secret)]
 	if t == nil || t.Hash == "" || !Matches(secret, t.Hash) {
 		return nil, ErrUnknown
@@ -138,7 +155,7 @@ func (d *Directory) Certificate(name string, now time.Time) (*Token, error) {
 
 // Find finds a caller that another node has identified.
 func (d *Directory) Find(who access.Who) *Token {
-	if t := d.byID[who.Token]; t != nil && t.Name == who.Name {
+	if t := d.ByID(who.Token); t != nil && t.Name == who.Name {
 		return t
 	}
 	return nil
@@ -146,19 +163,25 @@ func (d *Directory) Find(who access.Who) *Token {
 
 // Knows returns an error if a caller that was identified earlier is no longer valid.
 func (d *Directory) Knows(who access.Who, now time.Time) error {
-	switch t := d.Find(who); {
+	t := d.Find(who)
+	switch {
 	case who.Name == "":
 		return ErrNobody
 	case t == nil:
 		return ErrUnknown
-	case t.Expired(now):
-		return ErrExpired
 	}
-	return nil
+	return t.valid(now)
 }
 
-// ByID finds a token by its id.
-func (d *Directory) ByID(id string) *Token { return d.byID[id] }
+// ByID finds a token by its id. If the id is that of a session, the token has only its rights.
+func (d *Directory) ByID(id string) *Token {
+	id, session := access.SplitTokenID(id)
+	t := d.byID[id]
+	if t == nil || session.ExpiresMillis == 0 {
+		return t
+	}
+	return t.InSession(session)
+}
 
 // Named returns the ids of the tokens with this name or id.
 func (d *Directory) Named(name string) (ids []string) {

@@ -16,3 +16,16 @@ const (
 	// maxRecording is how many administrative actions may wait to be recorded.
 	maxRecording = 256
 )
+
+const (
+	// defaultSession is the lifetime of a session if the request names none.
+	defaultSession = 10 * time.Minute
+	// maxSession is the longest lifetime. A session can't be revoked without its caller's token.
+	maxSession = 12 * time.Hour
+	// signingTime is how long a node signs with one key. The catalog keeps the key for keyRetention,
+	// which leaves hours for differences between clocks.
+	signingTime  = 24 * time.Hour
+	keyRetention = signingTime + 2*maxSession
+	// maxSessionKeys limits the keys in the catalog. Each start of a node can add one.
+	maxSessionKeys = 1000
+)

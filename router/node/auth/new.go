@@ -23,11 +23,14 @@ type Authority struct {
 	wasOn     atomic.Bool // the last known authentication setting
 	recovery  ownerToken
 	recording chan struct{} // one element for each action that waits for the audit log
+
+	signing chan struct{} // a lock for key that a request can give up waiting for
+	key     *signingKey
 }
 
 // New returns the node's Authority.
 func New(d Deps) (*Authority, error) {
-	au := &Authority{Deps: d, recording: make(chan struct{}, maxRecording)}
+	au := &Authority{Deps: d, recording: make(chan struct{}, maxRecording), signing: make(chan struct{}, 1)}
 	return au, au.start()
 }
 
@@ -46,6 +49,7 @@ type Deps struct {
 // Catalog is implemented by catalog.Store.
 type Catalog interface {
 	CatchUp(ctx context.Context) error
+	ClusterFormat() uint32
 	Current() *catalog.Catalog
 	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
 	View() (*partition.View, error)

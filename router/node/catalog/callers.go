@@ -15,10 +15,14 @@ type callerRows struct {
 	on        bool
 	tokens    []callers.Token
 	roles     []callers.Role
+	keys      callers.SessionKeys
 	directory *callers.Directory
 }
 
-func (r *callerRows) build() { r.directory = callers.NewDirectory(r.on, r.tokens, r.roles) }
+func (r *callerRows) build() {
+	r.directory = callers.NewDirectory(r.on, r.tokens, r.roles)
+	r.directory.SessionKeys = r.keys
+}
 
 // Directory returns the callers and roles at this revision.
 func (c *Catalog) Directory() *callers.Directory {
@@ -49,6 +53,14 @@ func (c *Catalog) addCaller(row value.Value) error {
 
 func (c *Catalog) addRole(row value.Value) error {
 	c.callers.roles = append(c.callers.roles, callers.Role{Name: Text(row, "name"), Document: Text(row, "document"), Version: uint64(Number(row, "version"))})
+	return nil
+}
+
+func (c *Catalog) addSessionKey(row value.Value) error {
+	if c.callers.keys == nil {
+		c.callers.keys = callers.SessionKeys{}
+	}
+	c.callers.keys[Text(row, "id")] = []byte(Text(row, "key"))
 	return nil
 }
 

@@ -127,6 +127,15 @@ tables:
       document: {type: string}  # canonical JSON
       version:  {type: int}     # the revision that wrote it
     key: [name]
+  # The public keys of session tokens. A node adds one when it begins to issue sessions.
+  session_keys:
+    columns:
+      id:      {type: string}
+      key:     {type: bytes}  # Ed25519
+      expires: {type: timestamp}
+    key: [id]
+    indexes:
+      by_expiry: {columns: [expires]}
   # The latest entries of the audit log.
   audit:
     columns:
@@ -526,6 +535,20 @@ procedures:
     params: {name: string}
     steps:
       - delete: {table: roles, key: ["params.name"]}
+  # Adds a key and deletes those that have expired. If there are too many, the oldest is deleted.
+  add_session_key:
+    params: {id: string, key: bytes, seconds: int, most: int}
+    steps:
+      - scan: {table: session_keys, index: by_expiry, limit: 1000, as: known}
+      - each:
+          in: "known"
+          as: k
+          do:
+            - if:
+                expr: "k.expires <= tx.now || size(known) >= params.most && k.id == known[0].id"
+                then:
+                  - delete: {table: session_keys, key: ["k.id"]}
+      - upsert: {table: session_keys, row: {id: "params.id", key: "params.key", expires: "tx.now + duration(string(params.seconds) + 's')"}}
   # Adds a request to the audit log and returns its number. keep is the number of entries
   # to retain.
   record_action:

@@ -32,7 +32,7 @@ func Read(p *partition.Partition) (*Catalog, error) {
 	}{
 		{"counters", c.addCounter}, {"nodes", c.addNode}, {"groups", c.addGroup}, {"partitions", c.addReplica},
 		{"removed_nodes", c.addRemoved}, {"tasks", c.addTask}, {"policies", c.addPolicy}, {"tokens", c.addToken},
-		{"recoveries", c.addRecovery}, {"callers", c.addCaller}, {"roles", c.addRole},
+		{"recoveries", c.addRecovery}, {"callers", c.addCaller}, {"roles", c.addRole}, {"session_keys", c.addSessionKey},
 	} {
 		if err := EachRow(v, t.table, t.add); err != nil {
 			return c, fmt.Errorf("read the catalog: %w", err)

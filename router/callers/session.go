@@ -1,0 +1,111 @@
+package callers
+
+import (
+	"crypto/ed25519"
+	"encoding/base64"
+	"errors"
+	"strings"
+	"time"
+
+	"lockstep/engine/access"
+)
+
+// A session token is signed, not stored:
+//
+//	lockstep_session_PAYLOAD.SIGNATURE     both in base64url
+//	PAYLOAD = KEY-ID " " Session.TokenID
+//
+// The node that issues it keeps the private key in memory. The catalog has only the public key, so
+// neither a disk nor a backup is enough to forge a session.
+const sessionPrefix = secretPrefix + "session_"
+
+// maxSessionBytes limits the work for a forged token. Real ones have at most 250 bytes.
+const maxSessionBytes = 512
+
+// ErrSessionKey means that a session token's key is not in the directory. The directory may be
+// behind the node that issued the token.
+var ErrSessionKey = errors.New("the session token is not one of this cluster's, or has expired")
+
+// ErrSessionExpired rejects a session token after its lifetime.
+var ErrSessionExpired = errors.New("the session has expired: ask for a new session token")
+
+// SessionKeys are the public keys of session tokens, by id.
+type SessionKeys map[string]ed25519.PublicKey
+
+// Signer issues session tokens.
+type Signer struct {
+	ID      string
+	Public  ed25519.PublicKey
+	private ed25519.PrivateKey
+}
+
+// NewSigner generates a key. Its tokens are valid once the directory has the public key.
+func NewSigner() *Signer {
+	public, private, _ := ed25519.GenerateKey(nil) // never fails: crypto/rand ends the process instead
+	return &Signer{ID: NewID(), Public: public, private: private}
+}
+
+// Sign returns the secret for a token from [Token.InSession].
+func (s *Signer) Sign(t *Token) string {
+	payload := []byte(s.ID + " " + t.Who().Token)
+	encode := base64.RawURLEncoding.EncodeToString
+	return sessionPrefix + encode(payload) + "." + encode(ed25519.Sign(s.private, payload))
+}
+
+// IsSession reports whether a secret has the form of a session token.
+func IsSession(secret string) bool { return strings.HasPrefix(secret, sessionPrefix) }
+
+// InSession returns a copy of the token with only the rights of a session. It shares the token's
+// limits. It has no grants if the token lacks the session's role.
+func (t *Token) InSession(s access.Session) *Token {
+	restricted := *t
+	restricted.Session, restricted.Expires = s, s.Expiry(t.Expires)
+	if s.Role == "" {
+		return &restricted
+	}
+	restricted.Grants = nil
+	for _, g := range t.Grants {
+		if t.includes(g.Role, s.Role) {
+			restricted.Grants = append(restricted.Grants, Grant{Role: s.Role, Group: g.Group})
+		}
+	}
+	return &restricted
+}
+
+// includes extends access.Includes by the role Metrics, which groups don't know.
+func (t *Token) includes(held, role string) bool {
+	if role == Metrics && !t.CustomMetrics {
+		return held == Metrics || rightOf(held) >= Operate
+	}
+	return access.Includes(held, role)
+}
+
+// identifySession checks a session token. Its rights come from the present rights of its caller.
+func (d *Directory) identifySession(secret string, now time.Time) (*Token, error) {
+	if len(secret) > maxSessionBytes {
+		return nil, ErrUnknown
+	}
+	decode := base64.RawURLEncoding.Strict().DecodeString
+	first, second, _ := strings.Cut(secret[len(sessionPrefix):], ".")
+	payload, badPayload := decode(first)
+	signature, badSignature := decode(second)
+	if badPayload != nil || badSignature != nil || len(signature) != ed25519.SignatureSize {
+		return nil, ErrUnknown
+	}
+	keyID, tokenID, _ := strings.Cut(string(payload), " ")
+	key := d.SessionKeys[keyID]
+	if len(key) != ed25519.PublicKeySize {
+		return nil, ErrSessionKey
+	}
+	if !ed25519.Verify(key, payload, signature) {
+		return nil, ErrUnknown
+	}
+	t := d.ByID(tokenID)
+	if t == nil {
+		return nil, ErrUnknown
+	}
+	if err := t.valid(now); err != nil {
+		return nil, err
+	}
+	return t, nil
+}

@@ -1,0 +1,91 @@
+package auth
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/router"
+	"lockstep/router/callers"
+	"lockstep/router/node/catalog"
+)
+
+// signingKey is this node's present key for session tokens.
+type signingKey struct {
+	*callers.Signer
+	made time.Time
+}
+
+// IssueSession returns a short-lived token with at most the rights of by.
+func (au *Authority) IssueSession(ctx context.Context, by *callers.Token, spec router.SessionSpec) (router.Session, error) {
+	now := au.Self.Clock.Now()
+	t, err := sessionOf(au.Directory(), by, spec, now)
+	if err != nil {
+		return router.Session{}, err
+	}
+	signer, err := au.signer(ctx, now)
+	if err != nil {
+		return router.Session{}, err
+	}
+	return router.Session{Token: signer.Sign(t), Caller: t.Name, Role: spec.Role, Expires: time.UnixMilli(t.Expires).UTC()}, nil
+}
+
+// sessionOf validates a request for a session and returns its rights.
+func sessionOf(d *callers.Directory, by *callers.Token, spec router.SessionSpec, now time.Time) (*callers.Token, error) {
+	switch {
+	case by.Session != access.Session{}:
+		return nil, &router.Problem{Code: "forbidden", Detail: "a session token can't issue sessions, or it would never expire: use the caller's own token"}
+	case d.ByID(by.ID) == nil:
+		return nil, &router.Problem{Code: "forbidden", Detail: "the recovery token can't issue sessions, because only its node knows it: use a token from lockstep token create"}
+	}
+	lifetime := defaultSession
+	if spec.Expires != "" {
+		var err error
+		if lifetime, err = time.ParseDuration(spec.Expires); err != nil || lifetime < time.Second || lifetime > maxSession {
+			return nil, invalidCaller("/expires", fmt.Sprintf("write a lifetime from 1s to %.0fh, such as 10m", maxSession.Hours()))
+		}
+	}
+	if _, custom := d.Role(spec.Role); spec.Role != "" && !custom && !slices.Contains(d.Builtins(), spec.Role) {
+		return nil, invalidCaller("/role", fmt.Sprintf("there is no role %q; write one of %s or of your own roles, without a group: a session has the groups of its caller",
+			spec.Role, strings.Join(d.Builtins(), ", ")))
+	}
+	t := by.InSession(access.Session{Role: spec.Role, ExpiresMillis: now.Add(lifetime).UnixMilli()})
+	if len(t.Grants) == 0 {
+		return nil, &router.Problem{Code: "forbidden", Detail: fmt.Sprintf(
+			"%s may not issue a session with the role %s: it needs that role itself, or one that includes it", by.Name, spec.Role)}
+	}
+	return t, nil
+}
+
+// signer returns a key that the catalog knows, and that it keeps for the longest session. It
+// publishes a new one if necessary.
+func (au *Authority) signer(ctx context.Context, now time.Time) (*callers.Signer, error) {
+	select {
+	case au.signing <- struct{}{}:
+		defer func() { <-au.signing }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if k := au.key; k != nil && now.Sub(k.made).Abs() < signingTime && au.Directory().SessionKeys[k.ID] != nil {
+		return k.Signer, nil
+	}
+	next := callers.NewSigner()
+	_, err := au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
+		if format := au.Catalog.ClusterFormat(); format < engine.FormatSessions || cat.Version < catalog.SessionsVersion {
+			return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf(
+				"sessions need format %[1]d, and the cluster has %d: upgrade all nodes, then run lockstep cluster format %[1]d", engine.FormatSessions, format)}
+		}
+		return catalog.Call("add_session_key", map[string]any{
+			"id": next.ID, "key": []byte(next.Public), "seconds": int64(keyRetention.Seconds()), "most": maxSessionKeys,
+		}), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	au.key = &signingKey{Signer: next, made: now}
+	return next, nil
+}
