@@ -1,6 +1,7 @@
 package typegen
 
 import (
+	"bytes"
 	_ "embed" // for the supporting code
 	"fmt"
 	"slices"
@@ -44,7 +45,11 @@ func (s *Schema) Python() []byte {
 		w.topicsClass(flavor)
 		w.groupClass(flavor)
 	}
-	return append(w.head(), w.Bytes()...)
+	body := w.Bytes()
+	if !bytes.HasPrefix(body, []byte("\n\nclass ")) {
+		body = body[1:] // isort wants two empty lines only before a class
+	}
+	return append(w.head(), body...)
 }
 
 type pyWriter struct {

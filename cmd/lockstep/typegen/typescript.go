@@ -70,7 +70,7 @@ func (w *tsWriter) object(o *object) {
 	for _, f := range o.fields {
 		w.line("    %s: %s,", tsProperty(f.name), w.shapeOf(f.of))
 	}
-	w.line("  },\n};\n")
+	w.line("  },\n} as const;\n") // otherwise the shape of a field named constructor would be any string
 }
 
 // members writes the properties and the constructor.
@@ -119,17 +119,14 @@ func (w *tsWriter) procedure(method string, p procedure) {
 	case p.params.needsValues():
 		declared, params = []string{"params: " + w.names.types[p.params]}, "params"
 	case len(p.params.fields) > 0:
-		declared, params = []string{"params?: " + w.names.types[p.params]}, "params"
+		declared, params = []string{"params?: " + w.names.types[p.params]}, "params ?? {}"
 	}
 	how, options, answer := "a transaction, once for each id", "WriteOptions", "Outcome"
 	send, arguments := "call", []string{quoted(p.name), params}
 	if p.readsOnly {
 		how, options, answer = "a query", "ReadOptions", "QueryResult"
-		document := "{ procedure: " + quoted(p.name)
-		if len(declared) > 0 {
-			document += ", params"
-		}
-		send, arguments = "query", []string{document + " }"}
+		member := strings.TrimSuffix("params: "+params, ": params")
+		send, arguments = "query", []string{fmt.Sprintf("{ procedure: %s, %s }", quoted(p.name), member)}
 	}
 	w.line("\n  /** Runs the procedure %s as %s. */", p.name, how)
 	w.list("  "+method+"(", append(declared, "options?: lockstep."+options),

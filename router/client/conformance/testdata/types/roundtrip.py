@@ -1,0 +1,108 @@
+"""Uses the code for awkward.yaml. mypy --strict fails if a line that ignores an error has none."""
+
+import asyncio
+import os
+import sys
+import threading
+from datetime import datetime, timedelta, timezone
+
+import lockstep
+from schema import AsyncTypedGroup, EventsValue, PutParams, ThingsRow, TypedGroup
+
+SERVERS, GROUP = os.environ["LOCKSTEP_SERVER"], sys.argv[1]
+BIG = 2**53 + 1
+MOMENT = datetime(2026, 1, 2, 3, 4, 5, 123456, timezone(timedelta(hours=1)))
+PARAMS: PutParams = {
+    "id": BIG,
+    "flag": True,
+    "count": 2**64 - 1,
+    "ratio": 0.1,
+    "class": "9007199254740993",
+    "bytes": b"\xfb\xff\0",
+    "from": MOMENT,
+    "span": timedelta(seconds=-1.5),
+    "extra": [BIG, "9007199254740993"],
+    "type": -BIG,
+}
+VALUE: EventsValue = {"id": BIG, "note": None, "in_1": [{"at": MOMENT, "from": timedelta(days=1)}]}
+MESSAGES = [VALUE, {"id": 1, "note": None, "in_1": None}]
+
+
+def equal(got: object, want: object) -> None:
+    assert got == want, f"got {got!r}, want {want!r}"
+
+
+async def wrong(g: TypedGroup, a: AsyncTypedGroup) -> str:
+    g.dynamic({"n": "1", "key": "k"})  # type: ignore[typeddict-item]
+    g.from_({"di": 1})  # type: ignore[arg-type]
+    g.tables.things.get({"id": "1"})  # type: ignore[typeddict-item]
+    g.topics.events.append(1)  # type: ignore[arg-type]
+    await a.dynamic({"n": 1})  # type: ignore[typeddict-item]
+    return g.class_().result  # type: ignore[return-value]
+
+
+def rows(g: TypedGroup) -> list[ThingsRow]:
+    put = g.put(PARAMS, id="first")
+    want = {**PARAMS, "revision": 7, "_revision": put.revision}
+    equal(put.result, want)
+    equal(g.put(PARAMS, id="first").revision, put.revision)
+    equal(g.tables.things.get({"id": BIG}), want)
+    equal(g.tables.things.get({"id": 2}), None)
+    row = g.tables.constructor.get(
+        {"v": PARAMS["count"], "w": True, "x": MOMENT, "y": PARAMS["bytes"], "z": PARAMS["class"]}
+    )
+    equal(row and row["x"], MOMENT)
+    equal(g.from_({"id": BIG}).result, want)
+    equal(g.from_().result, None)
+    small = g.put({**PARAMS, "id": 1, "class": "", "type": None}).result
+    equal(list(g.tables.things.rows(page_size=1)), [small, want])
+    return g.list_().result
+
+
+def results(g: TypedGroup) -> None:
+    equal(
+        g.import_({"lines": [{"id": BIG}], "grid": [[BIG], []]}).result,
+        {"lines": [{"id": BIG, "tags": None}], "grid": [[BIG], []], "self": None},
+    )
+    odd = g.odd_keys({"n": BIG}).result
+    equal([odd[""], odd['*/ """ `${x}`\n\\'], odd["größe\u2028😀"]["a"]], [BIG] * 3)
+    dynamic = g.dynamic({"n": BIG, "key": "k"}).result
+    equal([dynamic["by_text"], dynamic["gaps"]], [{"k": [BIG]}, [BIG, None]])
+    equal([g.tables_().result, g.class__().result, g.class_().result], [1, 2, 3])
+
+
+def topics(g: TypedGroup) -> None:
+    events = g.topics.events
+    events.consumer("all").put(start="start")
+    events.append(VALUE)
+    g.then()
+    equal([message.value for message in events.read()], MESSAGES)
+    worked: list[EventsValue] = []
+    stop = threading.Event()
+
+    def handle(delivery: lockstep.Delivery[EventsValue]) -> None:
+        worked.append(delivery.value)
+        if len(worked) == len(MESSAGES):
+            stop.set()
+
+    events.consumer("all").work(handle, stop=stop)
+    equal(worked, MESSAGES)
+
+
+async def awaited(things: list[ThingsRow]) -> None:
+    async with lockstep.AsyncClient(SERVERS) as client:
+        g = AsyncTypedGroup(client.group(GROUP))
+        equal((await g.put(PARAMS, id="first")).result, things[1])
+        equal((await g.list_()).result, things)
+        equal(await g.tables.things.get({"id": BIG}), things[1])
+        equal([row async for row in g.tables.things.rows(page_size=1)], things)
+        equal([message.value async for message in g.topics.events.read()], MESSAGES)
+
+
+with lockstep.Client(SERVERS) as blocking:
+    group = TypedGroup(blocking.group(GROUP))
+    written = rows(group)
+    results(group)
+    topics(group)
+asyncio.run(awaited(written))
+print("ok")

@@ -1,0 +1,84 @@
+// This program uses the code for awkward.yaml. tsc fails if a line that expects an error has none.
+import { deepStrictEqual as equal, rejects } from "node:assert";
+import { Client } from "lockstep-client";
+import { type EventsValue, type PutParams, type ThingsRow, TypedGroup } from "./schema.js";
+
+const client = new Client({ servers: String(process.env.LOCKSTEP_SERVER).split(",") });
+const g = await Promise.resolve(new TypedGroup(client.group(String(process.argv[2]))));
+const big = 2n ** 53n + 1n;
+const moment = "2026-01-02T03:04:05.123456789Z";
+
+export function wrong(params: PutParams): void {
+  // @ts-expect-error: id is an int
+  g.put({ ...params, id: "1" });
+  // @ts-expect-error: there is no such param
+  g.from({ di: 1 });
+  // @ts-expect-error: a param is missing
+  g.dynamic({ n: 1 });
+  // @ts-expect-error: the value is an object
+  g.topics.events.append({ value: 1 });
+  // @ts-expect-error: an int may be a bigint
+  g.class().then((answer): number => answer.result);
+}
+
+const params: PutParams = {
+  id: big,
+  flag: true,
+  count: 2n ** 64n - 1n,
+  ratio: 0.1,
+  class: "9007199254740993",
+  bytes: Uint8Array.of(0xfb, 0xff, 0),
+  from: moment,
+  span: "-1.5s",
+  extra: [big, "9007199254740993"],
+};
+const put = await g.put({ ...params, type: -big }, { id: "first" });
+const want: ThingsRow = { ...params, type: -big, revision: 7, _revision: put.revision };
+equal(put.result, want);
+equal((await g.put({ ...params, type: -big }, { id: "first" })).revision, put.revision);
+await rejects(g.put(params), { code: "already_exists" });
+
+equal(await g.tables.things.get({ id: big }), want);
+equal(await g.tables.things.get({ id: 2 }), null);
+const key = { v: params.count, w: true, x: moment, y: params.bytes, z: params.class };
+equal(await g.tables.constructor.get(key), { ...key, _revision: put.revision });
+equal((await g.from({ id: big })).result, want);
+equal((await g.from()).result, null);
+
+const small = (await g.put({ ...params, id: 1, class: "" })).result;
+equal([small.id, small.type], [1, null]);
+const all: ThingsRow[] = [];
+for await (const row of g.tables.things.rows({ limit: 1 })) all.push(row);
+equal(all, [small, want]);
+equal((await g.list()).result, all);
+
+const nested = await g.import({ lines: [{ id: big }], grid: [[big], []] });
+equal(nested.result, { lines: [{ id: big, tags: null }], grid: [[big], []], self: null });
+const odd = (await g.oddKeys({ n: big })).result;
+equal([odd[""], odd["a,b"], odd['*/ """ `${x}`\n\\'], odd.__proto__, odd["größe\u2028😀"].a], Array(5).fill(big));
+equal((await g.dynamic({ n: big, key: "k" })).result, {
+  by_text: { k: [big] },
+  by_number: { "9007199254740993": big },
+  mixed: [1, "one"],
+  gaps: [big, null],
+  never: null,
+});
+equal([(await g.tables_()).result, (await g.class()).result, (await g.class_()).result], [1, 2, 3]);
+equal((await g.readByte({ id: "mine" })).result, "mine");
+
+const consumer = g.topics.events.consumer("all");
+await consumer.put({ from: "start" });
+const value: EventsValue = { id: big, note: null, in_1: [{ at: moment, from: "0.000000001s" }] };
+await g.topics.events.append({ value });
+await g.then_();
+const messages = [value, { id: 1, note: null, in_1: null }];
+const read: EventsValue[] = [];
+for await (const message of g.topics.events.read()) read.push(message.value);
+equal(read, messages);
+const worked: EventsValue[] = [];
+const stop = new AbortController();
+await consumer.work((message) => worked.push(message.value) === messages.length && stop.abort(), { signal: stop.signal });
+equal(worked, messages);
+
+client.close();
+console.log("ok");
