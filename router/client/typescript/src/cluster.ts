@@ -18,8 +18,6 @@ export interface Call extends Request {
   group?: string;
   /** The transaction's id, for errors. */
   id?: string;
-  /** An unanswered attempt may have changed something. */
-  write?: boolean;
   /** One attempt may take all the remaining time. */
   long?: boolean;
   /** The timeout limits only the search for a server, and not an attempt of open. */

@@ -176,7 +176,7 @@ class Stream<T> {
       const server = cluster.current;
       const body = open.map((item) => `${item.body}\n`).join("");
       const query = { ordered: this.options.ordered };
-      const call = { method: "POST", path: this.path, query, body, headers: { "content-type": ndjson } };
+      const call = { method: "POST", path: this.path, query, body, write: true, headers: { "content-type": ndjson } };
       const request = await cluster.wire.prepare(call, this.options.headers);
       const unanswered = open.slice();
       const stall = Math.min(this.options.stall ?? 5000, this.#timeout);
@@ -216,7 +216,7 @@ class Stream<T> {
       const error = problemOf(text, server);
       const temporary = error.retryable && !error.recorded && !this.#closedTooLong(error);
       if (temporary) {
-        item.doubt ||= mayHaveApplied(error);
+        item.doubt ||= mayHaveApplied(this.cluster.wire.doubted(error));
         refusal = error;
       } else {
         this.#finish(item, settled(error, item.id, item.doubt));

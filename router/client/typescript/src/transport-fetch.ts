@@ -8,6 +8,7 @@ interface Runtimes {
 
 /** The transport of browsers, Deno and Bun. */
 export class FetchTransport implements Transport {
+  readonly resends = true;
   readonly #fetch: typeof fetch;
   readonly #extras: { client?: { close(): void }; tls?: TlsOptions } = {};
 

@@ -14,6 +14,7 @@ const refusedCertificate = /^ERR_SSL_.*ALERT_.*(CERTIFICATE|UNKNOWN_CA)/;
 
 /** The transport of Node. Its fetch takes no certificates, and doesn't say whether a request was sent. */
 export class NodeTransport implements Transport {
+  readonly resends = false;
   readonly #plain: http.Agent;
   readonly #secure: https.Agent;
 

@@ -24,8 +24,10 @@ export interface HttpResponse {
   body: AsyncIterable<Uint8Array>;
 }
 
-/** Sends a request once. It follows no redirects. */
+/** Sends a request. It follows no redirects. */
 export interface Transport {
+  /** The runtime may send a request again after a broken connection, without telling. Browsers do. */
+  readonly resends: boolean;
   send(request: HttpRequest): Promise<HttpResponse>;
   close(): void;
 }

@@ -1,4 +1,4 @@
-import { problemOf } from "./errors.js";
+import { type LockstepError, problemOf, settled } from "./errors.js";
 import type { Query } from "./options.js";
 import { Reply } from "./reply.js";
 import { Scope } from "./time.js";
@@ -16,12 +16,15 @@ export interface Request {
   query?: Query;
   body?: string;
   headers?: Record<string, string>;
+  /** An unanswered attempt may have changed something. */
+  write?: boolean;
 }
 
 /** A request in the form that all its attempts share. */
 export interface Prepared {
   method: string;
   target: string;
+  write: boolean;
   headers: Record<string, string>;
   body: Uint8Array<ArrayBuffer> | undefined;
 }
@@ -55,7 +58,13 @@ export class Wire {
       [values ?? []].flat().map((value) => `${encodeURIComponent(name)}=${encodeURIComponent(value)}`),
     );
     const target = query.length ? `${request.path}?${query.join("&")}` : request.path;
-    return { method: request.method, target, headers: Object.fromEntries(headers), body };
+    return {
+      method: request.method,
+      target,
+      write: request.write ?? false,
+      headers: Object.fromEntries(headers),
+      body,
+    };
   }
 
   /** Returns a 2xx answer, whose body must also arrive within limit. asked is the time that the server is told. */
@@ -80,7 +89,8 @@ export class Wire {
         if (reply.status >= 200 && reply.status < 300) return reply;
         const problem = problemOf(await reply.text(), server, reply.status, reply.header("retry-after"));
         const renewable = reply.status === 401 && this.tokens.refused(token);
-        if (renewed || !renewable || problem.outcome !== "not_applied") throw problem;
+        if (renewed || !renewable || problem.outcome !== "not_applied")
+          throw request.write ? this.doubted(problem) : problem;
       } catch (error) {
         scope.close();
         throw scope.signal.aborted && isTimeout(scope.signal.reason) && !(error instanceof Unreachable)
@@ -88,6 +98,11 @@ export class Wire {
           : error;
       }
     }
+  }
+
+  /** A temporary refusal of a write says nothing about an attempt that the runtime may have made before. */
+  doubted(refusal: LockstepError): LockstepError {
+    return settled(refusal, undefined, this.transport.resends && refusal.retryable);
   }
 
   close(): void {

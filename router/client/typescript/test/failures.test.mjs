@@ -40,6 +40,14 @@ test("every failure of a fetch leaves a write unknown", async () => {
   await assert.rejects(group.call("p"), { code: "unavailable", outcome: "unknown" });
 });
 
+test("with fetch, a temporary refusal leaves a write unknown, but not a read or a rejection", async (t) => {
+  const busy = (r) => sendJson(r, problem("overloaded", { retryable: true, retry_after_ms: 60_000 }), 429);
+  const { group } = await scripted(t, [busy, busy, (r) => sendJson(r, problem("invalid"), 422)], { fetch });
+  await assert.rejects(group.call("p"), { code: "overloaded", outcome: "unknown" });
+  await assert.rejects(group.query({}), { code: "overloaded", outcome: "not_applied" });
+  await assert.rejects(group.call("p"), { code: "invalid", outcome: "not_applied" });
+});
+
 test("a result that doesn't fit its shape is still applied", async (t) => {
   const { group } = await scripted(t, [(r) => sendJson(r, { ...committed("a"), result: "x" })]);
   await assert.rejects(group.call("p", {}, { shape: "int" }), { code: "unexpected_answer", outcome: "applied" });
