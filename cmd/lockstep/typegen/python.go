@@ -15,7 +15,7 @@ const (
 	pyKeywords = `False None True and as assert async await break class continue def del elif else except finally for from
 		global if import in is lambda nonlocal not or pass raise return try while with yield`
 	// pyTypeWords occur in annotations. A member of a class would hide them from the members after it.
-	pyTypeWords = "bool bytes datetime dict float int list lockstep str timedelta"
+	pyTypeWords = "bool bytes datetime dict float int list str timedelta lockstep"
 	pyStep      = "    "
 )
 

@@ -100,6 +100,6 @@ func (p *structureParser) expect(prefix string) {
 
 func (p *structureParser) fail() {
 	if p.err == nil {
-		p.err = fmt.Errorf("unexpected %q; use a lockstep program that is as new as the cluster", p.rest)
+		p.err = fmt.Errorf("unexpected %q; upgrade this program to the version of the cluster", p.rest)
 	}
 }

@@ -63,7 +63,7 @@ func scalar(name string) (*valueType, error) {
 	case kindNull, kindBool, kindInt, kindUint, kindDouble, kindString, kindBytes, kindTimestamp, kindDuration, kindJSON:
 		return &valueType{kind: k}, nil
 	}
-	return nil, fmt.Errorf("unknown type %q; use a lockstep program that is as new as the cluster", name)
+	return nil, fmt.Errorf("unknown type %q; upgrade this program to the version of the cluster", name)
 }
 
 // declaredType reads a type as schemas write it: a scalar's name, [T], or {name: T, "other?": T}.

@@ -21,7 +21,7 @@ var tsConvention = convention{
 func (s *Schema) TypeScript() []byte {
 	w := &tsWriter{Schema: s, names: tsConvention.names(s)}
 	w.line("// %s\n", Header)
-	w.line("import type * as lockstep from \"lockstep-client\";\n")
+	w.line("import type * as %s from %q;\n", "lockstep", "lockstep-client")
 	for _, o := range s.objects {
 		w.object(o)
 	}
