@@ -35,7 +35,7 @@ func (t Type) Provides(old Type) bool {
 	case t.takesNull() && !old.takesNull():
 		return false
 	}
-	was := old.known
+	was := old.shown()
 	if old.Kind == KObject {
 		was = old.Object.fields()
 	}
@@ -56,9 +56,9 @@ func (t Type) knownField(name string) (Type, bool) {
 		_, field, ok := t.Object.Field(name)
 		return field, ok
 	}
-	if t.known != nil {
-		if i := slices.Index(t.known.names, name); i >= 0 {
-			return t.known.types[i], true
+	if s := t.shown(); s != nil {
+		if i := slices.Index(s.names, name); i >= 0 {
+			return s.types[i], true
 		}
 	}
 	return Type{}, false

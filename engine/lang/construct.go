@@ -33,6 +33,9 @@ func (c *compiler) list(e ast.Expr) (node, *Problem) {
 	if len(elems) > 0 && n.typ.elem().Kind != KJSON {
 		n.typ.Elem = &elem
 	}
+	if len(elems) == 0 {
+		n.typ = n.typ.emptied()
+	}
 	if n.lit {
 		n.val = value.OfList(vals)
 		v := n.val
@@ -92,6 +95,9 @@ func (c *compiler) mapping(e ast.Expr) (node, *Problem) {
 	}
 	if len(entries) > 0 && n.typ.elem().Kind != KJSON {
 		n.typ.Elem = &elem
+	}
+	if len(entries) == 0 {
+		n.typ = n.typ.emptied()
 	}
 	n.typ.known = knownMap(keys, vals)
 	if !allConst {

@@ -125,7 +125,7 @@ func either(a, b, found Type) Type {
 		if b.Missing == nil {
 			a.Missing = nil
 		}
-		return a
+		return a.Or(b)
 	}
 	found.Nullable = nullable
 	return found

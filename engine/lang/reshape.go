@@ -45,7 +45,7 @@ func fitsByFields(place string, t, want Type) error {
 	case assignable(t, want) != never:
 		return nil
 	}
-	return &Problem{Message: place + " is " + article(t.Structure()) + "; " + article(want.Structure()) + " is wanted", Hint: castHint(t, want)}
+	return &Problem{Message: place + " is " + article(t.checkedStructure()) + "; " + article(want.Structure()) + " is wanted", Hint: castHint(t, want)}
 }
 
 func fieldsFit(place string, t Type, want *ObjectType) error {

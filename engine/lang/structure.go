@@ -12,32 +12,38 @@ import (
 // Otherwise a short program with let steps could create a type of any size.
 const maxKnownFields = 200
 
-// maxStructureBytes limits the output of Structure to about a screen. Deeper types are
+// MaxStructureBytes limits the output of Structure to about a screen. Deeper types are
 // shown as json.
-const maxStructureBytes = 4 << 10
+const MaxStructureBytes = 4 << 10
 
 // Structure returns the type in full, with the fields of objects and of literal maps:
 // `int`, `string?` (nullable), `[int]`, `{from: int, to: int}`. It is `map(string, int)`
 // if the keys are only known at run time. It is json for json values and for the part
-// that exceeds maxStructureBytes.
-func (t Type) Structure() string { return string(t.appendStructure(nil)) }
+// that exceeds MaxStructureBytes.
+func (t Type) Structure() string { return string(t.appendStructure(nil, Type.shown)) }
 
-func (t Type) appendStructure(dst []byte) []byte {
+// checkedStructure is like Structure, with the fields that Reshaped checks. The language
+// version fixes the messages that contain it.
+func (t Type) checkedStructure() string {
+	return string(t.appendStructure(nil, func(t Type) *fields { return t.known }))
+}
+
+func (t Type) appendStructure(dst []byte, fieldsOf func(Type) *fields) []byte {
 	composite := t.Kind == KList || t.Kind == KMap || t.Kind == KObject
 	switch {
-	case composite && len(dst) > maxStructureBytes:
+	case composite && len(dst) > MaxStructureBytes:
 		return append(dst, KJSON.String()...)
 	case t.Kind == KList:
 		dst = append(dst, '[')
-		dst = append(t.elem().appendStructure(dst), ']')
+		dst = append(t.elem().appendStructure(dst, fieldsOf), ']')
 	case t.Kind == KObject:
-		dst = t.Object.fields().appendStructure(dst)
-	case t.Kind == KMap && t.known != nil:
-		dst = t.known.appendStructure(dst)
+		dst = t.Object.fields().appendStructure(dst, fieldsOf)
+	case t.Kind == KMap && fieldsOf(t) != nil:
+		dst = fieldsOf(t).appendStructure(dst, fieldsOf)
 	case t.Kind == KMap:
 		dst = append(dst, "map("...)
-		dst = append(t.key().appendStructure(dst), ", "...)
-		dst = append(t.elem().appendStructure(dst), ')')
+		dst = append(t.key().appendStructure(dst, fieldsOf), ", "...)
+		dst = append(t.elem().appendStructure(dst, fieldsOf), ')')
 	default:
 		dst = append(dst, t.Kind.String()...)
 	}
@@ -55,7 +61,7 @@ type fields struct {
 
 func (o *ObjectType) fields() *fields { return &fields{o.Shape.Fields, o.Fields} }
 
-func (s *fields) appendStructure(dst []byte) []byte {
+func (s *fields) appendStructure(dst []byte, fieldsOf func(Type) *fields) []byte {
 	dst = append(dst, '{')
 	for i, name := range s.names {
 		if i > 0 {
@@ -65,7 +71,7 @@ func (s *fields) appendStructure(dst []byte) []byte {
 			name = strconv.Quote(name)
 		}
 		dst = append(append(dst, name...), ": "...)
-		dst = s.types[i].appendStructure(dst)
+		dst = s.types[i].appendStructure(dst, fieldsOf)
 	}
 	return append(dst, '}')
 }

@@ -64,9 +64,13 @@ type Type struct {
 	// it.
 	Missing *value.Value
 
-	// known has the fields of a literal map, to describe the type to people. It does not
-	// affect equality.
+	// known has the fields of a literal map. It does not affect equality, but Reshaped checks
+	// it, so the language version fixes it. Descriptions use shown instead.
 	known *fields
+
+	// These only affect descriptions (alternatives.go).
+	mixed  bool // some values of the map don't have the known fields
+	absent bool // the type of the elements of an empty literal, so no value has it
 }
 
 // ObjectType has the names and types of an object's fields: of a row, the params of a

@@ -176,6 +176,7 @@ func (c *compiler) join(then, another []lang.Var) {
 		switch {
 		case !both:
 		case v.Type.Equal(other.Type):
+			v.Type = v.Type.Or(other.Type)
 			c.bound = append(slices.Clip(c.bound), v)
 		default:
 			c.mismatched[v.Name] = true

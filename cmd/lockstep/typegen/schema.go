@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"lockstep/engine/lang"
 )
 
 // revisionField is the last field of every row.
@@ -119,13 +121,13 @@ func (s *Schema) addProcedure(name string, declared map[string]any, structure st
 	if err != nil {
 		return err
 	}
-	result, err := parseStructure(structure)
+	result, err := derivedType(structure)
 	if err != nil {
 		return err
 	}
-	if len(structure) > maxStructureBytes && strings.Contains(structure[maxStructureBytes:], string(kindJSON)) {
+	if len(structure) > lang.MaxStructureBytes && strings.Contains(structure[lang.MaxStructureBytes:], string(kindJSON)) {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("procedures.%s: the type of the result is longer than %d bytes; "+
-			"lists and objects beyond that are typed as json and aren't decoded", name, maxStructureBytes))
+			"lists and objects beyond that are typed as json and aren't decoded", name, lang.MaxStructureBytes))
 	}
 	if len(declared) > 0 {
 		first := len(s.objects)
