@@ -41,7 +41,7 @@ type item struct {
 	line   []byte
 	id     string
 	answer *Line // the final answer, once there is one
-	doubt  bool  // an earlier connection broke before it was answered, so it may have been applied
+	doubt  bool  // an earlier attempt got no answer or an unknown outcome, so it may have been applied
 }
 
 // Stream sends transactions and returns their answers in the order sent. One goroutine may send

@@ -115,21 +115,28 @@ func (s *Stream) attempt(server string) (answered int, err error) {
 		defer close(watched)
 		s.watch(ctx, cancel, req)
 	}()
+	unread := false // the server certainly executed no line
 	defer func() {
 		cancel(nil)
 		body.CloseWithError(io.ErrClosedPipe)
 		s.wake()
 		<-written
 		<-watched
+		if unread {
+			s.recall()
+		}
 	}()
 
 	resp, err := s.c.send(req)
 	if err != nil {
+		unread = neverSent(err)
 		return 0, fmt.Errorf("stream to %s: %w", server, s.causeOr(ctx, req, err))
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
 		_, err := s.c.readAnswer(server, req, resp)
+		var p *Problem
+		unread = errors.As(err, &p) && p.Outcome == NotApplied
 		return 0, err
 	}
 	answered, err = s.read(server, resp.Body)
@@ -137,6 +144,13 @@ func (s *Stream) attempt(server string) (answered int, err error) {
 		return answered, fmt.Errorf("stream to %s: %w", server, s.causeOr(ctx, req, err))
 	}
 	return answered, nil
+}
+
+// recall takes back the lines of a connection that executed none, so that next doesn't doubt them.
+func (s *Stream) recall() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.flight = nil
 }
 
 func (s *Stream) request(ctx context.Context, server string, body io.Reader) (*http.Request, error) {
@@ -298,21 +312,23 @@ func (s *Stream) accept(server string, raw []byte) (final bool, err error) {
 	l.ID = it.id
 	s.flight = s.flight[1:]
 	s.moved = time.Now()
-	if p := l.Problem; p != nil && p.Retryable && !p.Recorded() {
-		if s.closedBeyond(p) {
-			if it.doubt {
-				l.Problem = p.doubted(it.id)
-				l.Raw = l.Problem.Raw
-			}
-			s.finish(it, l)
-			return true, nil
-		}
+	p := l.Problem
+	if p == nil || p.Recorded() {
+		s.finish(it, l)
+		return true, nil
+	}
+	if p.Retryable && !s.closedBeyond(p) {
+		it.doubt = it.doubt || p.Outcome != NotApplied
 		s.refusal = p
 		if s.o.Ordered {
 			return false, p // this connection ends; the next one begins with this line
 		}
 		s.hold(it, p.RetryAfter)
 		return false, nil
+	}
+	if it.doubt && p.Outcome != Unknown {
+		l.Problem = p.doubted(it.id)
+		l.Raw = l.Problem.Raw
 	}
 	s.finish(it, l)
 	return true, nil
