@@ -99,10 +99,11 @@ func startCluster(t testing.TB, o clusterOptions) *cluster {
 	return c
 }
 
-// devPort reserves the ports of lockstep dev and returns the first.
+// devPort reserves the ports of lockstep dev and returns the first. The control listener takes the
+// port after the last Raft port, which would otherwise be the Raft port of the next cluster.
 func devPort(t testing.TB, nodes int) int {
 	t.Helper()
-	offsets := []int{100}
+	offsets := []int{100, 100 + nodes}
 	for n := 1; n < nodes; n++ {
 		offsets = append(offsets, n, 100+n)
 	}
@@ -217,5 +218,23 @@ func (c *cluster) restart(t testing.TB, node int) {
 	line := c.lockstep(t, "dev", "restart", c.Nodes[node].Name, "--data", c.Data, "--json")
 	if err := json.Unmarshal([]byte(line), &c.Nodes[node]); err != nil {
 		t.Fatalf("lockstep dev restart printed %q: %v", line, err)
+	}
+}
+
+// Parallel tests choose their ports before any of their clusters listens.
+func TestClustersShareNoPort(t *testing.T) {
+	used := map[int]bool{}
+	for _, nodes := range []int{1, 1, 3, 3, 1} {
+		first := devPort(t, nodes)
+		needed := []int{first + 100 + nodes} // the control listener
+		for n := range nodes {
+			needed = append(needed, first+n, first+100+n)
+		}
+		for _, port := range needed {
+			if used[port] {
+				t.Errorf("two clusters get the port %d", port)
+			}
+			used[port] = true
+		}
 	}
 }
