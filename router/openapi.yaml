@@ -1100,7 +1100,7 @@ paths:
       summary: Issue a short-lived token, such as for a browser
       description: >-
         The session token is used as a bearer token. It never has more rights than the caller, ends with the caller's token, and
-        can't issue sessions. The request is safe to repeat.
+        can't issue sessions. The request is safe to repeat. It needs a caller, even while authentication is off.
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/SessionSpec'}}}}
       responses:
         '200': {description: The session, content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}}

@@ -115,6 +115,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"Task": TaskStatus{}, "TaskHolder": TaskHolder{}, "TaskAssignment": TaskAssignment{}, "TaskLogs": TaskLogs{}, "TaskLine": tasks.Line{},
 		"TaskDefinition": tasks.Definition{}, "TaskHealth": tasks.Health{}, "TaskExecution": tasks.State{}, "TaskRun": jobs.Run{},
 		"Caller": CallerStatus{}, "CallerSpec": CallerSpec{}, "NewCaller": NewCaller{}, "CallersResult": CallersResult{}, "RoleResult": RoleResult{}, "Action": Action{},
+		"Session": Session{}, "SessionSpec": SessionSpec{},
 		"BackupList": BackupList{}, "Backup": BackupStatus{}, "BackupPlace": BackupPlace{}, "BackupCheck": BackupCheck{},
 		"Topic": topicStatus{}, "Consumer": consumerStatus{}, "ConsumerSpec": consumerSpec{}, "NewMessage": draftSpec{}, "Appended": appendResult{},
 		"Timers": timersStatus{}, "Schedule": scheduleStatus{}, "ScheduleRun": runStatus{}, "DelayedCall": delayedStatus{}, "CallFailure": failureStatus{},

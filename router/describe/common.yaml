@@ -5,9 +5,12 @@ schemas:
   Int64:
     description: A signed integer of 64 bits. Answers have a string beyond ±(2^53-1). Requests may always have one.
     oneOf: [{type: integer, format: int64}, {type: string, pattern: '^-?[0-9]+$'}]
+    # json.Number reads both forms. Otherwise oapi-codegen makes callers try each variant.
+    x-go-type: json.Number
   Uint64:
     description: An unsigned integer of 64 bits. Answers have a string beyond 2^53-1. Requests may always have one.
     oneOf: [{type: integer, format: int64, minimum: 0}, {type: string, pattern: '^[0-9]+$'}]
+    x-go-type: json.Number
   Problem:
     type: object
     description: Why a request was refused or aborted (RFC 9457), and what is known of its effect.

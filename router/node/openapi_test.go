@@ -31,14 +31,18 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		t.Fatal(err)
 	}
 	client := &http.Client{Transport: c, Timeout: patience}
-	epoch, token, backup, receipt := "", "", "", "" // as they were told
+	epoch, token, secret, backup, receipt := "", "", "", "", "" // as they were told
 	for _, step := range strings.Split(strings.TrimSpace(describedSteps), "\n") {
 		request, body, _ := strings.Cut(step, "  ")
 		method, path, _ := strings.Cut(request, " ")
-		known := strings.NewReplacer("BANK", bank.Schema, "EPOCH", epoch, "TOKEN", token, "BACKUP", backup, "RECEIPT", receipt)
+		path, header, _ := strings.Cut(path, " ")
+		known := strings.NewReplacer("BANK", bank.Schema, "EPOCH", epoch, "TOKEN", token, "SECRET", secret, "BACKUP", backup, "RECEIPT", receipt)
 		rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+n1.cfg.HTTP+known.Replace(path), strings.NewReader(known.Replace(body)))
 		if err != nil {
 			t.Fatal(err)
+		}
+		if name, value, ok := strings.Cut(known.Replace(header), ": "); ok {
+			rq.Header.Set(name, value)
 		}
 		rs, err := client.Do(rq)
 		if err != nil {
@@ -54,6 +58,9 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		}
 		if found := regexp.MustCompile(`"token":.*"id":"([^"]+)"`).FindSubmatch(text); found != nil {
 			token = string(found[1])
+		}
+		if found := regexp.MustCompile(`"token":"([^"]+)"`).FindSubmatch(text); found != nil {
+			secret = string(found[1])
 		}
 		if found := regexp.MustCompile(`"file":"([^"]+)"`).FindSubmatch(text); found != nil {
 			backup = string(found[1])
@@ -73,7 +80,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 
 var refusedWhileWell = regexp.MustCompile(`/(recover|repair|trust|skip)$`)
 
-// describedSteps are requests, and after two spaces their bodies.
+// describedSteps are requests, each with at most one header, and after two spaces their bodies.
 const describedSteps = `
 GET /healthz
 OPTIONS /healthz
@@ -82,6 +89,7 @@ OPTIONS /readyz
 OPTIONS /
 GET /metrics
 GET /openapi.yaml
+GET /openapi.yaml Accept: application/json
 GET /console/
 GET /problems/no_quorum
 GET /alerts/LockstepGroupNoQuorum
@@ -89,13 +97,16 @@ GET /v1/auth
 PUT /v1/auth  {"enabled": false}
 PUT /v1/roles/teller  {"role": "teller", "group": "bank", "call": [{"procedure": "transfer"}]}
 GET /v1/roles/teller
+GET /v1/roles/teller Accept: application/yaml
 GET /v1/roles
 POST /v1/auth/tokens  {"name": "Alice", "roles": ["reader"]}
+POST /v1/auth/session Authorization: Bearer SECRET  {"role": "reader"}
 GET /v1/auth/tokens
 PUT /v1/auth/tokens/Alice  {"concurrency": 4, "cost": 1000000}
 DELETE /v1/auth/tokens/Alice
 DELETE /v1/roles/teller
 GET /v1/audit
+GET /v1/audit Accept: application/x-ndjson
 POST /v1/groups  {"name": "bank", "nodes": ["n1"]}
 PUT /v1/groups/bank/schema  {"tables": {"old": {"columns": {"id": {"type": "int"}}, "key": ["id"]}}}
 PUT /v1/groups/bank/schema  BANK
@@ -104,6 +115,7 @@ GET /v1/groups/bank/openapi.yaml
 POST /v1/groups/bank/schema/restore?name=old
 POST /v1/groups/bank/transactions  {"id": "first", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}
 GET /v1/groups/bank/transactions/first
+POST /v1/groups/bank/transactions Content-Type: application/x-ndjson  {"steps": []}
 POST /v1/groups/bank/procedures/deposit  {"id": "a", "amount": 1}
 POST /v1/groups/bank/transactions  {"id": "yes", "hold": "1m", "parts": [{"group": "bank", "steps": [], "as": "a"}]}
 POST /v1/groups/bank/transactions/yes/commit
@@ -115,6 +127,8 @@ POST /v1/groups/bank/transactions  {"import": {"table": "accounts", "id": "first
 GET /v1/groups/bank/tables/accounts/imports
 GET /v1/groups/bank/tables/accounts/rows?key=a
 GET /v1/groups/bank/tables/accounts/rows
+GET /v1/groups/bank/tables/accounts/rows Accept: text/csv
+GET /v1/groups/bank/tables/accounts/rows Accept: application/x-ndjson
 POST /v1/groups/bank/verify
 GET /v1/groups/bank/export
 GET /v1/groups/bank/changes?from=0&follow=false
@@ -171,7 +185,7 @@ GET /v1/nodes
 GET /v1/nodes/n2
 PATCH /v1/nodes/n2  {"labels": {"zone": "eu-1", "old": null}}
 GET /v1/format
-PUT /v1/format  {"version": 5}
+PUT /v1/format  {"version": 6}
 GET /v1/tokens
 PUT /v1/tokens  {"required": false}
 POST /v1/tokens  {"ttl": "1h"}

@@ -819,6 +819,7 @@ components:
           type: integer
         - pattern: ^-?[0-9]+$
           type: string
+      x-go-type: json.Number
     OpenAbortCode:
       description: The codes that the schema declares for open. Built-in codes, such as not_found, occur too.
       enum:
@@ -1121,3 +1122,4 @@ components:
           type: integer
         - pattern: ^[0-9]+$
           type: string
+      x-go-type: json.Number
