@@ -31,7 +31,7 @@ func (rq *request) checkEncoding() *Problem {
 
 // readCompressed is readBody for a compressed body. The limit applies to the plain data.
 func (s *Server) readCompressed(rq *request, all int) *Problem {
-	from := rq.ctx.RequestBodyStream()
+	from := rq.bodyStream()
 	if from == nil { // a node of an earlier version forwards a body as it came
 		from = bytes.NewReader(rq.ctx.Request.Body())
 	} else if rq.longBody() {

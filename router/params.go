@@ -58,7 +58,7 @@ var parameterTable = [routeCount][]parameter{
 	routeSchema: withConsistency(get, parameter{"types", get, yesOrNo}, parameter{"dry_run", put, yesOrNo},
 		parameter{"drops", put, &values{kind: "string", words: []string{"refuse"}}},
 		parameter{"language", put, number(1, math.MaxUint32)}),
-	routeExport:  {{"from", get, &values{kind: "string", words: []string{"start", "now"}}}, {"follow", get, anyText}},
+	routeExport: {{"from", get, &values{kind: "string", words: []string{"start", "now"}}}, {"follow", get, anyText}},
 	routeChanges: {{"from", get, anyText}, {"follow", get, yesOrNo}, {"tables", get, anyText}, {"topics", get, anyText}, {"where", get, anyText},
 		{paramAccessToken, get, anyText}},
 	routeRestore: {{"from", post, anyText}, {"at", post, anyText}, {"nodes", post, anyText},

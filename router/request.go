@@ -141,7 +141,7 @@ func (s *Server) readBody(rq *request, all int) *Problem {
 	if rq.encoding != compress.Identity {
 		return s.readCompressed(rq, all)
 	}
-	stream := rq.ctx.RequestBodyStream()
+	stream := rq.bodyStream()
 	if stream == nil { // forwarded, or without a body
 		if rq.forwarded {
 			rq.body.b = append(rq.body.b, rq.ctx.Request.Body()...)
@@ -228,7 +228,7 @@ func (s *Server) unread(rq *request, p *Problem) *Problem {
 	}
 	rq.ctx.SetConnectionClose()
 	if rq.route == routeRestore && p.Code != "unauthenticated" && p.Code != "forbidden" {
-		s.drainAll(rq, rq.ctx.RequestBodyStream())
+		s.drainAll(rq, rq.bodyStream())
 	}
 	return p
 }

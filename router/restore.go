@@ -56,7 +56,7 @@ type Restored struct {
 // restore creates a group from the recording in the body, or from another group's history.
 func (s *Server) restore(rq *request) *Problem {
 	spec, from, p := s.restoreSpec(rq)
-	body := rq.ctx.RequestBodyStream()
+	body := rq.bodyStream()
 	if p == nil && from == "" && body == nil {
 		p = &Problem{Code: "malformed", Detail: "send a recording as the body, or name a group to fork with ?from="}
 	}

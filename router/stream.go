@@ -98,7 +98,7 @@ func (s *Server) transactions(rq *request, f *localGroup) *Problem {
 
 // attach finds the lines: on the connection, or in a forwarded request.
 func (st *stream) attach() *Problem {
-	body := st.rq.ctx.RequestBodyStream()
+	body := st.rq.bodyStream()
 	if body != nil {
 		st.conn = st.rq.ctx.Conn()
 		if halfDuplex(&st.rq.ctx.Request.Header) {
