@@ -35,7 +35,8 @@ func (s *Server) serveFeed(rq *request, o ChangesOptions) *Problem {
 	}
 	h := &rq.ctx.Response.Header
 	h.Set(fasthttp.HeaderCacheControl, "no-store")
-	h.Set("X-Accel-Buffering", "no") // a buffering proxy would delay events
+	h.Set("X-Accel-Buffering", "no")                // a buffering proxy would delay events
+	rq.ctx.Response.ImmediateHeaderFlush = o.Follow // the first event may take long
 	rq.ctx.SetContentTypeBytes(typeLines)
 	if o.Events {
 		rq.ctx.SetContentTypeBytes(typeEvents)

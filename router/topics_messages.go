@@ -153,7 +153,6 @@ func (t topicRequest) readMessages() *Problem {
 	default:
 		o.Now = o.Follow
 	}
-	t.ctx.Response.ImmediateHeaderFlush = o.Follow // the first message may take long
 	return t.srv.serveFeed(t.request, o)
 }
 

@@ -137,6 +137,9 @@ func (f *changeFeed) problem(err error) error {
 
 // Write streams events. It ends cleanly when the node stops, and clients resume at another node.
 func (f *changeFeed) Write(ctx context.Context, w io.Writer) error {
+	if f.o.Now && f.o.Follow && f.o.Topic == nil && len(f.buf) == 0 {
+		f.buf = f.appendPosition(f.buf) // without it, a client that reconnects would skip to the new present
+	}
 	if f.o.Events {
 		f.buf = append([]byte("retry: 1000\n\n"), f.buf...)
 	}
