@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring alerts dist bench bench-workloads bench-ratios bench-parts bench-diff bench-check dev fmt
+.PHONY: build test clients client-packages race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring alerts dist bench bench-workloads bench-ratios bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -22,6 +22,20 @@ build:
 # Tests of clusters mostly wait, so four packages run at once even on two cores.
 test:
 	go test -p 4 -timeout 45m ./... $(EXAMPLES)
+
+# Lint and test the TypeScript and Python clients, generated code, and all clients against killed
+# nodes. Needs Node 20, Chromium, and Python 3.10 with the tools in python/pyproject.toml.
+clients: build client-packages
+	npm --prefix router/client/typescript run lint
+	npm --prefix router/client/typescript test
+	router/client/python/check lint test
+	go test -count=1 -tags clients -timeout 15m ./router/client/conformance
+
+NODE_PROJECTS := typescript typescript/test/runtimes conformance/testdata/generators
+client-packages: $(NODE_PROJECTS:%=router/client/%/node_modules/.package-lock.json)
+
+%/node_modules/.package-lock.json: %/package-lock.json
+	cd $* && npm ci --no-audit --no-fund
 
 # The race detector makes tests about five times slower, and the golden logs twenty times.
 race:
@@ -81,9 +95,9 @@ crashes:
 	go test ./txlog -count=1 -run TestPowerLost -v -timeout 2h -crash.points 200
 
 lint:
-	@unformatted="$$(gofmt -l .)"; if [ -n "$$unformatted" ]; then echo "run make fmt, for these are not formatted:"; echo "$$unformatted"; exit 1; fi
-	go vet ./... $(EXAMPLES)
-	go run $(STATICCHECK) ./... $(EXAMPLES)
+	@unformatted="$$(gofmt -l . | grep -v node_modules/)"; if [ -n "$$unformatted" ]; then echo "run make fmt, for these are not formatted:"; echo "$$unformatted"; exit 1; fi
+	go vet -tags clients ./... $(EXAMPLES)
+	go run $(STATICCHECK) -tags clients ./... $(EXAMPLES)
 	@$(MAKE) --no-print-directory vulnerabilities
 
 # Check called code for known vulnerabilities. Exit code 3 means that some were found.

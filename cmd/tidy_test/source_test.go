@@ -2,6 +2,7 @@ package tidy
 
 import (
 	"go/ast"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,10 +12,21 @@ import (
 // maxLines is the longest allowed file. A longer one usually has two subjects.
 const maxLines = 500
 
+// clientSources are the endings of the clients' files in other languages.
+var clientSources = []string{".ts", ".mjs", ".py"}
+
 func TestFilesAreShort(t *testing.T) {
 	for _, s := range sources(t) {
 		if s.lines > maxLines {
 			t.Errorf("%s has %d lines, at most %d are allowed: divide it", s.name, s.lines, maxLines)
+		}
+	}
+	for _, name := range files(t) {
+		if !slices.Contains(clientSources, path.Ext(name)) {
+			continue
+		}
+		if lines := strings.Count(read(t, name), "\n"); lines > maxLines {
+			t.Errorf("%s has %d lines, at most %d are allowed: divide it", name, lines, maxLines)
 		}
 	}
 }
@@ -90,7 +102,7 @@ func textual(name string) bool {
 			return true
 		}
 	}
-	return false
+	return slices.Contains(clientSources, path.Ext(name))
 }
 
 // There are no init functions, and tests neither sleep nor skip.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -91,7 +92,7 @@ func files(t *testing.T) []string {
 		}
 		rel = filepath.ToSlash(rel)
 		if d.IsDir() {
-			if rel == ".git" || rel == "bin" {
+			if isBuilt(rel) {
 				return fs.SkipDir
 			}
 			return nil
@@ -107,6 +108,17 @@ func files(t *testing.T) []string {
 	return names
 }
 
+// isBuilt reports whether Git or a build tool fills a folder.
+func isBuilt(dir string) bool {
+	return dir == "bin" || slices.Contains([]string{".git", ".tools", "dist", "node_modules", "__pycache__"}, path.Base(dir))
+}
+
+// isForeign reports whether a folder is built, or is another Go module.
+func isForeign(name string) bool {
+	_, err := os.Stat(filepath.Join(name, "go.mod"))
+	return name != root && (err == nil || isBuilt(filepath.ToSlash(strings.TrimPrefix(name, root+"/"))))
+}
+
 func read(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(name)))
@@ -120,6 +132,9 @@ func read(t *testing.T, name string) string {
 var parsed = sync.OnceValues(func() ([]*source, error) {
 	var all []*source
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() && isForeign(name) {
+			return fs.SkipDir
+		}
 		if err != nil || d.IsDir() || !strings.HasSuffix(name, ".go") {
 			return err
 		}
