@@ -95,7 +95,7 @@ func (c *callers) prepareJudge(s *program.Compiled, env *lang.Env) {
 func (c *callers) caller(it *entry.Item) value.Value {
 	var roles []string
 	if c.table != nil {
-		roles = c.table.RolesOf(access.Who{Name: it.ID.Caller, Token: it.Token})
+		roles = c.table.HeldRoles(access.Who{Name: it.ID.Caller, Token: it.Token})
 	}
 	return program.Caller(strings.Clone(it.ID.Caller), roles)
 }

@@ -170,6 +170,9 @@ const nodeUnit = "lockstep-node"
 
 // Unauthenticated returns the problem for an unknown caller.
 func Unauthenticated(why string) *Problem {
+	if why == callers.ErrSessionExpired.Error() { // it has its own advice
+		return &Problem{Code: "unauthenticated", Detail: why}
+	}
 	return &Problem{Code: "unauthenticated", Detail: why + ": send a token (Authorization: Bearer TOKEN; lockstep --token); lockstep token create NAME --role ROLE creates one"}
 }
 
@@ -229,7 +232,11 @@ func (s *Server) authorize(rq *request) *Problem {
 	if s.cfg.Callers == nil || rq.route.public() || !rq.directory.On {
 		return nil
 	}
-	return permitted(rq.caller, needs(rq.route, methodOf(&rq.ctx.Request.Header)), rq.group)
+	method := methodOf(&rq.ctx.Request.Header)
+	if p := permitted(rq.caller, needs(rq.route, method), rq.group); p != nil {
+		return p
+	}
+	return rq.checkSession(method)
 }
 
 // checkOperator refuses a caller that may not operate the group.
@@ -256,6 +263,9 @@ func permitted(who *callers.Token, right callers.Right, group string) *Problem {
 	where := ""
 	if group != "" {
 		where = " in the group " + group
+	}
+	if who.Session.Role != "" {
+		where += "; this session has only the role " + who.Session.Role
 	}
 	return &Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role " + right.String() + where}
 }

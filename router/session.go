@@ -3,8 +3,6 @@ package router
 import (
 	"context"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
 // paramAccessToken carries a session token for EventSource, which can't send headers.
@@ -33,7 +31,19 @@ func (s *Server) issueSession(ctx context.Context, rq *request) *Problem {
 	if rq.caller == nil {
 		return Unauthenticated("a session belongs to a caller, even while authentication is off")
 	}
-	rq.ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
-	session, err := s.cfg.Callers.IssueSession(ctx, rq.caller, spec)
+	by := *rq.caller
+	if c := credentialsOf(rq); c.certificate != "" && (by.Expires == 0 || c.ends.UnixMilli() < by.Expires) {
+		by.Expires = c.ends.UnixMilli()
+	}
+	session, err := s.cfg.Callers.IssueSession(ctx, &by, spec)
 	return s.answered(rq, session, err)
+}
+
+// checkSession keeps a session from creating credentials, or turning them off: either would outlast it.
+func (rq *request) checkSession(method methods) *Problem {
+	lasting := rq.route == routeAuth || rq.route == routeCallers || rq.route == routeTokens
+	if !lasting || method.reads() || rq.caller == nil || rq.caller.Session.ExpiresMillis == 0 {
+		return nil
+	}
+	return &Problem{Code: "forbidden", Detail: "a session can't create tokens or change whether they are required: use the caller's own token"}
 }

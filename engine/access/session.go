@@ -1,6 +1,7 @@
 package access
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,10 @@ type Session struct {
 	Role          string // the only role; empty: all roles of the token
 	ExpiresMillis int64  // Unix milliseconds; 0: this is no session
 }
+
+// graceMillis lets a request that a router has admitted reach the log after its session has ended.
+// An abort there would use up the transaction's id. Routers enforce the exact time.
+const graceMillis = 60_000
 
 // TokenID returns what stands for a token's id in the requests of the session.
 func (s Session) TokenID(id string) string {
@@ -29,7 +34,7 @@ func SplitTokenID(text string) (id string, s Session) {
 	}
 	role, expires, _ := strings.Cut(rest, "/")
 	millis, err := strconv.ParseInt(expires, 10, 64)
-	if err != nil || millis <= 0 {
+	if err != nil || millis <= 0 || millis > math.MaxInt64-graceMillis {
 		return text, Session{}
 	}
 	return id, Session{Role: role, ExpiresMillis: millis}
@@ -51,6 +56,7 @@ func Includes(held, role string) bool {
 
 // restrict returns the caller with the rights of the session, if any are left.
 func (s Session) restrict(c Caller) (Caller, bool) {
+	s.ExpiresMillis += graceMillis
 	c.ExpiresMillis = s.Expiry(c.ExpiresMillis)
 	if s.Role == "" {
 		return c, true
@@ -60,4 +66,14 @@ func (s Session) restrict(c Caller) (Caller, bool) {
 	}
 	c.Roles = []string{s.Role}
 	return c, true
+}
+
+// HeldRoles returns the caller's roles as procedures see them. A session's role is among them only
+// if its token has that very role, because a procedure may demand it even of a writer.
+func (t *Table) HeldRoles(who Who) []string {
+	roles := t.RolesOf(who)
+	if id, s := SplitTokenID(who.Token); s.Role != "" && !slices.Contains(t.RolesOf(Who{Name: who.Name, Token: id}), s.Role) {
+		return nil
+	}
+	return roles
 }

@@ -28,11 +28,15 @@ func TestASessionHasAtMostTheRightsOfItsToken(t *testing.T) {
 		if got := table.RolesOf(who); !slices.Equal(got, c.want) {
 			t.Errorf("a session of %v with the role %q has %v, want %v", c.held, c.role, got, c.want)
 		}
+		seen := slices.DeleteFunc(slices.Clone(c.want), func(role string) bool { return !slices.Contains(c.held, role) })
+		if got := table.HeldRoles(who); !slices.Equal(got, seen) {
+			t.Errorf("in a session of %v with the role %q, procedures see %v, want %v", c.held, c.role, got, seen)
+		}
 	}
 }
 
 func TestASessionEndsWithItsToken(t *testing.T) {
-	for token, want := range map[int64]int64{0: 50, 20: 20, 90: 50} {
+	for token, want := range map[int64]int64{0: 50 + graceMillis, 20: 20, 900_000: 50 + graceMillis} {
 		table := Table{On: true, Callers: []Caller{{ID: "1", Name: "app", Roles: []string{Writer}, ExpiresMillis: token}}}
 		j, who := &Judge{table: &table}, Who{Name: "app", Token: "1//50"}
 		if !j.Free(who, want-1) || j.Free(who, want) {

@@ -61,6 +61,7 @@ func TestSessions(t *testing.T) {
 		expect(m, "", "GET", bank+"/changes?follow=false&access_token="+app, "", 401, "only a session token")
 		expect(m, "", "GET", bank+"/tables/accounts/rows?access_token="+reader, "", 401, "unauthenticated")
 	}
+	expect(n1, n1.session(admin, "{}"), "POST", "/v1/auth/tokens", `{"name": "lasting", "roles": ["admin"]}`, 403, "can't create tokens")
 	expect(n1, app, "POST", "/v1/auth/session", `{"role": "admin"}`, 403, "needs that role itself")
 	expect(n1, app, "POST", "/v1/auth/session", `{"role": "raeder"}`, 422, "there is no role")
 	expect(n1, app, "POST", "/v1/auth/session", `{"expires": "13h"}`, 422, "1s to 12h")

@@ -53,7 +53,9 @@ func sessionOf(d *callers.Directory, by *callers.Token, spec router.SessionSpec,
 		return nil, invalidCaller("/role", fmt.Sprintf("there is no role %q; write one of %s or of your own roles, without a group: a session has the groups of its caller",
 			spec.Role, strings.Join(d.Builtins(), ", ")))
 	}
-	t := by.InSession(access.Session{Role: spec.Role, ExpiresMillis: now.Add(lifetime).UnixMilli()})
+	s := access.Session{Role: spec.Role, ExpiresMillis: now.Add(lifetime).UnixMilli()}
+	s.ExpiresMillis = s.Expiry(by.Expires) // the directory doesn't know when a certificate ends
+	t := by.InSession(s)
 	if len(t.Grants) == 0 {
 		return nil, &router.Problem{Code: "forbidden", Detail: fmt.Sprintf(
 			"%s may not issue a session with the role %s: it needs that role itself, or one that includes it", by.Name, spec.Role)}

@@ -61,6 +61,11 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 	compiled := c.State.Compiled()
 	j := c.rulesFor(compiled)
 	now := c.set.Self.Clock.Now().UnixMilli()
+	_, session := access.SplitTokenID(who.Token)
+	if session.ExpiresMillis != 0 && now >= session.ExpiresMillis { // it has ended during a stream
+		answer.Refusal = &program.Refusal{Status: 401, Code: "unauthenticated", Detail: callers.ErrSessionExpired.Error()}
+		return answer
+	}
 	if compiled == nil || j.Free(who, now) {
 		return answer
 	}
@@ -79,6 +84,9 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 	}
 	if _, abort := j.Admit(&rq); abort != nil {
 		answer.Refusal, answer.Certain = forbidden(abort), pos.AccessPrint == j.fingerprint
+		if session.Role != "" {
+			answer.Refusal.Detail += "; this session has only the role " + session.Role
+		}
 	}
 	return answer
 }

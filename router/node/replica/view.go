@@ -70,7 +70,7 @@ func (v *View) Query(raw []byte, o router.QueryOptions) (router.QueryAnswer, *pr
 	run := engine.QueryOptions{Budget: v.queryBudget, Poll: o.Poll, Limit: o.Limit, After: o.After, Explain: o.Explain}
 	if p.SeesCaller {
 		table := v.Directory.Table(v.group)
-		run.Caller = program.Caller(v.Who.Name, table.RolesOf(v.Who))
+		run.Caller = program.Caller(v.Who.Name, table.HeldRoles(v.Who))
 	}
 	if o.Limit > 0 {
 		// The canonical form identifies the query across pages.
