@@ -53,6 +53,51 @@ class Failures(Blocking, unittest.TestCase):
             found.append(f"{error.code} {error.outcome}")
         return found
 
+    def test_a_stream_renews_an_expired_session(self):
+        expired = problem("unauthenticated", 401, retryable=False)
+        for ordered in False, True:
+            seen, tokens = [], ["t2", "t1"]
+            scripts = answering(None, expired, expired), answering(None, None, seen=seen)
+            group = self.group(*scripts, token=tokens.pop)
+            self.assertEqual(self.outcomes(group, ordered=ordered), ["a", "b", "c"])
+            self.assertEqual((seen, tokens), (["bc"], []))
+        group = self.group(answering(None, expired, expired), token="fixed")
+        self.assertEqual(self.outcomes(group), ["a", "not_applied", "not_applied"])
+
+    def test_feeds_renew_an_expired_session(self):
+        expired = problem("unauthenticated", 401, retryable=False)
+        a, b = (
+            {"id": id, "revision": n, "offset": n, "time": TIME, "value": 1}
+            for n, id in enumerate("ab", 1)
+        )
+        for read in lambda g: g.changes(after=0), lambda g: g.topic("t").read(follow=True):
+            tokens = ["t2", "t1"]
+            feed = read(self.group(sending(a, expired), sending(b), token=tokens.pop))
+            self.assertEqual((next(feed).id, next(feed).id, tokens), ("a", "b", []))
+            feed.close()
+            feed = read(self.group(sending(expired), token="fixed"))
+            self.assertEqual(self.failure(lockstep.Problem, next, feed).code, "unauthenticated")
+
+    def test_a_token_function_must_return_a_string(self):
+        error = self.failure(
+            TypeError, self.group(None, token=lambda: {"token": "secret"}).call, "p"
+        )
+        self.assertRegex(str(error), "but got dict: of a session")
+
+    def test_a_refused_lifetime_says_how_it_was_read(self):
+        refusal = problem("invalid", 422, retryable=False, errors=[{"pointer": "/expires"}])
+        bodies = []
+
+        def script(exchange):
+            bodies.append(exchange.body)
+            exchange.answer(refusal, 422)
+
+        session = self.client(Mock(self, script).address).session
+        error = self.failure(lockstep.Problem, session, expires=600_000)
+        self.assertIn("600000 was read as seconds", str(error))
+        self.assertNotIn("read as", str(self.failure(lockstep.Problem, session, expires="13h")))
+        self.assertEqual(bodies[1], b'{"expires":"13h"}')
+
     def test_a_stream_sends_unanswered_lines_again(self):
         seen = []
         group = self.group(answering(None, seen=seen), answering(None, None, seen=seen))

@@ -61,6 +61,8 @@ class Input(unittest.TestCase):
             "http or https": lambda: lockstep.Client("ftp://a"),
             "use 'gzip'": lambda: lockstep.Client(address, compression="zstd"),
             "ca=missing.crt": lambda: lockstep.Client(address, ca="missing.crt"),
+            r"^Group\.call\(\) missing": group.call,
+            r"^Group\.rows\(\) missing": group.rows,
             "positive": lambda: group.call("p", timeout=0),
             "time zone": lambda: group.call("p", {"at": datetime(2026, 1, 1)}),
             "no type for set": lambda: group.call("p", {"ids": {1}}),

@@ -46,6 +46,31 @@ class Live(Blocking, unittest.TestCase):
         session = Read(consistency="session", min_revision=first.revision)
         self.assertEqual(self.balance(read=session), 2**60 + 100)
 
+    def test_certify_writes_back_what_it_has_read(self):
+        key = self.key, 2**60, b"\xff", datetime(2026, 1, 1, tzinfo=timezone.utc)
+        row = dict(zip(("name", "n", "raw", "at"), key, strict=True))
+        row |= {"big": 1, "took": timedelta(seconds=1), "extra": {}}
+
+        def copy(tx):
+            read = tx.row("values", key)
+            tx.upsert("values", {name: read[name] for name in read if name != "_revision"})
+
+        for ratio in 2, 1e17, 1e20, 0.5:
+            group, wanted = self.cluster.group("main"), row | {"ratio": ratio}
+            group.certify(self.function(lambda tx, row=wanted: tx.upsert("values", row)))
+            revision = group.certify(self.function(copy)).outcome.revision
+            found = group.row("values", key, shape={"fields": VALUES})
+            self.assertEqual(found, wanted | {"_revision": revision})
+
+    def test_mistakes_that_only_a_node_shows(self):
+        error = self.failure(Problem, self.main.row, "values", "a")
+        self.assertRegex(str(error), "4 columns and 1 were given: give a tuple[^=]*$")
+        secure = self.client(
+            "https://" + self.cluster.servers[0].removeprefix("http://"), dial_patience=0.01
+        )
+        error = self.failure(lockstep.Unavailable, secure.group("main").row, "accounts", "a")
+        self.assertIn("write its address with http://", str(error))
+
     def test_aborts_and_rejections(self):
         abort = pickle.loads(pickle.dumps(self.failure(Aborted, self.add, -101)))
         facts = abort.code, abort.outcome, abort.retryable, abort.step

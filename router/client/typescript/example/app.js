@@ -20,7 +20,8 @@ const bank = client.group("bank");
 
 async function follow() {
   // All pages are read at one revision, and the feed begins right after it. So no change is missed.
-  const { revision } = await bank.query({ steps: [] });
+  // The first request has a short timeout, so that a wrong setup shows soon, such as a missing origin in cors_origins.
+  const { revision } = await bank.query({ steps: [] }, { timeout: 3000 });
   accounts.clear();
   for await (const row of bank.rows("accounts", { atRevision: revision, shape })) accounts.set(row.id, row);
   draw(revision, []);

@@ -1,9 +1,10 @@
+import type { Columns, Place } from "./columns.js";
 import type { Outcome, Row, Shaped, Step, Transaction } from "./documents.js";
 import { shaped } from "./documents.js";
 import { cancelled, hasCode, LockstepError } from "./errors.js";
 import type { Group } from "./group.js";
-import { check, type Key, keyValues, type ReadOptions, readNames } from "./options.js";
-import type { Scalar } from "./shape.js";
+import { type CallOptions, check, type Key, keyValues, type ReadOptions, readNames } from "./options.js";
+import { encode, isRounded, type Scalar } from "./shape.js";
 import { jitter, longestPause, now, sleep } from "./time.js";
 
 /** Every consistency is safe, because stale rows are detected when the writes are certified. */
@@ -42,11 +43,14 @@ export class Attempt {
   readonly #steps: Step[] = [];
   readonly #params: Record<string, unknown> = {};
   readonly #types: Record<string, Scalar> = {};
+  readonly #places = new Map<string, Place>();
+  readonly #columns: Columns;
   #count = 0;
   #result: string | undefined;
 
-  constructor(read: (table: string, key: Key) => Promise<Row | null>) {
+  constructor(read: (table: string, key: Key) => Promise<Row | null>, columns: Columns) {
     this.#read = read;
+    this.#columns = columns;
   }
 
   /** Reads a row, and makes the writes depend on it being unchanged, or still missing. */
@@ -59,23 +63,23 @@ export class Attempt {
 
   /** Makes the writes depend on the revision of a row that was read in another way. 0 means that it is missing. */
   expect(table: string, key: Key, revision: number): void {
-    this.#expects.push({ expect: { table, key: this.#key(key), revision: this.param(revision, "int") } });
+    this.#expects.push({ expect: { table, key: this.#key(table, key), revision: this.param(revision, "int") } });
   }
 
   insert(table: string, row: Values): void {
-    this.step({ insert: { table, row: this.#named(row) } });
+    this.step({ insert: { table, row: this.#named(table, row) } });
   }
 
   upsert(table: string, row: Values): void {
-    this.step({ upsert: { table, row: this.#named(row) } });
+    this.step({ upsert: { table, row: this.#named(table, row) } });
   }
 
   update(table: string, key: Key, set: Values): void {
-    this.step({ update: { table, key: this.#key(key), set: this.#named(set) } });
+    this.step({ update: { table, key: this.#key(table, key), set: this.#named(table, set) } });
   }
 
   delete(table: string, key: Key): void {
-    this.step({ delete: { table, key: this.#key(key) } });
+    this.step({ delete: { table, key: this.#key(table, key) } });
   }
 
   /** Adds any step of the language. Its expressions refer to values through param. */
@@ -99,28 +103,37 @@ export class Attempt {
 
   /** The transaction so far: first the expect steps, then the writes. */
   get document(): Transaction {
-    return {
-      steps: [...this.#expects, ...this.#steps],
-      params: this.#params,
-      types: this.#types,
-      return: this.#result,
-    };
+    const types = { ...this.#types };
+    for (const [name, place] of this.#places) {
+      const type = this.#columns.typeAt(place, this.#params[name]);
+      if (type) types[name] = type;
+    }
+    const params = Object.fromEntries(
+      Object.entries(this.#params).map(([name, value]) => [name, encode(types[name], value)]),
+    );
+    return { steps: [...this.#expects, ...this.#steps], params, types, return: this.#result };
   }
 
-  #key(key: Key): Param[] {
-    return keyValues(key).map((value) => this.param(value));
+  #placed(value: unknown, place: Place): Param {
+    if (!(value instanceof Param)) this.#places.set(`p${this.#count}`, place);
+    return this.param(value);
+  }
+
+  #key(table: string, key: Key): Param[] {
+    return keyValues(key).map((value, column) => this.#placed(value, { table, column }));
   }
 
   /** Columns are sorted, so that all attempts have the same text, which nodes have already compiled. */
-  #named(values: Values): Record<string, Param> {
+  #named(table: string, values: Values): Record<string, Param> {
     const names = Object.keys(values).filter((name) => name !== "_revision" && values[name] !== undefined);
-    return Object.fromEntries(names.sort().map((name) => [name, this.param(values[name])]));
+    return Object.fromEntries(names.sort().map((name) => [name, this.#placed(values[name], { table, column: name })]));
   }
 }
 
 function typeOf(value: unknown): Scalar | undefined {
   if (value instanceof Uint8Array) return "bytes";
   if (value instanceof Date) return "timestamp";
+  if (isRounded(value)) return "double";
   if (typeof value === "bigint") return value < 2n ** 63n ? "int" : "uint";
   return typeof value === "object" && value !== null ? "json" : undefined;
 }
@@ -134,8 +147,25 @@ function advised(conflict: number, error: LockstepError): number {
   return error.retryAfter * Math.min(1, 2 / conflict) * (1 + Math.random() / 4);
 }
 
+/** A value doesn't show whether 2 is an int or a double. If a node refuses the guess, the schema decides. */
+async function send(group: Group, columns: Columns, attempt: Attempt, rest: () => CallOptions): Promise<Outcome> {
+  const guessed = attempt.document;
+  try {
+    return await group.transact(guessed, rest());
+  } catch (error) {
+    if (!hasCode(error, "invalid") || error.outcome !== "not_applied") throw error;
+    await columns.load(rest()).catch((failure) => {
+      throw hasCode(failure, "forbidden") ? error : failure;
+    });
+    const typed = attempt.document;
+    if (JSON.stringify(typed.types) === JSON.stringify(guessed.types)) throw error;
+    return group.transact(typed, rest());
+  }
+}
+
 export async function certify<T>(
   group: Group,
+  columns: Columns,
   compute: (attempt: Attempt) => T | Promise<T>,
   options: CertifyOptions & { timeout: number },
 ): Promise<Certified<T>> {
@@ -145,11 +175,11 @@ export async function certify<T>(
   const rest = () => ({ signal, headers, timeout: Math.max(deadline - now(), 1) });
   let read: ReadOptions = consistency;
   for (let attempts = 1; ; attempts++) {
-    const attempt = new Attempt((table, key) => group.row(table, key, { ...read, ...rest() }));
+    const attempt = new Attempt((table, key) => group.row(table, key, { ...read, ...rest() }), columns);
     const value = await compute(attempt);
     try {
       // Each attempt has a new id, because the old one would return its conflict again.
-      return { ...(await group.transact(attempt.document, rest())), value, attempts };
+      return { ...(await send(group, columns, attempt, rest)), value, attempts };
     } catch (error) {
       if (!hasCode(error, "conflict") || !error.recorded) throw error;
       const pause = backoff(attempts, error);

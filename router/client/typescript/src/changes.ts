@@ -42,7 +42,11 @@ export interface ChangeEvent {
 
 export async function* changes(cluster: Cluster, path: string, options: ChangesOptions): AsyncGenerator<ChangeEvent> {
   check(options, callNames, "from", "follow", "tables", "topics", "where", "shapes", "onShown", "stall");
-  const filter = { tables: options.tables?.join(","), topics: options.topics?.join(","), where: options.where };
+  const filter = {
+    tables: names("tables", options.tables),
+    topics: names("topics", options.topics),
+    where: options.where,
+  };
   let { from } = options;
   let shown = "";
   const show = (tables: string[], messages: boolean) => {
@@ -82,6 +86,14 @@ export async function* changes(cluster: Cluster, path: string, options: ChangesO
   // A feed that ends at once turns "now" into a revision. Otherwise a failure before the first line would move it.
   if (from === undefined || options.follow === false) yield* feed(false);
   if (options.follow !== false) yield* feed(true);
+}
+
+/** Nodes take an empty filter for none, and would send everything. */
+function names(option: string, given: readonly string[] | undefined): string | undefined {
+  if (given !== undefined && (!Array.isArray(given) || given.length === 0)) {
+    throw new TypeError(`${option} is ${JSON.stringify(given)}: give an array with at least one name`);
+  }
+  return given?.join(",");
 }
 
 function eventOf(event: ChangeEvent, shapes: Readonly<Record<string, Shape>>): ChangeEvent {

@@ -1,4 +1,5 @@
 import { type Answer, Cluster } from "./cluster.js";
+import { LockstepError, refusedAt } from "./errors.js";
 import { Group } from "./group.js";
 import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, pathOf, type Query } from "./options.js";
@@ -63,8 +64,8 @@ export interface Session {
 export interface SessionOptions extends CallOptions {
   /** By default the session has all the caller's rights. */
   role?: string;
-  /** Its lifetime; ten minutes by default. */
-  expires?: number;
+  /** Its lifetime, such as "10m", which is the default. A number is milliseconds. */
+  expires?: string | number;
 }
 
 export interface RequestOptions extends CallOptions {
@@ -123,8 +124,15 @@ export class Client {
   /** Issues a short-lived token, for example for a browser. It never has more rights than this client. */
   async session(options: SessionOptions = {}): Promise<Session> {
     check(options, callNames, "role", "expires");
-    const body = stringify({ role: options.role, expires: duration(options.expires) });
-    return this.#cluster.json({ method: "POST", path: pathOf("auth", "session"), body }, options);
+    const { role, expires } = options;
+    const body = stringify({ role, expires: typeof expires === "string" ? expires : duration(expires) });
+    try {
+      return await this.#cluster.json({ method: "POST", path: pathOf("auth", "session"), body }, options);
+    } catch (error) {
+      if (typeof expires !== "number" || !refusedAt(error, "/expires")) throw error;
+      const detail = `${error.problem.detail}; the number ${expires} was read as milliseconds: write a string such as "10m"`;
+      throw new LockstepError({ ...error.problem, detail }, { server: error.server });
+    }
   }
 
   /**

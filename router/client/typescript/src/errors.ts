@@ -84,6 +84,12 @@ export function hasCode(error: unknown, code: string): error is LockstepError {
   return error instanceof LockstepError && error.code === code;
 }
 
+/** Reports whether a node has refused this part of the request. */
+export function refusedAt(error: unknown, pointer: string): error is LockstepError {
+  const errors = error instanceof LockstepError ? error.problem.errors : undefined;
+  return Array.isArray(errors) && errors.some((one) => one.pointer === pointer);
+}
+
 /** Adds what only the client knows: the id, and whether an earlier attempt may have been applied. */
 export function settled(error: LockstepError, id: string | undefined, doubt: boolean): LockstepError {
   const outcome = doubt && !error.recorded ? "unknown" : error.outcome;

@@ -1,6 +1,7 @@
 import { type Attempt, type Certified, type CertifyOptions, certify } from "./certify.js";
 import { type ChangeEvent, type ChangesOptions, changes } from "./changes.js";
 import type { Cluster } from "./cluster.js";
+import { Columns } from "./columns.js";
 import {
   hasRevision,
   isOutcome,
@@ -14,7 +15,7 @@ import {
   shaped,
   type Transaction,
 } from "./documents.js";
-import { hasCode } from "./errors.js";
+import { hasCode, LockstepError, refusedAt } from "./errors.js";
 import { stringify } from "./json.js";
 import {
   type CallOptions,
@@ -30,16 +31,22 @@ import {
   writeNames,
 } from "./options.js";
 import { type PageOptions, pages, streamRows, type TableOptions } from "./rows.js";
+import { encode, type Shape } from "./shape.js";
 import { type SqlOptions, type SqlParams, type SqlResult, type SqlStream, sql, streamSql } from "./sql.js";
 import { identified, type Line, type StreamOptions, stream } from "./stream.js";
 import { duration } from "./time.js";
 import { Topic, type TopicInfo } from "./topic.js";
 
-export interface TransactOptions extends WriteOptions, Shaped {}
+interface ShapedParams {
+  /** Says which params are doubles. Other numbers between 2^53 and 2^64 are refused, because they may be rounded ints. */
+  paramShape?: Shape;
+}
+
+export interface TransactOptions extends WriteOptions, Shaped, ShapedParams {}
 
 export interface RowOptions extends ReadOptions, Shaped {}
 
-export interface QueryOptions extends ReadOptions, Shaped {
+export interface QueryOptions extends ReadOptions, Shaped, ShapedParams {
   /** Returns a page with at most this many rows of the query's scan. */
   limit?: number;
   /** The next of the previous page. */
@@ -56,9 +63,11 @@ export interface AcrossOptions extends WriteOptions {
 export class Group {
   readonly name: string;
   readonly #cluster: Cluster;
+  readonly #columns: Columns;
 
   constructor(cluster: Cluster, name: string) {
     this.#cluster = cluster;
+    this.#columns = new Columns(cluster, name);
     this.name = name;
   }
 
@@ -72,8 +81,8 @@ export class Group {
    * "unknown", call it again with the same document and the error's id.
    */
   async transact<T = unknown>(document: Transaction, options: TransactOptions = {}): Promise<Outcome<T>> {
-    check(options, writeNames, "shape");
-    const { id, body } = identified(document, options.id);
+    check(options, writeNames, "shape", "paramShape");
+    const { id, body } = identified(encoded(document, options), options.id);
     const call = {
       method: "POST",
       path: this.#path("transactions"),
@@ -115,7 +124,10 @@ export class Group {
    * Otherwise compute is called again, so it must have no other effects.
    */
   certify<T>(compute: (attempt: Attempt) => T | Promise<T>, options: CertifyOptions = {}): Promise<Certified<T>> {
-    return certify(this, compute, { ...options, timeout: options.timeout ?? this.#cluster.patience.timeout });
+    return certify(this, this.#columns, compute, {
+      ...options,
+      timeout: options.timeout ?? this.#cluster.patience.timeout,
+    });
   }
 
   /** Sends many transactions as NDJSON, and returns a line for each, in order. It resends unanswered ones. */
@@ -128,10 +140,16 @@ export class Group {
 
   /** Executes steps or a procedure that only read, at one revision. */
   async query<T = unknown>(document: QueryDocument, options: QueryOptions = {}): Promise<QueryResult<T>> {
-    check(options, readNames, "shape", "limit", "after", "explain");
+    check(options, readNames, "shape", "paramShape", "limit", "after", "explain");
     const { limit, after, explain } = options;
     const query = { ...readQuery(options), limit, after, explain };
-    const call = { method: "POST", path: this.#path("query"), query, body: stringify(document), valid: hasRevision };
+    const call = {
+      method: "POST",
+      path: this.#path("query"),
+      query,
+      body: stringify(encoded(document, options)),
+      valid: hasRevision,
+    };
     const answer = await this.#cluster.json<QueryResult>(call, options);
     return { ...answer, result: shaped<T>(options.shape, answer.result) };
   }
@@ -159,6 +177,11 @@ export class Group {
       return shaped<T>(options.shape, row);
     } catch (error) {
       if (hasCode(error, "not_found")) return null;
+      if (refusedAt(error, "?key")) {
+        // The node's advice is about the URL.
+        const detail = error.problem.detail?.replace("write key= once for each", "give an array with a value for each");
+        throw new LockstepError({ ...error.problem, detail, errors: undefined }, { server: error.server });
+      }
       throw error;
     }
   }
@@ -222,4 +245,8 @@ export class Group {
   #path(...rest: string[]): string {
     return pathOf("groups", this.name, ...rest);
   }
+}
+
+function encoded<D extends QueryDocument>(document: D, { paramShape }: ShapedParams): D {
+  return paramShape ? { ...document, params: encode(paramShape, document.params) } : document;
 }

@@ -64,7 +64,8 @@ export function stringify(value: unknown, place = ""): string {
       if (!Number.isFinite(value)) throw refuse(`is ${value}, which JSON can't express`);
       if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return String(value);
       // Nodes accept it as an int, although it may have been rounded already. A larger one can only be a double.
-      if (Math.abs(value) <= 2 ** 64) throw refuse(`is ${value}, which may have been rounded: pass it as a bigint`);
+      if (Math.abs(value) <= 2 ** 64)
+        throw refuse(`is ${value}, which may have been rounded: pass it as a bigint, or name a double in paramShape`);
       return value.toExponential();
     case "object":
       break;
@@ -86,6 +87,13 @@ export function stringify(value: unknown, place = ""): string {
 
 export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Names the type of a value for a message, without showing the value. */
+export function kindOf(value: unknown): string {
+  if (value === null || value === undefined) return String(value);
+  if (typeof value !== "object") return `a ${typeof value}`;
+  return Array.isArray(value) ? "an array" : "an object";
 }
 
 export function toBase64(bytes: Uint8Array): string {

@@ -1,4 +1,4 @@
-import { toBase64Url } from "./json.js";
+import { isObject, kindOf, toBase64Url } from "./json.js";
 
 /** The options of every request. All times in this package are milliseconds. */
 export interface CallOptions {
@@ -35,6 +35,10 @@ const notNegative = ["dialPatience", "quorumPatience", "shortcutPatience", "grac
 
 /** Refuses unknown options and impossible amounts. Plain JavaScript has no compiler that would. */
 export function check(options: object, names: readonly string[], ...more: string[]): void {
+  if (!isObject(options)) {
+    const example = names.includes("id") ? '{ id: "my-id" }' : `{ ${more[0] ?? names[0]}: … }`;
+    throw new TypeError(`the options must be an object such as ${example}, not ${kindOf(options)}`);
+  }
   for (const [name, value] of Object.entries(options)) {
     if (!names.includes(name) && !more.includes(name)) {
       throw new TypeError(`there is no option "${name}"; the options are ${[...more, ...names].join(", ")}`);
@@ -76,7 +80,14 @@ export function keyTexts(key: Key): string[] {
       throw new TypeError(`the key ${value} is not exact: use a bigint`);
     }
     if (["string", "number", "bigint", "boolean"].includes(typeof value)) return String(value);
-    throw new TypeError(`a key column can't be ${value}: use a string, number, bigint, boolean, Uint8Array or Date`);
+    if (isObject(value)) {
+      throw new TypeError(
+        `the key is an object {${Object.keys(value)}}: give only the value, or an array with a value for each column`,
+      );
+    }
+    throw new TypeError(
+      `a key column can't be ${kindOf(value)}: use a string, number, bigint, boolean, Uint8Array or Date`,
+    );
   });
 }
 

@@ -63,6 +63,27 @@ function scalar(shape: Scalar, value: unknown): unknown {
   }
 }
 
+/** Prepares a value for stringify, which refuses a large number unless it is known to be a double. */
+export function encode(shape: Shape | undefined, value: unknown): unknown {
+  if (shape === "double") return isRounded(value) ? BigInt(value) : value;
+  if (shape === undefined || typeof shape === "string") return value;
+  if ("list" in shape) return Array.isArray(value) ? value.map((item) => encode(shape.list, item)) : value;
+  if (
+    Object.prototype.toString.call(value) !== "[object Object]" ||
+    !isObject(value) ||
+    typeof value.toJSON === "function"
+  )
+    return value;
+  const inner = (name: string) =>
+    "map" in shape ? shape.map : Object.hasOwn(shape.fields, name) ? shape.fields[name] : undefined;
+  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, encode(inner(name), member)]));
+}
+
+/** Reports whether a number is too large to be an exact int, but not too large to be taken for one. */
+export function isRounded(value: unknown): value is number {
+  return typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) <= 2 ** 64;
+}
+
 function unknownShape(shape: unknown): TypeError {
   return new TypeError(`${stringify(shape)} is not a shape: use a type's name, {list}, {map} or {fields}`);
 }

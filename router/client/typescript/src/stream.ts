@@ -213,7 +213,7 @@ class Stream<T> {
         this.#record(item, answer as unknown as Outcome, server);
         continue;
       }
-      const error = problemOf(text, server);
+      const error = this.#renewing(problemOf(text, server));
       const temporary = error.retryable && !error.recorded && !this.#closedTooLong(error);
       if (temporary) {
         item.doubt ||= mayHaveApplied(this.cluster.wire.doubted(error));
@@ -227,6 +227,12 @@ class Stream<T> {
     if (unanswered.length > 0)
       throw new Error(`the server ended the stream with ${unanswered.length} lines unanswered`);
     if (refusal) throw refusal;
+  }
+
+  /** A session may expire within a request. With a token function that is temporary, because the next one has a new token. */
+  #renewing(error: LockstepError): LockstepError {
+    if (error.code !== "unauthenticated" || !this.cluster.wire.renewToken()) return error;
+    return new LockstepError({ ...error.problem, retryable: true }, { server: error.server });
   }
 
   /** An abort becomes the same error as in a single call, so that nobody takes it for a commit. */

@@ -1,4 +1,5 @@
 import { messageOf } from "./errors.js";
+import { isObject, kindOf } from "./json.js";
 import { Scope, until } from "./time.js";
 import { Unreachable } from "./transport.js";
 
@@ -7,6 +8,9 @@ export type Token = string | (() => string | Promise<string>);
 
 /** After this time, a token function that hasn't returned is called again. */
 const patience = 10_000;
+
+/** The program gave something that is no token. Another attempt would get the same. */
+export class BadToken extends TypeError {}
 
 /** Keeps the current token. Concurrent requests share one call of the function. */
 export class Tokens {
@@ -27,6 +31,7 @@ export class Tokens {
     try {
       return await until(this.#pending, signal);
     } catch (cause) {
+      if (cause instanceof BadToken) throw new Unreachable(cause, true);
       throw new Unreachable(new Error(`the token function failed: ${messageOf(cause)}`, { cause }), true);
     }
   }
@@ -36,6 +41,11 @@ export class Tokens {
     if (typeof this.#source !== "function") return false;
     if (this.#token === token) this.#token = undefined;
     return true;
+  }
+
+  /** Forgets the current token, because a stream was told that it has expired. */
+  expired(): boolean {
+    return this.refused(this.#token);
   }
 
   async #renew(source: () => string | Promise<string>): Promise<string> {
@@ -51,7 +61,11 @@ export class Tokens {
 
 /** The error doesn't show the token, because errors end up in logs. */
 function checked(token: unknown): string {
-  const text = typeof token === "string" ? token.trim() : ""; // a token file ends with a line break
-  if (!/^[!-~]+$/.test(text)) throw new TypeError("a token must be a string of printable ASCII without spaces");
+  if (typeof token !== "string") {
+    const got = isObject(token) ? `an object with the fields {${Object.keys(token).slice(0, 8)}}` : kindOf(token);
+    throw new BadToken(`a token must be a string, but got ${got}: of a session, use the field token`);
+  }
+  const text = token.trim(); // a token file ends with a line break
+  if (!/^[!-~]+$/.test(text)) throw new BadToken("a token must be a string of printable ASCII without spaces");
   return text;
 }

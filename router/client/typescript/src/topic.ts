@@ -4,7 +4,7 @@ import { hasRevision, shaped } from "./documents.js";
 import { documentOf, type FollowOptions, follow } from "./follow.js";
 import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, pathOf, type WriteOptions, writeNames } from "./options.js";
-import type { Shape } from "./shape.js";
+import { encode, type Shape } from "./shape.js";
 import { duration } from "./time.js";
 import { ndjson } from "./wire.js";
 
@@ -73,7 +73,12 @@ export class Topic<T = unknown, In = T> {
     check(options, writeNames);
     const list = (Array.isArray(messages) ? messages : [messages]) as NewMessage<In>[];
     if (list.length === 0) return { revision: 0, appended: 0, duplicates: 0 };
-    const body = list.map((message) => `${stringify({ ...message, delay: duration(message.delay) })}\n`).join("");
+    const sent = (one: NewMessage<In>) => ({
+      ...one,
+      value: encode(this.shape, one.value),
+      delay: duration(one.delay),
+    });
+    const body = list.map((message) => `${stringify(sent(message))}\n`).join("");
     const call = identifiedCall("POST", this.#path(), options.id);
     if (list.length > 1) call.headers["content-type"] = ndjson;
     return this.cluster.json({ ...call, body, group: this.group, valid: hasRevision }, options);

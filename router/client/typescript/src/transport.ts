@@ -38,13 +38,18 @@ export class Unreachable extends Error {
   readonly neverSent: boolean;
 
   constructor(cause: unknown, neverSent: boolean) {
-    const text = messageOf(cause);
-    super(
-      /certificate|issuer|unknown ca/i.test(text) ? `${text} (check the options tls.ca, tls.cert and tls.key)` : text,
-      { cause },
-    );
+    super(explained(messageOf(cause)), { cause });
     this.neverSent = neverSent;
   }
+}
+
+function explained(text: string): string {
+  if (/wrong.version.number|packet.length.too.long|InvalidContentType/i.test(text)) {
+    return "the server doesn't use TLS: write its address with http://";
+  }
+  return /certificate|issuer|unknown ca/i.test(text)
+    ? `${text} (check the options tls.ca, tls.cert and tls.key)`
+    : text;
 }
 
 export function pem(value: string | Uint8Array | undefined): string | undefined {

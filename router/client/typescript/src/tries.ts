@@ -1,5 +1,6 @@
 import { LockstepError, messageOf, settled } from "./errors.js";
 import { firstPause, jitter, longestPause } from "./time.js";
+import { BadToken } from "./tokens.js";
 import { Unreachable } from "./transport.js";
 import { isTimeout } from "./wire.js";
 
@@ -15,6 +16,7 @@ export class Tries {
   /** The longest wait that a server advised in this round. */
   advice = 0;
   #last: unknown;
+  #fetchFailed = false;
   #pause = firstPause;
 
   constructor(
@@ -23,8 +25,11 @@ export class Tries {
     private readonly id?: string,
   ) {}
 
-  /** Records a failed attempt, and reports whether another one may succeed. */
+  /** Records a failed attempt, and reports whether another one may succeed. It throws if there is no usable token. */
   note(error: unknown): boolean {
+    // With a doubt, the caller needs an error that has the outcome and the id.
+    if (error instanceof Unreachable && error.cause instanceof BadToken && !this.doubt) throw error.cause;
+    this.#fetchFailed ||= error instanceof TypeError;
     this.#last = error;
     this.reached ||= !(error instanceof Unreachable);
     const again = !(error instanceof LockstepError) || (error.retryable && !error.recorded);
@@ -51,10 +56,19 @@ export class Tries {
     if (this.problem && (last === this.problem || last instanceof Unreachable || isTimeout(last))) {
       return settled(this.problem, this.id, this.doubt);
     }
-    const detail = `no answer from ${this.servers.join(", ")} in ${this.attempts} attempts: ${messageOf(last)}`;
+    const hint = this.#fetchFailed && !this.problem ? originHint() : "";
+    const detail = `no answer from ${this.servers.join(", ")} in ${this.attempts} attempts: ${messageOf(last)}${hint}`;
     const outcome = this.doubt ? "unknown" : "not_applied";
     return new LockstepError({ code: "unavailable", outcome, retryable: true, id: this.id, detail }, { cause: last });
   }
+}
+
+/** A browser doesn't tell a page whether a node is down or refuses its origin. */
+function originHint(): string {
+  const origin = (globalThis as { location?: { origin?: string } }).location?.origin;
+  return origin
+    ? ` (if the nodes are running, this page's origin ${origin} is probably missing in their cors_origins)`
+    : "";
 }
 
 export function mayHaveApplied(error: unknown): boolean {

@@ -105,6 +105,11 @@ export class Wire {
     return settled(refusal, undefined, this.transport.resends && refusal.retryable);
   }
 
+  /** Makes the next request ask for a new token, and reports whether there is a function to ask. */
+  renewToken(): boolean {
+    return this.tokens.expired();
+  }
+
   close(): void {
     this.transport.close();
   }

@@ -233,3 +233,55 @@ test("a holder stops when nobody confirms its task", async (t) => {
   await client.task("t").hold(work, { node: "n1", lease: 600, signal: stop.signal, onError: () => {} });
   assert.match(reason.message, /no majority/);
 });
+
+test("a stream sends lines again with a new token after its session has expired", async (t) => {
+  const expired = problem("unauthenticated", { status: 401 });
+  const first = (r) => sendLines(r, [committed("a"), expired, expired]);
+  for (const ordered of [false, true]) {
+    let count = 0;
+    const steps = [first, (r) => sendLines(r, [committed("b"), committed("c")])];
+    const { group, requests } = await scripted(t, steps, { token: () => `t${++count}` });
+    const lines = await collect(group.stream(documents("a", "b", "c"), { ordered }));
+    assert.deepEqual(lines.map(summary), ["a committed", "b committed", "c committed"]);
+    assert.deepEqual(
+      requests.map((r) => `${r.headers.authorization} ${idsOf(r)}`),
+      ["Bearer t1 abc", "Bearer t2 bc"],
+    );
+  }
+  const { group } = await scripted(t, [first], { token: "fixed" });
+  assert.equal(summary((await collect(group.stream(documents("a", "b", "c"))))[1]), "b unauthenticated not_applied");
+});
+
+test("a token function that returns no string fails at once, and its secret stays hidden", async (t) => {
+  let calls = 0;
+  const { group } = await scripted(t, [], { token: () => ({ token: "secret", calls: ++calls }) });
+  await assert.rejects(group.call("p"), { name: "TypeError", message: /an object with the fields {token,calls}: of/ });
+  assert.equal(calls, 1);
+  await assert.rejects(collect(group.changes()), TypeError);
+  await assert.rejects(collect(group.stream(documents("a"))), TypeError);
+});
+
+test("mistakes name their fix", async (t) => {
+  const { group } = await scripted(t, []);
+  await assert.rejects(collect(group.changes({ tables: [] })), /at least one name/);
+  await assert.rejects(collect(group.changes({ topics: "orders" })), /give an array/);
+  await assert.rejects(group.call("p", {}, "my-id"), /such as { id: "my-id" }, not a string/);
+  await assert.rejects(group.row("books", { isbn: "1" }), /an object {isbn}: give only the value/);
+  const plain = new Client({ servers: `https://${await mock(t, () => {})}`, dialPatience: 0 });
+  await assert.rejects(plain.group("g").call("p"), /doesn't use TLS: write its address with http:/);
+});
+
+test("in a page, a failed fetch names cors_origins", async (t) => {
+  globalThis.location = { origin: "https://app.example" };
+  t.after(() => delete globalThis.location);
+  const fetch = () => Promise.reject(new TypeError("Failed to fetch"));
+  const group = new Client({ servers: "127.0.0.1:1", fetch, timeout: 100 }).group("g");
+  await assert.rejects(group.row("t", 1), /app.example is probably missing in their cors_origins/);
+});
+
+test("the shape of a topic lets a large double be appended", async (t) => {
+  const { group, requests } = await scripted(t, [(r) => sendJson(r, problem("invalid"), 422)]);
+  const topic = group.topic("t", { shape: { list: "double" } });
+  await assert.rejects(topic.append({ value: [1e17] }), { code: "invalid" });
+  assert.match(requests[0].body, /\[100000000000000000\]/);
+});

@@ -35,6 +35,18 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 
+def _begin(
+    method: Callable[Concatenate[Any, P], R], twin: Any, /, *args: P.args, **kwargs: P.kwargs
+) -> R:
+    """Call a twin's method. Wrong arguments must name the class that the program uses."""
+    try:
+        return method(twin, *args, **kwargs)
+    except TypeError as error:
+        if str(error).startswith(f"{method.__qualname__}()"):
+            raise TypeError(str(error).removeprefix("Async")) from None
+        raise
+
+
 def _blocking(
     method: Callable[Concatenate[Any, P], Coroutine[Any, Any, R]],
 ) -> Callable[Concatenate[Any, P], R]:
@@ -42,7 +54,7 @@ def _blocking(
 
     @functools.wraps(method)
     def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> R:
-        return run(method(self._twin, *args, **kwargs))
+        return run(_begin(method, self._twin, *args, **kwargs))
 
     return call
 
@@ -54,7 +66,7 @@ def _iterating(
 
     @functools.wraps(method)
     def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> Generator[R, None, None]:
-        return _iterate(method(self._twin, *args, **kwargs))
+        return _iterate(_begin(method, self._twin, *args, **kwargs))
 
     return call
 

@@ -10,10 +10,11 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ._answers import Outcome, Read, shaped
+from ._columns import Columns, Place
 from ._core import Core
-from ._errors import Aborted, Contended
+from ._errors import Aborted, Contended, Problem
 from ._retry import LONGEST_PAUSE, jitter
-from ._values import Key, Shape, key_parts
+from ._values import Key, Shape, key_parts, present
 
 if TYPE_CHECKING:
     from ._group import AsyncGroup
@@ -43,10 +44,16 @@ class Draft:
         self.steps: list[Mapping[str, Any]] = []
         self.params: dict[str, Any] = {}
         self.types: dict[str, str] = {}
+        self.places: dict[str, Place] = {}
         self.result: str | None = None
 
-    def document(self) -> dict[str, Any]:
-        optional = {"params": self.params, "types": self.types, "return": self.result}
+    def document(self, columns: Columns) -> dict[str, Any]:
+        known = {name: columns.type_at(at, self.params[name]) for name, at in self.places.items()}
+        optional = {
+            "params": self.params,
+            "types": self.types | present(known),
+            "return": self.result,
+        }
         return {"steps": self.expects + self.steps} | {k: v for k, v in optional.items() if v}
 
 
@@ -66,26 +73,32 @@ class Writes:
 
     def expect(self, table: str, key: Key, revision: int) -> None:
         """Make the writes depend on a row's `_revision`. 0 means that the row doesn't exist."""
-        step = {"table": table, "key": self._key(key), "revision": self.param(revision)}
+        step = {"table": table, "key": self._key(table, key), "revision": self.param(revision)}
         self._draft.expects.append({"expect": step})
 
     def insert(self, table: str, row: Mapping[str, Any]) -> None:
         """Insert a row."""
-        self.step({"insert": {"table": table, "row": self._columns(row)}})
+        self.step({"insert": {"table": table, "row": self._columns(table, row)}})
 
     def upsert(self, table: str, row: Mapping[str, Any]) -> None:
         """Insert or replace a whole row."""
-        self.step({"upsert": {"table": table, "row": self._columns(row)}})
+        self.step({"upsert": {"table": table, "row": self._columns(table, row)}})
 
     def update(self, table: str, key: Key, columns: Mapping[str, Any]) -> None:
         """Change columns of a row."""
         self.step(
-            {"update": {"table": table, "key": self._key(key), "set": self._columns(columns)}}
+            {
+                "update": {
+                    "table": table,
+                    "key": self._key(table, key),
+                    "set": self._columns(table, columns),
+                }
+            }
         )
 
     def delete(self, table: str, key: Key) -> None:
         """Delete a row."""
-        self.step({"delete": {"table": table, "key": self._key(key)}})
+        self.step({"delete": {"table": table, "key": self._key(table, key)}})
 
     def step(self, step: Mapping[str, Any]) -> None:
         """Add any step of the language. Its expressions get values from `param`."""
@@ -95,12 +108,17 @@ class Writes:
         """Set the expression for the transaction's result."""
         self._draft.result = expression
 
-    def _key(self, key: Key) -> list[str]:
-        return [self.param(part) for part in key_parts(key)]
+    def _placed(self, value: Any, place: Place) -> str:
+        expression = self.param(value)
+        self._draft.places[expression.removeprefix("params.")] = place
+        return expression
 
-    def _columns(self, row: Mapping[str, Any]) -> dict[str, str]:
+    def _key(self, table: str, key: Key) -> list[str]:
+        return [self._placed(part, (table, i)) for i, part in enumerate(key_parts(key))]
+
+    def _columns(self, table: str, row: Mapping[str, Any]) -> dict[str, str]:
         # Sorted, so that all attempts have the same text, which the servers have compiled.
-        return {name: self.param(row[name]) for name in sorted(row)}
+        return {name: self._placed(row[name], (table, name)) for name in sorted(row)}
 
 
 def _type_of(value: Any) -> str | None:
@@ -145,6 +163,25 @@ def _after(read: Read | None, revision: int) -> Read | None:
     return read and replace(read, at_revision=None)
 
 
+async def _send(group: AsyncGroup, draft: Draft, deadline: float) -> Outcome[Any]:
+    """An int may be meant for a double column. If a node refuses the guess, the schema decides."""
+    guessed = draft.document(group._columns)
+    try:
+        return await group.transact(guessed, timeout=_left(deadline))
+    except Problem as refusal:
+        if refusal.code != "invalid" or refusal.outcome != "not_applied":
+            raise
+        try:
+            await group._columns.load(deadline)
+        except Problem as failure:
+            if failure.code != "forbidden":
+                raise
+        typed = draft.document(group._columns)
+        if typed.get("types") == guessed.get("types"):
+            raise
+    return await group.transact(typed, timeout=_left(deadline))
+
+
 async def certify(
     core: Core,
     group: AsyncGroup,
@@ -161,7 +198,7 @@ async def certify(
         made += 1
         try:
             # Each attempt gets a new id, because the same id would return the conflict again.
-            outcome = await group.transact(attempt._draft.document(), timeout=_left(deadline))
+            outcome = await _send(group, attempt._draft, deadline)
         except Aborted as conflict:
             if conflict.code != "conflict":
                 raise

@@ -11,6 +11,7 @@ from typing import Any, ClassVar, Literal
 from ._address import route_to
 from ._answers import Session
 from ._core import Core, Response, Settings
+from ._errors import Problem, refused_at
 from ._group import AsyncGroup
 from ._loop import Loop
 from ._retry import Patience, Request, path
@@ -72,8 +73,11 @@ class BaseClient:
         if compression not in (None, "gzip"):
             raise ValueError(f"compression is {compression!r}: use 'gzip' or None")
 
+        if token is not None and not callable(token):
+            _checked(token)
+
         def all_headers() -> dict[str, str]:
-            secret = token() if callable(token) else token
+            secret = _checked(token()) if callable(token) else token
             own = {"User-Agent": user_agent, "Authorization": secret and f"Bearer {secret.strip()}"}
             given = headers() if callable(headers) else headers
             return {name: value for name, value in own.items() if value} | dict(given or {})
@@ -85,13 +89,23 @@ class BaseClient:
             None if quorum_patience is None else positive("quorum_patience", quorum_patience),
         )
         routes = [route_to(server, "https" if context else "http", os.environ) for server in listed]
-        settings = Settings(routes, patience, context, bool(compression), all_headers, on_retry)
+        settings = Settings(
+            routes, patience, context, bool(compression), all_headers, on_retry, callable(token)
+        )
         self._core = Core(type(self)._runtime(), settings)
 
     @property
     def servers(self) -> list[str]:
         """The URLs of the servers."""
         return [route.server.url for route in self._core.routes]
+
+
+def _checked(token: object) -> str:
+    """The error doesn't show the token, because errors end up in logs."""
+    if not isinstance(token, str):
+        got = type(token).__name__
+        raise TypeError(f"a token must be a str, but got {got}: of a session, use the field token")
+    return token
 
 
 def _context(
@@ -148,14 +162,24 @@ class AsyncClient(BaseClient):
         self,
         *,
         role: str | None = None,
-        expires: Duration | None = None,
+        expires: str | Duration | None = None,
         timeout: Duration | None = None,
     ) -> Session:
-        """Get a short-lived token, for example for a browser. `role` narrows its rights."""
-        body = encode(present({"role": role, "expires": optional_duration(expires)}))
-        raw = await self._core.json(
-            Request("POST", path("auth", "session"), body=body), "token", timeout
-        )
+        """Get a short-lived token, for example for a browser. `role` narrows its rights.
+
+        `expires` is its lifetime, such as "10m", which is the default. A number is seconds.
+        """
+        lifetime = expires if isinstance(expires, str) else optional_duration(expires)
+        body = encode(present({"role": role, "expires": lifetime}))
+        request = Request("POST", path("auth", "session"), body=body)
+        try:
+            raw = await self._core.json(request, "token", timeout)
+        except Problem as problem:
+            if isinstance(expires, int | float) and refused_at(problem, "/expires"):
+                problem.detail += (
+                    f'; the number {expires} was read as seconds: write a str such as "10m"'
+                )
+            raise
         ends = parse_timestamp(raw["expires"])
         return Session(raw["token"], raw.get("caller", ""), raw.get("role") or None, ends)
 

@@ -63,6 +63,7 @@ class Settings:
     compression: bool
     headers: Callable[[], Mapping[str, str]]
     on_retry: Callable[[str, Exception], object] | None
+    renews: bool  # each request asks a function for its token
 
 
 def parse_object(route: Route, data: bytes, needs: str | None = None) -> dict[str, Any]:
@@ -86,6 +87,7 @@ class Core:
         self.routes = settings.routes
         self.patience = settings.patience
         self.compression = settings.compression
+        self.renews = settings.renews
         self.pool = Pool(runtime, settings.routes, settings.tls)
         self.current = 0  # the server that answered last
         self.shortcut_patience = SHORTCUT_PATIENCE

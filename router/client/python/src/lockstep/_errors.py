@@ -70,6 +70,11 @@ class Problem(LockstepError):
         return text
 
 
+def refused_at(problem: Problem, pointer: str) -> bool:
+    """Report whether a node has refused this part of the request."""
+    return any(error.get("pointer") == pointer for error in problem.raw.get("errors") or ())
+
+
 class Aborted(Problem):
     """The transaction was ordered and aborted. The same id always gives this outcome again."""
 

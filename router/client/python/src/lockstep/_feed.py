@@ -133,6 +133,9 @@ async def follow_feed(core: Core, path: str, position: Position) -> AsyncGenerat
                 return
             raise Broken(f"{route}: the server ended the feed")
         except (Broken, Problem) as failure:
+            if core.renews and isinstance(failure, Problem) and failure.code == "unauthenticated":
+                # A session has expired. The next request has a new token, or is refused for good.
+                failure.retryable, progress = True, time.monotonic()
             tries = core.tries(request)
             tries.attempts = 1
             # Without this limit, servers that only send what we can't read would hang the caller.

@@ -17,8 +17,9 @@ from typing import Any, TypeVar
 
 from ._answers import Document, Outcome, Page, Read, Result, outcome_of, read_query, shaped
 from ._certify import AsyncAttempt, Backoff, Certified, advised, certify
+from ._columns import Columns
 from ._core import Core
-from ._errors import LockstepError, Problem
+from ._errors import LockstepError, Problem, refused_at
 from ._feed import ChangesPosition, Event, event_of, follow_feed, names
 from ._ledger import Line
 from ._retry import Request, path
@@ -49,6 +50,7 @@ class AsyncGroup:
 
     def __init__(self, core: Core, name: str) -> None:
         self._core = core
+        self._columns = Columns(core, name)
         self.name = name
 
     def _path(self, *names: str) -> str:
@@ -222,6 +224,11 @@ class AsyncGroup:
         except Problem as problem:
             if problem.code == "not_found":
                 return None
+            if refused_at(problem, "?key"):  # the node's advice is about the URL
+                problem.detail = problem.detail.replace(
+                    "write key= once for each", "give a tuple with a value for each"
+                )
+                problem.raw = {**problem.raw, "errors": []}
             raise
 
     async def page(

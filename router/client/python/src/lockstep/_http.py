@@ -52,6 +52,10 @@ def failures(route: Route, *, sent: bool = True) -> Iterator[None]:
         text = f"{route}: {error}"
         if isinstance(error, ssl.SSLCertVerificationError):
             text += ": give the file with the cluster's authority as ca=, and a name that it signed"
+        elif (
+            re.search("WRONG_VERSION_NUMBER|RECORD_LAYER_FAILURE|PACKET_LENGTH", text) and not sent
+        ):
+            text = f"{route}: the server doesn't use TLS: write its address with http://"
         elif re.search("ALERT.*(CERTIFICATE|UNKNOWN_CA)", getattr(error, "reason", None) or ""):
             # With TLS 1.3 this refusal arrives late, but the server has read no request.
             text += ": the server wants a certificate that its authority signed (cert= and key=)"

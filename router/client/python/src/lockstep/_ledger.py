@@ -39,9 +39,10 @@ class _Item:
 
 
 class Ledger:
-    def __init__(self, ordered: bool, patience: float) -> None:
+    def __init__(self, ordered: bool, patience: float, renews: bool) -> None:
         self._ordered = ordered
         self._patience = patience
+        self._renews = renews
         self.order: deque[_Item] = deque()  # accepted, and not yet returned to the program
         self.todo: deque[_Item] = deque()  # to write to this connection
         self.flight: deque[_Item] = deque()  # unanswered on this connection
@@ -112,10 +113,13 @@ class Ledger:
             raise Broken(f"{server}: the answer to {item.id} is unreadable: {raw!r:.200}")
 
     def _refused(self, item: _Item, problem: Problem) -> None:
+        # A session has expired. Only a new connection can have a new token.
+        expired = self._renews and problem.code == "unauthenticated"
+        problem.retryable |= expired
         if problem.retryable and not isinstance(problem, Aborted) and not self._closed(problem):
             item.doubt |= problem.outcome != "not_applied"
             self.refusal = problem
-            if self._ordered:
+            if self._ordered or expired:
                 raise problem  # the next connection begins with this line
             if not self.held:
                 self.held_until = time.monotonic() + max(problem.retry_after, jitter(_HELD_PAUSE))

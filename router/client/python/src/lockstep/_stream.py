@@ -42,7 +42,7 @@ class AsyncStream:
         self._core = core
         self._window = positive("window", window)
         self._monitor = core.runtime.monitor()
-        self._ledger = Ledger(ordered, core.patience.call)
+        self._ledger = Ledger(ordered, core.patience.call, core.renews)
         route = path("groups", group, "transactions")
         request = Request("POST", route, {"ordered": ordered or None}, write=True)
         self._link = _Link(core, request, self._ledger, self._monitor, positive("stall", stall))

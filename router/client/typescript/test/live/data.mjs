@@ -114,6 +114,29 @@ export default {
     assert.deepEqual(row, { ...value, ...changes });
   },
 
+  async "certify writes back what it has read, whatever the values are"(_, { client }) {
+    const key = [6, value.tag];
+    for (const d of [2, 1e17, 1.2345678901234568e17, -1e19, 1e20, 0.5]) {
+      for (const options of [{ shape }, {}]) {
+        const shop = client.group("shop");
+        await shop.call("store", { ...value, id: 6, d }, { paramShape: shape });
+        await shop.certify(async (tx) => tx.upsert("values", await tx.row("values", key, options)));
+        const { _revision, ...row } = await shop.row("values", key, { shape });
+        assert.deepEqual(row, { ...value, id: 6, d });
+      }
+    }
+    const update = (set) => client.group("shop").certify((tx) => tx.update("values", key, set));
+    await update({ d: 2, u: 3 });
+    await assert.rejects(update({ u: 1e17 }), /may have been rounded/);
+    await assert.rejects(update({ d: "2" }), { code: "invalid" });
+  },
+
+  async "refusals speak of the call, not of the request"(_, { client, shop }) {
+    await assert.rejects(shop.row("values", 1), /2 columns and 1 were given: give an array[^=]*$/);
+    await assert.rejects(client.session({ expires: 600 }), /600 was read as milliseconds/);
+    assert.ok((await client.session({ expires: "10m" })).token);
+  },
+
   async "the feed misses and repeats nothing when its connection breaks"(t, { shop, connect, port }) {
     const { servers, cut } = await relay(t, port);
     const { revision: from } = await shop.transact(record("f"));

@@ -1,0 +1,40 @@
+import type { Cluster } from "./cluster.js";
+import { type CallOptions, pathOf } from "./options.js";
+import type { Scalar } from "./shape.js";
+
+/** Where a value is written: a column by its name, or by its position in the key. */
+export interface Place {
+  table: string;
+  column: string | number;
+}
+
+type Tables = Record<string, { key?: string[]; columns?: Record<string, { type: Scalar }> }>;
+
+/** The types that a value of JavaScript may stand for, because reads return them in that form. */
+const meanings: Record<string, readonly Scalar[]> = {
+  number: ["int", "uint", "double"],
+  bigint: ["int", "uint", "double"],
+  string: ["int", "uint", "bytes", "timestamp", "duration"],
+};
+
+/** The types of a group's columns. They are unknown until a node refuses a type that was taken from a value. */
+export class Columns {
+  #tables: Tables = {};
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly group: string,
+  ) {}
+
+  /** Returns the column's type if the value may stand for it. */
+  typeAt({ table, column }: Place, value: unknown): Scalar | undefined {
+    const { key, columns } = this.#tables[table] ?? {};
+    const type = columns?.[typeof column === "number" ? (key?.[column] ?? "") : column]?.type;
+    return type && meanings[typeof value]?.includes(type) ? type : undefined;
+  }
+
+  async load(options: CallOptions): Promise<void> {
+    const call = { method: "GET", path: pathOf("groups", this.group, "schema") };
+    this.#tables = (await this.cluster.json<{ tables?: Tables }>(call, options)).tables ?? {};
+  }
+}
