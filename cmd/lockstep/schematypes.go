@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"go/parser"
+	"go/token"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -45,6 +48,9 @@ contain the group's name, so it serves all groups that have the schema.
 			if err := o.validate(cmd, args); err != nil {
 				return err
 			}
+			if o.language == "go" && !cmd.Flags().Changed("package") {
+				o.pkg = packageOfFile(o.out)
+			}
 			code, err := a.generateTypes(cmd, args, &o)
 			switch {
 			case err != nil:
@@ -62,22 +68,39 @@ contain the group's name, so it serves all groups that have the schema.
 	c.Flags().StringVar(&o.language, "lang", "", "the `LANGUAGE` to generate: ts, python or go")
 	c.Flags().StringVarP(&o.file, "file", "f", "", "read the schema from `FILE` instead of a group (- is standard input)")
 	c.Flags().StringVar(&o.out, "out", "", "write the code to `FILE` (default: standard output)")
-	c.Flags().StringVar(&o.pkg, "package", "schema", "the `NAME` of the Go package")
+	c.Flags().StringVar(&o.pkg, "package", "", "the `NAME` of the Go package (default: that of the file of --out, or schema)")
 	c.Flags().BoolVar(&o.check, "check", false, "only check that the file of --out is up to date")
 	return c
 }
 
+var languageOfExtension = map[string]string{".ts": "ts", ".mts": "ts", ".cts": "ts", ".tsx": "ts", ".py": "python", ".go": "go"}
+
+// packageOfFile returns the package of an existing Go file, so that generating it again doesn't rename it.
+func packageOfFile(name string) string {
+	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && !isOutput(name) {
+		if file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.PackageClauseOnly); err == nil {
+			return file.Name.Name
+		}
+	}
+	return "schema"
+}
+
 func (o *typesOptions) validate(cmd *cobra.Command, args []string) error {
+	ofOut := languageOfExtension[filepath.Ext(o.out)]
 	switch {
 	case (len(args) == 0) == (o.file == ""):
 		return usagef("give either a group, or a schema with --file")
+	case len(args) == 1 && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(args[0])):
+		return usagef("%s looks like a file, not a group: use --file %[1]s", args[0])
 	case o.language == "":
 		return usagef("--lang is missing: use ts, python or go")
 	case o.language != "ts" && o.language != "python" && o.language != "go":
 		return usagef("--lang: unknown language %q: use ts, python or go", o.language)
 	case o.language != "go" && cmd.Flags().Changed("package"):
 		return usagef("--package is only for --lang go")
-	case !typegen.IsGoPackage(o.pkg):
+	case ofOut != "" && ofOut != o.language:
+		return usagef("--out: %s is a file for --lang %s, not %s: change one of them", o.out, ofOut, o.language)
+	case cmd.Flags().Changed("package") && !typegen.IsGoPackage(o.pkg):
 		return usagef("--package: %q is not a name for a Go package: use one like bank", o.pkg)
 	case o.check && (o.out == "" || isOutput(o.out)):
 		return usagef("--check needs the file to check: add --out FILE")

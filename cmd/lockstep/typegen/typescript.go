@@ -55,7 +55,7 @@ func (w *tsWriter) object(o *object) {
 			if f.optional {
 				mark = "?"
 			}
-			w.line("  %s%s: %s;", tsProperty(f.name), mark, w.typeOf(f.of))
+			w.line("  %s%s: %s;", tsProperty(f.name), mark, w.typeIn(f.of, o.onlySent))
 		}
 		w.line("}\n")
 	}
@@ -131,8 +131,37 @@ func (w *tsWriter) procedure(method string, p procedure) {
 	w.line("\n  /** Runs the procedure %s as %s. */", p.name, how)
 	w.list("  "+method+"(", append(declared, "options?: lockstep."+options),
 		fmt.Sprintf("): Promise<lockstep.%s<%s>> {", answer, w.typeOf(p.result)), "  ")
-	w.list("    return this.group."+send+"(", append(arguments, "{ ...options, shape: "+w.shapeOf(p.result)+" }"), ");", "  ")
+	shapes := "shape: " + w.shapeOf(p.result)
+	if doubles := tsDoubles(p.params.asType()); doubles != "" {
+		w.line("    const paramShape: lockstep.Shape = %s as const;", doubles)
+		shapes += ", paramShape"
+	}
+	w.list("    return this.group."+send+"(", append(arguments, "{ ...options, "+shapes+" }"), ");", "  ")
 	w.line("  }")
+}
+
+// tsDoubles returns a shape that has only the doubles of a type, or "" if there are none.
+// Without it, the client would refuse a large double as a rounded int.
+func tsDoubles(t *valueType) string {
+	switch {
+	case t.kind == kindDouble:
+		return shapeName(t)
+	case t.elem != nil:
+		if elem := tsDoubles(t.elem); elem != "" {
+			return fmt.Sprintf("{ %s: %s }", t.kind, elem)
+		}
+	case t.object != nil:
+		var fields []string
+		for _, f := range t.object.fields {
+			if shape := tsDoubles(f.of); shape != "" {
+				fields = append(fields, tsProperty(f.name)+": "+shape)
+			}
+		}
+		if len(fields) > 0 {
+			return "{ fields: { " + strings.Join(fields, ", ") + " } }"
+		}
+	}
+	return ""
 }
 
 func tsProperty(name string) string {
@@ -150,16 +179,23 @@ var tsScalars = map[kind]string{
 	kindBytes: "Uint8Array", kindTimestamp: "string", kindDuration: "string", kindJSON: "lockstep.Json",
 }
 
-func (w *tsWriter) typeOf(t *valueType) string {
+func (w *tsWriter) typeOf(t *valueType) string { return w.typeIn(t, false) }
+
+// typeIn allows a Date in values that are only sent. Answers never have one.
+func (w *tsWriter) typeIn(t *valueType, onlySent bool) string {
 	name := tsScalars[t.kind]
 	switch t.kind {
+	case kindTimestamp:
+		if onlySent {
+			name += " | Date"
+		}
 	case kindList:
-		if name = w.typeOf(t.elem); t.elem.addsNull() {
+		if name = w.typeIn(t.elem, onlySent); t.elem.addsNull() || onlySent && t.elem.kind == kindTimestamp {
 			name = "(" + name + ")"
 		}
 		name += "[]"
 	case kindMap:
-		name = "Record<string, " + w.typeOf(t.elem) + ">"
+		name = "Record<string, " + w.typeIn(t.elem, onlySent) + ">"
 	case kindObject:
 		name = w.names.types[t.object]
 	}
