@@ -35,8 +35,11 @@ function operation(description, o) {
   return h("details", { class: "card" }, h("summary", null, h("code", null, o.method, " ", o.path), " ", o.summary),
     h("div", { class: "stack" }, h("p", null, o.description ?? ""),
       o.parameters.length > 0 && grid(["Parameter", "In", ""], o.parameters.map(p => [h("code", null, p.name), p.in, p.description ?? ""])),
-      o.requestBody && h("p", null, "Request body: ", kinds(o.requestBody.content), "."),
-      h("p", null, "Responses: ", Object.entries(o.responses).filter(([status]) => status !== "default").map(([status, r]) => [h("code", null, status), " ", resolved(description, r).description, ". "]))));
+      o.requestBody && h("p", null, "Request body: ", kinds(resolved(description, o.requestBody)), "."),
+      h("p", null, "Responses: ", Object.entries(o.responses).filter(([status]) => status !== "default").map(([status, r]) => [h("code", null, status), " ", answer(resolved(description, r)), ". "]))));
 }
 
-const kinds = content => Object.keys(content ?? {}).join(" or ");
+// The description keeps media types beside the default in x-other-content, because code generators can't handle them.
+const kinds = body => Object.keys({ ...body.content, ...body["x-other-content"] }).join(" or ");
+
+const answer = r => kinds(r) ? `${r.description} (${kinds(r)})` : r.description;
