@@ -24,6 +24,8 @@
 // Schedules and delayed calls run as operations too (timers.go, package timer). Expired rows are
 // hidden from all reads, and removed by operations (expiry.go).
 //
+// Files are uploaded in pieces, one operation each (files.go, package file).
+//
 // A part of a transaction across groups is prepared and decided by two operations (parts.go,
 // package part). In between, items that meet its marks are undone and get the verdict Held.
 //
@@ -62,7 +64,7 @@
 // # Replicated state
 //
 // The state consists of rows, index entries, outcomes, session windows, the change feed,
-// topics, timers, tasks, prepared parts, the schema and its change, the access table, and counters
+// topics, timers, files, tasks, prepared parts, the schema and its change, the access table, and counters
 // (keyspace.go). Snapshots and the content digest cover all of it. Formats of log and state
 // change only at an entry that raises the group's format (format.go), so old logs always
 // replay to the same bytes.

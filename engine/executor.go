@@ -24,7 +24,8 @@ type executor struct {
 	asker    asker
 	arrivals Arrivals
 
-	coordinator across.Coordinator // empty in speculation
+	coordinator across.Coordinator                                                      // empty in speculation
+	files       func(op *program.Operation, caller string) (value.Value, uint64, error) // nil in speculation
 
 	frame   lang.Frame
 	meter   lang.Meter
@@ -108,7 +109,7 @@ func (e *executor) prepare(b *entry.Batch, it *entry.Item, prog *program.Program
 // run runs the program of the present item on the rows that its caller may see.
 func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State) (value.Value, *program.Abort, error) {
 	if prog.Operation != nil {
-		return e.runOperation(prog.Operation)
+		return e.runOperation(prog.Operation, it.ID.Caller)
 	}
 	if prog.ImportsInto() != nil {
 		return e.runImport(prog, rows, it.ID.Caller)

@@ -32,6 +32,8 @@ type feedBuffer struct {
 	count int
 	bytes []byte
 	text  []byte // scratch buffer
+	// silent leaves the item out of the feed. A large file would add thousands of empty events.
+	silent bool
 }
 
 func (f *feedBuffer) reset() { f.count, f.bytes = 0, f.bytes[:0] }
@@ -116,10 +118,12 @@ func (m *Machine) recordFeed(o *outcome.Outcome, id []byte) []byte {
 		f.text = append(binary.AppendUvarint(append(f.text[:0], feedMessages), uint64(f.count)), f.bytes...)
 		messages = f.text
 	}
+	hidden := !o.Committed || m.emitted.silent
+	m.emitted.silent = false
 	switch {
-	case !o.Committed && m.log.history.on:
+	case hidden && m.log.history.on:
 		m.recordRevision()
-	case !o.Committed:
+	case hidden:
 	case m.log.on:
 		m.recordChanges(o, id)
 	case messages != nil:

@@ -20,7 +20,7 @@ import (
 //	   start with version 4 of the language
 //	4  topics. New groups start with version 5 of the language
 //	5  timers. New groups start with version 6 of the language
-//	6  sessions: see access.Session
+//	6  sessions (access.Session) and files
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
@@ -38,6 +38,8 @@ const (
 	FormatTimers = 5
 	// FormatSessions is the first format whose transactions can come from a session.
 	FormatSessions = 6
+	// FormatFiles is the first format with files.
+	FormatFiles = 6
 	// NewestFormat is the newest format that this program supports.
 	NewestFormat = 6
 )

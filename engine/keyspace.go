@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/file"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
 )
@@ -12,26 +13,28 @@ import (
 // The first byte of a key in the store says what is stored under it. These bytes are part
 // of the format on disk.
 const (
-	spaceApplied  = 0x00        // the applied position, verdicts, faults and postponed entries: everything outside of the content digest
-	spaceMeta     = 0x01        // counters, schema, layout
-	spaceSessions = 0x02        // windows of router sessions
-	spaceOutcomes = 0x03        // loose outcomes by time bucket, then id
-	spaceRows     = 0x04        // rows by table, then key
-	spaceIndexes  = 0x05        // index entries by index, then columns
-	spaceFeed     = 0x06        // the change feed by revision
-	spaceTasks    = 0x07        // tasks by name, with their last assignments
-	spaceChange   = 0x08        // the schema change in progress, and the results of the last ones
-	spacePacked   = 0x09        // packed outcomes by slice
-	spaceMessages = 0x0a        // messages by topic, then offset (package topic)
-	spaceTopics   = 0x0b        // counters, ids and consumers by topic
-	spaceParts    = 0x0c        // prepared parts of transactions across groups, and their receipts
-	spaceAcross   = 0x0d        // transactions across groups that this group coordinates
-	spaceTimers   = timer.Space // delayed calls and the state of schedules
-	spaceEnd      = spaceTimers + 1
+	spaceApplied  = 0x00            // the applied position, verdicts, faults and postponed entries: everything outside of the content digest
+	spaceMeta     = 0x01            // counters, schema, layout
+	spaceSessions = 0x02            // windows of router sessions
+	spaceOutcomes = 0x03            // loose outcomes by time bucket, then id
+	spaceRows     = 0x04            // rows by table, then key
+	spaceIndexes  = 0x05            // index entries by index, then columns
+	spaceFeed     = 0x06            // the change feed by revision
+	spaceTasks    = 0x07            // tasks by name, with their last assignments
+	spaceChange   = 0x08            // the schema change in progress, and the results of the last ones
+	spacePacked   = 0x09            // packed outcomes by slice
+	spaceMessages = 0x0a            // messages by topic, then offset (package topic)
+	spaceTopics   = 0x0b            // counters, ids and consumers by topic
+	spaceParts    = 0x0c            // prepared parts of transactions across groups, and their receipts
+	spaceAcross   = 0x0d            // transactions across groups that this group coordinates
+	spaceTimers   = timer.Space     // delayed calls and the state of schedules
+	spaceFiles    = file.Space      // files, unfinished uploads and their usage
+	spacePieces   = file.PieceSpace // the content of files, by upload
+	spaceEnd      = spacePieces + 1
 )
 
 // TableEnd returns where an SSTable that begins with a key must end (store.Options).
-// Outcomes, messages and the feed are only appended to. In SSTables of their own they are
+// Outcomes, messages, pieces and the feed are only appended to. In SSTables of their own they are
 // not rewritten when compactions merge rows and the records of each commit. They must
 // also come after the rows: a compaction takes along the new SSTables next to its own, as
 // far as the next old one.
@@ -51,8 +54,10 @@ func TableEnd(first []byte) []byte {
 		return []byte{spacePacked}
 	case space < spaceTopics: // packed outcomes, or messages
 		return []byte{space + 1}
+	case space <= spaceFiles:
+		return []byte{spacePieces}
 	}
-	return nil
+	return pieceTableEnd(first)
 }
 
 // TableEndIn is like TableEnd, but also gives SSTables of their own to the expiring tables of a
@@ -78,7 +83,7 @@ func TableEndIn(c *program.Compiled, first []byte) []byte {
 }
 
 // AppendOnly returns the prefixes of keys that are written in order (store.Options).
-func AppendOnly() [][]byte { return [][]byte{{spaceFeed}, {spacePacked}} }
+func AppendOnly() [][]byte { return [][]byte{{spaceFeed}, {spacePacked}, {spacePieces}} }
 
 const (
 	idRouter = 0x00 // followed by slice, session and counter

@@ -116,6 +116,7 @@ type Machine struct {
 	tasks       tasks
 	access      callers // who may do what
 	drops       drops
+	filesDue    int64 // see Position
 
 	judged Judged
 
@@ -178,6 +179,8 @@ type Position struct {
 	// Prepared and Coordinated count the transactions across groups that have prepared parts or
 	// open records here. Views leave them 0, and have methods with these names.
 	Prepared, Coordinated int
+	// FilesDueMillis is when files have work for file.Housekeep, or 0. Views leave it 0.
+	FilesDueMillis int64
 }
 
 func (o *Options) memory() func() int {
@@ -197,9 +200,10 @@ func Open(store Store, opt Options) (*Machine, error) {
 	m.rows.init(m.store, store, opt.memory())
 	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
 	m.initTopics()
+	m.files = m.runFile
 	m.parts.retention = &m.retention
 	m.speculation.init(opt.Cores, m)
-	if err := errors.Join(m.load(), m.loadCoordinator()); err != nil {
+	if err := errors.Join(m.load(), m.loadCoordinator(), m.loadFiles()); err != nil {
 		return nil, fmt.Errorf("load the copy's state: %w", err)
 	}
 	return m, nil
@@ -212,7 +216,7 @@ func (m *Machine) Position() Position {
 		Digest: m.digest, KeyWindowMillis: m.retention.windowMillis(), Incarnation: m.incarnation,
 		Settings: m.settings, KeyRetentionMillis: m.retention.span(),
 		Access: m.access.version, AccessPrint: m.access.print, Feed: m.log.on, Format: m.format,
-		Prepared: m.parts.Len(), Coordinated: m.coordinator.Len(),
+		Prepared: m.parts.Len(), Coordinated: m.coordinator.Len(), FilesDueMillis: m.filesDue,
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 // formatFor returns the first format that can execute a program.
 func formatFor(prog *program.Program) uint32 {
 	switch {
+	case prog.Operation != nil && prog.Operation.Subject() == "file":
+		return FormatFiles
 	case prog.UsesTimers, isTimerOperation(prog):
 		return FormatTimers
 	case prog.Operation != nil:
@@ -24,13 +26,15 @@ func formatFor(prog *program.Program) uint32 {
 
 // runOperation passes an operation to the package of its subject. Operations limit their own
 // work, so their cost only counts towards that of the entry.
-func (e *executor) runOperation(op *program.Operation) (result value.Value, abort *program.Abort, err error) {
+func (e *executor) runOperation(op *program.Operation, caller string) (result value.Value, abort *program.Abort, err error) {
 	var cost uint64
 	switch op.Subject() {
 	case "loss":
 		err = e.runLoss(op.Name)
 	case "topic":
 		result, cost, err = topic.Run(overlayRecords{e}, e.topicEnv(), op, e.frame.Slots[0])
+	case "file":
+		result, cost, err = e.files(op, caller)
 	case "coordinator":
 		result, err = e.coordinator.Run(op.Name, e.frame.Slots[0])
 	default:

@@ -122,7 +122,7 @@ func credentialsOf(rq *request) (c credentials) {
 	if c.authorization = string(h.Peek(fasthttp.HeaderAuthorization)); c.authorization != "" {
 		return c
 	}
-	if rq.route == routeChanges {
+	if rq.route == routeChanges || rq.route == routeFile && methodOf(h) == get {
 		if c.inAddress = string(rq.ctx.QueryArgs().Peek(paramAccessToken)); c.inAddress != "" {
 			return c
 		}
@@ -191,7 +191,7 @@ func needs(r route, m methods) callers.Right {
 		return needsCaller
 	}
 	switch r {
-	case routeTransactions, routeTransaction, routeProcedure, routeCommit, routeAbort, routeQuery, routeSQL, routeRows, routeImports, routeChanges, routeSession:
+	case routeTransactions, routeTransaction, routeProcedure, routeCommit, routeAbort, routeQuery, routeSQL, routeRows, routeImports, routeChanges, routeSession, routeFiles, routeFile:
 		return needsCaller
 	case routeTaskRelease:
 		return callers.Work

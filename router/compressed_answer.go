@@ -17,7 +17,7 @@ import (
 func (r route) compressible() bool {
 	switch r {
 	case routeTransactions, routeTransaction, routeCommit, routeQuery, routeSQL, routeRows, routeImports, routeChanges,
-		routeTopic, routeReceive, routeTimers, routeLater, routeSchema, routeGroupOpenAPI, routeHistory, routeAudit,
+		routeTopic, routeReceive, routeTimers, routeLater, routeFiles, routeSchema, routeGroupOpenAPI, routeHistory, routeAudit,
 		routeNodes, routePolicies, routeExplain, routeMetrics, routeOpenAPI, routeConsole, routeHandbook:
 		return true
 	}

@@ -51,7 +51,7 @@ func (s *Server) readCompressed(rq *request, all int) *Problem {
 }
 
 // decompress returns the plain lines of a compressed stream. The checksum comes last, so a body of
-// known length is read ahead, and refused as a whole if it is corrupt. Lines beyond the size of a document,
+// known length is read ahead, and refused as a whole if it is corrupt. Lines beyond checkedAheadBytes,
 // and those of a sender that may wait for answers, can't wait for the checksum.
 func (st *stream) decompress(body io.Reader) (io.Reader, *Problem) {
 	rq := st.rq
@@ -60,7 +60,7 @@ func (st *stream) decompress(body io.Reader) (io.Reader, *Problem) {
 		return st.decoder, nil
 	}
 	from := &idleTimeoutReader{body: st.decoder, conn: st.conn, idle: st.srv.cfg.StreamIdle}
-	ahead, err := readUpTo(from, nil, rq.sizeLimit(maxDocumentBytes), -1)
+	ahead, err := readUpTo(from, nil, rq.sizeLimit(checkedAheadBytes), -1)
 	if err != nil && !errors.Is(err, errOverLimit) {
 		st.decoder.Release()
 		return nil, brokenBody(rq, err)

@@ -39,7 +39,7 @@ var (
 func (rq *request) conditions() *Problem {
 	h := &rq.ctx.Request.Header
 	method := methodOf(h)
-	if method.reads() {
+	if method.reads() || rq.route == routeFile { // files have other ETags: see fileCondition
 		return nil
 	}
 	if rq.forwarded {

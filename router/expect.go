@@ -25,6 +25,9 @@ func (s *Server) handleExpect(ctx *fasthttp.RequestCtx) (status int) {
 	if p == nil && rq.route == routeRestore {
 		p = s.checkRestore(rq)
 	}
+	if p == nil && rq.route == routeFile && methodOf(&ctx.Request.Header) == put {
+		_, p = s.newUploader(rq)
+	}
 	if p != nil {
 		s.refuse(rq, p)
 		return ctx.Response.StatusCode()

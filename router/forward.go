@@ -110,10 +110,7 @@ func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, nam
 	h.SetRequestURIBytes(uri)
 	h.Del(fasthttp.HeaderAuthorization) // the caller is authenticated; don't spread the secret
 	h.Del(fasthttp.HeaderCookie)
-	if h.Del(headerCaller); rq.caller != nil {
-		who := rq.caller.Who()
-		h.Set(headerCaller, who.Name+" "+who.Token)
-	}
+	rq.nameCaller(h)
 	rq.guard(h)
 	for _, hop := range [...]string{"Connection", "Expect", "Transfer-Encoding", "Keep-Alive", "Te", "Trailer", "Upgrade", headerSpareIDs} {
 		h.Del(hop)
@@ -129,6 +126,14 @@ func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, nam
 	rq.traced.pass(h)
 	req.SetBodyRaw(body)
 	return encoded(req)
+}
+
+// nameCaller tells another node who has sent the request.
+func (rq *request) nameCaller(h *fasthttp.RequestHeader) {
+	if h.Del(headerCaller); rq.caller != nil {
+		who := rq.caller.Who()
+		h.Set(headerCaller, who.Name+" "+who.Token)
+	}
 }
 
 // documentID returns the id in a transaction document, or "" if it has none or is malformed.

@@ -31,8 +31,34 @@ const (
 	maxForwardBytes = 64 << 20
 )
 
-// Limits of compressed answers.
+// Limits of files.
 const (
+	// pieceBytes is the data of one operation of an upload. Transactions wait for it, a few milliseconds.
+	pieceBytes = 256 << 10
+	// Pieces from pacedPieceBytes on give way to transactions. If these come at busyGroupRate per
+	// second or more, the pause after a piece is piecePauseFactor times as long as the piece took.
+	pacedPieceBytes  = 64 << 10
+	busyGroupRate    = 2000
+	piecePauseFactor = 3
+	maxPiecePause    = 200 * time.Millisecond
+	// maxTransfers limits the uploads and downloads of a node. Each needs about 1 MiB.
+	maxTransfers = 256
+	// maxStepPause limits the pause before a refused step of a transfer is repeated.
+	maxStepPause = 200 * time.Millisecond
+	// cancelTime limits the attempt to delete an upload that has failed.
+	cancelTime = time.Second
+	// downloadBytesPerCost is the content for one unit of a caller's cost limit.
+	downloadBytesPerCost = 2
+	// defaultPageFiles and maxPageFiles are the files in a page of a list.
+	defaultPageFiles = 100
+	maxPageFiles     = 1000
+)
+
+// Limits of compression.
+const (
+	// checkedAheadBytes of a compressed stream are held back until its checksum has arrived. A few
+	// bytes from a client can fill them.
+	checkedAheadBytes = 1 << 20
 	// minCompressedBytes is the smallest answer that is compressed. A smaller one fits in a packet.
 	minCompressedBytes = 1400
 	// maxCompressedFeeds and maxCompressedStreams limit the encoders that streams hold, each of up to

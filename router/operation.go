@@ -28,7 +28,7 @@ type buildFunc func(Catalog) (program.Typed, *Problem)
 
 // isOperation reports whether a request is executed as an operation.
 func (rq *request) isOperation() bool {
-	return (rq.route.isTopic() || rq.route.isTimer()) && !methodOf(&rq.ctx.Request.Header).reads()
+	return (rq.route.isTopic() || rq.route.isTimer() || rq.route == routeFile) && !methodOf(&rq.ctx.Request.Header).reads()
 }
 
 // newOperation identifies a request whose body was read. A retry may differ in the ignored fields.

@@ -144,8 +144,9 @@ func (o *origins) takes(origin []byte) bool {
 }
 
 // exposed lists the response headers that pages of other origins may read.
-const exposed = "Accept-Encoding, Allow, Content-Disposition, Content-Encoding, Date, Etag, Location, Lockstep-Key-Window, Lockstep-Lag, Lockstep-Majority, Lockstep-Missing, " +
-	"Lockstep-Primary, Lockstep-Revision, Lockstep-Served-By, Retry-After, Www-Authenticate, X-Request-Id"
+const exposed = "Accept-Encoding, Accept-Ranges, Allow, Content-Disposition, Content-Encoding, Content-Range, Date, Etag, Location, " +
+	"Lockstep-File-Expires, Lockstep-File-Revision, Lockstep-Key-Window, Lockstep-Lag, Lockstep-Majority, Lockstep-Missing, " +
+	"Lockstep-Primary, Lockstep-Revision, Lockstep-Served-By, Range, Repr-Digest, Retry-After, Www-Authenticate, X-Request-Id"
 
 // setCORSHeaders adds the CORS headers for an allowed origin.
 func (s *Server) setCORSHeaders(rq *request) {

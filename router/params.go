@@ -46,6 +46,11 @@ func withConsistency(takes methods, more ...parameter) []parameter {
 		parameter{"min_revision", takes, number(0, math.MaxUint64)}, parameter{"max_lag_ms", takes, number(0, math.MaxInt64)})
 }
 
+// withFreshness is withConsistency for a GET of what has no earlier revisions.
+func withFreshness(more ...parameter) []parameter {
+	return slices.DeleteFunc(withConsistency(get, more...), func(p parameter) bool { return p.name == paramAtRevision })
+}
+
 // parameterTable lists each route's parameters other than timeout. It is read-only.
 var parameterTable = [routeCount][]parameter{
 	routeGroup:        {{"wait", del, yesOrNo}},
@@ -81,6 +86,8 @@ var parameterTable = [routeCount][]parameter{
 	routeAudit:       {{"limit", get, number(1, MaxActions)}},
 	routeTopic:       {{"from", get, anyText}, {"offset", get, number(0, math.MaxInt64)}, {"follow", get, yesOrNo}, {"limit", get, number(1, math.MaxInt64)}},
 	routeLater:       {{"failed", get, yesOrNo}, {"after", get, anyText}, {"limit", get, number(1, maxPageRows)}},
+	routeFiles:       withFreshness(parameter{"prefix", get, anyText}, parameter{"after", get, anyText}, parameter{"limit", get, number(1, maxPageFiles)}),
+	routeFile:        withFreshness(parameter{paramAccessToken, get, anyText}, parameter{"sha256", put, anyText}, parameter{"retain", put, anyText}),
 	routeBackups:     {{"group", get, anyText}},
 }
 

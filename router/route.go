@@ -94,6 +94,8 @@ const (
 	routeLater
 	routeLaterCall
 	routeLaterRetry
+	routeFiles
+	routeFile
 	routeCount
 )
 
@@ -207,13 +209,16 @@ var routeTable = [routeCount]routeSpec{
 	routeLater:          {"later", get},
 	routeLaterCall:      {"later_call", get | del},
 	routeLaterRetry:     {"later_retry", post},
+
+	routeFiles: {"files", get},
+	routeFile:  {"file", get | put | del},
 }
 
 // target is where a request goes.
 type target struct {
 	route    route
 	group    string
-	arg      string // the id of a transaction or delayed call, or the name of a procedure, table, topic, schedule, node or task
+	arg      string // the id of a transaction or delayed call, the path of a file, or the name of a procedure, table, topic, schedule, node or task
 	consumer string
 }
 
@@ -252,6 +257,9 @@ func locate(path []byte) target {
 	rest, ok := bytes.CutPrefix(path, []byte(prefix))
 	if !ok {
 		return locateNode(path)
+	}
+	if to, ok := locateFile(rest); ok {
+		return to
 	}
 	segments, n, ok := split(rest)
 	if !ok {

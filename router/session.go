@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// paramAccessToken carries a session token for EventSource, which can't send headers.
+// paramAccessToken carries a session token for EventSource, links and images, which can't send headers.
 const paramAccessToken = "access_token"
 
 // SessionSpec is a request for a session token.

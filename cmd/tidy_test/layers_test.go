@@ -95,6 +95,7 @@ var layers = []string{
 	"engine/part",
 	"engine/topic",
 	"engine/timer",
+	"engine/file",
 	"engine/access",
 	"engine/program",
 	"engine/schema",

@@ -19,6 +19,7 @@ type rights struct {
 
 	appends, readTopics []string
 	consume             []ConsumeRule
+	files               FileRules
 }
 
 type callRule struct {
@@ -35,8 +36,9 @@ type tableRule struct {
 func builtin() map[string]*rights {
 	all := []tableRule{{name: All}}
 	everything := &rights{call: []callRule{{name: All}}, read: all, write: all, emit: []string{All}, consume: []ConsumeRule{{Topic: All}}, readsAll: true}
+	everything.files.Write = []string{All}
 	return map[string]*rights{
-		Reader: {read: all, readsAll: true}, Writer: everything, Admin: everything, Operator: {},
+		Reader: {read: all, readsAll: true, files: FileRules{Read: []string{All}}}, Writer: everything, Admin: everything, Operator: {},
 	}
 }
 
@@ -72,7 +74,7 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	if ps == nil {
 		ps = new(tree.Problems)
 	}
-	out := &rights{emit: r.Emit, appends: r.Append, consume: r.Consume}
+	out := &rights{emit: r.Emit, appends: r.Append, consume: r.Consume, files: r.Files}
 	if s == nil {
 		return out
 	}

@@ -28,6 +28,7 @@
 //	  - {topic: rates}
 //	append: [payments]
 //	consume: [{topic: payments, consumer: billing}]
+//	files: {read: [forms/], write: [receipts/]}
 //
 // Everything that no role of the caller permits is denied. A permitted procedure may use all
 // tables and topics; only `rows` restricts its rows. Inline steps and queries need permission

@@ -13,8 +13,8 @@ import (
 // The built-in roles. Routers check the permissions of operators and admins that don't
 // concern data.
 const (
-	Reader   = "reader"   // may read all rows
-	Writer   = "writer"   // may read and write all rows, and call all procedures
+	Reader   = "reader"   // may read all rows and files
+	Writer   = "writer"   // may read and write all rows and files, and call all procedures
 	Operator = "operator" // may manage nodes and groups, and see no rows
 	Admin    = "admin"    // may do everything
 )
@@ -36,6 +36,7 @@ type Role struct {
 
 	Append  []string // declared topics
 	Consume []ConsumeRule
+	Files   FileRules
 
 	root *tree.Node // the parsed document, for the places of problems
 }
@@ -63,7 +64,8 @@ func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.ServicesVer
 // ParseIn parses a role for a version of the language. Execution depends on roles, so all
 // replicas must interpret them in the same way, whichever program they run. New fields
 // and changed limits therefore need a new language version (fieldsOf), which a group only
-// uses when all its replicas support it.
+// uses when all its replicas support it. The field files is in every version instead: no role may
+// have it before the cluster has the format of files, and older programs can't run that.
 func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 	root, problems := tree.Parse(src, documentLimits())
 	if problems != nil {
@@ -84,7 +86,7 @@ func ParseIn(language uint32, src []byte) (*Role, []tree.Problem) {
 // fieldsOf returns the fields of a role in a version of the language, in addition to its
 // name.
 func fieldsOf(language uint32) []string {
-	fields := []string{"group", "call", "read", "write", "emit"}
+	fields := []string{"group", "call", "read", "write", "emit", "files"}
 	if language >= lang.ServicesVersion {
 		fields = append(fields, "append", "consume")
 	}
@@ -138,11 +140,12 @@ func readRole(top tree.Cursor, fields []string) *Role {
 		r.Emit = append(r.Emit, topic)
 	}
 	r.readTopicRules(top)
+	r.Files = readFileRules(top.Field("files"))
 	if conditions > MaxConditions {
 		top.Fail(tree.Invalid, "%d conditions; a role has at most %d", conditions, MaxConditions)
 	}
-	if top.Problems.None() && len(r.Call)+len(r.Read)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume) == 0 {
-		top.Fail(tree.Invalid, "the role allows nothing: say what its holders may call, read, write, emit, append or consume")
+	if top.Problems.None() && len(r.Call)+len(r.Read)+len(r.Write)+len(r.Emit)+len(r.Append)+len(r.Consume) == 0 && r.Files.Empty() {
+		top.Fail(tree.Invalid, "the role allows nothing: say what its holders may call, read, write, emit, append or consume, or which files they may use")
 	}
 	return r
 }
@@ -273,6 +276,7 @@ type form struct {
 
 	Append  []string      `json:"append,omitempty"`
 	Consume []ConsumeRule `json:"consume,omitempty"`
+	Files   FileRules     `json:"files,omitzero"`
 }
 
 type ruleForm struct {
@@ -312,7 +316,7 @@ func (r *Role) MarshalJSON() ([]byte, error) {
 		return out
 	}
 	return json.Marshal(form{
-		Role: r.Name, Group: r.Group, Emit: r.Emit, Append: r.Append, Consume: r.Consume,
+		Role: r.Name, Group: r.Group, Emit: r.Emit, Append: r.Append, Consume: r.Consume, Files: r.Files,
 		Call: forms(r.Call, "procedure"), Read: forms(r.Read, "table"), Write: forms(r.Write, "table"),
 	})
 }

@@ -79,7 +79,7 @@ func includes(topics []string, topic string) bool {
 	return slices.Contains(topics, All) || slices.Contains(topics, topic)
 }
 
-// permits reports whether the role permits a use of a topic.
+// permits reports whether the role permits a use of a topic or a file.
 func (r *rights) permits(use program.Use) bool {
 	switch use.Right {
 	case program.TopicEmit:
@@ -88,6 +88,8 @@ func (r *rights) permits(use program.Use) bool {
 		return includes(r.appends, use.Topic) || includes(r.emit, use.Topic)
 	case program.TopicConsume:
 		return r.consumes(use.Topic, use.Consumer)
+	case program.FileWrite:
+		return r.files.permit(use.File, true)
 	case program.TopicRead:
 		return r.readsAll || includes(r.readTopics, use.Topic) || r.consumes(use.Topic, "")
 	}
@@ -103,6 +105,8 @@ func (r *rights) consumes(topic, consumer string) bool {
 // TopicRefusal says which permission for a topic a caller lacks.
 func TopicRefusal(caller string, use program.Use) string {
 	switch {
+	case use.Right == program.FileWrite:
+		return FileRefusal(caller, true)
 	case use.Right == program.TopicEmit:
 		return caller + " may not emit to " + use.Topic
 	case use.Right == program.TopicAppend:

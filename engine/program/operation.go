@@ -94,7 +94,9 @@ func (c *Compiled) compileOperation(source []byte) (*Program, *Refusal) {
 	if p.Operation = op; !op.Own {
 		p.uses = declared.uses(op.Targets)
 	}
-	c.inline.put(lang.TxFull, source, p)
+	if op.Subject() != "file" { // each path is another source, and would displace programs that are costly to compile
+		c.inline.put(lang.TxFull, source, p)
+	}
 	return p, nil
 }
 

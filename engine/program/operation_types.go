@@ -33,6 +33,10 @@ var operations = map[string]operationType{
 	"timer.retry":  {0, []Param{scalarParam("id", lang.KString)}, nil},
 	"timer.forget": {0, []Param{scalarParam("id", lang.KString)}, nil},
 
+	"file.write":     {1, []Param{scalarParam("data", lang.KBytes), scalarParam("key", lang.KString), scalarParam("step", lang.KBytes)}, usesFile},
+	"file.remove":    {1, []Param{scalarParam("only", lang.KBytes)}, usesFile},
+	"file.housekeep": {0, nil, nil},
+
 	"coordinator.begin":  coordinatorStep(),
 	"coordinator.hold":   coordinatorStep(),
 	"coordinator.commit": coordinatorStep(),
@@ -53,6 +57,10 @@ func scalarParam(name string, kind lang.Kind) Param { return Param{name, lang.Ty
 
 func stringsParam(name string) Param {
 	return Param{name, lang.Type{Kind: lang.KList, Elem: &lang.Type{Kind: lang.KString}}}
+}
+
+func usesFile(targets []string) []Use {
+	return []Use{{Step: OperationStep, File: targets[0], Right: FileWrite, Writes: true}}
 }
 
 func usesTopicEnd(targets []string) []Use {

@@ -6,16 +6,17 @@ import (
 	"lockstep/engine/schema"
 )
 
-// Use is the access of one step to a table or a topic. Permissions to
+// Use is the access of one step to a table, a topic or a file. Permissions to
 // run a program depend on these (package engine/access).
 type Use struct {
 	Step   string // as in aborts
-	Table  string // empty: it uses a topic
+	Table  string // empty: it uses a topic or a file
 	Topic  string // empty: any
 	Writes bool
 
 	Right    TopicRight
 	Consumer string // with TopicConsume; empty: any
+	File     string // with FileWrite
 }
 
 // TopicRight is a way to use a topic.
@@ -27,11 +28,14 @@ const (
 	TopicAppend
 	TopicConsume
 	TopicRead
+
+	// FileWrite is the use of a file instead of a topic.
+	FileWrite
 )
 
 // UsesTopics reports whether the program uses a declared topic.
 func (p *Program) UsesTopics() bool {
-	return slices.ContainsFunc(p.uses, func(u Use) bool { return u.Right != TopicEmit })
+	return slices.ContainsFunc(p.uses, func(u Use) bool { return u.Right != TopicEmit && u.Right != FileWrite })
 }
 
 // Uses returns the uses of all steps, including nested ones, in the order of the program.

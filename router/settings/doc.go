@@ -9,6 +9,7 @@
 //	last_copy, replace_after                          whether and when lost copies are replaced by witnesses
 //	key_retention                                     copied into the group's log, because execution depends on it
 //	timers_per_second                                 the most delayed calls and runs of schedules that a primary makes
+//	file_quota, file_folders                          limits of files, which routers put into each operation
 //	update_windows                                    times at which routers refuse updates or heavy queries (package windows)
 //
 // The package is pure: it reads no clock and doesn't know the catalog or the log.

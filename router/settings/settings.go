@@ -48,6 +48,7 @@ type Settings struct {
 	KeyRetention time.Duration
 	// TimersPerSecond limits delayed calls and runs of schedules together.
 	TimersPerSecond int
+	Files           Files
 	// Windows is nil if there are none. WindowsText is the setting as it was written.
 	Windows     *windows.Windows
 	WindowsText json.RawMessage
@@ -57,7 +58,7 @@ type Settings struct {
 func Defaults() Settings {
 	return Settings{
 		LastCopy: LastCopyStop, ReplaceAfter: time.Minute, Supervision: supervision.Defaults(), KeyRetention: 24 * time.Hour,
-		TimersPerSecond: 20_000,
+		TimersPerSecond: 20_000, Files: Files{Quota: 100 << 30, Folders: map[string]Folder{}},
 	}
 }
 
@@ -103,6 +104,10 @@ func forms() []form {
 			}
 			return nil
 		}, func(s *Settings) any { return s.TimersPerSecond }},
+		{KeyFileQuota, func(raw json.RawMessage, s *Settings) error {
+			return readQuota(raw, &s.Files.Quota)
+		}, func(s *Settings) any { return size(s.Files.Quota) }},
+		{KeyFileFolders, readFolders, func(s *Settings) any { return s.Files.Folders }},
 		{"update_windows", nil, func(s *Settings) any { // read by readWindows, which may find several problems
 			if s.WindowsText == nil {
 				return []string{}

@@ -140,13 +140,18 @@ func settingsProblem(group string, list []settings.Problem) error {
 // checkSettingsFormat refuses a setting that older nodes of the cluster may not know. They would
 // refuse every later change of the group's settings.
 func checkSettingsFormat(cat *catalog.Catalog, group string, given map[string]any) error {
-	if _, ok := given[settings.KeyTimersPerSecond]; !ok || cat.Format >= engine.FormatTimers {
-		return nil
+	for _, s := range []struct {
+		key    string
+		format uint32
+	}{{settings.KeyFileFolders, engine.FormatFiles}, {settings.KeyFileQuota, engine.FormatFiles}, {settings.KeyTimersPerSecond, engine.FormatTimers}} {
+		if _, ok := given[s.key]; ok && cat.Format < s.format {
+			return settingsProblem(group, []settings.Problem{{
+				Pointer: "/" + s.key,
+				Detail:  fmt.Sprintf("this needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", s.format),
+			}})
+		}
 	}
-	return settingsProblem(group, []settings.Problem{{
-		Pointer: "/" + settings.KeyTimersPerSecond,
-		Detail:  fmt.Sprintf("this needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatTimers),
-	}})
+	return nil
 }
 
 // checkSameSpec rejects a spec whose labels or settings differ from the existing group's. Labels

@@ -11,6 +11,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/replica"
 )
 
 // abortManyRoles is the abort code for exceeding access.MaxRoles.
@@ -34,6 +35,9 @@ func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.Ro
 		return result, err
 	}
 	if err := checkRoleName(au.Catalog.Current().Directory(), name); err != nil {
+		return result, err
+	}
+	if err := replica.CheckFileFormat(au.Catalog.ClusterFormat()); err != nil && !r.Files.Empty() {
 		return result, err
 	}
 	for _, g := range au.Catalog.Current().Groups {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/engine"
+	"lockstep/engine/file"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
@@ -30,6 +31,7 @@ type feedFilter struct {
 	schema      *program.Compiled
 	shown       map[string]bool // the tables that the feed shows, including dropped ones
 	messages    bool            // it shows messages too
+	files       bool            // the reader may see the messages about files
 	sees        func(table string) bool
 	unannounced bool // an unfiltered feed has yet to announce what it shows
 }
@@ -98,7 +100,11 @@ func (f *feedFilter) refresh(v *replica.View) error {
 	}
 	f.rules, f.schema = rules, v.Compiled()
 	f.sees = func(table string) bool { return rules == nil || rules.SeesAll(v.Who, now.UnixMilli(), table) }
+	f.files = rules == nil || rules.ReadsFiles(v.Who, now.UnixMilli(), "")
 	hidden := func(topic string) bool {
+		if topic == file.Topic {
+			return !f.files
+		}
 		if f.sees("") {
 			return false
 		}
@@ -224,7 +230,7 @@ func (f *feedFilter) apply(e *engine.Event) (bool, error) {
 		}
 	}
 	e.Messages = slices.DeleteFunc(e.Messages, func(m engine.Message) bool {
-		return !f.messages || !f.all && !slices.Contains(f.topics, m.Topic)
+		return !f.messages || m.Topic == file.Topic && !f.files || !f.all && !slices.Contains(f.topics, m.Topic)
 	})
 	return len(e.Changes)+len(e.Messages) > 0, failed
 }

@@ -1,0 +1,54 @@
+package access
+
+import (
+	"slices"
+	"strings"
+
+	"lockstep/engine/schema/tree"
+)
+
+// FileRules lists the beginnings of the paths that a role permits; All stands for every path. The
+// right to write includes reading and removing.
+type FileRules struct {
+	Read  []string `json:"read,omitempty"`
+	Write []string `json:"write,omitempty"`
+}
+
+func readFileRules(at tree.Cursor) (r FileRules) {
+	if !at.Here() || !at.Object(nil, "read", "write") {
+		return r
+	}
+	prefixes := func(list tree.Cursor) (all []string) {
+		for _, e := range few(list) {
+			prefix, ok := e.Text()
+			if ok && prefix != All && (prefix == "" || prefix[0] == '/' || strings.Contains(prefix, All)) {
+				e.Fail(tree.Invalid, `write the beginning of paths, such as invoices/, or "*" for all files`)
+			}
+			all = append(all, prefix)
+		}
+		return all
+	}
+	return FileRules{Read: prefixes(at.Field("read")), Write: prefixes(at.Field("write"))}
+}
+
+// Empty reports whether the rules permit nothing.
+func (r FileRules) Empty() bool { return len(r.Read)+len(r.Write) == 0 }
+
+// permit reports whether the rules permit all paths that begin with path.
+func (r FileRules) permit(path string, writes bool) bool {
+	covers := func(prefix string) bool { return prefix == All || strings.HasPrefix(path, prefix) }
+	return slices.ContainsFunc(r.Write, covers) || !writes && slices.ContainsFunc(r.Read, covers)
+}
+
+// FileRefusal says which permission for files a caller lacks.
+func FileRefusal(caller string, writes bool) string {
+	if writes {
+		return caller + " may not write this path; it needs a role with files: {write: [PREFIX]}"
+	}
+	return caller + " may not read everything at this path; it needs a role with files: {read: [PREFIX]}"
+}
+
+// ReadsFiles reports whether a caller may read all files whose paths have a prefix.
+func (j *Judge) ReadsFiles(who Who, nowMillis int64, prefix string) bool {
+	return j.Free(who, nowMillis) || slices.ContainsFunc(j.rightsAt(who, nowMillis), func(r *rights) bool { return r.files.permit(prefix, false) })
+}

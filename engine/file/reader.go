@@ -1,0 +1,106 @@
+package file
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+)
+
+// Source reads an ordered key-value store.
+type Source interface {
+	// Get returns a record, or nil.
+	Get(key []byte) ([]byte, error)
+	// Scan visits the records with a prefix, from a key on, until visit returns false.
+	Scan(prefix, from []byte, visit func(key, record []byte) bool) error
+}
+
+// Reader reads the files of a group. It keeps the first error of its Source: after that it finds
+// nothing, and Err returns the error.
+type Reader struct {
+	Source Source
+	err    error
+	cost   uint64
+}
+
+// Err returns the first error of the reads so far.
+func (r *Reader) Err() error { return r.err }
+
+// get reads a record into fields, and returns its text.
+func (r *Reader) get(key []byte, fields any) (text string, found bool) {
+	if r.err != nil {
+		return "", false
+	}
+	r.cost += recordCost
+	record, err := r.Source.Get(key)
+	if r.err = err; record == nil || err != nil {
+		return "", false
+	}
+	return r.decode(key, record, fields)
+}
+
+func (r *Reader) decode(key, record []byte, fields any) (text string, ok bool) {
+	if text, ok = decode(record, fields); !ok {
+		r.err = fmt.Errorf("a record of a file is damaged: key %x", key)
+	}
+	return text, ok
+}
+
+func (r *Reader) scan(prefix, from []byte, visit func(key, record []byte) bool) {
+	if r.err == nil {
+		err := r.Source.Scan(prefix, from, visit)
+		r.err = cmp.Or(r.err, err)
+	}
+}
+
+// File returns a file, or nil.
+func (r *Reader) File(path string) *File {
+	f, found := &File{Path: path}, false
+	if f.Type, found = r.get(key(keyFile, path), &f.Stat); !found {
+		return nil
+	}
+	return f
+}
+
+// List returns up to limit files whose paths have a prefix, in byte order, after a path.
+func (r *Reader) List(prefix, after string, limit int) (files []File, more bool) {
+	from := prefix
+	if after != "" {
+		from = max(prefix, after+"\x00")
+	}
+	all := key(keyFile, prefix)
+	if !bytes.HasPrefix(key(keyFile, from), all) {
+		return nil, false
+	}
+	r.scan(all, key(keyFile, from), func(key, record []byte) (ok bool) {
+		if more = len(files) == limit; more {
+			return false
+		}
+		f := File{Path: string(key[2:])}
+		f.Type, ok = r.decode(key, record, &f.Stat)
+		files = append(files, f)
+		return ok
+	})
+	return files, more
+}
+
+// Summary returns the state of the group's files.
+func (r *Reader) Summary() (s Summary) {
+	r.get(key(keySummary, ""), &s)
+	return s
+}
+
+// Folder returns the usage of a folder.
+func (r *Reader) Folder(name string) (u Usage) {
+	r.get(key(keyFolder, name), &u)
+	return u
+}
+
+// Piece returns the record of the piece that has an offset, for OpenPiece. It is nil if the content
+// was deleted.
+func (r *Reader) Piece(content uint64, offset int64) (record []byte) {
+	r.scan(ContentPrefix(content), pieceKey(content, offset+1), func(_, found []byte) bool {
+		record = bytes.Clone(found)
+		return false
+	})
+	return record
+}

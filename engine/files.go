@@ -1,0 +1,58 @@
+package engine
+
+import (
+	"bytes"
+
+	"lockstep/engine/file"
+	"lockstep/engine/program"
+	"lockstep/engine/value"
+)
+
+// fileHost lets package file use a machine for one operation. Pieces bypass the overlay, because
+// no operation reads them. The running digest has the state of their hash instead.
+type fileHost struct {
+	overlayRecords
+	m *Machine
+}
+
+func (h fileHost) SetPiece(key, record []byte) {
+	h.m.written += len(key) + len(record)
+	put(h.m.batch, key, record, record != nil)
+}
+
+func (h fileHost) DropPieces(prefix []byte) { h.m.batch.DeleteRange(prefix, prefixEnd(prefix)) }
+
+func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topic, v) }
+
+// runFile executes an operation of files. Speculation never does.
+func (m *Machine) runFile(op *program.Operation, caller string) (value.Value, uint64, error) {
+	env := file.Env{Caller: caller, Revision: m.revision, NowMillis: m.nowMillis}
+	result, cost, err := file.Run(fileHost{overlayRecords{&m.executor}, m}, env, op, m.frame.Slots[0])
+	if err != nil {
+		return result, cost, err
+	}
+	m.emitted.silent = m.emitted.count == 0
+	return result, cost, m.loadFiles()
+}
+
+// loadFiles notes when files have work, so that a primary needs no view to find out.
+func (m *Machine) loadFiles() error {
+	r := file.Reader{Source: overlayRecords{&m.executor}}
+	summary := r.Summary()
+	m.filesDue = summary.DueMillis()
+	return r.Err()
+}
+
+// Files reads the files of the view. It checks no rights.
+func (v *View) Files() *file.Reader { return &file.Reader{Source: viewRecords{v.reader}} }
+
+// pieceTableEnd is TableEnd for a piece. Large contents that are uploaded at the same time get
+// SSTables of their own, or each new SSTable would overlap the earlier ones of the other content.
+// A content counts as large from its second MiB on.
+func pieceTableEnd(first []byte) []byte {
+	prefix := len(file.ContentPrefix(0))
+	if len(first) > prefix && bytes.Compare(first[prefix:], []byte{0, 0, 0, 0, 0, 0x10, 0, 0}) > 0 {
+		return prefixEnd(first[:prefix])
+	}
+	return nil
+}

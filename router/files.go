@@ -1,0 +1,216 @@
+package router
+
+import (
+	"bytes"
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/file"
+	"lockstep/engine/program"
+	"lockstep/router/settings"
+)
+
+// FileCatalog is a Catalog of a group that can have files.
+type FileCatalog interface {
+	// FileSettings returns a *Problem if the cluster's format has no files.
+	FileSettings() (settings.Files, error)
+}
+
+// FileView is a View with files.
+type FileView interface {
+	View
+	// Files returns a reader that checks no rights.
+	Files() *file.Reader
+	// CheckFiles returns a *Problem unless the caller may read all paths with a prefix.
+	CheckFiles(prefix string) error
+}
+
+// FileInfo describes a file.
+type FileInfo struct {
+	Path     string     `json:"path"`
+	Size     int64      `json:"size"`
+	SHA256   string     `json:"sha256"`
+	Type     string     `json:"type"`
+	Revision uint64     `json:"revision"`
+	Modified time.Time  `json:"modified"`
+	Expires  *time.Time `json:"expires,omitempty"`
+}
+
+// FileList is a page of files.
+type FileList struct {
+	Revision uint64     `json:"revision"`
+	Files    []FileInfo `json:"files"`
+	// Next is the last path, if more files follow.
+	Next string `json:"next,omitempty"`
+	// Usage is that of the prefix's folder, or else of the group, if the caller may read all of it.
+	Usage *FileUsage `json:"usage,omitempty"`
+}
+
+// FileUsage is what a group or one of its folders stores.
+type FileUsage struct {
+	Folder      string `json:"folder,omitempty"`
+	Files       int64  `json:"files"`
+	Bytes       int64  `json:"bytes"`
+	Uploads     int64  `json:"uploads"`
+	UploadBytes int64  `json:"upload_bytes"`
+	Quota       int64  `json:"quota,omitempty"`
+}
+
+// defaultFileType is the type of a file that was sent without one.
+const defaultFileType = "application/octet-stream"
+
+func fileInfo(f *file.File) FileInfo {
+	info := FileInfo{
+		Path: f.Path, Size: f.Size, SHA256: f.SHA256.String(), Type: cmp.Or(f.Type, defaultFileType),
+		Revision: f.Revision, Modified: time.UnixMilli(f.ModifiedMillis).UTC(),
+	}
+	if f.ExpiresMillis != 0 {
+		info.Expires = new(time.UnixMilli(f.ExpiresMillis).UTC())
+	}
+	return info
+}
+
+// locateFile resolves what follows /v1/groups/, if that is about files. A file's path is one
+// parameter, so its slashes may be escaped or not.
+func locateFile(rest []byte) (to target, ok bool) {
+	group, rest, _ := bytes.Cut(rest, []byte("/"))
+	if rest, ok = bytes.CutPrefix(rest, []byte("files")); !ok || len(rest) > 0 && rest[0] != '/' {
+		return target{}, false
+	}
+	name, nameOK := unescape(string(group))
+	path, pathOK := unescape(strings.TrimPrefix(string(rest), "/"))
+	switch {
+	case !nameOK || !pathOK || name == "":
+		return target{}, true
+	case path == "":
+		return target{route: routeFiles, group: name}, true
+	}
+	return target{route: routeFile, group: name, arg: path}, true
+}
+
+// serveFile serves the requests for one file. f is nil without a local replica.
+func (s *Server) serveFile(rq *request, f *localGroup) *Problem {
+	if wrong := file.CheckPath(rq.arg); wrong != "" {
+		return s.unread(rq, &Problem{Code: "malformed", Detail: wrong})
+	}
+	method := methodOf(&rq.ctx.Request.Header)
+	switch {
+	case method == put && !rq.forwarded:
+		return s.upload(rq)
+	case method == put:
+		return s.serveFileStep(rq, f)
+	}
+	if p := s.readBody(rq, maxDocumentBytes); p != nil {
+		return p
+	}
+	switch {
+	case method == get:
+		return s.download(rq)
+	case f == nil:
+		return s.serveElsewhere(rq)
+	}
+	return s.removeFile(rq, f)
+}
+
+// fileSettings returns the settings of a group that accepts changes of files.
+func fileSettings(c Catalog) (settings.Files, *Problem) {
+	files, ok := c.(FileCatalog)
+	if !ok {
+		return settings.Files{}, &Problem{Code: program.CodeInvalid,
+			Detail: "the group has no schema yet, and files need one; it may be empty: echo {} | lockstep schema apply GROUP -"}
+	}
+	limits, err := files.FileSettings()
+	if err != nil {
+		return limits, problemOf(err)
+	}
+	return limits, nil
+}
+
+func (s *Server) removeFile(rq *request, f *localGroup) *Problem {
+	only, wrong := fileCondition(&rq.ctx.Request.Header)
+	key, _, p := checkedKey(rq)
+	if p = cmp.Or(wrong, p); p != nil {
+		return p
+	}
+	typed := file.Remove(rq.arg, only)
+	revision, p := s.operate(rq, f, &operation{key: key, fingerprint: typed.Fingerprint(), build: func(c Catalog) (program.Typed, *Problem) {
+		_, p := fileSettings(c)
+		return typed, p
+	}}, nil)
+	if p != nil {
+		return p
+	}
+	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"status": "removed", "path": rq.arg, "revision": revision})
+}
+
+// readableFiles returns the files of a view, if the caller may read those with a prefix.
+func readableFiles(v View, prefix string) (*file.Reader, *Problem) {
+	files, ok := v.(FileView)
+	if !ok {
+		return nil, &Problem{Code: "not_implemented", Detail: "this node has no files"}
+	}
+	if err := files.CheckFiles(prefix); err != nil {
+		return nil, problemOf(err)
+	}
+	return files.Files(), nil
+}
+
+// listFiles answers with a page of files.
+func (s *Server) listFiles(rq *request, f *localGroup, v View) (*Problem, bool) {
+	args := rq.ctx.QueryArgs()
+	prefix := string(args.Peek("prefix"))
+	if strings.HasPrefix(prefix, "/") {
+		return &Problem{Code: "malformed", Detail: "prefix: paths don't begin with a slash"}, false
+	}
+	r, p := readableFiles(v, prefix)
+	if p != nil {
+		return p, false
+	}
+	limit, err := strconv.Atoi(string(args.Peek("limit")))
+	if err != nil {
+		limit = defaultPageFiles
+	}
+	files, more := r.List(prefix, string(args.Peek("after")), limit)
+	list := FileList{Revision: v.Revision(), Files: make([]FileInfo, len(files)), Usage: fileUsage(f, v, file.Folder(prefix))}
+	if err := r.Err(); err != nil {
+		return readFailed(err), false
+	}
+	for i := range files {
+		list.Files[i] = fileInfo(&files[i])
+	}
+	if more {
+		list.Next = files[len(files)-1].Path
+	}
+	return s.answerDocument(rq, fasthttp.StatusOK, list), false
+}
+
+// fileUsage returns the usage of a folder, or of the group, or nil if the caller may not know it.
+func fileUsage(f *localGroup, v View, folder string) *FileUsage {
+	r, p := readableFiles(v, strings.TrimPrefix(folder+"/", "/"))
+	if p != nil {
+		return nil
+	}
+	limits, _ := fileSettings(f.catalog()) // a group that can't have files has no quota
+	used, quota := r.Summary().Usage, limits.Quota
+	if folder != "" {
+		used, quota = r.Folder(folder), limits.Folders[folder].Quota
+	}
+	return &FileUsage{Folder: folder, Files: used.Files, Bytes: used.Bytes, Uploads: used.Uploads, UploadBytes: used.UploadBytes, Quota: quota}
+}
+
+// beginTransfer takes one of the node's places for uploads and downloads. Each has a few pieces in
+// memory.
+func (s *Server) beginTransfer() *Problem {
+	select {
+	case s.transfers <- struct{}{}:
+		return nil
+	default:
+		return &Problem{Code: "overloaded", Detail: "this node transfers " + strconv.Itoa(cap(s.transfers)) + " files already: ask another node"}
+	}
+}
+
+func (s *Server) endTransfer() { <-s.transfers }

@@ -1,0 +1,165 @@
+package router
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/file"
+)
+
+// downloader sends a range of a file. It verifies each piece before it sends any of it, and ends
+// the connection early if it can't go on.
+type downloader struct {
+	transfer
+	file      *file.File
+	at, end   int64     // at is the offset after data
+	data      []byte    // verified, and not sent yet
+	sum       file.Hash // of the content up to at; zero before the first piece
+	began     time.Time
+	standing  *grant
+	completed bool
+}
+
+// download serves GET and HEAD.
+func (s *Server) download(rq *request) *Problem {
+	d := &downloader{transfer: transfer{request: rq, srv: s}, began: rq.start, standing: s.grantOf(rq)}
+	found, p := d.take(&fileStep{Kind: stepStat})
+	if p != nil {
+		return p
+	}
+	s.stamp(rq, found.Revision)
+	if d.file = found.File; d.file == nil {
+		return &Problem{Code: file.CodeUnknown, Detail: "there is no file at this path", Revision: found.Revision}
+	}
+	asked := &rq.ctx.Request.Header
+	if match := asked.PeekCanonical(headerIfMatch); match != nil && !hasTag(match, d.file) {
+		return &Problem{Code: file.CodeChanged, Detail: "the file has changed: its SHA-256 is " + d.file.SHA256.String()}
+	}
+	if hasTag(asked.PeekCanonical(headerIfNoneMatch), d.file) {
+		d.describe()
+		rq.ctx.SetStatusCode(fasthttp.StatusNotModified)
+		return nil
+	}
+	return d.begin()
+}
+
+// begin reads the first piece, so that most failures can still be answered with a problem.
+func (d *downloader) begin() *Problem {
+	h := &d.ctx.Response.Header
+	first, end, partial := wantedRange(&d.ctx.Request.Header, d.file)
+	if partial && first >= end {
+		h.Set(fasthttp.HeaderContentRange, "bytes */"+strconv.FormatInt(d.file.Size, 10))
+		return &Problem{Code: "range_not_satisfiable", Detail: fmt.Sprintf("the file has %d bytes", d.file.Size)}
+	}
+	if d.at, d.end = first, end; first < end && !d.ctx.IsHead() {
+		if p := d.load(); p != nil {
+			return p
+		}
+	}
+	streams := !d.ctx.IsHead() && d.at < end
+	if streams {
+		if p := d.srv.beginTransfer(); p != nil {
+			return p
+		}
+	}
+	d.describe()
+	if partial {
+		d.ctx.SetStatusCode(fasthttp.StatusPartialContent)
+		h.Set(fasthttp.HeaderContentRange, fmt.Sprintf("bytes %d-%d/%d", first, end-1, d.file.Size))
+	}
+	if d.stream = streams; streams {
+		d.ctx.SetBodyStream(d, int(end-first))
+		return nil
+	}
+	d.ctx.Response.SetBodyRaw(d.data)
+	h.SetContentLength(int(end - first))
+	return nil
+}
+
+// describe sets the headers that are the same for all ranges.
+func (d *downloader) describe() {
+	h, info := &d.ctx.Response.Header, fileInfo(d.file)
+	h.SetContentType(info.Type)
+	h.Set(fasthttp.HeaderETag, fileTag(info.SHA256))
+	h.Set(headerReprDigest, "sha-256=:"+base64.StdEncoding.EncodeToString(d.file.SHA256[:])+":")
+	h.Set(fasthttp.HeaderLastModified, info.Modified.Format(http.TimeFormat))
+	h.Set(fasthttp.HeaderAcceptRanges, "bytes")
+	h.Set(fasthttp.HeaderCacheControl, "private, no-cache")
+	h.Set("Lockstep-File-Revision", strconv.FormatUint(info.Revision, 10))
+	if info.Expires != nil {
+		h.Set("Lockstep-File-Expires", info.Expires.Format(time.RFC3339Nano))
+	}
+	// The console has the same origin. A file must not run scripts there.
+	h.Set(fasthttp.HeaderContentSecurityPolicy, "sandbox")
+	h.Set(fasthttp.HeaderXContentTypeOptions, "nosniff")
+}
+
+// load reads and verifies the next piece.
+func (d *downloader) load() *Problem {
+	r, p := d.take(&fileStep{Kind: stepPiece, Revision: d.file.Revision, Content: d.file.Number, Offset: d.at})
+	if p = cmp.Or(p, d.standing.check()); p != nil {
+		return p
+	}
+	if len(r.piece) == 0 {
+		return &Problem{Code: file.CodeChanged, Detail: "the file was replaced or removed, and its old content is deleted"}
+	}
+	piece, err := file.OpenPiece(r.piece)
+	end := piece.Offset + int64(len(piece.Data))
+	if err != nil || piece.Offset > d.at || d.sum != (file.Hash{}) && piece.Before != d.sum || end == d.file.Size && piece.After != d.file.SHA256 {
+		d.srv.log.Error("a file is damaged in a copy; lockstep verify replaces that copy", "group", d.group, "path", d.arg, "offset", d.at)
+		return &Problem{Code: "unavailable", Detail: file.ErrDamaged.Error() + ": ask another node, and run lockstep verify " + d.group}
+	}
+	end = min(end, d.end)
+	d.data, d.at, d.sum = piece.Data[d.at-piece.Offset:end-piece.Offset], end, piece.After
+	d.srv.usage.Spend(d.caller, uint64(len(piece.Data))/downloadBytesPerCost, time.Now())
+	return nil
+}
+
+// Read is unused, because the server calls WriteTo.
+func (d *downloader) Read([]byte) (int, error) {
+	return 0, fmt.Errorf("read a file: %w", io.ErrNoProgress)
+}
+
+// SupportsBodyWriteTo tells the server to use WriteTo.
+func (d *downloader) SupportsBodyWriteTo() bool { return true }
+
+// WriteTo sends the pieces. After an error the server closes the connection, and the client sees
+// that bytes are missing.
+func (d *downloader) WriteTo(w io.Writer) (n int64, err error) {
+	defer d.srv.recoverPanic("sending a file")
+	out := &pacedWriter{w: w, conn: d.ctx.Conn(), patience: d.srv.cfg.StreamIdle}
+	for {
+		if _, err := out.Write(d.data); err != nil || d.at == d.end {
+			d.completed = true // a client may disconnect at any time
+			return out.n, err
+		}
+		p := d.load()
+		if p == nil && d.srv.isStopping() {
+			p = &Problem{Code: "draining", Detail: "this node is stopping"}
+		}
+		if p != nil {
+			d.srv.log.Info("a download ended early", "group", d.group, "request", string(d.ctx.Response.Header.Peek(headerRequestID)), "error", p)
+			return out.n, p
+		}
+	}
+}
+
+// Close ends the request, even if nothing was written.
+func (d *downloader) Close() error {
+	status := fasthttp.StatusOK
+	if !d.completed {
+		status = fasthttp.StatusInternalServerError
+	}
+	d.srv.endTransfer()
+	d.srv.leave(d.request)
+	d.srv.metrics.observe(d.route, status, time.Since(d.began))
+	d.traced.end(status)
+	return nil
+}

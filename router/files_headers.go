@@ -1,0 +1,160 @@
+package router
+
+import (
+	"encoding/base64"
+	"encoding/hex"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/file"
+)
+
+// The headers with hashes (RFC 9530). The first is about the whole file, the second about one body.
+const (
+	headerReprDigest    = "Repr-Digest"
+	headerContentDigest = "Content-Digest"
+)
+
+func badHeader(name, fix string) *Problem {
+	return &Problem{Code: "malformed", Detail: name + ": " + fix}
+}
+
+func fileTag(sha256 string) string { return `"` + sha256 + `"` }
+
+func parseHash(raw []byte, err error) (h file.Hash, ok bool) {
+	if err != nil || len(raw) != len(h) {
+		return h, false
+	}
+	return file.Hash(raw), file.Hash(raw) != h // zeros would mean that there is no hash
+}
+
+// hasTag reports whether a list of ETags names a file. Proxies make ETags weak when they compress.
+func hasTag(list []byte, f *file.File) bool {
+	for tag := range strings.SplitSeq(string(list), ",") {
+		if tag = strings.TrimPrefix(strings.TrimSpace(tag), "W/"); tag == "*" || strings.Trim(tag, `"`) == f.SHA256.String() {
+			return true
+		}
+	}
+	return false
+}
+
+// fileCondition parses the preconditions of a change.
+func fileCondition(h *fasthttp.RequestHeader) (only file.Condition, p *Problem) {
+	for _, name := range unsupportedHeaders {
+		if h.PeekCanonical(name) != nil && (string(name) != fasthttp.HeaderContentRange || methodOf(h) != put) {
+			return only, badHeader(string(name), "changes of files don't support it; send the file's ETag as If-Match")
+		}
+	}
+	match, none := h.PeekCanonical(headerIfMatch), h.PeekCanonical(headerIfNoneMatch)
+	only.Exists, only.Absent = match != nil, none != nil
+	switch tag := strings.TrimSpace(string(match)); {
+	case only.Absent && (only.Exists || strings.TrimSpace(string(none)) != "*" || methodOf(h) != put):
+		return only, badHeader(fasthttp.HeaderIfNoneMatch, "only * is supported, with PUT and without If-Match: it creates a file that doesn't exist yet")
+	case only.Exists && tag != "*":
+		var ok bool
+		if only.SHA256, ok = parseHash(hex.DecodeString(strings.Trim(tag, `"`))); !ok {
+			return only, &Problem{Code: file.CodeChanged, Detail: "If-Match is not one ETag of a file; that is its SHA-256, in quotes"}
+		}
+	}
+	return only, nil
+}
+
+var sha256Digest = regexp.MustCompile(`(?i)(?:^|,)\s*sha-256=:([^:]*):`)
+
+// expectedHash returns the hash that the client gives for the whole file, if any. whole means that
+// the body is exactly that file.
+func expectedHash(rq *request, whole bool) (want file.Hash, p *Problem) {
+	h := &rq.ctx.Request.Header
+	for _, name := range []string{"Content-MD5", "Digest"} {
+		if h.Peek(name) != nil {
+			return want, badHeader(name, "it is not checked; send the file's SHA-256 as Repr-Digest, or in the parameter sha256")
+		}
+	}
+	if h.Peek(headerContentDigest) != nil && !whole {
+		return want, badHeader(headerContentDigest, "only whole files are checked; send the file's SHA-256 as Repr-Digest")
+	}
+	if args := rq.ctx.QueryArgs(); args.Has("sha256") {
+		var ok bool
+		if want, ok = parseHash(hex.DecodeString(string(args.Peek("sha256")))); !ok {
+			return want, badHeader("sha256", "write 64 hexadecimal digits, as sha256sum prints them")
+		}
+	}
+	for _, name := range []string{headerReprDigest, headerContentDigest} {
+		if h.Peek(name) == nil {
+			continue
+		}
+		var given file.Hash
+		found, ok := sha256Digest.FindSubmatch(h.Peek(name)), false
+		if found != nil {
+			given, ok = parseHash(base64.StdEncoding.DecodeString(string(found[1])))
+		}
+		if !ok || want != (file.Hash{}) && given != want {
+			return want, badHeader(name, "write sha-256=:BASE64: with the one hash of the file")
+		}
+		want = given
+	}
+	return want, nil
+}
+
+// bodyRange is the part of a file that a PUT has.
+type bodyRange struct {
+	first  int64
+	length int64 // -1: up to the end of the body
+	total  int64 // -1: unknown
+	// given means that the request has a Content-Range, and asks that this names no bytes.
+	given, asks bool
+}
+
+var contentRange = regexp.MustCompile(`^bytes[ =](?:\*|(\d{1,18})-(\d{1,18}))/(\*|\d{1,18})$`)
+
+// parseBodyRange reads Content-Range. length is that of the plain body, or -1.
+func parseBodyRange(header []byte, length int64) (bodyRange, *Problem) {
+	if header == nil {
+		return bodyRange{length: length, total: length}, nil
+	}
+	m := contentRange.FindStringSubmatch(strings.TrimSpace(string(header)))
+	if m == nil {
+		return bodyRange{}, badHeader(fasthttp.HeaderContentRange,
+			"write bytes FIRST-LAST/SIZE, with * for a size that is not known yet; bytes */* asks how much has arrived")
+	}
+	r := bodyRange{given: true, asks: m[1] == "", total: -1}
+	if m[3] != "*" {
+		r.total, _ = strconv.ParseInt(m[3], 10, 64)
+	}
+	if !r.asks {
+		last, _ := strconv.ParseInt(m[2], 10, 64)
+		r.first, _ = strconv.ParseInt(m[1], 10, 64)
+		if r.length = last - r.first + 1; r.length < 1 || r.total >= 0 && last >= r.total {
+			return r, badHeader(fasthttp.HeaderContentRange, "FIRST and LAST count from 0, so LAST is at least FIRST and less than SIZE")
+		}
+	}
+	if length >= 0 && length != r.length {
+		return r, badHeader(fasthttp.HeaderContentRange, "it names "+strconv.FormatInt(r.length, 10)+" bytes, but the body has "+strconv.FormatInt(length, 10))
+	}
+	return r, nil
+}
+
+var singleRange = regexp.MustCompile(`^(?i:bytes)=\s*(\d*)-(\d*)\s*$`)
+
+// wantedRange returns the bytes that a GET asks for; first is at least size if there are none.
+// RFC 9110 lets a server answer with the whole file instead of several ranges or an invalid one.
+func wantedRange(h *fasthttp.RequestHeader, f *file.File) (first, end int64, partial bool) {
+	m := singleRange.FindSubmatch(h.Peek(fasthttp.HeaderRange))
+	if tag := h.Peek(fasthttp.HeaderIfRange); m == nil || len(m[1])+len(m[2]) == 0 || tag != nil && string(tag) != fileTag(f.SHA256.String()) {
+		return 0, f.Size, false
+	}
+	first, _ = strconv.ParseInt(string(m[1]), 10, 64) // a number that is too large becomes the largest
+	last, _ := strconv.ParseInt(string(m[2]), 10, 64)
+	switch {
+	case len(m[1]) == 0:
+		return max(0, f.Size-last), f.Size, true
+	case len(m[2]) == 0:
+		return first, f.Size, true
+	case last < first:
+		return 0, f.Size, false
+	}
+	return first, min(last, f.Size-1) + 1, true
+}

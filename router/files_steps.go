@@ -1,0 +1,247 @@
+package router
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/file"
+	"lockstep/engine/program"
+)
+
+// Uploads and downloads are sequences of short steps. The node that has the client's connection
+// takes each step at its own replica, or forwards it. So neither depends on a second node staying
+// up, and no node holds a snapshot or more than a piece for them.
+
+type fileStepKind string
+
+const (
+	stepWrite  fileStepKind = "write"
+	stepRecall fileStepKind = "recall" // finds the outcome of an upload that has finished
+	stepStat   fileStepKind = "stat"
+	stepPiece  fileStepKind = "piece"
+)
+
+// fileStep is a step for the file in the request's path.
+type fileStep struct {
+	Kind  fileStepKind
+	Write file.Write
+	// Revision is what the replica must have reached for a recall or a piece.
+	Revision uint64
+	// Content and Offset name a piece.
+	Content uint64
+	Offset  int64
+}
+
+// stepResult has what a step has found.
+type stepResult struct {
+	Revision uint64
+	Progress file.Progress
+	Stored   *file.Stored // nil unless the upload has finished
+	File     *file.File
+	piece    []byte
+}
+
+// transfer takes the steps of one request.
+type transfer struct {
+	*request
+	srv       *Server
+	elsewhere bool // the local replica is behind
+}
+
+// take takes a step. Each has the request's whole timeout. It waits out refusals that usually pass,
+// because they would end a long transfer.
+func (t *transfer) take(step *fileStep) (r stepResult, p *Problem) {
+	t.deadline = time.Now().Add(t.timeout)
+	for pause := retryPauseMin; ; pause = min(2*pause, maxStepPause) {
+		r, p = t.attempt(step)
+		passing := p != nil && !p.unknown && (p.Code == "overloaded" || p.Code == "no_primary" || p.Code == "starting")
+		if !passing || time.Until(t.deadline) < 2*pause || !t.srv.rest(pause) {
+			return r, p
+		}
+	}
+}
+
+// rest waits for a time, and returns false if the server stops before.
+func (s *Server) rest(d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-s.stopping:
+		return false
+	}
+}
+
+func (t *transfer) attempt(step *fileStep) (stepResult, *Problem) {
+	f, p := t.srv.find(t.group)
+	if p != nil {
+		return stepResult{}, p
+	}
+	if f != nil && !t.elsewhere {
+		r, p := t.takeHere(f, step)
+		if t.elsewhere = p != nil && p.Code == "behind" && t.srv.cfg.Forwarder != nil; !t.elsewhere {
+			return r, p
+		}
+	}
+	return t.forward(step)
+}
+
+func (t *transfer) takeHere(f *localGroup, step *fileStep) (r stepResult, p *Problem) {
+	if step.Kind == stepWrite {
+		return t.write(f, &step.Write)
+	}
+	level := consistency{level: "session", revision: step.Revision}
+	if step.Kind == stepStat {
+		if level, p = readConsistency(t.request); p != nil {
+			return r, p
+		}
+	}
+	t.start = time.Now()
+	half := t.start.Add(time.Until(t.deadline) / 2) // the rest is for another replica
+	if p := t.srv.await(t.request, f, level, half, half); p != nil {
+		return r, p
+	}
+	if step.Kind == stepRecall {
+		r.Revision, p = t.srv.recall(t.request, f, finishing(&step.Write), &r.Stored)
+		return r, p
+	}
+	v, err := f.View(t.caller.Who())
+	if err != nil {
+		return r, replicaClosed(err)
+	}
+	defer v.Close()
+	files, p := readableFiles(v, t.arg)
+	if p != nil {
+		return r, p
+	}
+	if r.Revision = v.Revision(); step.Kind == stepStat {
+		r.File = files.File(t.arg)
+	} else {
+		r.piece = files.Piece(step.Content, step.Offset)
+	}
+	if err := files.Err(); err != nil {
+		return r, readFailed(err)
+	}
+	return r, nil
+}
+
+// finishing identifies the operation that finishes an upload. It has the upload's key as its id, so
+// it runs once. The uploader compares the content.
+func finishing(w *file.Write) *operation {
+	return &operation{key: w.Key, fingerprint: program.NewOperation("file.finish", []string{w.Path}).Fingerprint()}
+}
+
+// write runs an operation of an upload.
+func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *Problem) {
+	op, result := &operation{anyTime: w.Step.Cancel}, any(&r.Progress)
+	if w.Step.Finish {
+		op, result = finishing(w), &r.Stored
+	}
+	op.build = func(c Catalog) (program.Typed, *Problem) {
+		limits, p := fileSettings(c)
+		folder := limits.Folders[file.Folder(w.Path)]
+		if w.Step.Quotas = (file.Quotas{Group: limits.Quota, Folder: folder.Quota}); w.Step.Begin {
+			w.Step.RetainMillis = cmp.Or(w.Step.RetainMillis, folder.Retain.Milliseconds())
+		}
+		return w.Operation(), p
+	}
+	if len(w.Data) < pacedPieceBytes {
+		r.Revision, p = t.srv.operate(t.request, f, op, result)
+		return r, p
+	}
+	p = f.pieces.turn(t.srv, t.deadline, func() (uint64, int64, *Problem) {
+		r.Revision, p = t.srv.operate(t.request, f, op, result)
+		return r.Revision, r.Progress.Writes, p
+	})
+	return r, p
+}
+
+// forward takes a step at another node. The request is a PUT to the file, which is never forwarded
+// otherwise. Its body and that of the answer are a line of JSON, followed by data.
+func (t *transfer) forward(step *fileStep) (r stepResult, p *Problem) {
+	unreachable := &Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: t.group}
+	if t.srv.cfg.Forwarder == nil {
+		return r, unreachable
+	}
+	ctx, cancel := context.WithDeadline(t.srv.ctx, t.deadline)
+	defer cancel()
+	t.srv.metrics.forwarded.Inc()
+	raw, again, err := t.srv.cfg.Forwarder.Forward(ctx, t.group, func() ([]byte, error) { return t.encodeStep(step) })
+	var answer fasthttp.Response
+	if err == nil {
+		err = decodeAnswer(raw, &answer)
+	}
+	switch finishes := step.Write.Step.Finish; {
+	case err != nil && finishes && !errors.Is(err, ErrNotForwarded):
+		return r, &Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", ID: step.Write.Key}
+	case err != nil:
+		return r, unreachable
+	case answer.StatusCode() != fasthttp.StatusOK:
+		return r, problemFrom(answer.Body(), finishes && again)
+	}
+	head, data, _ := bytes.Cut(answer.Body(), []byte{'\n'})
+	if err := json.Unmarshal(head, &r); err != nil {
+		return r, problemOf(err)
+	}
+	r.piece = data
+	return r, nil
+}
+
+func (t *transfer) encodeStep(step *fileStep) ([]byte, error) {
+	head, err := json.Marshal(step)
+	if err != nil {
+		return nil, err
+	}
+	var req fasthttp.Request
+	h, left := &req.Header, time.Until(t.deadline)
+	h.SetMethod(fasthttp.MethodPut)
+	h.SetRequestURIBytes(t.ctx.URI().PathOriginal())
+	h.SetHost("lockstep")
+	h.Set("Request-Timeout", strconv.FormatFloat(max((left-min(left/10, answerGrace)).Seconds(), 0.001), 'f', 3, 64))
+	h.SetBytesV(headerRequestID, t.ctx.Response.Header.Peek(headerRequestID))
+	t.nameCaller(h)
+	req.SetBodyRaw(append(append(head, '\n'), step.Write.Data...))
+	return encoded(&req)
+}
+
+// problemFrom reads another node's problem. doubt means that an earlier attempt may have run.
+func problemFrom(document []byte, doubt bool) *Problem {
+	var d struct {
+		Code, Detail, ID, Outcome string
+		Revision                  uint64
+	}
+	if err := json.Unmarshal(document, &d); err != nil {
+		return problemOf(err)
+	}
+	p := engineProblem(d.Code, d.Detail)
+	p.ID, p.Revision, p.unknown = d.ID, d.Revision, d.Outcome == outcomeUnknown || doubt && d.Revision == 0
+	return p
+}
+
+// serveFileStep takes a step for another node.
+func (s *Server) serveFileStep(rq *request, f *localGroup) *Problem {
+	var step fileStep
+	head, data, _ := bytes.Cut(rq.ctx.Request.Body(), []byte{'\n'})
+	if err := json.Unmarshal(head, &step); err != nil {
+		return problemOf(err)
+	}
+	step.Write.Path, step.Write.Data = rq.arg, data
+	r, p := (&transfer{request: rq, srv: s}).takeHere(f, &step)
+	if p != nil {
+		return p
+	}
+	head, err := json.Marshal(r)
+	if err != nil {
+		return problemOf(err)
+	}
+	rq.ctx.SetBody(append(append(head, '\n'), r.piece...))
+	return nil
+}

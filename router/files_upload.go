@@ -1,0 +1,287 @@
+package router
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"mime"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/file"
+	"lockstep/router/compress"
+	"lockstep/router/settings"
+)
+
+// FileProgress is the answer to a PUT that leaves its upload unfinished.
+type FileProgress struct {
+	Status   string `json:"status"` // incomplete
+	Path     string `json:"path"`
+	Received int64  `json:"received"`
+}
+
+// uploader stores the body of one PUT.
+type uploader struct {
+	transfer
+	part  bodyRange
+	keyed bool       // the client has named the upload, and can continue it
+	next  file.Write // what all operations have in common
+	state file.Progress
+
+	body   io.Reader
+	read   int64
+	ended  bool // the whole body was read
+	buffer []byte
+	sum    hash.Hash // of a body that is the whole file
+}
+
+// upload serves a PUT.
+func (s *Server) upload(rq *request) *Problem {
+	u, p := s.newUploader(rq)
+	if p == nil {
+		p = s.beginTransfer()
+	}
+	if p != nil {
+		return s.unread(rq, p)
+	}
+	defer s.endTransfer()
+	defer func(start time.Time) { rq.start = start }(rq.start)
+	u.body = bytes.NewReader(nil)
+	if stream := rq.bodyStream(); stream != nil {
+		u.body = &idleTimeoutReader{body: stream, conn: rq.ctx.Conn(), idle: s.cfg.StreamIdle, last: s.stopping}
+	}
+	if rq.encoding != compress.Identity {
+		plain := s.coders.NewReader(rq.encoding, u.body)
+		defer plain.Release()
+		u.body = plain
+	}
+	if p = u.run(); p != nil && u.hopeless(p) {
+		u.cancel()
+	}
+	if !u.ended && rq.longBody() {
+		rq.ctx.SetConnectionClose()
+	}
+	return p
+}
+
+// newUploader checks the head of a PUT.
+func (s *Server) newUploader(rq *request) (*uploader, *Problem) {
+	h := &rq.ctx.Request.Header
+	length := int64(max(h.ContentLength(), 0))
+	if h.ContentLength() == -1 || rq.encoding != compress.Identity {
+		length = -1
+	}
+	u := &uploader{transfer: transfer{request: rq, srv: s}, next: file.Write{Path: rq.arg, Type: string(h.ContentType())}}
+	var problems [4]*Problem
+	terms := &u.next.Step.Terms
+	u.part, problems[0] = parseBodyRange(h.Peek(fasthttp.HeaderContentRange), length)
+	u.next.Key, u.keyed, problems[1] = checkedKey(rq)
+	terms.Only, problems[2] = fileCondition(h)
+	terms.SHA256, problems[3] = expectedHash(rq, !u.part.given && rq.encoding == compress.Identity)
+	if p := cmp.Or(problems[:]...); p != nil {
+		return nil, p
+	}
+	terms.Sized, terms.Total = u.part.total >= 0, max(u.part.total, 0)
+	if args := rq.ctx.QueryArgs(); args.Has("retain") {
+		retain, err := settings.FileRetention(string(args.Peek("retain")))
+		if err != nil {
+			return nil, badHeader("retain", err.Error())
+		}
+		terms.RetainMillis = retain.Milliseconds()
+	}
+	if !u.keyed {
+		u.next.Key = s.idPrefix + "-" + randomHex(8)
+	}
+	if !u.part.given {
+		u.sum = sha256.New()
+	}
+	return u, u.check()
+}
+
+func (u *uploader) check() *Problem {
+	_, _, wrongType := mime.ParseMediaType(cmp.Or(u.next.Type, defaultFileType))
+	switch {
+	case u.part.given && !u.keyed:
+		return badHeader(fasthttp.HeaderContentRange, "it continues an upload, so send that upload's Idempotency-Key too")
+	case wrongType != nil || len(u.next.Type) > file.MaxTypeBytes:
+		return badHeader(fasthttp.HeaderContentType, fmt.Sprintf("write a media type of at most %d bytes, such as application/pdf", file.MaxTypeBytes))
+	case bytes.HasPrefix(u.ctx.Request.Header.ContentType(), []byte("multipart/form-data")):
+		return badHeader(fasthttp.HeaderContentType, "the body is the file itself, not a form: use curl --upload-file")
+	case u.part.total > file.MaxBytes:
+		return &Problem{Code: file.CodeTooLarge, Detail: fmt.Sprintf("the file has %d bytes, and the limit is 4 GiB", u.part.total)}
+	case u.part.length > int64(u.sizeLimit(file.MaxBytes)):
+		return u.srv.tooLarge(u.request, "the body", file.MaxBytes)
+	}
+	return nil
+}
+
+func (u *uploader) run() *Problem {
+	// A small file needs one operation, which finds an earlier outcome by itself.
+	if u.keyed && (u.part.given || u.part.length < 0 || u.part.length > pieceBytes) {
+		if done, p := u.lookBack(); done || p != nil {
+			return p
+		}
+	}
+	for begin := u.part.first == 0 && (!u.part.asks || u.part.total == 0); ; begin = false {
+		offset := u.part.first + u.read
+		data, broken := u.readPiece()
+		end := max(offset+int64(len(data)), u.state.Received)
+		if begin {
+			end = int64(len(data))
+		}
+		complete := broken == nil && u.ended && (!u.part.given || end == u.part.total)
+		if begin && complete {
+			return u.finish(file.Step{Begin: true}, data)
+		}
+		// What has arrived of a broken body is kept too, if the client can continue.
+		if (begin || end > u.state.Received) && (broken == nil || u.keyed) {
+			r, p := u.write(file.Step{Begin: begin, Offset: offset}, data)
+			if p != nil {
+				return p
+			}
+			u.state = r.Progress
+		}
+		switch {
+		case broken != nil:
+			return broken
+		case complete:
+			return u.finish(file.Step{Offset: u.state.Received}, nil)
+		case u.ended:
+			u.showProgress()
+			return u.srv.answerDocument(u.request, fasthttp.StatusAccepted, FileProgress{Status: "incomplete", Path: u.arg, Received: u.state.Received})
+		}
+	}
+}
+
+// lookBack finds out what earlier requests with the key have done. It asks through the log, so the
+// outcome of an upload that was finished before is certain to be found.
+func (u *uploader) lookBack() (done bool, p *Problem) {
+	asked, p := u.write(file.Step{Ask: true}, nil)
+	if p != nil {
+		return false, p
+	}
+	earlier, p := u.take(&fileStep{Kind: stepRecall, Write: u.next, Revision: asked.Revision})
+	if p != nil {
+		return false, p
+	}
+	if earlier.Stored != nil {
+		for !u.ended {
+			if _, p := u.readPiece(); p != nil {
+				p.unknown = true // the file is stored, but may not be this one
+				return true, p
+			}
+		}
+		return true, u.answer(earlier)
+	}
+	if u.state = asked.Progress; u.part.first > u.state.Received {
+		u.showProgress()
+		return false, &Problem{Code: "range_not_satisfiable", Detail: fmt.Sprintf(
+			"the upload has %d bytes, so continue there; uploads are deleted an hour after their last data", u.state.Received)}
+	}
+	return false, nil
+}
+
+// showProgress says in a header which bytes the upload has.
+func (u *uploader) showProgress() {
+	if u.state.Received > 0 {
+		u.ctx.Response.Header.Set(fasthttp.HeaderRange, "bytes=0-"+strconv.FormatInt(u.state.Received-1, 10))
+	}
+}
+
+// readPiece returns the next data. After a problem, that is what has arrived and can be trusted.
+func (u *uploader) readPiece() ([]byte, *Problem) {
+	if u.buffer == nil {
+		size := int64(pieceBytes)
+		if u.part.length >= 0 {
+			size = min(size, u.part.length+1) // the last byte finds the end
+		}
+		u.buffer = make([]byte, size)
+	}
+	var n int
+	var err error
+	for more := 0; n < len(u.buffer) && err == nil; n += more {
+		more, err = u.body.Read(u.buffer[n:])
+	}
+	data := u.buffer[:n]
+	if u.read += int64(n); u.sum != nil {
+		u.sum.Write(data)
+	}
+	u.ended = err == io.EOF
+	switch {
+	case u.read > int64(u.sizeLimit(file.MaxBytes)):
+		return nil, u.srv.tooLarge(u.request, "the body", file.MaxBytes)
+	case u.part.length >= 0 && (u.read > u.part.length || u.ended && u.read < u.part.length):
+		return nil, badHeader(fasthttp.HeaderContentRange, "the body doesn't have the "+strconv.FormatInt(u.part.length, 10)+" bytes that it names")
+	case u.srv.isStopping() && !u.ended:
+		return data, &Problem{Code: "draining", Detail: "this node is stopping; continue the upload at another"}
+	case err == nil || u.ended:
+		return data, nil
+	case errors.As(err, new(*compress.CorruptError)):
+		return nil, brokenBody(u.request, err)
+	}
+	return data, brokenBody(u.request, err)
+}
+
+// write runs an operation of the upload. Only the one that finishes changes the file, so the
+// failure of another one is neither recorded under the key nor in doubt.
+func (u *uploader) write(step file.Step, data []byte) (stepResult, *Problem) {
+	w := u.next
+	step.Content, step.Terms = u.state.Content, w.Step.Terms
+	w.Step, w.Data = step, data
+	r, p := u.take(&fileStep{Kind: stepWrite, Write: w})
+	if p != nil && !step.Finish {
+		if p.ID, p.Revision, p.unknown = "", 0, false; p.Code == "outcome_unknown" {
+			p.Code, p.Detail = "deadline_exceeded", "a piece was not stored in time, and the file is unchanged: continue the upload"
+		}
+	}
+	return r, p
+}
+
+func (u *uploader) finish(step file.Step, data []byte) *Problem {
+	step.Finish = true
+	r, p := u.write(step, data)
+	if p != nil {
+		return p
+	}
+	return u.answer(r)
+}
+
+// hopeless reports whether a problem leaves an upload that nobody can finish: its key has an outcome,
+// or the client doesn't know the key.
+func (u *uploader) hopeless(p *Problem) bool {
+	return u.state.Content != 0 && (p.Revision != 0 || !u.keyed && p.rule().outcome == notApplied)
+}
+
+// cancel frees the space of the upload. If that fails, the upload expires.
+func (u *uploader) cancel() {
+	u.timeout = min(u.timeout, cancelTime)
+	_, _ = u.write(file.Step{Cancel: true}, nil)
+}
+
+// answer reports a finished upload, which an earlier request with the key may have made.
+func (u *uploader) answer(r stepResult) *Problem {
+	stored, terms := r.Stored, &u.next.Step.Terms
+	if u.sum != nil && hex.EncodeToString(u.sum.Sum(nil)) != stored.SHA256 ||
+		terms.SHA256 != (file.Hash{}) && terms.SHA256.String() != stored.SHA256 || terms.Sized && terms.Total != stored.Size {
+		return &Problem{Code: "idempotency_key_reused", ID: u.next.Key, Detail: "this key has stored other content: use a new key for each upload"}
+	}
+	status := fasthttp.StatusOK
+	if stored.Created {
+		status = fasthttp.StatusCreated
+	}
+	u.srv.stamp(u.request, r.Revision)
+	u.ctx.Response.Header.Set(fasthttp.HeaderETag, fileTag(stored.SHA256))
+	info := FileInfo{Path: u.arg, Size: stored.Size, SHA256: stored.SHA256, Type: cmp.Or(stored.Type, defaultFileType), Revision: r.Revision}
+	info.Modified, _ = time.Parse(time.RFC3339, stored.Modified) // the engine has written both
+	if expires, err := time.Parse(time.RFC3339, stored.Expires); err == nil {
+		info.Expires = &expires
+	}
+	return u.srv.answerDocument(u.request, status, info)
+}

@@ -1,0 +1,58 @@
+package replica
+
+import (
+	"fmt"
+
+	"lockstep/engine"
+	"lockstep/engine/access"
+	"lockstep/engine/file"
+	"lockstep/engine/program"
+	"lockstep/router"
+	"lockstep/router/settings"
+)
+
+var (
+	_ router.FileCatalog = (*schemaCatalog)(nil)
+	_ router.FileView    = (*View)(nil)
+)
+
+// CheckFileFormat refuses files as long as older programs may be part of the cluster.
+func CheckFileFormat(format uint32) error {
+	if format >= engine.FormatFiles {
+		return nil
+	}
+	return &router.Problem{Code: program.CodeInvalid,
+		Detail: fmt.Sprintf("files need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatFiles)}
+}
+
+func (s *schemaCatalog) FileSettings() (settings.Files, error) {
+	c := s.replica
+	row, ok := c.set.Catalog.Current().Group(c.Group)
+	if !ok {
+		return settings.Files{}, &router.Problem{Code: "unknown_group", Detail: "the group was deleted"}
+	}
+	return row.Settings().Files, CheckFileFormat(c.State.Position().Format)
+}
+
+// CheckFiles returns a *router.Problem unless the caller may read all paths with a prefix.
+func (v *View) CheckFiles(prefix string) error {
+	if v.Rules == nil || !v.Rules.On() {
+		return nil
+	}
+	now := v.Now()
+	if err := v.Directory.Knows(v.Who, now); err != nil {
+		return router.Unauthenticated(err.Error())
+	}
+	if v.Rules.ReadsFiles(v.Who, now.UnixMilli(), prefix) {
+		return nil
+	}
+	return &router.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, false)}
+}
+
+// FileHousekeeping is the due.Schedule of a group's files.
+func FileHousekeeping(c *Replica) (op program.Typed, atMillis int64, err error) {
+	if atMillis = c.State.Position().FilesDueMillis; atMillis != 0 {
+		op = file.Housekeep()
+	}
+	return op, atMillis, nil
+}
