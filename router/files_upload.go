@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"mime"
 	"strconv"
@@ -39,7 +37,7 @@ type uploader struct {
 	read   int64
 	ended  bool // the whole body was read
 	buffer []byte
-	sum    hash.Hash // of a body that is the whole file
+	sum    string // of the content of this request's upload, if known
 }
 
 // upload serves a PUT.
@@ -99,9 +97,6 @@ func (s *Server) newUploader(rq *request) (*uploader, *Problem) {
 	if !u.keyed {
 		u.next.Key = s.idPrefix + "-" + randomHex(8)
 	}
-	if !u.part.given {
-		u.sum = sha256.New()
-	}
 	return u, u.check()
 }
 
@@ -138,6 +133,7 @@ func (u *uploader) run() *Problem {
 		}
 		complete := broken == nil && u.ended && (!u.part.given || end == u.part.total)
 		if begin && complete {
+			u.sum = file.Hash(sha256.Sum256(data)).String()
 			return u.finish(file.Step{Begin: true}, data)
 		}
 		// What has arrived of a broken body is kept too, if the client can continue.
@@ -152,6 +148,7 @@ func (u *uploader) run() *Problem {
 		case broken != nil:
 			return broken
 		case complete:
+			u.sum = u.state.SHA256
 			return u.finish(file.Step{Offset: u.state.Received}, nil)
 		case u.ended:
 			u.showProgress()
@@ -172,13 +169,7 @@ func (u *uploader) lookBack() (done bool, p *Problem) {
 		return false, p
 	}
 	if earlier.Stored != nil {
-		for !u.ended {
-			if _, p := u.readPiece(); p != nil {
-				p.unknown = true // the file is stored, but may not be this one
-				return true, p
-			}
-		}
-		return true, u.answer(earlier)
+		return true, u.repeat(earlier)
 	}
 	if u.state = asked.Progress; u.part.first > u.state.Received {
 		u.showProgress()
@@ -186,6 +177,23 @@ func (u *uploader) lookBack() (done bool, p *Problem) {
 			"the upload has %d bytes, so continue there; uploads are deleted an hour after their last data", u.state.Received)}
 	}
 	return false, nil
+}
+
+// repeat answers with the outcome of an earlier request, after comparing the content if it has all.
+func (u *uploader) repeat(earlier stepResult) *Problem {
+	sum := sha256.New()
+	for !u.ended {
+		data, p := u.readPiece()
+		if p != nil {
+			p.unknown = true // the file is stored, but may not be this one
+			return p
+		}
+		sum.Write(data)
+	}
+	if !u.part.given {
+		u.sum = file.Hash(sum.Sum(nil)).String()
+	}
+	return u.answer(earlier)
 }
 
 // showProgress says in a header which bytes the upload has.
@@ -210,10 +218,7 @@ func (u *uploader) readPiece() ([]byte, *Problem) {
 		more, err = u.body.Read(u.buffer[n:])
 	}
 	data := u.buffer[:n]
-	if u.read += int64(n); u.sum != nil {
-		u.sum.Write(data)
-	}
-	u.ended = err == io.EOF
+	u.read, u.ended = u.read+int64(n), err == io.EOF
 	switch {
 	case u.read > int64(u.sizeLimit(file.MaxBytes)):
 		return nil, u.srv.tooLarge(u.request, "the body", file.MaxBytes)
@@ -268,7 +273,7 @@ func (u *uploader) cancel() {
 // answer reports a finished upload, which an earlier request with the key may have made.
 func (u *uploader) answer(r stepResult) *Problem {
 	stored, terms := r.Stored, &u.next.Step.Terms
-	if u.sum != nil && hex.EncodeToString(u.sum.Sum(nil)) != stored.SHA256 ||
+	if u.sum != "" && u.sum != stored.SHA256 ||
 		terms.SHA256 != (file.Hash{}) && terms.SHA256.String() != stored.SHA256 || terms.Sized && terms.Total != stored.Size {
 		return &Problem{Code: "idempotency_key_reused", ID: u.next.Key, Detail: "this key has stored other content: use a new key for each upload"}
 	}

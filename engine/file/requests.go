@@ -86,13 +86,14 @@ func Housekeep() program.Typed { return program.NewOperation(opHousekeep, nil).O
 type Progress struct {
 	Content  uint64 `json:"content"`
 	Received int64  `json:"received"`
+	SHA256   string `json:"sha256"` // of what it has received
 	Writes   int64  `json:"writes"` // see Summary
 }
 
-var progressShape = value.NewShape("progress", []string{"content", "received", "writes"})
+var progressShape = value.NewShape("progress", []string{"content", "received", "sha256", "writes"})
 
 func (p Progress) value() value.Value {
-	return value.OfObject(progressShape, []value.Value{value.OfUint(p.Content), value.OfInt(p.Received), value.OfInt(p.Writes)})
+	return value.OfObject(progressShape, []value.Value{value.OfUint(p.Content), value.OfInt(p.Received), value.OfString(p.SHA256), value.OfInt(p.Writes)})
 }
 
 // Stored is the result of a finished upload.

@@ -26,7 +26,11 @@ func (w *writer) load(name string) *pending {
 }
 
 func (w *writer) progress(u *pending) value.Value {
-	return Progress{Content: u.Number, Received: u.Size, Writes: w.summary.Writes}.value()
+	p := Progress{Content: u.Number, Received: u.Size, Writes: w.summary.Writes}
+	if u.Number != 0 {
+		p.SHA256 = sumOf(u.State.resume()).String()
+	}
+	return p.value()
 }
 
 // write checks everything first, because changes of pieces can't be undone.

@@ -284,7 +284,7 @@ func (f *changeFeed) appendShown(dst []byte) []byte {
 		return dst
 	}
 	f.filter.unannounced = false
-	names, err := json.Marshal(slices.Sorted(maps.Keys(f.filter.shown)))
+	names, err := json.Marshal(append([]string{}, slices.Sorted(maps.Keys(f.filter.shown))...))
 	if err != nil {
 		return dst // strings always encode
 	}
