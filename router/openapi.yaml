@@ -18,8 +18,9 @@ info:
     copy's last known lag behind its primary. If a follower returns the outcome of a single
     transaction, `Lockstep-Primary` has the primary's HTTP address. Sending the next one there saves a hop.
 
-    Responses must not be cached (`Cache-Control: no-store`). Cross-origin requests are refused
-    unless the node's setting `cors_origins` lists the origin.
+    Responses must not be cached (`Cache-Control: no-store`). Only a file may be, if the client
+    revalidates it. Cross-origin requests are refused unless the node's setting `cors_origins` lists
+    the origin.
 
     Refusals are problem documents (RFC 9457). Programs should use `code`, `outcome` and
     `retryable`, never `detail`. `outcome` says whether a transaction was applied, was not, or may
@@ -43,6 +44,7 @@ tags:
   - {name: data, description: 'Transactions and reads'}
   - {name: topics, description: 'Topics and their consumers'}
   - {name: timers, description: 'Schedules, delayed calls and expiring rows. Reading needs the right to read all tables, or the role operator. Changes need the role operator.'}
+  - {name: files, description: 'Files that are replicated with a group. The group needs a schema and format 6.'}
   - {name: groups, description: 'Groups, their schemas, settings and copies'}
   - {name: recovery, description: 'Operator decisions: trust a copy, skip a transaction, recover a group'}
   - {name: nodes, description: 'Nodes and join tokens'}
@@ -446,7 +448,7 @@ paths:
         - {name: Last-Event-ID, in: header, schema: {type: string}, description: 'For reconnecting clients; overrides `from`'}
         - {name: follow, in: query, schema: {type: boolean, default: true}, description: 'If false, stop after the existing changes'}
         - {name: tables, in: query, schema: {type: string}, description: 'Only changes to these comma-separated tables. The caller must be allowed to read all their rows'}
-        - {name: topics, in: query, schema: {type: string}, description: 'Only messages on these topics'}
+        - {name: topics, in: query, schema: {type: string}, description: 'Only messages on these topics. `$files` has the changes of files'}
         - {name: access_token, in: query, schema: {type: string}, description: 'A session token, for EventSource, which can''t set the Authorization header. Other tokens are refused here'}
         - {name: where, in: query, schema: {type: string}, description: 'Only changes for which this expression over table, op, key, old and new is true. It may use columns of the tables in the feed'}
       responses:
@@ -734,6 +736,105 @@ paths:
       parameters: [{$ref: '#/components/parameters/IdempotencyKeyParam'}]
       responses:
         '200': {$ref: '#/components/responses/CallChangeAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/files:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    get:
+      tags: [files]
+      operationId: listFiles
+      summary: Files in the byte order of their paths
+      parameters:
+        - {name: prefix, in: query, schema: {type: string}, description: 'Only paths that begin with this text. The caller must be allowed to read all of them'}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 100}}
+        - {$ref: '#/components/parameters/AfterParam'}
+        - {$ref: '#/components/parameters/ConsistencyParam'}
+        - {$ref: '#/components/parameters/MinRevisionParam'}
+        - {$ref: '#/components/parameters/MaxLagMsParam'}
+      responses:
+        '200': {description: 'A page; it is the last one if it has no `next`', content: {application/json: {schema: {$ref: '#/components/schemas/FilePage'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/files/{path}:
+    parameters:
+      - {$ref: '#/components/parameters/GroupParam'}
+      - {name: path, in: path, required: true, schema: {type: string}, description: 'Names with slashes between them, up to 1024 bytes. A slash may be sent as it is or as %2F'}
+    put:
+      tags: [files]
+      operationId: putFile
+      summary: Store a file, or continue its upload
+      description: |
+        The body is the content, up to 4 GiB. `Content-Type` is stored with it, and may be any type
+        but `multipart/form-data`. The path shows its old content until the new one is complete. The
+        deadline applies to each piece, not to the whole transfer.
+
+        An upload with an `Idempotency-Key` finishes at most once. Any node continues it for an hour
+        after its last data, if the request has the same key and a `Content-Range`. Bytes that the
+        upload has already are skipped, and a gap is refused with 416. A request that starts at byte
+        0 begins the upload again.
+      parameters:
+        - {name: sha256, in: query, schema: {type: string}, description: 'The SHA-256 of the whole file, in hex. Other content is refused with 422 `checksum_mismatch`'}
+        - {name: Repr-Digest, in: header, schema: {type: string}, description: 'The same as `sha256`, in the form `sha-256=:BASE64:` (RFC 9530)'}
+        - {name: retain, in: query, schema: {type: string}, description: 'Remove the file after this time, such as 30d. The default is the retention of its folder'}
+        - {name: Content-Range, in: header, schema: {type: string}, description: '`bytes FIRST-LAST/SIZE`; SIZE may be `*` until the last request. With an empty body, `bytes */*` asks how much has arrived, and `bytes */SIZE` also finishes a complete upload'}
+        - {$ref: '#/components/parameters/IdempotencyKeyParam'}
+        - {$ref: '#/components/parameters/IfContentParam'}
+        - {$ref: '#/components/parameters/IfNoneMatchParam'}
+      requestBody: {content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+      responses:
+        '200': {$ref: '#/components/responses/StoredFileAnswer'}
+        '201': {$ref: '#/components/responses/StoredFileAnswer'}
+        '202':
+          description: The upload is not finished, and the path is unchanged
+          headers: {Range: {description: '`bytes=0-LAST`, if any have arrived', schema: {type: string}}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/FileProgress'}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    get:
+      tags: [files]
+      operationId: getFile
+      summary: A file's content, or a range of it
+      description: >-
+        The deadline applies to each piece, not to the whole transfer. A download that fails closes the connection before
+        `Content-Length` is reached. Continue it at any node with `Range` and `If-Match`.
+      parameters:
+        - {$ref: '#/components/parameters/RangeParam'}
+        - {$ref: '#/components/parameters/IfRangeParam'}
+        - {$ref: '#/components/parameters/IfContentParam'}
+        - {$ref: '#/components/parameters/UnlessContentParam'}
+        - {$ref: '#/components/parameters/ConsistencyParam'}
+        - {$ref: '#/components/parameters/MinRevisionParam'}
+        - {$ref: '#/components/parameters/MaxLagMsParam'}
+        - {$ref: '#/components/parameters/FileTokenParam'}
+      responses:
+        '200': {$ref: '#/components/responses/FileContentAnswer'}
+        '206': {$ref: '#/components/responses/FileContentAnswer'}
+        '304': {description: 'The file has an ETag of `If-None-Match`'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+    head:
+      tags: [files]
+      operationId: statFile
+      summary: The headers of a download, without the content
+      parameters:
+        - {$ref: '#/components/parameters/RangeParam'}
+        - {$ref: '#/components/parameters/IfRangeParam'}
+        - {$ref: '#/components/parameters/IfContentParam'}
+        - {$ref: '#/components/parameters/UnlessContentParam'}
+        - {$ref: '#/components/parameters/ConsistencyParam'}
+        - {$ref: '#/components/parameters/MinRevisionParam'}
+        - {$ref: '#/components/parameters/MaxLagMsParam'}
+        - {$ref: '#/components/parameters/FileTokenParam'}
+      responses:
+        '200': {description: The file exists, headers: {ETag: {$ref: '#/components/headers/FileTagHeader'}}}
+        '206': {description: The file has the range, headers: {ETag: {$ref: '#/components/headers/FileTagHeader'}}}
+        '304': {description: 'The file has an ETag of `If-None-Match`'}
+        default: {description: 'A refusal, without its problem document'}
+    delete:
+      tags: [files]
+      operationId: removeFile
+      summary: Remove a file
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKeyParam'}
+        - {$ref: '#/components/parameters/IfContentParam'}
+      responses:
+        '200': {description: The file is removed, content: {application/json: {schema: {$ref: '#/components/schemas/FileRemoval'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/export:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
@@ -1389,7 +1490,13 @@ components:
     MinRevisionParam: {name: min_revision, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'For session: the revision that the copy must have'}
     MaxLagMsParam: {name: max_lag_ms, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'For bounded: how stale the response may be'}
     AfterParam: {name: after, in: query, schema: {type: string}, description: '`next` from the previous page'}
+    IfContentParam: {name: If-Match, in: header, schema: {type: string}, description: 'The ETag that the file must have, or * for any; otherwise 412'}
+    UnlessContentParam: {name: If-None-Match, in: header, schema: {type: string}, description: '304 if the file has one of these ETags'}
+    RangeParam: {name: Range, in: header, schema: {type: string}, description: 'One range, such as `bytes=0-99`. Several ranges or an invalid one get the whole file, and a range beyond the end gets 416'}
+    IfRangeParam: {name: If-Range, in: header, schema: {type: string}, description: 'Send the whole file instead of the range, unless it has this ETag'}
+    FileTokenParam: {name: access_token, in: query, schema: {type: string}, description: 'A session token, for links and images, which can''t set the Authorization header. Other tokens are refused here'}
   headers:
+    FileTagHeader: {description: 'The SHA-256 of the whole file, in hex and in quotes', schema: {type: string}}
     RevisionHeader: {description: The revision that the answer reflects, schema: {type: integer, format: int64}}
     LagHeader: {description: Last known number of revisions that this copy is behind the primary, schema: {type: integer, format: int64}}
     ETagHeader: {description: The version, schema: {type: string}}
@@ -1397,6 +1504,21 @@ components:
     ResumeRequest: {content: {application/json: {schema: {type: object, properties: {skip_missed: {type: boolean, description: 'Count the runs of schedules that are due by now as missed'}}}}}}
     NodeNameRequest: {required: true, content: {application/json: {schema: {type: object, required: [node], properties: {node: {type: string}}}}}}
   responses:
+    StoredFileAnswer:
+      description: The file is stored. The status is 201 if its path was free
+      headers: {ETag: {$ref: '#/components/headers/FileTagHeader'}, Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}}
+      content: {application/json: {schema: {$ref: '#/components/schemas/FileInfo'}}}
+    FileContentAnswer:
+      description: The content, with the media type that it was stored with
+      headers:
+        ETag: {$ref: '#/components/headers/FileTagHeader'}
+        Repr-Digest: {description: 'The SHA-256 of the whole file, as `sha-256=:BASE64:`', schema: {type: string}}
+        Content-Range: {description: 'With 206: `bytes FIRST-LAST/SIZE`', schema: {type: string}}
+        Last-Modified: {description: When the file was stored, schema: {type: string}}
+        Lockstep-File-Revision: {description: The revision that stored the file, schema: {type: integer, format: int64}}
+        Lockstep-File-Expires: {description: When its retention ends, schema: {type: string, format: date-time}}
+        Lockstep-Revision: {$ref: '#/components/headers/RevisionHeader'}
+      content: {'*/*': {schema: {type: string, format: binary}}}
     DescriptionAnswer:
       description: OpenAPI 3.0
       content: {application/yaml: {schema: {description: The document. Some generated clients parse it and others return its text}}}
@@ -1652,7 +1774,7 @@ components:
     Settings:
       type: object
       description: A group's settings.
-      required: [last_copy, replace_after, heartbeat, heartbeat_timeout, heartbeat_retries, key_retention, timers_per_second, update_windows]
+      required: [last_copy, replace_after, heartbeat, heartbeat_timeout, heartbeat_retries, key_retention, timers_per_second, update_windows, file_quota, file_folders]
       properties:
         last_copy: {type: string, enum: [stop, serve], description: 'What happens when copies fail one after the other'}
         replace_after: {type: string}
@@ -1662,6 +1784,13 @@ components:
         key_retention: {type: string, description: How long the outcomes of client-supplied ids are kept}
         timers_per_second: {type: integer, format: int64, description: The most delayed calls and runs of schedules}
         update_windows: {type: array, items: {type: object, additionalProperties: true}}
+        file_quota: {type: string, description: 'The most bytes in files and unfinished uploads, such as 100GiB'}
+        file_folders: {type: object, additionalProperties: {$ref: '#/components/schemas/FolderSettings'}, description: By the first name of a path}
+    FolderSettings:
+      type: object
+      properties:
+        quota: {type: string, description: 'The most bytes in this folder, such as 10GiB'}
+        retain: {type: string, description: 'How long files are kept that are stored from now on, such as 30d'}
     Policy:
       type: object
       description: 'Requirements and preferences for placing a task.'
@@ -1767,6 +1896,13 @@ components:
         emit: {type: array, items: {type: string}}
         append: {type: array, items: {type: string}}
         consume: {type: array, items: {$ref: '#/components/schemas/Rule'}}
+        files: {$ref: '#/components/schemas/FileRules'}
+    FileRules:
+      type: object
+      description: 'The beginnings of paths, such as invoices/, or * for all files.'
+      properties:
+        read: {type: array, items: {type: string}}
+        write: {type: array, items: {type: string}, description: Includes reading and removing}
     Rule:
       description: 'The name of a procedure, table or topic, or an object that narrows the right.'
       oneOf: [{type: string}, {$ref: '#/components/schemas/DetailedRule'}]
@@ -1933,6 +2069,50 @@ components:
         code: {type: string}
         step: {type: string}
         message: {type: string}
+    FileInfo:
+      type: object
+      required: [path, size, sha256, type, revision, modified]
+      properties:
+        path: {type: string}
+        size: {type: integer, format: int64}
+        sha256: {type: string, description: In hex}
+        type: {type: string, description: The media type}
+        revision: {type: integer, format: int64, description: The revision that stored the file}
+        modified: {type: string, format: date-time}
+        expires: {type: string, format: date-time, description: When its retention ends}
+    FilePage:
+      type: object
+      required: [revision, files]
+      properties:
+        revision: {type: integer, format: int64}
+        files: {type: array, items: {$ref: '#/components/schemas/FileInfo'}}
+        next: {type: string, description: 'The last path, if more files follow'}
+        usage: {$ref: '#/components/schemas/FileUsage'}
+    FileUsage:
+      type: object
+      description: 'What the prefix''s folder stores, or else the group. A page has it if the caller may read all of that.'
+      required: [files, bytes, uploads, upload_bytes]
+      properties:
+        folder: {type: string}
+        files: {type: integer, format: int64}
+        bytes: {type: integer, format: int64}
+        uploads: {type: integer, format: int64, description: Unfinished uploads}
+        upload_bytes: {type: integer, format: int64}
+        quota: {type: integer, format: int64, description: The limit of bytes plus upload_bytes}
+    FileProgress:
+      type: object
+      required: [status, path, received]
+      properties:
+        status: {type: string, description: Always `incomplete`}
+        path: {type: string}
+        received: {type: integer, format: int64, description: 'The bytes that the upload has, which is the offset to continue at'}
+    FileRemoval:
+      type: object
+      required: [status, path, revision]
+      properties:
+        status: {type: string, description: Always `removed`}
+        path: {type: string}
+        revision: {type: integer, format: int64}
     ConsumerSpec:
       type: object
       properties:

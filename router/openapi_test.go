@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/engine/access"
 	"lockstep/policy"
 	"lockstep/router/jobs"
 	"lockstep/router/tasks"
@@ -24,17 +25,18 @@ func description(t *testing.T) *described.Checker {
 	return c
 }
 
+var describedMethods = map[string]methods{"GET": get, "HEAD": get, "POST": post, "PUT": put, "DELETE": del, "PATCH": patch, "OPTIONS": options}
+
 // openapi.yaml has exactly the paths and methods that are served.
 func TestEveryRouteIsDescribed(t *testing.T) {
 	found := [routeCount]methods{}
-	names := map[string]methods{"GET": get, "POST": post, "PUT": put, "DELETE": del, "PATCH": patch, "OPTIONS": options}
 	for path, item := range description(t).Doc().Paths.Map() {
 		to := locate([]byte(strings.NewReplacer("{", "", "}", "").Replace(path))).route
 		if to == routeUnknown {
 			t.Errorf("%s is described but not served", path)
 		}
 		for method := range item.Operations() {
-			found[to] |= names[method]
+			found[to] |= describedMethods[method]
 		}
 	}
 	for r, spec := range routeTable {
@@ -46,7 +48,8 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 
 // The parameters and preconditions in openapi.yaml match the tables that validate requests.
 func TestEveryParameterIsDescribed(t *testing.T) {
-	names := map[string]methods{"GET": get, "POST": post, "PUT": put, "DELETE": del, "PATCH": patch, "OPTIONS": options}
+	// Files check their preconditions themselves, so no table has them.
+	ofFiles := map[methods][]string{get: {"If-Match", "If-None-Match", "If-Range"}, put: {"If-Match", "If-None-Match"}, del: {"If-Match"}}
 	for path, item := range description(t).Doc().Paths.Map() {
 		to := locate([]byte(strings.NewReplacer("{", "", "}", "").Replace(path))).route
 		for method, operation := range item.Operations() {
@@ -81,15 +84,18 @@ func TestEveryParameterIsDescribed(t *testing.T) {
 				for _, word := range p.value.words {
 					form += " " + word
 				}
-				if p.takes&names[method] != 0 {
+				if p.takes&describedMethods[method] != 0 {
 					declared = append(declared, p.name+" "+p.value.kind+form)
 				}
 			}
-			if conditional[to]&names[method] != 0 {
+			if conditional[to]&describedMethods[method] != 0 {
 				declared = append(declared, "If-Match")
-				if names[method] == put {
+				if describedMethods[method] == put {
 					declared = append(declared, "If-None-Match")
 				}
+			}
+			if to == routeFile {
+				declared = append(declared, ofFiles[describedMethods[method]]...)
 			}
 			slices.Sort(described)
 			slices.Sort(declared)
@@ -115,6 +121,7 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"Task": TaskStatus{}, "TaskHolder": TaskHolder{}, "TaskAssignment": TaskAssignment{}, "TaskLogs": TaskLogs{}, "TaskLine": tasks.Line{},
 		"TaskDefinition": tasks.Definition{}, "TaskHealth": tasks.Health{}, "TaskExecution": tasks.State{}, "TaskRun": jobs.Run{},
 		"Caller": CallerStatus{}, "CallerSpec": CallerSpec{}, "NewCaller": NewCaller{}, "CallersResult": CallersResult{}, "RoleResult": RoleResult{}, "Action": Action{},
+		"FileInfo": FileInfo{}, "FilePage": FileList{}, "FileUsage": FileUsage{}, "FileProgress": FileProgress{}, "FileRules": access.FileRules{},
 		"Session": Session{}, "SessionSpec": SessionSpec{},
 		"BackupList": BackupList{}, "Backup": BackupStatus{}, "BackupPlace": BackupPlace{}, "BackupCheck": BackupCheck{},
 		"Topic": topicStatus{}, "Consumer": consumerStatus{}, "ConsumerSpec": consumerSpec{}, "NewMessage": draftSpec{}, "Appended": appendResult{},
@@ -181,7 +188,7 @@ func TestFieldsOfDocumentsAreDescribed(t *testing.T) {
 		"QueryDocument": "params procedure return steps types",
 		"Transaction":   "hold id import over params parts procedure return steps types",
 		"Part":          "as barrier group params procedure return steps types with",
-		"Role":          "append call consume emit group read role write",
+		"Role":          "append call consume emit files group read role write",
 	} {
 		if got := strings.Join(slices.Sorted(maps.Keys(schemas[name].Value.Properties)), " "); got != want {
 			t.Errorf("%s has the fields %s, and openapi.yaml describes %s", name, want, got)

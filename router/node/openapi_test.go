@@ -41,8 +41,10 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name, value, ok := strings.Cut(known.Replace(header), ": "); ok {
-			rq.Header.Set(name, value)
+		for field := range strings.SplitSeq(known.Replace(header), " | ") {
+			if name, value, ok := strings.Cut(field, ": "); ok {
+				rq.Header.Set(name, value)
+			}
 		}
 		rs, err := client.Do(rq)
 		if err != nil {
@@ -80,7 +82,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 
 var refusedWhileWell = regexp.MustCompile(`/(recover|repair|trust|skip)$`)
 
-// describedSteps are requests, each with at most one header, and after two spaces their bodies.
+// describedSteps are requests, with " | " between their headers, and after two spaces their bodies.
 const describedSteps = `
 GET /healthz
 OPTIONS /healthz
@@ -95,7 +97,7 @@ GET /problems/no_quorum
 GET /alerts/LockstepGroupNoQuorum
 GET /v1/auth
 PUT /v1/auth  {"enabled": false}
-PUT /v1/roles/teller  {"role": "teller", "group": "bank", "call": [{"procedure": "transfer"}]}
+PUT /v1/roles/teller  {"role": "teller", "group": "bank", "call": [{"procedure": "transfer"}], "files": {"read": ["*"], "write": ["slips/"]}}
 GET /v1/roles/teller
 GET /v1/roles/teller Accept: application/yaml
 GET /v1/roles
@@ -152,6 +154,17 @@ GET /v1/groups/queue/topics/jobs/consumers/work
 GET /v1/groups/queue/topics/jobs/consumers
 GET /v1/groups/queue/topics
 DELETE /v1/groups/queue/topics/jobs/consumers/work
+PUT /v1/groups/queue/settings  {"file_quota": "1GiB", "file_folders": {"logs": {"quota": "1MiB", "retain": "30d"}}}
+PUT /v1/groups/queue/files/logs%2Fa Content-Type: text/plain  first
+PUT /v1/groups/queue/files/logs%2Fa Content-Type: text/plain | If-Match: *  second
+PUT /v1/groups/queue/files/logs%2Fb Idempotency-Key: b | Content-Range: bytes 0-2/*  one
+PUT /v1/groups/queue/files/logs%2Fb Idempotency-Key: b | Content-Range: bytes 3-5/6  two
+GET /v1/groups/queue/files/logs%2Fa
+GET /v1/groups/queue/files/logs%2Fb Range: bytes=1-2
+HEAD /v1/groups/queue/files/logs%2Fa
+GET /v1/groups/queue/files?prefix=logs/&limit=1
+GET /v1/groups/queue/changes?from=0&follow=false&topics=$files
+DELETE /v1/groups/queue/files/logs%2Fa
 POST /v1/groups/timed/timers/pause
 GET /v1/groups/timed/timers
 POST /v1/groups/timed/schedules/often/pause
