@@ -36,7 +36,7 @@ class Bridge:
     def __getattr__(self, name):
         member = getattr(self.target, name)
         if not callable(member):
-            return member
+            return Bridge(member) if isinstance(member, lockstep.AsyncFiles) else member
 
         async def call(*args, **kwargs):
             result = member(*args, **kwargs)
@@ -126,7 +126,7 @@ class Exchange(BaseHTTPRequestHandler):
         self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.server.script(self)
 
-    do_POST = do_CONNECT = do_GET
+    do_POST = do_PUT = do_CONNECT = do_GET
 
     def log_message(self, *_):
         pass

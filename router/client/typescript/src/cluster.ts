@@ -18,6 +18,8 @@ export interface Call extends Request {
   group?: string;
   /** The transaction's id, for errors. */
   id?: string;
+  /** The answer of open is a file's content, not lines. */
+  content?: boolean;
   /** One attempt may take all the remaining time. */
   long?: boolean;
   /** The timeout limits only the search for a server, and not an attempt of open. */
@@ -88,9 +90,10 @@ export class Cluster {
     });
   }
 
-  /** Returns an answer of lines as soon as it begins. The server gets a deadline only if the call is long. */
+  /** Returns an answer of lines or content as soon as it begins. The server gets a deadline only if the call is long. */
   async open(call: Call, options: CallOptions): Promise<Reply> {
-    const request = await this.wire.prepare({ ...call, headers: { accept: ndjson } }, options.headers);
+    const headers = call.content ? call.headers : { accept: ndjson };
+    const request = await this.wire.prepare({ ...call, headers }, options.headers);
     return this.#repeat(call, options, async (server, remaining, signal) => {
       const left = call.unlimited ? Infinity : remaining;
       const asked = call.long && left < Infinity ? askedTime(left) : Infinity;
@@ -98,7 +101,7 @@ export class Cluster {
       const reply = await this.wire.send(server, request, limit, asked, signal);
       try {
         checkRevision(call, reply);
-        if (!reply.header("content-type")?.startsWith(ndjson)) throw outdated(reply, "this stream");
+        if (!call.content && !reply.header("content-type")?.startsWith(ndjson)) throw outdated(reply, "this stream");
       } catch (error) {
         reply.close();
         throw error;

@@ -90,9 +90,14 @@ export function refusedAt(error: unknown, pointer: string): error is LockstepErr
   return Array.isArray(errors) && errors.some((one) => one.pointer === pointer);
 }
 
+/** These refusals have other statuses than an abort. With a revision, they are recorded under the id all the same. */
+function abortedFileChange({ code, problem }: LockstepError): boolean {
+  return ["changed", "checksum_mismatch", "unknown_file"].includes(code) && Boolean(problem.revision && problem.id);
+}
+
 /** Adds what only the client knows: the id, and whether an earlier attempt may have been applied. */
 export function settled(error: LockstepError, id: string | undefined, doubt: boolean): LockstepError {
-  const outcome = doubt && !error.recorded ? "unknown" : error.outcome;
+  const outcome = doubt && !error.recorded && !abortedFileChange(error) ? "unknown" : error.outcome;
   if (outcome === error.outcome && (id === undefined || id === error.id)) return error;
   const problem = { ...error.problem, outcome, id: id ?? error.id };
   // A refusal with an id must not turn into a recorded abort.

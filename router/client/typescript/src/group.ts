@@ -16,6 +16,7 @@ import {
   type Transaction,
 } from "./documents.js";
 import { hasCode, LockstepError, refusedAt } from "./errors.js";
+import { Files } from "./files.js";
 import { stringify } from "./json.js";
 import {
   type CallOptions,
@@ -62,6 +63,7 @@ export interface AcrossOptions extends WriteOptions {
 /** A group's data. Client.group returns one. */
 export class Group {
   readonly name: string;
+  readonly files: Files;
   readonly #cluster: Cluster;
   readonly #columns: Columns;
 
@@ -69,6 +71,7 @@ export class Group {
     this.#cluster = cluster;
     this.#columns = new Columns(cluster, name);
     this.name = name;
+    this.files = new Files(cluster, name);
   }
 
   /** Calls a procedure of the schema as a transaction. */

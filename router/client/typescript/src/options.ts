@@ -30,7 +30,17 @@ export const callNames = ["signal", "timeout", "headers"];
 export const writeNames = [...callNames, "id"];
 export const readNames = [...callNames, "consistency", "minRevision", "maxLag", "atRevision"];
 
-const positive = ["timeout", "attemptTimeout", "stall", "window", "concurrency", "batch", "attempts", "lease"];
+const positive = [
+  "retain",
+  "timeout",
+  "attemptTimeout",
+  "stall",
+  "window",
+  "concurrency",
+  "batch",
+  "attempts",
+  "lease",
+];
 const notNegative = ["dialPatience", "quorumPatience", "shortcutPatience", "grace", "wait", "maxLag"];
 
 /** Refuses unknown options and impossible amounts. Plain JavaScript has no compiler that would. */

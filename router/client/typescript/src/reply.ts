@@ -57,6 +57,17 @@ export class Reply {
     if (rest) throw new Error("the answer ended within a line");
   }
 
+  /** Returns the body's bytes. It fails if the server is silent for stall while they are awaited. */
+  async *bytes(stall: number): AsyncGenerator<Uint8Array> {
+    this.#scope.limit(stall);
+    for await (const chunk of this.#chunks()) {
+      this.#scope.limit(Infinity);
+      yield chunk;
+      this.#scope.signal.throwIfAborted();
+      this.#scope.limit(stall);
+    }
+  }
+
   close(): void {
     if (!this.#complete) this.#scope.abort();
     this.#scope.close();
@@ -64,8 +75,12 @@ export class Reply {
 
   async *#pieces(): AsyncGenerator<string> {
     const decoder = new TextDecoder();
+    for await (const chunk of this.#chunks()) yield decoder.decode(chunk, { stream: true });
+  }
+
+  async *#chunks(): AsyncGenerator<Uint8Array> {
     try {
-      for await (const chunk of this.#body) yield decoder.decode(chunk, { stream: true });
+      yield* this.#body;
       this.#scope.signal.throwIfAborted();
       this.#complete = true;
     } catch (error) {

@@ -14,7 +14,7 @@ export interface Request {
   method: string;
   path: string;
   query?: Query;
-  body?: string;
+  body?: string | Uint8Array<ArrayBuffer>;
   headers?: Record<string, string>;
   /** An unanswered attempt may have changed something. */
   write?: boolean;
@@ -48,7 +48,7 @@ export class Wire {
     for (const source of [common, extra, request.headers]) {
       for (const [name, value] of Object.entries(source ?? {})) headers.set(name, value);
     }
-    let body = request.body === undefined ? undefined : new TextEncoder().encode(request.body);
+    let body = typeof request.body === "string" ? new TextEncoder().encode(request.body) : request.body;
     if (body && this.compression && body.length >= leastCompressed) {
       const packed = new Blob([body]).stream().pipeThrough(new CompressionStream("gzip"));
       body = new Uint8Array(await new Response(packed).arrayBuffer());

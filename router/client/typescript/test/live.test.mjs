@@ -2,11 +2,12 @@ import { test } from "node:test";
 import access from "./live/access.mjs";
 import { startCluster } from "./live/cluster.mjs";
 import data from "./live/data.mjs";
+import files from "./live/files.mjs";
 import workers from "./live/workers.mjs";
 
 test("against a cluster", async (t) => {
   const cluster = await startCluster(t);
-  for (const [name, body] of Object.entries({ ...data, ...workers, ...access })) {
+  for (const [name, body] of Object.entries({ ...data, ...files, ...workers, ...access })) {
     await t.test(name, { timeout: 60_000 }, (t) => body(t, cluster));
   }
 });

@@ -30,6 +30,11 @@ for (const compression of [undefined, "gzip"]) {
   await assert.rejects(following, { code: "cancelled" });
   // A feed that is left must not keep the process alive.
   for await (const _ of shop.changes({ from: revision })) break;
+
+  const text = prefix.repeat(30_000);
+  await shop.files.put(prefix, new Blob([text]));
+  const file = await shop.files.get(prefix);
+  assert.ok((await file.text()) === text && file.verified);
   client.close();
 }
 

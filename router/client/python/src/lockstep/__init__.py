@@ -5,13 +5,26 @@ the client repeats a request, on the next server and after a pause, until there 
 deadline passes. It never sends one transaction under two ids.
 """
 
-from ._answers import Outcome, Page, PartOutcome, Read, Result, Session
-from ._blocking import Attempt, Client, Consumer, Group, SQLRows, Stream, Task, Topic
+from ._answers import FileInfo, Outcome, Page, PartOutcome, Read, Result, Session
+from ._blocking import (
+    Attempt,
+    Client,
+    Consumer,
+    Download,
+    Files,
+    Group,
+    SQLRows,
+    Stream,
+    Task,
+    Topic,
+)
 from ._certify import AsyncAttempt, Certified
 from ._client import AsyncClient
 from ._core import Response, trace
+from ._download import AsyncDownload
 from ._errors import Aborted, Contended, Incomplete, LeaseLost, LockstepError, Problem, Unavailable
 from ._feed import Change, Emitted, Event
+from ._files import AsyncFiles
 from ._group import AsyncGroup
 from ._ledger import Line
 from ._messages import Appended, Delivery, Message, NewMessage
@@ -19,6 +32,7 @@ from ._sql import AsyncSQLRows, Column, SQLResult
 from ._stream import AsyncStream
 from ._task import AsyncTask, Held
 from ._topic import AsyncConsumer, AsyncTopic
+from ._upload import FileContent
 from ._values import Duration, Key, Shape, decode, new_id
 from ._work import ACKNOWLEDGED
 
@@ -29,6 +43,8 @@ __all__ = [
     "AsyncAttempt",
     "AsyncClient",
     "AsyncConsumer",
+    "AsyncDownload",
+    "AsyncFiles",
     "AsyncGroup",
     "AsyncSQLRows",
     "AsyncStream",
@@ -42,9 +58,13 @@ __all__ = [
     "Consumer",
     "Contended",
     "Delivery",
+    "Download",
     "Duration",
     "Emitted",
     "Event",
+    "FileContent",
+    "FileInfo",
+    "Files",
     "Group",
     "Held",
     "Incomplete",

@@ -52,6 +52,29 @@ def read_query(read: Read | None) -> dict[str, Any]:
 
 
 @dataclass(frozen=True)
+class FileInfo:
+    """Describes a file."""
+
+    path: str
+    size: int
+    sha256: str
+    """The hash of the content, in hexadecimal."""
+    type: str
+    """The media type."""
+    revision: int
+    """The revision that stored the file."""
+    modified: datetime
+    """A download has only its whole seconds."""
+    expires: datetime | None
+    """When the file's retention ends."""
+
+
+def file_info(raw: Document) -> FileInfo:
+    times = parse_timestamp(raw["modified"]), optional_time(raw.get("expires"))
+    return FileInfo(raw["path"], raw["size"], raw["sha256"], raw["type"], raw["revision"], *times)
+
+
+@dataclass(frozen=True)
 class PartOutcome:
     """The outcome of one part of a transaction across groups."""
 

@@ -15,9 +15,11 @@ from collections.abc import (
 )
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
-from ._answers import Read
+from ._answers import FileInfo, Read
 from ._certify import AsyncAttempt, Backoff, Certified, Writes, advised
 from ._client import AsyncClient, BaseClient
+from ._download import AsyncDownload
+from ._files import AsyncFiles
 from ._group import ATTEMPTS, STALL, WINDOW, AsyncGroup
 from ._ledger import Line
 from ._messages import Appended, Delivery, Message, NewMessage
@@ -136,6 +138,7 @@ class Group:
     def __init__(self, twin: AsyncGroup) -> None:
         self._twin = twin
         self.name = twin.name
+        self.files = Files(twin.files)
 
     call = _blocking(AsyncGroup.call)
     transact = _blocking(AsyncGroup.transact)
@@ -258,6 +261,62 @@ class SQLRows:
             return run(self._twin.__anext__())
         except StopAsyncIteration:
             raise StopIteration from None
+
+
+class Files:
+    """A group's files."""
+
+    def __init__(self, twin: AsyncFiles) -> None:
+        self._twin = twin
+
+    put = _blocking(AsyncFiles.put)
+    stat = _blocking(AsyncFiles.stat)
+    remove = _blocking(AsyncFiles.remove)
+    list = _iterating(AsyncFiles.list)
+
+    def get(
+        self,
+        path: str,
+        *,
+        offset: int = 0,
+        length: int | None = None,
+        if_match: str | None = None,
+        read: Read | None = None,
+        timeout: Duration | None = None,
+    ) -> Download:
+        """Return a download, which begins when it is entered. See AsyncFiles.get."""
+        return Download(
+            self._twin.get(
+                path, offset=offset, length=length, if_match=if_match, read=read, timeout=timeout
+            )
+        )
+
+
+class Download:
+    """A file's content. Enter it with `with`, and iterate or `read`. See AsyncDownload."""
+
+    info: FileInfo
+
+    def __init__(self, twin: AsyncDownload) -> None:
+        self._twin = twin
+
+    def __enter__(self) -> Download:
+        self.info = run(self._twin.__aenter__()).info
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        run(self._twin.__aexit__())
+
+    def __iter__(self) -> Download:
+        return self
+
+    def __next__(self) -> bytes:
+        try:
+            return run(self._twin.__anext__())
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+    read = _blocking(AsyncDownload.read)
 
 
 class Topic(Generic[T]):

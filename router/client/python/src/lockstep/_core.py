@@ -7,11 +7,11 @@ import json
 import logging
 import ssl
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypeVar
 from urllib.parse import quote, urlencode
 
 from ._address import Route
@@ -22,6 +22,8 @@ from ._primaries import SHORTCUT_PATIENCE, Primaries
 from ._retry import JSON, LONGEST_PAUSE, Failure, Patience, Request, Tries, jitter
 from ._runtime import Runtime
 from ._values import Duration, key_parts, positive, present, url_text
+
+T = TypeVar("T")
 
 log = logging.getLogger("lockstep")
 
@@ -119,27 +121,51 @@ class Core:
         began = time.monotonic()
         tries = self.tries(request)
         response = await self._shortcut(request, tries, deadline)
-        first = self.current
-        while response is None:
-            n = (first + tries.attempts) % len(self.routes)
-            tries.attempts += 1
-            result = await self._attempt(self.routes[n], request, deadline)
-            if isinstance(result, Response):
-                self.current, response = n, result
-            elif not tries.note(result):
-                self.current = n
-                raise tries.error()
-            else:
-                pause = tries.pause(deadline - time.monotonic())
-                if pause is None or tries.is_hopeless(time.monotonic() - began):
-                    raise tries.error()
-                self.retrying(self.routes[n], result)
-                await self.runtime.sleep(pause)
-                if time.monotonic() >= deadline:
-                    raise tries.error()
+        if response is None:
+            response = await self._repeat(
+                tries, began, deadline, lambda route: self._attempt(route, request, deadline)
+            )
         if request.group:
             self._learn_primary(request.group, response)
         return response
+
+    async def begin(self, request: Request, deadline: float) -> Connection:
+        """Make attempts as `send` does, but leave the body unread. The caller closes the result."""
+
+        async def attempt(route: Route) -> Connection | Failure:
+            asked, limit = self._attempt_time(request, deadline)
+            try:
+                return await self._exchange(route, request, _timeout_header(asked), limit)
+            except (Problem, Broken) as failure:
+                return failure
+
+        return await self._repeat(self.tries(request), time.monotonic(), deadline, attempt)
+
+    async def _repeat(
+        self,
+        tries: Tries,
+        began: float,
+        deadline: float,
+        attempt: Callable[[Route], Awaitable[T | Failure]],
+    ) -> T:
+        first = self.current
+        while True:
+            n = (first + tries.attempts) % len(self.routes)
+            tries.attempts += 1
+            result = await attempt(self.routes[n])
+            if not isinstance(result, Problem | Broken):
+                self.current = n
+                return result
+            if not tries.note(result):
+                self.current = n
+                raise tries.error()
+            pause = tries.pause(deadline - time.monotonic())
+            if pause is None or tries.is_hopeless(time.monotonic() - began):
+                raise tries.error()
+            self.retrying(self.routes[n], result)
+            await self.runtime.sleep(pause)
+            if time.monotonic() >= deadline:
+                raise tries.error()
 
     async def open(self, request: Request, deadline: float | None) -> Connection:
         """Return a connection with a 2xx answer whose body is a stream. The caller closes it."""
@@ -200,14 +226,19 @@ class Core:
             known = [route.server.authority.lower() for route in self.routes]
             self._primaries.set(group, known.index(address) if address in known else None)
 
-    async def _attempt(
-        self, route: Route, request: Request, deadline: float, cutoff: float | None = None
-    ) -> Response | Failure:
+    def _attempt_time(self, request: Request, deadline: float) -> tuple[float, float]:
+        """Return the time that the server gets, and the attempt's deadline."""
         now = time.monotonic()
         asked = server_time(deadline - now)
         if not request.long and len(self.routes) > 1:
             asked = min(asked, self.patience.attempt + request.wait)
-        deadline = cutoff or min(deadline, now + asked + _ANSWER_GRACE)
+        return asked, min(deadline, now + asked + _ANSWER_GRACE)
+
+    async def _attempt(
+        self, route: Route, request: Request, deadline: float, cutoff: float | None = None
+    ) -> Response | Failure:
+        asked, deadline = self._attempt_time(request, deadline)
+        deadline = cutoff or deadline
         try:
             connection = await self._exchange(route, request, _timeout_header(asked), deadline)
             try:

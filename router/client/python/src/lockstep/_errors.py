@@ -14,6 +14,8 @@ Effect = Literal["not_applied", "applied", "unknown"]
 # A time without updates lasts at most a week, so longer advice is a mistake.
 _LONGEST_ADVICE = 7 * 24 * 3600.0
 _EXCERPT = 200
+# These have other statuses than an abort. With a revision, they are recorded all the same.
+_FILE_ABORTS = ("changed", "checksum_mismatch", "unknown_file")
 
 
 class LockstepError(Exception):
@@ -185,6 +187,8 @@ def _advice(header: str) -> float:
 def doubted(problem: Problem, id: str | None) -> Problem:
     """Correct a refusal after an attempt that may have been applied. Only the client knows that."""
     if isinstance(problem, Aborted) or problem.outcome == "unknown":
+        return problem
+    if problem.code in _FILE_ABORTS and problem.revision and problem.id:
         return problem
     corrected = copy.copy(problem)
     corrected.outcome, corrected.id = "unknown", id

@@ -21,6 +21,7 @@ from ._columns import Columns
 from ._core import Core
 from ._errors import LockstepError, Problem, refused_at
 from ._feed import ChangesPosition, Event, event_of, follow_feed, names
+from ._files import AsyncFiles
 from ._ledger import Line
 from ._retry import Request, path
 from ._sql import AsyncSQLRows, Params, SQLResult, result_of, statement
@@ -52,6 +53,7 @@ class AsyncGroup:
         self._core = core
         self._columns = Columns(core, name)
         self.name = name
+        self.files = AsyncFiles(core, name)
 
     def _path(self, *names: str) -> str:
         return path("groups", self.name, *names)

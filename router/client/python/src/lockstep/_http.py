@@ -162,7 +162,7 @@ class Connection:
             self._left -= len(data)
         return data
 
-    async def _read(self, deadline: float | None) -> bytes:
+    async def read(self, deadline: float | None) -> bytes:
         """Return a piece of the body, or nothing at its end."""
         with failures(self.route):
             if not self._inflater:
@@ -180,7 +180,7 @@ class Connection:
 
     async def read_body(self, deadline: float | None) -> bytes:
         body = bytearray()
-        while data := await self._read(deadline):
+        while data := await self.read(deadline):
             body += data
             if len(body) > MAX_ANSWER:
                 raise self._too_large()
@@ -189,7 +189,7 @@ class Connection:
     async def read_line(self, deadline: float | None) -> bytes | None:
         """Return the next line that isn't empty, or None at the regular end of the body."""
         while not self._lines:
-            data = await self._read(deadline)
+            data = await self.read(deadline)
             if not data and self._partial:
                 raise Broken(f"{self.route}: the answer ended within a line")
             if not data:

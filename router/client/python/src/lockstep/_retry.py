@@ -47,6 +47,7 @@ class Request:
     id: str | None = None
     write: bool = False  # an unanswered attempt may have changed something
     long: bool = False  # one attempt may take all the remaining time
+    resumed: bool = False  # the addresses have worked, so refused connections are an outage
     wait: float = 0.0  # how long the server may hold the request on purpose
     json: bool = True  # an answer is unreadable unless it is a JSON object
     needs: str | None = None  # the same, unless it has this member
@@ -70,7 +71,7 @@ class Tries:
         self._routes = routes
         self._patience = patience
         self.attempts = 0
-        self.reached = False  # a server could be connected to
+        self.reached = request.resumed  # a server could be connected to
         self.ambiguous = False  # an attempt may have been applied
         self._last: Failure | None = None
         self._problem: Problem | None = None

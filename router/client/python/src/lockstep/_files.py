@@ -1,0 +1,138 @@
+"""A group's files."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import AsyncGenerator
+from typing import Any
+
+from ._answers import FileInfo, Read, file_info, read_query
+from ._core import Core
+from ._download import AsyncDownload
+from ._retry import Request
+from ._retry import path as url_path
+from ._upload import FileContent, upload
+from ._values import Duration, new_id, optional_duration
+
+
+def _names(path: str) -> list[str]:
+    if not isinstance(path, str):
+        raise TypeError(f"a file's path is a str, not a {type(path).__name__}")
+    names = path.split("/")
+    if any(name in ("", ".", "..") for name in names):
+        raise ValueError(f"{path!r} is no path: write names with slashes between, as in a/7.pdf")
+    return names
+
+
+def _matching(sha256: str | None) -> dict[str, str]:
+    if sha256 is None:
+        return {}
+    if not re.fullmatch("[0-9a-f]{64}", sha256):
+        raise ValueError(f"if_match is {sha256!r}: give a file's sha256")
+    return {"If-Match": f'"{sha256}"'}
+
+
+class AsyncFiles:
+    """A group's files. `if_match` is a file's sha256. If it has another, the error is changed."""
+
+    def __init__(self, core: Core, group: str) -> None:
+        self._core = core
+        self._group = group
+
+    def _route(self, *names: str) -> str:
+        return url_path("groups", self._group, "files", *names)
+
+    async def put(
+        self,
+        path: str,
+        content: FileContent,
+        *,
+        type: str | None = None,
+        retain: Duration | None = None,
+        if_match: str | None = None,
+        if_absent: bool = False,
+        sha256: str | None = None,
+        id: str | None = None,
+        timeout: Duration | None = None,
+    ) -> FileInfo:
+        """Store a file completely or not at all. `timeout` applies to each of its requests.
+
+        `type` is the media type, and `sha256` the hash that the content must have. The group
+        removes the file after `retain`. After an unknown outcome, put the same content again with
+        the error's id.
+        """
+        id = new_id() if id is None else id
+        is_text = isinstance(content, str)
+        type = type or ("text/plain; charset=utf-8" if is_text else "application/octet-stream")
+        headers = {"Idempotency-Key": id, "Content-Type": type, **_matching(if_match)}
+        if if_absent:
+            headers["If-None-Match"] = "*"
+        query = {"retain": optional_duration(retain)}
+        common = Request("PUT", self._route(*_names(path)), query, headers=headers, id=id)
+        return await upload(self._core, common, content, sha256, timeout)
+
+    def get(
+        self,
+        path: str,
+        *,
+        offset: int = 0,
+        length: int | None = None,
+        if_match: str | None = None,
+        read: Read | None = None,
+        timeout: Duration | None = None,
+    ) -> AsyncDownload:
+        """Return a download, which begins when it is entered. That may raise unknown_file.
+
+        It has at most `length` bytes from `offset`, which must be 0 or within the file. `timeout`
+        limits the time without progress.
+        """
+        headers = {"Accept-Encoding": "identity", **_matching(if_match)}
+        request = Request("GET", self._route(*_names(path)), read_query(read), headers=headers)
+        return AsyncDownload(self._core, request, path, offset, length, timeout)
+
+    async def stat(
+        self, path: str, *, read: Read | None = None, timeout: Duration | None = None
+    ) -> FileInfo | None:
+        """Describe a file, or return None if there is none."""
+        _names(path)
+        # An answer to HEAD has no problem document. A path is the first that begins with it.
+        files = (await self._page({"prefix": path, "limit": 1}, read, timeout))["files"]
+        return file_info(files[0]) if files and files[0]["path"] == path else None
+
+    async def remove(
+        self,
+        path: str,
+        *,
+        if_match: str | None = None,
+        id: str | None = None,
+        timeout: Duration | None = None,
+    ) -> int:
+        """Remove a file and return the revision, or raise unknown_file."""
+        id = new_id() if id is None else id
+        route, headers = self._route(*_names(path)), {"Idempotency-Key": id, **_matching(if_match)}
+        request = Request("DELETE", route, headers=headers, group=self._group, id=id, write=True)
+        return int((await self._core.json(request, "revision", timeout))["revision"])
+
+    async def list(
+        self,
+        prefix: str | None = None,
+        *,
+        after: str | None = None,
+        page_size: int = 1000,
+        read: Read | None = None,
+        timeout: Duration | None = None,
+    ) -> AsyncGenerator[FileInfo, None]:
+        """Iterate over files by path. Each page has its own revision and `timeout`."""
+        while True:
+            query = {"prefix": prefix, "after": after, "limit": page_size}
+            page = await self._page(query, read, timeout)
+            for file in page["files"]:
+                yield file_info(file)
+            if not (after := page.get("next")):
+                return
+
+    async def _page(
+        self, query: dict[str, Any], read: Read | None, timeout: Duration | None
+    ) -> dict[str, Any]:
+        request = Request("GET", self._route(), read_query(read) | query)
+        return await self._core.json(request, "files", timeout)

@@ -1,0 +1,164 @@
+import type { Call, Cluster } from "./cluster.js";
+import { cancelled, LockstepError } from "./errors.js";
+import { type FileInfo, matching } from "./file-info.js";
+import { kindOf } from "./json.js";
+import { check, newId, type WriteOptions, writeNames } from "./options.js";
+import { Sha256 } from "./sha256.js";
+import { duration, now, until } from "./time.js";
+import { chunks } from "./transport-fetch.js";
+
+/** Nodes store pieces of this size, so every part but the last is a multiple of it. */
+const leastPart = 256 << 10;
+const mostPart = 4 << 20;
+
+export type FileContent =
+  | string
+  | ArrayBuffer
+  | ArrayBufferView
+  | Blob
+  | ReadableStream<Uint8Array>
+  | AsyncIterable<Uint8Array>
+  | Iterable<Uint8Array>;
+
+export interface PutFileOptions extends WriteOptions {
+  /** The media type. The default is that of a Blob, text/plain for text, and otherwise application/octet-stream. */
+  type?: string;
+  /** The group removes the file after this time. */
+  retain?: number;
+  /** Only replaces the file with this sha256. Otherwise the error is changed. */
+  ifMatch?: string;
+  /** Only creates a file. Otherwise the error is changed. */
+  ifAbsent?: boolean;
+  /** The hash that the content must have. By default the client computes it. */
+  sha256?: string;
+}
+
+/** Sends content in parts under one key. Nodes skip the bytes that they have, so each part can be repeated. */
+export async function upload(
+  cluster: Cluster,
+  path: string,
+  content: FileContent,
+  options: PutFileOptions,
+): Promise<FileInfo> {
+  check(options, writeNames, "type", "retain", "ifMatch", "ifAbsent", "sha256");
+  const id = options.id ?? newId();
+  const headers = {
+    "idempotency-key": id,
+    "content-type": options.type ?? typeOf(content),
+    ...matching(options.ifMatch),
+    ...(options.ifAbsent && { "if-none-match": "*" }),
+  };
+  const query = { retain: duration(options.retain) };
+  const parts = new Parts(content, options.signal);
+  const hash = new Sha256();
+  const attemptTime = Math.min(cluster.patience.attemptTimeout, options.timeout ?? cluster.patience.timeout);
+  try {
+    for (let first = 0, size = leastPart; ; ) {
+      const { body, last } = await parts.next(size);
+      hash.update(body);
+      const end = first + body.length;
+      const range = { "content-range": `bytes ${first}-${end - 1}/${last ? end : (parts.total ?? "*")}` };
+      const call = { method: "PUT", path, id, body, query, headers: { ...headers, ...range } };
+      if (last) {
+        const sha256 = options.sha256 ?? (await hash.hex());
+        const final = { ...call, query: { ...query, sha256 }, write: true, valid: isStored };
+        return await cluster.json<FileInfo>(first === 0 ? { ...final, headers } : final, options);
+      }
+      const began = now();
+      await sendPart(cluster, call, options);
+      size = nextSize(size, now() - began, attemptTime);
+      first = end;
+    }
+  } finally {
+    parts.close();
+  }
+}
+
+const isStored = (body: Record<string, unknown>): boolean => typeof body.sha256 === "string";
+
+/** Only the last part changes the file, so the failure of another one leaves no doubt. */
+async function sendPart(cluster: Cluster, call: Call, options: WriteOptions): Promise<void> {
+  try {
+    // If the id has stored a file already, the last part finds out whether that has this content.
+    await cluster.json({ ...call, valid: (body) => body.status === "incomplete" || isStored(body) }, options);
+  } catch (error) {
+    if (!(error instanceof LockstepError) || error.outcome === "not_applied") throw error;
+    throw new LockstepError({ ...error.problem, outcome: "not_applied" }, error);
+  }
+}
+
+/** Aims at a fifth of an attempt's time, so that a slow connection isn't taken for a dead node. */
+function nextSize(size: number, took: number, attemptTime: number): number {
+  const fitting = Math.min((size * attemptTime) / 5 / Math.max(took, 1), 4 * size, mostPart);
+  return Math.max(Math.floor(fitting / leastPart), 1) * leastPart;
+}
+
+function typeOf(content: FileContent): string {
+  if (typeof content === "string") return "text/plain; charset=utf-8";
+  return (content instanceof Blob && content.type) || "application/octet-stream";
+}
+
+/** Cuts content into parts. It reads ahead, to know which is the last. */
+class Parts {
+  /** The size of the content, if that is known in advance. */
+  readonly total: number | undefined;
+  readonly #source: AsyncIterator<unknown> | Iterator<unknown>;
+  #rest: Uint8Array = new Uint8Array();
+
+  constructor(
+    content: FileContent,
+    private readonly signal: AbortSignal | undefined,
+  ) {
+    const bytes = bytesOf(content);
+    this.total = content instanceof Blob ? content.size : bytes?.length;
+    this.#source = iteratorOf(bytes ? [bytes] : content instanceof Blob ? content.stream() : content);
+  }
+
+  async next(size: number): Promise<{ body: Uint8Array<ArrayBuffer>; last: boolean }> {
+    const body = new Uint8Array(size);
+    let filled = 0;
+    while (await this.#hasMore()) {
+      if (filled === size) return { body, last: false };
+      const taken = this.#rest.subarray(0, size - filled);
+      body.set(taken, filled);
+      filled += taken.length;
+      this.#rest = this.#rest.subarray(taken.length);
+    }
+    return { body: body.subarray(0, filled), last: true };
+  }
+
+  /** Doesn't wait, because the source may be stuck. Its failure must not hide the upload's outcome. */
+  close(): void {
+    (async () => this.#source.return?.())().catch(() => {});
+  }
+
+  async #hasMore(): Promise<boolean> {
+    const { signal } = this;
+    while (this.#rest.length === 0) {
+      const reading = Promise.resolve(this.#source.next());
+      const next = await (signal ? until(reading, signal) : reading).catch((error) => {
+        throw signal?.aborted ? cancelled(signal) : error;
+      });
+      if (next.done) return false;
+      if (!(next.value instanceof Uint8Array)) {
+        throw new TypeError(`the content must consist of Uint8Arrays, but it has ${kindOf(next.value)}`);
+      }
+      this.#rest = next.value;
+    }
+    return true;
+  }
+}
+
+function bytesOf(content: FileContent): Uint8Array | undefined {
+  if (typeof content === "string") return new TextEncoder().encode(content);
+  if (ArrayBuffer.isView(content)) return new Uint8Array(content.buffer, content.byteOffset, content.byteLength);
+  return content instanceof ArrayBuffer ? new Uint8Array(content) : undefined;
+}
+
+function iteratorOf(content: unknown): AsyncIterator<unknown> | Iterator<unknown> {
+  if (content instanceof ReadableStream) return chunks(content);
+  const source = Object(content);
+  if (Symbol.asyncIterator in source) return source[Symbol.asyncIterator]();
+  if (Symbol.iterator in source) return source[Symbol.iterator]();
+  throw new TypeError(`a file's content can't be ${kindOf(content)}: use text, bytes, a Blob or a stream of bytes`);
+}

@@ -1,0 +1,103 @@
+import type { Cluster } from "./cluster.js";
+import { type Download, download, type GetFileOptions } from "./file-download.js";
+import { type FileInfo, matching } from "./file-info.js";
+import { type FileContent, type PutFileOptions, upload } from "./file-upload.js";
+import {
+  check,
+  newId,
+  pathOf,
+  type Query,
+  type ReadOptions,
+  readNames,
+  readQuery,
+  type WriteOptions,
+  writeNames,
+} from "./options.js";
+
+export interface RemoveFileOptions extends WriteOptions {
+  /** Only removes the file with this sha256. Otherwise the error is changed. */
+  ifMatch?: string;
+}
+
+export interface ListFilesOptions extends ReadOptions {
+  /** The beginning of the paths, such as "invoices/". */
+  prefix?: string;
+  /** Begins after this path. */
+  after?: string;
+  /** The number of files in a page, not in all; 1000 by default. */
+  limit?: number;
+}
+
+/** A group's files. */
+export class Files {
+  readonly #cluster: Cluster;
+  readonly #group: string;
+
+  constructor(cluster: Cluster, group: string) {
+    this.#cluster = cluster;
+    this.#group = group;
+  }
+
+  /**
+   * Stores a file completely or not at all. The timeout applies to each of its requests. If an error's outcome is
+   * "unknown", call it again with the same content and the error's id.
+   */
+  async put(path: string, content: FileContent, options: PutFileOptions = {}): Promise<FileInfo> {
+    return upload(this.#cluster, this.#route(path), content, options);
+  }
+
+  /** Begins a download, or throws unknown_file. The timeout limits the time without progress. */
+  async get(path: string, options: GetFileOptions = {}): Promise<Download> {
+    return download(this.#cluster, this.#route(path), path, options);
+  }
+
+  /** Describes a file, or returns null if there is none. */
+  async stat(path: string, options: ReadOptions = {}): Promise<FileInfo | null> {
+    check(options, readNames);
+    checkPath(path);
+    // An answer to HEAD has no problem document. A path comes first among those that begin with it.
+    const [first] = (await this.#page({ prefix: path, limit: 1 }, options)).files;
+    return first?.path === path ? first : null;
+  }
+
+  /** Removes a file, or throws unknown_file. */
+  async remove(path: string, options: RemoveFileOptions = {}): Promise<{ revision: number }> {
+    check(options, writeNames, "ifMatch");
+    const id = options.id ?? newId();
+    const headers = { "idempotency-key": id, ...matching(options.ifMatch) };
+    const valid = (body: Record<string, unknown>) => body.status === "removed";
+    const call = { method: "DELETE", path: this.#route(path), headers, id, group: this.#group, write: true, valid };
+    const { revision } = await this.#cluster.json<{ revision: number }>(call, options);
+    return { revision };
+  }
+
+  /** Iterates over files in the order of their paths. Each page is read at its own revision. */
+  async *list(options: ListFilesOptions = {}): AsyncGenerator<FileInfo> {
+    check(options, readNames, "prefix", "after", "limit");
+    let { after } = options;
+    do {
+      const page = await this.#page({ prefix: options.prefix, limit: options.limit ?? 1000, after }, options);
+      yield* page.files;
+      after = page.next;
+    } while (after);
+  }
+
+  #page(range: Query, options: ReadOptions): Promise<{ files: FileInfo[]; next?: string }> {
+    const path = pathOf("groups", this.#group, "files");
+    const query = { ...readQuery(options), ...range };
+    return this.#cluster.json({ method: "GET", path, query, valid: (body) => Array.isArray(body.files) }, options);
+  }
+
+  #route(path: string): string {
+    checkPath(path);
+    return pathOf("groups", this.#group, "files", ...path.split("/"));
+  }
+}
+
+function checkPath(path: string): void {
+  if (typeof path !== "string" || /(^|\/)\.{0,2}(\/|$)/.test(path)) {
+    throw new TypeError(
+      `${JSON.stringify(path)} is no path: write names with slashes between them, as in invoices/7.pdf`,
+    );
+  }
+}
