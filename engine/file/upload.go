@@ -136,11 +136,15 @@ func (w *writer) checkRoom(u *pending, old *File, q Quotas, more, superseded int
 		return abort(CodeQuota, "the group has %d files; remove some", maxFiles)
 	}
 	more = max(more, u.Total-u.Size) - superseded
+	var replaced int64
 	if old != nil {
-		more -= old.Size
+		replaced = old.Size
 	}
 	exceeds := func(used Usage, quota int64) bool {
-		return quota > 0 && more > 0 && used.Bytes+used.UploadBytes+more > quota
+		// A file that doesn't grow can be replaced beyond the quota. Many unfinished uploads could
+		// claim that for one path, so together they must not be larger than the files.
+		fits := u.Size+more <= replaced && used.UploadBytes+more <= used.Bytes
+		return quota > 0 && more > 0 && !fits && used.Bytes+used.UploadBytes+more-replaced > quota
 	}
 	const text = "%s has %d bytes in files and %d in unfinished uploads, and %d more would exceed its quota of %d; remove files, or raise %s in the group's settings"
 	if used := w.summary.Usage; exceeds(used, q.Group) {

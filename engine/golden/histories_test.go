@@ -25,6 +25,7 @@ var histories = []history{
 	{"topics", makeTopics},
 	{"parts", makeParts},
 	{"timers", makeTimers},
+	{"files", makeFiles},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its
