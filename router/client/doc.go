@@ -37,6 +37,8 @@
 //   - Client.Changes follows the change feed.
 //   - Client.Topic appends and reads messages. Consumer.Work handles them, renews their leases and
 //     stops cleanly.
+//   - Client.Files stores and reads files of any size in bounded memory. A transfer continues at
+//     the next server, and is verified with SHA-256. Timeouts limit its time without progress.
 //   - Client.Hold runs a function while a task is assigned to a node. The context may end too
 //     late, so every transaction of a holder should begin with the step of Held.Expect.
 //
