@@ -25,9 +25,11 @@ list) is taken as it is, anything else as text.
   last_copy, replace_after       serve: witnesses replace copies that stay down
   key_retention                  how long clients' keys are kept
   timers_per_second              the most delayed calls and runs of schedules
+  file_quota, file_folders       the space for files; quota and retention by folder
   update_windows                 when updates or heavy queries are refused`,
 		Example: `  lockstep group settings bank
   lockstep group settings bank heartbeat=50ms heartbeat_retries=5 key_retention=7d
+  lockstep group settings bank file_quota=10GiB 'file_folders={"logs": {"quota": "1GiB", "retain": "30d"}}'
   lockstep group settings bank 'update_windows=[{"deny": "updates", "days": "sun", "from": "02:00", "to": "04:00"}]'`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {

@@ -1,0 +1,161 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"lockstep/router/client"
+)
+
+// filePageSize is the largest page that a node answers with.
+const filePageSize = 1000
+
+func (a *app) fileCommand() *cobra.Command {
+	return a.parentCommand("file", "Store and read a group's files", a.filePutCommand(), a.fileGetCommand(), a.fileListCommand(), a.fileRemoveCommand())
+}
+
+// filesCommand adds the connection's flags to c, and makes it run do on the files of the group in
+// the first argument.
+func (a *app) filesCommand(c *cobra.Command, do func(cmd *cobra.Command, files *client.Files, args []string) error) *cobra.Command {
+	var conn connection
+	conn.flags(c)
+	c.Flags().Lookup("timeout").Usage = "how long to wait without progress"
+	c.RunE = a.runs(func(cmd *cobra.Command, args []string) error {
+		cl, err := conn.client()
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		return do(cmd, cl.Files(args[0]), args)
+	})
+	return c
+}
+
+func fileSize(n int64) string { return humanize.IBytes(uint64(n)) }
+
+// fileProblemCode returns the code of a problem, or "" for another error.
+func fileProblemCode(err error) string {
+	var p *client.Problem
+	if errors.As(err, &p) {
+		return p.Code
+	}
+	return ""
+}
+
+func (a *app) fileListCommand() *cobra.Command {
+	var form format
+	c := a.filesCommand(&cobra.Command{
+		Use:   "list GROUP [PREFIX]",
+		Short: "List files, and the space that they use",
+		Long: `List all files whose paths begin with PREFIX. The last line has the usage of the prefix's
+folder, or else of the group. With -o json each file is one line, and there is no usage.`,
+		Example: `  lockstep file list shop
+  lockstep file list shop invoices/ -o json`,
+		Args: cobra.RangeArgs(1, 2),
+	}, func(cmd *cobra.Command, files *client.Files, args []string) error {
+		o := client.ListFilesOptions{PageSize: filePageSize}
+		if len(args) == 2 {
+			o.Prefix = args[1]
+		}
+		for {
+			page, err := files.Page(cmd.Context(), o)
+			if err != nil {
+				return err
+			}
+			if err := a.showFilePage(form, page, o.After == ""); err != nil || page.Next == "" {
+				return err
+			}
+			o.After = page.Next
+		}
+	})
+	form.flag(c)
+	return c
+}
+
+// showFilePage prints one page at a time, because a group can have millions of files.
+func (a *app) showFilePage(form format, page *client.FilePage, first bool) error {
+	if form != formatTable {
+		for _, f := range page.Files {
+			if err := a.showFileRecord(form, f, ""); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	const row = "%9s  %-20s  %-20s  %s\n"
+	var text []byte
+	if first {
+		text = fmt.Appendf(text, row, "SIZE", "MODIFIED", "EXPIRES", "PATH")
+	}
+	for _, f := range page.Files {
+		expires := "-"
+		if !f.Expires.IsZero() {
+			expires = f.Expires.Format(time.RFC3339)
+		}
+		text = fmt.Appendf(text, row, fileSize(f.Size), f.Modified.Format(time.RFC3339), expires, plain(f.Path))
+	}
+	if page.Next == "" && page.Usage != nil {
+		text = fmt.Appendf(text, "\n%s\n", plain(fileUsageText(page.Usage)))
+	}
+	_, err := a.out.Write(text)
+	return err
+}
+
+func fileUsageText(u *client.FileUsage) string {
+	text := fmt.Sprintf("%s has %s with %s", cmp.Or(u.Folder, "the group"), counted(uint64(u.Files), "file"), fileSize(u.Bytes))
+	if u.Uploads > 0 {
+		text += fmt.Sprintf(", and %s with %s", counted(uint64(u.Uploads), "unfinished upload"), fileSize(u.UploadBytes))
+	}
+	if u.Quota > 0 {
+		text += "; its quota is " + fileSize(u.Quota)
+	}
+	return text
+}
+
+// showFileRecord prints one of several results. line is its form for people.
+func (a *app) showFileRecord(form format, record any, line string) error {
+	if form == formatYAML {
+		fmt.Fprintln(a.out, "---") // each record is a document
+	}
+	return a.showValue(form, record, func(w io.Writer) error {
+		_, err := fmt.Fprintln(w, plain(line))
+		return err
+	})
+}
+
+func (a *app) fileRemoveCommand() *cobra.Command {
+	var form format
+	c := a.filesCommand(&cobra.Command{
+		Use:     "remove GROUP PATH...",
+		Short:   "Remove files",
+		Long:    `Remove files one by one. A missing file is an error, but the others are still removed.`,
+		Example: `  lockstep file remove shop invoices/7.pdf invoices/8.pdf`,
+		Args:    cobra.MinimumNArgs(2),
+	}, func(cmd *cobra.Command, files *client.Files, args []string) error {
+		var missing error
+		for i, path := range args[1:] {
+			revision, err := files.Remove(cmd.Context(), path, client.RemoveFileOptions{})
+			if err == nil {
+				err = a.showFileRecord(form, map[string]any{"status": "removed", "path": path, "revision": revision}, "removed "+path)
+			}
+			switch left := len(args) - 2 - i; {
+			case fileProblemCode(err) == "unknown_file":
+				fmt.Fprintf(a.err, "lockstep: %s: %v\n", plain(path), err)
+				missing = &exitError{code: exitRefused}
+			case err != nil && left > 0:
+				return fmt.Errorf("%s: %w\nnot tried: the %s after it", path, err, counted(uint64(left), "path"))
+			case err != nil:
+				return fmt.Errorf("%s: %w", path, err)
+			}
+		}
+		return missing
+	})
+	form.flag(c)
+	return c
+}

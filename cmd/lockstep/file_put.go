@@ -1,0 +1,146 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"mime"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/router/client"
+)
+
+// leastTrustedSize is the smallest size of a local file that is announced. Files under /sys claim
+// the size of a page.
+const leastTrustedSize = 1 << 20
+
+func (a *app) filePutCommand() *cobra.Command {
+	var (
+		form format
+		o    client.PutFileOptions
+	)
+	c := a.filesCommand(&cobra.Command{
+		Use:   "put GROUP PATH FILE|-",
+		Short: "Store a local file, or standard input, under a path",
+		Long: `Store FILE as PATH. The file appears or changes only when all of it has arrived and its
+SHA-256 is verified. If a node fails, the upload continues at another.
+
+An interrupted upload prints its id. To continue within an hour, repeat the command with
+--id and the whole content. If the content has changed meanwhile, nothing is stored.
+
+- is standard input; write ./- for a file with that name. The end of a pipe is the end of
+the content, even if the program that wrote it has failed.`,
+		Example: `  lockstep file put shop invoices/7.pdf 7.pdf --if-absent
+  tar cz logs | lockstep file put shop logs/monday.tar.gz - --retain 30d`,
+		Args: cobra.ExactArgs(3),
+	}, func(cmd *cobra.Command, files *client.Files, args []string) error {
+		for _, name := range []string{"if-match", "id", "type", "retain"} {
+			if f := cmd.Flags().Lookup(name); f.Changed && (f.Value.String() == "" || name == "retain" && o.Retain <= 0) {
+				return usagef("--%s: give it a value, or leave it out", name)
+			}
+		}
+		path, name := args[1], args[2]
+		in, size, err := a.openUpload(path, name)
+		if err != nil {
+			return err
+		}
+		if name != "-" {
+			defer in.(io.Closer).Close()
+		}
+		if size >= leastTrustedSize {
+			o.Size = size
+		}
+		o.Type = cmp.Or(o.Type, mime.TypeByExtension(filepath.Ext(path)), mime.TypeByExtension(filepath.Ext(name)))
+		ctx, release := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+		defer release()
+		meter := newFileMeter(path, size)
+		o.Progress = meter.set
+		stop := a.showFileProgress(meter)
+		info, err := files.Put(ctx, path, in, o)
+		if stop(); err != nil {
+			return uploadFailure(err, o.Key != "", ctx.Err() != nil)
+		}
+		return a.showValue(form, info, func(w io.Writer) error {
+			_, err := fmt.Fprintf(w, "stored %s: %s, %s, SHA-256 %s\n", plain(path), fileSize(info.Size), info.Type, info.SHA256)
+			return err
+		})
+	})
+	form.flag(c)
+	f := c.Flags()
+	f.StringVar(&o.Type, "type", "", "the media `TYPE` (default: guessed from the names)")
+	f.DurationVar(&o.Retain, "retain", 0, "remove the file after this time, such as 30d (default: the folder's setting)")
+	f.StringVar(&o.IfMatch, "if-match", "", "only replace a file with this `SHA256`")
+	f.BoolVar(&o.IfAbsent, "if-absent", false, "only create a file")
+	f.StringVar(&o.Key, "id", "", "continue the upload with this `ID`, or begin it")
+	c.MarkFlagsMutuallyExclusive("if-match", "if-absent")
+	return c
+}
+
+// openUpload opens the content for a path. Its size is 0 if it is unknown.
+func (a *app) openUpload(path, name string) (in io.Reader, size int64, err error) {
+	const order = "the order is GROUP PATH FILE"
+	switch {
+	case path == "-":
+		return nil, 0, usagef("- is standard input, not a path: %s", order)
+	case strings.HasSuffix(path, "/"):
+		return nil, 0, usagef("PATH needs the file's name too, such as %s%s", path, filepath.Base(name))
+	case name == "-" && isInteractive(a.in) && isLocalFile("-"):
+		return nil, 0, usagef("- is standard input: write ./- for the file with that name")
+	case name == "-":
+		return a.in, 0, nil
+	}
+	info, err := os.Stat(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && isLocalFile(path):
+		return nil, 0, usagef("there is no local file %s, but there is %s: %s", name, path, order)
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, 0, usagef("there is no local file %s", name)
+	case err != nil:
+		return nil, 0, usagef("%w", err)
+	case info.IsDir():
+		return nil, 0, usagef("%s is a directory: put its files one by one, or pipe an archive from tar", name)
+	case info.Mode().IsRegular():
+		size = info.Size()
+	}
+	in, err = a.openFile(name)
+	return in, size, err
+}
+
+func isLocalFile(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && !info.IsDir()
+}
+
+// uploadFailure adds to an error what the user can do next.
+func uploadFailure(err error, continued, interrupted bool) error {
+	var (
+		p           *client.Problem
+		u           *client.Unavailable
+		id, outcome string
+	)
+	if errors.As(err, &p) {
+		id, outcome = p.ID, p.Outcome
+	} else if errors.As(err, &u) {
+		id, outcome = u.ID, u.Outcome
+	}
+	if interrupted && u != nil {
+		err = &exitError{code: exitUnavailable, err: errors.New("interrupted")}
+	}
+	switch code := fileProblemCode(err); {
+	case outcome == client.Unknown:
+		return fmt.Errorf("%w\nthe file may have been stored; to finish or find out, repeat the command within an hour with --id %s", err, id)
+	case exitCode(err) == exitUnavailable:
+		return fmt.Errorf("%w\nthe file is unchanged; to continue, repeat the command within an hour with --id %s", err, id)
+	case continued && (code == "checksum_mismatch" || code == "upload_conflict" || code == "idempotency_key_reused"):
+		return fmt.Errorf("%w\nthe content differs from that of the earlier run and was not stored: repeat the command without --id", err)
+	}
+	return err
+}
