@@ -30,7 +30,11 @@ type downloader struct {
 // download serves GET and HEAD.
 func (s *Server) download(rq *request) *Problem {
 	d := &downloader{transfer: transfer{request: rq, srv: s}, began: rq.start, standing: s.grantOf(rq)}
-	found, p := d.take(&fileStep{Kind: stepStat})
+	c, p := readConsistency(rq)
+	if p != nil {
+		return p
+	}
+	found, p := d.take(&fileStep{Kind: stepStat, Level: c.level, Revision: c.revision, Lag: c.lag})
 	if p != nil {
 		return p
 	}

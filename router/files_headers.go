@@ -108,6 +108,9 @@ type bodyRange struct {
 	given, asks bool
 }
 
+// begins reports whether the request starts its upload from the beginning.
+func (r bodyRange) begins() bool { return r.first == 0 && (!r.asks || r.total == 0) }
+
 var contentRange = regexp.MustCompile(`^bytes[ =](?:\*|(\d{1,18})-(\d{1,18}))/(\*|\d{1,18})$`)
 
 // parseBodyRange reads Content-Range. length is that of the plain body, or -1.

@@ -32,8 +32,11 @@ const (
 type fileStep struct {
 	Kind  fileStepKind
 	Write file.Write
-	// Revision is what the replica must have reached for a recall or a piece.
+	// Level, Revision and Lag are the consistency of a read. Without a level, the replica must have
+	// reached Revision.
+	Level    string
 	Revision uint64
+	Lag      time.Duration
 	// Content and Offset name a piece.
 	Content uint64
 	Offset  int64
@@ -98,12 +101,7 @@ func (t *transfer) takeHere(f *localGroup, step *fileStep) (r stepResult, p *Pro
 	if step.Kind == stepWrite {
 		return t.write(f, &step.Write)
 	}
-	level := consistency{level: "session", revision: step.Revision}
-	if step.Kind == stepStat {
-		if level, p = readConsistency(t.request); p != nil {
-			return r, p
-		}
-	}
+	level := consistency{level: cmp.Or(step.Level, "session"), revision: step.Revision, lag: step.Lag}
 	t.start = time.Now()
 	half := t.start.Add(time.Until(t.deadline) / 2) // the rest is for another replica
 	if p := t.srv.await(t.request, f, level, half, half); p != nil {

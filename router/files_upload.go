@@ -10,6 +10,7 @@ import (
 	"mime"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
 
@@ -105,7 +106,7 @@ func (u *uploader) check() *Problem {
 	switch {
 	case u.part.given && !u.keyed:
 		return badHeader(fasthttp.HeaderContentRange, "it continues an upload, so send that upload's Idempotency-Key too")
-	case wrongType != nil || len(u.next.Type) > file.MaxTypeBytes:
+	case wrongType != nil || !utf8.ValidString(u.next.Type) || len(u.next.Type) > file.MaxTypeBytes:
 		return badHeader(fasthttp.HeaderContentType, fmt.Sprintf("write a media type of at most %d bytes, such as application/pdf", file.MaxTypeBytes))
 	case bytes.HasPrefix(u.ctx.Request.Header.ContentType(), []byte("multipart/form-data")):
 		return badHeader(fasthttp.HeaderContentType, "the body is the file itself, not a form: use curl --upload-file")
@@ -124,7 +125,7 @@ func (u *uploader) run() *Problem {
 			return p
 		}
 	}
-	for begin := u.part.first == 0 && (!u.part.asks || u.part.total == 0); ; begin = false {
+	for begin := u.part.begins(); ; begin = false {
 		offset := u.part.first + u.read
 		data, broken := u.readPiece()
 		end := max(offset+int64(len(data)), u.state.Received)
@@ -175,6 +176,9 @@ func (u *uploader) lookBack() (done bool, p *Problem) {
 		u.showProgress()
 		return false, &Problem{Code: "range_not_satisfiable", Detail: fmt.Sprintf(
 			"the upload has %d bytes, so continue there; uploads are deleted an hour after their last data", u.state.Received)}
+	}
+	if !u.part.begins() && u.part.total >= 0 && u.state.Received > u.part.total {
+		return false, &Problem{Code: file.CodeUpload, Detail: fmt.Sprintf("the upload has %d bytes already, more than the size of %d", u.state.Received, u.part.total)}
 	}
 	return false, nil
 }
