@@ -41,7 +41,8 @@ func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 		for method := range item.Operations() {
 			for _, header := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "If-Modified-Since", "Content-Range"} {
 				is := map[string]methods{"POST": post, "PUT": put, "DELETE": del, "PATCH": patch}[method]
-				if is == 0 || header == "If-Match" && conditional[locate([]byte(path)).route]&is != 0 {
+				route := locate([]byte(path)).route // a file has other preconditions: see TestFileConditions
+				if is == 0 || route == routeFile || header == "If-Match" && conditional[route]&is != 0 {
 					continue
 				}
 				if status, _, body := send(t, c, method, path, "{}", header, "unheard-of"); status != 400 || !strings.Contains(body, header+": ") {

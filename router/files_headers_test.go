@@ -67,6 +67,8 @@ func TestFileConditions(t *testing.T) {
 		{method: "PUT", header: `If-Match: "7"`, code: "changed"},
 		{method: "PUT", header: "If-None-Match: " + fileTag(hash.String()), code: "malformed"},
 		{method: "DELETE", header: "If-None-Match: *", code: "malformed"},
+		{method: "PUT", header: "If-Modified-Since: now", code: "malformed"},
+		{method: "DELETE", header: "If-Unmodified-Since: now", code: "malformed"},
 		{method: "DELETE", header: "Content-Range: bytes */*", code: "malformed"},
 	} {
 		if got, p := fileCondition(fileHeaders(c.method, c.header)); p == nil && (c.code != "" || got != c.want) || p != nil && p.Code != c.code {
