@@ -31,6 +31,7 @@
 //	RunScaling       scaling.go      several throughput runs with one parameter varied each
 //	RunTopics        topics.go       shared workers while nodes are killed; appends; a backlog
 //	RunTimers        timers.go       a schedule through failovers; many delayed calls; expiring rows
+//	RunFiles         files.go        a file's rates and cost; an upload while nodes are killed
 //	RunCompare       compare.go      other databases (package peers) with the same transfers and messages
 //	RunChaos         chaos.go        processes killed by a plan made from a seed (strikes.go)
 //	RunNetwork       network.go      links cut, slow or lossy (package wire)

@@ -4,6 +4,9 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"fmt"
+
+	"lockstep/engine/file"
 )
 
 // ErrStopped reports that the work was cancelled because the replica is closing.
@@ -12,7 +15,7 @@ var ErrStopped = errors.New("stopped")
 // ContentDigest hashes the whole replicated state: all keys and values except the applied
 // position and what else is stored beside it (see spaceApplied). Replicas that reached
 // the same revision through the same log have the same digest, regardless of batches,
-// flushes, crashes and snapshots.
+// flushes, crashes and snapshots. It checks the content of files, and fails with file.ErrDamaged.
 func ContentDigest(stop <-chan struct{}, r Reader) ([32]byte, error) {
 	return PacedDigest(r, func(int) error {
 		select {
@@ -39,7 +42,13 @@ func PacedDigest(r Reader, pace func(bytes int) error) ([32]byte, error) {
 		head = binary.AppendUvarint(head, uint64(len(val)))
 		h.Write(head)
 		h.Write(key)
-		h.Write(val)
+		if key[0] != spacePieces {
+			h.Write(val)
+		} else if piece, err := file.OpenPiece(val); err == nil {
+			h.Write(val[:len(val)-len(piece.Data)]) // this has the hash of the rest
+		} else {
+			return [32]byte{}, closeWith(it, fmt.Errorf("a file, at key %x: %w", key, err))
+		}
 		if read += len(key) + len(val); read < paceBytes {
 			continue
 		}

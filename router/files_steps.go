@@ -61,6 +61,9 @@ type transfer struct {
 // take takes a step. Each has the request's whole timeout. It waits out refusals that usually pass,
 // because they would end a long transfer.
 func (t *transfer) take(step *fileStep) (r stepResult, p *Problem) {
+	if over := t.srv.usage.Owes(t.caller, time.Now()); over.Wait > 0 {
+		t.srv.rest(over.Wait) // a caller's cost limit slows its transfer down
+	}
 	t.deadline = time.Now().Add(t.timeout)
 	for pause := retryPauseMin; ; pause = min(2*pause, maxStepPause) {
 		r, p = t.attempt(step)

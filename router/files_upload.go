@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"mime"
@@ -29,28 +28,27 @@ type FileProgress struct {
 // uploader stores the body of one PUT.
 type uploader struct {
 	transfer
-	part  bodyRange
-	keyed bool       // the client has named the upload, and can continue it
-	next  file.Write // what all operations have in common
-	state file.Progress
+	part    bodyRange
+	keyed   bool       // the client has named the upload, and can continue it
+	next    file.Write // what all operations have in common
+	state   file.Progress
+	wrote   bool   // this request has written to the upload
+	aborted uint64 // the revision at which a piece has aborted
 
-	body   io.Reader
-	read   int64
-	ended  bool // the whole body was read
-	buffer []byte
-	sum    string // of the content of this request's upload, if known
+	body    io.Reader
+	read    int64
+	ended   bool // the whole body was read
+	corrupt bool // its compression is wrong, which shows only after the data
+	buffer  []byte
+	sum     string // of the content of this request's upload, if known
 }
 
 // upload serves a PUT.
 func (s *Server) upload(rq *request) *Problem {
 	u, p := s.newUploader(rq)
-	if p == nil {
-		p = s.beginTransfer()
-	}
 	if p != nil {
 		return s.unread(rq, p)
 	}
-	defer s.endTransfer()
 	defer func(start time.Time) { rq.start = start }(rq.start)
 	u.body = bytes.NewReader(nil)
 	if stream := rq.bodyStream(); stream != nil {
@@ -119,12 +117,22 @@ func (u *uploader) check() *Problem {
 }
 
 func (u *uploader) run() *Problem {
-	// A small file needs one operation, which finds an earlier outcome by itself.
-	if u.keyed && (u.part.given || u.part.length < 0 || u.part.length > pieceBytes) {
-		if done, p := u.lookBack(); done || p != nil {
-			return p
-		}
+	if !u.part.given && u.part.length >= 0 && u.part.length < pieceBytes {
+		return u.store() // one operation, which finds an earlier outcome by itself
 	}
+	// This also checks the caller's right, before it takes one of the node's places.
+	if done, p := u.lookBack(); done || p != nil {
+		return p
+	}
+	if p := u.srv.beginTransfer(); p != nil {
+		return p
+	}
+	defer u.srv.endTransfer()
+	return u.store()
+}
+
+// store writes the body, and finishes the upload if that completes it.
+func (u *uploader) store() *Problem {
 	for begin := u.part.begins(); ; begin = false {
 		offset := u.part.first + u.read
 		data, broken := u.readPiece()
@@ -138,12 +146,12 @@ func (u *uploader) run() *Problem {
 			return u.finish(file.Step{Begin: true}, data)
 		}
 		// What has arrived of a broken body is kept too, if the client can continue.
-		if (begin || end > u.state.Received) && (broken == nil || u.keyed) {
+		if (begin || end > u.state.Received || u.ended && !complete && u.addsTerms()) && (broken == nil || u.keyed && !u.corrupt) {
 			r, p := u.write(file.Step{Begin: begin, Offset: offset}, data)
 			if p != nil {
-				return p
+				return u.overtaken(p)
 			}
-			u.state = r.Progress
+			u.state, u.wrote = r.Progress, true
 		}
 		switch {
 		case broken != nil:
@@ -158,11 +166,31 @@ func (u *uploader) run() *Problem {
 	}
 }
 
+// addsTerms reports whether the request says something that an existing upload must remember.
+func (u *uploader) addsTerms() bool {
+	terms := u.next.Step.Terms
+	terms.Sized, terms.Total = false, 0
+	return u.state.Content != 0 && terms != file.Terms{}
+}
+
+// overtaken corrects the abort of a piece if an earlier request with the key has finished the upload
+// since lookBack. The client must not take that for a failure.
+func (u *uploader) overtaken(p *Problem) *Problem {
+	if !u.keyed || u.aborted == 0 {
+		return p
+	}
+	earlier, failed := u.take(&fileStep{Kind: stepRecall, Write: u.next, Revision: u.aborted})
+	if failed != nil && failed.Revision != 0 || failed == nil && earlier.Stored == nil {
+		return p
+	}
+	return &Problem{Code: "outcome_unknown", ID: u.next.Key, Detail: "another request with this key may have finished the upload: repeat this request to find out"}
+}
+
 // lookBack finds out what earlier requests with the key have done. It asks through the log, so the
 // outcome of an upload that was finished before is certain to be found.
 func (u *uploader) lookBack() (done bool, p *Problem) {
 	asked, p := u.write(file.Step{Ask: true}, nil)
-	if p != nil {
+	if p != nil || !u.keyed {
 		return false, p
 	}
 	earlier, p := u.take(&fileStep{Kind: stepRecall, Write: u.next, Revision: asked.Revision})
@@ -194,7 +222,7 @@ func (u *uploader) repeat(earlier stepResult) *Problem {
 		}
 		sum.Write(data)
 	}
-	if !u.part.given {
+	if !u.part.given || u.part.first == 0 && u.part.length == u.part.total {
 		u.sum = file.Hash(sum.Sum(nil)).String()
 	}
 	return u.answer(earlier)
@@ -232,7 +260,8 @@ func (u *uploader) readPiece() ([]byte, *Problem) {
 		return data, &Problem{Code: "draining", Detail: "this node is stopping; continue the upload at another"}
 	case err == nil || u.ended:
 		return data, nil
-	case errors.As(err, new(*compress.CorruptError)):
+	case isCorrupt(err):
+		u.corrupt = true
 		return nil, brokenBody(u.request, err)
 	}
 	return data, brokenBody(u.request, err)
@@ -246,6 +275,7 @@ func (u *uploader) write(step file.Step, data []byte) (stepResult, *Problem) {
 	w.Step, w.Data = step, data
 	r, p := u.take(&fileStep{Kind: stepWrite, Write: w})
 	if p != nil && !step.Finish {
+		u.aborted = p.Revision
 		if p.ID, p.Revision, p.unknown = "", 0, false; p.Code == "outcome_unknown" {
 			p.Code, p.Detail = "deadline_exceeded", "a piece was not stored in time, and the file is unchanged: continue the upload"
 		}
@@ -263,9 +293,9 @@ func (u *uploader) finish(step file.Step, data []byte) *Problem {
 }
 
 // hopeless reports whether a problem leaves an upload that nobody can finish: its key has an outcome,
-// or the client doesn't know the key.
+// the client doesn't know the key, or it has data from a body that turned out to be corrupt.
 func (u *uploader) hopeless(p *Problem) bool {
-	return u.state.Content != 0 && (p.Revision != 0 || !u.keyed && p.rule().outcome == notApplied)
+	return u.state.Content != 0 && (p.Revision != 0 || u.corrupt && u.wrote || !u.keyed && p.rule().outcome == notApplied)
 }
 
 // cancel frees the space of the upload. If that fails, the upload expires.

@@ -38,7 +38,7 @@ const (
 	// Pieces from pacedPieceBytes on give way to transactions. If these come at busyGroupRate per
 	// second or more, the pause after a piece is piecePauseFactor times as long as the piece took.
 	pacedPieceBytes  = 64 << 10
-	busyGroupRate    = 2000
+	busyGroupRate    = 300
 	piecePauseFactor = 3
 	maxPiecePause    = 200 * time.Millisecond
 	// maxTransfers limits the uploads and downloads of a node. Each needs about 1 MiB.

@@ -8,6 +8,7 @@
 //	bench failover     the gap that clients see during a fault
 //	bench schema       a schema change under load
 //	bench copy         a new replica under load
+//	bench files        uploads and downloads, and an upload while nodes are killed
 //	bench chaos        checked transfers while processes are killed
 //	bench network      the same while links between nodes are cut, lossy or slow
 //	bench storm        the same under all kinds of faults, alone and combined

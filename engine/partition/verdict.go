@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/file"
 	"lockstep/engine/store"
 )
 
@@ -83,9 +84,14 @@ func (c *checkpoints) judge(cmd []byte) {
 	}
 }
 
+// IsDamage reports whether a content digest has failed because the replica's data is wrong.
+func IsDamage(err error) bool {
+	return errors.Is(err, store.ErrCorrupt) || errors.Is(err, file.ErrDamaged)
+}
+
 // compareContent compares a content digest with the verdict.
 func (c *checkpoints) compareContent(k *checkpoint, v *entry.Verdict) {
-	if k.err != nil && !errors.Is(k.err, store.ErrCorrupt) {
+	if k.err != nil && !IsDamage(k.err) {
 		return // cancelled, which says nothing about the data
 	}
 	c.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -199,6 +200,25 @@ func checkFileParts(c, other fileClient, folder string) {
 	c.get(path).has(200, "abcdefg").with("Content-Type: text/plain")
 	c.put(folder+"/empty", "", key+"-empty", part+"*/0").is(201, hashOfFile(""))
 	c.uses(router.FileUsage{Folder: folder, Files: 2, Bytes: 7})
+}
+
+// Nothing that a client has said or sent wrongly may be forgotten between the requests of an upload.
+func checkFileDoubts(c, other fileClient, folder string) {
+	path, key := folder+"/a", "Idempotency-Key: "+folder
+	c.put(path, "12", key+"-hash", "Content-Range: bytes 0-1/4").is(202)
+	other.put(path+"?sha256="+hashOfFile("1234"), "", key+"-hash", "Content-Range: bytes */*").is(202)
+	c.put(path, "xx", key+"-hash", "Content-Range: bytes 2-3/4").is(422, "checksum_mismatch")
+
+	c.put(path, "1234", key+"-used").is(201)
+	other.put(path, "12xx", key+"-used", "Content-Range: bytes 0-3/4").is(422, "idempotency_key_reused")
+
+	var packed bytes.Buffer
+	z, _ := gzip.NewWriterLevel(&packed, gzip.NoCompression)
+	_, _ = io.WriteString(z, fileContent(1, 3*filePiece))
+	_ = z.Close()
+	packed.Bytes()[1000] ^= 1
+	c.put(path, packed.String(), key+"-packed", "Content-Encoding: gzip").is(400, "corrupt")
+	other.put(path, "", key+"-packed", "Content-Range: bytes */*").is(202, `"received":0`)
 }
 
 func checkBrokenUploads(c, other fileClient, folder string) {

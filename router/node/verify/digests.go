@@ -7,13 +7,11 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"sync"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
-	"lockstep/engine/store"
 	"lockstep/router"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/service"
@@ -148,7 +146,7 @@ func (ver *Verifier) ownDigest(ctx context.Context, q digestQuestion) (digestAns
 
 // answerOf encodes a replica's digests. Corrupt content is an answer, not an error.
 func answerOf(d partition.Digests, err error) (digestAnswer, error) {
-	if err != nil && !errors.Is(err, store.ErrCorrupt) {
+	if err != nil && !partition.IsDamage(err) {
 		return digestAnswer{}, err
 	}
 	a := digestAnswer{Revision: d.Revision, Running: hex.EncodeToString(d.Running[:])}
