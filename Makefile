@@ -17,11 +17,12 @@ export CGO_ENABLED = 0
 build:
 	version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/ ./cmd/...
 
-# The timeout is per package and only catches hangs. The suite takes ten minutes on an idle machine,
+# The timeout is per package and only catches hangs. The suite takes 15 minutes on two idle cores,
 # but much longer on a busy one.
-# Tests of clusters mostly wait, so four packages run at once even on two cores.
+# Tests of clusters mostly wait, so four packages run at once even on two cores. The longest starts
+# first, or it would run alone at the end.
 test:
-	go test -p 4 -timeout 45m ./... $(EXAMPLES)
+	go test -p 4 -timeout 45m ./router/node ./... $(EXAMPLES)
 
 # Lint and test the TypeScript and Python clients, generated code, and all clients against killed
 # nodes. Needs Node 20, Chromium, and Python 3.10 with the tools in python/pyproject.toml.
