@@ -121,7 +121,7 @@ func fileSettings(c Catalog) (settings.Files, *Problem) {
 	files, ok := c.(FileCatalog)
 	if !ok {
 		return settings.Files{}, &Problem{Code: program.CodeInvalid,
-			Detail: "the group has no schema yet, and files need one; it may be empty: echo {} | lockstep schema apply GROUP -"}
+			Detail: "the group has no schema yet, and files need one; apply one, even if it is only {}: lockstep schema apply GROUP FILE"}
 	}
 	limits, err := files.FileSettings()
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"mime"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -100,13 +101,13 @@ func (s *Server) newUploader(rq *request) (*uploader, *Problem) {
 }
 
 func (u *uploader) check() *Problem {
-	_, _, wrongType := mime.ParseMediaType(cmp.Or(u.next.Type, defaultFileType))
+	mediaType, _, wrongType := mime.ParseMediaType(cmp.Or(u.next.Type, defaultFileType))
 	switch {
 	case u.part.given && !u.keyed:
 		return badHeader(fasthttp.HeaderContentRange, "it continues an upload, so send that upload's Idempotency-Key too")
-	case wrongType != nil || !utf8.ValidString(u.next.Type) || len(u.next.Type) > file.MaxTypeBytes:
+	case wrongType != nil || !strings.Contains(mediaType, "/") || !utf8.ValidString(u.next.Type) || len(u.next.Type) > file.MaxTypeBytes:
 		return badHeader(fasthttp.HeaderContentType, fmt.Sprintf("write a media type of at most %d bytes, such as application/pdf", file.MaxTypeBytes))
-	case bytes.HasPrefix(u.ctx.Request.Header.ContentType(), []byte("multipart/form-data")):
+	case mediaType == "multipart/form-data":
 		return badHeader(fasthttp.HeaderContentType, "the body is the file itself, not a form: use curl --upload-file")
 	case u.part.total > file.MaxBytes:
 		return &Problem{Code: file.CodeTooLarge, Detail: fmt.Sprintf("the file has %d bytes, and the limit is 4 GiB", u.part.total)}
@@ -293,9 +294,10 @@ func (u *uploader) finish(step file.Step, data []byte) *Problem {
 }
 
 // hopeless reports whether a problem leaves an upload that nobody can finish: its key has an outcome,
-// the client doesn't know the key, or it has data from a body that turned out to be corrupt.
+// the client doesn't know the key, or it has data from a body that turned out to be corrupt. One that
+// exceeds a quota counts too, because it would keep all other uploads out for an hour.
 func (u *uploader) hopeless(p *Problem) bool {
-	return u.state.Content != 0 && (p.Revision != 0 || u.corrupt && u.wrote || !u.keyed && p.rule().outcome == notApplied)
+	return u.state.Content != 0 && (p.Revision != 0 || p.Code == file.CodeQuota || u.corrupt && u.wrote || !u.keyed && p.rule().outcome == notApplied)
 }
 
 // cancel frees the space of the upload. If that fails, the upload expires.

@@ -182,6 +182,9 @@ func (rq *request) boolParam(name string, otherwise bool) bool {
 
 // unknownParameter returns the message for an unknown parameter, with suggestions.
 func unknownParameter(r route, method methods, name string) string {
+	if name == paramAtRevision && (r == routeFile || r == routeFiles) {
+		return name + ": files have no earlier revisions; a fork of the group can have them"
+	}
 	var here, elsewhere []string
 	for of := range parameterTable {
 		for _, p := range parameterTable[of] {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -23,7 +24,10 @@ func (a *app) fileCommand() *cobra.Command {
 // filesCommand adds the connection's flags to c, and makes it run do on the files of the group in
 // the first argument.
 func (a *app) filesCommand(c *cobra.Command, do func(cmd *cobra.Command, files *client.Files, args []string) error) *cobra.Command {
-	var conn connection
+	return a.filesCommandOn(new(connection), c, do)
+}
+
+func (a *app) filesCommandOn(conn *connection, c *cobra.Command, do func(cmd *cobra.Command, files *client.Files, args []string) error) *cobra.Command {
 	conn.flags(c)
 	c.Flags().Lookup("timeout").Usage = "how long to wait without progress"
 	c.RunE = a.runs(func(cmd *cobra.Command, args []string) error {
@@ -131,7 +135,8 @@ func (a *app) showFileRecord(form format, record any, line string) error {
 
 func (a *app) fileRemoveCommand() *cobra.Command {
 	var form format
-	c := a.filesCommand(&cobra.Command{
+	var conn connection
+	c := a.filesCommandOn(&conn, &cobra.Command{
 		Use:     "remove GROUP PATH...",
 		Short:   "Remove files",
 		Long:    `Remove files one by one. A missing file is an error, but the others are still removed.`,
@@ -157,5 +162,26 @@ func (a *app) fileRemoveCommand() *cobra.Command {
 		return missing
 	})
 	form.flag(c)
+	a.destroys(c, &conn, filesLost)
 	return c
+}
+
+// filesLost lists the files that a removal names, without those that are known to be missing.
+func filesLost(ctx context.Context, cl *client.Client, args []string) *destruction {
+	var parts []string
+	for _, path := range args[1:] {
+		switch info, err := cl.Files(args[0]).Stat(ctx, path); {
+		case err == nil:
+			parts = append(parts, plain(path)+" ("+fileSize(info.Size)+")")
+		case fileProblemCode(err) == "unknown_file":
+		case parts == nil:
+			return nil // the removal reports it
+		default:
+			parts = append(parts, plain(path))
+		}
+	}
+	if parts == nil {
+		return nil
+	}
+	return &destruction{does: "removes " + counted(uint64(len(parts)), "file") + " of " + args[0], parts: parts, name: args[0]}
 }

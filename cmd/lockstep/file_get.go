@@ -40,7 +40,7 @@ read it. A pipe gets the data at once, so check the exit code. A terminal gets o
 		ctx := cmd.Context()
 		if !to.InPlace() { // the partial file must be removed; a write to a pipe can't be cancelled
 			var release func()
-			ctx, release = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+			ctx, release = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 			defer release()
 		}
 		switch err := a.downloadFile(ctx, files, path, to, isOutput(name) && isInteractive(unescaped(a.out))); {

@@ -140,7 +140,7 @@ func uploadFailure(err error, continued, interrupted bool) error {
 	case exitCode(err) == exitUnavailable:
 		return fmt.Errorf("%w\nthe file is unchanged; to continue, repeat the command within an hour with --id %s", err, id)
 	case continued && (code == "checksum_mismatch" || code == "upload_conflict" || code == "idempotency_key_reused"):
-		return fmt.Errorf("%w\nthe content differs from that of the earlier run and was not stored: repeat the command without --id", err)
+		return fmt.Errorf("%w\nthe path or the content differs from that of the earlier run, and nothing was stored: repeat the command without --id", err)
 	}
 	return err
 }

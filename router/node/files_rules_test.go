@@ -24,6 +24,7 @@ func checkFolderQuota(c, _ fileClient, folder string) {
 	c.put(folder+"/a", large).is(201)
 	c.put(folder+"/b", "x", "Idempotency-Key: "+folder, fmt.Sprint("Content-Range: bytes 0-0/", filePiece+1)).is(409, "quota_exceeded", "file_folders")
 	c.put(folder+"/b", large[:filePiece+1], chunkedBody).is(409, "quota_exceeded")
+	c.put(folder+"/b", large[:filePiece+1], chunkedBody, "Idempotency-Key: "+folder+"-again").is(409, "quota_exceeded") // it leaves nothing behind
 	// Each piece is smaller than the file that it replaces, but all together are too large.
 	c.put(folder+"/a", large+large[:filePiece+1], chunkedBody).is(409, "quota_exceeded")
 	c.put(folder+"/a", large+large[:filePiece], chunkedBody).is(200)

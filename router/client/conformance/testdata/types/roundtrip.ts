@@ -33,7 +33,7 @@ const params: PutParams = {
   extra: [big, "9007199254740993"],
 };
 const put = await g.put({ ...params, type: -big }, { id: "first" });
-const want: ThingsRow = { ...params, type: -big, revision: 7, _revision: put.revision };
+const want: ThingsRow = { ...params, from: moment, type: -big, revision: 7, _revision: put.revision };
 equal(put.result, want);
 equal((await g.put({ ...params, type: -big }, { id: "first" })).revision, put.revision);
 await rejects(g.put(params), { code: "already_exists" });

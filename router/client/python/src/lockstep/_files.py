@@ -48,7 +48,7 @@ class AsyncFiles:
         content: FileContent,
         *,
         type: str | None = None,
-        retain: Duration | None = None,
+        retain: str | Duration | None = None,
         if_match: str | None = None,
         if_absent: bool = False,
         sha256: str | None = None,
@@ -67,7 +67,7 @@ class AsyncFiles:
         headers = {"Idempotency-Key": id, "Content-Type": type, **_matching(if_match)}
         if if_absent:
             headers["If-None-Match"] = "*"
-        query = {"retain": optional_duration(retain)}
+        query = {"retain": retain if isinstance(retain, str) else optional_duration(retain)}
         common = Request("PUT", self._route(*_names(path)), query, headers=headers, id=id)
         return await upload(self._core, common, content, sha256, timeout)
 
