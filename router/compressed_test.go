@@ -125,7 +125,7 @@ func TestStreamsBeyondTheLimitArePlain(t *testing.T) {
 		for range maxCompressedStreams - 1 {
 			s.compressedStreams <- struct{}{}
 		}
-		if encoding() != e.String() || encoding() != e.String() {
+		if first, second := encoding(), encoding(); first != e.String() || second != e.String() {
 			t.Error("the last slot isn't used, or isn't freed")
 		}
 		if s.compressedStreams <- struct{}{}; encoding() != "" {
