@@ -117,7 +117,7 @@ func (d *downloader) load() *Problem {
 	piece, err := file.OpenPiece(r.piece)
 	end := piece.Offset + int64(len(piece.Data))
 	if err != nil || piece.Offset > d.at || d.sum != (file.Hash{}) && piece.Before != d.sum || end == d.file.Size && piece.After != d.file.SHA256 {
-		d.srv.log.Error("a file is damaged in a copy; lockstep verify replaces that copy", "group", d.group, "path", d.arg, "offset", d.at)
+		d.srv.log.Error("a file is damaged in a copy; lockstep verify shows which one", "group", d.group, "path", d.arg, "offset", d.at)
 		return &Problem{Code: "unavailable", Detail: file.ErrDamaged.Error() + ": ask another node, and run lockstep verify " + d.group}
 	}
 	end = min(end, d.end)
