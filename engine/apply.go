@@ -197,7 +197,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	o, done := m.adoptGuess(g)
 	if !done {
 		prog, params, ok := bind(m.compiled, it)
-		if !ok || m.format < formatFor(prog) {
+		if !ok || m.format < m.formatFor(prog) {
 			return outcome.Verdict{Kind: outcome.StaleSchema}, nil
 		}
 		m.revision++

@@ -5,6 +5,8 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/part"
+	"lockstep/engine/program"
+	"lockstep/engine/value"
 )
 
 // coordinatorHost lets package across change a Machine.
@@ -13,8 +15,21 @@ type coordinatorHost struct {
 	m *Machine
 }
 
-func (m *Machine) loadCoordinator() error {
-	return m.coordinator.Load(coordinatorHost{overlayRecords{&m.executor}, m}, spaceAcross)
+func coordinatorSubject() subject {
+	return subject{
+		name: "coordinator", since: FormatServices, guarded: true,
+		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
+			result, err := m.coordinator.Run(c.Name, c.params)
+			return m.endOperation(result, 0, err)
+		},
+		load: func(m *Machine) error {
+			return m.coordinator.Load(coordinatorHost{overlayRecords{&m.executor}, m}, spaceAcross)
+		},
+		forked: func(m *Machine) error {
+			m.coordinator.Detach()
+			return nil
+		},
+	}
 }
 
 // Scan reads the store directly, because it is only used before anything has changed.

@@ -24,8 +24,11 @@ type executor struct {
 	asker    asker
 	arrivals Arrivals
 
-	coordinator across.Coordinator                                                      // empty in speculation
-	files       func(op *program.Operation, caller string) (value.Value, uint64, error) // nil in speculation
+	// These are empty in speculation, which runs no operations.
+	machine     *Machine
+	subjects    []subject
+	call        opCall // of the present item
+	coordinator across.Coordinator
 
 	frame   lang.Frame
 	meter   lang.Meter
@@ -57,13 +60,14 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 	var result value.Value
 	var abort *program.Abort
 	var err error
-	switch {
+	if prog.Operation != nil {
+		e.call = opCall{Operation: prog.Operation, entry: b, item: it, params: params, nowMillis: nowMillis, judgedAt: judged}
+	}
+	switch s := e.subjectOf(prog); {
 	case prog.Over != nil:
 		result, abort, err = e.runOver(b, it, prog.Over, nowMillis, judged)
-	case isPartOperation(prog):
-		result, abort, err = e.runPart(b, prog.Operation, nowMillis, judged)
-	case isTimerOperation(prog):
-		result, abort, err = e.runTimer(b, it, prog.Operation, nowMillis)
+	case s != nil && !s.guarded:
+		result, abort, err = e.runOperation(prog)
 	default:
 		result, abort, err = e.runFor(it, prog, judged)
 	}
@@ -109,7 +113,7 @@ func (e *executor) prepare(b *entry.Batch, it *entry.Item, prog *program.Program
 // run runs the program of the present item on the rows that its caller may see.
 func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State) (value.Value, *program.Abort, error) {
 	if prog.Operation != nil {
-		return e.runOperation(prog.Operation, it.ID.Caller)
+		return e.runOperation(prog)
 	}
 	if prog.ImportsInto() != nil {
 		return e.runImport(prog, rows, it.ID.Caller)

@@ -9,7 +9,6 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
-	"lockstep/engine/timer"
 )
 
 // Fault describes an entry that this program can't execute because of a bug. All replicas
@@ -149,8 +148,8 @@ func (m *Machine) mustSkip() bool {
 func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Verdict, error) {
 	m.rows.begin()
 	m.emitted.reset()
-	if isTimerOperation(prog) {
-		if err := m.updateTimers((*timer.Writer).PauseAll); err != nil {
+	if prog.Operation != nil && prog.Operation.Subject() == "timer" {
+		if err := m.pauseTimers(); err != nil {
 			return outcome.Verdict{}, err
 		}
 	}

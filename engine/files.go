@@ -8,6 +8,14 @@ import (
 	"lockstep/engine/value"
 )
 
+func fileSubject() subject {
+	return subject{
+		name: "file", since: FormatFiles, guarded: true,
+		run:  func(m *Machine, c *opCall) (value.Value, *program.Abort, error) { return m.endOperation(m.runFile(c)) },
+		load: (*Machine).loadFiles,
+	}
+}
+
 // fileHost lets package file use a machine for one operation. Pieces bypass the overlay, because
 // no operation reads them. The running digest has the state of their hash instead.
 type fileHost struct {
@@ -25,9 +33,9 @@ func (h fileHost) DropPieces(prefix []byte) { h.m.batch.DeleteRange(prefix, pref
 func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topic, v) }
 
 // runFile executes an operation of files. Speculation never does.
-func (m *Machine) runFile(op *program.Operation, caller string) (value.Value, uint64, error) {
-	env := file.Env{Caller: caller, Revision: m.revision, NowMillis: m.nowMillis}
-	result, cost, err := file.Run(fileHost{overlayRecords{&m.executor}, m}, env, op, m.frame.Slots[0])
+func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
+	env := file.Env{Caller: c.item.ID.Caller, Revision: m.revision, NowMillis: m.nowMillis}
+	result, cost, err := file.Run(fileHost{overlayRecords{&m.executor}, m}, env, c.Operation, c.params)
 	if err != nil {
 		return result, cost, err
 	}

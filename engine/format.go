@@ -21,6 +21,9 @@ import (
 //	4  topics. New groups start with version 5 of the language
 //	5  timers. New groups start with version 6 of the language
 //	6  sessions (access.Session) and files
+//	7  the guards that all features share: outcomes and delayed calls know their sender,
+//	   references never pass to a namesake, a position means one state, and holds and
+//	   pauses cover every subject. New groups start with version 7 of the language
 const (
 	FirstFormat      = 1
 	formatAgreedTime = 2
@@ -40,13 +43,15 @@ const (
 	FormatSessions = 6
 	// FormatFiles is the first format with files.
 	FormatFiles = 6
+	// FormatGuards is the first format with the guards that all features share.
+	FormatGuards = 7
 	// NewestFormat is the newest format that this program supports.
-	NewestFormat = 6
+	NewestFormat = 7
 )
 
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
-var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion, 6: lang.TimersVersion}
+var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion, 6: lang.TimersVersion, 7: lang.NewestVersion}
 
 func knownFormat(f uint32) error {
 	if f > NewestFormat {

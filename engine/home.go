@@ -1,11 +1,6 @@
 package engine
 
-import (
-	"encoding/binary"
-
-	"lockstep/engine/timer"
-	"lockstep/engine/topic"
-)
+import "encoding/binary"
 
 // Home has what a group's log takes from the catalog of its cluster. A state that is
 // restored into another cluster or group takes these values from there, because revisions
@@ -51,13 +46,8 @@ func (m *Machine) MoveTo(h Home) error {
 			m.tasks.markDirty(m.tasks.list[i].Name)
 		}
 		m.tasks.list = nil
-		m.discardParts()
 		m.rows.begin()
-		m.coordinator.Detach()
-		if err := topic.PausePush(overlayRecords{&m.executor}, m.topicEnv()); err != nil {
-			return err
-		}
-		if err := m.updateTimers((*timer.Writer).PauseAll); err != nil {
+		if err := m.eachSubject(func(s *subject) func(*Machine) error { return s.forked }); err != nil {
 			return err
 		}
 	}

@@ -7,7 +7,17 @@ import (
 
 	"lockstep/engine/part"
 	"lockstep/engine/program"
+	"lockstep/engine/value"
 )
+
+func lossSubject() subject {
+	return subject{
+		name: "loss", since: FormatServices, guarded: true,
+		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
+			return m.endOperation(value.Value{}, 0, m.runLoss(c.Name))
+		},
+	}
+}
 
 func lossesPrefix() []byte { return []byte{spaceParts, 'l'} }
 func searchedKey() []byte  { return []byte{spaceParts, 's'} }

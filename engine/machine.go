@@ -200,10 +200,10 @@ func Open(store Store, opt Options) (*Machine, error) {
 	m.rows.init(m.store, store, opt.memory())
 	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
 	m.initTopics()
-	m.files = m.runFile
+	m.machine, m.subjects = m, subjects()
 	m.parts.retention = &m.retention
 	m.speculation.init(opt.Cores, m)
-	if err := errors.Join(m.load(), m.loadCoordinator(), m.loadFiles()); err != nil {
+	if err := errors.Join(m.load(), m.eachSubject(func(s *subject) func(*Machine) error { return s.load })); err != nil {
 		return nil, fmt.Errorf("load the copy's state: %w", err)
 	}
 	return m, nil
@@ -251,7 +251,7 @@ func (m *Machine) load() error {
 	if err != nil || !ok {
 		return err
 	}
-	if err := errors.Join(m.loadSessions(), m.loadTasks(), m.loadAccess(), m.loadFeed(), m.loadDrops(), m.parts.load(m.store)); err != nil {
+	if err := errors.Join(m.loadSessions(), m.loadTasks(), m.loadAccess(), m.loadFeed(), m.loadDrops()); err != nil {
 		return err
 	}
 	if m.compiled, err = loadSchema(m.store, m.schema, m.opt.Env); err != nil {

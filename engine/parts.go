@@ -32,9 +32,15 @@ type partItem struct {
 	committed *part.Prepared // whose changes it has applied
 }
 
-// isPartOperation reports whether runPart executes a program.
-func isPartOperation(prog *program.Program) bool {
-	return prog.Operation != nil && (prog.Operation.Name == part.OpPrepare || prog.Operation.Name == part.OpDecide)
+func partSubject() subject {
+	return subject{
+		name: "part", since: FormatServices,
+		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
+			return m.runPart(c.entry, c.Operation, c.nowMillis, c.judgedAt)
+		},
+		load:   func(m *Machine) error { return m.parts.load(m.store) },
+		forked: (*Machine).discardParts,
+	}
 }
 
 func partAbort(code, format string, args ...any) *program.Abort {

@@ -78,9 +78,10 @@ func (o *overlay) dropRecords(b Batch, prefix []byte) {
 }
 
 // discardParts forgets all prepared parts and receipts. A commit must follow before the next entry.
-func (m *Machine) discardParts() {
+func (m *Machine) discardParts() error {
 	m.parts.Set = part.Set{}
 	m.rows.dropRecords(m.batch, []byte{spaceParts})
+	return nil
 }
 
 // Prepared returns the attempts that wait for their decision.

@@ -13,16 +13,18 @@ import (
 
 // Rehearsal describes what a schema document would do.
 type Rehearsal struct {
-	Canonical []byte              // the document as it would be logged
-	Schedules []*program.Schedule // as the document declares them
-	Changed   bool                // false: it is the same as the present one
-	Plan      schema.Plan         // what it adds, drops and changes
-	Lost      []Loss              // tables and columns that would be dropped with their data
-	Passes    []Pass              // tables whose rows must be checked
-	Problems  []schema.Problem    // errors in the document
-	Broken    uint64              // number of rows that violate it, among those checked
-	First     []Violation         // the first of these
-	Err       error               // the replica could not be read, or ErrStopped
+	Canonical  []byte              // the document as it would be logged
+	Schedules  []*program.Schedule // as the document declares them
+	Changed    bool                // false: it is the same as the present one
+	Plan       schema.Plan         // what it adds, drops and changes
+	Lost       []Loss              // tables and columns that would be dropped with their data
+	Next       *program.Compiled   // the document as the group would have it; nil if it has problems or is unchanged
+	Dependants []schema.Dependant  // what else it would destroy or break
+	Passes     []Pass              // tables whose rows must be checked
+	Problems   []schema.Problem    // errors in the document
+	Broken     uint64              // number of rows that violate it, among those checked
+	First      []Violation         // the first of these
+	Err        error               // the replica could not be read, or ErrStopped
 }
 
 // Pass is a table whose rows must be checked for a change.
@@ -84,6 +86,10 @@ func (v *View) Rehearse(document []byte, env *lang.Env, limit uint64, stop <-cha
 	}
 	r.Plan, r.Schedules = schema.PlanOf(old, next.Schema), next.Schedules
 	if r.Lost, r.Err = v.losses(r.Plan.Lost, stop); r.Err != nil {
+		return r
+	}
+	r.Next = next
+	if r.Dependants, r.Err = v.dependants(next, stop); r.Err != nil {
 		return r
 	}
 	s := scan{reader: v.reader, old: old, out: &r, rows: limit, stop: stop}

@@ -123,7 +123,7 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	m.expireDrops()
 	m.storeSchema(next)
 	m.rows.drop()
-	m.declareSchedules(old)
+	m.adaptSubjects(old)
 	m.chainSchema(next.Doc)
 }
 

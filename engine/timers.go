@@ -1,11 +1,9 @@
 package engine
 
 import (
-	"cmp"
 	"errors"
 
 	"lockstep/engine/access"
-	"lockstep/engine/entry"
 	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -16,27 +14,29 @@ import (
 // timerCost is the cost of reading and changing a timer.
 const timerCost = entryGetCost + 3*entryPutCost
 
-// isTimerOperation reports whether runTimer executes a program.
-func isTimerOperation(prog *program.Program) bool {
-	return prog.Operation != nil && prog.Operation.Subject() == "timer"
+func timerSubject() subject {
+	return subject{
+		name: "timer", since: FormatTimers,
+		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
+			result, err := timer.Execute(timerHost{&m.executor, c}, c.Operation, c.params)
+			return m.endOperation(result, timerCost, err)
+		},
+		newSchema: func(m *Machine, old *program.Compiled) error {
+			return m.updateTimers(func(w *timer.Writer) error {
+				w.Declare(old)
+				return nil
+			})
+		},
+		forked: (*Machine).pauseTimers,
+	}
 }
+
+func (m *Machine) pauseTimers() error { return m.updateTimers((*timer.Writer).PauseAll) }
 
 // timerHost lets package timer use an executor for one operation.
 type timerHost struct {
 	*executor
-	entry     *entry.Batch
-	item      *entry.Item
-	nowMillis int64
-}
-
-func (e *executor) runTimer(b *entry.Batch, it *entry.Item, op *program.Operation, nowMillis int64) (value.Value, *program.Abort, error) {
-	result, err := timer.Execute(timerHost{e, b, it, nowMillis}, op, e.frame.Slots[0])
-	e.meter.Used += timerCost
-	if abort, ok := errors.AsType[*program.Abort](err); ok {
-		abort.Step = program.OperationStep
-		return value.Value{}, abort, nil
-	}
-	return result, nil, err
+	*opCall
 }
 
 func (h timerHost) Timers(change func(*timer.Writer) error) error { return h.updateTimers(change) }
@@ -153,15 +153,6 @@ func (e *executor) applyTimers(changes []part.Write) error {
 		}
 		return nil
 	})
-}
-
-// declareSchedules is called when the present schema has replaced old, which is nil at first.
-func (m *Machine) declareSchedules(old *program.Compiled) {
-	m.rows.begin()
-	m.log.err = cmp.Or(m.log.err, m.updateTimers(func(w *timer.Writer) error {
-		w.Declare(old)
-		return nil
-	}))
 }
 
 // Arrivals counts the work that clients have created for timers since a Machine was opened.

@@ -9,6 +9,16 @@ import (
 	"lockstep/engine/value"
 )
 
+func topicSubject() subject {
+	return subject{
+		name: "topic", since: FormatServices, guarded: true,
+		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
+			return m.endOperation(topic.Run(overlayRecords{&m.executor}, m.topicEnv(), c.Operation, c.params))
+		},
+		forked: func(m *Machine) error { return topic.PausePush(overlayRecords{&m.executor}, m.topicEnv()) },
+	}
+}
+
 // topicEnvAt describes the group's state to package topic.
 func topicEnvAt(pos Position, r *retention, c *program.Compiled, filters *topic.Filters) topic.Env {
 	return topic.Env{

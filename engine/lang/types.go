@@ -31,6 +31,9 @@ const ServicesVersion uint32 = 5
 // schema and program).
 const TimersVersion uint32 = 6
 
+// NewestVersion is the version of new groups. It has the functions of TimersVersion.
+const NewestVersion uint32 = 7
+
 // Kind is the outermost part of a static type.
 type Kind uint8
 

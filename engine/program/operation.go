@@ -29,6 +29,8 @@ type Operation struct {
 	Targets []string // the names that rights depend on, such as a topic and a consumer
 	// Own means that the group runs it for itself, without a caller's rights.
 	Own bool
+	// Format is the first format with the operation, if that is later than its subject's; else 0.
+	Format uint32
 }
 
 // Subject returns the first part of the name, which says what executes the operation.
@@ -90,6 +92,7 @@ func (c *Compiled) compileOperation(source []byte) (*Program, *Refusal) {
 	if !ok || len(op.Targets) != declared.targets || declared.uses == nil && !op.Own {
 		return nil, refusal(CodeInvalid, "", "there is no operation "+quote(string(source)))
 	}
+	op.Format = laterOperations[op.Name]
 	p := c.builtIn(op.Name, declared.params)
 	if p.Operation = op; !op.Own {
 		p.uses = declared.uses(op.Targets)

@@ -46,6 +46,9 @@ var operations = map[string]operationType{
 	"coordinator.finish": {0, []Param{scalarParam("attempts", lang.KBytes)}, nil},
 }
 
+// laterOperations has the first format of operations that are newer than their subject. It is read-only.
+var laterOperations = map[string]uint32{}
+
 func coordinatorStep() operationType {
 	return operationType{params: []Param{scalarParam("hold", lang.KInt), scalarParam("incarnation", lang.KUint), scalarParam("record", lang.KBytes)}}
 }

@@ -1,53 +1,5 @@
 package engine
 
-import (
-	"errors"
-	"fmt"
-
-	"lockstep/engine/program"
-	"lockstep/engine/topic"
-	"lockstep/engine/value"
-)
-
-// formatFor returns the first format that can execute a program.
-func formatFor(prog *program.Program) uint32 {
-	switch {
-	case prog.Operation != nil && prog.Operation.Subject() == "file":
-		return FormatFiles
-	case prog.UsesTimers, isTimerOperation(prog):
-		return FormatTimers
-	case prog.Operation != nil:
-		return FormatServices
-	case prog.ImportsInto() != nil, prog.Over != nil:
-		return FormatImports
-	}
-	return FirstFormat
-}
-
-// runOperation passes an operation to the package of its subject. Operations limit their own
-// work, so their cost only counts towards that of the entry.
-func (e *executor) runOperation(op *program.Operation, caller string) (result value.Value, abort *program.Abort, err error) {
-	var cost uint64
-	switch op.Subject() {
-	case "loss":
-		err = e.runLoss(op.Name)
-	case "topic":
-		result, cost, err = topic.Run(overlayRecords{e}, e.topicEnv(), op, e.frame.Slots[0])
-	case "file":
-		result, cost, err = e.files(op, caller)
-	case "coordinator":
-		result, err = e.coordinator.Run(op.Name, e.frame.Slots[0])
-	default:
-		err = fmt.Errorf("%w: operation %s has no function", ErrInternal, op.Name)
-	}
-	e.meter.Used += cost
-	if errors.As(err, &abort) {
-		abort.Step = program.OperationStep
-		return value.Value{}, abort, nil
-	}
-	return result, nil, err
-}
-
 // overlayRecords is the store of operations. The overlay treats its records like index entries,
 // so they are committed and undone together with the rows.
 type overlayRecords struct{ e *executor }

@@ -1,0 +1,126 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+
+	"lockstep/engine/entry"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// subject is a kind of replicated state that changes through operations. Its row says what it does
+// at each event of its group, so that no event has to know the subjects.
+type subject struct {
+	name    string // "topic", as in "topic.append"
+	since   uint32 // the first format with its operations
+	guarded bool   // runFor checks the caller first
+	run     func(*Machine, *opCall) (value.Value, *program.Abort, error)
+
+	// These may be nil.
+	load      func(*Machine) error
+	newSchema func(m *Machine, old *program.Compiled) error // old is nil at first
+	forked    func(*Machine) error                          // the state becomes that of another group
+	// dependants returns what a successor of the view's schema would destroy or break.
+	dependants func(v *View, next *program.Compiled, stop <-chan struct{}) ([]schema.Dependant, error)
+}
+
+// subjects returns all subjects. The digest depends on the order of their writes.
+func subjects() []subject {
+	return []subject{partSubject(), lossSubject(), coordinatorSubject(), topicSubject(), timerSubject(), fileSubject()}
+}
+
+// opCall is an operation in its entry.
+type opCall struct {
+	*program.Operation
+	entry     *entry.Batch
+	item      *entry.Item
+	params    value.Value
+	nowMillis int64 // tx.now
+	judgedAt  int64 // the time by which tokens expire
+}
+
+// subjectOf returns the subject of an operation, or nil for any other program.
+func (e *executor) subjectOf(prog *program.Program) *subject {
+	if prog.Operation == nil {
+		return nil
+	}
+	name := prog.Operation.Subject()
+	for i := range e.subjects {
+		if e.subjects[i].name == name {
+			return &e.subjects[i]
+		}
+	}
+	return nil
+}
+
+// formatFor returns the first format that can execute a program.
+func (e *executor) formatFor(prog *program.Program) uint32 {
+	switch s := e.subjectOf(prog); {
+	case s != nil:
+		return max(s.since, prog.Operation.Format)
+	case prog.UsesTimers:
+		return FormatTimers
+	case prog.ImportsInto() != nil, prog.Over != nil:
+		return FormatImports
+	}
+	return FirstFormat
+}
+
+// runOperation passes the present item's operation to its subject.
+func (e *executor) runOperation(prog *program.Program) (value.Value, *program.Abort, error) {
+	s := e.subjectOf(prog)
+	if s == nil {
+		return value.Value{}, nil, fmt.Errorf("%w: operation %s has no subject", ErrInternal, prog.Operation.Name)
+	}
+	return s.run(e.machine, &e.call)
+}
+
+// endOperation separates aborts from errors. Operations limit their own work, so their cost only
+// counts towards that of the entry.
+func (e *executor) endOperation(result value.Value, cost uint64, err error) (value.Value, *program.Abort, error) {
+	e.meter.Used += cost
+	if abort, ok := errors.AsType[*program.Abort](err); ok {
+		abort.Step = program.OperationStep
+		return value.Value{}, abort, nil
+	}
+	return result, nil, err
+}
+
+// eachSubject calls one hook of all subjects that have it.
+func (m *Machine) eachSubject(hook func(*subject) func(*Machine) error) error {
+	for i := range m.subjects {
+		if f := hook(&m.subjects[i]); f != nil {
+			if err := f(m); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// adaptSubjects is called when the present schema has replaced old, which is nil at first.
+func (m *Machine) adaptSubjects(old *program.Compiled) {
+	m.rows.begin()
+	for _, s := range m.subjects {
+		if s.newSchema != nil && m.log.err == nil {
+			m.log.err = s.newSchema(m, old)
+		}
+	}
+}
+
+// dependants asks all subjects what a successor of the view's schema would destroy or break.
+func (v *View) dependants(next *program.Compiled, stop <-chan struct{}) (all []schema.Dependant, err error) {
+	for _, s := range subjects() {
+		if s.dependants == nil || v.compiled == nil {
+			continue
+		}
+		found, err := s.dependants(v, next, stop)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
