@@ -2,8 +2,10 @@ package across
 
 import (
 	"slices"
+	"strings"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
 )
 
 // These limits are part of the meaning of the log.
@@ -26,9 +28,11 @@ const (
 
 // The codes of failures that no part's program has caused.
 const (
-	CodeHoldExpired     = "hold_expired"
-	CodeAbortedByCaller = "aborted_by_caller"
-	CodePartLost        = "part_lost"
+	CodeHoldExpired       = "hold_expired"
+	CodeAbortedByCaller   = "aborted_by_caller"
+	CodeAbortedByOperator = "aborted_by_operator"
+	CodeCallerRevoked     = "caller_revoked"
+	CodePartLost          = "part_lost"
 )
 
 // Group identifies a group. Shard is the first shard that it had, so a recovered group stays the
@@ -141,4 +145,22 @@ func (r *Record) Size() int {
 		n += 16 + len(f.Code) + len(f.Step) + len(f.Message)
 	}
 	return n
+}
+
+// senderMark ends the random part of an attempt's name.
+const senderMark = "/"
+
+// NameAttempt returns the name of an attempt. The name carries the sender, because every format
+// and every program keeps it as it is.
+func NameAttempt(random string, sender outcome.Sender) string {
+	if !sender.Known {
+		return random
+	}
+	return random + senderMark + sender.Role
+}
+
+// Sender returns who has sent the attempt.
+func (r *Record) Sender() outcome.Sender {
+	_, role, known := strings.Cut(r.Attempt, senderMark)
+	return outcome.Sender{Known: known, Role: role}
 }

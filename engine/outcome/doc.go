@@ -9,7 +9,8 @@
 //
 // Integers are varints. Text and bytes are preceded by their length as a varint.
 //
-//	outcome = version:1 status:1 revision time_ms fingerprint:16 rest
+//	outcome = version:1 status:1 [role] revision time_ms fingerprint:16 rest
+//	role    = text                  (only in version 2, whose Sender is known)
 //	rest    = result                (status 1, committed)
 //	        | code step message    (status 2, aborted)
 //	verdict = kind:1 [outcome]     (only for kinds 1 and 2)

@@ -12,6 +12,7 @@ import (
 
 const (
 	version         = 1
+	versionSender   = 2
 	statusCommitted = 1
 	statusAborted   = 2
 )
@@ -35,6 +36,13 @@ type Outcome struct {
 	Step        string // aborted: the step, such as steps[3]
 	Message     string // aborted: for people
 	Result      []byte // committed: JSON
+	Sender      Sender `json:",omitzero"`
+}
+
+// Sender says with which rights the caller in an id has sent a transaction.
+type Sender struct {
+	Known bool   // false without a caller, and in formats that didn't record it
+	Role  string // of the session; empty: all roles of its token
 }
 
 // Append appends the binary form.
@@ -43,7 +51,12 @@ func (o *Outcome) Append(dst []byte) []byte {
 	if o.Committed {
 		status = statusCommitted
 	}
-	dst = append(dst, version, status)
+	if o.Sender.Known {
+		dst = append(dst, versionSender, status)
+		dst = append(binary.AppendUvarint(dst, uint64(len(o.Sender.Role))), o.Sender.Role...)
+	} else {
+		dst = append(dst, version, status)
+	}
 	dst = binary.AppendUvarint(dst, o.Revision)
 	dst = binary.AppendUvarint(dst, uint64(o.TimeMillis))
 	dst = append(dst, o.Fingerprint[:]...)
@@ -60,10 +73,13 @@ func (o *Outcome) Append(dst []byte) []byte {
 func Decode(src []byte, id entry.ID) (o Outcome, rest []byte, err error) {
 	d := decoder{src: src}
 	head := d.fixed(2)
-	if d.bad || head[0] != version || (head[1] != statusCommitted && head[1] != statusAborted) {
+	if d.bad || (head[0] != version && head[0] != versionSender) || (head[1] != statusCommitted && head[1] != statusAborted) {
 		return Outcome{}, nil, fmt.Errorf("%w: version or status", ErrCorrupt)
 	}
 	o.ID, o.Committed = id, head[1] == statusCommitted
+	if head[0] == versionSender {
+		o.Sender = Sender{Known: true, Role: string(d.bytes())}
+	}
 	o.Revision = d.uvarint()
 	o.TimeMillis = int64(d.uvarint())
 	copy(o.Fingerprint[:], d.fixed(16))

@@ -1,6 +1,7 @@
 package value
 
 import (
+	"bytes"
 	"encoding/base64"
 	"strconv"
 	"unicode/utf8"
@@ -10,29 +11,48 @@ import (
 // is written as a string unless it came from JSON. Bytes are base64, timestamps RFC 3339,
 // and durations seconds with an s. Maps are written in key order, and objects in byte
 // order of their field names. The result is always valid JSON.
-func AppendJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, false) }
+func AppendJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, 0) }
 
 // AppendRawJSON is AppendJSON with every int and uint as a number: the content of a json
 // column.
-func AppendRawJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, true) }
+func AppendRawJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, rawInts) }
 
-func appendJSON(dst []byte, v Value, raw bool) []byte {
+// AppendPointedJSON is AppendJSON with ".0" after each whole double, so that FromJSON reads a double.
+func AppendPointedJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, pointedDoubles) }
+
+// AppendExactJSON is AppendRawJSON with the doubles of AppendPointedJSON.
+func AppendExactJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, rawInts|pointedDoubles) }
+
+// jsonForm has flags that say how numbers are written.
+type jsonForm uint8
+
+const (
+	rawInts jsonForm = 1 << iota
+	pointedDoubles
+)
+
+func appendJSON(dst []byte, v Value, form jsonForm) []byte {
 	switch v.Kind() {
 	case Null:
 		return append(dst, "null"...)
 	case Bool:
 		return strconv.AppendBool(dst, v.Bool())
 	case Int:
-		return appendInt(dst, v.Int(), raw || v.fromJSON())
+		return appendInt(dst, v.Int(), form&rawInts != 0 || v.fromJSON())
 	case Uint:
-		if v.bits > MaxSafeInt && !raw {
+		if v.bits > MaxSafeInt && form&rawInts == 0 {
 			dst = append(dst, '"')
 			dst = strconv.AppendUint(dst, v.bits, 10)
 			return append(dst, '"')
 		}
 		return strconv.AppendUint(dst, v.bits, 10)
 	case Double:
-		return AppendDouble(dst, v.Double())
+		start := len(dst)
+		dst = AppendDouble(dst, v.Double())
+		if form&pointedDoubles != 0 && !bytes.ContainsAny(dst[start:], ".e") {
+			dst = append(dst, ".0"...)
+		}
+		return dst
 	case String:
 		return AppendJSONString(dst, v.Str())
 	case Bytes:
@@ -48,11 +68,11 @@ func appendJSON(dst []byte, v Value, raw bool) []byte {
 		dst = AppendDuration(dst, v.Duration())
 		return append(dst, '"')
 	case List:
-		return appendList(dst, v.Comp(), raw)
+		return appendList(dst, v.Comp(), form)
 	case Map:
-		return appendMap(dst, v.Comp(), raw)
+		return appendMap(dst, v.Comp(), form)
 	}
-	return appendObject(dst, v.Comp(), raw)
+	return appendObject(dst, v.Comp(), form)
 }
 
 // appendInt writes an int as a number if all JSON readers can represent it, or if number
@@ -66,18 +86,18 @@ func appendInt(dst []byte, i int64, number bool) []byte {
 	return append(dst, '"')
 }
 
-func appendList(dst []byte, c *Composite, raw bool) []byte {
+func appendList(dst []byte, c *Composite, form jsonForm) []byte {
 	dst = append(dst, '[')
 	for i, e := range c.elems {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendJSON(dst, e, raw)
+		dst = appendJSON(dst, e, form)
 	}
 	return append(dst, ']')
 }
 
-func appendMap(dst []byte, c *Composite, raw bool) []byte {
+func appendMap(dst []byte, c *Composite, form jsonForm) []byte {
 	dst = append(dst, '{')
 	for i, k := range c.keys {
 		if i > 0 {
@@ -91,19 +111,19 @@ func appendMap(dst []byte, c *Composite, raw bool) []byte {
 			dst = append(dst, '"')
 		}
 		dst = append(dst, ':')
-		dst = appendJSON(dst, c.elems[i], raw)
+		dst = appendJSON(dst, c.elems[i], form)
 	}
 	return append(dst, '}')
 }
 
-func appendObject(dst []byte, c *Composite, raw bool) []byte {
+func appendObject(dst []byte, c *Composite, form jsonForm) []byte {
 	dst = append(dst, '{')
 	for n, m := range c.shape.members {
 		if n > 0 {
 			dst = append(dst, ',')
 		}
 		dst = append(dst, m.quoted...)
-		dst = appendJSON(dst, c.elems[m.field], raw)
+		dst = appendJSON(dst, c.elems[m.field], form)
 	}
 	return append(dst, '}')
 }
