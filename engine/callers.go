@@ -21,7 +21,7 @@ type callers struct {
 	print   uint64        // hash of the encoded table
 	table   *access.Table // nil: the log has had none
 	judge   *access.Judge // checks requests against the table and the present schema; built on demand
-	byStamp bool          // tokens expire by the timestamps of entries instead of tx.now: see tick
+	format  uint32        // of the group
 }
 
 // applyAccess replaces the group's access table by a newer one from the catalog. From
@@ -62,7 +62,7 @@ func (c *callers) decode(record []byte) error {
 	if err != nil {
 		return err
 	}
-	*c = callers{version: binary.BigEndian.Uint64(record), print: AccessPrint(record[8:]), table: table, byStamp: c.byStamp}
+	*c = callers{version: binary.BigEndian.Uint64(record), print: AccessPrint(record[8:]), table: table, format: c.format}
 	return nil
 }
 
@@ -87,54 +87,84 @@ func (m *Machine) loadAccess() error {
 // executors use it concurrently.
 func (c *callers) prepareJudge(s *program.Compiled, env *lang.Env) {
 	if c.table != nil && (c.judge == nil || !c.judge.For(s)) {
-		c.judge = access.NewJudge(c.table, s, env)
+		c.judge = access.NewJudge(c.table, s, env, c.guards())
 	}
 }
 
-// caller returns the caller of an item as expressions see it.
-func (c *callers) caller(it *entry.Item) value.Value {
-	var roles []string
-	if c.table != nil {
-		roles = c.table.HeldRoles(access.Who{Name: it.ID.Caller, Token: it.Token})
-	}
-	return program.Caller(strings.Clone(it.ID.Caller), roles)
+// guards reports whether the group has the format with the guards that all features share.
+func (c *callers) guards() bool { return c.format >= FormatGuards }
+
+// asker is the caller whose rights a program runs with. The zero value is the group, which may do everything.
+type asker struct {
+	access.Who
+	judge     *access.Judge // nil: the log has had no access table
+	nowMillis int64         // by which tokens expire
+	inline    bool          // the program's steps are the caller's own
 }
 
-// runFor runs the program of the present item with the caller's permissions. A forbidden
-// step aborts the item like any other failing step.
+// askerOf returns the caller of an item.
+func (c *callers) askerOf(it *entry.Item, nowMillis int64) asker {
+	return asker{Who: access.Who{Name: it.ID.Caller, Token: it.Token}, judge: c.judge, nowMillis: nowMillis}
+}
+
+// value returns the caller as expressions see it.
+func (a asker) value() value.Value {
+	if a.judge == nil {
+		return program.Caller(strings.Clone(a.Name), nil)
+	}
+	return a.judge.Caller(a.Who)
+}
+
+func (a *asker) admit(prog *program.Program, params value.Value, meter *lang.Meter) (*access.Pass, *program.Abort) {
+	return a.judge.Admit(&access.Request{Who: a.Who, NowMillis: a.nowMillis, Program: prog, Inline: prog.Name == "", Params: params, Meter: meter})
+}
+
+// senders turns the senders of delayed calls into askers. It keeps the last one, because calls of one
+// sender come in crowds. That affects no result.
+type senders struct {
+	stored string
+	last   asker
+}
+
+func (s *senders) asker(stored string, c *program.Compiled) (asker, error) {
+	if stored != s.stored || !s.last.judge.For(c) {
+		sender, err := access.DecodeSender(stored)
+		if err != nil {
+			return asker{}, err
+		}
+		s.stored, s.last = strings.Clone(stored), asker{Who: sender.Who, judge: access.NewJudge(&sender.Table, c, c.Env(), true)}
+	}
+	return s.last, nil
+}
+
+// runFor runs the program of the present item with its caller's rights.
 func (e *executor) runFor(it *entry.Item, prog *program.Program, nowMillis int64) (value.Value, *program.Abort, error) {
+	return e.runAs(e.callers.askerOf(it, nowMillis), it, prog)
+}
+
+// runAs is the gate for every program that a caller causes: directly, as a part, in a run over a
+// table, or later. A forbidden step aborts the item like any other failing step.
+func (e *executor) runAs(by asker, it *entry.Item, prog *program.Program) (value.Value, *program.Abort, error) {
 	if prog.UsesTimers {
-		who, judge := access.Who{Name: it.ID.Caller, Token: it.Token}, e.callers.judge
-		e.asker = asker{Who: who, restricted: judge != nil && !judge.Free(who, nowMillis), inline: prog.Name == "", nowMillis: nowMillis}
+		e.asker, e.asker.inline = by, prog.Name == ""
 	}
-	if e.callers.judge == nil || prog.Operation != nil && prog.Operation.Own {
-		result, abort, err := e.run(it, prog, e)
-		e.nameValues(abort, it, prog, nowMillis)
-		return result, abort, err
+	rows := program.State(e)
+	if by.judge != nil && (prog.Operation == nil || !prog.Operation.Own) {
+		pass, abort := by.admit(prog, e.frame.Slots[0], &e.meter)
+		if abort != nil {
+			return value.Value{}, abort, nil
+		}
+		rows = pass.Over(e)
 	}
-	pass, abort := e.callers.judge.Admit(&access.Request{
-		Who: access.Who{Name: it.ID.Caller, Token: it.Token}, NowMillis: nowMillis,
-		Program: prog, Inline: prog.Name == "", Params: e.frame.Slots[0], Meter: &e.meter,
-	})
-	if abort != nil {
-		return value.Value{}, abort, nil
-	}
-	result, abort, err := e.run(it, prog, pass.Over(e))
+	result, abort, err := e.run(it, prog, rows)
 	if refused := access.Denied(err); refused != nil {
 		return value.Value{}, refused, nil
 	}
-	e.nameValues(abort, it, prog, nowMillis)
-	return result, abort, err
-}
-
-// nameValues adds rejected values to an abort if the caller may see them. The caller's own steps
-// read only visible rows, but a procedure may read others.
-func (e *executor) nameValues(abort *program.Abort, it *entry.Item, prog *program.Program, nowMillis int64) {
-	if abort == nil {
-		return
+	if abort != nil {
+		// The caller's own steps read only visible rows, but a procedure may read others.
+		prog.NameValues(abort, func(table string) bool {
+			return by.judge == nil || prog.Name == "" || by.judge.SeesAll(by.Who, by.nowMillis, table)
+		})
 	}
-	judge, who := e.callers.judge, access.Who{Name: it.ID.Caller, Token: it.Token}
-	prog.NameValues(abort, func(table string) bool {
-		return judge == nil || prog.Name == "" || judge.SeesAll(who, nowMillis, table)
-	})
+	return result, abort, err
 }

@@ -21,7 +21,8 @@ type executor struct {
 	trace    func(*program.Trace)
 	topicEnv func() topic.Env // nil in speculation
 	parts    participant
-	asker    asker
+	asker    asker // of the present program, if it uses timers
+	senders  senders
 	arrivals Arrivals
 
 	// These are empty in speculation, which runs no operations.
@@ -54,7 +55,7 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 	e.emitted.reset()
 	e.prepare(b, it, prog, params, nowMillis)
 	judged := nowMillis
-	if e.callers.byStamp {
+	if e.callers.format >= formatAgreedTime { // tokens expire by the timestamps of entries: see tick
 		judged = b.TimeMillis
 	}
 	var result value.Value
@@ -106,7 +107,7 @@ func (e *executor) prepare(b *entry.Batch, it *entry.Item, prog *program.Program
 	clear(e.frame.Slots)
 	e.frame.Slots[0] = params
 	if prog.SeesCaller {
-		prog.SetCaller(&e.frame, e.callers.caller(it))
+		prog.SetCaller(&e.frame, e.callers.askerOf(it, nowMillis).value())
 	}
 }
 
@@ -114,6 +115,9 @@ func (e *executor) prepare(b *entry.Batch, it *entry.Item, prog *program.Program
 func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State) (value.Value, *program.Abort, error) {
 	if prog.Operation != nil {
 		return e.runOperation(prog)
+	}
+	if abort := prog.Forges(); abort != nil && e.callers.guards() {
+		return value.Value{}, abort, nil
 	}
 	if prog.ImportsInto() != nil {
 		return e.runImport(prog, rows, it.ID.Caller)

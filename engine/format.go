@@ -96,7 +96,7 @@ func (v *View) ExpectFormat(f uint32) {
 }
 
 func (m *Machine) setFormat(f uint32) {
-	m.format, m.access.byStamp = f, f >= formatAgreedTime
+	m.format, m.access.format, m.access.judge = f, f, nil
 }
 
 // While tx.now is ahead of real time it runs slower, by one part in catchUpShare.

@@ -26,7 +26,7 @@ type Home struct {
 // only begins after it: every replica of the group gets the resulting state.
 func (m *Machine) MoveTo(h Home) error {
 	m.dirty = true
-	m.access = callers{byStamp: m.access.byStamp}
+	m.access = callers{format: m.format}
 	m.batch.Delete(accessKey())
 	if h.Access != nil {
 		record := append(binary.BigEndian.AppendUint64(nil, h.Catalog), h.Access...)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"lockstep/engine/lang"
@@ -88,7 +89,9 @@ func (v *View) Rehearse(document []byte, env *lang.Env, limit uint64, stop <-cha
 	if r.Lost, r.Err = v.losses(r.Plan.Lost, stop); r.Err != nil {
 		return r
 	}
-	r.Next = next
+	if r.Next = next; old != nil && v.pos.Format >= FormatGuards {
+		next.Retire(old, v.pos.Revision+1, math.MaxInt64) // after every role
+	}
 	if r.Dependants, r.Err = v.dependants(next, stop); r.Err != nil {
 		return r
 	}

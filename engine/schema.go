@@ -115,6 +115,9 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	next.Version = m.schema
 	old := m.compiled
 	m.compiled = next
+	if old != nil && m.format >= FormatGuards {
+		next.Retire(old.Schema, m.revision, m.retention.lastStamp)
+	}
 	if old != nil && m.format >= FormatDrops {
 		m.keepDrops(old.Schema)
 	}

@@ -14,6 +14,9 @@ import (
 // timerCost is the cost of reading and changing a timer.
 const timerCost = entryGetCost + 3*entryPutCost
 
+// senderByteCost is the cost of each byte of the rights that a delayed call keeps.
+const senderByteCost = 2
+
 func timerSubject() subject {
 	return subject{
 		name: "timer", since: FormatTimers,
@@ -23,11 +26,17 @@ func timerSubject() subject {
 		},
 		newSchema: func(m *Machine, old *program.Compiled) error {
 			return m.updateTimers(func(w *timer.Writer) error {
-				w.Declare(old)
+				w.Declare(old, m.format >= FormatGuards)
 				return nil
 			})
 		},
-		forked: (*Machine).pauseTimers,
+		forked: func(m *Machine) error {
+			if m.change != nil && m.change.next.MakesCalls() {
+				return m.updateTimers((*timer.Writer).Pause)
+			}
+			return m.pauseTimers()
+		},
+		dependants: callDependants,
 	}
 }
 
@@ -60,8 +69,7 @@ func (h timerHost) Make(c *program.Call) (end timer.Attempt, err error) {
 	if end.Abort = abort; abort == nil {
 		e.prepare(h.entry, h.item, prog, params, h.nowMillis)
 		e.tx.Due, _ = value.TimestampOfMillis(c.DueMillis)
-		e.asker = asker{}
-		if _, end.Abort, err = e.run(h.item, prog, e); err != nil {
+		if end.Abort, err = h.runCall(c.Sender, prog); err != nil {
 			return end, err
 		}
 		e.meter.Used += spent
@@ -80,31 +88,48 @@ func (h timerHost) Make(c *program.Call) (end timer.Attempt, err error) {
 
 func (h timerHost) RemoveExpired(t *schema.Table, rows int) (int, error) { return h.sweep(t, rows) }
 
-// asker is the caller of the present program, as far as timers concern it. The zero value may do
-// everything.
-type asker struct {
-	access.Who
-	restricted bool
-	inline     bool // the steps are the caller's own
-	nowMillis  int64
+// runCall runs the prepared program of a call as its sender, or as the group if it has none.
+func (h timerHost) runCall(sender string, prog *program.Program) (*program.Abort, error) {
+	if sender == "" {
+		h.asker = asker{}
+		_, abort, err := h.executor.run(h.item, prog, h.executor)
+		return abort, err
+	}
+	by, err := h.senders.asker(sender, h.topicEnv().Schema)
+	if err != nil {
+		return nil, err
+	}
+	prog.SetCaller(&h.frame, by.value())
+	_, abort, err := h.runAs(by, h.item, prog)
+	h.meter.Used += senderByteCost * uint64(len(sender)) // for compiling its roles
+	return abort, err
 }
 
-// mayDelay checks that the caller could make a call itself.
+// mayDelay checks that the caller could make a call itself. A call that runs as the group escapes the
+// conditions on rows, so only a procedure may store or displace one in spite of them.
 func (e *executor) mayDelay(c *program.Call) *program.Abort {
-	if !e.asker.restricted {
+	by := &e.asker
+	if by.judge == nil || by.judge.Free(by.Who, by.nowMillis) {
 		return nil
 	}
 	prog, params, abort := e.topicEnv().Schema.Bind(c)
 	if abort != nil {
 		return &program.Abort{Code: access.Code, Message: "the delayed call with this id no longer fits the schema; an operator can forget it"}
 	}
-	return e.callers.judge.AdmitDelayed(&access.Request{
-		Who: e.asker.Who, NowMillis: e.asker.nowMillis, Program: prog, Inline: e.asker.inline, Params: params, Meter: &e.meter,
+	return by.judge.AdmitDelayed(&access.Request{
+		Who: by.Who, NowMillis: by.nowMillis, Program: prog, Inline: by.inline && !access.SentBy(c.Sender, by.Who), Params: params, Meter: &e.meter,
 	})
 }
 
-// Later stores the call of a later step.
+// Later stores the call of a later step. A procedure's call is the decision of the schema's author,
+// and runs as the group. One in a caller's own steps runs as that caller.
 func (e *executor) Later(c *program.Call) (*program.Abort, error) {
+	if by := &e.asker; by.inline && by.Name != "" && by.judge != nil && e.callers.guards() {
+		c.Sender = by.judge.Sender(by.Who)
+		if abort, _ := e.chargeStep(senderByteCost*uint64(len(c.Sender)), nil); abort != nil {
+			return abort, nil
+		}
+	}
 	if abort := e.mayDelay(c); abort != nil {
 		return abort, nil
 	}

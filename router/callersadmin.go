@@ -227,7 +227,9 @@ func (s *Server) role(ctx context.Context, rq *request, method methods) *Problem
 	if p := s.readBody(rq, access.MaxRoleBytes); p != nil {
 		return p
 	}
-	result, err := s.cfg.Callers.PutRole(ctx, RolePut{Name: rq.arg, Document: []byte(string(rq.body.b)), Only: rq.precondition, DryRun: rq.boolParam("dry_run", false)})
+	result, err := s.cfg.Callers.PutRole(ctx, RolePut{
+		Name: rq.arg, Document: []byte(string(rq.body.b)), Only: rq.precondition, DryRun: rq.boolParam("dry_run", false), Rebind: rq.boolParam("rebind", false),
+	})
 	if err != nil {
 		return problemOf(err)
 	}

@@ -82,7 +82,7 @@ var parameterTable = [routeCount][]parameter{
 	routeNodeDrain:   {{"wait", post, yesOrNo}},
 	routeNodeUndrain: {{"wait", post, yesOrNo}},
 	routeNodeReplace: {{"wait", post, yesOrNo}},
-	routeRole:        {{"dry_run", put, yesOrNo}},
+	routeRole:        {{"dry_run", put, yesOrNo}, {"rebind", put, yesOrNo}},
 	routeAudit:       {{"limit", get, number(1, MaxActions)}},
 	routeTopic:       {{"from", get, anyText}, {"offset", get, number(0, math.MaxInt64)}, {"follow", get, yesOrNo}, {"limit", get, number(1, math.MaxInt64)}},
 	routeLater:       {{"failed", get, yesOrNo}, {"after", get, anyText}, {"limit", get, number(1, maxPageRows)}},

@@ -279,7 +279,7 @@ func (a *app) roleDelete() *cobra.Command {
 }
 
 func (a *app) roleApply() *cobra.Command {
-	var dryRun bool
+	var dryRun, rebind bool
 	c := a.requestCommand(&cobra.Command{
 		Use:   "apply FILE",
 		Short: "Store a role, or check it",
@@ -311,6 +311,9 @@ A request is refused unless one of the caller's roles allows it.`,
 			if problems != nil {
 				return nil, &exitError{exitRefused, problemsOf(args[0], problems)}
 			}
+			if rebind {
+				return cl.RebindRole(ctx, r.Name, src, dryRun)
+			}
 			return cl.PutRole(ctx, r.Name, src, dryRun)
 		},
 		table: func(w io.Writer, doc json.RawMessage) error {
@@ -338,5 +341,6 @@ A request is refused unless one of the caller's roles allows it.`,
 		},
 	})
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check it, and change nothing")
+	c.Flags().BoolVar(&rebind, "rebind", false, "let an unchanged role cover what has taken the name of something renamed")
 	return c
 }

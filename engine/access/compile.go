@@ -20,6 +20,8 @@ type rights struct {
 	appends, readTopics []string
 	consume             []ConsumeRule
 	files               FileRules
+
+	void string // why the first rule with an error permits nothing
 }
 
 type callRule struct {
@@ -66,6 +68,8 @@ type compiler struct {
 	schema *program.Compiled
 	caller lang.Var
 	ps     *tree.Problems
+
+	appliedMillis int64 // of the role
 }
 
 // compile adds problems to ps unless it is nil. Without a schema there is nothing to
@@ -78,7 +82,7 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 	if s == nil {
 		return out
 	}
-	c := &compiler{env: env, schema: s, ps: ps,
+	c := &compiler{env: env, schema: s, ps: ps, appliedMillis: r.appliedMillis,
 		caller: lang.Var{Name: program.CallerName, Type: lang.Type{Kind: lang.KObject, Object: program.CallerType()}, Slot: callerSlot}}
 	top := tree.Root(r.root, ps)
 	for i, e := range top.Field("call").Elements() {
@@ -95,6 +99,10 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 		}
 	}
 	out.readsAll = slices.ContainsFunc(out.read, func(t tableRule) bool { return t.name == All })
+	if !ps.None() {
+		p := ps.Noted()[0]
+		out.void = p.Pointer + ": " + p.Detail
+	}
 	return out
 }
 
@@ -110,6 +118,7 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 	}
 	rule.name = c.schema.Procs[i].Name // the role may use an old name
 	before := c.ps.Len()
+	c.current(at, "procedure", schema.Reference{Kind: schema.OfProcedure, Name: r.Name}, rule.name)
 	params := lang.Var{Name: "params", Type: lang.Type{Kind: lang.KObject, Object: c.schema.Procs[i].ParamsType}, Slot: paramsSlot}
 	scope := lang.NewScope(lang.TxNone).With(c.caller, params)
 	if r.When != "" {
@@ -121,7 +130,7 @@ func (c *compiler) call(at tree.Cursor, r *Rule) (rule callRule, ok bool) {
 		if t == nil {
 			continue
 		}
-		x := []*lang.Expr{c.expr(place, row.When, scope.With(rowVar(t)))}
+		x := []*lang.Expr{c.rowCondition(place, row.When, scope, t)}
 		if rule.rows == nil {
 			rule.rows = map[string]*gate{}
 		}
@@ -143,7 +152,7 @@ func (c *compiler) tables(list tree.Cursor, rules []Rule) (out []tableRule) {
 			before := c.ps.Len()
 			t := c.table(at, r.name)
 			if when := rules[i].When; t != nil && when != "" {
-				r.when = c.expr(at.Field("when"), when, lang.NewScope(lang.TxNone).With(c.caller, rowVar(t)))
+				r.when = c.rowCondition(at.Field("when"), when, lang.NewScope(lang.TxNone).With(c.caller), t)
 			}
 			if c.ps.Len() > before {
 				continue
@@ -169,6 +178,8 @@ func (c *compiler) table(at tree.Cursor, name string) *schema.Table {
 			names = append(names, known.Name)
 		}
 		at.Fail(tree.Invalid, "the group's schema has no table %q; it has %s", name, strings.Join(names, ", "))
+	} else if !c.current(at, "table", schema.Reference{Kind: schema.OfTable, Name: name}, t.Name) {
+		return nil
 	}
 	return t
 }

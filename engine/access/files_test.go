@@ -16,7 +16,7 @@ func TestRightsToReadFiles(t *testing.T) {
 		j := access.NewJudge(&access.Table{
 			On: true, Roles: []string{"role: r\n" + rules},
 			Callers: []access.Caller{{ID: who.Token, Name: who.Name, Roles: []string{"r"}, ExpiresMillis: 10}},
-		}, s, env)
+		}, s, env, false)
 		var may []string
 		for _, prefix := range []string{"", "a", "a/1", "ab"} {
 			if j.ReadsFiles(who, 0, prefix) {

@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
 
@@ -27,19 +28,29 @@ type Who struct{ Name, Token string }
 type Judge struct {
 	table  *Table
 	schema *program.Compiled // nil before the first
-	env    *lang.Env
 	roles  map[string]func() *rights
+	parsed map[string]*Role
+	unread map[string][]tree.Problem // the roles that need a later language
 }
 
 // NewJudge returns a judge. env must have the group's language version. Roles are
 // compiled on first use.
-func NewJudge(t *Table, s *program.Compiled, env *lang.Env) *Judge {
-	j := &Judge{table: t, schema: s, env: env, roles: map[string]func() *rights{}}
+//
+// A role with a rule for declared topics needs a language that has them. With byRule, which begins
+// with format 7, its other rules apply in earlier languages.
+func NewJudge(t *Table, s *program.Compiled, env *lang.Env, byRule bool) *Judge {
+	j := &Judge{table: t, schema: s, roles: map[string]func() *rights{}, parsed: map[string]*Role{}, unread: map[string][]tree.Problem{}}
+	language := env.Version()
+	if byRule {
+		language = max(language, lang.ServicesVersion)
+	}
 	for _, text := range t.Roles {
-		r, problems := ParseIn(env.Version(), []byte(text))
-		if problems != nil {
-			continue // a role that needs a later language version than the group's permits nothing, on every program
+		r, problems := ParseStored(language, text)
+		if problems != nil { // it permits nothing, on every program
+			j.unread[headOf(text).Role] = problems
+			continue
 		}
+		j.parsed[r.Name] = r
 		j.roles[r.Name] = sync.OnceValue(func() *rights { return compile(r, s, env, nil) })
 	}
 	for name, r := range builtin() {
@@ -67,6 +78,11 @@ func (t *Table) find(who Who) (Caller, bool) {
 		return session.restrict(t.Callers[i])
 	}
 	return t.Callers[i], true
+}
+
+// Caller returns a caller as expressions see it.
+func (j *Judge) Caller(who Who) value.Value {
+	return program.Caller(strings.Clone(who.Name), j.table.HeldRoles(who))
 }
 
 // RolesOf returns the roles of a caller in the group.
@@ -197,9 +213,9 @@ func (p *Pass) call(rq *Request, list []*rights) (*Pass, *program.Abort) {
 	return p, nil
 }
 
-// AdmitDelayed checks a call that the group is to make later, for a caller that Admit has accepted.
-// rq.Inline says whose steps ask for it. The call runs without conditions on rows. So a rule with
-// such conditions is enough only if a procedure of the schema asks.
+// AdmitDelayed checks a call that is to be made later, for a caller that Admit has accepted.
+// rq.Inline says that the caller's own steps ask for it although it will run as the group, without
+// conditions on rows. A rule with such conditions is then not enough.
 func (j *Judge) AdmitDelayed(rq *Request) *program.Abort {
 	c, _ := j.Find(rq.Who)
 	p := &Pass{frame: lang.Frame{Meter: rq.Meter, Slots: []value.Value{program.Caller(c.Name, c.Roles), rq.Params, {}}}}

@@ -1,7 +1,9 @@
 package access
 
 import (
+	"cmp"
 	"encoding/json"
+	"math"
 	"slices"
 	"strings"
 
@@ -38,7 +40,8 @@ type Role struct {
 	Consume []ConsumeRule
 	Files   FileRules
 
-	root *tree.Node // the parsed document, for the places of problems
+	root          *tree.Node // the parsed document, for the places of problems
+	appliedMillis int64      // see Stamp
 }
 
 // Rule permits access to what it names, if its conditions are fulfilled.
@@ -59,7 +62,7 @@ type RowRule struct{ Table, When string }
 // Parse parses a role document in YAML or JSON, for the latest version of the language.
 // If the role is nil, there is at least one problem, and each names its place. Check
 // checks the expressions.
-func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.ServicesVersion, src) }
+func Parse(src []byte) (*Role, []tree.Problem) { return ParseIn(lang.NewestVersion, src) }
 
 // ParseIn parses a role for a version of the language. Execution depends on roles, so all
 // replicas must interpret them in the same way, whichever program they run. New fields
@@ -98,16 +101,15 @@ func fieldsOf(language uint32) []string {
 
 // GroupOf returns the group of a stored role, even if this program does not support the
 // rest of the document. So all nodes write the same roles to a group's log.
-func GroupOf(document string) string {
-	var d struct{ Group string }
-	if err := json.Unmarshal([]byte(document), &d); err != nil || d.Group == "" {
-		return All
-	}
-	return d.Group
+func GroupOf(document string) string { return cmp.Or(headOf(document).Group, All) }
+
+func headOf(document string) (head struct{ Role, Group string }) {
+	_ = json.Unmarshal([]byte(document), &head) // a field that can't be read stays empty
+	return head
 }
 
 func readRole(top tree.Cursor, fields []string) *Role {
-	r := &Role{Group: All, root: top.Node}
+	r := &Role{Group: All, root: top.Node, appliedMillis: math.MaxInt64}
 	if !top.Object([]string{"role"}, fields...) {
 		return r
 	}

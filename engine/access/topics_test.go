@@ -53,7 +53,7 @@ func TestRightsForTopics(t *testing.T) {
 		j := access.NewJudge(&access.Table{
 			On: true, Roles: []string{"role: r\n" + rules},
 			Callers: []access.Caller{{ID: who.Token, Name: who.Name, Roles: []string{"r"}, ExpiresMillis: 10}},
-		}, s, env)
+		}, s, env, false)
 		var may []string
 		for _, c := range steps {
 			typed, refusal := program.ParseTransaction([]byte(`{"steps": [`+c.step+`]}`), s)

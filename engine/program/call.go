@@ -18,6 +18,10 @@ type Call struct {
 	Params    value.Value
 	DueMillis int64 // tx.due
 	Retry     Retry
+	// Revision is that of the transaction that stored the call; 0 if it is not stored.
+	Revision uint64
+	// Sender is the caller that it runs as, in the form of package access; empty: the group.
+	Sender string
 }
 
 // Retry says how a call that aborts is tried again.
@@ -43,12 +47,18 @@ func (c *Compiled) Bind(call *Call) (*Program, value.Value, *Abort) {
 		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: "the schema no longer has the procedure " + call.Procedure}
 	}
 	p := c.Procs[at]
+	if r := c.Namesake(schema.Reference{Kind: schema.OfProcedure, Name: call.Procedure}, p.Name); r != nil && call.Revision != 0 && call.Revision < r.Revision {
+		return nil, value.Value{}, &Abort{Code: CodeUnknownProcedure, Step: "call", Message: "the procedure " + call.Procedure + " was renamed after this call was stored, and another one has its name now"}
+	}
 	params, fault := lang.Conform(call.Params, lang.Type{Kind: lang.KObject, Object: p.ParamsType})
 	if fault != nil {
 		return p, params, &Abort{Code: CodeInvalid, Step: "params", Message: clip("the params no longer fit " + p.Name + ": " + fault.Message())}
 	}
 	return p, params, nil
 }
+
+// Env returns the language of the schema.
+func (c *Compiled) Env() *lang.Env { return c.env }
 
 // callee is what a caller needs to know of a procedure.
 type callee struct {

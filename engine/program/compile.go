@@ -2,6 +2,7 @@ package program
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,11 +27,16 @@ type compiler struct {
 	writes     bool
 	scans      bool
 	timers     bool
+	delays     []Delay
 	mismatched map[string]bool // names that the branches of an if bound with different types
 	inlined    bool            // an unknown table has an error code of its own
 	// seesCaller is set if an expression may use the caller.
 	seesCaller bool
+	// namesCaller is the same, but not misled by names such as caller_id.
+	namesCaller bool
 }
+
+var callerWord = regexp.MustCompile(`(^|[^.\w])` + CallerName + `\b`)
 
 // compileBudget limits the work of compiling. Every replica compiles a schema or an
 // inline transaction when it applies it.
@@ -98,8 +104,8 @@ func (c *compiler) program(name string, params *lang.ObjectType, steps, result t
 		p.ResultType = p.result.Type()
 	}
 	p.Slots, p.ReadOnly, p.Scans = c.next, !c.writes, c.scans
-	p.uses = usesOf(p.steps, nil)
-	p.SeesCaller, p.UsesTimers = c.seesCaller, c.timers
+	p.uses, p.delays = usesOf(p.steps, nil), c.delays
+	p.SeesCaller, p.NamesCaller, p.UsesTimers = c.seesCaller, c.namesCaller, c.timers
 	if name != "" {
 		p.KnownReads = p.knownReads()
 	}
@@ -124,6 +130,7 @@ func (c *compiler) exprWith(at tree.Cursor, more *lang.Var, want *lang.Type) *la
 	}
 	text := at.Node.Text
 	c.seesCaller = c.seesCaller || c.knowsCaller() && strings.Contains(text, CallerName)
+	c.namesCaller = c.namesCaller || c.seesCaller && callerWord.MatchString(text)
 	if x, problem := c.env.Compile(text, c.scope(more, func(name string) bool { return strings.Contains(text, name) }), want); problem == nil {
 		c.budget.work -= x.Work()
 		return x

@@ -19,12 +19,15 @@ type Program struct {
 	UsesTimers bool      // a step makes or forgets a delayed call
 	ResultType lang.Type // type of Run's result; json if it depends on the values
 
+	NamesCaller bool // its result may depend on the caller; SeesCaller can also be set without need
+
 	KnownReads []KnownRead // only of procedures
 	Over       *Over       // nil unless it is a batch of a run over a table
 	Operation  *Operation  // nil unless the engine runs a function instead of steps
 
 	steps  []step
 	uses   []Use
+	delays []Delay
 	forms  []*value.Form // parallel to Params
 	result *lang.Expr    // nil: null
 

@@ -83,6 +83,7 @@ func (c *compiler) laterStep(body tree.Cursor, name string) step {
 	}
 	c.timers = true
 	s := &laterStep{at: name, id: c.expr(body.Field("id"), &lang.Type{Kind: lang.KString}), invocation: c.invocation(body)}
+	c.delays = append(c.delays, Delay{name, s.name})
 	switch in, at := body.Field("in"), body.Field("at"); {
 	case in.Here() == at.Here():
 		body.Fail(tree.Invalid, "later has either in, with a duration such as 30m, or at, with a timestamp")

@@ -101,6 +101,9 @@ func (c *compiler) emitStep(body tree.Cursor, name string) step {
 		return nil
 	}
 	s := &emitStep{at: name, topic: label(body.Field("topic"), "topic")}
+	if s.topic == FilesTopic && c.env.Version() >= lang.NewestVersion {
+		body.Field("topic").Fail(tree.Invalid, forgedFiles)
+	}
 	s.declared = c.schema.Topic(s.topic)
 	if options && s.declared == nil && s.topic != "" {
 		body.Field("topic").Fail(tree.Invalid, "a key or a delay needs a topic that the schema declares; %s", listed("topics", c.schema.TopicNames()))

@@ -38,6 +38,27 @@ func (p *Program) UsesTopics() bool {
 	return slices.ContainsFunc(p.uses, func(u Use) bool { return u.Right != TopicEmit && u.Right != FileWrite })
 }
 
+// FilesTopic has the group's own messages about files in the change feed.
+const FilesTopic = "$files"
+
+const forgedFiles = "only the group emits to " + FilesTopic + "; choose another topic"
+
+// Forges returns an abort if a step emits to FilesTopic, and otherwise nil. Language 7 refuses such steps.
+func (p *Program) Forges() *Abort {
+	for i := range p.uses {
+		if u := &p.uses[i]; u.Topic == FilesTopic && u.Right == TopicEmit {
+			return &Abort{Code: CodeInvalid, Step: u.Step, Message: forgedFiles}
+		}
+	}
+	return nil
+}
+
+// Delays returns the procedures that the program's later steps call, and the step of each.
+func (p *Program) Delays() []Delay { return p.delays }
+
+// Delay is a later step.
+type Delay struct{ Step, Procedure string }
+
 // Uses returns the uses of all steps, including nested ones, in the order of the program.
 // The slice is immutable.
 func (p *Program) Uses() []Use { return p.uses }

@@ -124,7 +124,7 @@ func (e *evolution) carried(t, before *Table, numbers *TableLayout) {
 	if !slices.Equal(before.formerNames(t, t.Key), keyNames(before)) {
 		e.place(t, "key").Fail(tree.Invalid, "the key of table %s was %v and can't be changed to %v; add another table and move the rows", t.Name, keyNames(before), keyNames(t))
 	}
-	l := TableLayout{Name: t.Name, ID: numbers.ID, NextColumn: numbers.NextColumn}
+	l := TableLayout{Name: t.Name, ID: numbers.ID, NextColumn: numbers.NextColumn, Revised: numbers.Revised}
 	for i := range t.Columns {
 		col := &t.Columns[i]
 		if e.converts(t, i, before) {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"lockstep/engine/value"
@@ -19,6 +20,7 @@ type Layout struct {
 	Tables    []TableLayout
 	LastTopic uint32 // number of the newest topic; 0 if there never was one
 	Topics    []TopicLayout
+	Retired   []Retired // from format 7 on
 }
 
 // TopicLayout has the number of a topic.
@@ -34,6 +36,7 @@ type TableLayout struct {
 	NextColumn uint32 // number of the next new column; columns are numbered from 1 in each table
 	Columns    []ColumnLayout
 	Indexes    []IndexLayout
+	Revised    uint64 // no row shows an older _revision; 0 before format 7
 }
 
 // ColumnLayout has the number of a column.
@@ -77,6 +80,8 @@ var errLayout = errors.New("schema: the stored layout is damaged")
 //	format byte, language, next table, next index, tables
 //	table:  name, id, next column, columns (name, id, fill), indexes (name, id)
 //	only if there ever was a topic: last topic, topics (name, id)
+//	only if there are any, after the topics: retired names (kind, table, name, now, revision, time),
+//	and Revised of each table
 //
 // Numbers are unsigned varints. Lists and names are preceded by their length. Fills are
 // in the binary form of package value.
@@ -95,13 +100,29 @@ func (l *Layout) AppendBinary(dst []byte) []byte {
 			dst = appendNumbers(appendName(dst, x.Name), x.ID)
 		}
 	}
-	if l.LastTopic > 0 {
+	guards := l.hasGuards()
+	if l.LastTopic > 0 || guards {
 		dst = appendNumbers(dst, l.LastTopic, uint32(len(l.Topics)))
 		for _, t := range l.Topics {
 			dst = appendNumbers(appendName(dst, t.Name), t.ID)
 		}
 	}
+	if guards {
+		dst = appendNumbers(dst, uint32(len(l.Retired)))
+		for _, r := range l.Retired {
+			dst = appendName(appendName(appendNumbers(dst, uint32(r.Kind), r.Table), r.Name), r.Now)
+			dst = binary.AppendUvarint(binary.AppendUvarint(dst, r.Revision), uint64(r.AtMillis))
+		}
+		for _, t := range l.Tables {
+			dst = binary.AppendUvarint(dst, t.Revised)
+		}
+	}
 	return dst
+}
+
+// hasGuards reports whether the layout has fields of format 7.
+func (l *Layout) hasGuards() bool {
+	return len(l.Retired) > 0 || slices.ContainsFunc(l.Tables, func(t TableLayout) bool { return t.Revised != 0 })
 }
 
 func appendNumbers(dst []byte, numbers ...uint32) []byte {
@@ -133,11 +154,24 @@ func DecodeLayout(src []byte) (Layout, error) {
 		l.Tables = append(l.Tables, t)
 	}
 	if len(d.rest) > 0 {
-		if l.LastTopic = d.number(); l.LastTopic == 0 {
-			d.fail()
-		}
+		l.LastTopic = d.number()
 		for range d.count() {
 			l.Topics = append(l.Topics, TopicLayout{Name: d.name(), ID: d.number()})
+		}
+		if l.LastTopic == 0 && len(d.rest) == 0 {
+			d.fail()
+		}
+	}
+	if len(d.rest) > 0 {
+		for range d.count() {
+			ref := Reference{Kind: NameKind(d.number()), Table: d.number(), Name: d.name()}
+			l.Retired = append(l.Retired, Retired{Reference: ref, Now: d.name(), Revision: d.upTo(math.MaxUint64), AtMillis: int64(d.upTo(math.MaxInt64))})
+		}
+		for i := range l.Tables {
+			l.Tables[i].Revised = d.upTo(math.MaxUint64)
+		}
+		if !l.hasGuards() {
+			d.fail()
 		}
 	}
 	if d.err == nil && len(d.rest) > 0 {
@@ -162,14 +196,16 @@ func (d *layoutDecoder) fail() {
 	}
 }
 
-func (d *layoutDecoder) number() uint32 {
+func (d *layoutDecoder) number() uint32 { return uint32(d.upTo(math.MaxUint32)) }
+
+func (d *layoutDecoder) upTo(most uint64) uint64 {
 	n, size := binary.Uvarint(d.rest)
-	if size <= 0 || n > 1<<32-1 {
+	if size <= 0 || n > most {
 		d.fail()
 		return 0
 	}
 	d.rest = d.rest[size:]
-	return uint32(n)
+	return n
 }
 
 // count reads the length of a list whose elements take at least two bytes each.

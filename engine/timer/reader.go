@@ -114,3 +114,21 @@ func (r *Reader) Agenda(nowMillis int64, maxCalls int) (a Agenda) {
 	}
 	return a
 }
+
+// EachCall visits all delayed calls in the order of their ids, until visit returns false.
+func (r *Reader) EachCall(visit func(*Delayed) bool) {
+	if r.err != nil {
+		return
+	}
+	first := key(keyCall, "")
+	err := r.Source.Scan(first, first, func(key, record []byte) bool {
+		d := &Delayed{Call: program.Call{ID: string(key[len(first):])}}
+		if !decode(record, d) {
+			r.err = errDamaged
+		}
+		return r.err == nil && visit(d)
+	})
+	if r.err == nil {
+		r.err = err
+	}
+}

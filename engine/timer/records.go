@@ -9,6 +9,8 @@ const (
 	MaxBytes = 10 << 30
 	// KeptRuns is how many runs of a schedule are remembered.
 	KeptRuns = 10
+	// KeptTimings is how many former timings of a schedule can still owe runs.
+	KeptTimings = 100
 	// floorEvery is the number of dequeued calls after which the queue's floor is raised.
 	floorEvery = 1024
 	// maxMessageBytes limits the message of a failure.
@@ -58,7 +60,6 @@ func (a *Attempts) fields(c *codec) {
 type Delayed struct {
 	program.Call
 	Attempts
-	Revision uint64 // of the transaction that made it
 
 	bytes int // of the stored record; 0: it is not stored
 }
@@ -73,6 +74,9 @@ func (d *Delayed) fields(c *codec) {
 	numbers(c, &d.Retry.Attempts)
 	numbers(c, &d.Revision)
 	d.Attempts.fields(c)
+	if c.more(d.Sender != "") {
+		c.texts(&d.Sender)
+	}
 }
 
 // EncodeCall returns a call in the form that a prepared part keeps; nil for nil.
@@ -122,6 +126,14 @@ type Schedule struct {
 	// These count runs that committed, that used up their attempts, and that were missed.
 	Committed, Failed, Missed int64
 	Runs                      []Run // newest first
+	// Former has the earlier timings that may still owe runs, oldest first.
+	Former []FormerTiming
+}
+
+// FormerTiming is a timing that a schema change has replaced. It still gives the due times up to then.
+type FormerTiming struct {
+	program.Timing
+	UntilMillis int64
 }
 
 // Unfinished returns the run that waits for another attempt, or nil. Later runs wait behind it.
@@ -153,5 +165,13 @@ func (s *Schedule) fields(c *codec) {
 	}
 	for i := range s.Runs {
 		s.Runs[i].fields(c)
+	}
+	for i := 0; c.more(i < len(s.Former)); i++ {
+		if c.reading {
+			s.Former = append(s.Former, FormerTiming{})
+		}
+		f := &s.Former[i]
+		c.texts(&f.Cron, &f.TimeZone)
+		numbers(c, &f.EveryMillis, &f.UntilMillis)
 	}
 }

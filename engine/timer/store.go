@@ -111,6 +111,14 @@ func decode(raw []byte, r record) bool {
 	return !c.damaged && len(c.buf) == 0
 }
 
+// more reports whether fields follow that older records lack. A writer says whether it has them.
+func (c *codec) more(has bool) bool {
+	if c.reading {
+		return len(c.buf) > 0 && !c.damaged
+	}
+	return has
+}
+
 // value writes v and returns it, or returns the next value.
 func (c *codec) value(v value.Value) value.Value {
 	if !c.reading {

@@ -3,6 +3,7 @@ package timer
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"lockstep/engine/program"
@@ -45,7 +46,9 @@ func (w *Writer) Replace(old *Delayed, c *program.Call) {
 		w.remove(old)
 	}
 	if c != nil {
-		w.insert(&Delayed{Call: *c, Revision: w.revision, Attempts: Attempts{AtMillis: max(c.DueMillis, w.nowMillis, 1)}})
+		d := &Delayed{Call: *c, Attempts: Attempts{AtMillis: max(c.DueMillis, w.nowMillis, 1)}}
+		d.Revision = w.revision
+		w.insert(d)
 	}
 }
 
@@ -103,11 +106,14 @@ func (w *Writer) raiseFloor() {
 	})
 }
 
-func (w *Writer) save(s *Schedule) { w.store.Set(key(keySchedule, s.Name), encode(s)) }
+func (w *Writer) save(s *Schedule) {
+	s.Former = slices.DeleteFunc(s.Former, func(f FormerTiming) bool { return f.UntilMillis <= s.LastDueMillis })
+	w.store.Set(key(keySchedule, s.Name), encode(s))
+}
 
 // Declare adapts the state of schedules to a new schema. old may be nil. A new timing applies only to
-// the future.
-func (w *Writer) Declare(old *program.Compiled) {
+// the future. With keepOwed, the former one still gives the due times up to now.
+func (w *Writer) Declare(old *program.Compiled, keepOwed bool) {
 	if old != nil {
 		for _, was := range old.Schedules {
 			if w.Schema.Schedule(was.Name) == nil {
@@ -118,7 +124,11 @@ func (w *Writer) Declare(old *program.Compiled) {
 	for _, declared := range w.Schema.Schedules {
 		if was := old.Schedule(declared.Name); was == nil || was.Timing != declared.Timing {
 			s := cmp.Or(w.Schedule(declared.Name), &Schedule{Schedule: declared})
-			s.LastDueMillis = max(s.LastDueMillis, w.nowMillis)
+			if was == nil || !keepOwed {
+				s.LastDueMillis = max(s.LastDueMillis, w.nowMillis)
+			} else if s.Former = append(s.Former, FormerTiming{was.Timing, w.nowMillis}); len(s.Former) > KeptTimings {
+				s.LastDueMillis = s.Former[0].UntilMillis
+			}
 			w.save(s)
 		}
 	}
@@ -130,6 +140,12 @@ func (w *Writer) PauseAll() error {
 	if w.Schema != nil && w.Schema.MakesCalls() || w.Summary().Pending > 0 {
 		w.counters().Paused = true
 	}
+	return nil
+}
+
+// Pause pauses the group's timers.
+func (w *Writer) Pause() error {
+	w.counters().Paused = true
 	return nil
 }
 

@@ -24,7 +24,12 @@ type Role struct {
 	Name, Group string
 	Document    string
 	Version     uint64 // the revision of the catalog that wrote it
+	// AppliedMillis says what its names mean: see access.Stamp. It is 0 before format 7.
+	AppliedMillis int64
 }
+
+// Stored returns the role as the catalog and the groups store it.
+func (r Role) Stored() string { return access.Stamp(r.Document, r.AppliedMillis) }
 
 // NewDirectory sorts and indexes tokens and roles. Each group validates its own roles.
 func NewDirectory(on bool, tokens []Token, roles []Role) *Directory {
@@ -95,7 +100,7 @@ func (d *Directory) Table(group string) access.Table {
 func (d *Directory) documents(selected func(Role) bool) (list []string) {
 	for _, r := range d.Roles {
 		if selected(r) {
-			list = append(list, r.Document)
+			list = append(list, r.Stored())
 		}
 	}
 	return list

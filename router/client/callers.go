@@ -102,8 +102,18 @@ func (c *Client) Role(ctx context.Context, name string) (json.RawMessage, error)
 
 // PutRole stores a role. With dryRun it only checks the document, which is YAML or JSON.
 func (c *Client) PutRole(ctx context.Context, name string, document []byte, dryRun bool) (json.RawMessage, error) {
+	return c.putRole(ctx, name, document, url.Values{"dry_run": {fmt.Sprint(dryRun)}})
+}
+
+// RebindRole is like PutRole, but the role's names get their present meaning even if the document is
+// unchanged. Use it if a name has passed from something renamed to a namesake that the role shall cover.
+func (c *Client) RebindRole(ctx context.Context, name string, document []byte, dryRun bool) (json.RawMessage, error) {
+	return c.putRole(ctx, name, document, url.Values{"dry_run": {fmt.Sprint(dryRun)}, "rebind": {"true"}})
+}
+
+func (c *Client) putRole(ctx context.Context, name string, document []byte, query url.Values) (json.RawMessage, error) {
 	a, err := c.do(ctx, &call{method: http.MethodPut, path: "/v1/roles/" + url.PathEscape(name), write: true, long: true,
-		query: url.Values{"dry_run": {fmt.Sprint(dryRun)}}, body: document, contentType: "application/yaml"})
+		query: query, body: document, contentType: "application/yaml"})
 	if err != nil {
 		return nil, err
 	}

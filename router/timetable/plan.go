@@ -73,7 +73,19 @@ func Upcoming(s *timer.Schedule) (int64, error) {
 	if r := s.Unfinished(); r != nil {
 		return r.AtMillis, nil
 	}
-	return Next(s.Timing, s.LastDueMillis)
+	return nextOf(s, s.LastDueMillis)
+}
+
+// nextOf returns a schedule's first due time after one. A former timing gives those up to its end.
+func nextOf(s *timer.Schedule, afterMillis int64) (int64, error) {
+	for _, f := range s.Former {
+		// A timing that can't be read must not stop the one that has replaced it.
+		if due, err := Next(f.Timing, afterMillis); err == nil && due <= f.UntilMillis {
+			return due, nil
+		}
+		afterMillis = max(afterMillis, f.UntilMillis)
+	}
+	return Next(s.Timing, afterMillis)
 }
 
 // step is an operation of a schedule with its due time.
@@ -122,7 +134,7 @@ func stepsOf(s *timer.Schedule, nowMillis int64, runs int) (steps []step, nextMi
 		steps, after = append(steps, step{timer.MissRuns(s.Name, after, count, last), last}), last
 	}
 	for ; ; runs-- {
-		due, err := Next(s.Timing, after)
+		due, err := nextOf(s, after)
 		if err != nil || due > nowMillis || runs == 0 || !all {
 			return steps, due, err
 		}
@@ -138,16 +150,16 @@ func missed(s *timer.Schedule, nowMillis int64) (count, lastMillis int64, all bo
 		until = max(until, nowMillis-lateMillis-1)
 	}
 	latest := s.Schedule.Missed == program.Latest
-	if every := s.EveryMillis; every > 0 {
+	if every := s.EveryMillis; every > 0 && len(s.Former) == 0 {
 		if latest {
 			until = max(until, nowMillis-every)
 		}
 		return max(until/every-s.LastDueMillis/every, 0), until / every * every, true, nil
 	}
-	due, err := Next(s.Timing, s.LastDueMillis)
+	due, err := nextOf(s, s.LastDueMillis)
 	for ; err == nil && count < maxCounted; count++ {
 		var following int64
-		if following, err = Next(s.Timing, due); err == nil && due > until && (!latest || following > nowMillis) {
+		if following, err = nextOf(s, due); err == nil && due > until && (!latest || following > nowMillis) {
 			return count, lastMillis, true, nil
 		}
 		lastMillis, due = due, following

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/router"
 	"lockstep/router/callers"
@@ -40,6 +41,14 @@ func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.Ro
 	if err := replica.CheckFileFormat(au.Catalog.ClusterFormat()); err != nil && !r.Files.Empty() {
 		return result, err
 	}
+	known, there := au.Catalog.Current().Directory().Role(name)
+	result.Document, result.Version = text, known.Version
+	result.Created, result.Changed = !there, known.Document != string(text)
+	// Applying the same document again must not pass its names to namesakes, because deployments do that unseen.
+	applied := known.AppliedMillis
+	if (result.Changed || put.Rebind) && au.Catalog.ClusterFormat() >= engine.FormatGuards {
+		applied, result.Changed = max(au.Self.Clock.Now().UnixMilli(), applied+1), true
+	}
 	for _, g := range au.Catalog.Current().Groups {
 		if !access.Covers(r.Group, g.Name) {
 			continue
@@ -49,13 +58,10 @@ func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.Ro
 			result.Unchecked = append(result.Unchecked, g.Name)
 			continue
 		}
-		if problems := c.CheckRole(put.Document); problems != nil {
+		if problems := c.CheckRole(put.Document, applied); problems != nil {
 			return result, catalog.InvalidDocument("in the group "+g.Name+" the role", problems)
 		}
 	}
-	known, there := au.Catalog.Current().Directory().Role(name)
-	result.Document, result.Version = text, known.Version
-	result.Created, result.Changed = !there, known.Document != string(text)
 	if put.DryRun || !result.Changed {
 		if !put.Only.Holds(known.Version) {
 			return result, roleChanged(name)
@@ -63,7 +69,7 @@ func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.Ro
 		return result, nil
 	}
 	result.CallersResult, err = au.changeCallers(ctx, func(*catalog.Catalog) (map[string]any, error) {
-		return putRole(name, string(text), put.Only), nil
+		return putRole(name, access.Stamp(string(text), applied), put.Only), nil
 	})
 	err = roleRefusal(err, name)
 	known, _ = au.Catalog.Current().Directory().Role(name)

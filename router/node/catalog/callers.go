@@ -3,6 +3,7 @@ package catalog
 import (
 	"time"
 
+	"lockstep/engine/access"
 	"lockstep/engine/value"
 	"lockstep/router/callers"
 )
@@ -52,7 +53,9 @@ func (c *Catalog) addCaller(row value.Value) error {
 }
 
 func (c *Catalog) addRole(row value.Value) error {
-	c.callers.roles = append(c.callers.roles, callers.Role{Name: Text(row, "name"), Document: Text(row, "document"), Version: uint64(Number(row, "version"))})
+	r := callers.Role{Name: Text(row, "name"), Version: uint64(Number(row, "version"))}
+	r.Document, r.AppliedMillis = access.Unstamp(Text(row, "document"))
+	c.callers.roles = append(c.callers.roles, r)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 // Rules are a group's access rules, compiled for one directory and one schema.
 type Rules struct {
 	directory   *callers.Directory
+	format      uint32 // of the group
 	fingerprint uint64 // fingerprint of the access table
 	*access.Judge
 }
@@ -20,12 +21,13 @@ type Rules struct {
 // rulesFor returns the access rules for a schema. They come from the catalog, which learns of changes
 // before the group's log does.
 func (c *Replica) rulesFor(compiled *program.Compiled) *Rules {
-	d := c.set.Hooks.Directory()
-	if last := c.rules.Load(); last != nil && last.directory == d && last.For(compiled) {
+	d, format := c.set.Hooks.Directory(), c.State.Position().Format
+	if last := c.rules.Load(); last != nil && last.directory == d && last.format == format && last.For(compiled) {
 		return last
 	}
 	table := d.Table(c.Group)
-	next := &Rules{directory: d, fingerprint: engine.AccessPrint(table.Append(nil)), Judge: access.NewJudge(&table, compiled, c.language())}
+	judge := access.NewJudge(&table, compiled, c.language(), format >= engine.FormatGuards)
+	next := &Rules{directory: d, format: format, fingerprint: engine.AccessPrint(table.Append(nil)), Judge: judge}
 	c.rules.Store(next)
 	return next
 }
@@ -38,12 +40,12 @@ func (c *Replica) language() *lang.Env {
 	return c.Env // nothing was applied yet
 }
 
-// CheckRole checks a role against the group's language and schema.
-func (c *Replica) CheckRole(role []byte) []tree.Problem {
+// CheckRole checks a role against the group's language and schema. Its names mean what they meant at a time.
+func (c *Replica) CheckRole(role []byte, appliedMillis int64) []tree.Problem {
 	env := c.language()
 	r, problems := access.ParseIn(env.Version(), role)
 	if problems == nil {
-		problems = r.Check(c.State.Compiled(), env)
+		problems = r.AppliedAt(appliedMillis).Check(c.State.Compiled(), env)
 	}
 	return problems
 }
@@ -52,6 +54,10 @@ func (c *Replica) CheckRole(role []byte) []tree.Problem {
 func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 	pos := c.State.Position()
 	answer := router.Judgement{Named: pos.Access > 0 && who.Name != ""}
+	guarded := pos.Format >= engine.FormatGuards // otherwise, the log lacks some checks
+	if !guarded {
+		answer.Refusal = forgery(programOf(c.State.Compiled(), t))
+	}
 	if !c.set.Hooks.Directory().On {
 		return answer
 	}
@@ -66,15 +72,10 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 		answer.Refusal = &program.Refusal{Status: 401, Code: "unauthenticated", Detail: callers.ErrSessionExpired.Error()}
 		return answer
 	}
-	if compiled == nil || j.Free(who, now) {
+	if answer.Refusal != nil || j.Free(who, now) {
 		return answer
 	}
-	rq := access.Request{Who: who, NowMillis: now, Inline: t.Proc < 0, Meter: &lang.Meter{Limit: program.CostLimit}}
-	if rq.Inline {
-		rq.Program, _ = compiled.Inline(t.Source)
-	} else if t.Proc < len(compiled.Procs) {
-		rq.Program = compiled.Procs[t.Proc]
-	}
+	rq := access.Request{Who: who, NowMillis: now, Program: programOf(compiled, t), Inline: t.Proc < 0, Meter: &lang.Meter{Limit: program.CostLimit}}
 	if rq.Program == nil {
 		return answer // typed against another schema, so execution decides
 	}
@@ -83,12 +84,40 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 		return answer
 	}
 	if _, abort := j.Admit(&rq); abort != nil {
-		answer.Refusal, answer.Certain = forbidden(abort), pos.AccessPrint == j.fingerprint
+		answer.Refusal, answer.Certain = j.forbidden(who, abort), pos.AccessPrint == j.fingerprint
 		if session.Role != "" {
 			answer.Refusal.Detail += "; this session has only the role " + session.Role
 		}
+	} else if abort := j.Sheds(&rq); abort != nil && !guarded {
+		answer.Refusal = forbidden(abort)
 	}
 	return answer
+}
+
+// programOf returns the program of a transaction, or nil if it doesn't fit the schema.
+func programOf(compiled *program.Compiled, t *program.Typed) (p *program.Program) {
+	switch {
+	case compiled == nil:
+	case t.Proc < 0:
+		p, _ = compiled.Inline(t.Source)
+	case t.Proc < len(compiled.Procs):
+		p = compiled.Procs[t.Proc]
+	}
+	return p
+}
+
+func forgery(p *program.Program) *program.Refusal {
+	if p == nil || p.Forges() == nil {
+		return nil
+	}
+	return &program.Refusal{Status: 422, Code: program.CodeInvalid, Detail: p.Forges().Step + ": " + p.Forges().Message}
+}
+
+// forbidden adds the reason to a refusal if a rule of the caller's roles doesn't apply.
+func (r *Rules) forbidden(who access.Who, a *program.Abort) *program.Refusal {
+	refusal := forbidden(a)
+	refusal.Detail += r.Why(who)
+	return refusal
 }
 
 func forbidden(a *program.Abort) *program.Refusal {

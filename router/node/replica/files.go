@@ -46,7 +46,7 @@ func (v *View) CheckFiles(prefix string) error {
 	if v.Rules.ReadsFiles(v.Who, now.UnixMilli(), prefix) {
 		return nil
 	}
-	return &router.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, false)}
+	return &router.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, false) + v.Rules.Why(v.Who)}
 }
 
 // FileHousekeeping is the due.Schedule of a group's files.

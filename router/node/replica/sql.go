@@ -35,7 +35,7 @@ func (v *View) RowFilter(table string) (engine.RowFilter, error) {
 		Meter: &lang.Meter{Limit: program.CostLimit},
 	})
 	if abort != nil {
-		return nil, forbidden(abort)
+		return nil, v.Rules.forbidden(v.Who, abort)
 	}
 	return pass.RowFilter(t), nil
 }
@@ -49,7 +49,7 @@ func (v *View) Roles() string {
 	table := v.Directory.Table(v.group)
 	for _, name := range table.RolesOf(v.Who) {
 		role, _ := v.Directory.Role(name) // built-in roles have no document
-		text = fmt.Appendf(text, "%q %q\n", name, role.Document)
+		text = fmt.Appendf(text, "%q %q\n", name, role.Stored())
 	}
 	return string(text)
 }

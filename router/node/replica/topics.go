@@ -68,5 +68,5 @@ func (v *View) CheckTopic(use program.Use) error {
 	if v.Rules.MayTopic(v.Who, now.UnixMilli(), use) {
 		return nil
 	}
-	return &router.Problem{Code: access.Code, Detail: access.TopicRefusal(v.Who.Name, use)}
+	return &router.Problem{Code: access.Code, Detail: access.TopicRefusal(v.Who.Name, use) + v.Rules.Why(v.Who)}
 }

@@ -98,7 +98,7 @@ func (v *View) guard(rq access.Request) *program.Refusal {
 	rq.Who, rq.NowMillis, rq.Meter = v.Who, v.Now().UnixMilli(), &lang.Meter{Limit: uint64(max(1, v.queryBudget)) * program.CostLimit}
 	pass, abort := v.Rules.Admit(&rq)
 	if abort != nil {
-		return forbidden(abort)
+		return v.Rules.forbidden(v.Who, abort)
 	}
 	v.Guard(pass.Over)
 	return nil

@@ -1,0 +1,176 @@
+package access
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
+)
+
+// A role names tables, columns and procedures. Each name means what it meant when the role was
+// applied. If it has since passed from something renamed to a namesake, its rule permits nothing.
+
+const stampHead = `{"applied":`
+
+// Stamp adds the time at which a role was applied to its canonical document. Only clusters with
+// format 7 may store that. A role without a stamp is older than every retired name.
+func Stamp(document string, appliedMillis int64) string {
+	if appliedMillis == 0 {
+		return document
+	}
+	return stampHead + strconv.FormatInt(appliedMillis, 10) + "," + document[1:]
+}
+
+// Unstamp reverses Stamp.
+func Unstamp(stored string) (document string, appliedMillis int64) {
+	rest, stamped := strings.CutPrefix(stored, stampHead)
+	if !stamped {
+		return stored, 0
+	}
+	number, rest, _ := strings.Cut(rest, ",")
+	appliedMillis, _ = strconv.ParseInt(number, 10, 64)
+	return "{" + rest, appliedMillis
+}
+
+// ParseStored parses a role as the catalog stores it.
+func ParseStored(language uint32, stored string) (*Role, []tree.Problem) {
+	document, applied := Unstamp(stored)
+	r, problems := ParseIn(language, []byte(document))
+	if r != nil {
+		r.appliedMillis = applied
+	}
+	return r, problems
+}
+
+// AppliedAt makes the role's names mean what they meant at a time. It returns r.
+func (r *Role) AppliedAt(millis int64) *Role {
+	r.appliedMillis = millis
+	return r
+}
+
+// current reports whether a name still means what it meant to the role. It now leads to present.
+func (c *compiler) current(at tree.Cursor, what string, ref schema.Reference, present string) bool {
+	r := c.schema.Namesake(ref, present)
+	if r == nil || c.appliedMillis > r.AtMillis {
+		return true
+	}
+	remedy := "change the role"
+	if r.Now != "" {
+		remedy = "write " + r.Now + " for the former one"
+	}
+	at.Fail(tree.Invalid, "%q meant another %s when the role was applied; %s, or run lockstep role apply --rebind for the present one", ref.Name, what, remedy)
+	return false
+}
+
+var wordWithOwner = regexp.MustCompile(`(\b(?:params|caller)\.)?\b\w+`)
+
+// columnsIn returns the names of columns that a condition may use. Rows can pass through lists and
+// maps, so every word counts unless it is plainly a field of something else.
+func columnsIn(condition string, t *schema.Table) (names []string) {
+	for _, word := range wordWithOwner.FindAllString(condition, -1) {
+		if _, ok := t.Column(word); ok && !slices.Contains(names, word) {
+			names = append(names, word)
+		}
+	}
+	return names
+}
+
+// rowCondition compiles a condition on the rows of a table.
+func (c *compiler) rowCondition(at tree.Cursor, src string, scope *lang.Scope, t *schema.Table) *lang.Expr {
+	for _, name := range columnsIn(src, t) {
+		i, _ := t.Column(name)
+		c.current(at, "column", schema.Reference{Kind: schema.OfColumn, Table: t.ID, Name: name}, t.Columns[i].Name)
+	}
+	return c.expr(at, src, scope.With(rowVar(t)))
+}
+
+// rowRules returns all conditions on rows.
+func (r *Role) rowRules() (all []RowRule) {
+	for _, rule := range slices.Concat(r.Read, r.Write) {
+		if rule.When != "" {
+			all = append(all, RowRule{rule.Name, rule.When})
+		}
+	}
+	for _, rule := range r.Call {
+		all = append(all, rule.Rows...)
+	}
+	return all
+}
+
+// Broken describes what a schema change does to the role, one sentence each. env must have the
+// group's language version.
+func (r *Role) Broken(old, next *program.Compiled, env *lang.Env) (sentences []string) {
+	cause := func(p tree.Problem) string {
+		what, _, _ := strings.Cut(p.Detail, ";") // the rest lists what the schema has
+		return p.Pointer + what
+	}
+	before := r.Check(old, env)
+	for _, p := range r.Check(next, env) {
+		if !slices.ContainsFunc(before, func(q tree.Problem) bool { return cause(p) == cause(q) }) {
+			sentences = append(sentences, fmt.Sprintf("the rule %s of the role %s will permit nothing until the role is corrected: %s", p.Pointer, r.Name, p.Detail))
+		}
+	}
+	for _, rule := range r.rowRules() {
+		was, is := old.Table(rule.Table), next.Table(rule.Table)
+		if was == nil || is == nil || was.ID != is.ID {
+			continue
+		}
+		for _, name := range columnsIn(rule.When, was) {
+			from, _ := was.Column(name)
+			if to, kept := is.Column(name); kept && is.Columns[to].ID != was.Columns[from].ID {
+				sentences = append(sentences, fmt.Sprintf("a condition of the role %s will see the converted values of %s.%s; check that it still fits: %s", r.Name, is.Name, name, rule.When))
+			}
+		}
+	}
+	return sentences
+}
+
+// Revived returns the places of the role's rules that permit nothing under a schema, but will under
+// its successor. Without retired names, nobody knows whether they were written for what they then reach.
+func (r *Role) Revived(old, next *program.Compiled, env *lang.Env) (places []string) {
+	after := r.Check(next, env)
+	for _, p := range r.Check(old, env) {
+		if !slices.ContainsFunc(after, func(q tree.Problem) bool { return q.Pointer == p.Pointer }) {
+			places = append(places, p.Pointer)
+		}
+	}
+	return slices.Compact(places)
+}
+
+// Unguarded finds a rule whose condition on a procedure's rows a schema change would attach to a
+// table that the procedure doesn't use. That is the mark of a reused name: the procedure then runs
+// without the condition. It returns the procedure and the table, or empty texts.
+func (r *Role) Unguarded(old, next *program.Compiled, env *lang.Env) (procedure, table string) {
+	revived := r.Revived(old, next, env)
+	for i, rule := range r.Call {
+		at, there := next.Procedure(rule.Name)
+		for _, row := range rule.Rows {
+			t := next.Table(row.Table)
+			if there && t != nil && old.Table(row.Table) == nil && slices.Contains(revived, fmt.Sprintf("call[%d].rows.%s", i, row.Table)) &&
+				!slices.ContainsFunc(next.Procs[at].Uses(), func(u program.Use) bool { return u.Table == t.Name }) {
+				return rule.Name, row.Table
+			}
+		}
+	}
+	return "", ""
+}
+
+// Why explains the first rule of a caller's roles that permits nothing, as an addition to a refusal.
+// It is empty if all rules apply. Outcomes never have this text, because it quotes libraries.
+func (j *Judge) Why(who Who) string {
+	for _, name := range j.table.RolesOf(who) {
+		if problems := j.unread[name]; problems != nil {
+			return fmt.Sprintf("; its role %s permits nothing in this group: %s", name, problems[0].Detail)
+		}
+		if role := j.roles[name]; role != nil && role().void != "" {
+			return fmt.Sprintf("; a rule of its role %s permits nothing in this group: %s", name, role().void)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,78 @@
+package access
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"lockstep/engine/program"
+)
+
+// Sender is a caller with the rights that it had at one moment. A delayed call keeps it, and runs
+// with them however the caller's token and roles change. They don't expire: judge them at the time 0.
+type Sender struct {
+	Who
+	Table Table // has only this caller, and only the rules of its roles for procedures
+}
+
+// Sender returns a caller with its present rights, in their stored form.
+func (j *Judge) Sender(who Who) string {
+	own := Table{On: j.table.On}
+	id, _ := SplitTokenID(who.Token)
+	if c, known := j.Find(Who{Name: who.Name, Token: id}); known {
+		own.Callers = []Caller{c}
+	}
+	for _, name := range slices.Sorted(slices.Values(j.table.RolesOf(who))) {
+		if r := j.parsed[name]; own.On && r != nil && len(r.Call) > 0 {
+			calls, _ := json.Marshal(&Role{Name: r.Name, Group: r.Group, Call: r.Call}) // it has only texts
+			own.Roles = append(own.Roles, Stamp(string(calls), r.appliedMillis))
+		}
+	}
+	return string(own.Append(appendText(appendText(nil, who.Name), who.Token)))
+}
+
+// DecodeSender reverses Judge.Sender.
+func DecodeSender(stored string) (*Sender, error) {
+	d := decoder{src: []byte(stored)}
+	who := Who{Name: d.text(len(stored)), Token: d.text(len(stored))}
+	if d.bad {
+		return nil, fmt.Errorf("%w: the sender of a delayed call", ErrCorrupt)
+	}
+	t, err := Decode(d.src)
+	if err != nil {
+		return nil, err
+	}
+	return &Sender{Who: who, Table: *t}, nil
+}
+
+// SentBy reports whether a stored sender is a caller, in the same role if that has a session.
+func SentBy(stored string, who Who) bool {
+	d := decoder{src: []byte(stored)}
+	name, token := d.text(len(stored)), d.text(len(stored))
+	_, then := SplitTokenID(token)
+	_, now := SplitTokenID(who.Token)
+	return !d.bad && name == who.Name && then.Role == now.Role
+}
+
+// Sheds returns a refusal if a later step in a caller's own steps would get around its rights. That
+// can happen before format 7, where such a call runs as the group. It is for routers, and assumes
+// that Admit has accepted the request.
+func (j *Judge) Sheds(rq *Request) *program.Abort {
+	if !rq.Inline || j.Free(rq.Who, rq.NowMillis) {
+		return nil
+	}
+	always := func(procedure string) bool {
+		return slices.ContainsFunc(j.rightsAt(rq.Who, rq.NowMillis), func(r *rights) bool {
+			return slices.ContainsFunc(r.call, func(c callRule) bool { return c.name == All || c.name == procedure && c.when == nil })
+		})
+	}
+	for _, delay := range rq.Program.Delays() {
+		at, _ := j.schema.Procedure(delay.Procedure)
+		called := j.schema.Procs[at]
+		if called.NamesCaller || slices.ContainsFunc(called.Delays(), func(d program.Delay) bool { return !always(d.Procedure) }) {
+			return refuse(delay.Step, rq.Name+" may not delay "+called.Name+", because it depends on its caller and would run as the group; "+
+				"put the step into a procedure, or run lockstep cluster format 7, from which it runs as its caller")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package engine
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/timer"
+)
+
+// callFate is what becomes of some delayed calls under a new schema.
+type callFate struct {
+	first string // id
+	what  string
+	count uint64
+}
+
+// callDependants finds the delayed calls that a schema breaks. Schedules are left to the node,
+// because the engine can't read their timings.
+func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]schema.Dependant, error) {
+	if !mayBreakCalls(v.compiled, next) {
+		return nil, nil // there can be millions
+	}
+	fates := map[string]*callFate{} // by procedure
+	var before, after senders
+	var failed error
+	calls := v.Timers()
+	calls.EachCall(func(d *timer.Delayed) bool {
+		if stopped(stop) {
+			failed = ErrStopped
+			return false
+		}
+		if d.Failed() {
+			return true // it runs only if someone retries it
+		}
+		was, err := before.refusal(v.compiled, &d.Call)
+		if failed = err; err != nil {
+			return false
+		}
+		will, err := after.refusal(next, &d.Call)
+		what := ""
+		switch failed = err; {
+		case was == nil && will != nil:
+			what = "will fail: " + will.Message + "; keep the procedure as they need it until they have run, or forget them"
+		case was != nil && was.Code == program.CodeUnknownProcedure && will == nil && v.pos.Format < FormatGuards:
+			what = "will run the new procedure of that name; forget them if they meant another one"
+		default:
+			return err == nil
+		}
+		if fates[d.Procedure] == nil {
+			fates[d.Procedure] = &callFate{first: d.ID, what: what}
+		}
+		fates[d.Procedure].count++
+		return true
+	})
+	if failed != nil {
+		return nil, failed
+	}
+	var all []schema.Dependant
+	for _, name := range slices.Sorted(maps.Keys(fates)) {
+		f := fates[name]
+		subject := fmt.Sprintf("%d pending delayed calls of %s, such as %q,", f.count, name, f.first)
+		if f.count == 1 {
+			subject = fmt.Sprintf("the pending delayed call %q of %s", f.first, name)
+		}
+		all = append(all, schema.Dependant{Kind: schema.OnCalls, Name: name, Count: f.count, Detail: subject + " " + f.what})
+	}
+	return all, calls.Err()
+}
+
+// mayBreakCalls reports whether a change concerns the names or params of procedures, or what the
+// conditions of senders refer to.
+func mayBreakCalls(old, next *program.Compiled) bool {
+	plan := schema.PlanOf(old.Schema, next.Schema)
+	within := func(section string, places ...[]string) bool {
+		return slices.ContainsFunc(slices.Concat(places...), func(place string) bool { return strings.HasPrefix(place, section) })
+	}
+	if len(plan.Retires) > 0 || within("tables.", plan.Drops, plan.Changes) || within("procedures.", plan.Drops) {
+		return true
+	}
+	return slices.ContainsFunc(next.Procs, func(p *program.Program) bool {
+		params := func(p *program.Program) string {
+			return lang.Type{Kind: lang.KObject, Object: p.ParamsType}.Structure()
+		}
+		at, existed := old.Procedure(p.Name)
+		return !existed || params(old.Procs[at]) != params(p)
+	})
+}
+
+// refusal returns why a delayed call can't begin under a schema, or nil.
+func (s *senders) refusal(c *program.Compiled, call *program.Call) (*program.Abort, error) {
+	prog, params, abort := c.Bind(call)
+	if abort != nil || call.Sender == "" {
+		return abort, nil
+	}
+	by, err := s.asker(call.Sender, c)
+	if err != nil {
+		return nil, err
+	}
+	_, abort = by.admit(prog, params, &lang.Meter{Limit: program.CostLimit})
+	return abort, nil
+}
