@@ -84,7 +84,7 @@ func (m *Machine) applyFormat() error {
 	m.advance(f.TimeMillis)
 	m.startHistory()
 	m.acknowledge(f.Origin)
-	return nil
+	return m.loadFiles()
 }
 
 // ExpectFormat gives a view without a schema the format and language that the group will have once

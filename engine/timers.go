@@ -22,6 +22,9 @@ func timerSubject() subject {
 		name: "timer", since: FormatTimers,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			result, err := timer.Execute(timerHost{&m.executor, c}, c.Operation, c.params)
+			if err == nil {
+				err = m.loadFiles() // they share the pause
+			}
 			return m.endOperation(result, timerCost, err)
 		},
 		newSchema: func(m *Machine, old *program.Compiled) error {
