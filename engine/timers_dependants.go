@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 	"lockstep/engine/timer"
 )
 
@@ -82,12 +83,15 @@ func mayBreakCalls(old, next *program.Compiled) bool {
 	if len(plan.Retires) > 0 || within("tables.", plan.Drops, plan.Changes) || within("procedures.", plan.Drops) {
 		return true
 	}
-	return slices.ContainsFunc(next.Procs, func(p *program.Program) bool {
-		params := func(p *program.Program) string {
-			return lang.Type{Kind: lang.KObject, Object: p.ParamsType}.Structure()
+	params := func(c *program.Compiled, procedure string) string {
+		if at := c.Doc.Cursor(new(tree.Problems)).Field("procedures").Field(procedure).Field("params"); at.Here() {
+			return string(at.Node.AppendCanonical(nil))
 		}
+		return ""
+	}
+	return slices.ContainsFunc(next.Procs, func(p *program.Program) bool {
 		at, existed := old.Procedure(p.Name)
-		return !existed || params(old.Procs[at]) != params(p)
+		return !existed || params(old, old.Procs[at].Name) != params(next, p.Name)
 	})
 }
 

@@ -1277,7 +1277,11 @@ paths:
       tags: [access]
       operationId: putRole
       summary: Store a role, or only check it
-      parameters: [{$ref: '#/components/parameters/DryRunParam'}, {$ref: '#/components/parameters/IfMatchParam'}, {$ref: '#/components/parameters/IfNoneMatchParam'}]
+      parameters:
+        - {$ref: '#/components/parameters/DryRunParam'}
+        - {name: rebind, in: query, description: Let an unchanged role cover what has taken the name of something renamed., schema: {type: boolean, default: false}}
+        - {$ref: '#/components/parameters/IfMatchParam'}
+        - {$ref: '#/components/parameters/IfNoneMatchParam'}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/Role'}}}

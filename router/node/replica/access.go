@@ -88,8 +88,10 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 		if session.Role != "" {
 			answer.Refusal.Detail += "; this session has only the role " + session.Role
 		}
-	} else if abort := j.Sheds(&rq); abort != nil && !guarded {
-		answer.Refusal = forbidden(abort)
+	} else if !guarded {
+		if abort := j.Sheds(&rq); abort != nil {
+			answer.Refusal = forbidden(abort)
+		}
 	}
 	return answer
 }
