@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -55,21 +56,23 @@ func (e *executor) freeUnique(t *schema.Table, holder []byte) (freed bool, err e
 }
 
 // scanLive runs a scan without the expired rows. meter pays for them; it may be nil.
-func scanLive(t *schema.Table, now value.Value, meter *lang.Meter, visit func(value.Value) bool, scan func(visit func(value.Value) bool) error) error {
+func scanLive(t *schema.Table, expired func(value.Value) (bool, error), meter *lang.Meter, visit func(value.Value) bool, scan func(visit func(value.Value) bool) error) error {
 	if t.Expiry == nil {
 		return scan(visit)
 	}
 	var fault *lang.Fault
+	var failed error
 	err := scan(func(row value.Value) bool {
-		if !t.Expired(row, now) {
+		var gone bool
+		if gone, failed = expired(row); !gone {
 			return visit(row)
 		}
 		if meter != nil {
 			fault = meter.Charge(expiredRowCost + uint64(row.Size().Bytes/16))
 		}
-		return fault == nil
+		return fault == nil && failed == nil
 	})
-	if err == nil && fault != nil {
+	if err = cmp.Or(err, failed); err == nil && fault != nil {
 		return &program.Abort{Code: fault.Code(), Message: "the scan met too many expired rows of " + t.Name + " that are not removed yet; narrow it, or try again later"}
 	}
 	return err

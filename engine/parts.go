@@ -30,6 +30,9 @@ type partItem struct {
 	prepared  *part.Prepared // the record that the prepare builds
 	decided   []string       // attempts
 	committed *part.Prepared // whose changes it has applied
+
+	checked bool            // it is an operation that must pass the marks
+	spared  map[string]bool // keys of the rows that only its decided parts have kept from expiring
 }
 
 func partSubject() subject {
@@ -73,7 +76,8 @@ func (e *executor) preparePart(b *entry.Batch, request *part.Prepare, nowMillis,
 	e.parts.use(part.OnSchema, part.Reads, "")
 	if request.IsBarrier() {
 		e.parts.use(part.OnGroup, part.Reads, "")
-		return result, e.setAside(p), nil
+		abort, err = e.setAside(p)
+		return result, abort, err
 	}
 	it := request.Item()
 	prog, params, ok := bind(e.topicEnv().Schema, it)
@@ -85,7 +89,7 @@ func (e *executor) preparePart(b *entry.Batch, request *part.Prepare, nowMillis,
 	result, abort, err = e.runFor(it, prog, judgedAt)
 	e.meter.Used += overhead
 	if abort == nil && err == nil {
-		abort = e.setAside(p)
+		abort, err = e.setAside(p)
 	}
 	return result, abort, err
 }
@@ -112,7 +116,7 @@ func (e *executor) resumeAttempt(request *part.Prepare, nowMillis int64) (*part.
 }
 
 // setAside moves the changes of the present item into a record, and stores that instead.
-func (e *executor) setAside(p *part.Prepared) *program.Abort {
+func (e *executor) setAside(p *part.Prepared) (*program.Abort, error) {
 	e.useWrites(savepoint{})
 	p.Marks = slices.Clone(part.Distinct(slices.Concat(p.Marks, e.parts.uses)))
 	for i := range e.rows.journal {
@@ -127,14 +131,15 @@ func (e *executor) setAside(p *part.Prepared) *program.Abort {
 		}
 	}
 	p.Emitted, p.Feed = e.emitted.count, bytes.Clone(e.emitted.bytes)
+	prolonged := e.prolonged()
 	e.rows.rollback()
 	e.emitted.reset()
 	record := part.Encode(p)
 	if p.Bytes = len(record); p.Bytes > part.MaxBytes {
-		return partAbort(program.CodeLimitExceeded, "the parts in one group may keep at most %d bytes of changes and marks; use fewer rows at once", part.MaxBytes)
+		return partAbort(program.CodeLimitExceeded, "the parts in one group may keep at most %d bytes of changes and marks; use fewer rows at once", part.MaxBytes), nil
 	}
 	overlayRecords{e}.Set(preparedKey(p.Attempt), record)
-	return nil
+	return nil, e.spare(prolonged)
 }
 
 // decide applies or discards the parts of an attempt within the present item. An item may commit
@@ -147,6 +152,11 @@ func (e *executor) decide(request part.Decide) (part.Decided, error) {
 		}
 	}
 	d := part.Decided{Status: part.Aborted, Revision: e.revision}
+	if p != nil {
+		if err := e.stopSparing(p); err != nil {
+			return d, err
+		}
+	}
 	switch {
 	case request.Commit && p == nil:
 		d.Status = part.Missing

@@ -40,11 +40,38 @@ func (p *participant) emit(t *schema.Topic, d topic.Draft) {
 	}
 }
 
-// ack marks the message, because its lease may end before the decision. The ack step of the next
-// worker then has to wait.
-func (p *participant) ack(receipt string) {
+// guardsHolds reports whether the marks apply to every subject. Only the machine's own executor may ask.
+func (e *executor) guardsHolds() bool { return e.machine.format >= FormatGuards }
+
+// meetsBarrier is called before an operation runs, because not all of its writes can be undone. If it
+// returns true, the operation must not run. In either case admit checks what the operation has used.
+func (e *executor) meetsBarrier() bool {
+	p := &e.parts
+	if !p.tracked || !e.guardsHolds() {
+		return false
+	}
+	p.checked = true
+	p.use(part.OnGroup, part.WritesWithin, "")
+	return p.Barred()
+}
+
+// HasBarrier reports whether a prepared barrier holds all writes.
+func (m *Machine) HasBarrier() bool { return m.parts.Barred() }
+
+// HoldsAck reports whether a prepared part has acknowledged a message (topic.MessageOf).
+func (p *participant) HoldsAck(message string) bool {
+	return p.Has(part.Mark{Kind: part.OnDelivery, Mode: part.Writes, Key: message})
+}
+
+// markAck marks the message of an ack step, so that nothing else settles it, and its consumer, so
+// that nothing forgets it.
+func (e *executor) markAck(receipt string) {
+	p := &e.parts
 	if !p.tracked {
 		return
+	}
+	if e.guardsHolds() {
+		p.use(part.OnDelivery, part.WritesWithin, topic.ConsumerOf(receipt))
 	}
 	p.use(part.OnDelivery, part.Writes, topic.MessageOf(receipt))
 	p.use(part.OnGroup, part.WritesWithin, "")
@@ -109,7 +136,10 @@ func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string
 	p := &e.parts
 	if o.Committed && p.prepared != nil && !p.Fits(p.prepared) {
 		held = "the group has too many prepared parts; commit or abort some transactions across groups, or try again"
-	} else if prog.Operation == nil || p.request != nil {
+	} else if prog.Operation == nil || p.request != nil || p.checked {
+		if p.request == nil && len(e.rows.indexUndo) > 0 && e.guardsHolds() {
+			p.use(part.OnGroup, part.WritesWithin, "") // an import or a run may write only its progress
+		}
 		e.useWrites(savepoint{})
 		if use, ok := p.Admit(part.Distinct(p.uses), p.request, o.TimeMillis); !ok {
 			held = heldMessage(e.topicEnv().Schema, use)

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ func PositionOf(r Reader) (Position, error) {
 // RowIter iterates over a table's rows in key order. It must be closed.
 type RowIter struct {
 	table *schema.Table
-	now   value.Value // rows expire by it
+	view  *View
 	it    Iterator
 	begun bool
 	err   error
@@ -43,14 +44,18 @@ type RowIter struct {
 // Rows iterates over the rows of a table of the view's schema, without the expired ones.
 func (v *View) Rows(t *schema.Table) *RowIter {
 	start := prefixKey(spaceRows, t.ID)
-	return &RowIter{table: t, now: v.now(), it: v.reader.NewIter(start, prefixEnd(start))}
+	return &RowIter{table: t, view: v, it: v.reader.NewIter(start, prefixEnd(start))}
 }
 
 // Next moves to the next row, at first to the first. It returns false at the end or after
 // an error.
 func (r *RowIter) Next() bool {
 	for r.move() {
-		if r.table.Expiry == nil || !r.table.Expired(r.Row(), r.now) {
+		if r.table.Expiry == nil {
+			return true
+		}
+		expired, err := r.view.expired(r.table, r.Row())
+		if r.err = cmp.Or(r.err, err); !expired {
 			return true
 		}
 	}

@@ -77,7 +77,8 @@ func (e *executor) Scan(t *schema.Table, span *program.Span, visit func(value.Va
 	}
 	b := spanBounds(t, span)
 	e.rows.order()
-	return scanLive(t, e.tx.Now, &e.meter, visit, func(visit func(value.Value) bool) error {
+	expired := func(row value.Value) (bool, error) { return e.expired(t, row), nil }
+	return scanLive(t, expired, &e.meter, visit, func(visit func(value.Value) bool) error {
 		if span.Index == nil {
 			return e.scanRows(t, &b, span.Desc, visit)
 		}
@@ -131,7 +132,8 @@ func (e *executor) scanIndex(t *schema.Table, b *bounds, span *program.Span, vis
 
 // Scan visits the rows of a span at the view's revision.
 func (v *View) Scan(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
-	return scanLive(t, v.now(), v.meter, visit, func(visit func(value.Value) bool) error { return v.scanStored(t, span, visit) })
+	expired := func(row value.Value) (bool, error) { return v.expired(t, row) }
+	return scanLive(t, expired, v.meter, visit, func(visit func(value.Value) bool) error { return v.scanStored(t, span, visit) })
 }
 
 func (v *View) scanStored(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {

@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 
+	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
@@ -13,16 +14,38 @@ func topicSubject() subject {
 	return subject{
 		name: "topic", since: FormatServices, guarded: true,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
+			if m.parts.checked {
+				for _, key := range topic.Disturbs(c.Operation, c.params) {
+					m.parts.use(part.OnDelivery, part.Writes, key)
+				}
+			}
 			return m.endOperation(topic.Run(overlayRecords{&m.executor}, m.topicEnv(), c.Operation, c.params))
+		},
+		newSchema: func(m *Machine, old *program.Compiled) error {
+			return topic.Adapt(overlayRecords{&m.executor}, m.topicEnv(), old)
+		},
+		dependants: func(v *View, next *program.Compiled, stop <-chan struct{}) (all []schema.Dependant, err error) {
+			for _, t := range v.compiled.Topics {
+				if stopped(stop) {
+					return nil, ErrStopped
+				}
+				found, err := v.Topics().Dependants(t, next)
+				if err != nil {
+					return nil, err
+				}
+				all = append(all, found...)
+			}
+			return all, nil
 		},
 		forked: func(m *Machine) error { return topic.PausePush(overlayRecords{&m.executor}, m.topicEnv()) },
 	}
 }
 
 // topicEnvAt describes the group's state to package topic.
-func topicEnvAt(pos Position, r *retention, c *program.Compiled, filters *topic.Filters) topic.Env {
+func topicEnvAt(pos Position, r *retention, c *program.Compiled, groupStart uint64) topic.Env {
 	return topic.Env{
-		Schema: c, Filters: filters, MessageSpace: spaceMessages, StateSpace: spaceTopics,
+		Schema: c, MessageSpace: spaceMessages, StateSpace: spaceTopics,
+		Guards: pos.Format >= FormatGuards, Recreated: groupStart > 0,
 		Revision: pos.Revision, Incarnation: pos.Incarnation,
 		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.clock, KeepIDsMillis: r.span(),
 	}
@@ -31,12 +54,18 @@ func topicEnvAt(pos Position, r *retention, c *program.Compiled, filters *topic.
 // initTopics lets the machine's own executor use topics. Speculation never does.
 func (m *Machine) initTopics() {
 	filters := new(topic.Filters)
-	m.topicEnv = func() topic.Env { return topicEnvAt(m.Position(), &m.retention, m.compiled, filters) }
+	m.topicEnv = func() topic.Env {
+		env := topicEnvAt(m.Position(), &m.retention, m.compiled, m.log.groupStart)
+		if env.Filters = filters; env.Guards && m.parts.Len() > 0 {
+			env.Parts = &m.parts
+		}
+		return env
+	}
 }
 
 // Topics reads the topics and consumers of the view. It checks no rights.
 func (v *View) Topics() *topic.Reader {
-	return topic.NewReader(viewRecords{v.reader}, topicEnvAt(v.pos, &v.retention, v.compiled, nil))
+	return topic.NewReader(viewRecords{v.reader}, topicEnvAt(v.pos, &v.retention, v.compiled, v.groupStart))
 }
 
 // Append appends the message of an emit step to a declared topic.
@@ -53,7 +82,7 @@ func (e *executor) Ack(t *schema.Topic, consumer, receipt string) (*program.Abor
 	if t != nil {
 		ref.Topic = t.Name
 	}
-	e.parts.ack(receipt)
+	e.markAck(receipt)
 	return e.chargeStep(topic.AckStep(overlayRecords{e}, e.topicEnv(), ref, receipt))
 }
 

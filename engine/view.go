@@ -28,6 +28,7 @@ type View struct {
 	key        []byte
 	guard      func(program.State) program.State // nil: no rows are hidden
 	meter      *lang.Meter                       // of the running query, or nil
+	spared     map[string]bool                   // from loadSpared; nil until a read meets an expired row
 }
 
 // Limits of a page of rows.
@@ -67,7 +68,7 @@ func OpenView(r Reader, present *program.Compiled, env *lang.Env) (*View, error)
 // safe for concurrent use.
 func (v *View) Clone() *View {
 	other := *v
-	other.buf, other.key = nil, nil
+	other.buf, other.key, other.spared = nil, nil, nil
 	return &other
 }
 
@@ -207,8 +208,8 @@ func (v *View) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 		return value.Value{}, nil
 	}
 	row, _, err := readRow(v.reader, t, v.key, &v.buf)
-	if t.Expired(row, v.now()) {
-		return value.Value{}, nil
+	if expired, err := v.expired(t, row); expired {
+		return value.Value{}, err
 	}
 	return row, err
 }

@@ -18,7 +18,7 @@ const (
 	OnRow      Kind = 4 // its key in the store, whether it exists or not
 	OnUnique   Kind = 5 // the key of an entry of a unique index
 	OnTask     Kind = 6 // its name
-	OnDelivery Kind = 7 // topic, consumer and offset
+	OnDelivery Kind = 7 // topic, consumer and offset; without the offset, all messages of the consumer
 	OnTimer    Kind = 8 // the id of a delayed call, whether it exists or not
 )
 
@@ -28,7 +28,7 @@ type Mode byte
 // The modes of marks.
 const (
 	Reads        Mode = 1
-	WritesWithin Mode = 2 // some rows of a table or of the group
+	WritesWithin Mode = 2 // some rows of a table or of the group, or some messages of a consumer
 	Writes       Mode = 3
 )
 
@@ -66,6 +66,12 @@ func (s *Set) Idle() bool { return len(s.attempts) == 0 && s.Claims.Empty() }
 
 // Find returns the record of an attempt, or nil. It must not be changed.
 func (s *Set) Find(attempt string) *Prepared { return s.attempts[attempt] }
+
+// Has reports whether an attempt has a mark.
+func (s *Set) Has(m Mark) bool { return len(s.holders[m]) > 0 }
+
+// Barred reports whether a barrier holds all writes.
+func (s *Set) Barred() bool { return s.Has(Mark{Kind: OnGroup, Mode: Reads}) }
 
 // Fits reports whether there is room to Put a record.
 func (s *Set) Fits(p *Prepared) bool {

@@ -22,6 +22,8 @@ type consumer struct {
 	paused                    bool
 	acknowledged, redelivered uint64
 	lastError                 string
+	// A schema change has broken its filter, or given the name in DeadLetters to another topic.
+	staleFilter, staleLetters bool
 
 	// Dead messages have their own area, because they outlive a seek.
 	deadArea  uint64
@@ -43,7 +45,7 @@ func (c *consumer) fields(to *codec) {
 	numbers(to, &c.created, &c.acknowledged, &c.redelivered, &c.deadArea, &c.area, &c.cursor, &c.lastReceive)
 	numbers(to, &c.deadBytes)
 	numbers(to, &c.origin.Revision, &c.sought.Revision)
-	flags(to, &c.paused, &c.origin.End, &c.sought.End)
+	flags(to, &c.paused, &c.origin.End, &c.sought.End, &c.staleFilter, &c.staleLetters)
 	texts(to, &c.lastError)
 	for _, q := range []*queue{&c.pending, &c.ready, &c.leased, &c.delayed, &c.dead} {
 		q.fields(to)
@@ -133,7 +135,10 @@ func (l *log) configure(name string, cfg Config, from From, start bool) (Configu
 	if cfg.Mode != c.Mode && c.pending.count > 0 {
 		return Configured{}, abort(program.CodeConflict, "mode: consumer %s is %s and has messages in progress; acknowledge them or seek before you change its mode", name, c.Mode)
 	}
-	c.Config = cfg
+	if c.staleFilter && cfg.Filter == c.Filter { // workers repeat their settings whenever they start
+		return Configured{}, invalid("%s", c.filterTrouble())
+	}
+	c.Config, c.staleFilter, c.staleLetters = cfg, false, false
 	return Configured{}, nil
 }
 
@@ -147,7 +152,7 @@ func (l *log) checkConfig(cfg *Config) error {
 		return invalid("dead_letters must name another topic than %s", l.Name)
 	case cfg.DeadLetters != "" && l.tx.Schema.Topic(cfg.DeadLetters) == nil:
 		return invalid("dead_letters: there is no topic %s; declare it under topics in the schema", quote(cfg.DeadLetters))
-	case cfg.DeadLetters != "" && !l.tx.Schema.Topic(cfg.DeadLetters).Value.Accepts(l.Value):
+	case cfg.DeadLetters != "" && !l.tx.takesLetters(l.tx.Schema.Topic(cfg.DeadLetters), l.Topic):
 		return invalid("dead_letters: the type of %s doesn't accept the messages of %s; name a topic with the same value type, or with json", cfg.DeadLetters, l.Name)
 	case len(encode(cfg)) > maxConfigBytes:
 		return invalid("the settings of a consumer may have at most %d bytes; shorten its filter or headers", maxConfigBytes)

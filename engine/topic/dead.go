@@ -25,9 +25,9 @@ func (c *consumer) bury(m Message, attempts int, reason string) {
 	if c.DeadLetters != "" {
 		letter := d.message
 		letter.DelayMillis = 0
-		letter.Dead = &Dead{Topic: c.log.Name, Consumer: c.name, Offset: m.Offset, Attempts: attempts, Reason: reason}
+		letter.Dead = &Dead{Topic: c.log.Name, Consumer: c.name, Offset: c.log.shownOffset(m.Offset), Attempts: attempts, Reason: reason}
 		// The schema may have changed since the consumer's settings were checked.
-		if l, err := c.tx.log(c.DeadLetters); err == nil && l.Value.Accepts(c.log.Value) && l.write([]Message{letter}) == nil {
+		if l, err := c.tx.log(c.DeadLetters); err == nil && !c.staleLetters && c.tx.takesLetters(l.Topic, c.log.Topic) && l.write([]Message{letter}) == nil {
 			d.letterTopic, d.letterOffset = l.ID, l.next-1
 		} else {
 			c.lastError = "topic " + c.DeadLetters + " is full, has another type or was dropped, so the consumer keeps a dead message until a redrive: " + reason
@@ -77,7 +77,8 @@ func (l *log) expireLetter(letter *Message) {
 	if err != nil {
 		return // it was deleted with its copies
 	}
-	if d, ok := c.findDead(letter.Dead.Offset); ok && d.letterTopic == l.ID && d.letterOffset == letter.Offset {
+	offset, _ := c.log.storedOffset(letter.Dead.Offset)
+	if d, ok := c.findDead(offset); ok && d.letterTopic == l.ID && d.letterOffset == letter.Offset {
 		c.removeDead(d)
 	}
 }

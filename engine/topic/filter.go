@@ -48,7 +48,12 @@ func (c *consumer) passes(f *schema.Filter, m *Message) bool {
 		return true
 	}
 	meter := lang.Meter{Limit: program.CostLimit}
-	ok, fault := f.Matches(m.Key, m.Value, &meter)
+	value := m.Value
+	if c.tx.Guards && m.Dead != nil {
+		value = declaredPart(c.log.Value, value)
+		c.tx.charge(0, nil, m.Value)
+	}
+	ok, fault := f.Matches(m.Key, value, &meter)
 	c.tx.cost += getCost + meter.Used
 	if fault != nil {
 		c.lastError = clip("the filter failed: "+fault.Message(), maxReasonBytes)

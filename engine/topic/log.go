@@ -25,6 +25,7 @@ type log struct {
 	deadBytes       int64  // of its consumers' dead messages
 	sweepAtMillis   int64  // no sweep is due before this tx.now
 	ids, garbage    queue
+	jumps           []jump // oldest first
 }
 
 func (l *log) fields(c *codec) {
@@ -32,6 +33,9 @@ func (l *log) fields(c *codec) {
 	numbers(c, &l.bytes, &l.deadBytes, &l.sweepAtMillis)
 	l.ids.fields(c)
 	l.garbage.fields(c)
+	if len(l.jumps) > 0 || c.reading && len(c.buf) > 0 { // other records end here
+		list(c, &l.jumps, (*jump).fields)
+	}
 }
 
 // segment is a record of messages from one append. Its key is its last offset, so one seek
@@ -85,7 +89,8 @@ func (l *log) save() {
 
 // append appends the drafts whose ids are new.
 func (l *log) append(drafts []Draft) (Appended, error) {
-	result := Appended{FirstOffset: l.next}
+	l.jumpIfDue()
+	result := Appended{FirstOffset: l.shownOffset(l.next)}
 	if len(drafts) == 0 || len(drafts) > MaxAppend {
 		return result, invalid("an append must have 1 to %d messages, not %d", MaxAppend, len(drafts))
 	}
@@ -145,6 +150,7 @@ func (l *log) write(messages []Message) error {
 	if used := l.bytes + l.deadBytes; total > 0 && used+total > l.MaxBytes && !l.tx.overfill {
 		return l.full(used, total)
 	}
+	l.jumpIfDue()
 	for i, key := range keys {
 		l.tx.set(key, records[i])
 	}
@@ -178,11 +184,11 @@ func (m *Message) size() int { return len(m.ID) + len(m.Key) + len(m.Value) }
 
 func (m *Message) dueMillis() int64 { return m.TimeMillis + m.DelayMillis }
 
-// named gives a message an id if its sender did not. The id has the revision, because a
-// recovery may reuse offsets, and the topic's number, because a transaction may write several topics.
+// named gives a message an id if its sender did not. The id has the revision, because an
+// older format reuses offsets, and the topic's number, because a transaction may write several topics.
 func (l *log) named(m Message) Message {
 	if m.ID == "" {
-		m.ID = strconv.FormatUint(m.Revision, 10) + "-" + strconv.FormatUint(uint64(l.ID), 10) + "-" + strconv.FormatUint(m.Offset, 10)
+		m.ID = strconv.FormatUint(m.Revision, 10) + "-" + strconv.FormatUint(uint64(l.ID), 10) + "-" + strconv.FormatUint(l.shownOffset(m.Offset), 10)
 	}
 	return m
 }

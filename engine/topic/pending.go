@@ -193,7 +193,11 @@ func (c *consumer) releaseAfter(offset uint64) {
 // catchUp ends the leases and delays whose time has come, as far as the budget allows.
 func (c *consumer) catchUp() {
 	for at := range c.leased.drain(c.tx.ClockMillis) {
-		if p := c.load(at.offset); p.state == leased { // releaseAfter may have taken it
+		switch p := c.load(at.offset); {
+		case p.state != leased: // releaseAfter has taken it
+		case c.awaitsDecision(p):
+			c.move(p, leased, c.tx.ClockMillis+heldMillis)
+		default:
 			c.fail(p, 0, cmp.Or(p.reason, "the lease expired"))
 		}
 	}

@@ -1,7 +1,68 @@
 package topic
 
+import (
+	"lockstep/engine/program"
+	"lockstep/engine/value"
+)
+
 // A part of a transaction across groups tries its steps when it is prepared, and repeats them
-// when it commits. They can't abort then.
+// when it commits. They can't abort then. So a message that it has acknowledged stays pending until
+// the decision: it is neither delivered nor dead, and operations that would change that must wait.
+
+// Parts are the prepared parts of a group.
+type Parts interface {
+	// HoldsAck reports whether one has acknowledged a message. It takes a text from MessageOf.
+	HoldsAck(message string) bool
+}
+
+// heldMillis is the pause until a consumer looks at a held message again.
+const heldMillis = 1000
+
+// awaitsDecision reports whether a prepared part has acknowledged a pending message.
+func (c *consumer) awaitsDecision(p *pending) bool {
+	return c.tx.Parts != nil && c.tx.Parts.HoldsAck(receipt{Ref: Ref{c.log.Name, c.name}, offset: p.offset}.String())
+}
+
+// Disturbs returns the messages that an operation settles, as MessageOf names them, or the consumer
+// whose messages it forgets, as ConsumerOf does.
+func Disturbs(op *program.Operation, params value.Value) (names []string) {
+	switch op.Name {
+	case opSeek, opRemove:
+		return []string{Ref{op.Targets[0], op.Targets[1]}.text()}
+	case opAck, opRetry, opRelease:
+		for _, text := range (arguments{params}).receipts() {
+			if r, _ := parseReceipt(text); r.Ref == (Ref{op.Targets[0], op.Targets[1]}) {
+				names = append(names, MessageOf(text))
+			}
+		}
+	}
+	return names
+}
+
+// These times let a primary renew a lease before a receive can find it expired.
+const (
+	renewBeforeMillis = 2000
+	renewByMillis     = 5000
+)
+
+// Renewal returns an operation that renews leases of these receipts which are about to end. A primary
+// protects the acks of prepared parts with it while the group lacks Env.Guards.
+func (r *Reader) Renewal(receipts []string) (op program.Typed, due bool, err error) {
+	tx := r.begin()
+	var ref Ref
+	var ending []string
+	for _, text := range receipts {
+		rc, _ := parseReceipt(text)
+		c, err := tx.consumer(rc.Ref)
+		if err != nil || len(ending) > 0 && rc.Ref != ref || len(ending) == MaxBatch {
+			continue
+		}
+		if p, ok := c.held(rc); ok && c.extendable(p) && (p.state != leased || p.dueMillis < tx.ClockMillis+renewBeforeMillis) {
+			ref, ending = rc.Ref, append(ending, text)
+		}
+	}
+	return Extend(ref, ending, renewByMillis).Own(), len(ending) > 0, tx.err
+}
 
 // EmitPrepared appends a message that had room when it was prepared, even if the topic is full now.
 func EmitPrepared(s Store, env Env, topic string, d Draft) (cost uint64, err error) {
@@ -24,6 +85,8 @@ func AckPrepared(s Store, env Env, receipts []string) (cost uint64, err error) {
 			}
 			if p, ok := c.find(r.offset); ok && p.attempts > 0 {
 				c.ack(p)
+			} else if env.Guards {
+				c.ackDead(r.offset)
 			}
 		}
 		return nil
@@ -34,4 +97,18 @@ func AckPrepared(s Store, env Env, receipts []string) (cost uint64, err error) {
 func MessageOf(text string) string {
 	r, _ := parseReceipt(text)
 	return receipt{Ref: r.Ref, offset: r.offset}.String()
+}
+
+// ConsumerOf returns a text that is the same for all receipts of a consumer.
+func ConsumerOf(text string) string {
+	r, _ := parseReceipt(text)
+	return r.Ref.text()
+}
+
+// ackDead acknowledges a held message that died before the group had Env.Guards.
+func (c *consumer) ackDead(offset uint64) {
+	if d, ok := c.findDead(offset); ok {
+		c.removeDead(d)
+		c.acknowledged++
+	}
 }

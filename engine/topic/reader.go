@@ -1,6 +1,10 @@
 package topic
 
-import "lockstep/engine/program"
+import (
+	"cmp"
+
+	"lockstep/engine/program"
+)
 
 // Reader reads the topics of a snapshot. An error that the caller has caused is a *program.Abort.
 type Reader struct {
@@ -31,7 +35,10 @@ func (r *Reader) Topic(name string) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
-	s := Status{Name: l.Name, Messages: l.next - l.first, Bytes: l.bytes + l.deadBytes, MaxSize: l.MaxBytes, FirstOffset: l.first, NextOffset: l.next}
+	s := Status{
+		Name: l.Name, Messages: l.next - l.first, Appended: l.next, Bytes: l.bytes + l.deadBytes, MaxSize: l.MaxBytes,
+		FirstOffset: l.shownOffset(l.first), NextOffset: l.shownOffset(l.next),
+	}
 	if s.Messages > 0 {
 		s.OldestMillis = l.message(l.first).TimeMillis
 	}
@@ -71,11 +78,12 @@ func (r *Reader) Pushed() (all []ConsumerStatus, err error) {
 }
 
 func (c *consumer) status(oldestMillis int64) ConsumerStatus {
+	broken := c.trouble()
 	return ConsumerStatus{
 		Name: c.name, Topic: c.log.Name, Config: c.Config, Created: c.created, Paused: c.paused,
 		Waiting: c.log.next - c.cursor + c.pending.count - c.leased.count, Leased: c.leased.count,
 		Acknowledged: c.acknowledged, Redelivered: c.redelivered, Dead: c.dead.count,
-		OldestMillis: oldestMillis, LastError: c.lastError,
+		OldestMillis: oldestMillis, LastError: cmp.Or(broken, c.lastError), Broken: broken != "",
 	}
 }
 
@@ -103,24 +111,29 @@ func (r *Reader) Offset(topic string, from From) (uint64, error) {
 		return 0, err
 	}
 	offset, err := l.offsetOf(from)
-	return offset, l.tx.end(err)
+	return l.shownOffset(offset), l.tx.end(err)
 }
 
 // Read returns up to limit messages from an offset on. It may return fewer, but none only at the end.
+// Its error may be a *LostOffsetError.
 func (r *Reader) Read(topic string, offset uint64, limit int) (found []Message, err error) {
 	l, err := r.begin().log(topic)
+	if err != nil {
+		return nil, err
+	}
+	offset, err = l.resumeAt(offset)
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, l.tx.end(err)
 	case offset >= l.next:
 		return nil, l.tx.err
 	case offset < l.first:
-		return nil, abort(CodeTrimmed, "topic %s only retains the messages from offset %d on; begin there", l.Name, l.first)
+		return nil, abort(CodeTrimmed, "topic %s only retains the messages from offset %d on; begin there", l.Name, l.shownOffset(l.first))
 	}
 	for _, s := range l.segments(offset, limit) {
 		for _, m := range s.messages {
 			if m.Offset >= offset && len(found) < limit {
-				found = append(found, l.named(m))
+				found = append(found, l.shown(m))
 			}
 		}
 	}
@@ -145,7 +158,7 @@ func (r *Reader) Deliveries(ref Ref, got *Received) ([]Delivery, error) {
 	all := make([]Delivery, 0, len(got.Offsets))
 	for i, offset := range got.Offsets {
 		if m, ok := c.message(offset); ok {
-			all = append(all, Delivery{c.log.named(m), receipt{ref, offset, got.Revision, got.Incarnation}.String(), got.Attempts[i]})
+			all = append(all, Delivery{c.log.shown(m), receipt{ref, offset, got.Revision, got.Incarnation}.String(), got.Attempts[i]})
 		}
 	}
 	return all, tx.err

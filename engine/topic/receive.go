@@ -17,6 +17,9 @@ func (c *consumer) receive(limit, leaseMillis int64) (Received, error) {
 	if limit < 0 || limit > MaxBatch {
 		return Received{}, invalid("max must be between 1 and %d", MaxBatch)
 	}
+	if c.staleFilter {
+		return Received{}, invalid("%s", c.filterTrouble())
+	}
 	filter, err := c.log.filter(c.Filter)
 	if err = cmp.Or(err, checkDuration("lease", leaseMillis, MaxLeaseMillis)); err != nil {
 		return Received{}, err
@@ -65,7 +68,11 @@ func (b *batch) takePending() {
 		if p.state != ready || b.full() {
 			return
 		}
-		b.lease(p)
+		if !c.awaitsDecision(p) {
+			b.lease(p)
+		} else if c.offer(p, c.tx.NowMillis+heldMillis); c.Mode == Ordered {
+			return
+		}
 	}
 }
 

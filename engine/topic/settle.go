@@ -14,8 +14,10 @@ type receipt struct {
 	offset, revision, incarnation uint64
 }
 
+func (r Ref) text() string { return r.Topic + ":" + r.Consumer }
+
 func (r receipt) String() string {
-	text := append(make([]byte, 0, 64), r.Topic+":"+r.Consumer...)
+	text := append(make([]byte, 0, 64), r.text()...)
 	for _, n := range []uint64{r.offset, r.revision, r.incarnation} {
 		text = strconv.AppendUint(append(text, ':'), n, 10)
 	}
@@ -121,12 +123,16 @@ func (c *consumer) extend(receipts []string, leaseMillis int64) (Settled, error)
 		return Settled{}, err
 	}
 	return c.settle(receipts, func(p *pending) bool {
-		if p.returned || c.Mode == Ordered && p.revision != c.lastReceive {
+		if !c.extendable(p) {
 			return false
 		}
 		c.move(p, leased, c.tx.ClockMillis+cmp.Or(leaseMillis, c.LeaseMillis))
 		return true
 	})
+}
+
+func (c *consumer) extendable(p *pending) bool {
+	return !p.returned && (c.Mode != Ordered || p.revision == c.lastReceive)
 }
 
 // AckStep acknowledges a message within a transaction, or aborts. Empty fields of ref are taken

@@ -40,6 +40,10 @@ type Env struct {
 	ClockMillis           int64 // the clock that can't jump
 	KeepIDsMillis         int64 // by that clock
 
+	Guards    bool  // the group has format 7
+	Recreated bool  // an earlier group had its name
+	Parts     Parts // nil: they hold nothing
+
 	overfill bool // appends ignore max_size
 }
 

@@ -16,7 +16,7 @@ const (
 // Message is a message of a topic.
 type Message struct {
 	ID         string // given by the sender, or made of revision, topic number and offset
-	Offset     uint64 // the first message of a topic has 0
+	Offset     uint64 // from 0, without gaps except after a break (offsets.go)
 	Revision   uint64
 	Key        string // empty: none
 	Value      []byte // JSON
@@ -74,8 +74,8 @@ type From struct {
 // Status describes a topic.
 type Status struct {
 	Name                    string
-	Messages                uint64
-	Bytes, MaxSize          int64 // Bytes includes the dead messages that its consumers keep
+	Messages, Appended      uint64 // those that it has, and that it ever had
+	Bytes, MaxSize          int64  // Bytes includes the dead messages that its consumers keep
 	FirstOffset, NextOffset uint64
 	OldestMillis            int64 // 0: it is empty
 	Consumers               []ConsumerStatus
@@ -94,6 +94,7 @@ type ConsumerStatus struct {
 	Dead                      uint64 // messages that Redrive can bring back
 	OldestMillis              int64  // when the first unacknowledged message became due; 0: none is
 	LastError                 string // why a delivery last failed
+	Broken                    bool   // by a schema change; LastError explains it
 }
 
 // Appended is the result of Append. Results are JSON in the outcome of the transaction.
@@ -111,7 +112,7 @@ type Configured struct {
 
 // Received is the result of Receive. Reader.Deliveries adds the messages.
 type Received struct {
-	Offsets     []uint64 `json:"offsets"`
+	Offsets     []uint64 `json:"offsets"` // as stored
 	Attempts    []int    `json:"attempts"`
 	Revision    uint64   `json:"revision"`
 	Incarnation uint64   `json:"incarnation"`

@@ -30,7 +30,7 @@ func Collector(replicas func() []*replica.Replica, now func() time.Time) prometh
 	m.topic(gauge, "messages", "Messages that the topic stores.", func(t *topic.Status) float64 { return float64(t.Messages) })
 	m.topic(gauge, "bytes", "Size of the stored messages.", func(t *topic.Status) float64 { return float64(t.Bytes) })
 	m.topic(gauge, "max_bytes", "Size at which appends fail.", func(t *topic.Status) float64 { return float64(t.MaxSize) })
-	m.topic(counter, "appended_total", "Messages that were appended.", func(t *topic.Status) float64 { return float64(t.NextOffset) })
+	m.topic(counter, "appended_total", "Messages that were appended.", func(t *topic.Status) float64 { return float64(t.Appended) })
 
 	type status = topic.ConsumerStatus
 	m.consumer(gauge, "waiting", "Messages that wait for a worker, including delayed ones.", func(c *status) float64 { return float64(c.Waiting) })
