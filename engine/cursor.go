@@ -30,6 +30,7 @@ type Cursor struct {
 	index   *schema.Index // nil: the key
 	visible RowFilter     // nil: all rows
 	step    func() error
+	view    *View
 	now     value.Value // rows expire by it
 
 	it       Iterator // nil if the range is one key
@@ -56,7 +57,7 @@ type Cursor struct {
 // Cursor returns a cursor over a table's key, or over one of its indexes. It skips expired rows and
 // those that visible rejects. It calls step for every row, also a skipped one, and stops at its error.
 func (v *View) Cursor(t *schema.Table, x *schema.Index, visible RowFilter, step func() error) *Cursor {
-	c := &Cursor{reader: v.reader, table: t, index: x, visible: visible, step: step, now: v.now(), slots: make([]int, len(t.Columns))}
+	c := &Cursor{reader: v.reader, table: t, index: x, visible: visible, step: step, view: v, now: v.now(), slots: make([]int, len(t.Columns))}
 	if x != nil {
 		c.entryColumns, c.entryKinds = slices.Concat(x.Columns, t.Key), slices.Concat(x.Kinds(t), t.KeyKinds())
 	}
@@ -139,8 +140,14 @@ func (c *Cursor) admit() (visible bool, err error) {
 		return false, err
 	}
 	if x := c.table.Expiry; x != nil {
-		if at, err := c.storedValue(x.Columns[0]); err != nil || schema.Reached(at, c.now) {
+		at, err := c.storedValue(x.Columns[0])
+		if err != nil {
 			return false, err
+		}
+		if schema.Reached(at, c.now) {
+			if spared, err := c.spared(c.view); !spared {
+				return false, err
+			}
 		}
 	}
 	if c.visible == nil {

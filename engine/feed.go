@@ -167,7 +167,7 @@ func (m *Machine) recordChanges(o *outcome.Outcome, id []byte) {
 			continue
 		}
 		t := m.compiled.TableByID(keyTable(u.at.key))
-		if !u.at.row.IsNull() && t.Expired(u.row, instant(m.nowMillis)) {
+		if !u.at.row.IsNull() && m.hadEnded(t, u) {
 			// The new row is not an update of one that had ended.
 			ended := *u
 			ended.at = &slot{key: u.at.key}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -17,6 +18,8 @@ type subject struct {
 	since   uint32 // the first format with its operations
 	guarded bool   // runFor checks the caller first
 	run     func(*Machine, *opCall) (value.Value, *program.Abort, error)
+	// passesMarks is for the subjects that prepare and decide parts. A barrier holds all others.
+	passesMarks bool
 
 	// These may be nil.
 	load      func(*Machine) error
@@ -73,6 +76,9 @@ func (e *executor) runOperation(prog *program.Program) (value.Value, *program.Ab
 	s := e.subjectOf(prog)
 	if s == nil {
 		return value.Value{}, nil, fmt.Errorf("%w: operation %s has no subject", ErrInternal, prog.Operation.Name)
+	}
+	if !s.passesMarks && e.meetsBarrier() {
+		return value.Value{}, partAbort(outcome.CodeHeld, "a barrier holds the group"), nil // admit undoes the item
 	}
 	return s.run(e.machine, &e.call)
 }

@@ -21,6 +21,9 @@ func timerSubject() subject {
 	return subject{
 		name: "timer", since: FormatTimers,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
+			if c.Name == "timer.retry" || c.Name == "timer.forget" {
+				m.parts.timer(c.params.Field(0).Str())
+			}
 			result, err := timer.Execute(timerHost{&m.executor, c}, c.Operation, c.params)
 			if err == nil {
 				err = m.loadFiles() // they share the pause

@@ -67,7 +67,7 @@ func (t *transfer) take(step *fileStep) (r stepResult, p *Problem) {
 	t.deadline = time.Now().Add(t.timeout)
 	for pause := retryPauseMin; ; pause = min(2*pause, maxStepPause) {
 		r, p = t.attempt(step)
-		passing := p != nil && !p.unknown && (p.Code == "overloaded" || p.Code == "no_primary" || p.Code == "starting")
+		passing := p != nil && !p.unknown && (p.Code == "overloaded" || p.Code == "no_primary" || p.Code == "starting" || p.Code == "row_held")
 		if !passing || time.Until(t.deadline) < 2*pause || !t.srv.rest(pause) {
 			return r, p
 		}
