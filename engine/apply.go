@@ -223,6 +223,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 		}
 		m.countExpiring(!done && !m.tx.Due.IsNull())
 	}
+	o.Sender = m.senderOf(it)
 	m.record(&o)
 	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}, nil
 }

@@ -85,7 +85,7 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 		o.Code, o.Step, o.Message = abort.Code, abort.Step, abort.Message
 		return o, nil
 	}
-	e.scratch = value.AppendJSON(e.scratch[:0], result)
+	e.scratch = e.appendResult(e.scratch[:0], result)
 	o.Result = e.scratch
 	if wanted {
 		o.Result = e.results.keep(e.scratch)

@@ -157,6 +157,7 @@ func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Verdict, 
 		ID: it.ID, Fingerprint: it.Fingerprint, Revision: m.revision, TimeMillis: m.nowMillis,
 		Code: codeSkipped, Message: "an operator had it passed over: " + m.fault.Why,
 	}
+	o.Sender = m.senderOf(it)
 	m.record(&o)
 	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}, nil
 }
