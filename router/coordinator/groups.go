@@ -43,6 +43,7 @@ type Prepare struct {
 	Who      access.Who
 	Document []byte
 	Barrier  bool
+	Needed   bool // a later part computes with the result: see PointDoubles
 }
 
 // Inspection is what a group knows about an attempt.

@@ -94,7 +94,7 @@ func (p *Part) compute(results [][]byte) ([]byte, error) {
 		if fault != nil {
 			return nil, &program.Abort{Code: fault.Code(), Step: "with." + c.param, Message: fault.Message()}
 		}
-		params[c.param] = value.AppendRawJSON(nil, v)
+		params[c.param] = value.AppendExactJSON(nil, v)
 		if size += len(params[c.param]); size > maxComputedBytes {
 			return nil, &program.Abort{Code: program.CodeLimitExceeded, Step: "with." + c.param, Message: "the computed params are larger than 1 MiB"}
 		}
@@ -136,11 +136,7 @@ func (c *cache) get(source string, results []string) (*expression, *lang.Problem
 }
 
 func (c *cache) compile(source string, results []string) (*expression, *lang.Problem) {
-	c.once.Do(func() {
-		if c.env, c.err = lang.NewEnv(); c.err == nil {
-			c.env, c.err = c.env.At(lang.ServicesVersion)
-		}
-	})
+	c.once.Do(func() { c.env, c.err = lang.NewMixedEnv() })
 	if c.err != nil {
 		return nil, &lang.Problem{Line: 1, Column: 1, Message: c.err.Error()}
 	}
