@@ -6,19 +6,26 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/engine/access"
 	"lockstep/engine/across"
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/router/callers"
 	"lockstep/router/coordinator"
+	"lockstep/router/order"
 	"lockstep/router/parts"
 )
 
 // Across runs transactions across groups; see coordinator.Driver.
 type Across interface {
 	Run(ctx context.Context, t *coordinator.Transaction) (*across.Record, error)
-	Decide(ctx context.Context, group string, id entry.ID, commit bool) (*across.Record, error)
+	Decide(ctx context.Context, group string, id entry.ID, d coordinator.Decision) (*across.Record, error)
 	Status(ctx context.Context, group string, id entry.ID) (*across.Record, error)
+}
+
+// Covers asks a group how far a caller's rights cover a document.
+type Covers interface {
+	Cover(ctx context.Context, g across.Group, who access.Who, document []byte) (Cover, error)
 }
 
 // acrossRequest is a request about a transaction that a local group coordinates.
@@ -57,30 +64,68 @@ func (a *acrossRequest) run(ctx context.Context) *Problem {
 		return refused(refusal)
 	}
 	fingerprint, p := a.identify(doc.ID)
-	if p == nil {
-		p = a.checkCaller(ctx, doc, fingerprint)
-	}
 	if p != nil {
 		return p
 	}
+	if p := a.missingRight(doc); p != nil {
+		return a.refuseUnlessRecorded(ctx, doc, fingerprint, p)
+	}
 	t := &coordinator.Transaction{Coordinator: a.group, ID: a.id, Fingerprint: fingerprint, Who: a.caller.Who(), Hold: doc.Hold}
 	for _, part := range doc.Parts {
-		if part.Barrier && a.directory != nil && a.directory.On { // the groups check the rights to all other parts
-			if p := permitted(a.caller, callers.Administer, part.Group); p != nil {
-				return p
-			}
-		}
 		t.Parts = append(t.Parts, coordinator.Part{Group: part.Group, As: part.As, Needs: part.Needs, Barrier: part.Barrier, Document: part.Document})
 	}
 	r, err := a.srv.cfg.Across.Run(ctx, t)
 	if err != nil {
 		return locateInParts(acrossProblem(err), doc)
 	}
+	return a.answerSent(ctx, doc, r)
+}
+
+// answerSent answers a document with its record, which an earlier request may have made.
+func (a *acrossRequest) answerSent(ctx context.Context, doc *parts.Document, r *across.Record) *Problem {
+	if !a.sees(r) {
+		cover, err := a.cover(ctx, doc, r)
+		if err != nil {
+			return &Problem{Code: "outcome_unknown", Detail: "the rights to the recorded outcome can't be checked: " + err.Error()}
+		}
+		if !a.viewer().sees(sentAcross(r), cover) {
+			return withheld(r.Status == across.Committed, cover)
+		}
+	}
 	a.observe(r)
 	if r.Status == across.Aborted {
 		return failureOf(r)
 	}
 	return a.answer(r)
+}
+
+// sees reports whether the caller may see and decide a transaction by its id alone.
+func (a *acrossRequest) sees(r *across.Record) bool {
+	return a.viewer().sees(sentAcross(r), CoversNothing)
+}
+
+// cover returns the least cover of the parts that a record tells something about.
+func (a *acrossRequest) cover(ctx context.Context, doc *parts.Document, r *across.Record) (Cover, error) {
+	if len(doc.Parts) != len(r.Parts) || a.missingRight(doc) != nil {
+		return CoversNothing, nil
+	}
+	least, results := CoversAll, make([][]byte, len(r.Parts))
+	for i, part := range doc.Parts {
+		results[i] = r.Parts[i].Result
+		if f := r.Failure; part.Barrier || f != nil && f.Part >= 0 && f.Part != i {
+			continue
+		}
+		document, err := part.Document(results)
+		if err != nil {
+			return CoversNothing, nil
+		}
+		cover, err := a.srv.cfg.Covers.Cover(ctx, r.Parts[i].Group, a.caller.Who(), document)
+		if err != nil && !errors.Is(err, coordinator.ErrGone) {
+			return CoversNothing, err
+		}
+		least = min(least, cover)
+	}
+	return least, nil
 }
 
 // identify sets the id by the same rules as for any transaction.
@@ -96,53 +141,74 @@ func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *Problem
 	return c.req.Item.Fingerprint, p
 }
 
-// checkCaller checks the rights that no group checks. A retry still gets the outcome of what the
-// caller did while it had them.
-func (a *acrossRequest) checkCaller(ctx context.Context, doc *parts.Document, fingerprint entry.Fingerprint) *Problem {
-	refusal := a.missingRight(doc)
-	if refusal == nil {
-		return nil
-	}
+// refuseUnlessRecorded refuses a document, unless it was sent while the caller had the right, or
+// before authentication.
+func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *parts.Document, fingerprint entry.Fingerprint, refusal *Problem) *Problem {
 	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
+	if r == nil && err == nil {
+		r, err = a.srv.cfg.Across.Status(ctx, a.group, entry.ID{Key: a.id.Key})
+	}
 	switch {
 	case err != nil:
 		return acrossProblem(err)
 	case r == nil || r.Fingerprint != fingerprint:
 		return refusal
+	case r.Status == across.Preparing:
+		return problemOf(order.ErrOutcomeUnknown)
 	}
-	return nil
+	return a.answerSent(ctx, doc, r)
 }
 
-// missingRight keeps a caller from storing outcomes in a group where it has no role, and from
-// blocking the writers of a group that it may only read.
-func (a *acrossRequest) missingRight(doc *parts.Document) *Problem {
-	if a.directory == nil || !a.directory.On {
+// missingRight checks the rights that no group checks. It keeps a caller from storing outcomes in a
+// group where it has no role or learning its schema, and from blocking the writers of a group that
+// it may only read.
+func (a *acrossRequest) missingRight(doc *parts.Document) (p *Problem) {
+	v := a.viewer()
+	if !v.restricted() {
 		return nil
 	}
-	if !a.directory.HasRole(a.caller, a.group) {
+	if v.strangerIn(a.group) {
 		return &Problem{Code: "forbidden", Detail: a.caller.Name + " has no role in the group " + a.group + ": send the transaction to the group of one of its parts"}
 	}
 	for i, part := range doc.Parts {
-		if doc.Hold > 0 && !a.directory.MayChange(a.caller, part.Group) {
-			return &Problem{Code: "forbidden", Group: part.Group, part: &i,
-				Detail: a.caller.Name + " may not hold rows in the group " + part.Group + ": a hold needs a role that writes or calls procedures there"}
+		switch {
+		case doc.Hold > 0 && !a.directory.MayChange(a.caller, part.Group):
+			p = &Problem{Code: "forbidden", Detail: a.caller.Name + " may not hold rows in the group " + part.Group + ": a hold needs a role that writes or calls procedures there"}
+		case part.Barrier:
+			p = permitted(a.caller, callers.Administer, part.Group)
+		case v.strangerIn(part.Group):
+			p = v.noRole(part.Group)
+		}
+		if p != nil {
+			p.Group, p.part = part.Group, &i
+			return p
 		}
 	}
 	return nil
 }
 
-// decide commits or aborts a transaction with a hold.
-func (a *acrossRequest) decide(ctx context.Context) *Problem {
+// checkDecision checks the form of a request that ends a hold.
+func (a *acrossRequest) checkDecision() *Problem {
 	if wrong := entry.CheckKey(a.id.Key); wrong != "" {
 		return badKey(wrong)
 	}
 	if body := strings.Join(strings.Fields(string(a.body.b)), ""); body != "" && body != "{}" {
 		return &Problem{Code: "malformed", Detail: "this request takes no body"}
 	}
+	return nil
+}
+
+// decide commits or aborts a transaction with a hold.
+func (a *acrossRequest) decide(ctx context.Context) *Problem {
+	if p := a.checkDecision(); p != nil {
+		return p
+	}
 	commit := a.route == routeCommit
-	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, commit)
-	if errors.Is(err, coordinator.ErrUnknown) && a.id.Caller != "" && a.mayChangeCoordinator() { // it may predate authentication
-		r, err = a.srv.cfg.Across.Decide(ctx, a.group, entry.ID{Key: a.id.Key}, commit)
+	decision := coordinator.ByCaller(commit)
+	decision.Only = a.sees
+	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, decision)
+	if errors.Is(err, coordinator.ErrUnknown) && a.id.Caller != "" { // it may predate authentication
+		r, err = a.srv.cfg.Across.Decide(ctx, a.group, entry.ID{Key: a.id.Key}, decision)
 	}
 	if err != nil {
 		return acrossProblem(err)
@@ -152,19 +218,19 @@ func (a *acrossRequest) decide(ctx context.Context) *Problem {
 	case commit && r.Status == across.Aborted:
 		return failureOf(r)
 	case !commit && r.Status == across.Committed:
-		return &Problem{Code: "already_committed", Detail: "the transaction has committed: only another transaction can undo it"}
+		return alreadyCommitted()
 	}
 	return a.answer(r)
 }
 
-func (a *acrossRequest) mayChangeCoordinator() bool {
-	return a.directory == nil || !a.directory.On || a.directory.MayChange(a.caller, a.group)
+func alreadyCommitted() *Problem {
+	return &Problem{Code: "already_committed", Detail: "the transaction has committed: only another transaction can undo it"}
 }
 
 // status reports how far the transaction is.
 func (a *acrossRequest) status(ctx context.Context) *Problem {
 	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
-	if err == nil && r == nil { // the attempt has just ended without an outcome
+	if err == nil && (r == nil || !a.sees(r)) { // the attempt has just ended without an outcome
 		err = coordinator.ErrUnknown
 	}
 	if err != nil {
@@ -180,16 +246,16 @@ func (a *acrossRequest) observe(r *across.Record) {
 // acrossView is a View that knows the transactions that its group coordinates.
 type acrossView interface {
 	Across(id entry.ID) (*across.Record, error)
+	Coordinated() ([]*across.Record, error)
 }
 
-// isAcross reports whether an id belongs to a transaction across groups.
-func isAcross(v View, id entry.ID) (bool, error) {
+// acrossRecord returns the record of an id, or nil if no transaction across groups has it.
+func acrossRecord(v View, id entry.ID) (*across.Record, error) {
 	records, ok := v.(acrossView)
 	if !ok || id.Key == "" {
-		return false, nil
+		return nil, nil
 	}
-	r, err := records.Across(id)
-	return r != nil, err
+	return records.Across(id)
 }
 
 // acrossProblem converts an error of Across.

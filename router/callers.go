@@ -237,7 +237,20 @@ func (s *Server) authorize(rq *request) *Problem {
 	if p := permitted(rq.caller, needs(rq.route, method), rq.group); p != nil {
 		return p
 	}
+	if v := rq.viewer(); rq.group != "" && v.strangerIn(rq.group) && !rq.mayBeRetry() {
+		return v.noRole(rq.group)
+	}
 	return rq.checkSession(method)
+}
+
+// mayBeRetry reports whether a request may be about something that its caller sent while it had a
+// role. Its handler tells a caller without one nothing else.
+func (rq *request) mayBeRetry() bool {
+	switch rq.route {
+	case routeTransactions, routeProcedure, routeTransaction, routeCommit, routeAbort:
+		return true
+	}
+	return rq.isOperation() && rq.route != routeReceive && rq.ctx.Request.Header.Peek("Idempotency-Key") != nil
 }
 
 // checkOperator refuses a caller that may not operate the group.
@@ -307,6 +320,8 @@ type Judgement struct {
 	Refusal *program.Refusal
 	// Certain means that the group's log would also refuse it from now on.
 	Certain bool
+	// Cover is CoversNothing unless the caller's rights were found to permit it.
+	Cover Cover
 }
 
 // checkRights adds the caller to the transaction and checks its rights. As for every permanent refusal,
@@ -323,19 +338,39 @@ func (c *call) checkRights(t *program.Typed) (at step, stop bool) {
 	if j.Refusal == nil {
 		return 0, false
 	}
+	return c.forbid(refused(j.Refusal), j.Certain), true
+}
+
+// refuseStranger ends the call of a caller without a role in the group. The answer doesn't depend on
+// the schema, so it reveals nothing of it.
+func (c *call) refuseStranger(v viewer) step {
+	if c.req.Item.ID.IsZero() {
+		id, p := c.identify(documentID(c.raw))
+		if p != nil {
+			return c.refuse(p)
+		}
+		c.req.Item.ID = id
+	}
+	g, ok := c.group.Group.(rightsChecker)
+	return c.forbid(v.noRole(c.group.name), ok && g.Judge(c.who, &program.Typed{Proc: -1}).Certain)
+}
+
+// forbid ends a call with its id's recorded outcome, or else with a refusal. If that isn't certain,
+// an earlier attempt may still commit.
+func (c *call) forbid(refusal *Problem, certain bool) step {
 	if !c.keyed && !c.req.Attempted {
-		return c.refuse(refused(j.Refusal)), true
+		return c.refuse(refusal)
 	}
 	if !c.caughtUp {
-		return mustCatchUp, true
+		return mustCatchUp
 	}
 	found, p := c.recorded()
 	if p == nil && !found {
-		p = refused(j.Refusal)
-		p.unknown = !j.Certain
+		p = refusal
+		p.unknown = !certain
 	}
 	c.problem = p
-	return ended, true
+	return ended
 }
 
 // abortedAsForbidden reports whether a transaction was aborted because of a missing right.

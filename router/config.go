@@ -40,6 +40,8 @@ type Config struct {
 	Backups Backups
 	// Across runs transactions across groups. It is optional.
 	Across Across
+	// Covers checks the rights to their parts. It is needed with Across and Callers.
+	Covers Covers
 	// Repairs applies the parts of such transactions that a recovery has lost. It is optional.
 	Repairs Repairs
 	// Tracer starts request spans. If nil, tracing is off and costs nothing.

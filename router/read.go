@@ -335,7 +335,7 @@ func (s *Server) getOutcome(rq *request, f *localGroup) *Problem {
 	return nil
 }
 
-// recordedOutcome answers with the outcome, if there is one.
+// recordedOutcome answers with the outcome, if there is one that the caller may see.
 func (s *Server) recordedOutcome(rq *request, f *localGroup, id entry.ID) (bool, *Problem) {
 	v, err := f.View(rq.caller.Who())
 	if err != nil {
@@ -343,19 +343,24 @@ func (s *Server) recordedOutcome(rq *request, f *localGroup, id entry.ID) (bool,
 	}
 	defer v.Close()
 	o, found, err := v.Outcome(id)
-	coordinated, acrossErr := isAcross(v, id)
-	if err == nil && acrossErr == nil && !found && !coordinated && id.Caller != "" { // it may predate authentication
+	record, acrossErr := acrossRecord(v, id)
+	if err == nil && acrossErr == nil && !found && record == nil && id.Caller != "" { // it may predate authentication
 		id.Caller = ""
 		return s.recordedOutcome(rq, f, id)
 	}
 	if err := errors.Join(err, acrossErr); err != nil {
 		return false, readFailed(err)
 	}
-	if coordinated {
+	by := sent{Sender: o.Sender, named: id.Caller != "", groups: []string{f.name}}
+	if record != nil {
+		by = sentAcross(record)
+	}
+	sees := rq.viewer().sees(by, CoversNothing)
+	if record != nil && sees {
 		return true, s.serveAcross(rq, f, id, (*acrossRequest).status)
 	}
 	s.stamp(rq, v.Revision())
-	if !found {
+	if !found || !sees {
 		return false, nil
 	}
 	out := s.getBuffer()

@@ -102,6 +102,7 @@ func (c *call) recorded() (bool, *Problem) {
 	}
 	defer v.Close()
 	id := c.req.Item.ID
+	id.Caller = c.who.Name // a refused call may not have got as far as its caller
 	o, found, err := v.Outcome(id)
 	if err == nil && !found && id.Caller != "" { // it may predate authentication
 		id.Caller = ""

@@ -29,6 +29,7 @@ type call struct {
 	spare       string // fallback id; if empty, the orderer generates one
 	deadline    time.Time
 	heldSince   time.Time // when it first met a held row
+	since       uint64    // the replica's revision when a caller first submitted it
 	keyed       bool      // the client supplied the id
 	caughtUp    bool      // the replica has already caught up for this call
 	begun       bool      // submitted at least once
@@ -73,7 +74,7 @@ func (s *Server) putCall(c *call) {
 	}
 	c.group, c.raw, c.key, c.spare, c.problem, c.who = nil, nil, "", "", nil, access.Who{}
 	c.keyed, c.caughtUp, c.begun, c.retryIfFull, c.waiting, c.cost = false, false, false, false, false, 0
-	c.op, c.answer, c.heldSince = nil, order.Answer{}, time.Time{}
+	c.op, c.answer, c.heldSince, c.since = nil, order.Answer{}, time.Time{}, 0
 	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
 	s.calls.Put(c)
 }
@@ -89,6 +90,9 @@ const (
 
 // begin type-checks and submits the document.
 func (c *call) begin() step {
+	if v := c.viewer(); v.strangerIn(c.group.name) {
+		return c.refuseStranger(v)
+	}
 	catalog := c.group.catalog()
 	typed, refusal := c.parse(catalog)
 	if refusal != nil {
@@ -111,6 +115,9 @@ func (c *call) begin() step {
 	c.req.SchemaVersion, c.req.Deadline = catalog.Version(), c.deadline
 	if at, stop := c.checkRights(&typed); stop {
 		return at
+	}
+	if !c.begun && c.who.Name != "" {
+		_, c.since = c.group.Applied()
 	}
 	if w := c.group.Windows(); w != nil && !c.begun && !(c.op != nil && c.op.anyTime) {
 		now := c.srv.cfg.Now()
@@ -334,7 +341,9 @@ func (c *call) end() *Problem {
 	case c.answer.Verdict.Kind == outcome.Expired:
 		p = &Problem{Code: "unknown_transaction", Detail: "the id is too old: its outcome is no longer known, and it won't be executed now"}
 	default:
-		return nil
+		if p = c.checkSender(); p == nil {
+			return nil
+		}
 	}
 	p.Group = c.group.name
 	c.srv.setRetryAfter(p, c.group)

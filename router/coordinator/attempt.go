@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"strconv"
 
+	"lockstep/engine/access"
 	"lockstep/engine/across"
+	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/router/order"
 )
@@ -56,8 +58,10 @@ func (rq *request) newAttempt(ctx context.Context) (*attempt, error) {
 	if err != nil {
 		return nil, err
 	}
+	_, session := access.SplitTokenID(rq.tx.Who.Token)
+	name := across.NameAttempt(rand.Text()[:attemptLength], outcome.Sender{Known: rq.tx.ID.Caller != "", Role: session.Role})
 	r := &across.Record{
-		ID: rq.tx.ID, Fingerprint: rq.tx.Fingerprint, Attempt: rand.Text()[:attemptLength], Coordinator: rq.home,
+		ID: rq.tx.ID, Fingerprint: rq.tx.Fingerprint, Attempt: name, Coordinator: rq.home,
 		Revision: max(pos.Revision, rq.revision), Incarnation: pos.Incarnation, Parts: make([]across.Part, len(rq.tx.Parts)),
 	}
 	for i, p := range rq.tx.Parts {

@@ -211,7 +211,7 @@ func sender(tx modelTx) actor {
 // decider commits or aborts a held transaction.
 func decider(tx modelTx, commit bool) actor {
 	return actor{name: fmt.Sprintf("decider (commit: %t)", commit), job: func(ctx context.Context, x *execution) {
-		r, err := x.driver.Decide(ctx, tx.coordinator, entry.ID{Key: tx.id}, commit)
+		r, err := x.driver.Decide(ctx, tx.coordinator, entry.ID{Key: tx.id}, coordinator.ByCaller(commit))
 		x.report(tx.id, r, err)
 	}}
 }

@@ -22,9 +22,25 @@ func (d *Driver) Status(ctx context.Context, group string, id entry.ID) (*across
 	return r, err
 }
 
+// Decision is what somebody decides about a held transaction.
+type Decision struct {
+	// Abort is the reason for an abort; nil: commit.
+	Abort *across.Failure
+	// Only selects the records that the sender may decide; nil: all. Others count as unknown.
+	Only func(*across.Record) bool
+}
+
+// ByCaller returns the decision of a transaction's own caller.
+func ByCaller(commit bool) Decision {
+	if commit {
+		return Decision{}
+	}
+	return Decision{Abort: &across.Failure{Part: -1, Code: across.CodeAbortedByCaller, Message: "the caller aborted the transaction"}}
+}
+
 // Decide commits or aborts a held transaction. It returns the final record, which has the other
 // decision if that came first.
-func (d *Driver) Decide(ctx context.Context, group string, id entry.ID, commit bool) (*across.Record, error) {
+func (d *Driver) Decide(ctx context.Context, group string, id entry.ID, decision Decision) (*across.Record, error) {
 	home, err := d.groups.Find(ctx, group)
 	if err != nil {
 		return nil, err
@@ -36,12 +52,12 @@ func (d *Driver) Decide(ctx context.Context, group string, id entry.ID, commit b
 			return nil, unknown(err)
 		case err != nil:
 			return nil, err
-		case r == nil:
+		case r == nil, decision.Only != nil && !decision.Only(r):
 			return nil, ErrUnknown
 		case r.Status.Decided():
 			return r, nil
-		case !commit:
-			err = d.abortFor(ctx, r, pos, across.Failure{Part: -1, Code: across.CodeAbortedByCaller, Message: "the caller aborted the transaction"})
+		case decision.Abort != nil:
+			err = d.abortFor(ctx, r, pos, *decision.Abort)
 		case r.Status == across.Preparing:
 			return nil, ErrNotPrepared
 		default:

@@ -136,7 +136,7 @@ func (n *Node) newRouter() error {
 	}
 	cfg.Policies, cfg.Readers = &policiesAPI{n.placer, n.supervisor}, &readersAPI{n.placer, n.remote}
 	cfg.Forwarder, cfg.Tasks, cfg.Settings, cfg.Backups = n.remote, n.workload, n.admin, n.backups
-	cfg.Across, cfg.Repairs = n.repairer, n.repairer
+	cfg.Across, cfg.Repairs, cfg.Covers = n.repairer, n.repairer, n.crossing.Groups
 	cfg.Callers, cfg.Audit = n.authority, n.authority
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now

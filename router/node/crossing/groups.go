@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"lockstep/engine/access"
 	"lockstep/engine/across"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
@@ -72,6 +73,12 @@ func (gs *Groups) Lookup(ctx context.Context, g across.Group, id entry.ID) (*acr
 func (gs *Groups) Inspect(ctx context.Context, g across.Group, attempt string) (coordinator.Inspection, error) {
 	a, err := gs.call(ctx, &question{Group: g, Inspect: attempt})
 	return a.Inspection, err
+}
+
+// Cover returns how far a caller's rights cover a part. Older programs answer CoversNothing.
+func (gs *Groups) Cover(ctx context.Context, g across.Group, who access.Who, document []byte) (router.Cover, error) {
+	a, err := gs.call(ctx, &question{Group: g, Cover: &coordinator.Prepare{Who: who, Document: document}})
+	return a.Cover, err
 }
 
 // locate returns whether this node knows a group, and its replica if it has one that serves.

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/part"
 	"lockstep/engine/program"
@@ -20,6 +21,10 @@ func (gs *Groups) serve(ctx context.Context, c *replica.Replica, q *question) (a
 	switch {
 	case q.writes():
 		a.Verdict, err = gs.order(ctx, c, q)
+	case q.Cover != nil:
+		if typed, refusal := program.ParseTransaction(q.Cover.Document, c.State.Compiled()); refusal == nil {
+			a.Cover = c.Judge(q.Cover.Who, &typed).Cover
+		}
 	case q.Lookup != nil || q.Inspect != "":
 		err = read(ctx, c, q, &a)
 		fallthrough
@@ -69,9 +74,13 @@ func read(ctx context.Context, c *replica.Replica, q *question, a *answer) error
 func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question) (outcome.Verdict, error) {
 	r := order.Request{Patience: patience}
 	for caughtUp := false; ; caughtUp = true {
-		err := gs.fill(&r, c, q)
+		compiled, format := c.State.Compiled(), c.State.Position().Format
+		err := gs.fill(&r, c, compiled, q)
 		if err == nil {
 			v, err := c.Order(ctx, &r)
+			if o := &v.Outcome; o.Committed && q.Prepare != nil && q.Prepare.Needed && format < engine.FormatGuards {
+				o.Result = coordinator.PointDoubles(o.Result, resultType(compiled, q.Prepare.Document))
+			}
 			switch {
 			case err != nil, v.Kind == outcome.Executed, v.Kind == outcome.Duplicate, v.Kind == outcome.Held:
 				return v, err
@@ -91,9 +100,20 @@ func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question) (o
 	}
 }
 
-// fill sets the request's item for the replica's present schema.
-func (gs *Groups) fill(r *order.Request, c *replica.Replica, q *question) (err error) {
-	compiled := c.State.Compiled()
+// resultType returns the type of a document's result.
+func resultType(compiled *program.Compiled, document []byte) lang.Type {
+	typed, refusal := program.ParseTransaction(document, compiled)
+	if refusal == nil && typed.Proc >= 0 {
+		return compiled.Procs[typed.Proc].ResultType
+	}
+	if p, refusal := compiled.Inline(typed.Source); refusal == nil {
+		return p.ResultType
+	}
+	return lang.Type{Kind: lang.KJSON}
+}
+
+// fill sets the request's item for a schema.
+func (gs *Groups) fill(r *order.Request, c *replica.Replica, compiled *program.Compiled, q *question) (err error) {
 	var op program.Typed
 	switch {
 	case c.State.Position().Format < engine.FormatServices:

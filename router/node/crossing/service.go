@@ -126,6 +126,8 @@ func (s *Service) sweep(c *replica.Replica) {
 			s.schedule(a, key, driverGrace, sweepEvery, push)
 		case r.Late(pos.NowMillis):
 			s.schedule(a, key, 0, sweepEvery, push)
+		case s.orphaned(r):
+			s.schedule(a, key, 0, sweepEvery, func(ctx context.Context) error { return s.abortOrphan(ctx, r) })
 		case r.Incarnation != pos.Incarnation:
 			s.schedule(a, key, 0, askEvery, push)
 		}

@@ -26,6 +26,7 @@ type question struct {
 	Operate *program.Typed       `json:",omitzero"`
 	Lookup  *entry.ID            `json:",omitzero"`
 	Inspect string               `json:",omitzero"`
+	Cover   *coordinator.Prepare `json:",omitzero"`
 }
 
 func (q *question) writes() bool { return q.Prepare != nil || q.Operate != nil }
@@ -35,6 +36,7 @@ type answer struct {
 	Record     *across.Record         `json:",omitzero"`
 	Position   coordinator.Position   `json:",omitzero"`
 	Inspection coordinator.Inspection `json:",omitzero"`
+	Cover      router.Cover           `json:",omitzero"`
 }
 
 // reply has an answer or one kind of error.

@@ -1,0 +1,88 @@
+package router
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/across"
+	"lockstep/engine/entry"
+	"lockstep/router/coordinator"
+)
+
+// hold describes a transaction with a hold to operators. It has no results, keys or messages,
+// because they may quote rows.
+type hold struct {
+	ID      string    `json:"id"`
+	Owner   string    `json:"owner"`
+	Status  string    `json:"status"`
+	Since   time.Time `json:"since"`
+	Expires time.Time `json:"expires"`
+	Groups  []string  `json:"groups"`
+}
+
+type holdPage struct {
+	Holds []hold `json:"holds"`
+	Next  string `json:"next,omitempty"`
+}
+
+func holdOf(r *across.Record) hold {
+	h := hold{ID: r.ID.Key, Owner: r.ID.Caller, Status: r.Status.String(),
+		Since: time.UnixMilli(r.SinceMillis).UTC(), Expires: time.UnixMilli(r.DeadlineMillis).UTC()}
+	for _, g := range r.Groups() {
+		h.Groups = append(h.Groups, g.Name)
+	}
+	return h
+}
+
+// holdName orders holds, and names one in the audit log. Names of callers have no slash.
+func holdName(id entry.ID) string { return id.Caller + "/" + id.Key }
+
+// listHolds answers with a page of the undecided holds that the group coordinates.
+func (s *Server) listHolds(rq *request, _ *localGroup, v View) (*Problem, bool) {
+	var records []*across.Record
+	if coordinating, ok := v.(acrossView); ok {
+		var err error
+		if records, err = coordinating.Coordinated(); err != nil {
+			return readFailed(err), false
+		}
+	}
+	args := rq.ctx.QueryArgs()
+	after, page := string(args.Peek("after")), holdPage{Holds: []hold{}}
+	records = slices.DeleteFunc(records, func(r *across.Record) bool { return r.Status != across.Prepared || holdName(r.ID) <= after })
+	slices.SortFunc(records, func(a, b *across.Record) int { return strings.Compare(holdName(a.ID), holdName(b.ID)) })
+	if limit := pageLimit(args); len(records) > limit {
+		records, page.Next = records[:limit], holdName(records[limit-1].ID)
+	}
+	for _, r := range records {
+		page.Holds = append(page.Holds, holdOf(r))
+	}
+	return s.answerDocument(rq, fasthttp.StatusOK, page), false
+}
+
+// abortHold aborts anybody's hold.
+func (s *Server) abortHold(rq *request, f *localGroup) *Problem {
+	id := entry.ID{Key: rq.arg, Caller: string(rq.ctx.QueryArgs().Peek("owner"))}
+	return s.serveAcross(rq, f, id, (*acrossRequest).overrule)
+}
+
+func (a *acrossRequest) overrule(ctx context.Context) *Problem {
+	if p := a.checkDecision(); p != nil {
+		return p
+	}
+	why := across.Failure{Part: -1, Code: across.CodeAbortedByOperator, Message: "an operator aborted the transaction"}
+	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, coordinator.Decision{Abort: &why})
+	switch {
+	case errors.Is(err, coordinator.ErrUnknown):
+		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction with this owner and id: lockstep hold list shows its holds"}
+	case err != nil:
+		return acrossProblem(err)
+	case r.Status == across.Committed:
+		return alreadyCommitted()
+	}
+	return a.srv.answerDocument(a.request, fasthttp.StatusOK, holdOf(r))
+}

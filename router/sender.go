@@ -1,0 +1,176 @@
+package router
+
+import (
+	"slices"
+
+	"lockstep/engine/access"
+	"lockstep/engine/across"
+	"lockstep/engine/outcome"
+	"lockstep/router/callers"
+)
+
+// All tokens and sessions of a caller share its ids, so that a retry is executed once. They don't
+// share its rights. viewer.sees is the one place that decides who learns a recorded outcome, and who
+// commits or aborts a hold.
+
+// Cover says how far a caller's rights cover a document.
+type Cover int
+
+// Each cover includes the ones before it. Nodes exchange the numbers.
+const (
+	CoversNothing  Cover = iota
+	CoversSomeRows       // conditions on rows apply
+	CoversAsItself       // the document may give other roles another result
+	CoversAll
+)
+
+// sent describes who has sent a recorded transaction, and where.
+type sent struct {
+	outcome.Sender
+	named  bool // its id belongs to the viewer's caller; otherwise it predates authentication
+	groups []string
+}
+
+func sentAcross(r *across.Record) sent {
+	s := sent{Sender: r.Sender(), named: r.ID.Caller != "", groups: []string{r.Coordinator.Name}}
+	for i := range r.Parts {
+		s.groups = append(s.groups, r.Parts[i].Group.Name)
+	}
+	return s
+}
+
+// viewer is a caller with its effective rights.
+type viewer struct {
+	directory *callers.Directory // nil if the node has no callers
+	token     *callers.Token     // nil if the directory doesn't have it
+	role      string             // of its session
+}
+
+func (rq *request) viewer() viewer {
+	v := viewer{directory: rq.directory, token: rq.caller}
+	if rq.caller != nil {
+		v.role = rq.caller.Session.Role
+	}
+	return v
+}
+
+// viewer has the present rights, because a stream outlasts those of its request.
+func (c *call) viewer() (v viewer) {
+	if c.srv.cfg.Callers == nil {
+		return v
+	}
+	if v.directory = c.srv.cfg.Callers.Directory(); v.restricted() {
+		_, session := access.SplitTokenID(c.who.Token)
+		v.token, v.role = v.directory.Find(c.who), session.Role
+	}
+	return v
+}
+
+func (v viewer) restricted() bool { return v.directory != nil && v.directory.On }
+
+// sees reports whether the viewer may see and decide a transaction. cover is that of the same
+// document if the viewer has just sent it, and CoversNothing if the viewer has only the id.
+func (v viewer) sees(s sent, cover Cover) bool {
+	switch {
+	case !v.restricted(), cover == CoversAll, cover == CoversAsItself && !s.Known:
+		return true
+	case !s.named:
+		return every(s.groups, v.writes)
+	case v.role == "", s.Role != "" && access.Includes(v.role, s.Role):
+		return true
+	}
+	return every(s.groups, v.keepsAllRoles)
+}
+
+func every(groups []string, is func(group string) bool) bool {
+	return !slices.ContainsFunc(groups, func(g string) bool { return !is(g) })
+}
+
+// writes reports whether the viewer may send any transaction to a group.
+func (v viewer) writes(group string) bool {
+	return v.token != nil && slices.ContainsFunc(v.token.Grants, func(g callers.Grant) bool {
+		return access.Includes(g.Role, access.Writer) && access.Covers(g.Group, group)
+	})
+}
+
+// keepsAllRoles reports whether a session has all rights that its token has in a group.
+func (v viewer) keepsAllRoles(group string) bool {
+	if v.token == nil || v.strangerIn(group) {
+		return false
+	}
+	whole := v.directory.ByID(v.token.ID)
+	return whole != nil && !slices.ContainsFunc(whole.Grants, func(g callers.Grant) bool {
+		return !access.Includes(v.role, g.Role) && v.directory.HasRole(&callers.Token{Grants: []callers.Grant{g}}, group)
+	})
+}
+
+// strangerIn reports whether the viewer has no role in a group.
+func (v viewer) strangerIn(group string) bool {
+	return v.restricted() && v.token != nil && !v.directory.HasRole(v.token, group)
+}
+
+// noRole is all that a stranger learns about a group, whatever it has asked.
+func (v viewer) noRole(group string) *Problem {
+	p := &Problem{Code: "forbidden", Group: group, Detail: v.token.Name + " may do nothing here: it has no role in the group " + group}
+	if v.role != "" {
+		p.Detail += "; this session has only the role " + v.role
+	}
+	return p
+}
+
+// withheld refuses a retry whose outcome the viewer may not see. It never says "not applied".
+func withheld(committed bool, cover Cover) *Problem {
+	applied := committed && cover > CoversNothing
+	return &Problem{Code: "forbidden", partial: applied, unknown: !applied,
+		Detail: "this document was sent under this id before, perhaps with more rights than this request has, and is not executed again: " +
+			"ask for its outcome with the token that sent it, or with a writer's if it came before authentication"}
+}
+
+// checkSender refuses a call whose answer is an outcome that its caller may not see.
+func (c *call) checkSender() *Problem {
+	o := c.outcome()
+	// Without a recorded sender, an outcome that is newer than the request is the request's own.
+	if !c.keyed && c.begun || !o.Sender.Known && c.begun && o.Revision > c.since {
+		return nil
+	}
+	v := c.viewer()
+	if !v.restricted() || o.Sender.Known && v.role == "" {
+		return nil // the usual case allocates nothing
+	}
+	s := sent{Sender: o.Sender, named: o.Sender.Known || c.hasOwnOutcome(), groups: []string{c.group.name}}
+	if v.sees(s, CoversNothing) {
+		return nil
+	}
+	cover := c.cover()
+	if v.sees(s, cover) || cover > CoversNothing && o.Committed && string(o.Result) == "null" {
+		return nil
+	}
+	return withheld(o.Committed, cover)
+}
+
+// hasOwnOutcome reports whether the id has an outcome under the caller's name. A verdict doesn't say
+// whether its outcome predates authentication.
+func (c *call) hasOwnOutcome() bool {
+	v, err := c.group.View(c.who)
+	if err != nil {
+		return false
+	}
+	defer v.Close()
+	id := c.req.Item.ID
+	id.Caller = c.who.Name
+	_, found, _ := v.Outcome(id)
+	return found
+}
+
+// cover returns how far the caller's rights cover the call under the present schema.
+func (c *call) cover() Cover {
+	g, ok := c.group.Group.(rightsChecker)
+	if !ok || c.op != nil && c.op.build == nil {
+		return CoversNothing
+	}
+	typed, refusal := c.parse(c.group.catalog())
+	if refusal != nil {
+		return CoversNothing
+	}
+	return g.Judge(c.who, &typed).Cover
+}
