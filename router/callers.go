@@ -192,13 +192,13 @@ func needs(r route, m methods) callers.Right {
 		return needsCaller
 	}
 	switch r {
-	case routeTransactions, routeTransaction, routeProcedure, routeCommit, routeAbort, routeQuery, routeSQL, routeRows, routeImports, routeChanges, routeSession, routeFiles, routeFile:
+	case routeTransactions, routeTransaction, routeProcedure, routeCommit, routeAbort, routeQuery, routeSQL, routeTables, routeRows, routeImports, routeChanges, routeSession, routeFiles, routeFile:
 		return needsCaller
 	case routeTaskRelease:
 		return callers.Work
 	case routeMetrics:
 		return callers.Measure
-	case routeTaskLogs, routeBackups:
+	case routeTaskLogs, routeBackups, routeHolds:
 		return callers.Operate
 	case routeExplain:
 		return callers.View

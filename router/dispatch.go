@@ -105,6 +105,9 @@ func (s *Server) serveGroup(rq *request) *Problem {
 			return p
 		}
 	}
+	if rq.route == routeHoldAbort { // the node that was asked writes the audit log
+		rq.about = holdName(rq.holdID())
+	}
 	if rq.route == routeSQL || rq.wantsTable() {
 		return s.serveSQL(rq, f)
 	}
@@ -131,6 +134,12 @@ func (s *Server) serveGroup(rq *request) *Problem {
 		return s.getOutcome(rq, f)
 	case routeCommit, routeAbort:
 		return s.serveAcross(rq, f, rq.callersID(rq.arg), (*acrossRequest).decide)
+	case routeHolds:
+		return s.read(rq, f, s.listHolds)
+	case routeHoldAbort:
+		return s.abortHold(rq, f)
+	case routeTables:
+		return s.read(rq, f, s.listTables)
 	case routeTrust:
 		return s.trust(rq)
 	case routeRepair:

@@ -137,7 +137,8 @@ func (t *transfer) takeHere(f *localGroup, step *fileStep) (r stepResult, p *Pro
 // finishing identifies the operation that finishes an upload. It has the upload's key as its id, so
 // it runs once. The uploader compares the content.
 func finishing(w *file.Write) *operation {
-	return &operation{key: w.Key, fingerprint: program.NewOperation("file.finish", []string{w.Path}).Fingerprint()}
+	return &operation{key: w.Key, fingerprint: program.NewOperation("file.finish", []string{w.Path}).Fingerprint(),
+		build: func(Catalog) (program.Typed, *Problem) { return w.Operation(), nil }}
 }
 
 // write runs an operation of an upload.

@@ -66,8 +66,11 @@ func (s *Server) listHolds(rq *request, _ *localGroup, v View) (*Problem, bool) 
 
 // abortHold aborts anybody's hold.
 func (s *Server) abortHold(rq *request, f *localGroup) *Problem {
-	id := entry.ID{Key: rq.arg, Caller: string(rq.ctx.QueryArgs().Peek("owner"))}
-	return s.serveAcross(rq, f, id, (*acrossRequest).overrule)
+	return s.serveAcross(rq, f, rq.holdID(), (*acrossRequest).overrule)
+}
+
+func (rq *request) holdID() entry.ID {
+	return entry.ID{Key: rq.arg, Caller: string(rq.ctx.QueryArgs().Peek("owner"))}
 }
 
 func (a *acrossRequest) overrule(ctx context.Context) *Problem {

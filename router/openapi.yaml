@@ -243,7 +243,7 @@ paths:
       tags: [data]
       operationId: commitTransaction
       summary: Commit a transaction that was prepared with a hold
-      description: 'It may be repeated. If the transaction has aborted, the answer is 409 with `hold_expired`, `aborted_by_caller` or the code of a part.'
+      description: 'It may be repeated. If the transaction has aborted, the answer is 409 with `hold_expired`, `aborted_by_caller`, `aborted_by_operator`, `caller_revoked` or the code of a part.'
       responses:
         '200': {description: The committed transaction, content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
@@ -256,6 +256,57 @@ paths:
       description: 'It may be repeated. If the transaction has committed, the answer is 409 `already_committed`.'
       responses:
         '200': {description: The aborted transaction, content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/holds:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    get:
+      tags: [groups]
+      operationId: listHolds
+      summary: The undecided holds of all callers that the group coordinates, by owner and id
+      parameters:
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000}}
+        - {$ref: '#/components/parameters/AfterParam'}
+      responses:
+        '200':
+          description: A page of holds
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [holds]
+                properties:
+                  holds: {type: array, items: {$ref: '#/components/schemas/Hold'}}
+                  next: {type: string, description: 'Set if there are more: give it as `after`'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/holds/{id}/abort:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}, {name: id, in: path, required: true, schema: {type: string}}]
+    post:
+      tags: [groups]
+      operationId: abortHold
+      summary: Abort the hold of any caller
+      description: 'It may be repeated. If the transaction has committed, the answer is 409 `already_committed`.'
+      parameters:
+        - {name: owner, in: query, schema: {type: string}, description: The caller that sent it; leave it out if there was none}
+      responses:
+        '200': {description: The aborted hold, content: {application/json: {schema: {$ref: '#/components/schemas/Hold'}}}}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/tables:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    get:
+      tags: [data]
+      operationId: listTables
+      summary: The definitions of the tables that the caller may read
+      parameters:
+        - {name: name, in: query, schema: {type: string}, description: Only this table}
+        - {$ref: '#/components/parameters/ConsistencyParam'}
+        - {$ref: '#/components/parameters/MinRevisionParam'}
+        - {$ref: '#/components/parameters/AtRevisionParam'}
+        - {$ref: '#/components/parameters/MaxLagMsParam'}
+      responses:
+        '200':
+          description: 'That part of the schema, under `tables`'
+          headers: {ETag: {$ref: '#/components/headers/ETagHeader'}}
+          content: {application/json: {schema: {type: object, additionalProperties: true}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/query:
     parameters: [{$ref: '#/components/parameters/GroupParam'}]
@@ -1742,6 +1793,17 @@ components:
         as: {type: string, description: Names the result}
         with: {type: object, additionalProperties: {type: string}, description: Params as expressions over the results of earlier parts}
         barrier: {type: boolean, description: 'Instead of steps: holds back all writes to the group, for a consistent backup; needs the role admin'}
+    Hold:
+      type: object
+      description: A transaction with a hold, without its results.
+      required: [id, owner, status, since, expires, groups]
+      properties:
+        id: {type: string}
+        owner: {type: string, description: The caller that sent it; empty if there was none}
+        status: {type: string, description: 'prepared or aborted'}
+        since: {type: string, format: date-time}
+        expires: {type: string, format: date-time}
+        groups: {type: array, items: {type: string}, description: Of its parts}
     InDoubt:
       type: object
       description: A transaction across groups that a group has yet to apply or discard.

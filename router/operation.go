@@ -111,7 +111,7 @@ func (s *Server) recall(rq *request, f *localGroup, op *operation, result any) (
 	}
 	c := s.getCall(f, nil, rq.deadline)
 	defer s.putCall(c)
-	c.who = rq.caller.Who()
+	c.op, c.who = op, rq.caller.Who()
 	c.req.Item = entry.Item{ID: entry.ParseID(op.key), Fingerprint: op.fingerprint}
 	c.req.Item.ID.Caller = c.who.Name
 	if found, p := c.recorded(); !found {

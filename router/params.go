@@ -55,6 +55,9 @@ func withFreshness(more ...parameter) []parameter {
 var parameterTable = [routeCount][]parameter{
 	routeGroup:        {{"wait", del, yesOrNo}},
 	routeTransactions: {{"ordered", post, yesOrNo}},
+	routeHolds:        {{"after", get, anyText}, {"limit", get, number(1, maxPageRows)}},
+	routeHoldAbort:    {{"owner", post, anyText}},
+	routeTables:       withConsistency(get, parameter{"name", get, anyText}),
 	routeQuery: withConsistency(post, parameter{"explain", post, yesOrNo}, parameter{"limit", post, number(1, program.MaxScanLimit)},
 		parameter{"after", post, anyText}),
 	routeSQL: withConsistency(post, parameter{"raw", post, yesOrNo}, parameter{"explain", post, yesOrNo}),

@@ -25,6 +25,9 @@ const (
 	routeProcedure
 	routeCommit
 	routeAbort
+	routeHolds
+	routeHoldAbort
+	routeTables
 	routeQuery
 	routeSQL
 	routeRows
@@ -103,7 +106,7 @@ const (
 func (r route) isQuery() bool { return r == routeQuery || r == routeSQL }
 
 // decides reports whether a route ends the hold of a transaction across groups.
-func (r route) decides() bool { return r == routeCommit || r == routeAbort }
+func (r route) decides() bool { return r == routeCommit || r == routeAbort || r == routeHoldAbort }
 
 // methods is a set of the methods that a route takes.
 type methods uint8
@@ -139,6 +142,9 @@ var routeTable = [routeCount]routeSpec{
 	routeProcedure:    {"procedure", post},
 	routeCommit:       {"transaction_commit", post},
 	routeAbort:        {"transaction_abort", post},
+	routeHolds:        {"holds", get},
+	routeHoldAbort:    {"hold_abort", post},
+	routeTables:       {"tables", get},
 	routeQuery:        {"query", post},
 	routeSQL:          {"sql", post},
 	routeRows:         {"rows", get},
@@ -343,6 +349,10 @@ func routeWithin(segments []string) route {
 			return routeGroupHealth
 		case "transactions":
 			return routeTransactions
+		case "holds":
+			return routeHolds
+		case "tables":
+			return routeTables
 		case "query":
 			return routeQuery
 		case "sql":
@@ -395,6 +405,9 @@ func routeWithin(segments []string) route {
 		}
 		if segments[0] == "transactions" && segments[2] == "abort" {
 			return routeAbort
+		}
+		if segments[0] == "holds" && segments[2] == "abort" {
+			return routeHoldAbort
 		}
 		if segments[0] == "tables" && segments[2] == "rows" {
 			return routeRows

@@ -63,7 +63,7 @@ func (t topicRequest) manageConsumer(method methods) *Problem {
 // guardPush lets only operators change a push consumer, because it makes nodes call other hosts.
 func (t topicRequest) guardPush() *Problem {
 	refusal := t.checkOperator()
-	if refusal == nil {
+	if refusal == nil || t.viewer().strangerIn(t.group) { // the operation refuses a stranger, and reveals nothing
 		return nil
 	}
 	if p := t.catchUp(); p != nil {

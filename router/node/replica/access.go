@@ -66,13 +66,21 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 	answer.Named = who.Name != ""
 	compiled := c.State.Compiled()
 	j := c.rulesFor(compiled)
+	logAgrees := pos.AccessPrint == j.fingerprint
+	if _, known := j.Find(who); !known {
+		answer.Certain = logAgrees
+	}
 	now := c.set.Self.Clock.Now().UnixMilli()
 	_, session := access.SplitTokenID(who.Token)
 	if session.ExpiresMillis != 0 && now >= session.ExpiresMillis { // it has ended during a stream
 		answer.Refusal = &program.Refusal{Status: 401, Code: "unauthenticated", Detail: callers.ErrSessionExpired.Error()}
 		return answer
 	}
-	if answer.Refusal != nil || j.Free(who, now) {
+	if answer.Refusal != nil {
+		return answer
+	}
+	if j.Free(who, now) {
+		answer.Cover = router.CoversAll
 		return answer
 	}
 	rq := access.Request{Who: who, NowMillis: now, Program: programOf(compiled, t), Inline: t.Proc < 0, Meter: &lang.Meter{Limit: program.CostLimit}}
@@ -83,8 +91,18 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 	if rq.Params, err = rq.Program.DecodeParams(t.Params); err != nil {
 		return answer
 	}
-	if _, abort := j.Admit(&rq); abort != nil {
-		answer.Refusal, answer.Certain = j.forbidden(who, abort), pos.AccessPrint == j.fingerprint
+	pass, abort := j.Admit(&rq)
+	switch {
+	case abort != nil:
+	case pass.Over(nil) != nil: // it guards the state
+		answer.Cover = router.CoversSomeRows
+	case rq.Program.SeesCaller:
+		answer.Cover = router.CoversAsItself
+	default:
+		answer.Cover = router.CoversAll
+	}
+	if abort != nil {
+		answer.Refusal, answer.Certain = j.forbidden(who, abort), logAgrees
 		if session.Role != "" {
 			answer.Refusal.Detail += "; this session has only the role " + session.Role
 		}
