@@ -40,7 +40,8 @@ func dropsPrefix() []byte { return []byte{spaceMeta, 'k'} }
 func (d *drop) key() []byte { return binary.BigEndian.AppendUint64(dropsPrefix(), d.number) }
 
 // leftMillis returns how long the drop is still kept. A day must pass on both clocks: tx.now
-// can jump ahead, and the retention clock gains if timestamps go back and forth.
+// can jump ahead, and the retention clock gains if timestamps go back and forth. The retention
+// clock stands still in a quiet group, whose primary therefore purges the drop.
 func (d *drop) leftMillis(now, clock int64) int64 {
 	return dropMillis - min(now-d.millis, clock-d.clock)
 }
@@ -72,6 +73,9 @@ func (m *Machine) keepDrops(old *schema.Schema) {
 		}
 		raw = d.AppendBinary(raw)
 		m.batch.Set(d.key(), raw)
+		if d.Relaxed && m.format >= FormatGuards {
+			m.batch.Set(d.completeKey(), []byte{1})
+		}
 		d.bytes, list = len(raw), append(list, d)
 	}
 	m.drops = newDrops(list)
@@ -81,14 +85,23 @@ func (m *Machine) keepDrops(old *schema.Schema) {
 // disappear when their rows are written.
 func (m *Machine) expireDrops() {
 	list, bytes := m.drops.list, m.drops.bytes
-	var tables, indexes []uint32
 	for ; len(list) > 0; list = list[1:] {
 		d := list[0]
 		if len(list) <= maxDrops && bytes <= maxDropBytes && d.leftMillis(m.nowMillis, m.retention.clock) > 0 {
 			break
 		}
 		bytes -= d.bytes
-		m.batch.Delete(d.key())
+	}
+	if gone := len(m.drops.list) - len(list); gone > 0 {
+		m.giveUpDrops(m.drops.list[:gone], slices.Clone(list))
+	}
+}
+
+// giveUpDrops deletes some drops with their data, and keeps the rest.
+func (m *Machine) giveUpDrops(gone, rest []*drop) {
+	var tables, indexes []uint32
+	for _, d := range gone {
+		m.deleteDropRecords(d)
 		if d.Column == "" {
 			tables = append(tables, d.Table.ID)
 		}
@@ -96,9 +109,14 @@ func (m *Machine) expireDrops() {
 			indexes = append(indexes, x.ID)
 		}
 	}
-	if len(list) < len(m.drops.list) {
-		m.drops = newDrops(slices.Clone(list))
-		m.deleteUnused(tables, indexes)
+	m.drops = newDrops(rest)
+	m.deleteUnused(tables, indexes)
+}
+
+func (m *Machine) deleteDropRecords(d *drop) {
+	m.batch.Delete(d.key())
+	if d.Relaxed && m.format >= FormatGuards {
+		m.batch.Delete(d.completeKey())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/part"
 	"lockstep/engine/program"
@@ -20,7 +21,9 @@ type Drop struct {
 	Revision   uint64 // that dropped it
 	TimeMillis int64  // tx.now of that revision
 	LeftMillis int64  // it is kept at least this long after the view's last entry
-	Relaxed    bool   // the column was required, and comes back as an optional one
+	Relaxed    bool   // the column was required, and may come back as an optional one
+	// EndMillis is when the primary purges it; 0 in a format that can't.
+	EndMillis int64
 }
 
 // Drops lists what can be restored, oldest first.
@@ -28,7 +31,18 @@ func (v *View) Drops() ([]Drop, error) {
 	ds, err := loadDrops(v.reader)
 	var list []Drop
 	for _, d := range ds.list {
-		list = append(list, Drop{ds.name(d, v.compiled), d.revision, d.millis, d.leftMillis(v.pos.NowMillis, v.retention.clock), d.Relaxed})
+		one := Drop{Name: ds.name(d, v.compiled), Revision: d.revision, TimeMillis: d.millis, LeftMillis: d.leftMillis(v.pos.NowMillis, v.retention.clock)}
+		if v.pos.Format >= FormatGuards {
+			one.EndMillis = d.millis + dropMillis
+		}
+		if d.Relaxed {
+			_, complete, err := v.reader.Get(d.completeKey(), nil)
+			if err != nil {
+				return nil, err
+			}
+			one.Relaxed = !complete
+		}
+		list = append(list, one)
 	}
 	return list, err
 }
@@ -47,42 +61,97 @@ func (ds *drops) name(d *drop, present *program.Compiled) string {
 	return table + "." + d.Column
 }
 
-// restoreDrop puts a dropped table or column back. That takes one step, because its data
-// and indexes are still in place.
-func (m *Machine) restoreDrop(r entry.Restore, ifMatch uint64) outcome.Outcome {
-	refuse := func(code, why string) outcome.Outcome {
-		return refusedChange(code, r.Name+" can't be restored: "+why, m.schema)
-	}
+// find returns the drop that a request names.
+func (ds *drops) find(r entry.Restore, ifMatch uint64, present *program.Compiled) (*drop, *program.Refusal) {
 	var found *drop
 	var revisions []uint64
-	for _, d := range m.drops.list {
-		if m.drops.name(d, m.compiled) == r.Name && (r.Revision == 0 || r.Revision == d.revision) {
+	for _, d := range ds.list {
+		if ds.name(d, present) == r.Name && (r.Revision == 0 || r.Revision == d.revision) {
 			found, revisions = d, append(revisions, d.revision)
 		}
 	}
+	version := uint64(0)
+	if present != nil {
+		version = present.Version
+	}
 	switch {
-	case ifMatch != 0 && ifMatch != m.schema:
-		return refuse(CodeChanged, fmt.Sprintf("the schema has changed to version %d; read it and try again", m.schema))
-	case m.change != nil:
-		return refuse(CodeInProgress, "a schema change is in progress; wait for its end")
+	case ifMatch != 0 && ifMatch != version:
+		return nil, &program.Refusal{Code: CodeChanged, Detail: fmt.Sprintf("the schema has changed to version %d; read it and try again", version)}
 	case found == nil:
-		return refuse(CodeNotKept, "no such drop is kept; lockstep schema show lists those that are")
+		return nil, &program.Refusal{Code: CodeNotKept, Detail: "no such drop is kept; lockstep schema show lists those that are"}
 	case len(revisions) > 1 && r.Revision == 0:
-		return refuse(CodeInvalid, fmt.Sprintf("it was dropped at the revisions %v; choose one with --revision", revisions))
+		return nil, &program.Refusal{Code: CodeInvalid, Detail: fmt.Sprintf("it was dropped at the revisions %v; choose one with --revision", revisions)}
 	}
-	doc, layout, err := m.compiled.Restore(&found.Dropped, r.As)
-	if err != nil {
-		return refuse(CodeInvalid, err.Error())
+	return found, nil
+}
+
+// restored returns the schema that has a drop again. A refusal is for the user, and an error is
+// the store's.
+func (d *drop) restored(r Reader, present *program.Compiled, as string, format uint32, env *lang.Env) (next *program.Compiled, refusal, err error) {
+	back := d.Dropped
+	if back.Relaxed && format >= FormatGuards {
+		complete, err := d.complete(r)
+		if err != nil {
+			return nil, nil, err
+		}
+		back.Relaxed = !complete
 	}
-	next, err := program.Load(doc, layout, m.env)
-	if err != nil {
-		return refuse(CodeInvalid, err.Error())
+	doc, layout, refusal := present.Restore(&back, as)
+	if refusal == nil {
+		next, refusal = program.Load(doc, layout, env)
 	}
-	if m.parts.holds(part.OnSchema, "", m.nowMillis) {
-		return heldEntry("the schema")
+	return next, refusal, nil
+}
+
+// RehearseRestore finds out what restoring a drop would do. The result is empty if the log would
+// refuse it, because the log says why.
+func (v *View) RehearseRestore(request entry.Restore, env *lang.Env, stop <-chan struct{}) (r Rehearsal) {
+	ds, err := loadDrops(v.reader)
+	found, refusal := ds.find(request, 0, v.compiled)
+	if err != nil || refusal != nil {
+		return Rehearsal{Err: err}
 	}
-	m.batch.Delete(found.key())
+	next, _, err := found.restored(v.reader, v.compiled, request.As, v.pos.Format, env)
+	if next == nil {
+		return Rehearsal{Err: err}
+	}
+	r.Changed = true
+	r.Err = v.plan(&r, next, stop)
+	return r
+}
+
+// changeDrop restores or purges a drop.
+func (m *Machine) changeDrop(r entry.Restore, ifMatch uint64) (outcome.Outcome, error) {
+	if r.Purge {
+		return m.purgeDrop(r, ifMatch), nil
+	}
+	refuse := func(code, why string) (outcome.Outcome, error) {
+		return refusedChange(code, r.Name+" can't be restored: "+why, m.schema), nil
+	}
+	found, refusal := m.drops.find(r, ifMatch, m.compiled)
+	switch {
+	case m.change != nil && (refusal == nil || refusal.Code != CodeChanged):
+		return refuse(CodeInProgress, "a schema change is in progress; wait for its end")
+	case refusal != nil:
+		return refuse(refusal.Code, refusal.Detail)
+	}
+	next, invalid, err := found.restored(m.store, m.compiled, r.As, m.format, m.env)
+	switch {
+	case err != nil:
+		return outcome.Outcome{}, err
+	case invalid != nil:
+		return refuse(CodeInvalid, invalid.Error())
+	case m.parts.holds(part.OnSchema, "", m.nowMillis):
+		return heldEntry("the schema"), nil
+	}
+	// One step is enough, because the data and the indexes are still in place.
+	m.deleteDropRecords(found)
 	m.drops = newDrops(slices.DeleteFunc(m.drops.list, func(d *drop) bool { return d == found }))
 	m.activate(next, schema.Change{})
-	return outcome.Outcome{Committed: true, Revision: m.schema}
+	return outcome.Outcome{Committed: true, Revision: m.schema}, nil
+}
+
+func (m *Machine) restoreDrop(r entry.Restore, ifMatch uint64) (o outcome.Outcome) {
+	o, m.log.err = m.changeDrop(r, ifMatch)
+	return o
 }

@@ -62,3 +62,6 @@ func (m *Machine) switchLanguage(version uint32, ifMatch uint64) (outcome.Outcom
 	m.digest = sum(m.probe)
 	return outcome.Outcome{Committed: true, Revision: m.revision}, nil
 }
+
+// LanguageOf returns the language version of new groups in a format.
+func LanguageOf(format uint32) uint32 { return formatLanguage[min(format, NewestFormat)] }

@@ -18,7 +18,7 @@ type Rehearsal struct {
 	Schedules  []*program.Schedule // as the document declares them
 	Changed    bool                // false: it is the same as the present one
 	Plan       schema.Plan         // what it adds, drops and changes
-	Lost       []Loss              // tables and columns that would be dropped with their data
+	Lost       []Loss              // the data that it would drop or delete
 	Next       *program.Compiled   // the document as the group would have it; nil if it has problems or is unchanged
 	Dependants []schema.Dependant  // what else it would destroy or break
 	Passes     []Pass              // tables whose rows must be checked
@@ -36,11 +36,15 @@ type Pass struct {
 	All   bool     // the table has no more rows
 }
 
-// Loss is a table, a column or a topic that a change drops.
+// Loss is a table, a column or a topic that loses data in a change.
 type Loss struct {
 	Place string // tables.accounts.columns.limit
 	Rows  uint64 // rows that have it, at most lossRows; or messages
 	All   bool   // these are all
+	// Deletes is as in schema.Lost. Then Rows counts the checked rows that would have an expiry, and
+	// Expired those whose time has passed already.
+	Deletes string
+	Expired uint64
 }
 
 // lossRows limits how many rows are counted in a table that loses data, so that counting
@@ -81,27 +85,55 @@ func (v *View) Rehearse(document []byte, env *lang.Env, limit uint64, stop <-cha
 		r.Problems = problems
 		return r
 	}
-	var old *schema.Schema
-	if v.compiled != nil {
-		old = v.compiled.Schema
-	}
-	r.Plan, r.Schedules = schema.PlanOf(old, next.Schema), next.Schedules
-	if r.Lost, r.Err = v.losses(r.Plan.Lost, stop); r.Err != nil {
+	if r.Err = v.plan(&r, next, stop); r.Err != nil {
 		return r
 	}
-	if r.Next = next; old != nil && v.pos.Format >= FormatGuards {
-		next.Retire(old, v.pos.Revision+1, math.MaxInt64) // after every role
-	}
-	if r.Dependants, r.Err = v.dependants(next, stop); r.Err != nil {
-		return r
-	}
-	s := scan{reader: v.reader, old: old, out: &r, rows: limit, stop: stop}
 	for i := range change.Look {
+		s := scan{reader: v.reader, old: v.compiled.Schema, now: v.now(), out: &r, rows: limit, stop: stop}
 		if r.Err = s.table(&change.Look[i]); r.Err != nil {
 			break
 		}
 	}
 	return r
+}
+
+// RehearseLanguage finds out what a switch of the view's schema to another language would do.
+func (v *View) RehearseLanguage(env *lang.Env, stop <-chan struct{}) (r Rehearsal) {
+	next, _, problems := program.BuildAt(v.compiled, v.compiled.Doc, env, &lang.Tx{Revision: int64(v.pos.Revision) + 1, Now: v.now()})
+	if r.Changed, r.Problems = true, problems; problems == nil {
+		r.Err = v.plan(&r, next, stop)
+	}
+	return r
+}
+
+// ExpectTime moves the view's time to the present, because that of a quiet group lags.
+func (v *View) ExpectTime(nowMillis int64) { v.pos.NowMillis = max(v.pos.NowMillis, nowMillis) }
+
+// plan lists what a successor of the view's schema changes, destroys and breaks. Every way to
+// replace a schema uses it.
+func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) (err error) {
+	r.Next, r.Schedules = next, next.Schedules
+	if v.compiled == nil {
+		r.Plan = schema.PlanOf(nil, next.Schema)
+		return nil
+	}
+	r.Plan = schema.PlanOf(v.compiled.Schema, next.Schema)
+	if r.Lost, err = v.losses(r.Plan.Lost, stop); err != nil {
+		return err
+	}
+	if v.pos.Format >= FormatGuards {
+		next.Retire(v.compiled.Schema, v.pos.Revision+1, math.MaxInt64) // after every role
+	}
+	if r.Dependants, err = v.dependants(next, stop); err != nil {
+		return err
+	}
+	for _, b := range program.Breaks(v.compiled, next, &r.Plan) {
+		r.Dependants = append(r.Dependants, schema.Dependant{Kind: schema.OnCallers, Name: b.Place, Detail: b.Place + ": " + b.Detail})
+	}
+	if v.pos.Feed {
+		r.Dependants = append(r.Dependants, r.Plan.FeedDependants()...)
+	}
+	return nil
 }
 
 // losses counts the rows that would lose data.
@@ -113,7 +145,11 @@ func (v *View) losses(lost []schema.Lost, stop <-chan struct{}) (losses []Loss, 
 			if err != nil {
 				return nil, err
 			}
-			losses = append(losses, Loss{Place: l.Place, Rows: status.Messages, All: true})
+			losses = append(losses, Loss{Place: l.Place, Rows: status.Messages, All: true, Deletes: l.Deletes})
+			continue
+		}
+		if l.Deletes != "" {
+			losses = append(losses, Loss{Place: l.Place, Deletes: l.Deletes}) // the scan for the new index counts
 			continue
 		}
 		c, done := counted[l.Table]
@@ -151,6 +187,7 @@ func (v *View) count(t *schema.Table, stop <-chan struct{}) (n uint64, all bool,
 type scan struct {
 	reader Reader
 	old    *schema.Schema
+	now    value.Value
 	out    *Rehearsal
 	rows   uint64
 	stop   <-chan struct{}
@@ -165,6 +202,7 @@ func (s *scan) table(look *schema.Look) error {
 		}
 	}
 	w := newWatch(look, s.old.TableByID(look.Table.ID))
+	loss := s.expiryLoss(look.Table)
 	var err error
 	pass.All, err = s.each(w, func(next nextRow) {
 		pass.Rows++
@@ -173,15 +211,40 @@ func (s *scan) table(look *schema.Look) error {
 			return
 		}
 		s.judge(w, next.row)
+		if loss != nil {
+			loss.count(next.row.Field(look.Table.Expiry.Columns[0]), s.now)
+		}
 		for _, u := range uniques {
 			u.add(look.Table, next.row)
 		}
 	})
+	if loss != nil {
+		loss.All = pass.All
+	}
 	s.out.Passes = append(s.out.Passes, pass)
 	for i := 0; err == nil && i < len(uniques); i++ {
 		err = s.reportDuplicates(w, uniques[i])
 	}
 	return err
+}
+
+// expiryLoss returns the loss of a table's rows to a new expiry, or nil.
+func (s *scan) expiryLoss(t *schema.Table) *Loss {
+	for i, l := range s.out.Plan.Lost {
+		if l.Table == t && l.Deletes != "" {
+			return &s.out.Lost[i]
+		}
+	}
+	return nil
+}
+
+func (l *Loss) count(expiry, now value.Value) {
+	if !expiry.IsNull() {
+		l.Rows++
+	}
+	if schema.Reached(expiry, now) {
+		l.Expired++
+	}
 }
 
 func places(look *schema.Look) []string {

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/engine/value"
 	"lockstep/router/order"
 )
@@ -227,13 +228,15 @@ type Recording interface {
 
 // SchemaPut is a request to change a schema.
 type SchemaPut struct {
-	Document    []byte // YAML or JSON, as the client sent it
-	IfMatch     uint64 // required current version; entry.NoSchema for no schema, 0 for any
-	DryRun      bool   // only check
-	RefuseDrops bool   // refuse to drop tables and columns
-	Language    uint32 // language version to switch to, with the current schema; 0 keeps it
+	Document     []byte // YAML or JSON, as the client sent it
+	IfMatch      uint64 // required current version; entry.NoSchema for no schema, 0 for any
+	DryRun       bool   // only check
+	RefuseDrops  bool   // refuse to drop or delete data
+	RefuseBreaks bool   // refuse a change that has dependants
+	HideRoles    bool   // the caller may not read roles
+	Language     uint32 // language version to switch to, with the current schema; 0 keeps it
 
-	Restore entry.Restore // if it has a name, this drop is undone, and there is no document
+	Restore entry.Restore // if it has a name, this drop is undone or purged, and there is no document
 }
 
 // SchemaResult is the result of a SchemaPut.
@@ -250,11 +253,22 @@ type SchemaPlan struct {
 	Adds    []string     `json:"adds,omitempty"`
 	Changes []string     `json:"changes,omitempty"` // such as rebuilt indexes and changed procedures
 	Drops   []string     `json:"drops,omitempty"`   // including their data
-	Lost    []SchemaLoss `json:"lost,omitempty"`    // the tables and columns among the drops
+	Lost    []SchemaLoss `json:"lost,omitempty"`    // the data that is dropped or deleted
 	Passes  []SchemaPass `json:"passes,omitempty"`
 
 	Renames []SchemaRename `json:"renames,omitempty"`
 	Retires []SchemaRename `json:"retires,omitempty"` // old names that stop working
+
+	Dependants     []SchemaDependant `json:"dependants,omitempty"`
+	MoreDependants int               `json:"more_dependants,omitempty"` // beyond the limit of the list
+}
+
+// SchemaDependant is something outside of the schema that a change breaks.
+type SchemaDependant struct {
+	Kind   schema.DependantKind `json:"kind"`
+	Name   string               `json:"name,omitempty"`
+	Count  uint64               `json:"count,omitempty"`
+	Detail string               `json:"detail"`
 }
 
 // SchemaRename is a path with a new name, and the old name.
@@ -263,15 +277,18 @@ type SchemaRename struct {
 	From  string `json:"from"`
 }
 
-// SchemaLoss is a table or a column that is dropped with its data.
+// SchemaLoss is a table, a column or a topic that loses data.
 type SchemaLoss struct {
 	Place string `json:"place"`
 	Rows  uint64 `json:"rows"` // affected rows that were counted
 	All   bool   `json:"all"`  // the count is complete
+	// Deletes says which rows or messages are deleted for good. It is empty for a drop.
+	Deletes string `json:"deletes,omitempty"`
+	Expired uint64 `json:"expired,omitempty"` // counted rows that are deleted at once
 }
 
 func (p *SchemaPlan) empty() bool {
-	return len(p.Adds)+len(p.Changes)+len(p.Drops)+len(p.Passes)+len(p.Renames)+len(p.Retires) == 0
+	return len(p.Adds)+len(p.Changes)+len(p.Drops)+len(p.Passes)+len(p.Renames)+len(p.Retires)+len(p.Dependants) == 0
 }
 
 // SchemaPass is a table that a change must scan.

@@ -108,7 +108,7 @@ func (rq *request) guard(h *fasthttp.RequestHeader) {
 }
 
 func (rq *request) guarded() bool {
-	return rq.route == routeSchema && methodOf(&rq.ctx.Request.Header) == put && (rq.precondition.None || rq.ctx.QueryArgs().Has("drops"))
+	return rq.route == routeSchema && methodOf(&rq.ctx.Request.Header) == put && (rq.precondition.None || rq.ctx.QueryArgs().Has("drops") || rq.ctx.QueryArgs().Has("breaks"))
 }
 
 // unguarded returns the problem to report if an older version refused a guarded request, or nil.

@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/valyala/fasthttp"
 )
@@ -22,6 +23,35 @@ type FormatStatus struct {
 	Newest uint32 `json:"newest"`
 	// Pending lists the groups that still write an older format.
 	Pending []string `json:"pending,omitempty"`
+	// Language is the language version of new groups. OldLanguages lists the groups with an earlier one.
+	Language     uint32          `json:"language,omitempty"`
+	OldLanguages []GroupLanguage `json:"old_languages,omitempty"`
+}
+
+// GroupLanguage is the language version of a group.
+type GroupLanguage struct {
+	Group    string `json:"group"`
+	Language uint32 `json:"language"`
+}
+
+// languageTroubles names the groups in an old language. They work as they always did, so it is only a notice.
+func languageTroubles(f *FormatStatus) []Trouble {
+	const shown = 5
+	if len(f.OldLanguages) == 0 {
+		return nil
+	}
+	var names []string
+	for _, g := range f.OldLanguages[:min(len(f.OldLanguages), shown)] {
+		names = append(names, fmt.Sprintf("%s (%d)", g.Group, g.Language))
+	}
+	if more := len(f.OldLanguages) - shown; more > 0 {
+		names = append(names, fmt.Sprintf("%d more", more))
+	}
+	return []Trouble{{
+		Severity: Notice, What: fmt.Sprintf("new groups get language version %d, and these have an earlier one: %s", f.Language, joinNames(names, "and")),
+		Affects: "their schemas and roles can't use what later versions add",
+		Do:      "lockstep schema upgrade GROUP switches a group with its current schema, and --all switches all of them",
+	}}
 }
 
 // format reports or raises the cluster's format.

@@ -26,21 +26,27 @@ func withDrops(derived []byte, v View) ([]byte, error) {
 	}
 	list, now := make([]keptDrop, len(drops)), time.Now().UTC()
 	for i, d := range drops {
-		// The day doesn't pass while the group is idle, except for one second.
-		until := now.Add(time.Duration(d.LeftMillis)*time.Millisecond - time.Second).Truncate(time.Minute)
+		until := time.UnixMilli(d.EndMillis).UTC()
+		if d.EndMillis == 0 { // the day doesn't pass while the group is idle, except for one second
+			until = now.Add(time.Duration(d.LeftMillis)*time.Millisecond - time.Second)
+		}
+		until = until.Truncate(time.Minute)
 		list[i] = keptDrop{d.Name, d.Revision, time.UnixMilli(d.TimeMillis).UTC(), until, d.Relaxed}
 	}
 	return append(appendMember(derived[:len(derived)-1], `,"dropped":`, list), '}'), nil
 }
 
 // restoreDrop brings back a dropped table or column.
-func (s *Server) restoreDrop(rq *request, f *localGroup) *Problem {
+func (s *Server) restoreDrop(rq *request, f *localGroup) *Problem { return s.changeDrop(rq, f, false) }
+
+// changeDrop restores or purges the drop that a request names.
+func (s *Server) changeDrop(rq *request, f *localGroup, purge bool) *Problem {
 	args := rq.ctx.QueryArgs()
-	r := entry.Restore{Name: string(args.Peek("name")), As: string(args.Peek("as"))}
+	r := entry.Restore{Name: string(args.Peek("name")), As: string(args.Peek("as")), Purge: purge}
 	r.Revision, _ = strconv.ParseUint(string(args.Peek("revision")), 10, 64) // validated by parameterTable
 	switch {
 	case len(rq.body.b) > 0:
-		return &Problem{Code: "malformed", Detail: "this request has no body; use the parameters name, as and revision"}
+		return &Problem{Code: "malformed", Detail: "this request has no body; name the drop with the parameters name and revision"}
 	case r.Name == "" || len(r.Name) > 2*schema.MaxNameBytes+1:
 		return &Problem{Code: "malformed", Detail: "name: give a dropped TABLE or TABLE.COLUMN"}
 	case args.Has("as") && (r.As == "" || len(r.As) > schema.MaxNameBytes):

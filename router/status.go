@@ -169,6 +169,7 @@ func Diagnose(s *ClusterStatus) []Trouble {
 			Do:      fmt.Sprintf("lockstep cluster format %d, once you are sure that you won't downgrade", f.Newest),
 		})
 	}
+	out = append(out, languageTroubles(&s.Format)...)
 	rank := []string{Critical, Warning, Notice}
 	slices.SortStableFunc(out, func(a, b Trouble) int {
 		return slices.Index(rank, a.Severity) - slices.Index(rank, b.Severity)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -26,7 +27,9 @@ func (a *app) clusterFormat() *cobra.Command {
 After an upgrade the cluster keeps its format, so you can go back to the older version.
 Once you trust the new version, raise the format to enable the features that need it.
 This can't be undone, and nodes of older versions can no longer take part. New clusters
-start with the newest format.`,
+start with the newest format.
+
+Existing groups keep their language until "lockstep schema upgrade" switches them.`,
 		Args: cobra.MaximumNArgs(1),
 	}, request{
 		what: fixedText("asking for the cluster's format"),
@@ -44,6 +47,7 @@ start with the newest format.`,
 			var s struct {
 				Version, Newest uint32
 				Pending         []string
+				languages
 			}
 			if err := decodeAnswer(doc, &s); err != nil {
 				return err
@@ -52,7 +56,7 @@ start with the newest format.`,
 			if len(s.Pending) > 0 {
 				fmt.Fprintf(w, "These groups still write an older format and will switch soon: %s\n", strings.Join(s.Pending, ", "))
 			}
-			return formatNote(w, s.Version, s.Newest)
+			return errors.Join(formatNote(w, s.Version, s.Newest), s.write(w))
 		},
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"lockstep/engine/schema"
 	"lockstep/router/client"
 )
 
@@ -46,6 +47,9 @@ func (a *app) updateSchema(ctx context.Context, s devSchema, ask bool) error {
 		return nil
 	}
 	fmt.Fprintf(a.err, "%s differs from the schema of the group %s:\n%s", s.file, s.group, r.lines())
+	if err := a.listDependants(ctx, cl, s); err != nil {
+		return fmt.Errorf("the group %s keeps its schema: %w", s.group, err)
+	}
 	if !ask || !a.agrees(ctx, s.group, r.DropsData) {
 		fmt.Fprintf(a.err, "The group keeps its schema. %s\n\n", s.advice())
 		return nil
@@ -58,6 +62,25 @@ func (a *app) updateSchema(ctx context.Context, s devSchema, ask bool) error {
 		fmt.Fprintf(a.err, "%s: applied\n\n", s.group)
 	}
 	return err
+}
+
+// listDependants adds what only the group knows to the comparison of the files.
+func (a *app) listDependants(ctx context.Context, cl *client.Client, s devSchema) error {
+	stop := a.progress(changeProgress(ctx, cl, s.group, true))
+	answer, err := cl.PutSchema(ctx, s.group, s.document, client.SchemaOptions{DryRun: true})
+	if stop(); err != nil {
+		return err
+	}
+	var result schemaAnswer
+	if err := decodeAnswer(answer, &result); err != nil {
+		return err
+	}
+	for _, d := range result.Plan.Dependants {
+		if kind := schema.DependantKind(d.Kind); kind != schema.OnCallers && kind != schema.OnFeed {
+			fmt.Fprintf(a.err, "  breaks   %s\n", plain(d.Detail))
+		}
+	}
+	return nil
 }
 
 // agrees asks whether to apply a schema. A drop needs the group's name, as in schema apply.

@@ -17,7 +17,7 @@ import (
 
 func (a *app) schemaCommand() *cobra.Command {
 	return a.parentCommand("schema", "Show, check, test and apply a group's schema",
-		a.schemaGet(), a.schemaApply(), a.schemaRestore(), a.schemaCheck(), a.schemaDiff(), a.schemaTest(), a.schemaRun(), a.schemaTypes())
+		a.schemaGet(), a.schemaApply(), a.schemaRestore(), a.schemaPurge(), a.schemaUpgrade(), a.schemaCheck(), a.schemaDiff(), a.schemaTest(), a.schemaRun(), a.schemaTypes())
 }
 
 func (a *app) schemaGet() *cobra.Command {
@@ -75,9 +75,11 @@ func (a *app) schemaApply() *cobra.Command {
 		Long: `Replace a group's schema with the YAML or JSON document in FILE (- is standard input),
 and wait until it is in effect. Tables and columns that the document lacks are dropped
 with their data; "schema restore" can undo that for a day. To rename one, use
-renamed_from. On a terminal the command lists the drops and
-asks for the group's name. In a script it lists them on standard error, explains how to
-get the data back, and continues.
+renamed_from.
+
+On a terminal the command lists what the change drops, deletes or breaks, and asks for the
+group's name. In a script it lists that on standard error and continues, unless
+--drops=refuse or --breaks=refuse is given.
 
 New indexes and checks scan their table in batches, while the group keeps working with
 the old schema. The change continues after --timeout; repeat the command to wait for it.`,
@@ -89,7 +91,8 @@ the old schema. The change continues after --timeout; repeat the command to wait
 	}
 	conn.flags(c)
 	form.flag(c)
-	c.Flags().BoolVar(&yes, "yes", false, "drop without asking")
+	c.Flags().BoolVar(&yes, "yes", false, "drop and break without asking")
+	refusalFlags(c, &option)
 	c.Flags().BoolVar(&option.DryRun, "dry-run", false, "check against the current schema and change nothing")
 	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the current schema has this `ETAG`")
 	c.Flags().Uint32Var(&option.Language, "language", 0, "switch the unchanged schema to this language `VERSION`, which every copy must support")
@@ -98,9 +101,10 @@ the old schema. The change continues after --timeout; repeat the command to wait
 
 func (a *app) schemaCheck() *cobra.Command {
 	var (
-		conn connection
-		form format
-		base baseline
+		conn   connection
+		form   format
+		base   baseline
+		option = client.SchemaOptions{DryRun: true}
 	)
 	c := &cobra.Command{
 		Use:   "check [GROUP] FILE",
@@ -108,7 +112,8 @@ func (a *app) schemaCheck() *cobra.Command {
 		Long: `Compile and type-check a schema document. This needs no server.
 
 With a group, also compare the document with the current schema and test new indexes and
-checks on the rows. The command lists additions, changes, drops and offending rows.
+checks on the rows. The command lists additions, changes, drops and offending rows. It
+warns of the callers, roles, delayed calls, consumers and feeds that the change breaks.
 
 With --against, compare it with another file instead, without a cluster. The exit code is
 1 if the change is invalid, drops data or breaks callers; --allow accepts the last two.`,
@@ -118,15 +123,19 @@ With --against, compare it with another file instead, without a cluster. The exi
 		Args: cobra.RangeArgs(1, 2),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("against") || cmd.Flags().Changed("allow") {
-				return a.checkAgainst(form, base, args)
+				return a.checkAgainst(form, base, option, args)
 			}
 			if len(args) == 1 {
+				if option.RefuseDrops || option.RefuseBreaks {
+					return usagef("--drops and --breaks need a group or --against to compare with")
+				}
 				return a.checkSchema(args[0])
 			}
-			return a.putSchema(cmd, &conn, form, args[0], args[1], client.SchemaOptions{DryRun: true}, true)
+			return a.putSchema(cmd, &conn, form, args[0], args[1], option, true)
 		}),
 	}
 	base.flags(c)
+	refusalFlags(c, &option)
 	conn.flags(c)
 	form.flag(c)
 	return c
@@ -149,12 +158,7 @@ func (a *app) putSchema(cmd *cobra.Command, conn *connection, form format, group
 		defer a.progress(changeProgress(ctx, cl, group, o.DryRun))()
 		return cl.PutSchema(ctx, group, doc, o)
 	}
-	var answer json.RawMessage
-	if yes || o.DryRun || o.Language != 0 {
-		answer, err = put(o)
-	} else {
-		answer, err = a.putWithDrops(cmd.Context(), cl, group, o, put)
-	}
+	answer, err := a.putConfirmed(cmd.Context(), cl, group, o, yes, put)
 	if err != nil {
 		return err
 	}
@@ -203,6 +207,7 @@ type schemaAnswer struct {
 		} `json:"passes"`
 
 		Renames, Retires []struct{ Place, From string }
+		dependants
 	} `json:"plan"`
 }
 
@@ -214,12 +219,19 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	}
 	done := "applied"
 	switch {
+	case dry && len(result.Plan.Dependants) > 0:
+		done = "correct, but with " + counted(uint64(len(result.Plan.Dependants)+result.Plan.More), "warning") + "; nothing was changed"
 	case dry && result.Changed:
 		done = "correct, nothing was changed"
 	case !result.Changed:
 		done = "this is the schema that the group has"
 	}
 	lines := []string{group + ": " + done}
+	for _, l := range result.Plan.Lost {
+		if l.Deletes != "" {
+			lines = append(lines, fmt.Sprintf("  deletes  %s, %s", l.Place, l.extent()))
+		}
+	}
 	for _, part := range []struct {
 		what, after string
 		names       []string
@@ -230,19 +242,14 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	} {
 		for _, name := range part.names {
 			after := part.after
-			if strings.Contains(name, ".indexes.") || strings.Contains(name, ".checks[") || strings.HasPrefix(name, "procedures.") || strings.HasPrefix(name, "schedules.") {
+			if strings.Contains(name, ".indexes.") || strings.Contains(name, ".checks[") || strings.HasPrefix(name, "procedures.") || strings.HasPrefix(name, "schedules.") || isExpiry(name) {
 				after = ""
-			}
-			if _, ok := expiringTable(name); ok {
-				if after = ": the rows whose time has passed are deleted"; part.what == "drops" {
-					after = ""
-				}
 			}
 			if part.what == "changes" && strings.Contains(name, ".columns.") {
 				after = ": from replaces its value in every row"
 			}
 			for _, l := range result.Plan.Lost {
-				if l.Place == name {
+				if l.Place == name && l.Deletes == "" {
 					after += ", " + l.extent()
 				}
 			}
@@ -264,6 +271,12 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	}
 	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
 	return err
+}
+
+// isExpiry reports whether a place of a plan is the field expires of a table.
+func isExpiry(place string) bool {
+	parts := strings.Split(place, ".")
+	return len(parts) == 3 && parts[0] == "tables" && parts[2] == "expires"
 }
 
 // checkSchema compiles a document locally.

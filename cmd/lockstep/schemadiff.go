@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/router/client"
 )
 
 func (a *app) schemaDiff() *cobra.Command {
@@ -54,12 +55,14 @@ func (b *baseline) flags(c *cobra.Command) {
 }
 
 // checkAgainst fails if a change is invalid, or is dangerous and was not allowed.
-func (a *app) checkAgainst(form format, b baseline, args []string) error {
+func (a *app) checkAgainst(form format, b baseline, o client.SchemaOptions, args []string) error {
 	switch {
 	case b.file == "":
 		return usagef("--against: give the file with the old schema")
 	case len(args) > 1:
 		return usagef("give a group or --against, not both")
+	case o.RefuseDrops && slices.Contains(b.allow, "drops"), o.RefuseBreaks && slices.Contains(b.allow, "breaks"):
+		return usagef("--allow accepts what another flag refuses; give only one of them")
 	}
 	for _, kind := range b.allow {
 		if kind != "drops" && kind != "breaks" {
@@ -78,6 +81,8 @@ func (a *app) checkAgainst(form format, b baseline, args []string) error {
 		return errors.New("the change drops data; to rename something, use renamed_from; to accept the change, add --allow drops")
 	case breaks:
 		return errors.New("the change breaks callers; to accept it, add --allow breaks")
+	case o.RefuseBreaks && r.BreaksFeed:
+		return errors.New("the change breaks readers of the feed; to accept it, leave out --breaks=refuse")
 	}
 	return nil
 }

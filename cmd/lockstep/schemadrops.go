@@ -12,18 +12,27 @@ import (
 	"lockstep/router/client"
 )
 
-// lost is a table, a column or a topic that a schema drops with its data.
+// lost is a table, a column or a topic that loses data in a schema change.
 type lost struct {
-	Place string `json:"place"`
-	Rows  uint64 `json:"rows"`
-	All   bool   `json:"all"`
+	Place   string `json:"place"`
+	Rows    uint64 `json:"rows"`
+	All     bool   `json:"all"`
+	Deletes string `json:"deletes"` // which rows or messages; empty for a drop
+	Expired uint64 `json:"expired"`
 }
 
 func (l *lost) isTopic() bool { return strings.HasPrefix(l.Place, "topics.") }
 
 // extent formats the number of affected rows or messages.
 func (l *lost) extent() string {
-	if l.isTopic() {
+	switch {
+	case l.Deletes != "" && l.isTopic():
+		return fmt.Sprintf("%s; it has %s", l.Deletes, counted(l.Rows, "message"))
+	case l.Deletes != "" && !l.All:
+		return fmt.Sprintf("%s: at least %s at once, and others when their time comes", l.Deletes, counted(l.Expired, "row"))
+	case l.Deletes != "":
+		return fmt.Sprintf("%s: %s at once, and %d later", l.Deletes, counted(l.Expired, "row"), l.Rows-l.Expired)
+	case l.isTopic():
 		return counted(l.Rows, "message") + " and all consumers"
 	}
 	rows := counted(l.Rows, "row")
@@ -36,11 +45,12 @@ func (l *lost) extent() string {
 	return rows
 }
 
-// dropsRefused is the server's refusal to drop data.
+// dropsRefused is the server's refusal to drop data or to break dependants.
 type dropsRefused struct {
 	Plan struct {
 		Adds []string `json:"adds"`
 		Lost []lost   `json:"lost"`
+		dependants
 	} `json:"plan"`
 	Dropping struct {
 		Schema       uint64 `json:"schema"`
@@ -50,43 +60,79 @@ type dropsRefused struct {
 	} `json:"dropping"`
 }
 
-// putWithDrops replaces a schema after confirming the drops. The change is conditional on the
-// schema version that was checked, so only the confirmed data is dropped. If that version has
+// putFunc sends a schema change.
+type putFunc func(client.SchemaOptions) (json.RawMessage, error)
+
+// putConfirmed makes a change after confirming its plan, unless yes is set. The change is conditional
+// on the schema version that was checked, so only the confirmed data is dropped. If that version has
 // changed, it starts over.
-func (a *app) putWithDrops(ctx context.Context, cl *client.Client, group string, o client.SchemaOptions, put func(client.SchemaOptions) (json.RawMessage, error)) (json.RawMessage, error) {
+func (a *app) putConfirmed(ctx context.Context, cl *client.Client, group string, o client.SchemaOptions, yes bool, put putFunc) (answer json.RawMessage, err error) {
+	if yes || o.DryRun {
+		answer, err = put(o)
+		a.warnOfBreaks(group, answer, err)
+		return answer, err
+	}
 	for {
-		careful := o
-		careful.RefuseDrops = true
-		answer, err := put(careful)
-		var p *client.Problem
-		if !errors.As(err, &p) || p.Code != "drops_data" {
+		answer, err = a.putCarefully(o, put)
+		p, refused := errors.AsType[*client.Problem](err)
+		if !refused || (p.Code != "drops_data" || o.RefuseDrops) && (p.Code != codeBreaks || o.RefuseBreaks) {
+			a.warnOfBreaks(group, answer, err)
 			return answer, err
 		}
 		var r dropsRefused
 		if err := decodeAnswer(p.Raw, &r); err != nil {
 			return nil, err
 		}
-		d := &destruction{does: "drops data of " + group, name: group, back: restoreHint(ctx, cl, group, &r)}
-		renamable := false
-		for _, l := range r.Plan.Lost {
-			renamable = renamable || !l.isTopic()
-			d.parts = append(d.parts, l.Place+", "+l.extent())
-		}
-		if renamable && len(r.Plan.Adds) > 0 {
-			d.back += "\nTo rename instead, add renamed_from: OLD_NAME under the new name."
-		}
-		if err := a.confirm(d); err != nil {
-			return nil, err
+		if !o.RefuseDrops || len(r.Plan.Lost) == 0 { // otherwise the next request is refused
+			if err := a.confirm(r.destruction(ctx, cl, group)); err != nil {
+				return nil, err
+			}
 		}
 		agreed := o
 		agreed.IfMatch = strconv.Quote(strconv.FormatUint(r.Dropping.Schema, 10))
-		if answer, err = put(agreed); err == nil {
+		if answer, err = put(agreed); err == nil && len(r.Plan.Lost) > 0 {
 			a.noteLastRevision(&r, answer)
 		}
 		if o.IfMatch != "" || !client.HasCode(err, "changed") {
 			return answer, err
 		}
 	}
+}
+
+// putCarefully sends a change so that it is refused if it needs a confirmation. A script only gets a
+// warning of breaks.
+func (a *app) putCarefully(o client.SchemaOptions, put putFunc) (json.RawMessage, error) {
+	o.RefuseDrops = o.RefuseDrops || o.Language == 0
+	if !o.RefuseBreaks && isInteractive(a.in) && isInteractive(unescaped(a.err)) {
+		asking := o
+		asking.RefuseBreaks = true
+		answer, err := put(asking)
+		// An earlier version doesn't know the parameter.
+		if p, ok := errors.AsType[*client.Problem](err); !ok || !strings.HasPrefix(p.Detail, `"breaks" is not a parameter`) {
+			return answer, err
+		}
+	}
+	return put(o)
+}
+
+// destruction describes the refused plan for the question.
+func (r *dropsRefused) destruction(ctx context.Context, cl *client.Client, group string) *destruction {
+	if len(r.Plan.Lost) == 0 {
+		return &destruction{does: "breaks what depends on the schema of " + group, name: group, parts: r.Plan.sentences(), back: "--yes skips this question."}
+	}
+	d := &destruction{does: "drops data of " + group, name: group, back: restoreHint(ctx, cl, group, r)}
+	renamable := false
+	for _, l := range r.Plan.Lost {
+		renamable = renamable || !l.isTopic() && l.Deletes == ""
+		d.parts = append(d.parts, l.Place+", "+l.extent())
+	}
+	if renamable && len(r.Plan.Adds) > 0 {
+		d.back += "\nTo rename instead, add renamed_from: OLD_NAME under the new name."
+	}
+	for _, line := range r.Plan.sentences() {
+		d.parts = append(d.parts, "warning: "+line)
+	}
+	return d
 }
 
 // noteLastRevision prints the last revision with the dropped data, if the group advanced during the

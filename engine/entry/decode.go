@@ -100,8 +100,9 @@ func (r *Reader) Schema() (Schema, error) {
 	s.IfBegun = r.uvarint("if_begun")
 	s.Document = r.bytes(MaxBytes, "document")
 	if len(s.Document) == 0 && len(r.src) > 0 {
-		s.Restore = Restore{string(r.bytes(MaxBytes, "restore")), string(r.bytes(MaxBytes, "as")), r.uvarint("revision")}
-		if s.Restore.Name == "" {
+		s.Restore = Restore{Name: string(r.bytes(MaxBytes, "restore")), As: string(r.bytes(MaxBytes, "as")), Revision: r.uvarint("revision")}
+		s.Restore.Purge = len(r.src) > 0
+		if s.Restore.Name == "" || s.Restore.Purge && r.byte("purge") != flagPurge {
 			r.fail("restore")
 		}
 	}

@@ -16,6 +16,9 @@ const (
 	flagChosen  = 1 << 1
 )
 
+// flagPurge follows the other fields of a Restore, and is absent otherwise.
+const flagPurge = 1
+
 func AppendBatch(dst []byte, b *Batch) []byte {
 	for i := range b.Items {
 		b.Called = b.Called || b.Items[i].ID.Caller != ""
@@ -79,6 +82,9 @@ func AppendSchema(dst []byte, s *Schema) []byte {
 	dst = appendBytes(dst, s.Document)
 	if r := s.Restore; r.Name != "" {
 		dst = binary.AppendUvarint(appendBytes(appendBytes(dst, []byte(r.Name)), []byte(r.As)), r.Revision)
+		if r.Purge {
+			dst = append(dst, flagPurge)
+		}
 	}
 	return dst
 }

@@ -123,6 +123,7 @@ type Restore struct {
 	Name     string // TABLE or TABLE.COLUMN
 	As       string // its new name; may be empty
 	Revision uint64 // that dropped it; 0: there must be only one such drop
+	Purge    bool   // give the drop up instead; it needs format 7
 }
 
 // NoSchema as IfMatch requires that the group has no schema.

@@ -129,6 +129,15 @@ func (v *View) Rehearse(document []byte, rows uint64, stop <-chan struct{}) engi
 	return r
 }
 
+// RehearseLanguage is like Rehearse for a switch of the schema to another language version.
+func (v *View) RehearseLanguage(version uint32, stop <-chan struct{}) engine.Rehearsal {
+	env, err := v.env.At(version)
+	if err != nil {
+		return engine.Rehearsal{Err: err}
+	}
+	return v.View.RehearseLanguage(env, stop)
+}
+
 // Close releases the view. A second Close does nothing.
 func (v *View) Close() {
 	if v.pin != nil {

@@ -3,7 +3,7 @@ package schema
 // Dependant is something outside of the document that a change destroys or breaks.
 type Dependant struct {
 	Kind   DependantKind
-	Name   string // of the role, procedure, schedule or table; TOPIC/CONSUMER for a consumer
+	Name   string // of the role, procedure or schedule; TOPIC/CONSUMER for a consumer; otherwise a place
 	Count  uint64 // of the calls, runs, messages or rows; 0 if there is nothing to count
 	Detail string // one sentence that stands alone: what happens, and the remedy
 }
@@ -18,4 +18,19 @@ const (
 	OnSchedule DependantKind = "schedule"
 	OnConsumer DependantKind = "consumer"
 	OnFeed     DependantKind = "feed"
+	OnCallers  DependantKind = "callers"
 )
+
+// FeedDependants lists what makes the copies of the feed's readers wrong. Readers may be away and
+// resume later, so it doesn't matter whether a feed is open.
+func (p *Plan) FeedDependants() (list []Dependant) {
+	for _, l := range p.Lost {
+		if l.Deletes == "" {
+			list = append(list, Dependant{Kind: OnFeed, Name: l.Place, Detail: l.Place + ": readers of the feed must discard what they have of it"})
+		}
+	}
+	for _, place := range p.converted {
+		list = append(list, Dependant{Kind: OnFeed, Name: place, Detail: place + ": readers of the feed must load its new values"})
+	}
+	return list
+}

@@ -18,9 +18,7 @@ func HintLanguage(problems []Problem, version uint32) {
 		p := &problems[i]
 		if strings.HasPrefix(p.Detail, `unknown field "renamed_from"`) ||
 			strings.HasPrefix(p.Detail, `unknown field "from"`) && strings.HasPrefix(p.Pointer, "tables.") {
-			p.Detail += fmt.Sprintf("; this field needs language version %d, and the group has %d. "+
-				"After `lockstep cluster format 3`, switch with the current schema: lockstep schema apply GROUP FILE --language %d",
-				lang.EvolutionVersion, version, lang.EvolutionVersion)
+			p.Detail += "; " + languageAdvice("this field", lang.EvolutionVersion, version)
 		}
 	}
 }
@@ -28,19 +26,36 @@ func HintLanguage(problems []Problem, version uint32) {
 // NeedServices reports whether a language version has the features of lang.ServicesVersion.
 // If not, it adds a problem that explains how to switch.
 func NeedServices(c tree.Cursor, version uint32, feature string) bool {
-	return needLanguage(c, version, feature, lang.ServicesVersion, 4)
+	return needLanguage(c, version, feature, lang.ServicesVersion)
 }
 
 // NeedTimers is like NeedServices for lang.TimersVersion.
 func NeedTimers(c tree.Cursor, version uint32, feature string) bool {
-	return needLanguage(c, version, feature, lang.TimersVersion, 5)
+	return needLanguage(c, version, feature, lang.TimersVersion)
 }
 
-func needLanguage(c tree.Cursor, version uint32, feature string, needed, format uint32) bool {
+func needLanguage(c tree.Cursor, version uint32, feature string, needed uint32) bool {
 	if version < needed {
-		c.Fail(tree.Malformed, "%s needs language version %d, and the group has %d. "+
-			"After `lockstep cluster format %d`, switch with the current schema: lockstep schema apply GROUP FILE --language %[2]d",
-			feature, needed, version, format)
+		c.Fail(tree.Malformed, "%s", languageAdvice(feature, needed, version))
 	}
 	return version >= needed
+}
+
+// languageAdvice names no format, because a compiler doesn't know the cluster's. A feature that also
+// needs a later format says so after the switch.
+func languageAdvice(feature string, needed, version uint32) string {
+	return fmt.Sprintf("%s needs language version %d, and the group has %d. %s", feature, needed, version, switchAdvice(needed))
+}
+
+func switchAdvice(language uint32) string {
+	return fmt.Sprintf("Switch it with its current schema: lockstep schema upgrade GROUP --language %d", language)
+}
+
+// AsLogged gives the problems in a log's verdict the advice that they have always had there.
+func AsLogged(problems string) string {
+	for _, language := range [...]uint32{lang.ServicesVersion, lang.TimersVersion} {
+		problems = strings.ReplaceAll(problems, switchAdvice(language), fmt.Sprintf(
+			"After `lockstep cluster format %d`, switch with the current schema: lockstep schema apply GROUP FILE --language %d", language-1, language))
+	}
+	return problems
 }

@@ -15,16 +15,20 @@ type Plan struct {
 	Adds    []string
 	Drops   []string // with their data, if they have any
 	Changes []string // converted columns, indexes that are rebuilt, and procedures with a new text
-	Lost    []Lost   // the dropped tables, columns and topics
+	Lost    []Lost   // the dropped tables, columns and topics, and the rows and messages that are deleted
 	Renames []Rename
 	Retires []Rename // old names that stop working
+
+	converted []string // the columns among the changes
 }
 
-// Lost is a table, a column or a topic that is dropped with its data.
+// Lost is a table, a column or a topic that loses data.
 type Lost struct {
 	Place string
 	Table *Table // the table with the rows; nil for a topic
 	Topic *Topic
+	// Deletes says which rows or messages are deleted for good. It is empty for a drop.
+	Deletes string
 }
 
 // PlanOf compares a schema with its successor. old is nil at first.
@@ -55,6 +59,11 @@ func PlanOf(old, next *Schema) Plan {
 	p.procedures(section(was, "procedures"), section(is, "procedures"))
 	p.schedules(section(was, "schedules"), section(is, "schedules"))
 	p.topics(old, next)
+	for i := 0; old != nil && i < len(next.Topics); i++ {
+		if before := old.TopicByID(next.Topics[i].ID); before != nil {
+			p.retention(before, next.Topics[i])
+		}
+	}
 	slices.Sort(p.Adds)
 	slices.Sort(p.Drops)
 	slices.Sort(p.Changes)
@@ -77,6 +86,7 @@ func (p *Plan) table(before, t *Table) {
 			p.names(at+".columns.", before.Columns[was].Name, before.Columns[was].RenamedFrom, col.Name, col.RenamedFrom)
 			if before.Columns[was].ID != col.ID {
 				p.Changes = append(p.Changes, at+".columns."+col.Name)
+				p.converted = append(p.converted, at+".columns."+col.Name)
 			}
 		} else {
 			p.Adds = append(p.Adds, at+".columns."+col.Name)
@@ -87,6 +97,7 @@ func (p *Plan) table(before, t *Table) {
 			p.lose(at+".columns."+before.Columns[i].Name, before)
 		}
 	}
+	p.expiry(before, t)
 	for _, x := range t.Indexes {
 		was := cmp.Or(before.Index(x.Name), before.Index(x.RenamedFrom))
 		if was == nil {

@@ -39,8 +39,10 @@ type SchemaOptions struct {
 	// Language switches the group to a version of the language, which all nodes must know; 0: no
 	// change.
 	Language uint32
-	// RefuseDrops refuses a document that would drop tables or columns, with the code drops_data.
+	// RefuseDrops refuses a document that would drop or delete data, with the code drops_data.
 	RefuseDrops bool
+	// RefuseBreaks refuses a change whose plan has dependants, with the code breaks_dependants.
+	RefuseBreaks bool
 	// IfAbsent requires that the group has no schema yet.
 	IfAbsent bool
 }
@@ -61,6 +63,9 @@ func (c *Client) PutSchema(ctx context.Context, group string, doc []byte, o Sche
 	}
 	if o.RefuseDrops {
 		r.query.Set("drops", "refuse")
+	}
+	if o.RefuseBreaks {
+		r.query.Set("breaks", "refuse")
 	}
 	if o.IfAbsent {
 		r.header.Set("If-None-Match", "*")

@@ -16,7 +16,7 @@ type Drop struct {
 	Time      time.Time `json:"time"`
 	KeptUntil time.Time `json:"kept_until"` // at least
 	// BecomesOptional means that the column was required and had no default, so that rows
-	// inserted after the drop have no value for it.
+	// inserted after the drop may have no value for it.
 	BecomesOptional bool `json:"becomes_optional,omitempty"`
 }
 
@@ -35,6 +35,9 @@ func (c *Client) Drops(ctx context.Context, group string) ([]Drop, error) {
 type RestoreDropOptions struct {
 	As       string // new name of the table or column; empty: its own
 	Revision uint64 // of the drop, if the name was dropped more than once
+	// RefuseBreaks and IfMatch are as in SchemaOptions.
+	RefuseBreaks bool
+	IfMatch      string
 }
 
 // RestoreDrop brings back a dropped TABLE or TABLE.COLUMN, and returns the server's answer.
@@ -43,10 +46,28 @@ func (c *Client) RestoreDrop(ctx context.Context, group, name string, o RestoreD
 	if o.As != "" {
 		query.Set("as", o.As)
 	}
-	if o.Revision != 0 {
-		query.Set("revision", strconv.FormatUint(o.Revision, 10))
+	if o.RefuseBreaks {
+		query.Set("breaks", "refuse")
 	}
-	a, err := c.do(ctx, &call{method: http.MethodPost, path: groupPath(group, "schema", "restore"), query: query, write: true, long: true})
+	r := &call{path: groupPath(group, "schema", "restore"), query: query, header: http.Header{}}
+	if o.IfMatch != "" {
+		r.header.Set("If-Match", o.IfMatch)
+	}
+	return c.changeDrop(ctx, r, o.Revision)
+}
+
+// PurgeDrop gives up a dropped TABLE or TABLE.COLUMN for good, and returns the server's answer.
+// revision is that of the drop. It may be 0 if the name was dropped only once.
+func (c *Client) PurgeDrop(ctx context.Context, group, name string, revision uint64) (json.RawMessage, error) {
+	return c.changeDrop(ctx, &call{path: groupPath(group, "schema", "purge"), query: url.Values{"name": {name}}}, revision)
+}
+
+func (c *Client) changeDrop(ctx context.Context, r *call, revision uint64) (json.RawMessage, error) {
+	if revision != 0 {
+		r.query.Set("revision", strconv.FormatUint(revision, 10))
+	}
+	r.method, r.write, r.long = http.MethodPost, true, true
+	a, err := c.do(ctx, r)
 	if err != nil {
 		return nil, err
 	}

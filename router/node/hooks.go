@@ -42,6 +42,7 @@ func (n hooks) NodeMoved(id txlog.NodeID, addr string) { n.peers.Learn(uint64(id
 func (n hooks) ReplicaOpened(c *replica.Replica) {
 	n.self.Go(func() { due.Run(n.self, c, "topics", topics.Housekeeping) })
 	n.self.Go(func() { due.Run(n.self, c, "files", replica.FileHousekeeping) })
+	n.self.Go(func() { due.WhilePrimary(n.self, c, "drops", c.WatchDrops().Step) })
 	n.self.Go(func() { timers.Run(n.self, n.catalog, c) })
 	n.self.Go(func() { n.leadership.RecordPrimaries(c) })
 	n.self.Go(func() { n.workload.WatchTasks(c) })

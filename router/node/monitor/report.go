@@ -78,6 +78,8 @@ type ReplicaReport struct {
 	Schema      uint64 `json:"schema"`
 	// Format is the format of its log and state. A version that knows only the first sends 0.
 	Format uint32 `json:"format,omitempty"`
+	// Language is its language version. Older versions don't report it.
+	Language uint32 `json:"language,omitempty"`
 	// Access is the version of its access table, and AccessPrint is the table's fingerprint.
 	Access      uint64 `json:"access,omitempty"`
 	AccessPrint uint64 `json:"access_print,omitempty"`
@@ -160,7 +162,7 @@ func (mon *Monitor) OwnReport() NodeReport {
 // replicaReport builds the report of an open replica.
 func (mon *Monitor) replicaReport(c *replica.Replica) ReplicaReport {
 	pos := c.State.Position()
-	report := ReplicaReport{Revision: pos.Revision, Format: pos.Format, Incarnation: pos.Incarnation, Schema: pos.Schema, Access: pos.Access, AccessPrint: pos.AccessPrint, Keys: pos.KeyWindowMillis / 1000, TimeAhead: mon.ahead(c).Milliseconds(), Change: c.SchemaChange(), Receiving: c.ReceivingSnapshot()}
+	report := ReplicaReport{Revision: pos.Revision, Format: pos.Format, Language: pos.Language, Incarnation: pos.Incarnation, Schema: pos.Schema, Access: pos.Access, AccessPrint: pos.AccessPrint, Keys: pos.KeyWindowMillis / 1000, TimeAhead: mon.ahead(c).Milliseconds(), Change: c.SchemaChange(), Receiving: c.ReceivingSnapshot()}
 	if leader, term, ok := c.Log.Leader(); ok {
 		report.Leader, report.Term = leader.String(), term
 	}

@@ -51,7 +51,7 @@ func (mon *Monitor) AwaitFeedSupport(ctx context.Context, group string) bool {
 	}
 }
 
-// Format returns the cluster's format and the groups that don't have it yet.
+// Format returns the cluster's format and the groups that don't have it or its language yet.
 func (mon *Monitor) Format() router.FormatStatus {
 	cat := mon.Catalog.Current()
 	s := router.FormatStatus{Version: mon.Catalog.ClusterFormat(), Newest: mon.Self.Config.Overrides.NewestFormat}
@@ -61,7 +61,11 @@ func (mon *Monitor) Format() router.FormatStatus {
 		}
 	}
 	s.Newest = max(s.Newest, s.Version)
+	s.Language = engine.LanguageOf(s.Version)
 	for _, g := range cat.Groups {
+		if at := mon.languageOf(cat, g.Name); at != 0 && at < s.Language {
+			s.OldLanguages = append(s.OldLanguages, router.GroupLanguage{Group: g.Name, Language: at})
+		}
 		if at, known := mon.formatOf(cat, g.Name); known && at < s.Version {
 			s.Pending = append(s.Pending, g.Name)
 		}
@@ -82,6 +86,24 @@ func (mon *Monitor) formatOf(cat *catalog.Catalog, group string) (format uint32,
 		}
 	}
 	return format, known
+}
+
+// languageOf returns the language of a group's latest schema, or 0 if there is none or it is unknown.
+func (mon *Monitor) languageOf(cat *catalog.Catalog, group string) (language uint32) {
+	var schema uint64
+	if c := mon.Replicas.Get(group); c != nil && c.CaughtUp() {
+		if at := c.State.Position(); at.Schema != 0 {
+			schema, language = at.Schema, at.Language
+		}
+	}
+	for _, p := range cat.DataReplicas(group) {
+		if r, ok := mon.CachedReport(p.Node); ok {
+			if at := r.Groups[group]; at.Schema > schema && at.Language != 0 {
+				schema, language = at.Schema, at.Language
+			}
+		}
+	}
+	return language
 }
 
 // CheckLanguage returns an error unless the nodes of all data replicas support a language version.

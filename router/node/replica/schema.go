@@ -1,15 +1,16 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"strings"
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
+	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
@@ -154,7 +155,7 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal
 	if _, err := c.Log.ReadIndex(ctx); err != nil {
 		return rehearsal{}, &router.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
 	}
-	view, err := c.State.View()
+	view, err := c.rehearsalView()
 	if err != nil {
 		return rehearsal{}, err
 	}
@@ -172,15 +173,16 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal
 			return doc, err
 		}
 		if status != nil {
-			if err := c.join(&doc, put, status, present); err != nil || !put.RefuseDrops {
+			if err := c.join(&doc, put, status, present); err != nil {
 				return doc, err
 			}
-			// The client that started the change accepted the drops. This one may not know of them.
-			if r := view.Rehearse(put.Document, 1, ctx.Done()); len(r.Lost) > 0 {
-				doc.plan = planOf(&r)
-				return doc, c.dropsData(&doc, view.Position().Revision)
+			// The client that started the change accepted its plan. This one may not know of it.
+			r := view.Rehearse(put.Document, rehearsedRows, ctx.Done())
+			if r.Err != nil {
+				return doc, cmp.Or(ctx.Err(), r.Err)
 			}
-			return doc, nil
+			doc.plan = c.planOf(view, &r, &put)
+			return doc, c.objection(&doc, &put, view.Position().Revision)
 		}
 	}
 	limit := uint64(rehearsedRows)
@@ -188,7 +190,7 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal
 		limit = 0
 	}
 	r := view.Rehearse(put.Document, limit, ctx.Done())
-	doc.canonical, doc.changed, doc.plan = r.Canonical, r.Changed, planOf(&r)
+	doc.canonical, doc.changed, doc.plan = r.Canonical, r.Changed, c.planOf(view, &r, &put)
 	r.Problems = append(r.Problems, timetable.Check(r.Schedules)...) // the engine can't read cron
 	switch {
 	case errors.Is(r.Err, engine.ErrStopped) && ctx.Err() != nil:
@@ -201,10 +203,8 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal
 		return doc, c.versionMismatch(put.IfMatch, doc.base)
 	case r.Broken > 0:
 		return doc, c.brokenRows(r.First, r.Broken, r.Extent(), &doc.plan)
-	case put.RefuseDrops && len(r.Lost) > 0:
-		return doc, c.dropsData(&doc, view.Position().Revision)
 	}
-	return doc, nil
+	return doc, c.objection(&doc, &put, view.Position().Revision)
 }
 
 // join accepts the document of the change in progress and rejects any other.
@@ -252,42 +252,6 @@ func (c *Replica) brokenRows(first []engine.Violation, count uint64, extent stri
 	return p
 }
 
-// dropsData returns the error for a schema that would drop data. An entry applies only to the schema
-// that it was rehearsed with (see precondition), so it never drops more than is listed here.
-func (c *Replica) dropsData(doc *rehearsal, revision uint64) error {
-	var places []string
-	kept, hint := c.State.Position().Format >= engine.FormatDrops, "; to rename instead, add renamed_from: OLD_NAME under the new name"
-	for _, l := range doc.plan.Lost {
-		if strings.HasPrefix(l.Place, "topics.") {
-			kept, hint = false, "; a topic is deleted at once, with its consumers"
-		}
-		places = append(places, l.Place)
-	}
-	first, err := c.Log.FirstEntry()
-	return &router.Problem{
-		Code: "drops_data", Group: c.Group, Plan: &doc.plan,
-		Dropping: &router.Dropping{Schema: doc.base, Revision: revision, LogFromStart: err == nil && first <= 1, Kept: kept},
-		Detail:   fmt.Sprintf("it would drop %s with all data; without drops=refuse, and with the header If-Match: \"%d\", this and nothing else is dropped%s", strings.Join(places, ", "), doc.base, hint),
-	}
-}
-
-func planOf(r *engine.Rehearsal) router.SchemaPlan {
-	plan := router.SchemaPlan{Adds: r.Plan.Adds, Changes: r.Plan.Changes, Drops: r.Plan.Drops}
-	for _, name := range r.Plan.Renames {
-		plan.Renames = append(plan.Renames, router.SchemaRename(name))
-	}
-	for _, name := range r.Plan.Retires {
-		plan.Retires = append(plan.Retires, router.SchemaRename(name))
-	}
-	for _, l := range r.Lost {
-		plan.Lost = append(plan.Lost, router.SchemaLoss{Place: l.Place, Rows: l.Rows, All: l.All})
-	}
-	for _, p := range r.Passes {
-		plan.Passes = append(plan.Passes, router.SchemaPass{Table: p.Table, For: p.For, Rows: p.Rows, All: p.All})
-	}
-	return plan
-}
-
 func (c *Replica) refused(o *outcome.Outcome) error {
 	p := &router.Problem{Code: o.Code, Group: c.Group, Detail: o.Message}
 	if o.Code == engine.CodeInProgress {
@@ -322,6 +286,10 @@ func (c *Replica) switchLanguage(ctx context.Context, put router.SchemaPut) (rou
 	if err := c.set.Hooks.CheckLanguage(c.Group, put.Language); err != nil {
 		return none, invalid(err.Error())
 	}
+	planned, err := c.rehearseWith(&put, present.Version, func(v *partition.View) engine.Rehearsal { return v.RehearseLanguage(put.Language, ctx.Done()) })
+	if err != nil {
+		return none, err
+	}
 	for {
 		v, err := c.Order(ctx, &order.Request{Language: &entry.Language{Version: put.Language, IfMatch: present.Version}})
 		switch {
@@ -332,6 +300,6 @@ func (c *Replica) switchLanguage(ctx context.Context, put router.SchemaPut) (rou
 		case !v.Outcome.Committed:
 			return none, c.refused(&v.Outcome)
 		}
-		return router.SchemaResult{Version: v.Outcome.Revision, Changed: true}, c.State.WaitRevision(ctx, v.Outcome.Revision)
+		return router.SchemaResult{Version: v.Outcome.Revision, Changed: true, Plan: planned.plan}, c.State.WaitRevision(ctx, v.Outcome.Revision)
 	}
 }

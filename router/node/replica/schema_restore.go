@@ -7,11 +7,12 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/partition"
 	"lockstep/router"
 	"lockstep/router/order"
 )
 
-// restoreDrop brings back a dropped table or column. The entry names the schema's version,
+// restoreDrop brings back or purges a dropped table or column. The entry names the schema's version,
 // so that a late entry can't undo a later drop.
 func (c *Replica) restoreDrop(ctx context.Context, put router.SchemaPut) (router.SchemaResult, error) {
 	none := router.SchemaResult{}
@@ -22,16 +23,29 @@ func (c *Replica) restoreDrop(ctx context.Context, put router.SchemaPut) (router
 	switch {
 	case at.Schema == 0:
 		return none, &router.Problem{Code: "not_found", Group: c.Group, Detail: "the group has no schema yet"}
+	case put.Restore.Purge && at.Format < engine.FormatGuards:
+		return none, &router.Problem{Code: "invalid", Group: c.Group, Detail: fmt.Sprintf(
+			"purging needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
 	case at.Format < engine.FormatDrops:
 		return none, &router.Problem{Code: "invalid", Group: c.Group, Detail: fmt.Sprintf(
 			"the group keeps drops only after `lockstep cluster format %d`; for an earlier drop, use `lockstep group fork` or a backup", engine.FormatDrops)}
 	}
-	v, err := c.Order(ctx, &order.Request{Schema: &entry.Schema{Restore: put.Restore, IfMatch: cmp.Or(put.IfMatch, at.Schema)}})
+	version := cmp.Or(put.IfMatch, at.Schema)
+	if put.Restore.Purge {
+		return c.purgeDrop(ctx, put.Restore, version)
+	}
+	planned, err := c.rehearseWith(&put, version, func(v *partition.View) engine.Rehearsal {
+		return v.RehearseRestore(put.Restore, c.language(), ctx.Done())
+	})
+	if err != nil {
+		return none, err
+	}
+	v, err := c.Order(ctx, &order.Request{Schema: &entry.Schema{Restore: put.Restore, IfMatch: version}})
 	if err != nil {
 		return none, err
 	}
 	if !v.Outcome.Committed {
 		return none, c.refused(&v.Outcome)
 	}
-	return c.schemaApplied(ctx, &rehearsal{base: at.Schema}, v.Outcome.Revision)
+	return c.schemaApplied(ctx, &planned, v.Outcome.Revision)
 }

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/router/client"
+)
+
+// languages is the part of the cluster's format that concerns the language.
+type languages struct {
+	Language uint32 `json:"language"`
+	Old      []struct {
+		Group    string
+		Language uint32
+	} `json:"old_languages"`
+}
+
+// languageSwitch has the flags of schema upgrade.
+type languageSwitch struct {
+	conn     connection
+	form     format
+	option   client.SchemaOptions
+	all, yes bool
+}
+
+func (a *app) schemaUpgrade() *cobra.Command {
+	var s languageSwitch
+	c := &cobra.Command{
+		Use:   "upgrade GROUP | --all",
+		Short: "Switch a group to a newer language, with its current schema",
+		Long: `Switch a group to the language version that new groups get. Its schema stays the same.
+"lockstep cluster format" lists the groups with an earlier version, and --all switches them.
+
+A group whose schema is invalid in the new version stays as it is. From version 3 on, a value
+always has the type of its expression, and a scan with count counts all rows.`,
+		Example: "  lockstep schema upgrade --all",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
+			if s.all == (len(args) == 1) {
+				return usagef("give either a group or --all")
+			}
+			return a.upgradeGroups(cmd, &s, args)
+		}),
+	}
+	s.conn.flags(c)
+	s.form.flag(c)
+	c.Flags().BoolVar(&s.all, "all", false, "switch all groups that have an earlier version")
+	c.Flags().BoolVar(&s.yes, "yes", false, "do not ask for confirmation")
+	c.Flags().Uint32Var(&s.option.Language, "language", 0, "switch to this `VERSION` instead")
+	breaksFlag(c, &s.option.RefuseBreaks)
+	return c
+}
+
+// upgradeGroups goes on after a failure, so that one group doesn't hold back the others.
+func (a *app) upgradeGroups(cmd *cobra.Command, s *languageSwitch, groups []string) error {
+	s.conn.needsMajority(cmd)
+	ctx, cl, release, err := s.conn.open(cmd)
+	if err != nil {
+		return err
+	}
+	defer release()
+	var known languages
+	if doc, err := cl.Format(ctx); err != nil {
+		return err
+	} else if err := decodeAnswer(doc, &known); err != nil {
+		return err
+	}
+	if known.Language == 0 && (s.all || s.option.Language == 0) {
+		return errors.New("this node runs an earlier version that reports no languages; name one group, and give --language")
+	}
+	s.option.Language = cmp.Or(s.option.Language, known.Language)
+	for _, g := range known.Old {
+		if s.all && g.Language < s.option.Language {
+			groups = append(groups, g.Group)
+		}
+	}
+	if len(groups) == 0 {
+		fmt.Fprintf(a.err, "No group has a language version below %d.\n", s.option.Language)
+	}
+	var failed []error
+	for _, group := range groups {
+		if err := a.upgradeGroup(cmd, s, cl, group); err != nil {
+			failed = append(failed, fmt.Errorf("%s: %w", group, err))
+		}
+	}
+	return errors.Join(failed...)
+}
+
+func (a *app) upgradeGroup(cmd *cobra.Command, s *languageSwitch, cl *client.Client, group string) error {
+	ctx, cancel := s.conn.context(cmd)
+	current, err := cl.TypedSchema(ctx, group)
+	if cancel(); err != nil {
+		return err
+	}
+	var doc struct{ Derived struct{ Language uint32 } }
+	if err := decodeAnswer(current.Document, &doc); err != nil {
+		return err
+	}
+	o := s.option
+	o.IfMatch, o.Language = current.ETag, max(o.Language, doc.Derived.Language) // an upgrade never goes back
+	answer, err := a.putConfirmed(cmd.Context(), cl, group, o, s.yes, func(o client.SchemaOptions) (json.RawMessage, error) {
+		ctx, cancel := s.conn.context(cmd)
+		defer cancel()
+		return cl.PutSchema(ctx, group, current.Document, o)
+	})
+	if err != nil {
+		return err
+	}
+	return a.show(s.form, answer, func(w io.Writer) error {
+		did := "has"
+		if o.Language > doc.Derived.Language {
+			did = fmt.Sprintf("switched from %d to", doc.Derived.Language)
+		}
+		_, err := fmt.Fprintf(w, "%s: %s language version %d\n", group, did, o.Language)
+		return err
+	})
+}
+
+// write lists the groups with an earlier language, if there are any.
+func (l *languages) write(w io.Writer) error {
+	if len(l.Old) == 0 {
+		return nil
+	}
+	fmt.Fprintf(w, "New groups get language version %d. To switch these: lockstep schema upgrade --all\n", l.Language)
+	t := newTable(w, "GROUP", "LANGUAGE")
+	for _, g := range l.Old {
+		t.add(g.Group, fmt.Sprint(g.Language))
+	}
+	return t.write(w)
+}

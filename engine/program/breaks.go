@@ -1,0 +1,107 @@
+package program
+
+import (
+	"fmt"
+	"strings"
+
+	"lockstep/engine/schema"
+)
+
+// Break is a change of a schema after which a correct caller can fail.
+type Break struct {
+	Place  string // procedures.transfer
+	Detail string
+	// Calls names the procedures whose pending delayed calls may fail too. Retired means that only
+	// those from before a renaming may.
+	Calls   []string
+	Retired bool
+}
+
+type breakList []Break
+
+func (l *breakList) add(place, format string, args ...any) *Break {
+	*l = append(*l, Break{Place: place, Detail: fmt.Sprintf(format, args...)})
+	return &(*l)[len(*l)-1]
+}
+
+// Breaks lists what breaks the callers of a schema when its successor replaces it.
+func Breaks(old, next *Compiled, plan *schema.Plan) []Break {
+	var l breakList
+	for _, name := range plan.Retires {
+		b := l.add(name.Place, "the old name %s stops working", name.From)
+		if is, ok := strings.CutPrefix(name.Place, "procedures."); ok {
+			b.Calls, b.Retired = []string{is, name.From}, true
+		}
+	}
+	for _, was := range old.Tables {
+		if is := next.TableByID(was.ID); is != nil {
+			l.table(was, is)
+		}
+	}
+	for _, was := range old.Topics {
+		if is := next.TopicByID(was.ID); is != nil && !is.Value.Provides(was.Value) {
+			l.add("topics."+is.Name, "consumers get %s instead of %s", is.Value.Structure(), was.Value.Structure())
+		}
+	}
+	l.procedures(old, next)
+	return l
+}
+
+// table finds what breaks callers who read and write a table directly.
+func (l *breakList) table(was, is *schema.Table) {
+	for i := range is.Columns {
+		col := &is.Columns[i]
+		place := "tables." + is.Name + ".columns." + col.Name
+		switch at, ok := was.Predecessor(col); {
+		case ok && !col.Type.Equal(was.Columns[at].Type):
+			l.add(place, "the type changes from %s to %s", was.Columns[at].Type, col.Type)
+		case col.MustBeGiven() && (!ok || !was.Columns[at].MustBeGiven()):
+			l.add(place, "inserts must now set it")
+		}
+	}
+	for _, x := range was.Indexes {
+		if x != was.Expiry && is.Index(x.Name) == nil {
+			l.add("tables."+is.Name+".indexes."+x.Name, "scans can no longer use it")
+		}
+	}
+}
+
+// procedures compares signatures. A result can change with a table, so the text does not tell.
+func (l *breakList) procedures(old, next *Compiled) {
+	before, after := old.Signatures(), next.Signatures()
+	for i, was := range old.Procs {
+		j, ok := next.Procedure(was.Name)
+		if !ok {
+			l.add("procedures."+was.Name, "it can no longer be called").Calls = []string{was.Name}
+			continue
+		}
+		is := next.Procs[j]
+		place := "procedures." + is.Name
+		if last := l.params(place, was, is); last != nil {
+			last.Calls = []string{was.Name}
+		}
+		if !is.ResultType.Provides(was.ResultType) {
+			l.add(place, "the result changes from %s to %s", before[i].Result, after[j].Result)
+		}
+		if before[i].ReadsOnly && !after[j].ReadsOnly {
+			l.add(place, "it can no longer run as a query")
+		}
+	}
+}
+
+// params returns the last break that it adds, or nil.
+func (l *breakList) params(place string, was, is *Program) (last *Break) {
+	for _, p := range was.Params {
+		if _, t, ok := is.ParamsType.Field(p.Name); !ok {
+			last = l.add(place, "the param %s is removed", p.Name)
+		} else if !t.Accepts(p.Type) {
+			last = l.add(place, "the param %s changes from %s to %s", p.Name, p.Type.Structure(), t.Structure())
+		}
+	}
+	for _, p := range is.Params {
+		if _, _, ok := was.ParamsType.Field(p.Name); !ok && !p.Type.Nullable {
+			last = l.add(place, "the new param %s is required", p.Name)
+		}
+	}
+	return last
+}
