@@ -29,6 +29,9 @@ func (m *Machine) applySchema() error {
 	if err != nil {
 		return err
 	}
+	if e.Restore.Purge && m.format < FormatGuards {
+		return entry.ErrCorrupt // as for older programs
+	}
 	m.advance(e.TimeMillis)
 	o, err := m.changeSchema(&e)
 	if err != nil {
@@ -47,7 +50,7 @@ func refusedChange(code, message string, version uint64) outcome.Outcome {
 
 func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 	if e.Restore.Name != "" {
-		return m.restoreDrop(e.Restore, e.IfMatch), nil
+		return m.changeDrop(e.Restore, e.IfMatch)
 	}
 	doc, problems := schema.Parse(e.Document)
 	if problems != nil {
@@ -200,5 +203,5 @@ func joinProblems(problems []schema.Problem) string {
 		}
 		b = append(b, problems[i].String()...)
 	}
-	return string(b)
+	return schema.AsLogged(string(b))
 }

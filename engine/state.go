@@ -79,7 +79,7 @@ func (e *executor) Put(t *schema.Table, key []value.Value, row, old value.Value)
 	e.scratch = appendRow(e.scratch[:0], t, e.revision, row)
 	stored := e.scratch
 	if columns := e.dropped.columns[t.ID]; len(columns) > 0 {
-		if stored, err = carryDropped(stored, s.enc, columns); err != nil {
+		if stored, err = e.keepDropped(stored, s.enc, columns); err != nil {
 			return nil, fmt.Errorf("row of table %s is damaged: %w", t.Name, err)
 		}
 	}

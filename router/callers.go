@@ -213,7 +213,7 @@ func needs(r route, m methods) callers.Right {
 		}
 	case routeTokens, routeToken, routeCallers, routeCaller, routeRoles, routeRole, routeAudit, routeExport, routeTrust, routeSkip, routeRepair, routeRecover, routeRestore:
 		return callers.Administer
-	case routeSchema, routeRestoreDrop:
+	case routeSchema, routeRestoreDrop, routePurgeDrop:
 		if m != get {
 			return callers.Administer
 		}

@@ -22,7 +22,7 @@ func (c Precondition) Holds(version uint64) bool {
 }
 
 // conditional lists the methods that change versioned documents.
-var conditional = [routeCount]methods{routeSchema: put, routeRestoreDrop: post, routeTask: put | del, routePolicy: put | del, routeRole: put | del}
+var conditional = [routeCount]methods{routeSchema: put, routeRestoreDrop: post, routePurgeDrop: post, routeTask: put | del, routePolicy: put | del, routeRole: put | del}
 
 // Headers that only some write requests support.
 var (

@@ -128,8 +128,8 @@ func (s *Server) serveGroup(rq *request) *Problem {
 		return s.read(rq, f, s.getSchema)
 	case routeGroupOpenAPI:
 		return s.read(rq, f, s.describeGroup)
-	case routeRestoreDrop:
-		return s.restoreDrop(rq, f)
+	case routeRestoreDrop, routePurgeDrop:
+		return s.changeDrop(rq, f, rq.route == routePurgeDrop)
 	case routeTransaction:
 		return s.getOutcome(rq, f)
 	case routeCommit, routeAbort:

@@ -55,7 +55,7 @@ func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
 	h := &rq.ctx.Request.Header
 	hasID := rq.route == routeTransactions || rq.isOperation()
 	writes := hasID || rq.route.decides() || rq.route == routeTrust || rq.route == routeSkip ||
-		rq.route == routeRepair && methodOf(h) == post || rq.route == routeRestoreDrop || rq.route == routeSchema && methodOf(h) == put
+		rq.route == routeRepair && methodOf(h) == post || rq.route == routeRestoreDrop || rq.route == routePurgeDrop || rq.route == routeSchema && methodOf(h) == put
 	key := ""
 	if hasID {
 		// This node must know the id in case the response is lost.

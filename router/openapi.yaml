@@ -445,7 +445,8 @@ paths:
         - {$ref: '#/components/parameters/IfMatchParam'}
         - {$ref: '#/components/parameters/IfNoneMatchParam'}
         - {name: language, in: query, schema: {type: integer, format: int64, minimum: 1}, description: The language version to switch to}
-        - {name: drops, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, dropping tables or columns fails with drops_data. By default they are dropped, and can be restored for a day'}
+        - {name: drops, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, a change that drops or deletes data fails with drops_data. By default tables and columns are dropped, and can be restored for a day'}
+        - {name: breaks, in: query, schema: {type: string, enum: [refuse]}, description: 'With refuse, a change whose plan has dependants fails with breaks_dependants'}
       requestBody:
         required: true
         content: {application/json: {schema: {type: object, additionalProperties: true}}}
@@ -469,10 +470,24 @@ paths:
       tags: [groups]
       operationId: restoreDrop
       summary: Bring back a dropped table or column with its data
-      description: 'The schema lists the kept drops under `derived.dropped`, with name, revision, time and kept_until. A required column without a default has becomes_optional, and is restored as an optional column.'
+      description: 'The schema lists the kept drops under `derived.dropped`, with name, revision, time and kept_until. A required column without a default has becomes_optional if rows may lack it. It is restored as an optional column if any does.'
       parameters:
+        - {name: breaks, in: query, schema: {type: string, enum: [refuse]}, description: As for the schema}
         - {name: name, in: query, required: true, schema: {type: string}, description: TABLE or TABLE.COLUMN}
         - {name: as, in: query, schema: {type: string}, description: A new name for the table or column}
+        - {name: revision, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'The revision of the drop, if the name was dropped more than once'}
+        - {$ref: '#/components/parameters/IfMatchParam'}
+      responses:
+        '200': {$ref: '#/components/responses/SchemaResultAnswer'}
+        default: {$ref: '#/components/responses/ProblemAnswer'}
+  /v1/groups/{group}/schema/purge:
+    parameters: [{$ref: '#/components/parameters/GroupParam'}]
+    post:
+      tags: [groups]
+      operationId: purgeDrop
+      summary: Give up a dropped table or column for good
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}, description: TABLE or TABLE.COLUMN}
         - {name: revision, in: query, schema: {type: integer, format: int64, minimum: 1}, description: 'The revision of the drop, if the name was dropped more than once'}
         - {$ref: '#/components/parameters/IfMatchParam'}
       responses:
@@ -2231,6 +2246,11 @@ components:
         version: {type: integer, format: int64}
         newest: {type: integer, format: int64, description: 'The latest format that all nodes support'}
         pending: {type: array, items: {type: string}, description: 'Groups that still write an earlier one'}
+        language: {type: integer, format: int64, description: The language version of new groups}
+        old_languages:
+          type: array
+          description: Groups with an earlier language version
+          items: {type: object, required: [group, language], properties: {group: {type: string}, language: {type: integer, format: int64}}}
     NodeStatus:
       type: object
       description: 'One node.'
@@ -2425,14 +2445,27 @@ components:
           type: array
           description: Old names that stop working
           items: {type: object, properties: {place: {type: string}, from: {type: string, description: The old name}}}
-        lost: {type: array, items: {$ref: '#/components/schemas/SchemaLoss'}, description: 'The tables and columns among the drops'}
+        lost: {type: array, items: {$ref: '#/components/schemas/SchemaLoss'}, description: 'The data that is dropped or deleted'}
         passes: {type: array, items: {$ref: '#/components/schemas/SchemaPass'}}
+        dependants: {type: array, items: {$ref: '#/components/schemas/SchemaDependant'}, description: 'What the change breaks, up to 1,000 of them'}
+        more_dependants: {type: integer, format: int64, description: How many the list leaves out}
+    SchemaDependant:
+      type: object
+      description: 'Something outside of the schema that a change breaks.'
+      required: [kind, detail]
+      properties:
+        kind: {type: string, description: 'One of role, delayed_calls, schedule, consumer, callers and feed'}
+        name: {type: string, description: 'Only admins of the whole cluster see the names of roles'}
+        count: {type: integer, format: int64, description: 'Of the calls, runs or messages, or of the roles that are not named'}
+        detail: {type: string}
     SchemaLoss:
       type: object
-      description: 'A table or a column that is dropped with its data.'
+      description: 'A table, a column or a topic that loses data.'
       required: [place, rows, all]
       properties:
         place: {type: string}
+        deletes: {type: string, description: 'Which rows or messages are deleted for good. A drop has no such field'}
+        expired: {type: integer, format: int64, description: 'Counted rows that a new expiry deletes at once'}
         rows: {type: integer, format: int64, description: 'Affected rows that were counted'}
         all: {type: boolean, description: 'The count is complete'}
     Dropping:

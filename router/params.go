@@ -29,6 +29,7 @@ var (
 	anyText   = &values{kind: "string"} // validated by the handler
 	manyTexts = &values{kind: "array"}
 	yesOrNo   = &values{kind: "boolean"}
+	refusal   = &values{kind: "string", words: []string{"refuse"}}
 	levels    = &values{kind: "string", words: []string{"linearizable", "session", "bounded", "local"}}
 )
 
@@ -64,14 +65,15 @@ var parameterTable = [routeCount][]parameter{
 	routeRows: withConsistency(get, parameter{"key", get, manyTexts}, parameter{"prefix", get, manyTexts}, parameter{"index", get, anyText},
 		parameter{"limit", get, number(1, maxPageRows)}, parameter{"after", get, anyText}, parameter{"raw", get, yesOrNo}),
 	routeSchema: withConsistency(get, parameter{"types", get, yesOrNo}, parameter{"dry_run", put, yesOrNo},
-		parameter{"drops", put, &values{kind: "string", words: []string{"refuse"}}},
+		parameter{"drops", put, refusal}, parameter{"breaks", put, refusal},
 		parameter{"language", put, number(1, math.MaxUint32)}),
 	routeExport: {{"from", get, &values{kind: "string", words: []string{"start", "now"}}}, {"follow", get, anyText}},
 	routeChanges: {{"from", get, anyText}, {"follow", get, yesOrNo}, {"tables", get, anyText}, {"topics", get, anyText}, {"where", get, anyText},
 		{paramAccessToken, get, anyText}},
 	routeRestore: {{"from", post, anyText}, {"at", post, anyText}, {"nodes", post, anyText},
 		{"copies", post, number(1, math.MaxInt32)}, {"by", post, anyText}},
-	routeRestoreDrop: {{"name", post, anyText}, {"as", post, anyText}, {"revision", post, number(1, math.MaxUint64)}},
+	routeRestoreDrop: {{"name", post, anyText}, {"as", post, anyText}, {"revision", post, number(1, math.MaxUint64)}, {"breaks", post, refusal}},
+	routePurgeDrop:   {{"name", post, anyText}, {"revision", post, number(1, math.MaxUint64)}},
 	routePartitions:  {{"wait", post, yesOrNo}},
 	routePartition:   {{"wait", del, yesOrNo}},
 	routeTasks:       {{"group", get, anyText}},

@@ -35,6 +35,7 @@ const (
 	routeSchema
 	routeGroupOpenAPI
 	routeRestoreDrop
+	routePurgeDrop
 	routeVerify
 	routeExport
 	routeChanges
@@ -152,6 +153,7 @@ var routeTable = [routeCount]routeSpec{
 	routeSchema:       {"schema", get | put},
 	routeGroupOpenAPI: {"group_openapi", get},
 	routeRestoreDrop:  {"schema_restore", post},
+	routePurgeDrop:    {"schema_purge", post},
 	routeVerify:       {"verify", post},
 	routeExport:       {"export", get},
 	routeChanges:      {"changes", get},
@@ -397,6 +399,9 @@ func routeWithin(segments []string) route {
 		case "schema":
 			if segments[1] == "restore" {
 				return routeRestoreDrop
+			}
+			if segments[1] == "purge" {
+				return routePurgeDrop
 			}
 		}
 	case 3:
