@@ -5,15 +5,37 @@ import (
 
 	"lockstep/engine/file"
 	"lockstep/engine/program"
+	"lockstep/engine/timer"
 	"lockstep/engine/value"
 )
 
 func fileSubject() subject {
 	return subject{
 		name: "file", since: FormatFiles, guarded: true,
-		run:  func(m *Machine, c *opCall) (value.Value, *program.Abort, error) { return m.endOperation(m.runFile(c)) },
-		load: (*Machine).loadFiles,
+		run:    func(m *Machine, c *opCall) (value.Value, *program.Abort, error) { return m.endOperation(m.runFile(c)) },
+		load:   (*Machine).loadFiles,
+		forked: (*Machine).keepExpiredFiles,
 	}
+}
+
+// keepExpiredFiles pauses the timers of a new group that has files with a retention. Otherwise it
+// would remove those of an old backup before anyone can read them.
+func (m *Machine) keepExpiredFiles() error {
+	r := file.Reader{Source: overlayRecords{&m.executor}}
+	if !r.Expiring() {
+		return r.Err()
+	}
+	if err := m.updateTimers((*timer.Writer).Pause); err != nil {
+		return err
+	}
+	return m.loadFiles()
+}
+
+// filesPaused reports whether expired files stay. They share the pause of the timers.
+func (m *Machine) filesPaused() (bool, error) {
+	r := timer.Reader{Source: overlayRecords{&m.executor}}
+	paused := r.Summary().Paused
+	return paused, r.Err()
 }
 
 // fileHost lets package file use a machine for one operation. Pieces bypass the overlay, because
@@ -35,6 +57,13 @@ func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topi
 // runFile executes an operation of files. Speculation never does.
 func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
 	env := file.Env{Caller: c.item.ID.Caller, Revision: m.revision, NowMillis: m.nowMillis}
+	if m.format >= FormatGuards {
+		paused, err := m.filesPaused()
+		if err != nil {
+			return value.Value{}, 0, err
+		}
+		env.RetiresByFolder, env.KeepsExpired = true, paused
+	}
 	result, cost, err := file.Run(fileHost{overlayRecords{&m.executor}, m}, env, c.Operation, c.params)
 	if err != nil {
 		return result, cost, err
@@ -43,12 +72,23 @@ func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
 	return result, cost, m.loadFiles()
 }
 
-// loadFiles notes when files have work, so that a primary needs no view to find out.
+// loadFiles notes when files have work, so that a primary needs no view to find out. That also
+// changes with the format and with the pause of the timers.
 func (m *Machine) loadFiles() error {
 	r := file.Reader{Source: overlayRecords{&m.executor}}
 	summary := r.Summary()
 	m.filesDue = summary.DueMillis()
-	return r.Err()
+	rest := summary.WithoutExpiry()
+	if *rest == summary {
+		return r.Err()
+	}
+	paused, err := m.filesPaused()
+	if paused && m.format >= FormatGuards {
+		m.filesDue = rest.DueMillis()
+	} else if paused {
+		m.filesDue = 0 // in older formats, any housekeeping would remove the expired files
+	}
+	return err
 }
 
 // Files reads the files of the view. It checks no rights.

@@ -12,7 +12,7 @@
 // Content is a sequence of pieces under a number of its own, the revision at which its upload
 // began. Pieces never change. A file is one small record that points to its content, so a path
 // shows the whole old content or the whole new one. Retired content has no path any more, and stays
-// for downloads that have begun.
+// for downloads that have begun, unless an upload needs its room under a quota (retired.go).
 //
 // Each copy hashes each byte once. The state of that hash is part of the upload, so any node can
 // continue it. Each piece has the state before it and the hash after it, so it can be verified

@@ -48,7 +48,7 @@ func (w *writer) sweep(q queue, wanted func(atMillis int64) bool, handle func(en
 func (w *writer) housekeep() {
 	isDue := func(atMillis int64) bool { return atMillis <= w.NowMillis }
 	w.sweep(retired, isDue, w.dropRetired)
-	w.sweep(expiringFiles, isDue, func(e entry) {
+	w.sweep(expiringFiles, func(atMillis int64) bool { return isDue(atMillis) && !w.KeepsExpired }, func(e entry) {
 		if f := w.File(e.name); f != nil {
 			w.unlink(f)
 			w.announce("expire", f)
@@ -63,19 +63,4 @@ func (w *writer) housekeep() {
 			w.enqueue(idleUploads, u.ExpiresMillis, e.name, listed)
 		}
 	})
-}
-
-// makeRoom deletes retired content early if the group stores more than its quota. Otherwise a file
-// that is replaced again and again could fill the disk.
-func (w *writer) makeRoom(quota int64) {
-	s := &w.summary
-	w.sweep(retired, func(int64) bool { return quota > 0 && s.Bytes+s.UploadBytes+s.RetiredBytes > quota }, w.dropRetired)
-}
-
-func (w *writer) dropRetired(e entry) {
-	var c Content
-	if _, ok := w.decode(retired.key(e.atMillis, e.name), e.record, &c); ok {
-		w.summary.RetiredBytes -= c.Size
-		w.drop(c)
-	}
 }

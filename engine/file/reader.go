@@ -89,6 +89,17 @@ func (r *Reader) Summary() (s Summary) {
 	return s
 }
 
+// Expiring reports whether any file has a retention.
+func (r *Reader) Expiring() (found bool) {
+	if from := r.Summary().Due[expiringFiles]; from != 0 {
+		r.scan(expiringFiles.prefix(), expiringFiles.key(from, ""), func(_, _ []byte) bool {
+			found = true
+			return false
+		})
+	}
+	return found
+}
+
 // Folder returns the usage of a folder.
 func (r *Reader) Folder(name string) (u Usage) {
 	r.get(key(keyFolder, name), &u)

@@ -18,6 +18,9 @@ const (
 	keySummary = 'h' // summary
 	keyFolder  = 'k' // folder → Usage
 	keyUpload  = 'u' // caller, key and path → upload, media type
+
+	keyRetiredUsage = 'r' // folder → retiredUsage
+	keyRetired      = 's' // folder, 0, time and name → as in the queue retired
 )
 
 // queue lists work by the time at which it is due. Its keys are that time and a name.
@@ -26,7 +29,7 @@ type queue int
 const (
 	idleUploads   queue = iota // the name is that of the upload; the entry may be earlier than its end
 	expiringFiles              // the name is the path
-	retired                    // the name is the number of the content, and the record is its Content
+	retired                    // the name is the number of the content, and the record is its Content and folder
 	queues
 )
 
@@ -92,6 +95,12 @@ func (s *Summary) DueMillis() (first int64) {
 		}
 	}
 	return first
+}
+
+// WithoutExpiry returns the summary as it would be if no file had a retention.
+func (s Summary) WithoutExpiry() *Summary {
+	s.Due[expiringFiles] = 0
+	return &s
 }
 
 func key(kind byte, name string) []byte { return append([]byte{Space, kind}, name...) }

@@ -25,6 +25,10 @@ type Env struct {
 	Caller    string
 	Revision  uint64
 	NowMillis int64
+	// RetiresByFolder makes a folder's quota limit its retired content. Older formats lack the records.
+	RetiresByFolder bool
+	// KeepsExpired stops the removal of files whose retention has ended.
+	KeepsExpired bool
 }
 
 // writer runs one operation. It must not abort after it has changed pieces.
@@ -137,8 +141,7 @@ func (w *writer) unlink(f *File) {
 		w.set(expiringFiles.key(f.ExpiresMillis, f.Path), nil)
 	}
 	if f.Size > 0 {
-		w.summary.RetiredBytes += f.Size
-		w.enqueue(retired, w.NowMillis+retiredMillis, string(ContentPrefix(f.Number)[1:]), encode(&f.Content, ""))
+		w.retire(f)
 	}
 }
 

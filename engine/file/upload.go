@@ -169,7 +169,7 @@ func (w *writer) add(u *pending, piece []byte, q Quotas) {
 		w.host.SetPiece(pieceKey(u.Number, u.Size), piece)
 	}
 	w.count(u.path, change)
-	w.makeRoom(q.Group)
+	w.makeRoom(Folder(u.path), q)
 }
 
 func (w *writer) save(u *pending) {

@@ -1,7 +1,9 @@
 package node_test
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -43,6 +45,20 @@ func checkGroupQuota(c fileClient) {
 	c.send("DELETE", small+"/files/a", "").is(200)
 	c.put(small+"/files/b", "1234567890").is(201)
 	c.get(small+"/files").is(200, `"usage":{"files":1,"bytes":10,"uploads":0,"upload_bytes":0,"quota":10}`)
+}
+
+// A full folder deletes replaced content early. Its downloads then break off after right bytes.
+func checkDownloadOfDeletedContent(c fileClient) {
+	old := fileContent(1, 12<<20)
+	c.setFolder("tight", int64(len(old)), "")
+	c.put("tight/a", old).is(201)
+	rs := c.open("GET", "tight/a", "")
+	defer rs.Body.Close()
+	c.put("tight/a", "new").is(200)
+	c.put("tight/a", "newer").is(200)
+	if got, err := io.ReadAll(rs.Body); !errors.Is(err, io.ErrUnexpectedEOF) || !strings.HasPrefix(old, string(got)) {
+		c.t.Errorf("the download has %d bytes, and ends with %v", len(got), err)
+	}
 }
 
 // The file is larger than the buffers of a connection, so the nodes read its end after the changes.

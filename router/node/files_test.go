@@ -188,6 +188,7 @@ func TestFiles(t *testing.T) {
 		t.Run(check.name+" without a copy", func(t *testing.T) { check.run(n2.files(t), n1.files(t), check.name+"2") })
 	}
 	t.Run("slow downloads", func(t *testing.T) { checkSlowDownloads(n1.files(t), n2.files(t)) })
+	t.Run("deleted content", func(t *testing.T) { checkDownloadOfDeletedContent(n1.files(t)) })
 	t.Run("retention and feed", func(t *testing.T) { checkFileRetention(n2.files(t)) })
 	t.Run("group quota", func(t *testing.T) { checkGroupQuota(n2.files(t)) })
 	checkFileRights(t, n1, n2)
