@@ -62,7 +62,8 @@ files, such as full backups and the logs between them, the command picks those i
 The new group's revisions jump by a million, so that no old revision is reused. An
 existing group is never changed, and an interrupted restore leaves nothing behind.
 
-Schedules, delayed calls and push consumers are paused in the new group.
+Schedules, delayed calls, push consumers and the removal of expired files are paused in
+the new group. The command says how to resume them. Rows still expire.
 
 The pattern 'bank-*' means the backups of the group bank, not those of bank-noon.
 
@@ -188,7 +189,8 @@ func (a *app) groupFork() *cobra.Command {
 		Long: `Create a new group from the current or past state of another, to investigate a problem
 or to experiment. A past state is rebuilt from the log if that reaches back to the
 group's creation, otherwise from a backup on the answering node. The source group keeps
-working. Schedules, delayed calls and push consumers are paused in the new group.`,
+working. Schedules, delayed calls, push consumers and the removal of expired files are
+paused in the new group. The command says how to resume them. Rows still expire.`,
 		Example: `  lockstep group fork bank bank-trial
   lockstep group fork bank@1042 bank-debug`,
 		Args: cobra.ExactArgs(2),
@@ -228,13 +230,7 @@ func (a *app) makeGroup(cmd *cobra.Command, f *restoreFlags, group string, body 
 	if err := a.show(f.form, doc, func(w io.Writer) error { return restoredTable(w, doc) }); err != nil {
 		return err
 	}
-	// The group exists now, so a failure here must not fail the command. Older nodes have no timers.
-	switch timers, err := cl.Timers(group).Info(ctx); {
-	case err == nil && timers.Paused:
-		fmt.Fprintln(a.err, timersPaused(group))
-	case err != nil && !client.HasCode(err, "not_found"):
-		fmt.Fprintf(a.err, "Its timers may be paused; see lockstep schedule list %s. They can't be read now: %v\n", plain(group), err)
-	}
+	listPauses(ctx, a.err, cl, group)
 	return nil
 }
 

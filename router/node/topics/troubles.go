@@ -67,6 +67,10 @@ func diagnose(group string, all []topic.Status, now time.Time) (out []router.Tro
 		for _, c := range t.Consumers {
 			name := fmt.Sprintf("the consumer %s of the topic %s of %s", c.Name, t.Name, group)
 			path := group + " " + t.Name + " " + c.Name
+			if c.Push != nil && c.Paused {
+				add(router.Notice, "push delivery is paused for "+name, "its webhook isn't called, and its messages wait",
+					"forked and restored groups begin like this; check its URL, then: lockstep consumer resume "+path)
+			}
 			if age(c.OldestMillis, now) > behindAfter {
 				do := "start more workers, or look at the last error: lockstep consumer get "
 				if c.Paused {
