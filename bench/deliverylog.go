@@ -22,15 +22,23 @@ type delivery struct {
 type deliveryLog struct {
 	messages int
 	lease    time.Duration
+	keys     int // 0: one for about 20 messages
 	all      []delivery
 }
 
-// key gives every second message a key, about 20 messages the same.
+// key gives every second message a key.
 func (l *deliveryLog) key(number int) string {
 	if number%2 == 1 {
 		return ""
 	}
-	return "k" + strconv.Itoa(number/2%(1+l.messages/40))
+	return "k" + strconv.Itoa(number/2%l.keyCount())
+}
+
+func (l *deliveryLog) keyCount() int {
+	if l.keys > 0 {
+		return l.keys
+	}
+	return 1 + l.messages/40
 }
 
 // check checks the promises of a shared consumer.

@@ -41,7 +41,8 @@
 //
 // The last five are trials (trial.go): the transfers leave a ledger (ledger.go), and a few more
 // clients write histories that must be linearizable (history.go) or serializable (lists.go).
-// A storm also sends payments and transactions on lists across three groups (stormacross.go).
+// A storm also sends payments and transactions on lists across three groups (stormacross.go),
+// and uses topics, timers, files, imports and conversions together in a fourth (stormfeatures.go).
 // planted_test.go builds lockstep with a bug for each of these checks, which the check must find.
 //
 // # What it never does

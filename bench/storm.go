@@ -86,15 +86,16 @@ const stormTask = "ferry"
 type storm struct {
 	*StormConfig
 	*trial
-	day     *day // for the operators' actions
-	rivals  *contenders
-	holders *taskHolders
-	across  *acrossTrial
-	course  *course
-	faults  []stormFault // the faults to draw from
-	began   time.Time
-	missing atomic.Int64 // lost packets
-	indexed bool
+	day      *day // for the operators' actions
+	rivals   *contenders
+	holders  *taskHolders
+	across   *acrossTrial
+	features *featureTrial
+	course   *course
+	faults   []stormFault // the faults to draw from
+	began    time.Time
+	missing  atomic.Int64 // lost packets
+	indexed  bool
 
 	mu       sync.Mutex
 	result   *Storm
@@ -170,7 +171,11 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 	if err != nil {
 		return err
 	}
-	s := &storm{StormConfig: cfg, trial: t, across: across, course: newCourse(), faults: cfg.drawn(), began: time.Now(), result: result}
+	features, err := newFeatureTrial(ctx, c, cfg.Seed)
+	if err != nil {
+		return err
+	}
+	s := &storm{StormConfig: cfg, trial: t, across: across, features: features, course: newCourse(), faults: cfg.drawn(), began: time.Now(), result: result}
 	if len(s.faults) == 0 && len(cfg.Script) == 0 {
 		return fmt.Errorf("%w here: %s", ErrFault, strings.Join(cfg.Faults, ", "))
 	}
@@ -186,7 +191,9 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 	err = t.during(ctx, func(ctx context.Context) error {
 		return beside(ctx, s.rivals.work, func(ctx context.Context) error {
 			return beside(ctx, s.holders.work, func(ctx context.Context) error {
-				return beside(ctx, across.work, s.injectAndRecover)
+				return beside(ctx, across.work, func(ctx context.Context) error {
+					return beside(ctx, features.work, s.injectAndRecover)
+				})
 			})
 		})
 	})
@@ -211,7 +218,12 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 	if err != nil {
 		return err
 	}
-	result.Checks = append(slices.Concat(result.Checks, rivals, spanning), checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
+	cfg.Progress("checking topics, timers, files, imports and conversions")
+	mixed, err := features.check(ctx, result.Faults["clock"] > 0)
+	if err != nil {
+		return err
+	}
+	result.Checks = append(slices.Concat(result.Checks, rivals, spanning, mixed), checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
 	return result.Checks.Failure()
 }
 
@@ -400,7 +412,7 @@ func (s *storm) whole(ctx context.Context) error {
 
 // equal compares the copies of every group. It returns an error if some are still missing.
 func (s *storm) equal(ctx context.Context) error {
-	for _, group := range s.across.groups {
+	for _, group := range append([]string{s.features.group}, s.across.groups...) {
 		if err := s.equalIn(ctx, group); err != nil {
 			return fmt.Errorf("group %s: %w", group, err)
 		}

@@ -24,22 +24,28 @@ type acrossTrial struct {
 	lister   *lister
 }
 
-// newAcrossTrial adds groups to the cluster's own. Each leaves out another node, so that a fault can
-// stop one group and spare the others, and so that nodes coordinate groups of which they have no copy.
+// addStormGroup creates the i-th group after the cluster's own. Each leaves out another node, so that a
+// fault can stop one group and spare the others, and so that nodes serve groups of which they have no copy.
+func addStormGroup(ctx context.Context, c *Cluster, name string, i int, schema string) error {
+	g, nodes := client.Group{Name: name}, c.Nodes()
+	for n := range clusterNodes {
+		g.Nodes = append(g.Nodes, nodes[(i+n)%len(nodes)].Name)
+	}
+	if _, err := c.Client().CreateGroup(ctx, g); err != nil {
+		return fmt.Errorf("creating the group %s: %w", name, err)
+	}
+	_, err := c.ensureGroup(ctx, name, schema)
+	return err
+}
+
+// newAcrossTrial adds groups to the cluster's own.
 func newAcrossTrial(ctx context.Context, c *Cluster, seed uint64) (*acrossTrial, error) {
-	groups, nodes := []string{c.Group}, c.Nodes()
+	groups := []string{c.Group}
 	for i := 1; i < stormGroups; i++ {
-		g := client.Group{Name: fmt.Sprintf("%s-%d", c.Group, i+1)}
-		for n := range clusterNodes {
-			g.Nodes = append(g.Nodes, nodes[(i+n)%len(nodes)].Name)
-		}
-		if _, err := c.Client().CreateGroup(ctx, g); err != nil {
-			return nil, fmt.Errorf("creating the group %s: %w", g.Name, err)
-		}
-		if _, err := c.ensureGroup(ctx, g.Name, chaos.Schema); err != nil {
+		groups = append(groups, fmt.Sprintf("%s-%d", c.Group, i+1))
+		if err := addStormGroup(ctx, c, groups[i], i, chaos.Schema); err != nil {
 			return nil, err
 		}
-		groups = append(groups, g.Name)
 	}
 	run := newRun()
 	t := &acrossTrial{

@@ -24,7 +24,8 @@ func (a *app) stormCommand() *cobra.Command {
 		Long: `Inject waves of faults into four nodes while transfers run. Then end all faults, wait
 until the cluster is healthy, and check the same properties as bench chaos. A run that
 completes too few operations fails. Other clients send transactions across three groups,
-which must be atomic and serialisable, and must not stay in doubt.
+which must be atomic and serialisable, and must not stay in doubt. In a fourth group,
+clients use topics, timers, files and imports while schema changes convert its rows.
 
 Faults: ` + strings.Join(bench.StormFaults(), ", ") + `.
   damage-…   a file of a stopped node gets a flipped bit or is truncated

@@ -1,0 +1,260 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"lockstep/router/client"
+)
+
+const (
+	// featureLease is short, so that messages change their worker during faults.
+	featureLease = 2 * time.Second
+	// featureBatch messages or rows are sent at once. The pauses leave most of the machine to the
+	// storm's other clients.
+	featureBatch    = 4
+	featurePause    = 250 * time.Millisecond
+	conversionPause = 2 * time.Second
+	// featureKeys is few enough that messages wait for others of their key.
+	featureKeys = 3
+	importID    = "storm"
+)
+
+// featureSchema returns the schema after some conversions. Each adds its number to the age of all
+// rows, so a row that missed one or got one twice has another age than a new row. The revisions in
+// the keys make repeated work leave a second row.
+func featureSchema(conversions int) string {
+	age, zip := fmt.Sprintf(`age: {type: int, default: "%d"`, ageAfter(conversions)), "zip: {type: int"
+	if conversions > 0 {
+		age += fmt.Sprintf(`, from: "old.age + %d"`, conversions)
+		zip = []string{"zip: {type: int, from: int(old.zip)", "zip: {type: string, from: string(old.zip)"}[conversions%2]
+	}
+	zip += []string{", default: tx.revision}", ", default: string(tx.revision)}"}[conversions%2]
+	return strings.NewReplacer("AGE", age+"}", "ZIP", zip).Replace(topicSchema + `
+tables:
+  handled: {key: [n, revision], columns: {n: {type: int}, revision: {type: int}, AGE}}
+  made: {key: [n, revision], columns: {n: {type: int}, revision: {type: int}, AGE}}
+  sessions: {key: [n], columns: {n: {type: int}, ends: {type: timestamp}, AGE}, expires: ends}
+  runs: {key: [due, revision], columns: {due: {type: timestamp}, revision: {type: int}, at: {type: timestamp}, AGE}}
+  items: {key: [n], columns: {n: {type: int}, text: {type: string}, revision: {type: int, default: tx.revision}, ZIP, AGE}}
+procedures:
+  handle:
+    params: {n: int, receipt: string}
+    steps:
+      - ack: {receipt: params.receipt}
+      - insert: {table: handled, row: {n: params.n, revision: tx.revision}}
+      - upsert: {table: sessions, row: {n: params.n, ends: "tx.now + duration('1s')"}}
+      - later: {id: tx.id, in: 1s, call: remind, params: {n: params.n}}
+  remind:
+    params: {n: int}
+    steps:
+      - insert: {table: made, row: {n: params.n, revision: tx.revision}}
+  note:
+    steps:
+      - insert: {table: runs, row: {due: tx.due, revision: tx.revision, at: tx.now}}
+schedules:
+  # Catching up with a clock that has jumped by years would never end.
+  second: {every: 1s, call: note, missed: latest}
+`)
+}
+
+func ageAfter(conversions int) int { return conversions * (conversions + 1) / 2 }
+
+// featureTrial contains a storm's clients of topics, timers, files, imports and conversions. They
+// share a group of their own, because timers never leave it quiet. Each client repeats a request
+// until it has an outcome.
+type featureTrial struct {
+	cluster *Cluster
+	group   string
+	began   time.Time
+	files   *fileVersions
+
+	mu   sync.Mutex
+	sent featureWork
+}
+
+// featureWork is what the group has acknowledged.
+type featureWork struct {
+	log                   deliveryLog
+	handled               int
+	imported, conversions int
+}
+
+func newFeatureTrial(ctx context.Context, c *Cluster, seed uint64) (*featureTrial, error) {
+	t := &featureTrial{cluster: c, group: c.Group + "-features", began: time.Now()}
+	t.sent.log = deliveryLog{lease: featureLease, keys: featureKeys}
+	t.files = &fileVersions{group: t.group, seed: seed}
+	if err := addStormGroup(ctx, c, t.group, stormGroups, featureSchema(0)); err != nil {
+		return nil, err
+	}
+	if _, err := newOwnQueue(c.Client(), t.group).consumer.Put(ctx, client.ConsumerConfig{Mode: client.Shared, Lease: featureLease}); err != nil {
+		return nil, fmt.Errorf("creating the consumer: %w", err)
+	}
+	return t, t.files.prepare(ctx, c.Client())
+}
+
+// work runs the clients until stop closes. The workers then handle the messages that are left.
+func (t *featureTrial) work(ctx context.Context, stop <-chan struct{}) error {
+	type step func(context.Context, *client.Client) error
+	each := func(ctx context.Context, stop <-chan struct{}, steps map[string]step, first int) error {
+		g, ctx := errgroup.WithContext(ctx)
+		for name, do := range steps {
+			cl, err := t.cluster.clientAt(first)
+			if first++; err != nil {
+				return err
+			}
+			defer cl.Close()
+			g.Go(func() error {
+				if err := repeatUntil(ctx, stop, func() error { return do(ctx, cl) }); err != nil {
+					return fmt.Errorf("%s in %s: %w", name, t.group, err)
+				}
+				return nil
+			})
+		}
+		return g.Wait()
+	}
+	workers := func(ctx context.Context, stop <-chan struct{}) error {
+		return each(ctx, stop, map[string]step{"worker 1": t.handle, "worker 2": t.handle}, 0)
+	}
+	return beside(ctx, workers, func(ctx context.Context) error {
+		err := each(ctx, stop, map[string]step{
+			"appending": t.append, "importing": t.load, "converting": t.convert, "uploading": t.files.put, "downloading": t.files.get,
+		}, 2)
+		if err == nil {
+			t.awaitWorkers(ctx)
+		}
+		return err
+	})
+}
+
+// awaitWorkers waits until all messages are handled. If progress ends, the checks say what is missing.
+func (t *featureTrial) awaitWorkers(ctx context.Context) {
+	for last, since := -1, time.Now(); time.Since(since) < doubtTime && rest(ctx, pollEvery); {
+		t.mu.Lock()
+		left := t.sent.log.messages - t.sent.handled
+		t.mu.Unlock()
+		if left <= 0 {
+			return
+		}
+		if left != last {
+			last, since = left, time.Now()
+		}
+	}
+}
+
+// errAgain makes persist repeat a request that was refused.
+var errAgain = errors.New("the request must be repeated")
+
+// persist pauses, and repeats a request until it succeeds or no fault explains its error.
+func persist(ctx context.Context, pause time.Duration, request func() error) error {
+	for began := time.Now(); rest(ctx, pause); pause = featurePause {
+		err := request()
+		switch {
+		case err == nil || !temporary(err):
+			return err
+		case time.Since(began) > patience:
+			return fmt.Errorf("no outcome within %v: %w", patience, err)
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// append sends one request at a time, so the order of the numbers is the topic's order.
+func (t *featureTrial) append(ctx context.Context, cl *client.Client) error {
+	from := t.sent.log.messages
+	var lines []byte
+	for n := from; n < from+featureBatch; n++ {
+		lines = fmt.Appendf(lines, `{"value":%s`, messageValue(n))
+		if key := t.sent.log.key(n); key != "" {
+			lines = fmt.Appendf(lines, `,"key":%q`, key)
+		}
+		lines = append(lines, "}\n"...)
+	}
+	err := persist(ctx, featurePause, func() error {
+		_, err := newOwnQueue(cl, t.group).topic.AppendLines(ctx, lines, "append-"+strconv.Itoa(from))
+		return err
+	})
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.sent.log.messages += featureBatch
+	return err
+}
+
+// handle acknowledges each message in a transaction, which also starts two timers.
+func (t *featureTrial) handle(ctx context.Context, cl *client.Client) error {
+	asked := time.Since(t.began)
+	got, err := newOwnQueue(cl, t.group).consumer.Receive(ctx, client.ReceiveOptions{Max: 2 * featureBatch, Wait: featurePause})
+	if err != nil {
+		return unlessTemporary(err)
+	}
+	arrived := time.Since(t.began)
+	g, ctx := errgroup.WithContext(ctx)
+	for _, m := range got.Messages {
+		g.Go(func() error {
+			d := delivery{number: messageNumber(m.Value), id: m.ID, attempt: m.Attempt, asked: asked, arrived: arrived}
+			doc, id := fmt.Appendf(nil, `{"procedure":"handle","params":{"n":%d,"receipt":%q}}`, d.number, m.Receipt), client.NewID()
+			err := persist(ctx, 0, func() error {
+				_, err := cl.Transact(ctx, t.group, doc, id)
+				if d.acknowledged = err == nil; client.HasCode(err, "lease_lost") {
+					return nil
+				}
+				return err
+			})
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			if t.sent.log.all = append(t.sent.log.all, d); d.acknowledged {
+				t.sent.handled++
+			}
+			return err
+		})
+	}
+	return g.Wait()
+}
+
+func itemText(n int) string { return strconv.FormatUint(mix(uint64(n)), 36) }
+
+// load imports the next rows. After an unknown outcome, a conflict says that the batch has arrived.
+func (t *featureTrial) load(ctx context.Context, cl *client.Client) error {
+	from := t.sent.imported
+	var rows []string
+	for n := from; n < from+featureBatch; n++ {
+		rows = append(rows, fmt.Sprintf(`{"n":%d,"text":%q}`, n, itemText(n)))
+	}
+	b := client.ImportBatch{ID: importID, Table: "items", From: int64(from), To: int64(from + featureBatch), Rows: []byte("[" + strings.Join(rows, ",") + "]")}
+	t.sent.imported += featureBatch
+	doubted := false
+	return persist(ctx, featurePause, func() error {
+		_, err := cl.Import(ctx, t.group, &b)
+		if doubted && client.HasCode(err, "conflict") {
+			return nil
+		}
+		doubted = true
+		return err
+	})
+}
+
+// convert makes the next conversion. The condition keeps a late attempt from undoing a later one.
+func (t *featureTrial) convert(ctx context.Context, cl *client.Client) error {
+	t.sent.conversions++
+	return persist(ctx, conversionPause, func() error {
+		ctx, cancel := context.WithTimeout(ctx, operationTime)
+		defer cancel()
+		present, err := cl.Schema(ctx, t.group)
+		if err != nil {
+			return err
+		}
+		_, err = cl.PutSchema(ctx, t.group, []byte(featureSchema(t.sent.conversions)), client.SchemaOptions{IfMatch: present.ETag})
+		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusPreconditionFailed {
+			return fmt.Errorf("%w: %v", errAgain, err) // an earlier attempt has ended meanwhile
+		}
+		return err
+	})
+}
