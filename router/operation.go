@@ -89,6 +89,9 @@ func (s *Server) operate(rq *request, f *localGroup, op *operation, result any) 
 	if f.Crowded(rq.caller.Who().Name) {
 		return 0, problemOf(order.ErrOverloaded)
 	}
+	if !s.awaitBarrier(rq, f) {
+		return s.refuseByBarrier(rq, f, op, result)
+	}
 	c := s.getCall(f, nil, rq.deadline)
 	defer s.putCall(c)
 	c.op, c.key, c.who = op, op.key, rq.caller.Who()

@@ -39,6 +39,12 @@ func (r route) managesConsumer() bool {
 	return r == routeConsumer || r >= routePause && r <= routeRedrive
 }
 
+// outlastsWindow reports whether a route works in a closed update window. Leases run out then too,
+// and push delivery goes on, so workers must be able to finish and operators to stop it.
+func (r route) outlastsWindow() bool {
+	return slices.Contains([]route{routeAck, routeRetry, routeExtend, routePause, routeResume}, r)
+}
+
 // routeWithinTopics finds the route below a group's topics.
 func routeWithinTopics(segments []string) route {
 	switch n := len(segments); {
@@ -132,6 +138,7 @@ func (t topicRequest) execute(build buildFunc, result any) (revision uint64, p *
 	if p != nil {
 		return 0, p
 	}
+	op.anyTime = t.route.outlastsWindow()
 	return t.srv.operate(t.request, t.local, op, result)
 }
 
@@ -180,6 +187,10 @@ func UnknownTopic(name string) *Problem {
 
 // TopicError converts the refusal of a topic.Reader to a *Problem. Other errors stay as they are.
 func TopicError(err error) error {
+	if lost, ok := errors.AsType[*topic.LostOffsetError](err); ok {
+		return &Problem{Code: "unknown_revision", Revision: lost.Revision, Detail: fmt.Sprintf(
+			"offset: %v, because it or its group was restored, recovered or created again. Check what you made of them, then read the messages since that break with from=%d", lost, lost.Revision)}
+	}
 	if abort, ok := errors.AsType[*program.Abort](err); ok {
 		return engineProblem(abort.Code, abort.Message)
 	}

@@ -35,10 +35,10 @@ const named = (items, name) => items?.find(item => item.name === name);
 const age = time => time ? span(Math.max(0, Date.now() + ahead() - Date.parse(time))) : "–";
 const link = (group, topic) => h("a", { href: `#/groups/${encodeURIComponent(group)}/topics/${encodeURIComponent(topic)}` }, topic);
 
-// rate returns the growth of a counter per second. It is unknown for a counter that is new or was reset.
+// rate returns the growth of a counter per second. It is unknown for a counter that is new, was reset or has jumped.
 function rate(samples, counter) {
   const from = samples[0], to = samples.at(-1), perSecond = (counter(to.topics) - counter(from.topics)) / (to.at - from.at) * 1000;
-  return perSecond >= 0 ? number(perSecond) : "–";
+  return perSecond >= 0 && perSecond < 1e8 ? number(perSecond) : "–";
 }
 
 const columns = ["Waiting", "Leased", "Oldest", "Acks/s", "Redelivered", "Dead letters"];
@@ -75,7 +75,11 @@ function messages(group, name) {
   const place = h("div"), again = h("button", { class: "small end" }, "Refresh");
   const look = () => busy(again, place, async () => {
     const t = named(await list(group), name), offset = t ? Math.max(t.first_offset, t.next_offset - newest) : 0;
-    const text = await call("GET", `${path("groups", group, "topics", name)}?follow=false&offset=${offset}&limit=${newest}`, { accept: "application/x-ndjson" });
+    const since = start => call("GET", `${path("groups", group, "topics", name)}?follow=false&${start}&limit=${newest}`, { accept: "application/x-ndjson" });
+    const text = await since("offset=" + offset).catch(refused => {
+      if (refused.problem?.code !== "unknown_revision") throw refused;
+      return since("from=" + refused.problem.revision); // the offsets have jumped
+    });
     const lines = text.split("\n").filter(Boolean).map(read), failed = lines.find(line => line.offset === undefined);
     if (failed) return refusal(failed.error ?? failed);
     return grid(["Offset", "Time", "Id", "Key", "Value"], lines.reverse().map(m => [number(m.offset), clock(m.time), m.id, m.key, [valueOf(m),

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -14,6 +15,7 @@ import (
 type topicCursor struct {
 	id        uint32 // of the topic, whose name may be used again
 	next, end uint64 // offsets; the feed stops before end
+	left      uint64 // messages; offsets can't count them, because they may jump
 }
 
 func newTopicCursor(r *topic.Reader, id uint32, o *router.ChangesOptions) (*topicCursor, error) {
@@ -21,20 +23,20 @@ func newTopicCursor(r *topic.Reader, id uint32, o *router.ChangesOptions) (*topi
 	if err != nil {
 		return nil, err
 	}
-	c := &topicCursor{id: id, end: last}
+	c := &topicCursor{id: id, end: last, left: cmp.Or(o.Topic.Limit, math.MaxUint64)}
 	if o.Topic.Offset != nil {
 		c.next = *o.Topic.Offset
 	} else if c.next, err = r.Offset(o.Topic.Name, topic.From{End: o.Now, Revision: o.From}); err != nil {
 		return nil, err
 	}
 	if c.next > last {
+		if _, err := r.Read(o.Topic.Name, c.next, 1); err != nil { // the topic may know of a break
+			return nil, err
+		}
 		return nil, &router.Problem{Code: program.CodeInvalid, Detail: fmt.Sprintf("offset: the topic has not reached %d; its next message gets %d", c.next, last)}
 	}
 	if o.Follow {
 		c.end = math.MaxUint64
-	}
-	if o.Topic.Limit > 0 {
-		c.end = c.next + min(o.Topic.Limit, c.end-c.next)
 	}
 	return c, nil
 }
@@ -63,7 +65,7 @@ func (f *changeFeed) collectMessages(v *replica.View) error {
 		return &router.Problem{Code: topic.CodeUnknownTopic, Detail: fmt.Sprintf("the topic %q was dropped and declared again: read it from its start", name)}
 	}
 	for c.next < c.end && len(f.buf) < feedPiece {
-		list, err := r.Read(name, c.next, int(min(c.end-c.next, topic.MaxBatch)))
+		list, err := r.Read(name, c.next, int(min(c.end-c.next, c.left, topic.MaxBatch)))
 		if err != nil {
 			return err
 		}
@@ -71,11 +73,14 @@ func (f *changeFeed) collectMessages(v *replica.View) error {
 			f.at = v.Revision()
 			break
 		}
-		for i := range list {
+		for i := 0; i < len(list) && list[i].Offset < c.end; i++ {
 			f.buf = append(router.AppendMessage(f.buf, &list[i]), '\n')
 		}
 		last := &list[len(list)-1]
 		c.next, f.at = last.Offset+1, last.Revision-1 // its revision may have more messages
+		if c.left -= uint64(len(list)); c.left == 0 {
+			c.end = c.next
+		}
 	}
 	return nil
 }

@@ -1,0 +1,47 @@
+package router
+
+import (
+	"time"
+
+	"lockstep/engine/entry"
+)
+
+// Barred is a group whose format may let operations pass a barrier. The router holds them back
+// instead, as far as its replica knows of the barrier.
+type Barred interface {
+	// HasOpenBarrier reports whether the group has a barrier that its log doesn't apply to operations.
+	HasOpenBarrier() bool
+}
+
+// awaitBarrier waits as long as a transaction would, and reports whether the way is free.
+func (s *Server) awaitBarrier(rq *request, f *localGroup) bool {
+	g, ok := f.Group.(Barred)
+	if !ok {
+		return true
+	}
+	for began, pause := time.Now(), heldPauseMin; g.HasOpenBarrier(); pause = min(2*pause, heldPauseMax) {
+		if time.Since(began) > heldPatience || time.Until(rq.deadline) < pause+heldPauseMax || !s.rest(pause) {
+			return false
+		}
+	}
+	return true
+}
+
+// refuseByBarrier refuses an operation, unless it is a retry of one that has an outcome.
+func (s *Server) refuseByBarrier(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *Problem) {
+	held := rowHeld()
+	held.Detail = "a transaction across groups holds the group: send it again; lockstep status lists the transactions in doubt"
+	if op.key == "" {
+		return 0, held
+	}
+	id := entry.ParseID(op.key)
+	id.Caller = rq.caller.Who().Name
+	held.unknown = f.Pending(id)
+	if p := s.linearize(f, rq.deadline, s.patience(rq.deadline)); p != nil {
+		return 0, p
+	}
+	if revision, p = s.recall(rq, f, op, result); revision == 0 && p == nil {
+		p = held
+	}
+	return revision, p
+}
