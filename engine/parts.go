@@ -76,7 +76,9 @@ func (e *executor) preparePart(b *entry.Batch, request *part.Prepare, nowMillis,
 	e.parts.use(part.OnSchema, part.Reads, "")
 	if request.IsBarrier() {
 		e.parts.use(part.OnGroup, part.Reads, "")
-		abort, err = e.setAside(p)
+		if abort, err = e.setAside(p); abort == nil && err == nil {
+			err = e.noteBarrier()
+		}
 		return result, abort, err
 	}
 	it := request.Item()
@@ -153,7 +155,7 @@ func (e *executor) decide(request part.Decide) (part.Decided, error) {
 	}
 	d := part.Decided{Status: part.Aborted, Revision: e.revision}
 	if p != nil {
-		if err := e.stopSparing(p); err != nil {
+		if err := e.release(p); err != nil {
 			return d, err
 		}
 	}
@@ -177,6 +179,23 @@ func (e *executor) decide(request part.Decide) (part.Decided, error) {
 	records.Set(key, receipt)
 	bucket.bytes += int64(len(key) + len(receipt))
 	return d, nil
+}
+
+// release ends what an attempt does besides its marks. Its changes must not be applied yet.
+func (e *executor) release(p *part.Prepared) error {
+	if p.Bars() {
+		if err := e.noteBarrier(); err != nil {
+			return err
+		}
+	}
+	return e.stopSparing(p)
+}
+
+// noteBarrier tells the topics that a barrier begins or ends.
+func (e *executor) noteBarrier() error {
+	cost, err := topic.NoteBarrier(overlayRecords{e}, e.topicEnv(), e.parts.Barred())
+	e.meter.Used += cost
+	return err
 }
 
 // applyChanges makes prepared changes those of the present item.

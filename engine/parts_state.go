@@ -80,7 +80,7 @@ func (o *overlay) dropRecords(b Batch, prefix []byte) {
 // discardParts forgets all prepared parts and receipts. A commit must follow before the next entry.
 func (m *Machine) discardParts() error {
 	for _, p := range m.parts.All() {
-		if err := m.stopSparing(p); err != nil {
+		if err := m.release(p); err != nil {
 			return err
 		}
 	}

@@ -71,7 +71,12 @@ func (s *Set) Find(attempt string) *Prepared { return s.attempts[attempt] }
 func (s *Set) Has(m Mark) bool { return len(s.holders[m]) > 0 }
 
 // Barred reports whether a barrier holds all writes.
-func (s *Set) Barred() bool { return s.Has(Mark{Kind: OnGroup, Mode: Reads}) }
+func (s *Set) Barred() bool { return s.Has(barrierMark()) }
+
+// Bars reports whether the attempt has a barrier.
+func (p *Prepared) Bars() bool { return slices.Contains(p.Marks, barrierMark()) }
+
+func barrierMark() Mark { return Mark{Kind: OnGroup, Mode: Reads} }
 
 // Fits reports whether there is room to Put a record.
 func (s *Set) Fits(p *Prepared) bool {

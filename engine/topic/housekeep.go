@@ -41,7 +41,7 @@ func (l *log) dueIn() int64 {
 	wait := max(l.sweepIn(l.firstNeeded(consumers)), l.sweepAtMillis-l.tx.NowMillis)
 	for _, c := range consumers {
 		if at, ok := c.leased.first(); ok {
-			wait = min(wait, at.millis-l.tx.ClockMillis, tickMillis)
+			wait = min(wait, at.millis-l.leaseClock(), tickMillis)
 		}
 		if at, ok := c.delayed.first(); ok {
 			wait = min(wait, at.millis-l.tx.NowMillis)

@@ -26,6 +26,8 @@ type log struct {
 	sweepAtMillis   int64  // no sweep is due before this tx.now
 	ids, garbage    queue
 	jumps           []jump // oldest first
+	// barredMillis is how long barriers have lasted until barredAtMillis, both by Env.ClockMillis.
+	barredMillis, barredAtMillis int64
 }
 
 func (l *log) fields(c *codec) {
@@ -33,8 +35,9 @@ func (l *log) fields(c *codec) {
 	numbers(c, &l.bytes, &l.deadBytes, &l.sweepAtMillis)
 	l.ids.fields(c)
 	l.garbage.fields(c)
-	if len(l.jumps) > 0 || c.reading && len(c.buf) > 0 { // other records end here
+	if len(l.jumps) > 0 || l.barredAtMillis != 0 || c.reading && len(c.buf) > 0 { // other records end here
 		list(c, &l.jumps, (*jump).fields)
+		numbers(c, &l.barredMillis, &l.barredAtMillis)
 	}
 }
 

@@ -17,7 +17,7 @@ const (
 type pending struct {
 	offset uint64
 	state  state
-	// dueMillis is the end of its lease by Env.ClockMillis, or else of its delay by tx.now.
+	// dueMillis is the end of its lease by log.leaseClock, or else of its delay by tx.now.
 	dueMillis int64
 	key       string // empty if no other message has to wait for it
 	successor uint64 // offset of the next message with its key, plus one; 0: none
@@ -168,7 +168,7 @@ func (c *consumer) fail(p *pending, atMillis int64, reason string) {
 		c.offer(p, atMillis)
 	case c.tx.spent(): // copying messages is costly, so leave it to housekeeping
 		p.reason = reason
-		c.move(p, leased, c.tx.ClockMillis)
+		c.move(p, leased, c.log.leaseClock())
 	default:
 		m, ok := c.message(p.offset)
 		c.tx.expect(ok, c.prefix)
@@ -192,11 +192,11 @@ func (c *consumer) releaseAfter(offset uint64) {
 
 // catchUp ends the leases and delays whose time has come, as far as the budget allows.
 func (c *consumer) catchUp() {
-	for at := range c.leased.drain(c.tx.ClockMillis) {
+	for at := range c.leased.drain(c.log.leaseClock()) {
 		switch p := c.load(at.offset); {
 		case p.state != leased: // releaseAfter has taken it
 		case c.awaitsDecision(p):
-			c.move(p, leased, c.tx.ClockMillis+heldMillis)
+			c.move(p, leased, c.log.leaseClock()+heldMillis)
 		default:
 			c.fail(p, 0, cmp.Or(p.reason, "the lease expired"))
 		}

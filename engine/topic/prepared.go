@@ -57,7 +57,7 @@ func (r *Reader) Renewal(receipts []string) (op program.Typed, due bool, err err
 		if err != nil || len(ending) > 0 && rc.Ref != ref || len(ending) == MaxBatch {
 			continue
 		}
-		if p, ok := c.held(rc); ok && c.extendable(p) && (p.state != leased || p.dueMillis < tx.ClockMillis+renewBeforeMillis) {
+		if p, ok := c.held(rc); ok && c.extendable(p) && (p.state != leased || p.dueMillis < c.log.leaseClock()+renewBeforeMillis) {
 			ref, ending = rc.Ref, append(ending, text)
 		}
 	}
@@ -111,4 +111,25 @@ func (c *consumer) ackDead(offset uint64) {
 		c.removeDead(d)
 		c.acknowledged++
 	}
+}
+
+// leaseClock stands still during a barrier, because no worker can settle or extend a lease then.
+func (l *log) leaseClock() int64 { return l.tx.ClockMillis - l.barredMillis }
+
+// NoteBarrier is called whenever a barrier begins or ends. barred says whether the group had one
+// until now.
+func NoteBarrier(s Store, env Env, barred bool) (cost uint64, err error) {
+	if !env.Guards {
+		return 0, nil
+	}
+	return update(s, env, func(tx *txn) error {
+		for _, t := range tx.declared() {
+			l := tx.open(t)
+			if barred && l.barredAtMillis != 0 {
+				l.barredMillis += tx.ClockMillis + 1 - l.barredAtMillis
+			}
+			l.barredAtMillis = tx.ClockMillis + 1 // the clock may be 0
+		}
+		return nil
+	})
 }

@@ -78,12 +78,15 @@ func (r *Reader) Pushed() (all []ConsumerStatus, err error) {
 }
 
 func (c *consumer) status(oldestMillis int64) ConsumerStatus {
-	broken := c.trouble()
+	broken, lastError := c.trouble(), c.lastError
+	if broken != "" && lastError != "" {
+		lastError = broken + ". The last failure: " + lastError
+	}
 	return ConsumerStatus{
 		Name: c.name, Topic: c.log.Name, Config: c.Config, Created: c.created, Paused: c.paused,
 		Waiting: c.log.next - c.cursor + c.pending.count - c.leased.count, Leased: c.leased.count,
 		Acknowledged: c.acknowledged, Redelivered: c.redelivered, Dead: c.dead.count,
-		OldestMillis: oldestMillis, LastError: cmp.Or(broken, c.lastError), Broken: broken != "",
+		OldestMillis: oldestMillis, LastError: cmp.Or(lastError, broken), Broken: broken,
 	}
 }
 

@@ -50,7 +50,7 @@ func (c *consumer) available() bool {
 
 // receivable reports whether a Receive would make progress.
 func (c *consumer) receivable() bool {
-	return c.available() || !c.paused && (c.leased.due(c.tx.ClockMillis) || c.delayed.due(c.tx.NowMillis))
+	return c.available() || !c.paused && (c.leased.due(c.log.leaseClock()) || c.delayed.due(c.tx.NowMillis))
 }
 
 func (b *batch) full() bool {
@@ -97,7 +97,7 @@ func (b *batch) lease(p *pending) {
 		c.redelivered++
 	}
 	p.delivery, c.lastReceive = delivery{revision: r.Revision, incarnation: r.Incarnation}, r.Revision
-	c.move(p, leased, c.tx.ClockMillis+r.LeaseMillis)
+	c.move(p, leased, c.log.leaseClock()+r.LeaseMillis)
 	r.Offsets, r.Attempts = append(r.Offsets, p.offset), append(r.Attempts, p.attempts)
 	b.bytes += p.size
 }

@@ -126,7 +126,7 @@ func (c *consumer) extend(receipts []string, leaseMillis int64) (Settled, error)
 		if !c.extendable(p) {
 			return false
 		}
-		c.move(p, leased, c.tx.ClockMillis+cmp.Or(leaseMillis, c.LeaseMillis))
+		c.move(p, leased, c.log.leaseClock()+cmp.Or(leaseMillis, c.LeaseMillis))
 		return true
 	})
 }

@@ -94,7 +94,7 @@ type ConsumerStatus struct {
 	Dead                      uint64 // messages that Redrive can bring back
 	OldestMillis              int64  // when the first unacknowledged message became due; 0: none is
 	LastError                 string // why a delivery last failed
-	Broken                    bool   // by a schema change; LastError explains it
+	Broken                    string // how a schema change has broken it; empty if none has
 }
 
 // Appended is the result of Append. Results are JSON in the outcome of the transaction.
