@@ -552,7 +552,7 @@ paths:
       tags: [topics]
       operationId: readMessages
       summary: Stream a topic's messages
-      description: 'A stream that follows also has heartbeats with only a `revision`. A stream that fails ends with a problem document. To continue one, ask for the offset after the last message. If retention has deleted requested messages, the answer is 410 `compacted`.'
+      description: 'A stream that follows also has heartbeats with only a `revision`. A stream that fails ends with a problem document. To continue one, ask for the offset after the last message. If retention has deleted requested messages, the answer is 410 `compacted`. Offsets jump after a restore, a recovery or a re-creation. One that follows a lost message gets 404 `unknown_revision`, whose `revision` is the `from` for the messages since then.'
       parameters:
         - {name: from, in: query, schema: {type: string}, description: 'Start after this revision. 0 and start mean the oldest stored message. The default is end, or start with follow=false'}
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: Start at this message instead}

@@ -78,6 +78,9 @@ func diagnose(group string, all []topic.Status, now time.Time) (out []router.Tro
 				}
 				add(router.Warning, fmt.Sprintf("%s is more than %.0f minutes behind", name, behindAfter.Minutes()), "its messages wait, and the topic grows", do+path)
 			}
+			if c.Broken != "" {
+				add(router.Warning, "a schema change has broken "+name, c.Broken, "change its settings; to see them: lockstep consumer get "+path)
+			}
 			if c.Dead > 0 {
 				add(router.Notice, fmt.Sprintf("%s has dead letters: %d", name, c.Dead), "these messages were not handled",
 					"remove the cause, then send them again: lockstep consumer redrive "+path)
