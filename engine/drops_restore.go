@@ -150,8 +150,3 @@ func (m *Machine) changeDrop(r entry.Restore, ifMatch uint64) (outcome.Outcome, 
 	m.activate(next, schema.Change{})
 	return outcome.Outcome{Committed: true, Revision: m.schema}, nil
 }
-
-func (m *Machine) restoreDrop(r entry.Restore, ifMatch uint64) (o outcome.Outcome) {
-	o, m.log.err = m.changeDrop(r, ifMatch)
-	return o
-}

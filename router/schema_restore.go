@@ -36,9 +36,6 @@ func withDrops(derived []byte, v View) ([]byte, error) {
 	return append(appendMember(derived[:len(derived)-1], `,"dropped":`, list), '}'), nil
 }
 
-// restoreDrop brings back a dropped table or column.
-func (s *Server) restoreDrop(rq *request, f *localGroup) *Problem { return s.changeDrop(rq, f, false) }
-
 // changeDrop restores or purges the drop that a request names.
 func (s *Server) changeDrop(rq *request, f *localGroup, purge bool) *Problem {
 	args := rq.ctx.QueryArgs()

@@ -27,7 +27,7 @@ func TestDevOffersADifferentSchema(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			put := ""
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.Method == http.MethodPut {
+				if r.Method == http.MethodPut && !r.URL.Query().Has("dry_run") {
 					put = r.Header.Get("If-Match") + " " + r.URL.Query().Get("drops")
 				}
 				w.Header().Set("ETag", `"7"`)

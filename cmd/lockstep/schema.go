@@ -220,7 +220,7 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	done := "applied"
 	switch {
 	case dry && len(result.Plan.Dependants) > 0:
-		done = "correct, but with " + counted(uint64(len(result.Plan.Dependants)+result.Plan.More), "warning") + "; nothing was changed"
+		done = "correct, nothing was changed; applying it would break something"
 	case dry && result.Changed:
 		done = "correct, nothing was changed"
 	case !result.Changed:
@@ -254,6 +254,11 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 				}
 			}
 			lines = append(lines, fmt.Sprintf("  %-8s %s%s", part.what, name, after))
+		}
+	}
+	if dry { // otherwise they were warnings
+		for _, sentence := range result.Plan.sentences() {
+			lines = append(lines, "  breaks   "+sentence)
 		}
 	}
 	for _, r := range result.Plan.Renames {

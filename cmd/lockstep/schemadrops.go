@@ -68,8 +68,9 @@ type putFunc func(client.SchemaOptions) (json.RawMessage, error)
 // changed, it starts over.
 func (a *app) putConfirmed(ctx context.Context, cl *client.Client, group string, o client.SchemaOptions, yes bool, put putFunc) (answer json.RawMessage, err error) {
 	if yes || o.DryRun {
-		answer, err = put(o)
-		a.warnOfBreaks(group, answer, err)
+		if answer, err = put(o); err != nil || !o.DryRun { // a check has them in its output
+			a.warnOfBreaks(group, answer, err)
+		}
 		return answer, err
 	}
 	for {

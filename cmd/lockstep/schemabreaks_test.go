@@ -1,0 +1,108 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"lockstep/engine/lang"
+)
+
+func schemaFile(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "schema.yaml")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
+	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", filepath.Join(t.TempDir(), "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
+	server := []string{"--server", info.Nodes[0].HTTP}
+	script := func(code int, text string, args ...string) {
+		t.Helper()
+		var shown strings.Builder
+		if got := run(append(args, server...), strings.NewReader(""), &shown, &shown); got != code || !strings.Contains(shown.String(), text) {
+			t.Fatalf("%v: exit code %d, want %d and %q in\n%s", args, got, code, text, &shown)
+		}
+	}
+	person := func(line string, code int, text string, args ...string) {
+		t.Helper()
+		if got, shown := typed(t, line, append(args, server...)...); got != code || !strings.Contains(shown, text) {
+			t.Fatalf("%v: exit code %d, want %d and %q in\n%s", args, got, code, text, shown)
+		}
+	}
+	const table = "tables: {t: {key: [id], columns: {id: {type: int}, at: {type: timestamp, default: tx.now}}%s}}\n"
+	const calls = `procedures: {bill: {steps: [{insert: {table: t, row: {id: 1}}}, {later: {id: "'r'", in: 1h, call: %s}}]}, %[1]s: {return: "1"}}`
+	plain := fmt.Sprintf(table, "")
+	old, renamed := schemaFile(t, plain+fmt.Sprintf(calls, "remind")), schemaFile(t, plain+fmt.Sprintf(calls, "notify"))
+	script(exitDone, "", "group", "create", "g", "--copies", "1")
+	script(exitDone, "applied", "schema", "apply", "g", old)
+	script(exitDone, "", "tx", "g", "bill")
+
+	script(exitDone, "delayed call", "schema", "check", "g", renamed)
+	script(exitRefused, "delayed call", "schema", "check", "g", renamed, "--breaks=refuse")
+	script(exitRefused, "breaks=refuse", "schema", "apply", "g", renamed, "--breaks=refuse", "--yes")
+	script(exitUsage, "write refuse", "schema", "apply", "g", renamed, "--breaks=no")
+	person("no", exitUsage, "delayed call", "schema", "apply", "g", renamed)
+	script(exitDone, "g: warning: procedures.remind: it can no longer be called", "schema", "apply", "g", renamed)
+	person("g", exitDone, "g: applied", "schema", "apply", "g", old)
+
+	expiring := schemaFile(t, fmt.Sprintf(table, ", expires: at"))
+	script(exitRefused, "drops_data", "schema", "apply", "g", expiring, "--drops=refuse")
+	person("no", exitUsage, "has passed: 1 row at once, and 0 later", "schema", "apply", "g", expiring)
+
+	script(exitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"))
+	script(exitUsage, "--yes", "schema", "purge", "g", "t")
+	script(exitDone, "g: purged t", "schema", "purge", "g", "t", "--yes")
+	script(exitRefused, "not_found", "schema", "restore", "g", "t")
+
+	script(exitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--language", "1")
+	script(exitDone, "earlier one: g (1)", "status", "--check")
+	script(exitDone, "LANGUAGE\ng ", "cluster", "format")
+	script(exitRefused, "has 1. Switch it with its current schema: lockstep schema upgrade", "schema", "apply", "g", schemaFile(t, "topics: {q: {}}"))
+	script(exitUsage, "either", "schema", "upgrade")
+	script(exitDone, fmt.Sprint("g: switched from 1 to language version ", lang.NewestVersion), "schema", "upgrade", "--all")
+	script(exitDone, "No group", "schema", "upgrade", "--all")
+	script(exitDone, fmt.Sprint("g: has language version ", lang.NewestVersion), "schema", "upgrade", "g", "--language", "2")
+}
+
+func TestFilesRevealDeletionsAndBreaksOfTheFeed(t *testing.T) {
+	const doc = "tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int%s}}}}\ntopics: {q: {retain: {age: %s}}}"
+	old := schemaFile(t, fmt.Sprintf(doc, "", "2h"))
+	for _, c := range []struct {
+		from, age, flag string
+		code            int
+		text            string
+	}{
+		{"", "1h", "--output=table", exitRefused, "drops    topics.q, the messages older than 1h"},
+		{`, from: "old.n * 2"`, "2h", "--output=table", exitDone, "warns    tables.t.columns.n, readers of the feed"},
+		{`, from: "old.n * 2"`, "2h", "--breaks=refuse", exitRefused, "breaks readers of the feed"},
+	} {
+		var shown strings.Builder
+		code := run([]string{"schema", "check", schemaFile(t, fmt.Sprintf(doc, c.from, c.age)), "--against", old, c.flag}, strings.NewReader(""), &shown, &shown)
+		if code != c.code || !strings.Contains(shown.String(), c.text) {
+			t.Errorf("%+v: exit code %d\n%s", c, code, &shown)
+		}
+	}
+}
+
+func TestAPersonCanApplyASchemaAtAnEarlierVersion(t *testing.T) {
+	earlier := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("breaks") {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(400)
+			fmt.Fprint(w, `{"status": 400, "code": "malformed", "outcome": "not_applied", "detail": "\"breaks\" is not a parameter of this request"}`)
+			return
+		}
+		fmt.Fprint(w, `{"group": "g", "version": 2, "changed": true}`)
+	}))
+	defer earlier.Close()
+	if code, shown := typed(t, "", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--server", earlier.URL); code != exitDone {
+		t.Errorf("exit code %d\n%s", code, shown)
+	}
+}
