@@ -34,6 +34,7 @@ func TestSchemaRestore(t *testing.T) {
 	want("UNTIL\nt.city", "schema", "show", "g")
 	shown := want("kept_until", "schema", "show", "g", "-o", "yaml", "--types")
 	want("the schema that the group has", "schema", "apply", "g", file("shown", shown))
+	want("", "import", "g", "t", file("later.csv", "id\n2\n"))
 	want("restored t.city as town\nThe column is now optional", "schema", "restore", "g", "t.city", "--as", "town")
 	want("Oslo", "sql", "g", "select town from t")
 }
