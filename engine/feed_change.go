@@ -89,7 +89,7 @@ func (d *feedReader) change() RowChange {
 	if d.err != nil {
 		return RowChange{}
 	}
-	c := RowChange{Table: t.name, RenamedFrom: t.renamedFrom}
+	c := RowChange{Table: t.name, RenamedFrom: t.renamedFrom, Number: t.number, replaced: t.replaced}
 	for _, at := range t.key {
 		c.Key = append(c.Key, row[at])
 	}

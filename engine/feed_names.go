@@ -10,52 +10,68 @@ import (
 	"lockstep/engine/value"
 )
 
-// feedNames follows renames for a reader of the feed. Records have the names of their time,
-// and the layouts of the replaced schemas say which tables those were. Revisions must ascend.
+// feedNames tells a reader of the feed what the names in a record meant. Records have the names of
+// their time, and the layouts of the replaced schemas have the numbers, which are never reused.
 type feedNames struct {
 	view    *View
-	later   []pastSchema      // the first one held at the last revision; none: the present one did
-	numbers map[string]uint32 // of the tables of later[0]; nil until they are needed
+	past    []pastSchema
+	layouts map[int]*schema.Layout // by position in past
 	err     error
 }
 
-// feedNames returns nil if the group's language has no renames.
+// maxFeedLayouts limits the decoded layouts that a reader keeps.
+const maxFeedLayouts = 64
+
+// feedNames returns nil if the group has no schema.
 func (v *View) feedNames() (*feedNames, error) {
-	if v.compiled == nil || v.compiled.Language < lang.EvolutionVersion {
+	if v.compiled == nil {
 		return nil, nil
 	}
 	h, err := loadHistory(v.reader)
-	return &feedNames{view: v, later: h.schemas}, err
+	past := slices.DeleteFunc(h.schemas, func(s pastSchema) bool { return s.version == 0 })
+	return &feedNames{view: v, past: past}, err
 }
 
-// number returns the number of the table that had a name at a revision, or 0.
-func (n *feedNames) number(name string, revision uint64) uint32 {
-	for len(n.later) > 0 && (n.later[0].until <= revision || n.later[0].version == 0) {
-		n.later, n.numbers = n.later[1:], nil
+// index returns the position of the schema that held at a revision; len(n.past) is the present one.
+func (n *feedNames) index(revision uint64) int {
+	at, _ := slices.BinarySearchFunc(n.past, revision+1, func(s pastSchema, r uint64) int { return cmp.Compare(s.until, r) })
+	return at
+}
+
+func (n *feedNames) layout(at int) *schema.Layout {
+	if at == len(n.past) {
+		return &n.view.compiled.Layout
 	}
-	if len(n.later) == 0 {
-		if t := n.view.compiled.Table(name); t != nil {
-			return t.ID
+	if n.layouts[at] == nil {
+		if n.layouts == nil || len(n.layouts) >= maxFeedLayouts {
+			n.layouts = map[int]*schema.Layout{}
 		}
-		return 0
-	}
-	if n.numbers == nil {
-		raw, _, readErr := n.view.reader.Get(pastKey(layoutKey(), n.later[0].version), nil)
+		raw, _, readErr := n.view.reader.Get(pastKey(layoutKey(), n.past[at].version), nil)
 		layout, err := schema.DecodeLayout(raw)
-		n.numbers, n.err = map[string]uint32{}, errors.Join(n.err, cmp.Or(readErr, err))
-		for i := range layout.Tables {
-			n.numbers[layout.Tables[i].Name] = layout.Tables[i].ID
-		}
+		n.layouts[at], n.err = &layout, errors.Join(n.err, cmp.Or(readErr, err))
 	}
-	return n.numbers[name]
+	return n.layouts[at]
+}
+
+// known reports whether the schema of a revision is kept. It isn't before FormatHistory.
+func (n *feedNames) known(revision uint64) bool {
+	if len(n.past) > 0 {
+		return revision >= n.past[0].version
+	}
+	return revision >= n.view.compiled.Version
 }
 
 // identify finds the number of a record's table. Unless the table was dropped, it also gives
 // it its present name, and adds the present names of its columns.
 func (n *feedNames) identify(t *feedTable, revision uint64) error {
-	t.number = n.number(t.name, revision)
+	then := n.index(revision)
+	t.number = n.layout(then).TableNumber(t.name)
 	present := n.view.compiled.TableByID(t.number)
 	if present == nil {
+		return n.err
+	}
+	if !n.known(revision) && !t.couldBe(present, n.view.compiled.Schema) {
+		t.number = 0
 		return n.err
 	}
 	t.name, t.renamedFrom = present.Name, present.RenamedFrom
@@ -64,6 +80,9 @@ func (n *feedNames) identify(t *feedTable, revision uint64) error {
 		at, ok := present.ColumnByID(t.ids[i])
 		if !ok { // a converted column has a new number
 			at, ok = present.Column(t.shape.Fields[field])
+			if ok && !n.continues(t.number, schema.ColumnLayout{Name: t.shape.Fields[field], ID: t.ids[i]}, then, &present.Columns[at]) {
+				t.replaced, ok = append(t.replaced, field), false
+			}
 		}
 		if !ok {
 			continue
@@ -77,6 +96,59 @@ func (n *feedNames) identify(t *feedTable, revision uint64) error {
 	}
 	if aliases != nil {
 		t.shape = value.NewShape(t.name, t.shape.Fields, aliases...)
+	}
+	return n.err
+}
+
+// continues reports whether a present column is the converted form of a column of an earlier schema.
+func (n *feedNames) continues(table uint32, c schema.ColumnLayout, then int, present *schema.Column) bool {
+	if n.view.compiled.Language < lang.EvolutionVersion {
+		return false
+	}
+	for at := then; at <= len(n.past); at++ {
+		t := n.layout(at).TableByID(table)
+		if t == nil {
+			continue // the table is restored later
+		}
+		next := t.Successor(&c)
+		if next == nil { // dropped, or renamed and converted at once
+			c.Name = cmp.Or(renamedTo(present, c.Name), c.Name)
+			if next = t.Successor(&c); next == nil {
+				return false
+			}
+		}
+		c = *next
+	}
+	return c.ID == present.ID
+}
+
+// renamedTo returns the name of a column if it has an old name, and otherwise "".
+func renamedTo(c *schema.Column, old string) string {
+	if c.RenamedFrom == old {
+		return c.Name
+	}
+	return ""
+}
+
+// couldBe reports whether a record of an unknown schema may describe a present table. The numbers of
+// a table's columns stay, so a namesake with other columns is recognized.
+func (t *feedTable) couldBe(present *schema.Table, s *schema.Schema) bool {
+	for i, field := range t.at {
+		at, kept := present.ColumnByID(t.ids[i])
+		switch {
+		case t.ids[i] >= s.NextColumn(present.ID), slices.Contains(t.key, field) != (kept && present.IsKey(at)):
+			return false
+		case kept && s.Language < lang.EvolutionVersion && present.Columns[at].Name != t.shape.Fields[field]:
+			return false
+		}
+	}
+	return true
+}
+
+// identifyTopics finds the numbers of the topics that were declared when the messages were emitted.
+func (n *feedNames) identifyTopics(e *Event) error {
+	for i := range e.Messages {
+		e.Messages[i].Number = n.layout(n.index(e.Revision)).TopicNumber(e.Messages[i].Topic)
 	}
 	return n.err
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
@@ -16,6 +17,8 @@ import (
 type Message struct {
 	Topic string
 	Value []byte // JSON
+
+	Number uint32 // of the topic; 0 if it wasn't declared then
 }
 
 // Event describes a committed transaction in the change feed.
@@ -25,6 +28,8 @@ type Event struct {
 	TimeMillis int64       // tx.now, Unix milliseconds
 	Changes    []RowChange // in the order in which the rows were first written
 	Messages   []Message   // in the order of the steps
+
+	Notices []schema.Notice // only in the event of a schema change: see View.Follow
 }
 
 // RowChange is the net change of a row by a transaction, which may have written it
@@ -35,6 +40,9 @@ type RowChange struct {
 	Old, New value.Value // objects with the table's columns; null if the row did not exist, or was deleted
 
 	RenamedFrom string // the table's old name, while that works
+	Number      uint32 // of the table; 0 if that is unknown
+
+	replaced []int // see HideReplaced
 }
 
 // Op returns insert, update or delete.
@@ -103,6 +111,14 @@ func (l *feedLog) appendSince(dst []byte) []byte {
 // yield returns false. 0 means from the start of the group. Errors are ErrNoFeed,
 // ErrNeverHad, *CompactedError and those of the store.
 func (v *View) Events(after uint64, yield func(*Event) bool) error {
+	names, err := v.feedNames()
+	if err != nil {
+		return err
+	}
+	return v.events(after, names, yield)
+}
+
+func (v *View) events(after uint64, names *feedNames, yield func(*Event) bool) error {
 	if after == 0 {
 		after = v.groupStart
 	}
@@ -114,7 +130,7 @@ func (v *View) Events(after uint64, yield func(*Event) bool) error {
 	case after < v.since:
 		return &CompactedError{Earliest: v.since}
 	}
-	return v.feedRecords(after, yield)
+	return v.feedRecords(after, names, yield)
 }
 
 // Emitted has the messages of one committed transaction, in the order of its steps.
@@ -126,7 +142,7 @@ type Emitted struct {
 // Emitted reads the messages of up to limit transactions after a revision. earliest is
 // the first retained revision of the feed: earlier messages may be missing.
 func (v *View) Emitted(after uint64, limit int) (list []Emitted, earliest uint64, err error) {
-	err = v.feedRecords(after, func(e *Event) bool {
+	err = v.feedRecords(after, nil, func(e *Event) bool {
 		if len(e.Messages) > 0 {
 			list = append(list, Emitted{e.Revision, e.Messages})
 		}
@@ -135,11 +151,7 @@ func (v *View) Emitted(after uint64, limit int) (list []Emitted, earliest uint64
 	return list, v.feed.earliest(), err
 }
 
-func (v *View) feedRecords(after uint64, yield func(*Event) bool) error {
-	names, err := v.feedNames()
-	if err != nil {
-		return err
-	}
+func (v *View) feedRecords(after uint64, names *feedNames, yield func(*Event) bool) error {
 	return v.eachRecord(after, func(key, record []byte) (bool, error) {
 		more := true
 		err := decodeFeed(key, record, names, func(e *Event) bool {
@@ -208,6 +220,7 @@ type feedTable struct {
 	// These are set by feedNames.
 	number      uint32
 	renamedFrom string
+	replaced    []int // positions in the shape of the dropped columns that have a namesake today
 }
 
 func decodeFeed(key, src []byte, names *feedNames, yield func(*Event) bool) error {
@@ -230,7 +243,9 @@ func decodeFeed(key, src []byte, names *feedNames, yield func(*Event) bool) erro
 		for range d.count() {
 			e.Changes = append(e.Changes, d.change())
 		}
-		e.Messages = d.messages()
+		if e.Messages = d.messages(); d.err == nil && names != nil {
+			d.err = names.identifyTopics(&e)
+		}
 		if d.err != nil {
 			return d.err
 		}
@@ -279,7 +294,7 @@ func (d *feedReader) messages() []Message {
 	var list []Message
 	for range d.count() {
 		topic := string(d.part())
-		list = append(list, Message{topic, slices.Clone(d.part())})
+		list = append(list, Message{Topic: topic, Value: slices.Clone(d.part())})
 	}
 	return list
 }
@@ -365,6 +380,12 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 	for i, m := range e.Messages {
 		dst = value.AppendJSONString(append(comma(dst, i), `{"topic":`...), m.Topic)
 		dst = append(append(append(dst, `,"value":`...), m.Value...), '}')
+	}
+	if len(e.Notices) > 0 {
+		dst = append(dst, `],"schema":[`...)
+	}
+	for i := range e.Notices {
+		dst = e.Notices[i].AppendJSON(comma(dst, i))
 	}
 	return append(dst, "]}"...)
 }

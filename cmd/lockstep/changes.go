@@ -87,7 +87,7 @@ func withResumeHint(err error) error {
 	return err
 }
 
-// writeEvent prints a line for each change and message.
+// writeEvent prints a line for each change, message and notice.
 func writeEvent(w io.Writer, e *client.Event) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d  %s  %s\n", e.Revision, e.Time.Local().Format("15:04:05.000"), plain(e.ID))
@@ -100,6 +100,16 @@ func writeEvent(w io.Writer, e *client.Event) error {
 	}
 	for _, m := range e.Emitted {
 		fmt.Fprintf(&b, "    %s: %s\n", plain(m.Topic), m.Value)
+	}
+	for _, n := range e.Schema {
+		switch {
+		case n.Topic != "":
+			fmt.Fprintf(&b, "    %s topic %s\n", n.Op, n.Topic)
+		case n.Column != "":
+			fmt.Fprintf(&b, "    %s column %s.%s\n", n.Op, n.Table, n.Column)
+		default:
+			fmt.Fprintf(&b, "    %s table %s\n", n.Op, n.Table)
+		}
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

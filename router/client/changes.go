@@ -34,14 +34,16 @@ type ChangesOptions struct {
 	OnShown func(tables []string, messages bool)
 }
 
-// Event has the effects of a committed transaction. If a filter is set, an event without changes
-// and messages only reports how far the feed was searched.
+// Event has the effects of a committed transaction, or those of a schema change.
 type Event struct {
 	Revision uint64      `json:"revision"`
 	ID       string      `json:"id"`
 	Time     time.Time   `json:"time"`
 	Changes  []RowChange `json:"changes"`
 	Emitted  []Message   `json:"emitted"`
+	// Schema lists what a schema change did to the tables and topics of the feed. The rows that it
+	// affects have no changes, so a copy of them is out of date.
+	Schema []SchemaNotice `json:"schema,omitempty"`
 
 	raw json.RawMessage
 }
@@ -58,6 +60,14 @@ type RowChange struct {
 	New   json.RawMessage `json:"new,omitempty"`
 
 	RenamedFrom string `json:"renamed_from,omitempty"` // the table's old name, while that works
+}
+
+// SchemaNotice is what a schema change did to a table, to one of its columns, or to a topic.
+type SchemaNotice struct {
+	Op     string `json:"op"` // dropped, created (again), restored or converted
+	Table  string `json:"table,omitempty"`
+	Column string `json:"column,omitempty"`
+	Topic  string `json:"topic,omitempty"`
 }
 
 // Message is a message that a transaction emitted.

@@ -54,8 +54,9 @@ type changeFeed struct {
 	replica     *replica.Replica
 	o           router.ChangesOptions
 	filter      *feedFilter
-	cursor      *topicCursor // nil unless the feed shows a topic
-	at          uint64       // events up to this revision were collected or filtered out
+	cursor      *topicCursor      // nil unless the feed shows a topic
+	at          uint64            // events up to this revision were collected or filtered out
+	passed      *program.Compiled // the last schema whose version at has reached
 	lastRefresh time.Time
 	buf         []byte
 	lastWrite   time.Time
@@ -233,7 +234,7 @@ func (f *changeFeed) collect() error {
 		f.buf = f.appendPosition(f.buf)
 	}
 	full, failed := false, error(nil)
-	err = shown.Events(f.at, func(e *engine.Event) bool {
+	err = shown.Follow(f.at, f.passed, func(e *engine.Event) bool {
 		wanted, err := f.filter.apply(e)
 		if err != nil {
 			failed = err
@@ -251,6 +252,9 @@ func (f *changeFeed) collect() error {
 	}
 	if err == nil && !full {
 		f.at = max(f.at, shown.Revision())
+	}
+	if c := shown.Compiled(); c != nil && f.at >= c.Version {
+		f.passed = c
 	}
 	return err
 }

@@ -16,8 +16,8 @@ import (
 )
 
 // feedFilter removes the events that a reader didn't ask for. Access is settled at the start: the
-// feed is rejected, or it announces what it shows. Nothing is hidden later, because a reader that
-// resumes after a hidden event would never get it.
+// feed is rejected, or it announces what it shows. Nothing of that is hidden later, because a reader
+// that resumes after a hidden event would never get it.
 type feedFilter struct {
 	tables, topics []string
 	all            bool       // neither tables nor topics were named
@@ -33,6 +33,8 @@ type feedFilter struct {
 	messages    bool            // it shows messages too
 	files       bool            // the reader may see the messages about files
 	sees        func(table string) bool
+	everything  bool // the reader may read all tables and topics, also former ones
+	followed    followed
 	unannounced bool // an unfiltered feed has yet to announce what it shows
 }
 
@@ -53,7 +55,7 @@ const (
 )
 
 func newFeedFilter(env *lang.Env, o *router.ChangesOptions) (*feedFilter, error) {
-	f := &feedFilter{tables: o.Tables, topics: o.Topics, all: len(o.Tables)+len(o.Topics) == 0, shown: map[string]bool{}}
+	f := &feedFilter{tables: o.Tables, topics: o.Topics, all: len(o.Tables)+len(o.Topics) == 0, shown: map[string]bool{}, followed: newFollowed()}
 	if o.Where == "" {
 		return f, nil
 	}
@@ -108,7 +110,8 @@ func (f *feedFilter) refresh(v *replica.View) error {
 		if f.sees("") {
 			return false
 		}
-		return f.schema == nil || f.schema.Topic(topic) == nil || !rules.MayTopic(v.Who, now.UnixMilli(), program.Use{Topic: topic, Right: program.TopicRead})
+		known := f.followed.topicNames[topic] || f.schema != nil && f.schema.Topic(topic) != nil
+		return !known || !rules.MayTopic(v.Who, now.UnixMilli(), program.Use{Topic: topic, Right: program.TopicRead})
 	}
 	messages := f.all && f.sees("") || len(f.topics) > 0 && !slices.ContainsFunc(f.topics, hidden)
 	if !f.initialized {
@@ -126,9 +129,14 @@ func (f *feedFilter) refresh(v *replica.View) error {
 // show updates what the feed shows. Losing access to an existing table or to messages is an error.
 func (f *feedFilter) show(who string, messages bool) error {
 	var lost []string
+	f.everything = f.sees("")
 	for _, name := range f.tableNames() {
 		wanted := f.all || f.lists(f.table(name))
-		switch sees := wanted && f.sees(name); {
+		sees := wanted && f.sees(name)
+		if sees {
+			f.followed.tables[f.table(name).ID] = true
+		}
+		switch {
 		case sees && !f.shown[name]:
 			f.shown[name], f.unannounced = true, f.all
 		case !sees && (f.shown[name] || wanted && !f.all):
@@ -145,7 +153,9 @@ func (f *feedFilter) show(who string, messages bool) error {
 		return &router.Problem{Code: "forbidden", Detail: who + " may not read " + strings.Join(lost, ", nor ") + ", which this feed would show: it needs a role that allows it, or a feed of other tables (tables=)"}
 	}
 	f.unannounced = f.unannounced || f.all && (!f.initialized || messages != f.messages)
-	f.messages = messages
+	if f.messages = messages; !f.everything {
+		f.followTopics()
+	}
 	return nil
 }
 
@@ -212,10 +222,17 @@ func listed(names []string) string {
 // apply filters an event in place and reports whether anything is left. It returns a
 // *router.Problem if the where expression exceeds its limits.
 func (f *feedFilter) apply(e *engine.Event) (bool, error) {
+	if e.Notices != nil {
+		e.Notices = f.notices(e.Notices)
+		return e.Notices != nil, nil
+	}
 	if f.all && f.where == nil && f.rules == nil {
 		return true, nil
 	}
 	var failed error
+	for i := 0; !f.everything && i < len(e.Changes); i++ {
+		e.Changes[i].HideReplaced()
+	}
 	e.Changes = slices.DeleteFunc(e.Changes, func(c engine.RowChange) bool {
 		wanted, err := f.wants(&c)
 		if err != nil && failed == nil {
@@ -229,15 +246,12 @@ func (f *feedFilter) apply(e *engine.Event) (bool, error) {
 			c.Table, c.RenamedFrom = c.RenamedFrom, ""
 		}
 	}
-	e.Messages = slices.DeleteFunc(e.Messages, func(m engine.Message) bool {
-		return !f.messages || m.Topic == file.Topic && !f.files || !f.all && !slices.Contains(f.topics, m.Topic)
-	})
+	e.Messages = slices.DeleteFunc(e.Messages, func(m engine.Message) bool { return !f.wantsMessage(&m) })
 	return len(e.Changes)+len(e.Messages) > 0, failed
 }
 
 func (f *feedFilter) wants(c *engine.RowChange) (bool, error) {
-	// A table that was dropped earlier is not in the schema.
-	if !f.shown[c.Table] && !(f.all && f.sees(c.Table)) {
+	if !f.wantsTable(c.Table, c.Number) {
 		return false, nil
 	}
 	if f.where == nil {

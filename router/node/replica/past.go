@@ -48,19 +48,47 @@ func (v *View) guardReplaced(name string) *program.Refusal {
 		Message: fmt.Sprintf("at_revision: %s has changed since revision %d, and %s may not call its earlier version: use a later revision", name, v.Revision(), v.Who.Name)})
 }
 
-// guardReused refuses a program that reads a renamed or dropped table or column whose earlier name means
-// another one today. A role that uses the name would permit the wrong rows.
+// guardReused refuses a program that reads a table or column whose earlier name means another one
+// today, or a table whose name means nothing today. A role that uses the name may have been written
+// for a namesake, and would permit the wrong rows.
 func (v *View) guardReused(p *program.Program) *program.Refusal {
 	if !v.restrictedInPast() {
 		return nil
 	}
 	for _, use := range p.Uses() {
 		if name := v.Compiled().ReusedName(v.laterSchema.Schema, use.Table); name != "" {
-			return forbidden(&program.Abort{Code: access.Code, Step: access.Step,
-				Message: fmt.Sprintf("at_revision: the name %s meant something else at revision %d, so the roles of %s don't apply: use a later revision", name, v.Revision(), v.Who.Name)})
+			return v.otherMeaning(name)
+		}
+		if t := v.Compiled().Table(use.Table); t != nil && v.laterSchema.Table(t.Name) == nil {
+			return v.otherMeaning(t.Name)
 		}
 	}
 	return nil
+}
+
+// GuardSchema refuses an earlier schema that defines the dropped namesake of a present table or topic,
+// unless the caller may read everything.
+func (v *View) GuardSchema() *program.Refusal {
+	if !v.restrictedInPast() || v.Compiled() == nil {
+		return nil
+	}
+	later := v.laterSchema
+	for _, t := range v.Compiled().Tables {
+		if later.TableByID(t.ID) == nil && later.Table(t.Name) != nil {
+			return v.otherMeaning(t.Name)
+		}
+	}
+	for _, t := range v.Compiled().Topics {
+		if later.TopicByID(t.ID) == nil && later.Topic(t.Name) != nil {
+			return v.otherMeaning(t.Name)
+		}
+	}
+	return nil
+}
+
+func (v *View) otherMeaning(name string) *program.Refusal {
+	return forbidden(&program.Abort{Code: access.Code, Step: access.Step,
+		Message: fmt.Sprintf("at_revision: the name %s meant something else at revision %d, so the roles of %s don't apply: use a later revision", name, v.Revision(), v.Who.Name)})
 }
 
 // PinnedView is like ViewAt, but only for table streams. It keeps the snapshot for the next one.

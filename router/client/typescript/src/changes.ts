@@ -31,13 +31,23 @@ export interface RowChange {
   renamed_from?: string;
 }
 
-/** The effects of a committed transaction. */
+/** What a schema change did to a table, to one of its columns, or to a topic. */
+export interface SchemaNotice {
+  op: "dropped" | "created" | "restored" | "converted";
+  table?: string;
+  column?: string;
+  topic?: string;
+}
+
+/** The effects of a committed transaction, or those of a schema change. */
 export interface ChangeEvent {
   revision: number;
   id: string;
   time: string;
   changes: RowChange[];
   emitted: { topic: string; value: unknown }[];
+  /** Only in the event of a schema change. The rows that it affects have no changes, so a copy of them is out of date. */
+  schema?: SchemaNotice[];
 }
 
 export async function* changes(cluster: Cluster, path: string, options: ChangesOptions): AsyncGenerator<ChangeEvent> {
@@ -97,11 +107,11 @@ function names(option: string, given: readonly string[] | undefined): string | u
 }
 
 function eventOf(event: ChangeEvent, shapes: Readonly<Record<string, Shape>>): ChangeEvent {
-  const { revision, id, time, changes = [], emitted = [] } = event;
+  const { revision, id, time, changes = [], emitted = [], schema } = event;
   for (const change of changes) {
     if (!Object.hasOwn(shapes, change.table)) continue;
     if (change.old) change.old = shaped(shapes[change.table], change.old);
     if (change.new) change.new = shaped(shapes[change.table], change.new);
   }
-  return { revision, id, time, changes, emitted };
+  return { revision, id, time, changes, emitted, ...(schema && { schema }) };
 }

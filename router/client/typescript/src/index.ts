@@ -1,5 +1,5 @@
 export type { Attempt, Certified, CertifyOptions, Param } from "./certify.js";
-export type { ChangeEvent, ChangesOptions, RowChange } from "./changes.js";
+export type { ChangeEvent, ChangesOptions, RowChange, SchemaNotice } from "./changes.js";
 export { Client, type ClientOptions, type RequestOptions, type Session, type SessionOptions } from "./client.js";
 export type { Answer } from "./cluster.js";
 export type { Consumer, ConsumerInfo, ConsumerSettings, Delivery, Position, ReceiveOptions } from "./consumer.js";

@@ -23,7 +23,7 @@ from ._client import AsyncClient
 from ._core import Response, trace
 from ._download import AsyncDownload
 from ._errors import Aborted, Contended, Incomplete, LeaseLost, LockstepError, Problem, Unavailable
-from ._feed import Change, Emitted, Event
+from ._feed import Change, Emitted, Event, SchemaNotice
 from ._files import AsyncFiles
 from ._group import AsyncGroup
 from ._ledger import Line
@@ -83,6 +83,7 @@ __all__ = [
     "Result",
     "SQLResult",
     "SQLRows",
+    "SchemaNotice",
     "Session",
     "Shape",
     "Stream",

@@ -39,8 +39,21 @@ class Emitted:
 
 
 @dataclass(frozen=True)
+class SchemaNotice:
+    """What a schema change did to a table, to one of its columns, or to a topic."""
+
+    op: Literal["dropped", "created", "restored", "converted"]
+    table: str | None
+    column: str | None
+    topic: str | None
+
+
+@dataclass(frozen=True)
 class Event:
-    """The effects of a committed transaction. To continue later, store its revision."""
+    """The effects of a committed transaction. To continue later, store its revision.
+
+    The event of a schema change only has `schema`. A copy of the rows that it names is out of date.
+    """
 
     revision: int
     id: str
@@ -48,6 +61,7 @@ class Event:
     changes: list[Change]
     emitted: list[Emitted]
     raw: Document = field(repr=False, compare=False)
+    schema: list[SchemaNotice] = field(default_factory=list)
 
 
 def event_of(raw: Document, shapes: Mapping[str, Shape]) -> Event:
@@ -57,7 +71,12 @@ def event_of(raw: Document, shapes: Mapping[str, Shape]) -> Event:
         old, new = (shaped(shapes.get(table), change.get(side)) for side in ("old", "new"))
         changes.append(Change(table, op, change["key"], old, new, change.get("renamed_from")))
     emitted = [Emitted(m["topic"], m.get("value")) for m in raw.get("emitted") or ()]
-    return Event(raw["revision"], raw["id"], parse_timestamp(raw["time"]), changes, emitted, raw)
+    schema = [
+        SchemaNotice(n["op"], n.get("table"), n.get("column"), n.get("topic"))
+        for n in raw.get("schema") or ()
+    ]
+    at = parse_timestamp(raw["time"])
+    return Event(raw["revision"], raw["id"], at, changes, emitted, raw, schema)
 
 
 def names(option: str, given: Sequence[str] | None) -> str | None:

@@ -1,0 +1,136 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"lockstep/engine/entry"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// Follow is Events, with one more event for each schema change that has notices. The feed doesn't
+// store these: they come from the replaced schemas. A group without FormatHistory keeps none, so a
+// reader passes the last schema that it has seen, or nil.
+func (v *View) Follow(after uint64, seen *program.Compiled, yield func(*Event) bool) error {
+	names, err := v.feedNames()
+	if err != nil || names == nil {
+		return cmp.Or(err, v.Events(after, yield))
+	}
+	changes := schemaChanges{names: names, seen: seen, after: after}
+	more, failed := true, error(nil)
+	upTo := func(revision uint64) bool {
+		for more && failed == nil {
+			var e *Event
+			if e, failed = changes.next(revision); e == nil {
+				break
+			}
+			more = len(e.Notices) == 0 || yield(e)
+		}
+		return more && failed == nil
+	}
+	err = v.events(after, names, func(e *Event) bool {
+		more = upTo(e.Revision) && yield(e)
+		return more
+	})
+	if err == nil {
+		upTo(v.pos.Revision)
+	}
+	return cmp.Or(err, failed)
+}
+
+// schemaChanges lists the schema changes after a revision.
+type schemaChanges struct {
+	names *feedNames
+	seen  *program.Compiled
+	after uint64
+}
+
+// next returns the event of the next change, or nil if there is none up to a revision.
+func (c *schemaChanges) next(upTo uint64) (e *Event, err error) {
+	n, present := c.names, c.names.view.compiled
+	at := n.index(c.after)
+	switch {
+	case at < len(n.past) && n.past[at].until <= upTo:
+		c.after = n.past[at].until
+		e = schemaEvent(c.after, 0)
+		if e.Notices, err = n.notices(at); err == nil && len(e.Notices) > 0 {
+			e.TimeMillis, err = n.view.timeOf(e.Revision)
+		}
+		if err != nil {
+			return nil, err
+		}
+	case len(n.past) == 0 && c.seen != nil && c.after < present.Version && present.Version <= upTo:
+		c.after = present.Version
+		e = schemaEvent(c.after, n.view.pos.NowMillis)
+		e.Notices = schema.Notices(&c.seen.Layout, &present.Layout, present.Doc)
+	}
+	return e, nil
+}
+
+// schemaEvent has an id, because clients take a line without one for the end of the existing events.
+func schemaEvent(revision uint64, millis int64) *Event {
+	return &Event{Revision: revision, ID: entry.ID{Key: "schema:" + strconv.FormatUint(revision, 10)}, TimeMillis: millis}
+}
+
+// notices compares a replaced schema with its successor.
+func (n *feedNames) notices(at int) ([]schema.Notice, error) {
+	present := n.view.compiled
+	doc := present.Doc
+	if at+1 < len(n.past) {
+		raw, _, err := n.view.reader.Get(pastKey(schemaKey(), n.past[at+1].version), nil)
+		if err == nil {
+			doc, err = schema.Reparse(raw)
+		}
+		if err != nil {
+			return nil, errors.Join(errState, fmt.Errorf("reading a replaced schema: %w", err))
+		}
+	}
+	list := schema.Notices(n.layout(at), n.layout(at+1), doc)
+	for i := range list {
+		notice := &list[i]
+		for earlier := at; notice.Op == schema.NoticeCreated && earlier >= 0 && !notice.Again; earlier-- {
+			l := n.layout(earlier)
+			notice.Again = l.TableNumber(notice.Table) != 0 || l.TopicNumber(notice.Topic) != 0
+		}
+		if t := present.TableByID(notice.Number); t != nil && notice.Table != "" {
+			notice.Table = t.Name // as in the changes of its rows
+		}
+	}
+	return list, n.err
+}
+
+// HideReplaced removes the values of columns that were dropped and have a namesake today.
+func (c *RowChange) HideReplaced() {
+	if c.replaced == nil {
+		return
+	}
+	c.Old, c.New = withoutFields(c.Old, c.replaced), withoutFields(c.New, c.replaced)
+}
+
+// withoutFields returns an object, which may be null, without some fields and their aliases.
+func withoutFields(row value.Value, fields []int) value.Value {
+	if row.IsNull() {
+		return row
+	}
+	shape := row.Shape()
+	var names []string
+	var values []value.Value
+	var aliases []value.Alias
+	for i, name := range shape.Fields {
+		if slices.Contains(fields, i) {
+			continue
+		}
+		for _, a := range shape.Aliases {
+			if a.Field == i {
+				aliases = append(aliases, value.Alias{Name: a.Name, Field: len(names)})
+			}
+		}
+		names, values = append(names, name), append(values, row.Field(i))
+	}
+	return value.OfObject(value.NewShape(shape.Name, names, aliases...), values)
+}

@@ -1,0 +1,97 @@
+package node_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/router/client"
+	"lockstep/txlog/testkit/wait"
+)
+
+const (
+	notesAndNews = `tables: {notes: {key: [id], columns: {id: {type: string}}}, other: {key: [id], columns: {id: {type: int}}}}
+topics: {news: {}}`
+	neitherNotesNorNews = `tables: {other: {key: [id], columns: {id: {type: int}}}}`
+)
+
+// newsCluster has a group h that has dropped a secret note and message, and declared notes and news
+// again. app may read these two.
+func newsCluster(t *testing.T) (admin, app sqlNode) {
+	admin = sqlCluster(t, 1, 1)[0]
+	admin.do("POST", "groups", `{"name": "h", "nodes": ["n1"]}`)
+	admin.do("PUT", "groups/h/schema", notesAndNews)
+	admin.publish("secret")
+	admin.do("PUT", "groups/h/schema", neitherNotesNorNews)
+	admin.do("PUT", "groups/h/schema", notesAndNews)
+	admin.publish("public")
+	token := func(role string) string {
+		var made struct{ Token string }
+		admin.check(json.Unmarshal([]byte(admin.do("POST", "auth/tokens", fmt.Sprintf(`{"name": %q, "roles": [%[1]q]}`, role))), &made))
+		return made.Token
+	}
+	admin.token = token("admin")
+	wait.Works(t, func() error { _, err := admin.try("PUT", "auth", `{"enabled": true}`); return err })
+	admin.do("PUT", "roles/app", "role: app\ngroup: h\nread: [notes, {topic: news}]")
+	app = admin
+	app.token = token("app")
+	wait.Works(t, func() error { _, err := app.try("GET", "groups/h/tables/notes/rows", ""); return err })
+	return admin, app
+}
+
+func (n sqlNode) publish(text string) {
+	n.do("POST", "groups/h/transactions", fmt.Sprintf(`{"steps": [{"insert": {"table": "notes", "row": {"id": "'%s'"}}}, {"emit": {"topic": "news", "value": "'%[1]s'"}}]}`, text))
+}
+
+func TestARoleDoesNotCoverTheHistoryOfANamesake(t *testing.T) {
+	t.Parallel()
+	admin, app := newsCluster(t)
+	for _, filter := range []string{"", "&tables=notes", "&topics=news", "&where=table=='notes'"} {
+		path := "groups/h/changes?from=0&follow=false" + filter
+		if all, own := admin.do("GET", path, ""), app.do("GET", path, ""); !strings.Contains(all, "secret") || strings.Contains(own, "secret") || !strings.Contains(own, "public") {
+			t.Errorf("%s: the admin gets\n%s\nand the role gets\n%s", filter, all, own)
+		}
+	}
+	// The role still names the table after its second drop.
+	for _, schema := range []string{notesAndNews, neitherNotesNorNews} {
+		admin.do("PUT", "groups/h/schema", schema)
+		reads := [][3]string{
+			{"GET", "tables/notes/rows"}, {"POST", "sql", `{"sql": "select * from notes"}`},
+			{"POST", "query", `{"steps": [{"scan": {"table": "notes", "limit": 9, "as": "all"}}], "return": "all"}`},
+		}
+		if schema == notesAndNews {
+			reads = append(reads, [3]string{"GET", "schema"})
+		}
+		for _, read := range reads {
+			path := "groups/h/" + read[1] + "?at_revision=2"
+			admin.do(read[0], path, read[2])
+			if text, err := app.try(read[0], path, read[2]); err == nil || !strings.Contains(text, "meant something else") {
+				t.Errorf("%s: got %s", path, text)
+			}
+		}
+	}
+}
+
+func TestReadersOfTheFeedAreToldOfDrops(t *testing.T) {
+	t.Parallel()
+	admin, app := newsCluster(t)
+	c, err := client.New(client.Config{Servers: []string{app.HTTPAddr()}, Token: app.token})
+	app.check(err)
+	defer c.Close()
+	var got []string
+	for e, err := range c.Changes(t.Context(), "h", client.ChangesOptions{Tables: []string{"notes"}, Topics: []string{"news"}}) {
+		app.check(err)
+		if got = append(got, fmt.Sprint(e.Schema, len(e.Changes), len(e.Emitted))); len(got) == 3 {
+			admin.publish("last")
+			admin.do("PUT", "groups/h/schema", `topics: {other: {}}`)
+		}
+		if len(got) == 5 {
+			break
+		}
+	}
+	const dropped = "[{dropped notes  } {dropped   news}] 0 0"
+	if want := []string{dropped, "[{created notes  } {created   news}] 0 0", "[] 1 1", "[] 1 1", dropped}; fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
