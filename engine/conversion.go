@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
@@ -14,7 +15,8 @@ import (
 // A converted column gets a new number. While the change is in progress, backfills and
 // writes store its value in the row, where the present schema doesn't see it. The row keeps
 // its revision and its old values. So activating the schema switches all rows at once, and
-// earlier revisions stay readable.
+// earlier revisions stay readable. From FormatGuards on, all rows then show the revision of the
+// switch: see reviseRows.
 
 const (
 	// rowConversionCost limits the conversions of one row, and itemConversionCost those of
@@ -104,6 +106,13 @@ func (m *Machine) reserveColumns(c *change) {
 	present.Schema = present.Reserving(c.next.Schema)
 	m.compiled = &present
 	m.storeSchema(m.compiled)
+}
+
+// reviseRows gives a new _revision to the rows whose values differ from those under the old schema.
+func (m *Machine) reviseRows(old *schema.Schema) {
+	m.compiled.Revise(old, m.revision, func(table string) bool {
+		return slices.ContainsFunc(m.drops.list, func(d *drop) bool { return d.Column == "" && d.Table.Name == table })
+	})
 }
 
 // formatProblems rejects conversions and topics in a format that can't store them.

@@ -198,7 +198,7 @@ func (c *Cursor) storedValue(column int) (value.Value, error) {
 	}
 	if column == c.table.RevisionIndex() {
 		revision, err := rows.Revision(c.raw)
-		return value.OfInt(int64(revision)), err
+		return value.OfInt(c.table.RowRevision(revision)), err
 	}
 	if c.slots[column] == 0 {
 		c.include(column)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"unsafe"
 
+	"lockstep/engine/rows"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -130,7 +131,8 @@ func (o *overlay) decode(t *schema.Table, key, enc []byte) (value.Value, uint64,
 	memory := &o.values
 	if len(enc) >= largeRow {
 		if row, ok := o.shared().large.rows[string(key)]; ok {
-			return row, uint64(row.Field(t.RevisionIndex()).Int()), nil
+			rev, err := rows.Revision(enc)
+			return row, rev, err
 		}
 		memory = nil // release may keep the row
 	}

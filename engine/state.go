@@ -33,7 +33,7 @@ func (e *executor) LastWriter(t *schema.Table, key []value.Value) (int64, error)
 	if err != nil || s == nil || s.changed != e.rows.item && e.expired(t, s.row) {
 		return 0, err
 	}
-	return int64(e.rows.lastWriter(s)), nil
+	return t.RowRevision(e.rows.lastWriter(s)), nil
 }
 
 // slot finds or reads a row. It returns nil if the key is longer than any stored one.
@@ -199,7 +199,8 @@ func appendRow(dst []byte, t *schema.Table, revision uint64, row value.Value) []
 	return rows.Append(dst, revision, t.StoredIDs, vals)
 }
 
-// decodeRow reads a stored row.
+// decodeRow reads a stored row. It also returns the revision that wrote it, which the feed needs, and
+// which may be earlier than its _revision.
 func decodeRow(raw []byte, t *schema.Table) (value.Value, uint64, error) {
 	return decodeRowIn(nil, raw, t)
 }
@@ -221,7 +222,7 @@ func decodeRowIn(memory *value.Arena, raw []byte, t *schema.Table) (value.Value,
 			fields[c] = value.OfInt(fields[c].Int())
 		}
 	}
-	fields[t.RevisionIndex()] = value.OfInt(int64(rev))
+	fields[t.RevisionIndex()] = value.OfInt(t.RowRevision(rev))
 	return memory.Object(t.RowType.Shape, fields), rev, nil
 }
 

@@ -235,7 +235,7 @@ func compileChecks(t *Table, c tree.Cursor, env *lang.Env) {
 // bind assigns the numbers of a layout to a table and its parts. ok is false if the
 // layout lacks any of them, which means a bug or a damaged store.
 func bind(t *Table, layout *TableLayout) (ok bool) {
-	t.ID = layout.ID
+	t.ID, t.Revised = layout.ID, layout.Revised
 	for i := range t.Columns {
 		col := &t.Columns[i]
 		at := slices.IndexFunc(layout.Columns, func(c ColumnLayout) bool { return c.Name == col.Name })

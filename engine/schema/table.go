@@ -39,6 +39,7 @@ type Table struct {
 	Checks  []*Check // in the order of the document
 	RowType *lang.ObjectType
 	Expiry  *Index // the one of Indexes that orders the rows by their expiry; nil: they never expire
+	Revised uint64 // no row shows an older _revision: see Schema.Revise
 
 	RenamedFrom string // the old name, which also works; may be empty
 
