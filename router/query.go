@@ -19,6 +19,9 @@ import (
 // query runs a read-only document.
 func (s *Server) query(rq *request, f *localGroup, v View) (*Problem, bool) {
 	o := queryOptions(rq)
+	if rq.boolParam("commit_revisions", false) {
+		v.Unguarded().ShowCommitRevisions()
+	}
 	turn := &runningQuery{srv: s, rq: rq, caller: rq.caller, group: f.name, deadline: rq.deadline, windows: f.Windows(), looked: rq.start}
 	defer turn.end()
 	o.Poll = turn.poll

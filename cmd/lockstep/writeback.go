@@ -76,6 +76,7 @@ func (a *app) writeBack(ctx context.Context, cl writeback.Client, form format, o
 	var state atomic.Value
 	state.Store("comparing")
 	o.Progress = func(table string, rows int) { state.Store(table + ": " + strconv.Itoa(rows) + " rows done") }
+	o.Warn = func(text string) { fmt.Fprintln(a.err, "lockstep: warning:", text) }
 	stop := a.progress(func() string { return state.Load().(string) })
 	reports, failure := writeback.Run(ctx, cl, o)
 	stop()

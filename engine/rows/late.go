@@ -1,6 +1,9 @@
 package rows
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // flagLate in the format marks a row that appeared after the revision that wrote it.
 const flagLate = 0x10
@@ -35,4 +38,18 @@ func revisionOffset(row []byte) int {
 	}
 	_, n := binary.Uvarint(row[1:])
 	return 1 + n
+}
+
+// WrittenOnAppearing returns a stored row as if the revision at which it appeared had written it. A
+// damaged row is returned as it is.
+func WrittenOnAppearing(row []byte) []byte {
+	if !Late(row) {
+		return row
+	}
+	if _, err := Revision(row); err != nil {
+		return row
+	}
+	at := revisionOffset(row)
+	_, n := binary.Uvarint(row[at:])
+	return slices.Concat([]byte{row[0] &^ flagLate}, row[1:at], row[at+n:])
 }

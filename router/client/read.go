@@ -44,6 +44,9 @@ type QueryOptions struct {
 	Limit   int    // if positive, a page with at most this many rows of the query's scan
 	After   string // Result.Next of the previous page of the same document
 	Explain bool   // include an Explanation
+	// CommitRevisions makes _revision show when a row was committed. That differs for transactions
+	// across groups, and then doesn't pass an expect step.
+	CommitRevisions bool
 }
 
 // QueryWith is Query with more options. Each page is read at its own revision, unless AtRevision
@@ -58,6 +61,9 @@ func (c *Client) QueryWith(ctx context.Context, group string, doc []byte, o Quer
 	}
 	if o.Explain {
 		q.Set("explain", "true")
+	}
+	if o.CommitRevisions {
+		q.Set("commit_revisions", "true")
 	}
 	a, err := c.do(ctx, &call{
 		method: http.MethodPost, path: groupPath(group, "query"),

@@ -20,7 +20,7 @@ const pageRows = 250
 type Client interface {
 	Schema(ctx context.Context, group string) (*client.Schema, error)
 	Rows(ctx context.Context, group, table string, o client.PageOptions) (*client.Page, error)
-	Query(ctx context.Context, group string, doc []byte, o client.ReadOptions) (*client.Result, error)
+	QueryWith(ctx context.Context, group string, doc []byte, o client.QueryOptions) (*client.Result, error)
 	Transact(ctx context.Context, group string, doc []byte, id string) (*client.Outcome, error)
 }
 
@@ -29,15 +29,17 @@ type Options struct {
 	Source, Target string   // groups
 	Tables         []string // in this order; empty: all
 	Where          string   // an expression over row that selects rows of the source; empty: all
-	OverwriteUntil uint64   // rows that differ are overwritten if their revision is at most this
+	OverwriteUntil uint64   // rows that differ are overwritten if they were committed at this revision or before
 	DryRun         bool
 	Show           int                          // see Report.Rows
 	Progress       func(table string, rows int) // if set, it is called after each page
+	Warn           func(text string)            // if set, it is told once that the nodes are too old for an exact OverwriteUntil
 }
 
 type job struct {
 	Options
 	client Client
+	old    bool // the nodes can't say when a row was committed
 }
 
 type tableJob struct {
@@ -48,7 +50,7 @@ type tableJob struct {
 
 // Run writes rows back. If it fails, the reports have what is known to be done.
 func Run(ctx context.Context, c Client, o Options) ([]*Report, error) {
-	j := &job{o, c}
+	j := &job{Options: o, client: c}
 	tables, err := j.tables(ctx)
 	if err != nil {
 		return nil, err
@@ -73,7 +75,7 @@ func Run(ctx context.Context, c Client, o Options) ([]*Report, error) {
 // check finds wrong options before anything is written.
 func (j *tableJob) check(ctx context.Context) error {
 	if j.Where != "" {
-		if _, err := j.find(ctx, j.Source, nil, j.Where); err != nil {
+		if _, err := j.find(ctx, j.Source, nil, j.Where, client.QueryOptions{}); err != nil {
 			return fmt.Errorf("--where: %w", err)
 		}
 	}
@@ -122,23 +124,23 @@ func (j *tableJob) selected(ctx context.Context, page *client.Page) ([]row, erro
 	if j.Where == "" {
 		return rows, nil
 	}
-	found, err := j.find(ctx, j.Source, rows, j.Where)
+	found, err := j.find(ctx, j.Source, rows, j.Where, client.QueryOptions{})
 	return slices.Concat(found...), err
 }
 
 // find runs the query of [table.lookup].
-func (j *tableJob) find(ctx context.Context, group string, rows []row, where string) ([][]row, error) {
+func (j *tableJob) find(ctx context.Context, group string, rows []row, where string, o client.QueryOptions) ([][]row, error) {
 	doc, err := j.table.lookup(rows, where)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := j.client.Query(ctx, group, doc, client.ReadOptions{})
+	answer, err := j.client.QueryWith(ctx, group, doc, o)
 	if causedByRows(err) && len(rows) > 1 {
-		first, err := j.find(ctx, group, rows[:len(rows)/2], where)
+		first, err := j.find(ctx, group, rows[:len(rows)/2], where, o)
 		if err != nil {
 			return nil, err
 		}
-		second, err := j.find(ctx, group, rows[len(rows)/2:], where)
+		second, err := j.find(ctx, group, rows[len(rows)/2:], where, o)
 		return append(first, second...), err
 	}
 	if err != nil {
@@ -153,7 +155,7 @@ func (j *tableJob) find(ctx context.Context, group string, rows []row, where str
 
 // compare returns the rows to write, and records the others.
 func (j *tableJob) compare(ctx context.Context, rows []row) ([]write, error) {
-	found, err := j.find(ctx, j.Target, rows, "")
+	found, err := j.find(ctx, j.Target, rows, "", client.QueryOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -173,15 +175,61 @@ func (j *tableJob) compare(ctx context.Context, rows []row) ([]write, error) {
 			if err := json.Unmarshal(found[i][0][schema.RevisionField], &w.Revision); err != nil {
 				return nil, fmt.Errorf("reading a row's revision: %w", err)
 			}
-			w.detail = fmt.Sprintf("differs in %s; last written at revision %d", strings.Join(columns, ", "), w.Revision)
+			w.detail = "differs in " + strings.Join(columns, ", ")
 		}
-		if w.Revision > j.OverwriteUntil {
-			j.record(r, Kept, w.detail)
-		} else {
-			writes = append(writes, w)
+		writes = append(writes, w)
+	}
+	return j.permitted(ctx, writes)
+}
+
+// permitted returns the writes that replace no row committed after OverwriteUntil, and records the others.
+func (j *tableJob) permitted(ctx context.Context, writes []write) (permitted []write, err error) {
+	var existing []row
+	for _, w := range writes {
+		if w.Revision > 0 {
+			existing = append(existing, w.Values)
 		}
 	}
-	return writes, nil
+	commits, err := j.commits(ctx, existing)
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range writes {
+		written := w.Revision
+		if written > 0 {
+			written, commits = max(written, commits[0]), commits[1:]
+			w.detail += fmt.Sprintf("; last written at revision %d", written)
+		}
+		if written > j.OverwriteUntil {
+			j.record(w.Values, Kept, w.detail)
+		} else {
+			permitted = append(permitted, w)
+		}
+	}
+	return permitted, nil
+}
+
+// commits returns when the target's rows were committed; 0 if that is unknown. The _revision of a
+// transaction across groups is that of its prepare, which may be much earlier. A row that was
+// written again since the comparison fails its expect step, whatever this says.
+func (j *tableJob) commits(ctx context.Context, rows []row) ([]uint64, error) {
+	revisions := make([]uint64, len(rows))
+	if len(rows) == 0 || j.old {
+		return revisions, nil
+	}
+	found, err := j.find(ctx, j.Target, rows, "", client.QueryOptions{CommitRevisions: true})
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == "malformed" && strings.Contains(p.Detail, "commit_revisions") {
+		if j.old = true; j.Warn != nil && j.OverwriteUntil > 0 {
+			j.Warn("a node runs an earlier version, so --overwrite-until counts a transaction across groups from its prepare, and may undo half of one; upgrade the nodes to prevent that")
+		}
+		return revisions, nil
+	}
+	for i := 0; err == nil && i < len(found); i++ {
+		if len(found[i]) > 0 {
+			err = json.Unmarshal(found[i][0][schema.RevisionField], &revisions[i])
+		}
+	}
+	return revisions, err
 }
 
 func (j *tableJob) write(ctx context.Context, writes []write) error {
