@@ -1,10 +1,13 @@
 package engine
 
 import (
+	"cmp"
+	"encoding/binary"
 	"fmt"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
+	"lockstep/engine/program"
 )
 
 // ExecuteAt executes a transaction at the revision and time that it has in another
@@ -30,4 +33,33 @@ func (m *Machine) ExecuteAt(b entry.Batch, it *entry.Item, revision uint64, nowM
 // ExecuteAt.
 func (m *Machine) StandAt(revision uint64, nowMillis int64) {
 	m.revision, m.nowMillis, m.dirty = revision, nowMillis, true
+}
+
+// ReviseAs makes rows show the _revision that they have in the other history, whose transactions
+// expect it. Everything must be committed, and no view may be open.
+func (m *Machine) ReviseAs(other *program.Compiled) {
+	if m.compiled == nil || other == nil {
+		return
+	}
+	for _, t := range m.compiled.Tables {
+		if same := cmp.Or(other.Table(t.Name), other.Table(t.RenamedFrom)); same != nil && same.Revised != t.Revised {
+			m.compiled.SetRevised(t, same.Revised)
+			m.rows.drop()
+		}
+	}
+}
+
+// LastEmitted returns the messages of the transaction that ExecuteAt has just committed.
+func (m *Machine) LastEmitted() []Message {
+	d := feedReader{src: append(binary.AppendUvarint(nil, uint64(m.emitted.count)), m.emitted.bytes...)}
+	return d.messages()
+}
+
+// FormatOfLanguage returns the first format whose new groups have a language, or a later one.
+func FormatOfLanguage(version uint32) uint32 {
+	format := uint32(FirstFormat)
+	for format < NewestFormat && formatLanguage[format] < version {
+		format++
+	}
+	return format
 }

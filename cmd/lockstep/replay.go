@@ -39,7 +39,8 @@ involved, so you don't have to trust the one that wrote the file.
 "lockstep replay export" creates recordings.
 
 With --schema the history runs twice: as recorded, and under the new schema. The report
-shows the outcomes and final rows that differ. Nothing is changed.
+shows the outcomes and messages that differ, and the rows, delayed calls and files that
+differ at the end. Nothing is changed.
 
 Exit codes: 0 all equal, 1 something differs or the file is damaged, 2 wrong usage.`,
 		Example: `  lockstep replay export bank --out bank.lockstep

@@ -93,7 +93,26 @@ func rehearsalText(w io.Writer, r *replay.Rehearsal) error {
 		}
 	}
 	if same > 0 {
-		_, err = fmt.Fprintf(w, "The rows of %s are the same.\n", counted(same, "table"))
+		fmt.Fprintf(w, "The rows of %s are the same.\n", counted(same, "table"))
+	}
+	return othersText(w, r.Others)
+}
+
+// othersText lists the topics, delayed calls and files that differ.
+func othersText(w io.Writer, diffs []replay.OtherDiff) error {
+	if len(diffs) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	t := newTable(w, "WHAT", "ONLY BEFORE", "ONLY AFTER", "CHANGED")
+	for _, d := range diffs {
+		t.add(d.What, d.OnlyBefore, d.OnlyAfter, d.Changed)
+	}
+	err := t.write(w)
+	for _, d := range diffs {
+		for i := range d.Examples {
+			rowText(w, d.What, &d.Examples[i])
+		}
 	}
 	return err
 }
@@ -147,6 +166,9 @@ func resultText(r *replay.Result) string {
 	}
 	if r.Result != nil {
 		text += " " + string(r.Result)
+	}
+	if r.Emitted != nil {
+		text += ", emits " + string(r.Emitted)
 	}
 	return plain(text)
 }

@@ -6,6 +6,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
+	"lockstep/engine/program"
 	"lockstep/engine/store"
 )
 
@@ -62,6 +63,24 @@ func (p *Partition) ExecuteAt(b entry.Batch, it *entry.Item, revision uint64, no
 	defer p.working.Unlock()
 	p.uncommitted.Store(true)
 	return p.machine.ExecuteAt(b, it, revision, nowMillis)
+}
+
+// LastEmitted returns the messages of the last ExecuteAt (engine.Machine.LastEmitted).
+func (p *Partition) LastEmitted() []engine.Message {
+	p.working.Lock()
+	defer p.working.Unlock()
+	return p.machine.LastEmitted()
+}
+
+// ReviseAs adopts the row revisions of another history (engine.Machine.ReviseAs).
+func (p *Partition) ReviseAs(other *program.Compiled) error {
+	if err := p.Settle(); err != nil {
+		return err
+	}
+	p.working.Lock()
+	defer p.working.Unlock()
+	p.machine.ReviseAs(other)
+	return nil
 }
 
 // StandAt sets revision and time for a rehearsal (engine.Machine.StandAt).

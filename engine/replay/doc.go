@@ -14,7 +14,7 @@
 //
 //	recorded entry ─► replica as recorded ─► verdicts ─┐
 //	                       │ cloned at the start       ├─► compare each transaction,
-//	                  replica with the new schema ─────┘   and all rows at the end
+//	                  replica with the new schema ─────┘   and the state at the end
 //
 // The second replica executes the same transactions, at the same revision and time and with
 // the same seed. Calls are typed again by procedure name and params, inline steps by their
@@ -24,8 +24,12 @@
 // Timers run when they ran in the recording, with the new procedures. So a rehearsal doesn't
 // try a new timing, and it makes no run or delayed call that only the new schema has.
 //
-// Two outcomes are equal if both are commits with the same result, or aborts with the same
-// code and message. Two rows are equal if the columns that both schemas have are equal.
+// Two outcomes are equal if both are commits with the same result and messages, or aborts with
+// the same code and message. Two rows are equal if the columns that both schemas have are equal.
+// The messages that topics retain, delayed calls and files are compared too.
+//
+// If the new schema needs a language that the group gets only later in the recording, the second
+// replica switches at once.
 //
 // # Restore
 //

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -22,6 +23,7 @@ type Rehearsal struct {
 
 	Outcomes []OutcomeDiff `json:"outcomes"` // the most frequent first
 	Tables   []TableDiff   `json:"tables"`
+	Others   []OtherDiff   `json:"others"` // only those that differ
 }
 
 // OutcomeDiff is one kind of difference in the outcomes of one procedure.
@@ -49,6 +51,7 @@ type Result struct {
 	Message string          `json:"message,omitempty"`
 	Step    string          `json:"step,omitempty"`
 	Result  json.RawMessage `json:"result,omitempty"`
+	Emitted json.RawMessage `json:"emitted,omitempty"` // only if both committed, with other messages
 }
 
 // pair is a transaction with its outcomes under both schemas.
@@ -58,6 +61,8 @@ type pair struct {
 	before   *outcome.Outcome
 	after    *outcome.Outcome // unless there is a refusal
 	refusal  *program.Refusal // why it can't be typed against the new schema
+
+	emittedBefore, emittedAfter []engine.Message
 }
 
 // kind describes how the outcomes differ; empty if they are equal.
@@ -69,6 +74,9 @@ func (p *pair) kind() string {
 	case a.Committed && b.Committed:
 		if !bytes.Equal(a.Result, b.Result) {
 			return "another result"
+		}
+		if !sameMessages(p.emittedBefore, p.emittedAfter) {
+			return "other messages"
 		}
 	case a.Committed != b.Committed || a.Code != b.Code:
 		return status(a) + " → " + status(b)
@@ -150,6 +158,9 @@ func (p *pair) example() Example {
 		e.After = Result{Status: "untyped", Code: p.refusal.Code, Message: p.refusal.Detail}
 	} else {
 		e.After = shown(p.after)
+	}
+	if p.before.Committed && p.after.Committed && !sameMessages(p.emittedBefore, p.emittedAfter) {
+		e.Before.Emitted, e.After.Emitted = shownMessages(p.emittedBefore), shownMessages(p.emittedAfter)
 	}
 	return e
 }

@@ -26,6 +26,7 @@ type rehearsal struct {
 	copy     *replica // nil until the recorded replica is where the new schema should be activated
 	index    uint64   // of the last entry for this replica
 	holds    bool     // the new schema is active
+	needs    uint32   // the language of the new schema, if the group had an earlier one at its activation
 	typer    typer
 	diffs    outcomeDiffs
 	report   Rehearsal
@@ -64,10 +65,14 @@ func (h *rehearsal) close() {
 // special applies an entry without transactions to the replica, before the recorded one
 // applies it. If the replica has its own schema, it ignores schema changes.
 func (h *rehearsal) special(kind entry.Kind, raw entry.Raw) error {
+	// A new group gets its format, its language and its first revision before its schema.
+	if h.copy == nil && h.run.recorded.Compiled() == nil && kind != entry.KindSchema {
+		return nil
+	}
 	if err := h.reach(0); err != nil || h.copy == nil {
 		return err
 	}
-	if kind == entry.KindCheckpoint || h.holds && changesSchema(kind) {
+	if kind == entry.KindCheckpoint || h.holds && changesSchema(kind) || h.tooEarly(kind, raw.Cmd) {
 		return nil
 	}
 	h.stand()
@@ -143,15 +148,11 @@ func (h *rehearsal) change(revision uint64, nowMillis int64) error {
 			return err
 		}
 	}
-	done, err := h.apply(entry.AppendSchema(nil, &entry.Schema{TimeMillis: nowMillis, Document: h.document}))
-	if err != nil {
+	if err := h.anticipate(nowMillis); err != nil {
 		return err
 	}
-	if len(done) == 0 || len(done[0].Verdicts) == 0 {
-		return errors.New("apply the schema: the engine does not say what became of it")
-	}
-	if o := &done[0].Verdicts[0].Outcome; !o.Committed {
-		return refusedSchema(o.Message)
+	if err := h.applyChange(entry.AppendSchema(nil, &entry.Schema{TimeMillis: nowMillis, Document: h.document})); err != nil {
+		return err
 	}
 	if err := h.steps(nowMillis); err != nil {
 		return err
@@ -159,7 +160,29 @@ func (h *rehearsal) change(revision uint64, nowMillis int64) error {
 	h.holds = true
 	h.typer = typer{next: h.copy.Compiled()}
 	h.copy.StandAt(revision, nowMillis)
-	return h.copy.Settle()
+	return h.copy.ReviseAs(h.run.recorded.Compiled())
+}
+
+// recordedSchema is called when the recorded replica has a new schema.
+func (h *rehearsal) recordedSchema() error {
+	if !h.holds {
+		return nil
+	}
+	return h.copy.ReviseAs(h.run.recorded.Compiled())
+}
+
+// applyChange applies an entry that changes the schema or the language, and must not be refused.
+func (h *rehearsal) applyChange(cmd []byte) error {
+	done, err := h.apply(cmd)
+	switch {
+	case err != nil:
+		return err
+	case len(done) == 0 || len(done[0].Verdicts) == 0:
+		return errors.New("apply the schema: the engine does not say what became of it")
+	case !done[0].Verdicts[0].Outcome.Committed:
+		return refusedSchema(done[0].Verdicts[0].Outcome.Message)
+	}
+	return nil
 }
 
 // steps completes the change, as a primary would.
@@ -217,6 +240,10 @@ func (h *rehearsal) batch(raw entry.Raw) error {
 	if h.copy == nil {
 		return nil
 	}
+	emitted, err := h.emittedSince(at)
+	if err != nil {
+		return err
+	}
 	for i := range verdicts {
 		if verdicts[i].Kind != outcome.Executed || i >= len(items) {
 			continue
@@ -227,7 +254,7 @@ func (h *rehearsal) batch(raw entry.Raw) error {
 				return err
 			}
 		}
-		if err := h.item(b, &items[i], o, before); err != nil {
+		if err := h.item(b, &items[i], o, before, emitted[o.Revision]); err != nil {
 			return fmt.Errorf("rehearse transaction %s: %w", items[i].ID, err)
 		}
 		at = o.Revision
@@ -256,7 +283,7 @@ func (h *rehearsal) items(cmd []byte) (entry.Batch, []entry.Item) {
 
 // item makes the replica execute a transaction that the recorded one has executed, and
 // compares the outcomes.
-func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *program.Compiled) error {
+func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *program.Compiled, emitted []engine.Message) error {
 	typed, refusal := *it, (*program.Refusal)(nil)
 	if h.holds {
 		typed, refusal = h.typer.retype(c, it)
@@ -280,11 +307,15 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 		return nil
 	}
 	h.report.Transactions++
-	h.diffs.compare(pair{item: it, compiled: c, before: o, after: &v.Outcome, refusal: refusal})
+	p := pair{item: it, compiled: c, before: o, after: &v.Outcome, refusal: refusal, emittedBefore: emitted}
+	if v.Outcome.Committed {
+		p.emittedAfter = h.copy.LastEmitted()
+	}
+	h.diffs.compare(p)
 	return nil
 }
 
-// finish compares the rows and completes the report.
+// finish compares the states and completes the report.
 func (h *rehearsal) finish() error {
 	if err := h.reach(0); err != nil {
 		return err
@@ -293,16 +324,35 @@ func (h *rehearsal) finish() error {
 	if !h.holds {
 		return fmt.Errorf("the new schema shall hold after revision %d, and the recording ends at revision %d", h.report.From, last)
 	}
-	tables, err := h.compareTables()
-	if err != nil {
-		return fmt.Errorf("compare the rows at the end: %w", err)
+	if err := h.checkLanguage(); err != nil {
+		return err
+	}
+	if err := h.compareState(); err != nil {
+		return fmt.Errorf("compare the state at the end: %w", err)
 	}
 	h.diffs.tell(&h.report)
-	h.report.Tables = tables
-	h.report.Equal = h.report.Different == 0 && h.report.Untyped == 0
-	for _, t := range tables {
+	h.report.Equal = h.report.Different == 0 && h.report.Untyped == 0 && len(h.report.Others) == 0
+	for _, t := range h.report.Tables {
 		h.report.Equal = h.report.Equal && t.same()
 	}
 	h.run.report.Rehearsal = &h.report
 	return nil
+}
+
+func (h *rehearsal) compareState() error {
+	before, err := h.run.recorded.View()
+	if err != nil {
+		return err
+	}
+	defer before.Close()
+	after, err := h.copy.View()
+	if err != nil {
+		return err
+	}
+	defer after.Close()
+	if h.report.Tables, err = h.compareTables(before, after); err != nil {
+		return err
+	}
+	h.report.Others, err = h.compareOthers(before, after)
+	return err
 }

@@ -242,6 +242,9 @@ func (r *run) special(kind entry.Kind, raw entry.Raw) error {
 	}
 	if r.recorded.Position().Schema != before {
 		r.report.SchemaChanges++
+		if r.rehearsal != nil {
+			return r.rehearsal.recordedSchema()
+		}
 	}
 	if kind == entry.KindCheckpoint {
 		return r.checkpoint(raw.Cmd)

@@ -37,17 +37,7 @@ type RowDiff struct {
 func (t *TableDiff) same() bool { return t.OnlyBefore+t.OnlyAfter+t.Changed == 0 }
 
 // compareTables compares all rows of both replicas.
-func (h *rehearsal) compareTables() ([]TableDiff, error) {
-	before, err := h.run.recorded.View()
-	if err != nil {
-		return nil, err
-	}
-	defer before.Close()
-	after, err := h.copy.View()
-	if err != nil {
-		return nil, err
-	}
-	defer after.Close()
+func (h *rehearsal) compareTables(before, after *partition.View) ([]TableDiff, error) {
 	diffs := []TableDiff{}
 	for _, name := range tableNames(before, after) {
 		c := comparison{a: sideOf(before, name), b: sideOf(after, name), examples: h.diffs.examples}

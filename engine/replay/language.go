@@ -1,0 +1,69 @@
+package replay
+
+import (
+	"fmt"
+
+	"lockstep/engine"
+	"lockstep/engine/entry"
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+)
+
+// anticipate switches the replica to a later language if the new schema needs one. The group may get
+// that language later in the recording, and its whole history is to be rehearsed nevertheless.
+func (h *rehearsal) anticipate(nowMillis int64) error {
+	present := max(h.copy.Position().Language, lang.Version)
+	needed, err := h.neededLanguage(present)
+	if err != nil || needed == present {
+		return err
+	}
+	h.needs = needed
+	if _, err := h.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: nowMillis, Version: engine.FormatOfLanguage(needed)})); err != nil {
+		return err
+	}
+	return h.applyChange(entry.AppendLanguage(nil, &entry.Language{TimeMillis: nowMillis, Version: needed}))
+}
+
+// neededLanguage returns the first language, from a version on, in which the new schema has the
+// fewest problems.
+func (h *rehearsal) neededLanguage(from uint32) (best uint32, err error) {
+	fewest := -1
+	for version := from; version <= lang.NewestVersion && fewest != 0; version++ {
+		env, err := h.run.opt.Env.At(version)
+		if err != nil {
+			return 0, err
+		}
+		doc, err := schema.Reparse(h.document)
+		if err != nil {
+			return 0, err
+		}
+		_, _, problems := program.BuildAt(nil, doc, env, &lang.Tx{})
+		if fewest < 0 || len(problems) < fewest {
+			best, fewest = version, len(problems)
+		}
+	}
+	return best, nil
+}
+
+// tooEarly reports whether an entry would switch the replica to a language that the new schema
+// has left behind.
+func (h *rehearsal) tooEarly(kind entry.Kind, cmd []byte) bool {
+	if kind != entry.KindLanguage {
+		return false
+	}
+	r := &h.run.reader
+	if _, err := r.Reset(cmd); err != nil {
+		return false
+	}
+	l, err := r.Language()
+	return err == nil && l.Version < h.needs
+}
+
+// checkLanguage refuses a schema whose language the group doesn't have at the end of the recording.
+func (h *rehearsal) checkLanguage() error {
+	if has := h.run.recorded.Position().Language; has < h.needs {
+		return refusedSchema(fmt.Sprintf("it needs language %d, and the group has language %d; switch with \"lockstep schema apply GROUP FILE --language %[1]d\"", h.needs, has))
+	}
+	return nil
+}
