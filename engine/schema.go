@@ -120,6 +120,7 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	m.compiled = next
 	if old != nil && m.format >= FormatGuards {
 		next.Retire(old.Schema, m.revision, m.retention.lastStamp)
+		m.reviseRows(old.Schema)
 	}
 	if old != nil && m.format >= FormatDrops {
 		m.keepDrops(old.Schema)

@@ -320,6 +320,7 @@ paths:
         - {$ref: '#/components/parameters/AtRevisionParam'}
         - {$ref: '#/components/parameters/MaxLagMsParam'}
         - {name: explain, in: query, schema: {type: boolean}, description: Also report what each step read}
+        - {name: commit_revisions, in: query, schema: {type: boolean}, description: 'After a transaction across groups, `_revision` shows its commit instead of its prepare. Not for `expect`.'}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 10000}, description: 'Page size of the scan'}
         - {$ref: '#/components/parameters/AfterParam'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/QueryDocument'}}}}
@@ -1764,6 +1765,17 @@ components:
         time: {type: string, format: date-time}
         changes: {type: array, items: {$ref: '#/components/schemas/RowChange'}}
         emitted: {type: array, items: {type: object, required: [topic, value], properties: {topic: {type: string}, value: {nullable: true}}}}
+        schema:
+          type: array
+          description: What a schema change did to the tables and topics of the feed. Such an event has no changes or messages.
+          items:
+            type: object
+            required: [op]
+            properties:
+              op: {type: string, enum: [dropped, created, restored, converted]}
+              table: {type: string}
+              column: {type: string}
+              topic: {type: string}
         tables: {type: array, items: {type: string}, description: The tables that the feed includes}
         messages: {type: boolean, description: The feed includes messages}
     RowChange:

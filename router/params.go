@@ -60,7 +60,7 @@ var parameterTable = [routeCount][]parameter{
 	routeHoldAbort:    {{"owner", post, anyText}},
 	routeTables:       withConsistency(get, parameter{"name", get, anyText}),
 	routeQuery: withConsistency(post, parameter{"explain", post, yesOrNo}, parameter{"limit", post, number(1, program.MaxScanLimit)},
-		parameter{"after", post, anyText}),
+		parameter{"after", post, anyText}, parameter{"commit_revisions", post, yesOrNo}),
 	routeSQL: withConsistency(post, parameter{"raw", post, yesOrNo}, parameter{"explain", post, yesOrNo}),
 	routeRows: withConsistency(get, parameter{"key", get, manyTexts}, parameter{"prefix", get, manyTexts}, parameter{"index", get, anyText},
 		parameter{"limit", get, number(1, maxPageRows)}, parameter{"after", get, anyText}, parameter{"raw", get, yesOrNo}),
