@@ -20,12 +20,39 @@ func NewMixedEnv() (*Env, error) {
 		fn := &table[i]
 		if op := arithmetic[fn.name]; op != nil {
 			fn.build = buildArithmetic(operatorText(fn.name), mixing(op))
-			fn.signatures = append(slices.Clip(fn.signatures), "int, double -> double", "double, int -> double")
+			fn.signatures = slices.Concat(fn.signatures, mixedSignatures(2))
+		} else if fn.takes(3, "double") { // math.least and math.greatest
+			fn.build = asOneList(fn.adapting())
+			fn.signatures = slices.Concat(fn.signatures, mixedSignatures(2), mixedSignatures(3), mixedSignatures(4))
 		} else {
 			fn.build = fn.adapting()
 		}
 	}
 	return newEnv(ServicesVersion, table)
+}
+
+// mixedSignatures returns the signatures of n numbers with both ints and doubles among them.
+func mixedSignatures(n int) (all []string) {
+	for doubles := 1; doubles < 1<<n-1; doubles++ {
+		args := make([]string, n)
+		for i := range args {
+			args[i] = [...]string{"int", "double"}[doubles>>i&1]
+		}
+		all = append(all, strings.Join(args, ", ")+" -> double")
+	}
+	return all
+}
+
+// asOneList passes several arguments as a list to a function that takes either.
+func asOneList(build builder) builder {
+	gather := variadic(func(_ *Frame, args []value.Value) (value.Value, *Fault) { return value.OfList(slices.Clone(args)), nil })
+	return func(c *compiler, id int64, args []node, t Type) (node, *Problem) {
+		if len(args) > 1 {
+			list, _ := gather(c, id, args, Type{Kind: KList})
+			args = []node{list}
+		}
+		return build(c, id, args, t)
+	}
 }
 
 func mixing(op operation) operation {

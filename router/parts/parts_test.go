@@ -77,3 +77,37 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestDoublesStayDoublesAndMixWithInts(t *testing.T) {
+	const paid = `{"total": 10.0, "people": 4.0, "count": 4, "list": [1, 2.0, 2.5], "big": "9007199254740993", "at": "2026-01-02T03:04:05Z"}`
+	for source, want := range map[string]string{
+		"paid.total / paid.people":          "2.5",
+		"paid.total / paid.count":           "2.5",
+		"paid.total / 4 + 1":                "3.5",
+		"paid.count * 0.5 - 1":              "1.0",
+		"10 / paid.count":                   "2",
+		"paid.total % 3":                    "1",
+		"paid.list[paid.people - 2]":        "2.5",
+		"'abcde'.substring(paid.people)":    `"e"`,
+		"sum(paid.list)":                    "5.5",
+		"math.least(paid.total, 11) / 4":    "2.5",
+		"math.greatest(paid.total, 12) + 1": "13.0",
+		"paid.total == 10":                  "true",
+		"paid.total in [10]":                "true",
+		"(true ? paid.total : 0) / 4":       "2.5",
+		"coalesce(paid.total, 0) / 4":       "2.5",
+		"[paid.total, 1][0] / 4":            "2.5",
+		"string(paid.total)":                `"10"`,
+		"[paid.big, paid.at]":               `["9007199254740993","2026-01-02T03:04:05Z"]`,
+		"int(paid.big) + 1":                 "9007199254740994",
+	} {
+		d, r := new(Parser).Parse([]byte(second(`"with": {"n": "` + source + `"}`)))
+		if r != nil {
+			t.Errorf("%s: %v", source, r)
+			continue
+		}
+		if doc, err := d.Parts[1].Document([][]byte{[]byte(paid)}); !strings.Contains(string(doc), `{"n":`+want+`}`) {
+			t.Errorf("%s: got %s, %v, want %s", source, doc, err, want)
+		}
+	}
+}
