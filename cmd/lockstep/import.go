@@ -176,7 +176,7 @@ func (r *importRun) fromFile(cmd *cobra.Command, args []string) error {
 }
 
 func (r *importRun) readFile(ctx context.Context, table string, in io.Reader, size int64) error {
-	s, err := r.cl.Schema(ctx, r.group)
+	s, err := r.cl.ReadableSchema(ctx, r.group, table, 0)
 	if err != nil {
 		return err
 	}

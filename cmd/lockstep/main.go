@@ -86,7 +86,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 	root.AddCommand(a.keepCommand(), a.manCommand())
 	add("use", a.txCommand(), a.queryCommand(), a.sqlCommand(), a.importCommand(), a.exportCommand(), a.changesCommand(), a.topicCommand(), a.consumerCommand(),
 		a.fileCommand(), a.scheduleCommand(), a.laterCommand(), a.schemaCommand(), a.taskCommand())
-	add("operate", a.groupCommand(), a.partitionCommand(), a.nodeCommand(), a.clusterCommand(), a.policyCommand(), a.statusCommand(), a.topCommand(), a.verifyCommand(),
+	add("operate", a.groupCommand(), a.partitionCommand(), a.nodeCommand(), a.clusterCommand(), a.policyCommand(), a.statusCommand(), a.topCommand(), holdCommand(a), a.verifyCommand(),
 		a.backupCommand(), a.restoreCommand(), a.replayCommand(),
 		a.authCommand(), a.tokenCommand(), a.roleCommand(), a.auditCommand(), a.debugCommand())
 	acceptUnits(root)

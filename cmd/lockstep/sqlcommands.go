@@ -71,7 +71,7 @@ func (s *sqlRunner) dotCommand(ctx context.Context, text string) error {
 }
 
 func (s *sqlRunner) loadTables(ctx context.Context) error {
-	schema, err := s.client.Schema(ctx, s.group)
+	schema, err := s.client.ReadableSchema(ctx, s.group, "", 0)
 	if err != nil {
 		return err
 	}

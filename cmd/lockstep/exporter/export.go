@@ -29,7 +29,7 @@ func Open(ctx context.Context, cl *client.Client, group, table string, revision 
 	e := &Export{client: cl, group: group, Revision: revision}
 	first := table
 	if table == "" {
-		if err := e.readSchema(ctx); err != nil {
+		if err := e.readSchema(ctx, table); err != nil {
 			return nil, err
 		}
 		first = e.Tables[0].Name
@@ -38,7 +38,7 @@ func Open(ctx context.Context, cl *client.Client, group, table string, revision 
 		return nil, err
 	}
 	e.Revision = e.first.Revision
-	err = e.readSchema(ctx)
+	err = e.readSchema(ctx, table)
 	e.Tables = slices.DeleteFunc(e.Tables, func(t *Table) bool { return table != "" && !t.hasName(table) })
 	if err == nil && (len(e.Tables) == 0 || !e.Tables[0].hasName(first)) {
 		err = errors.New("the schema changed while the export started: try again")
@@ -50,14 +50,22 @@ func Open(ctx context.Context, cl *client.Client, group, table string, revision 
 	return e, nil
 }
 
-func (e *Export) readSchema(ctx context.Context) error {
-	s, err := e.client.Schema(ctx, e.group)
+// schemaAt needs the whole schema for an export of all tables, or that would silently lack some.
+func (e *Export) schemaAt(ctx context.Context, table string, revision uint64) (*client.Schema, error) {
+	if table == "" {
+		return e.client.SchemaAt(ctx, e.group, revision)
+	}
+	return e.client.ReadableSchema(ctx, e.group, "", revision)
+}
+
+func (e *Export) readSchema(ctx context.Context, table string) error {
+	s, err := e.schemaAt(ctx, table, 0)
 	if err != nil {
 		return fmt.Errorf("reading the schema: %w", err)
 	}
 	// A schema's version is the revision that activated it. The current one needs no history.
 	if version, _ := strconv.ParseUint(strings.Trim(s.ETag, `W/"`), 10, 64); e.Revision != 0 && version > e.Revision {
-		if s, err = e.client.SchemaAt(ctx, e.group, e.Revision); err != nil {
+		if s, err = e.schemaAt(ctx, table, e.Revision); err != nil {
 			return fmt.Errorf("reading the schema: %w", err)
 		}
 	}

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/router/client"
+)
+
+func holdCommand(a *app) *cobra.Command {
+	return a.parentCommand("hold", "List and abort the holds of all callers", holdListCommand(a), holdAbortCommand(a))
+}
+
+func holdListCommand(a *app) *cobra.Command {
+	var holds []client.HeldTransaction
+	return a.requestCommand(&cobra.Command{
+		Use:   "list GROUP",
+		Short: "List the undecided holds that a group coordinates",
+		Long: `List the undecided holds that were sent to a group. If a hold of another group blocks
+its rows, lockstep status names that coordinator.`,
+		Example: `  lockstep hold list eu`,
+		Args:    cobra.ExactArgs(1),
+	}, request{
+		what: fixedText("reading the holds"),
+		do: func(ctx context.Context, cl *client.Client, args []string) (_ json.RawMessage, err error) {
+			if holds, err = cl.Holds(ctx, args[0]); err != nil {
+				return nil, err
+			}
+			return json.Marshal(map[string]any{"holds": holds})
+		},
+		table: func(w io.Writer, _ json.RawMessage) error { return writeHolds(w, holds...) },
+	})
+}
+
+func holdAbortCommand(a *app) *cobra.Command {
+	var (
+		owner string
+		held  client.HeldTransaction
+	)
+	c := a.requestCommand(&cobra.Command{
+		Use:     "abort GROUP ID",
+		Short:   "Abort a hold, whoever has sent it",
+		Long:    `Abort a hold and free its rows. Its owner's commit then fails with aborted_by_operator.`,
+		Example: `  lockstep hold abort eu order-8 --owner shop`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 2 && args[1] == "" {
+				return usagef("the id of the hold is empty")
+			}
+			return cobra.ExactArgs(2)(cmd, args)
+		},
+	}, request{
+		what: fixedText("aborting the hold"),
+		do: func(ctx context.Context, cl *client.Client, args []string) (_ json.RawMessage, err error) {
+			if held, err = cl.AbortHold(ctx, args[0], owner, args[1]); err != nil {
+				return nil, err
+			}
+			return json.Marshal(held)
+		},
+		table: func(w io.Writer, _ json.RawMessage) error { return writeHolds(w, held) },
+	})
+	c.Flags().StringVar(&owner, "owner", "", "the `NAME` of the caller that sent it (default: it had none)")
+	return c
+}
+
+func writeHolds(w io.Writer, holds ...client.HeldTransaction) error {
+	t := newTable(w, "OWNER", "ID", "STATUS", "SINCE", "EXPIRES", "GROUPS")
+	for _, h := range holds {
+		t.add(cmp.Or(h.Owner, "-"), h.ID, h.Status, h.Since.Format(time.RFC3339), h.Expires.Format(time.RFC3339), strings.Join(h.Groups, ", "))
+	}
+	return t.write(w)
+}

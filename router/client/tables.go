@@ -1,0 +1,28 @@
+package client
+
+import (
+	"context"
+	"net/http"
+)
+
+// ReadableSchema is SchemaAt for callers that may not read the whole schema; revision 0 is the
+// present one. Such a caller gets a document with only one table, or with all that it may read if
+// table is empty. Never apply the result: that would drop the rest.
+func (c *Client) ReadableSchema(ctx context.Context, group, table string, revision uint64) (*Schema, error) {
+	s, refusal := c.SchemaAt(ctx, group, revision)
+	if !HasCode(refusal, "forbidden") {
+		return s, refusal
+	}
+	query := ReadOptions{AtRevision: revision}.values()
+	if table != "" {
+		query.Set("name", table)
+	}
+	a, err := c.do(ctx, &call{method: http.MethodGet, path: groupPath(group, "tables"), query: query})
+	switch {
+	case HasCode(err, "not_found"): // older servers lack the route
+		return nil, refusal
+	case err != nil:
+		return nil, err
+	}
+	return &Schema{Document: a.body, ContentType: a.header.Get("Content-Type"), ETag: a.header.Get("ETag")}, nil
+}
