@@ -122,7 +122,10 @@ POST /v1/groups/bank/procedures/deposit  {"id": "a", "amount": 1}
 POST /v1/groups/bank/transactions  {"id": "yes", "hold": "1m", "parts": [{"group": "bank", "steps": [], "as": "a"}]}
 POST /v1/groups/bank/transactions/yes/commit
 POST /v1/groups/bank/transactions  {"id": "no", "hold": "1m", "parts": [{"group": "bank", "steps": []}]}
+GET /v1/groups/bank/holds
+POST /v1/groups/bank/holds/no/abort
 POST /v1/groups/bank/transactions/no/abort
+GET /v1/groups/bank/tables?name=accounts
 POST /v1/groups/bank/sql  {"sql": "select *, null from accounts where id = ?", "params": ["a"]}
 POST /v1/groups/bank/query?explain=true  {"procedure": "balance", "params": {"id": "a"}}
 POST /v1/groups/bank/transactions  {"import": {"table": "accounts", "id": "first", "to": 1}}
