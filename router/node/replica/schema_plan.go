@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/partition"
+	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/router"
 )
@@ -104,7 +105,8 @@ func (c *Replica) rehearseWith(put *router.SchemaPut, base uint64, rehearse func
 	case r.Err != nil:
 		return doc, r.Err
 	case r.Problems != nil:
-		return doc, c.invalidSchema(r.Problems)
+		refusal := program.RefuseSchema(r.Problems) // the request is well-formed, whatever the stored schema lacks
+		return doc, &router.Problem{Code: engine.CodeInvalid, Group: c.Group, Detail: refusal.Detail, Errors: refusal.Errors}
 	}
 	doc.plan = c.planOf(view, &r, put)
 	return doc, c.objection(&doc, put, view.Position().Revision)
