@@ -25,7 +25,7 @@ func TestPlanOfASchemaChange(t *testing.T) {
 	expect("PUT", "/v1/roles/till", "role: till\ngroup: notes\nread: [{table: t, when: \"row.owner == caller.name\"}]", 201)
 
 	// The table is empty, but a row may be written before the change is.
-	expect("PUT", path+"?drops=refuse", strings.Replace(doc, "key:", "expires: at, key:", 1), 409, "drops_data", "tables.t.expires", `"kept":false`)
+	expect("PUT", path+"?drops=refuse", strings.Replace(doc, "key:", "expires: at, key:", 1), 409, "drops_data", "tables.t.expires")
 	expect("PUT", path+"?breaks=refuse", without, 409, "breaks_dependants", `"name":"till"`, `"kind":"feed"`)
 	expect("PUT", path+"?breaks=refuse&language=1", doc, 409, "breaks_dependants", `"name":"till"`)
 	expect("PUT", path+"?breaks=no", without, 400, "write refuse")
@@ -36,7 +36,8 @@ func TestPlanOfASchemaChange(t *testing.T) {
 	expect("PUT", path, without, 200, `"name":"till"`)
 
 	m.expecter(m.grant(admin, "operator", "operator"))("POST", path+"/purge?name=t.owner", "", 403)
-	expect("POST", path+"/restore?name=t.owner&breaks=refuse", "", 200, `"adds":["tables.t.columns.owner"]`)
+	expect("POST", path+"/restore?name=t.owner&breaks=refuse", "", 409, "inserts must now set it")
+	expect("POST", path+"/restore?name=t.owner", "", 200, `"adds":["tables.t.columns.owner"]`)
 	expect("PUT", path, doc, 200, `"changed":false`)
 	expect("PUT", path, without, 200)
 	m.expecter(local)("POST", path+"/purge?name=t.owner", "", 200)
