@@ -1,0 +1,109 @@
+package engine_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"lockstep/engine"
+	"lockstep/engine/schema"
+	"lockstep/engine/timer"
+)
+
+// Each kind of name is renamed from a to b, stops working, and is then given to something new.
+func TestANameNeverPassesFromSomethingRenamedToItsNamesake(t *testing.T) {
+	const columns = "key: [id], columns: {id: {type: int}}"
+	for _, c := range []struct {
+		kind, schema, definition, rules, document string
+	}{
+		{"table", "tables: {%s}", columns, "read: [a]", `{"steps": [{"scan": {"table": "a", "as": "all"}}]}`},
+		{"procedure", "procedures: {%s}", "steps: [{let: {n: 1}}]", "call: [a]", `{"procedure": "a"}`},
+		{"column", "tables: {t: {key: [id], columns: {id: {type: int}, %s}}}", "type: int, default: 1",
+			`write: [{table: t, when: "[row].all(r, r.a == 1)"}]`, `{"steps": [{"upsert": {"table": "t", "row": {"id": 1}}}]}`},
+	} {
+		with := func(definitions string) string {
+			return fmt.Sprintf(c.schema, strings.ReplaceAll(definitions, "…", c.definition))
+		}
+		const first, renamed, retired, reused = "a: {…}", "b: {…, renamed_from: a}", "b: {…}", "a: {…}, b: {…}"
+		for _, story := range []struct {
+			steps []string
+			want  string
+		}{
+			{[]string{renamed}, "ok"},
+			{[]string{renamed, retired, reused}, "forbidden"},
+			{[]string{renamed, "grant", retired, reused}, "forbidden"},
+			{[]string{renamed, retired, reused, "grant"}, "ok"},
+			{[]string{renamed, retired, renamed}, "ok"},
+			{[]string{renamed, retired, "a: {…, renamed_from: b}"}, "ok"},
+			{[]string{renamed, "c: {…, renamed_from: b}", "a: {…}, c: {…}"}, "forbidden"},
+			{[]string{renamed, retired, reused, "b: {…}, c: {…, renamed_from: a}", "b: {…}, c: {…}", "b: {…}, a: {…, renamed_from: c}"}, "forbidden"},
+			{[]string{"z: {…}", first}, "ok"}, // dropped and created again
+		} {
+			l := newLab(t, engine.FormatGuards, with(first))
+			l.grant("ann", c.rules)
+			for _, step := range story.steps {
+				if step == "grant" {
+					l.grant("ann", c.rules)
+				} else {
+					l.mustChange(with(step))
+				}
+			}
+			l.reopen(l.backup())
+			if got := said(l.send("ann", c.document)); got != story.want {
+				t.Errorf("a role for the %s a, after %q: %s; want %s", c.kind, story.steps, got, story.want)
+			}
+		}
+	}
+}
+
+func TestThePlanNamesTheDelayedCallsThatAChangeBreaks(t *testing.T) {
+	const steps = "steps: [{let: {n: 1}}]"
+	l := newLab(t, engine.FormatGuards, "procedures: {a: {"+steps+"}}")
+	for _, id := range []string{"x", "y"} {
+		l.must(l.send("root", `{"steps": [{"later": {"id": "'`+id+`'", "in": "1h", "call": "a"}}]}`))
+	}
+	plan := func(procedures string) []schema.Dependant {
+		r := l.view().Rehearse([]byte("procedures: {"+strings.ReplaceAll(procedures, "…", steps)+"}"), l.machine.Compiled().Env(), 0, nil)
+		if r.Err != nil || r.Problems != nil {
+			t.Fatal(r.Err, r.Problems)
+		}
+		return r.Dependants
+	}
+	for procedures, want := range map[string]string{
+		"b: {…}":                   `2 pending delayed calls of a, such as "x", will fail: the schema no longer has the procedure a`,
+		"a: {params: {n: int}, …}": "will fail: the params no longer fit a",
+		"a: {params: {n: {type: int, optional: true}}, …}": "",
+		"b: {…, renamed_from: a}":                          "",
+	} {
+		got := plan(procedures)
+		if want == "" && got != nil || want != "" && (len(got) != 1 || got[0].Count != 2 || !strings.Contains(got[0].Detail, want)) {
+			t.Errorf("%s: %+v; want %q", procedures, got, want)
+		}
+	}
+	for _, procedures := range []string{"b: {…, renamed_from: a}", "b: {…}", "a: {…}, b: {…}"} {
+		l.mustChange("procedures: {" + strings.ReplaceAll(procedures, "…", steps) + "}")
+	}
+	l.must(l.send("root", `{"steps": [{"later": {"id": "'new'", "in": "1h", "call": "a"}}]}`))
+	l.wait(3_600_000)
+	l.must(l.run("", timer.Retry("x")))
+	l.wait(1)
+	calls := l.view().Timers().Calls("", 10, false)
+	if len(calls) != 2 || calls[0].Code != "unknown_procedure" || !strings.Contains(calls[1].Message, "another one has its name now") {
+		t.Errorf("only the new call should reach the namesake; these are left: %+v", calls)
+	}
+}
+
+func TestARestoredGroupIsPausedIfItsChangeAddsTheFirstSchedule(t *testing.T) {
+	const document = "tables: {t: {key: [id], columns: {id: {type: int}}%s}}\nprocedures: {tick: {steps: [{upsert: {table: t, row: {id: 1}}}]}}\n"
+	l := newLab(t, engine.FormatTimers, fmt.Sprintf(document, ""))
+	l.must(l.send("root", `{"procedure": "tick"}`))
+	l.must(l.propose(fmt.Sprintf(document, `, checks: [{expr: "row.id > 0", code: low}]`) + "schedules: {tick: {every: 1s, call: tick}}"))
+	l.restore(l.backup(), true)
+	for l.machine.Change() != nil {
+		l.advanceChange(0)
+	}
+	l.wait(2000)
+	if s := l.view().Timers().Schedule("tick"); s.Committed != 0 {
+		t.Errorf("the schedule ran %d times", s.Committed)
+	}
+}
