@@ -70,10 +70,10 @@ func TestThePlanNamesTheDelayedCallsThatAChangeBreaks(t *testing.T) {
 		return r.Dependants
 	}
 	for procedures, want := range map[string]string{
-		"b: {…}":                   `2 pending delayed calls of a, such as "x", will fail: the schema no longer has the procedure a`,
-		"a: {params: {n: int}, …}": "will fail: the params no longer fit a",
-		"a: {params: {n: {type: int, optional: true}}, …}": "",
-		"b: {…, renamed_from: a}":                          "",
+		"b: {…}":                      `2 pending delayed calls of a, such as "x", will fail: the schema no longer has the procedure a`,
+		"a: {params: {n: int}, …}":    "will fail: the params no longer fit a",
+		"a: {steps: [{let: {n: 2}}]}": "",
+		"b: {…, renamed_from: a}":     "",
 	} {
 		got := plan(procedures)
 		if want == "" && got != nil || want != "" && (len(got) != 1 || got[0].Count != 2 || !strings.Contains(got[0].Detail, want)) {
