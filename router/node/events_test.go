@@ -1,0 +1,314 @@
+package node_test
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+)
+
+// Each event happens to a group that has every kind of replicated state. Then a caller goes on with
+// what it was doing. testdata/events.txt has the cells.
+func TestEachKindOfStateMeetsEachEvent(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 4, 0)
+	n1 := nodes[0]
+	admin := n1.grant("", "admin", "admin")
+	awaits(t, "authentication is on", func() bool { status, _ := n1.as(admin, "PUT", "/v1/auth", `{"enabled": true}`); return status == 200 })
+	groups := make([]*eventGroup, len(stateEvents))
+	for i, e := range stateEvents {
+		groups[i] = &eventGroup{m: n1, spare: nodes[3], name: e.name, admin: admin, cells: map[string]string{}}
+		groups[i].create(e.afterHold)
+	}
+	for i, e := range stateEvents {
+		e.happen(groups[i])
+	}
+	var probing sync.WaitGroup // many probes wait for a hold
+	for _, g := range groups {
+		probing.Go(func() {
+			for _, kind := range stateKinds {
+				g.cells[kind.name] = kind.use(g)
+			}
+		})
+	}
+	probing.Wait()
+	var listed []string
+	datadriven.RunTest(t, "testdata/events.txt", func(t *testing.T, d *datadriven.TestData) (row string) {
+		listed = append(listed, d.Cmd)
+		for i, e := range stateEvents {
+			if groups[i].cells[d.Cmd] == "" {
+				t.Errorf("the cell of %s and %s is empty", d.Cmd, e.name)
+			}
+			row += fmt.Sprintf("%-11s %s\n", e.name, groups[i].cells[d.Cmd])
+		}
+		return row
+	})
+	for _, kind := range stateKinds {
+		if !slices.Contains(listed, kind.name) {
+			t.Errorf("testdata/events.txt has no row for %s", kind.name)
+		}
+	}
+}
+
+func TestEachKindOfStateHasARow(t *testing.T) {
+	declared := regexp.MustCompile(`(?m)^\t(space[A-Z]\w+) += |name: "(\w+)", since:`)
+	sources, _ := filepath.Glob("../../engine/*.go")
+	found := 0
+	for _, source := range sources {
+		text, err := os.ReadFile(source)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range declared.FindAllStringSubmatch(string(text), -1) {
+			name := match[1] + match[2]
+			if found++; name != "spaceApplied" && name != "spaceEnd" && !slices.ContainsFunc(stateKinds, func(k stateKind) bool { return slices.Contains(strings.Fields(k.covers), name) }) {
+				t.Errorf("%s declares %s: add it to stateKinds, and its row to testdata/events.txt", source, name)
+			}
+		}
+	}
+	if found < 24 {
+		t.Errorf("only %d key spaces and subjects were found", found)
+	}
+}
+
+// eventGroup is the group of one event.
+type eventGroup struct {
+	m, spare   *member
+	name       string // of the group that the caller uses
+	admin, app string // tokens
+	cells      map[string]string
+
+	// What the caller has read before the event.
+	first, row, epoch, receipt string
+}
+
+const (
+	eventThings = `{key: [id], columns: {id: {type: int}, n: {type: int}}, indexes: {by_n: {columns: [n], unique: true}}}`
+	eventAct    = `{params: {id: int}, steps: [{let: {id: params.id}}], return: id}`
+)
+
+// eventSchema returns a schema. things and act have the definitions of tables and procedures, in which … stands for the usual one.
+func eventSchema(things, act, rest string) string {
+	return "tables: {seats: {key: [id], columns: {id: {type: int}, until: {type: timestamp}}, expires: until}, " + strings.ReplaceAll(things, "…", eventThings[1:len(eventThings)-1]) + "}\n" +
+		"procedures: {other: " + eventAct + ", " + strings.ReplaceAll(act, "…", eventAct[1:len(eventAct)-1]) + "}\n" + rest
+}
+
+const eventRest = "topics: {news: {value: {at: timestamp}}}\nschedules: {daily: {every: 1000d, call: other, params: {id: 1}}}"
+
+func (g *eventGroup) ask(token, method, path, body string) (int, string) {
+	if !strings.HasPrefix(path, "/v1/") {
+		path = "/v1/groups/" + g.name + path
+	}
+	return g.m.as(token, method, path, body)
+}
+
+// must sends a request that has to succeed, and returns the JSON of a field of the answer.
+func (g *eventGroup) must(token, method, path, body, field string) string {
+	g.m.t.Helper()
+	status, text := g.ask(token, method, path, body)
+	if status/100 != 2 {
+		g.m.t.Fatalf("%s %s in %s: %d %s", method, path, g.name, status, text)
+	}
+	return fieldIn(text, field)
+}
+
+// fieldIn returns the first number, text or boolean of a name in JSON.
+func fieldIn(text, name string) string {
+	if match := regexp.MustCompile(`"` + name + `":("[^"]*"|\w+)`).FindStringSubmatch(text); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
+// try sends a request of the caller. It returns the code of the problem, or else the value of some fields.
+func (g *eventGroup) try(method, path, body string, fields ...string) string {
+	return g.tryAs(g.app, method, path, body, fields...)
+}
+
+func (g *eventGroup) tryAs(token, method, path, body string, fields ...string) string {
+	status, text := g.ask(token, method, path, body)
+	if status/100 != 2 {
+		return strings.Trim(cmp.Or(fieldIn(text, "code"), text), `"`)
+	}
+	told := "ok"
+	for _, field := range fields {
+		told += ", " + field + " " + strings.Trim(cmp.Or(fieldIn(text, field), "none"), `"`)
+	}
+	return told
+}
+
+func (g *eventGroup) steps(steps string, fields ...string) string {
+	return g.try("POST", "/transactions?timeout=3s", `{"steps": [`+steps+`]}`, fields...)
+}
+
+func (g *eventGroup) change(things, act, rest string) {
+	g.must(g.admin, "PUT", "/schema", eventSchema(things, act, rest), "")
+}
+
+func (g *eventGroup) hold(token, id, part string) {
+	g.must(token, "POST", "/transactions", fmt.Sprintf(`{"id": %q, "hold": "5m", "parts": [{"group": %q, %s}]}`, id, g.name, part), "")
+}
+
+const eventFirst = `{"id": "first", "procedure": "act", "params": {"id": 1}}`
+
+func (g *eventGroup) create(withHold bool) {
+	nodes := `["n1"]`
+	if g.name == "recovery" {
+		nodes = `["n1", "n4"]`
+	}
+	g.must(g.admin, "POST", "/v1/groups", fmt.Sprintf(`{"name": %q, "nodes": %s}`, g.name, nodes), "")
+	g.change("things: {…}", "act: {…}", eventRest)
+	g.must(g.admin, "PUT", "/v1/roles/"+g.name, fmt.Sprintf(`{role: %s, group: "%[1]s*", write: [things, seats], call: [act], append: [news], consume: [news], files: {write: ["*"]}}`, g.name), "")
+	g.app = g.m.grant(g.admin, g.name, g.name)
+	g.first = g.must(g.app, "POST", "/transactions", eventFirst, "revision")
+	g.row = g.must(g.app, "POST", "/transactions", `{"steps": [
+		{"insert": {"table": "things", "row": {"id": 1, "n": 1}}},
+		{"insert": {"table": "seats", "row": {"id": 1, "until": "tx.now + duration('1h')"}}},
+		{"later": {"id": "'call'", "in": "1h", "call": "act", "params": {"id": 1}}}]}`, "revision")
+	g.must(g.app, "POST", "/transactions", `{"import": {"table": "things", "id": "x", "to": 1, "rows": [{"id": 2, "n": 2}]}}`, "")
+	g.must(g.app, "PUT", "/topics/news/consumers/work", `{"lease": "1h", "filter": "value.at > timestamp('2026-01-01T00:00:00Z')"}`, "")
+	g.must(g.app, "POST", "/topics/news", `{"value": {"at": "2026-06-01T00:00:00Z"}}`, "")
+	g.receipt = g.must(g.app, "POST", "/topics/news/consumers/work/receive", "{}", "receipt")
+	g.must(g.app, "PUT", "/files/a", "content", "")
+	g.must(g.admin, "PUT", "/v1/tasks/"+g.name+"-job", fmt.Sprintf(`{"group": %q}`, g.name), "")
+	awaits(g.m.t, "the task is held", func() bool {
+		g.epoch = g.must(g.admin, "GET", "/v1/tasks/"+g.name+"-job", "", "epoch")
+		return g.epoch != "0"
+	})
+	g.epoch = fmt.Sprintf(`{"task": "%s-job", "epoch": %s}`, g.name, g.epoch)
+	if withHold {
+		g.hold(g.app, "earlier", `"steps": [{"insert": {"table": "things", "row": {"id": 9, "n": 9}}}]`)
+	}
+}
+
+var stateEvents = []struct {
+	name      string
+	afterHold bool // the caller has a hold; schema changes and barriers would wait for it
+	happen    func(*eventGroup)
+}{
+	{"nothing", true, func(*eventGroup) {}},
+	{"rename", false, func(g *eventGroup) {
+		g.change("items: {…, renamed_from: things}", "do: {…, renamed_from: act}", eventRest)
+	}},
+	{"drop", false, func(g *eventGroup) { // and create again
+		g.change("", "", "")
+		g.change("things: {…}", "act: {…}", eventRest)
+	}},
+	{"reuse", false, func(g *eventGroup) {
+		g.change("items: {…, renamed_from: things}", "do: {…, renamed_from: act}", eventRest)
+		g.change("items: {…}", "do: {…}", eventRest)
+		g.change("items: {…}, things: {…}", "do: {…}, act: {…}", eventRest)
+	}},
+	{"conversion", false, func(g *eventGroup) {
+		converted := strings.Replace(eventThings, "n: {type: int}", `n: {type: int, from: "old.n * 100"}`, 1)
+		g.change("things: "+converted, "act: {…}", strings.Replace(eventRest, "{at: timestamp}", "json", 1))
+	}},
+	{"hold", true, func(g *eventGroup) {
+		var receipt string
+		_ = json.Unmarshal([]byte(g.receipt), &receipt)
+		g.hold(g.admin, "held", `"steps": [{"update": {"table": "things", "key": [1], "set": {"n": 5}}}, {"forget": {"id": "'call'"}},
+			{"update": {"table": "seats", "key": [1], "set": {"until": "tx.now + duration('2h')"}}}, {"ack": {"receipt": "'`+receipt+`'"}}]`)
+	}},
+	{"barrier", false, func(g *eventGroup) { g.hold(g.admin, "cut", `"barrier": true`) }},
+	{"window", true, func(g *eventGroup) {
+		at := func(d time.Duration) string { return time.Now().UTC().Add(d).Format("15:04") }
+		g.must(g.admin, "PUT", "/settings", fmt.Sprintf(`{"update_windows": [{"deny": "updates", "from": %q, "to": %q}]}`, at(-time.Hour), at(time.Hour)), "")
+		awaits(g.m.t, "the window is closed", func() bool { return g.steps(`{"delete": {"table": "things", "key": [0], "optional": true}}`) == "held" })
+	}},
+	{"fork", true, func(g *eventGroup) {
+		g.must(g.admin, "POST", "/v1/groups/fork-2/restore?nodes=n1&from=fork", "", "")
+		g.name = "fork-2"
+	}},
+	{"restore", true, func(g *eventGroup) {
+		_, backup := g.ask(g.admin, "GET", "/export", "")
+		g.must(g.admin, "DELETE", "/v1/tasks/restore-job", "", "")
+		g.must(g.app, "POST", "/transactions/earlier/abort", "", "")
+		awaits(g.m.t, "the group is deleted", func() bool { return g.tryAs(g.admin, "DELETE", "", "") == "ok" })
+		g.must(g.admin, "POST", "/restore?nodes=n1", backup, "")
+	}},
+	{"revoked", true, func(g *eventGroup) {
+		g.must(g.admin, "DELETE", "/v1/auth/tokens/revoked", "", "")
+		awaits(g.m.t, "the hold has ended", func() bool { return g.tryAs(g.admin, "GET", "/holds", "", "id") == "ok, id none" })
+		g.app = g.m.grant(g.admin, g.name, "reader") // the caller comes back with fewer rights
+	}},
+	{"recovery", true, func(g *eventGroup) {
+		g.must(g.app, "GET", "/tables/things/rows", "", "") // n1 has everything
+		g.spare.stop()
+		awaits(g.m.t, "the group is recovered", func() bool {
+			_, plan := g.ask(g.admin, "GET", "/recover", "")
+			return fieldIn(plan, "token") != "" && g.tryAs(g.admin, "POST", "/recover", `{"token": `+fieldIn(plan, "token")+`}`) == "ok"
+		})
+	}},
+}
+
+// stateKind is a kind of replicated state.
+type stateKind struct {
+	name   string
+	covers string // key spaces and subjects of package engine
+	use    func(*eventGroup) string
+}
+
+var stateKinds = []stateKind{
+	{"outcomes", "spaceOutcomes spacePacked spaceSessions", func(g *eventGroup) string {
+		return strings.Replace(g.try("POST", "/transactions", eventFirst, "revision"), "revision "+g.first, "as recorded", 1)
+	}},
+	{"feed", "spaceFeed", func(g *eventGroup) string {
+		return g.try("GET", "/changes?follow=false&tables=things&from="+g.first, "", "op")
+	}},
+	{"rights", "spaceMeta", func(g *eventGroup) string {
+		return g.try("GET", "/tables/things/rows", "") + "; " + g.try("POST", "/transactions", `{"procedure": "other", "params": {"id": 1}}`)
+	}},
+	{"indexes", "spaceIndexes", func(g *eventGroup) string {
+		return g.steps(`{"insert": {"table": "things", "row": {"id": 3, "n": 1}}}`)
+	}},
+	{"rows", "spaceRows", func(g *eventGroup) string {
+		return g.steps(`{"expect": {"table": "things", "key": [1], "revision": ` + g.row + `}}, {"update": {"table": "things", "key": [1], "set": {"n": 7}}}`)
+	}},
+	{"imports", "", func(g *eventGroup) string {
+		return g.try("POST", "/transactions?timeout=3s", `{"import": {"table": "things", "id": "x", "from": 1, "to": 2, "rows": [{"id": 4, "n": 4}]}}`)
+	}},
+	{"expiries", "", func(g *eventGroup) string {
+		return g.steps(`{"update": {"table": "seats", "key": [1], "set": {"until": "tx.now"}}}`) + "; " + g.try("GET", "/tables/seats/rows?key=1", "")
+	}},
+	{"tasks", "spaceTasks", func(g *eventGroup) string { return g.steps(`{"expect_task": ` + g.epoch + `}`) }},
+	{"messages", "spaceMessages topic", func(g *eventGroup) string {
+		appended := g.try("POST", "/topics/news?timeout=3s", `{"value": {"at": "2026-06-02T00:00:00Z"}}`, "first_offset")
+		if _, offset, _ := strings.Cut(appended, "first_offset "); len(offset) > 1 {
+			appended = "ok, after a gap"
+		}
+		return appended + "; " + g.try("GET", "/topics/news?follow=false&offset=1", "", "at")
+	}},
+	{"consumers", "spaceTopics", func(g *eventGroup) string {
+		const work = "/topics/news/consumers/work"
+		return g.try("POST", work+"/ack?timeout=3s", `{"receipts": [`+g.receipt+`]}`, "count") + "; " + g.try("POST", work+"/receive?timeout=3s", "{}", "attempt")
+	}},
+	{"calls", "spaceTimers timer", func(g *eventGroup) string {
+		return g.try("POST", "/transactions?timeout=3s", `{"steps": [{"forget": {"id": "'call'", "as": "found"}}], "return": "found"}`, "result")
+	}},
+	{"schedules", "", func(g *eventGroup) string {
+		return g.tryAs(g.admin, "GET", "/timers", "", "paused") + "; " + g.tryAs(g.admin, "POST", "/schedules/daily/pause?timeout=3s", "")
+	}},
+	{"files", "spaceFiles spacePieces file", func(g *eventGroup) string {
+		return g.try("GET", "/files/a", "") + "; " + g.try("DELETE", "/files/a?timeout=3s", "")
+	}},
+	{"holds", "spaceParts spaceAcross part coordinator loss", func(g *eventGroup) string {
+		return g.try("POST", "/transactions/earlier/commit", "") + "; " + g.tryAs(g.admin, "GET", "/tables/things/rows?key=9", "")
+	}},
+	{"schema", "spaceChange", func(g *eventGroup) string {
+		_, present := g.ask(g.admin, "GET", "/schema?types=false", "")
+		indexed := strings.Replace(present, `"expires":"until"`, `"expires":"until","indexes":{"by_id":{"columns":["id"]}}`, 1)
+		if g.name == "hold" || g.name == "barrier" {
+			return g.tryAs(g.admin, "PUT", "/schema?timeout=1s", indexed)
+		}
+		return g.tryAs(g.admin, "PUT", "/schema", indexed)
+	}},
+}
