@@ -107,3 +107,41 @@ func TestARestoredGroupIsPausedIfItsChangeAddsTheFirstSchedule(t *testing.T) {
 		t.Errorf("the schedule ran %d times", s.Committed)
 	}
 }
+
+func TestTheRecordOfARunFollowsItsProcedure(t *testing.T) {
+	with := func(procedures string) string {
+		return "tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int, default: 0}}}}\nprocedures: {" +
+			strings.ReplaceAll(procedures, "…", `params: {id: int}, steps: [{update: {table: t, key: [params.id], set: {n: "row.n + 1"}}}]`) + "}"
+	}
+	l := newLab(t, engine.FormatGuards, with("a: {…}"))
+	l.must(l.send("root", `{"steps": [{"insert": {"table": "t", "row": {"id": 1}}}]}`))
+	run := func(procedure string) any {
+		l.must(l.send("root", `{"procedure": "`+procedure+`", "over": {"table": "t", "run": 1, "rows": 10}}`))
+		return l.scan("t")[0]["n"]
+	}
+	run("a")
+	for _, procedures := range []string{"b: {…, renamed_from: a}", "b: {…}", "a: {…}, b: {…}"} {
+		l.mustChange(with(procedures))
+	}
+	if again, namesake := run("b"), run("a"); again != 1.0 || namesake != 2.0 {
+		t.Errorf("the row was called %v times after the repeated run, and %v times after that of the namesake", again, namesake)
+	}
+}
+
+func TestAScheduleKeepsItsOwedRunsWhenItsTimingChanges(t *testing.T) {
+	const document = "procedures: {tick: {steps: [{let: {n: 1}}]}}\nschedules: {tick: {call: tick, %s}}"
+	l := newLab(t, engine.FormatGuards, fmt.Sprintf(document, "every: 1m"))
+	declared := l.view().Timers().Schedule("tick").LastDueMillis
+	l.millis += 600_000
+	l.mustChange(fmt.Sprintf(document, `cron: "* * * * *"`))
+	l.reopen(l.backup())
+	s := l.view().Timers().Schedule("tick")
+	if s.LastDueMillis != declared || len(s.Former) != 1 || s.Former[0].EveryMillis != 60_000 || s.Former[0].UntilMillis != l.millis {
+		t.Fatalf("after the change: %+v", s)
+	}
+	l.millis += 60_000
+	l.must(l.run("", timer.RunSchedule("tick", declared, l.millis)))
+	if s = l.view().Timers().Schedule("tick"); s.Former != nil {
+		t.Errorf("a timing that owes nothing is kept: %+v", s)
+	}
+}

@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"lockstep/engine/program"
 	"lockstep/engine/value"
@@ -97,4 +99,37 @@ func (p *runProgress) result(failed []value.Value) value.Value {
 
 func failedRow(key []value.Value, a *program.Abort) value.Value {
 	return value.OfObject(failedRowShape, []value.Value{value.OfString(a.Code), value.OfList(key), value.OfString(a.Message), value.OfString(a.Step)})
+}
+
+// moveRuns lets the records of runs follow their renamed procedures, so that no namesake inherits one.
+func (m *Machine) moveRuns(old *program.Compiled) error {
+	for _, was := range old.Procs {
+		at, kept := m.compiled.Procedure(was.Name)
+		if !kept {
+			continue
+		}
+		name, former := m.compiled.Procs[at].Name, old.NamesOf(was)
+		if len(former) == 1 && former[0] == name {
+			continue
+		}
+		for _, t := range m.compiled.Tables {
+			var record []byte
+			for _, key := range append(former, name) {
+				found, err := m.rows.lookupIndex(runKey(t.ID, key))
+				if err != nil {
+					return err
+				}
+				if found != nil {
+					m.rows.writeIndex(runKey(t.ID, key), nil)
+				}
+				if record == nil && slices.Contains(former, key) {
+					record = bytes.Clone(found)
+				}
+			}
+			if record != nil {
+				m.rows.writeIndex(runKey(t.ID, name), record)
+			}
+		}
+	}
+	return nil
 }

@@ -38,6 +38,14 @@ func (c *Compiled) Procedure(name string) (int, bool) {
 	return i, ok
 }
 
+// NamesOf returns the name of a procedure, followed by its old one if it has one.
+func (c *Compiled) NamesOf(p *Program) []string {
+	if old := schema.OldName(c.Doc.Cursor(new(tree.Problems)).Field("procedures").Field(p.Name).Node); old != "" {
+		return []string{p.Name, old}
+	}
+	return []string{p.Name}
+}
+
 // Build compiles a document without an entry, to check it. It evaluates the defaults of
 // new columns of existing tables in an empty transaction in the year 1970.
 func Build(old *Compiled, doc *schema.Document, env *lang.Env) (*Compiled, schema.Change, []schema.Problem) {

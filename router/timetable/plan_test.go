@@ -62,3 +62,49 @@ func TestPlanOfEverything(t *testing.T) {
 		t.Errorf("got %+v", w)
 	}
 }
+
+// The schedule ran every ten minutes until the 25th, and every four since.
+func TestAFormerTimingGivesTheRunsThatItOwes(t *testing.T) {
+	const m = 60_000
+	schedule := func(missed program.Missed) *timer.Schedule {
+		return &timer.Schedule{
+			Schedule: &program.Schedule{Name: "s", Timing: program.Timing{EveryMillis: 4 * m}, Missed: missed},
+			Former:   []timer.FormerTiming{{Timing: program.Timing{Cron: "*/10 * * * *", TimeZone: "UTC"}, UntilMillis: 25 * m}},
+		}
+	}
+	for missed, want := range map[program.Missed][]program.Typed{
+		program.CatchUp: {timer.RunSchedule("s", 0, 10*m), timer.RunSchedule("s", 10*m, 20*m), timer.RunSchedule("s", 20*m, 28*m)},
+		program.Latest:  {timer.MissRuns("s", 0, 2, 20*m), timer.RunSchedule("s", 20*m, 28*m)},
+	} {
+		w := Plan(timer.Agenda{Schedules: []*timer.Schedule{schedule(missed)}}, 30*m, Limits{Runs: 10})
+		if !reflect.DeepEqual(w.Operations, want) || w.NextMillis != 32*m {
+			t.Errorf("%s: got %+v", missed, w)
+		}
+	}
+}
+
+func TestThePlanNamesTheRunsThatAChangeLoses(t *testing.T) {
+	every := func(millis int64) *program.Schedule {
+		return &program.Schedule{Name: "s", Timing: program.Timing{EveryMillis: millis}}
+	}
+	for _, c := range []struct {
+		name              string
+		next              []*program.Schedule
+		paused, keepsOwed bool
+		want              uint64
+	}{
+		{"dropped", nil, true, true, 3},
+		{"dropped while it keeps up", nil, false, true, 0},
+		{"another timing", []*program.Schedule{every(2000)}, true, true, 0},
+		{"another timing in an old format", []*program.Schedule{every(2000)}, true, false, 3},
+		{"the same timing in an old format", []*program.Schedule{every(1000)}, true, false, 0},
+	} {
+		var got uint64
+		for _, d := range Dependants([]*timer.Schedule{{Schedule: every(1000)}}, c.paused, &program.Compiled{Schedules: c.next}, 3500, c.keepsOwed) {
+			got += d.Count
+		}
+		if got != c.want {
+			t.Errorf("%s: %d runs, want %d", c.name, got, c.want)
+		}
+	}
+}
