@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
@@ -103,12 +104,16 @@ func failedRow(key []value.Value, a *program.Abort) value.Value {
 
 // moveRuns lets the records of runs follow their renamed procedures, so that no namesake inherits one.
 func (m *Machine) moveRuns(old *program.Compiled) error {
-	for _, was := range old.Procs {
+	renamed := schema.PlanOf(old.Schema, m.compiled.Schema)
+	if len(renamed.Renames)+len(renamed.Retires) == 0 {
+		return nil
+	}
+	for i, was := range old.Procs {
 		at, kept := m.compiled.Procedure(was.Name)
 		if !kept {
 			continue
 		}
-		name, former := m.compiled.Procs[at].Name, old.NamesOf(was)
+		name, former := m.compiled.Procs[at].Name, old.NamesOf(i)
 		if len(former) == 1 && former[0] == name {
 			continue
 		}

@@ -103,15 +103,14 @@ func (r *Role) rowRules() (all []RowRule) {
 	return all
 }
 
-// Broken describes what a schema change does to the role, one sentence each. env must have the
-// group's language version.
-func (r *Role) Broken(old, next *program.Compiled, env *lang.Env) (sentences []string) {
+// Broken describes what a schema change does to the role, one sentence each.
+func (r *Role) Broken(old, next *program.Compiled) (sentences []string) {
 	cause := func(p tree.Problem) string {
 		what, _, _ := strings.Cut(p.Detail, ";") // the rest lists what the schema has
 		return p.Pointer + what
 	}
-	before := r.Check(old, env)
-	for _, p := range r.Check(next, env) {
+	before := r.Check(old, old.Env())
+	for _, p := range r.Check(next, next.Env()) {
 		if !slices.ContainsFunc(before, func(q tree.Problem) bool { return cause(p) == cause(q) }) {
 			sentences = append(sentences, fmt.Sprintf("the rule %s of the role %s will permit nothing until the role is corrected: %s", p.Pointer, r.Name, p.Detail))
 		}
@@ -133,9 +132,9 @@ func (r *Role) Broken(old, next *program.Compiled, env *lang.Env) (sentences []s
 
 // Revived returns the places of the role's rules that permit nothing under a schema, but will under
 // its successor. Without retired names, nobody knows whether they were written for what they then reach.
-func (r *Role) Revived(old, next *program.Compiled, env *lang.Env) (places []string) {
-	after := r.Check(next, env)
-	for _, p := range r.Check(old, env) {
+func (r *Role) Revived(old, next *program.Compiled) (places []string) {
+	after := r.Check(next, next.Env())
+	for _, p := range r.Check(old, old.Env()) {
 		if !slices.ContainsFunc(after, func(q tree.Problem) bool { return q.Pointer == p.Pointer }) {
 			places = append(places, p.Pointer)
 		}
@@ -146,8 +145,8 @@ func (r *Role) Revived(old, next *program.Compiled, env *lang.Env) (places []str
 // Unguarded finds a rule whose condition on a procedure's rows a schema change would attach to a
 // table that the procedure doesn't use. That is the mark of a reused name: the procedure then runs
 // without the condition. It returns the procedure and the table, or empty texts.
-func (r *Role) Unguarded(old, next *program.Compiled, env *lang.Env) (procedure, table string) {
-	revived := r.Revived(old, next, env)
+func (r *Role) Unguarded(old, next *program.Compiled) (procedure, table string) {
+	revived := r.Revived(old, next)
 	for i, rule := range r.Call {
 		at, there := next.Procedure(rule.Name)
 		for _, row := range rule.Rows {

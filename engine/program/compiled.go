@@ -38,12 +38,9 @@ func (c *Compiled) Procedure(name string) (int, bool) {
 	return i, ok
 }
 
-// NamesOf returns the name of a procedure, followed by its old one if it has one.
-func (c *Compiled) NamesOf(p *Program) []string {
-	if old := schema.OldName(c.Doc.Cursor(new(tree.Problems)).Field("procedures").Field(p.Name).Node); old != "" {
-		return []string{p.Name, old}
-	}
-	return []string{p.Name}
+// NamesOf returns the names of a procedure: two during a rename.
+func (c *Compiled) NamesOf(at int) []string {
+	return slices.DeleteFunc(sortedNames(c.byName), func(name string) bool { return c.byName[name] != at })
 }
 
 // Build compiles a document without an entry, to check it. It evaluates the defaults of

@@ -112,7 +112,7 @@ func (c *Compiled) over(table, procedure string, constants []string) (*Over, *Re
 		return nil, c.unknownProcedure(procedure)
 	}
 	o, r := &Over{Table: t, Procedure: c.Procs[at]}, &Refusal{Code: CodeInvalid, Status: statusOf(CodeInvalid)}
-	o.Names = slices.DeleteFunc(sortedNames(c.byName), func(name string) bool { return c.byName[name] != at })
+	o.Names = c.NamesOf(at)
 	known := o.Procedure.ParamsType.Shape.Fields
 	for _, name := range constants {
 		if !slices.Contains(known, name) {

@@ -10,15 +10,16 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/router"
+	"lockstep/router/node/catalog"
 	"lockstep/router/timetable"
 )
 
 // dependants returns what a schema change breaks among the things that the engine can't judge:
 // roles are in the catalog, and only nodes read cron. It refuses a change that would open a hole in
-// a role.
-func (c *Replica) dependants(v *engine.View, next *program.Compiled) (all []schema.Dependant, err error) {
+// a role. next may be nil.
+func (c *Replica) dependants(v *engine.View, next *program.Compiled, hideRoles bool) (all []schema.Dependant, err error) {
 	old, guarded := v.Compiled(), v.Position().Format >= engine.FormatGuards
-	if old == nil || next == nil {
+	if old == nil || next == nil || c.Group == catalog.SystemGroup {
 		return nil, nil
 	}
 	for _, stored := range c.set.Hooks.Directory().Roles {
@@ -26,22 +27,41 @@ func (c *Replica) dependants(v *engine.View, next *program.Compiled) (all []sche
 		if r == nil || !access.Covers(r.Group, c.Group) {
 			continue
 		}
-		if procedure, table := r.Unguarded(old, next, next.Env()); table != "" {
+		if procedure, table := r.Unguarded(old, next); table != "" {
+			role := "the role " + r.Name
+			if hideRoles {
+				role = "a role"
+			}
 			return nil, &router.Problem{Code: engine.CodeInvalid, Group: c.Group, Detail: fmt.Sprintf(
-				"the role %s limits %s by a condition on %s, but %[2]s doesn't use the new table of that name and would run without a limit; correct the role first",
-				r.Name, procedure, table)}
+				"%s limits %s by a condition on %s, but %[2]s doesn't use the new table of that name and would run without a limit; correct the role first",
+				role, procedure, table)}
 		}
-		sentences := r.Broken(old, next, next.Env())
-		if places := r.Revived(old, next, next.Env()); places != nil && !guarded {
-			sentences = append(sentences, fmt.Sprintf("the role %s permits nothing at %s now, and will cover what gets those names; correct it if it meant something that was renamed",
-				r.Name, strings.Join(places, ", ")))
+		sentences := r.Broken(old, next)
+		if !guarded {
+			sentences = append(sentences, unguardedChanges(r, stored.Document, old, next)...)
 		}
 		for _, s := range sentences {
 			all = append(all, schema.Dependant{Kind: schema.OnRole, Name: r.Name, Detail: s})
 		}
 	}
+	if hideRoles && all != nil {
+		all = []schema.Dependant{{Kind: schema.OnRole, Count: uint64(len(all)), Detail: "rules of roles stop working; an admin of the cluster can list them with lockstep schema check"}}
+	}
 	timers := v.Timers()
 	now := c.set.Self.Clock.Now().UnixMilli()
 	all = append(all, timetable.Dependants(timers.Schedules(), timers.Summary().Paused, next, now, guarded)...)
 	return all, timers.Err()
+}
+
+// unguardedChanges describes what a change does to a role only before format 7.
+func unguardedChanges(r *access.Role, document string, old, next *program.Compiled) (sentences []string) {
+	if places := r.Revived(old, next); places != nil {
+		sentences = append(sentences, fmt.Sprintf("the role %s permits nothing at %s now, and will cover what gets those names; correct it if it meant something that was renamed",
+			r.Name, strings.Join(places, ", ")))
+	}
+	_, before := access.ParseIn(old.Language, []byte(document))
+	if _, after := access.ParseIn(next.Language, []byte(document)); before == nil && after != nil {
+		sentences = append(sentences, fmt.Sprintf("the role %s will permit nothing: %s", r.Name, after[0].Detail))
+	}
+	return sentences
 }

@@ -181,7 +181,9 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal
 			if r.Err != nil {
 				return doc, cmp.Or(ctx.Err(), r.Err)
 			}
-			doc.plan = c.planOf(view, &r, &put)
+			if doc.plan, err = c.planOf(view, &r, &put); err != nil {
+				return doc, err
+			}
 			return doc, c.objection(&doc, &put, view.Position().Revision)
 		}
 	}
@@ -190,7 +192,10 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal
 		limit = 0
 	}
 	r := view.Rehearse(put.Document, limit, ctx.Done())
-	doc.canonical, doc.changed, doc.plan = r.Canonical, r.Changed, c.planOf(view, &r, &put)
+	doc.canonical, doc.changed = r.Canonical, r.Changed
+	if doc.plan, err = c.planOf(view, &r, &put); err != nil {
+		return doc, err
+	}
 	r.Problems = append(r.Problems, timetable.Check(r.Schedules)...) // the engine can't read cron
 	switch {
 	case errors.Is(r.Err, engine.ErrStopped) && ctx.Err() != nil:

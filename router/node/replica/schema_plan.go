@@ -8,7 +8,6 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
-	"lockstep/engine/schema"
 	"lockstep/router"
 )
 
@@ -16,7 +15,7 @@ import (
 const shownDependants = 1000
 
 // planOf returns the plan of a rehearsal, as the request's caller may see it.
-func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *router.SchemaPut) router.SchemaPlan {
+func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *router.SchemaPut) (router.SchemaPlan, error) {
 	plan := router.SchemaPlan{Adds: r.Plan.Adds, Changes: r.Plan.Changes, Drops: r.Plan.Drops}
 	for _, name := range r.Plan.Renames {
 		plan.Renames = append(plan.Renames, router.SchemaRename(name))
@@ -30,16 +29,13 @@ func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *router.
 	for _, p := range r.Passes {
 		plan.Passes = append(plan.Passes, router.SchemaPass(p))
 	}
-	var roles []schema.Dependant
-	if n := uint64(len(roles)); n > 0 && put.HideRoles {
-		roles = []schema.Dependant{{Kind: schema.OnRole, Count: n, Detail: "rules of roles stop working; an admin of the cluster can list them with lockstep schema check"}}
-	}
-	all := slices.Concat(roles, r.Dependants)
+	known, err := c.dependants(view.View, r.Next, put.HideRoles)
+	all := slices.Concat(known, r.Dependants)
 	for _, d := range all[:min(len(all), shownDependants)] {
 		plan.Dependants = append(plan.Dependants, router.SchemaDependant(d))
 	}
 	plan.MoreDependants = len(all) - len(plan.Dependants)
-	return plan
+	return plan, err
 }
 
 // objection returns the error for a plan that does what the request refuses, or nil. Both errors have
@@ -108,7 +104,9 @@ func (c *Replica) rehearseWith(put *router.SchemaPut, base uint64, rehearse func
 		refusal := program.RefuseSchema(r.Problems) // the request is well-formed, whatever the stored schema lacks
 		return doc, &router.Problem{Code: engine.CodeInvalid, Group: c.Group, Detail: refusal.Detail, Errors: refusal.Errors}
 	}
-	doc.plan = c.planOf(view, &r, put)
+	if doc.plan, err = c.planOf(view, &r, put); err != nil {
+		return doc, err
+	}
 	return doc, c.objection(&doc, put, view.Position().Revision)
 }
 
