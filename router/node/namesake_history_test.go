@@ -57,14 +57,11 @@ func TestARoleDoesNotCoverTheHistoryOfANamesake(t *testing.T) {
 	for _, schema := range []string{notesAndNews, neitherNotesNorNews} {
 		admin.do("PUT", "groups/h/schema", schema)
 		reads := [][3]string{
-			{"GET", "tables/notes/rows"}, {"POST", "sql", `{"sql": "select * from notes"}`},
-			{"POST", "query", `{"steps": [{"scan": {"table": "notes", "limit": 9, "as": "all"}}], "return": "all"}`},
-		}
-		if schema == notesAndNews {
-			reads = append(reads, [3]string{"GET", "schema"})
+			{"GET", "tables/notes/rows?"}, {"GET", "tables?name=notes&"}, {"POST", "sql?", `{"sql": "select * from notes"}`},
+			{"POST", "query?", `{"steps": [{"scan": {"table": "notes", "limit": 9, "as": "all"}}], "return": "all"}`},
 		}
 		for _, read := range reads {
-			path := "groups/h/" + read[1] + "?at_revision=2"
+			path := "groups/h/" + read[1] + "at_revision=2"
 			admin.do(read[0], path, read[2])
 			if text, err := app.try(read[0], path, read[2]); err == nil || !strings.Contains(text, "meant something else") {
 				t.Errorf("%s: got %s", path, text)
