@@ -22,9 +22,6 @@ import (
 func (s *Server) getSchema(rq *request, f *localGroup, v View) (*Problem, bool) {
 	catalog := f.catalog()
 	if rq.atRevision() > 0 {
-		if refusal := v.GuardSchema(); refusal != nil {
-			return refusedRead(refusal)
-		}
 		catalog = pastCatalog{v.Unguarded().Compiled()}
 	}
 	if catalog.Version() == 0 {
