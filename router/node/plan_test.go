@@ -27,7 +27,6 @@ func TestPlanOfASchemaChange(t *testing.T) {
 	// The table is empty, but a row may be written before the change is.
 	expect("PUT", path+"?drops=refuse", strings.Replace(doc, "key:", "expires: at, key:", 1), 409, "drops_data", "tables.t.expires")
 	expect("PUT", path+"?breaks=refuse", without, 409, "breaks_dependants", `"name":"till"`, `"kind":"feed"`)
-	expect("PUT", path+"?breaks=refuse&language=1", doc, 409, "breaks_dependants", `"name":"till"`)
 	expect("PUT", path+"?breaks=no", without, 400, "write refuse")
 	local := m.grant(admin, "local", "admin@notes")
 	if status, text := m.as(local, "PUT", path+"?breaks=refuse", without); status != 409 || strings.Contains(text, "till") || !strings.Contains(text, `"kind":"role","count":1`) {
@@ -42,4 +41,9 @@ func TestPlanOfASchemaChange(t *testing.T) {
 	expect("PUT", path, without, 200)
 	m.expecter(local)("POST", path+"/purge?name=t.owner", "", 200)
 	expect("POST", path+"/restore?name=t.owner", "", 404)
+
+	const topic = "topics: {q: {}}"
+	expect("PUT", path, topic, 200)
+	expect("PUT", path+"?breaks=refuse&language=1", topic, 422, "needs language version 5")
+	expect("PUT", path+"?breaks=refuse&language=5", topic, 200, `"changed":true`)
 }
