@@ -10,7 +10,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine"
-	"lockstep/engine/program"
 )
 
 // SQLView is what a SQL statement needs from a snapshot.
@@ -22,8 +21,6 @@ type SQLView interface {
 	RowFilter(table string) (engine.RowFilter, error)
 	// Roles returns a text that changes if the caller's roles or their definitions do.
 	Roles() string
-	// GuardSchema checks that the caller may read the snapshot's schema, which may be an earlier one.
-	GuardSchema() *program.Refusal
 }
 
 // sqlRequest is the state of a request for a statement or a complete table, wherever it runs.

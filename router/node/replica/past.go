@@ -66,26 +66,6 @@ func (v *View) guardReused(p *program.Program) *program.Refusal {
 	return nil
 }
 
-// GuardSchema refuses an earlier schema that defines the dropped namesake of a present table or topic,
-// unless the caller may read everything.
-func (v *View) GuardSchema() *program.Refusal {
-	if !v.restrictedInPast() || v.Compiled() == nil {
-		return nil
-	}
-	later := v.laterSchema
-	for _, t := range v.Compiled().Tables {
-		if later.TableByID(t.ID) == nil && later.Table(t.Name) != nil {
-			return v.otherMeaning(t.Name)
-		}
-	}
-	for _, t := range v.Compiled().Topics {
-		if later.TopicByID(t.ID) == nil && later.Topic(t.Name) != nil {
-			return v.otherMeaning(t.Name)
-		}
-	}
-	return nil
-}
-
 func (v *View) otherMeaning(name string) *program.Refusal {
 	return forbidden(&program.Abort{Code: access.Code, Step: access.Step,
 		Message: fmt.Sprintf("at_revision: the name %s meant something else at revision %d, so the roles of %s don't apply: use a later revision", name, v.Revision(), v.Who.Name)})
