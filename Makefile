@@ -11,7 +11,7 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test clients client-packages race golden golden-arm64 chaos planted network crashes day upgrade model witnesses lint vulnerabilities sbom monitoring alerts dist bench bench-workloads bench-ratios bench-parts bench-diff bench-check dev fmt
+.PHONY: build test clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model witnesses lint vulnerabilities sbom monitoring alerts dist bench bench-workloads bench-ratios bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
@@ -42,6 +42,12 @@ client-packages: $(NODE_PROJECTS:%=router/client/%/node_modules/.package-lock.js
 race:
 	CGO_ENABLED=1 go test -race -timeout 30m ./...
 
+# The race detector on the packages with most concurrency, for .ci/run. It leaves out tests that only
+# move much data, which would take three minutes. RUN=none only builds.
+BULK_TESTS := TestPackedOutcomesAgreeWithAMap|TestPackedFilterAfterARestart|TestRepeatsAreFoundInLittleMemory|TestScansOfMuchThatIsNotWanted|TestCompleteImportsAreForgottenFirst
+race-check:
+	CGO_ENABLED=1 go test -race -short -vet=off -timeout 10m -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./router ./router/order
+
 # Regenerate the golden logs after an intended change of format or outcome. Review the diff of
 # testdata/golden/*.txt.
 golden:
@@ -61,6 +67,10 @@ chaos: build
 	bin/bench storm --time $(TIME) --seed $(SEED)
 	bin/bench chaos --transfers 1000000
 
+# A short storm for .ci/run. Its waves are always the same, and a slow machine makes fewer of them.
+storm-check: build
+	bin/bench storm --time 40s --longest 4s --connections 4 --least 1 --seed 1
+
 # Plant a bug for each chaos check, which must find it. Takes minutes.
 planted:
 	go test ./bench -count=1 -run TestEachCheckFindsItsBug -planted -v -timeout 1h
@@ -74,12 +84,22 @@ network: build
 day: build
 	bin/bench day
 
-# Upgrade three nodes from commit BASE (default: a week old) under load, then downgrade them. Takes
-# a minute after BASE is built.
+# Upgrade three nodes from commit BASE (default: a week old) under load, downgrade and upgrade them
+# again, and raise the format to the newest. Takes a minute after BASE is built.
 upgrade: build
 	@base="$${BASE:-$$(git rev-list -1 --before='7 days ago' HEAD)}"; test -n "$$base" || { echo "there is no commit a week old: say BASE=COMMIT"; exit 1; }; \
-	old="$$(mktemp -d)" && trap 'rm -rf "$$old"' EXIT && git log -1 --format='from %h of %cs: %s' "$$base" && \
-	git archive "$$base" | tar -x -C "$$old" && go -C "$$old" build -o earlier ./cmd/lockstep && bin/bench upgrade --from "$$old/earlier"
+	old=bin/earlier/$$(git rev-parse -q --verify "$$base^{commit}" || echo "$$base") && $(MAKE) -s "$$old" && \
+	git log -1 --format='from %h of %cs: %s' "$$base" && bin/bench upgrade --from "$$old"
+
+# The same from each release.
+RELEASES := 7c7cf72ee9aeef7d6e48e2118989e446a9e63b01 3afb2f05c308f25d23481d6d729452446eb4f6d2
+releases: $(RELEASES:%=bin/earlier/%)
+upgrade-releases: releases
+	for base in $(RELEASES); do $(MAKE) --no-print-directory upgrade BASE=$$base || exit 1; done
+
+bin/earlier/%:
+	@git cat-file -e '$*^{commit}' 2>/dev/null || { echo "this clone lacks the commit $*: fetch the whole history (git fetch --unshallow)"; exit 1; }
+	@old="$$(mktemp -d)" && trap 'rm -rf "$$old"' EXIT && git archive $* | tar -x -C "$$old" && go -C "$$old" build -o "$(CURDIR)/$@" ./cmd/lockstep
 
 # Compare the engine with an independent model on a million random transactions. Takes about twenty
 # minutes.

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"lockstep/engine"
 )
 
 // RunUpgrade starts three nodes of an earlier version (Cluster.Binary) and, under load, restarts
@@ -14,15 +16,17 @@ func RunUpgrade(ctx context.Context, cfg DayConfig) (*Day, error) {
 	if cfg.Cluster.Binary == "" {
 		return nil, errors.New("name the earlier version's program, which the nodes start with")
 	}
+	var least uint32 // the format of another version is unknown
 	if cfg.Upgrade == "" {
 		later, err := FindBinary()
 		if err != nil {
 			return nil, err
 		}
-		cfg.Upgrade = later
+		cfg.Upgrade, least = later, engine.NewestFormat
 	}
+	raise := func(ctx context.Context, d *day) (string, error) { return raiseFormat(ctx, d, least) }
 	cfg.nodes = clusterNodes
-	cfg.events = []dayEvent{{"quiet", quietHour}, {"upgrade", upgradeAll}, {"back", backAll}, {"again", upgradeAll}, {"format", raiseFormat}}
+	cfg.events = []dayEvent{{"quiet", quietHour}, {"upgrade", upgradeAll}, {"back", backAll}, {"again", upgradeAll}, {"format", raise}}
 	return cfg.start(ctx)
 }
 
@@ -40,7 +44,7 @@ func backAll(ctx context.Context, d *day) (string, error) {
 
 // raiseFormat makes the cluster write the latest format that all its nodes support. After that, the
 // earlier version can't be used again.
-func raiseFormat(ctx context.Context, d *day) (string, error) {
+func raiseFormat(ctx context.Context, d *day, least uint32) (string, error) {
 	var f struct {
 		Version, Newest uint32
 		Pending         []string
@@ -60,6 +64,9 @@ func raiseFormat(ctx context.Context, d *day) (string, error) {
 	}
 	if f.Version != f.Newest || len(f.Pending) > 0 {
 		return "", fmt.Errorf("raising the format: the cluster has format %d of %d, and these groups have not followed: %v", f.Version, f.Newest, f.Pending)
+	}
+	if f.Version < least {
+		return "", fmt.Errorf("the cluster ends in format %d instead of %d; if %s is not of bench's version, name it as the later program", f.Version, least, d.Upgrade)
 	}
 	return fmt.Sprintf("the cluster writes format %d", f.Version), d.well(ctx)
 }
