@@ -98,6 +98,9 @@ func (n *Node) start(l launcher, binary string) error {
 	}
 	defer log.Close()
 	cmd := exec.Command(binary, n.args...)
+	if cmd.Path, err = filepath.Abs(cmd.Path); err != nil { // it is relative to our folder, not the node's
+		return fmt.Errorf("finding %s: %w", binary, err)
+	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = n.dir, log, log
 	cmd.Env = append(nodeEnvironment(os.Environ()), n.more...)
 	cmd.SysProcAttr = nodeAttributes()
