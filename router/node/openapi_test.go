@@ -115,6 +115,8 @@ PUT /v1/groups/bank/schema  BANK
 GET /v1/groups/bank/schema
 GET /v1/groups/bank/openapi.yaml
 POST /v1/groups/bank/schema/restore?name=old
+PUT /v1/groups/bank/schema  BANK
+POST /v1/groups/bank/schema/purge?name=old
 POST /v1/groups/bank/transactions  {"id": "first", "procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}
 GET /v1/groups/bank/transactions/first
 POST /v1/groups/bank/transactions Content-Type: application/x-ndjson  {"steps": []}
@@ -201,7 +203,7 @@ GET /v1/nodes
 GET /v1/nodes/n2
 PATCH /v1/nodes/n2  {"labels": {"zone": "eu-1", "old": null}}
 GET /v1/format
-PUT /v1/format  {"version": 6}
+PUT /v1/format  {"version": 7}
 GET /v1/tokens
 PUT /v1/tokens  {"required": false}
 POST /v1/tokens  {"ttl": "1h"}
