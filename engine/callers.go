@@ -119,22 +119,10 @@ func (a *asker) admit(prog *program.Program, params value.Value, meter *lang.Met
 	return a.judge.Admit(&access.Request{Who: a.Who, NowMillis: a.nowMillis, Program: prog, Inline: prog.Name == "", Params: params, Meter: meter})
 }
 
-// senders turns the senders of delayed calls into askers. It keeps the last one, because calls of one
-// sender come in crowds. That affects no result.
-type senders struct {
-	stored string
-	last   asker
-}
-
-func (s *senders) asker(stored string, c *program.Compiled) (asker, error) {
-	if stored != s.stored || !s.last.judge.For(c) {
-		sender, err := access.DecodeSender(stored)
-		if err != nil {
-			return asker{}, err
-		}
-		s.stored, s.last = strings.Clone(stored), asker{Who: sender.Who, judge: access.NewJudge(&sender.Table, c, c.Env(), true)}
-	}
-	return s.last, nil
+// askerOfCall returns the sender of a delayed call. Its rights don't expire.
+func askerOfCall(s *access.Senders, stored string, c *program.Compiled) (asker, error) {
+	who, judge, err := s.Judge(stored, c)
+	return asker{Who: who, judge: judge}, err
 }
 
 // runFor runs the program of the present item with its caller's rights.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"lockstep/engine/access"
 	"lockstep/engine/across"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
@@ -22,7 +23,7 @@ type executor struct {
 	topicEnv func() topic.Env // nil in speculation
 	parts    participant
 	asker    asker // of the present program, if it uses timers
-	senders  senders
+	senders  access.Senders
 	arrivals Arrivals
 
 	// These are empty in speculation, which runs no operations.

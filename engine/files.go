@@ -31,13 +31,6 @@ func (m *Machine) keepExpiredFiles() error {
 	return m.loadFiles()
 }
 
-// filesPaused reports whether expired files stay. They share the pause of the timers.
-func (m *Machine) filesPaused() (bool, error) {
-	r := timer.Reader{Source: overlayRecords{&m.executor}}
-	paused := r.Summary().Paused
-	return paused, r.Err()
-}
-
 // fileHost lets package file use a machine for one operation. Pieces bypass the overlay, because
 // no operation reads them. The running digest has the state of their hash instead.
 type fileHost struct {
@@ -58,7 +51,7 @@ func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topi
 func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
 	env := file.Env{Caller: c.item.ID.Caller, Revision: m.revision, NowMillis: m.nowMillis}
 	if m.format >= FormatGuards {
-		paused, err := m.filesPaused()
+		paused, err := pausedIn(overlayRecords{&m.executor})()
 		if err != nil {
 			return value.Value{}, 0, err
 		}
@@ -82,7 +75,7 @@ func (m *Machine) loadFiles() error {
 	if *rest == summary {
 		return r.Err()
 	}
-	paused, err := m.filesPaused()
+	paused, err := pausedIn(overlayRecords{&m.executor})()
 	if paused && m.format >= FormatGuards {
 		m.filesDue = rest.DueMillis()
 	} else if paused {

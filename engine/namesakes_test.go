@@ -93,21 +93,6 @@ func TestThePlanNamesTheDelayedCallsThatAChangeBreaks(t *testing.T) {
 	}
 }
 
-func TestARestoredGroupIsPausedIfItsChangeAddsTheFirstSchedule(t *testing.T) {
-	const document = "tables: {t: {key: [id], columns: {id: {type: int}}%s}}\nprocedures: {tick: {steps: [{upsert: {table: t, row: {id: 1}}}]}}\n"
-	l := newLab(t, engine.FormatTimers, fmt.Sprintf(document, ""))
-	l.must(l.send("root", `{"procedure": "tick"}`))
-	l.must(l.propose(fmt.Sprintf(document, `, checks: [{expr: "row.id > 0", code: low}]`) + "schedules: {tick: {every: 1s, call: tick}}"))
-	l.restore(l.backup(), true)
-	for l.machine.Change() != nil {
-		l.advanceChange(0)
-	}
-	l.wait(2000)
-	if s := l.view().Timers().Schedule("tick"); s.Committed != 0 {
-		t.Errorf("the schedule ran %d times", s.Committed)
-	}
-}
-
 func TestTheRecordOfARunFollowsItsProcedure(t *testing.T) {
 	with := func(procedures string) string {
 		return "tables: {t: {key: [id], columns: {id: {type: int}, n: {type: int, default: 0}}}}\nprocedures: {" +

@@ -119,7 +119,7 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	old := m.compiled
 	m.compiled = next
 	if old != nil && m.format >= FormatGuards {
-		next.Retire(old.Schema, m.revision, m.retention.lastStamp)
+		next.Retire(old.Schema, m.revision, m.nowMillis)
 		m.reviseRows(old.Schema)
 	}
 	if old != nil && m.format >= FormatDrops {

@@ -14,8 +14,8 @@ import (
 // timerCost is the cost of reading and changing a timer.
 const timerCost = entryGetCost + 3*entryPutCost
 
-// senderByteCost is the cost of each byte of the rights that a delayed call keeps.
-const senderByteCost = 2
+// senderCost is the cost of storing or reading the rights that a delayed call keeps.
+func senderCost(stored string) uint64 { return uint64(len(stored)) / 4 }
 
 func timerSubject() subject {
 	return subject{
@@ -43,6 +43,15 @@ func timerSubject() subject {
 			return m.pauseTimers()
 		},
 		dependants: callDependants,
+	}
+}
+
+// pausedIn returns a function that reports whether timers are paused. Old files and messages then stay.
+func pausedIn(records timer.Source) func() (bool, error) {
+	return func() (bool, error) {
+		r := timer.Reader{Source: records}
+		paused := r.Summary().Paused
+		return paused, r.Err()
 	}
 }
 
@@ -101,13 +110,13 @@ func (h timerHost) runCall(sender string, prog *program.Program) (*program.Abort
 		_, abort, err := h.executor.run(h.item, prog, h.executor)
 		return abort, err
 	}
-	by, err := h.senders.asker(sender, h.topicEnv().Schema)
+	by, err := askerOfCall(&h.senders, sender, h.topicEnv().Schema)
 	if err != nil {
 		return nil, err
 	}
 	prog.SetCaller(&h.frame, by.value())
 	_, abort, err := h.runAs(by, h.item, prog)
-	h.meter.Used += senderByteCost * uint64(len(sender)) // for compiling its roles
+	h.meter.Used += senderCost(sender)
 	return abort, err
 }
 
@@ -132,7 +141,7 @@ func (e *executor) mayDelay(c *program.Call) *program.Abort {
 func (e *executor) Later(c *program.Call) (*program.Abort, error) {
 	if by := &e.asker; by.inline && by.Name != "" && by.judge != nil && e.callers.guards() {
 		c.Sender = by.judge.Sender(by.Who)
-		if abort, _ := e.chargeStep(senderByteCost*uint64(len(c.Sender)), nil); abort != nil {
+		if abort, _ := e.chargeStep(senderCost(c.Sender), nil); abort != nil {
 			return abort, nil
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine/access"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -27,7 +28,7 @@ func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]sc
 		return nil, nil // there can be millions
 	}
 	fates := map[string]*callFate{} // by procedure
-	var before, after senders
+	var before, after access.Senders
 	var failed error
 	calls := v.Timers()
 	calls.EachCall(func(d *timer.Delayed) bool {
@@ -38,16 +39,16 @@ func callDependants(v *View, next *program.Compiled, stop <-chan struct{}) ([]sc
 		if d.Failed() {
 			return true // it runs only if someone retries it
 		}
-		was, err := before.refusal(v.compiled, &d.Call)
+		was, err := callRefusal(&before, v.compiled, &d.Call)
 		if failed = err; err != nil {
 			return false
 		}
-		will, err := after.refusal(next, &d.Call)
+		will, err := callRefusal(&after, next, &d.Call)
 		what := ""
 		switch failed = err; {
 		case was == nil && will != nil:
 			what = "will fail: " + will.Message + "; keep the procedure as they need it until they have run, or forget them"
-		case was != nil && was.Code == program.CodeUnknownProcedure && will == nil && v.pos.Format < FormatGuards:
+		case was != nil && was.Code == program.CodeUnknownProcedure && will == nil:
 			what = "will run the new procedure of that name; forget them if they meant another one"
 		default:
 			return err == nil
@@ -95,13 +96,13 @@ func mayBreakCalls(old, next *program.Compiled) bool {
 	})
 }
 
-// refusal returns why a delayed call can't begin under a schema, or nil.
-func (s *senders) refusal(c *program.Compiled, call *program.Call) (*program.Abort, error) {
+// callRefusal returns why a delayed call can't begin under a schema, or nil.
+func callRefusal(s *access.Senders, c *program.Compiled, call *program.Call) (*program.Abort, error) {
 	prog, params, abort := c.Bind(call)
 	if abort != nil || call.Sender == "" {
 		return abort, nil
 	}
-	by, err := s.asker(call.Sender, c)
+	by, err := askerOfCall(s, call.Sender, c)
 	if err != nil {
 		return nil, err
 	}

@@ -6,9 +6,14 @@ import (
 	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/timer"
 	"lockstep/engine/topic"
 	"lockstep/engine/value"
 )
+
+// readingMillis is how long the messages of a backup can be read at least. If a restored group would
+// remove some earlier, it begins with paused timers.
+const readingMillis = 60 * 60 * 1000
 
 func topicSubject() subject {
 	return subject{
@@ -37,7 +42,14 @@ func topicSubject() subject {
 			}
 			return all, nil
 		},
-		forked: func(m *Machine) error { return topic.PausePush(overlayRecords{&m.executor}, m.topicEnv()) },
+		forked: func(m *Machine) error {
+			records := overlayRecords{&m.executor}
+			aging, err := topic.NewReader(records, m.topicEnv()).Aging(readingMillis)
+			if aging && err == nil {
+				err = m.updateTimers((*timer.Writer).Pause)
+			}
+			return errors.Join(err, topic.PausePush(records, m.topicEnv()))
+		},
 	}
 }
 
@@ -53,11 +65,14 @@ func topicEnvAt(pos Position, r *retention, c *program.Compiled, groupStart uint
 
 // initTopics lets the machine's own executor use topics. Speculation never does.
 func (m *Machine) initTopics() {
-	filters := new(topic.Filters)
+	filters, paused := new(topic.Filters), pausedIn(overlayRecords{&m.executor})
 	m.topicEnv = func() topic.Env {
 		env := topicEnvAt(m.Position(), &m.retention, m.compiled, m.log.groupStart)
 		if env.Filters = filters; env.Guards && m.parts.Len() > 0 {
 			env.Parts = &m.parts
+		}
+		if env.Guards {
+			env.Paused = paused
 		}
 		return env
 	}
@@ -65,7 +80,9 @@ func (m *Machine) initTopics() {
 
 // Topics reads the topics and consumers of the view. It checks no rights.
 func (v *View) Topics() *topic.Reader {
-	return topic.NewReader(viewRecords{v.reader}, topicEnvAt(v.pos, &v.retention, v.compiled, v.groupStart))
+	env := topicEnvAt(v.pos, &v.retention, v.compiled, v.groupStart)
+	env.Paused = pausedIn(viewRecords{v.reader}) // in older formats too, so that no housekeeping is due
+	return topic.NewReader(viewRecords{v.reader}, env)
 }
 
 // Append appends the message of an emit step to a declared topic.

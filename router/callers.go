@@ -44,7 +44,7 @@ type RolePut struct {
 	Document []byte // YAML or JSON, as the client sent it
 	Only     Precondition
 	DryRun   bool // only check
-	Rebind   bool // its names get their present meaning, even if the document is the same
+	Rebind   bool // its names get their present meaning
 }
 
 // CallersResult is the result of a change to access rights.

@@ -1346,7 +1346,7 @@ paths:
       summary: Store a role, or only check it
       parameters:
         - {$ref: '#/components/parameters/DryRunParam'}
-        - {name: rebind, in: query, description: Let an unchanged role cover what has taken the name of something renamed., schema: {type: boolean, default: false}}
+        - {name: rebind, in: query, description: Let the role cover what has taken the name of something renamed., schema: {type: boolean, default: false}}
         - {$ref: '#/components/parameters/IfMatchParam'}
         - {$ref: '#/components/parameters/IfNoneMatchParam'}
       requestBody:

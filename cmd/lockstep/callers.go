@@ -341,6 +341,6 @@ A request is refused unless one of the caller's roles allows it.`,
 		},
 	})
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check it, and change nothing")
-	c.Flags().BoolVar(&rebind, "rebind", false, "let an unchanged role cover what has taken the name of something renamed")
+	c.Flags().BoolVar(&rebind, "rebind", false, "let the role cover what has taken the name of something renamed")
 	return c
 }

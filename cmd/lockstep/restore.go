@@ -62,8 +62,8 @@ files, such as full backups and the logs between them, the command picks those i
 The new group's revisions jump by a million, so that no old revision is reused. An
 existing group is never changed, and an interrupted restore leaves nothing behind.
 
-Schedules, delayed calls, push consumers and the removal of expired files are paused in
-the new group. The command says how to resume them. Rows still expire.
+Schedules, delayed calls, push consumers and the removal of expired files and messages
+are paused in the new group. The command says how to resume them. Rows still expire.
 
 The pattern 'bank-*' means the backups of the group bank, not those of bank-noon.
 
@@ -189,8 +189,8 @@ func (a *app) groupFork() *cobra.Command {
 		Long: `Create a new group from the current or past state of another, to investigate a problem
 or to experiment. A past state is rebuilt from the log if that reaches back to the
 group's creation, otherwise from a backup on the answering node. The source group keeps
-working. Schedules, delayed calls, push consumers and the removal of expired files are
-paused in the new group. The command says how to resume them. Rows still expire.`,
+working. Schedules, delayed calls, push consumers and the removal of expired files and
+messages are paused in the new group. The command says how to resume them. Rows still expire.`,
 		Example: `  lockstep group fork bank bank-trial
   lockstep group fork bank@1042 bank-debug`,
 		Args: cobra.ExactArgs(2),

@@ -66,7 +66,7 @@ func (a *app) schedulePauseCommand() *cobra.Command {
 		Use:   "pause GROUP [NAME]",
 		Short: "Stop a schedule, or all schedules and delayed calls",
 		Long: `Stop a schedule. Without a name, stop all schedules and delayed calls of the group,
-and the removal of its expired files. Rows still expire.`,
+and the removal of its expired files and messages. Rows still expire.`,
 		Example: `  lockstep schedule pause bank interest
   lockstep schedule pause bank`,
 		Args: cobra.RangeArgs(1, 2),
@@ -83,7 +83,7 @@ calls, with which a forked or restored group begins. A schedule that was paused 
 name stays paused then.
 
 Runs that became due meanwhile are made or skipped, as the schedule's field missed says.
-Delayed calls that are overdue always run at once, and expired files are removed.`,
+Delayed calls that are overdue always run at once, and expired files and messages are removed.`,
 		Example: `  lockstep schedule resume bank interest
   lockstep schedule resume bank --skip-missed`,
 		Args: cobra.RangeArgs(1, 2),

@@ -12,7 +12,7 @@ import (
 
 // timersPaused says that a group makes no calls by itself, and how to change that.
 func timersPaused(group string) string {
-	return "Timers are paused: no schedule or delayed call runs, and expired files stay. Rows still expire. To continue: lockstep schedule resume " + plain(group)
+	return "Timers are paused: no schedule or delayed call runs, and expired files and messages stay. Rows still expire. To continue: lockstep schedule resume " + plain(group)
 }
 
 func timersTable(w io.Writer, group string, info *client.TimersInfo) error {

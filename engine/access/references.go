@@ -14,11 +14,11 @@ import (
 )
 
 // A role names tables, columns and procedures. Each name means what it meant when the role was
-// applied. If it has since passed from something renamed to a namesake, its rule permits nothing.
+// created or rebound. If it has since passed from something renamed to a namesake, its rule permits nothing.
 
 const stampHead = `{"applied":`
 
-// Stamp adds the time at which a role was applied to its canonical document. Only clusters with
+// Stamp adds the time at which a role was created or rebound to its canonical document. Only clusters with
 // format 7 may store that. A role without a stamp is older than every retired name.
 func Stamp(document string, appliedMillis int64) string {
 	if appliedMillis == 0 {
@@ -64,7 +64,7 @@ func (c *compiler) current(at tree.Cursor, what string, ref schema.Reference, pr
 	if r.Now != "" {
 		remedy = "write " + r.Now + " for the former one"
 	}
-	at.Fail(tree.Invalid, "%q meant another %s when the role was applied; %s, or run lockstep role apply --rebind for the present one", ref.Name, what, remedy)
+	at.Fail(tree.Invalid, "%q meant another %s when the role was created; %s, or run lockstep role apply --rebind for the present one", ref.Name, what, remedy)
 	return false
 }
 
@@ -143,16 +143,24 @@ func (r *Role) Revived(old, next *program.Compiled) (places []string) {
 }
 
 // Unguarded finds a rule whose condition on a procedure's rows a schema change would attach to a
-// table that the procedure doesn't use. That is the mark of a reused name: the procedure then runs
+// new table, while the procedure uses others. That is the mark of a reused name: the procedure then runs
 // without the condition. It returns the procedure and the table, or empty texts.
 func (r *Role) Unguarded(old, next *program.Compiled) (procedure, table string) {
 	revived := r.Revived(old, next)
 	for i, rule := range r.Call {
 		at, there := next.Procedure(rule.Name)
+		if !there {
+			continue
+		}
+		uses := next.Procs[at].Uses()
+		unlimited := slices.ContainsFunc(uses, func(u program.Use) bool {
+			return u.Table != "" && !slices.ContainsFunc(rule.Rows, func(row RowRule) bool { return next.Table(row.Table) == next.Table(u.Table) })
+		})
 		for _, row := range rule.Rows {
 			t := next.Table(row.Table)
-			if there && t != nil && old.Table(row.Table) == nil && slices.Contains(revived, fmt.Sprintf("call[%d].rows.%s", i, row.Table)) &&
-				!slices.ContainsFunc(next.Procs[at].Uses(), func(u program.Use) bool { return u.Table == t.Name }) {
+			isNew := t != nil && t.ID >= old.Layout.NextTable // a restored one is what the role meant
+			if isNew && unlimited && slices.Contains(revived, fmt.Sprintf("call[%d].rows.%s", i, row.Table)) &&
+				!slices.ContainsFunc(uses, func(u program.Use) bool { return u.Table == t.Name }) {
 				return rule.Name, row.Table
 			}
 		}

@@ -3,19 +3,15 @@ package access
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"lockstep/engine/program"
 )
 
-// Sender is a caller with the rights that it had at one moment. A delayed call keeps it, and runs
-// with them however the caller's token and roles change. They don't expire: judge them at the time 0.
-type Sender struct {
-	Who
-	Table Table // has only this caller, and only the rules of its roles for procedures
-}
-
-// Sender returns a caller with its present rights, in their stored form.
+// Sender returns a caller with its present rights for procedures. A delayed call keeps that, and runs
+// with these rights however the caller's token and roles change. The stored form has the caller's
+// name and token, and a Table with only this caller.
 func (j *Judge) Sender(who Who) string {
 	own := Table{On: j.table.On}
 	id, _ := SplitTokenID(who.Token)
@@ -31,18 +27,35 @@ func (j *Judge) Sender(who Who) string {
 	return string(own.Append(appendText(appendText(nil, who.Name), who.Token)))
 }
 
-// DecodeSender reverses Judge.Sender.
-func DecodeSender(stored string) (*Sender, error) {
+// Senders judges the senders of delayed calls. Many share a role, so it keeps the compiled ones, which
+// affects no result. It is not safe for concurrent use.
+type Senders struct {
+	schema *program.Compiled
+	roles  map[string]*Judge // by stored document; each has only that role
+}
+
+// Judge reverses Judge.Sender. The rights don't expire: judge them at the time 0.
+func (s *Senders) Judge(stored string, c *program.Compiled) (Who, *Judge, error) {
 	d := decoder{src: []byte(stored)}
 	who := Who{Name: d.text(len(stored)), Token: d.text(len(stored))}
 	if d.bad {
-		return nil, fmt.Errorf("%w: the sender of a delayed call", ErrCorrupt)
+		return who, nil, fmt.Errorf("%w: the sender of a delayed call", ErrCorrupt)
 	}
 	t, err := Decode(d.src)
 	if err != nil {
-		return nil, err
+		return who, nil, err
 	}
-	return &Sender{Who: who, Table: *t}, nil
+	if s.schema != c || len(s.roles) > MaxRoles {
+		s.schema, s.roles = c, map[string]*Judge{}
+	}
+	j := NewJudge(&Table{On: t.On, Callers: t.Callers}, c, c.Env(), true)
+	for _, document := range t.Roles {
+		if s.roles[document] == nil {
+			s.roles[document] = NewJudge(&Table{Roles: []string{document}}, c, c.Env(), true)
+		}
+		maps.Copy(j.roles, s.roles[document].roles)
+	}
+	return who, j, nil
 }
 
 // SentBy reports whether a stored sender is a caller, in the same role if that has a session.

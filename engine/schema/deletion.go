@@ -3,7 +3,6 @@ package schema
 import (
 	"fmt"
 	"strings"
-	"time"
 )
 
 // Rows and messages can be lost although their table or topic stays. Only the two schemas decide
@@ -26,7 +25,7 @@ func (p *Plan) retention(was, t *Topic) {
 	tighter := func(old, next int64) bool { return next != 0 && (old == 0 || next < old) }
 	var bounds []string
 	if tighter(was.RetainMillis, t.RetainMillis) {
-		bounds = append(bounds, "older than "+(time.Duration(t.RetainMillis)*time.Millisecond).String())
+		bounds = append(bounds, "older than "+durationText(t.RetainMillis))
 	}
 	if tighter(was.RetainBytes, t.RetainBytes) {
 		bounds = append(bounds, fmt.Sprintf("beyond the newest %d bytes", t.RetainBytes))

@@ -3,6 +3,7 @@ package schema
 import (
 	"math/big"
 	"regexp"
+	"strconv"
 
 	"lockstep/engine/schema/tree"
 )
@@ -82,4 +83,14 @@ func readSize(c tree.Cursor) int64 {
 		return 0
 	}
 	return n
+}
+
+// durationText writes a duration in the largest unit that divides it.
+func durationText(millis int64) string {
+	for _, unit := range []string{"d", "h", "m", "s"} {
+		if one, _ := ParseDuration("1" + unit); millis%one == 0 {
+			return strconv.FormatInt(millis/one, 10) + unit
+		}
+	}
+	return strconv.FormatInt(millis, 10) + "ms"
 }

@@ -57,13 +57,14 @@ func checkRenames(old *Schema, doc *Document, env *lang.Env, ps *tree.Problems) 
 		was = old.Doc.Cursor(ps).Node
 	}
 	is, tables := doc.Cursor(ps), member(was, "tables")
-	renames{"table", tables, is.Field("tables")}.check(ColumnName)
-	renames{"procedure", member(was, "procedures"), is.Field("procedures")}.check(Name)
+	full := old != nil && len(old.Layout.Retired) >= maxRetired
+	renames{"table", tables, is.Field("tables"), full}.check(ColumnName)
+	renames{"procedure", member(was, "procedures"), is.Field("procedures"), full}.check(Name)
 	entries := is.Field("tables").Entries()
 	for _, t := range entries[:min(len(entries), MaxTables)] {
 		before := member(tables, predecessor(tables, t.Key, t.Value.Node))
-		renames{"column", member(before, "columns"), t.Value.Field("columns")}.check(ColumnName)
-		renames{"index", member(before, "indexes"), t.Value.Field("indexes")}.check(Name)
+		renames{"column", member(before, "columns"), t.Value.Field("columns"), full}.check(ColumnName)
+		renames{"index", member(before, "indexes"), t.Value.Field("indexes"), full}.check(Name)
 	}
 }
 
@@ -81,6 +82,7 @@ type renames struct {
 	what string
 	was  *tree.Node // nil if the section is new
 	is   tree.Cursor
+	full bool // no more names can be retired
 }
 
 func (r renames) check(validName func(c tree.Cursor, what, name string) bool) {
@@ -101,6 +103,8 @@ func (r renames) check(validName func(c tree.Cursor, what, name string) bool) {
 			at.Fail(tree.Invalid, "%s can't be both the old name of %s and the name of another %s; to swap or reuse names, rename one at a time and remove renamed_from in between", from, name, r.what)
 		case after[from] != name:
 			at.Fail(tree.Invalid, "both %s and %s are renamed from %s; keep renamed_from on one of them", name, after[from], from)
+		case r.full && found && !exists:
+			at.Fail(tree.Invalid, "a group remembers at most %d old names; export it and import it into a new group to rename more", maxRetired)
 		case exists && found:
 			at.Fail(tree.Invalid, "the %s %s can't be renamed to %s, which exists; first apply a schema that drops or renames %[3]s", r.what, from, name)
 		case before[from] != "" && before[from] != name:

@@ -6,6 +6,9 @@ import (
 	"lockstep/engine/schema/tree"
 )
 
+// maxRetired is the number of retired names at which renames are refused. It is part of the meaning of the log.
+const maxRetired = 10_000
+
 // Retired is an old name that has stopped working. Roles and delayed calls refer to the schema by
 // name, so those from before must not reach whatever gets the name next.
 type Retired struct {

@@ -2,6 +2,7 @@ package topic
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 )
 
@@ -64,7 +65,7 @@ func (l *log) sweepIn(needed uint64) int64 {
 	case oldest == nil || oldest[0].end() > needed:
 	case !l.retains(&oldest[0]):
 		return overdue
-	case l.RetainMillis > 0:
+	case l.RetainMillis > 0 && !l.tx.keepsOld():
 		return oldest[0].timeMillis + l.RetainMillis - l.tx.NowMillis
 	}
 	return never
@@ -84,7 +85,18 @@ func (l *log) firstNeeded(consumers []*consumer) uint64 {
 
 // retains reports whether the topic's settings keep its oldest segment.
 func (l *log) retains(oldest *segment) bool {
-	return l.Retains(l.tx.NowMillis-oldest.timeMillis, l.bytes-oldest.bytes)
+	newer := l.bytes - oldest.bytes
+	return l.Retains(l.tx.NowMillis-oldest.timeMillis, newer) || l.Retains(0, newer) && l.tx.keepsOld()
+}
+
+// keepsOld reports whether age removes no messages. So those of an old backup can be read.
+func (tx *txn) keepsOld() bool {
+	if tx.Paused == nil {
+		return false
+	}
+	paused, err := tx.Paused()
+	tx.err = cmp.Or(tx.err, err)
+	return paused
 }
 
 // trim deletes the segments that neither retention nor a consumer needs.

@@ -2,8 +2,10 @@ package topic
 
 import (
 	"cmp"
+	"slices"
 
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 )
 
 // Reader reads the topics of a snapshot. An error that the caller has caused is a *program.Abort.
@@ -141,6 +143,17 @@ func (r *Reader) Read(topic string, offset uint64, limit int) (found []Message, 
 		}
 	}
 	return found, l.tx.err
+}
+
+// Aging reports whether a topic has messages that their age removes within some time.
+func (r *Reader) Aging(withinMillis int64) (bool, error) {
+	tx := r.begin()
+	aging := slices.ContainsFunc(tx.declared(), func(t *schema.Topic) bool {
+		l := tx.open(t)
+		oldest := l.segments(l.first, 1)
+		return len(oldest) > 0 && !t.Retains(tx.NowMillis+withinMillis-oldest[0].timeMillis, 0)
+	})
+	return aging, tx.err
 }
 
 // Ready reports whether a Receive would make progress. If not, wait for the next revision.

@@ -43,6 +43,8 @@ type Env struct {
 	Guards    bool  // the group has format 7
 	Recreated bool  // an earlier group had its name
 	Parts     Parts // nil: they hold nothing
+	// Paused reports whether the group's timers are paused. Old messages then stay. It may be nil.
+	Paused func() (bool, error)
 
 	overfill bool // appends ignore max_size
 }

@@ -105,8 +105,8 @@ func (c *Client) PutRole(ctx context.Context, name string, document []byte, dryR
 	return c.putRole(ctx, name, document, url.Values{"dry_run": {fmt.Sprint(dryRun)}})
 }
 
-// RebindRole is like PutRole, but the role's names get their present meaning even if the document is
-// unchanged. Use it if a name has passed from something renamed to a namesake that the role shall cover.
+// RebindRole is like PutRole, but the role's names get their present meaning. Use it if a name has
+// passed from something renamed to a namesake that the role shall cover.
 func (c *Client) RebindRole(ctx context.Context, name string, document []byte, dryRun bool) (json.RawMessage, error) {
 	return c.putRole(ctx, name, document, url.Values{"dry_run": {fmt.Sprint(dryRun)}, "rebind": {"true"}})
 }

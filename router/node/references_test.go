@@ -34,6 +34,8 @@ func TestARoleDoesNotPassToANamesake(t *testing.T) {
 		admin := m.expecter(token)
 		admin("PUT", "/v1/roles/reading", reader, 201)
 		admin("PUT", "/v1/roles/closer", closer, 201)
+		admin("PUT", schema, accountsSchema("other: {…}", "other"), 200)
+		admin("POST", schema+"/restore?name=accounts", "", 200) // this is the table that the roles mean
 		admin("PUT", schema, accountsSchema("savings: {…, renamed_from: accounts}", "savings"), 200)
 		retired := accountsSchema("savings: {…}", "savings")
 		admin("PUT", schema+"?breaks=refuse", retired, 409, "breaks_dependants", "the rule read[0] of the role reading will permit nothing")
@@ -51,6 +53,7 @@ func TestARoleDoesNotPassToANamesake(t *testing.T) {
 		ann("POST", "/v1/groups/g/transactions", `{"procedure": "close"}`, 403, "meant another table", "write savings")
 		ann("GET", "/v1/groups/g/tables/accounts/rows", "", 403, "meant another table")
 		admin("PUT", "/v1/roles/reading", reader, 422, "--rebind")
+		admin("PUT", "/v1/roles/closer", strings.Replace(closer, "call:", "emit: [x], call:", 1), 422, "--rebind")
 		admin("PUT", "/v1/roles/reading?rebind=true", reader, 200, `"changed":true`)
 		admin("PUT", "/v1/roles/reading", reader, 200, `"changed":false`)
 		admin("GET", "/v1/roles/reading", "", 200, `{"role":"reading",`)

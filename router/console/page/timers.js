@@ -37,7 +37,7 @@ const button = (action, words, group, name) => h("button", {
 }, words + " …");
 
 const paused = group => h("div", { id: "paused", class: "warning head" },
-  h("span", null, h("strong", null, "Timers are paused."), " No schedule or delayed call runs, and expired files stay. Rows still expire."), button("resumeTimers", "Resume", group));
+  h("span", null, h("strong", null, "Timers are paused."), " No schedule or delayed call runs, and expired files and messages stay. Rows still expire."), button("resumeTimers", "Resume", group));
 
 // when shows a time, and how far away it is.
 function when(time) {

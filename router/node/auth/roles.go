@@ -44,9 +44,9 @@ func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.Ro
 	known, there := au.Catalog.Current().Directory().Role(name)
 	result.Document, result.Version = text, known.Version
 	result.Created, result.Changed = !there, known.Document != string(text)
-	// Applying the same document again must not pass its names to namesakes, because deployments do that unseen.
+	// Neither an edit nor a repeated deployment may pass the role's names to namesakes unseen.
 	applied := known.AppliedMillis
-	if (result.Changed || put.Rebind) && au.Catalog.ClusterFormat() >= engine.FormatGuards {
+	if (!there || put.Rebind) && au.Catalog.ClusterFormat() >= engine.FormatGuards {
 		applied, result.Changed = max(au.Self.Clock.Now().UnixMilli(), applied+1), true
 	}
 	for _, g := range au.Catalog.Current().Groups {

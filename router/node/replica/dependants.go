@@ -22,6 +22,7 @@ func (c *Replica) dependants(v *engine.View, next *program.Compiled, hideRoles b
 	if old == nil || next == nil || c.Group == catalog.SystemGroup {
 		return nil, nil
 	}
+	var roles uint64
 	for _, stored := range c.set.Hooks.Directory().Roles {
 		r, _ := access.ParseStored(lang.NewestVersion, stored.Stored())
 		if r == nil || !access.Covers(r.Group, c.Group) {
@@ -37,31 +38,24 @@ func (c *Replica) dependants(v *engine.View, next *program.Compiled, hideRoles b
 				role, procedure, table)}
 		}
 		sentences := r.Broken(old, next)
-		if !guarded {
-			sentences = append(sentences, unguardedChanges(r, stored.Document, old, next)...)
+		if places := r.Revived(old, next); places != nil && (!guarded || stored.AppliedMillis == 0) { // its names may have been retired unrecorded
+			sentences = append(sentences, fmt.Sprintf("the role %s permits nothing at %s now, and will cover what gets those names; correct it if it meant something that was renamed",
+				r.Name, strings.Join(places, ", ")))
 		}
+		_, before := access.ParseIn(old.Language, []byte(stored.Document))
+		if _, after := access.ParseIn(next.Language, []byte(stored.Document)); !guarded && before == nil && after != nil {
+			sentences = append(sentences, fmt.Sprintf("the role %s will permit nothing: %s", r.Name, after[0].Detail))
+		}
+		roles += uint64(min(len(sentences), 1))
 		for _, s := range sentences {
 			all = append(all, schema.Dependant{Kind: schema.OnRole, Name: r.Name, Detail: s})
 		}
 	}
 	if hideRoles && all != nil {
-		all = []schema.Dependant{{Kind: schema.OnRole, Count: uint64(len(all)), Detail: "rules of roles stop working; an admin of the cluster can list them with lockstep schema check"}}
+		all = []schema.Dependant{{Kind: schema.OnRole, Count: roles, Detail: "rules of roles stop working; an admin of the cluster can list them with lockstep schema check"}}
 	}
 	timers := v.Timers()
 	now := c.set.Self.Clock.Now().UnixMilli()
 	all = append(all, timetable.Dependants(timers.Schedules(), timers.Summary().Paused, next, now, guarded)...)
 	return all, timers.Err()
-}
-
-// unguardedChanges describes what a change does to a role only before format 7.
-func unguardedChanges(r *access.Role, document string, old, next *program.Compiled) (sentences []string) {
-	if places := r.Revived(old, next); places != nil {
-		sentences = append(sentences, fmt.Sprintf("the role %s permits nothing at %s now, and will cover what gets those names; correct it if it meant something that was renamed",
-			r.Name, strings.Join(places, ", ")))
-	}
-	_, before := access.ParseIn(old.Language, []byte(document))
-	if _, after := access.ParseIn(next.Language, []byte(document)); before == nil && after != nil {
-		sentences = append(sentences, fmt.Sprintf("the role %s will permit nothing: %s", r.Name, after[0].Detail))
-	}
-	return sentences
 }
