@@ -40,11 +40,19 @@ func (v *View) Drops() ([]Drop, error) {
 			if err != nil {
 				return nil, err
 			}
-			one.Relaxed = !complete
+			one.Relaxed = !complete || insertsInto(v.compiled, d.Table.ID)
 		}
 		list = append(list, one)
 	}
 	return list, err
+}
+
+// insertsInto reports whether a procedure may insert into a table.
+func insertsInto(c *program.Compiled, table uint32) bool {
+	t := c.TableByID(table)
+	return t != nil && slices.ContainsFunc(c.Procs, func(p *program.Program) bool {
+		return slices.ContainsFunc(p.Uses(), func(u program.Use) bool { return u.Table == t.Name && u.Writes })
+	})
 }
 
 // name returns TABLE or TABLE.COLUMN. A column goes by the latest name of its table.
@@ -88,18 +96,27 @@ func (ds *drops) find(r entry.Restore, ifMatch uint64, present *program.Compiled
 // restored returns the schema that has a drop again. A refusal is for the user, and an error is
 // the store's.
 func (d *drop) restored(r Reader, present *program.Compiled, as string, format uint32, env *lang.Env) (next *program.Compiled, refusal, err error) {
-	back := d.Dropped
-	if back.Relaxed && format >= FormatGuards {
+	load := func(relaxed bool) (*program.Compiled, error) {
+		back := d.Dropped
+		back.Relaxed = relaxed
+		doc, layout, err := present.Restore(&back, as)
+		if err != nil {
+			return nil, err
+		}
+		return program.Load(doc, layout, env)
+	}
+	if d.Relaxed && format >= FormatGuards {
 		complete, err := d.complete(r)
 		if err != nil {
 			return nil, nil, err
 		}
-		back.Relaxed = !complete
+		if complete {
+			if next, refusal = load(false); refusal == nil { // it fails if a procedure inserts rows without the column
+				return next, nil, nil
+			}
+		}
 	}
-	doc, layout, refusal := present.Restore(&back, as)
-	if refusal == nil {
-		next, refusal = program.Load(doc, layout, env)
-	}
+	next, refusal = load(d.Relaxed)
 	return next, refusal, nil
 }
 

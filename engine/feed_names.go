@@ -160,3 +160,16 @@ func (t *feedTable) is(other *schema.Table) bool {
 	}
 	return t.name == other.Name
 }
+
+// cutFeedAtNamesakes is called before the replaced schemas are forgotten. Without them, a reader can't
+// tell a namesake's events from those of what has the name today. So the feed begins after these.
+func (m *Machine) cutFeedAtNamesakes() error {
+	names := feedNames{view: &View{reader: m.store, compiled: m.compiled}, past: m.log.history.schemas}
+	for at, s := range slices.Backward(names.past) {
+		if s.version != 0 && names.layout(at).HasNamesakeIn(&m.compiled.Layout) {
+			m.log.since, m.log.changed = max(m.log.since, s.until), true
+			break
+		}
+	}
+	return names.err
+}

@@ -91,6 +91,16 @@ func (n *feedNames) notices(at int) ([]schema.Notice, error) {
 		}
 	}
 	list := schema.Notices(n.layout(at), n.layout(at+1), doc)
+	for _, t := range n.layout(at + 1).Tables {
+		// A table that is renamed to a used name brings its rows, like a restored one.
+		was := n.layout(at).TableByID(t.ID)
+		for earlier := at; was != nil && was.Name != t.Name && earlier >= 0; earlier-- {
+			if id := n.layout(earlier).TableNumber(t.Name); id != 0 && id != t.ID {
+				list = append(list, schema.Notice{Op: schema.NoticeRestored, Table: t.Name, Number: t.ID})
+				break
+			}
+		}
+	}
 	for i := range list {
 		notice := &list[i]
 		for earlier := at; notice.Op == schema.NoticeCreated && earlier >= 0 && !notice.Again; earlier-- {

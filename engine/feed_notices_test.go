@@ -74,3 +74,12 @@ func TestAGroupWithoutHistoryTellsWhatItCan(t *testing.T) {
 		}
 	}
 }
+
+func TestTheFeedTellsOfATableThatTakesAUsedName(t *testing.T) {
+	s := newPriceScene(t, engine.FormatServices)
+	s.evolve("tables: {" + priced("u: {", plainPrice) + "}")
+	s.evolve("tables: {" + priced("t: {renamed_from: u,", plainPrice) + "}")
+	if got := strings.Join(s.follow(2, nil), " "); got != `[{"op":"dropped","table":"t"}]} [{"op":"restored","table":"t"}]}` {
+		t.Error(got)
+	}
+}

@@ -70,7 +70,12 @@ func (m *Machine) applyFormat() error {
 		return err
 	}
 	if f.Version > m.format {
-		m.setFormat(f.Version)
+		getsGuards := m.format < FormatGuards && f.Version >= FormatGuards
+		if m.setFormat(f.Version); getsGuards {
+			if err := m.spareEarlier(); err != nil {
+				return err
+			}
+		}
 		if m.compiled == nil && m.change == nil {
 			language := formatLanguage[f.Version]
 			if m.env, err = m.opt.Env.At(language); err != nil {

@@ -59,6 +59,9 @@ func (m *Machine) MoveTo(h Home) error {
 		m.recordSkip(from)
 	}
 	if h.Another && h.Revision > 0 {
+		if err := m.cutFeedAtNamesakes(); err != nil {
+			return err
+		}
 		m.restartHistory() // under this name, the earlier revisions meant other states
 	}
 	return nil

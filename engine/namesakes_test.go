@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,12 +68,13 @@ func TestThePlanNamesTheDelayedCallsThatAChangeBreaks(t *testing.T) {
 		if r.Err != nil || r.Problems != nil {
 			t.Fatal(r.Err, r.Problems)
 		}
-		return r.Dependants
+		return slices.DeleteFunc(r.Dependants, func(d schema.Dependant) bool { return d.Kind != schema.OnCalls })
 	}
 	for procedures, want := range map[string]string{
 		"b: {…}":                      `2 pending delayed calls of a, such as "x", will fail: the schema no longer has the procedure a`,
 		"a: {params: {n: int}, …}":    "will fail: the params no longer fit a",
 		"a: {steps: [{let: {n: 2}}]}": "",
+		"a: {params: {'n?': int}, …}": "",
 		"b: {…, renamed_from: a}":     "",
 	} {
 		got := plan(procedures)

@@ -72,6 +72,31 @@ func (e *executor) spare(keys [][]byte) error {
 	return nil
 }
 
+// spareEarlier is called when the group gets the format with these records.
+func (m *Machine) spareEarlier() error {
+	m.rows.begin()
+	for _, p := range m.parts.All() {
+		for _, w := range p.Rows {
+			t := m.compiled.TableByID(keyTable(string(w.Key)))
+			if t.Expiry == nil || w.Value == nil {
+				continue
+			}
+			s, err := m.slotAt(t, w.Key)
+			if err != nil {
+				return err
+			}
+			row, _, err := decodeRow(w.Value, t)
+			if err == nil && prolongs(t, s.row, row, instant(p.SinceMillis)) {
+				err = m.spare([][]byte{w.Key})
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // stopSparing ends the protection of an attempt's rows. They must not be changed yet.
 func (e *executor) stopSparing(p *part.Prepared) error {
 	if !e.guardsHolds() {

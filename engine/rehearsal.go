@@ -131,7 +131,7 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 		r.Dependants = append(r.Dependants, schema.Dependant{Kind: schema.OnCallers, Name: b.Place, Detail: b.Place + ": " + b.Detail})
 	}
 	if v.pos.Feed {
-		r.Dependants = append(r.Dependants, r.Plan.FeedDependants()...)
+		r.Dependants = append(r.Dependants, r.Plan.ReaderDependants()...)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (v *View) losses(lost []schema.Lost, stop <-chan struct{}) (losses []Loss, 
 			if err != nil {
 				return nil, err
 			}
-			losses = append(losses, Loss{Place: l.Place, Rows: status.Messages, All: true, Deletes: l.Deletes})
+			losses = append(losses, Loss{Place: l.Place, Rows: status.Messages, All: true})
 			continue
 		}
 		if l.Deletes != "" {

@@ -18,8 +18,8 @@ type subject struct {
 	since   uint32 // the first format with its operations
 	guarded bool   // runFor checks the caller first
 	run     func(*Machine, *opCall) (value.Value, *program.Abort, error)
-	// passesMarks is for the subjects that prepare and decide parts. A barrier holds all others.
-	passesMarks bool
+	// passesMarks selects the operations that no barrier holds; nil: none.
+	passesMarks func(operation string) bool
 
 	// These may be nil.
 	load      func(*Machine) error
@@ -28,6 +28,9 @@ type subject struct {
 	// dependants returns what a successor of the view's schema would destroy or break.
 	dependants func(v *View, next *program.Compiled, stop <-chan struct{}) ([]schema.Dependant, error)
 }
+
+// endsBarriers is passesMarks for the subjects that prepare and decide parts.
+func endsBarriers(string) bool { return true }
 
 // subjects returns all subjects. The digest depends on the order of their writes.
 func subjects() []subject {
@@ -77,7 +80,7 @@ func (e *executor) runOperation(prog *program.Program) (value.Value, *program.Ab
 	if s == nil {
 		return value.Value{}, nil, fmt.Errorf("%w: operation %s has no subject", ErrInternal, prog.Operation.Name)
 	}
-	if !s.passesMarks && e.meetsBarrier() {
+	if (s.passesMarks == nil || !s.passesMarks(prog.Operation.Name)) && e.meetsBarrier() {
 		return value.Value{}, partAbort(outcome.CodeHeld, "a barrier holds the group"), nil // admit undoes the item
 	}
 	return s.run(e.machine, &e.call)

@@ -18,6 +18,8 @@ const readingMillis = 60 * 60 * 1000
 func topicSubject() subject {
 	return subject{
 		name: "topic", since: FormatServices, guarded: true,
+		// A worker gives up if it can't extend its lease, and a longer lease changes nothing that a cut needs.
+		passesMarks: func(operation string) bool { return operation == "topic.extend" },
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			if m.parts.checked {
 				for _, key := range topic.Disturbs(c.Operation, c.params) {

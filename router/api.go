@@ -282,7 +282,7 @@ type SchemaLoss struct {
 	Place string `json:"place"`
 	Rows  uint64 `json:"rows"` // affected rows that were counted
 	All   bool   `json:"all"`  // the count is complete
-	// Deletes says which rows or messages are deleted for good. It is empty for a drop.
+	// Deletes says which rows are deleted for good. It is empty for a drop.
 	Deletes string `json:"deletes,omitempty"`
 	Expired uint64 `json:"expired,omitempty"` // counted rows that are deleted at once
 }

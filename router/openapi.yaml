@@ -2466,7 +2466,7 @@ components:
       description: 'Something outside of the schema that a change breaks.'
       required: [kind, detail]
       properties:
-        kind: {type: string, description: 'One of role, delayed_calls, schedule, consumer, callers and feed'}
+        kind: {type: string, description: 'One of role, delayed_calls, schedule, consumer, messages, callers and feed'}
         name: {type: string, description: 'Only admins of the whole cluster see the names of roles'}
         count: {type: integer, format: int64, description: 'Of the calls, runs or messages, or of the roles that are not named'}
         detail: {type: string}
@@ -2476,7 +2476,7 @@ components:
       required: [place, rows, all]
       properties:
         place: {type: string}
-        deletes: {type: string, description: 'Which rows or messages are deleted for good. A drop has no such field'}
+        deletes: {type: string, description: 'Which rows are deleted for good. A drop has no such field'}
         expired: {type: integer, format: int64, description: 'Counted rows that a new expiry deletes at once'}
         rows: {type: integer, format: int64, description: 'Affected rows that were counted'}
         all: {type: boolean, description: 'The count is complete'}

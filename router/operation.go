@@ -89,7 +89,7 @@ func (s *Server) operate(rq *request, f *localGroup, op *operation, result any) 
 	if f.Crowded(rq.caller.Who().Name) {
 		return 0, problemOf(order.ErrOverloaded)
 	}
-	if !s.awaitBarrier(rq, f) {
+	if !op.anyTime && !s.awaitBarrier(rq, f) { // leases run out in such a group
 		return s.refuseByBarrier(rq, f, op, result)
 	}
 	c := s.getCall(f, nil, rq.deadline)

@@ -79,7 +79,7 @@ func TestFilesRevealDeletionsAndBreaksOfTheFeed(t *testing.T) {
 		code            int
 		text            string
 	}{
-		{"", "1h", "--output=table", exitRefused, "drops    topics.q, the messages older than 1h"},
+		{"", "1h", "--output=table", exitDone, "warns    topics.q.retain, readers lose the messages older than 1h"},
 		{`, from: "old.n * 2"`, "2h", "--output=table", exitDone, "warns    tables.t.columns.n, readers of the feed"},
 		{`, from: "old.n * 2"`, "2h", "--breaks=refuse", exitRefused, "breaks readers of the feed"},
 	} {

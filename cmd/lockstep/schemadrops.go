@@ -17,7 +17,7 @@ type lost struct {
 	Place   string `json:"place"`
 	Rows    uint64 `json:"rows"`
 	All     bool   `json:"all"`
-	Deletes string `json:"deletes"` // which rows or messages; empty for a drop
+	Deletes string `json:"deletes"` // which rows; empty for a drop
 	Expired uint64 `json:"expired"`
 }
 
@@ -26,8 +26,6 @@ func (l *lost) isTopic() bool { return strings.HasPrefix(l.Place, "topics.") }
 // extent formats the number of affected rows or messages.
 func (l *lost) extent() string {
 	switch {
-	case l.Deletes != "" && l.isTopic():
-		return fmt.Sprintf("%s; it has %s", l.Deletes, counted(l.Rows, "message"))
 	case l.Deletes != "" && !l.All:
 		return fmt.Sprintf("%s: at least %s at once, and others when their time comes", l.Deletes, counted(l.Expired, "row"))
 	case l.Deletes != "":

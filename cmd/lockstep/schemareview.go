@@ -49,7 +49,7 @@ func (r *review) compare(old, next *program.Compiled) {
 		}
 	}
 	r.callers(program.Breaks(old, next, &plan), schematest.DelayedProcedures(old.Doc))
-	for _, d := range plan.FeedDependants() {
+	for _, d := range plan.ReaderDependants() {
 		r.BreaksFeed = true
 		r.add("warns", d.Name, strings.TrimPrefix(d.Detail, d.Name+": "))
 	}

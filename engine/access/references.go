@@ -168,6 +168,14 @@ func (r *Role) Unguarded(old, next *program.Compiled) (procedure, table string) 
 	return "", ""
 }
 
+// NamesTable reports whether a role of the caller would permit all rows of a table, which may be gone.
+func (j *Judge) NamesTable(who Who, table string) bool {
+	return slices.ContainsFunc(j.table.RolesOf(who), func(name string) bool {
+		r := j.parsed[name]
+		return r != nil && slices.ContainsFunc(slices.Concat(r.Read, r.Write), func(rule Rule) bool { return rule.Name == table && !rule.Topic && rule.When == "" })
+	})
+}
+
 // Why explains the first rule of a caller's roles that permits nothing, as an addition to a refusal.
 // It is empty if all rules apply. Outcomes never have this text, because it quotes libraries.
 func (j *Judge) Why(who Who) string {

@@ -26,6 +26,7 @@ var histories = []history{
 	{"parts", makeParts},
 	{"timers", makeTimers},
 	{"files", makeFiles},
+	{"guards", makeGuards},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its

@@ -31,7 +31,8 @@ func (p *Plan) retention(was, t *Topic) {
 		bounds = append(bounds, fmt.Sprintf("beyond the newest %d bytes", t.RetainBytes))
 	}
 	if bounds != nil {
-		p.Lost = append(p.Lost, Lost{Place: "topics." + t.Name + ".retain", Topic: t,
-			Deletes: "the messages " + strings.Join(bounds, " or ") + " that no consumer needs"})
+		place := "topics." + t.Name + ".retain"
+		p.trimmed = append(p.trimmed, Dependant{Kind: OnMessages, Name: place,
+			Detail: place + ": readers lose the messages " + strings.Join(bounds, " or ") + " that no consumer needs"})
 	}
 }

@@ -18,12 +18,13 @@ const (
 	OnSchedule DependantKind = "schedule"
 	OnConsumer DependantKind = "consumer"
 	OnFeed     DependantKind = "feed"
+	OnMessages DependantKind = "messages"
 	OnCallers  DependantKind = "callers"
 )
 
-// FeedDependants lists what makes the copies of the feed's readers wrong. Readers may be away and
-// resume later, so it doesn't matter whether a feed is open.
-func (p *Plan) FeedDependants() (list []Dependant) {
+// ReaderDependants lists what concerns the readers of the feed and of topics. They may be away and
+// resume later, so it doesn't matter whether any is connected.
+func (p *Plan) ReaderDependants() (list []Dependant) {
 	for _, l := range p.Lost {
 		if l.Deletes == "" {
 			list = append(list, Dependant{Kind: OnFeed, Name: l.Place, Detail: l.Place + ": readers of the feed must discard what they have of it"})
@@ -32,5 +33,5 @@ func (p *Plan) FeedDependants() (list []Dependant) {
 	for _, place := range p.converted {
 		list = append(list, Dependant{Kind: OnFeed, Name: place, Detail: place + ": readers of the feed must load its new values"})
 	}
-	return list
+	return append(list, p.trimmed...)
 }

@@ -125,6 +125,22 @@ func (l *Layout) TopicNumber(name string) uint32 {
 	return 0
 }
 
+// HasNamesakeIn reports whether a name of a table, column or topic has another number in a later layout.
+func (l *Layout) HasNamesakeIn(later *Layout) bool {
+	for _, t := range l.Tables {
+		is := later.table(t.Name)
+		if is != nil && is.ID != t.ID {
+			return true
+		}
+		if is = later.TableByID(t.ID); is != nil && slices.ContainsFunc(t.Columns, func(c ColumnLayout) bool {
+			return is.column(c.Name) != nil && is.column(c.Name).ID != c.ID
+		}) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(l.Topics, func(t TopicLayout) bool { return later.TopicNumber(t.Name) > t.ID })
+}
+
 // Successor returns what a column of the previous layout has become: itself, perhaps renamed, or
 // its converted form. It returns nil if the column was dropped.
 func (t *TableLayout) Successor(c *ColumnLayout) *ColumnLayout {

@@ -19,7 +19,8 @@ type Plan struct {
 	Renames []Rename
 	Retires []Rename // old names that stop working
 
-	converted []string // the columns among the changes
+	trimmed   []Dependant // shorter retentions
+	converted []string    // the columns among the changes
 }
 
 // Lost is a table, a column or a topic that loses data.
@@ -27,7 +28,7 @@ type Lost struct {
 	Place string
 	Table *Table // the table with the rows; nil for a topic
 	Topic *Topic
-	// Deletes says which rows or messages are deleted for good. It is empty for a drop.
+	// Deletes says which rows are deleted for good. It is empty for a drop.
 	Deletes string
 }
 

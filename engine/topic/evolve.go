@@ -81,7 +81,7 @@ func (c *consumer) filterTrouble() string {
 	if !c.staleFilter {
 		return ""
 	}
-	return fmt.Sprintf("the filter of consumer %s was written for an earlier type of topic %s, so its messages wait; give it another filter, and convert json fields there, as in timestamp(value.at)", c.name, c.log.Name)
+	return fmt.Sprintf("the filter of consumer %s was written for an earlier type of topic %s, so its messages wait; give it another filter, and convert json fields there, as in timestamp(value.at); if it is still right, put it in parentheses", c.name, c.log.Name)
 }
 
 func (c *consumer) lettersTrouble() string {
@@ -107,7 +107,7 @@ func breaksFilter(source string, was, t *schema.Topic, next *program.Compiled) b
 		return false
 	}
 	_, err := next.Filter(t, source)
-	return err != nil || misreads(sameInJSON.ReplaceAllString(source, ""), "value", was.Value, t.Value)
+	return err != nil || misreads(source, "", was.Value, t.Value)
 }
 
 var (
@@ -115,11 +115,21 @@ var (
 	sameInJSON = regexp.MustCompile(`\b(has|timestamp|duration|double)\(\s*value[\w.]*\s*\)`)
 	// hugeNumber matches the integers that JSON may have as text.
 	hugeNumber = regexp.MustCompile(`\d{16}|0[xX][[:xdigit:]]{14}`)
-	word       = regexp.MustCompile(`\w+`)
+	// nullTest matches what tells a missing field from null. Only JSON does that.
+	nullTest = regexp.MustCompile(`\bhas\(|\bnull\b`)
 )
 
+// uses reports whether a filter selects a field. No name stands for the whole value.
+func uses(source, field string) bool {
+	if field == "" {
+		return regexp.MustCompile(`\bvalue\b`).MatchString(source)
+	}
+	name := regexp.QuoteMeta(field)
+	return regexp.MustCompile(`\.\s*\??` + name + `\b|\[\s*\??['"]` + name + `['"]`).MatchString(source)
+}
+
 // misreads reports whether a filter may use a field that has become json, and is another value as
-// such. It goes by the words of the filter, so in doubt it says yes.
+// such. It goes by the text of the filter, so in doubt it says yes.
 func misreads(source, field string, was, is lang.Type) bool {
 	switch was.Kind {
 	case lang.KObject:
@@ -128,7 +138,8 @@ func misreads(source, field string, was, is lang.Type) bool {
 			if is.Kind == lang.KObject {
 				_, now, _ = is.Object.Field(name)
 			}
-			if misreads(source, name, was.Object.Fields[i], now) {
+			optional := is.Kind == lang.KJSON && was.Object.Fields[i].Nullable
+			if optional && uses(source, name) && nullTest.MatchString(source) || misreads(source, name, was.Object.Fields[i], now) {
 				return true
 			}
 		}
@@ -139,7 +150,7 @@ func misreads(source, field string, was, is lang.Type) bool {
 		}
 		return misreads(source, field, elemOf(was), is)
 	}
-	if is.Kind != lang.KJSON || !slices.Contains(word.FindAllString(source, -1), field) {
+	if is.Kind != lang.KJSON || !uses(sameInJSON.ReplaceAllString(source, ""), field) {
 		return false
 	}
 	switch was.Kind {

@@ -34,10 +34,11 @@ func TestAFilterKeepsItsMeaningOrFails(t *testing.T) {
 	for filter, breaks := range map[string]bool{
 		"value.at == " + day: true, day + " in value.all": true, "value.x / 4.0 > 2.0": true, "value.big == 9007199254740993": true,
 		"timestamp(value.at) == " + day: false, "value.n > 1 && value.x > 2.0": false, "key == ''": false,
+		"!has(value.note)": true, "value.note == null": true, "key != 'at' && value.n == 2": false,
 	} {
-		g := guardedGroup(t, "jobs: {value: {at: timestamp, all: [timestamp], n: int, big: int, x: double}}")
+		g := guardedGroup(t, "jobs: {value: {at: timestamp, all: [timestamp], n: int, big: int, x: double, 'note?': string}}")
 		g.consume(topic.Config{Filter: filter})
-		g.send(1, "", `{"at":"2026-01-01T00:00:00Z","all":["2026-01-01T00:00:00Z"],"n":2,"big":"9007199254740993","x":10}`)
+		g.send(1, "", `{"at":"2026-01-01T00:00:00Z","all":["2026-01-01T00:00:00Z"],"n":2,"big":"9007199254740993","x":10,"note":null}`)
 		listed := g.dependants("jobs: {}")
 		g.declare("jobs: {}")
 		same(t, filter, []bool{listed != "", g.status().Broken != ""}, []bool{breaks, breaks})

@@ -113,7 +113,7 @@ func (c *consumer) ackDead(offset uint64) {
 	}
 }
 
-// leaseClock stands still during a barrier, because no worker can settle or extend a lease then.
+// leaseClock stands still during a barrier, because no worker can settle a lease then.
 func (l *log) leaseClock() int64 { return l.tx.ClockMillis - l.barredMillis }
 
 // NoteBarrier is called whenever a barrier begins or ends. barred says whether the group had one

@@ -88,7 +88,7 @@ func (c *consumer) status(oldestMillis int64) ConsumerStatus {
 		Name: c.name, Topic: c.log.Name, Config: c.Config, Created: c.created, Paused: c.paused,
 		Waiting: c.log.next - c.cursor + c.pending.count - c.leased.count, Leased: c.leased.count,
 		Acknowledged: c.acknowledged, Redelivered: c.redelivered, Dead: c.dead.count,
-		OldestMillis: oldestMillis, LastError: cmp.Or(lastError, broken), Broken: broken,
+		OldestMillis: oldestMillis, LastError: cmp.Or(lastError, broken), Broken: broken, StaleFilter: c.staleFilter,
 	}
 }
 
@@ -150,6 +150,9 @@ func (r *Reader) Aging(withinMillis int64) (bool, error) {
 	tx := r.begin()
 	aging := slices.ContainsFunc(tx.declared(), func(t *schema.Topic) bool {
 		l := tx.open(t)
+		if l.first == l.next {
+			return false
+		}
 		oldest := l.segments(l.first, 1)
 		return len(oldest) > 0 && !t.Retains(tx.NowMillis+withinMillis-oldest[0].timeMillis, 0)
 	})

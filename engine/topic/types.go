@@ -94,6 +94,7 @@ type ConsumerStatus struct {
 	Dead                      uint64 // messages that Redrive can bring back
 	OldestMillis              int64  // when the first unacknowledged message became due; 0: none is
 	LastError                 string // why a delivery last failed
+	StaleFilter               bool   // it receives nothing for that reason
 	Broken                    string // how a schema change has broken it; empty if none has
 }
 

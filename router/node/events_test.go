@@ -45,8 +45,8 @@ func TestEachKindOfStateMeetsEachEvent(t *testing.T) {
 	datadriven.RunTest(t, "testdata/events.txt", func(t *testing.T, d *datadriven.TestData) (row string) {
 		listed = append(listed, d.Cmd)
 		for i, e := range stateEvents {
-			if groups[i].cells[d.Cmd] == "" {
-				t.Errorf("the cell of %s and %s is empty", d.Cmd, e.name)
+			if cell := groups[i].cells[d.Cmd]; cell == "" || strings.Contains(cell, "internal") {
+				t.Errorf("the cell of %s and %s is %q", d.Cmd, e.name, cell)
 			}
 			row += fmt.Sprintf("%-11s %s\n", e.name, groups[i].cells[d.Cmd])
 		}
@@ -89,6 +89,7 @@ type eventGroup struct {
 
 	// What the caller has read before the event.
 	first, row, epoch, receipt string
+	held                       bool // it has a hold
 }
 
 const (
@@ -160,6 +161,8 @@ func (g *eventGroup) hold(token, id, part string) {
 
 const eventFirst = `{"id": "first", "procedure": "act", "params": {"id": 1}}`
 
+const eventHeld = `"steps": [{"insert": {"table": "things", "row": {"id": 9, "n": 9}}}]`
+
 func (g *eventGroup) create(withHold bool) {
 	nodes := `["n1"]`
 	if g.name == "recovery" {
@@ -185,8 +188,8 @@ func (g *eventGroup) create(withHold bool) {
 		return g.epoch != "0"
 	})
 	g.epoch = fmt.Sprintf(`{"task": "%s-job", "epoch": %s}`, g.name, g.epoch)
-	if withHold {
-		g.hold(g.app, "earlier", `"steps": [{"insert": {"table": "things", "row": {"id": 9, "n": 9}}}]`)
+	if g.held = withHold; withHold {
+		g.hold(g.app, "earlier", eventHeld)
 	}
 }
 
@@ -301,6 +304,10 @@ var stateKinds = []stateKind{
 		return g.try("GET", "/files/a", "") + "; " + g.try("DELETE", "/files/a?timeout=3s", "")
 	}},
 	{"holds", "spaceParts spaceAcross part coordinator loss", func(g *eventGroup) string {
+		if !g.held { // it would have kept the event waiting
+			return g.try("POST", "/transactions?timeout=3s", fmt.Sprintf(`{"id": "later", "hold": "5m", "parts": [{"group": %q, %s}]}`, g.name, eventHeld), "status") +
+				"; " + g.try("POST", "/transactions/later/abort", "")
+		}
 		return g.try("POST", "/transactions/earlier/commit", "") + "; " + g.tryAs(g.admin, "GET", "/tables/things/rows?key=9", "")
 	}},
 	{"schema", "spaceChange", func(g *eventGroup) string {

@@ -92,3 +92,34 @@ func TestReadersOfTheFeedAreToldOfDrops(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestAFeedFollowsRightsAcrossADrop(t *testing.T) {
+	t.Parallel()
+	admin, app := newsCluster(t)
+	admin.do("PUT", "roles/app", "role: app\ngroup: h\nread: [notes, other]")
+	c, err := client.New(client.Config{Servers: []string{app.HTTPAddr()}, Token: app.token})
+	app.check(err)
+	defer c.Close()
+	const insert = `{"steps": [{"insert": {"table": %q, "row": {"id": %s}}}]}`
+	var last uint64 // before the drop
+	for e, err := range c.Changes(t.Context(), "h", client.ChangesOptions{}) {
+		app.check(err)
+		switch {
+		case len(e.Changes) > 0 && e.Changes[0].Table == "notes":
+			last = e.Revision
+			admin.do("PUT", "groups/h/schema", neitherNotesNorNews)
+		case last != 0 && e.Revision == last+1:
+			if text := app.do("GET", fmt.Sprint("groups/h/changes?follow=false&from=", last), ""); !strings.Contains(text, `{"op":"dropped","table":"notes"}`) {
+				t.Errorf("a reader that was away gets %s", text)
+			}
+			admin.do("POST", fmt.Sprint("groups/h/schema/restore?name=notes&as=archive&revision=", e.Revision), "")
+			admin.do("POST", "groups/h/transactions", fmt.Sprintf(insert, "archive", `"'secret'"`))
+			admin.do("POST", "groups/h/transactions", fmt.Sprintf(insert, "other", "1"))
+		case len(e.Changes) > 0:
+			if e.Changes[0].Table != "other" {
+				t.Errorf("the role gets %+v", e.Changes)
+			}
+			return
+		}
+	}
+}

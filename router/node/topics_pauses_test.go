@@ -52,7 +52,10 @@ func TestTheRouterGuardsHoldsInAnOlderFormat(t *testing.T) {
 	m.createQueue(`"n1"`)
 	const transactions, job = "/v1/groups/queue/transactions", `{"value": {"n": 1}}`
 	first := m.postKeyed("first", queueJobs, job)
+	m.must("PUT", queueWork+"-early", "{}")
+	leased := fieldIn(m.must("POST", queueWork+"-early/receive", "{}"), "receipt")
 	m.must("POST", transactions, `{"id": "cut", "hold": "1m", "parts": [{"group": "queue", "barrier": true}]}`)
+	wantParts(t, m.must("POST", queueWork+"-early/ack", `{"receipts": [`+leased+`]}`), `"count":1`) // its lease runs out meanwhile
 	wantParts(t, m.postKeyed("second", queueJobs, job), `"code":"row_held"`, `"outcome":"not_applied"`)
 	wantParts(t, m.postKeyed("first", queueJobs, job), first)
 	m.must("POST", transactions+"/cut/commit", "")

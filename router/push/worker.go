@@ -9,6 +9,10 @@ import (
 	"lockstep/router/tasks"
 )
 
+// settleWait outlasts any barrier, which holds acknowledgements and stops leases. Giving up earlier
+// would send a delivered message again.
+const settleWait = 6 * time.Minute
+
 // worker delivers the messages of one consumer under one assignment.
 type worker struct {
 	Held
@@ -123,7 +127,7 @@ func (w *worker) deliver(ctx context.Context, m Message) {
 	if ctx.Err() != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, queueWait)
+	ctx, cancel := context.WithTimeout(ctx, settleWait)
 	defer cancel()
 	var err error
 	if f == nil {

@@ -80,6 +80,10 @@ func step(self *process.Process, c *replica.Replica, next Schedule) error {
 		Await(self, c, revision, readPause, sleep)
 		return nil
 	}
+	if c.State.HasBarrier() { // it would hold the operation
+		process.Sleep(self.Ctx, retryPause)
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(self.Ctx, stepWait)
 	defer cancel()
 	o, err := c.Operate(ctx, op)

@@ -33,7 +33,8 @@ type feedFilter struct {
 	messages    bool            // it shows messages too
 	files       bool            // the reader may see the messages about files
 	sees        func(table string) bool
-	everything  bool // the reader may read all tables and topics, also former ones
+	named       func(table string) bool // the reader's roles name it, although it may be gone
+	everything  bool                    // the reader may read all tables and topics, also former ones
 	followed    followed
 	unannounced bool // an unfiltered feed has yet to announce what it shows
 }
@@ -102,6 +103,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 	}
 	f.rules, f.schema = rules, v.Compiled()
 	f.sees = func(table string) bool { return rules == nil || rules.SeesAll(v.Who, now.UnixMilli(), table) }
+	f.named = func(table string) bool { return rules == nil || rules.NamesTable(v.Who, table) }
 	f.files = rules == nil || rules.ReadsFiles(v.Who, now.UnixMilli(), "")
 	hidden := func(topic string) bool {
 		if topic == file.Topic {
@@ -133,9 +135,7 @@ func (f *feedFilter) show(who string, messages bool) error {
 	for _, name := range f.tableNames() {
 		wanted := f.all || f.lists(f.table(name))
 		sees := wanted && f.sees(name)
-		if sees {
-			f.followed.tables[f.table(name).ID] = true
-		}
+		f.followed.tables[f.table(name).ID] = sees // a dropped table may be restored under another name
 		switch {
 		case sees && !f.shown[name]:
 			f.shown[name], f.unannounced = true, f.all

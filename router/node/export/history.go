@@ -55,7 +55,7 @@ func (f *feedFilter) notices(list []schema.Notice) (wanted []schema.Notice) {
 		switch {
 		case n.Topic != "" && !f.wantsTopic(n.Topic):
 			continue
-		case n.Table != "" && !f.wantsTable(n.Table, n.Number) && (n.Column != "" || !f.shown[n.Table]):
+		case n.Table != "" && !f.wantsTable(n.Table, n.Number) && (n.Column != "" || !f.shown[n.Table] && !(f.all && n.Op == schema.NoticeDropped && f.named(n.Table))):
 			continue
 		case n.Op == schema.NoticeCreated && !n.Again && !f.followed.dropped[name]:
 			continue // a new table or topic is empty, so no copy is out of date

@@ -16,8 +16,8 @@ const (
 	// dropsPause is the time between two looks at a group's drops. They are kept for a day.
 	dropsPause = time.Minute
 	// dropGrace is the least time that a primary knows of a drop before it purges it. So there is
-	// time to restore one that has ended while the cluster was off.
-	dropGrace = 10 * time.Minute
+	// time to restore one that has ended while the cluster was off, or to correct a wrong clock.
+	dropGrace = 6 * time.Hour
 )
 
 // purgeDrop gives up a kept drop. Its entry has no revision, so this waits for the log's index.

@@ -86,6 +86,9 @@ func (q pushQueue) checkSettings(r *topic.Reader, as *push.Consumer) error {
 		q.runner.Wake()
 		return errors.New("the consumer has changed")
 	}
+	if s.StaleFilter { // a receive would only add an abort to the log
+		return errors.New(s.Broken)
+	}
 	return err
 }
 
