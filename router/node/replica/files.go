@@ -51,8 +51,17 @@ func (v *View) CheckFiles(prefix string) error {
 
 // FileHousekeeping is the due.Schedule of a group's files.
 func FileHousekeeping(c *Replica) (op program.Typed, atMillis int64, err error) {
-	if atMillis = c.State.Position().FilesDueMillis; atMillis != 0 {
+	if atMillis = filesDueAt(c.State.Position()); atMillis != 0 {
 		op = file.Housekeep()
 	}
 	return op, atMillis, nil
+}
+
+// filesDueAt translates the time of the next work to the node's clock. The group's time is ahead of
+// that after a clock has jumped forward and back.
+func filesDueAt(p engine.Position) int64 {
+	if p.FilesDueMillis == 0 {
+		return 0
+	}
+	return max(p.FilesDueMillis-max(p.NowMillis-p.StampMillis, 0), 1)
 }
