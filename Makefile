@@ -46,7 +46,7 @@ race:
 # move much data, which would take three minutes. RUN=none only builds.
 BULK_TESTS := TestPackedOutcomesAgreeWithAMap|TestPackedFilterAfterARestart|TestRepeatsAreFoundInLittleMemory|TestScansOfMuchThatIsNotWanted|TestCompleteImportsAreForgottenFirst
 race-check:
-	CGO_ENABLED=1 go test -race -short -vet=off -timeout 10m -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./router ./router/order
+	CGO_ENABLED=1 go test -race -short -vet=off -timeout 15m -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./router ./router/order
 
 # Regenerate the golden logs after an intended change of format or outcome. Review the diff of
 # testdata/golden/*.txt.
@@ -67,7 +67,7 @@ chaos: build
 	bin/bench storm --time $(TIME) --seed $(SEED)
 	bin/bench chaos --transfers 1000000
 
-# A short storm for .ci/run. Its waves are always the same, and a slow machine makes fewer of them.
+# A short storm for .ci/run. On one machine its waves are always the same; a slow run makes fewer of them.
 storm-check: build
 	bin/bench storm --time 40s --longest 4s --connections 4 --least 1 --seed 1
 

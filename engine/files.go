@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"errors"
 
 	"lockstep/engine/file"
 	"lockstep/engine/program"
@@ -76,12 +77,12 @@ func (m *Machine) loadFiles() error {
 		return r.Err()
 	}
 	paused, err := pausedIn(overlayRecords{&m.executor})()
-	if paused && m.format >= FormatGuards {
-		m.filesDue = rest.DueMillis()
+	if paused && m.format < FormatGuards && r.Expiring() {
+		m.filesDue = 0 // any housekeeping would remove the expired files
 	} else if paused {
-		m.filesDue = 0 // in older formats, any housekeeping would remove the expired files
+		m.filesDue = rest.DueMillis()
 	}
-	return err
+	return errors.Join(err, r.Err())
 }
 
 // Files reads the files of the view. It checks no rights.

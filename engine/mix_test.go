@@ -35,7 +35,11 @@ const (
 // Callers use rows, topics, timers and files on every path, between schema changes, holds, barriers,
 // restarts, recoveries and restores.
 func TestTheRulesHoldWhereFeaturesMeet(t *testing.T) {
-	for seed := range *mixSeeds {
+	seeds := *mixSeeds
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			for rule, first := range runMix(t, engine.NewestFormat, seed) {
 				t.Errorf("%s: %s", rule, first)

@@ -115,9 +115,12 @@ func (a *acrossRequest) cover(ctx context.Context, doc *parts.Document, r *acros
 		if f := r.Failure; part.Barrier || f != nil && f.Part >= 0 && f.Part != i {
 			continue
 		}
-		document, err := part.Document(results)
-		if err != nil {
-			return CoversNothing, nil
+		document := r.Parts[i].Document // a finished record has none
+		if document == nil {
+			var err error
+			if document, err = part.Document(results); err != nil {
+				return CoversNothing, nil
+			}
 		}
 		cover, err := a.srv.cfg.Covers.Cover(ctx, r.Parts[i].Group, a.caller.Who(), document)
 		if err != nil && !errors.Is(err, coordinator.ErrGone) {

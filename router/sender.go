@@ -72,7 +72,7 @@ func (v viewer) restricted() bool { return v.directory != nil && v.directory.On 
 // document if the viewer has just sent it, and CoversNothing if the viewer has only the id.
 func (v viewer) sees(s sent, cover Cover) bool {
 	switch {
-	case !v.restricted(), cover == CoversAll, cover == CoversAsItself && !s.Known:
+	case !v.restricted(), cover == CoversAll, cover == CoversAsItself && !s.named:
 		return true
 	case !s.named:
 		return every(s.groups, v.writes)
@@ -129,8 +129,9 @@ func withheld(committed bool, cover Cover) *Problem {
 // checkSender refuses a call whose answer is an outcome that its caller may not see.
 func (c *call) checkSender() *Problem {
 	o := c.outcome()
-	// Without a recorded sender, an outcome that is newer than the request is the request's own.
-	if !c.keyed && c.begun || !o.Sender.Known && c.begun && o.Revision > c.since {
+	// Without a recorded sender, an outcome is the request's own if it is newer, and an attempt may have made it.
+	own := !o.Sender.Known && o.Revision > c.since && (c.answer.Verdict.Kind == outcome.Executed || c.req.Attempted)
+	if c.begun && (!c.keyed || own) {
 		return nil
 	}
 	v := c.viewer()

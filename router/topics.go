@@ -138,6 +138,9 @@ func (t topicRequest) execute(build buildFunc, result any) (revision uint64, p *
 	if p != nil {
 		return 0, p
 	}
+	if v := t.viewer(); v.strangerIn(t.group) { // it has skipped guardPush, so a role that it gets just now must not count
+		op.build = func(Catalog) (program.Typed, *Problem) { return program.Typed{}, v.noRole(t.group) }
+	}
 	op.anyTime = t.route.outlastsWindow()
 	return t.srv.operate(t.request, t.local, op, result)
 }

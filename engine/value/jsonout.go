@@ -20,9 +20,6 @@ func AppendRawJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, rawIn
 // AppendPointedJSON is AppendJSON with ".0" after each whole double, so that FromJSON reads a double.
 func AppendPointedJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, pointedDoubles) }
 
-// AppendExactJSON is AppendRawJSON with the doubles of AppendPointedJSON.
-func AppendExactJSON(dst []byte, v Value) []byte { return appendJSON(dst, v, rawInts|pointedDoubles) }
-
 // jsonForm has flags that say how numbers are written.
 type jsonForm uint8
 

@@ -49,6 +49,7 @@ tables: {cards: {key: [id], columns: {id: {type: int}, owner: {type: string}}}}
 topics: {news: {}}
 procedures:
   add: {params: {id: int, owner: string}, steps: [{insert: {table: cards, row: {id: params.id, owner: params.owner}}}], return: "'secret'"}
+  report: {steps: [{require: {expr: "'writer' in caller.roles", code: no_writer}}], return: "'secret'"}
 `
 	cardTransactions = "/v1/groups/cards/transactions"
 	withheldUnknown  = `"code":"forbidden","outcome":"unknown"`
@@ -62,7 +63,7 @@ func addCard(id int, owner string) string {
 func (m *member) createCards() {
 	m.must("POST", "/v1/groups", `{"name": "cards", "nodes": ["n1"]}`)
 	m.must("PUT", "/v1/groups/cards/schema", cardSchema)
-	m.must("PUT", "/v1/roles/clerk", `{"role": "clerk", "group": "cards", "call": ["add"]}`)
+	m.must("PUT", "/v1/roles/clerk", `{"role": "clerk", "group": "cards", "call": ["add", "report"]}`)
 	m.must("PUT", "/v1/roles/own", `{"role": "own", "group": "cards", "call": [{"procedure": "add", "rows": {"cards": "row.owner == caller.name"}}]}`)
 	m.must("PUT", "/v1/roles/pictures", `{"role": "pictures", "group": "cards", "files": {"read": ["pictures/"]}}`)
 }
@@ -88,6 +89,10 @@ func TestASessionSeesOnlyWhatItsRoleCouldHaveSent(t *testing.T) {
 		m.expecter(in("clerk"))("POST", cardTransactions, addCard(2, "bob"), 200, "secret")
 		m.expecter(in("writer"))("GET", cardTransactions+"/card-2", "", 200, "secret")
 		m.expecter(in("reader"))("GET", "/v1/groups/cards/tables/cards/imports", "", 403, "can't import")
+
+		const report = `{"id": "report", "procedure": "report"}` // its result depends on the caller's roles
+		server("POST", cardTransactions, report, 200, "secret")
+		m.expecter(in("clerk"))("POST", cardTransactions, report, 403, `"outcome":"applied"`)
 
 		// A renewed session repeats what the earlier one has sent.
 		m.expecter(in("clerk"))("POST", cardTransactions, addCard(3, "bob"), 200, "secret")
@@ -295,6 +300,8 @@ procedures:
 		share(bill, "bill.total / bill.people", `"result":2.5`, `{"items":[10],"note":"1.0","people":4,"total":10}`)
 		share(bill, "bill.items[0] / 4", `"result":2.5`)
 		share(bill, "10 / bill.people", `"result":2}`)
+		m.expecter("")("POST", "/v1/groups/bills/transactions", `{"parts": [{"group": "bills", "as": "bill", `+bill+`},
+			{"group": "bills", "steps": [], "return": "100 - params.n", "with": {"n": "bill.total"}}]}`, 200, `"result":90`) // steps take it for an int
 		if guarded { // no type says that this is a double
 			share(`"steps": [], "params": {"total": 10.0}, "return": "params"`, "bill.total / 4", `"result":2.5`)
 		}

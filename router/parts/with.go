@@ -94,7 +94,7 @@ func (p *Part) compute(results [][]byte) ([]byte, error) {
 		if fault != nil {
 			return nil, &program.Abort{Code: fault.Code(), Step: "with." + c.param, Message: fault.Message()}
 		}
-		params[c.param] = value.AppendExactJSON(nil, v)
+		params[c.param] = value.AppendRawJSON(nil, v) // steps take a whole number for an int
 		if size += len(params[c.param]); size > maxComputedBytes {
 			return nil, &program.Abort{Code: program.CodeLimitExceeded, Step: "with." + c.param, Message: "the computed params are larger than 1 MiB"}
 		}

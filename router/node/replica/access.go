@@ -96,7 +96,7 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 	case abort != nil:
 	case pass.Over(nil) != nil: // it guards the state
 		answer.Cover = router.CoversSomeRows
-	case rq.Program.SeesCaller:
+	case rq.Program.NamesCaller:
 		answer.Cover = router.CoversAsItself
 	default:
 		answer.Cover = router.CoversAll

@@ -3,6 +3,7 @@ package topics
 import (
 	"fmt"
 	"sync"
+	"slices"
 	"time"
 
 	"lockstep/engine/topic"
@@ -88,7 +89,9 @@ func diagnose(group string, all []topic.Status, now time.Time) (out []router.Tro
 		}
 	}
 	if more := len(out) - maxTroubles; more > 1 {
-		out = out[:maxTroubles]
+		isNotice := func(t router.Trouble) bool { return t.Severity == router.Notice }
+		warnings := slices.DeleteFunc(slices.Clone(out), isNotice)
+		out = append(warnings, slices.DeleteFunc(out, func(t router.Trouble) bool { return !isNotice(t) })...)[:maxTroubles]
 		add(router.Notice, fmt.Sprintf("the topics of %s have %d more troubles", group, more), "", "lockstep topic list "+group)
 	}
 	return out
