@@ -107,7 +107,7 @@ func (n *feedNames) notices(at int) ([]schema.Notice, error) {
 			l := n.layout(earlier)
 			notice.Again = l.TableNumber(notice.Table) != 0 || l.TopicNumber(notice.Topic) != 0
 		}
-		if t := present.TableByID(notice.Number); t != nil && notice.Table != "" {
+		if t := present.TableByID(notice.Number); t != nil && notice.Table != "" && (notice.Op != schema.NoticeDropped || notice.Column != "") {
 			notice.Table = t.Name // as in the changes of its rows
 		}
 	}

@@ -39,7 +39,6 @@ func TestTheFeedTellsOfSchemaChanges(t *testing.T) {
 		`[{"op":"restored","table":"t","column":"cost"}]}`,
 		`[{"op":"restored","table":"old"}]}`,
 	}
-	want[0] = strings.Replace(want[0], `"u"`, `"old"`, 1) // a table that exists has its present name
 	for i := range want {
 		if got := s.follow(uint64(2+i), nil); strings.Join(got, "\n") != strings.Join(want[i:], "\n") {
 			t.Errorf("after %d: got\n%s", 2+i, strings.Join(got, "\n"))

@@ -46,6 +46,15 @@ func TestARestoredGroupKeepsOldMessagesUntilItIsResumed(t *testing.T) {
 	}
 }
 
+func TestPausedTimersDoNotFillATopic(t *testing.T) {
+	l := newLab(t, engine.FormatGuards, "topics: {journal: {retain: {age: 1s}, max_size: 20KiB}}")
+	l.must(l.run("", timer.Pause("")))
+	for range 40 {
+		l.must(l.run("root", topic.Append("journal", []topic.Draft{{Value: fmt.Appendf(nil, `"%01000d"`, 0)}})))
+		l.wait(60_000)
+	}
+}
+
 func TestTheFeedOfARestoredGroupBeginsAfterNamesakes(t *testing.T) {
 	const notes = "tables: {notes: {key: [id], columns: {id: {type: int}}}}"
 	for between, cut := range map[string]bool{"{}": true, notes + "\ntopics: {news: {}}": false} {

@@ -130,8 +130,10 @@ func (v *View) plan(r *Rehearsal, next *program.Compiled, stop <-chan struct{}) 
 	for _, b := range program.Breaks(v.compiled, next, &r.Plan) {
 		r.Dependants = append(r.Dependants, schema.Dependant{Kind: schema.OnCallers, Name: b.Place, Detail: b.Place + ": " + b.Detail})
 	}
-	if v.pos.Feed {
-		r.Dependants = append(r.Dependants, r.Plan.ReaderDependants()...)
+	for _, d := range r.Plan.ReaderDependants() {
+		if v.pos.Feed || d.Kind != schema.OnFeed {
+			r.Dependants = append(r.Dependants, d)
+		}
 	}
 	return nil
 }

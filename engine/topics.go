@@ -47,7 +47,7 @@ func topicSubject() subject {
 		forked: func(m *Machine) error {
 			records := overlayRecords{&m.executor}
 			aging, err := topic.NewReader(records, m.topicEnv()).Aging(readingMillis)
-			if aging && err == nil {
+			if aging && err == nil && m.format >= FormatTimers {
 				err = m.updateTimers((*timer.Writer).Pause)
 			}
 			return errors.Join(err, topic.PausePush(records, m.topicEnv()))

@@ -7,6 +7,7 @@ import (
 	"lockstep/engine/across"
 	"lockstep/engine/outcome"
 	"lockstep/router/callers"
+	"lockstep/router/order"
 )
 
 // All tokens and sessions of a caller share its ids, so that a retry is executed once. They don't
@@ -137,6 +138,9 @@ func (c *call) checkSender() *Problem {
 	v := c.viewer()
 	if !v.restricted() || o.Sender.Known && v.role == "" {
 		return nil // the usual case allocates nothing
+	}
+	if !o.Sender.Known && c.begun && c.catchUp() != nil { // the verdict may be ahead of this replica
+		return problemOf(order.ErrOutcomeUnknown)
 	}
 	s := sent{Sender: o.Sender, named: o.Sender.Known || c.hasOwnOutcome(), groups: []string{c.group.name}}
 	if v.sees(s, CoversNothing) {

@@ -65,7 +65,7 @@ func (l *log) sweepIn(needed uint64) int64 {
 	case oldest == nil || oldest[0].end() > needed:
 	case !l.retains(&oldest[0]):
 		return overdue
-	case l.RetainMillis > 0 && !l.tx.keepsOld():
+	case l.RetainMillis > 0 && !l.keepsOld(&oldest[0]):
 		return oldest[0].timeMillis + l.RetainMillis - l.tx.NowMillis
 	}
 	return never
@@ -86,16 +86,17 @@ func (l *log) firstNeeded(consumers []*consumer) uint64 {
 // retains reports whether the topic's settings keep its oldest segment.
 func (l *log) retains(oldest *segment) bool {
 	newer := l.bytes - oldest.bytes
-	return l.Retains(l.tx.NowMillis-oldest.timeMillis, newer) || l.Retains(0, newer) && l.tx.keepsOld()
+	return l.Retains(l.tx.NowMillis-oldest.timeMillis, newer) || l.Retains(0, newer) && l.keepsOld(oldest)
 }
 
-// keepsOld reports whether age removes no messages. So those of an old backup can be read.
-func (tx *txn) keepsOld() bool {
-	if tx.Paused == nil {
+// keepsOld reports whether the oldest segment stays in spite of its age, so that the messages of an
+// old backup can be read. That never fills more than half of the topic, or appends would fail.
+func (l *log) keepsOld(oldest *segment) bool {
+	if l.tx.Paused == nil || l.bytes-oldest.bytes >= l.MaxBytes/2 {
 		return false
 	}
-	paused, err := tx.Paused()
-	tx.err = cmp.Or(tx.err, err)
+	paused, err := l.tx.Paused()
+	l.tx.err = cmp.Or(l.tx.err, err)
 	return paused
 }
 

@@ -217,7 +217,8 @@ func (o *Orderer) admit(r *Request, now int64) error {
 		return ErrUnknownID
 	}
 	if kind == entry.KindBatch && !id.IsZero() {
-		if p := o.byID[id]; p != nil && p.item.Fingerprint == r.Item.Fingerprint {
+		// Another token may have fewer rights, so it must learn that the outcome is not its own.
+		if p := o.byID[id]; p != nil && p.item.Fingerprint == r.Item.Fingerprint && p.item.Token == r.Item.Token {
 			o.stats.Joined++
 			o.join(p, r, now)
 			return nil

@@ -17,7 +17,7 @@ const (
 	dropsPause = time.Minute
 	// dropGrace is the least time that a primary knows of a drop before it purges it. So there is
 	// time to restore one that has ended while the cluster was off, or to correct a wrong clock.
-	dropGrace = 6 * time.Hour
+	dropGrace = time.Hour
 )
 
 // purgeDrop gives up a kept drop. Its entry has no revision, so this waits for the log's index.

@@ -2,8 +2,8 @@ package topics
 
 import (
 	"fmt"
-	"sync"
 	"slices"
+	"sync"
 	"time"
 
 	"lockstep/engine/topic"
