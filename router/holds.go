@@ -81,7 +81,7 @@ func (a *acrossRequest) overrule(ctx context.Context) *Problem {
 	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, coordinator.Decision{Abort: &why})
 	switch {
 	case errors.Is(err, coordinator.ErrUnknown):
-		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction with this owner and id: lockstep hold list shows its holds"}
+		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction with this owner and id: lockstep hold list shows its holds, and --owner names the caller that sent one"}
 	case err != nil:
 		return acrossProblem(err)
 	case r.Status == across.Committed:

@@ -26,11 +26,10 @@ func withDrops(derived []byte, v View) ([]byte, error) {
 	}
 	list, now := make([]keptDrop, len(drops)), time.Now().UTC()
 	for i, d := range drops {
-		until := time.UnixMilli(d.EndMillis).UTC()
+		until := time.UnixMilli(d.EndMillis).UTC().Truncate(time.Second)
 		if d.EndMillis == 0 { // the day doesn't pass while the group is idle, except for one second
-			until = now.Add(time.Duration(d.LeftMillis)*time.Millisecond - time.Second)
+			until = now.Add(time.Duration(d.LeftMillis)*time.Millisecond - time.Second).Truncate(time.Minute)
 		}
-		until = until.Truncate(time.Minute)
 		list[i] = keptDrop{d.Name, d.Revision, time.UnixMilli(d.TimeMillis).UTC(), until, d.Relaxed}
 	}
 	return append(appendMember(derived[:len(derived)-1], `,"dropped":`, list), '}'), nil

@@ -165,7 +165,7 @@ func Diagnose(s *ClusterStatus) []Trouble {
 	if f := s.Format; f.Newest > f.Version {
 		out = append(out, Trouble{
 			Severity: Notice, What: fmt.Sprintf("the cluster writes format %d, and all nodes know format %d", f.Version, f.Newest),
-			Affects: "features that need the newer format behave as before the upgrade; you can still downgrade",
+			Affects: "features that need the newer format behave as before the upgrade; you can still downgrade, unless a group was switched to a newer language",
 			Do:      fmt.Sprintf("lockstep cluster format %d, once you are sure that you won't downgrade", f.Newest),
 		})
 	}

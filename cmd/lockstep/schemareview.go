@@ -45,7 +45,7 @@ func (r *review) compare(old, next *program.Compiled) {
 	}
 	for _, l := range plan.Lost {
 		if l.Deletes != "" {
-			r.add("drops", l.Place[:strings.LastIndex(l.Place, ".")], l.Deletes)
+			r.add("drops", l.Place[:strings.LastIndex(l.Place, ".")], "only "+l.Deletes)
 		}
 	}
 	r.callers(program.Breaks(old, next, &plan), schematest.DelayedProcedures(old.Doc))

@@ -52,7 +52,7 @@ always has the type of its expression, and a scan with count counts all rows.`,
 	s.form.flag(c)
 	c.Flags().BoolVar(&s.all, "all", false, "switch all groups that have an earlier version")
 	c.Flags().BoolVar(&s.yes, "yes", false, "do not ask for confirmation")
-	c.Flags().Uint32Var(&s.option.Language, "language", 0, "switch to this `VERSION` instead")
+	c.Flags().Uint32Var(&s.option.Language, "language", 0, "switch to this `VERSION` instead; programs without it can then no longer run the group")
 	breaksFlag(c, &s.option.RefuseBreaks)
 	return c
 }
@@ -81,7 +81,7 @@ func (a *app) upgradeGroups(cmd *cobra.Command, s *languageSwitch, groups []stri
 		}
 	}
 	if len(groups) == 0 {
-		fmt.Fprintf(a.err, "No group has a language version below %d.\n", s.option.Language)
+		fmt.Fprintf(a.err, "No group has a language version below %d. Later versions come with lockstep cluster format.\n", s.option.Language)
 	}
 	var failed []error
 	for _, group := range groups {

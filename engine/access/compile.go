@@ -21,7 +21,7 @@ type rights struct {
 	consume             []ConsumeRule
 	files               FileRules
 
-	void string // why the first rule with an error permits nothing
+	void []string // why the first rules with errors permit nothing
 }
 
 type callRule struct {
@@ -99,9 +99,8 @@ func compile(r *Role, s *program.Compiled, env *lang.Env, ps *tree.Problems) *ri
 		}
 	}
 	out.readsAll = slices.ContainsFunc(out.read, func(t tableRule) bool { return t.name == All })
-	if !ps.None() {
-		p := ps.Noted()[0]
-		out.void = p.Pointer + ": " + p.Detail
+	for _, p := range ps.Noted()[:min(ps.Len(), shownVoid)] {
+		out.void = append(out.void, p.Pointer+": "+p.Detail)
 	}
 	return out
 }

@@ -29,6 +29,9 @@ const (
 	MaxNameBytes = 64
 )
 
+// shownVoid limits the rules with errors that a refusal names.
+const shownVoid = 3
+
 // hiddenCost is the cost of a hidden row in a scan.
 const hiddenCost = program.CostLimit / program.MaxRowsRead
 

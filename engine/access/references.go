@@ -176,15 +176,15 @@ func (j *Judge) NamesTable(who Who, table string) bool {
 	})
 }
 
-// Why explains the first rule of a caller's roles that permits nothing, as an addition to a refusal.
+// Why explains rules of a caller's roles that permit nothing, as an addition to a refusal.
 // It is empty if all rules apply. Outcomes never have this text, because it quotes libraries.
 func (j *Judge) Why(who Who) string {
 	for _, name := range j.table.RolesOf(who) {
 		if problems := j.unread[name]; problems != nil {
 			return fmt.Sprintf("; its role %s permits nothing in this group: %s", name, problems[0].Detail)
 		}
-		if role := j.roles[name]; role != nil && role().void != "" {
-			return fmt.Sprintf("; a rule of its role %s permits nothing in this group: %s", name, role().void)
+		if role := j.roles[name]; role != nil && role().void != nil {
+			return fmt.Sprintf("; rules of its role %s permit nothing in this group: %s", name, strings.Join(role().void, ". "))
 		}
 	}
 	return ""

@@ -41,14 +41,24 @@ func needLanguage(c tree.Cursor, version uint32, feature string, needed uint32) 
 	return version >= needed
 }
 
-// languageAdvice names no format, because a compiler doesn't know the cluster's. A feature that also
-// needs a later format says so after the switch.
+// languageAdvice names no format, because a compiler doesn't know the cluster's: see HintFormat.
 func languageAdvice(feature string, needed, version uint32) string {
 	return fmt.Sprintf("%s needs language version %d, and the group has %d. %s", feature, needed, version, switchAdvice(needed))
 }
 
 func switchAdvice(language uint32) string {
 	return fmt.Sprintf("Switch it with its current schema: lockstep schema upgrade GROUP --language %d", language)
+}
+
+// HintFormat adds to the advice on a language if the cluster lacks the format of its features.
+func HintFormat(problems []Problem, format uint32) {
+	for i := range problems {
+		for language := max(format+2, lang.EvolutionVersion); language <= lang.TimersVersion; language++ {
+			if p := &problems[i]; strings.HasSuffix(p.Detail, switchAdvice(language)) {
+				p.Detail += fmt.Sprintf(". Before that, run: lockstep cluster format %d", language-1)
+			}
+		}
+	}
 }
 
 // AsLogged gives the problems in a log's verdict the advice that they have always had there.

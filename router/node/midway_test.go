@@ -128,6 +128,8 @@ func TestAddressesChange(t *testing.T) {
 	l.through("n2 and n3 go elsewhere at once", func() {
 		nodes[1].crash()
 		nodes[2].crash()
+		stopped := l.done.Load() // no commit is possible until they are back, so the load may still be pausing then
+		defer awaits(t, "transactions commit again", func() bool { return l.done.Load() > stopped })
 		for _, m := range nodes[1:] {
 			other(m)
 		}

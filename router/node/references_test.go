@@ -41,7 +41,7 @@ func TestARoleDoesNotPassToANamesake(t *testing.T) {
 		admin("PUT", schema+"?breaks=refuse", retired, 409, "breaks_dependants", "the rule read[0] of the role reading will permit nothing")
 		admin("PUT", schema, retired, 200, "call[0].rows.accounts of the role closer")
 		ann := m.expecter(m.grant(token, "ann", "reading", "closer")) // the group learns of the roles only now
-		ann("POST", "/v1/groups/g/transactions", `{"procedure": "close"}`, 403, `a rule of its role`, `no table \"accounts\"`)
+		ann("POST", "/v1/groups/g/transactions", `{"procedure": "close"}`, 403, `rules of its role`, `no table \"accounts\"`)
 		reused := accountsSchema("savings: {…}, accounts: {…}", "savings")
 		if format < engine.FormatGuards {
 			admin("PUT", schema, reused, 422, "close doesn't use the new table")

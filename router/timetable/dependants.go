@@ -15,9 +15,9 @@ const behindMillis = 5000
 // the group's format keeps them when a timing changes.
 func Dependants(schedules []*timer.Schedule, allPaused bool, next *program.Compiled, nowMillis int64, keepsOwed bool) (all []schema.Dependant) {
 	for _, s := range schedules {
-		until, remedy := nowMillis, "let them run first"
+		until, remedy := nowMillis, "resume it first"
 		if !s.Paused && !allPaused {
-			until -= behindMillis
+			until, remedy = nowMillis-behindMillis, "let it catch up first"
 		}
 		var count uint64
 		switch is := next.Schedule(s.Name); {

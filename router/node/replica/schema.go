@@ -228,6 +228,7 @@ func (c *Replica) join(doc *rehearsal, put router.SchemaPut, status *engine.Chan
 }
 
 func (c *Replica) invalidSchema(problems []schema.Problem) error {
+	schema.HintFormat(problems, c.set.Catalog.ClusterFormat())
 	refusal := program.RefuseSchema(problems)
 	return &router.Problem{Code: refusal.Code, Group: c.Group, Detail: refusal.Detail, Errors: refusal.Errors}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/engine"
 	"lockstep/router"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
@@ -23,7 +24,11 @@ func Troubles(self *process.Process, c *replica.Replica) []router.Trouble {
 	s := replica.Local[survey](c)
 	s.refresh(self, c, surveyEvery)
 	if f := s.last(); f != nil {
-		return diagnose(c.Group, f, groupMillis(self, c))
+		troubles := diagnose(c.Group, f, groupMillis(self, c))
+		if f.Paused && c.State.Position().Format < engine.FormatGuards {
+			troubles[0].Affects += "; before format 7, abandoned uploads and replaced content may stay too"
+		}
+		return troubles
 	}
 	return nil
 }
@@ -34,7 +39,7 @@ func diagnose(group string, f *findings, nowMillis int64) (out []router.Trouble)
 		out = append(out, router.Trouble{Severity: severity, Group: group, What: what, Affects: affects, Do: do})
 	}
 	if f.Paused {
-		add(router.Notice, "the timers of "+group+" are paused", "its schedules and delayed calls don't run, and its expired files and messages aren't removed; below format 7, neither are abandoned uploads and replaced content",
+		add(router.Notice, "the timers of "+group+" are paused", "its schedules and delayed calls don't run, and its expired files and messages aren't removed",
 			"forked and restored groups begin like this; if they should run: lockstep schedule resume "+group)
 	}
 	late := func(kind, what, affects, do string) {
