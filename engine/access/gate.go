@@ -53,8 +53,7 @@ func (d *denied) Error() string { return d.abort.Error() }
 // Denied returns the abort if a guarded State returned err because of a missing
 // permission; otherwise nil.
 func Denied(err error) *program.Abort {
-	var d *denied
-	if errors.As(err, &d) {
+	if d, ok := errors.AsType[*denied](err); ok {
 		return d.abort
 	}
 	return nil

@@ -111,6 +111,32 @@ func TestPauseHoldsWhatComes(t *testing.T) {
 	})
 }
 
+// A request that joins another one gets its verdict, as if it had been executed itself.
+func TestOnlyTheSameTokenJoinsARequestInFlight(t *testing.T) {
+	bubble(t, nil, func(t *testing.T, r *room) {
+		r.elect(1)
+		o, done := r.nodes[1].o, make(chan Answer, 3)
+		resume, err := o.Pause(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, token := range []string{"t", "t", "t/narrow/1"} {
+			rq := &Request{Deadline: time.Now().Add(time.Second), Done: func(a Answer) { done <- a }}
+			rq.Item.ID.Key, rq.Item.ID.Caller, rq.Item.Token, rq.Item.Params = "k", "shop", token, []byte{1}
+			o.Submit(rq)
+		}
+		if s := o.Stats(); s.Joined != 1 || s.Waiting != 2 {
+			t.Errorf("%+v", s)
+		}
+		resume()
+		for range 3 {
+			if a := <-done; a.Err != nil {
+				t.Error(a.Err)
+			}
+		}
+	})
+}
+
 // Pause returns when its context ends, and proposals continue.
 func TestPauseGivesUp(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, r *room) {
