@@ -139,7 +139,10 @@ func (c *call) checkSender() *Problem {
 	if !v.restricted() || o.Sender.Known && v.role == "" {
 		return nil // the usual case allocates nothing
 	}
-	if !o.Sender.Known && c.begun && c.catchUp() != nil { // the verdict may be ahead of this replica
+	if v.role == "" && v.writes(c.group.name) {
+		return nil
+	}
+	if !o.Sender.Known && c.srv.reachRevision(c.group, o.Revision, c.deadline) != nil { // the verdict may be ahead of this replica
 		return problemOf(order.ErrOutcomeUnknown)
 	}
 	s := sent{Sender: o.Sender, named: o.Sender.Known || c.hasOwnOutcome(), groups: []string{c.group.name}}

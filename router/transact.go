@@ -344,6 +344,7 @@ func (c *call) end() *Problem {
 		if p = c.checkSender(); p == nil {
 			return nil
 		}
+		c.problem = p // an ordered stream asks twice, and must report what it has stopped at
 	}
 	p.Group = c.group.name
 	c.srv.setRetryAfter(p, c.group)

@@ -22,7 +22,7 @@ func (c *call) refuseByWindow(closure *windows.Closure, now time.Time) step {
 	id := c.req.Item.ID
 	if !c.keyed || c.group.Pending(id) {
 		if c.keyed {
-			return c.submit() // it joins the attempt in flight
+			return c.submit() // it joins the attempt in flight, or gets its outcome
 		}
 		return c.refuse(windowClosed(closure, windows.Updates, now))
 	}

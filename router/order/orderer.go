@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockstep/engine/access"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 )
@@ -217,8 +218,7 @@ func (o *Orderer) admit(r *Request, now int64) error {
 		return ErrUnknownID
 	}
 	if kind == entry.KindBatch && !id.IsZero() {
-		// Another token may have fewer rights, so it must learn that the outcome is not its own.
-		if p := o.byID[id]; p != nil && p.item.Fingerprint == r.Item.Fingerprint && p.item.Token == r.Item.Token {
+		if p := o.byID[id]; p != nil && p.item.Fingerprint == r.Item.Fingerprint && sameRights(p.item.Token, r.Item.Token) {
 			o.stats.Joined++
 			o.join(p, r, now)
 			return nil
@@ -247,6 +247,14 @@ func (o *Orderer) admit(r *Request, now int64) error {
 	o.join(p, r, now)
 	o.waiting.push(p)
 	return nil
+}
+
+// sameRights reports whether two tokens differ at most in the end of a session. Only then may a request
+// join another one: with fewer rights, it must learn that the outcome is not its own.
+func sameRights(a, b string) bool {
+	idA, sessionA := access.SplitTokenID(a)
+	idB, sessionB := access.SplitTokenID(b)
+	return idA == idB && sessionA.Role == sessionB.Role
 }
 
 // full reports whether a request must be refused because of a limit. Callers with few requests

@@ -112,7 +112,7 @@ func TestPauseHoldsWhatComes(t *testing.T) {
 }
 
 // A request that joins another one gets its verdict, as if it had been executed itself.
-func TestOnlyTheSameTokenJoinsARequestInFlight(t *testing.T) {
+func TestOnlyTheSameRightsJoinARequestInFlight(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, r *room) {
 		r.elect(1)
 		o, done := r.nodes[1].o, make(chan Answer, 3)
@@ -120,7 +120,7 @@ func TestOnlyTheSameTokenJoinsARequestInFlight(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, token := range []string{"t", "t", "t/narrow/1"} {
+		for _, token := range []string{"t/narrow/1", "t/narrow/2", "t"} {
 			rq := &Request{Deadline: time.Now().Add(time.Second), Done: func(a Answer) { done <- a }}
 			rq.Item.ID.Key, rq.Item.ID.Caller, rq.Item.Token, rq.Item.Params = "k", "shop", token, []byte{1}
 			o.Submit(rq)

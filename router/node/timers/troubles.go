@@ -39,7 +39,7 @@ func diagnose(group string, f *findings, nowMillis int64) (out []router.Trouble)
 		out = append(out, router.Trouble{Severity: severity, Group: group, What: what, Affects: affects, Do: do})
 	}
 	if f.Paused {
-		add(router.Notice, "the timers of "+group+" are paused", "its schedules and delayed calls don't run, and its expired files and messages aren't removed",
+		add(router.Notice, "the timers of "+group+" are paused", "its schedules and delayed calls don't run, and its expired files stay, like the old messages of topics that are less than half full",
 			"forked and restored groups begin like this; if they should run: lockstep schedule resume "+group)
 	}
 	late := func(kind, what, affects, do string) {
