@@ -18,7 +18,7 @@
 // Outcomes (packed.go) and the change feed (feed.go) are appended in the order of
 // execution, many to a record, so that the store doesn't have to sort or merge them.
 //
-// An operation is a transaction with a Go function instead of steps (operations.go). Topics
+// An operation is a transaction with a Go function instead of steps (subjects.go). Topics
 // and consumers change through operations (package topic).
 //
 // Schedules and delayed calls run as operations too (timers.go, package timer). Expired rows are
