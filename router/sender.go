@@ -130,8 +130,8 @@ func withheld(committed bool, cover Cover) *Problem {
 // checkSender refuses a call whose answer is an outcome that its caller may not see.
 func (c *call) checkSender() *Problem {
 	o := c.outcome()
-	// Without a recorded sender, an outcome is the request's own if it is newer, and an attempt may have made it.
-	own := !o.Sender.Known && o.Revision > c.since && (c.answer.Verdict.Kind == outcome.Executed || c.req.Attempted)
+	// A duplicate may be the request's own after a failover, but without a recorded sender nothing proves that.
+	own := !o.Sender.Known && o.Revision > c.since && c.answer.Verdict.Kind == outcome.Executed
 	if c.begun && (!c.keyed || own) {
 		return nil
 	}
@@ -142,10 +142,13 @@ func (c *call) checkSender() *Problem {
 	if v.role == "" && v.writes(c.group.name) {
 		return nil
 	}
-	if !o.Sender.Known && c.srv.reachRevision(c.group, o.Revision, c.deadline) != nil { // the verdict may be ahead of this replica
-		return problemOf(order.ErrOutcomeUnknown)
+	s := sent{Sender: o.Sender, named: true, groups: []string{c.group.name}}
+	if !o.Sender.Known {
+		var ok bool
+		if s.named, ok = c.hasOwnOutcome(); !ok {
+			return problemOf(order.ErrOutcomeUnknown)
+		}
 	}
-	s := sent{Sender: o.Sender, named: o.Sender.Known || c.hasOwnOutcome(), groups: []string{c.group.name}}
 	if v.sees(s, CoversNothing) {
 		return nil
 	}
@@ -157,17 +160,20 @@ func (c *call) checkSender() *Problem {
 }
 
 // hasOwnOutcome reports whether the id has an outcome under the caller's name. A verdict doesn't say
-// whether its outcome predates authentication.
-func (c *call) hasOwnOutcome() bool {
+// whether its outcome predates authentication. ok is false if the replica can't tell.
+func (c *call) hasOwnOutcome() (found, ok bool) {
+	if c.srv.reachRevision(c.group, c.outcome().Revision, c.deadline) != nil { // the verdict may be ahead of it
+		return false, false
+	}
 	v, err := c.group.View(c.who)
 	if err != nil {
-		return false
+		return false, false
 	}
 	defer v.Close()
 	id := c.req.Item.ID
 	id.Caller = c.who.Name
-	_, found, _ := v.Outcome(id)
-	return found
+	_, found, err = v.Outcome(id)
+	return found, err == nil
 }
 
 // cover returns how far the caller's rights cover the call under the present schema.
