@@ -172,8 +172,12 @@ func (c *call) hasOwnOutcome() (found, ok bool) {
 	defer v.Close()
 	id := c.req.Item.ID
 	id.Caller = c.who.Name
-	_, found, err = v.Outcome(id)
-	return found, err == nil
+	if _, found, err = v.Outcome(id); found || err != nil {
+		return found, err == nil
+	}
+	id.Caller = ""
+	o, early, err := v.Outcome(id)
+	return false, err == nil && early && o.Revision == c.outcome().Revision // otherwise it has expired since the verdict
 }
 
 // cover returns how far the caller's rights cover the call under the present schema.
