@@ -63,6 +63,9 @@ func (p *participant) HoldsAck(message string) bool {
 	return p.Has(part.Mark{Kind: part.OnDelivery, Mode: part.Writes, Key: message})
 }
 
+// Disturb notes that an operation changes a message (topic.MessageOf) or all those of a consumer.
+func (p *participant) Disturb(name string) { p.use(part.OnDelivery, part.Writes, name) }
+
 // markAck marks the message of an ack step, so that nothing else settles it, and its consumer, so
 // that nothing forgets it.
 func (e *executor) markAck(receipt string) {

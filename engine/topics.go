@@ -3,7 +3,6 @@ package engine
 import (
 	"errors"
 
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
@@ -23,7 +22,7 @@ func topicSubject() subject {
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			if m.parts.checked {
 				for _, key := range topic.Disturbs(c.Operation, c.params) {
-					m.parts.use(part.OnDelivery, part.Writes, key)
+					m.parts.Disturb(key)
 				}
 			}
 			return m.endOperation(topic.Run(overlayRecords{&m.executor}, m.topicEnv(), c.Operation, c.params))

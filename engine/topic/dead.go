@@ -120,6 +120,7 @@ func (c *consumer) redrive(limit int64) (result Redriven, err error) {
 		if !c.tx.expect(ok, c.dead.prefix) {
 			break
 		}
+		c.disturb(at.offset)
 		c.removeDead(d)
 		// After a seek, the message may be on its way already.
 		if _, pending := c.find(at.offset); !pending && at.offset < c.cursor && !c.readmit(&d.message) {

@@ -123,6 +123,57 @@ func TestAHeldAckOfAnOlderFormat(t *testing.T) {
 	}
 }
 
+// heldAndDead returns a group of format 6 in which a message with the key k died during a hold.
+func heldAndDead(t *testing.T) *group {
+	g := newGroup(t, "jobs: {}")
+	g.consume(topic.Config{LeaseMillis: second, Attempts: 1})
+	g.send(1, "k", "1")
+	g.holdAck(g.receive(1)[0].Receipt)
+	g.pass(2 * second)
+	same(t, "open, acknowledged, dead", g.counts(), []uint64{0, 0, 1})
+	return g
+}
+
+func TestARedriveWaitsForAHeldAckOfADeadMessage(t *testing.T) {
+	for commit, redriven := range map[bool]int{true: 0, false: 1} {
+		g := heldAndDead(t)
+		g.raise()
+		same(t, "held", g.held(topic.Redrive(worker, 0)), true)
+		same(t, "open, acknowledged, dead", g.counts(), []uint64{0, 0, 1})
+		g.decide("a", commit)
+		same(t, "redriven", result[topic.Redriven](g, topic.Redrive(worker, 0)).Count, redriven)
+	}
+}
+
+func TestARedriveDoesNotWaitForOtherHeldAcks(t *testing.T) {
+	g := guardedGroup(t, "jobs: {}")
+	g.consume(topic.Config{Attempts: 1})
+	g.send(2, "", "1")
+	all := receipts(g.receive(2))
+	g.holdAck(all[0])
+	g.do(topic.Retry(worker, all[1:], 0, ""))
+	same(t, "redriven", result[topic.Redriven](g, topic.Redrive(worker, 0)).Count, 1)
+}
+
+func TestACommitAcknowledgesWhatAnOlderFormatRedrove(t *testing.T) {
+	for ahead := range 2 { // messages before it in the line of its key
+		g := heldAndDead(t)
+		var first []string
+		if ahead > 0 {
+			g.send(ahead, "k", "2")
+			first = receipts(g.receive(1))
+		}
+		g.do(topic.Redrive(worker, 0))
+		g.raise()
+		g.decide("a", true)
+		if ahead > 0 {
+			g.do(topic.Ack(worker, first))
+		}
+		same(t, "deliveries", len(g.receive(1)), 0)
+		same(t, "open, acknowledged, dead", g.counts(), []uint64{0, uint64(1 + ahead), 0})
+	}
+}
+
 func TestLeasesStandStillDuringABarrier(t *testing.T) {
 	g := guardedGroup(t, "jobs: {}")
 	g.consume(topic.Config{LeaseMillis: 3 * second, Attempts: 1})

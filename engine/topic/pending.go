@@ -24,6 +24,8 @@ type pending struct {
 	copied    bool   // the consumer has the message, because the topic had deleted it
 	size      int    // of the message
 
+	acknowledged bool // by a part, while it was blocked; it goes when its turn comes
+
 	attempts, failures int
 	delivery
 }
@@ -41,7 +43,7 @@ func (p *pending) fields(c *codec) {
 	numbers(c, &p.dueMillis)
 	numbers(c, &p.successor, &p.revision, &p.incarnation)
 	numbers(c, &p.attempts, &p.failures, &p.size)
-	flags(c, &p.copied, &p.failed, &p.returned)
+	flags(c, &p.copied, &p.failed, &p.returned, &p.acknowledged)
 	texts(c, &p.key, &p.reason)
 }
 

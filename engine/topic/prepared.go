@@ -13,6 +13,9 @@ import (
 type Parts interface {
 	// HoldsAck reports whether one has acknowledged a message. It takes a text from MessageOf.
 	HoldsAck(message string) bool
+	// Disturb notes that the running operation changes a message. If a part has acknowledged that
+	// message, the operation is undone and waits for the decision.
+	Disturb(message string)
 }
 
 // heldMillis is the pause until a consumer looks at a held message again.
@@ -20,7 +23,19 @@ const heldMillis = 1000
 
 // awaitsDecision reports whether a prepared part has acknowledged a pending message.
 func (c *consumer) awaitsDecision(p *pending) bool {
-	return c.tx.Parts != nil && c.tx.Parts.HoldsAck(receipt{Ref: Ref{c.log.Name, c.name}, offset: p.offset}.String())
+	return c.tx.Parts != nil && c.tx.Parts.HoldsAck(c.messageAt(p.offset))
+}
+
+// disturb is for messages that Disturbs can't tell from an operation's params.
+func (c *consumer) disturb(offset uint64) {
+	if c.tx.Parts != nil {
+		c.tx.Parts.Disturb(c.messageAt(offset))
+	}
+}
+
+// messageAt names a message as MessageOf does.
+func (c *consumer) messageAt(offset uint64) string {
+	return receipt{Ref: Ref{c.log.Name, c.name}, offset: offset}.String()
 }
 
 // Disturbs returns the messages that an operation settles, as MessageOf names them, or the consumer
@@ -93,7 +108,7 @@ func AckPrepared(s Store, env Env, receipts []string) (cost uint64, err error) {
 			if p, ok := c.find(r.offset); ok && p.attempts > 0 {
 				c.ack(p)
 			} else if env.Guards {
-				c.ackDead(r.offset)
+				c.ackStray(r.offset)
 			}
 		}
 		return nil
@@ -112,9 +127,15 @@ func ConsumerOf(text string) string {
 	return r.Ref.text()
 }
 
-// ackDead acknowledges a held message that died before the group had Env.Guards.
-func (c *consumer) ackDead(offset uint64) {
-	if d, ok := c.findDead(offset); ok {
+// ackStray acknowledges a held message that died before the group had Env.Guards, and may have
+// been redriven then.
+func (c *consumer) ackStray(offset uint64) {
+	if p, ok := c.find(offset); ok && p.state == blocked {
+		p.acknowledged = true // only the first message of a line can leave it
+		c.store(p)
+	} else if ok {
+		c.ack(p)
+	} else if d, ok := c.findDead(offset); ok {
 		c.removeDead(d)
 		c.acknowledged++
 	}

@@ -60,7 +60,7 @@ func (b *batch) full() bool {
 }
 
 // takePending leases messages that have waited. An ordered consumer stops at one that still waits.
-// It returns true if the filter has made way for further ones.
+// It returns true if some were finished instead, which makes way for further ones.
 func (b *batch) takePending(filter *schema.Filter) (again bool) {
 	c, from := b.c, &b.c.ready
 	if c.Mode == Ordered {
@@ -74,6 +74,8 @@ func (b *batch) takePending(filter *schema.Filter) (again bool) {
 		switch p := c.load(at.offset); {
 		case p.state != ready || b.full():
 			return false
+		case p.acknowledged:
+			again = c.ack(p)
 		case c.awaitsDecision(p):
 			if c.offer(p, c.tx.NowMillis+heldMillis); c.Mode == Ordered {
 				return false
