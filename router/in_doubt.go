@@ -1,7 +1,6 @@
 package router
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,6 +39,17 @@ type Doubts struct {
 // DeadlineKey tells apart the holds of callers that use the same id. No id has a line break.
 func DeadlineKey(owner, id string) string { return owner + "\n" + id }
 
+// deadline returns the end of a hold, if it is known. The bare id may be another caller's, so it
+// counts only in the report of an older version.
+func (d *Doubts) deadline(owner, id string) time.Time {
+	for key := range d.Deadlines {
+		if strings.Contains(key, "\n") {
+			return d.Deadlines[DeadlineKey(owner, id)]
+		}
+	}
+	return d.Deadlines[id]
+}
+
 // overdueAfter is longer than any hold.
 const overdueAfter = 6 * time.Minute
 
@@ -52,7 +62,7 @@ func ExplainDoubts(groups []GroupStatus, now time.Time) {
 			if at := slices.IndexFunc(groups, func(g GroupStatus) bool { return g.Name == d.Coordinator }); at >= 0 {
 				coordinator = &groups[at]
 			}
-			d.Expires = cmp.Or(coordinator.Deadlines[DeadlineKey(d.Owner, d.ID)], coordinator.Deadlines[d.ID])
+			d.Expires = coordinator.deadline(d.Owner, d.ID)
 			switch {
 			case d.stuck():
 			case coordinator.Tolerates == TakesNoUpdates && coordinator.Status != HealthNoPrimary:
