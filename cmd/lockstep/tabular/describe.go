@@ -1,11 +1,13 @@
 package tabular
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // Described is a column of an input that has no table yet.
@@ -30,12 +32,13 @@ func Describe(ctx context.Context, in *io.SectionReader, o Options) ([]Described
 	}
 	r, err := open(o, func(string) bool { return false })
 	var header []string
+	var doubt string
 	if err == nil && r.format != "json" && o.Header != "no" {
 		r.release()
 		headless := o
 		headless.Header = "no"
 		if r, err = open(headless, func(string) bool { return true }); err == nil {
-			header = r.chooseHeader(o.Header == "short")
+			header, doubt = r.chooseHeader(o.Header == "short")
 			r.release()
 			r, err = open(o, func(name string) bool {
 				return name != "" && slices.Contains(header, name) || placeNames.MatchString(name)
@@ -49,14 +52,23 @@ func Describe(ctx context.Context, in *io.SectionReader, o Options) ([]Described
 	if err := r.CheckHeader(); err != nil {
 		return nil, err
 	}
-	return r.describe(ctx, header)
+	if doubt == "" && r.verdict == mayBeData {
+		doubt = fmt.Sprintf("line %d is taken for the header; if it is a row of data, add --header no", r.headerLine)
+	}
+	columns, err := r.describe(ctx, header)
+	if doubt != "" && len(columns) > 0 {
+		// A column of text keeps its remark, because its type is final.
+		c := &columns[max(0, slices.IndexFunc(columns, func(c Described) bool { return c.Type == "string" && c.Name != "" }))]
+		c.Remark = strings.TrimPrefix(c.Remark+"; "+doubt, "; ")
+	}
+	return columns, err
 }
 
 var placeNames = regexp.MustCompile(`^(unnamed_)?column\d+$`)
 
 // chooseHeader returns the first row that isn't a title. No table's names help here, so a title is a row
 // that fills at most half of the columns, or one that lacks some and is followed by a better header.
-func (r *Reader) chooseHeader(short bool) (names []string) {
+func (r *Reader) chooseHeader(short bool) (names []string, doubt string) {
 	rows := r.ahead[:min(len(r.ahead), headerLines)]
 	count := func(row int, counts func([]byte) bool) (n int) {
 		for i := 0; row < len(rows) && i < len(rows[row].Cells); i++ {
@@ -84,10 +96,32 @@ func (r *Reader) chooseHeader(short bool) (names []string) {
 			for _, c := range row.Cells {
 				names = append(names, r.headerName(c))
 			}
+			if i > 0 && r.mayBeOneColumn(names, rows, i) {
+				return []string{r.headerName(rows[0].Cells[0])}, fmt.Sprintf(
+					"line %d is taken for the header of a single column; if it is a title, add --separator '%c'; if it is data, add --header no", rows[0].Line, r.separator)
+			}
 			break
 		}
 	}
-	return names
+	return names, ""
+}
+
+// mayBeOneColumn reports whether the first row may name a single column whose values contain the separator,
+// rather than be a title above the names in rows[at]. That reading loses nothing, so a title needs a sign.
+func (r *Reader) mayBeOneColumn(names []string, rows []Record, at int) bool {
+	if r.options.Separator != "" || r.separator != '|' && r.separator != ';' || bytes.IndexByte(rows[0].raw, r.separator) >= 0 {
+		return false
+	}
+	fitting := 0
+	title := rows[at].Line > rows[at-1].Line+1 || judge(names, rows[at+1:]) == isHeader
+	for _, rec := range rows[at:] {
+		if rec.Err == nil && len(rec.Cells) == len(names) {
+			fitting++
+			// A single column would have its quotes around the whole line, and around any comma.
+			title = title || slices.ContainsFunc(rec.Cells, isQuoted) || bytes.ContainsRune(rec.raw, ',')
+		}
+	}
+	return !title || 2*fitting <= len(rows)-at
 }
 
 func (rec *Record) first() Cell {

@@ -38,3 +38,107 @@ func TestOnlyRawBytesAreDescribedAsBytes(t *testing.T) {
 func TestAnInputWithoutAGoodRowIsExplained(t *testing.T) {
 	expect(t, described(t, `{"": 1}`+"\n", Options{Format: "jsonl"}), "!line 1: …name of a member…")
 }
+
+// remarks returns what Describe says about the columns.
+func remarks(t *testing.T, text string, o Options) string {
+	t.Helper()
+	columns, err := Describe(t.Context(), io.NewSectionReader(strings.NewReader(text), 0, int64(len(text))), o)
+	if err != nil {
+		return "!" + err.Error()
+	}
+	var all string
+	for _, c := range columns {
+		all += c.Remark
+	}
+	return all
+}
+
+func TestAFirstRowThatMayBeDataIsNeverDroppedSilently(t *testing.T) {
+	const refused, told, certain = "!…--header no…--header yes…", "…line 1 is taken for the header…--header no…", ""
+	for text, want := range map[string]string{
+		"Ann,1987\nBen,1990\n":                 refused,
+		"Ann,1987,2001\nBen,1990,2020\n":       refused,
+		"Ann,5\n":                              refused,
+		"Ann,true\nBen,false\n":                refused,
+		"Ann,5 May 2020\nBen,6 June 2021\n":    refused,
+		"0,1,7.5\n1,1,2.5\n":                   refused,
+		"Ann,-,5\nBen,3,6\n":                   refused,
+		"Ann,1987\n":                           told,
+		"Ann,2000\nBen,350\n":                  told,
+		"Ann,Berlin\nBen,Rome\n":               told,
+		"Ann\nBen\n":                           told,
+		"Ann,\nBen,\n":                         told,
+		"Ann,NA\nBen,3\n":                      told,
+		"Ann,$5\nBen,$6\n":                     told,
+		"Ann,12a\nBen,3\nCy,4\n":               told,
+		"Ann,B7\nBen,3\nCy,4\nDi,C1\n":         told,
+		"Ann,unknown,5\nBen,3,6\n":             told,
+		"Ann,unknown,Rome\nBen,3,Rome\n":       told,
+		"0,1\n5,6\n":                           told,
+		"country,2019,2020\nPeru,1,2\n":        told,
+		"country,2019,2020\nPeru,1950,2010\n":  told,
+		"country,2020-01-22\nPeru,1\n":         told,
+		"Ann,,\nBen,Rome,x\nCy,Oslo,y\n":       "line 2 is taken…--header no…",
+		"price\n1,5\n2,5\n":                    "!…--header no…single column…--separator…",
+		"name,born\nAnn,1987\n":                certain,
+		"name,active\nAnn,true\n":              certain,
+		"country,code,2019\nPeru,51,2\n":       certain,
+		"name,n\nAnn,1\nname,n\nBen,2\nCy,3\n": `text, because of "n" in line 3`,
+	} {
+		t.Run(text, func(t *testing.T) { expect(t, remarks(t, text, Options{}), want) })
+	}
+	expect(t, described(t, "country,2019,2020\nPeru,1,2\n", Options{}), "country:string 2019:int 2020:int")
+	expect(t, remarks(t, "Ann,1987\nBen,1990\n", Options{Header: "yes"}), "")
+	expect(t, remarks(t, "Ann,Berlin\nBen,Rome\n", Options{Header: "no"}), "")
+	expect(t, remarks(t, `{"name": "Ann"}`, Options{}), "")
+	const row = `<row><c t="str"><v>Ann</v></c><c><v>1987</v></c></row>`
+	expect(t, remarks(t, testWorkbook("", row+strings.Replace(row, "Ann", "Ben", 1)), Options{}), refused)
+}
+
+func TestASingleColumnIsNotSplit(t *testing.T) {
+	for text, want := range map[string]string{
+		"tags\na|b\nc|d\n":                   "tags:string",
+		"tags\na;b\nc;d\n":                   "tags:string",
+		"tags\nx\na|b\nc|d\ne|f\n":           "tags:string",
+		"tags\n1|2\n3|4\n":                   "tags:string",
+		"tags\na|b\nc|d\ne|f|g\n\"h, i\"\n":  "tags:string",
+		"tags\na|b\n":                        "tags:string",
+		"Stock\nsku|n\na|1\nb|2\nThe end\n":  "sku:string n:int",
+		"Staff\n\nname;city\nAnn;Rome\n":     "name:string city:string",
+		"Staff;\nname;city\nAnn;Rome\n":      "name:string city:string",
+		"Staff\nname;city\nAnn;Rome, IT\n":   "name:string city:string",
+		"Staff\nname\tcity\nAnn\tRome\n":     "name:string city:string",
+		"Staff\n\"name\";\"city\"\nAnn;Rome": "name:string city:string",
+	} {
+		t.Run(text, func(t *testing.T) { expect(t, described(t, text, Options{}), want) })
+	}
+	const titled = "Staff\nname;city\nAnn;Rome\n"
+	expect(t, remarks(t, titled, Options{}), "…--separator ';'…")
+	expect(t, described(t, titled, Options{Separator: ";"}), "name:string city:string")
+}
+
+func TestWhatDatabasesAndRWriteIsDescribed(t *testing.T) {
+	for cells, want := range map[string]string{
+		`\x6869|\x|`:                      "bytes",
+		`\x00|\x1b`:                       "string", // a list of escapes
+		`\x6869|\x686`:                    "string",
+		`\x6869|aGk=`:                     "string",
+		`\x6869|NULL`:                     "string", // that would be read as base64
+		"1 day 02:03:04.5|00:00:01|NA":    "duration",
+		"3 days|-1 days +23:00:00":        "duration",
+		"-00:30:00|100:00:00":             "duration",
+		"08:30:00|17:00:00":               "string",
+		"1 day|1 mon":                     "string",
+		"80s|90s":                         "string",
+		"1 day 00:00:00.1234567891|1 day": "string",
+		"1e+05|3|-1.2e+07":                "int",
+		"1e+05|0.5":                       "double",
+		"1.23457e+11|3":                   "double",
+		"1e+15|3":                         "double",
+	} {
+		text := "id,v\n1," + strings.ReplaceAll(cells, "|", "\n1,")
+		t.Run(cells, func(t *testing.T) { expect(t, described(t, text, Options{}), "id:int v:"+want) })
+	}
+	expect(t, described(t, "1\t\\\\x6869\t2 days\n2\t\\N\t\\N\n", Options{Header: "no"}), "column1:int column2:bytes column3:duration")
+	expect(t, described(t, "id\tv\n1\t\\\\x6869\n", Options{Escapes: "mysql"}), "id:int v:string")
+}

@@ -121,17 +121,17 @@ func (r *Reader) detectDialect(d *dialect, header []Cell, s sample) {
 		}
 	case d.separator == '\t' && !slices.ContainsFunc(header, isQuoted):
 		b := countBackslashes(s.text)
-		if r.noEscapes = b.invalid > 0; b.nulls+b.doubled > 0 && s.hasQuotedRows(*d) {
+		if r.noEscapes = b.invalid > 0 && b.nulls+b.doubled == 0; b.nulls+b.doubled > 0 && s.hasQuotedRows(*d) {
 			return
 		}
 		// Files with a header more often come from other programs, so they need both signs.
 		signs := b.nulls > 0 && b.doubled > 0 || header == nil && b.nulls+b.doubled > 0
-		if signs && b.invalid == 0 && s.survey(d.withEscapes(), nil).fits(width) {
+		if signs && b.invalid+b.drives == 0 && s.survey(d.withEscapes(), nil).fits(width) {
 			*d, r.detected = d.withEscapes(), true
 			r.note(`The input is read as PostgreSQL and MySQL write text: \N is null, a backslash starts an escape, and quotes are text. --escapes none changes this.`)
 			return
 		}
-		if b.nulls > 0 && b.doubled+b.others+b.invalid == 0 && !d.isNull([]byte(`\N`)) {
+		if b.nulls > 0 && b.doubled+b.others+b.drives+b.invalid == 0 && !d.isNull([]byte(`\N`)) {
 			d.nulls = append(d.nulls, `\N`)
 			r.note(`\N is read as null, like an empty cell. --escapes none keeps it as text, and --escapes postgres reads an empty cell as empty text.`)
 		}

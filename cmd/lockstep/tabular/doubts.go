@@ -30,12 +30,13 @@ func (s *csvSource) noteDoubts(rec *Record, ended bool) {
 	if r.options.Quotes == "" && s.quotes == doubled && s.separator != ',' && s.separator != ';' && s.linesLookLikeRows(rec.raw) {
 		r.doubt("merged", rec.Line, "quotes join this line and the next into one row, although each has all its cells; if they are separate rows, use --quotes none")
 	}
-	if s.separator != '\t' || r.quotedHeader {
+	tabs := s.separator == '\t'
+	if !tabs && len(r.columns) > 1 || r.quotedHeader { // a dump of one column has no tabs
 		return
 	}
 	for i, c := range rec.Cells {
 		switch {
-		case c.Kind == Quoted && r.options.Quotes == "" && isText(i) && !bytes.ContainsAny(c.Text, "\t\r\n\""):
+		case tabs && c.Kind == Quoted && r.options.Quotes == "" && isText(i) && !bytes.ContainsAny(c.Text, "\t\r\n\""):
 			r.doubt("quotes", rec.Line, "the quotes around a cell are removed; if they belong to the text, use --quotes none")
 		case c.Kind == Plain && r.options.Escapes == "" && !r.noEscapes && bytes.IndexByte(c.Text, '\\') >= 0 && hasEscape(c.Text):
 			r.doubt("escapes", rec.Line, `backslashes stay as they are; if \n, \t and \\ are escapes, use --escapes postgres or --escapes mysql`)

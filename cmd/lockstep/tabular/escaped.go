@@ -85,11 +85,12 @@ type backslashes struct {
 	nulls   int // \N as a whole cell
 	doubled int // \\ where a Windows path wouldn't have it
 	others  int // escapes that may as well be text
+	drives  int // as in C:\new at the start of a cell, which may also be Q: and a line end
 	invalid int // no database wrote these
 }
 
 var (
-	driveLetter = regexp.MustCompile(`(^|[^\w\\])[A-Za-z]:$`)
+	driveLetter = regexp.MustCompile(`(^|[\t\r\n])"?[A-Za-z]:$`)
 	hexCell     = regexp.MustCompile(`^x[0-9a-f]*([\t\r\n]|$)`)
 )
 
@@ -106,8 +107,10 @@ func countBackslashes(text []byte) (n backslashes) {
 		case c == '\\' && (!isBorder(i-1) || hexCell.Match(text[i+2:])):
 			n.doubled++
 		case c == '.' && isBorder(i-1) && isBorder(i+2):
-		case c == '"', strings.IndexByte(escapeLetters, c) < 0, driveLetter.Match(text[max(0, i-3):i]):
+		case c == '"', strings.IndexByte(escapeLetters, c) < 0:
 			n.invalid++
+		case driveLetter.Match(text[max(0, i-4):i]):
+			n.drives++
 		default:
 			n.others++
 		}
@@ -117,5 +120,5 @@ func countBackslashes(text []byte) (n backslashes) {
 // hasEscape reports whether text would change if it were read with escapes.
 func hasEscape(text []byte) bool {
 	n := countBackslashes(text)
-	return n.doubled+n.others > 0 || bytes.HasSuffix(text, []byte(`\`))
+	return n.doubled+n.others+n.drives > 0 || bytes.HasSuffix(text, []byte(`\`))
 }

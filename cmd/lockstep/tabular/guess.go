@@ -15,7 +15,7 @@ import (
 // guess collects what the cells of a column have in common. It is stricter than the conversions: a
 // column gets a type only if that changes none of its values.
 type guess struct {
-	values, bools, dates, literals int64
+	values, bools, dates, literals, hex, clocks int64
 
 	marks      [2]numbers // for each of decimalMarks
 	spacing    spacing
@@ -23,6 +23,9 @@ type guess struct {
 	quoted     bool // a number has quotes that it doesn't need
 	zeros      bool // as in 007
 	shortYears bool
+	longHex    bool   // unlike the escape \x1b
+	span       bool   // a clock has days or a minus, so it is no time of day
+	base64     bool   // a marker such as NULL would be read as bytes
 	raw        bool   // MySQL wrote bytes that aren't text
 	one, ten   bool   // as in the versions 1.1 and 1.10
 	stray      string // names the first value that ended a series of another type
@@ -68,12 +71,17 @@ func numberForm(mark, group string) *regexp.Regexp {
 }
 
 var (
-	isoDate   = regexp.MustCompile(`^\d{4}-\d\d-\d\d`)
+	isoDate = regexp.MustCompile(`^\d{4}-\d\d-\d\d`)
+	hexForm = regexp.MustCompile(`^\\x([0-9a-f]{2})*$`)
+	// PostgreSQL's intervals, without months, and the timedeltas of pandas and Python.
+	clockForm = regexp.MustCompile(`^(-?\d+ days?|(-?\d+ days?,? \+?)?-?\d+:[0-5]\d:[0-5]\d(\.\d{1,9})?)$`)
 	usualYear = regexp.MustCompile(`(^|\D)(1[5-9]|2[01])\d\d(\D|$)`)
 )
 
 // typed returns how many values have the most frequent type other than text.
-func (g *guess) typed() int64 { return max(g.bools, g.dates, g.marks[0].count, g.marks[1].count) }
+func (g *guess) typed() int64 {
+	return max(g.bools, g.dates, g.hex, g.clocks, g.marks[0].count, g.marks[1].count)
+}
 
 func (g *guess) add(r *Reader, cell Cell, line int64) {
 	text := bytes.TrimSpace(cell.Text)
@@ -84,6 +92,7 @@ func (g *guess) add(r *Reader, cell Cell, line int64) {
 	case cell.Kind == Literal:
 		g.literals++
 	case r.Missing(cell) && string(text) != "none": // that is also an answer
+		g.base64 = g.base64 || isOneOf(r.scalarText(cell), "null")
 		return
 	}
 	before := g.values
@@ -99,6 +108,10 @@ func (g *guess) add(r *Reader, cell Cell, line int64) {
 		g.marks[0].add(text)
 		g.marks[1].add(text)
 	case cell.Kind != String && max(g.marks[0].count, g.marks[1].count) == before && g.addNumber(r, cell, text):
+	case g.hex == before && !r.binary && hexForm.Match(cell.Text):
+		g.hex, g.longHex = g.hex+1, g.longHex || len(text) > 4
+	case g.clocks == before && clockForm.Match(text):
+		g.clocks, g.span = g.clocks+1, g.span || text[0] == '-' || bytes.Contains(text, []byte("day"))
 	case g.dates == before && !allDigits(text):
 		if m, err := parseMoment(text); err == nil && (m.shortYear || isoDate.Match(text) || usualYear.Match(text)) {
 			g.dates, g.shortYears = g.dates+1, g.shortYears || m.shortYear
@@ -135,7 +148,7 @@ func (n *numbers) add(number []byte) {
 	n.count++
 	digits, negative := bytes.CutPrefix(number, []byte("-"))
 	n.noDouble = n.noDouble || !fitsDouble(digits)
-	if !allDigits(digits) || string(number) == "-0" {
+	if !allDigits(digits) && !isWholeInR(digits) || string(number) == "-0" {
 		n.fraction = true
 	} else if n.noUint = n.noUint || negative; len(digits) > 18 {
 		_, asInt := strconv.ParseInt(string(number), 10, 64)
@@ -197,6 +210,15 @@ func (g *guess) choose(r *Reader, quotesMeanText bool) (kind, remark string) {
 		return "string", "it has no values"
 	case g.bools:
 		return "bool", ""
+	case g.hex:
+		if g.longHex && !g.base64 {
+			return "bytes", ""
+		}
+	case g.clocks:
+		if !g.span {
+			return "string", "text, because the values may be times of day; for durations, change the type in the output of --print-schema"
+		}
+		return "duration", ""
 	case g.dates:
 		if g.shortYears && r.options.DateOrder == "" {
 			return "string", "text, because the years have two digits; --date-order reads dates"

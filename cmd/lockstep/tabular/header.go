@@ -38,7 +38,7 @@ func (r *Reader) setHeader(rec *Record) error {
 	if rec.Err != nil {
 		return fmt.Errorf("line %d: %w. If this line is no header, add --header no", rec.Line, rec.Err)
 	}
-	r.header = append(r.header, rec.raw...)
+	r.header, r.headerLine = append(r.header, rec.raw...), rec.Line
 	for _, c := range rec.Cells {
 		r.addColumn(r.headerName(c))
 	}

@@ -1,7 +1,6 @@
 package tabular
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -81,41 +80,3 @@ func (r *Reader) checkNamed(i int, text []byte) error {
 	}
 	return fmt.Errorf(problem+"; use --map %s=COLUMN or --ignore %[3]s", i+1, text, r.freeName(PlaceName(i)))
 }
-
-// looksNumeric reports whether text is written like a number, date or time.
-func looksNumeric(text []byte) bool {
-	text = bytes.TrimLeft(text, "+-.")
-	return len(text) > 0 && isDigit(text[0]) && len(bytes.Trim(text, "0123456789+-.,:/ eETZ")) == 0
-}
-
-// headerIsData reports whether the header has numbers wherever the rows have them.
-func (r *Reader) headerIsData() bool {
-	if first := r.names[:min(2, len(r.names))]; slices.Equal(first, []string{"0", "1"}) || slices.Equal(first, []string{"", "0"}) {
-		return false // pandas numbers columns that have no names
-	}
-	found := false
-	for i, name := range r.names {
-		numbers, others := 0, 0
-		for _, rec := range r.ahead[:min(len(r.ahead), headerLines)] {
-			if i >= len(rec.Cells) || len(rec.Cells[i].Text) == 0 || isMarker(rec.Cells[i].Text) || rec.Cells[i].isNaN() {
-				continue
-			} else if looksNumeric(rec.Cells[i].Text) {
-				numbers++
-			} else {
-				others++
-			}
-		}
-		if name == "" || numbers <= others || isMarker([]byte(name)) || strings.EqualFold(name, "NaN") {
-			continue
-		}
-		if !looksNumeric([]byte(name)) {
-			return false
-		}
-		year, _ := strconv.Atoi(name)
-		found = found || year < 1900 || year > 2100 // columns are also called by years
-	}
-	return found
-}
-
-// CheckHeader returns an error if the header looks like a row of data, and no option says what it is.
-func (r *Reader) CheckHeader() error { return r.headerDoubt }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -118,7 +119,7 @@ func (r *Reader) appendNumber(dst []byte, c *column, cell Cell, text []byte) ([]
 	default:
 		return nil, fmt.Errorf("the number is out of range for the type %s", c.kind)
 	}
-	if c.kind != "double" && r.lostDigits(cell, text) {
+	if c.kind != "double" && r.lostDigits(c, cell, text) {
 		return nil, errors.New("the number may have lost its last digits; write all of them, in a spreadsheet as text")
 	}
 	return value.AppendJSON(dst, v), nil
@@ -155,7 +156,7 @@ func (r *Reader) chooseNumber(c *column, cell Cell, text []byte) ([]byte, error)
 
 // lostDigits reports whether a whole number was probably rounded. Spreadsheets keep 15 digits, and
 // their CSV has only those that they show, such as 1.23E+11. R writes 1e+05 only if it is exact.
-func (r *Reader) lostDigits(cell Cell, number []byte) bool {
+func (r *Reader) lostDigits(c *column, cell Cell, number []byte) bool {
 	number = bytes.TrimPrefix(number, []byte("-"))
 	e := bytes.IndexAny(number, "eE")
 	if e < 0 {
@@ -164,7 +165,24 @@ func (r *Reader) lostDigits(cell Cell, number []byte) bool {
 	if f, _ := strconv.ParseFloat(string(number), 64); f >= 1e15 || cell.Kind == Literal || r.fromR {
 		return f >= 1e15
 	}
+	if isWholeInR(number) {
+		r.remark(c, "whole numbers such as 1e+05 are read as exact, as R writes them")
+		return false
+	}
 	exponent, _ := strconv.Atoi(string(number[e+1:]))
 	_, fraction, _ := bytes.Cut(number[:e], []byte("."))
 	return exponent > len(fraction)
+}
+
+// Six digits are left out, because printf's %g rounds to them.
+var exponentOfR = regexp.MustCompile(`^[1-9](\.\d{0,3}[1-9])?e\+(0\d|1[0-4])$`)
+
+// isWholeInR reports whether R writes a whole number like this, without its sign. It uses a small e,
+// and only if that is shorter than all digits.
+func isWholeInR(number []byte) bool {
+	if len(number) < 5 || number[len(number)-4] != 'e' || !exponentOfR.Match(number) {
+		return false
+	}
+	exponent, _ := strconv.Atoi(string(number[len(number)-2:]))
+	return len(number) <= exponent
 }

@@ -45,10 +45,11 @@ type Reader struct {
 
 	dialect
 	detected     bool // the quotes or escapes aren't those of the options
-	noEscapes    bool // the input has backslashes that can't be escapes
+	noEscapes    bool // the input has backslashes that can't be escapes, and no sign of a dump
 	quotedHeader bool
 	fromR        bool // the header is written as R does
-	headerDoubt  error
+	headerLine   int64
+	verdict      verdict  // on the header, if no option says what it is
 	doubts       []string // the kinds that have a note
 
 	ahead     []Record
@@ -64,7 +65,7 @@ type Reader struct {
 // is an io.ReaderAt and io.Seeker.
 func Open(in io.Reader, o Options) (*Reader, error) {
 	w := &window{in: in}
-	r := &Reader{options: o, file: w, text: w, release: func() {}, lineEnd: "\n", encoding: "utf-8", noted: map[string]bool{}}
+	r := &Reader{options: o, file: w, text: w, release: func() {}, verdict: isHeader, lineEnd: "\n", encoding: "utf-8", noted: map[string]bool{}}
 	if err := r.checkOptions(); err != nil {
 		return nil, err
 	}
@@ -175,8 +176,10 @@ func (r *Reader) lookAhead() {
 		r.note("Most rows have more cells than the header. The extra cells are ignored if they are empty.")
 	}
 	if r.format != "json" {
-		if r.options.Header == "" && r.headerIsData() {
-			r.headerDoubt = errors.New("the header looks like a row of data: if the input has no header, add --header no; otherwise add --header yes")
+		if r.options.Header == "" {
+			r.verdict = judge(r.names, r.ahead)
+		}
+		if r.verdict == isData {
 			r.note("The header looks like a row of data, and isn't imported. If the input has no header, use --header no.")
 		} else if r.options.Header == "" && (shifted || r.padded && r.quotedHeader) {
 			r.note("If the header has no cell for the first column, as R writes it, use --header short.")
