@@ -113,7 +113,7 @@ func (r *Reader) mayBeOneColumn(names []string, rows []Record, at int) bool {
 		return false
 	}
 	fitting := 0
-	title := rows[at].Line > rows[at-1].Line+1 || judge(names, rows[at+1:]) == isHeader
+	title := bytes.IndexAny(rows[0].raw, "#`") == 0 || rows[at].Line > rows[at-1].Line+1 || judge(names, rows[at+1:]) == isHeader
 	for _, rec := range rows[at:] {
 		if rec.Err == nil && len(rec.Cells) == len(names) {
 			fitting++

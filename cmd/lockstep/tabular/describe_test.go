@@ -105,6 +105,8 @@ func TestASingleColumnIsNotSplit(t *testing.T) {
 		"tags\na|b\n":                        "tags:string",
 		"Stock\nsku|n\na|1\nb|2\nThe end\n":  "sku:string n:int",
 		"Staff\n\nname;city\nAnn;Rome\n":     "name:string city:string",
+		"```csv\nname;city\nAnn;Rome\n":      "name:string city:string",
+		"# Staff\nname;city\nAnn;Rome\n":     "name:string city:string",
 		"Staff;\nname;city\nAnn;Rome\n":      "name:string city:string",
 		"Staff\nname;city\nAnn;Rome, IT\n":   "name:string city:string",
 		"Staff\nname\tcity\nAnn\tRome\n":     "name:string city:string",
@@ -132,6 +134,8 @@ func TestWhatDatabasesAndRWriteIsDescribed(t *testing.T) {
 		"80s|90s":                         "string",
 		"1 day 00:00:00.1234567891|1 day": "string",
 		"1e+05|3|-1.2e+07":                "int",
+		"−7.5|1":                          "double",
+		"−7|1":                            "int",
 		"1e+05|0.5":                       "double",
 		"1.23457e+11|3":                   "double",
 		"1e+15|3":                         "double",
@@ -141,4 +145,9 @@ func TestWhatDatabasesAndRWriteIsDescribed(t *testing.T) {
 	}
 	expect(t, described(t, "1\t\\\\x6869\t2 days\n2\t\\N\t\\N\n", Options{Header: "no"}), "column1:int column2:bytes column3:duration")
 	expect(t, described(t, "id\tv\n1\t\\\\x6869\n", Options{Escapes: "mysql"}), "id:int v:string")
+}
+
+func TestTheValueThatMakesAColumnTextIsNamed(t *testing.T) {
+	expect(t, remarks(t, "id,v\n1,#DIV/0!\n2,5\n", Options{}), `text, because of "#DIV/0!" in line 2`)
+	expect(t, remarks(t, "id,v\n1,a\n2,b\n3,5\n", Options{}), "")
 }

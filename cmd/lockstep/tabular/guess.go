@@ -28,6 +28,7 @@ type guess struct {
 	base64     bool   // a marker such as NULL would be read as bytes
 	raw        bool   // MySQL wrote bytes that aren't text
 	one, ten   bool   // as in the versions 1.1 and 1.10
+	plainText  bool   // the column starts with text
 	stray      string // names the first value that ended a series of another type
 }
 
@@ -63,11 +64,11 @@ var groupMarks = [2]string{",", "."}
 
 const groupSpaces = " \u00a0\u202f\u2009"
 
-var spacedForm = regexp.MustCompile(`^[-+]?\d{1,3}([` + groupSpaces + `]\d{3})+$`)
+var spacedForm = regexp.MustCompile(`^[-−+]?\d{1,3}([` + groupSpaces + `]\d{3})+$`)
 
 func numberForm(mark, group string) *regexp.Regexp {
 	whole := `(0|[1-9]\d*|[1-9]\d{0,2}([` + group + groupSpaces + `]\d{3})+)`
-	return regexp.MustCompile(`^(-?` + whole + `([eE][-+]\d+)?|[-+]?` + whole + `?` + mark + `\d+([eE][-+]?\d+)?)$`)
+	return regexp.MustCompile(`^([-−]?` + whole + `([eE][-+]\d+)?|[-−+]?` + whole + `?` + mark + `\d+([eE][-+]?\d+)?)$`)
 }
 
 var (
@@ -117,8 +118,11 @@ func (g *guess) add(r *Reader, cell Cell, line int64) {
 			g.dates, g.shortYears = g.dates+1, g.shortYears || m.shortYear
 		}
 	}
-	if g.stray == "" && before > 0 && g.typed() == before {
+	if g.stray == "" && g.typed() == before {
 		g.stray = fmt.Sprintf("text, because of %.40q in line %d", text, line)
+	}
+	if before <= 1 { // text needs no explanation, unless only the first value is text
+		g.plainText = g.typed() == 0 && (before == 0 || shapeOf(text) == textShape)
 	}
 }
 
@@ -257,6 +261,9 @@ func (g *guess) choose(r *Reader, quotesMeanText bool) (kind, remark string) {
 		return "json", ""
 	case g.zeros:
 		return "string", "text, to keep leading zeros"
+	}
+	if g.plainText {
+		return "string", remark
 	}
 	return "string", cmp.Or(remark, g.stray)
 }
