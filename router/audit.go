@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/txlog/loglimit"
 )
 
 // Audit is the node's audit log.
@@ -67,7 +69,7 @@ func (s *Server) record(rq *request, do func(*request) *Problem) *Problem {
 	number, err := s.cfg.Audit.Begin(ctx, &a)
 	cancel()
 	if err != nil {
-		s.log.Warn("can't write the audit log now; the request will be recorded later", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "request", a.Request, "reason", err)
+		loglimit.Exempt(s.log).Warn("can't write the audit log now; the request will be recorded later", "action", a.Action, "group", a.Group, "target", a.Target, "caller", a.Caller, "from", a.From, "request", a.Request, "reason", err)
 	}
 	a.Number = number
 	p := do(rq)

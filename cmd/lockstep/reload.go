@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+
+	"lockstep/txlog/loglimit"
 )
 
 // reloader handles SIGHUP. It reloads the certificates and the log level, and logs changed
@@ -31,27 +33,28 @@ func (r *reloader) until(stop <-chan struct{}, failed <-chan error, signals <-ch
 }
 
 func (r *reloader) reload() {
+	log := loglimit.Exempt(r.log) // a signal gets no other answer
 	switch replaced, err := r.certificates(); {
 	case err != nil:
-		r.log.Error("reload: the certificates can't be used, the node keeps the old ones", "error", err)
+		log.Error("reload: the certificates can't be used, the node keeps the old ones", "error", err)
 	case replaced:
-		r.log.Info("reload: the certificates were replaced")
+		log.Info("reload: the certificates were replaced")
 	case r.started.node.Security.Cert != "":
-		r.log.Info("reload: the certificates are the same")
+		log.Info("reload: the certificates are the same")
 	}
 	cfg, err := r.read()
 	if err != nil {
-		r.log.Error("reload: the configuration can't be read, the node keeps its settings", "error", err)
+		log.Error("reload: the configuration can't be read, the node keeps its settings", "error", err)
 		return
 	}
 	if before := r.level.Level(); before != cfg.logLevel {
-		r.log.Info("reload: the log level changes", "from", levelName(before), "to", levelName(cfg.logLevel))
+		log.Info("reload: the log level changes", "from", levelName(before), "to", levelName(cfg.logLevel))
 		r.level.Set(cfg.logLevel)
 	} else {
-		r.log.Info("reload: the log level is the same", "level", levelName(before))
+		log.Info("reload: the log level is the same", "level", levelName(before))
 	}
 	if changed := r.needRestart(cfg.given); len(changed) > 0 {
-		r.log.Warn("reload: settings have changed that need a restart", "settings", strings.Join(changed, ", "))
+		log.Warn("reload: settings have changed that need a restart", "settings", strings.Join(changed, ", "))
 	}
 }
 

@@ -39,6 +39,10 @@ func TestSighupReloads(t *testing.T) {
 	write("node.yaml", config+"log_level: loud\n")
 	write("n1.crt", "nothing")
 	reload("the certificates can't be used", "must be debug, info, warn or error")
+	for i := range 4 { // more than the log would repeat
+		write("node.yaml", fmt.Sprintf("%swrong_%d: 1\n", config, i))
+		reload(fmt.Sprint("wrong_", i))
+	}
 	if code := node.end(syscall.SIGTERM); code != exitDone {
 		t.Errorf("exit code %d after it was reloaded", code)
 	}

@@ -2,9 +2,11 @@
 // code logs a problem whenever it meets it.
 //
 // Lines repeat each other if they have the same message and are about the same thing. Errors, numbers,
-// times and ports don't make a warning another one. Lines of the level info repeat only if they are
-// equal, and debugging is not limited. Nothing is dropped silently: after a minute, the last line that
-// was held back appears with their number as repeated.
+// times and ports don't make a warning another one, unless the number names a group, a replica or a peer.
+// Lines of the level info repeat only if they are equal, and debugging is not limited. Nothing is dropped
+// silently: after a minute, the last line that was held back appears with their number as repeated.
+//
+// A line that is a record must be written through Exempt.
 package loglimit
 
 import (
@@ -37,6 +39,15 @@ func Flush(log *slog.Logger) {
 	}
 }
 
+// Exempt returns a logger without the limit. It is for records: lines that may be all that is left of an
+// operator's action, or of a loss. Their number would not replace them.
+func Exempt(log *slog.Logger) *slog.Logger {
+	if h, ok := log.Handler().(*handler); ok {
+		return slog.New(h.next)
+	}
+	return log
+}
+
 type handler struct {
 	next   slog.Handler
 	scope  string // its attributes and groups
@@ -67,7 +78,7 @@ func (h *handler) subject(r slog.Record) string {
 	var b strings.Builder
 	b.WriteString(h.scope)
 	for a := range r.Attrs {
-		if b.WriteByte(0); r.Level < slog.LevelWarn {
+		if b.WriteByte(0); r.Level < slog.LevelWarn || isName(a) {
 			b.WriteString(a.String())
 		} else {
 			b.WriteString(identity(a.Value.Resolve()))
@@ -75,6 +86,9 @@ func (h *handler) subject(r slog.Record) string {
 	}
 	return b.String()
 }
+
+// isName reports whether a number says what a line is about. Below the router, things have no other names.
+func isName(a slog.Attr) bool { return a.Key == "group" || a.Key == "replica" || a.Key == "peer" }
 
 // identity returns the part of a value that stays the same when a problem occurs again.
 func identity(v slog.Value) string {

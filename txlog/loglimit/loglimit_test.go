@@ -22,8 +22,12 @@ func TestOnlyRepeatedLinesAreLimited(t *testing.T) {
 		"changing details": {func(log *slog.Logger, i int) {
 			log.Warn("refused", "remote", fmt.Sprint("10.0.0.1:", i), "error", fmt.Errorf("try %d", i), "wait", time.Duration(i), "n", i)
 		}, maxRepeats},
-		"two hosts":         {func(log *slog.Logger, i int) { log.Warn("refused", "remote", fmt.Sprintf("10.0.0.%d:%d", i%2, i)) }, 2 * maxRepeats},
-		"two groups":        {func(log *slog.Logger, i int) { log.With("group", i%2).Error("stuck") }, 2 * maxRepeats},
+		"two hosts":  {func(log *slog.Logger, i int) { log.Warn("refused", "remote", fmt.Sprintf("10.0.0.%d:%d", i%2, i)) }, 2 * maxRepeats},
+		"two groups": {func(log *slog.Logger, i int) { log.With("group", i%2).Error("stuck") }, 2 * maxRepeats},
+		"numbers as names": {func(log *slog.Logger, i int) {
+			log.Error("stuck", "group", uint64(i%2), "replica", i/2%2, "peer", i/4%2, "n", i)
+		}, 8 * maxRepeats},
+		"records":           {func(log *slog.Logger, i int) { Exempt(log.With("node", "n1")).Warn("skipped", "revision", i) }, tries},
 		"a stranger's text": {func(log *slog.Logger, i int) { log.Warn("refused", "name", fmt.Sprint(i)) }, maxSubjects + maxRepeats},
 		"equal events":      {func(log *slog.Logger, _ int) { log.Info("retrying") }, maxRepeats},
 		"different events":  {func(log *slog.Logger, i int) { log.Info("assigned", "epoch", i) }, tries},

@@ -16,6 +16,7 @@ import (
 	"lockstep/router/node/timing"
 	"lockstep/router/settings"
 	"lockstep/txlog"
+	"lockstep/txlog/loglimit"
 )
 
 // CreateGroup creates a group and waits until it is available. It reports whether the group is new.
@@ -242,7 +243,7 @@ func (adm *Admin) progressOf(cat *catalog.Catalog, group string) (r catalog.Prog
 		}
 	}
 	if r.Revision == 0 && silent {
-		adm.Self.Log.Warn("no node knows the last revision of a deleted group; the next group with its name starts at a much higher one", "group", group, "after", uint64(catalog.UnknownRevision))
+		loglimit.Exempt(adm.Self.Log).Warn("no node knows the last revision of a deleted group; the next group with its name starts at a much higher one", "group", group, "after", uint64(catalog.UnknownRevision))
 		r.Revision = catalog.UnknownRevision
 	}
 	return r

@@ -11,6 +11,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
+	"lockstep/txlog/loglimit"
 )
 
 // Begin records an action in the catalog before it runs.
@@ -32,24 +33,36 @@ func (au *Authority) Begin(ctx context.Context, a *router.Action) (number int64,
 	return number, json.Unmarshal(o.Result, &number)
 }
 
-// End records an action's result. It retries until the catalog has a majority or the node stops.
-// If too many actions are waiting, it only logs the action.
+// End records an action's result. It retries until the catalog has a majority. If too many actions
+// are waiting, or the node stops, it only logs the action.
 func (au *Authority) End(a router.Action) {
 	select {
 	case au.recording <- struct{}{}:
 	default:
-		au.Self.Log.Warn("an administrative action can't be recorded: too many wait for the catalog", "action", a.Action, "group", a.Group, "target", a.Target,
-			"caller", a.Caller, "status", a.Status, "request", a.Request)
+		au.logAction(&a, "too many wait for the catalog")
 		return
 	}
-	au.Self.GoUnlessStopping(func() {
+	started := au.Self.GoUnlessStopping(func() {
 		defer func() { <-au.recording }()
-		_, _ = process.Await(au.Self.Ctx, au.Self, func() (struct{}, bool) {
+		_, err := process.Await(au.Self.Ctx, au.Self, func() (struct{}, bool) {
 			ctx, cancel := context.WithTimeout(au.Self.Ctx, timing.CatalogWait)
 			defer cancel()
 			return struct{}{}, au.recordEnd(ctx, &a) == nil
 		})
+		if err != nil {
+			au.logAction(&a, "the node stops")
+		}
 	})
+	if !started {
+		<-au.recording
+		au.logAction(&a, "the node stops")
+	}
+}
+
+// logAction writes the only record of an action, or of its result.
+func (au *Authority) logAction(a *router.Action, why string) {
+	loglimit.Exempt(au.Self.Log).Warn("an administrative action can't be recorded: "+why, "action", a.Action, "group", a.Group, "target", a.Target,
+		"caller", a.Caller, "from", a.From, "began", a.Time, "status", a.Status, "detail", a.Detail, "request", a.Request)
 }
 
 func (au *Authority) recordEnd(ctx context.Context, a *router.Action) (err error) {

@@ -13,12 +13,13 @@ import (
 func (p *Process) Go(f func()) { p.work.Go(f) }
 
 // GoUnlessStopping is like Go, but does nothing after Wait was called. Request handlers use it.
-func (p *Process) GoUnlessStopping(do func()) {
+func (p *Process) GoUnlessStopping(do func()) (started bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.stopping {
 		p.work.Go(do)
 	}
+	return !p.stopping
 }
 
 // Wait waits for the background work to end after Cancel.

@@ -16,6 +16,7 @@ import (
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
+	"lockstep/txlog/loglimit"
 )
 
 // StartSystem opens this node's replica of the catalog.
@@ -77,7 +78,7 @@ func (rc *Reconciler) renewCatalog(ctx context.Context) error {
 	}
 	rc.Catalog.EndRenewal()
 	rc.Catalog.Refresh()
-	rc.Self.Log.Warn("rebuilt the catalog from this node's copy", "incarnation", r.Catalog, "by", r.By)
+	loglimit.Exempt(rc.Self.Log).Warn("rebuilt the catalog from this node's copy", "incarnation", r.Catalog, "by", r.By)
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"lockstep/router/node/service"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
+	"lockstep/txlog/loglimit"
 )
 
 // planCatalog plans the rebuild of the catalog.
@@ -45,7 +46,7 @@ func (rp *Planner) recoverCatalog(ctx context.Context, order router.RecoveryOrde
 		if err := rp.orderRenewal(ctx, p.at, &next); err != nil {
 			return r, err
 		}
-		rp.Self.Log.Warn("rebuilding the catalog from one of its copies", "from", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
+		loglimit.Exempt(rp.Self.Log).Warn("rebuilding the catalog from one of its copies", "from", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
 	}
 	r, err = process.Await(ctx, rp.Self, func() (router.RecoveryResult, bool) {
 		asking, cancel := context.WithTimeout(ctx, timing.MajorityWait)

@@ -11,6 +11,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
+	"lockstep/txlog/loglimit"
 )
 
 // Recover rebuilds a group as the plan says.
@@ -45,7 +46,7 @@ func (rp *Planner) Recover(ctx context.Context, group string, order router.Recov
 		return router.RecoveryResult{}, err
 	}
 	rp.Catalog.Refresh()
-	rp.Self.Log.Warn("rebuilding a group from one of its copies", "group", group, "source", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
+	loglimit.Exempt(rp.Self.Log).Warn("rebuilding a group from one of its copies", "group", group, "source", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
 	return rp.awaitRecovered(ctx, group)
 }
 

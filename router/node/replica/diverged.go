@@ -14,6 +14,7 @@ import (
 	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
+	"lockstep/txlog/loglimit"
 )
 
 // rebuild tracks a diverged replica of this node until it is replaced.
@@ -44,7 +45,7 @@ func (rs *Set) quarantine(c *Replica, replica uint64, f *partition.Finding) {
 		rs.stopDiverged(c, r)
 	})
 	rs.timings.divergences.WithLabelValues(c.Group, f.Kind).Inc()
-	rs.Self.Log.Error("this node's copy differs from the others; it is no longer served and will be rebuilt from a good one",
+	loglimit.Exempt(rs.Self.Log).Error("this node's copy differs from the others; it is no longer served and will be rebuilt from a good one",
 		"group", c.Group, "replica", replica, "reason", e.Reason, "evidence", rs.Dir.CheckFile(e.Shard, e.Replica, datadir.EvidenceSuffix),
 		"own_running", e.Own.Running, "majority_running", e.Majority.Running, "own_content", e.Own.Content, "majority_content", e.Majority.Content)
 	if err != nil {

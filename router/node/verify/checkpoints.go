@@ -14,6 +14,7 @@ import (
 	"lockstep/router/node/timing"
 	"lockstep/router/order"
 	"lockstep/txlog"
+	"lockstep/txlog/loglimit"
 )
 
 // schedule tracks the checks of a group that this node leads.
@@ -146,7 +147,7 @@ func (ver *Verifier) orderVerdict(ctx context.Context, c *replica.Replica, v *en
 	result := "agreed"
 	if v.Held() {
 		result = "none"
-		ver.Self.Log.Error("copies of a group differ and no majority of them agrees; the group takes no changes", "group", c.Group, "revision", v.Revision, "replicas", v.Differed)
+		loglimit.Exempt(ver.Self.Log).Error("copies of a group differ and no majority of them agrees; the group takes no changes", "group", c.Group, "revision", v.Revision, "replicas", v.Differed)
 	}
 	ver.checks.verdicts.WithLabelValues(c.Group, result).Inc()
 	return nil
@@ -331,7 +332,7 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (router.Grou
 	if err := ver.orderVerdict(ver.Self.Ctx, c, &v); err != nil {
 		return router.GroupStatus{}, err
 	}
-	ver.Self.Log.Warn("an operator chose the copy to trust", "group", group, "source", node)
+	loglimit.Exempt(ver.Self.Log).Warn("an operator chose the copy to trust", "group", group, "source", node)
 	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
 	"lockstep/router/order"
+	"lockstep/txlog/loglimit"
 )
 
 // retryEvery is how often a rebuilt replica retries the transaction that its predecessor failed at.
@@ -61,7 +62,7 @@ func (ver *Verifier) Skip(ctx context.Context, group string, revision uint64, re
 		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group,
 			Detail: fmt.Sprintf("only %d of %d copies are known to be stalled there, which is not a majority: others may have executed the transaction; bring back the nodes that are away", len(s.Stalled), s.All)}
 	}
-	ver.Self.Log.Warn("an operator skips a transaction", "group", group, "revision", revision, "transaction", f.ID, "reason", reason)
+	loglimit.Exempt(ver.Self.Log).Warn("an operator skips a transaction", "group", group, "revision", revision, "transaction", f.ID, "reason", reason)
 	if _, err := c.Order(ctx, &order.Request{Skip: &entry.Skip{Index: f.Index, Item: f.Item, Reason: reason}}); err != nil {
 		return router.GroupStatus{}, err
 	}

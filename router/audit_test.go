@@ -1,0 +1,35 @@
+package router
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/txlog/loglimit"
+)
+
+// stuckAudit is an audit log whose catalog has no majority.
+type stuckAudit struct{ Audit }
+
+func (stuckAudit) Begin(context.Context, *Action) (int64, error) { return 0, errors.New("no majority") }
+func (stuckAudit) End(Action)                                    {}
+
+// The node may be killed before the catalog returns.
+func TestTheLogHasEachRequestThatIsNotAuditedYet(t *testing.T) {
+	var out strings.Builder
+	s := &Server{ctx: t.Context(), log: slog.New(loglimit.Handler(slog.NewTextHandler(&out, nil)))}
+	s.cfg.Audit, s.cfg.Callers = stuckAudit{}, struct{ Callers }{}
+	rq := &request{ctx: &fasthttp.RequestCtx{}}
+	rq.route = routeRole
+	rq.ctx.Request.Header.SetMethod(fasthttp.MethodPut)
+	for range 10 {
+		s.record(rq, func(*request) *Problem { return nil })
+	}
+	if n := strings.Count(out.String(), `action="put role"`); n != 10 {
+		t.Errorf("the log has %d of 10 requests:\n%s", n, &out)
+	}
+}
