@@ -187,7 +187,7 @@ func (t *transfer) forward(step *fileStep) (r stepResult, p *Problem) {
 	case err != nil:
 		return r, unreachable
 	case answer.StatusCode() != fasthttp.StatusOK:
-		return r, problemFrom(answer.Body(), finishes && again)
+		return r, problemFrom(&answer, finishes && again)
 	}
 	head, data, _ := bytes.Cut(answer.Body(), []byte{'\n'})
 	if err := json.Unmarshal(head, &r); err != nil {
@@ -215,16 +215,22 @@ func (t *transfer) encodeStep(step *fileStep) ([]byte, error) {
 }
 
 // problemFrom reads another node's problem. doubt means that an earlier attempt may have run.
-func problemFrom(document []byte, doubt bool) *Problem {
+func problemFrom(answer *fasthttp.Response, doubt bool) *Problem {
 	var d struct {
 		Code, Detail, ID, Outcome string
 		Revision                  uint64
+		Window                    string
+		Opens                     string `json:"opens_at"`
 	}
-	if err := json.Unmarshal(document, &d); err != nil {
+	if err := json.Unmarshal(answer.Body(), &d); err != nil {
 		return problemOf(err)
 	}
 	p := engineProblem(d.Code, d.Detail)
 	p.ID, p.Revision, p.unknown = d.ID, d.Revision, d.Outcome == outcomeUnknown || doubt && d.Revision == 0
+	if d.Opens != "" {
+		seconds, _ := strconv.Atoi(string(answer.Header.Peek(fasthttp.HeaderRetryAfter)))
+		p.SetWindow(ClosedWindow{d.Window, d.Opens, time.Duration(seconds) * time.Second})
+	}
 	return p
 }
 

@@ -120,8 +120,9 @@ func isPlainText(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
+// operateUnkeyed runs an operation of a cancellation. It changes no file, so it may run in a closed window.
 func (s *Server) operateUnkeyed(rq *request, f *localGroup, typed program.Typed, result any) (uint64, *Problem) {
-	return s.operate(rq, f, &operation{fingerprint: typed.Fingerprint(), build: func(Catalog) (program.Typed, *Problem) { return typed, nil }}, result)
+	return s.operate(rq, f, &operation{anyTime: true, fingerprint: typed.Fingerprint(), build: func(Catalog) (program.Typed, *Problem) { return typed, nil }}, result)
 }
 
 // cancelInSteps cancels the caller's own upload with the operations of older formats.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/engine/access"
 	"lockstep/engine/file"
 	"lockstep/router/compress"
 	"lockstep/router/settings"
@@ -204,8 +205,11 @@ func (u *uploader) overtaken(p *Problem) *Problem {
 // outcome of an upload that was finished before is certain to be found.
 func (u *uploader) lookBack() (done bool, p *Problem) {
 	asked, p := u.write(file.Step{Ask: true}, nil)
-	if p != nil || !u.keyed {
+	if !u.keyed {
 		return false, p
+	}
+	if p != nil {
+		return u.recallDespite(p)
 	}
 	earlier, p := u.take(&fileStep{Kind: stepRecall, Write: u.next, Revision: asked.Revision})
 	if p != nil {
@@ -223,6 +227,21 @@ func (u *uploader) lookBack() (done bool, p *Problem) {
 		return false, &Problem{Code: file.CodeUpload, Detail: fmt.Sprintf("the upload has %d bytes already, more than the size of %d", u.state.Received, u.part.total)}
 	}
 	return false, nil
+}
+
+// recallDespite answers the retry of a finished upload although the group takes no operation of its
+// caller now. The refusal would say that the file was not stored.
+func (u *uploader) recallDespite(refusal *Problem) (done bool, p *Problem) {
+	if refusal.Code != "held" && refusal.Code != "row_held" && refusal.Code != access.Code {
+		return false, refusal
+	}
+	switch earlier, p := u.take(&fileStep{Kind: stepRecall, Write: u.next, Level: "linearizable"}); {
+	case p != nil && p.Revision != 0:
+		return false, p
+	case p == nil && earlier.Stored != nil:
+		return true, u.repeat(earlier)
+	}
+	return false, refusal
 }
 
 // repeat answers with the outcome of an earlier request, after comparing the content if it has all.

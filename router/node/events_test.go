@@ -26,7 +26,7 @@ func TestEachKindOfStateMeetsEachEvent(t *testing.T) {
 	awaits(t, "authentication is on", func() bool { status, _ := n1.as(admin, "PUT", "/v1/auth", `{"enabled": true}`); return status == 200 })
 	groups := make([]*eventGroup, len(stateEvents))
 	for i, e := range stateEvents {
-		groups[i] = &eventGroup{m: n1, spare: nodes[3], name: e.name, admin: admin, cells: map[string]string{}}
+		groups[i] = &eventGroup{t: t, m: n1, spare: nodes[3], name: e.name, admin: admin, cells: map[string]string{}}
 		groups[i].create(e.afterHold)
 	}
 	for i, e := range stateEvents {
@@ -82,6 +82,7 @@ func TestEachKindOfStateHasARow(t *testing.T) {
 
 // eventGroup is the group of one event.
 type eventGroup struct {
+	t          *testing.T
 	m, spare   *member
 	name       string // of the group that the caller uses
 	admin, app string // tokens
@@ -137,6 +138,10 @@ func (g *eventGroup) try(method, path, body string, fields ...string) string {
 
 func (g *eventGroup) tryAs(token, method, path, body string, fields ...string) string {
 	status, text := g.ask(token, method, path, body)
+	return eventCell(status, text, fields...)
+}
+
+func eventCell(status int, text string, fields ...string) string {
 	if status/100 != 2 {
 		return strings.Trim(cmp.Or(fieldIn(text, "code"), text), `"`)
 	}
@@ -149,6 +154,11 @@ func (g *eventGroup) tryAs(token, method, path, body string, fields ...string) s
 
 func (g *eventGroup) steps(steps string, fields ...string) string {
 	return g.try("POST", "/transactions?timeout=3s", `{"steps": [`+steps+`]}`, fields...)
+}
+
+// upload sends a part of the upload that has its path as its key.
+func (g *eventGroup) upload(path, part, body string) fileAnswer {
+	return g.m.files(g.t).put("/v1/groups/"+g.name+"/files/"+path+"?timeout=3s", body, "Authorization: Bearer "+g.app, "Idempotency-Key: "+path, "Content-Range: "+part)
 }
 
 func (g *eventGroup) change(things, act, rest string) {
@@ -182,6 +192,8 @@ func (g *eventGroup) create(withHold bool) {
 	g.must(g.app, "POST", "/topics/news", `{"value": {"at": "2026-06-01T00:00:00Z"}}`, "")
 	g.receipt = g.must(g.app, "POST", "/topics/news/consumers/work/receive", "{}", "receipt")
 	g.must(g.app, "PUT", "/files/a", "content", "")
+	g.upload("stored", "bytes 0-1/2", "ab").is(201)
+	g.upload("open", "bytes 0-1/4", "ab").is(202)
 	g.must(g.admin, "PUT", "/v1/tasks/"+g.name+"-job", fmt.Sprintf(`{"group": %q}`, g.name), "")
 	awaits(g.m.t, "the task is held", func() bool {
 		g.epoch = g.must(g.admin, "GET", "/v1/tasks/"+g.name+"-job", "", "epoch")
@@ -302,6 +314,11 @@ var stateKinds = []stateKind{
 	}},
 	{"files", "spaceFiles spacePieces file", func(g *eventGroup) string {
 		return g.try("GET", "/files/a", "") + "; " + g.try("DELETE", "/files/a?timeout=3s", "")
+	}},
+	{"uploads", "", func(g *eventGroup) string {
+		stored, open := g.upload("stored", "bytes */*", ""), g.upload("open", "bytes 2-2/4", "c")
+		return eventCell(stored.status, stored.body, "size") + "; " + eventCell(open.status, open.body) + "; " +
+			g.try("GET", "/uploads", "", "received") + "; " + g.try("DELETE", "/uploads/open?id=open&timeout=3s", "", "status")
 	}},
 	{"holds", "spaceParts spaceAcross part coordinator loss", func(g *eventGroup) string {
 		if !g.held { // it would have kept the event waiting

@@ -184,6 +184,7 @@ func TestFiles(t *testing.T) {
 		{"refusals", checkFileRefusals}, {"hashes", checkFileHashes}, {"repeats", checkFileRepeats}, {"parts", checkFileParts},
 		{"broken", checkBrokenUploads}, {"doubts", checkFileDoubts}, {"pages", checkFilePages}, {"quota", checkFolderQuota},
 		{"lists", checkFileTagLists}, {"dates", checkFileDates}, {"digests", checkFileDigests}, {"unfinished", checkUnfinishedUploads},
+		{"window", checkUploadsInAWindow},
 	} {
 		t.Run(check.name+" with a copy", func(t *testing.T) { check.run(n1.files(t), n2.files(t), check.name+"1") })
 		t.Run(check.name+" without a copy", func(t *testing.T) { check.run(n2.files(t), n1.files(t), check.name+"2") })

@@ -2,7 +2,11 @@ package node_test
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/router"
 	"lockstep/router/node"
@@ -32,20 +36,60 @@ func checkUnfinishedUploads(c, other fileClient, folder string) {
 	if len(first.Uploads) != 1 || len(second.Uploads) != 1 || second.Next != "" {
 		c.t.Fatalf("the pages are %+v and %+v", first, second)
 	}
-	if a, b := first.Uploads[0], second.Uploads[0]; a.Path != path || a.ID != folder+"-1" || a.Received != 600 || *a.Size != 700 || b.Size != nil {
+	if a, b := first.Uploads[0], second.Uploads[0]; a.Path != path || a.ID != folder+"-1" || a.Received != 600 || a.Size == nil || *a.Size != 700 || b.Size != nil {
 		c.t.Errorf("the uploads are %+v and %+v", a, b)
 	}
-	c.send("DELETE", upload+"-1", "").is(200, `"status":"cancelled"`, `"received":600`)
+	if left := time.Until(first.Uploads[0].Expires); left < 50*time.Minute || left > 61*time.Minute {
+		c.t.Errorf("the upload expires in %v", left)
+	}
+	if none := c.uploads("prefix=" + path + "b"); len(none.Uploads) > 0 {
+		c.t.Errorf("another prefix has %+v", none)
+	}
+	var cancelled router.UploadCancellation
+	c.send("DELETE", upload+"-1", "").is(200, `"status":"cancelled"`, `"received":600`).into(&cancelled)
+	if cancelled.Path != path || first.Revision == 0 || cancelled.Revision <= first.Revision {
+		c.t.Errorf("after the revision %d, the cancellation is %+v", first.Revision, cancelled)
+	}
 	other.send("DELETE", upload+"-1", "").is(200, `"status":"absent"`)
 	other.send("DELETE", upload+"-2&owner=", "").is(200, `"status":"cancelled"`)
 	c.put(path, "c", "Idempotency-Key: "+folder+"-2", "Content-Range: bytes 2-2/3").is(416)
 	c.get(path).has(200, "old")
 	c.put(path, fileContent(2, 600), "Idempotency-Key: "+folder+"-1").is(200)
 	c.uses(router.FileUsage{Folder: folder, Files: 1, Bytes: 600, Quota: 1024})
+	if full := c.put(folder+"/b", fileContent(2, 600)).is(409); strings.Contains(full.body, "lockstep file cancel") {
+		c.t.Errorf("there is nothing to cancel, but the refusal is %s", full.body)
+	}
 
 	c.send("DELETE", bankUploads+"/"+path, "").is(400, "id: ")
 	c.send("DELETE", upload+"&owner=%00", "").is(400, "owner: ")
+	c.send("DELETE", bankUploads+"/a%01?id=k", "").is(400, "control")
 	c.get(bankUploads+"?after=*").is(400, "after: ")
+}
+
+// checkUploadsInAWindow closes a window, and opens it again.
+func checkUploadsInAWindow(c, other fileClient, folder string) {
+	const settings = "/v1/groups/bank/settings"
+	content, key := fileContent(1, filePiece), "Idempotency-Key: "+folder
+	stored := c.put(folder+"/a", content, key).is(201)
+	c.put(folder+"/b", "ab", key+"-b", "Content-Range: bytes 0-1/4").is(202)
+	c.put(folder+"/c", content, key+"-c", "Content-Range: bytes 0-262143/*", "Repr-Digest: "+digestOfFile("")).is(202)
+	c.put(folder+"/c", "", key+"-c", "Content-Range: bytes */262144").is(422, "checksum_mismatch")
+	at := func(d time.Duration) string { return time.Now().UTC().Add(d).Format("15:04") }
+	c.put(settings, fmt.Sprintf(`{"update_windows": [{"deny": "updates", "from": %q, "to": %q}]}`, at(-time.Hour), at(time.Hour))).is(200)
+	awaits(c.t, "the window is closed", func() bool { return c.send("DELETE", folder+"/none", "").status != 404 })
+
+	refused := c.put(folder+"/b", "cd", key+"-b", "Content-Range: bytes 2-3/4").is(503, `"held"`, `"opens_at"`, `"window"`)
+	if seconds, _ := strconv.Atoi(refused.header.Get("Retry-After")); seconds < 3000 {
+		c.t.Errorf("the window ends in an hour, but Retry-After is %d", seconds)
+	}
+	c.put(folder+"/a", content, key).has(201, stored.body)
+	c.put(folder+"/a", fileContent(2, filePiece), key).is(422, "idempotency_key_reused")
+	c.put(folder+"/c", content, key+"-c").is(422, "checksum_mismatch")
+	c.send("DELETE", bankUploads+"/"+folder+"/b?id="+folder+"-b", "").is(200, `"status":"cancelled"`)
+	other.uses(router.FileUsage{Folder: folder, Files: 1, Bytes: filePiece})
+
+	c.put(settings, `{"update_windows": []}`).is(200)
+	awaits(c.t, "the window is open", func() bool { return c.send("DELETE", folder+"/none", "").status == 404 })
 }
 
 // checkUploadRights needs the callers of checkFileRights. clerk is a session of the writer.
@@ -71,7 +115,23 @@ func checkUploadRights(c fileClient, as map[string]string, clerk, own string) {
 
 func TestCallersCancelTheirUploadsInFormat6(t *testing.T) {
 	t.Parallel()
-	c := cluster(t, 1, 1, func(cfg *node.Config) { node.KnowFormat(cfg, 6) })[0].files(t)
+	var ahead atomic.Int64
+	c := cluster(t, 1, 1, func(cfg *node.Config) {
+		node.KnowFormat(cfg, 6)
+		cfg.Overrides.Wall = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	})[0].files(t)
 	checkUnfinishedUploads(c, c, "old")
+	checkUploadsInAWindow(c, c, "closed")
 	c.send("DELETE", bankUploads+"/a?id=k&owner=another", "").is(422, "lockstep cluster format 7")
+
+	// Paused timers keep an expired upload, if any file has a retention.
+	c.put("kept?retain=1d", "a").is(201)
+	c.put("late/a", "ab", "Idempotency-Key: k", "Content-Range: bytes 0-1/*").is(202)
+	c.send("POST", "/v1/groups/bank/timers/pause", "").is(200)
+	ahead.Store(int64(2 * time.Hour))
+	awaits(t, "the upload has expired", func() bool {
+		return strings.Contains(c.put("late/a", "", "Idempotency-Key: k", "Content-Range: bytes */*").body, `"received":0`)
+	})
+	c.send("DELETE", bankUploads+"/late/a?id=k", "").is(200, `"status":"cancelled"`, `"received":2`)
+	c.uses(router.FileUsage{Folder: "late"})
 }
