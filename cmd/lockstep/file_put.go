@@ -43,10 +43,13 @@ content is not stored.`,
   tar cz logs | lockstep file put shop logs/monday.tar.gz - --retain 30d`,
 		Args: cobra.ExactArgs(3),
 	}, func(cmd *cobra.Command, files *client.Files, args []string) error {
-		for _, name := range []string{"if-match", "id", "type", "retain", "size", "sha256"} {
-			if f := cmd.Flags().Lookup(name); f.Changed && (f.Value.String() == "" || name == "retain" && o.Retain <= 0 || name == "size" && o.Size <= 0) {
+		for _, name := range []string{"if-match", "id", "type", "retain", "sha256"} {
+			if f := cmd.Flags().Lookup(name); f.Changed && (f.Value.String() == "" || name == "retain" && o.Retain <= 0) {
 				return usagef("--%s: give it a value, or leave it out", name)
 			}
+		}
+		if o.Size < 0 {
+			return usagef("--size: give the number of bytes, or leave it out")
 		}
 		path, name := args[1], args[2]
 		in, size, err := a.openUpload(path, name)
@@ -56,9 +59,15 @@ content is not stored.`,
 		if name != "-" {
 			defer in.(io.Closer).Close()
 		}
-		if o.Size > 0 {
+		switch {
+		case o.Size > 0:
 			size = o.Size
-		} else if size >= leastTrustedSize {
+		case cmd.Flags().Changed("size"): // the client takes 0 for an unknown size
+			if err := checkEmpty(in); err != nil {
+				return err
+			}
+			in = strings.NewReader("")
+		case size >= leastTrustedSize:
 			o.Size = size
 		}
 		o.Type = cmp.Or(o.Type, mime.TypeByExtension(filepath.Ext(path)), mime.TypeByExtension(filepath.Ext(name)))
@@ -117,6 +126,17 @@ func (a *app) openUpload(path, name string) (in io.Reader, size int64, err error
 	}
 	in, err = a.openFile(name)
 	return in, size, err
+}
+
+func checkEmpty(content io.Reader) error {
+	switch _, err := io.CopyN(io.Discard, content, 1); err {
+	case io.EOF:
+		return nil
+	case nil:
+		return errors.New("--size is 0, but the content is not empty; nothing was stored")
+	default:
+		return fmt.Errorf("reading the content: %w", err)
+	}
 }
 
 func isLocalFile(name string) bool {
