@@ -28,6 +28,7 @@ var histories = []history{
 	{"files", makeFiles},
 	{"guards", makeGuards},
 	{"redrives", makeRedrives},
+	{"seals", makeSeals},
 }
 
 // checkpoints is the number of checkpoints in a history, in addition to the one at its
