@@ -19,6 +19,13 @@ import (
 
 const exportedSchema = "schema.yaml"
 
+// The procedure unfinishedMark says that a group still waits for the rest of a folder's schema. It comes
+// with the tables and goes with the rest, each in one change. So a later run knows, wherever this one stops.
+const (
+	unfinishedMark  = "unfinished_import"
+	unfinishedSteps = `{"steps": [{"require": {"expr": "false", "code": "unfinished", "message": "'lockstep import --all replaces this procedure with the rest of the schema'"}}]}`
+)
+
 // schemaParts is a schema document: its tables, procedures and so on, each by name.
 type schemaParts map[string]map[string]json.RawMessage
 
@@ -26,7 +33,6 @@ type schemaParts map[string]map[string]json.RawMessage
 type folderImport struct {
 	*importRun
 	path     string
-	document []byte
 	exported schemaParts
 	files    map[string]string // by table
 }
@@ -66,9 +72,10 @@ func (f *folderImport) open() error {
 	if len(problems) > 0 {
 		return fmt.Errorf("%s: %s", name, problems[0])
 	}
-	if f.document = doc.Canonical(); json.Unmarshal(f.document, &f.exported) != nil || len(f.exported["tables"]) == 0 {
+	if json.Unmarshal(doc.Canonical(), &f.exported) != nil || len(f.exported["tables"]) == 0 {
 		return fmt.Errorf("%s is not a schema with tables", name)
 	}
+	delete(f.exported["procedures"], unfinishedMark)
 	entries, err := os.ReadDir(f.path)
 	if err != nil {
 		return err
@@ -103,11 +110,11 @@ func (f *folderImport) run(ctx context.Context) error {
 	if err := decodeAnswer(s.document, &current); err != nil {
 		return err
 	}
-	// A group with a schema of its own gets only tables. One with just these tables was left by the earlier run.
-	whole := !s.partial && (s.etag == "" || f.resume != "" && f.hasOnlyTheTables(current))
-	tables, err := f.addTables(s)
+	// A group with a schema of its own gets only tables.
+	whole := !s.partial && (s.etag == "" || current.isUnfinished())
+	tables, err := f.addTables(s, s.etag == "" && len(f.rest(current)) > 0)
 	if err == nil && whole {
-		err = s.put(ctx, f.document, true)
+		err = f.complete(ctx, s, true)
 	}
 	if err == nil {
 		err = s.show()
@@ -126,12 +133,10 @@ func (f *folderImport) run(ctx context.Context) error {
 	return f.finish(ctx, current, whole)
 }
 
-func (f *folderImport) hasOnlyTheTables(current schemaParts) bool {
-	return len(current) == 1 && slices.Equal(slices.Sorted(maps.Keys(current["tables"])), slices.Sorted(maps.Keys(f.files)))
-}
+func (p schemaParts) isUnfinished() bool { return p["procedures"][unfinishedMark] != nil }
 
-// addTables adds those that the group lacks to s, and returns all.
-func (f *folderImport) addTables(s *growingSchema) (tables []importTable, err error) {
+// addTables adds those that the group lacks to s, with unfinishedMark if asked. It returns all tables.
+func (f *folderImport) addTables(s *growingSchema, mark bool) (tables []importTable, err error) {
 	added := map[string]json.RawMessage{}
 	for _, name := range slices.Sorted(maps.Keys(f.files)) {
 		t := importTable{name: name, rejects: rejectsFor(f.rejects, name)}
@@ -143,7 +148,11 @@ func (f *folderImport) addTables(s *growingSchema) (tables []importTable, err er
 		tables = append(tables, t)
 	}
 	if len(added) > 0 {
-		text, err := json.Marshal(schemaParts{"tables": added})
+		parts := schemaParts{"tables": added}
+		if mark {
+			parts["procedures"] = map[string]json.RawMessage{unfinishedMark: []byte(unfinishedSteps)}
+		}
+		text, err := json.Marshal(parts)
 		if err == nil {
 			text, err = tree.JSONToYAML(text)
 		}
@@ -176,47 +185,61 @@ func (f *folderImport) copyTable(ctx context.Context, t importTable) error {
 	return f.copyFile(ctx, t, in, info.Size())
 }
 
-// finish applies the parts of the schema that aren't tables, or names those that the group lacks.
-func (f *folderImport) finish(ctx context.Context, current schemaParts, whole bool) error {
-	var rest []string
+// rest names the parts of the folder's schema that aren't tables, and that the group lacks.
+func (f *folderImport) rest(current schemaParts) (names []string) {
 	for _, section := range slices.Sorted(maps.Keys(f.exported)) {
 		for _, name := range slices.Sorted(maps.Keys(f.exported[section])) {
 			if section != "tables" && current[section][name] == nil {
-				rest = append(rest, section+"."+name)
+				names = append(names, section+"."+name)
 			}
 		}
 	}
-	list, file := strings.Join(rest, ", "), filepath.Join(f.path, exportedSchema)
+	return names
+}
+
+// finish applies the rest of the schema, or names it.
+func (f *folderImport) finish(ctx context.Context, current schemaParts, whole bool) error {
+	list := strings.Join(f.rest(current), ", ")
+	if whole && !f.dryRun && (list != "" || current.isUnfinished()) {
+		s, err := f.readSchema(ctx)
+		if err == nil {
+			err = f.complete(ctx, s, false)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	switch {
-	case len(rest) == 0:
-		return nil
+	case list == "":
 	case !whole:
-		f.say(fmt.Sprintf("Not carried over, because %s has its own schema: %s. They are in %s.", f.group, list, file))
-		return nil
+		f.say(fmt.Sprintf("Not carried over, because %s has its own schema: %s. They are in %s.", f.group, list, filepath.Join(f.path, exportedSchema)))
 	case f.dryRun:
 		f.say("After the rows, the import would add " + list + ".")
-		return nil
+	default:
+		f.say("Added " + list + ".")
 	}
-	s, err := f.readSchema(ctx)
-	if err != nil {
-		return err
-	}
+	return nil
+}
+
+// complete replaces unfinishedMark with the rest of the schema. What others have added meanwhile stays.
+func (f *folderImport) complete(ctx context.Context, s *growingSchema, dry bool) error {
 	var now schemaParts
 	if err := decodeAnswer(s.document, &now); err != nil {
 		return err
 	}
-	for section, parts := range f.exported { // what others have added meanwhile stays
+	delete(now["procedures"], unfinishedMark)
+	for section, parts := range f.exported {
 		merged := map[string]json.RawMessage{}
 		maps.Copy(merged, parts)
 		maps.Copy(merged, now[section])
 		now[section] = merged
 	}
+	if len(now["procedures"]) == 0 {
+		delete(now, "procedures")
+	}
 	document, err := json.Marshal(now)
-	if err == nil {
-		err = s.put(ctx, document, false)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		f.say("Added " + list + ".")
-	}
-	return err
+	return s.put(ctx, document, dry)
 }

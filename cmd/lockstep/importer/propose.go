@@ -267,7 +267,7 @@ func Comment(source, name, remark string) string {
 	return " # " + remark
 }
 
-// Extend adds the tables of a proposal in YAML to a schema in JSON. It keeps everything that the schema has.
+// Extend adds a proposal in YAML to a schema in JSON. It keeps everything that the schema has.
 func Extend(current, proposed []byte) ([]byte, error) {
 	proposal, problems := schema.Parse(proposed)
 	if len(problems) > 0 {
@@ -280,9 +280,9 @@ func Extend(current, proposed []byte) ([]byte, error) {
 	if err := json.Unmarshal(proposal.Canonical(), &added); err != nil {
 		return nil, err
 	}
-	if added["tables"] != nil {
-		maps.Copy(added["tables"], doc["tables"])
-		doc["tables"] = added["tables"]
+	for section, parts := range added {
+		maps.Copy(parts, doc[section])
+		doc[section] = parts
 	}
 	return json.Marshal(doc)
 }
