@@ -73,7 +73,13 @@ type note struct {
 	Hash     uint64  `json:"hash,string"`
 	Existing string  `json:"existing,omitempty"`
 	Rejects  rejects `json:"rejects,omitzero"`
+	// Dialects is missing in the notes of releases that detected no escapes, quotes or markers for null.
+	Dialects bool `json:"dialects,omitempty"`
 }
+
+const earlierReading = "An earlier release began it, and may have read the input differently. For CSV and TSV, " +
+	"--escapes none --null '' --header yes restore its reading. If the rows still differ, resume with that release, " +
+	"or start a new import with --upsert if the rows have keys"
 
 type job struct {
 	Options
@@ -133,7 +139,7 @@ func Run(ctx context.Context, cl Client, s Source, o Options) (*Report, error) {
 
 // begin records the import and its file of rejected rows before anything else is written.
 func (j *job) begin(ctx context.Context) error {
-	j.note.Existing = j.Existing
+	j.note.Existing, j.note.Dialects = j.Existing, true
 	if j.DryRun {
 		return nil
 	}
@@ -216,7 +222,10 @@ func (j *job) compare(ctx context.Context) error {
 		}
 		last := items[len(items)-1]
 		if seen += int64(len(items)); seen == position && last.hash != j.note.Hash {
-			advice := "use the same input and options, and change only later rows. Another release may read them differently"
+			advice := "use the same input and options, and change only later rows"
+			if !j.note.Dialects {
+				advice += ". " + earlierReading
+			}
 			if j.report.Done {
 				advice += fmt.Sprintf(". If the earlier input broke off inside line %d, that row may be stored incomplete: check it, and start a new import with --upsert", last.Line)
 			}

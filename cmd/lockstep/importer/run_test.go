@@ -122,6 +122,19 @@ func TestEveryRecordEndsUpInOnePlace(t *testing.T) {
 	}
 }
 
+func TestResumingAnEarlierReleaseNamesItsReading(t *testing.T) {
+	const flags = "--escapes none --null '' --header yes"
+	g := &group{event: func() error { return nil }}
+	_ = g.run(t, 45, "") // it stops at the first rejected row
+	own := strings.Replace(g.progress[0].Note, `"hash":"`, `"hash":"0","was":"`, 1)
+	for note, named := range map[string]bool{`{"hash":"1"}`: true, own: false} {
+		g.progress[0].Note = note
+		if err := g.run(t, 45, ""); !strings.Contains(fmt.Sprint(err), "differ from") || strings.Contains(err.Error(), flags) != named {
+			t.Errorf("%s: %v", note, err)
+		}
+	}
+}
+
 func TestImportWaitsOnlyForCopiesThatMakeProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const stuckAt = 10
