@@ -9,6 +9,8 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
 )
 
 func drawingScene(t *testing.T, format uint32) *scene {
@@ -35,19 +37,22 @@ func TestEachImportedRowGetsItsOwnDefaults(t *testing.T) {
 
 func TestRowsThatWouldShareADefaultAreFound(t *testing.T) {
 	compiled := drawingScene(t, engine.FormatGuards-1).machine.Compiled()
+	exists := func(_ *schema.Table, key []value.Value) bool { return key[0].Str() == "old" }
 	for rows, want := range map[string]string{
 		`"columns": ["id", "again", "luck"], "rows": [["a", "a", 1], ["b", "b", 2]]`: "",
-		`"rows": [{"n": 1}]`:                                       "",
-		`"rows": [{"n": 1}, {"n": "wrong"}]`:                       "",
-		`"rows": [{"id": "a"}, {"id": "b"}]`:                       "again",
-		`"rows": [{"id": "a"}, {"id": "b"}], "existing": "update"`: "",
-		`"rows": [{"n": 1}, {"id": null}], "existing": "update"`:   "id",
+		`"rows": [{"n": 1}]`:                                           "",
+		`"rows": [{"n": 1}, {"n": "wrong"}]`:                           "",
+		`"rows": [{"id": "a"}, {"id": "b"}]`:                           "again",
+		`"rows": [{"id": "a"}, {"id": "b"}], "existing": "update"`:     "again",
+		`"rows": [{"id": "a"}, {"id": "a"}], "existing": "update"`:     "",
+		`"rows": [{"id": "a"}, {"id": "old"}], "existing": "skip"`:     "",
+		`"rows": [{"again": "a"}, {"id": null}], "existing": "update"`: "id",
 	} {
 		batch, refused := program.ParseTransaction([]byte(`{"import": {"table": "t", `+rows+`}}`), compiled)
 		if refused != nil {
 			t.Fatal(refused)
 		}
-		if got := compiled.SharedDefault(batch); got != want {
+		if got := compiled.SharedDefault(batch, exists); got != want {
 			t.Errorf("%s: %q, want %q", rows, got, want)
 		}
 	}

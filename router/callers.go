@@ -325,6 +325,8 @@ type Judgement struct {
 	Certain bool
 	// Cover is CoversNothing unless the caller's rights were found to permit it.
 	Cover Cover
+	// Unfit refuses an allowed transaction that would give a wrong result with the replica's rows.
+	Unfit *program.Refusal
 }
 
 // checkRights adds the caller to the transaction and checks its rights. As for every permanent refusal,
@@ -337,6 +339,9 @@ func (c *call) checkRights(t *program.Typed) (at step, stop bool) {
 	j := g.Judge(c.who, t)
 	if j.Named && !c.begun {
 		c.req.Item.ID.Caller, c.req.Item.Token = c.who.Name, c.who.Token
+	}
+	if j.Unfit != nil && !c.req.Attempted {
+		return c.refuseUnlessRecorded(j.Unfit), true
 	}
 	if j.Refusal == nil {
 		return 0, false

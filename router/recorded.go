@@ -43,6 +43,11 @@ func (c *call) refuseBySchema(r *program.Refusal) step {
 	if !dependsOnSchema(r) {
 		return c.refuse(refused(r)) // no schema could have accepted it
 	}
+	return c.refuseUnlessRecorded(r)
+}
+
+// refuseUnlessRecorded lets the replica catch up and try again. Then it looks for the id's outcome.
+func (c *call) refuseUnlessRecorded(r *program.Refusal) step {
 	id := c.req.Item.ID
 	if id.IsZero() {
 		var wrong *Problem

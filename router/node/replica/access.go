@@ -50,8 +50,17 @@ func (c *Replica) CheckRole(role []byte, appliedMillis int64) []tree.Problem {
 	return problems
 }
 
-// Judge checks the caller's access before a transaction is ordered.
+// Judge checks a transaction before it is ordered. Only a caller with the right to send it learns what
+// depends on rows.
 func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
+	answer := c.judgeAccess(who, t)
+	if answer.Refusal == nil {
+		answer.Unfit = c.checkDefaults(t)
+	}
+	return answer
+}
+
+func (c *Replica) judgeAccess(who access.Who, t *program.Typed) router.Judgement {
 	pos := c.State.Position()
 	answer := router.Judgement{Named: pos.Access > 0 && who.Name != ""}
 	guarded := pos.Format >= engine.FormatGuards // otherwise, the log lacks some checks

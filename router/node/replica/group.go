@@ -161,7 +161,7 @@ func (s *schemaCatalog) AppendDerived(dst []byte) []byte {
 func (s *schemaCatalog) ParseTransaction(raw []byte) (program.Typed, *program.Refusal) {
 	typed, refusal := program.ParseTransaction(raw, s.compiled)
 	if program.IsImport(typed.Source) {
-		refusal = s.replica.checkImport(s.compiled, typed)
+		refusal = s.replica.checkBatches("imports")
 	} else if program.IsOver(typed.Source) {
 		refusal = s.replica.checkBatches("runs over a table")
 	}

@@ -4,7 +4,10 @@ import (
 	"fmt"
 
 	"lockstep/engine"
+	"lockstep/engine/partition"
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
 )
 
 // checkBatches refuses imports and runs as long as older programs may have to execute the group's log.
@@ -16,13 +19,27 @@ func (c *Replica) checkBatches(what string) *program.Refusal {
 		Detail: fmt.Sprintf("%s need format %d: upgrade all nodes, then run: lockstep cluster format %[2]d", what, engine.FormatImports)}
 }
 
-// checkImport also refuses a batch whose rows would share a default that each needs for itself. The
-// status makes lockstep import send smaller batches.
-func (c *Replica) checkImport(compiled *program.Compiled, batch program.Typed) *program.Refusal {
-	if refusal := c.checkBatches("imports"); refusal != nil || c.State.Position().Format >= engine.FormatGuards {
-		return refusal
+// checkDefaults refuses a batch of an import whose rows would share a default that each needs for itself.
+// The status makes lockstep import send smaller batches.
+func (c *Replica) checkDefaults(batch *program.Typed) *program.Refusal {
+	if !program.IsImport(batch.Source) || c.State.Position().Format >= engine.FormatGuards {
+		return nil
 	}
-	column := compiled.SharedDefault(batch)
+	compiled := c.State.Compiled()
+	var view *partition.View // most batches need none
+	column := compiled.SharedDefault(*batch, func(t *schema.Table, key []value.Value) bool {
+		if view == nil {
+			view, _ = c.State.View()
+		}
+		if view == nil || view.Compiled().Version != compiled.Version {
+			return false // in doubt, smaller batches are right
+		}
+		row, err := view.Get(t, key)
+		return err == nil && !row.IsNull()
+	})
+	if view != nil {
+		view.Close()
+	}
 	if column == "" {
 		return nil
 	}
