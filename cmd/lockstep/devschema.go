@@ -118,11 +118,7 @@ func (a *app) agrees(ctx context.Context, group string, drops bool) bool {
 }
 
 func (s devSchema) advice() string {
-	file := s.file
-	if !plainShellWord.MatchString(file) {
-		file = "'" + strings.ReplaceAll(file, "'", `'\''`) + "'"
-	}
-	return fmt.Sprintf("To apply the file: lockstep schema apply %s %s --server %s", s.group, file, s.server)
+	return "To apply the file: " + commandLine("lockstep", "schema", "apply", s.group, s.file) + " --server " + s.server
 }
 
 // canAsk reports whether a person can answer. A background job would be stopped by reading.

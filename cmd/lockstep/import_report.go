@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"time"
 
@@ -110,9 +109,6 @@ func resumeAdvice(err error) string {
 	return "Continue with:"
 }
 
-// plainShellWord matches arguments that need no quotes.
-var plainShellWord = regexp.MustCompile(`^[\w./:,=+@-]+$`)
-
 // resumeCommand returns the command line with --resume. It hides the token.
 func resumeCommand(cmd *cobra.Command, id string) string {
 	words := append(strings.Fields(cmd.CommandPath()), cmd.Flags().Args()...)
@@ -131,13 +127,7 @@ func resumeCommand(cmd *cobra.Command, id string) string {
 			words = append(words, "--"+f.Name, f.Value.String())
 		}
 	})
-	words = append(words, "--resume", id)
-	for i, word := range words {
-		if !plainShellWord.MatchString(word) {
-			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(words, " ")
+	return commandLine(append(words, "--resume", id)...)
 }
 
 func (r *importRun) showImports(cmd *cobra.Command, args []string) error {

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -208,8 +207,6 @@ func writeTypes(name string, code []byte) error {
 	return nil
 }
 
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
 // typesCommandLine returns the command that writes the file. It has no token, because CI logs it.
 func typesCommandLine(cmd *cobra.Command, args []string) string {
 	words := append(strings.Fields(cmd.CommandPath()), args...)
@@ -218,10 +215,5 @@ func typesCommandLine(cmd *cobra.Command, args []string) string {
 			words = append(words, "--"+name, flag.Value.String())
 		}
 	}
-	for i, word := range words {
-		if !plainWord.MatchString(word) {
-			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(words, " ")
+	return commandLine(words...)
 }
