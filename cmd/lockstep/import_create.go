@@ -11,6 +11,7 @@ import (
 
 	"lockstep/cmd/lockstep/importer"
 	"lockstep/engine/lang"
+	"lockstep/txlog/system"
 )
 
 // createAndRead is lockstep import --create. It derives the table from the input if the group lacks it.
@@ -96,7 +97,7 @@ func (r *importRun) rereadable(ctx context.Context, in io.Reader, size int64) (i
 	}
 	if size, err = io.Copy(copied, interruptible(ctx, in)); err != nil {
 		copied.Discard()
-		return nil, nil, fmt.Errorf("copying the input to a temporary file, whose folder TMPDIR chooses: %w", err)
+		return nil, nil, fmt.Errorf("copying the input to a temporary file, whose folder %s chooses: %w", system.TempVariable, err)
 	}
 	r.reading.Piped = true
 	return io.NewSectionReader(copied, 0, size), copied.Discard, nil

@@ -119,7 +119,7 @@ func (a *app) replay(cmd *cobra.Command, name string, f *replayFlags) error {
 	if f.last > 0 {
 		opt.FromMillis = max(whole.LastMillis-f.last.Milliseconds(), 1)
 	}
-	if opt.Dir, err = os.MkdirTemp(f.dir, "lockstep-replay-"); err != nil {
+	if opt.Dir, err = system.MkdirTemp(f.dir, "lockstep-replay-"); err != nil {
 		return usagef("--dir: %w", err)
 	}
 	defer system.RemoveAll(opt.Dir)

@@ -28,7 +28,7 @@ func CreateFolder(name string) (*Folder, error) {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
-	partial, err := os.MkdirTemp(filepath.Dir(target), filepath.Base(target)+".partial-")
+	partial, err := system.MkdirTemp(filepath.Dir(target), filepath.Base(target)+".partial-")
 	if err != nil {
 		return nil, err
 	}

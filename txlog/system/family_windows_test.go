@@ -10,6 +10,10 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/windows"
+
+	"lockstep/txlog/testkit/wait"
 )
 
 var generations = flag.Int("generations", 0, "act as a member of a family with this many generations")
@@ -69,6 +73,42 @@ func live(generations int) {
 	<-time.After(20 * time.Second)
 	fmt.Println("the grandchild survived")
 	os.Exit(1)
+}
+
+// Otherwise a new process could get the id, and be killed in its place.
+func TestAFamilyKeepsItsIDUntilItIsForgotten(t *testing.T) {
+	const code = 73 // tells these processes from later ones with their ids
+	taken := func(pid int) bool {
+		h, err := windows.OpenProcess(windows.PROCESS_QUERY_LIMITED_INFORMATION, false, uint32(pid))
+		if err != nil {
+			return false
+		}
+		defer windows.CloseHandle(h)
+		var got uint32
+		return windows.GetExitCodeProcess(h, &got) == nil && got == code
+	}
+	run := func(start func(*exec.Cmd) error) int {
+		cmd := exec.Command("cmd", "/c", "exit", fmt.Sprint(code))
+		if err := start(cmd); err != nil {
+			t.Fatal(err)
+		}
+		if err := cmd.Wait(); cmd.ProcessState.ExitCode() != code {
+			t.Fatal(err)
+		}
+		return cmd.Process.Pid
+	}
+	awaitFree := func(what string, pid int) {
+		wait.Until(t, what+" is free", func() (int, bool) { return pid, !taken(pid) })
+	}
+	for how, forget := range map[string]func(int){"killed": KillFamily, "released": ReleaseFamily} {
+		pid := run(StartFamily)
+		awaitFree("the id of a later, plain process", run((*exec.Cmd).Start)) // the system frees ids with a delay
+		if !taken(pid) {
+			t.Errorf("the id is free before the family is %s", how)
+		}
+		forget(pid)
+		awaitFree("the id of a family that was "+how, pid)
+	}
 }
 
 func TestABatchFileGetsNoCommandsAsArguments(t *testing.T) {

@@ -1,10 +1,13 @@
 package system
 
 import (
+	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 )
 
@@ -31,6 +34,19 @@ func Lock(name string, mode fs.FileMode) (*os.File, error) {
 		return nil, fmt.Errorf("locking %s: %w", name, err)
 	}
 	return f, nil
+}
+
+// MkdirTemp creates a private folder in dir, or in the temporary folder. Its name starts with prefix.
+func MkdirTemp(dir, prefix string) (string, error) {
+	name := tempName(dir, prefix)
+	return name, mkdir(name, 0o700)
+}
+
+// CreateTemp creates a private file in the temporary folder. Its name starts with prefix.
+func CreateTemp(prefix string) (*os.File, error) { return CreateNew(tempName("", prefix), 0o600) }
+
+func tempName(dir, prefix string) string {
+	return filepath.Join(cmp.Or(dir, os.TempDir()), prefix+rand.Text()[:10])
 }
 
 // Rename is like os.Rename, but waits for a file that is briefly in use.

@@ -9,6 +9,9 @@ import (
 	"syscall"
 )
 
+// TempVariable is the environment variable that chooses the temporary folder.
+const TempVariable = "TMPDIR"
+
 // SyncDir makes changes to a folder's entries durable.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
@@ -21,6 +24,11 @@ func SyncDir(dir string) error {
 // CreateNew creates a file that must not exist, and opens it for reading and writing.
 func CreateNew(name string, mode fs.FileMode) (*os.File, error) {
 	return os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_RDWR, mode)
+}
+
+// OpenOrCreate opens a file for writing, and creates it if necessary.
+func OpenOrCreate(name string, mode fs.FileMode) (*os.File, error) {
+	return os.OpenFile(name, os.O_CREATE|os.O_WRONLY, mode)
 }
 
 // WriteFile is os.WriteFile.
@@ -41,6 +49,8 @@ func Refused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 func DiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
+
+func mkdir(dir string, mode fs.FileMode) error { return os.Mkdir(dir, mode) }
 
 func removeAll(name string) error { return os.RemoveAll(name) }
 

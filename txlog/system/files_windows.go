@@ -14,6 +14,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
+// TempVariable is the environment variable that chooses the temporary folder.
+const TempVariable = "TMP"
+
 // SyncDir makes changes to a folder's entries durable, if the file system can do that. Windows
 // doesn't promise it, so a refusal is no error. A failure of the disk is one.
 func SyncDir(dir string) error {
@@ -32,6 +35,11 @@ func SyncDir(dir string) error {
 // if the mode gives other users no rights.
 func CreateNew(name string, mode fs.FileMode) (*os.File, error) {
 	return create(name, windows.CREATE_NEW, mode)
+}
+
+// OpenOrCreate opens a file for writing. If necessary, it creates the file like CreateNew.
+func OpenOrCreate(name string, mode fs.FileMode) (*os.File, error) {
+	return create(name, windows.OPEN_ALWAYS, mode)
 }
 
 // WriteFile is like os.WriteFile. A new file is private if the mode gives other users no rights.
@@ -54,6 +62,13 @@ func MkdirAll(dir string, mode fs.FileMode) error {
 	if err := errors.Join(CheckName(dir), os.MkdirAll(filepath.Dir(dir), mode)); err != nil {
 		return err
 	}
+	if err := mkdir(dir, mode); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}
+
+func mkdir(dir string, mode fs.FileMode) error {
 	rights, err := rightsOf(mode, "OICI")
 	if err != nil {
 		return err
@@ -62,7 +77,7 @@ func MkdirAll(dir string, mode fs.FileMode) error {
 	if err == nil {
 		err = windows.CreateDirectory(name, rights)
 	}
-	if err != nil && !errors.Is(err, fs.ErrExist) {
+	if err != nil {
 		return &fs.PathError{Op: "mkdir", Path: dir, Err: err}
 	}
 	return nil

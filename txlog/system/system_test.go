@@ -87,6 +87,28 @@ func TestANewFileReplacesNone(t *testing.T) {
 	}
 }
 
+func TestTheNamedVariableChoosesTheTemporaryFolder(t *testing.T) {
+	dir := tempDir(t)
+	t.Setenv(TempVariable, dir)
+	if name, err := MkdirTemp("", "folder-"); err != nil || filepath.Dir(name) != dir {
+		t.Errorf("%s isn't in %s: %v", name, dir, err)
+	}
+}
+
+// A killed command then leaves nothing behind.
+func TestATemporaryFileWorksWithoutItsName(t *testing.T) {
+	t.Setenv(TempVariable, tempDir(t))
+	f, err := CreateTemp("file-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	removed := os.Remove(f.Name())
+	_, err = f.WriteString("text")
+	if err := errors.Join(removed, err, f.Close()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestAClosedPortRefuses(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -26,7 +26,14 @@ func TestOtherUsersCannotReadPrivateFiles(t *testing.T) {
 	if err := errors.Join(MkdirAll(dir, 0o750), WriteFile(file, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{dir, file} {
+	t.Setenv(TempVariable, tempDir(t))
+	tempFolder, err := MkdirTemp("", "folder-")
+	tempFile, err2 := CreateTemp("file-")
+	opened, err3 := OpenOrCreate(file+"2", 0o600)
+	if err := errors.Join(err, err2, err3, tempFile.Close(), opened.Close()); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{dir, file, tempFolder, tempFile.Name(), opened.Name()} {
 		rights, err := windows.GetNamedSecurityInfo(name, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
 		if err != nil {
 			t.Fatal(err)

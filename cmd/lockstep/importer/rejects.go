@@ -40,6 +40,9 @@ type extent struct {
 
 // use continues the import's files, which may have moved, or chooses new ones. It refuses all others.
 func (r *rejects) use(name string, notify func(string)) error {
+	if err := system.CheckName(name); err != nil {
+		return err
+	}
 	path, err := filepath.Abs(name)
 	if err != nil {
 		return err
@@ -105,11 +108,13 @@ func (e *extent) starts(path string) bool {
 }
 
 func (e *extent) extend(path string, data []byte) error {
-	flags := os.O_WRONLY
+	var f *os.File
+	var err error
 	if e.Size == 0 {
-		flags |= os.O_CREATE
+		f, err = system.OpenOrCreate(path, outfile.Private)
+	} else {
+		f, err = os.OpenFile(path, os.O_WRONLY, 0)
 	}
-	f, err := os.OpenFile(path, flags, outfile.Private)
 	if err != nil {
 		return err
 	}

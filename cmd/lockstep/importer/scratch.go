@@ -3,6 +3,8 @@ package importer
 import (
 	"fmt"
 	"os"
+
+	"lockstep/txlog/system"
 )
 
 // Scratch is a temporary file that only its owner can read.
@@ -12,11 +14,11 @@ type Scratch struct {
 }
 
 // NewScratch creates one. It loses its name at once, so a killed command leaves nothing behind.
-// Windows doesn't allow that.
+// If the file system doesn't allow that, Discard removes it.
 func NewScratch() (*Scratch, error) {
-	f, err := os.CreateTemp("", "lockstep-import-")
+	f, err := system.CreateTemp("lockstep-import-")
 	if err != nil {
-		return nil, fmt.Errorf("%w; set TMPDIR to a folder with free space", err)
+		return nil, fmt.Errorf("%w; set %s to a folder with free space", err, system.TempVariable)
 	}
 	return &Scratch{f, os.Remove(f.Name()) != nil}, nil
 }
