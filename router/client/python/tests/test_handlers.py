@@ -3,10 +3,11 @@
 import asyncio
 import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from json import loads
 
-from support import COMMITTED, Async, Blocking, Mock
+from support import COMMITTED, Async, Blocking, Mock, eventually, problem
 
 MESSAGE = {
     "id": "m",
@@ -31,6 +32,14 @@ async def coroutine(_):
     pass
 
 
+LAZY = generator, async_generator, coroutine, lambda x: map(print, [x]), lambda x: [coroutine(x)]
+
+
+async def failing(*_):
+    await asyncio.sleep(0)
+    raise OSError("the callback failed")
+
+
 class Unprintable(Exception):
     def __str__(self):
         raise ValueError("no text")
@@ -52,13 +61,20 @@ class Handlers(Blocking, unittest.TestCase):
     def setUp(self):
         self.stop, self.settled, self.errors = threading.Event(), [], []
         self.connection = self.client(Mock(self, self.serve).address)
-        self.consumer = self.connection.group("g").topic("t").consumer("c")
+        self.group, self.task = self.connection.group("g"), self.connection.task("t")
+        self.consumer = self.group.topic("t").consumer("c")
 
     def serve(self, exchange):
-        action = exchange.path.split("/")[-1]
+        action = exchange.path.split("?")[0].split("/")[-1]
         if action == "receive":
             self.stop.set()
             exchange.answer({"lease": "1h", "messages": [MESSAGE]})
+        elif action == "t":
+            exchange.answer(problem("forbidden", 403, retryable=False), 403)
+        elif action == "changes":
+            exchange.begin()
+            exchange.line({"revision": 1, "tables": ["a"]})
+            exchange.end()
         else:
             self.settled.append((action, loads(exchange.body)))
             exchange.answer({"count": 1, **COMMITTED})
@@ -73,21 +89,64 @@ class Handlers(Blocking, unittest.TestCase):
         return self.settled[0][1]
 
     def test_work_that_never_ran_is_not_acknowledged(self):
-        for lazy in generator, async_generator, coroutine, lambda d: map(print, [d]):
+        for lazy in LAZY:
             with self.subTest(lazy):
                 reason = self.retried(lambda delivery, lazy=lazy: lazy(delivery))["reason"]
                 self.assertIn("TypeError", reason)
 
+    def test_work_that_never_ran_is_not_certified(self):
+        for lazy in LAZY:
+            with self.subTest(lazy):
+                compute = self.function(lambda attempt, lazy=lazy: lazy(attempt))
+                self.failure(TypeError, self.group.certify, compute)
+        half = self.function(lambda attempt: attempt.delete("a", 1) or generator(attempt))
+        self.failure(TypeError, self.group.certify, half)
+        self.assertEqual(self.settled, [])
+
+    def test_the_value_of_certify_may_be_lazy(self):
+        for value in map(str, [1]), (str(n) for n in [1]):
+            compute = self.function(lambda attempt, v=value: attempt.delete("a", 1) or v)
+            self.assertEqual(list(self.group.certify(compute).value), ["1"])
+
+    def test_a_write_after_certify_is_refused(self):
+        attempt = self.group.certify(self.function(lambda attempt: attempt)).value
+        self.assertIn("already sent", str(self.failure(RuntimeError, attempt.delete, "a", 1)))
+
+    def test_a_returned_future_is_part_of_the_work(self):
+        with ThreadPoolExecutor() as pool:
+            retry = self.retried(lambda delivery: pool.submit(raising(KeyError()), delivery))
+        self.assertIn("KeyError", retry["reason"])
+
     def test_a_generator_function_is_refused_at_once(self):
-        group, task = self.connection.group("g"), self.connection.task("t")
         self.stop.set()
         for lazy in generator, async_generator:
             for error in (
                 self.failure(TypeError, self.consumer.work, lazy, stop=self.stop),
-                self.failure(TypeError, task.hold, "n1", lazy, stop=self.stop),
-                self.failure(TypeError, group.certify, lazy),
+                self.failure(TypeError, self.task.hold, "n1", lazy, stop=self.stop),
+                self.failure(TypeError, self.group.certify, lazy),
+                *self.refusals(lazy),
             ):
                 self.assertIn("yield", str(error))
+
+    def refusals(self, callback):
+        self.stop.set()
+        options = {"stop": self.stop, "on_error": callback}
+        yield self.failure(TypeError, self.consumer.work, print, **options)
+        yield self.failure(TypeError, self.task.hold, "n1", print, **options)
+        yield self.failure(TypeError, self.client, "127.0.0.1:1", on_retry=callback)
+        yield self.failure(TypeError, self.shown, callback)
+
+    def shown(self, on_shown):
+        list(self.group.changes(after=0, follow=False, on_shown=on_shown))
+
+    def test_an_on_error_that_never_ran_stops_the_worker(self):
+        fail = raising(KeyError())
+        self.failure(TypeError, self.retried, fail, on_error=lambda error: generator(error))
+        self.assertEqual([action for action, _ in self.settled], ["retry"])
+
+    def test_async_callbacks(self):
+        for error in self.refusals(coroutine):
+            self.assertIn("AsyncClient", str(error))
 
     def test_any_exception_gives_the_message_back(self):
         for error, reason in (
@@ -123,4 +182,43 @@ class Handlers(Blocking, unittest.TestCase):
 
 
 class AsyncHandlers(Async, Handlers):
-    pass
+    def test_async_callbacks(self):
+        self.failure(OSError, self.retried, raising(KeyError()), on_error=failing)
+        self.assertEqual([action for action, _ in self.settled], ["retry"])
+        self.failure(OSError, self.shown, failing)
+        self.failure(OSError, self.task.hold, "n1", coroutine, on_error=failing)
+
+    def test_a_slow_on_error_delays_nothing(self):
+        async def on_error(error):
+            await asyncio.to_thread(eventually, lambda: self.settled)
+            self.errors.append(error)
+
+        self.retried(raising(KeyError()), on_error=on_error)
+        self.assertEqual(len(self.errors), 1)
+
+    def test_a_failure_of_an_async_on_retry_is_logged(self):
+        answers = [(problem("overloaded"), 503), (COMMITTED, 200)]
+        mock = Mock(self, lambda exchange: exchange.answer(*answers.pop(0)))
+        group = self.client(mock.address, on_retry=failing).group("g")
+        with self.assertLogs("lockstep", "WARNING") as logs:
+            self.assertEqual(group.call("p", {}).revision, 7)
+            self.assertIn("the callback failed", eventually(lambda: logs.output)[0])
+
+    def test_certify_waits_for_a_returned_task(self):
+        async def write(attempt):
+            await asyncio.sleep(0)
+            attempt.delete("a", 1)
+
+        async def compute(attempt):
+            return asyncio.gather(write(attempt))
+
+        self.group.certify(compute)
+        self.assertEqual(len(self.settled[0][1]["steps"]), 1)
+
+    def test_certify_refuses_a_read_without_await(self):
+        async def compute(attempt):
+            if attempt.row("a", 1):
+                attempt.delete("a", 1)
+
+        self.assertIn("await", str(self.failure(TypeError, self.group.certify, compute)))
+        self.assertEqual(self.settled, [])

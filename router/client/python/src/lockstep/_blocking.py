@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import inspect
 from collections.abc import (
     AsyncGenerator,
     Awaitable,
@@ -21,7 +20,7 @@ from ._client import AsyncClient, BaseClient
 from ._download import AsyncDownload
 from ._files import AsyncFiles
 from ._group import ATTEMPTS, STALL, WINDOW, AsyncGroup
-from ._handlers import refuse_generator
+from ._handlers import refuse_unrunnable
 from ._ledger import Line
 from ._messages import Appended, Delivery, Message, NewMessage
 from ._runtime import Stop
@@ -87,18 +86,11 @@ def _iterate(items: AsyncGenerator[R, None]) -> Generator[R, None, None]:
 
 
 def _awaitable(function: Callable[[T], R]) -> Callable[[T], Awaitable[R]]:
-    """Adapt a function of the program. A coroutine that nobody runs must not count as done."""
-    refuse_generator(function)
-    mistake = f"{function!r} is async: use AsyncClient, or a plain function"
-    if inspect.iscoroutinefunction(function):
-        raise TypeError(mistake)
+    """Adapt a function of the program. The twin checks its result."""
+    refuse_unrunnable(function, blocking=True)
 
     async def call(argument: T) -> R:
-        result = function(argument)
-        if inspect.iscoroutine(result):
-            result.close()
-            raise TypeError(mistake)
-        return result
+        return function(argument)
 
     return call
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import inspect
 import random
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
@@ -13,7 +14,7 @@ from ._answers import Outcome, Read, shaped
 from ._columns import Columns, Place
 from ._core import Core
 from ._errors import Aborted, Contended, Problem
-from ._handlers import refuse_generator
+from ._handlers import finish, refuse_unrunnable
 from ._retry import LONGEST_PAUSE, jitter
 from ._values import Key, Shape, key_parts, present
 
@@ -47,6 +48,24 @@ class Draft:
         self.types: dict[str, str] = {}
         self.places: dict[str, Place] = {}
         self.result: str | None = None
+        self.reads: list[Coroutine[Any, Any, Any]] = []
+        self._sealed = False
+
+    def seal(self) -> None:
+        """End the attempt. A read that hasn't finished shows that writes may be missing."""
+        states = [(read, inspect.getcoroutinestate(read)) for read in self.reads]
+        for read, state in states:
+            if state == inspect.CORO_CREATED:
+                read.close()
+        if any(state != inspect.CORO_CLOSED for _, state in states):
+            raise TypeError("the function returned before attempt.row had finished: await it")
+        self._sealed = True
+
+    def check_open(self) -> None:
+        if self._sealed:
+            raise RuntimeError(
+                "the attempt was already sent: finish all writes before the function returns"
+            )
 
     def document(self, columns: Columns) -> dict[str, Any]:
         known = {name: columns.type_at(at, self.params[name]) for name, at in self.places.items()}
@@ -103,10 +122,12 @@ class Writes:
 
     def step(self, step: Mapping[str, Any]) -> None:
         """Add any step of the language. Its expressions get values from `param`."""
+        self._draft.check_open()
         self._draft.steps.append(step)
 
     def returns(self, expression: str) -> None:
         """Set the expression for the transaction's result."""
+        self._draft.check_open()
         self._draft.result = expression
 
     def _placed(self, value: Any, place: Place) -> str:
@@ -139,8 +160,13 @@ class AsyncAttempt(Writes):
         self._read = read
         self._deadline = deadline
 
-    async def row(self, table: str, key: Key, *, shape: Shape | None = None) -> Any:
+    def row(self, table: str, key: Key, *, shape: Shape | None = None) -> Coroutine[Any, Any, Any]:
         """Return a row or None, and make the writes depend on that being unchanged."""
+        read = self._row(table, key, shape)
+        self._draft.reads.append(read)
+        return read
+
+    async def _row(self, table: str, key: Key, shape: Shape | None) -> Any:
         row = await self._group.row(table, key, read=self._read, timeout=_left(self._deadline))
         self.expect(table, key, 0 if row is None else int(row["_revision"]))
         return shaped(shape, row)
@@ -192,11 +218,13 @@ async def certify(
     backoff: Backoff,
     deadline: float,
 ) -> Certified[T]:
-    refuse_generator(compute)
+    refuse_unrunnable(compute, blocking=False)
     made = 0
     while True:
         attempt = AsyncAttempt(group, read, deadline)
         value = await compute(attempt)
+        await finish(core.runtime, value, lazy_value=bool(attempt._draft.steps))
+        attempt._draft.seal()
         made += 1
         try:
             # Each attempt gets a new id, because the same id would return the conflict again.

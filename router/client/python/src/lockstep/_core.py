@@ -16,6 +16,7 @@ from urllib.parse import quote, urlencode
 
 from ._address import Route
 from ._errors import Aborted, Broken, Problem, excerpt, problem_from, refusal
+from ._handlers import Listener
 from ._http import Connection, head
 from ._pool import Pool
 from ._primaries import SHORTCUT_PATIENCE, Primaries
@@ -95,6 +96,9 @@ class Core:
         self.shortcut_patience = SHORTCUT_PATIENCE
         self._settings = settings
         self._primaries = Primaries()
+        self._on_retry = settings.on_retry and Listener(
+            runtime, settings.on_retry, lambda error: log.warning("on_retry failed", exc_info=error)
+        )
 
     def deadline(self, timeout: Duration | None, wait: float = 0) -> float:
         limit = self.patience.call + wait if timeout is None else positive("timeout", timeout)
@@ -105,8 +109,8 @@ class Core:
 
     def retrying(self, route: Route, failure: Exception) -> None:
         log.debug("trying again after a failure of %s: %s", route, failure)
-        if self._settings.on_retry:
-            self._settings.on_retry(route.server.url, failure)
+        if self._on_retry:
+            self._on_retry.tell(route.server.url, failure)
 
     async def json(self, request: Request, needs: str, timeout: Duration | None) -> dict[str, Any]:
         """Return an answer with the member `needs`. Any other one can't come from a node."""

@@ -11,7 +11,9 @@ from typing import Any, Literal, Protocol
 from ._answers import Document, shaped
 from ._core import Core, parse_object
 from ._errors import Broken, Problem, problem_from
+from ._handlers import finish_callback, refuse_unrunnable
 from ._retry import FIRST_PAUSE, LONGEST_PAUSE, NDJSON, Request, jitter
+from ._runtime import Runtime
 from ._values import Shape, parse_timestamp
 
 _HEARTBEAT = 10.0  # a quiet feed may send nothing for this long, not even the head of its answer
@@ -90,7 +92,7 @@ class Position(Protocol):
 
     query: dict[str, Any]
 
-    def advance(self, line: Document) -> bool:
+    async def advance(self, line: Document) -> bool:
         """Move past a line. Return false if the feed is complete with it."""
 
     def may_end(self) -> bool:
@@ -99,18 +101,23 @@ class Position(Protocol):
 
 class ChangesPosition:
     def __init__(
-        self, query: dict[str, Any], on_shown: Callable[[list[str], bool], object] | None
+        self,
+        runtime: Runtime,
+        query: dict[str, Any],
+        on_shown: Callable[[list[str], bool], object] | None,
     ) -> None:
+        refuse_unrunnable(on_shown, runtime.blocking)
+        self._runtime = runtime
         self.query = query
         self._on_shown = on_shown
         self._shown: tuple[list[str], bool] | None = None
 
-    def advance(self, line: Document) -> bool:
+    async def advance(self, line: Document) -> bool:
         if self._on_shown and "tables" in line:
             shown = line["tables"], bool(line.get("messages"))
             if shown != self._shown:  # every server reports it again
                 self._shown = shown
-                self._on_shown(*shown)
+                await finish_callback(self._runtime, self._on_shown(*shown))
         self.query["from"] = line.get("revision", 0)
         return bool(line.get("id") or self.query["follow"])
 
@@ -122,7 +129,7 @@ class TopicPosition:
     def __init__(self, query: dict[str, Any]) -> None:
         self.query = query
 
-    def advance(self, line: Document) -> bool:
+    async def advance(self, line: Document) -> bool:
         if line.get("id"):
             self.query |= {"from": None, "offset": line["offset"] + 1}
         return True
@@ -143,7 +150,7 @@ async def follow_feed(core: Core, path: str, position: Position) -> AsyncGenerat
                 line = parse_object(route, data)
                 if line.get("code"):
                     raise problem_from(line, route.server.url)
-                if not position.advance(line):
+                if not await position.advance(line):
                     return
                 if line.get("id"):
                     yield line

@@ -325,7 +325,7 @@ class AsyncGroup:
         """
         query: dict[str, Any] = {"from": after, "where": where}
         query |= {"tables": names("tables", tables), "topics": names("topics", topics)}
-        position = ChangesPosition(query, on_shown)
+        position = ChangesPosition(self._core.runtime, query, on_shown)
         # A feed that doesn't follow names its revision at once. Without that, a failover before
         # the first line would move the beginning.
         for following in [False, True] if follow and after is None else [follow]:

@@ -1,28 +1,101 @@
-"""Notices functions of the program that return without having done their work."""
+"""Calls functions of the program, and notices those that return without having done their work."""
 
 from __future__ import annotations
 
 import asyncio
 import inspect
+import time
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
+from concurrent.futures import Future
+from typing import Any, TypeVar
+
+from ._runtime import Job, Runtime
 
 T = TypeVar("T")
+R = TypeVar("R")
+
+_USE_ASYNC_CLIENT = "use AsyncClient, or a plain function"
+_LAST_CALLBACK = 5.0  # how many seconds `Listener.end` waits
 
 
-def refuse_generator(function: object) -> None:
+def refuse_unrunnable(function: object, blocking: bool) -> None:
     """Raise if calling the function would run none of its code."""
     if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
         raise TypeError(f"{function!r} is a generator, which nothing would run: remove its yield")
+    if blocking and inspect.iscoroutinefunction(function):
+        raise TypeError(f"{function!r} is async: {_USE_ASYNC_CLIENT}")
 
 
-async def complete(function: Callable[[T], Awaitable[object]], argument: T) -> object:
-    """Call a handler, and raise if its result is work that nothing would run."""
+async def finish(runtime: Runtime, result: object, *, lazy_value: bool = False) -> None:
+    """Wait for the work that a function has returned, and raise if nothing would run it.
+
+    With `lazy_value`, a map or a generator expression counts as data.
+    """
+    mistake: tuple[object, str] | None = None
+    for part in result if isinstance(result, list | tuple) else [result]:
+        if isinstance(part, Future):
+            await runtime.offload(part.result, None)
+        elif asyncio.isfuture(part) and not runtime.blocking:
+            await part
+        elif inspect.isawaitable(part):
+            if inspect.iscoroutine(part):
+                part.close()
+            mistake = part, _USE_ASYNC_CLIENT if runtime.blocking else "await it"
+        elif inspect.isgenerator(part) or inspect.isasyncgen(part) or isinstance(part, map):
+            is_expression = isinstance(part, map) or part.__name__ == "<genexpr>"
+            if not (lazy_value and is_expression):
+                mistake = part, "loop over it"
+    if mistake:
+        raise TypeError(f"the function returned {mistake[0]!r}, which never ran: {mistake[1]}")
+
+
+async def complete(runtime: Runtime, function: Callable[[T], Awaitable[R]], argument: T) -> R:
+    """Call a handler, and return only when all of its work is done."""
     result = await function(argument)
-    if inspect.isawaitable(result) and not asyncio.isfuture(result):  # a future runs by itself
-        if inspect.iscoroutine(result):
-            result.close()
-        raise TypeError(f"the handler returned {result!r}, which never ran: await it")
-    if inspect.isgenerator(result) or inspect.isasyncgen(result) or isinstance(result, map):
-        raise TypeError(f"the handler returned {result!r}, which never ran: loop over it")
+    await finish(runtime, result)
     return result
+
+
+async def finish_callback(runtime: Runtime, result: object) -> None:
+    """Like `finish`, for a function that may be plain or async."""
+    if inspect.isawaitable(result) and not runtime.blocking:
+        result = await result
+    await finish(runtime, result)
+
+
+class Listener:
+    """A callback that is told of errors.
+
+    An async one runs beside our work: it may wait for the very outage that it is told of.
+    """
+
+    def __init__(
+        self,
+        runtime: Runtime,
+        function: Callable[..., object],
+        failed: Callable[[Exception], object],
+    ) -> None:
+        refuse_unrunnable(function, runtime.blocking)
+        self._runtime = runtime
+        self._function = function
+        self._failed = failed
+        self._monitor = runtime.monitor()
+        self._jobs: list[Job[None]] = []
+
+    def tell(self, *arguments: Any) -> None:
+        """Call the function. What fails after it has returned goes to `failed`."""
+        if (result := self._function(*arguments)) is not None:
+            with self._monitor:
+                self._jobs = [job for job in self._jobs if not job.done]
+                self._jobs.append(Job(self._runtime, self._monitor, self._finish(result)))
+
+    async def _finish(self, result: object) -> None:
+        try:
+            await finish_callback(self._runtime, result)
+        except Exception as error:
+            self._failed(error)
+
+    async def end(self) -> None:
+        """Give the running calls some time, because the program may exit next."""
+        deadline = time.monotonic() + _LAST_CALLBACK
+        await self._monitor.until(lambda: all(job.done for job in self._jobs), deadline)

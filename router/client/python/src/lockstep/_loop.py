@@ -58,6 +58,8 @@ class _Monitor:
 class Loop:
     """Uses plain sockets, so that a kept connection doesn't belong to one event loop."""
 
+    blocking = False
+
     def __init__(self) -> None:
         self._tasks: set[asyncio.Task[Any]] = set()  # the loop has only weak references
 

@@ -56,6 +56,9 @@ class Monitor(Protocol):
 class Runtime(Protocol):
     """Sockets are non-blocking. Their methods raise TimeoutError at the deadline."""
 
+    blocking: bool
+    """There is no event loop, so nothing can run the program's coroutines."""
+
     async def connect(self, sock: socket.socket, address: Any, deadline: float) -> None: ...
 
     async def receive(self, sock: socket.socket, size: int, deadline: float | None) -> bytes: ...

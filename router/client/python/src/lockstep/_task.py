@@ -12,7 +12,7 @@ from typing import Any
 from ._answers import Document
 from ._core import Core, log
 from ._errors import LockstepError
-from ._handlers import complete, refuse_generator
+from ._handlers import Listener, complete, refuse_unrunnable
 from ._retry import Request, path
 from ._runtime import POLL, Cancellation, Interrupted, Job, Stop
 from ._values import Duration, encode, positive
@@ -99,7 +99,7 @@ class AsyncTask:
         """
         if not node:
             raise ValueError("node is empty: name the node that this program belongs to")
-        refuse_generator(work)
+        refuse_unrunnable(work, blocking=False)
         await _Holding(self._core, self, node, work, positive("lease", lease), stop, on_error).run()
 
 
@@ -124,14 +124,15 @@ class _Holding:
         self._work = work
         self._lease = lease
         self._stop = stop
-        self._on_error = on_error
+        self._raised: list[Exception] = []  # by an async on_error
+        self._on_error = on_error and Listener(core.runtime, on_error, self._raised.append)
         self._monitor = core.runtime.monitor()
         self._known = 0  # the highest epoch
         self._expires = 0.0
         self._running: tuple[Held, Job[object]] | None = None
 
     def _is_stopped(self) -> bool:
-        return bool(self._stop and self._stop.is_set())
+        return bool(self._raised or (self._stop and self._stop.is_set()))
 
     async def run(self) -> None:
         try:
@@ -139,6 +140,10 @@ class _Holding:
                 await self._round()
         finally:
             await self._end()
+            if self._on_error:
+                await self._on_error.end()
+        if self._raised:
+            raise self._raised[0]
 
     async def _round(self) -> None:
         began = time.monotonic()
@@ -154,7 +159,7 @@ class _Holding:
             state = asking.result()
         except LockstepError as error:
             if self._on_error:
-                self._on_error(error)
+                self._on_error.tell(error)
             else:
                 log.warning("asking who holds the task %s: %s", self._task.name, error)
             if error.code == "not_found":  # the task was deleted
@@ -204,7 +209,8 @@ class _Holding:
                 payload=state.get("payload"),
                 cancelled=cancellation,
             )
-            work = self._runtime.call_program(partial(complete, self._work, held), cancellation)
+            call = partial(complete, self._runtime, self._work, held)
+            work = self._runtime.call_program(call, cancellation)
             self._running = held, Job(self._runtime, self._monitor, work)
 
     async def _end(self) -> None:

@@ -85,6 +85,8 @@ class _Monitor:
 
 
 class Threads:
+    blocking = True
+
     async def connect(self, sock: socket.socket, address: Any, deadline: float) -> None:
         try:
             sock.connect(address)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ._core import log
 from ._errors import LeaseLost, LockstepError
-from ._handlers import complete, refuse_generator
+from ._handlers import Listener, complete, refuse_unrunnable
 from ._messages import Delivery
 from ._retry import FIRST_PAUSE, LONGEST_PAUSE, jitter
 from ._runtime import POLL, Job, Runtime, Stop
@@ -65,14 +65,14 @@ class Worker:
         on_error: Callable[[Exception], object] | None,
     ) -> None:
         positive("batch", batch)
-        refuse_generator(handle)
+        refuse_unrunnable(handle, blocking=False)
         self.runtime = runtime
         self.consumer = consumer
         self.handle = handle
         self.out_of_time = False
         self._backoff = backoff
         self._size = batch
-        self._on_error = on_error
+        self._on_error = on_error and Listener(runtime, on_error, self._fail)
         self._monitor = runtime.monitor()
         self._stopping = False
         self._raised: list[Exception] = []  # by on_error
@@ -81,14 +81,18 @@ class Worker:
     def report(self, what: str, error: Exception) -> None:
         if self._on_error:
             try:
-                self._on_error(error)
-            except Exception as raised:  # it stops the worker, which first settles its messages
-                with self._monitor:
-                    self._raised.append(raised)
-                    self._stopping = True
+                self._on_error.tell(error)
+            except Exception as raised:
+                self._fail(raised)
         else:
             details = None if isinstance(error, LockstepError) else error
             log.warning("consumer %s, %s: %s", self.consumer.name, what, error, exc_info=details)
+
+    def _fail(self, raised: Exception) -> None:
+        """A failure of on_error stops the worker, which first settles its messages."""
+        with self._monitor:
+            self._raised.append(raised)
+            self._stopping = True
 
     def delay(self, attempt: int) -> float:
         """Return a backoff that the group accepts. Otherwise the message would stay leased."""
@@ -115,6 +119,8 @@ class Worker:
                 pass
         finally:
             await self._stop(lanes, seconds(grace))
+            if self._on_error:
+                await self._on_error.end()
         for lane in lanes:
             if lane.error is not None and not isinstance(lane.error, CancelledError):
                 raise lane.error
@@ -214,7 +220,7 @@ class _Batch:
         worker, receipt, failure = self._worker, delivery.receipt, None
         if not delivery.cancelled.is_set():
             try:
-                work = partial(complete, worker.handle, delivery)
+                work = partial(complete, worker.runtime, worker.handle, delivery)
                 result = await worker.runtime.call_program(work, delivery._cancellation)
             except Exception as error:
                 failure = error
