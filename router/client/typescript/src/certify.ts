@@ -3,7 +3,7 @@ import type { Outcome, Row, Shaped, Step, Transaction } from "./documents.js";
 import { shaped } from "./documents.js";
 import { cancelled, hasCode, LockstepError } from "./errors.js";
 import type { Group } from "./group.js";
-import { refuseGenerator } from "./handlers.js";
+import { complete, refuseGenerator } from "./handlers.js";
 import { type CallOptions, check, type Key, keyValues, type ReadOptions, readNames } from "./options.js";
 import { encode, isRounded, type Scalar } from "./shape.js";
 import { jitter, longestPause, now, sleep } from "./time.js";
@@ -13,7 +13,7 @@ export interface CertifyOptions extends ReadOptions {
   /** Limits the attempts; 50 by default. */
   attempts?: number;
   /** Returns the pause after a conflict, of which the first has number 1. By default the server's advice counts. */
-  backoff?: (conflict: number, error: LockstepError) => number;
+  backoff?: (conflict: number, error: LockstepError) => number | Promise<number>;
 }
 
 export interface Certified<T> extends Outcome {
@@ -47,6 +47,8 @@ export class Attempt {
   readonly #places = new Map<string, Place>();
   readonly #columns: Columns;
   #count = 0;
+  #reading = 0;
+  #sealed = false;
   #result: string | undefined;
 
   constructor(read: (table: string, key: Key) => Promise<Row | null>, columns: Columns) {
@@ -57,7 +59,8 @@ export class Attempt {
   /** Reads a row, and makes the writes depend on it being unchanged, or still missing. */
   async row<T = Row>(table: string, key: Key, options: Shaped = {}): Promise<T | null> {
     check(options, ["shape"]);
-    const row = await this.#read(table, key);
+    this.#reading++;
+    const row = await this.#read(table, key).finally(() => this.#reading--);
     this.expect(table, key, row ? row._revision : 0);
     return shaped<T | null>(options.shape, row);
   }
@@ -85,11 +88,13 @@ export class Attempt {
 
   /** Adds any step of the language. Its expressions refer to values through param. */
   step(step: Step): void {
+    this.#checkOpen();
     this.#steps.push(step);
   }
 
   /** Sets the expression for the transaction's result. */
   return(expression: string): void {
+    this.#checkOpen();
     this.#result = expression;
   }
 
@@ -113,6 +118,19 @@ export class Attempt {
       Object.entries(this.#params).map(([name, value]) => [name, encode(types[name], value)]),
     );
     return { steps: [...this.#expects, ...this.#steps], params, types, return: this.#result };
+  }
+
+  /** Ends the attempt. A read that hasn't finished shows that writes may be missing. */
+  static seal(attempt: Attempt): void {
+    if (attempt.#reading > 0)
+      throw new TypeError(
+        "the function returned before tx.row had finished: await it, and each function that calls it",
+      );
+    attempt.#sealed = true;
+  }
+
+  #checkOpen(): void {
+    if (this.#sealed) throw new TypeError("the attempt was already sent: await all writes before the function returns");
   }
 
   #placed(value: unknown, place: Place): Param {
@@ -178,13 +196,14 @@ export async function certify<T>(
   let read: ReadOptions = consistency;
   for (let attempts = 1; ; attempts++) {
     const attempt = new Attempt((table, key) => group.row(table, key, { ...read, ...rest() }), columns);
-    const value = await compute(attempt);
+    const value = await complete(compute(attempt));
+    Attempt.seal(attempt);
     try {
       // Each attempt has a new id, because the old one would return its conflict again.
       return { ...(await send(group, columns, attempt, rest)), value, attempts };
     } catch (error) {
       if (!hasCode(error, "conflict") || !error.recorded) throw error;
-      const pause = backoff(attempts, error);
+      const pause = await backoff(attempts, error);
       if (attempts >= limit || now() + pause >= deadline) {
         const detail = `each of ${attempts} attempts met a conflict: ${error.problem.detail}`;
         throw new LockstepError(

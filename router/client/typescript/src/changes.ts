@@ -1,6 +1,7 @@
 import type { Cluster } from "./cluster.js";
 import { type Row, shaped } from "./documents.js";
 import { CallbackError, documentOf, type FollowOptions, follow } from "./follow.js";
+import { complete, refuseGenerator } from "./handlers.js";
 import { callNames, check } from "./options.js";
 import type { Shape } from "./shape.js";
 
@@ -52,6 +53,7 @@ export interface ChangeEvent {
 
 export async function* changes(cluster: Cluster, path: string, options: ChangesOptions): AsyncGenerator<ChangeEvent> {
   check(options, callNames, "from", "follow", "tables", "topics", "where", "shapes", "onShown", "stall");
+  refuseGenerator(options.onShown, "onShown");
   const filter = {
     tables: names("tables", options.tables),
     topics: names("topics", options.topics),
@@ -59,11 +61,11 @@ export async function* changes(cluster: Cluster, path: string, options: ChangesO
   };
   let { from } = options;
   let shown = "";
-  const show = (tables: string[], messages: boolean) => {
+  const show = async (tables: string[], messages: boolean) => {
     if (shown === `${tables} ${messages}`) return; // every server reports it again
     shown = `${tables} ${messages}`;
     try {
-      options.onShown?.(tables, messages);
+      await complete(options.onShown?.(tables, messages));
     } catch (cause) {
       throw new CallbackError("onShown failed", { cause });
     }
@@ -82,7 +84,7 @@ export async function* changes(cluster: Cluster, path: string, options: ChangesO
           for await (const line of lines) {
             const document = documentOf(line, reply.server);
             if (typeof document.revision !== "number") throw new Error("a line of the feed has no revision");
-            if (Array.isArray(document.tables)) show(document.tables, document.messages === true);
+            if (Array.isArray(document.tables)) await show(document.tables, document.messages === true);
             from = document.revision;
             moved();
             if (document.id) yield eventOf(document as unknown as ChangeEvent, options.shapes ?? {});

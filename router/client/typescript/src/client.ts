@@ -1,6 +1,7 @@
 import { type Answer, Cluster } from "./cluster.js";
 import { LockstepError, refusedAt } from "./errors.js";
 import { Group } from "./group.js";
+import { Listener } from "./handlers.js";
 import { stringify } from "./json.js";
 import { type CallOptions, callNames, check, pathOf, type Query } from "./options.js";
 import { Task, type TaskInfo } from "./task.js";
@@ -97,7 +98,7 @@ export class Client {
       dialPatience: options.dialPatience ?? 2000,
       quorumPatience: options.quorumPatience ?? Infinity,
       shortcutPatience: options.shortcutPatience ?? 200,
-      onRetry: options.onRetry,
+      onRetry: options.onRetry && new Listener("onRetry", options.onRetry).tell,
     });
   }
 

@@ -1,16 +1,62 @@
-// Calling a generator function runs none of its code. That must not count as work that is done.
+// Calls functions of the program. One that returns without having done its work must not count as done.
+
+import { messageOf } from "./errors.js";
+import { Scope, until } from "./time.js";
+
+/** How long Listener.end waits. */
+const lastCallbackTime = 5000;
 
 const kindOf = (value: unknown): string => Object.prototype.toString.call(value);
 
-export function refuseGenerator(handler: unknown): void {
+/** Calling a generator function runs none of its code. */
+export function refuseGenerator(handler: unknown, name = "the handler"): void {
   if (kindOf(handler).endsWith("GeneratorFunction]"))
-    throw new TypeError("the handler is a generator, which nothing would run: remove its * and yield");
+    throw new TypeError(`${name} is a generator, which nothing would run: remove its * and yield`);
 }
 
-/** Waits for a handler's result, and throws if that is work that nothing would run. */
-export async function complete(returned: unknown): Promise<unknown> {
+/** Waits for a function's result, also for an array of promises, and throws if that is work that nothing would run. */
+export async function complete<T>(returned: T): Promise<Awaited<T>> {
   const result = await returned;
-  if (kindOf(result).endsWith("Generator]"))
-    throw new TypeError("the handler returned a generator, which never ran: loop over it");
+  const parts = Array.isArray(result) ? await Promise.all(result) : [result];
+  if (parts.some((part) => kindOf(part).endsWith("Generator]")))
+    throw new TypeError("the function returned a generator, which never ran: loop over it");
   return result;
+}
+
+/** Logs any thrown value. */
+export function warn(what: string, error: unknown): void {
+  try {
+    console.warn(`lockstep: ${what}:`, error);
+  } catch {
+    console.warn(`lockstep: ${what}:`, messageOf(error));
+  }
+}
+
+/** A callback that is told of errors. An async one runs beside our work: it may wait for the very outage that it is told of. */
+export class Listener<A extends unknown[]> {
+  readonly #running = new Set<Promise<unknown>>();
+
+  constructor(
+    private readonly name: string,
+    private readonly callback: (...values: A) => unknown,
+    private failed?: (error: unknown) => void,
+  ) {
+    refuseGenerator(callback, name);
+  }
+
+  /** Calls the callback. What fails after it has returned goes to failed, or to the log. */
+  readonly tell = (...values: A): void => {
+    const call = complete(this.callback(...values))
+      .catch((error) => (this.failed ? this.failed(error) : warn(`${this.name} failed`, error)))
+      .finally(() => this.#running.delete(call));
+    this.#running.add(call);
+  };
+
+  /** Gives the running calls some time, because the program may exit next. Later failures are logged. */
+  async end(): Promise<void> {
+    const patience = new Scope().limit(lastCallbackTime);
+    await until(Promise.all(this.#running), patience.signal).catch(() => {});
+    patience.close();
+    this.failed = undefined;
+  }
 }

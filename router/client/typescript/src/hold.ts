@@ -1,6 +1,6 @@
 import type { Step } from "./documents.js";
 import { hasCode, LockstepError } from "./errors.js";
-import { complete, refuseGenerator } from "./handlers.js";
+import { complete, Listener, refuseGenerator, warn } from "./handlers.js";
 import type { Json } from "./json.js";
 import { check } from "./options.js";
 import type { Task, TaskHolder, TaskInfo } from "./task.js";
@@ -12,7 +12,10 @@ export interface HoldOptions {
   signal?: AbortSignal;
   /** How long the work continues without a confirmation from the group's majority; 1.5 s by default. */
   lease?: number;
-  /** Receives the errors of asking who holds the task, which is then repeated. The default logs them. */
+  /**
+   * Receives the errors of asking who holds the task, which is then repeated. The default logs them.
+   * If it throws or rejects, hold ends the work and throws that.
+   */
   onError?: (error: unknown) => void;
 }
 
@@ -44,14 +47,16 @@ interface Run {
 
 export async function hold(task: Task, work: Work, options: HoldOptions): Promise<void> {
   check(options, ["node", "signal", "lease", "onError"]);
-  const {
-    node,
-    signal,
-    lease = 1500,
-    onError = (error) => console.warn("lockstep: can't follow a task:", error),
-  } = options;
+  const { node, lease = 1500, onError = (error) => warn("can't follow a task", error) } = options;
   if (!node) throw new TypeError("hold needs the option node");
   refuseGenerator(work);
+  const raised: unknown[] = []; // by an async onError
+  const errors = new Listener("onError", onError, (error) => {
+    raised.push(error);
+    running.abort();
+  });
+  const running = new Scope(options.signal);
+  const { signal } = running;
   let known = 0;
   let run: Run | undefined;
   const end = async () => {
@@ -61,7 +66,7 @@ export async function hold(task: Task, work: Work, options: HoldOptions): Promis
     run = undefined;
   };
   try {
-    while (!signal?.aborted) {
+    while (!signal.aborted) {
       if (run?.scope.signal.aborted) {
         const { epoch, result } = run;
         await end();
@@ -73,9 +78,9 @@ export async function hold(task: Task, work: Work, options: HoldOptions): Promis
       try {
         info = await task.info({ afterEpoch: known, timeout: lease / 3, signal: asking });
       } catch (error) {
-        if (asking?.aborted) continue;
+        if (asking.aborted) continue;
         if (!(error instanceof LockstepError) || error.code === "cancelled") throw error;
-        onError(error);
+        errors.tell(error);
         if (error.code === "not_found") await end(); // the task was deleted
         await sleep(lease / 6, signal);
         continue;
@@ -85,13 +90,16 @@ export async function hold(task: Task, work: Work, options: HoldOptions): Promis
       known = Math.max(known, info.epoch ?? 0, ...slots.map((slot) => slot.epoch ?? 0));
       if (run && run.epoch !== mine?.epoch) await end();
       const left = began + lease - now();
-      if (!mine || info.stale || left <= 0 || signal?.aborted) continue;
+      if (!mine || info.stale || left <= 0 || signal.aborted) continue;
       run ??= start(work, heldOf(info, mine, node), signal);
       run.scope.limit(left, new Error("no majority has confirmed the task within the lease"));
     }
   } finally {
     await end();
+    running.close();
+    await errors.end();
   }
+  if (raised.length > 0) throw raised[0];
 }
 
 function heldOf(info: TaskInfo, { slot, epoch, reason }: TaskHolder, node: string): Held {

@@ -1,6 +1,6 @@
 import type { Cluster } from "./cluster.js";
 import { type Outcome, type Shaped, shaped, type Transaction } from "./documents.js";
-import { cancelled, excerpt, LockstepError, parseObject, problemOf, settled } from "./errors.js";
+import { cancelled, excerpt, LockstepError, messageOf, parseObject, problemOf, settled } from "./errors.js";
 import { isObject, stringify } from "./json.js";
 import { type CallOptions, callNames, check, newId, pathOf } from "./options.js";
 import { jitter, now, onAbort, Scope, sleep } from "./time.js";
@@ -140,7 +140,7 @@ class Stream<T> {
       }
     } catch (error) {
       const open = this.#items.filter((item) => !item.line);
-      const cause = error instanceof LockstepError ? error : ended(String(error));
+      const cause = error instanceof LockstepError ? error : ended(messageOf(error));
       const as = (doubt: boolean, id?: string) =>
         new LockstepError({ ...cause.problem, id, outcome: doubt ? "unknown" : "not_applied" }, cause);
       for (const item of open) this.#finish(item, as(item.doubt, item.id));

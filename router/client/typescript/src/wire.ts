@@ -1,4 +1,5 @@
 import { type LockstepError, problemOf, settled } from "./errors.js";
+import { complete } from "./handlers.js";
 import type { Query } from "./options.js";
 import { Reply } from "./reply.js";
 import { Scope } from "./time.js";
@@ -29,7 +30,7 @@ export interface Prepared {
   body: Uint8Array<ArrayBuffer> | undefined;
 }
 
-export type HeaderSource = Record<string, string> | (() => Record<string, string>);
+export type HeaderSource = Record<string, string> | (() => Record<string, string> | Promise<Record<string, string>>);
 
 /** Makes single attempts: it adds headers and the token, and compresses. */
 export class Wire {
@@ -44,7 +45,7 @@ export class Wire {
   async prepare(request: Request, extra: Record<string, string> | undefined): Promise<Prepared> {
     const headers = new Headers({ "accept-encoding": this.compression ? "gzip" : "identity" });
     if (request.body !== undefined) headers.set("content-type", "application/json");
-    const common = typeof this.headers === "function" ? this.headers() : this.headers;
+    const common = typeof this.headers === "function" ? await complete(this.headers()) : this.headers;
     for (const source of [common, extra, request.headers]) {
       for (const [name, value] of Object.entries(source ?? {})) headers.set(name, value);
     }

@@ -1,6 +1,6 @@
 import type { Consumer, Delivery } from "./consumer.js";
 import { hasCode, LockstepError, messageOf } from "./errors.js";
-import { complete } from "./handlers.js";
+import { complete, Listener, warn } from "./handlers.js";
 import { check } from "./options.js";
 import { firstPause, jitter, longestPause, now, Scope, sleep, until } from "./time.js";
 
@@ -20,10 +20,10 @@ export interface WorkOptions {
   /** How long handlers may continue after the signal; 20 s by default. */
   grace?: number;
   /** Returns the time before a failed message returns. By default it doubles from a second to five minutes. */
-  backoff?: (attempt: number) => number;
+  backoff?: (attempt: number) => number | Promise<number>;
   /**
    * Receives the errors after which work continues: failed handlers, lost leases and outages. The default logs them.
-   * If it throws, the worker finishes its messages and then throws that.
+   * If it throws or rejects, the worker finishes its messages and then throws that.
    */
   onError?: (error: unknown, message?: Delivery) => void;
 }
@@ -40,17 +40,14 @@ type Settings = Required<Omit<WorkOptions, "signal">>;
 
 const doubling = (attempt: number) => jitter(Math.min(1000 * 2 ** (attempt - 1), 300_000));
 
-function warn(error: unknown): void {
-  try {
-    console.warn("lockstep: a worker failed:", error);
-  } catch {
-    console.warn("lockstep: a worker failed:", messageOf(error));
-  }
-}
-
 export async function work(consumer: Consumer, handle: Handler, options: WorkOptions): Promise<void> {
   check(options, ["signal", "concurrency", "batch", "grace", "backoff", "onError"]);
   const raised: unknown[] = []; // by onError
+  const fail = (error: unknown) => {
+    raised.push(error);
+    running.abort();
+  };
+  const errors = new Listener("onError", options.onError ?? ((error: unknown) => warn("a worker failed", error)), fail);
   const settings: Settings = {
     concurrency: options.concurrency ?? 1,
     batch: options.batch ?? 1,
@@ -58,10 +55,9 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
     backoff: options.backoff ?? doubling,
     onError: (...failure) => {
       try {
-        (options.onError ?? warn)(...failure);
+        errors.tell(...failure);
       } catch (error) {
-        raised.push(error);
-        running.abort();
+        fail(error);
       }
     },
   };
@@ -86,6 +82,7 @@ export async function work(consumer: Consumer, handle: Handler, options: WorkOpt
     Array.from({ length: settings.concurrency }, () => loop().finally(() => running.abort())),
   );
   for (const scope of [running, receiving, handling]) scope.close();
+  await errors.end();
   for (const end of ends) if (end.status === "rejected") throw end.reason;
   if (raised.length > 0) throw raised[0];
 }
@@ -148,7 +145,7 @@ class Batch {
       if (!stopped) this.settings.onError(lost ? leaseLost() : error, message);
       if (lost) return false;
       // An interrupted attempt counts, or a message that hangs its handler would never be dead.
-      const after = stopped ? 0 : this.#delay(message);
+      const after = stopped ? 0 : await this.#delay(message);
       const reason = stopped ? "the worker stopped" : reasonOf(error);
       await this.#giveBack(this.consumer.retry([receipt], { after, reason, signal }));
       this.#drop([receipt]);
@@ -157,9 +154,9 @@ class Batch {
   }
 
   /** Returns a backoff that the group accepts. Otherwise the message would stay leased. */
-  #delay(message: Delivery): number {
+  async #delay(message: Delivery): Promise<number> {
     try {
-      const delay = Math.min(Math.max(this.settings.backoff(message.attempt) ?? 0, 0), longestDelay);
+      const delay = Math.min(Math.max((await this.settings.backoff(message.attempt)) ?? 0, 0), longestDelay);
       if (Number.isNaN(delay)) throw new TypeError("backoff must return a number of milliseconds");
       return delay;
     } catch (error) {

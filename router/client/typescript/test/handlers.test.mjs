@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Client } from "lockstep-client";
 import { sleep } from "../dist/time.js";
-import { mock, sendJson } from "./support.mjs";
+import { collect, eventually, mock, problem, sendJson, sendLines } from "./support.mjs";
 
 /** Works on one message, and returns the requests that settled it. */
 async function workOnce(t, handle, options, settled = []) {
@@ -19,6 +19,29 @@ async function workOnce(t, handle, options, settled = []) {
   await consumer.work(handle, { signal: stop.signal, onError: (error) => error.message, ...options });
   return settled;
 }
+
+const committed = { id: "t1", status: "committed", revision: 7 };
+
+/** Returns a client of a server that has one row and refuses tasks, and the transactions that it got. */
+async function connect(t, options, refusals = []) {
+  const sent = [];
+  const servers = await mock(t, (request, response) => {
+    const refusal = request.url.includes("/tasks/") ? problem("forbidden", { status: 403 }) : refusals.shift();
+    if (refusal) return sendJson(response, refusal, refusal.status);
+    if (request.url.includes("/changes")) return sendLines(response, [{ revision: 1, tables: ["a"] }]);
+    if (request.method === "GET") return sendJson(response, { row: { _revision: 1 }, revision: 1 });
+    sent.push({ ...JSON.parse(request.body), headers: request.headers });
+    sendJson(response, committed);
+  });
+  const client = new Client({ servers, ...options });
+  t.after(() => client.close());
+  return { group: client.group("g"), task: client.task("t"), sent };
+}
+
+const rejecting = async () => {
+  await new Promise(setImmediate);
+  throw new Error("enough");
+};
 
 const throwing = (value) => () => {
   throw value;
@@ -56,10 +79,113 @@ test("any backoff gives the message back", async (t) => {
 });
 
 test("onError stops the worker only after the message is back", async (t) => {
+  for (const onError of [throwing(new Error("enough")), rejecting]) {
+    const settled = [];
+    await assert.rejects(workOnce(t, throwing(new Error("failed")), { onError }, settled), /enough/);
+    assert.equal(settled[0]?.action, "retry");
+  }
+});
+
+test("a slow onError delays nothing, and work waits for it", async (t) => {
   const settled = [];
-  const options = { onError: throwing(new Error("enough")) };
-  await assert.rejects(workOnce(t, throwing(new Error("failed")), options, settled), /enough/);
-  assert.equal(settled[0]?.action, "retry");
+  const onError = async () => {
+    await eventually("the retry", () => settled.length > 0);
+    settled.push("reported");
+  };
+  await workOnce(t, throwing(new Error("failed")), { onError }, settled);
+  assert.equal(settled[1], "reported");
+});
+
+test("an async onError that fails stops hold", async (t) => {
+  const { task } = await connect(t);
+  await assert.rejects(
+    task.hold(() => {}, { node: "n1", onError: rejecting, signal: AbortSignal.timeout(10_000) }),
+    /enough/,
+  );
+});
+
+test("an async onShown that fails ends the feed", async (t) => {
+  const { group } = await connect(t);
+  await assert.rejects(collect(group.changes({ from: 0, follow: false, onShown: rejecting })), /enough/);
+});
+
+test("the failure of an async onRetry is logged", async (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
+  const { group } = await connect(t, { onRetry: rejecting }, [problem("overloaded", { retryable: true })]);
+  assert.equal((await group.call("p", {})).revision, 7);
+  await eventually("the warning", () => warn.mock.callCount() > 0);
+  assert.match(String(warn.mock.calls[0].arguments), /onRetry.*enough/);
+});
+
+test("a stream answers its lines whatever onRetry throws", async (t) => {
+  const onRetry = throwing(Object.create(null));
+  const { group } = await connect(t, { onRetry }, [problem("overloaded", { retryable: true })]);
+  const [line] = await collect(group.stream([{ procedure: "p" }]), 1);
+  assert.equal(line.error.code, "stream_ended");
+});
+
+test("async functions for headers and backoff count", async (t) => {
+  const conflict = problem("conflict", { status: 409, revision: 3 });
+  const { group, sent } = await connect(t, { headers: async () => ({ "x-tenant": "a" }) }, [conflict]);
+  await assert.rejects(
+    group.certify((tx) => tx.delete("a", 1), { backoff: async () => Infinity }),
+    { code: "contended" },
+  );
+  await group.call("p", {});
+  assert.equal(sent[0].headers["x-tenant"], "a");
+  const [retry] = await workOnce(t, throwing(new Error("failed")), { backoff: async () => 7000 });
+  assert.equal(retry.after, "7s");
+});
+
+test("certify sends nothing for a generator", async (t) => {
+  const { group, sent } = await connect(t);
+  for (const generator of [function* () {}, async function* () {}]) {
+    await assert.rejects(group.certify(generator), /is a generator/);
+    await assert.rejects(
+      group.certify(async (tx) => generator(tx)),
+      /returned a generator/,
+    );
+  }
+  assert.deepEqual(sent, []);
+});
+
+test("certify sends nothing while a read is under way", async (t) => {
+  const { group, sent } = await connect(t);
+  let forgotten;
+  const remove = async (tx) => (await tx.row("a", 1)) && tx.delete("a", 1);
+  await assert.rejects(
+    group.certify((tx) => {
+      forgotten = remove(tx);
+    }),
+    /await/,
+  );
+  await forgotten;
+  assert.deepEqual(sent, []);
+});
+
+test("a write after certify is refused", async (t) => {
+  const { group } = await connect(t);
+  const { value: tx } = await group.certify((tx) => tx);
+  assert.throws(() => tx.delete("a", 1), /already sent/);
+});
+
+test("a returned array of promises is part of the work", async (t) => {
+  const [retry] = await workOnce(t, () => [1].map(rejecting));
+  assert.deepEqual([retry.action, retry.reason], ["retry", "enough"]);
+});
+
+test("a callback that is a generator is refused at once", async (t) => {
+  const generator = function* () {};
+  const { group, task } = await connect(t);
+  const options = { onError: generator, signal: AbortSignal.abort() };
+  for (const use of [
+    () => workOnce(t, () => {}, options),
+    () => task.hold(() => {}, { node: "n1", ...options }),
+    () => connect(t, { onRetry: generator }),
+    () => collect(group.changes({ from: 0, follow: false, onShown: generator })),
+  ]) {
+    await assert.rejects(use, /generator/);
+  }
 });
 
 test("a generator, which never runs, is not acknowledged", async (t) => {
