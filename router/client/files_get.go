@@ -180,7 +180,7 @@ func (r *FileReader) checkRest(resp *http.Response) error {
 // Read implements io.Reader. Damaged content gives the code "checksum_mismatch". If a node fails
 // after the file was replaced or removed, the code is "changed" or "unknown_file".
 func (r *FileReader) Read(p []byte) (n int, err error) {
-	if r.err == nil && errors.Is(context.Cause(r.ctx), fs.ErrClosed) {
+	if r.err == nil && errors.Is(sound(context.Cause(r.ctx)), fs.ErrClosed) {
 		r.err = fs.ErrClosed
 	}
 	for r.err == nil && n == 0 && len(p) > 0 {

@@ -72,7 +72,7 @@ func (in *fileInput) fill(ctx context.Context) (err error) {
 	if in.last = err == io.EOF; in.last {
 		return nil
 	}
-	return err
+	return sound(err)
 }
 
 // rewind returns to the beginning of the content, if that is possible.

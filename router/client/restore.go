@@ -70,7 +70,7 @@ func (c *Client) upload(ctx context.Context, server string, r *call, body io.Rea
 		return nil, err
 	}
 	if body != nil {
-		req.Body = io.NopCloser(body)
+		req.Body = io.NopCloser(soundReader{body})
 		req.ContentLength = -1
 		req.Header.Set("Content-Type", "application/vnd.lockstep.recording")
 		req.Header.Set("Expect", "100-continue") // a refusal comes before all is sent

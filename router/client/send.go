@@ -32,7 +32,7 @@ func (c *Client) newRequest(ctx context.Context, method, target string, body io.
 func (c *Client) send(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, c.withProxy(req, explained(unwrapURL(err)))
+		return nil, c.withProxy(req, explained(sound(unwrapURL(err))))
 	}
 	resp.Body = &namedBody{c.compressor.decompress(resp), c, req}
 	return resp, nil

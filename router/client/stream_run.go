@@ -172,7 +172,7 @@ func (s *Stream) request(ctx context.Context, server string, body io.Reader) (*h
 // causeOr returns the reason why this client ended the connection, if it did, and otherwise err.
 // Both name the proxy.
 func (s *Stream) causeOr(ctx context.Context, req *http.Request, err error) error {
-	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
+	if cause := sound(context.Cause(ctx)); cause != nil && !errors.Is(cause, context.Canceled) {
 		err = cause
 	}
 	return s.c.withProxy(req, err)

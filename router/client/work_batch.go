@@ -63,7 +63,7 @@ func (w *worker) process(ctx context.Context, got *Received) {
 		err := context.Cause(handlers[i])
 		started := err == nil
 		if started {
-			err = w.handle(handlers[i], d)
+			err = sound(w.handle(handlers[i], d))
 		}
 		if err == nil {
 			done = append(done, d.Receipt)
@@ -131,6 +131,6 @@ func (w *worker) report(what string, err error) {
 }
 
 func reasonOf(err error) string {
-	text := fmt.Sprintf("%s", err) // it survives an Error method that panics, as on a nil pointer
+	text := err.Error()
 	return strings.ToValidUTF8(text[:min(len(text), maxReasonBytes)], "")
 }
