@@ -89,7 +89,14 @@ func (p *browserPage) loadsImages(c *cluster) {
 	for _, policy := range []string{"", "no-referrer"} {
 		address := fmt.Sprintf("http://%s/v1/groups/%s/files/logo.svg?_=%s&access_token=%s", c.Nodes[1].HTTP, c.Group, policy, session.Token)
 		p.evaluate(fmt.Sprintf(`window.logo = Object.assign(new Image(), {referrerPolicy: %q, src: %q})`, policy, address))
-		p.waits(`logo.naturalWidth === 7`)
+		p.waits(`logo.complete`) // also after a refusal
+		p.do(fmt.Sprintf("loading an image with the referrer policy %q", policy), func(ctx context.Context) error {
+			width, err := chromedp.Run(ctx, chromedp.Evaluate[int]("logo.naturalWidth"))
+			if err == nil && width != 7 {
+				err = fmt.Errorf("its width is %d, not 7", width)
+			}
+			return err
+		})
 	}
 }
 
