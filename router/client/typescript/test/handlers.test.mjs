@@ -86,7 +86,7 @@ test("onError stops the worker only after the message is back", async (t) => {
   }
 });
 
-test("a slow onError delays nothing, and work waits for it", async (t) => {
+test("a slow onError delays nothing", async (t) => {
   const settled = [];
   const onError = async () => {
     await eventually("the retry", () => settled.length > 0);
@@ -100,6 +100,19 @@ test("an async onError that fails stops hold", async (t) => {
   const { task } = await connect(t);
   await assert.rejects(
     task.hold(() => {}, { node: "n1", onError: rejecting, signal: AbortSignal.timeout(10_000) }),
+    /enough/,
+  );
+});
+
+test("hold waits for its last onError", async (t) => {
+  const { task } = await connect(t);
+  const stop = new AbortController();
+  const onError = () => {
+    stop.abort();
+    return rejecting();
+  };
+  await assert.rejects(
+    task.hold(() => {}, { node: "n1", onError, signal: stop.signal }),
     /enough/,
   );
 });
