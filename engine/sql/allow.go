@@ -39,7 +39,7 @@ func (c *conn) authorize(action sqlite3.AuthorizerActionCode, first, second, _, 
 		err = c.noteRead(strings.ToLower(first), second)
 	case action != sqlite3.AUTH_FUNCTION:
 		err = invalid("SQL can only read the tables of the group's schema: %s", c.tableNames())
-	case second == convertFunction && c.run.statement.adapted:
+	case (second == convertFunction || second == unpackFunction) && c.run.statement.adapted:
 	case !slices.Contains(allowedFunctions, second):
 		err = invalid("the function %s is not available: SQL can only compute values from the group's tables", second)
 	}

@@ -16,7 +16,7 @@ import (
 // form of every expression in the syntax tree (forms.go, scope.go), and adapt each place where SQLite
 // compares. A comparison converts its operands to the form in which a column has the type
 // (convert.go). Columns stay as they are, so their indexes still serve. A place that also returns
-// the values, such as max() or UNION, gets a collation instead.
+// the values must leave them as they are (sort.go, keep.go, using.go).
 
 // analysis is one pass over a statement.
 type analysis struct {
@@ -27,10 +27,10 @@ type analysis struct {
 	numbers map[conversion]int // their positions in conversions
 	err     error
 
-	uses       map[int]int // of each parameter
-	columns    int         // of all tables and stars so far
-	collations int         // on the arguments of functions
-	epochs     epochUnit   // of the functions so far
+	uses       map[int]int            // of each parameter
+	columns    int                    // of all tables and stars so far
+	collations int                    // on the arguments of functions
+	named      map[*ast.TableRef]bool // subqueries that we gave an alias
 
 	// These describe the queries in WITH.
 	defined   map[*ast.CTE][]output
@@ -50,7 +50,7 @@ const maxColumns = 200_000
 func (c *conn) adapt(s *statement) (string, error) {
 	assumed := map[*ast.CTE][]output{}
 	for range maxPasses {
-		a := &analysis{conn: c, statement: s, numbers: map[conversion]int{}, uses: map[int]int{},
+		a := &analysis{conn: c, statement: s, numbers: map[conversion]int{}, uses: map[int]int{}, named: map[*ast.TableRef]bool{},
 			defined: map[*ast.CTE][]output{}, open: map[*ast.CTE]bool{}, assumed: assumed}
 		if a.query(s.tree, nil); !a.unsettled || a.columns > maxColumns {
 			// In "?1 = 'all' or date(at) > ?1", the other use may keep a value from the comparison.
@@ -197,6 +197,8 @@ func (f form) comparedKind() lang.Kind {
 		return lang.KBytes
 	case f.has(fromBool):
 		return lang.KBool
+	case f.has(fromAmount|fromEpoch) && !f.has(fromString):
+		return lang.KDouble
 	case f.has(fromNumber) && !f.has(fromString):
 		return lang.KInt
 	}
@@ -212,14 +214,19 @@ func (o operand) mayDiffer(kind lang.Kind) bool {
 		return !o.only(fromUint) && !(o.only(fromNumber) && o.column != "")
 	case lang.KInt:
 		return o.has(fromParam | fromList)
+	case lang.KDuration:
+		return o.has(fromTextLiteral | fromParam | fromList | fromJSON | fromString)
+	case lang.KDouble:
+		return o.has(fromTextLiteral | fromParam | fromList | fromJSON | fromDigits)
 	}
 	return kind != lang.KNull && o.has(fromTextLiteral|fromParam|fromList|fromJSON)
 }
 
-// compare converts operands that are compared with each other. With keep, times are only checked.
-func (a *analysis) compare(ordered bool, list []operand, keep bool) {
+// compare converts operands that are compared with each other. With keep, the operands are also
+// returned, or without an order the first one. Times are then only checked, and others may be packed.
+func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool) {
 	all := union(list)
-	c := conversion{kind: all.comparedKind(), keep: keep || all.layout != anyLayout}
+	c := conversion{kind: all.comparedKind(), keep: keep || all.layout != anyLayout, emptyFirst: all.has(fromDigits)}
 	if c.kind == lang.KNull && all.has(fromString) {
 		chosen := binaryCollation
 		for _, o := range slices.Backward(list) {
@@ -232,6 +239,8 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) {
 	own := columnOrigins[c.kind]
 	if c.kind == lang.KTimestamp {
 		own = anyInstant
+	} else if c.kind == lang.KDouble {
+		own = fromNumber | fromAmount | fromYear | fromEpoch | fromDigits
 	}
 	var typed, computed origin // of the operands with the type, and of all that aren't given
 	isColumn := false
@@ -251,25 +260,36 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) {
 	searched := !ordered && len(list) > 2 && !list[0].has(own) // as in "? in (id, name, since)"
 	switch {
 	case len(list) < 2, c.kind == lang.KInt && isColumn: // SQLite converts text next to a numeric column
-		return
+		return false
 	case c.kind == lang.KBytes && typed.has(fromTextLiteral) && !all.has(fromParam|fromList|fromJSON): // the text stands for a missing value
-		return
+		return false
 	case c.kind != lang.KTimestamp && all.has(fromString) && (searched || keep || typed.has(fromString)): // the text may be meant for the string
-		return
+		return false
 	}
 	c.name = cmp.Or(c.name, "the subquery's column")
+	if c.kind == lang.KTimestamp && all.has(fromEpoch) && (searched || typed.has(fromEpoch)) {
+		c.epoch, c.keep = all.origin&fromEpoch, false
+	}
+	if keep && (c.kind != lang.KTimestamp && c.kind != lang.KInt || c.epoch != 0) { // an int has one form in answers
+		c.packs = list[0].mayDiffer(c.kind) || ordered && slices.ContainsFunc(list, func(o operand) bool { return o.mayDiffer(c.kind) })
+	}
 	c.anyNumber = !all.has(fromEpoch) && (searched || all.has(fromTimeText) || typed.has(fromNumber|fromString|fromJSON))
 	for _, o := range list {
 		_, literal := o.node.(*ast.Literal)
 		_, param := o.node.(*ast.BindParam)
 		c.smallNumber = typed.has(anyGiven) && !o.has(fromEpoch)
 		c.rounded = o.has(fromJSON | fromList | fromLongLiteral)
-		c.anyText = !ordered && o.has(fromString|fromJSON) && !o.has(fromEpoch)
+		c.anyText = !ordered && (c.kind == lang.KUint || o.has(fromString|fromJSON) && !o.has(fromEpoch))
+		c.noYear = o.has(fromYear)
 		switch {
 		case !o.only(anyGiven) || !computed.only(own|anyGiven):
 			c.refuses = refusesNothing
-		case keep && !ordered && (o.layout == "" && c.kind == lang.KTimestamp || isLiteral(o.node, "")): // as in nullif(x, '')
+		case keep && !ordered && (o.layout == "" && (c.kind == lang.KTimestamp || c.kind == lang.KDuration) || isLiteral(o.node, "")): // as in nullif(x, '')
 			c.refuses = refusesNothing
+		case c.kind == lang.KDouble && !ordered && typed.has(anyGiven): // the text stands for a missing value
+			c.refuses = refusesNothing
+		case c.kind == lang.KDouble && !ordered:
+			c.refuses = refusesDigits
 		case isColumn && (literal || param):
 			c.refuses = refusesFragments
 		case computed.only(own) && (ordered || c.kind != lang.KTimestamp):
@@ -277,39 +297,11 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) {
 		default:
 			c.refuses = refusesDigits
 		}
-		if sameLayout := c.kind == lang.KTimestamp && o.layout != anyLayout && c.keep; o.mayDiffer(c.kind) && (literal || !sameLayout) {
+		if sameLayout := c.kind == lang.KTimestamp && o.layout != anyLayout && c.keep; c.packs || o.mayDiffer(c.kind) && (literal || !sameLayout) {
 			a.convert(o, c)
 		}
 	}
-}
-
-// compareAndKeep adapts a function that returns one of the values that it compares.
-func (a *analysis) compareAndKeep(ordered bool, args []operand) {
-	a.compare(ordered, args, true)
-	if all := union(args); all.hasMixedTimes() {
-		a.collate(args[0])
-		a.collations++
-	}
-}
-
-// compareColumns adapts a join by USING. There is no expression, so we change the columns' definitions.
-func (a *analysis) compareColumns(left, right output) {
-	all, possible := left.or(right.form), true
-	switch kind := all.comparedKind(); {
-	case left.origin == 0 || right.origin == 0 || kind == lang.KNull || kind == lang.KInt:
-	case kind != lang.KTimestamp:
-		for _, c := range []output{left, right} {
-			possible = possible && (c.defined != nil || !c.mayDiffer(kind))
-		}
-		a.compare(false, []operand{left.operand, right.operand}, false)
-	case all.layout == anyLayout:
-		// SQLite takes the collation of the left column.
-		possible = (left.defined != nil || left.only(fromTimestamp)) && !left.only(fromNumber|fromEpoch) && !right.only(fromNumber|fromEpoch)
-		a.collate(left.operand)
-	}
-	if !possible {
-		a.fail(invalid("the joined columns %s have different types: write the join with on a.%[1]s = b.%[1]s", left.name))
-	}
+	return c.packs
 }
 
 func (f form) hasMixedTimes() bool {
@@ -334,10 +326,14 @@ func (a *analysis) restoreCollation(o operand, name string) {
 func (a *analysis) convert(o operand, c conversion) {
 	if l, ok := o.node.(*ast.Literal); ok && o.only(anyGiven) && l.Kind != ast.LitCurrentTime {
 		text, err := c.literal(l)
-		if a.fail(err); text != "" {
+		if a.fail(err); text == "" {
+			c = conversion{packs: c.packs}
+		} else if !c.packs || o.has(fromLongLiteral) {
 			a.edits.replace(l, " "+text+" ")
 		}
-		return
+		if !c.packs {
+			return
+		}
 	}
 	number := a.number(c)
 	if p, ok := o.node.(*ast.BindParam); ok {

@@ -41,29 +41,32 @@ type conversion struct {
 	keep bool
 	// anyNumber means that the other side may be a number as well as a timestamp.
 	anyNumber bool
-	// anyText means that text which is no time is only unequal, even if it looks like an epoch.
+	// anyText means that text which isn't of the type is only unequal, even if it looks like an epoch.
 	anyText bool
-	// epoch is set if numbers stand for times.
-	epoch epochUnit
+	// epoch has the units in which numbers stand for times, if they do.
+	epoch origin
+	// emptyFirst means that the numbers were text, so '' comes before them.
+	emptyFirst bool
+	// noYear means that a number is no year, as in date('now') - 7.
+	noYear bool
+	// noTime means that the value is only checked, for a calculation.
+	noTime bool
+	// returned means that the result is used as a value, and not only compared.
+	returned bool
+	// packs means that the result has the original too (keep.go).
+	packs bool
 	// smallNumber means that one may stand for a missing time, as in coalesce(t, -1). 0 always may.
 	smallNumber bool
 	// rounded means that a double may be a large integer that SQLite has rounded.
 	rounded bool
 }
 
-// epochUnit is a set of the ways in which numbers count time.
-type epochUnit uint8
-
-const (
-	unixSeconds epochUnit = 1 << iota
-	julianDays
-)
-
 // instant returns text that sorts among timestamps like the time that a number stands for.
-func (u epochUnit) instant(f float64) value.Value {
+// With both units, the size of the number decides, as with SQLite's modifier 'auto'.
+func instant(units origin, f float64) value.Value {
 	const julian1970, secondsPerDay, year0, year10000 = 2440587.5, 86400, -62167219200, 253402300800
-	if u == julianDays {
-		f = (f - julian1970) * secondsPerDay
+	if seconds := (f - julian1970) * secondsPerDay; units == fromDays || units == fromEpoch && f >= 0 && seconds < year10000 {
+		f = seconds
 	}
 	switch {
 	case f < year0: // a number sorts before all text
@@ -110,6 +113,16 @@ func (c *conversion) apply(v value.Value) (value.Value, error) {
 	integer, err := strconv.ParseInt(text, 10, 64)
 	isInteger := err == nil
 	switch c.kind {
+	case lang.KNull:
+		if _, ok := parseTimestamp(text); ok && c.noTime {
+			return value.Value{}, noNumber(c.name)
+		}
+		return value.Value{}, nil
+	case lang.KDouble:
+		if isInteger {
+			return value.OfInt(integer), nil
+		}
+		return c.amount(text)
 	case lang.KInt:
 		if isInteger && (integer > value.MaxSafeInt || integer < -value.MaxSafeInt) { // answers have these as text
 			return value.OfInt(integer), nil
@@ -123,14 +136,20 @@ func (c *conversion) apply(v value.Value) (value.Value, error) {
 				return c.largeDouble(f.Double())
 			}
 			return f, nil
+		} else if c.refusesText(text) && !c.anyText {
+			return value.Value{}, c.notText(text)
+		} else if c.returned {
+			return value.Value{}, nil
 		}
-		return value.Value{}, nil
+		return value.OfString(aboveUints + "~" + text), nil // as with an int, text comes after all numbers
 	case lang.KBytes:
 		if b, ok := parseBytes(text); ok {
 			return b, nil
 		}
 	case lang.KDuration:
-		if d, ok := parseDuration(text); ok {
+		if d, ok := parseDuration(text); ok && c.returned {
+			return value.Value{}, c.notText(text)
+		} else if ok {
 			return d, nil
 		}
 	}
@@ -143,18 +162,41 @@ func (c *conversion) apply(v value.Value) (value.Value, error) {
 	return value.Value{}, nil
 }
 
+// amount converts text next to a computed number. We don't know the unit of took / n, so a
+// duration is only read where it stands for a missing value.
+func (c *conversion) amount(text string) (value.Value, error) {
+	if f, err := value.ParseDouble(text); err == nil {
+		return f, nil
+	} else if text == "" && c.emptyFirst {
+		return value.OfDouble(-math.MaxFloat64), nil
+	}
+	if c.refusesText(text) {
+		return value.Value{}, invalid("%s is a number, and %.40q is text: write a number, duration('90s') for nanoseconds, "+
+			"or unixepoch('2026-03-01') for seconds", c.name, text)
+	}
+	if d, ok := parseDuration(text); ok {
+		return d, nil
+	}
+	return value.Value{}, nil
+}
+
+// aboveUints is text that sorts after every uint, with and without their collation.
+var aboveUints = strings.Repeat("9", uintDigits)
+
 func (c *conversion) refusesText(text string) bool {
 	return c.refuses >= refusesWords || c.refuses == refusesDigits && hasDigit(text)
 }
 
-var literalForms = map[lang.Kind]string{lang.KBool: "true or false without quotes", lang.KDuration: "duration('90s')", lang.KBytes: "bytes('aGk=') or x'6869'"}
+var literalForms = map[lang.Kind]string{
+	lang.KBool: "true or false without quotes", lang.KUint: "a number", lang.KDuration: "duration('90s')", lang.KBytes: "bytes('aGk=') or x'6869'",
+}
 
 func (c *conversion) notText(text string) error {
 	return invalid("%s has the type %s, and %.40q is text: write %s", c.name, sqlTypes[c.kind].name, text, literalForms[c.kind])
 }
 
 func (c *conversion) time(text string) (value.Value, error) {
-	if c.epoch != 0 {
+	if c.epoch != 0 && !yearOrMonth.MatchString(text) {
 		if f, err := value.ParseDouble(text); err == nil { // from strftime()
 			return c.number(f)
 		}
@@ -194,8 +236,11 @@ func (c *conversion) number(v value.Value) (value.Value, error) {
 	case c.kind == lang.KUint && v.Kind() == value.Double && f >= 1<<63:
 		return c.largeDouble(f)
 	case c.epoch != 0:
-		return c.epoch.instant(f), nil
+		return instant(c.epoch, f), nil
 	case c.kind != lang.KTimestamp || c.anyNumber:
+	case c.noYear:
+		return value.Value{}, invalid("%s is a timestamp, and arithmetic has left only the year %g of the other side: "+
+			"write date(t, '-7 days'), or compute with julianday(t)", c.name, f)
 	case firstYear <= f && f <= lastYear && f == math.Trunc(f):
 		return value.OfString(strconv.Itoa(int(f))), nil
 	case f >= firstYear || f != 0 && !c.smallNumber || c.refuses == refusesFragments:
@@ -211,7 +256,7 @@ func (c *conversion) largeDouble(f float64) (value.Value, error) {
 	case c.rounded && f <= 1<<64:
 		return value.Value{}, invalid("SQLite has rounded the number %.0f, so it can't be compared with a uint: write it in quotes", f)
 	case f >= 1<<64:
-		return value.OfString(strings.Repeat("9", uintDigits)), nil
+		return value.OfString(aboveUints), nil
 	}
 	return value.OfUint(uint64(f)), nil
 }
@@ -251,21 +296,31 @@ func (c conversion) literal(l *ast.Literal) (string, error) {
 	}
 }
 
+// valueOf returns a number or a text, or null.
+func valueOf(v sqlite3.Value) value.Value {
+	switch v.Type() {
+	case sqlite3.INTEGER:
+		return value.OfInt(v.Int64())
+	case sqlite3.FLOAT:
+		return value.OfDouble(max(-math.MaxFloat64, min(v.Float(), math.MaxFloat64)))
+	case sqlite3.TEXT:
+		return value.OfString(v.Text())
+	}
+	return value.Value{}
+}
+
 // converted is the function behind convertFunction.
 func (c *conn) converted(ctx sqlite3.Context, args ...sqlite3.Value) {
-	var v value.Value
-	switch args[0].Type() {
-	case sqlite3.INTEGER:
-		v = value.OfInt(args[0].Int64())
-	case sqlite3.FLOAT:
-		v = value.OfDouble(max(-math.MaxFloat64, min(args[0].Float(), math.MaxFloat64)))
-	case sqlite3.TEXT:
-		v = value.OfString(args[0].Text())
+	v, conversion := valueOf(args[0]), &c.run.statement.conversions[args[1].Int()]
+	size := v.Size().Bytes
+	if args[0].Type() == sqlite3.BLOB {
+		size = len(args[0].RawBlob())
 	}
-	cost := uint64(v.Size().Bytes / copiedPerCost)
-	switch v, err := c.run.statement.conversions[args[1].Int()].apply(v); {
-	case cmp.Or(c.run.fail(err), c.run.charge(cost)) != nil:
+	switch v, err := conversion.apply(v); {
+	case cmp.Or(c.run.fail(err), c.run.charge(uint64(size/copiedPerCost))) != nil:
 		ctx.ResultError(sqlite3.INTERRUPT)
+	case conversion.packs && args[0].Type() != sqlite3.NULL:
+		ctx.ResultBlob(pack(v, args[0]))
 	case v.IsNull():
 		ctx.ResultValue(args[0])
 	default:

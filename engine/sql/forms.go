@@ -12,13 +12,17 @@ import (
 )
 
 // origin is a set of the places that the values of an expression may come from.
-type origin uint16
+type origin uint32
 
 const (
 	fromTimestamp origin = 1 << iota // a column, or timestamp()
 	fromDate                         // a function such as datetime()
 	fromTimeText                     // text that is made of one of these
-	fromEpoch                        // a number that stands for a time
+	fromSeconds                      // a number that stands for a time, from unixepoch()
+	fromDays                         // the same from julianday()
+	fromDigits                       // with one of these two: strftime() returns the number as text
+	fromAmount                       // with fromNumber: it is computed from a duration, a uint or one of those numbers
+	fromYear                         // with fromNumber: it is computed from a date, of which SQLite reads the year
 	fromUint
 	fromDuration
 	fromBytes
@@ -32,6 +36,7 @@ const (
 	fromParam
 	fromList // an item of JSON that is a literal or a parameter
 
+	fromEpoch  = fromSeconds | fromDays
 	anyInstant = fromTimestamp | fromDate
 	anyTime    = anyInstant | fromTimeText
 	// anyGiven are the values that come with the statement.
@@ -104,9 +109,6 @@ func (f form) asItem() form {
 	return formOf(fromJSON)
 }
 
-// asSum returns the form of a sum or an average of these values.
-func (f form) asSum() form { return formOf(cmp.Or(f.origin&(fromDuration|fromEpoch), fromNumber)) }
-
 // expr returns the form of an expression, and adapts the comparisons in it.
 func (a *analysis) expr(e ast.Expr, in *scope) form {
 	switch e := e.(type) {
@@ -118,9 +120,13 @@ func (a *analysis) expr(e ast.Expr, in *scope) form {
 		a.uses[e.Number]++
 		return formOf(fromParam)
 	case *ast.Ident:
-		return a.lookUp(in, "", e.Name)
+		c := a.lookUp(in, "", e.Name)
+		if c.merged != "" {
+			a.edits.replace(e, " "+a.reference(c)+" ")
+		}
+		return c.form
 	case *ast.QualifiedRef:
-		return a.lookUp(in, e.Parts[len(e.Parts)-2].Name, e.Parts[len(e.Parts)-1].Name)
+		return a.lookUp(in, e.Parts[len(e.Parts)-2].Name, e.Parts[len(e.Parts)-1].Name).form
 	case *ast.ParenExpr:
 		return a.expr(e.X, in)
 	case *ast.CollateExpr:
@@ -130,7 +136,7 @@ func (a *analysis) expr(e ast.Expr, in *scope) form {
 			return columns[0].form
 		}
 	case *ast.CastExpr:
-		return a.cast(e, a.expr(e.X, in))
+		return a.cast(e, a.operand(e.X, in))
 	case *ast.FuncCall:
 		return a.call(e, in)
 	case *ast.CaseExpr:
@@ -138,12 +144,13 @@ func (a *analysis) expr(e ast.Expr, in *scope) form {
 	case *ast.BinaryExpr:
 		return a.binary(e, in)
 	case *ast.UnaryExpr:
-		if e.Op == ast.OpPlus {
-			return a.summand(e.X, in)
-		} else if e.Op == ast.OpMinus {
-			return a.summand(e.X, in).asSum()
+		switch o := a.operand(e.X, in); e.Op {
+		case ast.OpPlus: // it only hides that the value is a column
+			return o.or(form{})
+		case ast.OpMinus:
+			a.asNumber(o, false)
+			return o.asSum()
 		}
-		a.expr(e.X, in)
 	case *ast.IsExpr:
 		if word, ok := bare(e.Y).(*ast.Ident); ok && slices.Contains([]string{"true", "false"}, strings.ToLower(word.Raw)) {
 			a.expr(e.X, in) // this is a test, not a comparison
@@ -214,32 +221,16 @@ func (a *analysis) binary(e *ast.BinaryExpr, in *scope) form {
 	case ast.OpEq, ast.OpNe, ast.OpLt, ast.OpLe, ast.OpGt, ast.OpGe:
 		a.compareRows(e.Op != ast.OpEq && e.Op != ast.OpNe, a.rows(in, e.X, e.Y))
 		return formOf(fromNumber)
-	case ast.OpAdd, ast.OpSub:
-		x, y := a.summand(e.X, in), a.summand(e.Y, in)
-		if x.has(fromEpoch) && y.has(fromEpoch) {
-			return formOf(fromNumber)
-		}
-		return x.or(y).asSum()
+	case ast.OpAdd, ast.OpSub, ast.OpMul, ast.OpDiv, ast.OpMod:
+		return a.arithmetic(e, a.operand(e.X, in), a.operand(e.Y, in))
 	}
 	switch x, y := a.expr(e.X, in), a.expr(e.Y, in); e.Op {
 	case ast.OpConcat:
 		return x.or(y).asText()
 	case ast.OpPtr, ast.OpPtr2:
 		return x.asItem()
-	case ast.OpMul:
-		return formOf(cmp.Or(x.or(y).origin&fromDuration, fromNumber))
 	}
 	return formOf(fromNumber)
-}
-
-// summand refuses a timestamp, because SQLite would take it for the number of its year.
-func (a *analysis) summand(e ast.Expr, in *scope) form {
-	f := a.expr(e, in)
-	if _, literal := e.(*ast.Literal); f.only(fromTimestamp) || literal && f.has(fromDate) {
-		a.fail(invalid("+ and - don't work on the timestamp %s: write datetime(t, '-30 days'), or julianday(b) - julianday(a) for days",
-			cmp.Or(f.column, a.quote(e))))
-	}
-	return f
 }
 
 // foreignCasts are types that SQLite doesn't have. It would convert to a number instead.
@@ -251,17 +242,19 @@ var foreignCasts = map[string]string{
 
 var textType = regexp.MustCompile(`char|clob|text`)
 
-func (a *analysis) cast(e *ast.CastExpr, f form) form {
-	if e.Type == nil {
-		return f.asSum()
+func (a *analysis) cast(e *ast.CastExpr, o operand) form {
+	f, typ := o.form, ""
+	if e.Type != nil {
+		typ = unquoted(e.Type.Name)
 	}
-	name, _, _ := strings.Cut(unquoted(e.Type.Name), " ")
+	name, _, _ := strings.Cut(typ, " ")
 	switch {
 	case foreignCasts[name] != "":
 		a.fail(invalid("SQLite can't cast to %s: write %s", name, foreignCasts[name]))
 	case name == "blob":
 		return formOf(fromBytes)
-	case !textType.MatchString(strings.ToLower(e.Type.Name)):
+	case !textType.MatchString(typ):
+		a.asNanoseconds(o, false)
 		return f.asSum()
 	case f.has(anyInstant) && !f.has(fromNumber):
 		return form{origin: f.origin | fromTimeText, layout: f.layout} // any text may be compared with it
@@ -295,6 +288,12 @@ var textFunctions = strings.Fields(`char concat concat_ws format group_concat he
 	string_agg trim unistr upper json json_array json_group_array json_group_object json_insert json_object
 	json_pretty json_quote json_remove json_replace json_set`)
 
+// sumFunctions keep the unit of their first argument, and mathFunctions compute other numbers.
+var (
+	sumFunctions  = strings.Fields("sum total avg abs round ceil ceiling floor trunc median percentile_cont stddev_pop stddev_samp")
+	mathFunctions = strings.Fields("mod pow power sqrt exp ln log log10 log2 var_pop var_samp covar_pop covar_samp corr")
+)
+
 // timeFormat matches the formats of strftime whose results read as instants.
 var timeFormat = regexp.MustCompile(`^(%F|%Y-%m-(%d|01))([ T](%[HMSfRT]|[\d:.])+Z?)?$`)
 
@@ -308,17 +307,21 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 	a.window(e.Over, in)
 	name := strings.ToLower(e.Name.Name)
 	extreme := name == "min" || name == "max"
-	if len(args) == 1 && (e.Distinct || extreme) {
-		if slices.Contains(textFunctions, name) { // it returns the values
-			a.collateSorted(args[0])
+	switch {
+	case extreme && len(args) == 1:
+		a.extreme(e, args[0])
+	case extreme || name == "nullif":
+		a.compareAndKeep(e, extreme, args)
+	case e.Distinct && len(args) == 1:
+		if c, needed := args[0].sortKey(); needed && c.epoch == 0 && !slices.Contains(textFunctions, name) { // those return the values
+			c.returned = name != "count" && c.kind == lang.KUint
+			a.convert(args[0], c)
 		} else {
-			a.sort(args[0])
+			a.collateSorted(args[0])
 		}
 		if args[0].hasMixedTimes() {
 			a.collations++
 		}
-	} else if extreme || name == "nullif" {
-		a.compareAndKeep(extreme, args)
 	}
 	first := args[:min(1, len(args))]
 	switch name {
@@ -348,23 +351,29 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 		}
 		return union(first).asText()
 	case "date", "datetime", "strftime", "time":
-		f := timeForm(name, args)
-		if f.has(fromEpoch) {
-			a.noteEpoch(isLiteral(args[0].node, "%J"))
-		}
-		return f
-	case "unixepoch", "julianday":
-		a.noteEpoch(name == "julianday")
-		return formOf(fromEpoch)
-	case "sum", "total", "avg", "abs", "round", "median", "percentile_cont":
-		return union(first).asSum()
+		return timeForm(name, args)
+	case "unixepoch":
+		return formOf(fromSeconds)
+	case "julianday":
+		return formOf(fromDays)
 	case "json_extract":
 		return union(first).asItem()
 	case "typeof", "json_type", "timediff", "sqlite_version":
 		return formOf(fromString)
 	}
-	if slices.Contains(textFunctions, name) {
+	switch {
+	case slices.Contains(textFunctions, name):
 		return union(args).asText()
+	case name == "avg" && union(first).has(fromTimestamp): // SQLite's users expect the average year
+		return formOf(fromNumber | fromYear)
+	case slices.Contains(sumFunctions, name) && len(args) > 0:
+		a.asNumber(args[0], false)
+		return args[0].asSum()
+	case slices.Contains(mathFunctions, name):
+		for _, o := range args {
+			a.asNumber(o, false)
+		}
+		return union(args).asAmount()
 	}
 	return formOf(fromNumber)
 }
@@ -384,30 +393,14 @@ func timeForm(name string, args []operand) form {
 	switch all := union(args); {
 	case timeFormat.MatchString(format):
 		return form{origin: fromDate, layout: format}
-	case format == "%s" || format == "%J":
-		return formOf(fromEpoch)
+	case format == "%s":
+		return formOf(fromSeconds | fromDigits)
+	case format == "%J":
+		return formOf(fromDays | fromDigits)
 	case all.only(anyGiven):
 		return all.asText()
 	case name == "strftime" && (format == "" || strings.HasPrefix(format, dayLayout) || strings.HasPrefix(format, "%F")):
 		return formOf(fromTimeText)
 	}
 	return formOf(fromString)
-}
-
-func isOffset(e ast.Expr) bool { return e != nil && !isLiteral(e, "0") }
-
-func (a *analysis) window(w *ast.WindowDef, in *scope) {
-	if w == nil {
-		return
-	}
-	for _, e := range w.Partition {
-		a.sortTerm(a.operand(e, in))
-	}
-	offset := w.StartBound != nil && isOffset(w.StartBound.Expr) || w.EndBound != nil && isOffset(w.EndBound.Expr)
-	for _, term := range w.OrderBy {
-		o := a.operand(term.Expr, in)
-		if a.sortTerm(o); w.Frame == ast.FrameRange && offset && o.has(anyInstant) && o.only(anyTime|fromEpoch) { // SQLite would ignore the offset
-			a.fail(invalid("a range needs numbers, and %s is a timestamp: order by unixepoch(t) or julianday(t)", a.quote(term.Expr)))
-		}
-	}
 }

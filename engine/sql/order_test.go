@@ -156,6 +156,8 @@ func (g *generator) statement() twin {
 		"with w as (select T from t where id < 3) select id from t where V in w order by id",
 		"select count(*) from (select T x from t) join (select V x from t) using (x)",
 		"select count(*) from (select * from (select T from t) union select V from t)", "select count(*) from (select V from t intersect select T from t)",
+		"select count(*) from (select T, id % 2 from t except select V, 1 from t union select V, 0 from t intersect select T, 0 from t)",
+		"select i, j from (select id i, T x from t) natural full join (select id j, V x from t) where x ~ (select max(T) from t) order by 1, 2",
 		"select group_concat(id order by T, id) from t",
 		"with recursive r(n, x, y) as (select 0, V, V from t union all select n + 1, y, T from r join t on id = n where n < 3) select count(*) from r where x ~ y")
 }

@@ -21,6 +21,7 @@ type scope struct {
 	columns map[columnName]output
 	aliases map[string]output
 	stars   map[string][]output // by table; "" has those of a plain *
+	windows map[string]operand  // the order of each
 }
 
 type columnName struct{ table, column string }
@@ -29,6 +30,11 @@ type columnName struct{ table, column string }
 type output struct {
 	name string
 	operand
+
+	// These describe a column of a FROM clause.
+	from     *ast.TableRef
+	repeated bool   // an earlier column of its table has the same name
+	merged   string // the expression for a column of a USING that we replaced
 }
 
 // definition is the place where a query computes a column, or those of all branches of a union.
@@ -41,21 +47,21 @@ type definition struct {
 	wrapped  bool
 }
 
-func (a *analysis) lookUp(in *scope, table, column string) form {
+func (a *analysis) lookUp(in *scope, table, column string) output {
 	name := columnName{strings.ToLower(table), strings.ToLower(column)}
 	for ; in != nil; in = in.outer {
 		if c, ok := in.columns[name]; ok {
-			return c.form
+			return c
 		}
 		if c, ok := in.aliases[name.column]; ok && table == "" {
-			return c.form
+			return c
 		}
 	}
 	if name.column == "true" || name.column == "false" {
-		return formOf(fromNumberLiteral)
+		return output{operand: operand{form: formOf(fromNumberLiteral)}}
 	}
 	// A query in WITH may use the columns of the place where it is read.
-	return formOfKind(a.statement.kindsByName[name.column], "")
+	return output{operand: operand{form: formOfKind(a.statement.kindsByName[name.column], "")}}
 }
 
 // query returns the columns of a SELECT with all its branches.
@@ -70,7 +76,7 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 	var scopes []*scope
 	var branches [][]output
 	for _, core := range s.Cores {
-		inner := &scope{outer: in, columns: map[columnName]output{}, stars: map[string][]output{}}
+		inner := &scope{outer: in, columns: map[columnName]output{}, stars: map[string][]output{}, windows: map[string]operand{}}
 		switch scopes = append(scopes, inner); core := core.(type) {
 		case *ast.SelectQuery:
 			list := a.branch(core, inner)
@@ -80,16 +86,15 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 			for _, row := range core.Rows {
 				var list []output
 				for i, e := range row {
-					list = append(list, output{"column" + strconv.Itoa(i+1), operand{form: a.expr(e, inner), defined: &definition{node: e}}})
+					list = append(list, output{name: "column" + strconv.Itoa(i+1), operand: operand{form: a.expr(e, inner), defined: &definition{node: e}}})
 				}
 				columns = unite(columns, list)
 			}
 		}
 	}
-	if slices.ContainsFunc(s.Ops, func(op ast.CompoundOp) bool { return op.Op != "UNION" }) {
-		a.sortAll(slices.DeleteFunc(slices.Clone(columns), func(c output) bool { return c.has(fromJSON) && !c.has(anyTime) }))
-	} else if slices.ContainsFunc(s.Ops, func(op ast.CompoundOp) bool { return !op.All }) {
+	if slices.ContainsFunc(s.Ops, func(op ast.CompoundOp) bool { return !op.All }) {
 		a.distinct(columns)
+		a.matchOutside(s, columns)
 	}
 	if a.sortOutside(s, columns, branches) {
 		return columns
@@ -153,10 +158,15 @@ func byPosition(e ast.Expr, columns []output) (output, bool) {
 // branch returns the columns of one SELECT, and fills its scope.
 func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 	conditions := a.from(q.From, in)
+	for _, w := range q.Windows {
+		a.window(w, in)
+	}
 	aliases := map[string]output{}
 	for _, c := range q.Columns {
 		if star, ok := c.Expr.(*ast.Star); ok {
-			columns = append(columns, a.count(in.stars[lower(star.Table)], 1)...)
+			list := a.count(in.stars[lower(star.Table)], 1)
+			a.spellStar(star, list)
+			columns = append(columns, list...)
 			continue
 		}
 		d := &definition{node: c.Expr, in: in}
@@ -165,7 +175,7 @@ func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 			d.alias = name
 		}
 		edited := len(a.edits)
-		o := output{strings.ToLower(name), a.operand(c.Expr, in)}
+		o := output{name: strings.ToLower(name), operand: a.operand(c.Expr, in)}
 		if len(a.edits) > edited {
 			a.keepName(d)
 		}
@@ -186,9 +196,6 @@ func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 		} else {
 			a.sortTerm(a.operand(e, in))
 		}
-	}
-	for _, w := range q.Windows {
-		a.window(w, in)
 	}
 	if q.Limit != nil {
 		a.expr(q.Limit.Count, in.outer)
@@ -241,7 +248,15 @@ func (a *analysis) from(list []*ast.TableRef, in *scope) (conditions []ast.Expr)
 			in.stars[""] = before
 		}
 		// A join searches the earlier columns for each new one.
-		if columns = a.count(columns, 1+(len(in.stars[""])+len(ref.Using))/1000); name != "" {
+		columns = slices.Clone(a.count(columns, 1+(len(in.stars[""])+len(ref.Using))/1000))
+		if ref.List == nil || ref.Alias != nil {
+			seen := map[string]bool{}
+			for i, c := range columns {
+				columns[i] = output{name: c.name, operand: c.operand, from: ref, repeated: seen[c.name]}
+				seen[c.name] = true
+			}
+		}
+		if name != "" {
 			in.add(name, columns)
 		}
 		in.add("", a.join(ref, columns, in))
@@ -259,26 +274,6 @@ func (s *scope) add(table string, columns []output) {
 			s.stars[table] = append(s.stars[table], c)
 		}
 	}
-}
-
-// join compares the columns that USING or NATURAL joins, and returns the others.
-func (a *analysis) join(ref *ast.TableRef, columns []output, in *scope) (rest []output) {
-	natural := ref.Join != nil && ref.Join.Type&ast.JoinNatural != 0
-	for _, right := range columns {
-		at := -1
-		if natural || slices.ContainsFunc(ref.Using, func(name *ast.Ident) bool { return lower(name) == right.name }) {
-			at = slices.IndexFunc(in.stars[""], func(c output) bool { return c.name == right.name })
-		}
-		if at < 0 {
-			rest = append(rest, right)
-			continue
-		}
-		left := in.stars[""][at : at+1]
-		if a.compareColumns(left[0], right); ref.Join.Type&ast.JoinRight != 0 {
-			in.columns[columnName{"", right.name}] = unite(left, []output{right})[0]
-		}
-	}
-	return rest
 }
 
 var jsonColumns = strings.Fields("key value type atom id parent fullkey path")
@@ -309,12 +304,12 @@ func (a *analysis) table(name *ast.QualifiedName, args []ast.Expr, in *scope) (c
 			if i >= len(t.Columns) && column != t.RevisionIndex() {
 				name = t.Columns[column].RenamedFrom
 			}
-			columns = append(columns, output{name, operand{form: formOfKind(kindOf(t, column), name)}})
+			columns = append(columns, output{name: name, operand: operand{form: formOfKind(kindOf(t, column), name)}})
 		}
 		return columns
 	}
 	if word == "generate_series" {
-		return []output{{"value", operand{form: formOfKind(lang.KInt, "value")}}}
+		return []output{{name: "value", operand: operand{form: formOfKind(lang.KInt, "value")}}}
 	}
 	if len(args) > 0 {
 		if p, ok := bare(args[0]).(*ast.BindParam); ok {
@@ -322,7 +317,7 @@ func (a *analysis) table(name *ast.QualifiedName, args []ast.Expr, in *scope) (c
 		}
 	}
 	for _, name := range jsonColumns {
-		columns = append(columns, output{name, operand{form: first.asItem()}})
+		columns = append(columns, output{name: name, operand: operand{form: first.asItem()}})
 	}
 	return columns
 }
@@ -344,7 +339,7 @@ func (a *analysis) with(c *ast.CTE, in *scope) []output {
 	if recursive := a.open[c]; recursive {
 		assumed := make([]output, len(columns))
 		for i, column := range columns {
-			assumed[i] = output{column.name, operand{defined: &definition{}}}
+			assumed[i] = output{name: column.name, operand: operand{defined: &definition{}}}
 			if a.assumed[c] != nil { // the first pass only finds the names
 				assumed[i].form = column.form
 			}

@@ -15,19 +15,13 @@ import (
 // SQLite sorts, groups and removes duplicates by values that it also returns. A conversion would
 // change them, so it goes around a copy of the column, or into a query around the whole one.
 
-func (a *analysis) noteEpoch(julian bool) {
-	if julian {
-		a.epochs |= julianDays
-	} else {
-		a.epochs |= unixSeconds
-	}
-}
-
 // sortKey returns the conversion that values need to sort correctly, if a collation isn't enough.
-func (a *analysis) sortKey(f form) (c conversion, needed bool) {
+func (f form) sortKey() (c conversion, needed bool) {
 	switch kind := f.comparedKind(); {
 	case f.has(anyInstant) && f.has(fromEpoch):
-		return conversion{kind: lang.KTimestamp, epoch: a.epochs, anyText: true}, a.epochs != unixSeconds|julianDays
+		return conversion{kind: lang.KTimestamp, epoch: f.origin & fromEpoch, anyText: true}, true
+	case kind == lang.KDouble:
+		return conversion{kind: kind, emptyFirst: f.has(fromDigits)}, operand{form: f}.mayDiffer(kind) && !f.has(fromJSON)
 	case f.has(fromString), kind != lang.KUint && kind != lang.KDuration && kind != lang.KBytes: // '007' is not 7
 		return c, false
 	default:
@@ -49,12 +43,13 @@ func (a *analysis) collateSorted(o operand) {
 	}
 }
 
-// sort adapts a value in its place. That is for places such as max(), which can't compare a copy.
+// sort adapts a value in its place. That is the last resort, where we can't compare a copy.
 func (a *analysis) sort(o operand) {
-	switch c, needed := a.sortKey(o.form); {
+	switch c, needed := o.sortKey(); {
 	case c.epoch != 0:
 		a.fail(invalid("timestamps are sorted together with numbers from unixepoch() or julianday(): use the function for all of them, or for none"))
-	case needed:
+	case needed && c.kind != lang.KDouble:
+		c.returned, c.name = true, "the sorted column"
 		a.convert(o, c)
 	default:
 		a.collateSorted(o)
@@ -63,10 +58,10 @@ func (a *analysis) sort(o operand) {
 
 // sortTerm adapts an expression that is sorted or grouped, and not returned.
 func (a *analysis) sortTerm(o operand) {
-	if c, needed := a.sortKey(o.form); needed {
+	if c, needed := o.sortKey(); needed {
 		a.convert(o, c)
 	} else {
-		a.sort(o)
+		a.collateSorted(o)
 	}
 }
 
@@ -95,18 +90,52 @@ func (a *analysis) sortBy(term ast.Expr, c output) {
 
 // sortByCopy is sortBy for a single SELECT, where the term may compute the column again.
 func (a *analysis) sortByCopy(term ast.Expr, c output, in *scope) {
-	key, needed := a.sortKey(c.form)
+	key, needed := c.sortKey()
 	namesakes := slices.DeleteFunc(slices.Clone(in.stars[""]), func(o output) bool { return o.name != c.name })
 	starred := slices.ContainsFunc(namesakes, func(o output) bool { return o.defined == c.defined })
 	switch {
-	case needed && starred && len(namesakes) == 1:
+	case needed && starred && len(namesakes) == 1 && c.merged == "":
 		a.edits.replace(term, a.convertedText(sqlite3.QuoteIdentifier(c.name), key))
+	case needed && starred && (c.merged != "" || c.from != nil && !c.repeated):
+		a.edits.replace(term, a.convertedText(a.reference(c), key))
 	case !needed || starred || c.defined == nil || c.defined.in != in:
 		a.sortBy(term, c)
 	case a.columns <= maxColumns:
 		text := a.edits.copyOf(c.defined.node, a.statement.text)
 		a.count([]output{c}, (len(text)+len(a.edits))/8) // each level of subqueries could double the text
 		a.edits.replace(term, a.convertedText(text, key))
+	}
+}
+
+// matchOutside replaces INTERSECT and EXCEPT with a grouping, if a column needs a conversion.
+func (a *analysis) matchOutside(s *ast.SelectStmt, columns []output) {
+	var names, selected, keys []string
+	needed := false
+	for i, c := range columns {
+		name := fmt.Sprintf(`"compared %d"`, i)
+		key := name
+		if conversion, ok := c.sortKey(); ok && (!c.has(fromJSON) || c.has(anyTime)) { // "007" in a document is not 7
+			key, needed = a.convertedText(name, conversion), true
+		} else if c.hasMixedTimes() {
+			key += " collate " + timestampCollation
+		}
+		names, selected, keys = append(names, name), append(selected, name+" as "+sqlite3.QuoteIdentifier(c.name)), append(keys, key)
+	}
+	for i, op := range s.Ops {
+		if op.Op == "UNION" || !needed {
+			continue
+		}
+		end := s.Cores[i+1].End()
+		if last, ok := s.Cores[i+1].(*ast.SelectQuery); ok && i == len(s.Ops)-1 {
+			end = a.endOfRows(s, last)
+		}
+		a.count(columns, 1)
+		a.edits.replace(part{op.Span}, ` ), "right rows" as ( `)
+		a.edits.wrap(part{ast.Span{Start: s.Cores[0].Pos(), Stop: end}},
+			fmt.Sprintf(` select %s from (with "left rows"(%s) as (`, strings.Join(selected, ", "), strings.Join(names, ", ")),
+			// With min(), the other columns are those of a left row.
+			fmt.Sprintf(`) select *, 0 as side from "left rows" union all select *, 1 from "right rows") group by %s having min(side) = 0 and sum(side) %s 0 `,
+				strings.Join(keys, ", "), map[string]string{"INTERSECT": ">", "EXCEPT": "="}[op.Op]))
 	}
 }
 
@@ -128,9 +157,9 @@ func (a *analysis) sortOutside(s *ast.SelectStmt, columns []output, branches [][
 	for i, c := range columns {
 		name := fmt.Sprintf(`"compared %d"`, i)
 		group, key := name, name
-		if conversion, ok := a.sortKey(c.form); ok {
+		if conversion, ok := c.sortKey(); ok {
 			key = a.convertedText(name, conversion)
-			if needed = needed || len(last.OrderBy) > 0; unique && !c.has(fromJSON|fromEpoch) { // "007" in a document is not 7
+			if needed = needed || len(last.OrderBy) > 0; unique && !c.has(fromJSON|fromEpoch|fromAmount) { // "007" in a document is not 7
 				group, needed = key, true
 			}
 		}
@@ -190,11 +219,25 @@ func (a *analysis) endOfRows(s *ast.SelectStmt, last *ast.SelectQuery) int {
 	default:
 		return s.Cores[len(s.Cores)-1].End()
 	}
-	list := a.statement.tokens
-	at, _ := slices.BinarySearchFunc(list, before, func(t token, at int) int { return t.start - at })
+	list, at := a.statement.tokens, a.tokenAt(before)
 	for at--; at > 0 && !strings.EqualFold(list[at].text, word); at-- {
 	}
 	return list[at].start
+}
+
+// words returns the tokens of an expression without the names of tables, and names in one spelling.
+func (a *analysis) words(e ast.Expr) (list []string) {
+	for _, t := range a.statement.tokens[a.tokenAt(bare(e).Pos()):a.tokenAt(bare(e).End())] {
+		switch {
+		case t.text == "." && len(list) > 0:
+			list = list[:len(list)-1]
+		case t.text[0] == '\'':
+			list = append(list, t.text)
+		default:
+			list = append(list, unquoted(t.text))
+		}
+	}
+	return list
 }
 
 // position returns the column of the result that a term of ORDER BY stands for, or -1. In a union,
@@ -217,11 +260,15 @@ func (a *analysis) position(term ast.Expr, branches [][]output, union bool) int 
 	repeats := func(c output) bool {
 		return c.defined != nil && c.defined.node != nil && text(c.defined.node) == text(term) && !strings.Contains(text(term), "?")
 	}
+	resembles := func(c output) bool {
+		return union && c.defined != nil && c.defined.node != nil && slices.Equal(a.words(c.defined.node), a.words(term))
+	}
 	named := func(c output) bool { return name != "" && c.name == name }
 	tests := []func(output) bool{repeats, named}
 	if _, alone := bare(term).(*ast.Ident); alone { // an alias comes first
 		slices.Reverse(tests)
 	}
+	tests = append(tests, resembles)
 	for _, columns := range branches {
 		for _, test := range tests {
 			if at := slices.IndexFunc(columns, test); at >= 0 {

@@ -114,6 +114,13 @@ func TestLimitsEndOnlyTheStatement(t *testing.T) {
 	}
 }
 
+func TestASpelledOutJoinHasALimit(t *testing.T) {
+	text := "select " + strings.Repeat("x, ", 99) + "1 from (select '1s' x) " + strings.Repeat("a", 99_000) + " natural join (select duration('1s') x)"
+	if got := numbers(t, 0).answer("sql", text); !strings.Contains(got, "too many columns") {
+		t.Errorf("%.200s", got)
+	}
+}
+
 func TestLargeSortsSpill(t *testing.T) {
 	got := numbers(t, 0).answer("sql", endless+`select count(distinct t) n, sum(i) s from
 		(select i, printf('%0200d', i * 7919 % 30000) t from (select i from c limit 60000) order by t limit -1)`)

@@ -1,0 +1,106 @@
+package sql
+
+import (
+	"cmp"
+
+	"github.com/sqlc-dev/meyer/ast"
+
+	"lockstep/engine/lang"
+)
+
+// Where SQLite needs a number, it reads the first digits of a text. So it would take a timestamp for
+// its year, and '90s' for 90 nanoseconds.
+
+// asSum returns the form of a sum or an average of these values.
+func (f form) asSum() form {
+	if unit := f.origin & (fromDuration | fromEpoch); unit != 0 {
+		return formOf(unit)
+	}
+	return f.asAmount()
+}
+
+// asAmount returns the form of a number that is computed from these values, and has another unit.
+func (f form) asAmount() form {
+	if f.has(fromDuration | fromEpoch | fromUint | fromAmount) {
+		return formOf(fromNumber | fromAmount)
+	}
+	return formOf(fromNumber | f.origin&fromYear)
+}
+
+func (a *analysis) arithmetic(e *ast.BinaryExpr, x, y operand) form {
+	both, adds := x.or(y.form), e.Op == ast.OpAdd || e.Op == ast.OpSub
+	for i, o := range []operand{x, y} {
+		_, literal := []ast.Expr{e.X, e.Y}[i].(*ast.Literal)
+		if adds && o.only(fromDate) && (literal || both.has(fromDuration)) {
+			a.fail(noNumber(a.quote(o.node)))
+		}
+		a.asNumber(o, adds && both.has(fromDuration))
+	}
+	switch {
+	case adds && x.has(fromEpoch) && y.has(fromEpoch):
+	case adds && both.has(fromDate) && !both.has(fromEpoch):
+		return formOf(fromNumber | fromYear)
+	case adds, e.Op == ast.OpMul && both.has(fromDuration):
+		return both.asSum()
+	}
+	return both.asAmount()
+}
+
+func noNumber(name string) error {
+	return invalid("%s is a timestamp, and arithmetic would use only its year: write datetime(t, '-30 days'), "+
+		"julianday(b) - julianday(a) for days, or unixepoch(t) for seconds", name)
+}
+
+// asNumber adapts an operand of a calculation. The results of date() pass, because SQLite's users
+// subtract them to get years.
+func (a *analysis) asNumber(o operand, isDuration bool) {
+	switch {
+	case !o.has(fromTimestamp) || o.has(fromTimeText):
+		a.asNanoseconds(o, isDuration)
+	case o.only(anyInstant | anyGiven):
+		a.fail(noNumber(cmp.Or(o.column, a.quote(o.node))))
+	default:
+		a.refuseTimes(o)
+	}
+}
+
+func (a *analysis) asNanoseconds(o operand, isDuration bool) {
+	if (isDuration || o.has(fromDuration)) && o.mayDiffer(lang.KDuration) {
+		a.convert(o, conversion{kind: lang.KDuration})
+	}
+}
+
+// refuseTimes checks each value of an operand that may be a number or a timestamp.
+func (a *analysis) refuseTimes(o operand) {
+	a.convert(o, conversion{name: a.quote(o.node), noTime: true})
+}
+
+func isOffset(b *ast.FrameBound) bool { return b != nil && b.Expr != nil && !isLiteral(b.Expr, "0") }
+
+func (a *analysis) window(w *ast.WindowDef, in *scope) {
+	if w == nil {
+		return
+	}
+	for _, e := range w.Partition {
+		a.sortTerm(a.operand(e, in))
+	}
+	offset := w.Frame == ast.FrameRange && (isOffset(w.StartBound) || isOffset(w.EndBound))
+	var order operand
+	if w.Base != nil && in != nil {
+		order = in.windows[lower(w.Base)]
+	}
+	for _, term := range w.OrderBy {
+		if order = a.operand(term.Expr, in); offset && order.has(anyInstant) {
+			a.refuseTimes(order)
+		} else {
+			a.sortTerm(order)
+		}
+	}
+	// SQLite ignores the offset for text. A window that only repeats another's order can't check its values.
+	if offset && order.has(anyInstant) && (order.only(anyTime|anyGiven) || len(w.OrderBy) == 0) {
+		a.fail(invalid("a range needs numbers, and %s is a timestamp: order by unixepoch(t) for seconds, or julianday(t) for days", a.quote(order.node)))
+	}
+	if w.Name != nil && in != nil && in.windows != nil && order.node != nil {
+		in.windows[lower(w.Name)] = order
+	}
+}
