@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 )
@@ -42,6 +43,9 @@ func TestSighupReloads(t *testing.T) {
 	for i := range 4 { // more than the log would repeat
 		write("node.yaml", fmt.Sprintf("%swrong_%d: 1\n", config, i))
 		reload(fmt.Sprint("wrong_", i))
+	}
+	if strings.Contains(node.errs.String(), " repeated=") {
+		t.Errorf("the answer to a reload was held back:\n%s", &node.errs)
 	}
 	if code := node.end(syscall.SIGTERM); code != exitDone {
 		t.Errorf("exit code %d after it was reloaded", code)

@@ -140,7 +140,7 @@ var forbidden = map[string][]string{
 const exempt = "router/node/..."
 
 // shared lists small utility packages that every package may import.
-var shared = []string{"txlog/outfile", "txlog/system", "txlog/testkit/..."}
+var shared = []string{"txlog/loglimit", "txlog/outfile", "txlog/system", "txlog/testkit/..."}
 
 // importers lists the packages that may import a library, so that it can be replaced or upgraded in
 // one place.
