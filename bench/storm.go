@@ -175,6 +175,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 	if err != nil {
 		return err
 	}
+	uploads := &uploadTrial{cluster: c, group: features.group}
 	s := &storm{StormConfig: cfg, trial: t, across: across, features: features, course: newCourse(), faults: cfg.drawn(), began: time.Now(), result: result}
 	if len(s.faults) == 0 && len(cfg.Script) == 0 {
 		return fmt.Errorf("%w here: %s", ErrFault, strings.Join(cfg.Faults, ", "))
@@ -192,7 +193,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 		return beside(ctx, s.rivals.work, func(ctx context.Context) error {
 			return beside(ctx, s.holders.work, func(ctx context.Context) error {
 				return beside(ctx, across.work, func(ctx context.Context) error {
-					return beside(ctx, features.work, s.injectAndRecover)
+					return beside(ctx, features.work, func(ctx context.Context) error { return beside(ctx, uploads.work, s.injectAndRecover) })
 				})
 			})
 		})
@@ -219,11 +220,15 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 		return err
 	}
 	cfg.Progress("checking topics, timers, files, imports and conversions")
+	ended, err := uploads.check(ctx, result.Faults["clock"] > 0)
+	if err != nil {
+		return err
+	}
 	mixed, err := features.check(ctx, result.Faults["clock"] > 0)
 	if err != nil {
 		return err
 	}
-	result.Checks = append(slices.Concat(result.Checks, rivals, spanning, mixed), checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
+	result.Checks = append(slices.Concat(result.Checks, rivals, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
 	return result.Checks.Failure()
 }
 

@@ -1,0 +1,136 @@
+package bench
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"lockstep/router/client"
+)
+
+const (
+	uploadPause = time.Second
+	// sealedBytes is more than a piece, so the log gets the upload's hash before the body has ended.
+	sealedBytes = 300 << 10
+)
+
+// uploadTrial lists, cancels and seals uploads during a storm. A fault only ends a round. Each has
+// keys of its own, so a late request can't disturb the next one.
+type uploadTrial struct {
+	cluster *Cluster
+	group   string
+
+	rounds, cancelled, sealed int
+	wrong                     finding
+	lost                      []string // a jump of the clocks explains these
+}
+
+func (t *uploadTrial) work(ctx context.Context, stop <-chan struct{}) error {
+	return repeatUntil(ctx, stop, func() error {
+		rest(ctx, uploadPause)
+		t.rounds++
+		return errors.Join(unlessTemporary(t.cancel(ctx)), t.seal(ctx))
+	})
+}
+
+// cancel begins an upload, and cancels all that are listed. It sends two parts, because a late copy of
+// the first one may begin the upload again.
+func (t *uploadTrial) cancel(ctx context.Context) error {
+	files, path := t.cluster.Client().Files(t.group), fmt.Sprint("open/", t.rounds)
+	for _, part := range []string{"bytes 0-0/*", "bytes 1-1/*"} {
+		if status, _ := t.put(ctx, path, []byte{0}, http.Header{"Content-Range": {part}}); status != http.StatusAccepted {
+			return nil
+		}
+	}
+	listed := false
+	for u, err := range files.Uploads(ctx, client.ListUploadsOptions{Prefix: "open/"}) {
+		if err == nil {
+			listed = listed || u.Path == path
+			_, err = files.CancelUpload(ctx, u.Path, u.ID, client.CancelUploadOptions{})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if !listed {
+		t.lost = append(t.lost, path)
+		return nil
+	}
+	for u, err := range files.Uploads(ctx, client.ListUploadsOptions{Prefix: path}) {
+		if err != nil {
+			return err
+		}
+		if u.Received == 2 {
+			t.wrong.add("the cancelled upload to %s is still there", path)
+		}
+	}
+	t.cancelled++
+	return nil
+}
+
+// seal sends a file with the hash of its compressed bytes, which the node must withdraw at the end.
+func (t *uploadTrial) seal(ctx context.Context) error {
+	content := fmt.Appendf(make([]byte, sealedBytes), "%d", t.rounds)
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	if _, err := w.Write(content); err != nil || w.Close() != nil {
+		return errors.New("compressing an upload has failed")
+	}
+	sum := sha256.Sum256(packed.Bytes())
+	status, answer := t.put(ctx, "sealed", packed.Bytes(), http.Header{
+		"Content-Encoding": {"gzip"}, "Repr-Digest": {"sha-256=:" + base64.StdEncoding.EncodeToString(sum[:]) + ":"},
+	})
+	switch stored := status == http.StatusOK || status == http.StatusCreated; {
+	case stored && bytes.Contains(answer, fmt.Appendf(nil, "%x", sha256.Sum256(content))):
+		t.sealed++
+	case stored || status == http.StatusUnprocessableEntity:
+		t.wrong.add("a compressed upload got %d %s", status, answer)
+	}
+	return nil
+}
+
+// put makes one attempt at the node of this round. The status is 0 if there is no whole answer.
+func (t *uploadTrial) put(ctx context.Context, path string, body []byte, header http.Header) (status int, answer []byte) {
+	ctx, cancel := context.WithTimeout(ctx, operationTime)
+	defer cancel()
+	servers := t.cluster.Servers()
+	base, wrongServer := client.BaseURL(servers[t.rounds%len(servers)])
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, base+"/v1/groups/"+t.group+"/files/"+path, bytes.NewReader(body))
+	if err = errors.Join(wrongServer, err); err != nil {
+		t.wrong.add("%v", err)
+		return 0, nil
+	}
+	req.Header = header
+	req.Header.Set("Idempotency-Key", fmt.Sprint(path, "-", t.rounds))
+	resp, err := t.cluster.do(req)
+	if err != nil {
+		return 0, nil
+	}
+	defer resp.Body.Close()
+	if answer, err = io.ReadAll(resp.Body); err != nil {
+		return 0, nil
+	}
+	return resp.StatusCode, answer
+}
+
+// check makes a last round without faults, so that even a short storm has one that must succeed.
+func (t *uploadTrial) check(ctx context.Context, clocksJumped bool) (Check, error) {
+	t.rounds++
+	if err := errors.Join(t.cancel(ctx), t.seal(ctx)); err != nil {
+		return Check{}, fmt.Errorf("uploads in %s: %w", t.group, err)
+	}
+	if len(t.lost) > 0 && !clocksJumped {
+		t.wrong.add("the acknowledged uploads to %v were not listed", t.lost)
+	}
+	if t.cancelled == 0 || t.sealed == 0 {
+		t.wrong.add("no round has succeeded")
+	}
+	return t.wrong.check("uploads_end", "%d cancelled and %d sealed in %d rounds", t.cancelled, t.sealed, t.rounds), nil
+}
