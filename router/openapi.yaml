@@ -690,7 +690,7 @@ paths:
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0}, description: Start at this message}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000}, description: 100 by default}
       responses:
-        '200': {description: 'A page; if `more` is true, continue with its last offset plus one', content: {application/json: {schema: {type: object, required: [messages, more], properties: {messages: {type: array, items: {$ref: '#/components/schemas/Message'}}, more: {type: boolean}}}}}}
+        '200': {description: 'A page; if `more` is true, continue with its last offset plus one', content: {application/json: {schema: {type: object, required: [messages, more, total, revision], properties: {messages: {type: array, items: {$ref: '#/components/schemas/Message'}}, more: {type: boolean}, total: {type: integer, format: int64, description: 'Of all messages that are dead at `revision`'}, revision: {type: integer, format: int64}}}}}}
         default: {$ref: '#/components/responses/ProblemAnswer'}
   /v1/groups/{group}/topics/{topic}/consumers/{consumer}/discard:
     parameters: [{$ref: '#/components/parameters/GroupParam'}, {$ref: '#/components/parameters/TopicParam'}, {$ref: '#/components/parameters/ConsumerParam'}]
@@ -2138,6 +2138,7 @@ components:
         value: {nullable: true}
         time: {type: string, format: date-time}
         dead: {type: object, properties: {topic: {type: string}, consumer: {type: string}, id: {type: string}, attempts: {type: integer, format: int64}, reason: {type: string}}, description: 'Where a dead letter comes from'}
+        dead_revision: {type: integer, format: int64, description: 'When it died, or 0 if that was before format 7; only in a list of dead messages'}
         receipt: {type: string, description: 'Of this delivery; only from receive'}
         attempt: {type: integer, format: int64, description: 'From 1; only from receive'}
     Topic:

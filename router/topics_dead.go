@@ -30,15 +30,19 @@ func (t topicRequest) listDead(_ *request, _ *localGroup, v View) (*Problem, boo
 		if err != nil {
 			return err
 		}
+		status, err := v.Topics().Consumer(t.ref())
+		if err != nil {
+			return err
+		}
 		out, hide := t.srv.getBuffer(), !t.seesErrors(v, t.ref())
 		out.b = append(out.b, `{"messages":[`...)
-		for i := range found {
-			if hide {
-				found[i].Dead.Reason = hiddenText
+		for i, m := range found {
+			if hide && m.Dead.Reason != "" {
+				m.Dead.Reason = hiddenText
 			}
-			out.b = AppendMessage(comma(out.b, i), &found[i])
+			out.b = fmt.Appendf(openMessage(comma(out.b, i), &m.Message), `,"dead_revision":%d}`, m.DeadRevision)
 		}
-		out.b = fmt.Appendf(out.b, `],"more":%t}`, more)
+		out.b = fmt.Appendf(out.b, `],"more":%t,"total":%d,"revision":%d}`, more, status.Dead, v.Revision())
 		t.ctx.SetStatusCode(fasthttp.StatusOK)
 		t.srv.answerJSON(t.request, out)
 		return nil

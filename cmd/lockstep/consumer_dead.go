@@ -58,6 +58,7 @@ func (a *app) consumerDiscardCommand() *cobra.Command {
 		form    format
 		all     bool
 		offsets []uint64
+		counted *client.DeadPage // for the question
 	)
 	c := consumerUsage("discard", "Delete dead messages of a consumer")
 	c.Use, c.Example = c.Use+" [OFFSET…]", c.Example+" 17 42\n"+c.Example+" --all"
@@ -87,7 +88,7 @@ shows their offsets. Their dead letters stay in their topic.`
 		stop := a.waiting("discarding dead messages")
 		count := int64(len(offsets))
 		if all {
-			count, err = discardAllDead(cmd.Context(), consumerOf(cl, args))
+			count, err = discardAllDead(cmd.Context(), consumerOf(cl, args), counted)
 		} else {
 			err = consumerOf(cl, args).Discard(cmd.Context(), offsets...)
 		}
@@ -99,41 +100,47 @@ shows their offsets. Their dead letters stay in their topic.`
 	})
 	conn.flags(c)
 	form.flag(c)
-	c.Flags().BoolVar(&all, "all", false, "discard all that are dead now")
+	c.Flags().BoolVar(&all, "all", false, "discard all that are dead now, but none that die meanwhile")
 	a.destroys(c, &conn, func(ctx context.Context, cl *client.Client, args []string) *destruction {
-		info, err := consumerOf(cl, args).Info(ctx)
-		if exitCode(err) == exitRefused {
+		if _, err := consumerOf(cl, args).Info(ctx); exitCode(err) == exitRefused {
 			return nil
 		}
 		d := &destruction{does: "deletes dead messages of the consumer " + plain(args[2]), name: args[2]}
 		if !all {
 			d.parts = []string{fmt.Sprint("those at the offsets ", offsets)}
-		} else if err == nil {
-			d.parts = []string{fmt.Sprintf("all %d", info.Dead)}
+		} else if page, err := consumerOf(cl, args).Dead(ctx, 0, 1); err == nil {
+			d.parts, counted = []string{fmt.Sprintf("all %d", page.Total)}, &page
 		}
 		return d
 	})
 	return c
 }
 
-// discardAllDead discards no more than are dead now, so it ends even if messages keep dying.
-func discardAllDead(ctx context.Context, c *client.Consumer) (count int64, err error) {
-	info, err := c.Info(ctx)
-	if err != nil {
-		return 0, err
+// discardAllDead discards the messages that were dead when they were counted, or else when it
+// begins. Nobody has seen those that die later, so they stay.
+func discardAllDead(ctx context.Context, c *client.Consumer, counted *client.DeadPage) (count int64, err error) {
+	if counted == nil {
+		page, err := c.Dead(ctx, 0, 1)
+		if err != nil {
+			return 0, err
+		}
+		counted = &page
 	}
-	for page := (client.DeadPage{More: true}); page.More && count < info.Dead; {
+	for next, more := uint64(0), true; more && count < counted.Total; {
 		var offsets []uint64
-		if page, err = c.Dead(ctx, 0, int(min(info.Dead-count, discardStep))); err == nil {
+		page, err := c.Dead(ctx, next, discardStep)
+		if err == nil {
 			for _, m := range page.Messages {
-				offsets = append(offsets, m.Offset)
+				if next = m.Offset + 1; m.DeadRevision <= counted.Revision {
+					offsets = append(offsets, m.Offset)
+				}
 			}
 			err = c.Discard(ctx, offsets...)
 		}
 		if err != nil {
 			return count, fmt.Errorf("after %d dead messages: %w", count, err)
 		}
-		count += int64(len(offsets))
+		count, more = count+int64(len(offsets)), page.More
 	}
 	return count, nil
 }

@@ -12,7 +12,8 @@ type deadCopy struct {
 	// Its dead letter. Without one, letterTopic is 0.
 	letterTopic  uint32
 	letterOffset uint64
-	// Only format 7 stores why it died.
+	// Only format 7 stores when and why it died.
+	revision uint64
 	attempts int
 	reason   string
 }
@@ -22,6 +23,7 @@ func (d *deadCopy) fields(c *codec) {
 	numbers(c, &d.letterTopic)
 	numbers(c, &d.letterOffset)
 	if d.reason != "" || c.reading && len(c.buf) > 0 { // other records end here
+		numbers(c, &d.revision)
 		numbers(c, &d.attempts)
 		texts(c, &d.reason)
 	}
@@ -42,7 +44,7 @@ func (c *consumer) bury(m Message, attempts int, reason string) {
 	if earlier, ok := c.findDead(m.Offset); ok { // from before a seek
 		c.removeDead(earlier)
 	}
-	d := &deadCopy{message: c.log.named(m), attempts: attempts, reason: reason}
+	d := &deadCopy{message: c.log.named(m), revision: c.tx.Revision, attempts: attempts, reason: reason}
 	// A letter gets an id from its own topic. That of its message isn't unique there, because
 	// topics and consumers share it, and a message can die again.
 	letter := Message{Key: m.Key, Value: m.Value, Dead: c.obituary(d)}
@@ -69,8 +71,16 @@ func (c *consumer) rescueCopies() error {
 		}
 		m, ok := c.message(at.offset)
 		c.tx.expect(ok, c.prefix)
-		c.pending.remove(at)
-		c.addDead(&deadCopy{message: m})
+		d, p := &deadCopy{message: m}, new(pending)
+		if c.tx.Guards {
+			p = c.load(at.offset)
+			d.revision, d.attempts, d.reason = c.tx.Revision, p.attempts, "a seek took it back after a redrive, and the topic no longer has it"
+		}
+		if c.pending.remove(at); p.acknowledged {
+			c.acknowledged++
+		} else {
+			c.addDead(d)
+		}
 	}
 	if at, ok := c.pending.first(); ok && at.offset < c.log.first {
 		return abort(program.CodeConflict, "consumer %s has more redriven messages than a seek can keep, and topic %s no longer has them; let workers finish them first, or delete the consumer to discard them", c.name, c.log.Name)
@@ -150,6 +160,7 @@ func (c *consumer) discardDead(all offsets) (result Discarded, err error) {
 		if !ok || c.log.shownOffset(stored) != shown {
 			return result, abort(program.CodeConflict, "consumer %s has no dead message at offset %d, so none was discarded; list its dead messages for their offsets", c.name, shown)
 		}
+		c.disturb(stored)
 		c.removeDead(d)
 		result.Count++
 	}

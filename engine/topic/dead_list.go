@@ -2,9 +2,16 @@ package topic
 
 import "bytes"
 
-// DeadMessages returns up to limit of a consumer's dead messages, from an offset on. Their Dead
-// says why, unless they died before format 7. more reports whether further ones follow.
-func (r *Reader) DeadMessages(ref Ref, offset uint64, limit int) (found []Message, more bool, err error) {
+// DeadMessage is a message that a consumer has given up. Its Dead says why, unless it died before
+// format 7. Then DeadRevision is 0 too.
+type DeadMessage struct {
+	Message
+	DeadRevision uint64
+}
+
+// DeadMessages returns up to limit of a consumer's dead messages, from an offset on.
+// more reports whether further ones follow.
+func (r *Reader) DeadMessages(ref Ref, offset uint64, limit int) (found []DeadMessage, more bool, err error) {
 	tx := r.begin()
 	c, err := tx.consumer(ref)
 	if err != nil || c.dead.count == 0 {
@@ -19,7 +26,7 @@ func (r *Reader) DeadMessages(ref Ref, offset uint64, limit int) (found []Messag
 		}
 		m := c.log.shown(d.message)
 		m.Dead = c.obituary(&d)
-		found, size = append(found, m), size+len(raw)
+		found, size = append(found, DeadMessage{m, d.revision}), size+len(raw)
 		return true
 	})
 	return found, more, tx.err

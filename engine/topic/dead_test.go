@@ -30,6 +30,26 @@ func TestASeekKeepsTheLastCopy(t *testing.T) {
 	}
 }
 
+func TestASeekSaysWhyAMessageIsDeadAgain(t *testing.T) {
+	for _, guarded := range []bool{false, true} {
+		g := newGroup(t, "jobs: {retain: {age: 1m}}")
+		if guarded {
+			g.raise()
+		}
+		g.consume(topic.Config{Attempts: 1})
+		g.send(1, "", "7")
+		g.failAll(g.receive(1))
+		g.pass(hour)
+		g.do(topic.Redrive(worker, 0))
+		g.receive(1)
+		g.do(topic.Seek(worker, topic.From{}))
+		found, _, err := g.read().DeadMessages(worker, 0, 1)
+		check(err)
+		why := found[0].Dead
+		same(t, "reason and attempts", []bool{strings.Contains(why.Reason, "a seek"), why.Attempts == 1}, []bool{guarded, guarded})
+	}
+}
+
 func TestAReleaseUsesNoAttempt(t *testing.T) {
 	for _, mode := range []string{topic.Shared, topic.Ordered} {
 		g := newGroup(t, "jobs: {}")

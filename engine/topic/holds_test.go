@@ -174,6 +174,21 @@ func TestACommitAcknowledgesWhatAnOlderFormatRedrove(t *testing.T) {
 	}
 }
 
+func TestASeekDoesNotBuryAnAcknowledgedMessage(t *testing.T) {
+	g := newGroup(t, "jobs: {retain: {age: 1s}}")
+	g.consume(topic.Config{LeaseMillis: second, Attempts: 1})
+	g.send(1, "k", "1")
+	g.holdAck(g.receive(1)[0].Receipt)
+	g.pass(hour)
+	g.send(1, "k", "2")
+	g.receive(1)
+	g.do(topic.Redrive(worker, 0))
+	g.raise()
+	g.decide("a", true)
+	g.do(topic.Seek(worker, topic.From{End: true}))
+	same(t, "open, acknowledged, dead", g.counts(), []uint64{0, 1, 0})
+}
+
 func TestLeasesStandStillDuringABarrier(t *testing.T) {
 	g := guardedGroup(t, "jobs: {}")
 	g.consume(topic.Config{LeaseMillis: 3 * second, Attempts: 1})

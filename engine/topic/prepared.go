@@ -44,13 +44,6 @@ func Disturbs(op *program.Operation, params value.Value) (names []string) {
 	switch op.Name {
 	case opSeek, opRemove:
 		return []string{Ref{op.Targets[0], op.Targets[1]}.text()}
-	case opDiscard: // a held message can only have died before format 7, so its offset has not jumped
-		var all offsets
-		if (arguments{params}).decode("offsets", &all) == nil {
-			for _, offset := range all {
-				names = append(names, receipt{Ref: Ref{op.Targets[0], op.Targets[1]}, offset: offset}.String())
-			}
-		}
 	case opAck, opRetry, opRelease:
 		for _, text := range (arguments{params}).receipts() {
 			if r, _ := parseReceipt(text); r.Ref == (Ref{op.Targets[0], op.Targets[1]}) {

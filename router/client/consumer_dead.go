@@ -10,9 +10,17 @@ import (
 
 // DeadPage is the answer of Consumer.Dead.
 type DeadPage struct {
-	Messages []TopicMessage     `json:"messages"` // their Dead says why
-	More     bool               `json:"more"`     // continue with the last offset plus one
+	Messages []DeadMessage      `json:"messages"`
+	More     bool               `json:"more"`  // continue with the last offset plus one
+	Total    int64              `json:"total"` // of all messages that are dead at Revision
+	Revision uint64             `json:"revision"`
 	Raw      stdjson.RawMessage `json:"-"`
+}
+
+// DeadMessage is a message that a consumer has given up. Its Dead says why.
+type DeadMessage struct {
+	TopicMessage
+	DeadRevision uint64 `json:"dead_revision"` // when it died; 0: before format 7
 }
 
 // Dead lists the consumer's dead messages from an offset on. A limit of 0 means the server's default.

@@ -14,13 +14,19 @@ func TestDeadMessagesWithoutATopic(t *testing.T) {
 		for range 2 {
 			job := m.leaseJob("")
 			m.must("POST", queueWork+"/retry", `{"reason": "broken", `+job.receipts()[1:])
-			m.refuses("POST", queueWork+"/ack", job.receipts(), 409, "lease_lost", "their messages are dead")
+			m.refuses("POST", queueWork+"/ack", job.receipts(), 409, "lease_lost", "1 of 1 receipts are no longer valid: their messages are dead")
 		}
 		m.refuses("POST", queueWork+"/ack", `{"receipts": ["jobs:other:0:4:0"]}`, 409, "lease_lost", "another topic or consumer")
-		wantParts(t, m.must("GET", queueWork+"/dead?limit=1", ""), `{"id":"a","offset":0,`, `"consumer":"work","id":"a"`, `"more":true`)
-		wantParts(t, m.must("GET", queueWork+"/dead?offset=1", ""), `"value":{"n":2}`, `"more":false`)
+		m.refuses("POST", queueWork+"/ack", `{"receipts": ["a"]}`, 409, "lease_lost", "is no receipt")
+		m.refuses("POST", queueWork+"/ack", `{"receipts": ["jobs:work:9:9:0"]}`, 409, "lease_lost", `or taken back"`)
+		wantParts(t, m.must("GET", queueWork+"/dead?limit=1", ""), `{"id":"a","offset":0,`, `"consumer":"work","id":"a"`, `"more":true,"total":2`)
+		wantParts(t, m.must("GET", queueWork+"/dead?limit=1&offset=1", ""), `"value":{"n":2}`, `"more":false`)
+		wantParts(t, m.must("GET", queueWork+"/dead", ""), `"value":{"n":1}`, `"value":{"n":2}`)
+		m.refuses("GET", queueWork+"/dead?limit=1001", "", 400, "malformed", "limit")
+		m.refuses("GET", queueWork+"/dead?offset=a", "", 400, "malformed", "offset")
 		m.refuses("GET", queueJobs+"/consumers/none/dead", "", 404, "unknown_consumer", "none")
 		m.refuses("POST", queueWork+"/discard", "", 422, "invalid", "/offsets")
+		m.refuses("POST", queueWork+"/discard", `{"offsets": [0`+strings.Repeat(",0", 1000)+`]}`, 422, "invalid", "/offsets")
 		if !guarded {
 			m.refuses("POST", queueWork+"/discard", `{"offsets": [0]}`, 422, "invalid", "lockstep cluster format 7")
 			return

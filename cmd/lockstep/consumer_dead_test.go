@@ -1,0 +1,105 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+)
+
+func TestCommandsForDeadMessages(t *testing.T) {
+	var posted string
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch body, _ := io.ReadAll(r.Body); {
+		case strings.Contains(r.URL.Path, "/none"):
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			fmt.Fprint(w, `{"status": 404, "code": "unknown_consumer"}`)
+		case r.Method == http.MethodPost:
+			posted += string(body)
+			fmt.Fprint(w, `{}`)
+		default:
+			fmt.Fprintf(w, `{"total": 2, "more": %t, "messages": [{"offset": 4, "id": "old", "value": 1, "dead": {"reason": ""}},
+				{"offset": 7, "id": "new", "key": "k", "value": 2, "dead": {"attempts": 3, "reason": %q}}]}`, r.FormValue("limit") == "2", r.URL.RawQuery)
+		}
+	}))
+	defer s.Close()
+	for _, c := range []struct {
+		line, answer  string
+		code          int
+		shown, posted string
+	}{
+		{"dead g t c", "", exitDone, `4 +old +- +- +- +1\n7 +new +k +3 +limit=100&offset=0 +2\n$`, ""},
+		{"dead g t c --offset 3 --limit 2", "", exitDone, `limit=2&offset=3 +2\n.*continue with --offset 8`, ""},
+		{"discard g t c 7 4 7", "c", exitDone, `(?s)at the offsets \[4 7\].*count +2`, `{"offsets":[4,7]}`},
+		{"discard g t c 7", "no", exitUsage, "nothing was done", ""},
+		{"discard g t c --all", "c", exitDone, `(?s)all 2.*count +2`, `{"offsets":[4,7]}`},
+		{"discard g t none 7", "no", exitRefused, "unknown_consumer", ""},
+		{"discard g t none --all", "no", exitRefused, "unknown_consumer", ""},
+		{"discard g t c 7 --all", "c", exitUsage, "either offsets or --all", ""},
+		{"discard g t c", "c", exitUsage, "either offsets or --all", ""},
+		{"discard g t c old", "c", exitUsage, `"old" is no offset`, ""},
+	} {
+		posted = ""
+		code, shown := typed(t, c.answer, strings.Fields("consumer "+c.line+" --server "+s.URL)...)
+		if code != c.code || !regexp.MustCompile(c.shown).MatchString(shown) || posted != c.posted {
+			t.Errorf("%s: exit code %d, posted %s\n%s", c.line, code, posted, shown)
+		}
+	}
+}
+
+func TestDiscardingAllSparesMessagesThatDieMeanwhile(t *testing.T) {
+	const counted = discardStep + 2
+	_, info := startDev(t, "--nodes", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))
+	shop := shopAt(t, info)
+	lines := strings.NewReader(strings.Repeat(`{"value": 1}`+"\n", counted+2))
+	var said bytes.Buffer
+	if run([]string{"topic", "append", "shop", "orders", "--file", "-", "--server", addresses(info)}, lines, &said, &said) != exitDone {
+		t.Fatal(&said)
+	}
+	for name, flag := range map[string]string{"asked": "--yes=false", "unasked": "--yes"} {
+		path := "orders/consumers/" + name
+		shop("PUT", path, `{"attempts": 1, "lease": "1h"}`)
+		receive := func(n int) string {
+			got := shop("POST", path+"/receive", fmt.Sprintf(`{"max": %d}`, n))
+			return strings.Join(regexp.MustCompile(`"orders:[^"]*"`).FindAllString(got, -1), ",")
+		}
+		fail := func(receipts string) { shop("POST", path+"/retry", `{"receipts": [`+receipts+`]}`) }
+		first := receive(1)
+		fail(receive(discardStep))
+		fail(receive(counted - discardStep))
+		last := receive(1)
+
+		proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: info.Nodes[0].HTTP})
+		proxy.Transport = &http.Transport{DisableKeepAlives: true}
+		afterCount := sync.OnceFunc(func() {
+			shop("POST", path+"/redrive", `{"max": 1}`)
+			fail(first + "," + last)
+		})
+		proxy.ModifyResponse = func(rs *http.Response) error {
+			if strings.HasSuffix(rs.Request.URL.Path, "/dead") {
+				afterCount()
+			}
+			return nil
+		}
+		server := httptest.NewServer(proxy)
+		said.Reset()
+		code := run([]string{"consumer", "discard", "shop", "orders", name, "--all", flag, "-o", "json", "--server", server.URL}, strings.NewReader(""), &said, &said)
+		server.Close()
+		asked := strings.Contains(said.String(), fmt.Sprint("all ", counted))
+		if code != exitDone || asked != (name == "asked") || !strings.Contains(said.String(), fmt.Sprintf(`{"count":%d}`, counted-1)) {
+			t.Errorf("%s: exit code %d: %s", name, code, &said)
+		}
+		left := regexp.MustCompile(`"offset":\d+`).FindAllString(shop("GET", path+"/dead", ""), -1)
+		if got, want := fmt.Sprint(left), fmt.Sprintf(`["offset":0 "offset":%d]`, counted+1); got != want {
+			t.Errorf("%s: %s are left, want %s", name, got, want)
+		}
+	}
+}
