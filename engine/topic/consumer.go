@@ -213,10 +213,18 @@ func PausePush(s Store, env Env) error {
 	_, err := update(s, env, func(tx *txn) error {
 		for _, c := range tx.pushed() {
 			c.paused = true
+			c.forgetPushError()
 		}
 		return nil
 	})
 	return err
+}
+
+// forgetPushError keeps the error that has paused a push consumer from explaining a later pause.
+func (c *consumer) forgetPushError() {
+	if c.tx.Guards && c.Push != nil {
+		c.lastError = ""
+	}
 }
 
 func (tx *txn) pushed() (all []*consumer) {

@@ -91,7 +91,11 @@ func (c *consumer) run(name string, args arguments) (any, error) {
 	case opSeek:
 		return nil, c.seek(args.from())
 	case opPause:
-		c.paused = args.get("paused").Bool()
+		paused := args.get("paused").Bool()
+		if c.paused && !paused {
+			c.forgetPushError()
+		}
+		c.paused = paused
 		return nil, nil
 	case opRemove:
 		c.remove()

@@ -52,29 +52,35 @@ func passesAndPauses(t *testing.T, format uint32) {
 	release := make(chan struct{}, 1)
 	defer close(release)
 	m := pushTo(t, format, func(n int) int {
-		if n == 1 {
+		switch {
+		case fixed.Load() || n == 2:
+			return http.StatusOK
+		case n == 1:
 			<-release
-		} else if n == 3 && !fixed.Load() {
-			return http.StatusGone
+			return http.StatusInternalServerError
 		}
-		return http.StatusOK
+		return http.StatusGone
 	})
 	m.appendJobs(`{"value": {"n": 1}}`)
 	m.appendJobs(`{"value": {"n": 2}}`)
 	m.awaitText(t, queueWork, `"leased":1,"acknowledged":1`)
-	release <- struct{}{}
 
 	m.appendJobs(`{"value": {"n": 3}}`)
 	m.awaitText(t, queueWork, `"paused":true`)
+	release <- struct{}{} // a later failure must not hide the cause of the pause
+	m.awaitText(t, queueWork, `"leased":0`)
 	fixed.Store(true)
 	m.stop()
 	m.start()
 	m.awaitReady()
 	m.awaitText(t, "/v1/status", "its receiver answered 410 Gone")
 	m.awaitText(t, "/v1/status", "lockstep consumer resume queue jobs work")
-	m.awaitText(t, queueWork, `"waiting":1`)
+	m.awaitText(t, queueWork, `"waiting":2`)
 	m.must("POST", queueWork+"/resume", "")
 	m.awaitText(t, queueWork, `"acknowledged":3`)
+	if text := m.must("POST", queueWork+"/pause", ""); strings.Contains(text, "410 Gone") != (format < engine.FormatGuards) {
+		t.Errorf("a later pause shows %s", text)
+	}
 }
 
 func TestAHeldAcknowledgementWaitsForABarrierWithoutWriting(t *testing.T) {
@@ -98,21 +104,39 @@ func TestAHeldAcknowledgementWaitsForABarrierWithoutWriting(t *testing.T) {
 }
 
 // An unanswered request may be the start of an outage, in which every further message would die.
-func TestPushRisksNoMessageThatHasOneAttempt(t *testing.T) {
+// Format 6 would have to send repeats to reach an untried message, which uses up their attempts.
+func TestPushRisksNoMessageThatHasFewAttempts(t *testing.T) {
 	t.Parallel()
-	var waiting atomic.Int64
-	m := pushTo(t, engine.FormatGuards, func(n int) int {
-		if waiting.Add(1) > 1 {
+	for format, attempts := range map[uint32]int{engine.FormatGuards: 1, engine.FormatGuards - 1: 2} {
+		t.Run(fmt.Sprint("format ", format), func(t *testing.T) { risksNoMessage(t, format, attempts) })
+	}
+}
+
+func risksNoMessage(t *testing.T, format uint32, attempts int) {
+	t.Parallel()
+	var silent atomic.Bool
+	var failures atomic.Int64
+	m := pushTo(t, format, func(n int) int {
+		if silent.Load() {
 			t.Error("a message was sent while the receiver was silent")
 		}
-		defer waiting.Add(-1)
-		if n == 1 {
+		switch n {
+		case 1:
+			silent.Store(true)
 			<-time.After(time.Second)
+			silent.Store(false)
+		case 2:
+			failures.Add(1)
+			return http.StatusInternalServerError
 		}
 		return http.StatusOK
 	})
-	m.must("PUT", queueWork, `{"attempts": 1, "push": {"url": "http://receiver.test/"}}`)
-	m.appendJobs(`{"value": {"n": 1}}`)
-	m.appendJobs(`{"value": {"n": 2}}`)
-	m.awaitText(t, queueWork, `"acknowledged":2`)
+	m.must("PUT", queueWork, fmt.Sprintf(`{"attempts": %d, "push": {"url": "http://receiver.test/"}}`, attempts))
+	for n := range 3 {
+		m.appendJobs(fmt.Sprintf(`{"value": {"n": %d}}`, n+1))
+	}
+	m.awaitText(t, queueWork, fmt.Sprintf(`"waiting":0,"leased":0,"acknowledged":2,"redelivered":%d,"dead":1`, attempts-1))
+	if got := failures.Load(); got != int64(attempts) {
+		t.Errorf("a message with %d attempts was sent %d times", attempts, got)
+	}
 }

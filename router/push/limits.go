@@ -9,8 +9,14 @@ const (
 	maxResponseBytes = 64 << 10
 	maxReasonBytes   = 300
 
-	// maxRequests limits the concurrent requests of one worker.
+	// maxRequests limits the concurrent requests of one worker. Up to maxHanging that hang don't
+	// count. Scouts have as many places again, so a worker never has more than 256 requests.
 	maxRequests = 64
+	maxHanging  = 128
+
+	// A request hangs if it takes slowness times as long as a later success, and at least minPatience.
+	slowness    = 4
+	minPatience = time.Second
 
 	// The delay of a failed message doubles from firstDelay to maxDelay. A receiver may ask for up to
 	// maxRetryAfter.

@@ -2,6 +2,7 @@ package push
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -12,16 +13,27 @@ import (
 // A few messages that always fail or hang look like an outage, and their repeats would take every
 // request that is left. So a worker without room sends scouts: messages that were never tried. One
 // success ends all pauses. Scouts become rare only if they fail too.
+//
+// Requests that hang while others succeed leave the window, so that they delay only their own keys.
 type pace struct {
-	window     int // allowed concurrent requests
-	running    int
-	failures   int // in a row
-	unanswered int // requests in a row without any response
+	window     int         // allowed concurrent requests
+	running    []time.Time // when they began, oldest first
+	failures   int         // in a row
+	unanswered int         // requests in a row without any response
 	notBefore  time.Time
 
 	untriedFailures int           // first attempts that have failed since the last success
 	scoutPause      time.Duration // after the last scout; 0: none since the last success
 	scoutAt         time.Time
+
+	patience   time.Duration // after which a request seems to hang, judged by the last success
+	hangBefore time.Time     // a success has shown that older requests do
+}
+
+// active returns the running requests that count towards the window.
+func (p *pace) active() []time.Time {
+	hanging, _ := slices.BinarySearchFunc(p.running, p.hangBefore, time.Time.Compare)
+	return p.running[min(hanging, maxHanging):]
 }
 
 // room returns how many requests may start now.
@@ -29,7 +41,16 @@ func (p *pace) room(now time.Time) int {
 	if now.Before(p.notBefore) {
 		return 0
 	}
-	return max(p.window-p.running, 0)
+	return max(p.window-len(p.active()), 0)
+}
+
+// nextScout returns when a scout may start. ok is false if a request must end first.
+func (p *pace) nextScout() (at time.Time, ok bool) {
+	at, active := p.scoutAt, p.active()
+	if len(active) >= maxRequests { // they may all hang, and only a success can show that
+		postpone(&at, active[maxRequests-1].Add(min(max(p.patience, minPatience), maxPause)))
+	}
+	return at, len(active) < 2*maxRequests
 }
 
 // scouted records a search for a scout. found is false if no untried message was waiting.
@@ -43,10 +64,15 @@ func (p *pace) scouted(now time.Time, found bool) {
 }
 
 // ended records the end of a request. f is nil after a success.
-func (p *pace) ended(now time.Time, untried bool, f *failure) {
-	p.running--
+func (p *pace) ended(began, now time.Time, untried bool, f *failure) {
+	at := slices.Index(p.running, began)
+	p.running = slices.Delete(p.running, at, at+1)
 	if f == nil {
-		*p = pace{window: min(p.window+1, maxRequests), running: p.running, scoutAt: now.Add(firstScoutPause)}
+		*p = pace{
+			window: min(p.window+1, maxRequests), running: p.running, scoutAt: now.Add(firstScoutPause),
+			patience: max(slowness*now.Sub(began), minPatience), hangBefore: p.hangBefore,
+		}
+		postpone(&p.hangBefore, now.Add(-p.patience))
 		return
 	}
 	p.failures++

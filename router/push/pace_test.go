@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -23,6 +24,8 @@ type memoryQueue struct {
 	outage   atomic.Int64 // the status of all responses, unless it is 0
 	requests atomic.Int64
 	accepted atomic.Int64
+	open     atomic.Int64 // requests
+	mostOpen int64
 
 	mu        sync.Mutex
 	messages  []*memoryMessage
@@ -37,8 +40,12 @@ type memoryMessage struct {
 	taken bool
 }
 
-// hangs is the value of a message that gets no response, and slow504 of one that gets 504 after a second.
-const hangs, slow504 = 0, 1
+// These values of messages are no status.
+const (
+	hangs   = iota // it gets no response
+	slow504        // 504 after a second
+	slow200        // 200 after eight seconds
+)
 
 func (q *memoryQueue) add(n, status int) {
 	q.mu.Lock()
@@ -50,6 +57,8 @@ func (q *memoryQueue) add(n, status int) {
 
 func (q *memoryQueue) RoundTrip(rq *http.Request) (*http.Response, error) {
 	q.requests.Add(1)
+	q.locked(func() { q.mostOpen = max(q.mostOpen, q.open.Add(1)) })
+	defer q.open.Add(-1)
 	var m struct{ Value int }
 	if err := json.NewDecoder(rq.Body).Decode(&m); err != nil {
 		return nil, err
@@ -65,6 +74,9 @@ func (q *memoryQueue) RoundTrip(rq *http.Request) (*http.Response, error) {
 	case slow504:
 		<-time.After(time.Second)
 		m.Value = http.StatusGatewayTimeout
+	case slow200:
+		<-time.After(8 * time.Second)
+		m.Value = http.StatusOK
 	}
 	resp := &http.Response{StatusCode: m.Value, Header: http.Header{}, Body: http.NoBody}
 	if m.Value == http.StatusTooManyRequests {
@@ -137,6 +149,11 @@ func (q *memoryQueue) Pause(context.Context) error {
 	return nil
 }
 
+func (q *memoryQueue) Paused() (paused bool) {
+	q.locked(func() { paused = q.paused })
+	return paused
+}
+
 func (q *memoryQueue) locked(do func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -190,6 +207,48 @@ func TestANewWorkerGetsPastFailingMessages(t *testing.T) {
 	}
 }
 
+func TestHangingRequestsLeaveRoomForOthers(t *testing.T) {
+	for _, hanging := range []int{maxRequests - 1, maxRequests, maxRequests + 5} {
+		simulate(t, 100, func(t *testing.T, q *memoryQueue) {
+			q.add(hanging, hangs)
+			for round := range 12 { // their repeats hang too
+				q.add(200, http.StatusOK)
+				<-time.After(10 * time.Second)
+				if got := q.accepted.Swap(0); got != 200 {
+					t.Fatalf("%d hang, round %d: %d of 200 good messages arrived in 10 s", hanging, round, got)
+				}
+			}
+		})
+	}
+}
+
+func TestHangingRequestsAreLimited(t *testing.T) {
+	simulate(t, 100, func(t *testing.T, q *memoryQueue) {
+		for range 600 {
+			q.add(1, hangs)
+			q.add(1, http.StatusOK)
+		}
+		<-time.After(25 * time.Second)
+		q.locked(func() {
+			if q.mostOpen <= 2*maxRequests || q.mostOpen > 256 {
+				t.Errorf("%d requests were open at once", q.mostOpen)
+			}
+		})
+	})
+}
+
+func TestASlowReceiverGetsNoMoreRequests(t *testing.T) {
+	simulate(t, 0, func(t *testing.T, q *memoryQueue) {
+		q.add(2000, slow200)
+		<-time.After(2 * time.Minute)
+		q.locked(func() {
+			if q.mostOpen != maxRequests {
+				t.Errorf("%d requests were open at once", q.mostOpen)
+			}
+		})
+	})
+}
+
 func TestAnOutageSlowsTheWholeConsumer(t *testing.T) {
 	simulate(t, 100, func(t *testing.T, q *memoryQueue) {
 		q.outage.Store(http.StatusServiceUnavailable)
@@ -227,6 +286,21 @@ func TestGonePausesTheConsumer(t *testing.T) {
 	})
 }
 
+func TestAFailureAfterAResumeHasItsOwnReason(t *testing.T) {
+	simulate(t, 5, func(t *testing.T, q *memoryQueue) {
+		q.add(1, slow504)
+		q.add(1, http.StatusGone)
+		<-time.After(500 * time.Millisecond)
+		q.locked(func() { q.paused, q.messages[6].taken = false, true }) // another worker goes on
+		<-time.After(time.Second)
+		q.locked(func() {
+			if !strings.Contains(q.lastError, "504") {
+				t.Errorf("the last error is %q", q.lastError)
+			}
+		})
+	})
+}
+
 func TestGoneFromAFormerURLPausesNothing(t *testing.T) {
 	simulate(t, 0, func(t *testing.T, q *memoryQueue) {
 		q.add(1, http.StatusGone)
@@ -236,7 +310,7 @@ func TestGoneFromAFormerURLPausesNothing(t *testing.T) {
 		q.locked(func() { q.changed = errors.New("the consumer has changed") })
 		<-time.After(100 * time.Millisecond)
 		q.locked(func() {
-			if q.paused || q.lastError == "" {
+			if q.paused || q.lastError == "" || WasGone(q.lastError) {
 				t.Errorf("paused is %v after %q", q.paused, q.lastError)
 			}
 		})

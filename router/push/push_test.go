@@ -72,8 +72,8 @@ func TestPaceFollowsTheReceiver(t *testing.T) {
 		{nil, maxRequests, 0, 0},
 	} {
 		for range 100 {
-			p.running++
-			p.ended(now, true, step.result)
+			p.running = append(p.running, now)
+			p.ended(now, now, true, step.result)
 		}
 		if p.room(now.Add(step.pause)) != step.window || p.unanswered != step.unanswered || step.pause > 0 && p.room(now.Add(step.pause-1)) != 0 {
 			t.Errorf("after %+v: %+v", step.result, p)

@@ -63,4 +63,6 @@ type Queue interface {
 	Retry(ctx context.Context, receipt string, after time.Duration, reason string) error
 	// Pause pauses the consumer until somebody resumes it.
 	Pause(ctx context.Context) error
+	// Paused sees every Pause that has returned.
+	Paused() bool
 }

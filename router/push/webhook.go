@@ -75,7 +75,7 @@ type failure struct {
 	retryAfter time.Duration // what the receiver asked for
 }
 
-// goneSuffix ends the reason for 410 Gone. Groups store it, so it must not change.
+// goneSuffix ends the reason for a 410 Gone that pauses the consumer. Groups store it, so it must not change.
 const goneSuffix = ", which asks for no more messages"
 
 // WasGone reports whether a consumer's last error was the response 410 Gone.
@@ -113,9 +113,6 @@ func (w *webhook) post(ctx context.Context, d *delivery) *failure {
 	reason := strings.TrimSpace(fmt.Sprintf("%s answered %d %s", req.URL.Host, resp.StatusCode, http.StatusText(resp.StatusCode)))
 	if resp.StatusCode/100 == 3 {
 		reason += "; redirects are not followed: give the consumer the final URL"
-	}
-	if resp.StatusCode == http.StatusGone {
-		reason += goneSuffix
 	}
 	return &failure{reason: reason, status: resp.StatusCode, retryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now())}
 }

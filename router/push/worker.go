@@ -1,7 +1,6 @@
 package push
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -47,16 +46,19 @@ func (w *worker) run(ctx, kill context.Context) {
 		messages, err := w.receive(ctx, kill, scout)
 		w.mu.Lock()
 		w.queueError = err
-		w.pace.running += len(messages)
+		began := time.Now()
+		for range messages {
+			w.pace.running = append(w.pace.running, began)
+		}
 		if scout {
-			w.pace.scouted(time.Now(), len(messages) > 0 && messages[0].untried())
+			w.pace.scouted(began, len(messages) > 0 && messages[0].untried())
 		}
 		if len(messages) > 0 && w.pausing == 0 {
 			w.gone = ""
 		}
 		w.mu.Unlock()
 		for _, m := range messages {
-			requests.Go(func() { w.deliver(kill, m) })
+			requests.Go(func() { w.deliver(kill, m, began) })
 		}
 		if err != nil {
 			select {
@@ -83,10 +85,11 @@ func (w *worker) room() (room int, scout bool, wait time.Duration) {
 	}
 	now := time.Now()
 	room, wait = w.pace.room(now), max(w.pace.notBefore.Sub(now), 0)
-	if room > 0 || w.Consumer.Ordered || w.pace.running >= maxRequests {
+	scoutAt, scouts := w.pace.nextScout()
+	if room > 0 || w.Consumer.Ordered || !scouts {
 		return room, false, wait
 	}
-	untilScout := w.pace.scoutAt.Sub(now)
+	untilScout := scoutAt.Sub(now)
 	if wait == 0 || untilScout < wait {
 		wait = untilScout
 	}
@@ -155,7 +158,7 @@ func (w *worker) release(ctx context.Context, messages []Message) {
 }
 
 // deliver posts a message and records the result in the group.
-func (w *worker) deliver(ctx context.Context, m Message) {
+func (w *worker) deliver(ctx context.Context, m Message, began time.Time) {
 	f := w.hook.post(ctx, &delivery{Group: w.Group, Topic: w.Consumer.Topic, Consumer: w.Consumer.Name, Message: m})
 	if ctx.Err() != nil {
 		return
@@ -166,22 +169,32 @@ func (w *worker) deliver(ctx context.Context, m Message) {
 	switch {
 	case f == nil:
 		err = w.Queue.Ack(ctx, m.Receipt)
-	case f.status == http.StatusGone:
+	case f.status == http.StatusGone && w.Queue.Check(&w.Consumer) == nil:
+		f.reason += goneSuffix
 		err = w.retryAndPause(ctx, &m, f)
 	default:
-		w.mu.Lock()
-		reason := cmp.Or(w.gone, f.reason) // the last reason explains the pause, so it must stay
-		w.mu.Unlock()
-		err = w.Queue.Retry(ctx, m.Receipt, delay(m.Attempt, f), reason)
+		err = w.Queue.Retry(ctx, m.Receipt, delay(m.Attempt, f), w.reasonFor(f))
 	}
 	if err != nil {
 		w.log.Info("the result of a push was not recorded; the message may be sent again", "offset", m.Offset, "error", err)
 	}
-	w.note(&m, f)
+	w.note(&m, began, f)
 	select {
 	case w.ended <- struct{}{}:
 	default:
 	}
+}
+
+// reasonFor returns the reason to record for a failure. The last one explains a pause after 410 Gone,
+// so it must stay while that lasts.
+func (w *worker) reasonFor(f *failure) string {
+	w.mu.Lock()
+	gone, pausing := w.gone, w.pausing > 0
+	w.mu.Unlock()
+	if gone != "" && (pausing || w.Queue.Paused()) {
+		return gone
+	}
+	return f.reason
 }
 
 // retryAndPause follows 410 Gone, with which a receiver asks for no more messages (Standard
@@ -207,11 +220,11 @@ func (w *worker) retryAndPause(ctx context.Context, m *Message, f *failure) erro
 }
 
 // note records the end of a request.
-func (w *worker) note(m *Message, f *failure) {
+func (w *worker) note(m *Message, began time.Time, f *failure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	wasFailing := w.pace.failures >= failing
-	w.pace.ended(time.Now(), m.untried(), f)
+	w.pace.ended(began, time.Now(), m.untried(), f)
 	w.answered = w.answered || w.pace.unanswered == 0
 	w.lastError = ""
 	if f != nil {

@@ -177,6 +177,11 @@ func (q pushQueue) Pause(ctx context.Context) error {
 	return err
 }
 
+func (q pushQueue) Paused() bool {
+	c := q.replica.PushConsumers(0)[push.TaskName(q.ref.Topic, q.ref.Consumer)]
+	return c != nil && c.Paused
+}
+
 func (q pushQueue) settle(ctx context.Context, operation program.Typed) error {
 	o, err := q.replica.Operate(ctx, operation)
 	if err != nil {
