@@ -17,7 +17,8 @@ type featureState struct {
 	rows      map[string][]featureRow // by table
 	timers    client.TimersInfo
 	imports   []client.ImportProgress
-	unsettled error // the work that didn't end
+	dead      []featureRow // the numbers of the dead messages
+	unsettled error        // the work that didn't end
 }
 
 // featureRow has the columns of all tables of featureSchema.
@@ -80,6 +81,13 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 			return nil, err
 		}
 	}
+	dead, err := t.bury(ctx, cl, 0)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range dead {
+		s.dead = append(s.dead, featureRow{N: messageNumber(m.Value)})
+	}
 	s.imports, err = cl.Imports(ctx, t.group, "items")
 	return s, errors.Join(err, t.files.read(ctx, cl))
 }
@@ -103,6 +111,7 @@ func (w *featureWork) check(s *featureState) Checks {
 	if all := int64(w.imported); len(s.imports) != 1 || s.imports[0].Position != all || s.imports[0].ImportCounts != (client.ImportCounts{Inserted: all}) {
 		items.add("the group has recorded the imports %+v", s.imports)
 	}
+	buried := eachOnce(slices.Concat(s.dead, w.discarded), messages)
 	var expired finding
 	if s.unsettled != nil {
 		expired.add("%v", s.unsettled)
@@ -112,6 +121,7 @@ func (w *featureWork) check(s *featureState) Checks {
 	}
 	return append(checks,
 		handled.check("topic_handled_once", "%d messages, each acknowledged in a transaction", messages),
+		buried.check("topic_dead_or_discarded", "%d dead messages are left, and %d were discarded", len(s.dead), len(w.discarded)),
 		made.check("timers_calls_once", "%d delayed calls", messages),
 		checkLatestRuns(s.rows["runs"], s.timers.Schedules[0]),
 		expired.check("timers_caught_up", "%d rows have expired, and no expired file or due call is left", messages),

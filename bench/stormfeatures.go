@@ -86,6 +86,8 @@ type featureWork struct {
 	log                   deliveryLog
 	handled               int
 	imported, conversions int
+	discarded             []featureRow // the numbers of dead messages
+	nextDead              uint64       // the first offset that was not listed
 }
 
 func newFeatureTrial(ctx context.Context, c *Cluster, seed uint64) (*featureTrial, error) {
@@ -97,6 +99,9 @@ func newFeatureTrial(ctx context.Context, c *Cluster, seed uint64) (*featureTria
 	}
 	if _, err := newOwnQueue(c.Client(), t.group).consumer.Put(ctx, client.ConsumerConfig{Mode: client.Shared, Lease: featureLease}); err != nil {
 		return nil, fmt.Errorf("creating the consumer: %w", err)
+	}
+	if _, err := t.doomed(c.Client()).Put(ctx, client.ConsumerConfig{Filter: doomedFilter}); err != nil {
+		return nil, fmt.Errorf("creating the consumer for dead messages: %w", err)
 	}
 	return t, t.files.prepare(ctx, c.Client())
 }
@@ -127,6 +132,7 @@ func (t *featureTrial) work(ctx context.Context, stop <-chan struct{}) error {
 	return beside(ctx, workers, func(ctx context.Context) error {
 		err := each(ctx, stop, map[string]step{
 			"appending": t.append, "importing": t.load, "converting": t.convert, "uploading": t.files.put, "downloading": t.files.get,
+			"discarding": t.discard,
 		}, 2)
 		if err == nil {
 			t.awaitWorkers(ctx)
@@ -165,6 +171,20 @@ func persist(ctx context.Context, pause time.Duration, request func() error) err
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// persistOnce is persist for a request that works only once. After an unknown outcome, a conflict says
+// that it has arrived.
+func persistOnce(ctx context.Context, request func() error) error {
+	doubted := false
+	return persist(ctx, featurePause, func() error {
+		err := request()
+		if doubted && client.HasCode(err, "conflict") {
+			return nil
+		}
+		doubted = true
+		return err
+	})
 }
 
 // append sends one request at a time, so the order of the numbers is the topic's order.
@@ -221,7 +241,7 @@ func (t *featureTrial) handle(ctx context.Context, cl *client.Client) error {
 
 func itemText(n int) string { return strconv.FormatUint(mix(uint64(n)), 36) }
 
-// load imports the next rows. After an unknown outcome, a conflict says that the batch has arrived.
+// load imports the next rows.
 func (t *featureTrial) load(ctx context.Context, cl *client.Client) error {
 	from := t.sent.imported
 	var rows []string
@@ -230,13 +250,8 @@ func (t *featureTrial) load(ctx context.Context, cl *client.Client) error {
 	}
 	b := client.ImportBatch{ID: importID, Table: "items", From: int64(from), To: int64(from + featureBatch), Rows: []byte("[" + strings.Join(rows, ",") + "]")}
 	t.sent.imported += featureBatch
-	doubted := false
-	return persist(ctx, featurePause, func() error {
+	return persistOnce(ctx, func() error {
 		_, err := cl.Import(ctx, t.group, &b)
-		if doubted && client.HasCode(err, "conflict") {
-			return nil
-		}
-		doubted = true
 		return err
 	})
 }

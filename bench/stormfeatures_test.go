@@ -25,6 +25,7 @@ func rightFeatures() (*featureWork, *featureState) {
 		rows:    map[string][]featureRow{"handled": numbered(), "made": numbered(), "runs": {run(1), run(3)}, "items": {item(0), item(1)}},
 		imports: []client.ImportProgress{{Position: 2, ImportCounts: client.ImportCounts{Inserted: 2}}},
 	}
+	s.dead, w.discarded = numbered()[:1], numbered()[1:]
 	s.timers.Calls.Made, s.timers.Expiry.Removed, s.timers.Schedules = 2, 2, []client.ScheduleInfo{{Committed: 2, Missed: 1}}
 	return w, s
 }
@@ -42,6 +43,8 @@ func TestEachCheckOfFeaturesFindsItsFault(t *testing.T) {
 		{"topic_acknowledged_once", func() { w.log.all[0].acknowledged = false }},
 		{"topic_handled_once", lose("handled")},
 		{"topic_handled_once", repeat("handled")},
+		{"topic_dead_or_discarded", func() { s.dead = nil }},
+		{"topic_dead_or_discarded", func() { s.dead = append(s.dead, w.discarded...) }},
 		{"timers_calls_once", lose("made")},
 		{"timers_calls_once", repeat("made")},
 		{"timers_calls_once", func() { s.timers.Calls.Failed = 1 }},
