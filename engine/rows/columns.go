@@ -83,11 +83,11 @@ func (c *Columns) pass(id ColumnID) error {
 		}
 		end := at + value.LengthByTag(src[at])
 		if end == at || end > len(src) {
-			rest, err := value.SkipBinary(src[at:])
+			length, err := value.Length(src[at:])
 			if err != nil {
 				return err
 			}
-			end = len(src) - len(rest)
+			end = at + length
 		}
 		last += ColumnID(delta)
 		passed, at = append(passed, place{last, uint32(at), uint32(end)}), end

@@ -1,7 +1,7 @@
 package sql
 
 import (
-	"strings"
+	"cmp"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -30,7 +30,7 @@ func (t *table) literal(term term, info *sqlite3.IndexInfo) (c check, ok bool) {
 	if err != nil || term.op == in || v.Type() == sqlite3.NULL {
 		return c, false
 	}
-	if c.with, ok = bound(kindOf(t.Table, term.column), v); !ok {
+	if c.with, ok = bound(t.kinds[term.column], v); !ok {
 		return c, false
 	}
 	switch text := c.with.Str(); {
@@ -45,35 +45,46 @@ func (t *table) literal(term term, info *sqlite3.IndexInfo) (c check, ok bool) {
 	return c, true
 }
 
-func (c *check) allows(v value.Value) bool {
+// allows tries a value. A pattern may be slow, so it is charged to a run.
+func (c *check) allows(r *run, v value.Value) bool {
 	switch {
 	case c.op == isNull || v.IsNull():
 		return c.op == isNull && v.IsNull()
 	case c.op == like || c.op == glob:
-		return new(run).match(c.pattern, []byte(v.Str()))
+		return v.Kind() != value.String || r.match(c.pattern, []byte(v.Str()))
 	}
 	order, comparable := value.Compare(v, c.with)
-	return !comparable || c.allowsOrder(order)
+	return !comparable || order == 0 || c.op == atLeast && order > 0 || c.op == atMost && order < 0
 }
 
-func (c *check) allowsOrder(order int) bool {
-	return order == 0 || c.op == atLeast && order > 0 || c.op == atMost && order < 0
+// allowsText uses operators, because only they compare bytes with a string without a copy.
+func (c *check) allowsText(r *run, text []byte) bool {
+	switch with := c.with.Str(); c.op {
+	case like, glob:
+		return r.match(c.pattern, text)
+	case atLeast:
+		return string(text) >= with
+	case atMost:
+		return string(text) <= with
+	default:
+		return string(text) == with
+	}
 }
 
 // passes reports whether the present row meets some checks.
-func passes(rows *engine.Cursor, checks []check) (bool, error) {
+func (r *run) passes(rows *engine.Cursor, checks []check) (bool, error) {
 	for i := range checks {
 		c := &checks[i]
 		if c.with.Kind() == value.String {
 			if text, ok := value.ShortText(rows.Encoded(c.column)); ok { // saves a copy
-				if !c.allowsOrder(strings.Compare(string(text), c.with.Str())) {
-					return false, nil
+				if !c.allowsText(r, text) {
+					return false, r.err
 				}
 				continue
 			}
 		}
-		if v, err := rows.Value(c.column); err != nil || !c.allows(v) {
-			return false, err
+		if v, err := rows.Value(c.column); err != nil || !c.allows(r, v) {
+			return false, cmp.Or(err, r.err)
 		}
 	}
 	return true, nil

@@ -30,9 +30,10 @@ type cursor struct {
 	lookups *lookups
 	one     [1]engine.Range
 	key     []byte
-	hashed  *hashTable    // has the present row, unless it is nil
-	row     uint32        // in hashed
-	values  []value.Value // of that row, by column
+	found   int        // rows of the present lookup in the store
+	hashed  *hashTable // has the present row, unless it is nil
+	row     uint32     // in hashed
+	values  [][]byte   // of that row in binary form, by column
 }
 
 // Filter starts to read with the values for the plan's terms.
@@ -77,7 +78,7 @@ func (c *cursor) setEqual(args []sqlite3.Value) bool {
 	r := &c.one[0]
 	r.Equal = r.Equal[:0]
 	for i, term := range c.plan.terms {
-		v, exact := bound(kindOf(c.table.Table, term.column), args[i])
+		v, exact := bound(c.table.kinds[term.column], args[i])
 		if !exact {
 			return false
 		}
@@ -89,6 +90,13 @@ func (c *cursor) setEqual(args []sqlite3.Value) bool {
 // lookUp starts to read the range of setEqual.
 func (c *cursor) lookUp() error {
 	h, err := c.hashTable()
+	hash := c.hashOf(c.one[0].Equal)
+	if h == nil && err == nil && !c.plan.hashed {
+		h, err = c.repeated()
+	}
+	if h == nil {
+		c.lookups.spent += startWeight
+	}
 	switch {
 	case err != nil:
 		return err
@@ -99,13 +107,12 @@ func (c *cursor) lookUp() error {
 		}
 		return c.advance(false)
 	case h == nil:
-		c.ranges = c.one[:]
+		c.ranges, c.found = c.one[:], 0
 		return c.advance(false)
 	}
-	hash := c.hashOf(c.one[0].Equal)
 	if h.keys == nil {
 		if c.hashed = h; c.values == nil {
-			c.values = make([]value.Value, c.table.RevisionIndex()+1)
+			c.values = make([][]byte, len(c.table.kinds))
 		}
 		return c.moveTo(h.first(hash))
 	}
@@ -124,7 +131,7 @@ func (c *cursor) moveTo(row uint32) error {
 	if c.row, c.valid = row, row != 0; !c.valid {
 		return nil
 	}
-	return cmp.Or(c.run.countRow(), c.hashed.decode(row, c.values))
+	return cmp.Or(c.run.countRow(), c.hashed.split(row, c.values))
 }
 
 // rangesFor returns ranges that include all rows that the terms allow. A value that has no
@@ -132,9 +139,9 @@ func (c *cursor) moveTo(row uint32) error {
 func (c *cursor) rangesFor(args []sqlite3.Value) ([]engine.Range, error) {
 	ranges := []engine.Range{{}}
 	for i, term := range c.plan.terms {
-		values, exact, err := term.values(kindOf(c.table.Table, term.column), args[i])
+		values, exact, err := term.values(c.table.kinds[term.column], args[i])
 		if kind := args[i].Type(); c.plan.sorts && (term.op == equal || term.op == same) && !args[i].FromBind() &&
-			kindOf(c.table.Table, term.column) == lang.KString && (kind == sqlite3.INTEGER || kind == sqlite3.FLOAT) {
+			c.table.kinds[term.column] == lang.KString && (kind == sqlite3.INTEGER || kind == sqlite3.FLOAT) {
 			// Both '1' and '01' may equal 1, so the rows would not have the promised order.
 			return nil, c.run.fail(failed("%s is a string and is compared with a number: use cast(… as text)", c.table.Columns[term.column].Name))
 		}
@@ -254,6 +261,9 @@ func (c *cursor) advance(begun bool) (err error) {
 		case begun:
 			err = c.rows.Next()
 		case len(c.ranges) == 0:
+			if c.lookups != nil {
+				c.lookups.found = c.found
+			}
 			return nil
 		default:
 			r, rest := &c.ranges[0], c.ranges[1:]
@@ -266,8 +276,9 @@ func (c *cursor) advance(begun bool) (err error) {
 		if begun = c.rows.Valid(); begun && err == nil {
 			if c.lookups != nil {
 				c.lookups.spent += c.plan.weight
+				c.found++
 			}
-			c.valid, err = passes(c.rows, c.checks)
+			c.valid, err = c.run.passes(c.rows, c.checks)
 		}
 	}
 	return c.run.fail(err)
@@ -282,29 +293,35 @@ func (c *cursor) Next() error {
 
 func (c *cursor) EOF() bool { return !c.valid }
 
-func (c *cursor) value(column int) (value.Value, error) {
+// encoded returns the binary form of a column, or nil if it isn't at hand.
+func (c *cursor) encoded(column int) []byte {
 	if c.hashed != nil {
-		return c.values[column], nil
+		return c.values[column]
 	}
-	return c.rows.Value(column)
+	return c.rows.Encoded(column)
 }
 
-func (c *cursor) Column(ctx sqlite3.Context, n int) error {
+func (c *cursor) Column(ctx sqlite3.Context, n int) (err error) {
 	column := c.table.order[n]
-	kind := kindOf(c.table.Table, column)
-	if kind == lang.KString && c.hashed == nil {
-		if text, ok := value.ShortText(c.rows.Encoded(column)); ok { // saves a copy
-			ctx.ResultRawText(text)
-			return nil
-		}
+	kind, encoded := c.table.kinds[column], c.encoded(column)
+	if text, ok := value.ShortText(encoded); ok && kind == lang.KString { // saves a copy
+		ctx.ResultRawText(text)
+		return nil
 	}
-	v, err := c.value(column)
+	var v value.Value
+	if encoded != nil {
+		v, _, err = value.DecodeBinary(encoded)
+	} else {
+		v, err = c.rows.Value(column)
+	}
 	if err != nil {
 		return c.run.fail(err)
 	}
-	setResult(ctx, kind, v)
+	if setResult(ctx, kind, v); kind == lang.KInt || kind == lang.KDouble {
+		return nil
+	}
 	if size := memoryOf(v); size > copiedPerCost {
-		return c.run.charge(uint64(size / copiedPerCost))
+		return c.run.chargeBulk(uint64(size / copiedPerCost))
 	}
 	return nil
 }

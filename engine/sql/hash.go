@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"bytes"
 	"hash/maphash"
 	"math/bits"
 	"slices"
@@ -19,6 +20,7 @@ import (
 //     or at the first if more are likely.
 //   - A lookup in the store costs as much as scanning several rows. Once a plan's lookups have cost
 //     as much as scanning its table, we do that. So a wrong guess costs only a small factor.
+//     Until then, we keep the rows of a lookup that is repeated at once, as in a correlated subquery.
 
 // joins is what one execution of a statement keeps for its joins.
 type joins struct {
@@ -37,6 +39,11 @@ type lookups struct {
 	spent  float64 // in the planner's costs
 	hashed *hashTable
 	tried  bool
+
+	// These describe the last lookup in the store.
+	key   []byte
+	found int        // rows, or -1 until it has ended
+	kept  *hashTable // its rows, once it was repeated
 }
 
 // hashTable has the used columns of the rows that pass a plan's checks. Rows are numbered from 1.
@@ -45,6 +52,7 @@ type hashTable struct {
 	data    []byte
 	entries []hashEntry // by row; the first one is empty
 	buckets []uint32    // the first row of each
+	bytes   int
 
 	keys map[uint32][]byte // by hash; replaces all of the above if the rows are too many
 }
@@ -59,6 +67,7 @@ const (
 	hashEntryBytes = 20 // for a row besides its columns
 	keyListBytes   = 80 // for a list besides its keys
 	usualRowBytes  = 100
+	keptRows       = 1000
 )
 
 var hashSeed = maphash.MakeSeed()
@@ -83,13 +92,15 @@ func (h *hashTable) first(hash uint32) uint32 {
 
 func (h *hashTable) next(row uint32) uint32 { return h.find(h.entries[row].next, h.entries[row].hash) }
 
-// decode sets a row's columns in values, which has a place for each column of the table.
-func (h *hashTable) decode(row uint32, values []value.Value) (err error) {
-	d := value.NewDecoder(h.data[h.entries[row-1].end:h.entries[row].end])
+// split sets a row's columns in values, which has a place for each column of the table.
+func (h *hashTable) split(row uint32, values [][]byte) error {
+	data := h.data[h.entries[row-1].end:h.entries[row].end]
 	for _, column := range h.columns {
-		if values[column], err = d.Next(nil); err != nil {
+		length, err := value.Length(data)
+		if err != nil {
 			return err
 		}
+		values[column], data = data[:length], data[length:]
 	}
 	return nil
 }
@@ -110,13 +121,13 @@ func (c *cursor) hashTable() (h *hashTable, err error) {
 	if !p.hashed {
 		due = l.spent > p.tableRows*hashWeight
 	}
-	if l.spent += startWeight; !due || l.tried {
+	if !due || l.tried {
 		return l.hashed, nil
 	}
 	l.tried = true
 	if p.hashed {
-		if l.hashed, err = c.build(c.rows, true); l.hashed == nil && err == nil {
-			l.hashed, err = c.build(c.rows, false)
+		if l.hashed, err = c.build(c.rows, &engine.Range{}, true); l.hashed == nil && err == nil {
+			l.hashed, err = c.build(c.rows, &engine.Range{}, false)
 		}
 		return l.hashed, err
 	}
@@ -125,26 +136,43 @@ func (c *cursor) hashTable() (h *hashTable, err error) {
 		return nil, err
 	}
 	// The statement didn't ask for these rows, so they don't count towards its limit.
-	l.hashed, err = c.build(c.run.view.Cursor(c.table.Table, nil, nil, func() error { return c.run.charge(rowCost) }), true)
+	rows := c.run.view.Cursor(c.table.Table, nil, nil, func() error { return c.run.charge(rowCost) })
+	l.hashed, err = c.build(rows, &engine.Range{}, true)
 	return l.hashed, err
 }
 
-// build scans the table. With whole, it gives up and returns nil if the rows are too many.
-func (c *cursor) build(rows *engine.Cursor, whole bool) (h *hashTable, err error) {
+// repeated returns the rows of the present lookup if it equals the last one, and nil otherwise.
+func (c *cursor) repeated() (h *hashTable, err error) {
+	l := c.lookups
+	if !bytes.Equal(l.key, c.key) {
+		if l.kept != nil {
+			c.run.hashBytes -= l.kept.bytes
+		}
+		l.key, l.found, l.kept = append(l.key[:0], c.key...), -1, nil
+	} else if l.kept == nil && l.found > 1 && l.found <= keptRows {
+		counted := c.run.rowsRead // they count when they are used
+		l.kept, err = c.build(c.rows, &c.one[0], true)
+		c.run.rowsRead = counted
+	}
+	return l.kept, err
+}
+
+// build reads a range. With whole, it gives up and returns nil if the rows are too many.
+func (c *cursor) build(rows *engine.Cursor, r *engine.Range, whole bool) (h *hashTable, err error) {
 	defer rows.Close()
 	p, counted := c.plan, c.run.rowsRead
 	h = &hashTable{columns: p.used, entries: make([]hashEntry, 1)}
 	if !whole {
 		h.keys = map[uint32][]byte{}
 	}
-	values, size, scanned := make([]value.Value, len(p.terms)), 0, 0.0
-	for err = rows.Start(&engine.Range{}, false); err == nil && rows.Valid(); err = rows.Next() {
+	values, scanned := make([]value.Value, len(p.terms)), 0.0
+	for err = rows.Start(r, false); err == nil && rows.Valid(); err = rows.Next() {
 		// The estimate of the table's rows may be far too low.
-		if scanned++; whole && (c.run.hashBytes+size > hashBytes || !p.hashed && scanned > 4*c.lookups.spent) {
+		if scanned++; whole && (c.run.hashBytes+h.bytes > hashBytes || !p.hashed && scanned > 4*c.lookups.spent) {
 			c.run.rowsRead = counted
 			return nil, nil
 		}
-		if ok, err := passes(rows, p.checks); err != nil {
+		if ok, err := c.run.passes(rows, p.checks); err != nil {
 			return nil, err
 		} else if !ok {
 			continue
@@ -171,13 +199,13 @@ func (c *cursor) build(rows *engine.Cursor, whole bool) (h *hashTable, err error
 		}
 		h.entries = append(h.entries, hashEntry{hash: c.hashOf(values), end: uint32(len(h.data))})
 		added := (len(h.data) - before + hashEntryBytes) * 5 / 4 // a list has room to grow
-		size += added
+		h.bytes += added
 		if err := c.run.charge(uint64(added / bytesPerCost)); err != nil {
 			return nil, err
 		}
 	}
 	h.link()
-	c.run.hashBytes += size
+	c.run.hashBytes += h.bytes
 	return h, err
 }
 

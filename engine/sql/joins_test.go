@@ -51,6 +51,55 @@ func TestRandomJoinsGiveTheRowsOfSQLite(t *testing.T) {
 	}
 }
 
+func TestImpliedConditionsChangeNoResult(t *testing.T) {
+	var tables []*tradeTable
+	for name, count := range []int{12, 9, 7} {
+		tables = append(tables, filled(string(rune('a'+name)), "id int, k int, d double, s string", "id", count, func(i int) []any {
+			return []any{i, i * (name + 3) % 7, float64(i%6) / 2, fmt.Sprintf("%0*d", 1+i%2, i%4)}
+		}))
+	}
+	g, db := tradeGroup(t, tables, false), must(sqlite3.Open(":memory:"))
+	defer db.Close()
+	must(0, db.Exec(strings.Join(tradeScript(tables, false), ";")))
+	rng := rand.New(rand.NewPCG(5, 6))
+	pick := func(list ...string) string { return list[rng.IntN(len(list))] }
+	column := func(tables ...string) string { return pick(tables...) + "." + pick("id", "id", "k", "k", "d", "s") }
+	constant := func() string { return pick("1", "2", "3.0", "'1'", "'01'", "null") }
+	for range 400 {
+		shared, tested := column("b"), column("a", "b", "c")
+		branch := func() string {
+			return pick(tested, tested, tested, column("a", "c")) + pick(" = "+constant(), " = "+constant(), " > 1",
+				pick(" in (", " in (", " not in (")+constant()+", "+constant()+")") + pick("", " and "+column("b")+" != 2")
+		}
+		text := fmt.Sprintf("select a.id, b.id, c.id from a %s join b on %s = %s %s join %s c on %s %s %s where %s (%s or %s or %s)",
+			pick("", "", "left"), column("a"), shared, pick("", "", "cross", "left", "right", "full"), pick("c", "c", "(select * from c)"),
+			column("c"), pick("=", "=", "=", "<="), shared, pick("", "", "not", "true or"), branch(), branch(), branch())
+		got, want := g.lines(text, Options{}), plainRows(db, text)
+		slices.Sort(got)
+		if slices.Sort(want); !slices.Equal(got, want) {
+			t.Errorf("%s: %d rows, want %d", text, len(got), len(want))
+		}
+	}
+}
+
+func TestTextsThatEqualOneNumberMayDiffer(t *testing.T) {
+	g := tradeGroup(t, []*tradeTable{
+		filled("code", "s string", "s", 2, func(i int) []any { return []any{fmt.Sprintf("%0*d", i+1, 1)} }),
+		filled("number", "id int", "id", 2, func(i int) []any { return []any{i} }),
+	}, false)
+	if got := fmt.Sprint(g.lines("select count(*) from code a, number n, code b where a.s = n.id and n.id = b.s", Options{})); got != "[[4]]" {
+		t.Error(got)
+	}
+}
+
+func TestImpliedConditionsKeepTheNumbersOfParameters(t *testing.T) {
+	const text = "select a.id, ? from numbers a join numbers b on b.id = a.id where a.n = ? and b.id < 5 or a.n = ? order by 1 limit ?"
+	request := must(ParseRequest([]byte(`{"sql": "` + text + `", "params": ["x", 14, 49, 5]}`)))
+	if got, _, err := numbers(t, 10).query(request, Options{}); fmt.Sprint(got) != `[[2,"x"] [7,"x"]]` {
+		t.Error(got, err)
+	}
+}
+
 func TestALeftJoinKeepsTheRowsThatFailItsCondition(t *testing.T) {
 	g := numbers(t, 10)
 	for _, condition := range []string{"a.n = 7", "a.n > 20", "a.n is null"} {

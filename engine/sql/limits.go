@@ -50,6 +50,6 @@ const (
 	maxKeptBytes  = 32 << 10 // of their texts
 	maxPlans      = 4096
 	maxAge        = time.Minute
-	// maxReuseCost closes a connection after a large statement, because its memory never shrinks.
+	// maxReuseCost closes a connection after a statement that spilled or copied many bytes, because its memory never shrinks.
 	maxReuseCost = 100_000
 )

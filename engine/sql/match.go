@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"slices"
 	"unicode"
 	"unicode/utf8"
 
@@ -18,7 +17,22 @@ type patternItem struct {
 var anyCharacter, anyText = patternItem{negate: true}, patternItem{many: true}
 
 func (p *patternItem) has(c rune) bool {
-	return p.negate != slices.ContainsFunc(p.ranges, func(r [2]rune) bool { return r[0] <= c && c <= r[1] })
+	for _, r := range p.ranges {
+		if r[0] <= c && c <= r[1] {
+			return !p.negate
+		}
+	}
+	return p.negate
+}
+
+// skipTo passes over the first few characters of a text while they are ASCII and don't match.
+func (p *patternItem) skipTo(text []byte) []byte {
+	const most = 16 // so that a step of match stays short
+	at := 0
+	for at < min(most, len(text)) && !p.many && text[at] < utf8.RuneSelf && !p.has(rune(text[at])) {
+		at++
+	}
+	return text[at:]
 }
 
 func parseLike(pattern []rune, escape rune) (items []patternItem) {
@@ -100,7 +114,7 @@ func (r *run) match(items []patternItem, text []byte) bool {
 			return false
 		default:
 			_, size = utf8.DecodeRune(retryText)
-			retryText = retryText[size:]
+			retryText = retryItems[0].skipTo(retryText[size:])
 			items, text = retryItems, retryText
 		}
 	}

@@ -19,6 +19,7 @@ type table struct {
 	conn *conn
 	// order maps SQLite's columns to the schema's: the key, the others, old names, and the revision.
 	order   []int
+	kinds   []lang.Kind // by column of the schema
 	counted *statistics // for callers who see only some rows; nil until it is needed
 }
 
@@ -32,7 +33,11 @@ func newTable(c *conn, t *schema.Table) *table {
 	for _, a := range t.RowType.Shape.Aliases {
 		order = append(order, a.Field)
 	}
-	return &table{Table: t, conn: c, order: append(order, t.RevisionIndex())}
+	kinds := make([]lang.Kind, t.RevisionIndex()+1)
+	for column := range kinds {
+		kinds[column] = kindOf(t, column)
+	}
+	return &table{Table: t, conn: c, order: append(order, t.RevisionIndex()), kinds: kinds}
 }
 
 // declaration describes the table to SQLite. It needs the key to find duplicates when it
@@ -40,7 +45,7 @@ func newTable(c *conn, t *schema.Table) *table {
 func (t *table) declaration() string {
 	var columns, names []string
 	for i, column := range t.order[:len(t.order)-1] {
-		name, typ := sqlite3.QuoteIdentifier(t.Columns[column].Name), sqlTypes[kindOf(t.Table, column)]
+		name, typ := sqlite3.QuoteIdentifier(t.Columns[column].Name), sqlTypes[t.kinds[column]]
 		if i >= len(t.Columns) {
 			name = sqlite3.QuoteIdentifier(t.Columns[column].RenamedFrom)
 		}
@@ -107,7 +112,8 @@ type plan struct {
 const (
 	startWeight   = 6
 	fetchWeight   = 5  // to read the row of an index's entry
-	hashWeight    = 3  // to put a row into a hash table
+	hashWeight    = 2  // to put a row into a hash table
+	buildShare    = 64 // lookups that share the scan for a hash table
 	assumedValues = 10 // in the list of an IN
 )
 
@@ -135,8 +141,7 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 		best.hash(e, terms, info)
 	}
 	for _, c := range checks {
-		// A pattern may be slow, so it must run where the deadline can end it.
-		if c.op != like && c.op != glob && !slices.Contains(best.terms, c.term) {
+		if !slices.Contains(best.terms, c.term) {
 			best.checks = append(best.checks, c)
 			// SQLite also offers conditions that must not remove rows, such as those of a LEFT JOIN on
 			// its left table. It rejects a plan that takes such an argument, and asks again without it.
@@ -150,7 +155,10 @@ func (t *table) BestIndex(info *sqlite3.IndexInfo) error {
 			info.In(term.constraint, 1)
 		}
 	}
-	info.IdxNum, info.IdxStr, info.OrderByConsumed = len(t.conn.plans), t.describe(best), best.ordered
+	info.IdxNum, info.OrderByConsumed = len(t.conn.plans), best.ordered
+	if t.conn.run.explain { // the library copies this text for each lookup
+		info.IdxStr = t.describe(best)
+	}
 	info.EstimatedCost, info.EstimatedRows = best.cost, int64(math.Ceil(best.rows))
 	best.sorts = best.ordered && len(info.OrderBy) > 0 && !best.hashed
 	// A hash table has its rows in the ascending order of the key.
@@ -178,7 +186,7 @@ func (p *plan) hash(e estimator, terms []term, info *sqlite3.IndexInfo) {
 		// SQLite has no cost that is paid only once. So each lookup bears a part of the scan,
 		// which is large enough for a real index to win.
 		p.rows = e.equal(p.terms, math.Sqrt(e.rows))
-		p.cost = min(p.cost/2, startWeight+p.rows+e.rows/16)
+		p.cost = min(p.cost/2, startWeight+p.rows+e.rows/buildShare)
 		p.rows = max(1, p.rows*e.rest(p, terms))
 		if p.desc { // a hash table has the ascending order
 			p.ordered, p.desc = false, false
@@ -196,7 +204,7 @@ func (t *table) terms(info *sqlite3.IndexInfo) (list []term) {
 		if info.In(i, -1) {
 			op = in
 		}
-		kind := kindOf(t.Table, t.order[c.Column])
+		kind := t.kinds[t.order[c.Column]]
 		usable := kind != lang.KJSON
 		switch op {
 		case isNull:

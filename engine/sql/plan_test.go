@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -97,6 +98,89 @@ func TestTheQueriesOfTPCHReadFewRows(t *testing.T) {
 		}
 		if got, _, err := g.query(&Request{Text: text}, Options{MaxRows: most}); err != nil || !sameRows(got, plainRows(db, text)) {
 			t.Errorf("query %d: %.200s, %.50v: %s", i+1, fmt.Sprint(got), err, g.answer("explain", text))
+		}
+	}
+}
+
+func TestJoinsFilterByImpliedConditions(t *testing.T) {
+	const sales = 2000
+	g := tradeGroup(t, []*tradeTable{
+		filled("sale", "id int, country int", "id", sales, func(i int) []any { return []any{i, i % 20} }),
+		filled("line", "sale int, n int, country int", "sale, n", 8*sales, func(i int) []any { return []any{i / 8, i % 8, i % 20} }),
+		filled("country", "id int, name string", "id", 20, func(i int) []any { return []any{i, fmt.Sprint("c", i)} }),
+	}, false)
+	for _, text := range []string{
+		"select count(*) from sale s cross join country c cross join line l where l.sale = s.id and l.country = s.country and c.id = l.country and c.name = 'c0'",
+		"select count(*) from sale s cross join line l on l.sale = s.id where s.country = 0 and l.n = 0 or s.country = 30 and l.n > 3",
+	} {
+		if got, _, err := g.query(&Request{Text: text}, Options{MaxRows: 3 * sales}); fmt.Sprint(got) != "[[100]]" {
+			t.Errorf("%s: %s, %.50v", text, got, err)
+		}
+	}
+}
+
+func TestARepeatedLookupReadsTheStoreTwice(t *testing.T) {
+	const group = 50
+	g := tradeGroup(t, []*tradeTable{
+		filled("line", "item int, n int", "item, n", 40*group, func(i int) []any { return []any{i / group, i % group} }),
+	}, false)
+	read := 0
+	counting := seeing("line", func(value.Value) (bool, error) { read++; return true, nil })
+	lines := g.lines("select item, n from line l where item in (3, 4) and n = (select sum(n) / 25 - item from line where item = l.item)", counting)
+	if fmt.Sprint(lines) != "[[3,46] [4,45]]" || read > 2*3*group { // and once for the outer query
+		t.Errorf("%s read %d rows", lines, read)
+	}
+}
+
+func TestTheDeadlineEndsAPatternInACheck(t *testing.T) {
+	g := tradeGroup(t, []*tradeTable{filled("note", "id int, s string", "id", 1, func(i int) []any { return []any{i, strings.Repeat("a", 500)} })}, false)
+	late := errors.New("late")
+	o := Options{Poll: func(cost uint64) error {
+		if cost > 5*progressCost {
+			return late
+		}
+		return nil
+	}}
+	if got, _, err := g.query(&Request{Text: "select count(*) from note where s like '%aaaaaaaaaaaaaaaaaaaab'"}, o); err != late {
+		t.Error(got, err)
+	}
+}
+
+func TestOnlyMuchMemoryClosesAConnection(t *testing.T) {
+	g := numbers(t, 2*maxReuseCost/rowCost)
+	for text, idle := range map[string]int{
+		"select sum(n) from numbers": 1,
+		"select count(*) from (select distinct printf('%0200d', id) from numbers)": 0,
+	} {
+		if g.lines(text, Options{}); len(g.pool.idle) != idle {
+			t.Errorf("%s left %d connections", text, len(g.pool.idle))
+		}
+	}
+}
+
+func TestASampleIsRenewedOnceItIsOldAndItsGroupHasChanged(t *testing.T) {
+	g := numbers(t, 100)
+	var samples sampleCache
+	sample := func() *statistics { return must(samples.of(g.view, g.view.Compiled().Table("numbers"))) }
+	first := sample()
+	if first.made = first.made.Add(-2 * maxAge); sample() != first {
+		t.Error("an unchanged group was sampled again")
+	}
+	g.transact(`{"procedure": "add", "params": {"id": 100}}`)
+	if first.made = time.Now().Add(time.Hour); sample() != first {
+		t.Error("a young sample was replaced")
+	}
+	if first.made = time.Now().Add(-time.Second); sample().rows != 101 {
+		t.Errorf("the sample has %v rows", sample().rows)
+	}
+}
+
+func TestRowsBehindAConditionAreCountedUpToALimit(t *testing.T) {
+	for rows, want := range map[int]float64{500: 500, countedRows + 1: assumedRows} {
+		g := numbers(t, rows)
+		numbers := newTable(&conn{run: &run{view: g.view}}, g.view.Compiled().Table("numbers"))
+		if got := must(numbers.count()).rows; got != want {
+			t.Errorf("%d rows count as %v", rows, got)
 		}
 	}
 }

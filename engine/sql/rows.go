@@ -20,14 +20,13 @@ type Column struct {
 
 // Rows is the result of a running statement. It is not safe for concurrent use.
 type Rows struct {
-	pool    *Pool
-	conn    *conn // nil after Close
-	run     run
-	names   []string
-	values  []value.Value
-	seen    []uint // by column: a bit for each lang.Kind among its values
-	explain bool
-	done    bool
+	pool   *Pool
+	conn   *conn // nil after Close
+	run    run
+	names  []string
+	values []value.Value
+	seen   []uint // by column: a bit for each lang.Kind among its values
+	done   bool
 }
 
 func (r *Rows) start(request *Request) error {
@@ -38,7 +37,7 @@ func (r *Rows) start(request *Request) error {
 		}
 	}
 	prefix := ""
-	if request.Explain {
+	if r.run.explain = request.Explain; r.run.explain {
 		prefix = "explain query plan "
 	}
 	s, err := c.prepare(prefix, strings.TrimPrefix(request.Text, "\ufeff"))
@@ -52,7 +51,7 @@ func (r *Rows) start(request *Request) error {
 	if err := s.adaptArguments(args); err != nil {
 		return err
 	}
-	if r.names, r.explain = s.columns, request.Explain; r.explain {
+	if r.names = s.columns; r.run.explain {
 		r.names = []string{"step", "parent", "plan"}
 	}
 	r.values, r.seen = make([]value.Value, len(r.names)), make([]uint, len(r.names))
@@ -81,7 +80,7 @@ func (r *Rows) step() error {
 		r.done = true
 		return s.Err()
 	}
-	if r.explain {
+	if r.run.explain {
 		plan := virtualIndex.ReplaceAllString(s.ColumnText(3), "READ $1 ")
 		r.values = []value.Value{value.OfInt(s.ColumnInt64(0)), value.OfInt(s.ColumnInt64(1)), value.OfString(plan)}
 		r.seen = []uint{1 << lang.KInt, 1 << lang.KInt, 1 << lang.KString}
@@ -110,7 +109,7 @@ func (r *Rows) step() error {
 			return overLimit("a row is larger than %d MiB: select fewer or shorter columns", maxRowBytes>>20)
 		}
 	}
-	return r.run.charge(uint64(size / copiedPerCost))
+	return r.run.chargeBulk(uint64(size / copiedPerCost))
 }
 
 func memoryOf(v value.Value) int {
@@ -139,7 +138,7 @@ func (r *Rows) Columns() []Column {
 	columns := make([]Column, len(r.names))
 	for i, name := range r.names {
 		var kind lang.Kind
-		if !r.explain {
+		if !r.run.explain {
 			kind = r.run.statement.kinds[i]
 		}
 		switch seen := r.seen[i]; {
@@ -175,7 +174,7 @@ func (r *Rows) Close() {
 		return
 	}
 	r.conn = nil
-	reuse := r.Err() == nil && r.run.cost < maxReuseCost && c.textBytes < maxKeptBytes &&
+	reuse := r.Err() == nil && r.run.bulk < maxReuseCost && c.textBytes < maxKeptBytes &&
 		len(c.statements) < maxStatements && len(c.plans) < maxPlans && time.Since(c.opened) < maxAge
 	if !reuse || guard(func() error { return errors.Join(s.Reset(), s.ClearBindings()) }) != nil {
 		c.close()

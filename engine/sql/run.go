@@ -27,11 +27,13 @@ type run struct {
 	Options
 	view      *engine.View
 	statement *statement
+	explain   bool
 	filters   map[*schema.Table]engine.RowFilter
 	joins
 
 	rowsRead, cost, polled uint64
 	memory                 int
+	bulk                   uint64 // the part of cost that is for bytes
 	// err is the first error of our callbacks. SQLite would pass on only its text.
 	err error
 }
@@ -48,6 +50,12 @@ func (r *run) charge(cost uint64) error {
 	return r.err
 }
 
+// chargeBulk is for work on many bytes, which makes SQLite's own memory grow.
+func (r *run) chargeBulk(cost uint64) error {
+	r.bulk += cost
+	return r.charge(cost)
+}
+
 func (r *run) countRow() error {
 	if r.rowsRead++; r.rowsRead > r.MaxRows && r.MaxRows > 0 {
 		return overLimit("the statement reads more than %d rows: add a condition on a key or an index, "+
@@ -62,7 +70,7 @@ func (r *run) reserve(bytes int) error {
 			"select fewer columns or rows, add a limit, or add an index on those columns", spillBytes>>20))
 	}
 	r.memory += bytes
-	return r.charge(uint64(bytes / bytesPerCost))
+	return r.chargeBulk(uint64(bytes / bytesPerCost))
 }
 
 // filter checks the caller's access to a table.

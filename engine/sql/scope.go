@@ -190,6 +190,7 @@ func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 	for _, e := range append(conditions, q.Where, q.Having) {
 		a.expr(e, in)
 	}
+	a.imply(q.From, append(conditions, q.Where), in)
 	for _, e := range q.GroupBy {
 		if c, ok := byPosition(e, columns); ok {
 			a.sortByCopy(e, c, in)

@@ -275,7 +275,7 @@ func (s *statistics) share(checks []check) float64 {
 	}
 	var passed, all float64
 	for i, weight := range s.weights {
-		if all += weight; !slices.ContainsFunc(checks, func(c check) bool { return !c.allows(s.columns[c.column][i]) }) {
+		if all += weight; !slices.ContainsFunc(checks, func(c check) bool { return !c.allows(new(run), s.columns[c.column][i]) }) {
 			passed += weight
 		}
 	}

@@ -31,7 +31,7 @@ func processorTime() time.Duration {
 }
 
 // Each query runs this often, or once if it takes over a second. The shortest time counts.
-const tpchRuns = 3
+const tpchRuns = 7
 
 func shortest(run func()) float64 {
 	best := math.Inf(1)

@@ -1,5 +1,7 @@
 package value
 
+import "encoding/binary"
+
 // tagLengths has the length of each encoding that its tag alone decides, and otherwise 0.
 var tagLengths = func() (lengths [256]uint8) {
 	for tag := range lengths {
@@ -16,8 +18,25 @@ var tagLengths = func() (lengths [256]uint8) {
 }()
 
 // LengthByTag returns the length of a value's binary form from its first byte. It is 0 if only
-// SkipBinary can tell.
+// Length can tell.
 func LengthByTag(tag byte) int { return int(tagLengths[tag]) }
+
+// Length returns the length of the value at the start of src. For scalars, it is faster than SkipBinary.
+func Length(src []byte) (int, error) {
+	if len(src) == 0 {
+		return 0, ErrTruncated
+	}
+	if length := LengthByTag(src[0]); 0 < length && length <= len(src) {
+		return length, nil
+	}
+	if src[0] == tagInt {
+		if _, n := binary.Uvarint(src[1:]); n > 0 {
+			return 1 + n, nil
+		}
+	}
+	rest, err := SkipBinary(src)
+	return len(src) - len(rest), err
+}
 
 // ShortText returns the text in the binary form of one value, if that is a short string.
 func ShortText(encoded []byte) (text []byte, ok bool) {
