@@ -49,13 +49,16 @@ func (r *importRun) createAndRead(ctx context.Context, table string, in io.Reade
 			r.say(strings.TrimSuffix(line, "\n"))
 		}
 	}
-	if err := s.show(); err != nil || r.printSchema {
+	if err := s.show(); err != nil {
 		return err
 	}
 	notify := r.note
 	if isNew {
-		p.NoteKey(r.note)
+		p.NoteChoices(r.note)
 		notify = func(string) {} // the proposal has shown the names
+	}
+	if r.printSchema {
+		return nil
 	}
 	matcher, err := p.Matcher(s.document, notify)
 	if err != nil {

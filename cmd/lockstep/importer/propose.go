@@ -101,7 +101,17 @@ func (p *Proposal) Matcher(document []byte, notify func(string)) (*Matcher, erro
 		}
 	}
 	m.NoteDerived(byName, notify)
-	return NewMatcher(document, p.options.Table, mapped, p.ignored)
+	final, err := NewMatcher(document, p.options.Table, mapped, p.ignored)
+	if err != nil {
+		return nil, err
+	}
+	// Otherwise the rule for a column such as "Revision" would also take this one.
+	if slices.ContainsFunc(p.columns, func(c *proposed) bool { return c.Name == schema.RevisionField && c.name == "" }) {
+		if i := final.ruleFor(schema.RevisionField); i >= 0 && final.rules[i].column != "" {
+			final.rules = append(final.rules, rule{"--ignore", schema.RevisionField, ""})
+		}
+	}
+	return final, nil
 }
 
 // Verify reads the input as the import will. A column becomes text if a value doesn't convert, for
@@ -134,7 +144,7 @@ func (p *Proposal) Verify(ctx context.Context) error {
 func (p *Proposal) convertAll(ctx context.Context) (again bool, err error) {
 	o, byName := p.options, map[string]*proposed{}
 	for _, c := range p.columns {
-		if c.unique = c.name != "" && slices.Contains([]string{"int", "uint", "string", "timestamp"}, c.Type); c.Name != "" {
+		if c.unique = c.name != "" && slices.Contains([]string{"int", "uint", "string", "bytes", "timestamp"}, c.Type); c.Name != "" {
 			byName[c.Name] = c
 		}
 	}
@@ -219,8 +229,22 @@ const whyKey = "chosen because it is unique in this file; for another key, edit 
 // keyIsGuessed reports whether the key may be unique only by chance.
 func (p *Proposal) keyIsGuessed() bool { return p.key != nil && p.key.name != "id" }
 
-// NoteKey explains the key of the verified proposal, unless it is obvious.
-func (p *Proposal) NoteKey(notify func(string)) {
+// NoteChoices explains the header, the names and the key of the verified proposal, unless they are obvious.
+func (p *Proposal) NoteChoices(notify func(string)) {
+	var lossy []string
+	var example string
+	for _, c := range p.columns {
+		if c.Doubt != "" {
+			notify("Check the header: " + c.Doubt + ".")
+		}
+		if _, complete := columnName(c.Title); !complete && c.name != "" && !c.mapped {
+			lossy, example = append(lossy, fmt.Sprintf("%q as %s", c.Title, c.name)), cmp.Or(example, c.Name)
+		}
+	}
+	if len(lossy) > 0 {
+		notify(fmt.Sprintf("A name has only Latin letters, and the table doesn't keep these headers: %s. Choose names with flags such as --map %q.",
+			strings.Join(lossy, ", "), example+"=NAME"))
+	}
 	if p.keyIsGuessed() {
 		notify(fmt.Sprintf("The key %s was %s and apply it before you import.", p.key.name, whyKey))
 	}

@@ -16,6 +16,7 @@ type Described struct {
 	Title  string // in the header; it may be empty or occur twice
 	Type   string // that changes none of its values
 	Remark string // explains the type
+	Doubt  string // about the header, also in Remark; at most one column has it
 }
 
 // Describe reads a whole input and proposes types. It ignores Options.Type. Whether a column's dates or
@@ -59,7 +60,7 @@ func Describe(ctx context.Context, in *io.SectionReader, o Options) ([]Described
 	if doubt != "" && len(columns) > 0 {
 		// A column of text keeps its remark, because its type is final.
 		c := &columns[max(0, slices.IndexFunc(columns, func(c Described) bool { return c.Type == "string" && c.Name != "" }))]
-		c.Remark = strings.TrimPrefix(c.Remark+"; "+doubt, "; ")
+		c.Remark, c.Doubt = strings.TrimPrefix(c.Remark+"; "+doubt, "; "), doubt
 	}
 	return columns, err
 }
