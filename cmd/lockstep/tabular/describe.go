@@ -113,6 +113,9 @@ func (r *Reader) mayBeOneColumn(names []string, rows []Record, at int) bool {
 	if r.options.Separator != "" || r.separator != '|' && r.separator != ';' || bytes.IndexByte(rows[0].raw, r.separator) >= 0 {
 		return false
 	}
+	if !isQuoted(rows[0].first()) && bytes.ContainsRune(rows[0].raw, ',') {
+		return false // a single column would have quotes around a comma
+	}
 	fitting := 0
 	title := bytes.IndexAny(rows[0].raw, "#`") == 0 || rows[at].Line > rows[at-1].Line+1 || judge(names, rows[at+1:]) == isHeader
 	for _, rec := range rows[at:] {

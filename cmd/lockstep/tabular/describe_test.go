@@ -106,6 +106,8 @@ func TestASingleColumnIsNotSplit(t *testing.T) {
 		"Stock\nsku|n\na|1\nb|2\nThe end\n":  "sku:string n:int",
 		"Staff\n\nname;city\nAnn;Rome\n":     "name:string city:string",
 		"```csv\nname;city\nAnn;Rome\n":      "name:string city:string",
+		"Staff, May\nname;city\nAnn;Rome\n":  "name:string city:string",
+		"\"a, b\"\nc|d\ne|f\n":               "a, b:string",
 		"# Staff\nname;city\nAnn;Rome\n":     "name:string city:string",
 		"Staff;\nname;city\nAnn;Rome\n":      "name:string city:string",
 		"Staff\nname;city\nAnn;Rome, IT\n":   "name:string city:string",
@@ -126,6 +128,7 @@ func TestWhatDatabasesAndRWriteIsDescribed(t *testing.T) {
 		`\x6869|\x686`:                    "string",
 		`\x6869|aGk=`:                     "string",
 		`\x6869|NULL`:                     "string", // that would be read as base64
+		`\x6869|None`:                     "string",
 		"1 day 02:03:04.5|00:00:01|NA":    "duration",
 		"3 days|-1 days +23:00:00":        "duration",
 		"-00:30:00|100:00:00":             "duration",

@@ -85,12 +85,12 @@ type backslashes struct {
 	nulls   int // \N as a whole cell
 	doubled int // \\ where a Windows path wouldn't have it
 	others  int // escapes that may as well be text
-	drives  int // as in C:\new at the start of a cell, which may also be Q: and a line end
+	drives  int // as in C:\new, which may also be Q: and a line end
 	invalid int // no database wrote these
 }
 
 var (
-	driveLetter = regexp.MustCompile(`(^|[\t\r\n])"?[A-Za-z]:$`)
+	driveLetter = regexp.MustCompile(`(^|[^\w\\])[A-Za-z]:$`)
 	hexCell     = regexp.MustCompile(`^x[0-9a-f]*([\t\r\n]|$)`)
 )
 
@@ -109,7 +109,7 @@ func countBackslashes(text []byte) (n backslashes) {
 		case c == '.' && isBorder(i-1) && isBorder(i+2):
 		case c == '"', strings.IndexByte(escapeLetters, c) < 0:
 			n.invalid++
-		case driveLetter.Match(text[max(0, i-4):i]):
+		case driveLetter.Match(text[max(0, i-3):i]):
 			n.drives++
 		default:
 			n.others++

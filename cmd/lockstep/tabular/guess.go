@@ -93,7 +93,7 @@ func (g *guess) add(r *Reader, cell Cell, line int64) {
 	case cell.Kind == Literal:
 		g.literals++
 	case r.Missing(cell) && string(text) != "none": // that is also an answer
-		g.base64 = g.base64 || isOneOf(r.scalarText(cell), "null")
+		g.base64 = g.base64 || isOneOf(r.scalarText(cell), "null", "none")
 		return
 	}
 	before := g.values

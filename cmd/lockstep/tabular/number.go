@@ -174,8 +174,8 @@ func (r *Reader) lostDigits(c *column, cell Cell, number []byte) bool {
 	return exponent > len(fraction)
 }
 
-// Six digits are left out, because printf's %g rounds to them.
-var exponentOfR = regexp.MustCompile(`^[1-9](\.\d{0,3}[1-9])?e\+(0\d|1[0-4])$`)
+// More than two digits are left out, because other programs round to as few as three.
+var exponentOfR = regexp.MustCompile(`^[1-9](\.[1-9])?e\+(0\d|1[0-4])$`)
 
 // isWholeInR reports whether R writes a whole number like this, without its sign. It uses a small e,
 // and only if that is shorter than all digits.
