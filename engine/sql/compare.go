@@ -261,6 +261,8 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 	switch {
 	case len(list) < 2, c.kind == lang.KInt && isColumn: // SQLite converts text next to a numeric column
 		return false
+	case !ordered && all.layout == epochLayout: // a conversion would keep SQLite from building an index for a join
+		return false
 	case c.kind == lang.KBytes && typed.has(fromTextLiteral) && !all.has(fromParam|fromList|fromJSON): // the text stands for a missing value
 		return false
 	case c.kind != lang.KTimestamp && all.has(fromString) && (searched || keep || typed.has(fromString)): // the text may be meant for the string
@@ -297,7 +299,7 @@ func (a *analysis) compare(ordered bool, list []operand, keep bool) (packed bool
 		default:
 			c.refuses = refusesDigits
 		}
-		if sameLayout := c.kind == lang.KTimestamp && o.layout != anyLayout && c.keep; c.packs || o.mayDiffer(c.kind) && (literal || !sameLayout) {
+		if sameLayout := c.kind == lang.KTimestamp && o.layout != anyLayout && o.layout != epochLayout && c.keep; c.packs || o.mayDiffer(c.kind) && (literal || !sameLayout) {
 			a.convert(o, c)
 		}
 	}

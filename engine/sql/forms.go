@@ -56,6 +56,7 @@ const (
 	storedLayout = "stored"
 	dayLayout    = "%Y-%m-%d"
 	secondLayout = "%Y-%m-%d %H:%M:%S"
+	epochLayout  = "%s" // its texts are only good for equality
 	anyLayout    = "any"
 )
 
@@ -314,7 +315,7 @@ func (a *analysis) call(e *ast.FuncCall, in *scope) form {
 		a.compareAndKeep(e, extreme, args)
 	case e.Distinct && len(args) == 1:
 		if c, needed := args[0].sortKey(); needed && c.epoch == 0 && !slices.Contains(textFunctions, name) { // those return the values
-			c.returned = name != "count" && c.kind == lang.KUint
+			c.returned, c.emptyFirst = name != "count" && c.kind == lang.KUint, false
 			a.convert(args[0], c)
 		} else {
 			a.collateSorted(args[0])
@@ -394,7 +395,7 @@ func timeForm(name string, args []operand) form {
 	case timeFormat.MatchString(format):
 		return form{origin: fromDate, layout: format}
 	case format == "%s":
-		return formOf(fromSeconds | fromDigits)
+		return form{origin: fromSeconds | fromDigits, layout: epochLayout}
 	case format == "%J":
 		return formOf(fromDays | fromDigits)
 	case all.only(anyGiven):

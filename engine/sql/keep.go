@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
-	"strings"
+	"slices"
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/sqlc-dev/meyer/ast"
@@ -18,6 +18,13 @@ import (
 
 // unpackFunction returns the original in such a blob. With two, it is nullif.
 const unpackFunction = "compared_original"
+
+const (
+	// inKey marks the type of an original that the key has.
+	inKey = 0x80
+	// groupBytes is the size of the parts of a text in a key. Each is followed by its length, and the last isn't full.
+	groupBytes = 32
+)
 
 // extreme adapts the aggregates min and max.
 func (a *analysis) extreme(e *ast.FuncCall, o operand) {
@@ -43,23 +50,28 @@ func (a *analysis) compareAndKeep(e *ast.FuncCall, ordered bool, args []operand)
 	}
 }
 
-// pack returns the sorted form of key, the original, and the position of the original.
+// pack returns the sorted form of key, the original, and the position of the original. A text or a
+// blob that is its own key is there only once, because twice a large one would be too large.
 func pack(key value.Value, original sqlite3.Value) []byte {
-	if key.IsNull() {
-		key = valueOf(original)
-	}
-	if original.Type() == sqlite3.BLOB {
+	typ, converted := original.Type(), !key.IsNull()
+	if typ == sqlite3.BLOB {
 		key = value.OfBytes(string(original.RawBlob()))
+	} else if !converted {
+		key = valueOf(original)
 	}
 	b := sortedForm(key)
 	at := len(b)
-	switch b = append(b, byte(original.Type())); original.Type() {
+	switch b = append(b, byte(typ)); typ {
 	case sqlite3.INTEGER:
 		b = binary.BigEndian.AppendUint64(b, uint64(original.Int64()))
 	case sqlite3.FLOAT:
 		b = binary.BigEndian.AppendUint64(b, math.Float64bits(original.Float()))
 	default:
-		b = append(b, original.RawBlob()...)
+		if converted {
+			b = append(b, original.RawBlob()...)
+		} else {
+			b[at] |= inKey
+		}
 	}
 	return binary.BigEndian.AppendUint32(b, uint32(at))
 }
@@ -81,7 +93,11 @@ func sortedForm(v value.Value) []byte {
 		return number(float64(i&^lower), i&lower)
 	}
 	text := func(class, s string) []byte {
-		return []byte(class + strings.ReplaceAll(s, "\x00", "\x00\x01") + "\x00\x00")
+		b := []byte(class)
+		for ; len(s) >= groupBytes; s = s[groupBytes:] {
+			b = append(append(b, s[:groupBytes]...), groupBytes)
+		}
+		return append(append(append(b, s...), make([]byte, groupBytes-len(s))...), byte(len(s)))
 	}
 	switch v.Kind() {
 	case value.Int:
@@ -126,7 +142,13 @@ func unpack(ctx sqlite3.Context, args ...sqlite3.Value) {
 	if original == nil {
 		return
 	}
-	switch content := bytes.Clone(original[1:]); sqlite3.Datatype(original[0]) { // a result may move SQLite's memory
+	content := bytes.Clone(original[1:]) // a result may move SQLite's memory
+	if original[0]&inKey != 0 {
+		for group := range slices.Chunk(key[1:], groupBytes+1) {
+			content = append(content, group[:group[groupBytes]]...)
+		}
+	}
+	switch sqlite3.Datatype(original[0] &^ inKey) {
 	case sqlite3.INTEGER:
 		ctx.ResultInt64(int64(binary.BigEndian.Uint64(content)))
 	case sqlite3.FLOAT:

@@ -3,6 +3,7 @@ package sql
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,7 +49,7 @@ type definition struct {
 }
 
 func (a *analysis) lookUp(in *scope, table, column string) output {
-	name := columnName{strings.ToLower(table), strings.ToLower(column)}
+	name := columnName{foldCase(table), foldCase(column)}
 	for ; in != nil; in = in.outer {
 		if c, ok := in.columns[name]; ok {
 			return c
@@ -69,7 +70,7 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 	if s.With != nil {
 		in = &scope{outer: in, with: map[string]*ast.CTE{}}
 		for _, c := range s.With.CTEs {
-			in.with[strings.ToLower(c.Name.Name)] = c
+			in.with[lower(c.Name)] = c
 		}
 	}
 	var columns []output
@@ -101,7 +102,14 @@ func (a *analysis) query(s *ast.SelectStmt, in *scope) []output {
 	}
 	if last, ok := s.Cores[len(s.Cores)-1].(*ast.SelectQuery); ok {
 		for _, term := range last.OrderBy {
-			a.orderBy(term.Expr, columns, scopes)
+			// A recursive query may refuse a sorted column, so the others must not count as sorted.
+			sorted := columns
+			if a.isRecursive(s) {
+				if at := a.position(uncollated(term.Expr), branches, true); 0 <= at && at < len(columns) {
+					sorted = columns[at : at+1]
+				}
+			}
+			a.orderBy(term.Expr, columns, sorted, scopes)
 		}
 	}
 	return columns
@@ -120,7 +128,8 @@ func unite(columns, branch []output) []output {
 	return columns
 }
 
-func (a *analysis) orderBy(e ast.Expr, columns []output, branches []*scope) {
+// orderBy adapts a term. In a union, it stands for one of the sorted columns.
+func (a *analysis) orderBy(e ast.Expr, columns, sorted []output, branches []*scope) {
 	if c, ok := byPosition(e, columns); ok && len(branches) == 1 {
 		a.sortByCopy(e, c, branches[0])
 		return
@@ -131,15 +140,14 @@ func (a *analysis) orderBy(e ast.Expr, columns []output, branches []*scope) {
 	name, named := bare(e).(*ast.Ident)
 	switch {
 	case len(branches) > 1:
-		// The term repeats a column of some branch, so it needs the same edits.
-		a.expr(e, branches[0])
-		if i := slices.IndexFunc(columns, func(c output) bool { return named && strings.EqualFold(c.name, name.Name) }); i >= 0 {
+		if i := slices.IndexFunc(columns, func(c output) bool { return named && c.name == lower(name) }); i >= 0 {
 			a.sortBy(e, columns[i])
 		} else {
-			a.sortAll(columns)
+			a.expr(e, branches[0]) // the term repeats a column of some branch, so it needs the same edits
+			a.sortAll(sorted)
 		}
-	case named && branches[0].aliases[strings.ToLower(name.Name)].defined != nil:
-		a.sortByCopy(e, branches[0].aliases[strings.ToLower(name.Name)], branches[0])
+	case named && branches[0].aliases[lower(name)].defined != nil:
+		a.sortByCopy(e, branches[0].aliases[lower(name)], branches[0])
 	default:
 		a.sortTerm(a.operand(e, branches[0]))
 	}
@@ -170,12 +178,12 @@ func (a *analysis) branch(q *ast.SelectQuery, in *scope) (columns []output) {
 			continue
 		}
 		d := &definition{node: c.Expr, in: in}
-		name := nameOf(c, a.statement.text)
+		name := a.innerName(c)
 		if _, collated := bare(c.Expr).(*ast.CollateExpr); c.Alias == nil && !collated { // "x collate nocase" has the name x
 			d.alias = name
 		}
 		edited := len(a.edits)
-		o := output{name: strings.ToLower(name), operand: a.operand(c.Expr, in)}
+		o := output{name: foldCase(name), operand: a.operand(c.Expr, in)}
 		if len(a.edits) > edited {
 			a.keepName(d)
 		}
@@ -213,20 +221,52 @@ func nameOf(c *ast.ResultColumn, text string) string {
 	if c.Alias != nil {
 		return c.Alias.Name
 	}
-	switch e := bare(c.Expr).(type) {
+	return cmp.Or(columnIn(bare(c.Expr)), text[c.Pos():c.End()])
+}
+
+// innerName returns the name of a subquery's column. It has no collation, but the comment that follows.
+func (a *analysis) innerName(c *ast.ResultColumn) string {
+	s, next := a.statement, a.tokenAt(c.End())
+	if c.Alias != nil || next == len(s.tokens) {
+		return nameOf(c, s.text)
+	}
+	return cmp.Or(columnIn(uncollated(c.Expr)), strings.TrimRight(s.text[c.Pos():s.tokens[next].start], " \t\r\n\f"))
+}
+
+// columnIn returns the name of the column that an expression is, or "".
+func columnIn(e ast.Expr) string {
+	switch e := e.(type) {
 	case *ast.Ident:
 		return e.Name
 	case *ast.QualifiedRef:
 		return e.Parts[len(e.Parts)-1].Name
 	}
-	return text[c.Pos():c.End()]
+	return ""
+}
+
+func uncollated(e ast.Expr) ast.Expr {
+	if c, ok := bare(e).(*ast.CollateExpr); ok {
+		return uncollated(c.X)
+	}
+	return bare(e)
+}
+
+// foldCase lowers only ASCII letters. For SQLite, Ä and ä are different names.
+func foldCase(name string) string {
+	b := []byte(name)
+	for i, c := range b {
+		if 'A' <= c && c <= 'Z' {
+			b[i] += 'a' - 'A'
+		}
+	}
+	return string(b)
 }
 
 func lower(name *ast.Ident) string {
 	if name == nil {
 		return ""
 	}
-	return strings.ToLower(name.Name)
+	return foldCase(name.Name)
 }
 
 // from adds tables to a scope. It returns the conditions of their joins, which may use all of them.
@@ -251,11 +291,7 @@ func (a *analysis) from(list []*ast.TableRef, in *scope) (conditions []ast.Expr)
 		// A join searches the earlier columns for each new one.
 		columns = slices.Clone(a.count(columns, 1+(len(in.stars[""])+len(ref.Using))/1000))
 		if ref.List == nil || ref.Alias != nil {
-			seen := map[string]bool{}
-			for i, c := range columns {
-				columns[i] = output{name: c.name, operand: c.operand, from: ref, repeated: seen[c.name]}
-				seen[c.name] = true
-			}
+			a.placeIn(ref, columns)
 		}
 		if name != "" {
 			in.add(name, columns)
@@ -265,6 +301,30 @@ func (a *analysis) from(list []*ast.TableRef, in *scope) (conditions []ast.Expr)
 	}
 	return conditions
 }
+
+// placeIn makes columns those of a table in FROM, with the names that SQLite gives them there.
+func (a *analysis) placeIn(ref *ast.TableRef, columns []output) {
+	const numbered = 4 // x:1 to x:4; further ones get random numbers
+	seen := map[string]bool{}
+	for i, c := range columns {
+		name := c.name
+		if c.defined != nil && (name == "true" || name == "false") {
+			name = "column" + strconv.Itoa(i+1)
+		}
+		for n := 1; seen[name] && n <= numbered; n++ {
+			if a.count([]output{c}, len(name)/8) == nil { // each * could repeat a long name
+				return
+			}
+			name = repeatNumber.ReplaceAllString(name, "") + ":" + strconv.Itoa(n)
+		}
+		if ref.List == nil || c.merged == "" { // the alias of a join would find both sides of a merged column
+			columns[i] = output{name: name, operand: c.operand, from: ref, repeated: seen[name]}
+		}
+		seen[name] = true
+	}
+}
+
+var repeatNumber = regexp.MustCompile(`:\d*$`)
 
 func (s *scope) add(table string, columns []output) {
 	for _, c := range columns {

@@ -121,6 +121,19 @@ func TestASpelledOutJoinHasALimit(t *testing.T) {
 	}
 }
 
+func TestAJoinOnFormattedEpochsBuildsAnIndex(t *testing.T) {
+	text := "with w as materialized (select strftime('%s', value, 'unixepoch') x from generate_series(1, 1000)) select count(*) from w a join w b using (x)"
+	lines, _, err := numbers(t, 0).query(&Request{Text: text}, Options{Poll: func(cost uint64) error {
+		if cost > 400_000 {
+			return errors.New("it compares every pair")
+		}
+		return nil
+	}})
+	if fmt.Sprint(lines) != "[[1000]]" {
+		t.Error(lines, err)
+	}
+}
+
 func TestLargeSortsSpill(t *testing.T) {
 	got := numbers(t, 0).answer("sql", endless+`select count(distinct t) n, sum(i) s from
 		(select i, printf('%0200d', i * 7919 % 30000) t from (select i from c limit 60000) order by t limit -1)`)
