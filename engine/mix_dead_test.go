@@ -1,10 +1,38 @@
 package engine_test
 
 import (
+	"encoding/json"
+
 	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 )
+
+// lease receives messages for billing. Sometimes ann asks only for untried ones, as a push worker does.
+func (m *mix) lease() []topic.Delivery {
+	if m.step%3 > 0 || m.machine.Position().Format < engine.FormatGuards {
+		got, _ := m.receive(billing)
+		return got
+	}
+	if o := m.run("ann", topic.ReceiveUntried(filtered, 10, 0)).Outcome; o.Committed {
+		m.fail(ruleRights, "ann received as another consumer: %+v", o)
+	}
+	o := m.run("ann", topic.ReceiveUntried(billing, 10, 0)).Outcome
+	if o.Committed != (m.barrier == "") {
+		m.fail(rulePauses, "with the barrier %q, a receive of untried messages got %+v", m.barrier, o)
+	}
+	var got topic.Received
+	if json.Unmarshal(o.Result, &got) != nil {
+		return nil
+	}
+	all := orFail(m.view().Topics().Deliveries(billing, &got))
+	for _, d := range all {
+		if d.Attempt != 1 {
+			m.t.Fatalf("an untried message is %+v", d)
+		}
+	}
+	return all
+}
 
 // discardDead gives up the oldest dead message. The callers take turns.
 func (m *mix) discardDead() {

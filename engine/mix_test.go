@@ -164,6 +164,7 @@ read: [a]
 write: [{table: own, when: "row.owner == caller.name"}]
 call: [sign, relay, {procedure: clear, rows: {own: "row.owner == caller.name"}}]
 emit: ["*"]
+consume: [{topic: q, consumer: billing}]
 files: {write: [ann/]}`)
 	m.meantByRole = 0
 }
@@ -221,8 +222,7 @@ func (m *mix) consume() {
 	case 1:
 		m.filter()
 	default:
-		got, _ := m.receive(billing)
-		if m.leases = append(m.leases, got...); len(m.leases) > 0 {
+		if m.leases = append(m.leases, m.lease()...); len(m.leases) > 0 {
 			d := m.leases[len(m.leases)-1]
 			m.leases = m.leases[:len(m.leases)-1]
 			var message struct{ ID int }

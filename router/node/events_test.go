@@ -171,6 +171,8 @@ func (g *eventGroup) hold(token, id, part string) {
 
 const eventFirst = `{"id": "first", "procedure": "act", "params": {"id": 1}}`
 
+const eventDoomed = "/topics/news/consumers/doomed"
+
 const eventHeld = `"steps": [{"insert": {"table": "things", "row": {"id": 9, "n": 9}}}]`
 
 func (g *eventGroup) create(withHold bool) {
@@ -191,6 +193,8 @@ func (g *eventGroup) create(withHold bool) {
 	g.must(g.app, "PUT", "/topics/news/consumers/work", `{"lease": "1h", "filter": "value.at > timestamp('2026-01-01T00:00:00Z')"}`, "")
 	g.must(g.app, "POST", "/topics/news", `{"value": {"at": "2026-06-01T00:00:00Z"}}`, "")
 	g.receipt = g.must(g.app, "POST", "/topics/news/consumers/work/receive", "{}", "receipt")
+	g.must(g.app, "PUT", eventDoomed, `{"attempts": 1, "lease": "1h"}`, "")
+	g.must(g.app, "POST", eventDoomed+"/retry", `{"receipts": [`+g.must(g.app, "POST", eventDoomed+"/receive", "{}", "receipt")+`]}`, "")
 	g.must(g.app, "PUT", "/files/a", "content", "")
 	g.upload("stored", "bytes 0-1/2", "ab").is(201)
 	g.upload("open", "bytes 0-1/4", "ab").is(202)
@@ -305,6 +309,10 @@ var stateKinds = []stateKind{
 	{"consumers", "spaceTopics", func(g *eventGroup) string {
 		const work = "/topics/news/consumers/work"
 		return g.try("POST", work+"/ack?timeout=3s", `{"receipts": [`+g.receipt+`]}`, "count") + "; " + g.try("POST", work+"/receive?timeout=3s", "{}", "attempt")
+	}},
+	{"dead", "", func(g *eventGroup) string {
+		return g.try("GET", eventDoomed+"/dead", "", "offset") + "; " + g.try("POST", eventDoomed+"/discard?timeout=3s", `{"offsets": [0]}`, "count") +
+			"; " + g.tryAs(g.admin, "GET", eventDoomed, "", "dead")
 	}},
 	{"calls", "spaceTimers timer", func(g *eventGroup) string {
 		return g.try("POST", "/transactions?timeout=3s", `{"steps": [{"forget": {"id": "'call'", "as": "found"}}], "return": "found"}`, "result")
