@@ -123,6 +123,33 @@ func TestAHeldAckOfAnOlderFormat(t *testing.T) {
 	}
 }
 
+func TestWhatARenewalProtectsFrom(t *testing.T) {
+	for name, c := range map[string]struct {
+		event func(*group, []string)
+		dead  uint64
+	}{
+		"no primary": {func(g *group, _ []string) { g.now += hour; g.send(1, "", "2") }, 0},
+		"a retry":    {func(g *group, all []string) { g.do(topic.Retry(worker, all, 0, "")) }, 1},
+	} {
+		g := newGroup(t, "jobs: {}")
+		g.consume(topic.Config{LeaseMillis: 2 * second, Attempts: 1})
+		g.send(1, "", "1")
+		all := receipts(g.receive(1))
+		g.holdAck(all[0])
+		g.pass(750)
+		c.event(g, all)
+		for range 10 {
+			op, due, err := g.read().Renewal(all)
+			if check(err); due {
+				g.do(op)
+			}
+			g.pass(second)
+		}
+		g.decide("a", true)
+		same(t, name, g.counts()[1:], []uint64{1 - c.dead, c.dead})
+	}
+}
+
 // heldAndDead returns a group of format 6 in which a message with the key k died during a hold.
 func heldAndDead(t *testing.T) *group {
 	g := newGroup(t, "jobs: {}")
