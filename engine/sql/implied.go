@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/sqlc-dev/meyer/ast"
+
+	"lockstep/engine/schema"
 )
 
 // A join can only filter early, or look up a row, by a condition that its statement spells out. So we
@@ -17,7 +19,7 @@ import (
 // maxImplied limits the equalities and the values that one SELECT gains, and those that we compare.
 const maxImplied = 64
 
-// joined is a column of the FROM clause with numbers or strings. SQLite compares those without our help.
+// joined is a column of a stored table with numbers or strings. SQLite compares those without our help.
 type joined struct {
 	from *ast.TableRef
 	name string
@@ -93,11 +95,23 @@ func (m implier) equalities(terms []*ast.BinaryExpr) (added []string) {
 }
 
 func (m implier) isKey(j joined) bool {
-	if j.from.Name == nil {
-		return false
+	t := m.stored(j.from)
+	return len(t.Key) == 1 && t.Columns[t.Key[0]].Name == j.name
+}
+
+// stored returns the schema's table, or nil for a query or a function. Those may hide
+// generate_series, which gives a row twice for "value in (1, '1')".
+func (m implier) stored(ref *ast.TableRef) *schema.Table {
+	if ref == nil || ref.Name == nil {
+		return nil
 	}
-	t := m.conn.table(lower(j.from.Name.Name))
-	return t != nil && len(t.Key) == 1 && t.Columns[t.Key[0]].Name == j.name
+	name := lower(ref.Name.Name)
+	for s := m.in; s != nil; s = s.outer {
+		if s.with[name] != nil {
+			return nil
+		}
+	}
+	return m.conn.table(name)
 }
 
 // lists returns an IN for each column whose values an OR restricts.
@@ -110,6 +124,11 @@ func (m implier) lists(terms []*ast.BinaryExpr) (added []string) {
 		for _, a := range m.allowed(e) {
 			if room -= len(a.values); room < 0 {
 				return added
+			}
+			// Each copy passes over all edits, and perhaps over the text.
+			if err := m.conn.run.charge(uint64(len(a.values) * (len(m.edits) + len(m.statement.text)/copiedPerCost))); err != nil {
+				m.fail(err)
+				return nil
 			}
 			var list []string
 			for _, v := range a.values {
@@ -171,7 +190,7 @@ func (m implier) column(e ast.Expr) (j joined, ok bool) {
 		name = columnName{lower(e.Parts[len(e.Parts)-2]), lower(e.Parts[len(e.Parts)-1])}
 	}
 	c := m.in.columns[name]
-	if name.column == "" || c.from == nil || c.column == "" || c.defined != nil || c.merged != "" || c.origin != fromNumber && c.origin != fromString {
+	if m.stored(c.from) == nil || c.defined != nil || c.merged != "" || c.origin != fromNumber && c.origin != fromString {
 		return j, false
 	}
 	j = joined{c.from, c.name, c.origin}

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -100,9 +101,34 @@ func TestImpliedConditionsKeepTheNumbersOfParameters(t *testing.T) {
 	}
 }
 
+func TestImpliedConditionsRepeatNoRowOfASeries(t *testing.T) {
+	g := numbers(t, 1)
+	for _, series := range []string{"generate_series(0, 2)", "(select * from generate_series(0, 2))", "numbers s"} {
+		text := "with numbers as (select * from generate_series(0, 2)) select value from (select 0 id limit 1), " + series +
+			" where value = 1 and id = 0 or value = '1' and id = 5"
+		if got := fmt.Sprint(g.lines(text, Options{})); got != "[[1]]" {
+			t.Errorf("%s: %s", text, got)
+		}
+	}
+}
+
+func TestTheDeadlineEndsTheSearchForImpliedConditions(t *testing.T) {
+	late := errors.New("late")
+	o := Options{Poll: func(cost uint64) error {
+		if cost > 20*progressCost {
+			return late
+		}
+		return nil
+	}}
+	text := "select 1 from numbers a, numbers b /*" + strings.Repeat(" ", 100_000) + "*/ where a.n = 0 or a.n in (" + strings.Repeat("1, ", 60) + "2)"
+	if got, _, err := numbers(t, 0).query(&Request{Text: text}, o); err != late {
+		t.Error(got, err)
+	}
+}
+
 func TestALeftJoinKeepsTheRowsThatFailItsCondition(t *testing.T) {
 	g := numbers(t, 10)
-	for _, condition := range []string{"a.n = 7", "a.n > 20", "a.n is null"} {
+	for _, condition := range []string{"a.n = 7", "a.n > 20", "a.n is null", "a.name like '%7'", "a.name glob '*7'"} {
 		text := "select count(*) from numbers a left join numbers b on b.id = a.id and " + condition
 		if got := fmt.Sprint(g.lines(text, Options{})); got != "[[10]]" {
 			t.Errorf("%s: %s", text, got)
