@@ -1,6 +1,7 @@
 """Handlers that don't run or fail oddly, and long timeouts."""
 
 import asyncio
+import inspect
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -8,6 +9,8 @@ from datetime import timedelta
 from json import loads
 
 from support import COMMITTED, Async, Blocking, Mock, eventually, problem
+
+import lockstep
 
 MESSAGE = {
     "id": "m",
@@ -75,6 +78,8 @@ class Handlers(Blocking, unittest.TestCase):
             exchange.begin()
             exchange.line({"revision": 1, "tables": ["a"]})
             exchange.end()
+        elif exchange.command == "GET":
+            exchange.answer({"_revision": 1})
         else:
             self.settled.append((action, loads(exchange.body)))
             exchange.answer({"count": 1, **COMMITTED})
@@ -99,14 +104,55 @@ class Handlers(Blocking, unittest.TestCase):
             with self.subTest(lazy):
                 compute = self.function(lambda attempt, lazy=lazy: lazy(attempt))
                 self.failure(TypeError, self.group.certify, compute)
-        half = self.function(lambda attempt: attempt.delete("a", 1) or generator(attempt))
-        self.failure(TypeError, self.group.certify, half)
+        self.assertEqual(self.settled, [])
+
+    def test_half_of_the_work_is_not_certified(self):
+        for lazy in generator, async_generator, lambda x: (x.delete("a", n) for n in [2]):
+
+            def half(attempt, lazy=lazy):
+                attempt.delete("a", 1)
+                return lazy(getattr(attempt, "target", attempt))  # without the Bridge
+
+            with self.subTest(lazy):
+                self.failure(TypeError, self.group.certify, self.function(half))
         self.assertEqual(self.settled, [])
 
     def test_the_value_of_certify_may_be_lazy(self):
-        for value in map(str, [1]), (str(n) for n in [1]):
-            compute = self.function(lambda attempt, v=value: attempt.delete("a", 1) or v)
-            self.assertEqual(list(self.group.certify(compute).value), ["1"])
+        for action in "delete", "row":
+            for value in map(str, [1]), (str(n) for n in [1]), generator(1), async_generator(1):
+
+                def compute(attempt, action=action, value=value):
+                    getattr(attempt, action)("a", 1)
+                    return value
+
+                with self.subTest((action, value)):
+                    self.assertIs(self.group.certify(self.function(compute)).value, value)
+
+    def test_a_failing_callback_does_not_hide_a_doubt(self):
+        def again(_, error):
+            raise error
+
+        def fail(*_):
+            raise KeyError
+
+        def token():
+            return fail() if ids else "secret"
+
+        def serve(exchange):
+            ids.append(loads(exchange.body)["id"])
+            exchange.answer(problem("timeout", outcome=outcome), 503)
+
+        address, ids, outcome = Mock(self, serve).address, [], "unknown"
+        for options in {"on_retry": fail}, {"on_retry": again}, {"token": token}:
+            with self.subTest(options):
+                ids.clear()
+                group = self.client(address, **options).group("g")
+                error = self.failure(lockstep.LockstepError, group.call, "p", {})
+                self.assertEqual((error.outcome, [error.id]), ("unknown", ids))
+                self.assertEqual(error.document["id"], error.id)
+                self.assertIsNot(error.__cause__, error)
+        outcome = "not_applied"
+        self.failure(KeyError, self.client(address, on_retry=fail).group("g").call, "p", {})
 
     def test_a_write_after_certify_is_refused(self):
         attempt = self.group.certify(self.function(lambda attempt: attempt)).value
@@ -214,6 +260,26 @@ class AsyncHandlers(Async, Handlers):
 
         self.group.certify(compute)
         self.assertEqual(len(self.settled[0][1]["steps"]), 1)
+
+    def test_a_result_may_be_awaitable(self):
+        class Model:  # as in some object-relational mappers
+            def __await__(self):
+                awaited.append(self)
+                return iter(())
+
+        async def save(_):
+            return model
+
+        model, awaited = Model(), []
+        self.consumer.work(save, stop=self.stop)
+        self.assertEqual(([action for action, _ in self.settled], awaited), (["ack"], [model]))
+        self.assertIs(self.group.certify(save).value, model)
+
+    def test_row_is_a_coroutine_function(self):
+        async def compute(attempt):
+            return [inspect.iscoroutinefunction(x.row) for x in (attempt, type(attempt))]
+
+        self.assertEqual(self.group.certify(compute).value, [True, True])
 
     def test_certify_refuses_a_read_without_await(self):
         async def compute(attempt):

@@ -77,7 +77,11 @@ class Topics(Background):
         self.assertEqual(self.counts("acknowledged", "dead", "waiting"), (1, 1, 1))
         self.assertEqual(self.billing.redrive()["count"], 1)
         self.billing.retry(self.billing.receive()[0].receipt, reason="still no")
-        (dead,) = self.billing.dead()["messages"]
+        page = self.billing.dead()
+        (dead,) = page["messages"]
+        self.assertEqual((page["total"], page["more"]), (1, False))
+        self.assertTrue(revision < dead["dead_revision"] <= page["revision"])
+        self.assertEqual(self.billing.dead(offset=dead["offset"] + 1)["messages"], [])
         self.assertEqual(dead["dead"]["reason"], "still no")
         self.billing.discard(dead["offset"])
         self.assertEqual(self.billing.info()["dead"], 0)

@@ -29,7 +29,7 @@ from ._stream import AsyncStream
 from ._task import LEASE, AsyncTask, Held
 from ._threads import Threads, run
 from ._topic import AsyncConsumer, AsyncTopic, Start
-from ._values import Duration, Shape
+from ._values import Duration, Key, Shape
 from ._work import GRACE, doubling
 
 P = ParamSpec("P")
@@ -200,7 +200,9 @@ class Attempt(Writes):
         super().__init__(twin._draft)
         self._twin = twin
 
-    row = _blocking(AsyncAttempt.row)
+    def row(self, table: str, key: Key, *, shape: Shape | None = None) -> Any:
+        """Return a row or None, and make the writes depend on that being unchanged."""
+        return run(self._twin.row(table, key, shape=shape))
 
 
 class Stream:

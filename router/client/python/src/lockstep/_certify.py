@@ -8,6 +8,7 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ._answers import Outcome, Read, shaped
@@ -60,6 +61,12 @@ class Draft:
         if any(state != inspect.CORO_CLOSED for _, state in states):
             raise TypeError("the function returned before attempt.row had finished: await it")
         self._sealed = True
+
+    def is_data(self, lazy: object) -> bool:
+        """Tell a lazy value from work, which has the attempt or is all that the function made."""
+        frame = getattr(lazy, "gi_frame", None) or getattr(lazy, "ag_frame", None)
+        has_attempt = frame and any(isinstance(v, Writes) for v in frame.f_locals.values())
+        return bool(self.expects or self.steps) and not has_attempt
 
     def check_open(self) -> None:
         if self._sealed:
@@ -151,6 +158,15 @@ def _type_of(value: Any) -> str | None:
     return next((name for kind, name in _TYPES if isinstance(value, kind)), "json")
 
 
+class _Noted(partial[Any]):
+    """Notes an attempt's reads, even unawaited ones. A partial still is a coroutine function."""
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
+        read = super().__call__(*args, **kwargs)
+        self.args[0]._draft.reads.append(read)
+        return read
+
+
 class AsyncAttempt(Writes):
     """One attempt of `certify`."""
 
@@ -159,14 +175,10 @@ class AsyncAttempt(Writes):
         self._group = group
         self._read = read
         self._deadline = deadline
+        vars(self)["row"] = _Noted(type(self).row, self)
 
-    def row(self, table: str, key: Key, *, shape: Shape | None = None) -> Coroutine[Any, Any, Any]:
+    async def row(self, table: str, key: Key, *, shape: Shape | None = None) -> Any:
         """Return a row or None, and make the writes depend on that being unchanged."""
-        read = self._row(table, key, shape)
-        self._draft.reads.append(read)
-        return read
-
-    async def _row(self, table: str, key: Key, shape: Shape | None) -> Any:
         row = await self._group.row(table, key, read=self._read, timeout=_left(self._deadline))
         self.expect(table, key, 0 if row is None else int(row["_revision"]))
         return shaped(shape, row)
@@ -223,7 +235,7 @@ async def certify(
     while True:
         attempt = AsyncAttempt(group, read, deadline)
         value = await compute(attempt)
-        await finish(core.runtime, value, lazy_value=bool(attempt._draft.steps))
+        await finish(core.runtime, value, attempt._draft.is_data)
         attempt._draft.seal()
         made += 1
         try:

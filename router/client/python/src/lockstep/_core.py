@@ -124,11 +124,17 @@ class Core:
         await self._compress(request)
         began = time.monotonic()
         tries = self.tries(request)
-        response = await self._shortcut(request, tries, deadline)
-        if response is None:
-            response = await self._repeat(
-                tries, began, deadline, lambda route: self._attempt(route, request, deadline)
-            )
+        try:
+            response = await self._shortcut(request, tries, deadline)
+            if response is None:
+                response = await self._repeat(
+                    tries, began, deadline, lambda route: self._attempt(route, request, deadline)
+                )
+        except Exception as error:
+            # If one of the program's functions fails, the caller still needs the outcome and id.
+            if tries.ambiguous and error is not tries.final and (doubt := tries.error()) != error:
+                raise doubt from error
+            raise
         if request.group:
             self._learn_primary(request.group, response)
         return response

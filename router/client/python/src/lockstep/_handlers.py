@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
+from types import AsyncGeneratorType, GeneratorType
 from typing import Any, TypeVar
 
 from ._runtime import Job, Runtime
@@ -26,25 +26,27 @@ def refuse_unrunnable(function: object, blocking: bool) -> None:
         raise TypeError(f"{function!r} is async: {_USE_ASYNC_CLIENT}")
 
 
-async def finish(runtime: Runtime, result: object, *, lazy_value: bool = False) -> None:
+async def finish(
+    runtime: Runtime, result: object, is_data: Callable[[object], bool] = lambda _: False
+) -> None:
     """Wait for the work that a function has returned, and raise if nothing would run it.
 
-    With `lazy_value`, a map or a generator expression counts as data.
+    `is_data` tells whether a generator or a map is only a value.
     """
     mistake: tuple[object, str] | None = None
     for part in result if isinstance(result, list | tuple) else [result]:
         if isinstance(part, Future):
             await runtime.offload(part.result, None)
-        elif asyncio.isfuture(part) and not runtime.blocking:
-            await part
-        elif inspect.isawaitable(part):
-            if inspect.iscoroutine(part):
-                part.close()
+        elif inspect.iscoroutine(part):
+            part.close()
             mistake = part, _USE_ASYNC_CLIENT if runtime.blocking else "await it"
-        elif inspect.isgenerator(part) or inspect.isasyncgen(part) or isinstance(part, map):
-            is_expression = isinstance(part, map) or part.__name__ == "<genexpr>"
-            if not (lazy_value and is_expression):
-                mistake = part, "loop over it"
+        elif inspect.isawaitable(part):
+            if runtime.blocking:
+                mistake = part, _USE_ASYNC_CLIENT
+            else:
+                await part
+        elif isinstance(part, GeneratorType | AsyncGeneratorType | map) and not is_data(part):
+            mistake = part, "loop over it"
     if mistake:
         raise TypeError(f"the function returned {mistake[0]!r}, which never ran: {mistake[1]}")
 

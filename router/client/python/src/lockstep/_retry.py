@@ -73,6 +73,7 @@ class Tries:
         self.attempts = 0
         self.reached = request.resumed  # a server could be connected to
         self.ambiguous = False  # an attempt may have been applied
+        self.final: LockstepError | None = None  # what `error` has returned
         self._last: Failure | None = None
         self._problem: Problem | None = None
         self._advice = 0.0
@@ -136,4 +137,5 @@ class Tries:
             )
             error.__cause__ = last
         error.id = error.id or id
+        self.final = error
         return error
