@@ -120,6 +120,11 @@ export class Attempt {
     return { steps: [...this.#expects, ...this.#steps], params, types, return: this.#result };
   }
 
+  /** Reports whether anything was read or written. */
+  static isUsed(attempt: Attempt): boolean {
+    return attempt.#expects.length + attempt.#steps.length > 0;
+  }
+
   /** Ends the attempt. A read that hasn't finished shows that writes may be missing. */
   static seal(attempt: Attempt): void {
     if (attempt.#reading > 0)
@@ -196,7 +201,7 @@ export async function certify<T>(
   let read: ReadOptions = consistency;
   for (let attempts = 1; ; attempts++) {
     const attempt = new Attempt((table, key) => group.row(table, key, { ...read, ...rest() }), columns);
-    const value = await complete(compute(attempt));
+    const value = await complete(compute(attempt), () => Attempt.isUsed(attempt));
     Attempt.seal(attempt);
     try {
       // Each attempt has a new id, because the old one would return its conflict again.

@@ -163,7 +163,7 @@ export class Cluster {
       }
       checkRunning();
       if (this.hopeless(tries, now() - began)) throw tries.failure();
-      this.patience.onRetry?.(server, error);
+      this.#retrying(tries, server, error);
       const wait = tries.nextPause();
       // An attempt that the deadline cuts off would turn the definite refusal row_held into an unknown outcome.
       if (wait + (refusal?.code === "row_held" ? leastHeldAttempt : 0) >= left()) throw tries.failure();
@@ -195,10 +195,21 @@ export class Cluster {
       // The node may have left the cluster, and would refuse for ever.
       if (!tries.problem?.recorded) this.#primaries.set(group, undefined);
       if (!again) throw tries.failure();
-      this.patience.onRetry?.(server, error);
+      this.#retrying(tries, server, error);
       return undefined;
     } finally {
       brief.close();
+    }
+  }
+
+  /** An onRetry that throws ends the call. With a doubt, the caller needs an error that has the outcome and the id. */
+  #retrying(tries: Tries, server: string, error: unknown): void {
+    try {
+      this.patience.onRetry?.(server, error);
+    } catch (cause) {
+      if (!tries.doubt) throw cause;
+      const failure = tries.failure();
+      throw new LockstepError(failure.problem, { server: failure.server, retryAfter: failure.retryAfter, cause });
     }
   }
 

@@ -60,6 +60,15 @@ export interface Delivery<T = unknown> extends Message<T> {
   attempt: number;
 }
 
+export interface DeadPage {
+  /** dead_revision is when a message died, or 0 if that was before format 7. */
+  messages: (Message & { dead_revision: number })[];
+  more: boolean;
+  /** The number of all messages that are dead at revision. */
+  total: number;
+  revision: number;
+}
+
 /** Returns a call that takes effect once, however often it is sent. */
 export function identifiedCall(method: string, path: string, id = newId()): Call & { headers: Record<string, string> } {
   if (!/^[!-~]+$/.test(id))
@@ -116,9 +125,7 @@ export class Consumer<T = unknown> {
   }
 
   /** Lists dead messages, with values as plain JSON. If there are more, continue with the last offset plus one. */
-  async dead(
-    options: CallOptions & { offset?: number; limit?: number } = {},
-  ): Promise<{ messages: Message[]; more: boolean }> {
+  async dead(options: CallOptions & { offset?: number; limit?: number } = {}): Promise<DeadPage> {
     check(options, callNames, "offset", "limit");
     const { offset = 0, limit = 100 } = options;
     return this.cluster.json({ method: "GET", path: `${this.path}/dead`, query: { offset, limit } }, options);

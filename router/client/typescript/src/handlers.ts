@@ -14,11 +14,14 @@ export function refuseGenerator(handler: unknown, name = "the handler"): void {
     throw new TypeError(`${name} is a generator, which nothing would run: remove its * and yield`);
 }
 
-/** Waits for a function's result, also for an array of promises, and throws if that is work that nothing would run. */
-export async function complete<T>(returned: T): Promise<Awaited<T>> {
+/**
+ * Waits for a function's result, also for an array of promises, and throws if that is work that nothing would run.
+ * hasRun tells whether the function has visibly done its work, so that a generator is only its value.
+ */
+export async function complete<T>(returned: T, hasRun = () => false): Promise<Awaited<T>> {
   const result = await returned;
   const parts = Array.isArray(result) ? await Promise.all(result) : [result];
-  if (parts.some((part) => kindOf(part).endsWith("Generator]")))
+  if (parts.some((part) => kindOf(part).endsWith("Generator]")) && !hasRun())
     throw new TypeError("the function returned a generator, which never ran: loop over it");
   return result;
 }

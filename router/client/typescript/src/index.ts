@@ -2,7 +2,15 @@ export type { Attempt, Certified, CertifyOptions, Param } from "./certify.js";
 export type { ChangeEvent, ChangesOptions, RowChange, SchemaNotice } from "./changes.js";
 export { Client, type ClientOptions, type RequestOptions, type Session, type SessionOptions } from "./client.js";
 export type { Answer } from "./cluster.js";
-export type { Consumer, ConsumerInfo, ConsumerSettings, Delivery, Position, ReceiveOptions } from "./consumer.js";
+export type {
+  Consumer,
+  ConsumerInfo,
+  ConsumerSettings,
+  DeadPage,
+  Delivery,
+  Position,
+  ReceiveOptions,
+} from "./consumer.js";
 export type { Outcome, Page, Part, QueryDocument, QueryResult, Row, Shaped, Step, Transaction } from "./documents.js";
 export { type ErrorOutcome, LockstepError, type Problem } from "./errors.js";
 export type { Download, GetFileOptions } from "./file-download.js";

@@ -137,6 +137,14 @@ test("a stream answers its lines whatever onRetry throws", async (t) => {
   assert.equal(line.error.code, "stream_ended");
 });
 
+test("an onRetry that throws doesn't hide a doubt", async (t) => {
+  const thrown = new Error("enough");
+  const refusals = ["unknown", "not_applied"].map((outcome) => problem("timeout", { retryable: true, outcome }));
+  const { group } = await connect(t, { onRetry: throwing(thrown) }, refusals);
+  await assert.rejects(group.call("p", {}, { id: "a" }), { outcome: "unknown", id: "a", cause: thrown });
+  await assert.rejects(group.call("p", {}), thrown);
+});
+
 test("async functions for headers and backoff count", async (t) => {
   const conflict = problem("conflict", { status: 409, revision: 3 });
   const { group, sent } = await connect(t, { headers: async () => ({ "x-tenant": "a" }) }, [conflict]);
@@ -160,6 +168,20 @@ test("certify sends nothing for a generator", async (t) => {
     );
   }
   assert.deepEqual(sent, []);
+});
+
+test("the value of certify may be a generator", async (t) => {
+  const { group } = await connect(t);
+  function* numbers() {
+    yield 1;
+  }
+  for (const action of ["delete", "row"]) {
+    const { value } = await group.certify(async (tx) => {
+      await tx[action]("a", 1);
+      return numbers();
+    });
+    assert.deepEqual([...value], [1]);
+  }
 });
 
 test("certify sends nothing while a read is under way", async (t) => {

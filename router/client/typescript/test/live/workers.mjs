@@ -33,7 +33,11 @@ export default {
     assert.deepEqual(errors, ["no good", "no good"]);
     assert.equal(dead.dead.reason, "no good");
 
-    const [kept] = (await consumer.dead()).messages;
+    const page = await consumer.dead();
+    const [kept] = page.messages;
+    assert.deepEqual([page.total, page.more], [1, false]);
+    assert.ok(kept.revision < kept.dead_revision && kept.dead_revision <= page.revision);
+    assert.deepEqual((await consumer.dead({ offset: kept.offset + 1 })).messages, []);
     assert.equal(kept.id, dead.dead.id);
     await assert.rejects(consumer.discard([kept.offset, kept.offset + 100]), /no dead message at offset/);
     assert.equal((await consumer.redrive()).count, 1);
@@ -45,6 +49,19 @@ export default {
     assert.equal((await jobs.consumers()).length, 1);
     await consumer.delete();
     await assert.rejects(consumer.work(handle), { code: "unknown_consumer" });
+  },
+
+  async "a dead message can be discarded"(_, { shop }) {
+    const jobs = shop.topic("jobs");
+    const consumer = jobs.consumer("discarder");
+    await consumer.put({ mode: "shared", attempts: 1, from: "end" });
+    await jobs.append({ value: 5 });
+    const [{ receipt, offset }] = (await consumer.receive({ wait: 10_000 })).messages;
+    await consumer.retry([receipt]);
+    assert.equal((await consumer.dead()).total, 1);
+    await consumer.discard([offset]);
+    assert.equal((await consumer.dead()).total, 0);
+    await consumer.delete();
   },
 
   async "a worker renews its leases, and gives messages back after the grace"(_, { shop, connect }) {
