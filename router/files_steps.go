@@ -209,6 +209,9 @@ func (t *transfer) encodeStep(step *fileStep) ([]byte, error) {
 	h.SetHost("lockstep")
 	h.Set("Request-Timeout", strconv.FormatFloat(max((left-min(left/10, answerGrace)).Seconds(), 0.001), 'f', 3, 64))
 	h.SetBytesV(headerRequestID, t.ctx.Response.Header.Peek(headerRequestID))
+	if key := t.ctx.Request.Header.Peek("Idempotency-Key"); key != nil {
+		h.SetBytesV("Idempotency-Key", key) // see mayBeRetry
+	}
 	t.nameCaller(h)
 	req.SetBodyRaw(append(append(head, '\n'), step.Write.Data...))
 	return encoded(&req)

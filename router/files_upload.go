@@ -8,6 +8,7 @@ import (
 	"hash"
 	"io"
 	"mime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -232,11 +233,11 @@ func (u *uploader) lookBack() (done bool, p *Problem) {
 // recallDespite answers the retry of a finished upload although the group takes no operation of its
 // caller now. The refusal would say that the file was not stored.
 func (u *uploader) recallDespite(refusal *Problem) (done bool, p *Problem) {
-	if refusal.Code != "held" && refusal.Code != "row_held" && refusal.Code != access.Code {
+	if !slices.Contains([]string{"held", "row_held", "disk_full", "diverged", access.Code}, refusal.Code) {
 		return false, refusal
 	}
 	switch earlier, p := u.take(&fileStep{Kind: stepRecall, Write: u.next, Level: "linearizable"}); {
-	case p != nil && p.Revision != 0:
+	case p != nil && (p.Revision != 0 || refusal.Code == access.Code): // only this refusal is final, so it must be certain
 		return false, p
 	case p == nil && earlier.Stored != nil:
 		return true, u.repeat(earlier)

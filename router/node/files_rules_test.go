@@ -39,6 +39,7 @@ func checkGroupQuota(c fileClient) {
 	const small = "/v1/groups/small"
 	c.send("POST", "/v1/groups", `{"name": "small", "nodes": ["n1"], "settings": {"file_quota": 10}}`).is(201)
 	c.put(small+"/files/a", "123456").is(422, "no schema")
+	c.send("DELETE", small+"/uploads/a?id=k", "").is(422, "no schema")
 	c.put(small+"/schema", "{}", "Content-Type: application/json").is(201)
 	c.put(small+"/files/a", "123456").is(201)
 	c.put(small+"/files/b", "12345").is(409, "quota_exceeded", "file_quota")
