@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -85,7 +86,7 @@ func (a *app) cancelUploads(cmd *cobra.Command, form format, files *client.Files
 		none = false
 		found, err := files.CancelUpload(cmd.Context(), path, u.ID, client.CancelUploadOptions{Owner: &u.Owner})
 		if fileProblemCode(err) == "invalid" {
-			refused = fmt.Errorf("the upload %s: %w", u.ID, err)
+			refused = errors.Join(refused, fmt.Errorf("the upload %s: %w", u.ID, err))
 			continue
 		} else if err != nil {
 			return err

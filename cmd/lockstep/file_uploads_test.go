@@ -1,7 +1,10 @@
 package main
 
 import (
+	"bytes"
+	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"strings"
 	"testing"
@@ -32,4 +35,32 @@ func TestFileCommands(t *testing.T) {
 			return nil
 		},
 	})
+}
+
+// Format 6 refuses to cancel the uploads of other callers. An upload may also end after it was listed.
+func TestFileCancelReportsEachUpload(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch query := r.URL.Query(); {
+		case r.Method == http.MethodGet:
+			fmt.Fprint(w, `{"uploads": [{"path": "a", "id": "one", "owner": "bob"}, {"path": "a", "id": "two", "owner": "eve"},
+				{"path": "a", "id": "ended", "owner": "me"}, {"path": "a", "id": "open", "owner": "me", "received": 3}]}`)
+		case query.Get("owner") != "me":
+			refusal(w, http.StatusUnprocessableEntity, "invalid", "it needs format 7")
+		case query.Get("id") == "ended":
+			fmt.Fprint(w, `{"status": "absent"}`)
+		default:
+			fmt.Fprint(w, `{"status": "cancelled"}`)
+		}
+	}))
+	defer s.Close()
+	var out, errs bytes.Buffer
+	code := run([]string{"file", "cancel", "bank", "a", "--server", s.URL}, strings.NewReader(""), &out, &errs)
+	if code != 1 || out.String() != "ended has ended already\ncancelled open: 3 B of a\n" {
+		t.Errorf("exit code %d, and the output:\n%s", code, &out)
+	}
+	for _, want := range []string{"one", "two", "format 7"} {
+		if !strings.Contains(errs.String(), want) {
+			t.Errorf("the error lacks %q: %s", want, &errs)
+		}
+	}
 }
