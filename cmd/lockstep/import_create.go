@@ -38,7 +38,9 @@ func (r *importRun) createAndRead(ctx context.Context, table string, in io.Reade
 	defer release()
 	p, err := r.proposeTable(ctx, table, input, isNew)
 	if err == nil && isNew {
-		err = s.add(p.Schema())
+		if err = s.add(p.Schema()); err == nil {
+			err = r.checkRows(ctx, p, s.document)
+		}
 	}
 	if err != nil {
 		return err
@@ -85,6 +87,18 @@ func (r *importRun) proposeTable(ctx context.Context, table string, input *io.Se
 		err = importer.ErrNumbered
 	}
 	return p, err
+}
+
+// checkRows finds the failures that the import would meet after creating the table. A dry run lists
+// the rejected rows itself.
+func (r *importRun) checkRows(ctx context.Context, p *importer.Proposal, document []byte) error {
+	if r.rejects != "" && !r.dryRun {
+		if err := importer.CheckRejects(r.rejects); err != nil {
+			return fmt.Errorf("--rejects: %w", err)
+		}
+	}
+	defer r.waiting("checking all rows")()
+	return p.Check(ctx, document, r.rejects != "" || r.dryRun, r.note)
 }
 
 // rereadable returns the input for several passes. It copies a pipe to a temporary file.

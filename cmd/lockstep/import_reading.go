@@ -18,7 +18,7 @@ func (r *importRun) readingFlags(c *cobra.Command) {
 	f.StringVar(&r.reading.DateOrder, "date-order", "", "how to read 03/04/2026: `dmy|mdy|ymd`")
 	f.StringVar(&r.reading.Decimal, "decimal", "", "the decimal separator: `point|comma`")
 	f.StringVar(&r.reading.TimeZone, "time-zone", "", "`ZONE` of times without an offset: Europe/Berlin, Local or +02:00")
-	f.StringVar(&r.reading.Header, "header", "", "whether the input has a header: `yes|no|short`; R's short one has no cell for the first column")
+	f.StringVar(&r.reading.Header, "header", "", "whether the input has a header, or its line: `yes|no|short|NUMBER`; R's short one has no cell for the first column")
 	f.StringSliceVar(&r.reading.Columns, "columns", nil, "with --header no, the `NAMES` of the input's columns (default: column1,column2,...)")
 	f.StringVar(&r.reading.Quotes, "quotes", "", `a quote inside quotes is "" or \", or quotes are text: `+"`double|backslash|none` (default: detected)")
 	f.StringVar(&r.reading.Escapes, "escapes", "", "read backslash escapes as a database writes them: `postgres|mysql|none` (default: detected)")

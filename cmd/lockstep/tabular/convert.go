@@ -90,8 +90,10 @@ func (r *Reader) appendString(dst []byte, c *column, cell Cell) []byte {
 		r.remark(c, `\N stays text; --null '\N' reads it as null`)
 	case cell.isNaN():
 		r.remark(c, fmt.Sprintf("%s stays text; --null %[1]s reads it as null", text))
+	case cell.Kind == Literal && looksNumeric(text):
+		r.remark(c, "numbers are stored as text, and SQL compares them as text; to keep them as numbers, give the column a type such as double in the schema")
 	case cell.Kind == Literal:
-		r.remark(c, "numbers and other values are stored as text")
+		r.remark(c, "booleans, lists and objects are stored as text")
 	}
 	return value.AppendJSONString(dst, text)
 }

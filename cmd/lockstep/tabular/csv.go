@@ -55,6 +55,11 @@ func (r *Reader) openCSV(text []byte) error {
 	} else {
 		at, separator = r.findHeader(text, separators)
 	}
+	for n, above := r.text.lines+1, text[:at]; len(above) > 0; n++ {
+		var line []byte
+		line, above = cutLine(above)
+		r.skip(n, line)
+	}
 	r.text.take(at)
 	if separator != ',' && given == "" {
 		r.note("Cells are separated by %s.", strings.NewReplacer(`"\t"`, "tabs", `" "`, "spaces").Replace(fmt.Sprintf("%q", string(separator))))
@@ -120,13 +125,13 @@ func (r *Reader) readHeader(source *csvSource) error {
 func (r *Reader) findHeader(sample []byte, separators string) (at int, separator byte) {
 	var best headerRank
 	separator = separators[0]
-	for n, rest := 0, sample; n < headerLines && len(rest) > 0 && !best.certain(); n++ {
+	for n, rest := int64(0), sample; n < max(headerLines, r.options.headerLine()) && len(rest) > 0 && !best.certain(); n++ {
 		here := len(sample) - len(rest)
 		for _, candidate := range []byte(separators) {
 			var rec Record
 			source := csvSource{dialect: r.options.dialect(candidate)}
 			source.nulls = nil
-			if _, err := source.parse(&rec, rest, true); err != nil {
+			if _, err := source.parse(&rec, rest, true); err != nil || !r.options.mayBeHeader(r.text.lines+n+1) {
 				continue
 			}
 			if rank := r.rank(rec.Cells); rank.beats(best) || here == at && rank.known == best.known && rank.filled > best.filled {

@@ -2,12 +2,14 @@ package tabular
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // Described is a column of an input that has no table yet.
@@ -38,9 +40,13 @@ func Describe(ctx context.Context, in *io.SectionReader, o Options) ([]Described
 		r.release()
 		headless := o
 		headless.Header = "no"
-		if r, err = open(headless, func(string) bool { return true }); err == nil {
+		if o.headerLine() > 0 {
+			header = r.names
+		} else if r, err = open(headless, func(string) bool { return true }); err == nil {
 			header, doubt = r.chooseHeader(o.Header == "short")
 			r.release()
+		}
+		if err == nil {
 			r, err = open(o, func(name string) bool {
 				return name != "" && slices.Contains(header, name) || placeNames.MatchString(name)
 			})
@@ -50,8 +56,11 @@ func Describe(ctx context.Context, in *io.SectionReader, o Options) ([]Described
 		return nil, err
 	}
 	defer r.release()
-	if err := r.CheckHeader(); err != nil {
+	if err := cmp.Or(r.CheckHeader(), r.checkTitle()); err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(r.names, func(name string) bool { return !utf8.ValidString(name) }) {
+		return nil, fmt.Errorf("line %d: the header isn't valid UTF-8; name the file's encoding with --encoding, such as windows-1252", r.headerLine)
 	}
 	if doubt == "" && r.verdict == mayBeData {
 		doubt = fmt.Sprintf("line %d is taken for the header; if it is a row of data, add --header no", r.headerLine)
@@ -99,7 +108,7 @@ func (r *Reader) chooseHeader(short bool) (names []string, doubt string) {
 			}
 			if i > 0 && r.mayBeOneColumn(names, rows, i) {
 				return []string{r.headerName(rows[0].Cells[0])}, fmt.Sprintf(
-					"line %d is taken for the header of a single column; if it is a title, add --separator '%c'; if it is data, add --header no", rows[0].Line, r.separator)
+					"line %d is taken for the header of a single column; if it is a title, add --header %d; if it is data, add --header no", rows[0].Line, row.Line)
 			}
 			break
 		}

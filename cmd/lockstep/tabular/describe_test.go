@@ -78,7 +78,7 @@ func TestAFirstRowThatMayBeDataIsNeverDroppedSilently(t *testing.T) {
 		"country,2019,2020\nPeru,1,2\n":        told,
 		"country,2019,2020\nPeru,1950,2010\n":  told,
 		"country,2020-01-22\nPeru,1\n":         told,
-		"Ann,,\nBen,Rome,x\nCy,Oslo,y\n":       "line 2 is taken…--header no…",
+		"Ann,,\nBen,Rome,x\nCy,Oslo,y\n":       "!…--header 2…--header no…",
 		"price\n1,5\n2,5\n":                    "!…--header no…single column…--separator…",
 		"name,born\nAnn,1987\n":                certain,
 		"name,active\nAnn,true\n":              certain,
@@ -104,21 +104,21 @@ func TestASingleColumnIsNotSplit(t *testing.T) {
 		"tags\na|b\nc|d\ne|f|g\n\"h, i\"\n":  "tags:string",
 		"tags\na|b\n":                        "tags:string",
 		"Stock\nsku|n\na|1\nb|2\nThe end\n":  "sku:string n:int",
-		"Staff\n\nname;city\nAnn;Rome\n":     "name:string city:string",
+		"Staff\n\nname;city\nAnn;Rome\n":     "!…--header…",
 		"```csv\nname;city\nAnn;Rome\n":      "name:string city:string",
-		"Staff, May\nname;city\nAnn;Rome\n":  "name:string city:string",
+		"Staff, May\nname;city\nAnn;Rome\n":  "!…--header…",
 		"\"a, b\"\nc|d\ne|f\n":               "a, b:string",
 		"# Staff\nname;city\nAnn;Rome\n":     "name:string city:string",
-		"Staff;\nname;city\nAnn;Rome\n":      "name:string city:string",
-		"Staff\nname;city\nAnn;Rome, IT\n":   "name:string city:string",
-		"Staff\nname\tcity\nAnn\tRome\n":     "name:string city:string",
-		"Staff\n\"name\";\"city\"\nAnn;Rome": "name:string city:string",
+		"Staff;\nname;city\nAnn;Rome\n":      "!…--header…",
+		"Staff\nname;city\nAnn;Rome, IT\n":   "!…--header…",
+		"Staff\nname\tcity\nAnn\tRome\n":     "!…--header…",
+		"Staff\n\"name\";\"city\"\nAnn;Rome": "!…--header…",
 	} {
 		t.Run(text, func(t *testing.T) { expect(t, described(t, text, Options{}), want) })
 	}
 	const titled = "Staff\nname;city\nAnn;Rome\n"
-	expect(t, remarks(t, titled, Options{}), "…--separator ';'…")
-	expect(t, described(t, titled, Options{Separator: ";"}), "name:string city:string")
+	expect(t, remarks(t, titled, Options{}), "…--header 2…")
+	expect(t, described(t, titled, Options{Header: "2"}), "name:string city:string")
 }
 
 func TestWhatDatabasesAndRWriteIsDescribed(t *testing.T) {
@@ -153,4 +153,53 @@ func TestWhatDatabasesAndRWriteIsDescribed(t *testing.T) {
 func TestTheValueThatMakesAColumnTextIsNamed(t *testing.T) {
 	expect(t, remarks(t, "id,v\n1,#DIV/0!\n2,5\n", Options{}), `text, because of "#DIV/0!" in line 2`)
 	expect(t, remarks(t, "id,v\n1,a\n2,b\n3,5\n", Options{}), "")
+}
+
+func TestOnlyAClearTitleIsSkipped(t *testing.T) {
+	const refused = "!…may be data…--header 1…--separator…"
+	const mixed = "name,year,note;;\nAnn,2018,x;;\nBen,2019,a; b;\nCy,2020,y;;\nDi,2021,z;;\n"
+	const text = `<c t="str"><v>a</v></c><c t="str"><v>b</v></c><c t="str"><v>c</v></c>`
+	sheet := testWorkbook("", `<row><c t="str"><v>Ann</v></c></row><row>`+text+`</row><row>`+strings.ReplaceAll(text, "</v>", "x</v>")+`</row>`)
+	for _, c := range []struct {
+		text    string
+		options Options
+		want    string
+	}{
+		{mixed, Options{}, refused},
+		{mixed, Options{Header: "yes"}, refused},
+		{mixed, Options{Separator: ","}, "name:string year:int note;;:string"},
+		{mixed, Options{Header: "1"}, "name:string year:int note;;:string"},
+		{"tags\ntags|b\nc|d\n", Options{}, refused},
+		{"tags\ntags|b\nc|d\n", Options{Header: "1"}, "tags:string"},
+		{"Ann,,\nBen,Rome,none yet\nCy,Oslo,5\n", Options{}, refused},
+		{"#fff,,\n#000,black,dark\n#f00,red,warm\n", Options{}, refused},
+		{"a,b\n1,2\n\nv,w,x,y\n1,2,3,4\n5,6,7,8\n9,9,9,9\n", Options{}, refused},
+		{"Stock;;\n;;\nsku;name;n\na;Nail;1\n", Options{}, "sku:string name:string n:int"},
+		{"\nname,city\nAnn,Rome\n", Options{}, "name:string city:string"},
+		{"sep=;\nname;city\nAnn;Rome\n", Options{}, "name:string city:string"},
+		{"sep=;\nx;y\nname;city\nAnn;Rome\n", Options{Header: "3"}, "name:string city:string"},
+		{"a,b\n1,2\n", Options{Header: "3"}, "!--header 3: …"},
+		{"a,b\n1,2\n", Options{Header: "0"}, "!unknown --header…"},
+		{sheet, Options{}, "!…may be data…--header 2…"},
+		{sheet, Options{Header: "2"}, "a:string b:string c:string"},
+		{sheet, Options{Header: "4"}, "!--header 4: …"},
+	} {
+		t.Run(c.want, func(t *testing.T) { expect(t, described(t, c.text, c.options), c.want) })
+	}
+}
+
+func TestGarbledNamesAreRefused(t *testing.T) {
+	expect(t, described(t, "id,ann\xe9e\n1,é\n", Options{}), "!line 1: …--encoding…")
+}
+
+func TestLongNumbersInASpreadsheet(t *testing.T) {
+	book := func(a, b string) string {
+		return testWorkbook("", `<row><c t="str"><v>name</v></c></row><row><c><v>`+a+`</v></c></row><row><c><v>`+b+`</v></c></row>`)
+	}
+	expect(t, described(t, book("3089290881600000", "0.5"), Options{}), "name:double")
+	expect(t, described(t, book("30892908816000001", "0.5"), Options{}), "name:double")
+	expect(t, described(t, book("308929088160000", "5"), Options{}), "name:int")
+	whole := book("3089290881600000", "5")
+	expect(t, remarks(t, whole, Options{}), "text, because…15 digits…double…--print-schema")
+	expect(t, readAll(t, strings.NewReader(whole), Options{}).notes, `Column "name": numbers are stored as text…double…`)
 }

@@ -36,6 +36,7 @@ type guess struct {
 type numbers struct {
 	count                   int64
 	fraction, grouped       bool
+	long                    bool // a whole number has more digits than a spreadsheet keeps
 	noInt, noUint, noDouble bool
 }
 
@@ -152,6 +153,7 @@ func (n *numbers) add(number []byte) {
 	n.count++
 	digits, negative := bytes.CutPrefix(number, []byte("-"))
 	n.noDouble = n.noDouble || !fitsDouble(digits)
+	n.long = n.long || countDigits(digits) > 15
 	if !allDigits(digits) && !isWholeInR(digits) || string(number) == "-0" {
 		n.fraction = true
 	} else if n.noUint = n.noUint || negative; len(digits) > 18 {
@@ -244,6 +246,10 @@ func (g *guess) choose(r *Reader, quotesMeanText bool) (kind, remark string) {
 			return "string", "text, because the values may be codes; for numbers, change the type in the output of --print-schema"
 		case g.one && g.ten && given == "":
 			return "string", "text, because 1.1 and 1.10 may differ; --decimal point reads numbers"
+		case r.format == "xlsx" && n.fraction: // the sheet holds doubles
+			return "double", ""
+		case r.format == "xlsx" && n.long:
+			return "string", "text, because numbers of more than 15 digits may be rounded codes; for numbers, change the type to double in the output of --print-schema"
 		case !n.fraction && !n.noInt:
 			return "int", ""
 		case !n.fraction && !n.noUint:

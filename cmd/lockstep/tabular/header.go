@@ -3,10 +3,26 @@ package tabular
 import (
 	"bytes"
 	"fmt"
+	"strconv"
 )
 
 // headerLines is how far down the header may be.
 const headerLines = 100
+
+// headerLine returns the line that --header names, or 0.
+func (o *Options) headerLine() int64 {
+	if n, err := strconv.ParseInt(o.Header, 10, 32); err == nil && n > 0 {
+		return n
+	}
+	return 0
+}
+
+// mayBeHeader reports whether the options allow the header in a line.
+func (o *Options) mayBeHeader(line int64) bool { return o.headerLine() == 0 || o.headerLine() == line }
+
+func (o *Options) errHeaderLine() error {
+	return fmt.Errorf("--header %s: the start of the input has no such line with names; give the number of the header's line, from 1", o.Header)
+}
 
 // headerRank says how much a row looks like the header.
 type headerRank struct{ known, filled int }
@@ -35,6 +51,9 @@ func (a headerRank) certain() bool { return a.known > 1 && a.known == a.filled }
 func (r *Reader) headerName(c Cell) string { return string(bytes.TrimSpace(r.unescape(c.Text))) }
 
 func (r *Reader) setHeader(rec *Record) error {
+	if !r.options.mayBeHeader(rec.Line) {
+		return r.options.errHeaderLine()
+	}
 	if rec.Err != nil {
 		return fmt.Errorf("line %d: %w. If this line is no header, add --header no", rec.Line, rec.Err)
 	}

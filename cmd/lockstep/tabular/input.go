@@ -213,6 +213,7 @@ func detectEncoding(sample []byte, header bool) string {
 		return "utf-16le"
 	}
 	good, bad := 0, 0
+	closers, open := 0, false // in windows-1252, é, a no-break space and » are valid UTF-8 by chance
 	cut := len(sample) == sampleBytes
 	for len(sample) > 0 && (!cut || utf8.FullRune(sample)) {
 		c, n := utf8.DecodeRune(sample)
@@ -221,9 +222,15 @@ func detectEncoding(sample []byte, header bool) string {
 		} else if c == utf8.RuneError {
 			bad++
 		}
+		switch last := sample[n-1]; {
+		case open && n > 1 && (last == 0xbb || last == 0xa0 && bytes.HasPrefix(sample[n:], []byte{0xbb})):
+			closers, open = closers+1, false
+		case n == 1:
+			open = last == 0xab || open && last != 0xbb && last != '\n' && last != '\r'
+		}
 		sample = sample[n:]
 	}
-	if bad > 20*good { // other encodings are rarely valid UTF-8 by chance
+	if bad > 20*good || good > 0 && good == closers { // other encodings are rarely valid UTF-8 by chance
 		return "windows-1252"
 	}
 	return "utf-8"

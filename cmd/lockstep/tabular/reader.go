@@ -49,6 +49,7 @@ type Reader struct {
 	quotedHeader bool
 	fromR        bool // the header is written as R does
 	headerLine   int64
+	skipped      []Record // the lines above the header, without cells
 	verdict      verdict  // on the header, if no option says what it is
 	doubts       []string // the kinds that have a note
 
@@ -83,13 +84,15 @@ func (r *Reader) checkOptions() (err error) {
 		{"--format", o.Format, "csv, tsv, jsonl, ndjson, json, xlsx"},
 		{"--date-order", o.DateOrder, "dmy, mdy, ymd"},
 		{"--decimal", o.Decimal, "point, comma"},
-		{"--header", o.Header, "yes, no, short"},
 		{"--quotes", o.Quotes, "double, backslash, none"},
 		{"--escapes", o.Escapes, "postgres, mysql, none"},
 	} {
 		if f[1] != "" && !slices.Contains(strings.Split(f[2], ", "), f[1]) {
 			return fmt.Errorf("unknown %s %q; use one of %s", f[0], f[1], f[2])
 		}
+	}
+	if !slices.Contains([]string{"", "yes", "no", "short"}, o.Header) && o.headerLine() == 0 {
+		return fmt.Errorf("unknown --header %q; use one of yes, no, short, or the number of its line, from 1", o.Header)
 	}
 	if len(o.Columns) > 0 && o.Header != "no" {
 		return errors.New("--columns names the columns of an input without a header: add --header no, or rename columns with --map")

@@ -102,6 +102,8 @@ func examples() []example {
 		{"UTF-16", inUTF16(byteOrderMark+file, unicode.LittleEndian), row, "…UTF-16LE…"},
 		{"UTF-16 without BOM", inUTF16(file, unicode.BigEndian), row, "…utf-16be…"},
 		{"Windows", "id;name\r\n1;Zo\xeb\r\n", row, `…windows-1252…";".`},
+		{"French quotes", "name\n\xab\xa0\xe9t\xe9\xa0\xbb\n\xab\xa0\xc9T\xc9\xa0\xbb\n", "2:\"«\u00a0été\u00a0»\" 3:\"«\u00a0ÉTÉ\u00a0»\"", "…windows-1252…"},
+		{"the same bytes in UTF-8", "name\n\xab\n頻\n", `2:!…--encoding… 3:"頻"`, ""},
 		{"two encodings", file + "2,\xeb", row + " 3:!…--encoding…", ""},
 		{"CR and tabs", "id\tname\r1\tZoë\r", row, "…tabs."},
 		{"sep", "sep=^\nid^name\n1^a,b", `3:1,"a,b"`, "…line 2…"},

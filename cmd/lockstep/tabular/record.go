@@ -25,7 +25,7 @@ type Options struct {
 	Raw       bool   // --raw: keep the ' that export puts before a formula
 	Table     string // the name of the table; a sheet with this name is preferred
 
-	Header     string   // --header yes|no|short; short: it has no cell for the first column
+	Header     string   // --header yes|no|short|NUMBER of its line; short: it has no cell for the first column
 	Columns    []string // --columns: the names, if there is no header; by default, see PlaceName
 	Quotes     string   // --quotes double|backslash|none
 	Escapes    string   // --escapes postgres|mysql|none

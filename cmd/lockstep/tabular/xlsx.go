@@ -94,9 +94,9 @@ func (s *xlsxSource) readHeader() error {
 	var best headerRank
 	rows := 0
 	err := s.start(s.first)
-	for n := 1; n <= headerLines && !best.certain() && err == nil; n++ {
+	for n := 1; n <= max(headerLines, int(s.r.options.headerLine())) && !best.certain() && err == nil; n++ {
 		if err = s.readRow(&rec); err == nil {
-			if rank := s.r.rank(rec.Cells); rank.beats(best) {
+			if rank := s.r.rank(rec.Cells); rank.beats(best) && s.r.options.mayBeHeader(rec.Line) {
 				best, rows = rank, n
 			}
 		}
@@ -104,11 +104,15 @@ func (s *xlsxSource) readHeader() error {
 	if err != nil && err != io.EOF {
 		return s.locate(err)
 	}
-	if rows == 0 {
+	if rows == 0 && s.r.options.headerLine() > 0 {
+		return s.r.options.errHeaderLine()
+	} else if rows == 0 {
 		return fmt.Errorf("sheet %q is empty; choose another with --sheet", s.book.sheets[s.first].Name)
 	}
 	for err = s.start(s.first); rows > 0 && err == nil; rows-- {
-		err = s.readRow(&rec)
+		if err = s.readRow(&rec); rows > 1 {
+			s.r.skip(rec.Line, rec.raw)
+		}
 	}
 	if err != nil {
 		return s.locate(err)
