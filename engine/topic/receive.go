@@ -29,6 +29,9 @@ func (c *consumer) receive(limit, leaseMillis int64, untried bool) (Received, er
 		Revision: c.tx.Revision, Incarnation: c.tx.Incarnation, LeaseMillis: cmp.Or(leaseMillis, c.LeaseMillis),
 	}}
 	if c.catchUp(); c.available() {
+		if untried {
+			c.lookAhead(filter)
+		}
 		for b.takePending(filter) {
 		}
 		b.takeNew(filter)
@@ -93,15 +96,21 @@ func (b *batch) takePending(filter *schema.Filter) (again bool) {
 func (b *batch) takeNew(filter *schema.Filter) {
 	c := b.c
 	for c.cursor < c.log.next && !b.full() && (c.Mode == Shared || c.pending.count == c.leased.count) {
-		m := c.log.message(c.cursor)
-		c.cursor++
-		if !c.passes(filter, &m, 0) {
-			continue
-		}
-		if p := c.admit(&m); p.state == unsaved {
+		if p := c.pass(filter); p != nil {
 			b.lease(p)
 		}
 	}
+}
+
+// pass moves the cursor over one message. It returns the unsaved record if that may be leased now.
+func (c *consumer) pass(filter *schema.Filter) *pending {
+	m := c.log.message(c.cursor)
+	if c.cursor++; c.passes(filter, &m, 0) {
+		if p := c.admit(&m); p.state == unsaved {
+			return p
+		}
+	}
+	return nil
 }
 
 func (b *batch) lease(p *pending) {

@@ -1,25 +1,39 @@
 package topic
 
 import (
+	"slices"
+
 	"lockstep/engine/program"
+	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
 const opReceiveUntried = "topic.receive_untried"
 
-// ReceiveUntried is like Receive, but passes over the messages that were delivered before. With it a
-// worker can tell failing messages from a failing receiver. The order of messages is kept as usual.
+// ReceiveUntried is like Receive, but passes over the messages that were delivered before, and takes
+// the newest of the others first. With it a worker can tell failing messages from a failing receiver,
+// even after a burst of them. The order within a key is kept as usual.
 func ReceiveUntried(ref Ref, limit int, leaseMillis int64) program.Typed {
 	return ref.operation(opReceiveUntried, value.OfInt(leaseMillis), value.OfInt(int64(limit)))
 }
 
-// untried returns up to limit of the first ready messages that were never delivered. It looks no
-// further than a Receive can.
+// lookAhead moves the cursor of a shared consumer until as many messages are ready as untried looks at.
+// It leaves half of the budget for leasing.
+func (c *consumer) lookAhead(filter *schema.Filter) {
+	for c.Mode == Shared && c.cursor < c.log.next && c.ready.count < MaxBatch && c.tx.cost < budget/2 && c.tx.err == nil {
+		if p := c.pass(filter); p != nil {
+			c.move(p, ready, 0)
+		}
+	}
+}
+
+// untried returns up to limit of the ready messages that were never delivered, newest first. It looks
+// no further than a Receive can.
 func (c *consumer) untried(limit int) (places []place) {
 	if c.Mode != Shared {
 		return nil
 	}
-	for _, at := range c.ready.front(MaxBatch) {
+	for _, at := range slices.Backward(c.ready.front(MaxBatch)) {
 		if len(places) == limit {
 			break
 		}

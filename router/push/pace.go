@@ -11,8 +11,8 @@ import (
 // attempts of all waiting messages.
 //
 // A few messages that always fail or hang look like an outage, and their repeats would take every
-// request that is left. So a worker without room sends scouts: messages that were never tried. One
-// success ends all pauses. Scouts become rare only if they fail too.
+// request that is left. So a worker without room sends scouts: the newest messages that were never
+// tried. One success ends all pauses. Scouts become rare only if they fail too.
 //
 // Requests that hang while others succeed leave the window, so that they delay only their own keys.
 type pace struct {

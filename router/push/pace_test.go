@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -96,16 +97,10 @@ func (q *memoryQueue) due(take func(*memoryMessage) bool) {
 	}
 }
 
-func (q *memoryQueue) lease(limit int, untried bool) (out []Message, _ error) {
-	q.due(func(m *memoryMessage) bool {
-		if !untried || m.Attempt == 0 {
-			m.taken = true
-			m.Attempt++
-			out = append(out, m.Message)
-		}
-		return len(out) < limit
-	})
-	return out, nil
+func (m *memoryMessage) lease() Message {
+	m.taken = true
+	m.Attempt++
+	return m.Message
 }
 
 func (q *memoryQueue) Wait(ctx context.Context, _ *Consumer) error {
@@ -117,12 +112,23 @@ func (q *memoryQueue) Wait(ctx context.Context, _ *Consumer) error {
 	return ctx.Err()
 }
 
-func (q *memoryQueue) Receive(_ context.Context, limit int, _ time.Duration) ([]Message, error) {
-	return q.lease(limit, false)
+func (q *memoryQueue) Receive(_ context.Context, limit int, _ time.Duration) (out []Message, _ error) {
+	q.due(func(m *memoryMessage) bool {
+		out = append(out, m.lease())
+		return len(out) < limit
+	})
+	return out, nil
 }
 
 func (q *memoryQueue) ReceiveUntried(context.Context, *Consumer, time.Duration) ([]Message, error) {
-	return q.lease(1, true)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, m := range slices.Backward(q.messages) {
+		if !q.paused && !m.taken && m.Attempt == 0 {
+			return []Message{m.lease()}, nil
+		}
+	}
+	return nil, nil
 }
 
 func (q *memoryQueue) Check(*Consumer) error {
@@ -204,6 +210,23 @@ func TestANewWorkerGetsPastFailingMessages(t *testing.T) {
 				t.Errorf("status %d: %d of 20 good messages arrived in 15 s", status, q.accepted.Load())
 			}
 		})
+	}
+}
+
+func TestABurstOfFailingMessagesDelaysNoLaterOnes(t *testing.T) {
+	for _, status := range []int{hangs, http.StatusInternalServerError, http.StatusServiceUnavailable} {
+		for _, warm := range []int{0, 100} {
+			for _, later := range []time.Duration{0, 3 * time.Second, 2 * time.Minute} {
+				simulate(t, warm, func(t *testing.T, q *memoryQueue) {
+					q.add(300, status)
+					<-time.After(later)
+					q.add(20, http.StatusOK)
+					if <-time.After(maxPause + 6*time.Second); q.accepted.Load() != 20 {
+						t.Errorf("status %d, %d earlier messages, %s later: %d of 20 good messages arrived", status, warm, later, q.accepted.Load())
+					}
+				})
+			}
+		}
 	}
 }
 
