@@ -35,7 +35,7 @@ func (f *taskFlags) add(cmd *cobra.Command, group string) {
 	cmd.Flags().StringVar(&f.group, "group", "", group)
 }
 
-const groupUsage = "the `GROUP`, for a task that every group has (primary, verify, backup)"
+const groupUsage = "the `GROUP`, for a push task or one that every group has (primary, verify, backup)"
 
 func (a *app) taskList() *cobra.Command {
 	var f taskFlags
@@ -85,9 +85,9 @@ func taskState(t *client.Task) string {
 		switch {
 		case e.Health == "unhealthy":
 			state += ", unhealthy"
-		case e.Phase == "waiting" || e.Phase == "finished":
+		case (e.Phase == "waiting" || e.Phase == "finished") && e.Exit != "":
 			state += ", " + e.Exit
-		case e.Phase == "refused":
+		case (e.Phase == "waiting" || e.Phase == "refused") && e.Detail != "": // a push has no exit
 			state += ": " + e.Detail
 		}
 	}
@@ -137,7 +137,7 @@ func taskSheet(w io.Writer, t *client.Task) error {
 		if e.Exit != "" {
 			head.add("last end", e.Exit)
 		}
-		if e.Detail != "" && e.Phase != "refused" {
+		if !strings.Contains(taskState(t), e.Detail) {
 			head.add("detail", e.Detail)
 		}
 	}
@@ -420,7 +420,7 @@ func (a *app) taskRelease() *cobra.Command {
 			for err == nil && wait && t.Status != "assigned" {
 				t, err = cl.AwaitTask(ctx, f.group, args[0], t.Epoch)
 				if err == nil && ctx.Err() != nil {
-					return &exitError{exitUnavailable, fmt.Errorf("the task was released, but nobody holds it yet: lockstep task get %s", args[0])}
+					return &exitError{exitUnavailable, fmt.Errorf("the task was released, but nobody holds it yet: lockstep task get %s --group %s", args[0], t.Group)}
 				}
 			}
 			if err != nil {

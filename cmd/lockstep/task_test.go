@@ -27,6 +27,9 @@ func TestTasksAreATable(t *testing.T) {
 			Execution: &client.TaskExecution{Phase: "running", Health: "unhealthy"}},
 		{Task: "send", Group: "bank", Status: "assigned", Holder: "n3", Epoch: 9, Since: at.Add(-90 * time.Second), Reason: "maintenance",
 			Execution: &client.TaskExecution{Phase: "refused", Detail: "add it to tasks.commands"}},
+		{Task: "push:c:x", Group: "bank", Status: "assigned", Holder: "n1", Epoch: 2,
+			Execution: &client.TaskExecution{Phase: "waiting", Detail: "crm answered 500"}},
+		{Task: "push:c:y", Group: "bank", Status: "assigned", Holder: "n1", Epoch: 3, Execution: &client.TaskExecution{Phase: "waiting"}},
 		{Task: "sweep", Group: "bank", Status: "unassigned", Stale: true},
 		{Task: "work", Group: "bank", Status: "assigned", Holder: "n1", Epoch: 11, Since: at, Reason: "normal",
 			Holders: []client.TaskHolder{{Slot: "work", Holder: "n1"}, {Slot: "work#2", Holder: "n3"}}},
@@ -39,6 +42,8 @@ func TestTasksAreATable(t *testing.T) {
 primary bank n1 4 3 h normal assigned
 close bank n2 7 9 s recovery running, unhealthy
 send bank n3 9 1 min maintenance refused: add it to tasks.commands
+push:c:x bank n1 2 waiting: crm answered 500
+push:c:y bank n1 3 waiting
 sweep bank 0 unassigned (as last known: no majority answers)
 work bank n1, n3 11 0 s normal assigned`
 	if got := lines(out.String()); got != want {
