@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"lockstep/router/client"
 )
 
 // Every command that a message suggests exists and accepts those flags and arguments.
@@ -67,6 +69,25 @@ func TestRemediesNameCommandsThatExist(t *testing.T) {
 	} {
 		if got := wrongCommand(root, text); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%q: %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestRemediesNameFlagsInsteadOfParameters(t *testing.T) {
+	root := (&app{}).root()
+	for _, c := range [][4]string{
+		{"task get", "ambiguous", "say which with ?group=", "say which with --group"},
+		{"query", "deadline_exceeded", "read in pages (limit=), or allow more time (timeout=)", "read in pages (--limit), or allow more time (--timeout)"},
+		{"sql", "deadline_exceeded", "allow more time, or leave out timeout=", "allow more time, or leave out --timeout"},
+		{"sql", "overloaded", "use an index (explain=true shows", "use an index (--explain shows"},
+		{"changes", "forbidden", "other tables (tables=)", "other tables (--tables)"},
+		{"status", "overloaded", "use an index (explain=true shows", "use an index (explain=true shows"},
+		{"changes", "forbidden", `"a from=b timeout="`, `"a from=b timeout="`},
+		{"query", "invalid", "(limit=)", "(limit=)"},
+	} {
+		cmd, _, err := root.Find(strings.Fields(c[0]))
+		if got := errorText(cmd, &client.Problem{Code: c[1], Detail: c[2]}); err != nil || got != c[1]+": "+c[3] {
+			t.Errorf("%s: %q, %v; want %q", c[0], got, err, c[3])
 		}
 	}
 }

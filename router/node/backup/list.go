@@ -104,7 +104,7 @@ func (bk *Manager) CheckBackup(ctx context.Context, name string) (router.BackupC
 		case err == nil:
 			return check, nil
 		case ctx.Err() != nil:
-			return check, &router.Problem{Code: "deadline_exceeded", Detail: "reading the backup timed out: give ?timeout= seconds, or check it elsewhere (lockstep backup verify)"}
+			return check, &router.Problem{Code: "deadline_exceeded", Detail: "reading the backup timed out: allow more time (timeout=), or check it elsewhere (lockstep backup verify)"}
 		case errors.As(err, &p) && p.Code != "not_found":
 			last = p
 		}
