@@ -91,7 +91,7 @@ func (t topicRequest) whyLost(done topic.Settled, revision uint64) string {
 		return err
 	})
 	if dead < len(done.Lost) {
-		causes = append(causes, "were acknowledged, given to another worker or taken back")
+		causes = append(causes, "were acknowledged, discarded, given to another worker or taken back")
 	}
 	if dead > 0 || p != nil {
 		causes = append(causes, "are dead; redrive them, or discard them if their work is done")

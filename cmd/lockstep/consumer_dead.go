@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -107,13 +108,22 @@ shows their offsets. Their dead letters stay in their topic.`
 		}
 		d := &destruction{does: "deletes dead messages of the consumer " + plain(args[2]), name: args[2]}
 		if !all {
-			d.parts = []string{fmt.Sprint("those at the offsets ", offsets)}
+			d.parts = []string{deadAt(offsets)}
 		} else if page, err := consumerOf(cl, args).Dead(ctx, 0, 1); err == nil {
 			d.parts, counted = []string{fmt.Sprintf("all %d", page.Total)}, &page
 		}
 		return d
 	})
 	return c
+}
+
+// deadAt describes what a discard deletes. Only the discard itself can tell whether all are dead.
+func deadAt(offsets []uint64) string {
+	if len(offsets) == 1 {
+		return fmt.Sprintf("the one at offset %d, if it is dead", offsets[0])
+	}
+	list := strings.ReplaceAll(strings.Trim(fmt.Sprint(offsets), "[]"), " ", ", ")
+	return "those at the offsets " + list + "; nothing is deleted unless all of them are dead"
 }
 
 // discardAllDead discards the messages that were dead when they were counted, or else when it

@@ -38,8 +38,8 @@ func TestCommandsForDeadMessages(t *testing.T) {
 	}{
 		{"dead g t c", "", exitDone, `4 +old +- +- +- +1\n7 +new +k +3 +limit=100&offset=0 +2\n$`, ""},
 		{"dead g t c --offset 3 --limit 2", "", exitDone, `limit=2&offset=3 +2\n.*continue with --offset 8`, ""},
-		{"discard g t c 7 4 7", "c", exitDone, `(?s)at the offsets \[4 7\].*count +2`, `{"offsets":[4,7]}`},
-		{"discard g t c 7", "no", exitUsage, "nothing was done", ""},
+		{"discard g t c 7 4 7", "c", exitDone, `(?s)at the offsets 4, 7; nothing is deleted unless all of them are dead\n.*count +2`, `{"offsets":[4,7]}`},
+		{"discard g t c 7", "no", exitUsage, "(?s)the one at offset 7, if it is dead\n.*nothing was done", ""},
 		{"discard g t c --all", "c", exitDone, `(?s)all 2.*count +2`, `{"offsets":[4,7]}`},
 		{"discard g t none 7", "no", exitRefused, "unknown_consumer", ""},
 		{"discard g t none --all", "no", exitRefused, "unknown_consumer", ""},

@@ -18,7 +18,7 @@ func TestDeadMessagesWithoutATopic(t *testing.T) {
 		}
 		m.refuses("POST", queueWork+"/ack", `{"receipts": ["jobs:other:0:4:0"]}`, 409, "lease_lost", "another topic or consumer")
 		m.refuses("POST", queueWork+"/ack", `{"receipts": ["a"]}`, 409, "lease_lost", "is no receipt")
-		m.refuses("POST", queueWork+"/ack", `{"receipts": ["jobs:work:9:9:0"]}`, 409, "lease_lost", `or taken back"`)
+		m.refuses("POST", queueWork+"/ack", `{"receipts": ["jobs:work:9:9:0"]}`, 409, "lease_lost", `acknowledged, discarded, given to another worker or taken back"`)
 		wantParts(t, m.must("GET", queueWork+"/dead?limit=1", ""), `{"id":"a","offset":0,`, `"consumer":"work","id":"a"`, `"more":true,"total":2`)
 		wantParts(t, m.must("GET", queueWork+"/dead?limit=1&offset=1", ""), `"value":{"n":2}`, `"more":false`)
 		wantParts(t, m.must("GET", queueWork+"/dead", ""), `"value":{"n":1}`, `"value":{"n":2}`)

@@ -70,7 +70,7 @@ func diagnose(group string, all []topic.Status, now time.Time) (out []router.Tro
 			path := group + " " + t.Name + " " + c.Name
 			if c.Push != nil && c.Paused && push.WasGone(c.LastError) {
 				add(router.Warning, "push delivery is paused for "+name+": its receiver answered 410 Gone", "its webhook isn't called, and its messages wait",
-					"check its URL, which a forked or restored group inherits, or fix the receiver; then: lockstep consumer resume "+path)
+					"check its URL, or fix the receiver; then: lockstep consumer resume "+path)
 			} else if c.Push != nil && c.Paused {
 				add(router.Notice, "push delivery is paused for "+name, "its webhook isn't called, and its messages wait",
 					"forked and restored groups begin like this; check its URL, then: lockstep consumer resume "+path)

@@ -34,7 +34,8 @@ func TestEveryPauseOfAPushAdvisesToCheckTheURL(t *testing.T) {
 	for _, lastError := range []string{"", "crm answered 410 Gone, which asks for no more messages"} {
 		c := topic.ConsumerStatus{Config: topic.Config{Push: &topic.Push{}}, Paused: true, LastError: lastError}
 		got := diagnose("shop", []topic.Status{{MaxSize: 1, Consumers: []topic.ConsumerStatus{c}}}, time.Now())
-		if len(got) != 1 || !strings.Contains(got[0].Do, "check its URL") || strings.Contains(got[0].What, "410") != (lastError != "") {
+		if len(got) != 1 || !strings.Contains(got[0].Do, "check its URL") || strings.Contains(got[0].What, "410") != (lastError != "") ||
+			strings.Contains(got[0].Do, "forked") != (lastError == "") {
 			t.Errorf("after %q: %+v", lastError, got)
 		}
 	}
