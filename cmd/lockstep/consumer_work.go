@@ -35,7 +35,7 @@ command runs; if it is lost, the command is stopped.
 
 After SIGTERM, running commands may finish within --grace. If a command fails or is
 stopped, or the worker is killed, the programs that the command has started end too: they get
-SIGTERM, and SIGKILL two seconds later.`,
+SIGTERM, and SIGKILL two seconds later. If a command succeeds, they keep running.`,
 		Example: `  lockstep consumer work jobs mail senders --concurrency 8 -- ./send-mail`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 3 || len(args) == 3 {
