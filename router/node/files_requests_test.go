@@ -42,6 +42,11 @@ func checkFileMethods(c, other fileClient, folder string) {
 		c.send(method, path, "", "If-None-Match: "+two+", W/"+one).has(304, "").with("ETag: " + one)
 		c.send(method, path, "", "If-None-Match: "+two, "If-Match: "+one).has(200, body)
 		c.send(method, path, "", "If-Match: "+two).is(412)
+		// A proxy that compresses weakens the tag, which still names the content.
+		c.send(method, path, "", "If-Match: W/"+one).has(200, body)
+		c.send(method, path, "", "If-Match: W/"+two).is(412)
+		// A 304 by date would hide a change within the second.
+		c.send(method, path, "", "If-Modified-Since: Fri, 01 Jan 2100 00:00:00 GMT").has(200, body)
 	}
 	c.get(fmt.Sprint(path, "?consistency=session&min_revision=", info.Revision)).has(200, "one")
 	c.get(path+"?consistency=session").is(400, "min_revision")
