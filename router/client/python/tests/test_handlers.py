@@ -107,7 +107,14 @@ class Handlers(Blocking, unittest.TestCase):
         self.assertEqual(self.settled, [])
 
     def test_half_of_the_work_is_not_certified(self):
-        for lazy in generator, async_generator, lambda x: (x.delete("a", n) for n in [2]):
+        for lazy in [
+            generator,
+            async_generator,
+            lambda x: (x.delete("a", n) for n in [2]),
+            lambda x: map(x.delete, ["a"], [2]),
+            lambda x: map(lambda n: x.delete("a", n), [2]),  # noqa: C417
+            lambda x: (n for n in generator({"attempt": x})),
+        ]:
 
             def half(attempt, lazy=lazy):
                 attempt.delete("a", 1)

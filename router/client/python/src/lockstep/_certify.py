@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import inspect
 import random
 import time
@@ -9,6 +10,8 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
+from itertools import islice
+from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ._answers import Outcome, Read, shaped
@@ -28,6 +31,8 @@ Backoff = Callable[[int, Aborted], float]
 _FIRST_PAUSE = 0.005  # about the duration of a transaction
 _PATIENT_CONFLICTS = 2
 _TYPES = (float, "double"), (bytes, "bytes"), (datetime, "timestamp"), (timedelta, "duration")
+
+_SEARCHED = 10_000  # objects, to find the attempt in a returned generator
 
 
 @dataclass(frozen=True)
@@ -64,9 +69,7 @@ class Draft:
 
     def is_data(self, lazy: object) -> bool:
         """Tell a lazy value from work, which has the attempt or is all that the function made."""
-        frame = getattr(lazy, "gi_frame", None) or getattr(lazy, "ag_frame", None)
-        has_attempt = frame and any(isinstance(v, Writes) for v in frame.f_locals.values())
-        return bool(self.expects or self.steps) and not has_attempt
+        return bool(self.expects or self.steps) and not _reaches(lazy, self)
 
     def check_open(self) -> None:
         if self._sealed:
@@ -156,6 +159,26 @@ def _type_of(value: Any) -> str | None:
     if isinstance(value, int):
         return "int" if value < 2**63 else "uint"
     return next((name for kind, name in _TYPES if isinstance(value, kind)), "json")
+
+
+def _reaches(start: object, target: object) -> bool:
+    """Search the nearest objects that `start` refers to, but no globals."""
+    queue, seen = [start], {id(start)}
+    for current in islice(queue, _SEARCHED):  # the queue grows meanwhile
+        if isinstance(current, FunctionType):
+            found = [current.__closure__, current.__defaults__]
+        else:
+            found = gc.get_referents(current)
+        for item in found:
+            if item is target:
+                return True
+            is_global = isinstance(item, type | ModuleType) or (
+                isinstance(item, dict) and "__name__" in item and "__spec__" in item
+            )
+            if gc.is_tracked(item) and not is_global and id(item) not in seen:
+                seen.add(id(item))
+                queue.append(item)
+    return False
 
 
 class _Noted(partial[Any]):
