@@ -14,10 +14,10 @@ func (m *mix) lease() []topic.Delivery {
 		got, _ := m.receive(billing)
 		return got
 	}
-	if o := m.run("ann", topic.ReceiveUntried(filtered, 10, 0)).Outcome; o.Committed {
+	if o := m.run("ann", topic.ReceiveUntried(filtered, 10, 0, false)).Outcome; o.Committed {
 		m.fail(ruleRights, "ann received as another consumer: %+v", o)
 	}
-	o := m.run("ann", topic.ReceiveUntried(billing, 10, 0)).Outcome
+	o := m.run("ann", topic.ReceiveUntried(billing, 10, 0, true)).Outcome
 	if o.Committed != (m.barrier == "") {
 		m.fail(rulePauses, "with the barrier %q, a receive of untried messages got %+v", m.barrier, o)
 	}

@@ -76,7 +76,7 @@ func (c *courier) laterOperation(ref topic.Ref) program.Typed {
 	upload := file.Write{Path: "a", Key: key, Data: []byte(key), Step: file.Step{Begin: true}}
 	all := []program.Typed{
 		upload.Operation(), file.Cancel(nil, key, "a"), clock.RunSchedule("nightly", last, c.now), clock.MissRuns("nightly", last, 1, c.now),
-		topic.ReceiveUntried(ref, 1, 100),
+		topic.ReceiveUntried(ref, 1, 100, false), topic.ReceiveUntried(ref, 1, 100, true),
 	}
 	return append(all, slices.Repeat([]program.Typed{topic.Discard(ref, []uint64{c.rng.Uint64N(100)})}, 5)...)[c.rng.IntN(10)]
 }

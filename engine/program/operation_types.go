@@ -9,7 +9,7 @@ var operations = map[string]operationType{
 	"part.prepare": {0, []Param{scalarParam("request", lang.KBytes)}, nil},
 	"part.decide":  {0, []Param{scalarParam("request", lang.KBytes)}, nil},
 
-	"topic.receive_untried": {2, []Param{scalarParam("lease", lang.KInt), scalarParam("max", lang.KInt)}, usesConsumer},
+	"topic.receive_untried": {2, []Param{scalarParam("lease", lang.KInt), scalarParam("max", lang.KInt), scalarParam("newest", lang.KBool)}, usesConsumer},
 
 	"topic.append":    {1, []Param{scalarParam("messages", lang.KBytes)}, usesTopicEnd},
 	"topic.housekeep": {1, nil, nil},

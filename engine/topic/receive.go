@@ -11,10 +11,13 @@ type batch struct {
 	c            *consumer
 	result       Received
 	limit, bytes int
-	untried      bool // only messages that were never delivered
+	choice
 }
 
-func (c *consumer) receive(limit, leaseMillis int64, untried bool) (Received, error) {
+// choice says which messages a Receive takes (untried.go).
+type choice struct{ untried, newest bool }
+
+func (c *consumer) receive(limit, leaseMillis int64, which choice) (Received, error) {
 	if limit < 0 || limit > MaxBatch {
 		return Received{}, invalid("max must be between 1 and %d", MaxBatch)
 	}
@@ -25,11 +28,11 @@ func (c *consumer) receive(limit, leaseMillis int64, untried bool) (Received, er
 	if err = cmp.Or(err, checkDuration("lease", leaseMillis, MaxLeaseMillis)); err != nil {
 		return Received{}, err
 	}
-	b := batch{c: c, limit: max(int(limit), 1), untried: untried, result: Received{
+	b := batch{c: c, limit: max(int(limit), 1), choice: which, result: Received{
 		Revision: c.tx.Revision, Incarnation: c.tx.Incarnation, LeaseMillis: cmp.Or(leaseMillis, c.LeaseMillis),
 	}}
 	if c.catchUp(); c.available() {
-		if untried {
+		if b.newest {
 			c.lookAhead(filter)
 		}
 		for b.takePending(filter) {
@@ -71,7 +74,7 @@ func (b *batch) takePending(filter *schema.Filter) (again bool) {
 	}
 	front := from.front
 	if b.untried {
-		front = c.untried
+		front = func(limit int) []place { return c.untried(limit, b.newest) }
 	}
 	for _, at := range front(b.limit) {
 		switch p := c.load(at.offset); {

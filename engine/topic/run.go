@@ -71,7 +71,8 @@ func (tx *txn) run(op *program.Operation, args arguments) (any, error) {
 func (c *consumer) run(name string, args arguments) (any, error) {
 	switch name {
 	case opReceive, opReceiveUntried:
-		return c.receive(args.get("max").Int(), args.get("lease").Int(), name == opReceiveUntried)
+		untried := name == opReceiveUntried
+		return c.receive(args.get("max").Int(), args.get("lease").Int(), choice{untried, untried && args.get("newest").Bool()})
 	case opAck:
 		return c.settle(args.receipts(), c.ack)
 	case opRetry:

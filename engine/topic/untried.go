@@ -10,11 +10,11 @@ import (
 
 const opReceiveUntried = "topic.receive_untried"
 
-// ReceiveUntried is like Receive, but passes over the messages that were delivered before, and takes
-// the newest of the others first. With it a worker can tell failing messages from a failing receiver,
-// even after a burst of them. The order within a key is kept as usual.
-func ReceiveUntried(ref Ref, limit int, leaseMillis int64) program.Typed {
-	return ref.operation(opReceiveUntried, value.OfInt(leaseMillis), value.OfInt(int64(limit)))
+// ReceiveUntried is like Receive, but passes over the messages that were delivered before. With it a
+// worker can tell failing messages from a failing receiver. With newest, it also gets past a burst of
+// them. The order within a key is kept as usual.
+func ReceiveUntried(ref Ref, limit int, leaseMillis int64, newest bool) program.Typed {
+	return ref.operation(opReceiveUntried, value.OfInt(leaseMillis), value.OfInt(int64(limit)), value.OfBool(newest))
 }
 
 // lookAhead moves the cursor of a shared consumer until as many messages are ready as untried looks at.
@@ -27,13 +27,17 @@ func (c *consumer) lookAhead(filter *schema.Filter) {
 	}
 }
 
-// untried returns up to limit of the ready messages that were never delivered, newest first. It looks
-// no further than a Receive can.
-func (c *consumer) untried(limit int) (places []place) {
+// untried returns up to limit of the ready messages that were never delivered. It looks no further
+// than a Receive can.
+func (c *consumer) untried(limit int, newest bool) (places []place) {
 	if c.Mode != Shared {
 		return nil
 	}
-	for _, at := range slices.Backward(c.ready.front(MaxBatch)) {
+	front := c.ready.front(MaxBatch)
+	if newest {
+		slices.Reverse(front)
+	}
+	for _, at := range front {
 		if len(places) == limit {
 			break
 		}
@@ -48,6 +52,6 @@ func (c *consumer) untried(limit int) (places []place) {
 func (r *Reader) HasUntried(ref Ref) (bool, error) {
 	tx := r.begin()
 	c, err := tx.consumer(ref)
-	has := err == nil && !c.paused && (c.cursor < c.log.next || c.delayed.due(tx.NowMillis) || len(c.untried(1)) > 0)
+	has := err == nil && !c.paused && (c.cursor < c.log.next || c.delayed.due(tx.NowMillis) || len(c.untried(1, false)) > 0)
 	return has, tx.end(err)
 }

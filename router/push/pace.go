@@ -11,8 +11,9 @@ import (
 // attempts of all waiting messages.
 //
 // A few messages that always fail or hang look like an outage, and their repeats would take every
-// request that is left. So a worker without room sends scouts: the newest messages that were never
-// tried. One success ends all pauses. Scouts become rare only if they fail too.
+// request that is left. So a worker without room sends scouts: messages that were never tried. One
+// success ends all pauses. Scouts become rare only if they fail too. Before that, every second one is
+// the newest message, in case the oldest belong to a burst of bad ones.
 //
 // Requests that hang while others succeed leave the window, so that they delay only their own keys.
 type pace struct {
@@ -25,6 +26,9 @@ type pace struct {
 	untriedFailures int           // first attempts that have failed since the last success
 	scoutPause      time.Duration // after the last scout; 0: none since the last success
 	scoutAt         time.Time
+	scouts          int       // since the last success
+	newest          bool      // the next scout is the newest message
+	newestAt        time.Time // when the last such scout began
 
 	patience   time.Duration // after which a request seems to hang, judged by the last success
 	hangBefore time.Time     // a success has shown that older requests do
@@ -59,6 +63,10 @@ func (p *pace) scouted(now time.Time, found bool) {
 	if found {
 		p.scoutPause = min(max(p.scoutPause+p.scoutPause/4, firstScoutPause), maxPause)
 		pause = p.scoutPause
+		if p.scouts++; p.newest {
+			p.newestAt = now
+		}
+		p.newest = !p.newest && p.scouts >= failing
 	}
 	postpone(&p.scoutAt, now.Add(pause))
 }
@@ -71,6 +79,7 @@ func (p *pace) ended(began, now time.Time, untried bool, f *failure) {
 		*p = pace{
 			window: min(p.window+1, maxRequests), running: p.running, scoutAt: now.Add(firstScoutPause),
 			patience: max(slowness*now.Sub(began), minPatience), hangBefore: p.hangBefore,
+			newest: began.Equal(p.newestAt), // go on where it works
 		}
 		postpone(&p.hangBefore, now.Add(-p.patience))
 		return

@@ -120,10 +120,14 @@ func (q *memoryQueue) Receive(_ context.Context, limit int, _ time.Duration) (ou
 	return out, nil
 }
 
-func (q *memoryQueue) ReceiveUntried(context.Context, *Consumer, time.Duration) ([]Message, error) {
+func (q *memoryQueue) ReceiveUntried(_ context.Context, _ *Consumer, _ time.Duration, newest bool) ([]Message, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, m := range slices.Backward(q.messages) {
+	order := slices.All(q.messages)
+	if newest {
+		order = slices.Backward(q.messages)
+	}
+	for _, m := range order {
 		if !q.paused && !m.taken && m.Attempt == 0 {
 			return []Message{m.lease()}, nil
 		}
@@ -221,13 +225,24 @@ func TestABurstOfFailingMessagesDelaysNoLaterOnes(t *testing.T) {
 					q.add(300, status)
 					<-time.After(later)
 					q.add(20, http.StatusOK)
-					if <-time.After(maxPause + 6*time.Second); q.accepted.Load() != 20 {
+					if <-time.After(2*maxPause + 6*time.Second); q.accepted.Load() != 20 {
 						t.Errorf("status %d, %d earlier messages, %s later: %d of 20 good messages arrived", status, warm, later, q.accepted.Load())
 					}
 				})
 			}
 		}
 	}
+}
+
+func TestABurstOfFailingMessagesDelaysNoEarlierOnes(t *testing.T) {
+	simulate(t, 0, func(t *testing.T, q *memoryQueue) {
+		q.add(12, http.StatusServiceUnavailable)
+		q.add(20, http.StatusOK)
+		q.add(300, http.StatusServiceUnavailable)
+		if <-time.After(time.Minute + 15*time.Second); q.accepted.Load() != 20 {
+			t.Errorf("%d of 20 good messages arrived", q.accepted.Load())
+		}
+	})
 }
 
 func TestHangingRequestsLeaveRoomForOthers(t *testing.T) {

@@ -113,7 +113,7 @@ func (q *oneMessage) Receive(context.Context, int, time.Duration) ([]Message, er
 	return []Message{{ID: "a.b\n", Value: []byte(`9007199254740993`), Attempt: 1}}, nil
 }
 
-func (q *oneMessage) ReceiveUntried(context.Context, *Consumer, time.Duration) ([]Message, error) {
+func (q *oneMessage) ReceiveUntried(context.Context, *Consumer, time.Duration, bool) ([]Message, error) {
 	return nil, nil
 }
 

@@ -51,9 +51,9 @@ type Queue interface {
 	Wait(ctx context.Context, as *Consumer) error
 	// Receive leases up to limit messages. It does not wait for any.
 	Receive(ctx context.Context, limit int, lease time.Duration) ([]Message, error)
-	// ReceiveUntried leases a recent message that was never delivered, if one waits. A group in an older
-	// format may return another message instead.
-	ReceiveUntried(ctx context.Context, as *Consumer, lease time.Duration) ([]Message, error)
+	// ReceiveUntried leases the oldest or the newest message that was never delivered, if one waits.
+	// A group in an older format may return another message instead.
+	ReceiveUntried(ctx context.Context, as *Consumer, lease time.Duration, newest bool) ([]Message, error)
 	// Check fails if the consumer no longer has these settings. It sees every change that was ordered
 	// before an earlier Receive.
 	Check(as *Consumer) error

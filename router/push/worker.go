@@ -131,7 +131,10 @@ func (w *worker) receive(ctx, kill context.Context, scout bool) (messages []Mess
 	leasing, cancel := context.WithTimeout(kill, queueWait)
 	defer cancel()
 	if lease := w.Consumer.Timeout + leaseMargin; scout {
-		messages, err = w.Queue.ReceiveUntried(leasing, &w.Consumer, lease)
+		w.mu.Lock()
+		newest := w.pace.newest
+		w.mu.Unlock()
+		messages, err = w.Queue.ReceiveUntried(leasing, &w.Consumer, lease, newest)
 	} else {
 		messages, err = w.Queue.Receive(leasing, room, lease)
 	}

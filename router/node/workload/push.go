@@ -99,12 +99,12 @@ func (q pushQueue) Receive(ctx context.Context, limit int, lease time.Duration) 
 
 func leaseMillis(lease time.Duration) int64 { return min(lease.Milliseconds(), topic.MaxLeaseMillis) }
 
-func (q pushQueue) ReceiveUntried(ctx context.Context, as *push.Consumer, lease time.Duration) ([]push.Message, error) {
+func (q pushQueue) ReceiveUntried(ctx context.Context, as *push.Consumer, lease time.Duration, newest bool) ([]push.Message, error) {
 	if ready, _, err := q.ready(as, q.hasUntried); !ready || err != nil {
 		return nil, err
 	}
 	if q.skipsRepeats() {
-		return q.receive(ctx, topic.ReceiveUntried(q.ref, 1, leaseMillis(lease)))
+		return q.receive(ctx, topic.ReceiveUntried(q.ref, 1, leaseMillis(lease), newest))
 	}
 	return q.Receive(ctx, 1, lease)
 }
