@@ -114,6 +114,7 @@ class Handlers(Blocking, unittest.TestCase):
             lambda x: map(x.delete, ["a"], [2]),
             lambda x: map(lambda n: x.delete("a", n), [2]),  # noqa: C417
             lambda x: (n for n in generator({"attempt": x})),
+            lambda x: (x.delete("a", n) for n in [[[n]] for n in range(12_000)]),
         ]:
 
             def half(attempt, lazy=lazy):

@@ -10,7 +10,6 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
-from itertools import islice
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
@@ -31,8 +30,6 @@ Backoff = Callable[[int, Aborted], float]
 _FIRST_PAUSE = 0.005  # about the duration of a transaction
 _PATIENT_CONFLICTS = 2
 _TYPES = (float, "double"), (bytes, "bytes"), (datetime, "timestamp"), (timedelta, "duration")
-
-_SEARCHED = 10_000  # objects, to find the attempt in a returned generator
 
 
 @dataclass(frozen=True)
@@ -162,9 +159,9 @@ def _type_of(value: Any) -> str | None:
 
 
 def _reaches(start: object, target: object) -> bool:
-    """Search the nearest objects that `start` refers to, but no globals."""
+    """Search the objects that `start` refers to, but no globals."""
     queue, seen = [start], {id(start)}
-    for current in islice(queue, _SEARCHED):  # the queue grows meanwhile
+    for current in queue:  # it grows meanwhile
         if isinstance(current, FunctionType):
             found = [current.__closure__, current.__defaults__]
         else:
