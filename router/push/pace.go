@@ -12,8 +12,8 @@ import (
 //
 // A few messages that always fail or hang look like an outage, and their repeats would take every
 // request that is left. So a worker without room sends scouts: messages that were never tried. One
-// success ends all pauses. Scouts become rare only if they fail too. Before that, every second one is
-// the newest message, in case the oldest belong to a burst of bad ones.
+// success ends all pauses. Scouts become rare only if they fail too. After three without a success,
+// every second one is the newest message, in case the oldest belong to a burst of bad ones.
 //
 // Requests that hang while others succeed leave the window, so that they delay only their own keys.
 type pace struct {
