@@ -143,3 +143,15 @@ func TestRequestsWaitForAccessRights(t *testing.T) {
 		t.Errorf("the node tried to catch up %d times", asked)
 	}
 }
+
+type startingCluster struct{ Cluster }
+
+func (startingCluster) Status() ClusterStatus { return ClusterStatus{Groups: []GroupStatus{}} }
+
+// A node that has just started may not have read its catalog yet.
+func TestAStatusWithoutNodesHasAList(t *testing.T) {
+	s := &Server{cfg: Config{Cluster: startingCluster{}}}
+	if s.visibleStatus(&request{}).Nodes == nil {
+		t.Error("the nodes would be null in JSON")
+	}
+}

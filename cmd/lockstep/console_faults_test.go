@@ -135,6 +135,13 @@ func (v *viewer) consoleKill(info dev.Info) {
 	must(v.t, "dev", "restart", "n1", "--data", info.Data)
 	v.sees(".map th", "serves this page")
 	v.audit("own-node-restarted")
+
+	// A starting node may know no nodes yet.
+	v.waits("an empty status", `(window.realFetch = fetch.bind(window), window.fetch = (url, ...rest) => url !== "/v1/status" ? realFetch(url, ...rest) :
+		Promise.resolve(Response.json({node: "n1", nodes: [], groups: []})))`)
+	v.sees("#lost", "has not heard from the other nodes")
+	v.waits("the real status", "window.fetch = realFetch")
+	v.sees(".map th", "serves this page")
 }
 
 // consoleRestart replays the answers of a node that is away for 40 s, while its group executes 100

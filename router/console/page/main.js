@@ -51,7 +51,7 @@ function draw() {
 }
 
 // A node that has just started suspects all others. That says nothing about them.
-const starting = ({ node, nodes }) => nodes.length > 1 && nodes.every(n => n.name === node || n.code === "watching");
+const starting = ({ node, nodes }) => nodes.length !== 1 && nodes.every(n => n.name === node || n.code === "watching");
 const needsToken = () => ["unauthenticated", "forbidden"].includes(state.problem?.code);
 
 // outdated returns the last status without its claims about the present.
@@ -93,8 +93,8 @@ async function pulse() {
     state.problem = refused.problem;
     recent.missed();
   } finally {
+    setTimeout(pulse, document.hidden ? 10 * second : second); // first, so that a fault in drawing can't end the polling
     draw();
-    setTimeout(pulse, document.hidden ? 10 * second : second);
   }
 }
 
