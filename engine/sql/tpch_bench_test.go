@@ -3,6 +3,7 @@
 package sql
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math"
@@ -30,25 +31,36 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// Each query runs this often, or once if it takes over a second. The shortest time counts.
-const tpchRuns = 7
+// The rounds are far apart, so that a slow phase of the machine hits no query in all of them.
+const (
+	tpchRounds = 5
+	tpchRuns   = 2 // of a query in a round; the first warms the caches
+)
 
-func shortest(run func()) float64 {
-	best := math.Inf(1)
-	for range tpchRuns {
-		start := processorTime()
-		run()
-		if best = min(best, (processorTime() - start).Seconds()); best > 1 {
-			break
-		}
+// fastest is the shortest time of a query in seconds, or 0.
+type fastest float64
+
+// measure takes another time, unless the query has taken over two seconds.
+func (f *fastest) measure(seconds func() float64) {
+	if *f <= 2 {
+		*f = min(cmp.Or(*f, math.MaxFloat64), fastest(seconds()))
 	}
-	return best
+}
+
+func (f *fastest) run(query func()) {
+	for range tpchRuns {
+		f.measure(func() float64 {
+			start := processorTime()
+			query()
+			return (processorTime() - start).Seconds()
+		})
+	}
 }
 
 // programSeconds returns the processor time of a query in the program sqlite3.
-func programSeconds(b *testing.B, file, query string, runs int) float64 {
+func programSeconds(b *testing.B, file, query string) float64 {
 	cmd := exec.Command("sqlite3", "-readonly", "-init", "/dev/null", file)
-	cmd.Stdin = strings.NewReader("pragma cache_size=-160000;\n.timer on\n" + strings.Repeat(query+";\n", runs))
+	cmd.Stdin = strings.NewReader("pragma cache_size=-160000;\n.timer on\n" + strings.Repeat(query+";\n", tpchRuns))
 	best := math.Inf(1)
 	for line := range strings.Lines(string(must(cmd.Output()))) {
 		var wall, user, system float64
@@ -78,33 +90,40 @@ func compareWithSQLite(b *testing.B, tables []*tradeTable, indexed bool) {
 	must(0, db.Exec("pragma cache_size=-160000; "+strings.Join(tradeScript(tables, indexed), ";")))
 	_, missing := exec.LookPath("sqlite3")
 	runtime.GC() // of the generated rows
-	ratios := map[string][]float64{}
+	times := make([]struct{ own, library, program fastest }, len(tradeQueries))
 	for b.Loop() {
-		fmt.Println("\nquery   rows       ms  library ms   ratio  program ms   ratio")
-		for i, query := range tradeQueries {
+		for n := range tpchRounds * len(times) {
+			i := n % len(times)
 			if *tpchQueries != "" && !slices.Contains(strings.Split(*tpchQueries, ","), fmt.Sprint(i+1)) {
 				continue
 			}
+			t, query := &times[i], tradeQueries[i]
 			var got, want []string
-			own := shortest(func() { got = g.lines(query, Options{}) })
-			library := shortest(func() { want = plainRows(db, query) })
-			if !sameRows(got, want) {
+			first := t.own == 0
+			t.own.run(func() { got = g.lines(query, Options{}) })
+			t.library.run(func() { want = plainRows(db, query) })
+			if first && !sameRows(got, want) {
 				b.Fatalf("query %d:\n got %.300s\nwant %.300s", i+1, fmt.Sprint(got), fmt.Sprint(want))
 			}
-			ratios["library"] = append(ratios["library"], own/library)
-			fmt.Printf("%5d %6d %8.1f %11.1f %7.2f", i+1, len(got), own*1000, library*1000, own/library)
 			if missing == nil {
-				runs := tpchRuns
-				if library > 1 {
-					runs = 1
-				}
-				program := programSeconds(b, file, query, runs)
-				ratios["program"] = append(ratios["program"], own/program)
-				fmt.Printf(" %11.1f %7.2f", program*1000, own/program)
+				t.program.measure(func() float64 { return programSeconds(b, file, query) })
 			}
-			if fmt.Println(); *tpchExplain {
-				fmt.Println(g.answer("explain", query))
-			}
+		}
+	}
+	ratios := map[string][]float64{}
+	fmt.Println("\nquery       ms  library ms   ratio  program ms   ratio")
+	for i, t := range times {
+		if t.own == 0 {
+			continue
+		}
+		ratios["library"] = append(ratios["library"], float64(t.own/t.library))
+		fmt.Printf("%5d %8.1f %11.1f %7.2f", i+1, t.own*1000, t.library*1000, t.own/t.library)
+		if missing == nil {
+			ratios["program"] = append(ratios["program"], float64(t.own/t.program))
+			fmt.Printf(" %11.1f %7.2f", t.program*1000, t.own/t.program)
+		}
+		if fmt.Println(); *tpchExplain {
+			fmt.Println(g.answer("explain", tradeQueries[i]))
 		}
 	}
 	for name, list := range ratios {
