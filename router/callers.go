@@ -288,9 +288,6 @@ func permitted(who *callers.Token, right callers.Right, group string) *Problem {
 // visibleStatus returns what the caller may see of the cluster's status.
 func (s *Server) visibleStatus(rq *request) ClusterStatus {
 	status := s.cfg.Cluster.Status()
-	if status.Nodes == nil { // the node hasn't read its catalog yet
-		status.Nodes = []NodeStatus{}
-	}
 	status.Groups = s.visibleGroups(rq, status.Groups)
 	status.InDoubt = listInDoubt(rq, status.Groups)
 	hideOutput(rq, status.Troubles)

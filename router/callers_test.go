@@ -10,8 +10,11 @@ import (
 	"math/big"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/valyala/fasthttp"
 
 	"lockstep/router/callers"
 	"lockstep/txlog/cert"
@@ -146,12 +149,15 @@ func TestRequestsWaitForAccessRights(t *testing.T) {
 
 type startingCluster struct{ Cluster }
 
-func (startingCluster) Status() ClusterStatus { return ClusterStatus{Groups: []GroupStatus{}} }
+func (startingCluster) Status() ClusterStatus {
+	return ClusterStatus{Groups: []GroupStatus{{Name: "bank"}}}
+}
 
 // A node that has just started may not have read its catalog yet.
-func TestAStatusWithoutNodesHasAList(t *testing.T) {
-	s := &Server{cfg: Config{Cluster: startingCluster{}}}
-	if s.visibleStatus(&request{}).Nodes == nil {
-		t.Error("the nodes would be null in JSON")
+func TestEmptyListsAreNotNull(t *testing.T) {
+	s, rq := &Server{cfg: Config{Cluster: startingCluster{}}}, &request{ctx: &fasthttp.RequestCtx{}}
+	p := s.answerDocument(rq, fasthttp.StatusOK, s.visibleStatus(rq))
+	if body := string(rq.ctx.Response.Body()); p != nil || !strings.Contains(body, `"nodes":[]`) || !strings.Contains(body, `"partitions":[]`) {
+		t.Error(body, p)
 	}
 }

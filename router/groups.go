@@ -2,13 +2,14 @@ package router
 
 import (
 	"context"
-	stdjson "encoding/json"
 	"net/url"
 	"strconv"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 
+	"github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/valyala/fasthttp"
 )
 
@@ -162,9 +163,13 @@ func (s *Server) skip(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, status)
 }
 
+// documentOptions are those of encoding/json, but an empty list or map is never null. Clients
+// iterate over them, and the API describes none as nullable.
+var documentOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.FormatNilSliceAsNull(false), json.FormatNilMapAsNull(false))
+
 // answerDocument responds with JSON. It is not meant for the hot path.
 func (s *Server) answerDocument(rq *request, status int, doc any) *Problem {
-	body, err := stdjson.Marshal(doc)
+	body, err := json.Marshal(doc, documentOptions)
 	if err != nil {
 		return &Problem{Code: "internal", Detail: err.Error()}
 	}
