@@ -3,7 +3,6 @@
 package sql
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"math"
@@ -31,30 +30,50 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// The rounds are far apart, so that a slow phase of the machine hits no query in all of them.
+// A virtual machine's speed changes within seconds. So a ratio compares times that were taken one
+// after the other, and the median of several rounds counts.
 const (
 	tpchRounds = 5
 	tpchRuns   = 2 // of a query in a round; the first warms the caches
+	tpchLong   = 2 // seconds; a query that takes longer runs only once
 )
 
-// fastest is the shortest time of a query in seconds, or 0.
-type fastest float64
+// timings has the seconds that a query took in each round.
+type timings []float64
 
-// measure takes another time, unless the query has taken over two seconds.
-func (f *fastest) measure(seconds func() float64) {
-	if *f <= 2 {
-		*f = min(cmp.Or(*f, math.MaxFloat64), fastest(seconds()))
+func (t *timings) measure(seconds func() float64) {
+	if len(*t) > 0 && (*t)[0] > tpchLong {
+		*t = append(*t, (*t)[0])
+	} else {
+		*t = append(*t, seconds())
 	}
 }
 
-func (f *fastest) run(query func()) {
-	for range tpchRuns {
-		f.measure(func() float64 {
+func (t *timings) run(query func()) {
+	t.measure(func() float64 {
+		best := math.Inf(1)
+		for range tpchRuns {
 			start := processorTime()
 			query()
-			return (processorTime() - start).Seconds()
-		})
+			if best = min(best, (processorTime() - start).Seconds()); best > tpchLong {
+				break
+			}
+		}
+		return best
+	})
+}
+
+func (t timings) ratio(to timings) float64 {
+	ratios := make([]float64, len(t))
+	for i := range t {
+		ratios[i] = t[i] / to[i]
 	}
+	return median(ratios)
+}
+
+func median(list []float64) float64 {
+	list = slices.Sorted(slices.Values(list))
+	return (list[(len(list)-1)/2] + list[len(list)/2]) / 2
 }
 
 // programSeconds returns the processor time of a query in the program sqlite3.
@@ -90,7 +109,7 @@ func compareWithSQLite(b *testing.B, tables []*tradeTable, indexed bool) {
 	must(0, db.Exec("pragma cache_size=-160000; "+strings.Join(tradeScript(tables, indexed), ";")))
 	_, missing := exec.LookPath("sqlite3")
 	runtime.GC() // of the generated rows
-	times := make([]struct{ own, library, program fastest }, len(tradeQueries))
+	times := make([]struct{ own, library, program timings }, len(tradeQueries))
 	for b.Loop() {
 		for n := range tpchRounds * len(times) {
 			i := n % len(times)
@@ -99,7 +118,7 @@ func compareWithSQLite(b *testing.B, tables []*tradeTable, indexed bool) {
 			}
 			t, query := &times[i], tradeQueries[i]
 			var got, want []string
-			first := t.own == 0
+			first := t.own == nil
 			t.own.run(func() { got = g.lines(query, Options{}) })
 			t.library.run(func() { want = plainRows(db, query) })
 			if first && !sameRows(got, want) {
@@ -113,22 +132,21 @@ func compareWithSQLite(b *testing.B, tables []*tradeTable, indexed bool) {
 	ratios := map[string][]float64{}
 	fmt.Println("\nquery       ms  library ms   ratio  program ms   ratio")
 	for i, t := range times {
-		if t.own == 0 {
+		if t.own == nil {
 			continue
 		}
-		ratios["library"] = append(ratios["library"], float64(t.own/t.library))
-		fmt.Printf("%5d %8.1f %11.1f %7.2f", i+1, t.own*1000, t.library*1000, t.own/t.library)
+		ratios["library"] = append(ratios["library"], t.own.ratio(t.library))
+		fmt.Printf("%5d %8.1f %11.1f %7.2f", i+1, median(t.own)*1000, median(t.library)*1000, t.own.ratio(t.library))
 		if missing == nil {
-			ratios["program"] = append(ratios["program"], float64(t.own/t.program))
-			fmt.Printf(" %11.1f %7.2f", t.program*1000, t.own/t.program)
+			ratios["program"] = append(ratios["program"], t.own.ratio(t.program))
+			fmt.Printf(" %11.1f %7.2f", median(t.program)*1000, t.own.ratio(t.program))
 		}
 		if fmt.Println(); *tpchExplain {
 			fmt.Println(g.answer("explain", tradeQueries[i]))
 		}
 	}
 	for name, list := range ratios {
-		slices.Sort(list)
-		b.ReportMetric((list[(len(list)-1)/2]+list[len(list)/2])/2, "median/"+name)
+		b.ReportMetric(median(list), "median/"+name)
 		b.ReportMetric(slices.Max(list), "max/"+name)
 	}
 }
