@@ -52,6 +52,7 @@ type statement struct {
 	columns   []string
 	kinds     []lang.Kind // of the columns; KNull for an expression
 	tables    []*schema.Table
+	hasLimit  bool // so it may stop long before its reads end
 
 	// These describe the columns that it reads. A name with several types has KNull.
 	reads       uint // a bit for each lang.Kind
@@ -62,6 +63,10 @@ type statement struct {
 }
 
 func (s *statement) readsKind(kind lang.Kind) bool { return s.reads&(1<<kind) != 0 }
+
+func (s *statement) hasWord(word string) bool {
+	return slices.ContainsFunc(s.tokens, func(t token) bool { return strings.EqualFold(t.text, word) })
+}
 
 var connections atomic.Uint64
 
@@ -230,11 +235,12 @@ func (c *conn) compile(key statementKey, respelled edits) (s *statement, unknown
 	if len(tokens(rest)) > 0 {
 		return nil, false, invalid("the text has more than one statement: send each in its own request, or combine them with union all")
 	}
+	s.hasLimit = s.hasWord("limit")
 	for i := range s.BindCount() {
 		s.params = append(s.params, s.BindName(i+1))
 	}
 	// SQLite reports the type of only one branch of a union. A count in another must not become true.
-	union := slices.ContainsFunc(s.tokens, func(t token) bool { return strings.EqualFold(t.text, "union") })
+	union := s.hasWord("union")
 	for i := range s.ColumnCount() {
 		kind := declaredKind(s.ColumnDeclType(i))
 		if union {

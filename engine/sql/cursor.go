@@ -25,6 +25,7 @@ type cursor struct {
 	ranges []engine.Range // not started yet, ascending
 	checks []check
 	valid  bool
+	given  int // rows before the present one
 
 	// These are for a plan that repeats (hash.go).
 	lookups *lookups
@@ -46,7 +47,9 @@ func (c *cursor) Filter(number int, _ string, args ...sqlite3.Value) (err error)
 	if c.hashed, c.checks = nil, c.plan.checks; c.plan.repeats && c.setEqual(args) {
 		return c.run.fail(c.lookUp())
 	}
-	c.run.scanning = c.run.scanning || c.plan.rows > 2
+	if c.given = 0; c.plan.rows > 2 && (c.run.driver == nil || !c.run.driver.valid) {
+		c.run.driver = c
+	}
 	if c.ranges, err = c.rangesFor(args); err != nil {
 		return err
 	}
@@ -285,7 +288,7 @@ func (c *cursor) advance(begun bool) (err error) {
 }
 
 func (c *cursor) Next() error {
-	if c.hashed != nil {
+	if c.given++; c.hashed != nil {
 		return c.run.fail(c.moveTo(c.hashed.next(c.row)))
 	}
 	return c.advance(true)
@@ -330,7 +333,7 @@ func (c *cursor) Column(ctx sqlite3.Context, n int) (err error) {
 func (c *cursor) RowID() (int64, error) { return 0, errors.New("tables have no rowid: use the key") }
 
 func (c *cursor) Close() error {
-	if c.rows == nil {
+	if c.valid = false; c.rows == nil {
 		return nil
 	}
 	return c.run.fail(c.rows.Close())

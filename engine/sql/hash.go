@@ -19,8 +19,8 @@ import (
 //     tables. It would scan the inner table each time. So we build that index at the second lookup,
 //     or at the first if more are likely.
 //   - A lookup in the store costs as much as scanning several rows. Once a plan's lookups have cost
-//     as much as scanning its table, we do that. So a wrong guess costs only a small factor.
-//     Until then, we keep the rows of a lookup that is repeated at once, as in a correlated subquery.
+//     as much as scanning its table, or clearly will, we do that. So a wrong guess costs only a small
+//     factor. Until then, we keep the rows of a lookup that is repeated at once, as in a correlated subquery.
 
 // joins is what one execution of a statement keeps for its joins.
 type joins struct {
@@ -30,7 +30,7 @@ type joins struct {
 	samples    *sampleCache // of the Pool
 	statistics map[*schema.Table]*statistics
 	lookups    map[*plan]*lookups
-	scanning   bool // a read has begun that probably finds several rows
+	driver     *cursor // the outermost read that probably finds several rows; nil before the first
 	hashBytes  int
 }
 
@@ -114,12 +114,22 @@ func (h *hashTable) link() {
 	}
 }
 
+// worthAScan compares the cost of a plan's lookups so far with that of building its hash table.
+func (r *run) worthAScan(spent, scan float64) bool {
+	const trialShare = 8 // fewer lookups predict too little
+	if r.driver == nil || r.statement.hasLimit || spent < scan/trialShare {
+		return spent > scan
+	}
+	ahead := r.driver.plan.rows/float64(r.driver.given+1) - 1 // for each row that the driver has given
+	return spent*max(1, ahead) > scan
+}
+
 // hashTable returns the table for the present lookup, or nil if it must read the store.
 func (c *cursor) hashTable() (h *hashTable, err error) {
 	l, p := c.lookups, c.plan
-	due := l.spent > 0 || c.run.scanning && p.tableRows*usualRowBytes < hashBytes
+	due := l.spent > 0 || c.run.driver != nil && p.tableRows*usualRowBytes < hashBytes
 	if !p.hashed {
-		due = l.spent > p.tableRows*hashWeight
+		due = c.run.worthAScan(l.spent, p.tableRows*hashWeight)
 	}
 	if !due || l.tried {
 		return l.hashed, nil
@@ -168,7 +178,7 @@ func (c *cursor) build(rows *engine.Cursor, r *engine.Range, whole bool) (h *has
 	values, scanned := make([]value.Value, len(p.terms)), 0.0
 	for err = rows.Start(r, false); err == nil && rows.Valid(); err = rows.Next() {
 		// The estimate of the table's rows may be far too low.
-		if scanned++; whole && (c.run.hashBytes+h.bytes > hashBytes || !p.hashed && scanned > 4*c.lookups.spent) {
+		if scanned++; whole && (c.run.hashBytes+h.bytes > hashBytes || !p.hashed && scanned > 4*max(c.lookups.spent, p.tableRows*hashWeight)) {
 			c.run.rowsRead = counted
 			return nil, nil
 		}

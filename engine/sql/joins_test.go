@@ -150,3 +150,20 @@ func TestARowIsFoundAgainAfterAScan(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAJoinOfAllRowsScansEarlyUnlessItHasALimit(t *testing.T) {
+	g := numbers(t, 4000)
+	cost := func(limit string) (last uint64) {
+		o := Options{Poll: func(cost uint64) error { last = cost; return nil }}
+		text := "select count(*), sum(b.n) from numbers a cross join numbers b on b.name = a.name" + limit
+		if got := fmt.Sprint(g.lines(text, o)); got != "[[4000,1998000]]" {
+			t.Errorf("%s: %s", text, got)
+		}
+		return last
+	}
+	cost("") // a statement is prepared only once
+	cost(" limit 1")
+	if early, late := cost(""), cost(" limit 1"); early >= late*9/10 {
+		t.Errorf("the join costs %d, and %d with a limit", early, late)
+	}
+}

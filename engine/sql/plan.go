@@ -110,8 +110,8 @@ type plan struct {
 
 // The planner's costs are in rows of a scan.
 const (
-	startWeight   = 6
-	fetchWeight   = 5  // to read the row of an index's entry
+	startWeight   = 8
+	fetchWeight   = 7  // to read the row of an index's entry
 	hashWeight    = 2  // to put a row into a hash table
 	buildShare    = 64 // lookups that share the scan for a hash table
 	assumedValues = 10 // in the list of an IN

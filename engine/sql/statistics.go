@@ -3,7 +3,6 @@ package sql
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -85,7 +84,7 @@ func (t *table) statistics() (*statistics, error) {
 func (r *run) hasJoin() bool {
 	if s := r.statement; s != r.inspected {
 		// The authorizer doesn't hear of a table if only USING reads it.
-		r.inspected, r.joinWord = s, slices.ContainsFunc(s.tokens, func(t token) bool { return strings.EqualFold(t.text, "join") })
+		r.inspected, r.joinWord = s, s.hasWord("join")
 	}
 	return r.joinWord || len(r.statement.tables) > 1
 }
