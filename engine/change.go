@@ -3,10 +3,10 @@ package engine
 import (
 	"slices"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 )
@@ -195,7 +195,7 @@ func (m *Machine) applyFinish() error {
 		c.phase = PhaseFailed
 		c.addViolation(Violation{Detail: "the change was given up before it was complete"})
 	}
-	if c.phase == PhaseBuilt && m.parts.holds(part.OnSchema, "", m.nowMillis) {
+	if c.phase == PhaseBuilt && m.parts.holds(participant.OnSchema, "", m.nowMillis) {
 		m.answerStep(e.Origin, false) // the primary proposes it again
 		return nil
 	}

@@ -1,15 +1,15 @@
 package engine
 
 import (
-	"lockstep/engine/across"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
 
-// coordinatorHost lets package across change a Machine.
+// coordinatorHost lets package coordinator change a Machine.
 type coordinatorHost struct {
 	overlayRecords
 	m *Machine
@@ -39,7 +39,9 @@ func (h coordinatorHost) Scan(prefix, from []byte, visit func(key, record []byte
 
 func (h coordinatorHost) Outcome(id entry.ID) (outcome.Outcome, bool, error) { return h.m.recorded(id) }
 
-func (h coordinatorHost) Decide(d part.Decide) (part.Decided, error) { return h.m.decide(d) }
+func (h coordinatorHost) Decide(d participant.Decide) (participant.Decided, error) {
+	return h.m.decide(d)
+}
 
 func (h coordinatorHost) Now() (int64, uint64) { return h.m.retention.lastStamp, h.m.incarnation }
 
@@ -56,9 +58,9 @@ func (h coordinatorHost) Retain(o outcome.Outcome) {
 }
 
 // Coordinated returns the open records of the transactions that this group coordinates.
-func (m *Machine) Coordinated() []*across.Record { return m.coordinator.Open() }
+func (m *Machine) Coordinated() []*coordinator.Record { return m.coordinator.Open() }
 
-// coordinatorView lets package across read a View.
+// coordinatorView lets package coordinator read a View.
 type coordinatorView struct {
 	viewRecords
 	v *View
@@ -66,12 +68,12 @@ type coordinatorView struct {
 
 func (c coordinatorView) Outcome(id entry.ID) (outcome.Outcome, bool, error) { return c.v.Outcome(id) }
 
-func (v *View) acrossReader() across.Reader {
-	return across.Reader{Store: coordinatorView{viewRecords{v.reader}, v}, Space: spaceAcross}
+func (v *View) acrossReader() coordinator.Reader {
+	return coordinator.Reader{Store: coordinatorView{viewRecords{v.reader}, v}, Space: spaceAcross}
 }
 
 // Coordinated returns the open records of the transactions that this group coordinates.
-func (v *View) Coordinated() ([]*across.Record, error) { return v.acrossReader().Open() }
+func (v *View) Coordinated() ([]*coordinator.Record, error) { return v.acrossReader().Open() }
 
 // Across returns the open or finished record of a transaction across groups, or nil.
-func (v *View) Across(id entry.ID) (*across.Record, error) { return v.acrossReader().Find(id) }
+func (v *View) Across(id entry.ID) (*coordinator.Record, error) { return v.acrossReader().Find(id) }

@@ -27,7 +27,7 @@
 // Files are uploaded in pieces, one operation each (files.go, package file).
 //
 // A part of a transaction across groups is prepared and decided by two operations (parts.go,
-// package part). In between, items that meet its marks are undone and get the verdict Held.
+// package participant). In between, items that meet its marks are undone and get the verdict Held.
 //
 // # Rows in memory
 //

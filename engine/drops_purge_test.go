@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"lockstep/engine"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 )
 
@@ -39,9 +39,9 @@ func TestRestoredColumnIsRequiredIfAllRowsHaveIt(t *testing.T) {
 			if refusal != nil {
 				s.t.Fatal(refusal)
 			}
-			s.want(s.operate(part.Prepare{Attempt: "a", ID: entry.ID{Key: "k"}, Program: typed}.Operation()), "committed")
+			s.want(s.operate(participant.Prepare{Attempt: "a", ID: entry.ID{Key: "k"}, Program: typed}.Operation()), "committed")
 			s.crash(true)
-			s.want(s.operate(part.Decide{Attempt: "a", Commit: commit}.Operation()), "committed")
+			s.want(s.operate(participant.Decide{Attempt: "a", Commit: commit}.Operation()), "committed")
 		}
 	}
 	const old, now = engine.FormatGuards - 1, engine.FormatGuards

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 )
@@ -158,7 +158,7 @@ func (m *Machine) changeDrop(r entry.Restore, ifMatch uint64) (outcome.Outcome, 
 		return outcome.Outcome{}, err
 	case invalid != nil:
 		return refuse(CodeInvalid, invalid.Error())
-	case m.parts.holds(part.OnSchema, "", m.nowMillis):
+	case m.parts.holds(participant.OnSchema, "", m.nowMillis):
 		return heldEntry("the schema"), nil
 	}
 	// One step is enough, because the data and the indexes are still in place.

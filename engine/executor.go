@@ -2,7 +2,7 @@ package engine
 
 import (
 	"lockstep/engine/access"
-	"lockstep/engine/across"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
@@ -21,7 +21,7 @@ type executor struct {
 	revision uint64 // of the last item
 	trace    func(*program.Trace)
 	topicEnv func() topic.Env // nil in speculation
-	parts    participant
+	parts    partState
 	asker    asker // of the present program, if it uses timers
 	senders  access.Senders
 	arrivals Arrivals
@@ -30,7 +30,7 @@ type executor struct {
 	machine     *Machine
 	subjects    []subject
 	call        opCall // of the present item
-	coordinator across.Coordinator
+	coordinator coordinator.Coordinator
 
 	frame   lang.Frame
 	meter   lang.Meter

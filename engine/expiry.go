@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/keys"
 	"lockstep/engine/lang"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
@@ -47,7 +47,7 @@ func (e *executor) freeUnique(t *schema.Table, holder []byte) (freed bool, err e
 		return false, nil
 	}
 	key := append(prefixKey(spaceRows, t.ID), holder...)
-	e.parts.read(part.OnRow, key)
+	e.parts.read(participant.OnRow, key)
 	s, err := e.slotAt(t, key)
 	if freed = err == nil && e.expired(t, s.row); freed {
 		e.removeExpired(t, s)

@@ -11,9 +11,9 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
 	"lockstep/engine/topic"
@@ -149,7 +149,7 @@ func (l *lab) must(v outcome.Verdict) []byte {
 // hold prepares a document as a part; an empty one is a barrier. It returns the attempt.
 func (l *lab) hold(by, document string) (string, outcome.Verdict) {
 	l.attempts++
-	p := part.Prepare{Attempt: fmt.Sprint("a", l.attempts), Token: "t-" + by, Program: part.Barrier()}
+	p := participant.Prepare{Attempt: fmt.Sprint("a", l.attempts), Token: "t-" + by, Program: participant.Barrier()}
 	if p.ID = (entry.ID{Key: p.Attempt, Caller: by}); document != "" {
 		var refusal *program.Refusal
 		if p.Program, refusal = program.ParseTransaction([]byte(document), l.machine.Compiled()); refusal != nil {
@@ -161,7 +161,7 @@ func (l *lab) hold(by, document string) (string, outcome.Verdict) {
 
 func (l *lab) decide(attempt string, commit bool) {
 	l.t.Helper()
-	l.must(l.run("", part.Decide{Attempt: attempt, Commit: commit}.Operation()))
+	l.must(l.run("", participant.Decide{Attempt: attempt, Commit: commit}.Operation()))
 }
 
 // wait lets time pass, and then does all work of the group that is due. Schedules must use every.

@@ -3,8 +3,8 @@ package engine
 import (
 	"fmt"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 )
 
@@ -52,7 +52,7 @@ func (m *Machine) switchLanguage(version uint32, ifMatch uint64) (outcome.Outcom
 		if problems != nil {
 			return refusedChange(CodeInvalid, joinProblems(problems), m.schema), nil
 		}
-		if m.parts.holds(part.OnSchema, "", m.nowMillis) {
+		if m.parts.holds(participant.OnSchema, "", m.nowMillis) {
 			return heldEntry("the schema"), nil
 		}
 		m.activate(next, what)

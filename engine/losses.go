@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"lockstep/engine/part"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -31,18 +31,18 @@ func reportedKey(revision uint64) []byte {
 
 // runLoss executes the operations that follow a recovery. The error may be a *program.Abort.
 func (e *executor) runLoss(name string) error {
-	var report part.Report
-	var repair part.Repair
+	var report participant.Report
+	var repair participant.Repair
 	switch params := e.frame.Slots[0]; {
-	case name == part.OpReport && part.DecodeRequest(params, &report) == nil:
+	case name == participant.OpReport && participant.DecodeRequest(params, &report) == nil:
 		return listLosses(overlayRecords{e}, report)
-	case name == part.OpRepair && part.DecodeRequest(params, &repair) == nil:
+	case name == participant.OpRepair && participant.DecodeRequest(params, &repair) == nil:
 		return e.repairLoss(repair)
 	}
 	return partAbort(program.CodeInvalid, "the request is damaged")
 }
 
-func listLosses(records overlayRecords, r part.Report) error {
+func listLosses(records overlayRecords, r participant.Report) error {
 	for _, l := range r.Losses {
 		reported, err := records.Get(reportedKey(l.Revision))
 		if err != nil {
@@ -50,7 +50,7 @@ func listLosses(records overlayRecords, r part.Report) error {
 		}
 		if reported == nil {
 			records.Set(reportedKey(l.Revision), []byte{1})
-			records.Set(lossKey(l.Revision), part.Encode(&l))
+			records.Set(lossKey(l.Revision), participant.Encode(&l))
 		}
 	}
 	if r.Searched != 0 {
@@ -59,28 +59,28 @@ func listLosses(records overlayRecords, r part.Report) error {
 	return nil
 }
 
-func (e *executor) repairLoss(r part.Repair) error {
+func (e *executor) repairLoss(r participant.Repair) error {
 	records := overlayRecords{e}
 	listed, err := records.Get(lossKey(r.Revision))
 	switch {
 	case err != nil:
 		return err
 	case listed == nil:
-		return partAbort(part.CodeRepaired, "the part is not missing")
+		return partAbort(participant.CodeRepaired, "the part is not missing")
 	case r.Attempt != "" && e.parts.Find(r.Attempt) == nil:
-		return partAbort(part.CodeDecided, "the repair took too long")
+		return partAbort(participant.CodeDecided, "the repair took too long")
 	case r.Attempt != "":
-		_, err = e.decide(part.Decide{Attempt: r.Attempt, Commit: true})
+		_, err = e.decide(participant.Decide{Attempt: r.Attempt, Commit: true})
 	}
 	records.Set(lossKey(r.Revision), nil)
 	return err
 }
 
 // Losses visits the losses that await repair in their original order, until visit returns false.
-func (v *View) Losses(visit func(part.Loss) bool) (err error) {
+func (v *View) Losses(visit func(participant.Loss) bool) (err error) {
 	scanErr := viewRecords{v.reader}.Scan(lossesPrefix(), lossesPrefix(), func(_, record []byte) bool {
-		var l part.Loss
-		err = part.Decode(bytes.Clone(record), &l)
+		var l participant.Loss
+		err = participant.Decode(bytes.Clone(record), &l)
 		return err == nil && visit(l)
 	})
 	return errors.Join(err, scanErr)

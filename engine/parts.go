@@ -5,20 +5,20 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/rows"
 	"lockstep/engine/topic"
 	"lockstep/engine/value"
 )
 
-// participant is the group's side of transactions across groups (package part). That of a
+// partState is the group's side of transactions across groups (package participant). That of a
 // speculating executor stays empty.
-type participant struct {
-	part.Set
+type partState struct {
+	participant.Set
 	retention *retention
-	uses      []part.Mark // of the present item, if it is tracked
+	uses      []participant.Mark // of the present item, if it is tracked
 	partItem
 }
 
@@ -26,10 +26,10 @@ type participant struct {
 // has committed.
 type partItem struct {
 	tracked   bool
-	request   *part.Prepare  // nil unless it is a prepare
-	prepared  *part.Prepared // the record that the prepare builds
-	decided   []string       // attempts
-	committed *part.Prepared // whose changes it has applied
+	request   *participant.Prepare  // nil unless it is a prepare
+	prepared  *participant.Prepared // the record that the prepare builds
+	decided   []string              // attempts
+	committed *participant.Prepared // whose changes it has applied
 
 	checked bool            // it is an operation that must pass the marks
 	spared  map[string]bool // keys of the rows that only its decided parts have kept from expiring
@@ -51,15 +51,15 @@ func partAbort(code, format string, args ...any) *program.Abort {
 }
 
 func (e *executor) runPart(b *entry.Batch, op *program.Operation, nowMillis, judgedAt int64) (value.Value, *program.Abort, error) {
-	if op.Name == part.OpPrepare {
-		request := new(part.Prepare)
-		if err := part.DecodeRequest(e.frame.Slots[0], request); err != nil {
+	if op.Name == participant.OpPrepare {
+		request := new(participant.Prepare)
+		if err := participant.DecodeRequest(e.frame.Slots[0], request); err != nil {
 			return value.Value{}, partAbort(program.CodeInvalid, "%v", err), nil
 		}
 		return e.preparePart(b, request, nowMillis, judgedAt)
 	}
-	var request part.Decide
-	if err := part.DecodeRequest(e.frame.Slots[0], &request); err != nil {
+	var request participant.Decide
+	if err := participant.DecodeRequest(e.frame.Slots[0], &request); err != nil {
 		return value.Value{}, partAbort(program.CodeInvalid, "%v", err), nil
 	}
 	decided, err := e.decide(request)
@@ -67,15 +67,15 @@ func (e *executor) runPart(b *entry.Batch, op *program.Operation, nowMillis, jud
 }
 
 // preparePart runs a part on top of the attempt's earlier ones, and sets all their changes aside.
-func (e *executor) preparePart(b *entry.Batch, request *part.Prepare, nowMillis, judgedAt int64) (result value.Value, abort *program.Abort, err error) {
+func (e *executor) preparePart(b *entry.Batch, request *participant.Prepare, nowMillis, judgedAt int64) (result value.Value, abort *program.Abort, err error) {
 	p, abort, err := e.resumeAttempt(request, nowMillis)
 	if abort != nil || err != nil {
 		return result, abort, err
 	}
 	e.parts.partItem = partItem{tracked: true, request: request, prepared: p}
-	e.parts.use(part.OnSchema, part.Reads, "")
+	e.parts.use(participant.OnSchema, participant.Reads, "")
 	if request.IsBarrier() {
-		e.parts.use(part.OnGroup, part.Reads, "")
+		e.parts.use(participant.OnGroup, participant.Reads, "")
 		if abort, err = e.setAside(p); abort == nil && err == nil {
 			err = e.noteBarrier()
 		}
@@ -97,13 +97,13 @@ func (e *executor) preparePart(b *entry.Batch, request *part.Prepare, nowMillis,
 }
 
 // resumeAttempt applies the earlier parts of an attempt, and begins its next record.
-func (e *executor) resumeAttempt(request *part.Prepare, nowMillis int64) (*part.Prepared, *program.Abort, error) {
+func (e *executor) resumeAttempt(request *participant.Prepare, nowMillis int64) (*participant.Prepared, *program.Abort, error) {
 	earlier := e.parts.Find(request.Attempt)
 	if earlier == nil {
 		if _, found, err := findReceipt(overlayRecords{e}, e.parts.retention, request.Attempt); found || err != nil {
-			return nil, partAbort(part.CodeDecided, "the part arrived after the decision on its transaction"), err
+			return nil, partAbort(participant.CodeDecided, "the part arrived after the decision on its transaction"), err
 		}
-		return &part.Prepared{
+		return &participant.Prepared{
 			Attempt: request.Attempt, ID: request.ID, Note: bytes.Clone(request.Note),
 			SinceMillis: nowMillis, Revision: e.revision, Parts: []int{request.Index},
 		}, nil, nil
@@ -113,32 +113,32 @@ func (e *executor) resumeAttempt(request *part.Prepare, nowMillis int64) (*part.
 	}
 	p := *earlier
 	p.Parts = append(slices.Clip(p.Parts), request.Index)
-	p.Changes = part.Changes{Messages: slices.Clip(p.Messages), Acks: slices.Clip(p.Acks), Timers: slices.Clip(p.Timers)}
+	p.Changes = participant.Changes{Messages: slices.Clip(p.Messages), Acks: slices.Clip(p.Acks), Timers: slices.Clip(p.Timers)}
 	return &p, nil, e.applyChanges(&earlier.Changes)
 }
 
 // setAside moves the changes of the present item into a record, and stores that instead.
-func (e *executor) setAside(p *part.Prepared) (*program.Abort, error) {
+func (e *executor) setAside(p *participant.Prepared) (*program.Abort, error) {
 	e.useWrites(savepoint{})
-	p.Marks = slices.Clone(part.Distinct(slices.Concat(p.Marks, e.parts.uses)))
+	p.Marks = slices.Clone(participant.Distinct(slices.Concat(p.Marks, e.parts.uses)))
 	for i := range e.rows.journal {
 		if u := &e.rows.journal[i]; u.changed != e.rows.item {
-			p.Rows = append(p.Rows, part.Write{Key: []byte(u.at.key), Value: bytes.Clone(u.at.enc)})
+			p.Rows = append(p.Rows, participant.Write{Key: []byte(u.at.key), Value: bytes.Clone(u.at.enc)})
 		}
 	}
 	for _, u := range e.rows.indexUndo {
 		// The records of topics and timers are made again, because others change their counters meanwhile.
 		if u.at.key[0] == spaceIndexes {
-			p.Entries = append(p.Entries, part.Write{Key: []byte(u.at.key), Value: u.at.value})
+			p.Entries = append(p.Entries, participant.Write{Key: []byte(u.at.key), Value: u.at.value})
 		}
 	}
 	p.Emitted, p.Feed = e.emitted.count, bytes.Clone(e.emitted.bytes)
 	prolonged := e.prolonged()
 	e.rows.rollback()
 	e.emitted.reset()
-	record := part.Encode(p)
-	if p.Bytes = len(record); p.Bytes > part.MaxBytes {
-		return partAbort(program.CodeLimitExceeded, "the parts in one group may keep at most %d bytes of changes and marks; use fewer rows at once", part.MaxBytes), nil
+	record := participant.Encode(p)
+	if p.Bytes = len(record); p.Bytes > participant.MaxBytes {
+		return partAbort(program.CodeLimitExceeded, "the parts in one group may keep at most %d bytes of changes and marks; use fewer rows at once", participant.MaxBytes), nil
 	}
 	overlayRecords{e}.Set(preparedKey(p.Attempt), record)
 	return nil, e.spare(prolonged)
@@ -146,14 +146,14 @@ func (e *executor) setAside(p *part.Prepared) (*program.Abort, error) {
 
 // decide applies or discards the parts of an attempt within the present item. An item may commit
 // only one attempt, because the change feed has one id for each revision.
-func (e *executor) decide(request part.Decide) (part.Decided, error) {
+func (e *executor) decide(request participant.Decide) (participant.Decided, error) {
 	records, p := overlayRecords{e}, e.parts.Find(request.Attempt)
 	if p == nil || slices.Contains(e.parts.decided, request.Attempt) {
 		if r, found, err := findReceipt(records, e.parts.retention, request.Attempt); found || err != nil {
 			return r.Decided, err
 		}
 	}
-	d := part.Decided{Status: part.Aborted, Revision: e.revision}
+	d := participant.Decided{Status: participant.Aborted, Revision: e.revision}
 	if p != nil {
 		if err := e.release(p); err != nil {
 			return d, err
@@ -161,9 +161,9 @@ func (e *executor) decide(request part.Decide) (part.Decided, error) {
 	}
 	switch {
 	case request.Commit && p == nil:
-		d.Status = part.Missing
+		d.Status = participant.Missing
 	case request.Commit:
-		d.Status, e.parts.committed = part.Committed, p
+		d.Status, e.parts.committed = participant.Committed, p
 		if err := e.applyChanges(&p.Changes); err != nil {
 			return d, err
 		}
@@ -175,14 +175,14 @@ func (e *executor) decide(request part.Decide) (part.Decided, error) {
 	}
 	bucket := e.parts.retention.current()
 	key := receiptKey(bucket.id, request.Attempt)
-	receipt := part.Encode(&part.Receipt{Attempt: request.Attempt, Decided: d, Manifest: request.Manifest})
+	receipt := participant.Encode(&participant.Receipt{Attempt: request.Attempt, Decided: d, Manifest: request.Manifest})
 	records.Set(key, receipt)
 	bucket.bytes += int64(len(key) + len(receipt))
 	return d, nil
 }
 
 // release ends what an attempt does besides its marks. Its changes must not be applied yet.
-func (e *executor) release(p *part.Prepared) error {
+func (e *executor) release(p *participant.Prepared) error {
 	if p.Bars() {
 		if err := e.noteBarrier(); err != nil {
 			return err
@@ -199,7 +199,7 @@ func (e *executor) noteBarrier() error {
 }
 
 // applyChanges makes prepared changes those of the present item.
-func (e *executor) applyChanges(c *part.Changes) error {
+func (e *executor) applyChanges(c *participant.Changes) error {
 	env := e.topicEnv()
 	for _, w := range c.Rows {
 		if err := e.applyRow(env.Schema, w); err != nil {
@@ -226,7 +226,7 @@ func (e *executor) applyChanges(c *part.Changes) error {
 }
 
 // applyRow writes a row that keeps the revision of its prepare, but appears only now.
-func (e *executor) applyRow(c *program.Compiled, w part.Write) error {
+func (e *executor) applyRow(c *program.Compiled, w participant.Write) error {
 	t := c.TableByID(keyTable(string(w.Key)))
 	s, err := e.slotAt(t, w.Key)
 	if err != nil {
@@ -251,7 +251,7 @@ func (e *executor) applyRow(c *program.Compiled, w part.Write) error {
 
 // feedID returns the id under which the change feed shows the present item. Readers know a
 // transaction across groups by its own id, not by that of its decide.
-func (p *participant) feedID(item []byte) []byte {
+func (p *partState) feedID(item []byte) []byte {
 	if p.committed == nil {
 		return item
 	}

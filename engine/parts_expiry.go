@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"lockstep/engine/part"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -98,7 +98,7 @@ func (m *Machine) spareEarlier() error {
 }
 
 // stopSparing ends the protection of an attempt's rows. They must not be changed yet.
-func (e *executor) stopSparing(p *part.Prepared) error {
+func (e *executor) stopSparing(p *participant.Prepared) error {
 	if !e.guardsHolds() {
 		return nil
 	}

@@ -4,39 +4,39 @@ import (
 	"bytes"
 	"slices"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
 )
 
 // begin starts an item. What it uses is only noted if there is something to conflict with.
-func (p *participant) begin() {
+func (p *partState) begin() {
 	p.partItem, p.uses = partItem{tracked: !p.Idle()}, p.uses[:0]
 }
 
-func (p *participant) use(kind part.Kind, mode part.Mode, key string) {
+func (p *partState) use(kind participant.Kind, mode participant.Mode, key string) {
 	if p.tracked {
-		p.uses = append(p.uses, part.Mark{Kind: kind, Mode: mode, Key: key})
+		p.uses = append(p.uses, participant.Mark{Kind: kind, Mode: mode, Key: key})
 	}
 }
 
-func (p *participant) read(kind part.Kind, key []byte) {
+func (p *partState) read(kind participant.Kind, key []byte) {
 	if p.tracked {
-		p.use(kind, part.Reads, string(key))
+		p.use(kind, participant.Reads, string(key))
 	}
 }
 
-func (p *participant) scan(t *schema.Table) {
+func (p *partState) scan(t *schema.Table) {
 	if p.tracked {
-		p.read(part.OnTable, prefixKey(spaceRows, t.ID))
+		p.read(participant.OnTable, prefixKey(spaceRows, t.ID))
 	}
 }
 
-func (p *participant) emit(t *schema.Topic, d topic.Draft) {
+func (p *partState) emit(t *schema.Topic, d topic.Draft) {
 	if r := p.prepared; r != nil {
-		r.Messages = append(r.Messages, part.Message{Topic: t.Name, Key: d.Key, Value: bytes.Clone(d.Value), DelayMillis: d.DelayMillis})
+		r.Messages = append(r.Messages, participant.Message{Topic: t.Name, Key: d.Key, Value: bytes.Clone(d.Value), DelayMillis: d.DelayMillis})
 	}
 }
 
@@ -51,7 +51,7 @@ func (e *executor) meetsBarrier() bool {
 		return false
 	}
 	p.checked = true
-	p.use(part.OnGroup, part.WritesWithin, "")
+	p.use(participant.OnGroup, participant.WritesWithin, "")
 	return p.Barred()
 }
 
@@ -59,12 +59,12 @@ func (e *executor) meetsBarrier() bool {
 func (m *Machine) HasBarrier() bool { return m.parts.Barred() }
 
 // HoldsAck reports whether a prepared part has acknowledged a message (topic.MessageOf).
-func (p *participant) HoldsAck(message string) bool {
-	return p.Has(part.Mark{Kind: part.OnDelivery, Mode: part.Writes, Key: message})
+func (p *partState) HoldsAck(message string) bool {
+	return p.Has(participant.Mark{Kind: participant.OnDelivery, Mode: participant.Writes, Key: message})
 }
 
 // Disturb notes that an operation changes a message (topic.MessageOf) or all those of a consumer.
-func (p *participant) Disturb(name string) { p.use(part.OnDelivery, part.Writes, name) }
+func (p *partState) Disturb(name string) { p.use(participant.OnDelivery, participant.Writes, name) }
 
 // markAck marks the message of an ack step, so that nothing else settles it, and its consumer, so
 // that nothing forgets it.
@@ -74,19 +74,19 @@ func (e *executor) markAck(receipt string) {
 		return
 	}
 	if e.guardsHolds() {
-		p.use(part.OnDelivery, part.WritesWithin, topic.ConsumerOf(receipt))
+		p.use(participant.OnDelivery, participant.WritesWithin, topic.ConsumerOf(receipt))
 	}
-	p.use(part.OnDelivery, part.Writes, topic.MessageOf(receipt))
-	p.use(part.OnGroup, part.WritesWithin, "")
+	p.use(participant.OnDelivery, participant.Writes, topic.MessageOf(receipt))
+	p.use(participant.OnGroup, participant.WritesWithin, "")
 	if r := p.prepared; r != nil {
 		r.Acks = append(r.Acks, receipt)
 	}
 }
 
 // timer marks the id of a delayed call.
-func (p *participant) timer(id string) {
-	p.use(part.OnTimer, part.Writes, id)
-	p.use(part.OnGroup, part.WritesWithin, "")
+func (p *partState) timer(id string) {
+	p.use(participant.OnTimer, participant.Writes, id)
+	p.use(participant.OnGroup, participant.WritesWithin, "")
 }
 
 // heldSince checks a piece of an operation against the marks, after it has run.
@@ -96,7 +96,7 @@ func (e *executor) heldSince(from savepoint) bool {
 		return false
 	}
 	e.useWrites(from)
-	_, ok := p.Admit(part.Distinct(p.uses), nil, program.CeilMillis(e.tx.Now))
+	_, ok := p.Admit(participant.Distinct(p.uses), nil, program.CeilMillis(e.tx.Now))
 	p.uses = p.uses[:0]
 	return !ok
 }
@@ -104,12 +104,12 @@ func (e *executor) heldSince(from savepoint) bool {
 // useWrites notes the changes of the present item since a savepoint.
 func (e *executor) useWrites(from savepoint) {
 	if len(e.rows.journal) > from.rows || e.emitted.count > from.emitted.count {
-		e.parts.use(part.OnGroup, part.WritesWithin, "")
+		e.parts.use(participant.OnGroup, participant.WritesWithin, "")
 	}
 	for i := from.rows; i < len(e.rows.journal); i++ {
 		key := e.rows.journal[i].at.key
-		e.parts.use(part.OnTable, part.WritesWithin, key[:prefixBytes])
-		e.parts.use(part.OnRow, part.Writes, key)
+		e.parts.use(participant.OnTable, participant.WritesWithin, key[:prefixBytes])
+		e.parts.use(participant.OnRow, participant.Writes, key)
 	}
 	if len(e.rows.indexUndo) == from.entries {
 		return
@@ -117,7 +117,7 @@ func (e *executor) useWrites(from savepoint) {
 	c := e.topicEnv().Schema
 	for _, u := range e.rows.indexUndo[from.entries:] {
 		if key := u.at.key; key[0] == spaceIndexes && tableOfUnique(c, key) != nil {
-			e.parts.use(part.OnUnique, part.Writes, key)
+			e.parts.use(participant.OnUnique, participant.Writes, key)
 		}
 	}
 }
@@ -141,10 +141,10 @@ func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string
 		held = "the group has too many prepared parts; commit or abort some transactions across groups, or try again"
 	} else if prog.Operation == nil || p.request != nil || p.checked {
 		if p.request == nil && len(e.rows.indexUndo) > 0 && e.guardsHolds() {
-			p.use(part.OnGroup, part.WritesWithin, "") // an import or a run may write only its progress
+			p.use(participant.OnGroup, participant.WritesWithin, "") // an import or a run may write only its progress
 		}
 		e.useWrites(savepoint{})
-		if use, ok := p.Admit(part.Distinct(p.uses), p.request, o.TimeMillis); !ok {
+		if use, ok := p.Admit(participant.Distinct(p.uses), p.request, o.TimeMillis); !ok {
 			held = heldMessage(e.topicEnv().Schema, use)
 		}
 	}
@@ -164,8 +164,8 @@ func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string
 }
 
 // holds reports whether prepared parts keep an entry from changing the schema or a task.
-func (p *participant) holds(kind part.Kind, key string, nowMillis int64) bool {
-	_, ok := p.Admit([]part.Mark{{Kind: kind, Mode: part.Writes, Key: key}}, nil, nowMillis)
+func (p *partState) holds(kind participant.Kind, key string, nowMillis int64) bool {
+	_, ok := p.Admit([]participant.Mark{{Kind: kind, Mode: participant.Writes, Key: key}}, nil, nowMillis)
 	return !ok
 }
 
@@ -185,22 +185,22 @@ func entryVerdicts(o outcome.Outcome) []outcome.Verdict {
 const heldAdvice = "; try again, or see lockstep status for transactions in doubt"
 
 // heldMessage names no keys, because the caller may lack the right to see them.
-func heldMessage(c *program.Compiled, use part.Mark) string {
+func heldMessage(c *program.Compiled, use participant.Mark) string {
 	what := "the group"
 	switch use.Kind {
-	case part.OnSchema:
+	case participant.OnSchema:
 		return "a schema change is waiting for earlier transactions across groups" + heldAdvice
-	case part.OnTable:
+	case participant.OnTable:
 		what = "rows of " + c.TableByID(keyTable(use.Key)).Name
-	case part.OnRow:
+	case participant.OnRow:
 		what = "a row of " + c.TableByID(keyTable(use.Key)).Name
-	case part.OnUnique:
+	case participant.OnUnique:
 		what = "a unique value of " + tableOfUnique(c, use.Key).Name
-	case part.OnTask:
+	case participant.OnTask:
 		what = "a task"
-	case part.OnTimer:
+	case participant.OnTimer:
 		what = "a delayed call"
-	case part.OnDelivery:
+	case participant.OnDelivery:
 		what = "the message of an ack step"
 	}
 	return "a transaction across groups holds " + what + heldAdvice

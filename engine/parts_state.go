@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/keys"
-	"lockstep/engine/part"
 	"lockstep/engine/topic"
 )
 
@@ -21,30 +21,30 @@ func receiptKey(bucket uint32, attempt string) []byte {
 	return append(binary.BigEndian.AppendUint32(receiptsPrefix(), bucket), attempt...)
 }
 
-func findReceipt(records topic.Source, kept *retention, attempt string) (r part.Receipt, found bool, err error) {
+func findReceipt(records topic.Source, kept *retention, attempt string) (r participant.Receipt, found bool, err error) {
 	for _, b := range slices.Backward(kept.buckets) {
 		raw, err := records.Get(receiptKey(b.id, attempt))
 		if err != nil {
 			return r, false, err
 		}
 		if raw != nil {
-			err = part.Decode(raw, &r)
+			err = participant.Decode(raw, &r)
 			return r, err == nil, err
 		}
 	}
 	return r, false, nil
 }
 
-func loadPrepared(r Reader) (all []*part.Prepared, err error) {
+func loadPrepared(r Reader) (all []*participant.Prepared, err error) {
 	scanErr := viewRecords{r}.Scan(preparedKey(""), preparedKey(""), func(_, record []byte) bool {
-		p := &part.Prepared{Bytes: len(record)}
-		all, err = append(all, p), part.Decode(bytes.Clone(record), p)
+		p := &participant.Prepared{Bytes: len(record)}
+		all, err = append(all, p), participant.Decode(bytes.Clone(record), p)
 		return err == nil
 	})
 	return all, errors.Join(err, scanErr)
 }
 
-func (p *participant) load(r Reader) error {
+func (p *partState) load(r Reader) error {
 	all, err := loadPrepared(r)
 	if err != nil {
 		return err
@@ -56,14 +56,14 @@ func (p *participant) load(r Reader) error {
 	if !ok {
 		return err
 	}
-	return part.Decode(raw, &p.Claims)
+	return participant.Decode(raw, &p.Claims)
 }
 
 // fill adds the claims to a commit. The other records are in the overlay.
-func (p *participant) fill(b Batch) {
+func (p *partState) fill(b Batch) {
 	if p.Claims.Changed {
 		p.Claims.Changed = false
-		put(b, claimsKey(), part.Encode(&p.Claims), !p.Claims.Empty())
+		put(b, claimsKey(), participant.Encode(&p.Claims), !p.Claims.Empty())
 	}
 }
 
@@ -84,24 +84,24 @@ func (m *Machine) discardParts() error {
 			return err
 		}
 	}
-	m.parts.Set = part.Set{}
+	m.parts.Set = participant.Set{}
 	m.rows.dropRecords(m.batch, []byte{spaceParts})
 	return nil
 }
 
 // Prepared returns the attempts that wait for their decision.
-func (v *View) Prepared() ([]*part.Prepared, error) { return loadPrepared(v.reader) }
+func (v *View) Prepared() ([]*participant.Prepared, error) { return loadPrepared(v.reader) }
 
 // Receipt returns how an attempt ended in this group.
-func (v *View) Receipt(attempt string) (r part.Receipt, found bool, err error) {
+func (v *View) Receipt(attempt string) (r participant.Receipt, found bool, err error) {
 	return findReceipt(viewRecords{v.reader}, &v.retention, attempt)
 }
 
 // Receipts visits all receipts until visit returns false.
-func (v *View) Receipts(visit func(part.Receipt) bool) (err error) {
+func (v *View) Receipts(visit func(participant.Receipt) bool) (err error) {
 	scanErr := viewRecords{v.reader}.Scan(receiptsPrefix(), receiptsPrefix(), func(_, record []byte) bool {
-		var r part.Receipt
-		err = part.Decode(bytes.Clone(record), &r)
+		var r participant.Receipt
+		err = participant.Decode(bytes.Clone(record), &r)
 		return err == nil && visit(r)
 	})
 	return errors.Join(err, scanErr)
@@ -109,13 +109,13 @@ func (v *View) Receipts(visit func(part.Receipt) bool) (err error) {
 
 // Marked names the tables and rows that one of the view's attempts has marked, such as
 // accounts and accounts["alice"]. It checks no rights.
-func (v *View) Marked(p *part.Prepared) (tables, rows []string) {
+func (v *View) Marked(p *participant.Prepared) (tables, rows []string) {
 	for _, mark := range p.Marks {
-		if mark.Kind != part.OnTable && mark.Kind != part.OnRow {
+		if mark.Kind != participant.OnTable && mark.Kind != participant.OnRow {
 			continue
 		}
 		t := v.compiled.TableByID(keyTable(mark.Key))
-		if tables = append(tables, t.Name); mark.Kind == part.OnTable {
+		if tables = append(tables, t.Name); mark.Kind == participant.OnTable {
 			continue
 		}
 		if tuple, _, err := keys.Decode([]byte(mark.Key[prefixBytes:]), t.KeyKinds(), nil); err == nil {
@@ -127,7 +127,7 @@ func (v *View) Marked(p *part.Prepared) (tables, rows []string) {
 }
 
 // AllPrepared returns the attempts with prepared parts, oldest first. They never change.
-func (m *Machine) AllPrepared() []*part.Prepared { return m.parts.All() }
+func (m *Machine) AllPrepared() []*participant.Prepared { return m.parts.All() }
 
 // Prepared returns the prepared parts of an attempt, or nil.
-func (m *Machine) Prepared(attempt string) *part.Prepared { return m.parts.Find(attempt) }
+func (m *Machine) Prepared(attempt string) *participant.Prepared { return m.parts.Find(attempt) }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strconv"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -85,7 +85,7 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 		m.beginChange(next)
 		return m.inProgress(), nil
 	}
-	if m.parts.holds(part.OnSchema, "", m.nowMillis) {
+	if m.parts.holds(participant.OnSchema, "", m.nowMillis) {
 		return heldEntry("the schema"), nil
 	}
 	m.activate(next, what)

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/keys"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/rows"
 	"lockstep/engine/schema"
@@ -42,7 +42,7 @@ func (e *executor) slot(t *schema.Table, key []value.Value) (*slot, error) {
 	if len(e.probe) > maxRowKey {
 		return nil, nil
 	}
-	e.parts.read(part.OnRow, e.probe)
+	e.parts.read(participant.OnRow, e.probe)
 	return e.slotAt(t, e.probe)
 }
 
@@ -116,7 +116,7 @@ func (e *executor) putIndexes(t *schema.Table, key []value.Value, row, old value
 			return &program.Abort{Code: "cost_exceeded", Message: fmt.Sprintf("an entry of index %s.%s is longer than %d bytes", t.Name, x.Name, keys.MaxKey), Columns: t.Names(x.Columns)}, nil
 		}
 		if x.Unique && !hasNull(x, row) {
-			e.parts.read(part.OnUnique, to)
+			e.parts.read(participant.OnUnique, to)
 			holder, err := e.rows.lookupIndex(to)
 			free := holder == nil
 			if err == nil && !free {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 )
 
@@ -115,7 +115,7 @@ func (m *Machine) applyAssign() error {
 	case a.Epoch != m.epoch+1:
 		o.Code = program.CodeFenced
 		o.Message = fmt.Sprintf("the group's last epoch is %d, so that the next one is %d", m.epoch, m.epoch+1)
-	case m.parts.holds(part.OnTask, strings.Clone(a.Task), m.nowMillis):
+	case m.parts.holds(participant.OnTask, strings.Clone(a.Task), m.nowMillis):
 		o = heldEntry("the holder of task " + a.Task)
 	case !m.tasks.assign(a.Task, Assignment{Holder: a.Holder, Epoch: a.Epoch, SinceMillis: m.nowMillis, Reason: a.Reason, Text: a.Text}):
 		o.Code = CodeTooMany
@@ -139,7 +139,7 @@ func (m *Machine) Tasks() ([]Task, uint64) { return m.tasks.list, m.epoch }
 
 // TaskEpoch returns the epoch under which a task is held; 0 if nobody holds it.
 func (e *executor) TaskEpoch(name string) (int64, error) {
-	e.parts.use(part.OnTask, part.Reads, name)
+	e.parts.use(participant.OnTask, participant.Reads, name)
 	if i, ok := e.held.find(name); ok {
 		return e.held.list[i].Held(), nil
 	}

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"lockstep/engine/access"
-	"lockstep/engine/part"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
@@ -160,7 +160,7 @@ func (e *executor) Forget(id string) (bool, *program.Abort, error) { return e.re
 func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *program.Abort, err error) {
 	e.parts.timer(id)
 	if r := e.parts.prepared; r != nil {
-		r.Timers = append(r.Timers, part.Write{Key: []byte(id), Value: timer.EncodeCall(c)})
+		r.Timers = append(r.Timers, participant.Write{Key: []byte(id), Value: timer.EncodeCall(c)})
 	}
 	abort, err = e.chargeStep(timerCost, e.updateTimers(func(w *timer.Writer) error {
 		old := w.Call(id)
@@ -178,7 +178,7 @@ func (e *executor) replaceCall(id string, c *program.Call) (found bool, abort *p
 }
 
 // applyTimers makes the changes that a part has prepared. The room was checked then.
-func (e *executor) applyTimers(changes []part.Write) error {
+func (e *executor) applyTimers(changes []participant.Write) error {
 	if len(changes) == 0 {
 		return nil
 	}

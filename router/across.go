@@ -7,25 +7,25 @@ import (
 	"time"
 
 	"lockstep/engine/access"
-	"lockstep/engine/across"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
+	"lockstep/router/across/document"
+	"lockstep/router/across/driver"
 	"lockstep/router/callers"
-	"lockstep/router/coordinator"
 	"lockstep/router/order"
-	"lockstep/router/parts"
 )
 
 // Across runs transactions across groups; see coordinator.Driver.
 type Across interface {
-	Run(ctx context.Context, t *coordinator.Transaction) (*across.Record, error)
-	Decide(ctx context.Context, group string, id entry.ID, d coordinator.Decision) (*across.Record, error)
-	Status(ctx context.Context, group string, id entry.ID) (*across.Record, error)
+	Run(ctx context.Context, t *driver.Transaction) (*coordinator.Record, error)
+	Decide(ctx context.Context, group string, id entry.ID, d driver.Decision) (*coordinator.Record, error)
+	Status(ctx context.Context, group string, id entry.ID) (*coordinator.Record, error)
 }
 
 // Covers asks a group how far a caller's rights cover a document.
 type Covers interface {
-	Cover(ctx context.Context, g across.Group, who access.Who, document []byte) (Cover, error)
+	Cover(ctx context.Context, g coordinator.Group, who access.Who, document []byte) (Cover, error)
 }
 
 // acrossRequest is a request about a transaction that a local group coordinates.
@@ -70,9 +70,9 @@ func (a *acrossRequest) run(ctx context.Context) *Problem {
 	if p := a.missingRight(doc); p != nil {
 		return a.refuseUnlessRecorded(ctx, doc, fingerprint, p)
 	}
-	t := &coordinator.Transaction{Coordinator: a.group, ID: a.id, Fingerprint: fingerprint, Who: a.caller.Who(), Hold: doc.Hold}
+	t := &driver.Transaction{Coordinator: a.group, ID: a.id, Fingerprint: fingerprint, Who: a.caller.Who(), Hold: doc.Hold}
 	for _, part := range doc.Parts {
-		t.Parts = append(t.Parts, coordinator.Part{Group: part.Group, As: part.As, Needs: part.Needs, Barrier: part.Barrier, Document: part.Document})
+		t.Parts = append(t.Parts, driver.Part{Group: part.Group, As: part.As, Needs: part.Needs, Barrier: part.Barrier, Document: part.Document})
 	}
 	r, err := a.srv.cfg.Across.Run(ctx, t)
 	if err != nil {
@@ -82,30 +82,30 @@ func (a *acrossRequest) run(ctx context.Context) *Problem {
 }
 
 // answerSent answers a document with its record, which an earlier request may have made.
-func (a *acrossRequest) answerSent(ctx context.Context, doc *parts.Document, r *across.Record) *Problem {
+func (a *acrossRequest) answerSent(ctx context.Context, doc *document.Document, r *coordinator.Record) *Problem {
 	if !a.sees(r) {
 		cover, err := a.cover(ctx, doc, r)
 		if err != nil {
 			return &Problem{Code: "outcome_unknown", Detail: "the rights to the recorded outcome can't be checked: " + err.Error()}
 		}
 		if !a.viewer().sees(sentAcross(r), cover) {
-			return withheld(r.Status == across.Committed, cover)
+			return withheld(r.Status == coordinator.Committed, cover)
 		}
 	}
 	a.observe(r)
-	if r.Status == across.Aborted {
+	if r.Status == coordinator.Aborted {
 		return failureOf(r)
 	}
 	return a.answer(r)
 }
 
 // sees reports whether the caller may see and decide a transaction by its id alone.
-func (a *acrossRequest) sees(r *across.Record) bool {
+func (a *acrossRequest) sees(r *coordinator.Record) bool {
 	return a.viewer().sees(sentAcross(r), CoversNothing)
 }
 
 // cover returns the least cover of the parts that a record tells something about.
-func (a *acrossRequest) cover(ctx context.Context, doc *parts.Document, r *across.Record) (Cover, error) {
+func (a *acrossRequest) cover(ctx context.Context, doc *document.Document, r *coordinator.Record) (Cover, error) {
 	if len(doc.Parts) != len(r.Parts) || a.missingRight(doc) != nil {
 		return CoversNothing, nil
 	}
@@ -123,7 +123,7 @@ func (a *acrossRequest) cover(ctx context.Context, doc *parts.Document, r *acros
 			}
 		}
 		cover, err := a.srv.cfg.Covers.Cover(ctx, r.Parts[i].Group, a.caller.Who(), document)
-		if err != nil && !errors.Is(err, coordinator.ErrGone) {
+		if err != nil && !errors.Is(err, driver.ErrGone) {
 			return CoversNothing, err
 		}
 		least = min(least, cover)
@@ -146,7 +146,7 @@ func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *Problem
 
 // refuseUnlessRecorded refuses a document, unless it was sent while the caller had the right, or
 // before authentication.
-func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *parts.Document, fingerprint entry.Fingerprint, refusal *Problem) *Problem {
+func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.Document, fingerprint entry.Fingerprint, refusal *Problem) *Problem {
 	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
 	if r == nil && err == nil {
 		r, err = a.srv.cfg.Across.Status(ctx, a.group, entry.ID{Key: a.id.Key})
@@ -156,7 +156,7 @@ func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *parts.Doc
 		return acrossProblem(err)
 	case r == nil || r.Fingerprint != fingerprint:
 		return refusal
-	case r.Status == across.Preparing:
+	case r.Status == coordinator.Preparing:
 		return problemOf(order.ErrOutcomeUnknown)
 	}
 	return a.answerSent(ctx, doc, r)
@@ -165,7 +165,7 @@ func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *parts.Doc
 // missingRight checks the rights that no group checks. It keeps a caller from storing outcomes in a
 // group where it has no role or learning its schema, and from blocking the writers of a group that
 // it may only read.
-func (a *acrossRequest) missingRight(doc *parts.Document) (p *Problem) {
+func (a *acrossRequest) missingRight(doc *document.Document) (p *Problem) {
 	v := a.viewer()
 	if !v.restricted() {
 		return nil
@@ -207,24 +207,24 @@ func (a *acrossRequest) decide(ctx context.Context) *Problem {
 		return p
 	}
 	commit := a.route == routeCommit
-	decision := coordinator.ByCaller(commit)
+	decision := driver.ByCaller(commit)
 	decision.Only = a.sees
 	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, decision)
-	if errors.Is(err, coordinator.ErrUnknown) && a.id.Caller != "" { // it may predate authentication
+	if errors.Is(err, driver.ErrUnknown) && a.id.Caller != "" { // it may predate authentication
 		r, err = a.srv.cfg.Across.Decide(ctx, a.group, entry.ID{Key: a.id.Key}, decision)
 	}
 	if err != nil {
 		p := acrossProblem(err)
-		if errors.Is(err, coordinator.ErrUnknown) && !commit && a.checkOperator() == nil {
+		if errors.Is(err, driver.ErrUnknown) && !commit && a.checkOperator() == nil {
 			p.Detail += "; to end another caller's hold, run lockstep hold abort " + a.group + " ID --owner NAME"
 		}
 		return p
 	}
 	a.observe(r)
 	switch {
-	case commit && r.Status == across.Aborted:
+	case commit && r.Status == coordinator.Aborted:
 		return failureOf(r)
-	case !commit && r.Status == across.Committed:
+	case !commit && r.Status == coordinator.Committed:
 		return alreadyCommitted()
 	}
 	return a.answer(r)
@@ -238,7 +238,7 @@ func alreadyCommitted() *Problem {
 func (a *acrossRequest) status(ctx context.Context) *Problem {
 	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
 	if err == nil && (r == nil || !a.sees(r)) { // the attempt has just ended without an outcome
-		err = coordinator.ErrUnknown
+		err = driver.ErrUnknown
 	}
 	if err != nil {
 		return acrossProblem(err)
@@ -246,18 +246,18 @@ func (a *acrossRequest) status(ctx context.Context) *Problem {
 	return a.answer(r)
 }
 
-func (a *acrossRequest) observe(r *across.Record) {
+func (a *acrossRequest) observe(r *coordinator.Record) {
 	a.srv.metrics.across.WithLabelValues(r.Status.String()).Observe(time.Since(a.start).Seconds())
 }
 
 // acrossView is a View that knows the transactions that its group coordinates.
 type acrossView interface {
-	Across(id entry.ID) (*across.Record, error)
-	Coordinated() ([]*across.Record, error)
+	Across(id entry.ID) (*coordinator.Record, error)
+	Coordinated() ([]*coordinator.Record, error)
 }
 
 // acrossRecord returns the record of an id, or nil if no transaction across groups has it.
-func acrossRecord(v View, id entry.ID) (*across.Record, error) {
+func acrossRecord(v View, id entry.ID) (*coordinator.Record, error) {
 	records, ok := v.(acrossView)
 	if !ok || id.Key == "" {
 		return nil, nil
@@ -267,7 +267,7 @@ func acrossRecord(v View, id entry.ID) (*across.Record, error) {
 
 // acrossProblem converts an error of Across.
 func acrossProblem(err error) (p *Problem) {
-	var part *coordinator.PartError
+	var part *driver.PartError
 	var refusal *program.Refusal
 	switch {
 	case errors.As(err, &part):
@@ -276,26 +276,26 @@ func acrossProblem(err error) (p *Problem) {
 		return p
 	case errors.As(err, &refusal):
 		return refused(refusal)
-	case errors.Is(err, coordinator.ErrRowHeld):
+	case errors.Is(err, driver.ErrRowHeld):
 		p = rowHeld()
-		if why, ok := strings.CutPrefix(err.Error(), coordinator.ErrRowHeld.Error()+": "); ok {
+		if why, ok := strings.CutPrefix(err.Error(), driver.ErrRowHeld.Error()+": "); ok {
 			p.Detail = why
 		}
 		return p
-	case errors.Is(err, coordinator.ErrGone):
+	case errors.Is(err, driver.ErrGone):
 		return &Problem{Code: "unknown_group", Detail: err.Error()}
-	case errors.Is(err, coordinator.ErrKeyReused):
+	case errors.Is(err, driver.ErrKeyReused):
 		return &Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
-	case errors.Is(err, coordinator.ErrUnknown):
+	case errors.Is(err, driver.ErrUnknown):
 		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction of yours with this id; ask the group that you sent it to, or send the same document there again"}
-	case errors.Is(err, coordinator.ErrNotPrepared):
+	case errors.Is(err, driver.ErrNotPrepared):
 		return &Problem{Code: "change_in_progress", Detail: "the transaction is still preparing: commit it when it is prepared"}
 	}
 	return problemOf(err)
 }
 
 // locateInParts makes the pointers in a part's problem refer to what the client sent.
-func locateInParts(p *Problem, doc *parts.Document) *Problem {
+func locateInParts(p *Problem, doc *document.Document) *Problem {
 	if p.part == nil || len(p.Errors) == 0 {
 		return p
 	}

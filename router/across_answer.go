@@ -7,7 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/access"
-	"lockstep/engine/across"
+	"lockstep/engine/across/coordinator"
 )
 
 // acrossOutcome is the state of a transaction across groups.
@@ -31,11 +31,11 @@ type partOutcome struct {
 }
 
 // answer responds with a record.
-func (a *acrossRequest) answer(r *across.Record) *Problem {
+func (a *acrossRequest) answer(r *coordinator.Record) *Problem {
 	o, status := acrossOutcome{ID: a.id.Key, Group: a.group, Status: r.Status.String()}, fasthttp.StatusOK
 	for _, part := range r.Parts {
 		shown := partOutcome{Group: part.Group.Name, As: part.As}
-		if r.Status != across.Aborted {
+		if r.Status != coordinator.Aborted {
 			shown.Revision, shown.Result = part.Revision, part.Result
 		}
 		if shown.Group == a.group && shown.Revision != 0 {
@@ -44,12 +44,12 @@ func (a *acrossRequest) answer(r *across.Record) *Problem {
 		o.Parts = append(o.Parts, shown)
 	}
 	switch r.Status {
-	case across.Prepared:
+	case coordinator.Prepared:
 		o.Expires = time.UnixMilli(r.DeadlineMillis).UTC()
 		if a.route == routeTransactions {
 			status = fasthttp.StatusAccepted
 		}
-	case across.Aborted:
+	case coordinator.Aborted:
 		p := failureOf(r)
 		o.Code, o.Message, o.Part, o.Step = p.Code, p.Detail, p.part, p.Step
 	}
@@ -65,7 +65,7 @@ func (a *acrossRequest) answer(r *across.Record) *Problem {
 }
 
 // failureOf is an aborted transaction as a problem.
-func failureOf(r *across.Record) *Problem {
+func failureOf(r *coordinator.Record) *Problem {
 	f := r.Failure
 	p := &Problem{aborted: f.Code != access.Code, Code: f.Code, Detail: f.Message, Step: f.Step}
 	if f.Part >= 0 {

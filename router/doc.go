@@ -29,8 +29,8 @@
 // A change to a topic or consumer (topics.go) is a transaction that the router builds
 // (operation.go). Workers that wait for messages take turns, and log nothing (topics_poll.go).
 //
-// A transaction with parts in several groups (across.go) is read by package parts and run by package
-// coordinator. Other transactions wait briefly for the rows that it holds (row_held.go).
+// A transaction with parts in several groups (across.go) is read by package document and run by package
+// driver. Other transactions wait briefly for the rows that it holds (row_held.go).
 //
 // A request for a group without a local replica is forwarded, at most once (forward.go).
 // Recordings and change feeds are streamed (export.go).

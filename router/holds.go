@@ -9,9 +9,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"lockstep/engine/across"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
-	"lockstep/router/coordinator"
+	"lockstep/router/across/driver"
 )
 
 // hold describes a transaction with a hold to operators. It has no results, keys or messages,
@@ -30,7 +30,7 @@ type holdPage struct {
 	Next  string `json:"next,omitempty"`
 }
 
-func holdOf(r *across.Record) hold {
+func holdOf(r *coordinator.Record) hold {
 	h := hold{ID: r.ID.Key, Owner: r.ID.Caller, Status: r.Status.String(),
 		Since: time.UnixMilli(r.SinceMillis).UTC(), Expires: time.UnixMilli(r.DeadlineMillis).UTC()}
 	for _, g := range r.Groups() {
@@ -44,7 +44,7 @@ func holdName(id entry.ID) string { return id.Caller + "/" + id.Key }
 
 // listHolds answers with a page of the undecided holds that the group coordinates.
 func (s *Server) listHolds(rq *request, _ *localGroup, v View) (*Problem, bool) {
-	var records []*across.Record
+	var records []*coordinator.Record
 	if coordinating, ok := v.(acrossView); ok {
 		var err error
 		if records, err = coordinating.Coordinated(); err != nil {
@@ -53,8 +53,8 @@ func (s *Server) listHolds(rq *request, _ *localGroup, v View) (*Problem, bool) 
 	}
 	args := rq.ctx.QueryArgs()
 	after, page := string(args.Peek("after")), holdPage{Holds: []hold{}}
-	records = slices.DeleteFunc(records, func(r *across.Record) bool { return r.Status != across.Prepared || holdName(r.ID) <= after })
-	slices.SortFunc(records, func(a, b *across.Record) int { return strings.Compare(holdName(a.ID), holdName(b.ID)) })
+	records = slices.DeleteFunc(records, func(r *coordinator.Record) bool { return r.Status != coordinator.Prepared || holdName(r.ID) <= after })
+	slices.SortFunc(records, func(a, b *coordinator.Record) int { return strings.Compare(holdName(a.ID), holdName(b.ID)) })
 	if limit := pageLimit(args); len(records) > limit {
 		records, page.Next = records[:limit], holdName(records[limit-1].ID)
 	}
@@ -77,14 +77,14 @@ func (a *acrossRequest) overrule(ctx context.Context) *Problem {
 	if p := a.checkDecision(); p != nil {
 		return p
 	}
-	why := across.Failure{Part: -1, Code: across.CodeAbortedByOperator, Message: "an operator aborted the transaction"}
-	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, coordinator.Decision{Abort: &why})
+	why := coordinator.Failure{Part: -1, Code: coordinator.CodeAbortedByOperator, Message: "an operator aborted the transaction"}
+	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, driver.Decision{Abort: &why})
 	switch {
-	case errors.Is(err, coordinator.ErrUnknown):
+	case errors.Is(err, driver.ErrUnknown):
 		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction with this owner and id: lockstep hold list shows its holds, and --owner names the caller that sent one"}
 	case err != nil:
 		return acrossProblem(err)
-	case r.Status == across.Committed:
+	case r.Status == coordinator.Committed:
 		return alreadyCommitted()
 	}
 	return a.srv.answerDocument(a.request, fasthttp.StatusOK, holdOf(r))

@@ -7,8 +7,8 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
+	"lockstep/router/across/document"
 	"lockstep/router/order"
-	"lockstep/router/parts"
 )
 
 // A document that is refused now may have been executed under an earlier schema, and its client may
@@ -37,7 +37,7 @@ func dependsOnSchema(r *program.Refusal) bool {
 // schema, because V refuses the document; its entry records that and is skipped. Only a later
 // schema could accept the document, and only from a request that is still open then.
 func (c *call) refuseBySchema(r *program.Refusal) step {
-	if parts.Has(c.raw) {
+	if document.Has(c.raw) {
 		return c.refuse(invalidAt("/parts", "a transaction across groups can't be a line of a stream: send it as its own request"))
 	}
 	if !dependsOnSchema(r) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"lockstep/engine/access"
-	"lockstep/engine/across"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/outcome"
 	"lockstep/router/callers"
 	"lockstep/router/order"
@@ -32,7 +32,7 @@ type sent struct {
 	groups []string
 }
 
-func sentAcross(r *across.Record) sent {
+func sentAcross(r *coordinator.Record) sent {
 	s := sent{Sender: r.Sender(), named: r.ID.Caller != "", groups: []string{r.Coordinator.Name}}
 	for i := range r.Parts {
 		s.groups = append(s.groups, r.Parts[i].Group.Name)

@@ -15,10 +15,10 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/sql"
+	"lockstep/router/across/document"
 	"lockstep/router/callers"
 	"lockstep/router/compress"
 	"lockstep/router/console"
-	"lockstep/router/parts"
 	"lockstep/router/spread"
 )
 
@@ -55,7 +55,7 @@ type Server struct {
 	sqlPool  sql.Pool
 	sqlSlots sqlSlots
 	pollers  pollers
-	parts    parts.Parser
+	parts    document.Parser
 
 	lineBuffers sync.Pool // *bufio.Reader
 

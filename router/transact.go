@@ -11,8 +11,8 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
+	"lockstep/router/across/document"
 	"lockstep/router/order"
-	"lockstep/router/parts"
 	"lockstep/router/windows"
 )
 
@@ -414,7 +414,7 @@ func (s *Server) transact(rq *request, f *localGroup) *Problem {
 		s.setRetryAfter(p, f)
 		return p
 	}
-	if parts.Has(rq.body.b) {
+	if document.Has(rq.body.b) {
 		return s.serveAcross(rq, f, rq.callersID(key), (*acrossRequest).run)
 	}
 	c := s.getCall(f, rq.body.b, rq.deadline)

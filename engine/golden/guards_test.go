@@ -7,9 +7,9 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/file"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
 	"lockstep/engine/topic"
@@ -35,7 +35,7 @@ func guardsSchema(stage int) string {
 
 // makeGuards returns a group that gets format 7 while it has callers, holds and delayed calls.
 func makeGuards(t testing.TB) *primary {
-	p := &participant{courier{primary: newPrimary(t, 38, 10_000)}}
+	p := &partGroup{courier{primary: newPrimary(t, 38, 10_000)}}
 	format := func(version uint32) {
 		p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: version}))
 	}
@@ -79,7 +79,7 @@ func makeGuards(t testing.TB) *primary {
 }
 
 // useGuards sends a random request of some caller. It reports whether that has prepared the attempt.
-func (p *participant) useGuards(attempt string) bool {
+func (p *partGroup) useGuards(attempt string) bool {
 	who := []access.Who{{Name: "ann", Token: "ann"}, {Name: "root", Token: "root"}, {Name: "root", Token: "root/clerk/4000000000000"}}[p.rng.IntN(3)]
 	id := p.rng.IntN(8)
 	upload := file.Write{Path: "logs/a", Key: attempt, Data: []byte(attempt), Step: file.Step{Begin: true, Finish: true, Quotas: file.Quotas{Folder: 12}}}
@@ -98,9 +98,9 @@ func (p *participant) useGuards(attempt string) bool {
 		}
 		if op = typed; p.rng.IntN(5) == 0 {
 			if p.rng.IntN(8) == 0 {
-				op = part.Barrier()
+				op = participant.Barrier()
 			}
-			return p.operate(part.Prepare{Attempt: attempt, ID: entry.ID{Key: attempt, Caller: who.Name}, Token: who.Token, Program: op}.Operation()).Committed
+			return p.operate(participant.Prepare{Attempt: attempt, ID: entry.ID{Key: attempt, Caller: who.Name}, Token: who.Token, Program: op}.Operation()).Committed
 		}
 	}
 	it := entry.Item{ID: entry.ID{Key: attempt, Caller: who.Name}, Token: who.Token, Fingerprint: op.Fingerprint(), Proc: int32(op.Proc), Params: op.Params, Source: op.Source}

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/file"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
 	"lockstep/engine/topic"
@@ -29,8 +29,8 @@ procedures:
 schedules: {hourly: {every: 1h, call: book, params: {id: 9, n: 1}}}
 `
 
-func newBoxOffice(t *testing.T, format uint32) *participant {
-	p := &participant{courier{primary: newPrimary(t, 1, 0)}}
+func newBoxOffice(t *testing.T, format uint32) *partGroup {
+	p := &partGroup{courier{primary: newPrimary(t, 1, 0)}}
 	t.Cleanup(p.close)
 	p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: format}))
 	p.order(entry.AppendFeed(nil, &entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
@@ -49,7 +49,7 @@ func TestABarrierHoldsEverySubject(t *testing.T) {
 	}
 	for format, during := range map[uint32]string{engine.FormatFiles: passes, engine.FormatGuards: isHeld} {
 		p := newBoxOffice(t, format)
-		p.expect(p.operate(part.Prepare{Attempt: "cut", Program: part.Barrier()}.Operation()), passes)
+		p.expect(p.operate(participant.Prepare{Attempt: "cut", Program: participant.Barrier()}.Operation()), passes)
 		for _, op := range operations {
 			p.expect(p.operate(op), during)
 		}
@@ -62,7 +62,7 @@ func TestABarrierHoldsEverySubject(t *testing.T) {
 }
 
 // seats counts the living seats at a revision. All ways to read them must agree.
-func (p *participant) seats(revision uint64) int {
+func (p *partGroup) seats(revision uint64) int {
 	p.t.Helper()
 	v, err := p.View()
 	p.must(err)
@@ -97,7 +97,7 @@ func (p *participant) seats(revision uint64) int {
 }
 
 // afterSeconds lets time pass, sweeps, and returns the revision.
-func (p *participant) afterSeconds(n int64) uint64 {
+func (p *partGroup) afterSeconds(n int64) uint64 {
 	p.now += n * 1000
 	return p.expect(p.operate(timer.Expire("seats", 10)), passes).Revision
 }

@@ -8,9 +8,9 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	rehearse "lockstep/engine/replay"
 	"lockstep/engine/schema"
@@ -23,13 +23,13 @@ const (
 )
 
 // stillParticipant returns a group whose time only passes when a test says so.
-func stillParticipant(t *testing.T) *participant {
+func stillParticipant(t *testing.T) *partGroup {
 	p := newParticipant(t, 1, 0)
 	t.Cleanup(p.close)
 	return p
 }
 
-func (p *participant) expect(o outcome.Outcome, code string) outcome.Outcome {
+func (p *partGroup) expect(o outcome.Outcome, code string) outcome.Outcome {
 	p.t.Helper()
 	if o.Code != code || o.Committed != (code == passes) {
 		p.t.Fatalf("got %q (%s), want %q", o.Code, o.Message, code)
@@ -37,19 +37,19 @@ func (p *participant) expect(o outcome.Outcome, code string) outcome.Outcome {
 	return o
 }
 
-func (p *participant) run(doc string) outcome.Outcome { return p.operate(p.typed(doc)) }
+func (p *partGroup) run(doc string) outcome.Outcome { return p.operate(p.typed(doc)) }
 
-func (p *participant) prepare(attempt, doc string) outcome.Outcome {
+func (p *partGroup) prepare(attempt, doc string) outcome.Outcome {
 	return p.operate(p.request(attempt, int(p.counter), doc).Operation())
 }
 
-func (p *participant) decide(attempt string, commit bool) part.Decided {
-	d, err := part.ParseDecided(p.operate(part.Decide{Attempt: attempt, Commit: commit}.Operation()).Result)
+func (p *partGroup) decide(attempt string, commit bool) participant.Decided {
+	d, err := participant.ParseDecided(p.operate(participant.Decide{Attempt: attempt, Commit: commit}.Operation()).Result)
 	p.must(err)
 	return d
 }
 
-func (p *participant) addColumn(column string) outcome.Outcome {
+func (p *partGroup) addColumn(column string) outcome.Outcome {
 	doc, problems := schema.Parse(fmt.Appendf(nil, partsSchema, ", "+column))
 	if problems != nil {
 		p.t.Fatal(problems)
@@ -66,7 +66,7 @@ func TestPartsAppearAtTheirFirstDecide(t *testing.T) {
 	if again := p.decide("a", false); again != d || d.Revision != prepared+1 {
 		t.Errorf("prepared at %d, decided as %+v and as %+v", prepared, d, again)
 	}
-	p.expect(p.prepare("a", cell("set", 1, 1)), part.CodeDecided)
+	p.expect(p.prepare("a", cell("set", 1, 1)), participant.CodeDecided)
 	if before, after := p.rows(prepared), p.rows(d.Revision); before != "" || !strings.Contains(after, fmt.Sprintf(`"_revision":%d`, prepared)) {
 		t.Errorf("rows at the prepare: %s, at the decide: %s", before, after)
 	}
@@ -139,7 +139,7 @@ func TestPartsKeepTheirTasks(t *testing.T) {
 
 func TestPartsAndBarriersExcludeEachOther(t *testing.T) {
 	p := stillParticipant(t)
-	barrier := part.Prepare{Attempt: "cut", Program: part.Barrier()}.Operation()
+	barrier := participant.Prepare{Attempt: "cut", Program: participant.Barrier()}.Operation()
 	p.expect(p.prepare("a", cell("set", 1, 1)), passes)
 	p.expect(p.operate(barrier), isHeld)
 	p.decide("a", true)

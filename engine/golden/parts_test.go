@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -48,11 +48,11 @@ procedures:
     return: all
 `
 
-// participant is a group that prepares and decides parts.
-type participant struct{ courier }
+// partGroup is a group that prepares and decides parts.
+type partGroup struct{ courier }
 
-func newParticipant(t testing.TB, seed uint64, pace int) *participant {
-	p := &participant{courier{primary: newPrimary(t, seed, pace)}}
+func newParticipant(t testing.TB, seed uint64, pace int) *partGroup {
+	p := &partGroup{courier{primary: newPrimary(t, seed, pace)}}
 	p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatServices}))
 	p.order(entry.AppendFeed(nil, &entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
 	p.schema(fmt.Sprintf(partsSchema, ""), nil)
@@ -63,17 +63,17 @@ func cell(procedure string, id, n int) string {
 	return call.Procedure(procedure, call.Params{"id": id, "n": n})
 }
 
-func (p *participant) typed(doc string) program.Typed {
+func (p *partGroup) typed(doc string) program.Typed {
 	it := p.item(doc)
 	return program.Typed{Proc: int(it.Proc), Params: it.Params, Source: it.Source}
 }
 
-func (p *participant) request(attempt string, index int, doc string) part.Prepare {
-	return part.Prepare{Attempt: attempt, Index: index, ID: entry.ID{Key: "tx-" + attempt}, Waits: true, Program: p.typed(doc)}
+func (p *partGroup) request(attempt string, index int, doc string) participant.Prepare {
+	return participant.Prepare{Attempt: attempt, Index: index, ID: entry.ID{Key: "tx-" + attempt}, Waits: true, Program: p.typed(doc)}
 }
 
 // rows shows the table and its index at a revision.
-func (p *participant) rows(revision uint64) string {
+func (p *partGroup) rows(revision uint64) string {
 	v, err := p.View()
 	p.must(err)
 	defer v.Close()
@@ -86,7 +86,7 @@ func (p *participant) rows(revision uint64) string {
 	return string(text)
 }
 
-func (p *participant) revision() uint64 {
+func (p *partGroup) revision() uint64 {
 	p.must(p.Settle())
 	return p.Position().Revision
 }
@@ -94,8 +94,8 @@ func (p *participant) revision() uint64 {
 // interleaving mixes parts with ordinary transactions. A second group runs the same documents
 // without marks, each part at its commit. Both must give the same results.
 type interleaving struct {
-	*participant
-	serial   *participant
+	*partGroup
+	serial   *partGroup
 	open     []string
 	prepared map[string][]executed
 	seen     map[string]int
@@ -107,7 +107,7 @@ type executed struct {
 }
 
 func newInterleaving(t testing.TB, seed uint64) *interleaving {
-	l := &interleaving{participant: newParticipant(t, seed, 300), serial: newParticipant(t, seed, 1), prepared: map[string][]executed{}, seen: map[string]int{}}
+	l := &interleaving{partGroup: newParticipant(t, seed, 300), serial: newParticipant(t, seed, 1), prepared: map[string][]executed{}, seen: map[string]int{}}
 	t.Cleanup(l.serial.close)
 	return l
 }
@@ -139,8 +139,8 @@ func (l *interleaving) next() (program.Typed, func(outcome.Outcome)) {
 	}
 	l.open = slices.Delete(l.open, at, at+1)
 	commit := l.rng.IntN(4) > 0
-	return part.Decide{Attempt: attempt, Commit: commit}.Operation(), func(o outcome.Outcome) {
-		d, err := part.ParseDecided(o.Result)
+	return participant.Decide{Attempt: attempt, Commit: commit}.Operation(), func(o outcome.Outcome) {
+		d, err := participant.ParseDecided(o.Result)
 		if l.must(err); d.Parts != len(l.prepared[attempt]) {
 			l.t.Fatalf("%+v after %d prepares", d, len(l.prepared[attempt]))
 		}

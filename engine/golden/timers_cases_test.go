@@ -15,7 +15,7 @@ import (
 )
 
 // stopwatch is a group whose tests give times in milliseconds since its start.
-type stopwatch struct{ *participant }
+type stopwatch struct{ *partGroup }
 
 func newStopwatch(t *testing.T, schedules string) stopwatch {
 	p := newTimed(t, 1, 0, schedules)

@@ -71,8 +71,8 @@ const (
 	beat    = `beat: {every: 1s, call: note, params: {text: "'beat'"}, retry: {attempts: 2, after: 5s}}`
 )
 
-func newTimed(t testing.TB, seed uint64, pace int, schedules string) *participant {
-	p := &participant{courier{primary: newPrimary(t, seed, pace)}}
+func newTimed(t testing.TB, seed uint64, pace int, schedules string) *partGroup {
+	p := &partGroup{courier{primary: newPrimary(t, seed, pace)}}
 	p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatTimers}))
 	p.order(entry.AppendFeed(nil, &entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
 	p.schema(fmt.Sprintf(timersSchema, expires, "", schedules), nil)
@@ -83,12 +83,12 @@ func timed(procedure string, id, n, millis int) string {
 	return call.Procedure(procedure, call.Params{"id": id, "n": n, "life": fmt.Sprintf("%.3fs", float64(millis)/1000)})
 }
 
-func (p *participant) randomCall(procedures ...string) string {
+func (p *partGroup) randomCall(procedures ...string) string {
 	return timed(procedures[p.rng.IntN(len(procedures))], p.rng.IntN(16), p.rng.IntN(20), p.rng.IntN(4000)-200)
 }
 
 // keepTime logs one step of what a primary would. Some operations come twice, as after a failover.
-func (p *participant) keepTime() {
+func (p *partGroup) keepTime() {
 	a, _, err := p.Agenda(p.now, 5)
 	p.must(err)
 	var ops []program.Typed
@@ -153,7 +153,7 @@ func makeTimers(t testing.TB) *primary {
 }
 
 // mirror follows the change feed of cells, and checks that each change fits the one before.
-func (p *participant) mirror() (rows map[int64]int64) {
+func (p *partGroup) mirror() (rows map[int64]int64) {
 	v, err := p.View()
 	p.must(err)
 	defer v.Close()
@@ -177,7 +177,7 @@ func (p *participant) mirror() (rows map[int64]int64) {
 }
 
 // cursorRows reads cells as SQL does.
-func (p *participant) cursorRows(index string) (rows map[int64]int64) {
+func (p *partGroup) cursorRows(index string) (rows map[int64]int64) {
 	v, err := p.View()
 	p.must(err)
 	defer v.Close()
@@ -208,7 +208,7 @@ func TestExpiredRowsAreLikeDeletedOnes(t *testing.T) {
 		for range 600 {
 			p.now += 100 + p.rng.Int64N(200)
 			now, doc := p.now, p.randomCall("set", "set", "add", "add", "get", "remove", "find")
-			at := func(g *participant, op program.Typed) outcome.Outcome { return g.operateAt(now, op) }
+			at := func(g *partGroup, op program.Typed) outcome.Outcome { return g.operateAt(now, op) }
 			if p.rng.IntN(15) == 0 {
 				seen["swept "+string(at(p, timer.Expire("cells", 2)).Result)]++
 			}
@@ -246,7 +246,7 @@ func TestExpiredRowsAreLikeDeletedOnes(t *testing.T) {
 }
 
 // operateAt logs an operation with an exact time.
-func (p *participant) operateAt(millis int64, op program.Typed) outcome.Outcome {
+func (p *partGroup) operateAt(millis int64, op program.Typed) outcome.Outcome {
 	p.counter++
 	item := entry.Item{ID: entry.ID{Session: session, Counter: p.counter}, Proc: int32(op.Proc), Params: op.Params, Source: op.Source}
 	return p.order(entry.AppendBatch(nil, &entry.Batch{Origin: p.origin(), TimeMillis: millis, SchemaVersion: p.Compiled().Version, Items: []entry.Item{item}}))[0].Outcome

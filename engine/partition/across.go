@@ -1,13 +1,13 @@
 package partition
 
 import (
-	"lockstep/engine/across"
-	"lockstep/engine/part"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
 )
 
 // Unfinished returns the transactions across groups that this group coordinates or has prepared.
 // They must not be changed. Unlike a view, it needs no commit and passes over no deleted records.
-func (p *Partition) Unfinished() ([]*across.Record, []*part.Prepared) {
+func (p *Partition) Unfinished() ([]*coordinator.Record, []*participant.Prepared) {
 	p.working.Lock()
 	defer p.working.Unlock()
 	if !p.open.Load() {
@@ -17,7 +17,7 @@ func (p *Partition) Unfinished() ([]*across.Record, []*part.Prepared) {
 }
 
 // Prepared returns the prepared parts of an attempt, or nil.
-func (p *Partition) Prepared(attempt string) *part.Prepared {
+func (p *Partition) Prepared(attempt string) *participant.Prepared {
 	p.working.Lock()
 	defer p.working.Unlock()
 	if !p.open.Load() {

@@ -1,9 +1,9 @@
 package replay
 
 import (
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -34,7 +34,7 @@ func (t *typer) retype(c *program.Compiled, it *entry.Item) (entry.Item, *progra
 		if err != nil {
 			return entry.Item{}, &program.Refusal{Code: program.CodeInvalid, Detail: err.Error()}
 		}
-		if p.Operation != nil && p.Operation.Name == part.OpPrepare {
+		if p.Operation != nil && p.Operation.Name == participant.OpPrepare {
 			return t.retypePart(c, *it, params)
 		}
 		return *it, nil
@@ -51,8 +51,8 @@ func (t *typer) retype(c *program.Compiled, it *entry.Item) (entry.Item, *progra
 
 // retypePart types the program within a prepare.
 func (t *typer) retypePart(c *program.Compiled, it entry.Item, params value.Value) (entry.Item, *program.Refusal) {
-	var request part.Prepare
-	if part.DecodeRequest(params, &request) != nil || request.IsBarrier() || request.Program.Proc >= len(c.Procs) {
+	var request participant.Prepare
+	if participant.DecodeRequest(params, &request) != nil || request.IsBarrier() || request.Program.Proc >= len(c.Procs) {
 		return it, nil
 	}
 	inner, refusal := t.retype(c, request.Item())

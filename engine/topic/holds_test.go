@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"lockstep/engine"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 )
@@ -24,7 +24,7 @@ func (g *group) raise() {
 }
 
 func (g *group) prepare(attempt string, p program.Typed) {
-	g.do(part.Prepare{Attempt: attempt, ID: entry.ID{Key: attempt}, Program: p}.Operation())
+	g.do(participant.Prepare{Attempt: attempt, ID: entry.ID{Key: attempt}, Program: p}.Operation())
 }
 
 func (g *group) holdAck(receipt string) {
@@ -32,7 +32,7 @@ func (g *group) holdAck(receipt string) {
 }
 
 func (g *group) decide(attempt string, commit bool) {
-	g.do(part.Decide{Attempt: attempt, Commit: commit}.Operation())
+	g.do(participant.Decide{Attempt: attempt, Commit: commit}.Operation())
 }
 
 // held tries an operation, and reports whether it has to wait for a decision.
@@ -227,9 +227,9 @@ func TestLeasesStandStillDuringABarrier(t *testing.T) {
 			same(t, "held", g.held(topic.Ack(worker, all)), true)
 		}
 	}
-	g.prepare("one", part.Barrier())
+	g.prepare("one", participant.Barrier())
 	wait()
-	g.prepare("two", part.Barrier())
+	g.prepare("two", participant.Barrier())
 	wait()
 	g.decide("one", true)
 	wait()

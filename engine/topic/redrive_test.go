@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/engine/part"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 )
@@ -229,7 +229,7 @@ func TestADiscardWaitsForABarrier(t *testing.T) {
 	g.consume(topic.Config{Attempts: 1})
 	g.send(1, "", "1")
 	g.failAll(g.receive(1))
-	g.prepare("b", part.Barrier())
+	g.prepare("b", participant.Barrier())
 	same(t, "held", g.held(topic.Discard(worker, []uint64{0})), true)
 	g.decide("b", false)
 	same(t, "discarded", result[topic.Discarded](g, topic.Discard(worker, []uint64{0})).Count, 1)

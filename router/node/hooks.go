@@ -7,8 +7,8 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/router"
 	"lockstep/router/callers"
+	"lockstep/router/node/across"
 	"lockstep/router/node/catalog"
-	"lockstep/router/node/doubts"
 	"lockstep/router/node/due"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/remote"
@@ -64,7 +64,7 @@ func (n hooks) CompletePrimaryReport(c *replica.Replica, r *monitor.ReplicaRepor
 	n.membership.AddToReport(c, r)
 	r.TopicTroubles, r.TimerTroubles = topics.Troubles(n.self, c), timers.Troubles(n.self, c)
 	r.BrokenRoles = c.BrokenRoles()
-	r.Doubts = doubts.Recent(n.self, c)
+	r.Doubts = across.InDoubt(n.self, c)
 	repair.AddToReport(c, &r.Doubts)
 }
 

@@ -1,12 +1,12 @@
 package node
 
 import (
+	"lockstep/router/node/across"
 	"lockstep/router/node/admin"
 	"lockstep/router/node/auth"
 	"lockstep/router/node/backup"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/certs"
-	"lockstep/router/node/crossing"
 	"lockstep/router/node/export"
 	"lockstep/router/node/join"
 	"lockstep/router/node/leadership"
@@ -30,7 +30,7 @@ type parts struct {
 	replicas   *replica.Set
 	monitor    *monitor.Monitor
 	remote     *remote.Caller
-	crossing   *crossing.Service
+	crossing   *across.Service
 	exporter   *export.Exporter
 	leadership *leadership.Leadership
 	membership *membership.Membership
@@ -63,7 +63,7 @@ func (n *Node) wire() (err error) {
 	n.remote = remote.New(remote.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Monitor: n.monitor, Hooks: hooks{n},
 	})
-	n.crossing = crossing.New(crossing.Deps{
+	n.crossing = across.New(across.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	})
 	n.exporter = export.New(export.Deps{

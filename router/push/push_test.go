@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/engine/across"
+	"lockstep/engine/across/coordinator"
 	"lockstep/router/tasks"
 )
 
@@ -189,7 +189,7 @@ func TestAnAcknowledgementOutlastsTheLongestBarrier(t *testing.T) {
 	began := time.Now()
 	_, q, _ := start(t, func(http.ResponseWriter, *http.Request) {}, nil)
 	<-q.settled
-	if patience, longest := q.ackBy.Sub(began), across.MaxHoldMillis*time.Millisecond; patience <= longest {
+	if patience, longest := q.ackBy.Sub(began), coordinator.MaxHoldMillis*time.Millisecond; patience <= longest {
 		t.Errorf("the worker gives up after %v, and a barrier may last %v", patience, longest)
 	}
 }

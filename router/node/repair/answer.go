@@ -6,8 +6,8 @@ import (
 	"errors"
 	"slices"
 
-	"lockstep/engine/across"
-	"lockstep/engine/part"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
 	"lockstep/router/node/remote"
 )
 
@@ -31,8 +31,8 @@ func (rp *Repairer) Answer(ctx context.Context, q remote.Question) (any, error) 
 
 // inquiry asks for the commits that a recovered group may have lost.
 type inquiry struct {
-	Group       across.Group `json:"group"`
-	Incarnation uint64       `json:"incarnation"`
+	Group       coordinator.Group `json:"group"`
+	Incarnation uint64            `json:"incarnation"`
 	// Kept has, for each recovery, a revision up to which nothing was lost.
 	Kept []uint64 `json:"kept"`
 	// After is the Next of the previous page.
@@ -47,16 +47,16 @@ type page struct {
 	Undecided []string `json:"undecided,omitempty"`
 }
 
-func (in *inquiry) mayLackPart(p across.Part) bool {
+func (in *inquiry) mayLackPart(p coordinator.Part) bool {
 	return p.Group == in.Group && slices.ContainsFunc(in.Kept, func(kept uint64) bool { return kept < p.PreparedAt && p.PreparedAt <= kept+skipped })
 }
 
-func (in *inquiry) mayLackRecord(r *across.Record) bool {
+func (in *inquiry) mayLackRecord(r *coordinator.Record) bool {
 	return r.Coordinator == in.Group && r.Incarnation < in.Incarnation && slices.ContainsFunc(in.Kept, func(kept uint64) bool { return kept < r.Revision+driverLag })
 }
 
-func (in *inquiry) concerns(r *across.Record) bool {
-	return r.Status == across.Committed && (in.mayLackRecord(r) || slices.ContainsFunc(r.Parts, in.mayLackPart))
+func (in *inquiry) concerns(r *coordinator.Record) bool {
+	return r.Status == coordinator.Committed && (in.mayLackRecord(r) || slices.ContainsFunc(r.Parts, in.mayLackPart))
 }
 
 func (rp *Repairer) askManifests(ctx context.Context, group string, in inquiry) (p page, err error) {
@@ -89,7 +89,7 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 		case in.After != "":
 		case in.concerns(r):
 			p.Manifests = append(p.Manifests, r.Encode())
-		case r.Status == across.Preparing && r.FirstPart(in.Group) >= 0: // the commit of a hold checks the parts itself
+		case r.Status == coordinator.Preparing && r.FirstPart(in.Group) >= 0: // the commit of a hold checks the parts itself
 			p.Undecided = append(p.Undecided, r.Attempt)
 		}
 	}
@@ -98,15 +98,15 @@ func (rp *Repairer) manifests(ctx context.Context, group string, in inquiry) (p 
 }
 
 // fill adds manifests from a group's receipts until the page is full.
-func (p *page) fill(ctx context.Context, in inquiry, receipts func(func(part.Receipt) bool) error) (err error) {
+func (p *page) fill(ctx context.Context, in inquiry, receipts func(func(participant.Receipt) bool) error) (err error) {
 	skipping, size := in.After != "", 0
-	scanErr := receipts(func(receipt part.Receipt) bool {
+	scanErr := receipts(func(receipt participant.Receipt) bool {
 		if skipping || len(receipt.Manifest) == 0 {
 			skipping = skipping && receipt.Attempt != in.After
 			return true
 		}
-		var r *across.Record
-		if r, err = across.Decode(receipt.Manifest); err == nil && in.concerns(r) {
+		var r *coordinator.Record
+		if r, err = coordinator.Decode(receipt.Manifest); err == nil && in.concerns(r) {
 			p.Manifests = append(p.Manifests, receipt.Manifest)
 			if size += len(receipt.Manifest); size >= pageBytes {
 				p.Next = receipt.Attempt

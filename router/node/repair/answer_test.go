@@ -5,18 +5,18 @@ import (
 	"slices"
 	"testing"
 
-	"lockstep/engine/across"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
-	"lockstep/engine/part"
 )
 
 func TestPagesHaveEachLostPartOnce(t *testing.T) {
-	us := across.Group{Name: "us", Shard: 3}
-	receipts := func(visit func(part.Receipt) bool) error {
-		for _, g := range []across.Group{us, {Name: "us", Shard: 2}} {
+	us := coordinator.Group{Name: "us", Shard: 3}
+	receipts := func(visit func(participant.Receipt) bool) error {
+		for _, g := range []coordinator.Group{us, {Name: "us", Shard: 2}} {
 			for _, at := range []uint64{9, 10, 11, 12, 13, 11 + skipped} {
-				r := across.Record{ID: entry.ID{Key: "t"}, Status: across.Committed, Parts: []across.Part{{Group: g, PreparedAt: at, Document: make([]byte, pageBytes/2)}}}
-				if !visit(part.Receipt{Attempt: fmt.Sprint(g, at), Manifest: r.Encode()}) {
+				r := coordinator.Record{ID: entry.ID{Key: "t"}, Status: coordinator.Committed, Parts: []coordinator.Part{{Group: g, PreparedAt: at, Document: make([]byte, pageBytes/2)}}}
+				if !visit(participant.Receipt{Attempt: fmt.Sprint(g, at), Manifest: r.Encode()}) {
 					return nil
 				}
 			}
@@ -31,7 +31,7 @@ func TestPagesHaveEachLostPartOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range p.Manifests {
-			r, _ := across.Decode(m)
+			r, _ := coordinator.Decode(m)
 			found = append(found, r.Parts[0].PreparedAt)
 		}
 		in.After = p.Next

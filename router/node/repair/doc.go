@@ -7,7 +7,7 @@
 // again the commits that it coordinated, and lists the parts that it has lost in its own log. Until
 // a group has answered, no new transaction with it is coordinated here: it might be a repetition.
 //
-// An operator applies or discards each lost part (missing.go). Package coordinator ends the
+// An operator applies or discards each lost part (missing.go). Package driver ends the
 // transactions that were undecided.
 //
 // # What it never does

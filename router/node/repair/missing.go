@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"lockstep/engine/access"
-	"lockstep/engine/across"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
-	"lockstep/engine/part"
 	"lockstep/engine/program"
 	"lockstep/router"
-	"lockstep/router/coordinator"
+	"lockstep/router/across/driver"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 )
@@ -43,7 +43,7 @@ func readMissing(c *replica.Replica) (router.MissingParts, error) {
 		return list, err
 	}
 	defer v.Close()
-	err = v.Losses(func(l part.Loss) bool {
+	err = v.Losses(func(l participant.Loss) bool {
 		if size >= pageBytes {
 			list.More++
 			return true
@@ -71,7 +71,7 @@ func (rp *Repairer) watchMissing(c *replica.Replica) {
 		d := router.Doubts{MoreInDoubt: list.More + len(list.Missing) - len(shown)}
 		for _, m := range shown {
 			d.InDoubt = append(d.InDoubt, router.InDoubt{
-				ID: m.ID, Owner: m.Caller, Coordinator: m.Coordinator, Group: c.Group, Status: string(part.Missing), Since: m.Since,
+				ID: m.ID, Owner: m.Caller, Coordinator: m.Coordinator, Group: c.Group, Status: string(participant.Missing), Since: m.Since,
 				Remedy: fmt.Sprintf("lockstep group repair %s@%d --apply", c.Group, m.Revision),
 			})
 		}
@@ -101,12 +101,12 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 		return done, err
 	}
 	done = router.Repaired{ID: loss.ID.Key, Status: "discarded"}
-	request := part.Repair{Revision: loss.Revision}
+	request := participant.Repair{Revision: loss.Revision}
 	if !order.Discard {
 		done.Status, request.Attempt = "applied", rand.Text()
 		defer func() {
 			if err != nil { // if this fails too, the primary releases the rows
-				_, _ = c.Operate(ctx, part.Decide{Attempt: request.Attempt}.Operation())
+				_, _ = c.Operate(ctx, participant.Decide{Attempt: request.Attempt}.Operation())
 			}
 		}()
 		if done.Results, err = rp.prepareAgain(ctx, group, who, loss, request.Attempt); err != nil {
@@ -115,22 +115,22 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 	}
 	o, err := c.Operate(ctx, request.Operation())
 	switch o.Code {
-	case part.CodeRepaired:
+	case participant.CodeRepaired:
 		return done, notMissing(group, loss.Revision)
-	case part.CodeDecided:
+	case participant.CodeDecided:
 		return done, &router.Problem{Code: "unavailable", Group: group, Detail: o.Message + ": try again"}
 	}
 	done.Revision = o.Revision
 	return done, err
 }
 
-func findLoss(ctx context.Context, c *replica.Replica, revision uint64) (found part.Loss, err error) {
+func findLoss(ctx context.Context, c *replica.Replica, revision uint64) (found participant.Loss, err error) {
 	v, err := freshView(ctx, c)
 	if err != nil {
 		return found, err
 	}
 	defer v.Close()
-	err = v.Losses(func(l part.Loss) bool {
+	err = v.Losses(func(l participant.Loss) bool {
 		found = l
 		return l.Revision < revision
 	})
@@ -145,17 +145,17 @@ func notMissing(group string, revision uint64) error {
 }
 
 // prepareAgain prepares the lost documents under a new attempt, and returns their results.
-func (rp *Repairer) prepareAgain(ctx context.Context, group string, who access.Who, loss part.Loss, attempt string) (results []json.RawMessage, err error) {
+func (rp *Repairer) prepareAgain(ctx context.Context, group string, who access.Who, loss participant.Loss, attempt string) (results []json.RawMessage, err error) {
 	g, err := rp.Groups.Find(ctx, group)
 	if err != nil {
 		return nil, err
 	}
 	// The note names no parts, so the primary aborts an abandoned attempt without asking anybody.
-	note := across.Record{ID: entry.ID{Key: loss.ID.Key, Caller: who.Name}, Attempt: attempt, Coordinator: g}
+	note := coordinator.Record{ID: entry.ID{Key: loss.ID.Key, Caller: who.Name}, Attempt: attempt, Coordinator: g}
 	advice := fmt.Sprintf("; the part is still missing: remove the cause, or run lockstep group repair %s@%d --discard", group, loss.Revision)
 	for giveUp := time.Now().Add(settleWait); len(results) < len(loss.Documents); {
-		v, err := rp.Groups.Prepare(ctx, g, &coordinator.Prepare{
-			Prepare: part.Prepare{Attempt: attempt, Index: len(results), ID: note.ID, Note: note.Encode(), Waits: true},
+		v, err := rp.Groups.Prepare(ctx, g, &driver.Prepare{
+			Prepare: participant.Prepare{Attempt: attempt, Index: len(results), ID: note.ID, Note: note.Encode(), Waits: true},
 			Who:     who, Document: loss.Documents[len(results)],
 		})
 		switch refusal, refused := errors.AsType[*program.Refusal](err); {

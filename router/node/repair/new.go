@@ -5,7 +5,7 @@ import (
 
 	"lockstep/engine/partition"
 	"lockstep/router"
-	"lockstep/router/coordinator"
+	"lockstep/router/across/driver"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
@@ -14,8 +14,8 @@ import (
 
 // Repairer finds and repairs what the node's groups have lost. It wraps the node's driver.
 type Repairer struct {
-	*coordinator.Driver
-	Groups   coordinator.Groups
+	*driver.Driver
+	Groups   driver.Groups
 	Self     *process.Process
 	Catalog  Catalog
 	Replicas Replicas

@@ -9,14 +9,14 @@ import (
 	"sync/atomic"
 
 	"lockstep/engine"
-	"lockstep/engine/across"
-	"lockstep/engine/part"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/router"
-	"lockstep/router/coordinator"
+	"lockstep/router/across/driver"
+	"lockstep/router/node/across"
 	"lockstep/router/node/catalog"
-	"lockstep/router/node/crossing"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 )
@@ -53,7 +53,7 @@ func (rp *Repairer) isOpen(c *replica.Replica) bool {
 
 // Run runs a transaction, but only after the coordinating group has got back the ids that it may
 // have lost. Otherwise a repeated request would run twice in the other groups.
-func (rp *Repairer) Run(ctx context.Context, t *coordinator.Transaction) (*across.Record, error) {
+func (rp *Repairer) Run(ctx context.Context, t *driver.Transaction) (*coordinator.Record, error) {
 	c, err := rp.local(t.Coordinator)
 	if err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (rp *Repairer) pending(c *replica.Replica) (*inquiry, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := &inquiry{Group: crossing.Identity(g), Incarnation: g.Incarnation, Kept: cat.KeptAfter(g, searched)}
+	in := &inquiry{Group: across.Identity(g), Incarnation: g.Incarnation, Kept: cat.KeptAfter(g, searched)}
 	if len(in.Kept) == 0 || len(cat.Groups) < 2 || at.Format < engine.FormatServices {
 		state.done.Store(true)
 		return nil, nil
@@ -112,7 +112,7 @@ func (rp *Repairer) searchAll(c *replica.Replica) error {
 		}
 	}
 	if err = errors.Join(err, rp.searchDecided(c, c.Group, *in)); err == nil {
-		_, err = c.Operate(rp.Self.Ctx, part.Report{Searched: in.Incarnation}.Operation())
+		_, err = c.Operate(rp.Self.Ctx, participant.Report{Searched: in.Incarnation}.Operation())
 	}
 	return err
 }
@@ -170,8 +170,8 @@ func (rp *Repairer) takeAll(ctx context.Context, c *replica.Replica, in *inquiry
 }
 
 // read decodes a manifest, and reports whether the group coordinated the commit but has forgotten it.
-func (in *inquiry) read(v *partition.View, manifest []byte) (r *across.Record, forgotten bool, err error) {
-	if r, err = across.Decode(manifest); err != nil || !in.mayLackRecord(r) {
+func (in *inquiry) read(v *partition.View, manifest []byte) (r *coordinator.Record, forgotten bool, err error) {
+	if r, err = coordinator.Decode(manifest); err != nil || !in.mayLackRecord(r) {
 		return r, false, err
 	}
 	known, err := v.Across(r.ID)
@@ -179,7 +179,7 @@ func (in *inquiry) read(v *partition.View, manifest []byte) (r *across.Record, f
 }
 
 // take restores what it can of a commit, and lists the rest as missing.
-func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r *across.Record, forgotten bool) error {
+func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r *coordinator.Record, forgotten bool) error {
 	if slices.ContainsFunc(r.Parts, in.mayLackPart) {
 		if err := reportLoss(ctx, c, in, r); err != nil {
 			return err
@@ -192,17 +192,17 @@ func (rp *Repairer) take(ctx context.Context, c *replica.Replica, in *inquiry, r
 }
 
 // reportLoss repeats the decide, whose answer says how many of the group's parts have survived.
-func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *across.Record) error {
+func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *coordinator.Record) error {
 	o, err := c.Operate(ctx, r.Decision().Operation())
 	if err != nil {
 		return err
 	}
-	decided, err := part.ParseDecided(o.Result)
+	decided, err := participant.ParseDecided(o.Result)
 	if err != nil {
 		return err
 	}
 	lost := in.lostParts(r, decided)
-	loss := part.Loss{ID: r.ID, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
+	loss := participant.Loss{ID: r.ID, Coordinator: r.Coordinator.Name, SinceMillis: r.SinceMillis}
 	for _, p := range lost {
 		if len(p.Document) > 0 {
 			loss.Documents = append(loss.Documents, p.Document)
@@ -210,18 +210,18 @@ func reportLoss(ctx context.Context, c *replica.Replica, in *inquiry, r *across.
 	}
 	if slices.ContainsFunc(loss.Documents, func(doc []byte) bool { return mayWrite(c.State.Compiled(), doc) }) {
 		loss.Revision = lost[0].PreparedAt
-		_, err = c.Operate(ctx, part.Report{Losses: []part.Loss{loss}}.Operation())
+		_, err = c.Operate(ctx, participant.Report{Losses: []participant.Loss{loss}}.Operation())
 	}
 	return err
 }
 
 // lostParts returns the group's parts of a commit that it has not applied.
-func (in *inquiry) lostParts(r *across.Record, decided part.Decided) []across.Part {
-	own := slices.DeleteFunc(slices.Clone(r.Parts), func(p across.Part) bool { return p.Group != in.Group })
+func (in *inquiry) lostParts(r *coordinator.Record, decided participant.Decided) []coordinator.Part {
+	own := slices.DeleteFunc(slices.Clone(r.Parts), func(p coordinator.Part) bool { return p.Group != in.Group })
 	switch decided.Status {
-	case part.Committed:
+	case participant.Committed:
 		return own[min(decided.Parts, len(own)):]
-	case part.Missing:
+	case participant.Missing:
 		// Parts that survived were applied by an earlier decide, whose receipt has expired.
 		return own[max(0, slices.IndexFunc(own, in.mayLackPart)):]
 	default:

@@ -4,19 +4,19 @@ import (
 	"slices"
 	"testing"
 
-	"lockstep/engine/across"
-	"lockstep/engine/part"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
 )
 
 func TestAnAppliedPartIsNotLost(t *testing.T) {
-	us := across.Group{Name: "us", Shard: 3}
+	us := coordinator.Group{Name: "us", Shard: 3}
 	in := inquiry{Group: us, Kept: []uint64{10}}
-	r := &across.Record{Parts: []across.Part{{Group: us, PreparedAt: 10}, {PreparedAt: 12}, {Group: us, PreparedAt: 11}}}
-	for decided, want := range map[part.Decided][]uint64{
-		{Status: part.Committed, Parts: 2}: nil,
-		{Status: part.Committed, Parts: 1}: {11},
-		{Status: part.Missing}:             {11}, // the receipt has expired
-		{Status: part.Aborted, Parts: 1}:   {10, 11},
+	r := &coordinator.Record{Parts: []coordinator.Part{{Group: us, PreparedAt: 10}, {PreparedAt: 12}, {Group: us, PreparedAt: 11}}}
+	for decided, want := range map[participant.Decided][]uint64{
+		{Status: participant.Committed, Parts: 2}: nil,
+		{Status: participant.Committed, Parts: 1}: {11},
+		{Status: participant.Missing}:             {11}, // the receipt has expired
+		{Status: participant.Aborted, Parts: 1}:   {10, 11},
 	} {
 		var lost []uint64
 		for _, p := range in.lostParts(r, decided) {

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// heldPause is short enough to renew the claim of a held entry (package part).
+	// heldPause is short enough to renew the claim of a held entry (package participant).
 	heldPause = 50 * time.Millisecond
-	// heldClaimTime is how long a transaction's claim can be renewed (package part).
+	// heldClaimTime is how long a transaction's claim can be renewed (package participant).
 	heldClaimTime = time.Second
 	// heldMargin is left of the deadline, so that the last try gets a definite answer.
 	heldMargin = 500 * time.Millisecond

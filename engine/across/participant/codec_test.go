@@ -1,0 +1,24 @@
+package participant
+
+import (
+	"reflect"
+	"testing"
+)
+
+func FuzzDecode(f *testing.F) {
+	f.Add(Encode(&Prepare{Attempt: "a", Waits: true, Program: Barrier()}))
+	f.Add(Encode(&Decide{Attempt: "a", Commit: true, Manifest: []byte("m")}))
+	f.Add(Encode(&Prepared{Marks: []Mark{{OnRow, Writes, "k"}}, Changes: Changes{Rows: []Write{{Key: []byte("k")}}}}))
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		records := func() []Record { return []Record{&Prepare{}, &Decide{}, &Prepared{}, &Receipt{}, &Claims{}} }
+		again := records()
+		for i, r := range records() {
+			if Decode(raw, r) != nil {
+				continue
+			}
+			if err := Decode(Encode(r), again[i]); err != nil || !reflect.DeepEqual(r, again[i]) {
+				t.Errorf("%+v was stored and read as %+v, error %v", r, again[i], err)
+			}
+		}
+	})
+}

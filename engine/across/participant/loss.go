@@ -1,0 +1,63 @@
+package participant
+
+import (
+	"lockstep/engine/entry"
+	"lockstep/engine/program"
+)
+
+// The operations that follow a recovery.
+const (
+	OpReport = "loss.report"
+	OpRepair = "loss.repair"
+)
+
+// CodeRepaired aborts a Repair whose loss is not listed, or no longer.
+const CodeRepaired = "already_repaired"
+
+// Loss has the parts of a committed transaction that the group has lost in a recovery. It never
+// expires.
+type Loss struct {
+	// Revision is that of the first lost prepare. It identifies the loss, since none is used twice.
+	Revision    uint64
+	ID          entry.ID
+	Coordinator string
+	SinceMillis int64
+	Documents   [][]byte // the parts as ordinary transactions
+}
+
+// Report lists losses, unless they have been listed before.
+type Report struct {
+	Losses []Loss
+	// Searched, if not 0, says that all losses before this incarnation have been reported.
+	Searched uint64
+}
+
+// Operation returns the request in the form for the log.
+func (r Report) Operation() program.Typed { return operation(OpReport, &r) }
+
+// Repair takes a loss off the list and commits its replacement in one step, so that happens once.
+type Repair struct {
+	Revision uint64
+	Attempt  string // which has prepared the documents again; empty if they are discarded
+}
+
+// Operation returns the request in the form for the log.
+func (r Repair) Operation() program.Typed { return operation(OpRepair, &r) }
+
+func (l *Loss) fields(c *codec) {
+	numbers(c, &l.Revision)
+	idFields(&l.ID, c)
+	texts(c, &l.Coordinator)
+	numbers(c, &l.SinceMillis)
+	list(c, &l.Documents, func(d *[]byte, c *codec) { texts(c, d) })
+}
+
+func (r *Report) fields(c *codec) {
+	list(c, &r.Losses, (*Loss).fields)
+	numbers(c, &r.Searched)
+}
+
+func (r *Repair) fields(c *codec) {
+	numbers(c, &r.Revision)
+	texts(c, &r.Attempt)
+}

@@ -1,0 +1,123 @@
+package across
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"lockstep/engine/access"
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/entry"
+	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/router"
+	"lockstep/router/across/driver"
+	"lockstep/router/node/catalog"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+	"lockstep/router/order"
+)
+
+// Groups reaches every group of the cluster. coordinator.Groups describes its methods.
+type Groups struct{ Deps }
+
+// Identity returns what identifies a group throughout its recoveries.
+func Identity(g catalog.Group) coordinator.Group {
+	if g.Origin != nil && len(g.Origin.Formers) > 0 {
+		return coordinator.Group{Name: g.Name, Shard: g.Origin.Formers[0]}
+	}
+	return coordinator.Group{Name: g.Name, Shard: g.Shard}
+}
+
+// Find returns the present group of a name.
+func (gs *Groups) Find(ctx context.Context, name string) (coordinator.Group, error) {
+	row, ok := gs.Catalog.Current().Group(name)
+	if !ok {
+		if err := gs.Catalog.CatchUp(ctx); err != nil {
+			return coordinator.Group{}, err
+		}
+		row, ok = gs.Catalog.Current().Group(name)
+	}
+	if !ok || name == catalog.SystemGroup {
+		return coordinator.Group{}, &router.Problem{Code: "unknown_group", Group: name, Detail: "there is no group " + strconv.Quote(name)}
+	}
+	return Identity(row), nil
+}
+
+// Position returns the position of any replica.
+func (gs *Groups) Position(ctx context.Context, g coordinator.Group) (driver.Position, error) {
+	a, err := gs.call(ctx, &question{Group: g})
+	return a.Position, err
+}
+
+// Prepare checks a part against its group's schema and rules, and orders it.
+func (gs *Groups) Prepare(ctx context.Context, g coordinator.Group, p *driver.Prepare) (outcome.Verdict, error) {
+	a, err := gs.call(ctx, &question{Group: g, Prepare: p})
+	return a.Verdict, err
+}
+
+// Operate orders one of a group's own operations.
+func (gs *Groups) Operate(ctx context.Context, g coordinator.Group, op program.Typed) (outcome.Outcome, error) {
+	a, err := gs.call(ctx, &question{Group: g, Operate: &op})
+	return a.Verdict.Outcome, err
+}
+
+// Lookup reads the record of an id.
+func (gs *Groups) Lookup(ctx context.Context, g coordinator.Group, id entry.ID) (*coordinator.Record, driver.Position, error) {
+	a, err := gs.call(ctx, &question{Group: g, Lookup: &id})
+	return a.Record, a.Position, err
+}
+
+// Inspect reads the state of an attempt's parts.
+func (gs *Groups) Inspect(ctx context.Context, g coordinator.Group, attempt string) (driver.Inspection, error) {
+	a, err := gs.call(ctx, &question{Group: g, Inspect: attempt})
+	return a.Inspection, err
+}
+
+// Cover returns how far a caller's rights cover a part. Older programs answer CoversNothing.
+func (gs *Groups) Cover(ctx context.Context, g coordinator.Group, who access.Who, document []byte) (router.Cover, error) {
+	a, err := gs.call(ctx, &question{Group: g, Cover: &driver.Prepare{Who: who, Document: document}})
+	return a.Cover, err
+}
+
+// locate returns whether this node knows a group, and its replica if it has one that serves.
+func (gs *Groups) locate(g coordinator.Group) (c *replica.Replica, known bool) {
+	row, ok := gs.Catalog.Current().Group(g.Name)
+	if !ok || Identity(row) != g {
+		return nil, false
+	}
+	if c = gs.Replicas.Serving(g.Name); c == nil || c.Shard != row.Shard {
+		return nil, true
+	}
+	return c, true
+}
+
+// call passes a question to a replica of its group.
+func (gs *Groups) call(ctx context.Context, q *question) (answer, error) {
+	for began, confirmed := time.Now(), false; ; {
+		c, known := gs.locate(q.Group)
+		switch {
+		case c != nil:
+			if a, err := gs.serve(ctx, c, q); !errors.Is(err, order.ErrDraining) {
+				return a, err
+			}
+		case !known && confirmed:
+			return answer{}, driver.ErrGone
+		case !known:
+			if err := gs.Catalog.CatchUp(ctx); err != nil {
+				return answer{}, err
+			}
+			confirmed = true
+			continue
+		}
+		for _, node := range gs.Remote.Servers(gs.Catalog.Current(), q.Group.Name) {
+			if a, err := gs.ask(ctx, node, q); !errors.Is(err, router.ErrNoCopy) && !errors.Is(err, order.ErrDraining) {
+				return a, err
+			}
+		}
+		if process.Sleep(ctx, retryPause); ctx.Err() != nil || time.Since(began) > patience {
+			return answer{}, order.ErrNoPrimary
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package across
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/engine/across/coordinator"
+	"lockstep/engine/across/participant"
+	"lockstep/router"
+	"lockstep/router/node/process"
+	"lockstep/router/node/replica"
+)
+
+const (
+	surveyEvery = 250 * time.Millisecond
+	// minAge hides the parts that are decided in the usual time.
+	minAge = 250 * time.Millisecond
+	// These limit what one group adds to every heartbeat.
+	maxListed    = 20
+	maxDeadlines = 200 // two for each hold
+	maxRows      = 5
+)
+
+// survey holds a replica's last known doubts.
+type survey struct {
+	mu      sync.Mutex
+	running bool
+	ended   time.Time
+	doubts  router.Doubts
+}
+
+// InDoubt returns what was recently in doubt. It reads in the background, because heartbeats must
+// not wait for the disk.
+func InDoubt(self *process.Process, c *replica.Replica) router.Doubts {
+	at, s := c.State.Position(), replica.Local[survey](c)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at.Prepared+at.Coordinated == 0 {
+		s.doubts = router.Doubts{}
+	} else if !s.running && time.Since(s.ended) >= surveyEvery {
+		s.running = true
+		self.GoUnlessStopping(func() {
+			found, _ := readDoubts(c, self.Clock.Now()) // an unreadable replica is reported by itself
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.running, s.ended, s.doubts = false, time.Now(), found
+		})
+	}
+	return s.doubts
+}
+
+func readDoubts(c *replica.Replica, now time.Time) (found router.Doubts, err error) {
+	v, err := c.State.View()
+	if err != nil {
+		return found, err
+	}
+	defer v.Close()
+	prepared, err := v.Prepared()
+	if err != nil {
+		return found, err
+	}
+	for _, p := range slices.SortedFunc(slices.Values(prepared), func(a, b *participant.Prepared) int { return cmp.Compare(a.Revision, b.Revision) }) {
+		since := time.UnixMilli(p.SinceMillis).UTC()
+		if now.Sub(since).Abs() < minAge {
+			continue
+		}
+		if len(found.InDoubt) == maxListed {
+			found.MoreInDoubt++
+			continue
+		}
+		note, err := coordinator.Decode(p.Note)
+		if err != nil {
+			return found, err
+		}
+		d := router.InDoubt{ID: p.ID.Key, Owner: p.ID.Caller, Coordinator: note.Coordinator.Name, Group: c.Group, Status: coordinator.Prepared.String(), Since: since}
+		if d.Tables, d.Rows = v.Marked(p); len(d.Rows) > maxRows {
+			d.Rows = append(d.Rows[:maxRows:maxRows], fmt.Sprintf("%d more", len(d.Rows)-maxRows))
+		}
+		found.InDoubt = append(found.InDoubt, d)
+	}
+	records, err := v.Coordinated()
+	found.InDoubt, found.Deadlines = slices.Clip(found.InDoubt), deadlines(records) // reports share the list
+	return found, err
+}
+
+// deadlines returns the ends of the oldest holds.
+func deadlines(records []*coordinator.Record) map[string]time.Time {
+	slices.SortFunc(records, func(a, b *coordinator.Record) int { return cmp.Compare(a.SinceMillis, b.SinceMillis) })
+	ends := map[string]time.Time{}
+	for _, r := range records {
+		if r.Status == coordinator.Prepared && len(ends) < maxDeadlines {
+			end := time.UnixMilli(r.DeadlineMillis).UTC()
+			ends[r.ID.Key], ends[router.DeadlineKey(r.ID.Caller, r.ID.Key)] = end, end
+		}
+	}
+	return ends
+}

@@ -1,0 +1,160 @@
+package across
+
+import (
+	"context"
+	"fmt"
+
+	"lockstep/engine"
+	"lockstep/engine/across/participant"
+	"lockstep/engine/entry"
+	"lockstep/engine/lang"
+	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/router"
+	"lockstep/router/across/driver"
+	"lockstep/router/node/replica"
+	"lockstep/router/order"
+)
+
+// serve answers a question from this node's replica.
+func (gs *Groups) serve(ctx context.Context, c *replica.Replica, q *question) (a answer, err error) {
+	switch {
+	case q.writes():
+		a.Verdict, err = gs.order(ctx, c, q)
+	case q.Cover != nil:
+		if typed, refusal := program.ParseTransaction(q.Cover.Document, c.State.Compiled()); refusal == nil {
+			a.Cover = c.Judge(q.Cover.Who, &typed).Cover
+		}
+	case q.Lookup != nil || q.Inspect != "":
+		err = read(ctx, c, q, &a)
+		fallthrough
+	default:
+		a.Position = gs.positionOf(c)
+	}
+	return a, err
+}
+
+func (gs *Groups) positionOf(c *replica.Replica) driver.Position {
+	pos := c.State.Position()
+	return driver.Position{Revision: pos.Revision, Incarnation: pos.Incarnation, NowMillis: gs.Self.Clock.Now().UnixMilli()}
+}
+
+func catchUp(ctx context.Context, c *replica.Replica) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return c.CatchUp(ctx)
+}
+
+func read(ctx context.Context, c *replica.Replica, q *question, a *answer) error {
+	if err := catchUp(ctx, c); err != nil {
+		return err
+	}
+	if q.Lookup == nil {
+		// A receipt replaces the prepared parts, so reading in this order finds one of them.
+		if p := c.State.Prepared(q.Inspect); p != nil {
+			a.Inspection.Prepared = p.Parts
+			return nil
+		}
+	}
+	v, err := c.State.View()
+	if err != nil {
+		return &router.Problem{Code: "unavailable", Group: c.Group, Detail: err.Error()}
+	}
+	defer v.Close()
+	if q.Lookup != nil {
+		a.Record, err = v.Across(*q.Lookup)
+		return err
+	}
+	receipt, _, err := v.Receipt(q.Inspect)
+	a.Inspection.Manifest = receipt.Manifest
+	return err
+}
+
+// order orders a prepare or an operation once. A refusal counts only if the replica is up to date.
+func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question) (outcome.Verdict, error) {
+	r := order.Request{Patience: patience}
+	for caughtUp := false; ; caughtUp = true {
+		compiled, format := c.State.Compiled(), c.State.Position().Format
+		err := gs.fill(&r, c, compiled, q)
+		if err == nil {
+			v, err := c.Order(ctx, &r)
+			if o := &v.Outcome; o.Committed && q.Prepare != nil && q.Prepare.Needed && format < engine.FormatGuards {
+				o.Result = driver.PointDoubles(o.Result, resultType(compiled, q.Prepare.Document))
+			}
+			switch {
+			case err != nil, v.Kind == outcome.Executed, v.Kind == outcome.Duplicate, v.Kind == outcome.Held:
+				return v, err
+			case v.Kind != outcome.StaleSchema:
+				return v, order.ErrOutcomeUnknown
+			}
+		}
+		if err == nil || !caughtUp {
+			err = catchUp(ctx, c)
+		}
+		if err != nil && r.Attempted {
+			err = order.ErrOutcomeUnknown
+		}
+		if err != nil {
+			return outcome.Verdict{}, err
+		}
+	}
+}
+
+// resultType returns the type of a document's result.
+func resultType(compiled *program.Compiled, document []byte) lang.Type {
+	typed, refusal := program.ParseTransaction(document, compiled)
+	if refusal == nil && typed.Proc >= 0 {
+		return compiled.Procs[typed.Proc].ResultType
+	}
+	if p, refusal := compiled.Inline(typed.Source); refusal == nil {
+		return p.ResultType
+	}
+	return lang.Type{Kind: lang.KJSON}
+}
+
+// fill sets the request's item for a schema.
+func (gs *Groups) fill(r *order.Request, c *replica.Replica, compiled *program.Compiled, q *question) (err error) {
+	var op program.Typed
+	switch {
+	case c.State.Position().Format < engine.FormatServices:
+		return &router.Problem{Code: program.CodeInvalid, Group: c.Group,
+			Detail: fmt.Sprintf("transactions across groups need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
+	case compiled == nil:
+		return &router.Problem{Code: program.CodeInvalid, Group: c.Group, Detail: "group " + c.Group + " has no schema yet: run lockstep schema apply"}
+	case q.Prepare == nil:
+		op = *q.Operate
+		r.Linger = lingers[string(op.Source)]
+	default:
+		if op, err = gs.checkPart(c, compiled, q.Prepare); err != nil {
+			return err
+		}
+	}
+	// The orderer issues the id and nobody else repeats it, so the item needs no fingerprint.
+	r.Item = entry.Item{ID: r.Item.ID, Proc: int32(op.Proc), Params: op.Params, Source: op.Source}
+	r.SchemaVersion = compiled.Version
+	return nil
+}
+
+// checkPart checks a part like any transaction, and returns the operation that prepares it.
+func (gs *Groups) checkPart(c *replica.Replica, compiled *program.Compiled, p *driver.Prepare) (program.Typed, error) {
+	prepare := p.Prepare
+	prepare.Token = p.Who.Token
+	if p.Barrier {
+		prepare.Program = participant.Barrier()
+		return prepare.Operation(), nil
+	}
+	typed, refusal := program.ParseTransaction(p.Document, compiled)
+	if refusal == nil {
+		refusal = c.Judge(p.Who, &typed).Refusal
+	}
+	if refusal != nil {
+		return typed, refusal
+	}
+	if w := c.Windows(); w != nil {
+		if closed := router.CheckUpdates(w, gs.Self.Clock.Now()); closed != nil {
+			return typed, closed
+		}
+	}
+	prepare.Program = typed
+	return prepare.Operation(), nil
+}
