@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router/across/document"
 	"lockstep/router/across/driver"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/order"
 )
@@ -42,9 +43,9 @@ func (rq *request) callersID(key string) entry.ID {
 }
 
 // serveAcross calls one of acrossRequest's handlers.
-func (s *Server) serveAcross(rq *request, f *localGroup, id entry.ID, handle func(*acrossRequest, context.Context) *Problem) *Problem {
+func (s *Server) serveAcross(rq *request, f *localGroup, id entry.ID, handle func(*acrossRequest, context.Context) *api.Problem) *api.Problem {
 	if s.cfg.Across == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node runs no transactions across groups"}
+		return &api.Problem{Code: "not_implemented", Detail: "this node runs no transactions across groups"}
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
@@ -58,7 +59,7 @@ func (s *Server) serveAcross(rq *request, f *localGroup, id entry.ID, handle fun
 }
 
 // run executes the transaction in the body.
-func (a *acrossRequest) run(ctx context.Context) *Problem {
+func (a *acrossRequest) run(ctx context.Context) *api.Problem {
 	doc, refusal := a.srv.parts.Parse(a.body.b)
 	if refusal != nil {
 		return refused(refusal)
@@ -82,11 +83,11 @@ func (a *acrossRequest) run(ctx context.Context) *Problem {
 }
 
 // answerSent answers a document with its record, which an earlier request may have made.
-func (a *acrossRequest) answerSent(ctx context.Context, doc *document.Document, r *coordinator.Record) *Problem {
+func (a *acrossRequest) answerSent(ctx context.Context, doc *document.Document, r *coordinator.Record) *api.Problem {
 	if !a.sees(r) {
 		cover, err := a.cover(ctx, doc, r)
 		if err != nil {
-			return &Problem{Code: "outcome_unknown", Detail: "the rights to the recorded outcome can't be checked: " + err.Error()}
+			return &api.Problem{Code: "outcome_unknown", Detail: "the rights to the recorded outcome can't be checked: " + err.Error()}
 		}
 		if !a.viewer().sees(sentAcross(r), cover) {
 			return withheld(r.Status == coordinator.Committed, cover)
@@ -132,7 +133,7 @@ func (a *acrossRequest) cover(ctx context.Context, doc *document.Document, r *co
 }
 
 // identify sets the id by the same rules as for any transaction.
-func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *Problem) {
+func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *api.Problem) {
 	c := a.srv.getCall(a.local, a.body.b, a.deadline)
 	defer a.srv.putCall(c)
 	c.key, c.spare = a.id.Key, a.srv.idPrefix+"-"+randomHex(8)
@@ -146,7 +147,7 @@ func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *Problem
 
 // refuseUnlessRecorded refuses a document, unless it was sent while the caller had the right, or
 // before authentication.
-func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.Document, fingerprint entry.Fingerprint, refusal *Problem) *Problem {
+func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.Document, fingerprint entry.Fingerprint, refusal *api.Problem) *api.Problem {
 	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
 	if r == nil && err == nil {
 		r, err = a.srv.cfg.Across.Status(ctx, a.group, entry.ID{Key: a.id.Key})
@@ -165,25 +166,25 @@ func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.
 // missingRight checks the rights that no group checks. It keeps a caller from storing outcomes in a
 // group where it has no role or learning its schema, and from blocking the writers of a group that
 // it may only read.
-func (a *acrossRequest) missingRight(doc *document.Document) (p *Problem) {
+func (a *acrossRequest) missingRight(doc *document.Document) (p *api.Problem) {
 	v := a.viewer()
 	if !v.restricted() {
 		return nil
 	}
 	if v.strangerIn(a.group) {
-		return &Problem{Code: "forbidden", Detail: a.caller.Name + " has no role in the group " + a.group + ": send the transaction to the group of one of its parts"}
+		return &api.Problem{Code: "forbidden", Detail: a.caller.Name + " has no role in the group " + a.group + ": send the transaction to the group of one of its parts"}
 	}
 	for i, part := range doc.Parts {
 		switch {
 		case doc.Hold > 0 && !a.directory.MayChange(a.caller, part.Group):
-			p = &Problem{Code: "forbidden", Detail: a.caller.Name + " may not hold rows in the group " + part.Group + ": a hold needs a role that writes or calls procedures there"}
+			p = &api.Problem{Code: "forbidden", Detail: a.caller.Name + " may not hold rows in the group " + part.Group + ": a hold needs a role that writes or calls procedures there"}
 		case part.Barrier:
 			p = permitted(a.caller, callers.Administer, part.Group)
 		case v.strangerIn(part.Group):
 			p = v.noRole(part.Group)
 		}
 		if p != nil {
-			p.Group, p.part = part.Group, &i
+			p.Group, p.Part = part.Group, &i
 			return p
 		}
 	}
@@ -191,18 +192,18 @@ func (a *acrossRequest) missingRight(doc *document.Document) (p *Problem) {
 }
 
 // checkDecision checks the form of a request that ends a hold.
-func (a *acrossRequest) checkDecision() *Problem {
+func (a *acrossRequest) checkDecision() *api.Problem {
 	if wrong := entry.CheckKey(a.id.Key); wrong != "" {
 		return badKey(wrong)
 	}
 	if body := strings.Join(strings.Fields(string(a.body.b)), ""); body != "" && body != "{}" {
-		return &Problem{Code: "malformed", Detail: "this request takes no body"}
+		return &api.Problem{Code: "malformed", Detail: "this request takes no body"}
 	}
 	return nil
 }
 
 // decide commits or aborts a transaction with a hold.
-func (a *acrossRequest) decide(ctx context.Context) *Problem {
+func (a *acrossRequest) decide(ctx context.Context) *api.Problem {
 	if p := a.checkDecision(); p != nil {
 		return p
 	}
@@ -230,12 +231,12 @@ func (a *acrossRequest) decide(ctx context.Context) *Problem {
 	return a.answer(r)
 }
 
-func alreadyCommitted() *Problem {
-	return &Problem{Code: "already_committed", Detail: "the transaction has committed: only another transaction can undo it"}
+func alreadyCommitted() *api.Problem {
+	return &api.Problem{Code: "already_committed", Detail: "the transaction has committed: only another transaction can undo it"}
 }
 
 // status reports how far the transaction is.
-func (a *acrossRequest) status(ctx context.Context) *Problem {
+func (a *acrossRequest) status(ctx context.Context) *api.Problem {
 	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
 	if err == nil && (r == nil || !a.sees(r)) { // the attempt has just ended without an outcome
 		err = driver.ErrUnknown
@@ -266,13 +267,13 @@ func acrossRecord(v View, id entry.ID) (*coordinator.Record, error) {
 }
 
 // acrossProblem converts an error of Across.
-func acrossProblem(err error) (p *Problem) {
+func acrossProblem(err error) (p *api.Problem) {
 	var part *driver.PartError
 	var refusal *program.Refusal
 	switch {
 	case errors.As(err, &part):
 		p = acrossProblem(part.Err)
-		p.Group, p.part = part.Group, &part.Part
+		p.Group, p.Part = part.Group, &part.Part
 		return p
 	case errors.As(err, &refusal):
 		return refused(refusal)
@@ -283,26 +284,26 @@ func acrossProblem(err error) (p *Problem) {
 		}
 		return p
 	case errors.Is(err, driver.ErrGone):
-		return &Problem{Code: "unknown_group", Detail: err.Error()}
+		return &api.Problem{Code: "unknown_group", Detail: err.Error()}
 	case errors.Is(err, driver.ErrKeyReused):
-		return &Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
+		return &api.Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
 	case errors.Is(err, driver.ErrUnknown):
-		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction of yours with this id; ask the group that you sent it to, or send the same document there again"}
+		return &api.Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction of yours with this id; ask the group that you sent it to, or send the same document there again"}
 	case errors.Is(err, driver.ErrNotPrepared):
-		return &Problem{Code: "change_in_progress", Detail: "the transaction is still preparing: commit it when it is prepared"}
+		return &api.Problem{Code: "change_in_progress", Detail: "the transaction is still preparing: commit it when it is prepared"}
 	}
 	return problemOf(err)
 }
 
 // locateInParts makes the pointers in a part's problem refer to what the client sent.
-func locateInParts(p *Problem, doc *document.Document) *Problem {
-	if p.part == nil || len(p.Errors) == 0 {
+func locateInParts(p *api.Problem, doc *document.Document) *api.Problem {
+	if p.Part == nil || len(p.Errors) == 0 {
 		return p
 	}
 	detail, own := strings.TrimPrefix(p.Detail, p.Errors[0].Pointer+": "), p.Errors
 	p.Errors = nil
 	for _, e := range own {
-		e.Pointer = doc.Locate(*p.part, e.Pointer)
+		e.Pointer = doc.Locate(*p.Part, e.Pointer)
 		p.Errors = append(p.Errors, e)
 	}
 	p.Detail = p.Errors[0].Pointer + ": " + detail

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
+	"lockstep/router/api"
 )
 
 // acrossOutcome is the state of a transaction across groups.
@@ -31,7 +32,7 @@ type partOutcome struct {
 }
 
 // answer responds with a record.
-func (a *acrossRequest) answer(r *coordinator.Record) *Problem {
+func (a *acrossRequest) answer(r *coordinator.Record) *api.Problem {
 	o, status := acrossOutcome{ID: a.id.Key, Group: a.group, Status: r.Status.String()}, fasthttp.StatusOK
 	for _, part := range r.Parts {
 		shown := partOutcome{Group: part.Group.Name, As: part.As}
@@ -51,7 +52,7 @@ func (a *acrossRequest) answer(r *coordinator.Record) *Problem {
 		}
 	case coordinator.Aborted:
 		p := failureOf(r)
-		o.Code, o.Message, o.Part, o.Step = p.Code, p.Detail, p.part, p.Step
+		o.Code, o.Message, o.Part, o.Step = p.Code, p.Detail, p.Part, p.Step
 	}
 	a.srv.stampPrimary(a.request, a.local)
 	a.ctx.SetStatusCode(status)
@@ -65,12 +66,12 @@ func (a *acrossRequest) answer(r *coordinator.Record) *Problem {
 }
 
 // failureOf is an aborted transaction as a problem.
-func failureOf(r *coordinator.Record) *Problem {
+func failureOf(r *coordinator.Record) *api.Problem {
 	f := r.Failure
-	p := &Problem{aborted: f.Code != access.Code, Code: f.Code, Detail: f.Message, Step: f.Step}
+	p := &api.Problem{Aborted: f.Code != access.Code, Code: f.Code, Detail: f.Message, Step: f.Step}
 	if f.Part >= 0 {
 		part := &r.Parts[f.Part]
-		p.Group, p.Revision, p.part = part.Group.Name, part.PreparedAt, &f.Part
+		p.Group, p.Revision, p.Part = part.Group.Name, part.PreparedAt, &f.Part
 	}
 	return p
 }

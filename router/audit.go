@@ -8,34 +8,18 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/txlog/loglimit"
 )
 
 // Audit is the node's audit log.
 type Audit interface {
 	// Begin records a request before it is executed, and returns its number.
-	Begin(ctx context.Context, a *Action) (number int64, err error)
+	Begin(ctx context.Context, a *api.Action) (number int64, err error)
 	// End records the result asynchronously. An action without a number is recorded in full.
-	End(a Action)
+	End(a api.Action)
 	// Actions returns the last actions, oldest first. Refusals are a *Problem.
-	Actions(ctx context.Context, last int) ([]Action, error)
-}
-
-// Action is an administrative request in the audit log.
-type Action struct {
-	Number int64     `json:"number"`
-	Time   time.Time `json:"time"`
-	Caller string    `json:"caller"` // empty if anonymous
-	Token  string    `json:"token,omitempty"`
-	From   string    `json:"from"` // the client's address
-	Node   string    `json:"node"` // the node that got the request
-	Action string    `json:"action"`
-	Group  string    `json:"group,omitempty"`
-	Target string    `json:"target,omitempty"`
-	// Status is the HTTP status, or 0 if the node stopped before it responded.
-	Status  int    `json:"status"`
-	Detail  string `json:"detail,omitempty"` // why it was refused
-	Request string `json:"request"`          // the request's id
+	Actions(ctx context.Context, last int) ([]api.Action, error)
 }
 
 // audited reports whether a request goes into the audit log. Changes to access rights always do;
@@ -55,12 +39,12 @@ func (s *Server) audited(rq *request) bool {
 
 // record records a request, executes it, and records the result. If the catalog has no majority,
 // the request still runs and is recorded later.
-func (s *Server) record(rq *request, do func(*request) *Problem) *Problem {
+func (s *Server) record(rq *request, do func(*request) *api.Problem) *api.Problem {
 	if !s.audited(rq) {
 		return do(rq)
 	}
 	who := rq.caller.Who()
-	a := Action{
+	a := api.Action{
 		Time: rq.start.UTC(), Caller: who.Name, Token: who.Token, From: rq.ctx.RemoteIP().String(),
 		Action: strings.ToLower(string(rq.ctx.Method())) + " " + routeTable[rq.route].name, Group: rq.group, Target: rq.arg,
 		Request: string(rq.ctx.Response.Header.Peek(headerRequestID)),
@@ -74,7 +58,7 @@ func (s *Server) record(rq *request, do func(*request) *Problem) *Problem {
 	a.Number = number
 	p := do(rq)
 	if a.Status = rq.ctx.Response.StatusCode(); p != nil {
-		a.Status, a.Detail = p.rule().status, truncateDetail(p.Detail)
+		a.Status, a.Detail = p.Rule().Status, truncateDetail(p.Detail)
 	}
 	if rq.about != "" {
 		a.Target = rq.about
@@ -92,9 +76,9 @@ func truncateDetail(text string) string {
 }
 
 // audit responds with the last actions, or with all of them as JSON lines.
-func (s *Server) audit(rq *request) *Problem {
+func (s *Server) audit(rq *request) *api.Problem {
 	if s.cfg.Audit == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node has no audit log"}
+		return &api.Problem{Code: "not_implemented", Detail: "this node has no audit log"}
 	}
 	lines := strings.Contains(string(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept)), string(typeLines))
 	last := 0 // all
@@ -126,7 +110,7 @@ func (s *Server) audit(rq *request) *Problem {
 	for i := range list {
 		line, err := json.Marshal(&list[i])
 		if err != nil {
-			return &Problem{Code: "internal", Detail: err.Error()}
+			return &api.Problem{Code: "internal", Detail: err.Error()}
 		}
 		out = append(append(out, line...), '\n')
 	}

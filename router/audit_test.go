@@ -9,14 +9,17 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/txlog/loglimit"
 )
 
 // stuckAudit is an audit log whose catalog has no majority.
 type stuckAudit struct{ Audit }
 
-func (stuckAudit) Begin(context.Context, *Action) (int64, error) { return 0, errors.New("no majority") }
-func (stuckAudit) End(Action)                                    {}
+func (stuckAudit) Begin(context.Context, *api.Action) (int64, error) {
+	return 0, errors.New("no majority")
+}
+func (stuckAudit) End(api.Action) {}
 
 // The node may be killed before the catalog returns.
 func TestTheLogHasEachRequestThatIsNotAuditedYet(t *testing.T) {
@@ -27,7 +30,7 @@ func TestTheLogHasEachRequestThatIsNotAuditedYet(t *testing.T) {
 	rq.route = routeRole
 	rq.ctx.Request.Header.SetMethod(fasthttp.MethodPut)
 	for range 10 {
-		s.record(rq, func(*request) *Problem { return nil })
+		s.record(rq, func(*request) *api.Problem { return nil })
 	}
 	if n := strings.Count(out.String(), `action="put role"`); n != 10 {
 		t.Errorf("the log has %d of 10 requests:\n%s", n, &out)

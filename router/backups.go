@@ -6,58 +6,21 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"lockstep/router/backups"
+	"lockstep/router/api"
 )
 
 // Backups gives access to the nodes' backups. Refusals are a *Problem.
 type Backups interface {
 	// Backups lists a group's backups on all nodes. An empty name selects all groups.
-	Backups(ctx context.Context, group string) (BackupList, error)
+	Backups(ctx context.Context, group string) (api.BackupList, error)
 	// CheckBackup reads a whole backup on a node that has it.
-	CheckBackup(ctx context.Context, name string) (BackupCheck, error)
-}
-
-// BackupList lists backups and their locations.
-type BackupList struct {
-	// Cluster identifies this cluster in its backups.
-	Cluster string         `json:"cluster"`
-	Backups []BackupStatus `json:"backups"` // the newest first
-	Places  []BackupPlace  `json:"places"`
-	// Missing are nodes that did not answer.
-	Missing []string `json:"missing,omitempty"`
-}
-
-// BackupStatus is one backup, or the log between two.
-type BackupStatus struct {
-	backups.Backup
-	Place string `json:"place"`
-	Node  string `json:"node"` // a node that has it
-}
-
-// BackupPlace is a folder or a bucket in which nodes keep backups.
-type BackupPlace struct {
-	Place    string   `json:"place"`
-	Nodes    []string `json:"nodes"`
-	Encrypts bool     `json:"encrypts"`
-	Error    string   `json:"error,omitempty"` // why it can't be listed
-}
-
-// BackupCheck describes a backup whose checksums are all correct.
-type BackupCheck struct {
-	Name         string    `json:"name"`
-	Node         string    `json:"node"` // the node that read it
-	Group        string    `json:"group"`
-	Log          bool      `json:"log,omitempty"`
-	From         uint64    `json:"from"` // revisions
-	To           uint64    `json:"to"`
-	Time         time.Time `json:"time"` // of the last revision
-	Transactions uint64    `json:"transactions"`
+	CheckBackup(ctx context.Context, name string) (api.BackupCheck, error)
 }
 
 // backups lists backups or verifies one.
-func (s *Server) backups(rq *request) *Problem {
+func (s *Server) backups(rq *request) *api.Problem {
 	if s.cfg.Backups == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node does not serve backups"}
+		return &api.Problem{Code: "not_implemented", Detail: "this node does not serve backups"}
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
 	defer cancel()

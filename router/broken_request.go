@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // brokenRequest responds to input that can't be read as HTTP.
@@ -18,13 +20,13 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 		_ = ctx.Conn().SetWriteDeadline(time.Unix(1, 0))
 		return
 	}
-	p := &Problem{Code: "malformed", Detail: "this is not a valid HTTP request"}
+	p := &api.Problem{Code: "malformed", Detail: "this is not a valid HTTP request"}
 	var small *fasthttp.ErrSmallBuffer
 	switch {
 	case errors.As(err, &small):
-		p = &Problem{Code: "header_too_large", Detail: "the request headers are over " + strconv.Itoa(s.cfg.HeaderBytes) + " bytes"}
+		p = &api.Problem{Code: "header_too_large", Detail: "the request headers are over " + strconv.Itoa(s.cfg.HeaderBytes) + " bytes"}
 	case isTimeout(err):
-		p = &Problem{Code: "deadline_exceeded", Detail: "the request did not arrive in time"}
+		p = &api.Problem{Code: "deadline_exceeded", Detail: "the request did not arrive in time"}
 	}
 	setLinger(ctx.Conn(), !isTimeout(err)) // a slow client has had its time
 	rq := &request{ctx: ctx, start: ctx.Time()}

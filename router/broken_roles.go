@@ -5,23 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/router/api"
 	"lockstep/router/callers"
 )
-
-// BrokenRoles is what a group's primary reports about roles with rules that permit nothing there.
-type BrokenRoles struct {
-	Listed []BrokenRole `json:"listed,omitempty"`
-	More   int          `json:"more,omitempty"` // counts the others
-}
-
-// BrokenRole has the first error of a role in a group.
-type BrokenRole struct {
-	Role    string `json:"role"`
-	Version uint64 `json:"version"`
-	Detail  string `json:"detail"`
-	// OldLanguage means that a later language would accept more of the role.
-	OldLanguage bool `json:"old_language,omitempty"`
-}
 
 // hidesRoles reports whether the caller may not read roles.
 func (rq *request) hidesRoles() bool {
@@ -30,13 +16,13 @@ func (rq *request) hidesRoles() bool {
 
 // brokenRoles returns the groups in which each role is broken, and one trouble for each such role.
 // They are notices, because a rule may be obsolete, and monitoring that passes today must still pass.
-func brokenRoles(rq *request, groups []GroupStatus) (where map[string][]string, troubles []Trouble) {
+func brokenRoles(rq *request, groups []api.GroupStatus) (where map[string][]string, troubles []api.Trouble) {
 	if rq.directory == nil || rq.hidesRoles() {
 		return nil, nil
 	}
 	where = map[string][]string{}
-	first := map[string]BrokenRole{}
-	var unlisted []Trouble
+	first := map[string]api.BrokenRole{}
+	var unlisted []api.Trouble
 	for i := range groups {
 		g := &groups[i]
 		for _, b := range g.BrokenRoles.Listed {
@@ -48,20 +34,20 @@ func brokenRoles(rq *request, groups []GroupStatus) (where map[string][]string, 
 			}
 		}
 		if more := g.BrokenRoles.More; more > 0 {
-			unlisted = append(unlisted, Trouble{Severity: Notice, Group: g.Name, Do: "correct these to see the others",
+			unlisted = append(unlisted, api.Trouble{Severity: api.Notice, Group: g.Name, Do: "correct these to see the others",
 				What: fmt.Sprintf("the group %s has %d broken roles; only the first are listed", g.Name, len(g.BrokenRoles.Listed)+more)})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(first)) {
-		troubles = append(troubles, first[name].trouble(where[name]))
+		troubles = append(troubles, roleTrouble(first[name], where[name]))
 	}
 	return where, append(troubles, unlisted...)
 }
 
-// trouble describes the error in the first of the groups.
-func (b BrokenRole) trouble(groups []string) Trouble {
-	t := Trouble{
-		Severity: Notice, Group: groups[0], What: fmt.Sprintf("the role %s is broken in %s: %s", b.Role, groups[0], b.Detail),
+// roleTrouble describes the error in the first of the groups.
+func roleTrouble(b api.BrokenRole, groups []string) api.Trouble {
+	t := api.Trouble{
+		Severity: api.Notice, Group: groups[0], What: fmt.Sprintf("the role %s is broken in %s: %s", b.Role, groups[0], b.Detail),
 		Affects: "its callers are refused what the broken rules would permit (403 forbidden)",
 		Do:      fmt.Sprintf("lockstep role get %s shows the role; correct it and run lockstep role apply FILE, which names every error", b.Role),
 	}

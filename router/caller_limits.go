@@ -8,12 +8,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
 // enter admits a request unless its caller has reached a limit. A forwarded request was counted by
 // the first node, so only its cost counts here.
-func (s *Server) enter(rq *request) *Problem {
+func (s *Server) enter(rq *request) *api.Problem {
 	var over callers.Over
 	if rq.forwarded {
 		over = s.usage.Owes(rq.caller, rq.start)
@@ -34,7 +35,7 @@ func (s *Server) enter(rq *request) *Problem {
 		why = fmt.Sprintf("requests of %s may cost each node %d units a second, and have exceeded that: read less, or use an index (explain=true shows what a query costs)", t.Name, t.Cost)
 	}
 	p := s.limitReached(t, over.Limit, "overloaded", why)
-	p.retryAfter = over.Wait
+	p.RetryAfter = over.Wait
 	return p
 }
 
@@ -50,9 +51,9 @@ func (s *Server) leave(rq *request) {
 }
 
 // limitReached returns the problem for a caller that has reached a limit.
-func (s *Server) limitReached(t *callers.Token, limit, code, why string) *Problem {
+func (s *Server) limitReached(t *callers.Token, limit, code, why string) *api.Problem {
 	s.metrics.limited.add(t.Name, limit)
-	return &Problem{Code: code, limit: limit, caller: t.Name, Detail: why + "; an administrator can allow more: lockstep token limit " + t.Name}
+	return &api.Problem{Code: code, Limit: limit, Caller: t.Name, Detail: why + "; an administrator can allow more: lockstep token limit " + t.Name}
 }
 
 // sizeLimit returns the size limit of a body or line: limit, or the caller's own if that is lower.
@@ -64,11 +65,11 @@ func (rq *request) sizeLimit(limit int) int {
 }
 
 // tooLarge returns the problem for input that exceeds rq.sizeLimit(limit).
-func (s *Server) tooLarge(rq *request, what string, limit int) *Problem {
+func (s *Server) tooLarge(rq *request, what string, limit int) *api.Problem {
 	if most := rq.sizeLimit(limit); most < limit {
 		return s.limitReached(rq.caller, callers.LimitBytes, "too_large", fmt.Sprintf("%s is over the %d bytes that %s may send at once: send less with each request", what, most, rq.caller.Name))
 	}
-	return &Problem{Code: "too_large", Detail: what + " is over the limit of " + strconv.Itoa(limit) + " bytes"}
+	return &api.Problem{Code: "too_large", Detail: what + " is over the limit of " + strconv.Itoa(limit) + " bytes"}
 }
 
 // pace charges lines to the caller's rate limit and waits if necessary. Streams are slowed down,

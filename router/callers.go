@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
@@ -24,35 +25,18 @@ type Callers interface {
 	Identify(token string) (*callers.Token, error)
 
 	// RequireCallers turns authentication on or off on behalf of by.
-	RequireCallers(ctx context.Context, required bool, by *callers.Token) (CallersResult, error)
+	RequireCallers(ctx context.Context, required bool, by *callers.Token) (api.CallersResult, error)
 	// AddCaller creates a token, or registers a certificate name.
-	AddCaller(ctx context.Context, spec CallerSpec) (NewCaller, error)
+	AddCaller(ctx context.Context, spec api.CallerSpec) (api.NewCaller, error)
 	// IssueSession returns a short-lived token with at most the rights of by.
-	IssueSession(ctx context.Context, by *callers.Token, spec SessionSpec) (Session, error)
+	IssueSession(ctx context.Context, by *callers.Token, spec api.SessionSpec) (api.Session, error)
 	// LimitCaller changes the limits of the tokens with this name or id.
-	LimitCaller(ctx context.Context, name string, change LimitsChange) (CallersResult, error)
+	LimitCaller(ctx context.Context, name string, change api.LimitsChange) (api.CallersResult, error)
 	// RevokeCaller revokes the tokens with this name or id.
-	RevokeCaller(ctx context.Context, name string) (CallersResult, error)
+	RevokeCaller(ctx context.Context, name string) (api.CallersResult, error)
 	// PutRole stores a user-defined role, or only checks it.
-	PutRole(ctx context.Context, put RolePut) (RoleResult, error)
-	DeleteRole(ctx context.Context, name string, only Precondition) (CallersResult, error)
-}
-
-// RolePut is a request to store a role.
-type RolePut struct {
-	Name     string // must match the document
-	Document []byte // YAML or JSON, as the client sent it
-	Only     Precondition
-	DryRun   bool // only check
-	Rebind   bool // its names get their present meaning
-}
-
-// CallersResult is the result of a change to access rights.
-type CallersResult struct {
-	Status string `json:"status"`
-	// Pending lists the groups whose logs don't have the change yet. Until they do, only the
-	// routers enforce it.
-	Pending []string `json:"pending,omitempty"`
+	PutRole(ctx context.Context, put api.RolePut) (api.RoleResult, error)
+	DeleteRole(ctx context.Context, name string, only api.Precondition) (api.CallersResult, error)
 }
 
 // headerCaller carries the caller's name and token id between nodes. It is ignored if a client
@@ -61,7 +45,7 @@ const headerCaller = "Lockstep-Caller"
 
 // awaitDirectory waits until this node knows whether authentication is on. Otherwise a node that has just
 // joined would let everyone in.
-func (s *Server) awaitDirectory(rq *request) *Problem {
+func (s *Server) awaitDirectory(rq *request) *api.Problem {
 	if s.cfg.Callers == nil || rq.route.public() {
 		return nil
 	}
@@ -72,7 +56,7 @@ func (s *Server) awaitDirectory(rq *request) *Problem {
 		return problemOf(err)
 	}
 	if rq.directory = s.cfg.Callers.Directory(); rq.directory == nil {
-		return &Problem{Code: "unavailable", Detail: "this node has just started and has not loaded the access rights yet"}
+		return &api.Problem{Code: "unavailable", Detail: "this node has just started and has not loaded the access rights yet"}
 	}
 	return nil
 }
@@ -83,7 +67,7 @@ func (r route) public() bool {
 }
 
 // identify authenticates the caller. An unknown token is accepted while authentication is off.
-func (s *Server) identify(rq *request) *Problem {
+func (s *Server) identify(rq *request) *api.Problem {
 	if s.cfg.Callers == nil || rq.route.public() {
 		return nil
 	}
@@ -100,7 +84,7 @@ func (s *Server) identify(rq *request) *Problem {
 	if err == nil || !rq.directory.On {
 		return nil
 	}
-	return Unauthenticated(err.Error())
+	return api.Unauthenticated(err.Error())
 }
 
 // credentials identify a caller. They don't alias the request.
@@ -169,14 +153,6 @@ func (s *Server) authenticate(c credentials, d *callers.Directory) (*callers.Tok
 // identify a client, whatever their name.
 const nodeUnit = "lockstep-node"
 
-// Unauthenticated returns the problem for an unknown caller.
-func Unauthenticated(why string) *Problem {
-	if why == callers.ErrSessionExpired.Error() { // it has its own advice
-		return &Problem{Code: "unauthenticated", Detail: why}
-	}
-	return &Problem{Code: "unauthenticated", Detail: why + ": send a token (Authorization: Bearer TOKEN; lockstep --token); lockstep token create NAME --role ROLE creates one"}
-}
-
 // Requirements of routes, in addition to the rights in package callers.
 const (
 	needsNothing callers.Right = -2 // nothing
@@ -230,7 +206,7 @@ func needs(r route, m methods) callers.Right {
 }
 
 // authorize checks the caller's rights. If authentication is on, it denies by default.
-func (s *Server) authorize(rq *request) *Problem {
+func (s *Server) authorize(rq *request) *api.Problem {
 	if s.cfg.Callers == nil || rq.route.public() || !rq.directory.On {
 		return nil
 	}
@@ -255,7 +231,7 @@ func (rq *request) mayBeRetry() bool {
 }
 
 // checkOperator refuses a caller that may not operate the group.
-func (rq *request) checkOperator() *Problem {
+func (rq *request) checkOperator() *api.Problem {
 	if rq.directory == nil || !rq.directory.On {
 		return nil
 	}
@@ -263,17 +239,17 @@ func (rq *request) checkOperator() *Problem {
 }
 
 // permitted refuses a caller that lacks a right in a group. It assumes that authentication is on.
-func permitted(who *callers.Token, right callers.Right, group string) *Problem {
+func permitted(who *callers.Token, right callers.Right, group string) *api.Problem {
 	switch {
 	case right == needsNothing:
 		return nil
 	case who == nil:
-		return Unauthenticated(callers.ErrNobody.Error())
+		return api.Unauthenticated(callers.ErrNobody.Error())
 	case right == needsCaller || who.May(right, group):
 		return nil
 	}
 	if right == callers.Measure && who.CustomMetrics {
-		return &Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role operator, because a custom role named metrics replaces the built-in one"}
+		return &api.Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role operator, because a custom role named metrics replaces the built-in one"}
 	}
 	where := ""
 	if group != "" {
@@ -282,11 +258,11 @@ func permitted(who *callers.Token, right callers.Right, group string) *Problem {
 	if who.Session.Role != "" {
 		where += "; this session has only the role " + who.Session.Role
 	}
-	return &Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role " + right.String() + where}
+	return &api.Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role " + right.String() + where}
 }
 
 // visibleStatus returns what the caller may see of the cluster's status.
-func (s *Server) visibleStatus(rq *request) ClusterStatus {
+func (s *Server) visibleStatus(rq *request) api.ClusterStatus {
 	status := s.cfg.Cluster.Status()
 	status.Groups = s.visibleGroups(rq, status.Groups)
 	status.InDoubt = listInDoubt(rq, status.Groups)
@@ -297,11 +273,11 @@ func (s *Server) visibleStatus(rq *request) ClusterStatus {
 }
 
 // visibleGroups removes the groups in which the caller has no role.
-func (s *Server) visibleGroups(rq *request, groups []GroupStatus) []GroupStatus {
+func (s *Server) visibleGroups(rq *request, groups []api.GroupStatus) []api.GroupStatus {
 	if s.cfg.Callers == nil || !s.cfg.Callers.Directory().On {
 		return groups
 	}
-	seen := []GroupStatus{}
+	seen := []api.GroupStatus{}
 	for _, g := range groups {
 		if rq.caller.May(callers.View, g.Name) {
 			seen = append(seen, g)
@@ -365,7 +341,7 @@ func (c *call) refuseStranger(v viewer) step {
 
 // forbid ends a call with its id's recorded outcome, or else with a refusal. If that isn't certain,
 // an earlier attempt may still commit.
-func (c *call) forbid(refusal *Problem, certain bool) step {
+func (c *call) forbid(refusal *api.Problem, certain bool) step {
 	if !c.keyed && !c.req.Attempted {
 		return c.refuse(refusal)
 	}
@@ -375,7 +351,7 @@ func (c *call) forbid(refusal *Problem, certain bool) step {
 	found, p := c.recorded()
 	if p == nil && !found {
 		p = refusal
-		p.unknown = !certain
+		p.Unknown = !certain
 	}
 	c.problem = p
 	return ended

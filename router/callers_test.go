@@ -16,6 +16,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/txlog/cert"
 )
@@ -149,8 +150,8 @@ func TestRequestsWaitForAccessRights(t *testing.T) {
 
 type startingCluster struct{ Cluster }
 
-func (startingCluster) Status() ClusterStatus {
-	return ClusterStatus{Groups: []GroupStatus{{Name: "bank"}}}
+func (startingCluster) Status() api.ClusterStatus {
+	return api.ClusterStatus{Groups: []api.GroupStatus{{Name: "bank"}}}
 }
 
 // A node that has just started may not have read its catalog yet.

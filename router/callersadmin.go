@@ -12,88 +12,14 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/schema/tree"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
-// CallerSpec describes a token to create.
-type CallerSpec struct {
-	Name  string   `json:"name"`
-	Roles []string `json:"roles"`
-	// Expires is the lifetime, such as 90d, 12h or 30m. Empty means unlimited.
-	Expires string `json:"expires"`
-	// Certificate registers client certificates with this name instead of creating a token.
-	Certificate bool `json:"certificate"`
-	callers.Limits
-}
-
-// LimitsChange changes the limits that are not nil. 0 removes a limit.
-type LimitsChange struct {
-	Rate        *int `json:"rate"`
-	Concurrency *int `json:"concurrency"`
-	MaxBytes    *int `json:"max_bytes"`
-	Cost        *int `json:"cost"`
-}
-
-// Over returns l with the change applied.
-func (c LimitsChange) Over(l callers.Limits) callers.Limits {
-	for _, f := range [...]struct{ to, from *int }{{&l.Rate, c.Rate}, {&l.Concurrency, c.Concurrency}, {&l.MaxBytes, c.MaxBytes}, {&l.Cost, c.Cost}} {
-		if f.from != nil {
-			*f.to = *f.from
-		}
-	}
-	return l
-}
-
-// NewCaller is a new token. Its secret is shown only once.
-type NewCaller struct {
-	Token string `json:"token,omitempty"`
-	CallerStatus
-	CallersResult
-}
-
-// CallerStatus describes a token without its secret.
-type CallerStatus struct {
-	ID          string     `json:"id"`
-	Name        string     `json:"name"`
-	Roles       []string   `json:"roles"`
-	Certificate bool       `json:"certificate,omitempty"`
-	Made        time.Time  `json:"made"`
-	Expires     *time.Time `json:"expires,omitempty"`
-	Expired     bool       `json:"expired,omitempty"`
-	callers.Limits
-}
-
-// RoleResult is the result of a RolePut.
-type RoleResult struct {
-	Role    string `json:"role"`
-	Version uint64 `json:"version"`
-	Created bool   `json:"created"`
-	Changed bool   `json:"changed"`
-	DryRun  bool   `json:"dry_run"`
-	// Unchecked lists the role's groups whose schema this node doesn't know. Their conditions are
-	// compiled on first use.
-	Unchecked []string        `json:"unchecked,omitempty"`
-	Document  json.RawMessage `json:"document"`
-	CallersResult
-}
-
-// StatusOf describes a token without its secret.
-func StatusOf(t *callers.Token, now time.Time) CallerStatus {
-	s := CallerStatus{ID: t.ID, Name: t.Name, Certificate: t.Hash == "", Limits: t.Limits, Made: t.Made, Expired: t.Expired(now), Roles: []string{}}
-	for _, g := range t.Grants {
-		s.Roles = append(s.Roles, g.String())
-	}
-	if t.Expires != 0 {
-		at := time.UnixMilli(t.Expires).UTC()
-		s.Expires = &at
-	}
-	return s
-}
-
 // serveCallers serves the routes for authentication, tokens and roles.
-func (s *Server) serveCallers(rq *request) *Problem {
+func (s *Server) serveCallers(rq *request) *api.Problem {
 	if s.cfg.Callers == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node does not manage callers"}
+		return &api.Problem{Code: "not_implemented", Detail: "this node does not manage callers"}
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
 	defer cancel()
@@ -120,7 +46,7 @@ func (s *Server) serveCallers(rq *request) *Problem {
 	return s.role(ctx, rq, method)
 }
 
-func (s *Server) answered(rq *request, doc any, err error) *Problem {
+func (s *Server) answered(rq *request, doc any, err error) *api.Problem {
 	if err != nil {
 		return problemOf(err)
 	}
@@ -128,8 +54,8 @@ func (s *Server) answered(rq *request, doc any, err error) *Problem {
 }
 
 // authentication reports the authentication mode and the caller, or changes the mode.
-func (s *Server) authentication(ctx context.Context, rq *request, method methods) *Problem {
-	var result CallersResult
+func (s *Server) authentication(ctx context.Context, rq *request, method methods) *api.Problem {
+	var result api.CallersResult
 	if method == put {
 		var o struct {
 			Enabled *bool `json:"enabled"`
@@ -147,13 +73,13 @@ func (s *Server) authentication(ctx context.Context, rq *request, method methods
 	}
 	d := s.cfg.Callers.Directory()
 	doc := struct {
-		Enabled bool          `json:"enabled"`
-		Caller  *CallerStatus `json:"caller,omitempty"`
-		Admins  []string      `json:"admins,omitempty"`
-		Pending []string      `json:"pending,omitempty"`
+		Enabled bool              `json:"enabled"`
+		Caller  *api.CallerStatus `json:"caller,omitempty"`
+		Admins  []string          `json:"admins,omitempty"`
+		Pending []string          `json:"pending,omitempty"`
 	}{Enabled: d.On, Pending: result.Pending}
 	if rq.caller != nil {
-		who := StatusOf(rq.caller, s.cfg.Now())
+		who := api.StatusOf(rq.caller, s.cfg.Now())
 		doc.Caller = &who
 	}
 	if rq.caller.May(callers.Administer, "") {
@@ -162,17 +88,17 @@ func (s *Server) authentication(ctx context.Context, rq *request, method methods
 	return s.answerDocument(rq, fasthttp.StatusOK, doc)
 }
 
-func (s *Server) listCallers(rq *request) *Problem {
+func (s *Server) listCallers(rq *request) *api.Problem {
 	d := s.cfg.Callers.Directory()
-	list := make([]CallerStatus, len(d.Tokens))
+	list := make([]api.CallerStatus, len(d.Tokens))
 	for i := range d.Tokens {
-		list[i] = StatusOf(&d.Tokens[i], s.cfg.Now())
+		list[i] = api.StatusOf(&d.Tokens[i], s.cfg.Now())
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"enabled": d.On, "tokens": list})
 }
 
-func (s *Server) addCaller(ctx context.Context, rq *request) *Problem {
-	var spec CallerSpec
+func (s *Server) addCaller(ctx context.Context, rq *request) *api.Problem {
+	var spec api.CallerSpec
 	if p := s.adminBody(rq, &spec); p != nil {
 		return p
 	}
@@ -185,8 +111,8 @@ func (s *Server) addCaller(ctx context.Context, rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusCreated, made)
 }
 
-func (s *Server) limitCaller(ctx context.Context, rq *request) *Problem {
-	var change LimitsChange
+func (s *Server) limitCaller(ctx context.Context, rq *request) *api.Problem {
+	var change api.LimitsChange
 	if p := s.adminBody(rq, &change); p != nil {
 		return p
 	}
@@ -194,7 +120,7 @@ func (s *Server) limitCaller(ctx context.Context, rq *request) *Problem {
 	return s.answered(rq, done, err)
 }
 
-func (s *Server) listRoles(rq *request) *Problem {
+func (s *Server) listRoles(rq *request) *api.Problem {
 	list := []json.RawMessage{}
 	for _, r := range s.cfg.Callers.Directory().Roles {
 		list = append(list, json.RawMessage(r.Document))
@@ -206,12 +132,12 @@ func (s *Server) listRoles(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, doc)
 }
 
-func (s *Server) role(ctx context.Context, rq *request, method methods) *Problem {
+func (s *Server) role(ctx context.Context, rq *request, method methods) *api.Problem {
 	switch method {
 	case get:
 		r, ok := s.cfg.Callers.Directory().Role(rq.arg)
 		if !ok {
-			return &Problem{Code: "not_found", Detail: "there is no role " + strconv.Quote(rq.arg)}
+			return &api.Problem{Code: "not_found", Detail: "there is no role " + strconv.Quote(rq.arg)}
 		}
 		rq.ctx.Response.Header.Set(fasthttp.HeaderETag, etag(r.Version))
 		if !wantsYAML(&rq.ctx.Request.Header) {
@@ -219,7 +145,7 @@ func (s *Server) role(ctx context.Context, rq *request, method methods) *Problem
 		}
 		text, err := tree.JSONToYAML([]byte(r.Document))
 		if err != nil {
-			return &Problem{Code: "internal", Detail: err.Error()}
+			return &api.Problem{Code: "internal", Detail: err.Error()}
 		}
 		rq.ctx.SetContentTypeBytes(typeYAML)
 		rq.ctx.SetBody(text)
@@ -231,7 +157,7 @@ func (s *Server) role(ctx context.Context, rq *request, method methods) *Problem
 	if p := s.readBody(rq, access.MaxRoleBytes); p != nil {
 		return p
 	}
-	result, err := s.cfg.Callers.PutRole(ctx, RolePut{
+	result, err := s.cfg.Callers.PutRole(ctx, api.RolePut{
 		Name: rq.arg, Document: []byte(string(rq.body.b)), Only: rq.precondition, DryRun: rq.boolParam("dry_run", false), Rebind: rq.boolParam("rebind", false),
 	})
 	if err != nil {

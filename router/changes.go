@@ -7,13 +7,15 @@ import (
 	"strings"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 var typeEvents = []byte("text/event-stream")
 
 // changes serves a group's change feed as Server-Sent Events, or as JSON lines if the client asks
 // for them.
-func (s *Server) changes(rq *request) *Problem {
+func (s *Server) changes(rq *request) *api.Problem {
 	o, p := changesOptions(rq)
 	if p != nil {
 		return p
@@ -22,10 +24,10 @@ func (s *Server) changes(rq *request) *Problem {
 }
 
 // serveFeed streams changes or a topic's messages.
-func (s *Server) serveFeed(rq *request, o ChangesOptions) *Problem {
+func (s *Server) serveFeed(rq *request, o api.ChangesOptions) *api.Problem {
 	// Like recordings, feeds are relayed by the node and never forwarded.
 	if rq.forwarded {
-		return &Problem{Code: "starting", Detail: "this node has no copy of the group"}
+		return &api.Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
 	begin, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
@@ -47,7 +49,7 @@ func (s *Server) serveFeed(rq *request, o ChangesOptions) *Problem {
 
 // changesOptions parses the feed's options. A reconnecting client's Last-Event-ID overrides the
 // URL.
-func changesOptions(rq *request) (o ChangesOptions, p *Problem) {
+func changesOptions(rq *request) (o api.ChangesOptions, p *api.Problem) {
 	args, h := rq.ctx.QueryArgs(), &rq.ctx.Request.Header
 	o.Events = !bytes.Contains(h.Peek(fasthttp.HeaderAccept), typeLines)
 	o.Where = string(args.Peek("where"))
@@ -60,7 +62,7 @@ func changesOptions(rq *request) (o ChangesOptions, p *Problem) {
 	var err error
 	if o.Now = from == "" || from == "now"; !o.Now {
 		if o.From, err = strconv.ParseUint(from, 10, 63); err != nil {
-			return o, &Problem{Code: "malformed", Detail: field + ": write a revision, a whole number, to get the changes after it; without it the feed starts now"}
+			return o, &api.Problem{Code: "malformed", Detail: field + ": write a revision, a whole number, to get the changes after it; without it the feed starts now"}
 		}
 	}
 	switch follow := string(args.Peek("follow")); follow {
@@ -68,7 +70,7 @@ func changesOptions(rq *request) (o ChangesOptions, p *Problem) {
 		o.Follow = true
 	case "false":
 	default:
-		return o, &Problem{Code: "malformed", Detail: "follow: write false to stop after the existing changes, or true to wait for new ones"}
+		return o, &api.Problem{Code: "malformed", Detail: "follow: write false to stop after the existing changes, or true to wait for new ones"}
 	}
 	return o, nil
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/router/api"
 )
 
 // clusterMetrics exports this node's view of the cluster status at each scrape.
@@ -90,30 +92,30 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	for i := range s.Nodes {
 		m.peer(gauge, &s.Nodes[i])
 	}
-	gauge(m.catalog, boolValue(s.Catalog.Status != HealthNoQuorum))
+	gauge(m.catalog, boolValue(s.Catalog.Status != api.HealthNoQuorum))
 	count := map[string]int{}
 	for _, t := range s.Troubles {
 		count[t.Severity]++
 	}
-	for _, severity := range []string{Critical, Warning, Notice} {
+	for _, severity := range []string{api.Critical, api.Warning, api.Notice} {
 		gauge(m.troubles, float64(count[severity]), severity)
 	}
 }
 
 type gauging func(d *prometheus.Desc, v float64, labels ...string)
 
-func (m *clusterMetrics) group(gauge gauging, g *GroupStatus) {
-	gauge(m.primary, boolValue(g.Primary != "" && g.Status != HealthNoPrimary && g.Status != HealthNoQuorum), g.Name)
-	gauge(m.quorum, boolValue(g.Status != HealthNoQuorum), g.Name)
+func (m *clusterMetrics) group(gauge gauging, g *api.GroupStatus) {
+	gauge(m.primary, boolValue(g.Primary != "" && g.Status != api.HealthNoPrimary && g.Status != api.HealthNoQuorum), g.Name)
+	gauge(m.quorum, boolValue(g.Status != api.HealthNoQuorum), g.Name)
 	gauge(m.held, boolValue(g.Held != ""), g.Name)
 	gauge(m.keeping, float64(g.KeyWindowSeconds), g.Name)
 	gauge(m.elsewhere, boolValue(g.Wanted != ""), g.Name)
 	gauge(m.full, boolValue(len(g.Full) > 0), g.Name)
 	gauge(m.inDoubt, float64(len(g.InDoubt)+g.MoreInDoubt), g.Name)
-	gauge(m.stuck, boolValue(slices.ContainsFunc(g.InDoubt, InDoubt.stuck)), g.Name)
+	gauge(m.stuck, boolValue(slices.ContainsFunc(g.InDoubt, api.InDoubt.Stuck)), g.Name)
 	copies, vacant := 0, 0
 	for _, p := range g.Partitions {
-		if p.Kind == kindWitness { // it has no revision
+		if p.Kind == api.KindWitness { // it has no revision
 			continue
 		}
 		if p.Status == "available" && p.Role != "joining" {
@@ -133,7 +135,7 @@ func (m *clusterMetrics) group(gauge gauging, g *GroupStatus) {
 	gauge(m.vacant, float64(vacant), g.Name)
 }
 
-func (m *clusterMetrics) peer(gauge gauging, n *NodeStatus) {
+func (m *clusterMetrics) peer(gauge gauging, n *api.NodeStatus) {
 	gauge(m.available, boolValue(n.Status != "unavailable" && n.Status != "suspect"), n.Name)
 	gauge(m.age, float64(n.HeartbeatAgeMillis)/1000, n.Name)
 	gauge(m.crowded, boolValue(n.DiskLow), n.Name)

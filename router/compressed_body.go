@@ -7,13 +7,14 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/router/compress"
 )
 
 var headerContentEncoding = []byte(fasthttp.HeaderContentEncoding)
 
 // checkEncoding finds the encoding of the body, and refuses an unknown one (RFC 7694).
-func (rq *request) checkEncoding() *Problem {
+func (rq *request) checkEncoding() *api.Problem {
 	h := &rq.ctx.Request.Header
 	if h.PeekCanonical(headerContentEncoding) == nil {
 		return nil
@@ -21,7 +22,7 @@ func (rq *request) checkEncoding() *Problem {
 	encoding, ok := compress.Parse(string(bytes.Join(h.PeekAll(fasthttp.HeaderContentEncoding), []byte{','})))
 	if !ok {
 		rq.ctx.Response.Header.Set(fasthttp.HeaderAcceptEncoding, compress.Supported)
-		return &Problem{Code: "unsupported_encoding", Detail: "Content-Encoding: compress the body once, with gzip or zstd, or send it plain without this header"}
+		return &api.Problem{Code: "unsupported_encoding", Detail: "Content-Encoding: compress the body once, with gzip or zstd, or send it plain without this header"}
 	}
 	if length := h.ContentLength(); length > 0 || length == -1 { // some clients set the header without a body
 		rq.encoding = encoding
@@ -30,7 +31,7 @@ func (rq *request) checkEncoding() *Problem {
 }
 
 // readCompressed is readBody for a compressed body. The limit applies to the plain data.
-func (s *Server) readCompressed(rq *request, all int) *Problem {
+func (s *Server) readCompressed(rq *request, all int) *api.Problem {
 	from := rq.bodyStream()
 	if from == nil { // a node of an earlier version forwards a body as it came
 		from = bytes.NewReader(rq.ctx.Request.Body())
@@ -53,7 +54,7 @@ func (s *Server) readCompressed(rq *request, all int) *Problem {
 // decompress returns the plain lines of a compressed stream. The checksum comes last, so a body of
 // known length is read ahead, and refused as a whole if it is corrupt. Lines beyond checkedAheadBytes,
 // and those of a sender that may wait for answers, can't wait for the checksum.
-func (st *stream) decompress(body io.Reader) (io.Reader, *Problem) {
+func (st *stream) decompress(body io.Reader) (io.Reader, *api.Problem) {
 	rq := st.rq
 	st.decoder = st.srv.coders.NewReader(rq.encoding, body)
 	if rq.ctx.Request.Header.ContentLength() < 0 {

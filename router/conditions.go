@@ -9,24 +9,12 @@ import (
 	"strings"
 
 	"github.com/valyala/fasthttp"
-)
 
-// Precondition restricts a change to certain versions of a document. The zero value allows all.
-type Precondition struct {
-	Any     bool   // the document must exist (If-Match: *)
-	None    bool   // it must not exist (If-None-Match: *)
-	Version uint64 // it must have this version, unless 0 (If-Match: "12")
-	// Others would do instead of Version (If-Match: "12", "15").
-	Others []uint64
-}
+	"lockstep/router/api"
+)
 
 // maxListedVersions limits the versions in If-Match, which become an expression of a transaction.
 const maxListedVersions = 32
-
-// Holds reports whether a document may be changed. version is 0 if it doesn't exist.
-func (c Precondition) Holds(version uint64) bool {
-	return !(c.Any && version == 0) && !(c.None && version != 0) && (c.Version == 0 || c.Version == version || slices.Contains(c.Others, version))
-}
 
 // conditional lists the methods that change versioned documents.
 var conditional = [routeCount]methods{routeSchema: put, routeRestoreDrop: post, routePurgeDrop: post, routeTask: put | del, routePolicy: put | del, routeRole: put | del}
@@ -44,7 +32,7 @@ var (
 
 // conditions parses a write request's preconditions. Unsupported ones are refused, because the
 // client doesn't want an unconditional change.
-func (rq *request) conditions() *Problem {
+func (rq *request) conditions() *api.Problem {
 	h := &rq.ctx.Request.Header
 	method := methodOf(h)
 	if method.reads() || rq.route == routeFile { // files have other ETags: see fileCondition
@@ -54,8 +42,8 @@ func (rq *request) conditions() *Problem {
 		rq.unguard()
 	}
 	takes := conditional[rq.route]&method != 0
-	refuse := func(name []byte, why string) *Problem {
-		return &Problem{Code: "malformed", Detail: string(name) + ": " + why}
+	refuse := func(name []byte, why string) *api.Problem {
+		return &api.Problem{Code: "malformed", Detail: string(name) + ": " + why}
 	}
 	for _, name := range unsupportedHeaders {
 		// If-Match overrides a date (RFC 9110, 13.1.4).
@@ -102,7 +90,7 @@ func entityTags(h *fasthttp.RequestHeader, name []byte) (tags []string) {
 }
 
 // ifMatch takes over the tags of If-Match. Weak ones and those of other resources never match.
-func (rq *request) ifMatch(tags []string) *Problem {
+func (rq *request) ifMatch(tags []string) *api.Problem {
 	if slices.Equal(tags, []string{"*"}) {
 		rq.precondition.Any = true
 		return nil
@@ -115,7 +103,7 @@ func (rq *request) ifMatch(tags []string) *Problem {
 	}
 	switch {
 	case len(versions) == 0:
-		return &Problem{Code: "changed", Detail: fmt.Sprintf("If-Match is no ETag of a %s; take it from GET, such as \"12\"", routeTable[rq.route].name)}
+		return &api.Problem{Code: "changed", Detail: fmt.Sprintf("If-Match is no ETag of a %s; take it from GET, such as \"12\"", routeTable[rq.route].name)}
 	case len(versions) > maxListedVersions:
 		return badHeader(fasthttp.HeaderIfMatch, fmt.Sprintf("list at most %d ETags", maxListedVersions))
 	}
@@ -144,11 +132,11 @@ func (rq *request) guarded() bool {
 
 // unguarded returns the problem to report if an older version refused a guarded request, or nil.
 // The client's own If-Match can't be the cause, because this node has validated it.
-func (rq *request) unguarded(answer *fasthttp.Response) *Problem {
+func (rq *request) unguarded(answer *fasthttp.Response) *api.Problem {
 	if !rq.guarded() || !bytes.Contains(answer.Body(), []byte("If-Match is no ETag of a schema")) {
 		return nil
 	}
-	return &Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version that supports neither " +
+	return &api.Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version that supports neither " +
 		"drops=refuse nor If-None-Match: upgrade them first, or skip the check (lockstep schema " +
 		"apply --yes, which drops without asking)"}
 }

@@ -9,20 +9,21 @@ import (
 	"testing"
 
 	"lockstep/engine/entry"
+	"lockstep/router/api"
 )
 
 // fakePolicies records its requests.
 type fakePolicies struct {
 	Policies
-	asked []Precondition
+	asked []api.Precondition
 }
 
-func (f *fakePolicies) PutPolicy(_ context.Context, put PolicyPut) (PolicyResult, error) {
+func (f *fakePolicies) PutPolicy(_ context.Context, put api.PolicyPut) (api.PolicyResult, error) {
 	f.asked = append(f.asked, put.Only)
-	return PolicyResult{Version: 7}, nil
+	return api.PolicyResult{Version: 7}, nil
 }
 
-func (f *fakePolicies) DeletePolicy(_ context.Context, _ string, only Precondition) error {
+func (f *fakePolicies) DeletePolicy(_ context.Context, _ string, only api.Precondition) error {
 	f.asked = append(f.asked, only)
 	return nil
 }
@@ -31,9 +32,9 @@ func (f *fakePolicies) DeletePolicy(_ context.Context, _ string, only Preconditi
 func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 	bank, policies := newBank(t), &fakePolicies{}
 	var replaced []uint64
-	bank.putSchema = func(p SchemaPut) (SchemaResult, error) {
+	bank.putSchema = func(p api.SchemaPut) (api.SchemaResult, error) {
 		replaced = append(replaced, p.IfMatch)
-		return SchemaResult{Version: 3}, nil
+		return api.SchemaResult{Version: 3}, nil
 	}
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Policies = policies })
 	c := clientOf(t, ln)
@@ -80,7 +81,7 @@ func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 	if want := []uint64{0, 2}; !slices.Equal(replaced, want) {
 		t.Errorf("schema preconditions are %v, want %v", replaced, want)
 	}
-	if want := []Precondition{{None: true}, {Version: 3}, {Version: 3, Others: []uint64{4}}, {Any: true}}; !reflect.DeepEqual(policies.asked, want) {
+	if want := []api.Precondition{{None: true}, {Version: 3}, {Version: 3, Others: []uint64{4}}, {Any: true}}; !reflect.DeepEqual(policies.asked, want) {
 		t.Errorf("policy preconditions are %v, want %v", policies.asked, want)
 	}
 	bank.mu.Lock()
@@ -95,10 +96,10 @@ func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 // that it refuses and that this version understands.
 func TestRelayedSchemasAreGuarded(t *testing.T) {
 	c, w, bank := twoNodes(t)
-	var got SchemaPut
-	bank.putSchema = func(p SchemaPut) (SchemaResult, error) {
+	var got api.SchemaPut
+	bank.putSchema = func(p api.SchemaPut) (api.SchemaResult, error) {
 		got = p
-		return SchemaResult{Version: 3}, nil
+		return api.SchemaResult{Version: 3}, nil
 	}
 	for _, one := range []struct {
 		query, header, value string
@@ -111,7 +112,7 @@ func TestRelayedSchemasAreGuarded(t *testing.T) {
 		{"?drops=refuse", "Lockstep-If-Match", `"9"`, 200, 0, true},
 		{"", "If-None-Match", "*", 412, 0, true},
 	} {
-		got = SchemaPut{}
+		got = api.SchemaPut{}
 		status, _, body := send(t, c, "PUT", "/v1/groups/bank/schema"+one.query, "{}", one.header, one.value)
 		if status != one.status || got.IfMatch != one.match || got.RefuseDrops != (one.query != "") {
 			t.Errorf("%+v: %d %s, and the other node has %+v", one, status, body, got)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // connections counts the clients' connections. fasthttp has the same limits, but answers in plain
@@ -46,7 +48,7 @@ func (l limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		p := Problem{retryAfter: laterAdvice}
+		p := api.Problem{RetryAfter: laterAdvice}
 		switch total, ofHost := s.conns.add(conn, 1); {
 		case ofHost > s.cfg.MaxConnsPerIP:
 			p.Code, p.Detail = "overloaded", fmt.Sprintf("your address already has %d connections to this node: reuse them, or ask another node", s.cfg.MaxConnsPerIP)
@@ -62,7 +64,7 @@ func (l limitedListener) Accept() (net.Conn, error) {
 }
 
 // turnAway answers a connection's first request with p and closes the connection.
-func (s *Server) turnAway(conn net.Conn, p *Problem) {
+func (s *Server) turnAway(conn net.Conn, p *api.Problem) {
 	defer s.conns.refusing.Add(-1)
 	defer conn.Close()
 	if s.conns.refusing.Add(1) > maxRefusing {
@@ -74,11 +76,11 @@ func (s *Server) turnAway(conn net.Conn, p *Problem) {
 		return
 	}
 	var answer fasthttp.Response
-	answer.SetStatusCode(p.rule().status)
+	answer.SetStatusCode(p.Rule().Status)
 	answer.SetConnectionClose()
 	answer.Header.SetContentTypeBytes(typeProblem)
 	answer.Header.SetCanonical(headerCacheControl, noStore)
-	p.setHeaders(&answer.Header)
+	setProblemHeaders(&answer.Header, p)
 	answer.SetBody(p.Document())
 	w := bufio.NewWriter(conn)
 	setLinger(conn, answer.Write(w) == nil && w.Flush() == nil)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/router/api"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -59,7 +60,7 @@ type quietFeeds struct {
 	ended chan struct{}
 }
 
-func (q quietFeeds) Changes(context.Context, string, ChangesOptions) (Recording, error) {
+func (q quietFeeds) Changes(context.Context, string, api.ChangesOptions) (api.Recording, error) {
 	return q, nil
 }
 

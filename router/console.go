@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/router/console"
 )
 
@@ -23,7 +24,7 @@ func locateConsole(path string) (target, bool) {
 
 // consoleFile serves a file of the console. The files are the same for everyone and need no token.
 // The page asks for one if the API requires it.
-func (s *Server) consoleFile(rq *request) *Problem {
+func (s *Server) consoleFile(rq *request) *api.Problem {
 	if methodOf(&rq.ctx.Request.Header) == options { // HAProxy's health check, if it is given no path
 		return s.ready(rq)
 	}
@@ -35,7 +36,7 @@ func (s *Server) consoleFile(rq *request) *Problem {
 	}
 	f, ok := s.console.File(rq.arg)
 	if !ok {
-		return &Problem{Code: "not_found", Detail: "the console has no such file"}
+		return &api.Problem{Code: "not_found", Detail: "the console has no such file"}
 	}
 	h.Set(fasthttp.HeaderETag, "W/"+f.ETag)        // weak, because the file may be compressed
 	h.Set(fasthttp.HeaderCacheControl, "no-cache") // the page and its scripts must match after an upgrade

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/router/api"
 )
 
 // contention advises clients when to retry after a failed `expect`.
@@ -87,8 +88,8 @@ func (c *contention) estimateShare(revision uint64, now time.Time) {
 }
 
 // adviseOn sets the retry time of a conflict. Other aborts get none.
-func (c *contention) adviseOn(p *Problem, o *outcome.Outcome, now time.Time) {
+func (c *contention) adviseOn(p *api.Problem, o *outcome.Outcome, now time.Time) {
 	if o.Code == program.CodeConflict {
-		p.retryAfter = max(c.turn(program.ConflictRow(o.Message), o.Revision, now), time.Millisecond)
+		p.RetryAfter = max(c.turn(program.ConflictRow(o.Message), o.Revision, now), time.Millisecond)
 	}
 }

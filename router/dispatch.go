@@ -1,9 +1,13 @@
 package router
 
-import "github.com/valyala/fasthttp"
+import (
+	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
+)
 
 // serveRoute dispatches an authorized request.
-func (s *Server) serveRoute(rq *request) *Problem {
+func (s *Server) serveRoute(rq *request) *api.Problem {
 	switch rq.route {
 	case routeHealth:
 		return s.health(rq)
@@ -52,7 +56,7 @@ func (s *Server) serveRoute(rq *request) *Problem {
 }
 
 // serveGroup serves a group's request locally or on a node with a replica.
-func (s *Server) serveGroup(rq *request) *Problem {
+func (s *Server) serveGroup(rq *request) *api.Problem {
 	if p := s.exists(rq); p != nil {
 		return p
 	}

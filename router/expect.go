@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // handleExpect handles Expect: 100-continue. It checks the headers, so that a refused client never
@@ -37,7 +39,7 @@ func (s *Server) handleExpect(ctx *fasthttp.RequestCtx) (status int) {
 }
 
 // checkRestore refuses a restore that would fail after the upload.
-func (s *Server) checkRestore(rq *request) *Problem {
+func (s *Server) checkRestore(rq *request) *api.Problem {
 	spec, _, p := s.restoreSpec(rq)
 	if p != nil {
 		return p

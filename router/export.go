@@ -10,18 +10,20 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // export serves a recording of a group: a state and the entries after it. Refusals come before the
 // first byte. Later failures are marked in the recording itself.
-func (s *Server) export(rq *request) *Problem {
+func (s *Server) export(rq *request) *api.Problem {
 	o, p := exportOptions(rq)
 	if p != nil {
 		return p
 	}
 	// Forwarded responses can't be streamed. Nodes without a replica use Cluster.Export instead.
 	if rq.forwarded {
-		return &Problem{Code: "starting", Detail: "this node has no copy of the group"}
+		return &api.Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
 	begin, cancelBegin := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancelBegin()
@@ -38,14 +40,14 @@ func (s *Server) export(rq *request) *Problem {
 
 // write streams rec until the connection closes or the caller loses its rights. A response that
 // follows the group may be idle for long, so its connection is watched.
-func (s *Server) write(rq *request, rec Recording, follows bool, out *pacedWriter) {
+func (s *Server) write(rq *request, rec api.Recording, follows bool, out *pacedWriter) {
 	if follows {
 		rq.ctx.SetConnectionClose()
 	}
 	s.streamAnswer(rq, &exportStream{srv: s, rq: rq, rec: rec, out: out, follows: follows, standing: s.grantOf(rq)}, follows)
 }
 
-func exportOptions(rq *request) (o ExportOptions, p *Problem) {
+func exportOptions(rq *request) (o api.ExportOptions, p *api.Problem) {
 	args := rq.ctx.QueryArgs()
 	o.From = string(args.Peek("from"))
 	if text := string(args.Peek("follow")); text != "" {
@@ -55,7 +57,7 @@ func exportOptions(rq *request) (o ExportOptions, p *Problem) {
 			d, err = time.Duration(seconds*float64(time.Second)), nil
 		}
 		if err != nil || d < 0 || d > MaxExportFollow {
-			return o, &Problem{Code: "malformed", Detail: "follow: write a duration, such as 30s, at most " + MaxExportFollow.String()}
+			return o, &api.Problem{Code: "malformed", Detail: "follow: write a duration, such as 30s, at most " + MaxExportFollow.String()}
 		}
 		o.Follow = d
 	}
@@ -66,7 +68,7 @@ func exportOptions(rq *request) (o ExportOptions, p *Problem) {
 type exportStream struct {
 	srv *Server
 	rq  *request
-	rec Recording
+	rec api.Recording
 	out *pacedWriter
 
 	follows  bool
@@ -102,9 +104,9 @@ func (e *exportStream) WriteTo(w io.Writer) (int64, error) {
 	status := fasthttp.StatusOK
 	if err != nil && !errors.Is(context.Cause(ctx), context.Canceled) { // a client may disconnect at any time
 		status = fasthttp.StatusInternalServerError
-		if p := (*Problem)(nil); errors.As(err, &p) {
-			status = p.rule().status
-			e.srv.metrics.refusals.WithLabelValues(p.label()).Inc()
+		if p := (*api.Problem)(nil); errors.As(err, &p) {
+			status = p.Rule().Status
+			e.srv.metrics.refusals.WithLabelValues(p.Label()).Inc()
 		}
 		e.srv.log.Info("a recording or change feed ended early", "route", routeTable[e.rq.route].name, "group", e.rq.group, "request", string(e.rq.ctx.Response.Header.Peek(headerRequestID)), "error", err)
 	}

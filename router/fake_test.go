@@ -23,6 +23,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 	"lockstep/router/order"
 	"lockstep/router/windows"
 )
@@ -45,7 +46,7 @@ type fakeGroup struct {
 	// Hooks for tests.
 	submit    func(*order.Request) bool // returns true if it handled the request
 	readIndex func(context.Context) (uint64, error)
-	putSchema func(SchemaPut) (SchemaResult, error)
+	putSchema func(api.SchemaPut) (api.SchemaResult, error)
 	// schemaWait signals that a schema change is waiting. The change never finishes.
 	schemaWait chan struct{}
 	closed     bool
@@ -234,11 +235,11 @@ func (g *fakeGroup) Catalog() Catalog {
 	return g.schema
 }
 
-func (g *fakeGroup) PutSchema(ctx context.Context, put SchemaPut) (SchemaResult, error) {
+func (g *fakeGroup) PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaResult, error) {
 	if g.schemaWait != nil {
 		close(g.schemaWait)
 		<-ctx.Done()
-		return SchemaResult{}, &Problem{Code: "outcome_unknown", Detail: "the change goes on"}
+		return api.SchemaResult{}, &api.Problem{Code: "outcome_unknown", Detail: "the change goes on"}
 	}
 	return g.putSchema(put)
 }
@@ -297,7 +298,7 @@ func (v *fakeView) Row(table string, key []string) (value.Value, *program.Refusa
 	return v.row(key[0]), nil, nil
 }
 
-func (v *fakeView) Page(table string, o PageOptions) ([]value.Value, string, *program.Refusal, error) {
+func (v *fakeView) Page(table string, o api.PageOptions) ([]value.Value, string, *program.Refusal, error) {
 	if r := v.table(table); r != nil {
 		return nil, "", r, nil
 	}
@@ -316,20 +317,20 @@ func (v *fakeView) Page(table string, o PageOptions) ([]value.Value, string, *pr
 }
 
 // Query echoes its params. With the param abort it aborts; with spin it runs until it is stopped.
-func (v *fakeView) Query(raw []byte, o QueryOptions) (QueryAnswer, *program.Refusal, error) {
+func (v *fakeView) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.Refusal, error) {
 	_, params, refusal := program.ParseQuery(raw, v.compiled)
 	if refusal != nil {
-		return QueryAnswer{}, refusal, nil
+		return api.QueryAnswer{}, refusal, nil
 	}
 	if _, spins := params.Shape().Index("spin"); spins {
 		for used := uint64(1); ; used += 20_000 {
 			if err := o.Poll(used); err != nil {
-				return QueryAnswer{}, nil, err
+				return api.QueryAnswer{}, nil, err
 			}
 			runtime.Gosched()
 		}
 	}
-	a := QueryAnswer{Result: params, Cost: 44}
+	a := api.QueryAnswer{Result: params, Cost: 44}
 	if o.Explain {
 		a.Trace = &program.Trace{Steps: []program.StepTrace{{Step: "steps[0]", Kind: "get", Runs: 1}}, Cost: 44}
 	}
@@ -349,8 +350,8 @@ type fakeCluster struct {
 	Recovery // none of its methods is called
 
 	groups  map[string]*fakeGroup
-	unready []Unready
-	create  func(GroupSpec) (bool, error)
+	unready []api.Unready
+	create  func(api.GroupSpec) (bool, error)
 	catchUp func() error // optional
 	closed  atomic.Int64 // closed recordings
 }
@@ -370,46 +371,46 @@ func (c *fakeCluster) Lookup(name string) (Group, bool) {
 	return g, true
 }
 
-func (c *fakeCluster) Groups() []GroupStatus {
-	var all []GroupStatus
+func (c *fakeCluster) Groups() []api.GroupStatus {
+	var all []api.GroupStatus
 	for _, name := range slices.Sorted(maps.Keys(c.groups)) {
-		s := GroupStatus{Name: name, Primary: "n1", Partitions: []PartitionStatus{}}
+		s := api.GroupStatus{Name: name, Primary: "n1", Partitions: []api.PartitionStatus{}}
 		if g := c.groups[name]; g != nil {
 			_, s.Revision = g.Applied()
-			s.Partitions = append(s.Partitions, PartitionStatus{Node: "n1", Role: "primary", Status: "available", Revision: s.Revision})
+			s.Partitions = append(s.Partitions, api.PartitionStatus{Node: "n1", Role: "primary", Status: "available", Revision: s.Revision})
 		}
 		all = append(all, s)
 	}
 	return all
 }
 
-func (c *fakeCluster) CreateGroup(_ context.Context, spec GroupSpec) (GroupStatus, bool, error) {
+func (c *fakeCluster) CreateGroup(_ context.Context, spec api.GroupSpec) (api.GroupStatus, bool, error) {
 	created, err := c.create(spec)
-	return GroupStatus{Name: spec.Name, Partitions: []PartitionStatus{}}, created, err
+	return api.GroupStatus{Name: spec.Name, Partitions: []api.PartitionStatus{}}, created, err
 }
 
-func (c *fakeCluster) Status() ClusterStatus {
-	return ClusterStatus{Nodes: []NodeStatus{{Name: "n1", Status: "available", HTTP: "127.0.0.1:7400", Version: "dev"}}, Groups: c.Groups()}
+func (c *fakeCluster) Status() api.ClusterStatus {
+	return api.ClusterStatus{Nodes: []api.NodeStatus{{Name: "n1", Status: "available", HTTP: "127.0.0.1:7400", Version: "dev"}}, Groups: c.Groups()}
 }
 
-func (c *fakeCluster) Unready() []Unready { return c.unready }
+func (c *fakeCluster) Unready() []api.Unready { return c.unready }
 
-func (c *fakeCluster) Refuses(group string) *Problem {
+func (c *fakeCluster) Refuses(group string) *api.Problem {
 	for _, u := range c.unready {
 		if u.Group == group {
-			return &Problem{Code: u.Code, Detail: u.Detail, Group: group}
+			return &api.Problem{Code: u.Code, Detail: u.Detail, Group: group}
 		}
 	}
 	return nil
 }
 
-func (c *fakeCluster) Changes(context.Context, string, ChangesOptions) (Recording, error) {
+func (c *fakeCluster) Changes(context.Context, string, api.ChangesOptions) (api.Recording, error) {
 	return nil, errors.New("no feed")
 }
 
-func (c *fakeCluster) Export(_ context.Context, group string, o ExportOptions) (Recording, error) {
+func (c *fakeCluster) Export(_ context.Context, group string, o api.ExportOptions) (api.Recording, error) {
 	if o.From == "start" {
-		return nil, &Problem{Code: "compacted", Detail: "the log begins with entry 9"}
+		return nil, &api.Problem{Code: "compacted", Detail: "the log begins with entry 9"}
 	}
 	return &fakeRecording{cluster: c, text: fmt.Sprintf("recording of %s for %v", group, o.Follow)}, nil
 }
@@ -431,23 +432,23 @@ func (r *fakeRecording) Write(_ context.Context, w io.Writer) error {
 
 func (r *fakeRecording) Close() { r.cluster.closed.Add(1) }
 
-func (c *fakeCluster) Verify(context.Context, string) (VerifyReport, error) {
-	return VerifyReport{Group: "bank", Revision: 3, Equal: true, Partitions: []VerifiedCopy{{Node: "n1", Revision: 3, Digest: "00ff"}}}, nil
+func (c *fakeCluster) Verify(context.Context, string) (api.VerifyReport, error) {
+	return api.VerifyReport{Group: "bank", Revision: 3, Equal: true, Partitions: []api.VerifiedCopy{{Node: "n1", Revision: 3, Digest: "00ff"}}}, nil
 }
 
-func (c *fakeCluster) Skip(_ context.Context, group string, revision uint64, reason string) (GroupStatus, error) {
-	return GroupStatus{Name: group, Revision: revision, Held: reason, Partitions: []PartitionStatus{}}, nil
+func (c *fakeCluster) Skip(_ context.Context, group string, revision uint64, reason string) (api.GroupStatus, error) {
+	return api.GroupStatus{Name: group, Revision: revision, Held: reason, Partitions: []api.PartitionStatus{}}, nil
 }
 
-func (c *fakeCluster) Trust(_ context.Context, group, node string) (GroupStatus, error) {
+func (c *fakeCluster) Trust(_ context.Context, group, node string) (api.GroupStatus, error) {
 	if node != "n1" {
-		return GroupStatus{}, &Problem{Code: "not_found", Detail: "the cluster has no node " + node}
+		return api.GroupStatus{}, &api.Problem{Code: "not_found", Detail: "the cluster has no node " + node}
 	}
-	return GroupStatus{Name: group, Primary: node, Partitions: []PartitionStatus{}}, nil
+	return api.GroupStatus{Name: group, Primary: node, Partitions: []api.PartitionStatus{}}, nil
 }
 
-func (c *fakeCluster) HandOver(_ context.Context, group, node string) (Handover, error) {
-	h := Handover{GroupStatus: GroupStatus{Name: group, Primary: node, Partitions: []PartitionStatus{}}, From: "n1"}
+func (c *fakeCluster) HandOver(_ context.Context, group, node string) (api.Handover, error) {
+	h := api.Handover{GroupStatus: api.GroupStatus{Name: group, Primary: node, Partitions: []api.PartitionStatus{}}, From: "n1"}
 	switch node {
 	case "n1":
 		return h, nil
@@ -455,24 +456,24 @@ func (c *fakeCluster) HandOver(_ context.Context, group, node string) (Handover,
 		h.Changed, h.PauseMillis = true, 4.5
 		return h, nil
 	}
-	return Handover{}, &Problem{Code: "not_found", Detail: "the cluster has no node " + node}
+	return api.Handover{}, &api.Problem{Code: "not_found", Detail: "the cluster has no node " + node}
 }
 
-func (c *fakeCluster) MayRestore(_ context.Context, spec RestoreSpec) error {
+func (c *fakeCluster) MayRestore(_ context.Context, spec api.RestoreSpec) error {
 	if spec.Name == "taken" {
-		return &Problem{Code: "already_exists", Detail: "there is a group taken"}
+		return &api.Problem{Code: "already_exists", Detail: "there is a group taken"}
 	}
 	return nil
 }
 
-func (c *fakeCluster) Restore(_ context.Context, spec RestoreSpec, r io.Reader) (Restored, error) {
+func (c *fakeCluster) Restore(_ context.Context, spec api.RestoreSpec, r io.Reader) (api.Restored, error) {
 	raw, err := io.ReadAll(r)
 	if err == nil && spec.Name == "taken" {
-		err = &Problem{Code: "already_exists", Detail: "there is a group taken"}
+		err = &api.Problem{Code: "already_exists", Detail: "there is a group taken"}
 	}
-	return Restored{GroupStatus: GroupStatus{Name: spec.Name}, Recording: string(raw), Restored: spec.AtRevision}, err
+	return api.Restored{GroupStatus: api.GroupStatus{Name: spec.Name}, Recording: string(raw), Restored: spec.AtRevision}, err
 }
 
-func (c *fakeCluster) Fork(_ context.Context, spec RestoreSpec, group string) (Restored, error) {
-	return Restored{GroupStatus: GroupStatus{Name: spec.Name}, Recording: group, Time: time.UnixMilli(spec.AtMillis).UTC()}, nil
+func (c *fakeCluster) Fork(_ context.Context, spec api.RestoreSpec, group string) (api.Restored, error) {
+	return api.Restored{GroupStatus: api.GroupStatus{Name: spec.Name}, Recording: group, Time: time.UnixMilli(spec.AtMillis).UTC()}, nil
 }

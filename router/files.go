@@ -11,6 +11,7 @@ import (
 
 	"lockstep/engine/file"
 	"lockstep/engine/program"
+	"lockstep/router/api"
 	"lockstep/router/settings"
 )
 
@@ -34,42 +35,11 @@ type FileView interface {
 	WritableFiles(prefix string) (func(path string) bool, error)
 }
 
-// FileInfo describes a file.
-type FileInfo struct {
-	Path     string     `json:"path"`
-	Size     int64      `json:"size"`
-	SHA256   string     `json:"sha256"`
-	Type     string     `json:"type"`
-	Revision uint64     `json:"revision"`
-	Modified time.Time  `json:"modified"`
-	Expires  *time.Time `json:"expires,omitempty"`
-}
-
-// FileList is a page of files.
-type FileList struct {
-	Revision uint64     `json:"revision"`
-	Files    []FileInfo `json:"files"`
-	// Next is the last path, if more files follow.
-	Next string `json:"next,omitempty"`
-	// Usage is that of the prefix's folder, or else of the group, if the caller may read all of it.
-	Usage *FileUsage `json:"usage,omitempty"`
-}
-
-// FileUsage is what a group or one of its folders stores.
-type FileUsage struct {
-	Folder      string `json:"folder,omitempty"`
-	Files       int64  `json:"files"`
-	Bytes       int64  `json:"bytes"`
-	Uploads     int64  `json:"uploads"`
-	UploadBytes int64  `json:"upload_bytes"`
-	Quota       int64  `json:"quota,omitempty"`
-}
-
 // defaultFileType is the type of a file that was sent without one.
 const defaultFileType = "application/octet-stream"
 
-func fileInfo(f *file.File) FileInfo {
-	info := FileInfo{
+func fileInfo(f *file.File) api.FileInfo {
+	info := api.FileInfo{
 		Path: f.Path, Size: f.Size, SHA256: f.SHA256.String(), Type: cmp.Or(f.Type, defaultFileType),
 		Revision: f.Revision, Modified: time.UnixMilli(f.ModifiedMillis).UTC(),
 	}
@@ -103,9 +73,9 @@ func locateFile(rest []byte) (to target, ok bool) {
 }
 
 // serveFile serves the requests for one file. f is nil without a local replica.
-func (s *Server) serveFile(rq *request, f *localGroup) *Problem {
+func (s *Server) serveFile(rq *request, f *localGroup) *api.Problem {
 	if wrong := file.CheckPath(rq.arg); wrong != "" {
-		return s.unread(rq, &Problem{Code: "malformed", Detail: wrong})
+		return s.unread(rq, &api.Problem{Code: "malformed", Detail: wrong})
 	}
 	method := methodOf(&rq.ctx.Request.Header)
 	switch {
@@ -127,10 +97,10 @@ func (s *Server) serveFile(rq *request, f *localGroup) *Problem {
 }
 
 // fileSettings returns the settings of a group that accepts changes of files.
-func fileSettings(c Catalog) (settings.Files, *Problem) {
+func fileSettings(c Catalog) (settings.Files, *api.Problem) {
 	files, ok := c.(FileCatalog)
 	if !ok {
-		return settings.Files{}, &Problem{Code: program.CodeInvalid,
+		return settings.Files{}, &api.Problem{Code: program.CodeInvalid,
 			Detail: "the group has no schema yet, and files need one; apply one, even if it is only {}: lockstep schema apply GROUP FILE"}
 	}
 	limits, err := files.FileSettings()
@@ -140,18 +110,20 @@ func fileSettings(c Catalog) (settings.Files, *Problem) {
 	return limits, nil
 }
 
-func (s *Server) removeFile(rq *request, f *localGroup) *Problem {
+func (s *Server) removeFile(rq *request, f *localGroup) *api.Problem {
 	test, wrong := fileCondition(&rq.ctx.Request.Header)
 	key, _, p := checkedKey(rq)
 	if p = cmp.Or(wrong, p); p != nil {
 		return p
 	}
-	only, p := test.resolve(func(step *fileStep) (stepResult, *Problem) { return (&transfer{request: rq, srv: s}).takeHere(f, step) })
+	only, p := test.resolve(func(step *fileStep) (stepResult, *api.Problem) {
+		return (&transfer{request: rq, srv: s}).takeHere(f, step)
+	})
 	if p != nil {
 		return p
 	}
 	asked, typed := file.Remove(rq.arg, test.only), file.Remove(rq.arg, only)
-	revision, p := s.operate(rq, f, &operation{key: key, fingerprint: asked.Fingerprint(), build: func(c Catalog) (program.Typed, *Problem) {
+	revision, p := s.operate(rq, f, &operation{key: key, fingerprint: asked.Fingerprint(), build: func(c Catalog) (program.Typed, *api.Problem) {
 		_, p := fileSettings(c)
 		return typed, p
 	}}, nil)
@@ -162,7 +134,7 @@ func (s *Server) removeFile(rq *request, f *localGroup) *Problem {
 }
 
 // readableFiles returns the files of a view, if the caller may read those with a prefix.
-func readableFiles(v View, prefix string) (*file.Reader, *Problem) {
+func readableFiles(v View, prefix string) (*file.Reader, *api.Problem) {
 	files, ok := v.(FileView)
 	if !ok {
 		return nil, noFiles()
@@ -173,13 +145,15 @@ func readableFiles(v View, prefix string) (*file.Reader, *Problem) {
 	return files.Files(), nil
 }
 
-func noFiles() *Problem { return &Problem{Code: "not_implemented", Detail: "this node has no files"} }
+func noFiles() *api.Problem {
+	return &api.Problem{Code: "not_implemented", Detail: "this node has no files"}
+}
 
 // filePage reads the parameters that the lists of files and of uploads share.
-func filePage(rq *request) (prefix string, limit int, p *Problem) {
+func filePage(rq *request) (prefix string, limit int, p *api.Problem) {
 	args := rq.ctx.QueryArgs()
 	if prefix = string(args.Peek("prefix")); strings.HasPrefix(prefix, "/") {
-		return "", 0, &Problem{Code: "malformed", Detail: "prefix: paths don't begin with a slash"}
+		return "", 0, &api.Problem{Code: "malformed", Detail: "prefix: paths don't begin with a slash"}
 	}
 	limit, err := strconv.Atoi(string(args.Peek("limit")))
 	if err != nil {
@@ -189,7 +163,7 @@ func filePage(rq *request) (prefix string, limit int, p *Problem) {
 }
 
 // listFiles answers with a page of files.
-func (s *Server) listFiles(rq *request, f *localGroup, v View) (*Problem, bool) {
+func (s *Server) listFiles(rq *request, f *localGroup, v View) (*api.Problem, bool) {
 	prefix, limit, p := filePage(rq)
 	if p != nil {
 		return p, false
@@ -199,7 +173,7 @@ func (s *Server) listFiles(rq *request, f *localGroup, v View) (*Problem, bool) 
 		return p, false
 	}
 	files, more := r.List(prefix, string(rq.ctx.QueryArgs().Peek("after")), limit)
-	list := FileList{Revision: v.Revision(), Files: make([]FileInfo, len(files)), Usage: fileUsage(f, v, file.Folder(prefix))}
+	list := api.FileList{Revision: v.Revision(), Files: make([]api.FileInfo, len(files)), Usage: fileUsage(f, v, file.Folder(prefix))}
 	if err := r.Err(); err != nil {
 		return readFailed(err), false
 	}
@@ -213,7 +187,7 @@ func (s *Server) listFiles(rq *request, f *localGroup, v View) (*Problem, bool) 
 }
 
 // fileUsage returns the usage of a folder, or of the group, or nil if the caller may not know it.
-func fileUsage(f *localGroup, v View, folder string) *FileUsage {
+func fileUsage(f *localGroup, v View, folder string) *api.FileUsage {
 	r, p := readableFiles(v, strings.TrimPrefix(folder+"/", "/"))
 	if p != nil {
 		return nil
@@ -223,17 +197,17 @@ func fileUsage(f *localGroup, v View, folder string) *FileUsage {
 	if folder != "" {
 		used, quota = r.Folder(folder), limits.Folders[folder].Quota
 	}
-	return &FileUsage{Folder: folder, Files: used.Files, Bytes: used.Bytes, Uploads: used.Uploads, UploadBytes: used.UploadBytes, Quota: quota}
+	return &api.FileUsage{Folder: folder, Files: used.Files, Bytes: used.Bytes, Uploads: used.Uploads, UploadBytes: used.UploadBytes, Quota: quota}
 }
 
 // beginTransfer takes one of the node's places for uploads and downloads. Each has a few pieces in
 // memory.
-func (s *Server) beginTransfer() *Problem {
+func (s *Server) beginTransfer() *api.Problem {
 	select {
 	case s.transfers <- struct{}{}:
 		return nil
 	default:
-		return &Problem{Code: "overloaded", Detail: "this node transfers " + strconv.Itoa(cap(s.transfers)) + " files already: ask another node"}
+		return &api.Problem{Code: "overloaded", Detail: "this node transfers " + strconv.Itoa(cap(s.transfers)) + " files already: ask another node"}
 	}
 }
 

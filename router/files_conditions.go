@@ -13,6 +13,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/file"
+	"lockstep/router/api"
 )
 
 // fileTest is the precondition of a change. The log compares a file with one hash. So a list of
@@ -26,7 +27,7 @@ type fileTest struct {
 }
 
 // fileCondition parses the preconditions of a change.
-func fileCondition(h *fasthttp.RequestHeader) (t fileTest, p *Problem) {
+func fileCondition(h *fasthttp.RequestHeader) (t fileTest, p *api.Problem) {
 	if h.Peek(fasthttp.HeaderIfModifiedSince) != nil {
 		return t, badHeader(fasthttp.HeaderIfModifiedSince, "changes of files don't support it; send the file's ETag as If-Match")
 	}
@@ -46,7 +47,7 @@ func fileCondition(h *fasthttp.RequestHeader) (t fileTest, p *Problem) {
 	return t, p
 }
 
-func (t *fileTest) readTags(tags []string) *Problem {
+func (t *fileTest) readTags(tags []string) *api.Problem {
 	if slices.Equal(tags, []string{"*"}) {
 		return nil
 	}
@@ -58,7 +59,7 @@ func (t *fileTest) readTags(tags []string) *Problem {
 	}
 	switch len(hashes) {
 	case 0:
-		return &Problem{Code: file.CodeChanged, Detail: "If-Match has no ETag of a file; that is its SHA-256, in quotes"}
+		return &api.Problem{Code: file.CodeChanged, Detail: "If-Match has no ETag of a file; that is its SHA-256, in quotes"}
 	case 1:
 		t.only.SHA256 = hashes[0]
 	default:
@@ -68,7 +69,7 @@ func (t *fileTest) readTags(tags []string) *Problem {
 }
 
 // readDate refuses what is no date. RFC 9110 ignores it, but the client wants no unconditional change.
-func (t *fileTest) readDate(text string) *Problem {
+func (t *fileTest) readDate(text string) *api.Problem {
 	since, err := http.ParseTime(text)
 	if err != nil {
 		return badHeader(fasthttp.HeaderIfUnmodifiedSince, "write a date as in Last-Modified, or send the file's ETag as If-Match")
@@ -85,7 +86,7 @@ func neverMet(test any) file.Condition {
 }
 
 // resolve returns the condition for the log. take is how the request reads the file.
-func (t *fileTest) resolve(take func(*fileStep) (stepResult, *Problem)) (file.Condition, *Problem) {
+func (t *fileTest) resolve(take func(*fileStep) (stepResult, *api.Problem)) (file.Condition, *api.Problem) {
 	if t.hashes == nil && t.since == nil {
 		return t.only, nil
 	}
@@ -113,7 +114,7 @@ func hasTag(tags []string, f *file.File) bool {
 }
 
 // checkUnchanged tests the preconditions of a download, in the order of RFC 9110, 13.2.2.
-func checkUnchanged(h *fasthttp.RequestHeader, f *file.File) *Problem {
+func checkUnchanged(h *fasthttp.RequestHeader, f *file.File) *api.Problem {
 	var changed bool
 	if h.PeekCanonical(headerIfMatch) != nil {
 		changed = !hasTag(entityTags(h, headerIfMatch), f)
@@ -122,7 +123,7 @@ func checkUnchanged(h *fasthttp.RequestHeader, f *file.File) *Problem {
 		changed = err == nil && modifiedSince(f, since)
 	}
 	if changed {
-		return &Problem{Code: file.CodeChanged, Detail: "the file has changed: its SHA-256 is " + f.SHA256.String()}
+		return &api.Problem{Code: file.CodeChanged, Detail: "the file has changed: its SHA-256 is " + f.SHA256.String()}
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/file"
+	"lockstep/router/api"
 	"lockstep/router/compress"
 )
 
@@ -22,12 +23,12 @@ const (
 
 var sha256Digest = regexp.MustCompile(`(?i)(?:^|,)\s*sha-256=(?::([^:]*):)?`)
 
-func badDigest(name string) *Problem {
+func badDigest(name string) *api.Problem {
 	return badHeader(name, "write sha-256=:BASE64: with the one hash of the file")
 }
 
 // digestIn returns the SHA-256 in all lines of a field, or zero. After the body, they include the trailer.
-func digestIn(h *fasthttp.RequestHeader, name string) (digest file.Hash, p *Problem) {
+func digestIn(h *fasthttp.RequestHeader, name string) (digest file.Hash, p *api.Problem) {
 	for _, line := range h.PeekAll(name) {
 		if found := sha256Digest.FindSubmatch(line); found != nil {
 			given, ok := parseHash(base64.StdEncoding.DecodeString(string(found[1])))
@@ -42,7 +43,7 @@ func digestIn(h *fasthttp.RequestHeader, name string) (digest file.Hash, p *Prob
 
 // expectedHash returns the hash that the head of a request gives for the whole file, if any. whole
 // means that the body has all of that file.
-func expectedHash(rq *request, whole bool) (want file.Hash, p *Problem) {
+func expectedHash(rq *request, whole bool) (want file.Hash, p *api.Problem) {
 	h := &rq.ctx.Request.Header
 	for _, name := range []string{"Content-MD5", "Digest"} {
 		if h.Peek(name) != nil {
@@ -85,7 +86,7 @@ func (u *uploader) hashBody() {
 
 // checkDigests compares the digests with a body that has ended. Those that describe the plain file
 // become a term of the upload, so the log checks them.
-func (u *uploader) checkDigests() *Problem {
+func (u *uploader) checkDigests() *api.Problem {
 	want := &u.next.Step.SHA256
 	for _, name := range []string{headerReprDigest, headerContentDigest} {
 		given, p := digestIn(&u.ctx.Request.Header, name)
@@ -99,7 +100,7 @@ func (u *uploader) checkDigests() *Problem {
 		case ofFile && (*want == file.Hash{} || *want == given):
 			*want = given
 		default:
-			return &Problem{Code: file.CodeChecksum, Detail: name + " is not the SHA-256 of what has arrived, or contradicts another hash; upload it again"}
+			return &api.Problem{Code: file.CodeChecksum, Detail: name + " is not the SHA-256 of what has arrived, or contradicts another hash; upload it again"}
 		}
 	}
 	return nil
@@ -117,7 +118,7 @@ func (u *uploader) presumedHash() (given file.Hash) {
 
 // finishPieces finishes an upload that has all its data. It withdraws a presumed hash that has turned
 // out to be that of the compressed bytes.
-func (u *uploader) finishPieces() *Problem {
+func (u *uploader) finishPieces() *api.Problem {
 	want := &u.next.Step.SHA256
 	withdraws := u.presumed != (file.Hash{}) && *want == u.presumed && *want == file.Hash(u.sent.Sum(nil))
 	if withdraws {

@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/file"
+	"lockstep/router/api"
 )
 
 // downloader sends a range of a file. It verifies each piece before it sends any of it, and ends
@@ -28,7 +29,7 @@ type downloader struct {
 }
 
 // download serves GET and HEAD.
-func (s *Server) download(rq *request) *Problem {
+func (s *Server) download(rq *request) *api.Problem {
 	d := &downloader{transfer: transfer{request: rq, srv: s}, began: rq.start, standing: s.grantOf(rq)}
 	c, p := readConsistency(rq)
 	if p != nil {
@@ -40,7 +41,7 @@ func (s *Server) download(rq *request) *Problem {
 	}
 	s.stamp(rq, found.Revision)
 	if d.file = found.File; d.file == nil {
-		return &Problem{Code: file.CodeUnknown, Detail: "there is no file at this path", Revision: found.Revision}
+		return &api.Problem{Code: file.CodeUnknown, Detail: "there is no file at this path", Revision: found.Revision}
 	}
 	asked := &rq.ctx.Request.Header
 	if p := checkUnchanged(asked, d.file); p != nil {
@@ -55,12 +56,12 @@ func (s *Server) download(rq *request) *Problem {
 }
 
 // begin reads the first piece, so that most failures can still be answered with a problem.
-func (d *downloader) begin() *Problem {
+func (d *downloader) begin() *api.Problem {
 	h := &d.ctx.Response.Header
 	first, end, partial := wantedRange(&d.ctx.Request.Header, d.file)
 	if partial && first >= end {
 		h.Set(fasthttp.HeaderContentRange, "bytes */"+strconv.FormatInt(d.file.Size, 10))
-		return &Problem{Code: "range_not_satisfiable", Detail: fmt.Sprintf("the file has %d bytes", d.file.Size)}
+		return &api.Problem{Code: "range_not_satisfiable", Detail: fmt.Sprintf("the file has %d bytes", d.file.Size)}
 	}
 	if d.at, d.end = first, end; first < end && !d.ctx.IsHead() {
 		if p := d.load(); p != nil {
@@ -106,19 +107,19 @@ func (d *downloader) describe() {
 }
 
 // load reads and verifies the next piece.
-func (d *downloader) load() *Problem {
+func (d *downloader) load() *api.Problem {
 	r, p := d.take(&fileStep{Kind: stepPiece, Revision: d.file.Revision, Content: d.file.Number, Offset: d.at})
 	if p = cmp.Or(p, d.standing.check()); p != nil {
 		return p
 	}
 	if len(r.piece) == 0 {
-		return &Problem{Code: file.CodeChanged, Detail: "the file was replaced or removed, and its old content is deleted"}
+		return &api.Problem{Code: file.CodeChanged, Detail: "the file was replaced or removed, and its old content is deleted"}
 	}
 	piece, err := file.OpenPiece(r.piece)
 	end := piece.Offset + int64(len(piece.Data))
 	if err != nil || piece.Offset > d.at || d.sum != (file.Hash{}) && piece.Before != d.sum || end == d.file.Size && piece.After != d.file.SHA256 {
 		d.srv.log.Error("a file is damaged in a copy; lockstep verify shows which one", "group", d.group, "path", d.arg, "offset", d.at)
-		return &Problem{Code: "unavailable", Detail: file.ErrDamaged.Error() + ": ask another node, and run lockstep verify " + d.group}
+		return &api.Problem{Code: "unavailable", Detail: file.ErrDamaged.Error() + ": ask another node, and run lockstep verify " + d.group}
 	}
 	end = min(end, d.end)
 	d.data, d.at, d.sum = piece.Data[d.at-piece.Offset:end-piece.Offset], end, piece.After
@@ -146,7 +147,7 @@ func (d *downloader) WriteTo(w io.Writer) (n int64, err error) {
 		}
 		p := d.load()
 		if p == nil && d.srv.isStopping() {
-			p = &Problem{Code: "draining", Detail: "this node is stopping"}
+			p = &api.Problem{Code: "draining", Detail: "this node is stopping"}
 		}
 		if p != nil {
 			d.srv.log.Info("a download ended early", "group", d.group, "request", string(d.ctx.Response.Header.Peek(headerRequestID)), "error", p)

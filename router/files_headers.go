@@ -8,10 +8,11 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/file"
+	"lockstep/router/api"
 )
 
-func badHeader(name, fix string) *Problem {
-	return &Problem{Code: "malformed", Detail: name + ": " + fix}
+func badHeader(name, fix string) *api.Problem {
+	return &api.Problem{Code: "malformed", Detail: name + ": " + fix}
 }
 
 func fileTag(sha256 string) string { return `"` + sha256 + `"` }
@@ -38,7 +39,7 @@ func (r bodyRange) begins() bool { return r.first == 0 && (!r.asks || r.total ==
 var contentRange = regexp.MustCompile(`^bytes[ =](?:\*|(\d{1,18})-(\d{1,18}))/(\*|\d{1,18})$`)
 
 // parseBodyRange reads Content-Range. length is that of the plain body, or -1.
-func parseBodyRange(header []byte, length int64) (bodyRange, *Problem) {
+func parseBodyRange(header []byte, length int64) (bodyRange, *api.Problem) {
 	if header == nil {
 		return bodyRange{length: length, total: length}, nil
 	}

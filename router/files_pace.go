@@ -3,6 +3,8 @@ package router
 import (
 	"sync"
 	"time"
+
+	"lockstep/router/api"
 )
 
 // piecePacer lets one piece at a time into a group's log from this node, and pauses after it while
@@ -20,7 +22,7 @@ type piecePacer struct {
 
 // turn calls write when the next piece may go. write returns the piece's revision, and the group's
 // count of pieces if it is known.
-func (pp *piecePacer) turn(s *Server, deadline time.Time, write func() (revision uint64, writes int64, p *Problem)) *Problem {
+func (pp *piecePacer) turn(s *Server, deadline time.Time, write func() (revision uint64, writes int64, p *api.Problem)) *api.Problem {
 	pp.once.Do(func() { pp.lock = make(chan struct{}, 1) })
 	timeout := time.NewTimer(time.Until(deadline))
 	defer timeout.Stop()
@@ -28,7 +30,7 @@ func (pp *piecePacer) turn(s *Server, deadline time.Time, write func() (revision
 	case pp.lock <- struct{}{}:
 		defer func() { <-pp.lock }()
 	case <-timeout.C:
-		return &Problem{Code: "overloaded", Detail: "too many uploads to this group are waiting"}
+		return &api.Problem{Code: "overloaded", Detail: "too many uploads to this group are waiting"}
 	}
 	if wait := time.Until(pp.ended.Add(pp.pause)); wait > 0 {
 		s.rest(wait)

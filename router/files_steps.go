@@ -13,6 +13,7 @@ import (
 
 	"lockstep/engine/file"
 	"lockstep/engine/program"
+	"lockstep/router/api"
 )
 
 // Uploads and downloads are sequences of short steps. The node that has the client's connection
@@ -60,14 +61,14 @@ type transfer struct {
 
 // take takes a step. Each has the request's whole timeout. It waits out refusals that usually pass,
 // because they would end a long transfer.
-func (t *transfer) take(step *fileStep) (r stepResult, p *Problem) {
+func (t *transfer) take(step *fileStep) (r stepResult, p *api.Problem) {
 	if over := t.srv.usage.Owes(t.caller, time.Now()); over.Wait > 0 {
 		t.srv.rest(over.Wait) // a caller's cost limit slows its transfer down
 	}
 	t.deadline = time.Now().Add(t.timeout)
 	for pause := retryPauseMin; ; pause = min(2*pause, maxStepPause) {
 		r, p = t.attempt(step)
-		passing := p != nil && !p.unknown && (p.Code == "overloaded" || p.Code == "no_primary" || p.Code == "starting" || p.Code == "row_held")
+		passing := p != nil && !p.Unknown && (p.Code == "overloaded" || p.Code == "no_primary" || p.Code == "starting" || p.Code == "row_held")
 		if !passing || time.Until(t.deadline) < 2*pause || !t.srv.rest(pause) {
 			return r, p
 		}
@@ -86,7 +87,7 @@ func (s *Server) rest(d time.Duration) bool {
 	}
 }
 
-func (t *transfer) attempt(step *fileStep) (stepResult, *Problem) {
+func (t *transfer) attempt(step *fileStep) (stepResult, *api.Problem) {
 	f, p := t.srv.find(t.group)
 	if p != nil {
 		return stepResult{}, p
@@ -100,7 +101,7 @@ func (t *transfer) attempt(step *fileStep) (stepResult, *Problem) {
 	return t.forward(step)
 }
 
-func (t *transfer) takeHere(f *localGroup, step *fileStep) (r stepResult, p *Problem) {
+func (t *transfer) takeHere(f *localGroup, step *fileStep) (r stepResult, p *api.Problem) {
 	if step.Kind == stepWrite {
 		return t.write(f, &step.Write)
 	}
@@ -138,16 +139,16 @@ func (t *transfer) takeHere(f *localGroup, step *fileStep) (r stepResult, p *Pro
 // it runs once. The uploader compares the content.
 func finishing(w *file.Write) *operation {
 	return &operation{key: w.Key, fingerprint: program.NewOperation("file.finish", []string{w.Path}).Fingerprint(),
-		build: func(Catalog) (program.Typed, *Problem) { return w.Operation(), nil }}
+		build: func(Catalog) (program.Typed, *api.Problem) { return w.Operation(), nil }}
 }
 
 // write runs an operation of an upload.
-func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *Problem) {
+func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *api.Problem) {
 	op, result := &operation{anyTime: w.Step.Cancel}, any(&r.Progress)
 	if w.Step.Finish {
 		op, result = finishing(w), &r.Stored
 	}
-	op.build = func(c Catalog) (program.Typed, *Problem) {
+	op.build = func(c Catalog) (program.Typed, *api.Problem) {
 		limits, p := fileSettings(c)
 		folder := limits.Folders[file.Folder(w.Path)]
 		if w.Step.Quotas = (file.Quotas{Group: limits.Quota, Folder: folder.Quota}); w.Step.Begin {
@@ -159,7 +160,7 @@ func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *Problem
 		r.Revision, p = t.srv.operate(t.request, f, op, result)
 		return r, p
 	}
-	p = f.pieces.turn(t.srv, t.deadline, func() (uint64, int64, *Problem) {
+	p = f.pieces.turn(t.srv, t.deadline, func() (uint64, int64, *api.Problem) {
 		r.Revision, p = t.srv.operate(t.request, f, op, result)
 		return r.Revision, r.Progress.Writes, p
 	})
@@ -168,8 +169,8 @@ func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *Problem
 
 // forward takes a step at another node. The request is a PUT to the file, which is never forwarded
 // otherwise. Its body and that of the answer are a line of JSON, followed by data.
-func (t *transfer) forward(step *fileStep) (r stepResult, p *Problem) {
-	unreachable := &Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: t.group}
+func (t *transfer) forward(step *fileStep) (r stepResult, p *api.Problem) {
+	unreachable := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: t.group}
 	if t.srv.cfg.Forwarder == nil {
 		return r, unreachable
 	}
@@ -182,8 +183,8 @@ func (t *transfer) forward(step *fileStep) (r stepResult, p *Problem) {
 		err = decodeAnswer(raw, &answer)
 	}
 	switch finishes := step.Write.Step.Finish; {
-	case err != nil && finishes && !errors.Is(err, ErrNotForwarded):
-		return r, &Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", ID: step.Write.Key}
+	case err != nil && finishes && !errors.Is(err, api.ErrNotForwarded):
+		return r, &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", ID: step.Write.Key}
 	case err != nil:
 		return r, unreachable
 	case answer.StatusCode() != fasthttp.StatusOK:
@@ -218,7 +219,7 @@ func (t *transfer) encodeStep(step *fileStep) ([]byte, error) {
 }
 
 // problemFrom reads another node's problem. doubt means that an earlier attempt may have run.
-func problemFrom(answer *fasthttp.Response, doubt bool) *Problem {
+func problemFrom(answer *fasthttp.Response, doubt bool) *api.Problem {
 	var d struct {
 		Code, Detail, ID, Outcome string
 		Revision                  uint64
@@ -229,16 +230,16 @@ func problemFrom(answer *fasthttp.Response, doubt bool) *Problem {
 		return problemOf(err)
 	}
 	p := engineProblem(d.Code, d.Detail)
-	p.ID, p.Revision, p.unknown = d.ID, d.Revision, d.Outcome == outcomeUnknown || doubt && d.Revision == 0
+	p.ID, p.Revision, p.Unknown = d.ID, d.Revision, d.Outcome == api.OutcomeUnknown || doubt && d.Revision == 0
 	if d.Opens != "" {
 		seconds, _ := strconv.Atoi(string(answer.Header.Peek(fasthttp.HeaderRetryAfter)))
-		p.SetWindow(ClosedWindow{d.Window, d.Opens, time.Duration(seconds) * time.Second})
+		p.SetWindow(api.ClosedWindow{Name: d.Window, Opens: d.Opens, RetryAfter: time.Duration(seconds) * time.Second})
 	}
 	return p
 }
 
 // serveFileStep takes a step for another node.
-func (s *Server) serveFileStep(rq *request, f *localGroup) *Problem {
+func (s *Server) serveFileStep(rq *request, f *localGroup) *api.Problem {
 	var step fileStep
 	head, data, _ := bytes.Cut(rq.ctx.Request.Body(), []byte{'\n'})
 	if err := json.Unmarshal(head, &step); err != nil {

@@ -12,35 +12,11 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/file"
 	"lockstep/engine/program"
+	"lockstep/router/api"
 )
 
-// UploadInfo describes an unfinished upload.
-type UploadInfo struct {
-	Path     string    `json:"path"`
-	ID       string    `json:"id"`    // its Idempotency-Key
-	Owner    string    `json:"owner"` // empty if it began without a caller
-	Received int64     `json:"received"`
-	Size     *int64    `json:"size,omitempty"`
-	Expires  time.Time `json:"expires"`
-}
-
-// UploadList is a page of unfinished uploads.
-type UploadList struct {
-	Revision uint64       `json:"revision"`
-	Uploads  []UploadInfo `json:"uploads"`
-	Next     string       `json:"next,omitempty"`
-}
-
-// UploadCancellation is the answer to the DELETE of an upload.
-type UploadCancellation struct {
-	Status   string `json:"status"` // cancelled, or absent
-	Path     string `json:"path"`
-	Received int64  `json:"received"`
-	Revision uint64 `json:"revision"`
-}
-
 // listUploads answers with a page of the uploads that the caller may cancel.
-func (s *Server) listUploads(rq *request, _ *localGroup, v View) (*Problem, bool) {
+func (s *Server) listUploads(rq *request, _ *localGroup, v View) (*api.Problem, bool) {
 	prefix, limit, p := filePage(rq)
 	if p != nil {
 		return p, false
@@ -62,9 +38,9 @@ func (s *Server) listUploads(rq *request, _ *localGroup, v View) (*Problem, bool
 	if err := r.Err(); err != nil {
 		return readFailed(err), false
 	}
-	list := UploadList{Revision: v.Revision(), Uploads: make([]UploadInfo, len(uploads))}
+	list := api.UploadList{Revision: v.Revision(), Uploads: make([]api.UploadInfo, len(uploads))}
 	for i, u := range uploads {
-		list.Uploads[i] = UploadInfo{Path: u.Path, ID: u.Key, Owner: u.Owner, Received: u.Received, Expires: time.UnixMilli(u.ExpiresMillis).UTC()}
+		list.Uploads[i] = api.UploadInfo{Path: u.Path, ID: u.Key, Owner: u.Owner, Received: u.Received, Expires: time.UnixMilli(u.ExpiresMillis).UTC()}
 		if u.Total >= 0 {
 			list.Uploads[i].Size = &u.Total
 		}
@@ -76,11 +52,11 @@ func (s *Server) listUploads(rq *request, _ *localGroup, v View) (*Problem, bool
 }
 
 // cancelUpload deletes an unfinished upload. It never changes a file.
-func (s *Server) cancelUpload(rq *request, f *localGroup) *Problem {
+func (s *Server) cancelUpload(rq *request, f *localGroup) *api.Problem {
 	args := rq.ctx.QueryArgs()
 	key := string(args.Peek("id"))
 	if wrong := file.CheckPath(rq.arg); wrong != "" {
-		return &Problem{Code: "malformed", Detail: wrong}
+		return &api.Problem{Code: "malformed", Detail: wrong}
 	}
 	if entry.CheckKey(key) != "" {
 		return badHeader("id", "give the Idempotency-Key of the upload; lockstep file uploads "+rq.group+" lists them")
@@ -96,7 +72,7 @@ func (s *Server) cancelUpload(rq *request, f *localGroup) *Problem {
 	}
 	var done file.Cancelled
 	var revision uint64
-	var p *Problem
+	var p *api.Problem
 	switch err := f.catalog().(FileCatalog).CheckCancelling(); {
 	case err == nil:
 		revision, p = s.operateUnkeyed(rq, f, file.Cancel(owner, key, rq.arg), &done)
@@ -109,7 +85,7 @@ func (s *Server) cancelUpload(rq *request, f *localGroup) *Problem {
 		p.ID = "" // nobody can ask for this id, and it isn't the upload's
 		return p
 	}
-	answer := UploadCancellation{Status: "absent", Path: rq.arg, Received: done.Received, Revision: revision}
+	answer := api.UploadCancellation{Status: "absent", Path: rq.arg, Received: done.Received, Revision: revision}
 	if done.Found {
 		answer.Status = "cancelled"
 	}
@@ -121,12 +97,12 @@ func isPlainText(text string) bool {
 }
 
 // operateUnkeyed runs an operation of a cancellation. It changes no file, so it may run in a closed window.
-func (s *Server) operateUnkeyed(rq *request, f *localGroup, typed program.Typed, result any) (uint64, *Problem) {
-	return s.operate(rq, f, &operation{anyTime: true, fingerprint: typed.Fingerprint(), build: func(Catalog) (program.Typed, *Problem) { return typed, nil }}, result)
+func (s *Server) operateUnkeyed(rq *request, f *localGroup, typed program.Typed, result any) (uint64, *api.Problem) {
+	return s.operate(rq, f, &operation{anyTime: true, fingerprint: typed.Fingerprint(), build: func(Catalog) (program.Typed, *api.Problem) { return typed, nil }}, result)
 }
 
 // cancelInSteps cancels the caller's own upload with the operations of older formats.
-func (s *Server) cancelInSteps(rq *request, f *localGroup, key string, done *file.Cancelled) (revision uint64, p *Problem) {
+func (s *Server) cancelInSteps(rq *request, f *localGroup, key string, done *file.Cancelled) (revision uint64, p *api.Problem) {
 	var state file.Progress
 	take := func(step file.Step, result any) bool {
 		w := file.Write{Path: rq.arg, Key: key, Step: step}
@@ -146,7 +122,7 @@ func (s *Server) cancelInSteps(rq *request, f *localGroup, key string, done *fil
 	return revision, p
 }
 
-func (s *Server) findUpload(rq *request, f *localGroup, revision uint64, key string, found *file.Cancelled) *Problem {
+func (s *Server) findUpload(rq *request, f *localGroup, revision uint64, key string, found *file.Cancelled) *api.Problem {
 	if p := s.reachRevision(f, revision, rq.deadline); p != nil {
 		return p
 	}
@@ -167,7 +143,7 @@ func (s *Server) findUpload(rq *request, f *localGroup, revision uint64, key str
 
 // nameRemedy completes a refusal by a quota that uploads take a part of. The log has the first half,
 // which must stay the same.
-func nameRemedy(p *Problem, group string) {
+func nameRemedy(p *api.Problem, group string) {
 	if p.Code == file.CodeQuota && strings.Contains(p.Detail, "unfinished uploads") && !strings.Contains(p.Detail, " 0 in unfinished uploads") {
 		p.Detail += "; lockstep file uploads " + group + " lists the unfinished uploads, and lockstep file cancel frees their room"
 	}

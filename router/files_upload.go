@@ -18,6 +18,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/file"
+	"lockstep/router/api"
 	"lockstep/router/compress"
 	"lockstep/router/settings"
 )
@@ -51,7 +52,7 @@ type uploader struct {
 }
 
 // upload serves a PUT.
-func (s *Server) upload(rq *request) *Problem {
+func (s *Server) upload(rq *request) *api.Problem {
 	u, p := s.newUploader(rq)
 	if p != nil {
 		return s.unread(rq, p)
@@ -79,14 +80,14 @@ func (s *Server) upload(rq *request) *Problem {
 }
 
 // newUploader checks the head of a PUT.
-func (s *Server) newUploader(rq *request) (*uploader, *Problem) {
+func (s *Server) newUploader(rq *request) (*uploader, *api.Problem) {
 	h := &rq.ctx.Request.Header
 	length := int64(max(h.ContentLength(), 0))
 	if h.ContentLength() == -1 || rq.encoding != compress.Identity {
 		length = -1
 	}
 	u := &uploader{transfer: transfer{request: rq, srv: s}, next: file.Write{Path: rq.arg, Type: string(h.ContentType())}}
-	var problems [4]*Problem
+	var problems [4]*api.Problem
 	terms := &u.next.Step.Terms
 	u.part, problems[0] = parseBodyRange(h.Peek(fasthttp.HeaderContentRange), length)
 	u.next.Key, u.keyed, problems[1] = checkedKey(rq)
@@ -110,7 +111,7 @@ func (s *Server) newUploader(rq *request) (*uploader, *Problem) {
 	return u, u.check()
 }
 
-func (u *uploader) check() *Problem {
+func (u *uploader) check() *api.Problem {
 	mediaType, _, wrongType := mime.ParseMediaType(cmp.Or(u.next.Type, defaultFileType))
 	switch {
 	case u.part.given && !u.keyed:
@@ -120,14 +121,14 @@ func (u *uploader) check() *Problem {
 	case mediaType == "multipart/form-data":
 		return badHeader(fasthttp.HeaderContentType, "the body is the file itself, not a form: use curl --upload-file")
 	case u.part.total > file.MaxBytes:
-		return &Problem{Code: file.CodeTooLarge, Detail: fmt.Sprintf("the file has %d bytes, and the limit is 4 GiB", u.part.total)}
+		return &api.Problem{Code: file.CodeTooLarge, Detail: fmt.Sprintf("the file has %d bytes, and the limit is 4 GiB", u.part.total)}
 	case u.part.length > int64(u.sizeLimit(file.MaxBytes)):
 		return u.srv.tooLarge(u.request, "the body", file.MaxBytes)
 	}
 	return nil
 }
 
-func (u *uploader) run() (p *Problem) {
+func (u *uploader) run() (p *api.Problem) {
 	if u.next.Step.Only, p = u.test.resolve(u.take); p != nil {
 		return p
 	}
@@ -146,7 +147,7 @@ func (u *uploader) run() (p *Problem) {
 }
 
 // store writes the body, and finishes the upload if that completes it.
-func (u *uploader) store() *Problem {
+func (u *uploader) store() *api.Problem {
 	for begin := u.part.begins(); ; begin = false {
 		offset := u.part.first + u.read
 		data, broken := u.readPiece()
@@ -191,7 +192,7 @@ func (u *uploader) addsTerms() bool {
 
 // overtaken corrects the abort of a piece if an earlier request with the key has finished the upload
 // since lookBack. The client must not take that for a failure.
-func (u *uploader) overtaken(p *Problem) *Problem {
+func (u *uploader) overtaken(p *api.Problem) *api.Problem {
 	if !u.keyed || u.aborted == 0 {
 		return p
 	}
@@ -199,12 +200,12 @@ func (u *uploader) overtaken(p *Problem) *Problem {
 	if failed != nil && failed.Revision != 0 || failed == nil && earlier.Stored == nil {
 		return p
 	}
-	return &Problem{Code: "outcome_unknown", ID: u.next.Key, Detail: "another request with this key may have finished the upload: repeat this request to find out"}
+	return &api.Problem{Code: "outcome_unknown", ID: u.next.Key, Detail: "another request with this key may have finished the upload: repeat this request to find out"}
 }
 
 // lookBack finds out what earlier requests with the key have done. It asks through the log, so the
 // outcome of an upload that was finished before is certain to be found.
-func (u *uploader) lookBack() (done bool, p *Problem) {
+func (u *uploader) lookBack() (done bool, p *api.Problem) {
 	asked, p := u.write(file.Step{Ask: true}, nil)
 	if !u.keyed {
 		return false, p
@@ -221,18 +222,18 @@ func (u *uploader) lookBack() (done bool, p *Problem) {
 	}
 	if u.state = asked.Progress; u.part.first > u.state.Received {
 		u.showProgress()
-		return false, &Problem{Code: "range_not_satisfiable", Detail: fmt.Sprintf(
+		return false, &api.Problem{Code: "range_not_satisfiable", Detail: fmt.Sprintf(
 			"the upload has %d bytes, so continue there; uploads are deleted an hour after their last data", u.state.Received)}
 	}
 	if !u.part.begins() && u.part.total >= 0 && u.state.Received > u.part.total {
-		return false, &Problem{Code: file.CodeUpload, Detail: fmt.Sprintf("the upload has %d bytes already, more than the size of %d", u.state.Received, u.part.total)}
+		return false, &api.Problem{Code: file.CodeUpload, Detail: fmt.Sprintf("the upload has %d bytes already, more than the size of %d", u.state.Received, u.part.total)}
 	}
 	return false, nil
 }
 
 // recallDespite answers the retry of a finished upload although the group takes no operation of its
 // caller now. The refusal would say that the file was not stored.
-func (u *uploader) recallDespite(refusal *Problem) (done bool, p *Problem) {
+func (u *uploader) recallDespite(refusal *api.Problem) (done bool, p *api.Problem) {
 	if !slices.Contains([]string{"held", "row_held", "disk_full", "diverged", access.Code}, refusal.Code) {
 		return false, refusal
 	}
@@ -246,12 +247,12 @@ func (u *uploader) recallDespite(refusal *Problem) (done bool, p *Problem) {
 }
 
 // repeat answers with the outcome of an earlier request, after comparing the content if it has all.
-func (u *uploader) repeat(earlier stepResult) *Problem {
+func (u *uploader) repeat(earlier stepResult) *api.Problem {
 	sum := sha256.New()
 	for !u.ended {
 		data, p := u.readPiece()
 		if p != nil {
-			p.unknown = true // the file is stored, but may not be this one
+			p.Unknown = true // the file is stored, but may not be this one
 			return p
 		}
 		sum.Write(data)
@@ -270,7 +271,7 @@ func (u *uploader) showProgress() {
 }
 
 // readPiece returns the next data. After a problem, that is what has arrived and can be trusted.
-func (u *uploader) readPiece() ([]byte, *Problem) {
+func (u *uploader) readPiece() ([]byte, *api.Problem) {
 	if u.buffer == nil {
 		size := int64(pieceBytes)
 		if u.part.length >= 0 {
@@ -291,7 +292,7 @@ func (u *uploader) readPiece() ([]byte, *Problem) {
 	case u.part.length >= 0 && (u.read > u.part.length || u.ended && u.read < u.part.length):
 		return nil, badHeader(fasthttp.HeaderContentRange, "the body doesn't have the "+strconv.FormatInt(u.part.length, 10)+" bytes that it names")
 	case u.srv.isStopping() && !u.ended:
-		return data, &Problem{Code: "draining", Detail: "this node is stopping; continue the upload at another"}
+		return data, &api.Problem{Code: "draining", Detail: "this node is stopping; continue the upload at another"}
 	case u.ended:
 		p := u.checkDigests()
 		u.corrupt = p != nil
@@ -307,21 +308,21 @@ func (u *uploader) readPiece() ([]byte, *Problem) {
 
 // write runs an operation of the upload. Only the one that finishes changes the file, so the
 // failure of another one is neither recorded under the key nor in doubt.
-func (u *uploader) write(step file.Step, data []byte) (stepResult, *Problem) {
+func (u *uploader) write(step file.Step, data []byte) (stepResult, *api.Problem) {
 	w := u.next
 	step.Content, step.Terms = u.state.Content, w.Step.Terms
 	w.Step, w.Data = step, data
 	r, p := u.take(&fileStep{Kind: stepWrite, Write: w})
 	if p != nil && !step.Finish {
 		u.aborted = p.Revision
-		if p.ID, p.Revision, p.unknown = "", 0, false; p.Code == "outcome_unknown" {
+		if p.ID, p.Revision, p.Unknown = "", 0, false; p.Code == "outcome_unknown" {
 			p.Code, p.Detail = "deadline_exceeded", "a piece was not stored in time, and the file is unchanged: continue the upload"
 		}
 	}
 	return r, p
 }
 
-func (u *uploader) finish(step file.Step, data []byte) *Problem {
+func (u *uploader) finish(step file.Step, data []byte) *api.Problem {
 	step.Finish = true
 	r, p := u.write(step, data)
 	if p != nil {
@@ -333,8 +334,8 @@ func (u *uploader) finish(step file.Step, data []byte) *Problem {
 // hopeless reports whether a problem leaves an upload that nobody can finish: its key has an outcome,
 // the client doesn't know the key, or it has data from a body that turned out to be corrupt. One that
 // exceeds a quota counts too, because it would keep all other uploads out for an hour.
-func (u *uploader) hopeless(p *Problem) bool {
-	return u.state.Content != 0 && (p.Revision != 0 || p.Code == file.CodeQuota || u.corrupt && u.wrote || !u.keyed && p.rule().outcome == notApplied)
+func (u *uploader) hopeless(p *api.Problem) bool {
+	return u.state.Content != 0 && (p.Revision != 0 || p.Code == file.CodeQuota || u.corrupt && u.wrote || !u.keyed && p.Rule().Outcome == api.NotApplied)
 }
 
 // cancel frees the space of the upload. If that fails, the upload expires.
@@ -344,11 +345,11 @@ func (u *uploader) cancel() {
 }
 
 // answer reports a finished upload, which an earlier request with the key may have made.
-func (u *uploader) answer(r stepResult) *Problem {
+func (u *uploader) answer(r stepResult) *api.Problem {
 	stored, terms := r.Stored, &u.next.Step.Terms
 	if u.sum != "" && u.sum != stored.SHA256 ||
 		terms.SHA256 != (file.Hash{}) && terms.SHA256.String() != stored.SHA256 || terms.Sized && terms.Total != stored.Size {
-		return &Problem{Code: "idempotency_key_reused", ID: u.next.Key, Detail: "this key has stored other content: use a new key for each upload"}
+		return &api.Problem{Code: "idempotency_key_reused", ID: u.next.Key, Detail: "this key has stored other content: use a new key for each upload"}
 	}
 	status := fasthttp.StatusOK
 	if stored.Created {
@@ -356,7 +357,7 @@ func (u *uploader) answer(r stepResult) *Problem {
 	}
 	u.srv.stamp(u.request, r.Revision)
 	u.ctx.Response.Header.Set(fasthttp.HeaderETag, fileTag(stored.SHA256))
-	info := FileInfo{Path: u.arg, Size: stored.Size, SHA256: stored.SHA256, Type: cmp.Or(stored.Type, defaultFileType), Revision: r.Revision}
+	info := api.FileInfo{Path: u.arg, Size: stored.Size, SHA256: stored.SHA256, Type: cmp.Or(stored.Type, defaultFileType), Revision: r.Revision}
 	info.Modified, _ = time.Parse(time.RFC3339, stored.Modified) // the engine has written both
 	if expires, err := time.Parse(time.RFC3339, stored.Expires); err == nil {
 		info.Expires = &expires

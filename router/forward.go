@@ -12,27 +12,22 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
-
-// ErrNotForwarded means that a request reached no other node, so it had no effect.
-var ErrNotForwarded = errors.New("the request reached no node with a copy of the group")
-
-// ErrNoCopy means that a forwarded request reached a node without an open replica. It had no effect
-// and may be sent to another node.
-var ErrNoCopy = errors.New("no copy of the group is open on this node")
 
 // noReplicaKey marks a forwarded request that found no replica.
 type noReplicaKey struct{}
 
 // noReplica refuses a forwarded request because there is no local replica.
-func (rq *request) noReplica() *Problem {
+func (rq *request) noReplica() *api.Problem {
 	rq.ctx.SetUserValue(noReplicaKey{}, true)
-	return &Problem{Code: "no_primary", Detail: "this node has no copy of the group", Group: rq.group}
+	return &api.Problem{Code: "no_primary", Detail: "this node has no copy of the group", Group: rq.group}
 }
 
 // serveElsewhere serves a group that has no local replica.
-func (s *Server) serveElsewhere(rq *request) *Problem {
-	unreachable := &Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: rq.group}
+func (s *Server) serveElsewhere(rq *request) *api.Problem {
+	unreachable := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: rq.group}
 	if rq.route.isQuery() || rq.route == routeRows {
 		return s.readWithoutReplica(rq, unreachable)
 	}
@@ -45,7 +40,7 @@ const headerSpareIDs = "Lockstep-Spare-Ids"
 
 // forward sends the request to a node with a replica, or returns otherwise if it can't. A request
 // is forwarded at most once.
-func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
+func (s *Server) forward(rq *request, otherwise *api.Problem) *api.Problem {
 	if rq.streamsSQL() {
 		return rq.sql.relayToAny(otherwise)
 	}
@@ -77,7 +72,7 @@ func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
 		return s.encodeRequest(rq, body, due, "Idempotency-Key", key)
 	})
 	if err == nil {
-		refused := (*Problem)(nil)
+		refused := (*api.Problem)(nil)
 		if err = s.relayAnswer(rq, raw, writes && again); errors.As(err, &refused) {
 			return refused
 		}
@@ -85,10 +80,10 @@ func (s *Server) forward(rq *request, otherwise *Problem) *Problem {
 	switch {
 	case err == nil:
 		return nil
-	case !writes || errors.Is(err, ErrNotForwarded):
+	case !writes || errors.Is(err, api.ErrNotForwarded):
 		return otherwise
 	}
-	p := &Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: rq.group, ID: key}
+	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: rq.group, ID: key}
 	if p.ID == "" && rq.route == routeTransactions {
 		p.ID = documentID(body)
 	}
@@ -236,7 +231,7 @@ func (s *Server) ServeForwarded(raw []byte) ([]byte, error) {
 	ctx.Init(req, nil, redactingLogger{s.log})
 	s.handle(&ctx, true)
 	if ctx.UserValue(noReplicaKey{}) != nil {
-		return nil, ErrNoCopy
+		return nil, api.ErrNoCopy
 	}
 	return encoded(&ctx.Response)
 }
@@ -247,7 +242,7 @@ func (st *stream) relay(w *counter) error {
 		lines, err := st.gather()
 		if p := st.checkGrant(number); p != nil {
 			p.Group = st.rq.group
-			st.out = append(p.appendJSON(st.out), '\n')
+			st.out = append(p.AppendJSON(st.out), '\n')
 			return st.flush(w)
 		}
 		number += len(lines)
@@ -262,7 +257,7 @@ func (st *stream) relay(w *counter) error {
 		case errors.Is(err, errLongLine):
 			p := st.srv.tooLarge(st.rq, "a line", maxDocumentBytes)
 			p.Group = st.rq.group
-			st.out = append(p.appendJSON(st.out), '\n')
+			st.out = append(p.AppendJSON(st.out), '\n')
 			if st.ordered {
 				return st.flush(w)
 			}
@@ -272,7 +267,7 @@ func (st *stream) relay(w *counter) error {
 		default:
 			p := st.broken(err, number)
 			p.Group = st.rq.group
-			st.out = append(p.appendJSON(st.out), '\n')
+			st.out = append(p.AppendJSON(st.out), '\n')
 			return st.flush(w)
 		}
 		if err := st.flush(w); err != nil {
@@ -345,9 +340,9 @@ func (st *stream) relayLines(lines [][]byte) bool {
 		switch {
 		case err == nil && got.StatusCode() != fasthttp.StatusOK && !(again && isRefusal(got.Body())):
 			st.out = append(st.out, bytes.TrimSpace(got.Body())...)
-		case errors.Is(err, ErrNotForwarded):
-			p := &Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.group}
-			st.out = p.appendJSON(st.out)
+		case errors.Is(err, api.ErrNotForwarded):
+			p := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.group}
+			st.out = p.AppendJSON(st.out)
 		default:
 			st.lost(lines[i], stem, i+1)
 		}
@@ -361,9 +356,9 @@ func (st *stream) relayLines(lines [][]byte) bool {
 
 // lost reports an unknown outcome for a line, with the id to retry it under.
 func (st *stream) lost(line []byte, stem string, number int) {
-	p := &Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: st.rq.group, ID: documentID(line)}
+	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: st.rq.group, ID: documentID(line)}
 	if p.ID == "" {
 		p.ID = stem + "-" + strconv.Itoa(number)
 	}
-	st.out = p.appendJSON(st.out)
+	st.out = p.AppendJSON(st.out)
 }

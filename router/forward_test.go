@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/router/api"
 	"lockstep/router/order"
 )
 
@@ -39,8 +40,8 @@ func (w *wire) Forward(_ context.Context, _ string, encode func() ([]byte, error
 	if w.err != nil {
 		return nil, w.again, w.err
 	}
-	if errors.Is(err, ErrNoCopy) {
-		err = fmt.Errorf("%w: %w", ErrNotForwarded, err) // there is no third node
+	if errors.Is(err, api.ErrNoCopy) {
+		err = fmt.Errorf("%w: %w", api.ErrNotForwarded, err) // there is no third node
 	}
 	return answer, w.again, err
 }
@@ -116,7 +117,7 @@ func TestLostAnswerOfAnotherNode(t *testing.T) {
 			if !strings.Contains(again, `"revision":4,`) || bank.revision != 4 {
 				t.Errorf("%s; the group is at %d", again, bank.revision)
 			}
-			w.err, w.after = fmt.Errorf("dial: %w", ErrNotForwarded), false
+			w.err, w.after = fmt.Errorf("dial: %w", api.ErrNotForwarded), false
 			_, _, body = send(t, c, "POST", transactionsPath, transferOfOne, "Content-Type", kind)
 			if !strings.Contains(body, `"code":"no_primary"`) || !strings.Contains(body, `"not_applied"`) {
 				t.Error(body)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 	"pgregory.net/rapid"
+
+	"lockstep/router/api"
 )
 
 // Any printable id survives a round trip through a path.
@@ -42,11 +44,11 @@ func TestIDsInPaths(t *testing.T) {
 func FuzzProblem(f *testing.F) {
 	f.Add("overdraft", "line\nbreak \"quoted\" \xff", "steps[1]", true)
 	f.Fuzz(func(t *testing.T, code, detail, place string, aborted bool) {
-		p := &Problem{Code: code, Detail: detail, Step: place, ID: code, Group: place, aborted: aborted, Errors: pointerDetail(place, detail)}
+		p := &api.Problem{Code: code, Detail: detail, Step: place, ID: code, Group: place, Aborted: aborted, Errors: pointerDetail(place, detail)}
 		if !aborted {
 			p.Code = "invalid"
 		}
-		text := p.appendJSON(nil)
+		text := p.AppendJSON(nil)
 		var doc map[string]any
 		if err := json.Unmarshal(text, &doc); err != nil || bytes.ContainsRune(text, '\n') {
 			t.Fatalf("%s: %v", text, err)

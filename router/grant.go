@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
@@ -26,7 +27,7 @@ func (s *Server) grantOf(rq *request) *grant {
 }
 
 // check returns why the request would be refused now, or nil.
-func (st *grant) check() *Problem {
+func (st *grant) check() *api.Problem {
 	if st.srv.cfg.Callers == nil || st.right == needsNothing {
 		return nil
 	}
@@ -37,7 +38,7 @@ func (st *grant) check() *Problem {
 	who, err := st.srv.authenticate(st.by, d)
 	if d.On {
 		if err != nil {
-			return Unauthenticated(err.Error())
+			return api.Unauthenticated(err.Error())
 		}
 		if p := permitted(who, st.right, st.group); p != nil {
 			return p
@@ -73,8 +74,8 @@ func (st *grant) while(ctx context.Context) (context.Context, context.CancelFunc
 }
 
 // revocationCause returns the problem that canceled a context from grant.while, or nil.
-func revocationCause(ctx context.Context) *Problem {
-	if p, ok := context.Cause(ctx).(*Problem); ok {
+func revocationCause(ctx context.Context) *api.Problem {
+	if p, ok := context.Cause(ctx).(*api.Problem); ok {
 		return p
 	}
 	return nil
@@ -82,7 +83,7 @@ func revocationCause(ctx context.Context) *Problem {
 
 // answer executes a request. It withholds the result of a slow read if the caller has lost its
 // rights meanwhile. The result of a write is always returned.
-func (s *Server) answer(rq *request) *Problem {
+func (s *Server) answer(rq *request) *api.Problem {
 	p := s.serveRoute(rq)
 	reads := methodOf(&rq.ctx.Request.Header) == get
 	switch rq.route {

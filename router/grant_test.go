@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
@@ -31,18 +32,18 @@ type streamingCluster struct {
 	Tasks
 }
 
-func (c *streamingCluster) Export(context.Context, string, ExportOptions) (Recording, error) {
+func (c *streamingCluster) Export(context.Context, string, api.ExportOptions) (api.Recording, error) {
 	return endless{}, nil
 }
 
-func (c *streamingCluster) Changes(context.Context, string, ChangesOptions) (Recording, error) {
+func (c *streamingCluster) Changes(context.Context, string, api.ChangesOptions) (api.Recording, error) {
 	return endless{}, nil
 }
 
 func (c *streamingCluster) TaskGroup(string) (string, bool) { return "bank", true }
-func (c *streamingCluster) Task(ctx context.Context, _, name string, _ *uint64) (TaskStatus, error) {
+func (c *streamingCluster) Task(ctx context.Context, _, name string, _ *uint64) (api.TaskStatus, error) {
 	<-ctx.Done()
-	return TaskStatus{Task: name}, nil
+	return api.TaskStatus{Task: name}, nil
 }
 
 type endless struct{}

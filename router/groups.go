@@ -5,23 +5,24 @@ import (
 	"net/url"
 	"strconv"
 
-	"lockstep/engine/entry"
-	"lockstep/engine/program"
-
 	"github.com/go-json-experiment/json"
 	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/entry"
+	"lockstep/engine/program"
+	"lockstep/router/api"
 )
 
 // maxGroupName limits group names, which appear in paths and metrics.
 const maxGroupName = 63
 
 // groups lists the groups or creates one.
-func (s *Server) groups(rq *request) *Problem {
+func (s *Server) groups(rq *request) *api.Problem {
 	if methodOf(&rq.ctx.Request.Header) == get {
 		list := s.visibleGroups(rq, s.cfg.Cluster.Groups())
 		if list == nil {
-			list = []GroupStatus{}
+			list = []api.GroupStatus{}
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"groups": list})
 	}
@@ -46,12 +47,12 @@ func (s *Server) groups(rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, status)
 }
 
-func parseGroup(raw []byte) (GroupSpec, *Problem) {
-	var spec GroupSpec
+func parseGroup(raw []byte) (api.GroupSpec, *api.Problem) {
+	var spec api.GroupSpec
 	if p := decodeStrict(raw, &spec); p != nil {
 		return spec, p
 	}
-	var wrong *Problem
+	var wrong *api.Problem
 	switch {
 	case !validGroupName(spec.Name):
 		wrong = invalidGroupName()
@@ -78,7 +79,7 @@ func validGroupName(name string) bool {
 	return true
 }
 
-func invalidGroupName() *Problem {
+func invalidGroupName() *api.Problem {
 	return invalidAt("/name", "a group's name begins with a letter and has at most "+strconv.Itoa(maxGroupName)+" lower-case letters, digits, '-' and '_'")
 }
 
@@ -86,12 +87,12 @@ func pointerDetail(pointer, detail string) []program.PointerDetail {
 	return []program.PointerDetail{{Pointer: pointer, Detail: detail}}
 }
 
-func invalidAt(pointer, detail string) *Problem {
-	return &Problem{Code: "invalid", Detail: pointer + ": " + detail, Errors: pointerDetail(pointer, detail)}
+func invalidAt(pointer, detail string) *api.Problem {
+	return &api.Problem{Code: "invalid", Detail: pointer + ": " + detail, Errors: pointerDetail(pointer, detail)}
 }
 
 // group answers with one group's status.
-func (s *Server) group(rq *request) *Problem {
+func (s *Server) group(rq *request) *api.Problem {
 	for _, g := range s.cfg.Cluster.Groups() {
 		if g.Name == rq.group {
 			return s.answerDocument(rq, fasthttp.StatusOK, g)
@@ -100,12 +101,12 @@ func (s *Server) group(rq *request) *Problem {
 	return unknownGroup(rq.group)
 }
 
-func unknownGroup(name string) *Problem {
-	return &Problem{Code: "unknown_group", Detail: "there is no group " + strconv.Quote(name), Group: name}
+func unknownGroup(name string) *api.Problem {
+	return &api.Problem{Code: "unknown_group", Detail: "there is no group " + strconv.Quote(name), Group: name}
 }
 
 // verify compares a group's replicas.
-func (s *Server) verify(rq *request) *Problem {
+func (s *Server) verify(rq *request) *api.Problem {
 	if p := s.awaitPrimary(rq); p != nil {
 		return p
 	}
@@ -120,7 +121,7 @@ func (s *Server) verify(rq *request) *Problem {
 }
 
 // trust lets an operator choose the correct replica if no majority agrees.
-func (s *Server) trust(rq *request) *Problem {
+func (s *Server) trust(rq *request) *api.Problem {
 	var choice struct {
 		Node string `json:"node"`
 	}
@@ -140,7 +141,7 @@ func (s *Server) trust(rq *request) *Problem {
 }
 
 // skip skips the transaction that a group's replicas are stuck at.
-func (s *Server) skip(rq *request) *Problem {
+func (s *Server) skip(rq *request) *api.Problem {
 	var order struct {
 		Revision uint64 `json:"revision"`
 		Reason   string `json:"reason"`
@@ -168,10 +169,10 @@ func (s *Server) skip(rq *request) *Problem {
 var documentOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.FormatNilSliceAsNull(false), json.FormatNilMapAsNull(false))
 
 // answerDocument responds with JSON. It is not meant for the hot path.
-func (s *Server) answerDocument(rq *request, status int, doc any) *Problem {
+func (s *Server) answerDocument(rq *request, status int, doc any) *api.Problem {
 	body, err := json.Marshal(doc, documentOptions)
 	if err != nil {
-		return &Problem{Code: "internal", Detail: err.Error()}
+		return &api.Problem{Code: "internal", Detail: err.Error()}
 	}
 	rq.ctx.SetStatusCode(status)
 	rq.ctx.SetContentTypeBytes(typeJSON)

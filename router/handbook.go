@@ -3,6 +3,7 @@ package router
 import (
 	"strings"
 
+	"lockstep/router/api"
 	"lockstep/router/docs"
 )
 
@@ -17,10 +18,10 @@ func locateHandbook(path string) (target, bool) {
 }
 
 // handbook answers with the section of a problem or an alert.
-func (s *Server) handbook(rq *request) *Problem {
+func (s *Server) handbook(rq *request) *api.Problem {
 	text, ok := docs.Section(rq.arg)
 	if !ok {
-		return &Problem{Code: "not_found", Detail: "the handbook has no section of this name"}
+		return &api.Problem{Code: "not_found", Detail: "the handbook has no section of this name"}
 	}
 	rq.ctx.SetContentType("text/plain; charset=utf-8")
 	rq.ctx.SetBodyString(text)

@@ -3,14 +3,15 @@ package router
 import (
 	"testing"
 
+	"lockstep/router/api"
 	"lockstep/router/docs"
 )
 
 // A problem's type is a URL that resolves (RFC 9457, section 3.1.1).
 func TestEveryProblemHasItsSection(t *testing.T) {
-	codes := []string{(&Problem{aborted: true}).rule().code}
-	for _, r := range ruleTable {
-		codes = append(codes, r.code)
+	codes := []string{(&api.Problem{Aborted: true}).Rule().Code}
+	for _, r := range api.Rules {
+		codes = append(codes, r.Code)
 	}
 	for _, code := range codes {
 		if _, ok := docs.Section(code); !ok {

@@ -3,16 +3,17 @@ package router
 import (
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/router/windows"
 )
 
 // health reports that the process is alive.
-func (s *Server) health(rq *request) *Problem {
+func (s *Server) health(rq *request) *api.Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"status": "ok"})
 }
 
 // ready reports whether the node should get traffic, and if not, why.
-func (s *Server) ready(rq *request) *Problem {
+func (s *Server) ready(rq *request) *api.Problem {
 	reasons := s.cfg.Cluster.Unready()
 	if len(reasons) == 0 {
 		return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"status": "ready"})
@@ -23,15 +24,15 @@ func (s *Server) ready(rq *request) *Problem {
 			code = r.Code
 		}
 	}
-	if (&Problem{Code: code}).rule().status != fasthttp.StatusServiceUnavailable {
+	if (&api.Problem{Code: code}).Rule().Status != fasthttp.StatusServiceUnavailable {
 		code = "starting" // the node's own reason has no HTTP status
 	}
-	return &Problem{Code: code, Detail: reasons[0].Detail, Reasons: reasons}
+	return &api.Problem{Code: code, Detail: reasons[0].Detail, Reasons: reasons}
 }
 
 // groupHealth reports whether the group accepts updates through this node. Proxies poll it, so it
 // uses local state and never waits.
-func (s *Server) groupHealth(rq *request) *Problem {
+func (s *Server) groupHealth(rq *request) *api.Problem {
 	g, known := s.cfg.Cluster.Lookup(rq.group)
 	if !known {
 		return unknownGroup(rq.group)

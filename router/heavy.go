@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"lockstep/router/api"
 )
 
 // heavyGate limits concurrent heavy queries, so that replicas can always keep applying the log. A
@@ -34,7 +36,7 @@ func newHeavyGate(places int) *heavyGate {
 }
 
 // enter waits for a slot until ctx ends.
-func (g *heavyGate) enter(ctx context.Context, who string) *Problem {
+func (g *heavyGate) enter(ctx context.Context, who string) *api.Problem {
 	turn, p := g.queue(who)
 	if turn == nil {
 		return p
@@ -52,7 +54,7 @@ func (g *heavyGate) enter(ctx context.Context, who string) *Problem {
 
 // queue takes a slot, or returns a channel to wait on. A caller with no waiting query may join even
 // a full queue.
-func (g *heavyGate) queue(who string) (turn chan struct{}, p *Problem) {
+func (g *heavyGate) queue(who string) (turn chan struct{}, p *api.Problem) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.free > 0 {
@@ -61,7 +63,7 @@ func (g *heavyGate) queue(who string) (turn chan struct{}, p *Problem) {
 	}
 	i := slices.IndexFunc(g.waiting, func(a callerQueue) bool { return a.who == who })
 	if g.count >= maxHeavyWaiting && (i >= 0 || g.count >= 2*maxHeavyWaiting) {
-		return nil, &Problem{Code: "overloaded", heavy: true, Detail: "too many heavy queries are waiting on this node: try another node, read less, or use an index (explain=true shows what a query reads)"}
+		return nil, &api.Problem{Code: "overloaded", Heavy: true, Detail: "too many heavy queries are waiting on this node: try another node, read less, or use an index (explain=true shows what a query reads)"}
 	}
 	if i < 0 {
 		i = len(g.waiting)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"lockstep/router/api"
 )
 
 // A caller that floods the gate doesn't starve others: they are second in line, however many
@@ -12,7 +14,7 @@ import (
 func TestHeavyGateIsFair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newHeavyGate(1)
-		run := func(who string) *Problem {
+		run := func(who string) *api.Problem {
 			p := g.enter(t.Context(), who)
 			if p == nil {
 				<-time.After(time.Second) // on the fake clock

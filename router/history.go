@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"time"
+
+	"lockstep/router/api"
 )
 
 // Histories gives access to the groups' status history. Refusals are a *Problem.
@@ -17,9 +19,9 @@ type Histories interface {
 // headerMissing names the nodes whose part of an answer is left out.
 const headerMissing = "Lockstep-Missing"
 
-func (s *Server) history(rq *request) *Problem {
+func (s *Server) history(rq *request) *api.Problem {
 	if s.cfg.Policies == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node records no history"}
+		return &api.Problem{Code: "not_implemented", Detail: "this node records no history"}
 	}
 	since, p := sinceOf(rq, time.Now())
 	if p != nil {
@@ -41,7 +43,7 @@ func (s *Server) history(rq *request) *Problem {
 }
 
 // sinceOf parses ?since=, which is a time or an age.
-func sinceOf(rq *request, now time.Time) (time.Time, *Problem) {
+func sinceOf(rq *request, now time.Time) (time.Time, *api.Problem) {
 	text := string(rq.ctx.QueryArgs().Peek("since"))
 	if text == "" {
 		return time.Time{}, nil
@@ -51,7 +53,7 @@ func sinceOf(rq *request, now time.Time) (time.Time, *Problem) {
 	}
 	at, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || at.Year() < 1970 {
-		return time.Time{}, &Problem{Code: "malformed", Detail: "since: write a time, such as 2026-01-01T10:00:00Z, or an age, such as 1h30m"}
+		return time.Time{}, &api.Problem{Code: "malformed", Detail: "since: write a time, such as 2026-01-01T10:00:00Z, or an age, such as 1h30m"}
 	}
 	return at, nil
 }

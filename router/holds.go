@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/router/across/driver"
+	"lockstep/router/api"
 )
 
 // hold describes a transaction with a hold to operators. It has no results, keys or messages,
@@ -43,7 +44,7 @@ func holdOf(r *coordinator.Record) hold {
 func holdName(id entry.ID) string { return id.Caller + "/" + id.Key }
 
 // listHolds answers with a page of the undecided holds that the group coordinates.
-func (s *Server) listHolds(rq *request, _ *localGroup, v View) (*Problem, bool) {
+func (s *Server) listHolds(rq *request, _ *localGroup, v View) (*api.Problem, bool) {
 	var records []*coordinator.Record
 	if coordinating, ok := v.(acrossView); ok {
 		var err error
@@ -65,7 +66,7 @@ func (s *Server) listHolds(rq *request, _ *localGroup, v View) (*Problem, bool) 
 }
 
 // abortHold aborts anybody's hold.
-func (s *Server) abortHold(rq *request, f *localGroup) *Problem {
+func (s *Server) abortHold(rq *request, f *localGroup) *api.Problem {
 	return s.serveAcross(rq, f, rq.holdID(), (*acrossRequest).overrule)
 }
 
@@ -73,7 +74,7 @@ func (rq *request) holdID() entry.ID {
 	return entry.ID{Key: rq.arg, Caller: string(rq.ctx.QueryArgs().Peek("owner"))}
 }
 
-func (a *acrossRequest) overrule(ctx context.Context) *Problem {
+func (a *acrossRequest) overrule(ctx context.Context) *api.Problem {
 	if p := a.checkDecision(); p != nil {
 		return p
 	}
@@ -81,7 +82,7 @@ func (a *acrossRequest) overrule(ctx context.Context) *Problem {
 	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, driver.Decision{Abort: &why})
 	switch {
 	case errors.Is(err, driver.ErrUnknown):
-		return &Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction with this owner and id: lockstep hold list shows its holds, and --owner names the caller that sent one"}
+		return &api.Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction with this owner and id: lockstep hold list shows its holds, and --owner names the caller that sent one"}
 	case err != nil:
 		return acrossProblem(err)
 	case r.Status == coordinator.Committed:

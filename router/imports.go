@@ -6,6 +6,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/value"
+	"lockstep/router/api"
 )
 
 // importProgress is one import in the list of a table.
@@ -21,10 +22,10 @@ type importProgress struct {
 }
 
 // imports lists the caller's imports into a table. Their batches are transactions.
-func (s *Server) imports(rq *request, _ *localGroup, v View) (*Problem, bool) {
+func (s *Server) imports(rq *request, _ *localGroup, v View) (*api.Problem, bool) {
 	// Imports don't record their sender. A session that may write needs the list to resume its own.
 	if who := rq.viewer(); !who.sees(sent{named: true, groups: []string{rq.group}}, CoversNothing) && !who.directory.MayChange(who.token, rq.group) {
-		return &Problem{Code: "forbidden", Detail: "this session has only the role " + who.role + ", which can't import: list the imports with the caller's own token"}, false
+		return &api.Problem{Code: "forbidden", Detail: "this session has only the role " + who.role + ", which can't import: list the imports with the caller's own token"}, false
 	}
 	found, refusal, err := v.Imports(rq.arg)
 	switch {

@@ -10,10 +10,12 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"lockstep/router/api"
 )
 
 // decodeStrict reads a request's document, and refuses unknown fields.
-func decodeStrict(raw []byte, into any) *Problem {
+func decodeStrict(raw []byte, into any) *api.Problem {
 	if err := json.Unmarshal(raw, into, json.RejectUnknownMembers(true)); err != nil {
 		return malformedJSON(err, reflect.TypeOf(into))
 	}
@@ -22,7 +24,7 @@ func decodeStrict(raw []byte, into any) *Problem {
 
 // malformedJSON describes a JSON error in our own words, because the library's messages aren't
 // stable.
-func malformedJSON(err error, document reflect.Type) *Problem {
+func malformedJSON(err error, document reflect.Type) *api.Problem {
 	pointer, detail := "", "this is not JSON"
 	var semantic *json.SemanticError
 	var syntactic *jsontext.SyntacticError
@@ -37,7 +39,7 @@ func malformedJSON(err error, document reflect.Type) *Problem {
 		pointer = string(syntactic.JSONPointer)
 		detail = "this is not JSON, or something follows it, after " + strconv.FormatInt(syntactic.ByteOffset, 10) + " bytes"
 	}
-	p := &Problem{Code: "malformed", Detail: detail, Errors: pointerDetail(pointer, detail)}
+	p := &api.Problem{Code: "malformed", Detail: detail, Errors: pointerDetail(pointer, detail)}
 	if pointer != "" {
 		p.Detail = pointer + ": " + detail
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"lockstep/router/api"
 )
 
 // retryListener retries a failed Accept. Running out of file descriptors is temporary and must not stop
@@ -182,10 +184,10 @@ func answerPlain(raw net.Conn, err error) {
 	if !errors.As(err, &record) || record.Conn == nil || !speaksHTTP(string(record.RecordHeader[:])) {
 		return
 	}
-	p := Problem{Code: "malformed", Detail: "this node only accepts HTTPS: write https:// before its address, and give the client the cluster's CA certificate (--cacert)"}
-	body := p.appendJSON(nil)
+	p := api.Problem{Code: "malformed", Detail: "this node only accepts HTTPS: write https:// before its address, and give the client the cluster's CA certificate (--cacert)"}
+	body := p.AppendJSON(nil)
 	_ = raw.SetDeadline(time.Now().Add(plainAnswerTime))
-	fmt.Fprintf(raw, "HTTP/1.1 %d Bad Request\r\nContent-Type: %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", p.rule().status, typeProblem, len(body), body)
+	fmt.Fprintf(raw, "HTTP/1.1 %d Bad Request\r\nContent-Type: %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", p.Rule().Status, typeProblem, len(body), body)
 	// Read the request, or the kernel resets the connection before the client gets the response.
 	_, _ = raw.Read(make([]byte, 4<<10))
 }

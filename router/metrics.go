@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 
 	"lockstep/engine/outcome"
+	"lockstep/router/api"
 )
 
 // metrics are the router's metrics. Series are looked up once, so the hot path only increments
@@ -117,18 +118,18 @@ func (m *metrics) observe(r route, status int, took time.Duration) {
 }
 
 // exposeMetrics answers in the text format of Prometheus.
-func (s *Server) exposeMetrics(rq *request) *Problem {
+func (s *Server) exposeMetrics(rq *request) *api.Problem {
 	s.forgetDeleted()
 	families, err := s.metrics.registry.Gather()
 	if err != nil {
-		return &Problem{Code: "internal", Detail: err.Error()}
+		return &api.Problem{Code: "internal", Detail: err.Error()}
 	}
 	format := expfmt.NewFormat(expfmt.TypeTextPlain)
 	var out bytes.Buffer
 	e := expfmt.NewEncoder(&out, format)
 	for _, family := range families {
 		if err := e.Encode(family); err != nil {
-			return &Problem{Code: "internal", Detail: err.Error()}
+			return &api.Problem{Code: "internal", Detail: err.Error()}
 		}
 	}
 	rq.ctx.SetContentType(string(format))

@@ -5,71 +5,37 @@ import (
 	"net/url"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // Nodes manages the cluster's nodes. Operations continue even if ctx ends the wait for them.
 // Refusals are a *Problem.
 type Nodes interface {
 	// Nodes lists the nodes, sorted by name.
-	Nodes() []NodeDetail
+	Nodes() []api.NodeDetail
 	// DrainNode takes a node out of service and moves its primaries and tasks. With partitions, it
 	// also moves its replicas.
-	DrainNode(ctx context.Context, node string, partitions, wait bool) (NodeDetail, error)
+	DrainNode(ctx context.Context, node string, partitions, wait bool) (api.NodeDetail, error)
 	// UndrainNode returns a node to service.
-	UndrainNode(ctx context.Context, node string) (NodeDetail, error)
+	UndrainNode(ctx context.Context, node string) (api.NodeDetail, error)
 	// RemoveNode removes a node permanently. With force it may be in use, as long as no group loses
 	// its majority or its last replica.
-	RemoveNode(ctx context.Context, node string, force, wait bool) (NodeDetail, error)
+	RemoveNode(ctx context.Context, node string, force, wait bool) (api.NodeDetail, error)
 	// ReplaceNode moves all replicas of a node to another one, then removes the node.
-	ReplaceNode(ctx context.Context, node, with string, wait bool) (NodeDetail, error)
+	ReplaceNode(ctx context.Context, node, with string, wait bool) (api.NodeDetail, error)
 	// SetNode changes a node's desired state.
-	SetNode(ctx context.Context, node string, change NodeChange) (NodeDetail, error)
+	SetNode(ctx context.Context, node string, change api.NodeChange) (api.NodeDetail, error)
 }
 
-// NodeDetail describes a node.
-type NodeDetail struct {
-	Name string `json:"name"`
-	ID   string `json:"id"`
-	// Status is available, unavailable, draining or drained, or removed in the response to a
-	// removal.
-	Status  string            `json:"status"`
-	HTTP    string            `json:"http"`
-	Raft    string            `json:"raft"`
-	Version string            `json:"version"`
-	OS      string            `json:"os"`
-	Arch    string            `json:"arch"`
-	Labels  map[string]string `json:"labels,omitempty"`
-	// Dedicated is the group that the node is reserved for.
-	Dedicated string `json:"dedicated,omitempty"`
-	// Evacuating means that its replicas are moving to other nodes, or to Successor if that is set.
-	// Removing means that the node then leaves the cluster.
-	Evacuating bool   `json:"evacuating,omitempty"`
-	Removing   bool   `json:"removing,omitempty"`
-	Successor  string `json:"successor,omitempty"`
-	// Catalog is its role in the system group: leader, voter or follower.
-	Catalog string `json:"catalog,omitempty"`
-	// Primaries lists the groups that it leads, and Partitions those that it has a replica of.
-	Primaries  []string `json:"primaries"`
-	Partitions []string `json:"partitions"`
-	// Blocked explains why draining makes no progress.
-	Blocked []string `json:"blocked,omitempty"`
-}
-
-// NodeChange changes a node. Nil fields stay unchanged.
-type NodeChange struct {
-	Dedicated *string `json:"dedicated"`
-	// Labels override the configured labels. null removes an override.
-	Labels map[string]*string `json:"labels"`
-}
-
-func (s *Server) nodes(rq *request) *Problem {
+func (s *Server) nodes(rq *request) *api.Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"nodes": s.cfg.Cluster.Nodes()})
 }
 
 func nodePath(node string) string { return "/v1/nodes/" + url.PathEscape(node) }
 
 // node shows, changes or removes a node.
-func (s *Server) node(rq *request) *Problem {
+func (s *Server) node(rq *request) *api.Problem {
 	switch methodOf(&rq.ctx.Request.Header) {
 	case get:
 		for _, n := range s.cfg.Cluster.Nodes() {
@@ -77,9 +43,9 @@ func (s *Server) node(rq *request) *Problem {
 				return s.answerDocument(rq, fasthttp.StatusOK, n)
 			}
 		}
-		return &Problem{Code: "not_found", Detail: "the cluster has no node " + rq.arg}
+		return &api.Problem{Code: "not_found", Detail: "the cluster has no node " + rq.arg}
 	case patch:
-		var change NodeChange
+		var change api.NodeChange
 		if p := s.adminBody(rq, &change); p != nil {
 			return p
 		}
@@ -98,7 +64,7 @@ func (s *Server) node(rq *request) *Problem {
 }
 
 // nodeAction drains a node, undrains it, or replaces it.
-func (s *Server) nodeAction(rq *request) *Problem {
+func (s *Server) nodeAction(rq *request) *api.Problem {
 	var o struct {
 		Partitions bool   `json:"partitions"`
 		With       string `json:"with"`
@@ -121,7 +87,7 @@ func (s *Server) nodeAction(rq *request) *Problem {
 }
 
 // adminBody decodes a small document into v. An empty body counts as an empty object.
-func (s *Server) adminBody(rq *request, v any) *Problem {
+func (s *Server) adminBody(rq *request, v any) *api.Problem {
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"lockstep/router/api"
 )
 
 // The routes for nodes and join tokens.
@@ -50,41 +52,41 @@ func TestNodesOverHTTP(t *testing.T) {
 	}
 }
 
-func (c *fakeCluster) Nodes() []NodeDetail {
-	return []NodeDetail{{Name: "n1", ID: "1", Status: "available", Primaries: []string{"bank"}, Partitions: []string{"bank"}}}
+func (c *fakeCluster) Nodes() []api.NodeDetail {
+	return []api.NodeDetail{{Name: "n1", ID: "1", Status: "available", Primaries: []string{"bank"}, Partitions: []string{"bank"}}}
 }
 
-func (c *fakeCluster) detail(node, status string) (NodeDetail, error) {
+func (c *fakeCluster) detail(node, status string) (api.NodeDetail, error) {
 	if node != "n1" {
-		return NodeDetail{}, &Problem{Code: "not_found", Detail: "the cluster has no node " + node}
+		return api.NodeDetail{}, &api.Problem{Code: "not_found", Detail: "the cluster has no node " + node}
 	}
-	return NodeDetail{Name: node, Status: status}, nil
+	return api.NodeDetail{Name: node, Status: status}, nil
 }
 
-func (c *fakeCluster) DrainNode(_ context.Context, node string, partitions, wait bool) (NodeDetail, error) {
+func (c *fakeCluster) DrainNode(_ context.Context, node string, partitions, wait bool) (api.NodeDetail, error) {
 	d, err := c.detail(node, "draining")
 	d.Evacuating = partitions
 	return d, err
 }
 
-func (c *fakeCluster) UndrainNode(_ context.Context, node string) (NodeDetail, error) {
+func (c *fakeCluster) UndrainNode(_ context.Context, node string) (api.NodeDetail, error) {
 	return c.detail(node, "available")
 }
 
-func (c *fakeCluster) RemoveNode(_ context.Context, node string, force, wait bool) (NodeDetail, error) {
+func (c *fakeCluster) RemoveNode(_ context.Context, node string, force, wait bool) (api.NodeDetail, error) {
 	if !force {
-		return NodeDetail{}, &Problem{Code: "node_in_use", Detail: "node n1 has copies of bank"}
+		return api.NodeDetail{}, &api.Problem{Code: "node_in_use", Detail: "node n1 has copies of bank"}
 	}
 	return c.detail(node, "removed")
 }
 
-func (c *fakeCluster) ReplaceNode(_ context.Context, node, with string, wait bool) (NodeDetail, error) {
+func (c *fakeCluster) ReplaceNode(_ context.Context, node, with string, wait bool) (api.NodeDetail, error) {
 	d, err := c.detail(node, "draining")
 	d.Successor = with
 	return d, err
 }
 
-func (c *fakeCluster) SetNode(_ context.Context, node string, change NodeChange) (NodeDetail, error) {
+func (c *fakeCluster) SetNode(_ context.Context, node string, change api.NodeChange) (api.NodeDetail, error) {
 	d, err := c.detail(node, "available")
 	if change.Dedicated != nil {
 		d.Dedicated = *change.Dedicated
@@ -98,20 +100,22 @@ func (c *fakeCluster) SetNode(_ context.Context, node string, change NodeChange)
 	return d, err
 }
 
-func (c *fakeCluster) Tokens() TokenList { return TokenList{Required: true, Tokens: []TokenStatus{}} }
+func (c *fakeCluster) Tokens() api.TokenList {
+	return api.TokenList{Required: true, Tokens: []api.TokenStatus{}}
+}
 
-func (c *fakeCluster) CreateToken(_ context.Context, ttl time.Duration) (Token, error) {
-	return Token{Token: "secret for " + ttl.String(), TokenStatus: TokenStatus{ID: "t1"}}, nil
+func (c *fakeCluster) CreateToken(_ context.Context, ttl time.Duration) (api.Token, error) {
+	return api.Token{Token: "secret for " + ttl.String(), TokenStatus: api.TokenStatus{ID: "t1"}}, nil
 }
 
 func (c *fakeCluster) DeleteToken(_ context.Context, id string) error {
 	if id != "t1" {
-		return &Problem{Code: "not_found", Detail: "there is no join token " + id}
+		return &api.Problem{Code: "not_found", Detail: "there is no join token " + id}
 	}
 	return nil
 }
 
 func (c *fakeCluster) RequireToken(context.Context, bool) error { return nil }
 
-func (c *fakeCluster) Format() FormatStatus                    { return FormatStatus{Version: 1, Newest: 1} }
+func (c *fakeCluster) Format() api.FormatStatus                { return api.FormatStatus{Version: 1, Newest: 1} }
 func (c *fakeCluster) SetFormat(context.Context, uint32) error { return nil }

@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 	"go.yaml.in/yaml/v3"
 
+	"lockstep/router/api"
 	"lockstep/router/describe"
 )
 
@@ -20,7 +21,7 @@ var openAPI []byte
 func OpenAPI() []byte { return openAPI }
 
 // describe serves the API description, as JSON if the client asks for it.
-func (s *Server) describe(rq *request) *Problem {
+func (s *Server) describe(rq *request) *api.Problem {
 	if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept), typeJSON) {
 		var doc any
 		if err := yaml.Unmarshal(openAPI, &doc); err != nil {
@@ -34,10 +35,10 @@ func (s *Server) describe(rq *request) *Problem {
 }
 
 // describeGroup serves the description of a group's own procedures, tables and topics.
-func (s *Server) describeGroup(rq *request, f *localGroup, v View) (*Problem, bool) {
+func (s *Server) describeGroup(rq *request, f *localGroup, v View) (*api.Problem, bool) {
 	compiled := v.Unguarded().Compiled()
 	if compiled == nil {
-		return &Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
+		return &api.Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
 	}
 	doc, err := describe.Group(f.name, compiled)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/policy"
+	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/tasks"
 	"lockstep/router/testkit/described"
@@ -114,24 +115,24 @@ func TestEveryParameterIsDescribed(t *testing.T) {
 func TestEveryMemberIsDescribed(t *testing.T) {
 	schemas := description(t).Doc().Components.Schemas
 	for name, of := range map[string]any{
-		"ClusterStatus": ClusterStatus{}, "NodeStatus": NodeStatus{}, "CertificateStatus": CertificateStatus{}, "GroupStatus": GroupStatus{}, "GroupFault": GroupFault{},
-		"PartitionStatus": PartitionStatus{}, "Progress": Progress{}, "Divergence": Divergence{}, "CatalogStatus": CatalogStatus{},
-		"Recovered": Recovered{}, "LostRevisions": LostRevisions{}, "TaskBrief": TaskBrief{}, "TaskFailure": TaskFailure{}, "Trouble": Trouble{}, "InDoubt": InDoubt{},
-		"SchemaChange": SchemaChange{}, "SchemaPlan": SchemaPlan{}, "SchemaPass": SchemaPass{}, "SchemaLoss": SchemaLoss{}, "Dropping": Dropping{},
-		"Node": NodeDetail{}, "NodeChange": NodeChange{}, "GroupSpec": GroupSpec{}, "PartitionSpec": PartitionSpec{}, "Removal": Removal{},
-		"Handover": Handover{}, "VerifyReport": VerifyReport{}, "VerifiedCopy": VerifiedCopy{},
-		"RecoveryPlan": RecoveryPlan{}, "SurvivingCopy": SurvivingCopy{}, "RecoveryOrder": RecoveryOrder{}, "RecoveryResult": RecoveryResult{},
-		"Format": FormatStatus{}, "TokenList": TokenList{}, "TokenStatus": TokenStatus{}, "Token": Token{},
-		"Task": TaskStatus{}, "TaskHolder": TaskHolder{}, "TaskAssignment": TaskAssignment{}, "TaskLogs": TaskLogs{}, "TaskLine": tasks.Line{},
+		"ClusterStatus": api.ClusterStatus{}, "NodeStatus": api.NodeStatus{}, "CertificateStatus": api.CertificateStatus{}, "GroupStatus": api.GroupStatus{}, "GroupFault": api.GroupFault{},
+		"PartitionStatus": api.PartitionStatus{}, "Progress": api.Progress{}, "Divergence": api.Divergence{}, "CatalogStatus": api.CatalogStatus{},
+		"Recovered": api.Recovered{}, "LostRevisions": api.LostRevisions{}, "TaskBrief": api.TaskBrief{}, "TaskFailure": api.TaskFailure{}, "Trouble": api.Trouble{}, "InDoubt": api.InDoubt{},
+		"SchemaChange": api.SchemaChange{}, "SchemaPlan": api.SchemaPlan{}, "SchemaPass": api.SchemaPass{}, "SchemaLoss": api.SchemaLoss{}, "Dropping": api.Dropping{},
+		"Node": api.NodeDetail{}, "NodeChange": api.NodeChange{}, "GroupSpec": api.GroupSpec{}, "PartitionSpec": api.PartitionSpec{}, "Removal": api.Removal{},
+		"Handover": api.Handover{}, "VerifyReport": api.VerifyReport{}, "VerifiedCopy": api.VerifiedCopy{},
+		"RecoveryPlan": api.RecoveryPlan{}, "SurvivingCopy": api.SurvivingCopy{}, "RecoveryOrder": api.RecoveryOrder{}, "RecoveryResult": api.RecoveryResult{},
+		"Format": api.FormatStatus{}, "TokenList": api.TokenList{}, "TokenStatus": api.TokenStatus{}, "Token": api.Token{},
+		"Task": api.TaskStatus{}, "TaskHolder": api.TaskHolder{}, "TaskAssignment": api.TaskAssignment{}, "TaskLogs": api.TaskLogs{}, "TaskLine": tasks.Line{},
 		"TaskDefinition": tasks.Definition{}, "TaskHealth": tasks.Health{}, "TaskExecution": tasks.State{}, "TaskRun": jobs.Run{},
-		"Caller": CallerStatus{}, "CallerSpec": CallerSpec{}, "NewCaller": NewCaller{}, "CallersResult": CallersResult{}, "RoleResult": RoleResult{}, "Action": Action{},
-		"FileInfo": FileInfo{}, "FilePage": FileList{}, "FileUsage": FileUsage{}, "FileProgress": FileProgress{}, "FileRules": access.FileRules{},
-		"Upload": UploadInfo{}, "UploadPage": UploadList{}, "UploadCancellation": UploadCancellation{},
-		"Session": Session{}, "SessionSpec": SessionSpec{},
-		"BackupList": BackupList{}, "Backup": BackupStatus{}, "BackupPlace": BackupPlace{}, "BackupCheck": BackupCheck{},
+		"Caller": api.CallerStatus{}, "CallerSpec": api.CallerSpec{}, "NewCaller": api.NewCaller{}, "CallersResult": api.CallersResult{}, "RoleResult": api.RoleResult{}, "Action": api.Action{},
+		"FileInfo": api.FileInfo{}, "FilePage": api.FileList{}, "FileUsage": api.FileUsage{}, "FileProgress": FileProgress{}, "FileRules": access.FileRules{},
+		"Upload": api.UploadInfo{}, "UploadPage": api.UploadList{}, "UploadCancellation": api.UploadCancellation{},
+		"Session": api.Session{}, "SessionSpec": api.SessionSpec{},
+		"BackupList": api.BackupList{}, "Backup": api.BackupStatus{}, "BackupPlace": api.BackupPlace{}, "BackupCheck": api.BackupCheck{},
 		"Topic": topicStatus{}, "Consumer": consumerStatus{}, "ConsumerSpec": consumerSpec{}, "NewMessage": draftSpec{}, "Appended": appendResult{},
 		"Timers": timersStatus{}, "Schedule": scheduleStatus{}, "ScheduleRun": runStatus{}, "DelayedCall": delayedStatus{}, "CallFailure": failureStatus{},
-		"PolicyResult": PolicyResult{}, "Unready": Unready{}, "Explanation": policy.Explanation{}, "CandidateExplanation": policy.CandidateExplanation{},
+		"PolicyResult": api.PolicyResult{}, "Unready": api.Unready{}, "Explanation": policy.Explanation{}, "CandidateExplanation": policy.CandidateExplanation{},
 		"RequireExplained": policy.RequireExplained{}, "PreferExplained": policy.PreferExplained{}, "NotUsed": policy.NotUsed{},
 	} {
 		described := []string{}
@@ -222,7 +223,7 @@ func membersOf(t reflect.Type) (names []string) {
 // Problem documents match their schema in openapi.yaml.
 func TestProblemsAreAsDescribed(t *testing.T) {
 	c := description(t)
-	cluster := &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}, unready: []Unready{{Code: "no_primary", Group: "bank", Detail: "not yet"}}}
+	cluster := &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}, unready: []api.Unready{{Code: "no_primary", Group: "bank", Detail: "not yet"}}}
 	_, ln := startServer(t, cluster)
 	client := clientOf(t, ln)
 	c.Base = client.Transport

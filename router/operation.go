@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 	"lockstep/router/order"
 )
 
@@ -25,7 +26,7 @@ type operation struct {
 }
 
 // buildFunc builds an operation's transaction. It is called again if the schema changes.
-type buildFunc func(Catalog) (program.Typed, *Problem)
+type buildFunc func(Catalog) (program.Typed, *api.Problem)
 
 // isOperation reports whether a request is executed as an operation.
 func (rq *request) isOperation() bool {
@@ -33,7 +34,7 @@ func (rq *request) isOperation() bool {
 }
 
 // newOperation identifies a request whose body was read. A retry may differ in the ignored fields.
-func newOperation(rq *request, build buildFunc, ignored ...string) (*operation, *Problem) {
+func newOperation(rq *request, build buildFunc, ignored ...string) (*operation, *api.Problem) {
 	key, _, p := checkedKey(rq)
 	if p != nil {
 		return nil, p
@@ -52,7 +53,7 @@ func newOperation(rq *request, build buildFunc, ignored ...string) (*operation, 
 }
 
 // checkedKey returns the request's valid idempotency key, if it has one.
-func checkedKey(rq *request) (key string, present bool, p *Problem) {
+func checkedKey(rq *request) (key string, present bool, p *api.Problem) {
 	key, present, p = idempotencyKey(&rq.ctx.Request.Header)
 	if p == nil && present {
 		if wrong := entry.CheckKey(key); wrong != "" {
@@ -83,7 +84,7 @@ func (c *call) fingerprint() (entry.Fingerprint, error) {
 }
 
 // operate executes an operation, and decodes its result unless that is nil.
-func (s *Server) operate(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *Problem) {
+func (s *Server) operate(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *api.Problem) {
 	if op.key != "" {
 		s.keyWindow(rq, f)
 	}
@@ -109,7 +110,7 @@ func (s *Server) operate(rq *request, f *localGroup, op *operation, result any) 
 
 // recall is like operate, but only looks for an earlier outcome in the local replica. The revision
 // is 0 if there is none.
-func (s *Server) recall(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *Problem) {
+func (s *Server) recall(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *api.Problem) {
 	if op.key == "" {
 		return 0, nil
 	}
@@ -127,7 +128,7 @@ func (s *Server) recall(rq *request, f *localGroup, op *operation, result any) (
 	return c.outcome().Revision, decodeResult(c.outcome(), result)
 }
 
-func decodeResult(o *outcome.Outcome, result any) *Problem {
+func decodeResult(o *outcome.Outcome, result any) *api.Problem {
 	if !o.Committed {
 		p := engineProblem(o.Code, o.Message)
 		p.ID, p.Revision = o.ID.String(), o.Revision
@@ -142,7 +143,7 @@ func decodeResult(o *outcome.Outcome, result any) *Problem {
 }
 
 // decode reads the body strictly. An empty one has no fields.
-func (rq *request) decode(into any) *Problem {
+func (rq *request) decode(into any) *api.Problem {
 	if len(bytes.TrimSpace(rq.body.b)) == 0 {
 		rq.body.b = append(rq.body.b, "{}"...)
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"lockstep/engine/entry"
+	"lockstep/router/api"
 )
 
 // Barred is a group whose format may let operations pass a barrier. The router holds them back
@@ -28,7 +29,7 @@ func (s *Server) awaitBarrier(rq *request, f *localGroup) bool {
 }
 
 // refuseByBarrier refuses an operation, unless it is a retry of one that has an outcome.
-func (s *Server) refuseByBarrier(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *Problem) {
+func (s *Server) refuseByBarrier(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *api.Problem) {
 	held := rowHeld()
 	held.Detail = "a transaction across groups holds the group: send it again; lockstep status lists the transactions in doubt"
 	if op.key == "" {
@@ -36,7 +37,7 @@ func (s *Server) refuseByBarrier(rq *request, f *localGroup, op *operation, resu
 	}
 	id := entry.ParseID(op.key)
 	id.Caller = rq.caller.Who().Name
-	held.unknown = f.Pending(id)
+	held.Unknown = f.Pending(id)
 	if p := s.linearize(f, rq.deadline, s.patience(rq.deadline)); p != nil {
 		return 0, p
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // origins lists the web origins whose requests are accepted. Any page can make a browser send
@@ -64,7 +66,7 @@ var (
 
 // checkOrigin refuses cross-origin requests that aren't allowed. Clients other than browsers send
 // neither Origin nor Sec-Fetch-Site, and always pass.
-func (s *Server) checkOrigin(rq *request) *Problem {
+func (s *Server) checkOrigin(rq *request) *api.Problem {
 	h := &rq.ctx.Request.Header
 	origin := h.PeekCanonical(headerOrigin)
 	if rq.forwarded || rq.route.public() || origin == nil && methodOf(h) != get {
@@ -74,7 +76,7 @@ func (s *Server) checkOrigin(rq *request) *Problem {
 	if origin == nil {
 		// Any page may link to a node, but a page that embeds a response could read it.
 		if (site == "cross-site" || site == "same-site") && string(h.Peek("Sec-Fetch-Mode")) != "navigate" && !s.mayEmbed(rq) {
-			return &Problem{Code: "forbidden", Detail: "a web page of another origin may not load this; if the setting cors_origins lists its origin, " +
+			return &api.Problem{Code: "forbidden", Detail: "a web page of another origin may not load this; if the setting cors_origins lists its origin, " +
 				"it may use fetch(), and embed files with a Referer or a session as access_token"}
 		}
 		return nil
@@ -85,12 +87,12 @@ func (s *Server) checkOrigin(rq *request) *Problem {
 	scheme, host, _ := strings.Cut(string(origin), "://")
 	shown := string(origin[:min(len(origin), maxShownOrigin)])
 	if !rq.sameOrigin(site, scheme, host) {
-		return &Problem{Code: "forbidden", Detail: "a web page of " + shown + " sent this request, but only the node's own pages may: to allow it, add that origin to the setting cors_origins (--cors-origins)"}
+		return &api.Problem{Code: "forbidden", Detail: "a web page of " + shown + " sent this request, but only the node's own pages may: to allow it, add that origin to the setting cors_origins (--cors-origins)"}
 	}
 	if rq.directory != nil && rq.directory.On || rq.ctx.IsTLS() || s.origins.own(host) {
 		return nil
 	}
-	return &Problem{Code: "forbidden", Detail: "a web page of " + shown + " sent this request, but this node does not know that name as its own: any site could point its name at this address. Use the node's address, turn authentication on, or add the origin to the setting cors_origins (--cors-origins)"}
+	return &api.Problem{Code: "forbidden", Detail: "a web page of " + shown + " sent this request, but this node does not know that name as its own: any site could point its name at this address. Use the node's address, turn authentication on, or add the origin to the setting cors_origins (--cors-origins)"}
 }
 
 // mayEmbed reports whether a request is for a file in a listed page, such as an image. Browsers name

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockstep/engine/program"
+	"lockstep/router/api"
 )
 
 // parameter is a route's query parameter. Unknown parameters and invalid values are refused: a typo
@@ -102,7 +103,7 @@ var parameterTable = [routeCount][]parameter{
 // parameters refuses parameters that would have no effect. Routes for probes, scrapers and browsers
 // are exempt: these add their own (/healthz?verbose, /openapi.yaml?v=2), and would consider the
 // node broken if refused.
-func (rq *request) parameters() *Problem {
+func (rq *request) parameters() *api.Problem {
 	if len(rq.ctx.URI().QueryString()) == 0 || rq.route.public() || rq.route == routeMetrics || rq.route == routeOpenAPI {
 		return nil
 	}
@@ -118,7 +119,7 @@ func (rq *request) parameters() *Problem {
 		default:
 			at := findParameter(rq.route, method, name)
 			if at < 0 {
-				return &Problem{Code: "malformed", Detail: unknownParameter(rq.route, method, string(name))}
+				return &api.Problem{Code: "malformed", Detail: unknownParameter(rq.route, method, string(name))}
 			}
 			is := parameterTable[rq.route][at].value
 			bit, many, wrong = 1<<at, is.kind == manyTexts.kind, is.check(value)
@@ -127,12 +128,12 @@ func (rq *request) parameters() *Problem {
 			wrong = "it is given more than once, but accepts only one value"
 		}
 		if wrong != "" {
-			return &Problem{Code: "malformed", Detail: string(name) + ": " + wrong}
+			return &api.Problem{Code: "malformed", Detail: string(name) + ": " + wrong}
 		}
 		seen |= bit
 	}
 	if rq.route == routeTransactions && rq.ctx.QueryArgs().Has("ordered") && !isLines(&rq.ctx.Request.Header) {
-		return &Problem{Code: "malformed", Detail: "ordered: it is for streams of transactions, with Content-Type: application/x-ndjson"}
+		return &api.Problem{Code: "malformed", Detail: "ordered: it is for streams of transactions, with Content-Type: application/x-ndjson"}
 	}
 	return nil
 }
@@ -164,7 +165,7 @@ func (v *values) check(value []byte) string {
 			return "write a whole number from " + strconv.FormatUint(v.least, 10) + " to " + strconv.FormatUint(v.most, 10)
 		}
 	case v.words != nil && !slices.Contains(v.words, string(value)):
-		return "write " + joinNames(v.words, "or")
+		return "write " + api.JoinNames(v.words, "or")
 	}
 	return ""
 }
@@ -212,19 +213,10 @@ func unknownParameter(r route, method methods, name string) string {
 	if best := nearest(name, here); best != "" {
 		return detail + ": did you mean " + best + "?"
 	}
-	if detail += ", which takes " + joinNames(here, "and"); len(elsewhere) > 0 {
-		detail += "; it is for " + joinNames(elsewhere, "and")
+	if detail += ", which takes " + api.JoinNames(here, "and"); len(elsewhere) > 0 {
+		detail += "; it is for " + api.JoinNames(elsewhere, "and")
 	}
 	return detail
-}
-
-// joinNames joins names for a sentence.
-func joinNames(names []string, last string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	n := len(names) - 1
-	return strings.Join(names[:n], ", ") + " " + last + " " + names[n]
 }
 
 // nearest returns the most similar of names, or "" if none is close.

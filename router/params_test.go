@@ -3,14 +3,16 @@ package router
 import (
 	"strings"
 	"testing"
+
+	"lockstep/router/api"
 )
 
 // Unknown parameters are refused up front, with suggestions. A misspelled dry_run changes nothing.
 func TestParametersWithoutEffectAreRefused(t *testing.T) {
 	bank := newBank(t)
-	bank.putSchema = func(SchemaPut) (SchemaResult, error) {
+	bank.putSchema = func(api.SchemaPut) (api.SchemaResult, error) {
 		t.Error("the schema was replaced")
-		return SchemaResult{}, nil
+		return api.SchemaResult{}, nil
 	}
 	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
 	c := clientOf(t, ln)

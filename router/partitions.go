@@ -5,51 +5,26 @@ import (
 	"net/url"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // Partitions adds, moves and removes replicas. Operations continue even if ctx ends the wait for
 // them. Refusals are a *Problem.
 type Partitions interface {
 	// Partitions lists a group's replicas.
-	Partitions(group string) ([]PartitionStatus, error)
+	Partitions(group string) ([]api.PartitionStatus, error)
 	// AddPartition adds a replica on a node. created is false if it already existed or was
 	// requested. With wait, it returns once the replica is complete.
-	AddPartition(ctx context.Context, group string, spec PartitionSpec, wait bool) (status PartitionStatus, created bool, err error)
+	AddPartition(ctx context.Context, group string, spec api.PartitionSpec, wait bool) (status api.PartitionStatus, created bool, err error)
 	// RemovePartition removes and wipes a replica. With wait, it returns once that is done.
-	RemovePartition(ctx context.Context, group, node string, wait bool) (Removal, error)
+	RemovePartition(ctx context.Context, group, node string, wait bool) (api.Removal, error)
 	// DeleteGroup deletes a group and wipes all its replicas.
-	DeleteGroup(ctx context.Context, group string, wait bool) (Removal, error)
-}
-
-// PartitionSpec describes a replica to add.
-type PartitionSpec struct {
-	Node string `json:"node"`
-	// Replaces is the node whose replica leaves once this one votes.
-	Replaces string `json:"replaces,omitempty"`
-	// From is another group that the node leaves.
-	From string `json:"from,omitempty"`
-}
-
-// Removal is the progress of removing replicas.
-type Removal struct {
-	Group string `json:"group"`
-	Node  string `json:"node,omitempty"`
-	// Status is removed, or removing.
-	Status string `json:"status"`
-	// Waiting lists the nodes that haven't wiped their replica. Unavailable nodes do so when they
-	// return.
-	Waiting []string `json:"waiting,omitempty"`
-}
-
-// Progress shows how far a joining replica has caught up.
-type Progress struct {
-	// Revision is the replica's revision, and Of the primary's.
-	Revision uint64 `json:"revision"`
-	Of       uint64 `json:"of"`
+	DeleteGroup(ctx context.Context, group string, wait bool) (api.Removal, error)
 }
 
 // partitions lists a group's replicas or adds one.
-func (s *Server) partitions(rq *request) *Problem {
+func (s *Server) partitions(rq *request) *api.Problem {
 	if methodOf(&rq.ctx.Request.Header) == get {
 		list, err := s.cfg.Cluster.Partitions(rq.group)
 		if err != nil {
@@ -61,7 +36,7 @@ func (s *Server) partitions(rq *request) *Problem {
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}
-	var spec PartitionSpec
+	var spec api.PartitionSpec
 	if p := decodeStrict(rq.body.b, &spec); p != nil {
 		return p
 	}
@@ -98,7 +73,7 @@ func doneStatus(wait, created bool) int {
 }
 
 // partition shows or removes a replica.
-func (s *Server) partition(rq *request) *Problem {
+func (s *Server) partition(rq *request) *api.Problem {
 	if methodOf(&rq.ctx.Request.Header) == get {
 		list, err := s.cfg.Cluster.Partitions(rq.group)
 		if err != nil {
@@ -109,21 +84,21 @@ func (s *Server) partition(rq *request) *Problem {
 				return s.answerDocument(rq, fasthttp.StatusOK, p)
 			}
 		}
-		return &Problem{Code: "not_found", Detail: "group " + rq.group + " has no copy on a node " + rq.arg}
+		return &api.Problem{Code: "not_found", Detail: "group " + rq.group + " has no copy on a node " + rq.arg}
 	}
 	return s.remove(rq, partitionPath(rq.group, rq.arg), func(ctx context.Context, wait bool) (any, error) {
 		return s.cfg.Cluster.RemovePartition(ctx, rq.group, rq.arg, wait)
 	})
 }
 
-func (s *Server) deleteGroup(rq *request) *Problem {
+func (s *Server) deleteGroup(rq *request) *api.Problem {
 	return s.remove(rq, "/v1/groups/"+url.PathEscape(rq.group), func(ctx context.Context, wait bool) (any, error) {
 		return s.cfg.Cluster.DeleteGroup(ctx, rq.group, wait)
 	})
 }
 
 // remove answers a DELETE whose work may take a while.
-func (s *Server) remove(rq *request, path string, do func(ctx context.Context, wait bool) (any, error)) *Problem {
+func (s *Server) remove(rq *request, path string, do func(ctx context.Context, wait bool) (any, error)) *api.Problem {
 	wait := rq.boolParam("wait", true)
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()

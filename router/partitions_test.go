@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"lockstep/router/api"
 )
 
 // Changes respond once they are complete, or with ?wait=false immediately, with 202 and a Location.
@@ -43,27 +45,27 @@ func TestPartitionsOverHTTP(t *testing.T) {
 	}
 }
 
-func (c *fakeCluster) Partitions(group string) ([]PartitionStatus, error) {
-	return []PartitionStatus{{Node: "n1", Role: "primary", Status: "available", Kind: "data"}}, nil
+func (c *fakeCluster) Partitions(group string) ([]api.PartitionStatus, error) {
+	return []api.PartitionStatus{{Node: "n1", Role: "primary", Status: "available", Kind: "data"}}, nil
 }
 
-func (c *fakeCluster) AddPartition(_ context.Context, group string, spec PartitionSpec, wait bool) (PartitionStatus, bool, error) {
+func (c *fakeCluster) AddPartition(_ context.Context, group string, spec api.PartitionSpec, wait bool) (api.PartitionStatus, bool, error) {
 	switch spec.Node {
 	case "n1":
-		return PartitionStatus{Node: "n1", Role: "primary", Status: "available"}, false, nil
+		return api.PartitionStatus{Node: "n1", Role: "primary", Status: "available"}, false, nil
 	case "n9":
-		return PartitionStatus{}, false, &Problem{Code: "node_draining", Group: group, Detail: "node n9 is drained"}
+		return api.PartitionStatus{}, false, &api.Problem{Code: "node_draining", Group: group, Detail: "node n9 is drained"}
 	}
-	return PartitionStatus{Node: spec.Node, Role: "joining", Replaces: spec.Replaces}, true, nil
+	return api.PartitionStatus{Node: spec.Node, Role: "joining", Replaces: spec.Replaces}, true, nil
 }
 
-func (c *fakeCluster) RemovePartition(_ context.Context, group, node string, wait bool) (Removal, error) {
+func (c *fakeCluster) RemovePartition(_ context.Context, group, node string, wait bool) (api.Removal, error) {
 	if node == "n1" {
-		return Removal{}, &Problem{Code: "last_copy", Group: group, Detail: "it is the last"}
+		return api.Removal{}, &api.Problem{Code: "last_copy", Group: group, Detail: "it is the last"}
 	}
-	return Removal{Group: group, Node: node, Status: "removed"}, nil
+	return api.Removal{Group: group, Node: node, Status: "removed"}, nil
 }
 
-func (c *fakeCluster) DeleteGroup(_ context.Context, group string, wait bool) (Removal, error) {
-	return Removal{Group: group, Status: "removed"}, nil
+func (c *fakeCluster) DeleteGroup(_ context.Context, group string, wait bool) (api.Removal, error) {
+	return api.Removal{Group: group, Status: "removed"}, nil
 }

@@ -2,13 +2,13 @@ package router
 
 import (
 	"bytes"
-	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/program"
+	"lockstep/router/api"
 )
 
 const paramAtRevision = "at_revision"
@@ -40,7 +40,7 @@ func (s *Server) openView(rq *request, f *localGroup) (View, error) {
 	return f.ViewAt(rq.caller.Who(), revision, func() error {
 		switch {
 		case s.ctx.Err() != nil:
-			return &Problem{Code: "draining", Detail: "this node is stopping"}
+			return &api.Problem{Code: "draining", Detail: "this node is stopping"}
 		case !time.Now().Before(deadline):
 			return tooLate("the deadline passed while the changes after at_revision were read: try again, or allow more time (timeout=)")
 		}
@@ -49,16 +49,6 @@ func (s *Server) openView(rq *request, f *localGroup) (View, error) {
 }
 
 func (q *sqlRequest) pollHistory() error { return q.running.poll(q.running.spent) }
-
-// UnknownPastRevision returns the problem for an at_revision that the group never had.
-func UnknownPastRevision(revision, present uint64) *Problem {
-	why := "has not reached"
-	if revision < present {
-		why = "was recovered or restored without"
-	}
-	return &Problem{Code: "unknown_revision", Revision: present,
-		Detail: fmt.Sprintf("at_revision: the group %s revision %d; it is at %d. Use the revision of a recent answer", why, revision, present)}
-}
 
 // ignoredAtRevision reports whether another node answered from the wrong revision. Earlier
 // versions ignore the parameter.
@@ -71,8 +61,8 @@ func (rq *request) ignoredAtRevision(answer *fasthttp.Response) bool {
 	return status == fasthttp.StatusOK || status == fasthttp.StatusConflict || isNotFound(answer)
 }
 
-func pastUnsupported() *Problem {
-	return &Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without at_revision: " +
+func pastUnsupported() *api.Problem {
+	return &api.Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without at_revision: " +
 		"upgrade them, then run `lockstep cluster format 3`"}
 }
 

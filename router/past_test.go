@@ -9,11 +9,12 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/access"
+	"lockstep/router/api"
 )
 
 // ViewAt fails, because the fake keeps no earlier revisions.
 func (g *fakeGroup) ViewAt(access.Who, uint64, func() error) (View, error) {
-	return nil, &Problem{Code: "compacted", Detail: "the revision is no longer kept"}
+	return nil, &api.Problem{Code: "compacted", Detail: "the revision is no longer kept"}
 }
 
 func TestAnswersThatIgnoreAtRevisionAreNotRelayed(t *testing.T) {
@@ -63,7 +64,7 @@ func TestLimitsApplyWhileTheFeedIsRead(t *testing.T) {
 			q.rq, q.running = rq, &statement{sqlRequest: q}
 		}
 		_, err := s.openView(rq, &localGroup{Group: pollingGroup{}})
-		if p, ok := errors.AsType[*Problem](err); !ok || p.Code != c.code {
+		if p, ok := errors.AsType[*api.Problem](err); !ok || p.Code != c.code {
 			t.Errorf("%s: got %v, want %s", name, err, c.code)
 		}
 	}

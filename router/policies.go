@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/schema/tree"
+	"lockstep/router/api"
 )
 
 // Policies manages placement policies. Refusals are a *Problem.
@@ -17,49 +18,16 @@ type Policies interface {
 	Histories
 	// AllPolicies lists user-defined policies in order of precedence. Those that this version can't
 	// compile come last.
-	AllPolicies(ctx context.Context) ([]PolicyStatus, error)
+	AllPolicies(ctx context.Context) ([]api.PolicyStatus, error)
 	// Policy finds a policy.
-	Policy(ctx context.Context, name string) (PolicyStatus, error)
+	Policy(ctx context.Context, name string) (api.PolicyStatus, error)
 	// PutPolicy stores a policy, or only checks it. It is idempotent.
-	PutPolicy(ctx context.Context, put PolicyPut) (PolicyResult, error)
+	PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyResult, error)
 	// DeletePolicy deletes a policy.
-	DeletePolicy(ctx context.Context, name string, only Precondition) error
+	DeletePolicy(ctx context.Context, name string, only api.Precondition) error
 	// Explain answers a question in JSON or YAML (policy.Question) with the explanation
 	// as JSON, as the group's primary sees it.
 	Explain(ctx context.Context, question []byte) (json.RawMessage, error)
-}
-
-// PolicyPut is a request to store a policy.
-type PolicyPut struct {
-	Name     string // must match the document
-	Document []byte // YAML or JSON, as the client sent it
-	Only     Precondition
-	DryRun   bool // only check
-}
-
-// PolicyStatus is a stored policy.
-type PolicyStatus struct {
-	Name     string
-	Version  uint64 // the revision of the catalog that wrote it
-	Document []byte // canonical JSON
-	// Warnings point out valid but probably unintended settings.
-	Warnings []string
-	// Problem, if set, explains why this node can't use the policy.
-	Problem string
-	// Stale says that no majority of the catalog could confirm this.
-	Stale bool
-}
-
-// PolicyResult is the result of a PolicyPut.
-type PolicyResult struct {
-	Policy   string   `json:"policy"`
-	Version  uint64   `json:"version"` // the current version, or 0 if there is none
-	Created  bool     `json:"created"` // there was none before
-	Changed  bool     `json:"changed"` // false if the same policy was already stored
-	DryRun   bool     `json:"dry_run"`
-	Warnings []string `json:"warnings,omitempty"`
-	// Document is the policy with defaults filled in.
-	Document json.RawMessage `json:"document"`
 }
 
 // locatePolicy finds the target of a path below /v1/policies.
@@ -71,9 +39,9 @@ func locatePolicy(path string) target {
 	return target{route: routePolicy, arg: name}
 }
 
-func (s *Server) servePolicies(rq *request) *Problem {
+func (s *Server) servePolicies(rq *request) *api.Problem {
 	if s.cfg.Policies == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node does not serve policies"}
+		return &api.Problem{Code: "not_implemented", Detail: "this node does not serve policies"}
 	}
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
@@ -95,7 +63,7 @@ func (s *Server) servePolicies(rq *request) *Problem {
 }
 
 // listPolicies responds with every policy's document and status.
-func (s *Server) listPolicies(ctx context.Context, rq *request) *Problem {
+func (s *Server) listPolicies(ctx context.Context, rq *request) *api.Problem {
 	list, err := s.cfg.Policies.AllPolicies(ctx)
 	if err != nil {
 		return problemOf(err)
@@ -104,7 +72,7 @@ func (s *Server) listPolicies(ctx context.Context, rq *request) *Problem {
 	out := make([]json.RawMessage, len(list))
 	for i := range list {
 		stale = stale || list[i].Stale
-		out[i] = list[i].listed()
+		out[i] = listedPolicy(&list[i])
 	}
 	doc := map[string]any{"policies": out}
 	if stale {
@@ -113,8 +81,8 @@ func (s *Server) listPolicies(ctx context.Context, rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, doc)
 }
 
-// listed merges a policy's document and status into one object.
-func (p *PolicyStatus) listed() json.RawMessage {
+// listedPolicy merges a policy's document and status into one object.
+func listedPolicy(p *api.PolicyStatus) json.RawMessage {
 	more := struct {
 		Version  uint64   `json:"version"`
 		Warnings []string `json:"warnings,omitempty"`
@@ -132,7 +100,7 @@ func (p *PolicyStatus) listed() json.RawMessage {
 }
 
 // getPolicy responds with only the document, as JSON or YAML. PUT accepts both.
-func (s *Server) getPolicy(ctx context.Context, rq *request) *Problem {
+func (s *Server) getPolicy(ctx context.Context, rq *request) *api.Problem {
 	status, err := s.cfg.Policies.Policy(ctx, rq.arg)
 	if err != nil {
 		return problemOf(err)
@@ -147,15 +115,15 @@ func (s *Server) getPolicy(ctx context.Context, rq *request) *Problem {
 	}
 	text, err := tree.JSONToYAML(status.Document)
 	if err != nil {
-		return &Problem{Code: "internal", Detail: err.Error()}
+		return &api.Problem{Code: "internal", Detail: err.Error()}
 	}
 	rq.ctx.SetContentTypeBytes(typeYAML)
 	rq.ctx.SetBody(text)
 	return nil
 }
 
-func (s *Server) putPolicy(ctx context.Context, rq *request) *Problem {
-	change := PolicyPut{Name: rq.arg, Document: []byte(string(rq.body.b)), DryRun: rq.boolParam("dry_run", false), Only: rq.precondition}
+func (s *Server) putPolicy(ctx context.Context, rq *request) *api.Problem {
+	change := api.PolicyPut{Name: rq.arg, Document: []byte(string(rq.body.b)), DryRun: rq.boolParam("dry_run", false), Only: rq.precondition}
 	result, err := s.cfg.Policies.PutPolicy(ctx, change)
 	if err != nil {
 		return problemOf(err)
@@ -171,7 +139,7 @@ func (s *Server) putPolicy(ctx context.Context, rq *request) *Problem {
 }
 
 // explainPlacement answers who would hold a task, and why.
-func (s *Server) explainPlacement(ctx context.Context, rq *request) *Problem {
+func (s *Server) explainPlacement(ctx context.Context, rq *request) *api.Problem {
 	doc, err := s.cfg.Policies.Explain(ctx, []byte(string(rq.body.b)))
 	if err != nil {
 		return problemOf(err)
@@ -181,7 +149,7 @@ func (s *Server) explainPlacement(ctx context.Context, rq *request) *Problem {
 	return nil
 }
 
-func (s *Server) deletePolicy(ctx context.Context, rq *request) *Problem {
+func (s *Server) deletePolicy(ctx context.Context, rq *request) *api.Problem {
 	if err := s.cfg.Policies.DeletePolicy(ctx, rq.arg, rq.precondition); err != nil {
 		return problemOf(err)
 	}

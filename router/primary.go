@@ -4,28 +4,19 @@ import (
 	"context"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // Primaries performs planned handovers.
 type Primaries interface {
 	// HandOver makes a node's replica the primary and waits until it is. Requests wait during the
 	// handover; none is refused or lost. Refusals are a *Problem.
-	HandOver(ctx context.Context, group, node string) (Handover, error)
-}
-
-// Handover is the result of a planned handover.
-type Handover struct {
-	GroupStatus
-	// From is the previous primary.
-	From string `json:"from"`
-	// Changed is false if the node was already primary.
-	Changed bool `json:"changed"`
-	// PauseMillis is how long the group's transactions waited.
-	PauseMillis float64 `json:"pause_ms"`
+	HandOver(ctx context.Context, group, node string) (api.Handover, error)
 }
 
 // primary hands a group over to another primary.
-func (s *Server) primary(rq *request) *Problem {
+func (s *Server) primary(rq *request) *api.Problem {
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}
@@ -52,7 +43,7 @@ func (s *Server) primary(rq *request) *Problem {
 
 // awaitPrimary waits as long as a read does if the local replica knows no primary. Without it, an
 // administrative request would wait for a lost majority until its deadline.
-func (s *Server) awaitPrimary(rq *request) *Problem {
+func (s *Server) awaitPrimary(rq *request) *api.Problem {
 	f, p := s.find(rq.group)
 	if f == nil {
 		return p

@@ -4,20 +4,21 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/engine/value"
+	"lockstep/router/api"
 )
 
 // asTransaction turns the call of a procedure, whose body was read, into the transaction that it
 // stands for. So both forms share their ids, and nodes of earlier versions can serve it.
-func (s *Server) asTransaction(rq *request) *Problem {
+func (s *Server) asTransaction(rq *request) *api.Problem {
 	if isLines(&rq.ctx.Request.Header) {
-		return &Problem{Code: "malformed", Detail: "Content-Type: this path takes one JSON object; send a stream to /v1/groups/" + rq.group + "/transactions"}
+		return &api.Problem{Code: "malformed", Detail: "Content-Type: this path takes one JSON object; send a stream to /v1/groups/" + rq.group + "/transactions"}
 	}
 	var params jsontext.Value // exactly one value, so that the body can't add fields to the document
 	if p := rq.decode(&params); p != nil {
 		return p
 	}
 	if params.Kind() != '{' {
-		return &Problem{Code: "malformed", Detail: `the body has the procedure's params: write an object, such as {"amount": 5}`}
+		return &api.Problem{Code: "malformed", Detail: `the body has the procedure's params: write an object, such as {"amount": 5}`}
 	}
 	doc := value.AppendJSONString(append(rq.body.b[:0], `{"procedure":`...), rq.arg)
 	rq.body.b = append(append(append(doc, `,"params":`...), params...), '}')

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // handleClient serves a request that wasn't forwarded by another node.
@@ -46,9 +48,9 @@ func halfDuplex(h *fasthttp.RequestHeader) bool {
 }
 
 // readAhead reads all lines of a stream into memory.
-func (s *Server) readAhead(rq *request, body io.Reader) (io.Reader, *Problem) {
+func (s *Server) readAhead(rq *request, body io.Reader) (io.Reader, *api.Problem) {
 	if rq.ctx.Request.Header.ContentLength() > maxStreamBytes {
-		return nil, &Problem{Code: "too_large", Detail: "a stream of transactions over HTTP/1.0 has at most 8 MiB: divide it, or send it to a node with HTTP/1.1"}
+		return nil, &api.Problem{Code: "too_large", Detail: "a stream of transactions over HTTP/1.0 has at most 8 MiB: divide it, or send it to a node with HTTP/1.1"}
 	}
 	_ = rq.ctx.SetReadDeadline(rq.start.Add(s.cfg.ReadTimeout))
 	all, err := readUpTo(body, nil, maxStreamBytes, -1)

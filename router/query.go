@@ -8,16 +8,17 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/valyala/fasthttp"
+
 	"lockstep/engine/program"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/windows"
-
-	"github.com/valyala/fasthttp"
 )
 
 // query runs a read-only document.
-func (s *Server) query(rq *request, f *localGroup, v View) (*Problem, bool) {
+func (s *Server) query(rq *request, f *localGroup, v View) (*api.Problem, bool) {
 	o := queryOptions(rq)
 	if rq.boolParam("commit_revisions", false) {
 		v.Unguarded().ShowCommitRevisions()
@@ -37,12 +38,12 @@ func (s *Server) query(rq *request, f *localGroup, v View) (*Problem, bool) {
 	var explained []byte
 	if a.Trace != nil {
 		if explained, err = explanation(a.Trace, time.Since(began)); err != nil {
-			return &Problem{Code: "internal", Detail: err.Error()}, false
+			return &api.Problem{Code: "internal", Detail: err.Error()}, false
 		}
 	}
 	if a.Abort != nil {
 		p := abortOf(a.Abort, f.name, v.Revision())
-		p.explained = explained
+		p.Explained = explained
 		return p, false
 	}
 	out := s.getBuffer()
@@ -69,7 +70,7 @@ func (s *Server) query(rq *request, f *localGroup, v View) (*Problem, bool) {
 }
 
 // queryOptions parses the parameters other than consistency.
-func queryOptions(rq *request) (o QueryOptions) {
+func queryOptions(rq *request) (o api.QueryOptions) {
 	args := rq.ctx.QueryArgs()
 	o.Explain, o.After = rq.boolParam("explain", false), string(args.Peek("after"))
 	if args.Has("limit") || o.After != "" {
@@ -101,9 +102,9 @@ func explanation(t *program.Trace, took time.Duration) ([]byte, error) {
 }
 
 // page answers rows in the order of the key, or of an index.
-func (s *Server) page(rq *request, v View) (*Problem, bool) {
+func (s *Server) page(rq *request, v View) (*api.Problem, bool) {
 	args := rq.ctx.QueryArgs()
-	rows, next, refusal, err := v.Page(rq.arg, PageOptions{
+	rows, next, refusal, err := v.Page(rq.arg, api.PageOptions{
 		Index: string(args.Peek("index")), Prefix: texts(args, "prefix"), Limit: pageLimit(args), After: string(args.Peek("after")),
 	})
 	if err != nil {
@@ -149,7 +150,7 @@ func (t *runningQuery) poll(used uint64) error {
 		return tooLate("the deadline passed while the query ran: narrow what it reads, read in pages (limit=), or allow more time (timeout=)")
 	}
 	if t.srv.ctx.Err() != nil {
-		return &Problem{Code: "draining", Detail: "this node is stopping"}
+		return &api.Problem{Code: "draining", Detail: "this node is stopping"}
 	}
 	if now.Sub(t.looked) >= grantCheckInterval {
 		t.looked = now
@@ -173,7 +174,7 @@ func (t *runningQuery) poll(used uint64) error {
 }
 
 // heavyWindow refuses a heavy query if the group allows none at this time.
-func (s *Server) heavyWindow(w *windows.Windows) *Problem {
+func (s *Server) heavyWindow(w *windows.Windows) *api.Problem {
 	if w == nil {
 		return nil
 	}
@@ -198,6 +199,6 @@ func (t *runningQuery) end() {
 	}
 }
 
-func tooLate(detail string) *Problem {
-	return &Problem{Code: "deadline_exceeded", Detail: detail}
+func tooLate(detail string) *api.Problem {
+	return &api.Problem{Code: "deadline_exceeded", Detail: detail}
 }

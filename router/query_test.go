@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"lockstep/router/api"
 )
 
 const queryPath = "/v1/groups/bank/query"
@@ -65,7 +67,7 @@ func TestTooManyHeavyQueriesAreShed(t *testing.T) {
 		t.Fatal(p)
 	}
 	var all sync.WaitGroup
-	shed := make(chan *Problem, maxHeavyWaiting+1)
+	shed := make(chan *api.Problem, maxHeavyWaiting+1)
 	for range maxHeavyWaiting + 1 {
 		all.Go(func() { shed <- g.enter(ctx, "bank") })
 	}

@@ -3,16 +3,16 @@ package router
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 	"lockstep/router/spread"
-
-	"github.com/valyala/fasthttp"
 )
 
 // errBehind means that the local replica didn't catch up in time.
@@ -20,21 +20,21 @@ var errBehind = errors.New("this node's copy is behind")
 
 // linearize waits until the local replica has everything that was acknowledged before the call. It
 // waits for a shared read-index round until patience, then for the replica until deadline.
-func (s *Server) linearize(f *localGroup, deadline, patience time.Time) *Problem {
+func (s *Server) linearize(f *localGroup, deadline, patience time.Time) *api.Problem {
 	w := s.readers.Get().(*reader)
 	index, err := f.rounds.index(w, patience)
 	s.readers.Put(w)
 	if err != nil {
 		if s.ctx.Err() != nil {
-			return &Problem{Code: "draining", Detail: "this node is stopping"}
+			return &api.Problem{Code: "draining", Detail: "this node is stopping"}
 		}
-		return &Problem{Code: "no_quorum", Detail: err.Error()}
+		return &api.Problem{Code: "no_quorum", Detail: err.Error()}
 	}
 	return s.reach(f, index, deadline)
 }
 
 // reach waits until the local replica has applied an index.
-func (s *Server) reach(f *localGroup, index uint64, deadline time.Time) *Problem {
+func (s *Server) reach(f *localGroup, index uint64, deadline time.Time) *api.Problem {
 	if at, _ := f.Applied(); at >= index {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (s *Server) reach(f *localGroup, index uint64, deadline time.Time) *Problem
 
 // reachRevision waits until the local replica has a revision. After a short wait it checks with the
 // majority, and refuses a revision that the group hasn't reached.
-func (s *Server) reachRevision(f *localGroup, revision uint64, deadline time.Time) *Problem {
+func (s *Server) reachRevision(f *localGroup, revision uint64, deadline time.Time) *api.Problem {
 	if _, at := f.Applied(); at >= revision {
 		return nil
 	}
@@ -64,28 +64,22 @@ func (s *Server) reachRevision(f *localGroup, revision uint64, deadline time.Tim
 			return // unknown, so keep waiting
 		}
 		if _, at := f.Applied(); at < revision {
-			end(UnknownRevision("min_revision", revision, at))
+			end(api.UnknownRevision("min_revision", revision, at))
 		}
 	}()
 	err = f.WaitRevision(ctx, revision)
-	if p, refused := context.Cause(ctx).(*Problem); refused && err != nil {
+	if p, refused := context.Cause(ctx).(*api.Problem); refused && err != nil {
 		return p
 	}
 	return behind(err)
 }
 
-// UnknownRevision returns the problem for a revision beyond the group's current one, at.
-func UnknownRevision(field string, revision, at uint64) *Problem {
-	return &Problem{Code: "unknown_revision", Revision: at,
-		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably recreated or restored. Discard your cached data, read the rows again, and continue from their revision", field, revision, at)}
-}
-
 // behind returns the problem for a replica that didn't catch up.
-func behind(err error) *Problem {
+func behind(err error) *api.Problem {
 	if err == nil {
 		return nil
 	}
-	return &Problem{Code: "behind", Detail: errBehind.Error()}
+	return &api.Problem{Code: "behind", Detail: errBehind.Error()}
 }
 
 // consistency is how fresh a read must be.
@@ -96,7 +90,7 @@ type consistency struct {
 }
 
 // readConsistency takes the level from the query parameters.
-func readConsistency(rq *request) (consistency, *Problem) {
+func readConsistency(rq *request) (consistency, *api.Problem) {
 	c := consistency{level: "linearizable"}
 	if len(rq.ctx.URI().QueryString()) == 0 {
 		return c, nil
@@ -109,18 +103,18 @@ func readConsistency(rq *request) (consistency, *Problem) {
 	switch c.level {
 	case "session":
 		if c.revision, err = strconv.ParseUint(string(args.Peek("min_revision")), 10, 64); err != nil {
-			return c, &Problem{Code: "malformed", Detail: "min_revision: consistency=session needs a revision, a whole number, that the copy must have"}
+			return c, &api.Problem{Code: "malformed", Detail: "min_revision: consistency=session needs a revision, a whole number, that the copy must have"}
 		}
 	case "bounded":
 		millis, err := strconv.ParseUint(string(args.Peek("max_lag_ms")), 10, 63)
 		if err != nil {
-			return c, &Problem{Code: "malformed", Detail: "max_lag_ms: consistency=bounded needs a whole number of milliseconds"}
+			return c, &api.Problem{Code: "malformed", Detail: "max_lag_ms: consistency=bounded needs a whole number of milliseconds"}
 		}
 		c.lag = time.Duration(min(millis, uint64(maxConsistencyLag.Milliseconds()))) * time.Millisecond
 	}
 	// A linearizable read satisfies any min_revision and max_lag_ms.
 	if c.level != "linearizable" && (c.level != "session" && args.Has("min_revision") || c.level != "bounded" && args.Has("max_lag_ms")) {
-		return c, &Problem{Code: "malformed", Detail: "consistency=" + c.level + ": min_revision is for session, and max_lag_ms for bounded; leave out what has no effect"}
+		return c, &api.Problem{Code: "malformed", Detail: "consistency=" + c.level + ": min_revision is for session, and max_lag_ms for bounded; leave out what has no effect"}
 	}
 	// Every replica that has the revision gives the same answer.
 	if at := rq.atRevision(); at > 0 {
@@ -131,14 +125,14 @@ func readConsistency(rq *request) (consistency, *Problem) {
 
 // await waits until the local replica is fresh enough for the read.
 // It waits for the replica until deadline, and for a read-index round until majority.
-func (s *Server) await(rq *request, f *localGroup, c consistency, deadline, majority time.Time) *Problem {
+func (s *Server) await(rq *request, f *localGroup, c consistency, deadline, majority time.Time) *api.Problem {
 	switch c.level {
 	case "local":
 		return nil
 	case "session":
 		p := s.reachRevision(f, c.revision, deadline)
 		if p != nil && p.Code == "unknown_revision" && c.revision == rq.atRevision() {
-			return UnknownPastRevision(c.revision, p.Revision)
+			return api.UnknownPastRevision(c.revision, p.Revision)
 		}
 		return p
 	case "bounded":
@@ -155,10 +149,10 @@ func (s *Server) patience(deadline time.Time) time.Time {
 }
 
 // readFunc answers a read from a snapshot. schemaBound reports that a refusal depends on the schema.
-type readFunc func(rq *request, f *localGroup, v View) (p *Problem, schemaBound bool)
+type readFunc func(rq *request, f *localGroup, v View) (p *api.Problem, schemaBound bool)
 
 // read serves a read from the local replica once it is fresh enough, or from another.
-func (s *Server) read(rq *request, f *localGroup, answer readFunc) *Problem {
+func (s *Server) read(rq *request, f *localGroup, answer readFunc) *api.Problem {
 	level, p := readConsistency(rq)
 	if p != nil {
 		return p
@@ -175,7 +169,7 @@ func (s *Server) read(rq *request, f *localGroup, answer readFunc) *Problem {
 	caught := level.level == "linearizable" || rq.atRevision() > 0
 	for {
 		if !time.Now().Before(rq.deadline) {
-			return &Problem{Code: "deadline_exceeded", Detail: "the deadline passed before the read"}
+			return &api.Problem{Code: "deadline_exceeded", Detail: "the deadline passed before the read"}
 		}
 		p, schemaBound := s.answerFrom(rq, f, answer)
 		if p == nil || !schemaBound || caught {
@@ -190,7 +184,7 @@ func (s *Server) read(rq *request, f *localGroup, answer readFunc) *Problem {
 
 // prepareRead waits until the local replica is fresh enough. answered reports that another replica served
 // the read instead.
-func (s *Server) prepareRead(rq *request, f *localGroup, set *spread.Set, level consistency) (answered bool, p *Problem) {
+func (s *Server) prepareRead(rq *request, f *localGroup, set *spread.Set, level consistency) (answered bool, p *api.Problem) {
 	if set != nil {
 		if s.prefersRemote(rq, set, level.level) {
 			if done, _ := s.readElsewhere(rq, set, level); done {
@@ -223,7 +217,7 @@ func (s *Server) prepareRead(rq *request, f *localGroup, set *spread.Set, level 
 }
 
 // answerFrom takes a snapshot for one answer.
-func (s *Server) answerFrom(rq *request, f *localGroup, answer readFunc) (*Problem, bool) {
+func (s *Server) answerFrom(rq *request, f *localGroup, answer readFunc) (*api.Problem, bool) {
 	v, err := s.openView(rq, f)
 	if err != nil {
 		return replicaClosed(err), false
@@ -238,7 +232,7 @@ func (s *Server) answerFrom(rq *request, f *localGroup, answer readFunc) (*Probl
 }
 
 // replicaClosed returns the problem for a replica that is starting or has stopped.
-func replicaClosed(err error) *Problem {
+func replicaClosed(err error) *api.Problem {
 	p := problemOf(err)
 	if p.Code == "internal" {
 		p.Code = "starting"
@@ -247,7 +241,7 @@ func replicaClosed(err error) *Problem {
 }
 
 // readFailed returns the problem for a storage error.
-func readFailed(err error) *Problem {
+func readFailed(err error) *api.Problem {
 	p := problemOf(err)
 	if p.Code == "internal" {
 		p.Code, p.Detail = "behind", "this node's copy can't be read: "+err.Error()
@@ -256,18 +250,18 @@ func readFailed(err error) *Problem {
 }
 
 // refusedRead is a parser's refusal of a read.
-func refusedRead(r *program.Refusal) (*Problem, bool) {
+func refusedRead(r *program.Refusal) (*api.Problem, bool) {
 	return refused(r), dependsOnSchema(r)
 }
 
 // rows answers one row by its key, or a page.
-func (s *Server) rows(rq *request, f *localGroup, v View) (*Problem, bool) {
+func (s *Server) rows(rq *request, f *localGroup, v View) (*api.Problem, bool) {
 	args := rq.ctx.QueryArgs()
 	if !args.Has("key") {
 		return s.page(rq, v)
 	}
 	if args.Has("prefix") || args.Has("index") || args.Has("after") || args.Has("limit") {
-		return &Problem{Code: "malformed", Detail: "key names one row; index, prefix, limit and after are for pages"}, false
+		return &api.Problem{Code: "malformed", Detail: "key names one row; index, prefix, limit and after are for pages"}, false
 	}
 	row, refusal, err := v.Row(rq.arg, texts(args, "key"))
 	switch {
@@ -276,7 +270,7 @@ func (s *Server) rows(rq *request, f *localGroup, v View) (*Problem, bool) {
 	case refusal != nil:
 		return refusedRead(refusal)
 	case row.IsNull():
-		return &Problem{Code: "not_found", Detail: "there is no row with this key", Revision: v.Revision()}, false
+		return &api.Problem{Code: "not_found", Detail: "there is no row with this key", Revision: v.Revision()}, false
 	}
 	s.usage.Spend(rq.caller, rowCost, rq.start)
 	out := s.getBuffer()
@@ -295,9 +289,9 @@ func texts(args *fasthttp.Args, name string) []string {
 }
 
 // getOutcome looks up a transaction's outcome with a linearizable read.
-func (s *Server) getOutcome(rq *request, f *localGroup) *Problem {
+func (s *Server) getOutcome(rq *request, f *localGroup) *api.Problem {
 	if wrong := entry.CheckKey(rq.arg); wrong != "" {
-		return &Problem{Code: "malformed", Detail: wrong, ID: rq.arg}
+		return &api.Problem{Code: "malformed", Detail: wrong, ID: rq.arg}
 	}
 	id := entry.ParseID(rq.arg)
 	id.Caller = rq.caller.Who().Name
@@ -325,7 +319,7 @@ func (s *Server) getOutcome(rq *request, f *localGroup) *Problem {
 		pending = false // it finished meanwhile, so look again
 	}
 	if !pending {
-		return &Problem{Code: "unknown_transaction", ID: rq.arg, Detail: "no outcome is recorded for this id, but a proposal may be in flight; to be sure, send the same document under the same id again"}
+		return &api.Problem{Code: "unknown_transaction", ID: rq.arg, Detail: "no outcome is recorded for this id, but a proposal may be in flight; to be sure, send the same document under the same id again"}
 	}
 	out := s.getBuffer()
 	out.b = value.AppendJSONString(append(out.b, `{"id":`...), rq.arg)
@@ -336,7 +330,7 @@ func (s *Server) getOutcome(rq *request, f *localGroup) *Problem {
 }
 
 // recordedOutcome answers with the outcome, if there is one that the caller may see.
-func (s *Server) recordedOutcome(rq *request, f *localGroup, id entry.ID) (bool, *Problem) {
+func (s *Server) recordedOutcome(rq *request, f *localGroup, id entry.ID) (bool, *api.Problem) {
 	v, err := f.View(rq.caller.Who())
 	if err != nil {
 		return false, replicaClosed(err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/router/spread"
 )
 
@@ -262,7 +263,7 @@ func (rq *request) bodyBytes() []byte {
 }
 
 // readWithoutReplica serves a read on a node that has no replica of the group.
-func (s *Server) readWithoutReplica(rq *request, otherwise *Problem) *Problem {
+func (s *Server) readWithoutReplica(rq *request, otherwise *api.Problem) *api.Problem {
 	set := s.otherReplicas(rq)
 	if set == nil {
 		return s.forward(rq, otherwise)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/router/spread"
 	"lockstep/txlog/testkit/wait"
 )
@@ -73,7 +74,7 @@ func (m *mesh) put(f func()) {
 
 // without starts a node that has no replica of the bank.
 func (m *mesh) without(t *testing.T) (*Server, *http.Client) {
-	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Readers, c.Forwarder = m, &wire{err: ErrNotForwarded} })
+	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": nil}}, func(c *Config) { c.Readers, c.Forwarder = m, &wire{err: api.ErrNotForwarded} })
 	return s, clientOf(t, ln)
 }
 
@@ -131,7 +132,7 @@ func TestNextReplicaIsTried(t *testing.T) {
 	m := newMesh(t, 3)
 	_, c := m.without(t)
 	m.put(func() { m.gone[1] = true })
-	m.banks[2].readIndex = func(context.Context) (uint64, error) { return 0, &Problem{Code: "no_quorum", Detail: "cut off"} }
+	m.banks[2].readIndex = func(context.Context) (uint64, error) { return 0, &api.Problem{Code: "no_quorum", Detail: "cut off"} }
 	for range 20 {
 		if status, h, body := send(t, c, "GET", alicesRow+"&timeout=3", ""); status != 200 || h.Get("Lockstep-Served-By") != "n3" {
 			t.Fatalf("%d by %s: %s", status, h.Get("Lockstep-Served-By"), body)

@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 	"lockstep/router/across/document"
+	"lockstep/router/api"
 	"lockstep/router/order"
 )
 
@@ -50,7 +51,7 @@ func (c *call) refuseBySchema(r *program.Refusal) step {
 func (c *call) refuseUnlessRecorded(r *program.Refusal) step {
 	id := c.req.Item.ID
 	if id.IsZero() {
-		var wrong *Problem
+		var wrong *api.Problem
 		if id, wrong = c.identify(documentID(c.raw)); wrong != nil {
 			if r.Code == program.CodeMalformed {
 				wrong = refused(r) // it has the position
@@ -74,7 +75,7 @@ func (c *call) refuseUnlessRecorded(r *program.Refusal) step {
 	}
 	c.problem = refused(r)
 	// Only the log knows whether a router id is new or expired.
-	c.problem.unknown = c.keyed && id.Session != 0
+	c.problem.Unknown = c.keyed && id.Session != 0
 	return ended
 }
 
@@ -86,7 +87,7 @@ func isPermanent(err error) bool {
 
 // refusePermanently ends a permanently refused call with the id's recorded outcome, or else with the refusal.
 func (c *call) refusePermanently() {
-	var p *Problem
+	var p *api.Problem
 	if !c.caughtUp {
 		p = c.catchUp()
 	}
@@ -100,7 +101,7 @@ func (c *call) refusePermanently() {
 
 // recorded looks up the call's id in the local replica, which must have caught up. An outcome that
 // it finds becomes the response.
-func (c *call) recorded() (bool, *Problem) {
+func (c *call) recorded() (bool, *api.Problem) {
 	v, err := c.group.View(c.who)
 	if err != nil {
 		return false, replicaClosed(err)

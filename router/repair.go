@@ -2,60 +2,25 @@ package router
 
 import (
 	"context"
-	stdjson "encoding/json"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/access"
+	"lockstep/router/api"
 )
 
 // Repairs completes transactions across groups whose parts a local group has lost in a recovery.
 type Repairs interface {
 	// Missing lists the oldest missing parts.
-	Missing(ctx context.Context, group string) (MissingParts, error)
+	Missing(ctx context.Context, group string) (api.MissingParts, error)
 	// Repair applies or discards a missing part. It succeeds at most once for each.
-	Repair(ctx context.Context, group string, who access.Who, order RepairOrder) (Repaired, error)
-}
-
-// MissingParts lists what a group lacks of committed transactions, oldest first.
-type MissingParts struct {
-	Missing []MissingPart `json:"missing"`
-	// More counts those that are not listed.
-	More int `json:"more,omitempty"`
-	// Searching means that the group has yet to hear from some others.
-	Searching bool `json:"searching,omitempty"`
-}
-
-// MissingPart is what a group lacks of one transaction.
-type MissingPart struct {
-	// Revision is that of the lost prepare.
-	Revision    uint64               `json:"revision"`
-	ID          string               `json:"id"`
-	Caller      string               `json:"caller,omitempty"`
-	Coordinator string               `json:"coordinator"`
-	Since       time.Time            `json:"since"`
-	Documents   []stdjson.RawMessage `json:"documents"`
-}
-
-// RepairOrder names a missing part by its revision.
-type RepairOrder struct {
-	Revision uint64 `json:"revision"`
-	Discard  bool   `json:"discard,omitempty"`
-}
-
-// Repaired is the outcome of a repair.
-type Repaired struct {
-	ID       string               `json:"id"`
-	Status   string               `json:"status"` // applied or discarded
-	Revision uint64               `json:"revision"`
-	Results  []stdjson.RawMessage `json:"results,omitempty"`
+	Repair(ctx context.Context, group string, who access.Who, order api.RepairOrder) (api.Repaired, error)
 }
 
 // repair lists the missing parts of a group, or repairs one.
-func (s *Server) repair(rq *request) *Problem {
+func (s *Server) repair(rq *request) *api.Problem {
 	if s.cfg.Repairs == nil {
-		return &Problem{Code: "not_found", Detail: "this server has no transactions across groups"}
+		return &api.Problem{Code: "not_found", Detail: "this server has no transactions across groups"}
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
@@ -66,7 +31,7 @@ func (s *Server) repair(rq *request) *Problem {
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, list)
 	}
-	var order RepairOrder
+	var order api.RepairOrder
 	if p := decodeStrict(rq.body.b, &order); p != nil {
 		return p
 	}

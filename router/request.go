@@ -13,6 +13,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/engine/program"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/compress"
 )
@@ -32,7 +34,7 @@ type request struct {
 	directory    *callers.Directory // access rights when it arrived
 	caller       *callers.Token     // nil if anonymous
 	about        string             // its subject, if the path doesn't name it
-	precondition Precondition
+	precondition api.Precondition
 	encoding     compress.Encoding // of the body
 	entered      bool              // it counts towards its caller's limits until leave
 	forwarded    bool              // sent by another node, so it isn't forwarded again
@@ -59,7 +61,7 @@ func (s *Server) putBuffer(b *buffer) {
 }
 
 // prepare reads what every request may carry: its id and its deadline.
-func (s *Server) prepare(rq *request) *Problem {
+func (s *Server) prepare(rq *request) *api.Problem {
 	h := &rq.ctx.Request.Header
 	id := h.Peek(headerRequestID)
 	if !echoable(id) {
@@ -79,13 +81,13 @@ func (s *Server) prepare(rq *request) *Problem {
 }
 
 // timeLimit applies the client's timeout, if any.
-func (rq *request) timeLimit(name string, text []byte) *Problem {
+func (rq *request) timeLimit(name string, text []byte) *api.Problem {
 	if text == nil {
 		return nil
 	}
 	timeout, ok := parseTimeout(string(text), maxStreamTimeout)
 	if !ok {
-		return &Problem{Code: "malformed", Detail: name + ": write a positive number of seconds, such as 2.5"}
+		return &api.Problem{Code: "malformed", Detail: name + ": write a positive number of seconds, such as 2.5"}
 	}
 	rq.requested, rq.timeout = timeout, min(timeout, maxTimeout)
 	rq.deadline = rq.start.Add(rq.timeout)
@@ -135,7 +137,7 @@ func randomHex(n int) string {
 }
 
 // readBody reads the whole body, at most limit bytes, into rq.body.
-func (s *Server) readBody(rq *request, all int) *Problem {
+func (s *Server) readBody(rq *request, all int) *api.Problem {
 	limit := rq.sizeLimit(all)
 	rq.body = s.getBuffer()
 	if rq.encoding != compress.Identity {
@@ -173,15 +175,15 @@ func (s *Server) readBody(rq *request, all int) *Problem {
 }
 
 // brokenBody returns the problem of a body that couldn't be read.
-func brokenBody(rq *request, err error) *Problem {
+func brokenBody(rq *request, err error) *api.Problem {
 	rq.ctx.SetConnectionClose()
 	if isTimeout(err) {
-		return &Problem{Code: "deadline_exceeded", Detail: "the body did not arrive in time"}
+		return &api.Problem{Code: "deadline_exceeded", Detail: "the body did not arrive in time"}
 	}
 	if isCorrupt(err) {
-		return &Problem{Code: "malformed", Detail: "the body can't be decompressed: " + err.Error()}
+		return &api.Problem{Code: "malformed", Detail: "the body can't be decompressed: " + err.Error()}
 	}
-	return &Problem{Code: "malformed", Detail: "the body broke off: " + err.Error()}
+	return &api.Problem{Code: "malformed", Detail: "the body broke off: " + err.Error()}
 }
 
 // prefetchedBytes of a body are read by the server before the handler runs.
@@ -222,7 +224,7 @@ func (rq *request) longBody() bool {
 }
 
 // unread returns the refusal of a request whose body won't be read.
-func (s *Server) unread(rq *request, p *Problem) *Problem {
+func (s *Server) unread(rq *request, p *api.Problem) *api.Problem {
 	if !rq.longBody() {
 		return p
 	}
@@ -242,7 +244,7 @@ func earlier(a, b time.Time) time.Time {
 
 // idempotencyKey parses the header, bare or quoted as in the IETF draft. present reports whether
 // the header exists.
-func idempotencyKey(h *fasthttp.RequestHeader) (key string, present bool, problem *Problem) {
+func idempotencyKey(h *fasthttp.RequestHeader) (key string, present bool, problem *api.Problem) {
 	raw := h.Peek("Idempotency-Key")
 	if raw == nil {
 		return "", false, nil
@@ -261,7 +263,7 @@ func idempotencyKey(h *fasthttp.RequestHeader) (key string, present bool, proble
 	return string(raw), true, nil
 }
 
-func badKey(detail string) *Problem { return &Problem{Code: "malformed", Detail: detail} }
+func badKey(detail string) *api.Problem { return &api.Problem{Code: "malformed", Detail: detail} }
 
 // unquote reads a structured field's string (RFC 8941): \" and \\ are its only
 // escapes.
@@ -287,4 +289,19 @@ func unquote(raw []byte) ([]byte, bool) {
 func isTimeout(err error) bool {
 	var ne net.Error
 	return errors.As(err, &ne) && ne.Timeout()
+}
+
+// refused converts a parser's refusal to a problem.
+func refused(r *program.Refusal) *api.Problem {
+	return &api.Problem{Code: r.Code, Detail: r.Detail, Errors: r.Errors}
+}
+
+// setProblemHeaders sets the standard HTTP headers for a problem.
+func setProblemHeaders(h *fasthttp.ResponseHeader, p *api.Problem) {
+	if p.RetryAfter > 0 {
+		h.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(ceil(p.RetryAfter, time.Second), 10))
+	}
+	if p.Code == "unauthenticated" && !p.Aborted {
+		h.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="lockstep"`)
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/compress"
 )
@@ -17,48 +18,21 @@ import (
 // Restores creates groups from recordings. Refusals are a *Problem.
 type Restores interface {
 	// MayRestore checks whether Restore can succeed, before the recording is uploaded.
-	MayRestore(ctx context.Context, spec RestoreSpec) error
+	MayRestore(ctx context.Context, spec api.RestoreSpec) error
 	// Restore creates a group with a recording's state at some point, and waits until it accepts
 	// updates. The spec's timeout starts once the recording is read. Restore never changes an
 	// existing group, and leaves nothing behind if it is interrupted.
-	Restore(ctx context.Context, spec RestoreSpec, recording io.Reader) (Restored, error)
+	Restore(ctx context.Context, spec api.RestoreSpec, recording io.Reader) (api.Restored, error)
 	// Fork is like Restore, but reads another group's remaining history.
-	Fork(ctx context.Context, spec RestoreSpec, group string) (Restored, error)
-}
-
-// RestoreSpec describes a group to restore.
-type RestoreSpec struct {
-	GroupSpec // placed automatically if Nodes and Copies are unset
-	// AtRevision and AtMillis are the last revision or time to restore. 0 means everything.
-	AtRevision uint64
-	AtMillis   int64
-	// Bytes is the recording's size, if positive.
-	Bytes int64
-	// By is who asked for it, for the record.
-	By   string
-	Wait time.Duration
-}
-
-// Restored describes a restored group.
-type Restored struct {
-	GroupStatus
-	// Recording names the recorded group. Restored and Time identify the last restored revision.
-	// The new group's revisions continue at least a million higher.
-	Recording string    `json:"recording"`
-	Restored  uint64    `json:"restored_revision"`
-	Time      time.Time `json:"restored_time"`
-	// Transactions counts the replayed transactions, and Digests the verified digests.
-	Transactions uint64 `json:"transactions"`
-	Digests      uint64 `json:"digests"`
-	Incarnation  uint64 `json:"incarnation"`
+	Fork(ctx context.Context, spec api.RestoreSpec, group string) (api.Restored, error)
 }
 
 // restore creates a group from the recording in the body, or from another group's history.
-func (s *Server) restore(rq *request) *Problem {
+func (s *Server) restore(rq *request) *api.Problem {
 	spec, from, p := s.restoreSpec(rq)
 	body := rq.bodyStream()
 	if p == nil && from == "" && body == nil {
-		p = &Problem{Code: "malformed", Detail: "send a recording as the body, or name a group to fork with ?from="}
+		p = &api.Problem{Code: "malformed", Detail: "send a recording as the body, or name a group to fork with ?from="}
 	}
 	if p != nil {
 		s.drainAll(rq, body)
@@ -66,7 +40,7 @@ func (s *Server) restore(rq *request) *Problem {
 	}
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
-	var done Restored
+	var done api.Restored
 	var err error
 	if from != "" {
 		done, err = s.cfg.Cluster.Fork(ctx, spec, from)
@@ -76,7 +50,7 @@ func (s *Server) restore(rq *request) *Problem {
 	if err != nil {
 		s.drainAll(rq, body)
 		if isTimeout(err) && !errors.Is(err, context.DeadlineExceeded) {
-			return &Problem{Code: "deadline_exceeded", Detail: "the rest of the recording did not arrive in time; nothing was created"}
+			return &api.Problem{Code: "deadline_exceeded", Detail: "the rest of the recording did not arrive in time; nothing was created"}
 		}
 		return problemOf(err)
 	}
@@ -84,7 +58,7 @@ func (s *Server) restore(rq *request) *Problem {
 }
 
 // restoreBody restores the recording in a body, which may be compressed.
-func (s *Server) restoreBody(ctx context.Context, rq *request, spec RestoreSpec, body io.Reader) (Restored, error) {
+func (s *Server) restoreBody(ctx context.Context, rq *request, spec api.RestoreSpec, body io.Reader) (api.Restored, error) {
 	from := &idleTimeoutReader{body: body, conn: rq.ctx.Conn(), idle: s.cfg.StreamIdle, last: s.stopping}
 	if rq.encoding == compress.Identity {
 		return s.cfg.Cluster.Restore(ctx, spec, from)
@@ -110,12 +84,12 @@ func (s *Server) drainAll(rq *request, body io.Reader) {
 	_, _ = io.Copy(io.Discard, body)
 }
 
-func (s *Server) restoreSpec(rq *request) (spec RestoreSpec, from string, p *Problem) {
+func (s *Server) restoreSpec(rq *request) (spec api.RestoreSpec, from string, p *api.Problem) {
 	args := rq.ctx.QueryArgs()
 	spec.Bytes = int64(rq.ctx.Request.Header.ContentLength())
 	spec.Name, spec.Wait, spec.By, from = rq.group, rq.timeout, string(args.Peek("by")), string(args.Peek("from"))
-	wrong := func(detail string) (RestoreSpec, string, *Problem) {
-		return spec, from, &Problem{Code: "malformed", Detail: detail}
+	wrong := func(detail string) (api.RestoreSpec, string, *api.Problem) {
+		return spec, from, &api.Problem{Code: "malformed", Detail: detail}
 	}
 	if nodes := string(args.Peek("nodes")); nodes != "" {
 		spec.Nodes = strings.Split(nodes, ",")

@@ -1,26 +1,28 @@
 package router
 
+import "lockstep/router/api"
+
 // setRetryAfter sets Retry-After on a temporary refusal that has none yet: the time to drain the queue
 // after an overload, or to elect a primary if there is none.
-func (s *Server) setRetryAfter(p *Problem, f *localGroup) {
-	if p.retryAfter != 0 || !p.rule().later {
+func (s *Server) setRetryAfter(p *api.Problem, f *localGroup) {
+	if p.RetryAfter != 0 || !p.Rule().Later {
 		return
 	}
 	switch p.Code {
 	case "overloaded":
-		if p.retryAfter = s.heavy.backlog(); !p.heavy && f != nil {
-			p.retryAfter = f.Backlog()
+		if p.RetryAfter = s.heavy.backlog(); !p.Heavy && f != nil {
+			p.RetryAfter = f.Backlog()
 		}
-		p.retryAfter = min(p.retryAfter, maxBacklogAdvice)
+		p.RetryAfter = min(p.RetryAfter, maxBacklogAdvice)
 	case "no_primary", "no_quorum":
-		p.retryAfter = 2 * s.cfg.Election // the first election may have no winner
+		p.RetryAfter = 2 * s.cfg.Election // the first election may have no winner
 	case "diverged":
-		p.retryAfter = divergedAdvice
+		p.RetryAfter = divergedAdvice
 	case "disk_full":
-		p.retryAfter = diskAdvice
+		p.RetryAfter = diskAdvice
 	}
-	if p.retryAfter == 0 {
-		p.retryAfter = laterAdvice
+	if p.RetryAfter == 0 {
+		p.RetryAfter = laterAdvice
 	}
-	p.retryAfter = max(p.retryAfter, minAdvice)
+	p.RetryAfter = max(p.RetryAfter, minAdvice)
 }

@@ -3,6 +3,8 @@ package router
 import (
 	"cmp"
 	"time"
+
+	"lockstep/router/api"
 )
 
 const (
@@ -13,13 +15,13 @@ const (
 	heldPauseMax = 100 * time.Millisecond
 )
 
-func rowHeld() *Problem {
-	return &Problem{Code: "row_held", retryAfter: heldPauseMax,
+func rowHeld() *api.Problem {
+	return &api.Problem{Code: "row_held", RetryAfter: heldPauseMax,
 		Detail: "a transaction across groups holds rows that this one needs: send it again; lockstep status lists the transactions in doubt"}
 }
 
 // awaitRelease pauses before a held transaction is tried again, or returns why it gives up.
-func (c *call) awaitRelease() *Problem {
+func (c *call) awaitRelease() *api.Problem {
 	if c.heldSince.IsZero() {
 		c.heldSince = time.Now()
 	}
@@ -28,7 +30,7 @@ func (c *call) awaitRelease() *Problem {
 	// An attempt just before the deadline would turn a definite answer into an unknown outcome.
 	if waited+pause > heldPatience || time.Until(c.deadline) < pause+heldPauseMax {
 		p := rowHeld()
-		p.Detail, p.unknown = cmp.Or(c.answer.Verdict.Outcome.Message, p.Detail), c.req.Attempted
+		p.Detail, p.Unknown = cmp.Or(c.answer.Verdict.Outcome.Message, p.Detail), c.req.Attempted
 		return p
 	}
 	c.backOff(pause)

@@ -14,17 +14,18 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
+	"lockstep/router/api"
 )
 
 // getSchema responds with the schema as JSON or YAML, including derived types unless types=false.
 // PUT accepts all these forms.
-func (s *Server) getSchema(rq *request, f *localGroup, v View) (*Problem, bool) {
+func (s *Server) getSchema(rq *request, f *localGroup, v View) (*api.Problem, bool) {
 	catalog := f.catalog()
 	if rq.atRevision() > 0 {
 		catalog = pastCatalog{v.Unguarded().Compiled()}
 	}
 	if catalog.Version() == 0 {
-		return &Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
+		return &api.Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
 	}
 	s.stamp(rq, max(v.Revision(), catalog.Version()))
 	h := &rq.ctx.Response.Header
@@ -48,7 +49,7 @@ func (s *Server) getSchema(rq *request, f *localGroup, v View) (*Problem, bool) 
 	}
 	text, err := tree.JSONToYAML(doc)
 	if err != nil {
-		return &Problem{Code: "internal", Detail: err.Error()}, false
+		return &api.Problem{Code: "internal", Detail: err.Error()}, false
 	}
 	rq.ctx.SetContentTypeBytes(typeYAML)
 	rq.ctx.SetBody(text)
@@ -66,8 +67,8 @@ func withDerived(doc, derived []byte) []byte {
 }
 
 // putSchema replaces the schema, or only checks it.
-func (s *Server) putSchema(rq *request, f *localGroup) *Problem {
-	change := SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.boolParam("dry_run", false), RefuseDrops: rq.ctx.QueryArgs().Has("drops")}
+func (s *Server) putSchema(rq *request, f *localGroup) *api.Problem {
+	change := api.SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.boolParam("dry_run", false), RefuseDrops: rq.ctx.QueryArgs().Has("drops")}
 	if p := language(rq, &change); p != nil {
 		return p
 	}
@@ -75,7 +76,7 @@ func (s *Server) putSchema(rq *request, f *localGroup) *Problem {
 }
 
 // changeSchema makes a change and responds with its result.
-func (s *Server) changeSchema(rq *request, f *localGroup, change SchemaPut) *Problem {
+func (s *Server) changeSchema(rq *request, f *localGroup, change api.SchemaPut) *api.Problem {
 	change.RefuseBreaks = rq.ctx.QueryArgs().Has("breaks")
 	change.HideRoles = rq.hidesRoles()
 	if p := s.awaitPrimary(rq); p != nil {
@@ -98,7 +99,7 @@ func (s *Server) changeSchema(rq *request, f *localGroup, change SchemaPut) *Pro
 	out := s.getBuffer()
 	out.b = fmt.Appendf(out.b, `{"group":%q,"version":%d,"created":%t,"changed":%t,"dry_run":%t`,
 		f.name, result.Version, result.Created, result.Changed, change.DryRun)
-	if !result.Plan.empty() {
+	if !result.Plan.Empty() {
 		out.b = appendMember(out.b, `,"plan":`, result.Plan)
 	}
 	out.b = append(out.b, '}')
@@ -127,17 +128,17 @@ func (s *Server) cancelOnStop(ctx context.Context, cancel context.CancelFunc) {
 }
 
 // language parses the language version to switch to.
-func language(rq *request, change *SchemaPut) *Problem {
+func language(rq *request, change *api.SchemaPut) *api.Problem {
 	text := rq.ctx.QueryArgs().Peek("language")
 	if text == nil {
 		return nil
 	}
 	if change.DryRun {
-		return &Problem{Code: "malformed", Detail: "language: a dry run checks the document in the group's current language; use only one of the two"}
+		return &api.Problem{Code: "malformed", Detail: "language: a dry run checks the document in the group's current language; use only one of the two"}
 	}
 	n, err := strconv.ParseUint(string(text), 10, 32)
 	if err != nil {
-		return &Problem{Code: "malformed", Detail: "language: " + err.Error()}
+		return &api.Problem{Code: "malformed", Detail: "language: " + err.Error()}
 	}
 	change.Language = uint32(n)
 	return nil
@@ -150,7 +151,7 @@ func revisionOf(f *localGroup) uint64 {
 
 // applyPrecondition applies the request's precondition to a schema change. It also checks existence here,
 // because putting an identical schema always succeeds.
-func (s *Server) applyPrecondition(rq *request, f *localGroup, change *SchemaPut) *Problem {
+func (s *Server) applyPrecondition(rq *request, f *localGroup, change *api.SchemaPut) *api.Problem {
 	change.IfMatch = rq.precondition.Version
 	if rq.precondition.None {
 		change.IfMatch = entry.NoSchema
@@ -169,11 +170,11 @@ func (s *Server) applyPrecondition(rq *request, f *localGroup, change *SchemaPut
 		}
 		return nil
 	case listed && version != 0:
-		return &Problem{Code: "changed", Revision: version, Detail: fmt.Sprintf("the schema has the version %d, which If-Match doesn't list", version)}
+		return &api.Problem{Code: "changed", Revision: version, Detail: fmt.Sprintf("the schema has the version %d, which If-Match doesn't list", version)}
 	case version == 0:
-		return &Problem{Code: "changed", Detail: "the group has no schema, but If-Match requires one"}
+		return &api.Problem{Code: "changed", Detail: "the group has no schema, but If-Match requires one"}
 	default:
-		return &Problem{Code: "changed", Revision: version, Detail: "the group has a schema, but If-None-Match requires that it has none"}
+		return &api.Problem{Code: "changed", Revision: version, Detail: "the group has a schema, but If-None-Match requires that it has none"}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/schema"
+	"lockstep/router/api"
 )
 
 // keptDrop is an element of derived.dropped.
@@ -36,17 +37,17 @@ func withDrops(derived []byte, v View) ([]byte, error) {
 }
 
 // changeDrop restores or purges the drop that a request names.
-func (s *Server) changeDrop(rq *request, f *localGroup, purge bool) *Problem {
+func (s *Server) changeDrop(rq *request, f *localGroup, purge bool) *api.Problem {
 	args := rq.ctx.QueryArgs()
 	r := entry.Restore{Name: string(args.Peek("name")), As: string(args.Peek("as")), Purge: purge}
 	r.Revision, _ = strconv.ParseUint(string(args.Peek("revision")), 10, 64) // validated by parameterTable
 	switch {
 	case len(rq.body.b) > 0:
-		return &Problem{Code: "malformed", Detail: "this request has no body; name the drop with the parameters name and revision"}
+		return &api.Problem{Code: "malformed", Detail: "this request has no body; name the drop with the parameters name and revision"}
 	case r.Name == "" || len(r.Name) > 2*schema.MaxNameBytes+1:
-		return &Problem{Code: "malformed", Detail: "name: give a dropped TABLE or TABLE.COLUMN"}
+		return &api.Problem{Code: "malformed", Detail: "name: give a dropped TABLE or TABLE.COLUMN"}
 	case args.Has("as") && (r.As == "" || len(r.As) > schema.MaxNameBytes):
-		return &Problem{Code: "malformed", Detail: fmt.Sprintf("as: a name has 1 to %d bytes", schema.MaxNameBytes)}
+		return &api.Problem{Code: "malformed", Detail: fmt.Sprintf("as: a name has 1 to %d bytes", schema.MaxNameBytes)}
 	}
-	return s.changeSchema(rq, f, SchemaPut{Restore: r})
+	return s.changeSchema(rq, f, api.SchemaPut{Restore: r})
 }

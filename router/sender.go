@@ -6,6 +6,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/outcome"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/order"
 )
@@ -111,8 +112,8 @@ func (v viewer) strangerIn(group string) bool {
 }
 
 // noRole is all that a stranger learns about a group, whatever it has asked.
-func (v viewer) noRole(group string) *Problem {
-	p := &Problem{Code: "forbidden", Group: group, Detail: v.token.Name + " may do nothing here: it has no role in the group " + group}
+func (v viewer) noRole(group string) *api.Problem {
+	p := &api.Problem{Code: "forbidden", Group: group, Detail: v.token.Name + " may do nothing here: it has no role in the group " + group}
 	if v.role != "" {
 		p.Detail += "; this session has only the role " + v.role
 	}
@@ -120,15 +121,15 @@ func (v viewer) noRole(group string) *Problem {
 }
 
 // withheld refuses a retry whose outcome the viewer may not see. It never says "not applied".
-func withheld(committed bool, cover Cover) *Problem {
+func withheld(committed bool, cover Cover) *api.Problem {
 	applied := committed && cover > CoversNothing
-	return &Problem{Code: "forbidden", partial: applied, unknown: !applied,
+	return &api.Problem{Code: "forbidden", Partial: applied, Unknown: !applied,
 		Detail: "this document was sent under this id before, perhaps with more rights than this request has, and is not executed again: " +
 			"ask for its outcome with the token that sent it, or with a writer's if it came before authentication"}
 }
 
 // checkSender refuses a call whose answer is an outcome that its caller may not see.
-func (c *call) checkSender() *Problem {
+func (c *call) checkSender() *api.Problem {
 	o := c.outcome()
 	// A duplicate may be the request's own after a failover, but without a recorded sender nothing proves that.
 	own := !o.Sender.Known && o.Revision > c.since && c.answer.Verdict.Kind == outcome.Executed

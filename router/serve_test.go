@@ -13,14 +13,15 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/engine/entry"
-	"lockstep/router/order"
-	"lockstep/txlog/testkit/wait"
-
 	"github.com/cockroachdb/datadriven"
 	"github.com/valyala/fasthttp"
 	"github.com/valyala/fasthttp/fasthttputil"
 	"go.uber.org/goleak"
+
+	"lockstep/engine/entry"
+	"lockstep/router/api"
+	"lockstep/router/order"
+	"lockstep/txlog/testkit/wait"
 )
 
 func TestMain(m *testing.M) {
@@ -145,7 +146,7 @@ func TestTranscripts(t *testing.T) {
 			case "unready":
 				cluster.unready = nil
 				for _, a := range d.CmdArgs {
-					cluster.unready = append(cluster.unready, Unready{Code: a.Key, Group: a.Vals[0], Detail: "not yet"})
+					cluster.unready = append(cluster.unready, api.Unready{Code: a.Key, Group: a.Vals[0], Detail: "not yet"})
 				}
 				return "ok"
 			}
@@ -160,7 +161,7 @@ func scriptedOrder(name string) func(*order.Request) bool {
 	answers := map[string]error{
 		"overloaded": order.ErrOverloaded, "no-primary": order.ErrNoPrimary, "unknown": order.ErrOutcomeUnknown,
 		"deadline": order.ErrDeadline, "draining": order.ErrDraining, "too-large": order.ErrTooLarge,
-		"disk-full": &Problem{Code: "disk_full", Detail: "the disk has 1 % left"}, "other": errors.New("something else"),
+		"disk-full": &api.Problem{Code: "disk_full", Detail: "the disk has 1 % left"}, "other": errors.New("something else"),
 	}
 	err, ok := answers[name]
 	if !ok {
@@ -172,24 +173,24 @@ func scriptedOrder(name string) func(*order.Request) bool {
 	}
 }
 
-func scriptedPut(bank *fakeGroup) func(SchemaPut) (SchemaResult, error) {
-	return func(put SchemaPut) (SchemaResult, error) {
+func scriptedPut(bank *fakeGroup) func(api.SchemaPut) (api.SchemaResult, error) {
+	return func(put api.SchemaPut) (api.SchemaResult, error) {
 		switch {
 		case strings.Contains(string(put.Document), "wrong"):
-			return SchemaResult{}, &Problem{Code: "invalid", Detail: "tables.wrong: no", Errors: pointerDetail("tables.wrong", "no")}
+			return api.SchemaResult{}, &api.Problem{Code: "invalid", Detail: "tables.wrong: no", Errors: pointerDetail("tables.wrong", "no")}
 		case put.IfMatch != 0 && put.IfMatch != 1:
-			return SchemaResult{}, &Problem{Code: "changed", Detail: "the schema is at version 1"}
+			return api.SchemaResult{}, &api.Problem{Code: "changed", Detail: "the schema is at version 1"}
 		}
-		return SchemaResult{Version: 1, Created: false, Changed: !put.DryRun}, nil
+		return api.SchemaResult{Version: 1, Created: false, Changed: !put.DryRun}, nil
 	}
 }
 
-func scriptedCreate() func(GroupSpec) (bool, error) {
+func scriptedCreate() func(api.GroupSpec) (bool, error) {
 	made := map[string]int{}
-	return func(spec GroupSpec) (bool, error) {
+	return func(spec api.GroupSpec) (bool, error) {
 		copies, there := made[spec.Name]
 		if there && copies != spec.Copies {
-			return false, &Problem{Code: "already_exists", Detail: "the group has another number of copies"}
+			return false, &api.Problem{Code: "already_exists", Detail: "the group has another number of copies"}
 		}
 		made[spec.Name] = spec.Copies
 		return !there, nil

@@ -16,6 +16,7 @@ import (
 
 	"lockstep/engine/sql"
 	"lockstep/router/across/document"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/compress"
 	"lockstep/router/console"
@@ -188,7 +189,7 @@ func (s *Server) finish(rq *request) {
 		rq.ctx.Response.Reset()
 		rq.ctx.SetConnectionClose()
 		rq.stream, rq.body = false, nil
-		s.refuse(rq, &Problem{Code: "internal", Detail: "an internal error occurred; see the node's log"})
+		s.refuse(rq, &api.Problem{Code: "internal", Detail: "an internal error occurred; see the node's log"})
 	}
 	s.complete(rq)
 	s.compressAnswer(rq)
@@ -214,7 +215,7 @@ func (s *Server) recoverPanic(doing string) {
 }
 
 // serve routes, checks and executes a request.
-func (s *Server) serve(rq *request) *Problem {
+func (s *Server) serve(rq *request) *api.Problem {
 	rq.target = locate(rq.ctx.URI().PathOriginal())
 	if s.cfg.Tracer != nil {
 		s.trace(rq)
@@ -236,7 +237,7 @@ func (s *Server) serve(rq *request) *Problem {
 }
 
 // checkRequest runs the checks that don't need the body.
-func (s *Server) checkRequest(rq *request) *Problem {
+func (s *Server) checkRequest(rq *request) *api.Problem {
 	if p := s.awaitDirectory(rq); p != nil {
 		return p
 	}
@@ -248,14 +249,14 @@ func (s *Server) checkRequest(rq *request) *Problem {
 	}
 	spec := routeTable[rq.route]
 	if rq.route == routeUnknown {
-		return &Problem{Code: "not_found", Detail: "there is nothing at this path"}
+		return &api.Problem{Code: "not_found", Detail: "there is nothing at this path"}
 	}
 	method := methodOf(&rq.ctx.Request.Header)
 	if method&spec.takes == 0 || method == options {
 		rq.ctx.Response.Header.Set(fasthttp.HeaderAllow, spec.takes.allow())
 	}
 	if method&spec.takes == 0 {
-		return &Problem{Code: "method_not_allowed", Detail: "this path takes " + spec.takes.allow()}
+		return &api.Problem{Code: "method_not_allowed", Detail: "this path takes " + spec.takes.allow()}
 	}
 	if p := s.authorize(rq); p != nil {
 		return p
@@ -271,7 +272,7 @@ func (s *Server) checkRequest(rq *request) *Problem {
 
 // exists refuses an unknown group. It catches up first, because this node may have just started, or
 // the group may have just been created elsewhere.
-func (s *Server) exists(rq *request) *Problem {
+func (s *Server) exists(rq *request) *api.Problem {
 	if _, known := s.cfg.Cluster.Lookup(rq.group); known {
 		return nil
 	}
@@ -292,7 +293,7 @@ func (s *Server) syncCatalog(rq *request) error {
 }
 
 // find returns a group, or nil if it has no local replica.
-func (s *Server) find(name string) (*localGroup, *Problem) {
+func (s *Server) find(name string) (*localGroup, *api.Problem) {
 	g, known := s.cfg.Cluster.Lookup(name)
 	if !known {
 		return nil, unknownGroup(name)
@@ -324,27 +325,27 @@ func (s *Server) cachedGroup(name string, g Group) *localGroup {
 }
 
 // refuse answers with a problem document.
-func (s *Server) refuse(rq *request, p *Problem) {
-	r := p.rule()
+func (s *Server) refuse(rq *request, p *api.Problem) {
+	r := p.Rule()
 	if p.Group == "" {
 		p.Group = rq.group
 	}
-	if r.later && p.retryAfter == 0 {
+	if r.Later && p.RetryAfter == 0 {
 		var f *localGroup
 		if held, ok := s.localGroups.Load(rq.group); ok {
 			f = held.(*localGroup)
 		}
 		s.setRetryAfter(p, f)
 	}
-	p.setHeaders(&rq.ctx.Response.Header)
-	if p.Revision != 0 && (p.part == nil || p.Group == rq.group) { // the header is about the group in the path
+	setProblemHeaders(&rq.ctx.Response.Header, p)
+	if p.Revision != 0 && (p.Part == nil || p.Group == rq.group) { // the header is about the group in the path
 		s.stamp(rq, p.Revision)
 	}
-	s.metrics.refusals.WithLabelValues(p.label()).Inc()
+	s.metrics.refusals.WithLabelValues(p.Label()).Inc()
 	rq.traced.refused(p)
 	out := s.getBuffer()
-	out.b = p.appendJSON(out.b)
-	rq.ctx.SetStatusCode(r.status)
+	out.b = p.AppendJSON(out.b)
+	rq.ctx.SetStatusCode(r.Status)
 	rq.ctx.SetContentTypeBytes(typeProblem)
 	rq.ctx.SetBody(out.b)
 	s.putBuffer(out)

@@ -3,9 +3,10 @@ package router
 import (
 	"context"
 
-	"lockstep/router/settings"
-
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
+	"lockstep/router/settings"
 )
 
 // Settings manages group settings. Refusals are a *Problem.
@@ -17,9 +18,9 @@ type Settings interface {
 }
 
 // groupSettings answers GET and PUT /v1/groups/{group}/settings.
-func (s *Server) groupSettings(rq *request) *Problem {
+func (s *Server) groupSettings(rq *request) *api.Problem {
 	if s.cfg.Settings == nil {
-		return &Problem{Code: "not_implemented", Group: rq.group, Detail: "this node does not serve settings"}
+		return &api.Problem{Code: "not_implemented", Group: rq.group, Detail: "this node does not serve settings"}
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()

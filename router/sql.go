@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine"
+	"lockstep/router/api"
 )
 
 // SQLView is what a SQL statement needs from a snapshot.
@@ -39,7 +40,7 @@ type sqlRequest struct {
 }
 
 // serveSQL answers a statement, or streams a table. f is nil if the group has no local replica.
-func (s *Server) serveSQL(rq *request, f *localGroup) *Problem {
+func (s *Server) serveSQL(rq *request, f *localGroup) *api.Problem {
 	q := &sqlRequest{srv: s, rq: rq, format: acceptedFormat(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept))}
 	if p := q.checkFormat(); p != nil {
 		return p
@@ -76,7 +77,7 @@ func (s *Server) serveSQL(rq *request, f *localGroup) *Problem {
 func (rq *request) streamsSQL() bool { return rq.sql != nil && rq.sql.format != sqlJSON }
 
 // answer runs the statement on a snapshot. If it starts a stream, the stream closes the snapshot.
-func (q *sqlRequest) answer(rq *request, f *localGroup, v View) (*Problem, bool) {
+func (q *sqlRequest) answer(rq *request, f *localGroup, v View) (*api.Problem, bool) {
 	s := q.srv
 	q.replica.Store(f)
 	st := &statement{sqlRequest: q, group: f, view: v}
@@ -153,7 +154,7 @@ func (q *sqlRequest) awaitEnd(ctx context.Context, grant *grant) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-stopping:
-			return &Problem{Code: "draining", Detail: "the node is stopping: send the request again"}
+			return &api.Problem{Code: "draining", Detail: "the node is stopping: send the request again"}
 		case <-late:
 			return q.tooLate()
 		case <-tick:
@@ -163,7 +164,7 @@ func (q *sqlRequest) awaitEnd(ctx context.Context, grant *grant) error {
 		}
 		if f := q.replica.Load(); f != nil {
 			if g, _ := q.srv.cfg.Cluster.Lookup(f.name); g != f.Group {
-				return &Problem{Code: "unavailable", Detail: "the copy that read the rows was closed: send the request again"}
+				return &api.Problem{Code: "unavailable", Detail: "the copy that read the rows was closed: send the request again"}
 			}
 		}
 	}
@@ -175,7 +176,7 @@ func (q *sqlRequest) close() {
 	}
 }
 
-func (q *sqlRequest) tooLate() *Problem {
+func (q *sqlRequest) tooLate() *api.Problem {
 	if q.rq.route == routeRows {
 		return tooLate("the deadline passed before the table's last row: allow more time, or leave out timeout=")
 	}
@@ -184,6 +185,6 @@ func (q *sqlRequest) tooLate() *Problem {
 }
 
 // clientGone has a status of 4xx, because a canceled statement is no fault of the node.
-func clientGone() *Problem {
-	return &Problem{Code: "malformed", Detail: "the client closed the connection or stopped reading before the statement ended"}
+func clientGone() *api.Problem {
+	return &api.Problem{Code: "malformed", Detail: "the client closed the connection or stopped reading before the statement ended"}
 }

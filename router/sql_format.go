@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/sql"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 	"lockstep/router/csvfield"
 )
 
@@ -118,7 +119,7 @@ func (f sqlFormat) appendEnd(dst []byte, rows int) []byte {
 }
 
 // failure returns the last line of a stream that failed. In CSV its quote is never closed.
-func (f sqlFormat) failure(p *Problem) []byte {
+func (f sqlFormat) failure(p *api.Problem) []byte {
 	if f == sqlCSV {
 		return []byte(`"error: ` + strings.NewReplacer(`"`, "'", "\r", " ", "\n", " ").Replace(p.Error()) + "\r\n")
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router/api"
 	"lockstep/router/spread"
 )
 
@@ -61,8 +62,8 @@ func (rq *request) lacksSQL(answer *fasthttp.Response) bool {
 	return rq.route == routeSQL && bytes.HasPrefix(answer.Body(), []byte(`{"type":"/problems/not_found"`))
 }
 
-func sqlUnsupported() *Problem {
-	return &Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without SQL and table streams: upgrade them first"}
+func sqlUnsupported() *api.Problem {
+	return &api.Problem{Code: "not_implemented", Detail: "the nodes with the group's copies run an earlier version without SQL and table streams: upgrade them first"}
 }
 
 // relayToReader relays the result from one of the group's readers. Streams are not hedged.
@@ -81,7 +82,7 @@ func (q *sqlRequest) relayToReader(set *spread.Set, level consistency) (done boo
 }
 
 // relayToAny relays the result from any replica, or else the last refusal.
-func (q *sqlRequest) relayToAny(otherwise *Problem) *Problem {
+func (q *sqlRequest) relayToAny(otherwise *api.Problem) *api.Problem {
 	if q.rq.forwarded || q.srv.cfg.Relays == nil {
 		return otherwise
 	}
@@ -180,19 +181,19 @@ func (r *remoteStatement) receive() {
 	}
 }
 
-func (r *remoteStatement) next() ([]byte, *Problem) {
+func (r *remoteStatement) next() ([]byte, *api.Problem) {
 	select {
 	case <-r.ctx.Done():
 		return nil, problemOf(context.Cause(r.ctx))
 	case frame, ok := <-r.frames:
 		if !ok {
-			return nil, &Problem{Code: "unavailable", Detail: "the node that read the rows stopped answering: send the request again"}
+			return nil, &api.Problem{Code: "unavailable", Detail: "the node that read the rows stopped answering: send the request again"}
 		}
 		return frame, nil
 	}
 }
 
-func (r *remoteStatement) copyTo(send func([]byte) error) *Problem {
+func (r *remoteStatement) copyTo(send func([]byte) error) *api.Problem {
 	for {
 		frame, p := r.next()
 		switch {
@@ -201,7 +202,7 @@ func (r *remoteStatement) copyTo(send func([]byte) error) *Problem {
 		case frame[0] != framePiece:
 			failed := relayedProblem{Code: "internal", Detail: "the other node's answer can't be read"}
 			_ = json.Unmarshal(frame[1:], &failed)
-			return &Problem{Code: failed.Code, Detail: failed.Detail, Revision: failed.Revision, aborted: failed.Aborted}
+			return &api.Problem{Code: failed.Code, Detail: failed.Detail, Revision: failed.Revision, Aborted: failed.Aborted}
 		}
 		if err := send(frame[1:]); err != nil {
 			return problemOf(err)
@@ -313,6 +314,6 @@ func (r *relaySender) respond(response *fasthttp.Response) error {
 	if p == nil {
 		return r.send(frameEnd, nil)
 	}
-	raw, _ := json.Marshal(relayedProblem{p.Code, p.Detail, p.Revision, p.aborted}) // always encodes
+	raw, _ := json.Marshal(relayedProblem{p.Code, p.Detail, p.Revision, p.Aborted}) // always encodes
 	return r.send(frameFailed, raw)
 }

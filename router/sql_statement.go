@@ -15,6 +15,7 @@ import (
 	"lockstep/engine/schema"
 	"lockstep/engine/sql"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 )
 
 // resultRows is a *sql.Rows or a *tableRows.
@@ -94,7 +95,7 @@ func (st *statement) checkRights() error {
 			return err
 		}
 		if filter != nil && now.Roles() != st.view.Roles() {
-			return &Problem{Code: "forbidden", Detail: "the caller's roles changed while the statement read " + table + ": run it again"}
+			return &api.Problem{Code: "forbidden", Detail: "the caller's roles changed while the statement read " + table + ": run it again"}
 		}
 	}
 	return nil
@@ -129,9 +130,9 @@ func (st *statement) tooLarge() error {
 }
 
 // problem converts the statement's error, as a readFunc returns it.
-func (st *statement) problem(err error) (p *Problem, schemaBound bool) {
+func (st *statement) problem(err error) (p *api.Problem, schemaBound bool) {
 	if abort := access.Denied(err); abort != nil {
-		return &Problem{Code: "forbidden", Detail: abort.Message}, false
+		return &api.Problem{Code: "forbidden", Detail: abort.Message}, false
 	}
 	r, ok := errors.AsType[*program.Refusal](err)
 	switch {
@@ -144,7 +145,7 @@ func (st *statement) problem(err error) (p *Problem, schemaBound bool) {
 }
 
 // copyTo sends the piece in st.out and all later ones.
-func (st *statement) copyTo(send func([]byte) error) *Problem {
+func (st *statement) copyTo(send func([]byte) error) *api.Problem {
 	for done := false; !done; {
 		err := st.whileIdle(func() error { return send(st.out.b) })
 		if err == nil {

@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // rowSource is a statement on this node or another. Its pieces consist of whole lines.
 type rowSource interface {
-	copyTo(send func(piece []byte) error) *Problem
+	copyTo(send func(piece []byte) error) *api.Problem
 	close()
 }
 
@@ -74,16 +76,16 @@ func (b *sqlStream) WriteTo(w io.Writer) (written int64, err error) {
 }
 
 // run sends all pieces and records the outcome.
-func (b *sqlStream) run(send func([]byte) error) *Problem {
-	p := &Problem{Code: "internal", Detail: "an internal error occurred; see the node's log"}
+func (b *sqlStream) run(send func([]byte) error) *api.Problem {
+	p := &api.Problem{Code: "internal", Detail: "an internal error occurred; see the node's log"}
 	func() {
 		defer b.srv.recoverPanic("streaming a statement's result")
 		p = b.source.copyTo(send)
 	}()
 	status := fasthttp.StatusOK
 	if p != nil {
-		p.Group, status = b.rq.group, p.rule().status
-		b.srv.metrics.refusals.WithLabelValues(p.label()).Inc()
+		p.Group, status = b.rq.group, p.Rule().Status
+		b.srv.metrics.refusals.WithLabelValues(p.Label()).Inc()
 	}
 	b.srv.metrics.observe(b.rq.route, status, time.Since(b.rq.start))
 	b.rq.traced.end(status)

@@ -14,6 +14,7 @@ import (
 	"lockstep/engine/schema"
 	"lockstep/engine/sql"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 )
 
 // tablePollRows is the number of rows between two checks of a table stream's limits.
@@ -39,14 +40,14 @@ func (rq *request) selectsPage() bool {
 }
 
 // checkFormat refuses what the accepted format can't do.
-func (q *sqlRequest) checkFormat() *Problem {
+func (q *sqlRequest) checkFormat() *api.Problem {
 	switch rq := q.rq; {
 	case q.format != sqlCSV && rq.ctx.QueryArgs().Has("raw"):
-		return &Problem{Code: "malformed", Detail: "raw: it is for CSV, with Accept: text/csv"}
+		return &api.Problem{Code: "malformed", Detail: "raw: it is for CSV, with Accept: text/csv"}
 	case rq.selectsPage():
-		return &Problem{Code: "malformed", Detail: "key, limit and after need Accept: application/json; CSV and NDJSON have all rows, or those with a prefix"}
+		return &api.Problem{Code: "malformed", Detail: "key, limit and after need Accept: application/json; CSV and NDJSON have all rows, or those with a prefix"}
 	case q.format != sqlJSON && rq.forwarded && rq.ctx.UserValue(relayKey{}) == nil:
-		return &Problem{Code: "not_implemented", Detail: "the node that you asked runs an earlier version that can't stream rows: upgrade it, or ask another node"}
+		return &api.Problem{Code: "not_implemented", Detail: "the node that you asked runs an earlier version that can't stream rows: upgrade it, or ask another node"}
 	}
 	return nil
 }

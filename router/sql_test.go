@@ -12,6 +12,7 @@ import (
 
 	"lockstep/engine/sql"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 	"lockstep/router/spread"
 	"lockstep/txlog/testkit/wait"
 )
@@ -31,7 +32,7 @@ func (p sqlPeer) DialRelay(context.Context, uint64) (FrameConn, error) {
 }
 
 func (sqlPeer) Forward(context.Context, string, func() ([]byte, error)) ([]byte, bool, error) {
-	body := (&Problem{Code: "not_found", Detail: "there is nothing at this path"}).Document()
+	body := (&api.Problem{Code: "not_found", Detail: "there is nothing at this path"}).Document()
 	return fmt.Appendf(nil, "HTTP/1.1 404 Not Found\r\nContent-Length: %d\r\n\r\n%s", len(body), body), false, nil
 }
 

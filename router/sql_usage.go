@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/engine/program"
+	"lockstep/router/api"
 )
 
 // sqlSlots limit a node's statements, because each may use much memory. A statement starts as
@@ -67,8 +68,8 @@ func (st *statement) await(ctx context.Context, slots chan struct{}, what string
 	}
 }
 
-func noSlot(slots chan struct{}, what string) *Problem {
-	return &Problem{Code: "overloaded", heavy: true,
+func noSlot(slots chan struct{}, what string) *api.Problem {
+	return &api.Problem{Code: "overloaded", Heavy: true,
 		Detail: fmt.Sprintf("this node has reached its limit of %d %s at once: wait for one to end, or try another node", cap(slots), what)}
 }
 

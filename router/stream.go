@@ -14,6 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/outcome"
+	"lockstep/router/api"
 	"lockstep/router/compress"
 )
 
@@ -56,13 +57,13 @@ type window struct {
 }
 
 // transactions serves a stream.
-func (s *Server) transactions(rq *request, f *localGroup) *Problem {
+func (s *Server) transactions(rq *request, f *localGroup) *api.Problem {
 	h := &rq.ctx.Request.Header
 	if h.Peek("Idempotency-Key") != nil {
 		return badKey("Idempotency-Key: it names one transaction; give each line of a stream its own \"id\"")
 	}
 	if f == nil && s.cfg.Forwarder == nil {
-		return &Problem{Code: "no_primary", Detail: "this node has no copy of the group"}
+		return &api.Problem{Code: "no_primary", Detail: "this node has no copy of the group"}
 	}
 	st := &stream{
 		srv: s, group: f, rq: rq,
@@ -97,18 +98,18 @@ func (s *Server) transactions(rq *request, f *localGroup) *Problem {
 }
 
 // attach finds the lines: on the connection, or in a forwarded request.
-func (st *stream) attach() *Problem {
+func (st *stream) attach() *api.Problem {
 	body := st.rq.bodyStream()
 	if body != nil {
 		st.conn = st.rq.ctx.Conn()
 		if halfDuplex(&st.rq.ctx.Request.Header) {
-			var p *Problem
+			var p *api.Problem
 			if body, p = st.srv.readAhead(st.rq, body); p != nil {
 				return p
 			}
 		}
 		if st.rq.encoding != compress.Identity {
-			var p *Problem
+			var p *api.Problem
 			if body, p = st.decompress(body); p != nil {
 				return p
 			}
@@ -252,7 +253,7 @@ func (st *stream) begin(line []byte, number int) *call {
 }
 
 // refusedLine returns a call that has already failed with p.
-func (st *stream) refusedLine(p *Problem) *call {
+func (st *stream) refusedLine(p *api.Problem) *call {
 	c := st.srv.getCall(st.group, nil, time.Now())
 	c.problem = p
 	c.settled <- struct{}{}
@@ -271,27 +272,27 @@ func (st *stream) push(c *call) bool {
 }
 
 // broken returns the last line of an interrupted stream.
-func (st *stream) broken(err error, number int) *Problem {
+func (st *stream) broken(err error, number int) *api.Problem {
 	at := " at line " + strconv.Itoa(number)
 	select {
 	case <-st.srv.stopping:
-		return &Problem{Code: "draining", Detail: "the node is stopping; send the rest, from line " + strconv.Itoa(number) + " on, to another"}
+		return &api.Problem{Code: "draining", Detail: "the node is stopping; send the rest, from line " + strconv.Itoa(number) + " on, to another"}
 	default:
 	}
 	if p := st.checkGrant(number); p != nil {
 		return p
 	}
 	if isTimeout(err) {
-		return &Problem{Code: "deadline_exceeded", Detail: "the next line did not arrive in time," + at}
+		return &api.Problem{Code: "deadline_exceeded", Detail: "the next line did not arrive in time," + at}
 	}
 	if isCorrupt(err) {
-		return &Problem{Code: "malformed", Detail: "the stream can't be decompressed" + at + ": " + err.Error()}
+		return &api.Problem{Code: "malformed", Detail: "the stream can't be decompressed" + at + ": " + err.Error()}
 	}
-	return &Problem{Code: "malformed", Detail: "the stream broke off" + at}
+	return &api.Problem{Code: "malformed", Detail: "the stream broke off" + at}
 }
 
 // checkGrant returns the stream's last line if the caller has lost its rights, or nil.
-func (st *stream) checkGrant(number int) *Problem {
+func (st *stream) checkGrant(number int) *api.Problem {
 	p := st.grant.check()
 	if p == nil {
 		if p = revocationCause(st.while); p == nil {
@@ -370,7 +371,7 @@ func (st *stream) answers(w io.Writer) error {
 			st.window.done(c.cost, len(st.out)-before)
 			st.srv.putCall(c)
 		} else { // the orderer keeps the call
-			st.out = append(c.unanswered().appendJSON(st.out), '\n')
+			st.out = append(c.unanswered().AppendJSON(st.out), '\n')
 			st.window.done(c.cost, len(st.out)-before)
 		}
 		st.srv.metrics.lines.Inc()
@@ -446,7 +447,7 @@ func (st *stream) flush(w io.Writer) error {
 // appendLine appends the answer: an outcome, or a problem.
 func (c *call) appendLine(dst []byte) []byte {
 	if p := c.end(); p != nil {
-		return p.appendJSON(dst)
+		return p.AppendJSON(dst)
 	}
 	c.group.tally.add(c.outcome())
 	if c.answer.Verdict.Kind == outcome.Executed {

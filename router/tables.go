@@ -9,14 +9,15 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/program"
+	"lockstep/router/api"
 )
 
 // listTables answers with the part of the schema that defines the tables which the caller may read.
 // Unlike the schema, it needs no right to anything else.
-func (s *Server) listTables(rq *request, _ *localGroup, v View) (*Problem, bool) {
+func (s *Server) listTables(rq *request, _ *localGroup, v View) (*api.Problem, bool) {
 	compiled := v.Unguarded().Compiled()
 	if compiled == nil {
-		return &Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
+		return &api.Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
 	}
 	var doc struct {
 		Tables map[string]jsontext.Value `json:"tables"`
@@ -27,7 +28,7 @@ func (s *Server) listTables(rq *request, _ *localGroup, v View) (*Problem, bool)
 	name := string(rq.ctx.QueryArgs().Peek("name"))
 	only := compiled.Table(name) // an old name also finds it
 	if only == nil && rq.ctx.QueryArgs().Has("name") {
-		return &Problem{Code: program.CodeUnknownTable, Detail: fmt.Sprintf("the schema has no table %.64q", name)}, true
+		return &api.Problem{Code: program.CodeUnknownTable, Detail: fmt.Sprintf("the schema has no table %.64q", name)}, true
 	}
 	for table := range doc.Tables {
 		if only != nil && only.Name != table {

@@ -7,13 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/valyala/fasthttp"
+
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
+	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/push"
 	"lockstep/router/tasks"
-
-	"github.com/valyala/fasthttp"
 )
 
 // Tasks manages tasks. Refusals are a *Problem.
@@ -22,87 +23,20 @@ type Tasks interface {
 	TaskGroup(name string) (group string, known bool)
 	// Task returns a task's status. If after is set, it first waits for an assignment with a later
 	// epoch, or until ctx ends.
-	Task(ctx context.Context, group, name string, after *uint64) (TaskStatus, error)
+	Task(ctx context.Context, group, name string, after *uint64) (api.TaskStatus, error)
 	// AllTasks lists the tasks of one or all groups, sorted by group and name.
-	AllTasks(ctx context.Context, group string) ([]TaskStatus, error)
+	AllTasks(ctx context.Context, group string) ([]api.TaskStatus, error)
 	// PutTask defines a task. It is idempotent.
-	PutTask(ctx context.Context, put TaskPut) (status TaskStatus, created bool, err error)
+	PutTask(ctx context.Context, put api.TaskPut) (status api.TaskStatus, created bool, err error)
 	// DeleteTask deletes a task.
-	DeleteTask(ctx context.Context, name string, only Precondition) error
+	DeleteTask(ctx context.Context, name string, only api.Precondition) error
 	// ReleaseTask releases a task that is held under epoch.
-	ReleaseTask(ctx context.Context, group, name string, epoch uint64) (TaskStatus, error)
+	ReleaseTask(ctx context.Context, group, name string, epoch uint64) (api.TaskStatus, error)
 	// RunTask starts verify or backup unless it is running. With wait, it waits until the run or
 	// ctx ends.
-	RunTask(ctx context.Context, group, name string, wait bool) (TaskRun, error)
+	RunTask(ctx context.Context, group, name string, wait bool) (api.TaskRun, error)
 	// TaskLogs fetches the latest output of a task's command from its holder.
-	TaskLogs(ctx context.Context, group, name string) (TaskLogs, error)
-}
-
-// TaskRun is one run of verify or backup.
-type TaskRun = jobs.Run
-
-// TaskPut is a request to define a task.
-type TaskPut struct {
-	Name       string
-	Definition *tasks.Definition
-	Only       Precondition
-}
-
-// TaskStatus describes a task and its current and past holders.
-type TaskStatus struct {
-	Task   string `json:"task"`
-	Group  string `json:"group"`
-	Kind   string `json:"kind"`   // application, push, or the name of a task that every group has
-	Status string `json:"status"` // assigned or unassigned
-	Holder string `json:"holder"` // a node; empty if unassigned
-	Epoch  uint64 `json:"epoch"`  // of the last assignment; 0: there was none
-	// Since, Reason and Why describe the last assignment.
-	Since  time.Time `json:"since,omitzero"`
-	Reason string    `json:"reason,omitempty"`
-	Why    string    `json:"why,omitempty"`
-	// Holders lists the slots of a task with several holders.
-	Holders []TaskHolder `json:"holders,omitempty"`
-	// Version and Definition are set for application tasks.
-	Version           uint64 `json:"version,omitempty"`
-	*tasks.Definition `json:",omitempty"`
-	// Execution is the holder's report on the command or webhook.
-	Execution *tasks.State `json:"execution,omitempty"`
-	// Runs lists the latest runs of verify or backup, newest first. Schedule is a cron expression
-	// in UTC, or empty if the task only runs on request.
-	Runs     []TaskRun `json:"runs,omitempty"`
-	Schedule string    `json:"schedule,omitempty"`
-	// Stale says that no majority of the group could confirm this.
-	Stale bool `json:"stale,omitempty"`
-	// History lists the latest assignments, oldest first.
-	History []TaskAssignment `json:"history"`
-	// Truncated names the lists above that omit older entries.
-	Truncated []string `json:"truncated,omitempty"`
-}
-
-// TaskHolder is one slot of a task with several holders.
-type TaskHolder struct {
-	Slot   string `json:"slot"` // its name in the log and in expect_task: task, task#2 …
-	Holder string `json:"holder"`
-	TaskAssignment
-	Execution *tasks.State `json:"execution,omitempty"`
-}
-
-// TaskAssignment is one assignment.
-type TaskAssignment struct {
-	Slot   string    `json:"slot,omitempty"` // empty for the first slot
-	Holder string    `json:"holder"`         // empty if the task was unassigned
-	Epoch  uint64    `json:"epoch"`
-	Since  time.Time `json:"since"`
-	Reason string    `json:"reason"`
-	Why    string    `json:"why,omitempty"`
-}
-
-// TaskLogs is the last output of a task's command.
-type TaskLogs struct {
-	Task  string       `json:"task"`
-	Group string       `json:"group"`
-	Node  string       `json:"node"`
-	Lines []tasks.Line `json:"lines"`
+	TaskLogs(ctx context.Context, group, name string) (api.TaskLogs, error)
 }
 
 // locateTask finds the target of a path below /v1/tasks.
@@ -129,9 +63,9 @@ func locateTask(path string) target {
 	return t
 }
 
-func (s *Server) serveTasks(rq *request) *Problem {
+func (s *Server) serveTasks(rq *request) *api.Problem {
 	if s.cfg.Tasks == nil {
-		return &Problem{Code: "not_implemented", Detail: "this node does not serve tasks"}
+		return &api.Problem{Code: "not_implemented", Detail: "this node does not serve tasks"}
 	}
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
@@ -168,14 +102,14 @@ func (s *Server) serveTasks(rq *request) *Problem {
 }
 
 // findTask finds the group of the task that a request names.
-func (s *Server) findTask(ctx context.Context, rq *request) *Problem {
+func (s *Server) findTask(ctx context.Context, rq *request) *api.Problem {
 	group := string(rq.ctx.QueryArgs().Peek("group"))
 	if push.IsTask(rq.arg) && group == "" {
-		return &Problem{Code: "ambiguous", Detail: "any group may have a task " + strconv.Quote(rq.arg) + ": say which with ?group="}
+		return &api.Problem{Code: "ambiguous", Detail: "any group may have a task " + strconv.Quote(rq.arg) + ": say which with ?group="}
 	}
 	if tasks.BuiltIn(rq.arg) || push.IsTask(rq.arg) {
 		if group == "" {
-			return &Problem{Code: "ambiguous", Detail: "every group has a task " + rq.arg + ": say which with ?group="}
+			return &api.Problem{Code: "ambiguous", Detail: "every group has a task " + rq.arg + ": say which with ?group="}
 		}
 		rq.group = group
 		return s.exists(rq)
@@ -203,15 +137,15 @@ func (s *Server) catchUp(ctx context.Context) error {
 	return s.cfg.Cluster.CatchUp(ctx)
 }
 
-func noTask(name, group string) *Problem {
-	p := &Problem{Code: "not_found", Detail: "there is no task " + strconv.Quote(name), Group: group}
+func noTask(name, group string) *api.Problem {
+	p := &api.Problem{Code: "not_found", Detail: "there is no task " + strconv.Quote(name), Group: group}
 	if group != "" {
 		p.Detail += " of group " + strconv.Quote(group)
 	}
 	return p
 }
 
-func (s *Server) listTasks(ctx context.Context, rq *request) *Problem {
+func (s *Server) listTasks(ctx context.Context, rq *request) *api.Problem {
 	if rq.group = string(rq.ctx.QueryArgs().Peek("group")); rq.group != "" {
 		if p := s.exists(rq); p != nil {
 			return p
@@ -223,17 +157,17 @@ func (s *Server) listTasks(ctx context.Context, rq *request) *Problem {
 		return problemOf(err)
 	}
 	if list == nil {
-		list = []TaskStatus{}
+		list = []api.TaskStatus{}
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"tasks": list})
 }
 
-func (s *Server) getTask(ctx context.Context, rq *request) *Problem {
+func (s *Server) getTask(ctx context.Context, rq *request) *api.Problem {
 	var after *uint64
 	if text := rq.ctx.QueryArgs().Peek("after_epoch"); text != nil {
 		n, err := strconv.ParseUint(string(text), 10, 63)
 		if err != nil {
-			return &Problem{Code: "malformed", Detail: "after_epoch: write an epoch, a whole number; 0 waits for the first assignment"}
+			return &api.Problem{Code: "malformed", Detail: "after_epoch: write an epoch, a whole number; 0 waits for the first assignment"}
 		}
 		after = &n
 	}
@@ -249,25 +183,25 @@ func (s *Server) getTask(ctx context.Context, rq *request) *Problem {
 	return s.answerTask(rq, fasthttp.StatusOK, status)
 }
 
-func (s *Server) answerTask(rq *request, code int, status TaskStatus) *Problem {
+func (s *Server) answerTask(rq *request, code int, status api.TaskStatus) *api.Problem {
 	if status.Version != 0 {
 		rq.ctx.Response.Header.Set(fasthttp.HeaderETag, etag(status.Version))
 	}
 	if status.History == nil {
-		status.History = []TaskAssignment{}
+		status.History = []api.TaskAssignment{}
 	}
 	return s.answerDocument(rq, code, status)
 }
 
-func (s *Server) putTask(ctx context.Context, rq *request) *Problem {
+func (s *Server) putTask(ctx context.Context, rq *request) *api.Problem {
 	if err := tasks.ValidName(rq.arg); err != nil {
-		return &Problem{Code: "invalid", Detail: err.Error()}
+		return &api.Problem{Code: "invalid", Detail: err.Error()}
 	}
 	raw, p := jsonOf(rq.body.b)
 	if p != nil {
 		return p
 	}
-	put := TaskPut{Name: rq.arg, Only: rq.precondition}
+	put := api.TaskPut{Name: rq.arg, Only: rq.precondition}
 	var err error
 	if put.Definition, err = tasks.Parse(raw); err != nil {
 		return invalidTask(err)
@@ -287,32 +221,32 @@ func (s *Server) putTask(ctx context.Context, rq *request) *Problem {
 }
 
 // jsonOf converts a YAML or JSON document to JSON.
-func jsonOf(raw []byte) ([]byte, *Problem) {
+func jsonOf(raw []byte) ([]byte, *api.Problem) {
 	if text := strings.TrimLeft(string(raw), " \t\r\n"); text == "" || text[0] == '{' {
 		return raw, nil
 	}
 	out, p := tree.YAMLToJSON(raw, tree.Limits{Bytes: 1 << 20, Depth: 128, Nodes: 100_000})
 	if p != nil {
-		return nil, &Problem{Code: "malformed", Detail: p.Err().Error()}
+		return nil, &api.Problem{Code: "malformed", Detail: p.Err().Error()}
 	}
 	return out, nil
 }
 
-func invalidTask(err error) *Problem {
+func invalidTask(err error) *api.Problem {
 	w, ok := err.(*tasks.Wrong)
 	if !ok {
-		return &Problem{Code: "invalid", Detail: err.Error()}
+		return &api.Problem{Code: "invalid", Detail: err.Error()}
 	}
-	p := &Problem{Code: "invalid", Detail: w.Error(), Errors: []program.PointerDetail{{Pointer: w.Pointer, Detail: w.Detail}}}
+	p := &api.Problem{Code: "invalid", Detail: w.Error(), Errors: []program.PointerDetail{{Pointer: w.Pointer, Detail: w.Detail}}}
 	if w.Shape {
 		p.Code = "malformed"
 	}
 	return p
 }
 
-func (s *Server) deleteTask(ctx context.Context, rq *request) *Problem {
+func (s *Server) deleteTask(ctx context.Context, rq *request) *api.Problem {
 	if push.IsTask(rq.arg) {
-		return &Problem{Code: "invalid", Detail: "a push task ends with its consumer: pause or delete that (lockstep consumer)"}
+		return &api.Problem{Code: "invalid", Detail: "a push task ends with its consumer: pause or delete that (lockstep consumer)"}
 	}
 	if tasks.BuiltIn(rq.arg) {
 		detail := rq.arg + " is a task that every group has, and can't be deleted: "
@@ -321,7 +255,7 @@ func (s *Server) deleteTask(ctx context.Context, rq *request) *Problem {
 		} else {
 			detail += "policies decide which node holds it"
 		}
-		return &Problem{Code: "invalid", Detail: detail}
+		return &api.Problem{Code: "invalid", Detail: detail}
 	}
 	if err := s.cfg.Tasks.DeleteTask(ctx, rq.arg, rq.precondition); err != nil {
 		return problemOf(err)
@@ -330,9 +264,9 @@ func (s *Server) deleteTask(ctx context.Context, rq *request) *Problem {
 }
 
 // runTask runs verify or backup. If the deadline passes, the run continues and the response is 202.
-func (s *Server) runTask(ctx context.Context, rq *request) *Problem {
+func (s *Server) runTask(ctx context.Context, rq *request) *api.Problem {
 	if rq.arg != "verify" && rq.arg != "backup" {
-		return &Problem{Code: "invalid", Group: rq.group, Detail: "only verify and backup can be run on request"}
+		return &api.Problem{Code: "invalid", Group: rq.group, Detail: "only verify and backup can be run on request"}
 	}
 	// The catalog records every run. A backup needs only one of the group's copies.
 	if err := s.syncCatalog(rq); err != nil {
@@ -354,7 +288,7 @@ func (s *Server) runTask(ctx context.Context, rq *request) *Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, run)
 }
 
-func (s *Server) releaseTask(ctx context.Context, rq *request) *Problem {
+func (s *Server) releaseTask(ctx context.Context, rq *request) *api.Problem {
 	var ask struct {
 		Epoch uint64 `json:"epoch"`
 	}
@@ -365,7 +299,7 @@ func (s *Server) releaseTask(ctx context.Context, rq *request) *Problem {
 		return invalidAt("/epoch", "give the epoch under which the task is held, from GET /v1/tasks/"+rq.arg)
 	}
 	if rq.arg == "primary" {
-		return &Problem{Code: "invalid", Group: rq.group, Detail: "the holder of primary is the group's leader: hand over to another node (POST /v1/groups/" + rq.group + "/primary)"}
+		return &api.Problem{Code: "invalid", Group: rq.group, Detail: "the holder of primary is the group's leader: hand over to another node (POST /v1/groups/" + rq.group + "/primary)"}
 	}
 	status, err := s.cfg.Tasks.ReleaseTask(ctx, rq.group, rq.arg, ask.Epoch)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
+	"lockstep/router/api"
 )
 
 // TimerCatalog is a Catalog of a group that can have timers.
@@ -66,7 +67,7 @@ type timerRequest struct {
 }
 
 // serveTimers serves all routes of timers.
-func (s *Server) serveTimers(rq *request, f *localGroup) *Problem {
+func (s *Server) serveTimers(rq *request, f *localGroup) *api.Problem {
 	t := timerRequest{rq, s, f}
 	if methodOf(&rq.ctx.Request.Header) == get {
 		return s.read(rq, f, t.describe)
@@ -87,13 +88,13 @@ func (s *Server) serveTimers(rq *request, f *localGroup) *Problem {
 		return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"status": "pending", "revision": revision})
 	}
 	if p = t.describeAfter(revision); p != nil {
-		p.unknown = true // the failure doesn't undo the operation
+		p.Unknown = true // the failure doesn't undo the operation
 	}
 	return p
 }
 
 // change returns the operation that the request asks for.
-func (t timerRequest) change() (program.Typed, *Problem) {
+func (t timerRequest) change() (program.Typed, *api.Problem) {
 	var resume struct {
 		SkipMissed bool `json:"skip_missed"`
 	}
@@ -122,28 +123,28 @@ func (t timerRequest) change() (program.Typed, *Problem) {
 }
 
 // checkName keeps names and ids that can't exist out of the log and out of messages.
-func (t timerRequest) checkName() *Problem {
+func (t timerRequest) checkName() *api.Problem {
 	what, most := "the name of a schedule", schema.MaxNameBytes
 	if t.route >= routeLater {
 		what, most = "the id of a delayed call", program.MaxCallIDBytes
 	}
 	if len(t.arg) > most || !utf8.ValidString(t.arg) {
-		return &Problem{Code: "malformed", Detail: fmt.Sprintf("%s is UTF-8 text of at most %d bytes", what, most)}
+		return &api.Problem{Code: "malformed", Detail: fmt.Sprintf("%s is UTF-8 text of at most %d bytes", what, most)}
 	}
 	return nil
 }
 
 // execute runs an operation once.
-func (t timerRequest) execute(typed program.Typed) (revision uint64, p *Problem) {
+func (t timerRequest) execute(typed program.Typed) (revision uint64, p *api.Problem) {
 	key, _, p := checkedKey(t.request)
 	if p != nil {
 		return 0, p
 	}
 	// The path can't identify the request: its normal form is the same for the ids a/b and a//b.
-	op := &operation{key: key, fingerprint: typed.Fingerprint(), build: func(c Catalog) (program.Typed, *Problem) {
+	op := &operation{key: key, fingerprint: typed.Fingerprint(), build: func(c Catalog) (program.Typed, *api.Problem) {
 		timers, ok := c.(TimerCatalog)
 		if !ok {
-			return typed, &Problem{Code: program.CodeInvalid, Detail: "the group has no schema yet: apply one first"}
+			return typed, &api.Problem{Code: program.CodeInvalid, Detail: "the group has no schema yet: apply one first"}
 		}
 		if err := timers.CheckTimers(); err != nil {
 			return typed, problemOf(err)
@@ -155,7 +156,7 @@ func (t timerRequest) execute(typed program.Typed) (revision uint64, p *Problem)
 }
 
 // describeAfter answers with the state after an operation.
-func (t timerRequest) describeAfter(revision uint64) *Problem {
+func (t timerRequest) describeAfter(revision uint64) *api.Problem {
 	if p := t.srv.reachRevision(t.local, revision, t.deadline); p != nil {
 		return p
 	}

@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 	"lockstep/router/timetable"
 )
 
@@ -94,14 +95,14 @@ type delayedPage struct {
 }
 
 // describe answers with what the route names. It is a readFunc.
-func (t timerRequest) describe(_ *request, _ *localGroup, view View) (*Problem, bool) {
+func (t timerRequest) describe(_ *request, _ *localGroup, view View) (*api.Problem, bool) {
 	v, ok := view.(TimerView)
 	if !ok {
-		return &Problem{Code: "not_implemented", Detail: "this node has no timers"}, false
+		return &api.Problem{Code: "not_implemented", Detail: "this node has no timers"}, false
 	}
 	// Ids, params and the messages of failures may quote any row.
 	if t.checkOperator() != nil && !v.ReadsAll() {
-		return &Problem{Code: "forbidden", Detail: t.caller.Name + " may not see the timers: it needs a role that may read all tables, or the role operator"}, false
+		return &api.Problem{Code: "forbidden", Detail: t.caller.Name + " may not see the timers: it needs a role that may read all tables, or the role operator"}, false
 	}
 	if p := t.checkName(); p != nil {
 		return p, false
@@ -117,7 +118,7 @@ func (t timerRequest) describe(_ *request, _ *localGroup, view View) (*Problem, 
 	return t.srv.answerDocument(t.request, fasthttp.StatusOK, doc), false
 }
 
-func (t timerRequest) description(v TimerView, r *timer.Reader) (any, *Problem) {
+func (t timerRequest) description(v TimerView, r *timer.Reader) (any, *api.Problem) {
 	switch t.route {
 	case routeTimers, routeTimersPause, routeTimersResume:
 		return describeTimers(v, r)
@@ -128,15 +129,15 @@ func (t timerRequest) description(v TimerView, r *timer.Reader) (any, *Problem) 
 		if d := r.Call(t.arg); d != nil {
 			return describeCall(d), nil
 		}
-		return nil, &Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", t.arg)}
+		return nil, &api.Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", t.arg)}
 	}
 	if s := r.Schedule(t.arg); s != nil {
 		return describeSchedule(s, r.Summary().Paused), nil
 	}
-	return nil, &Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", t.arg)}
+	return nil, &api.Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", t.arg)}
 }
 
-func describeTimers(v TimerView, r *timer.Reader) (out timersStatus, _ *Problem) {
+func describeTimers(v TimerView, r *timer.Reader) (out timersStatus, _ *api.Problem) {
 	sum := r.Summary()
 	out.Paused, out.Schedules = sum.Paused, []scheduleStatus{}
 	for _, s := range r.Schedules() {

@@ -6,41 +6,22 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // Tokens manages join tokens. Refusals are a *Problem.
 type Tokens interface {
-	Tokens() TokenList
+	Tokens() api.TokenList
 	// CreateToken creates a token. If ttl is 0, it never expires.
-	CreateToken(ctx context.Context, ttl time.Duration) (Token, error)
+	CreateToken(ctx context.Context, ttl time.Duration) (api.Token, error)
 	DeleteToken(ctx context.Context, id string) error
 	// RequireToken sets whether nodes need a token to join.
 	RequireToken(ctx context.Context, required bool) error
 }
 
-// TokenList lists the join tokens without their secrets.
-type TokenList struct {
-	// Required means that nodes need a token to join.
-	Required bool          `json:"required"`
-	Tokens   []TokenStatus `json:"tokens"`
-}
-
-// TokenStatus is one token, by its id.
-type TokenStatus struct {
-	ID      string     `json:"id"`
-	Made    time.Time  `json:"made"`
-	Expires *time.Time `json:"expires,omitempty"`
-	Expired bool       `json:"expired,omitempty"`
-}
-
-// Token is a new join token. Its secret is shown only once.
-type Token struct {
-	Token string `json:"token"`
-	TokenStatus
-}
-
 // tokens lists or creates join tokens, or sets whether they are required.
-func (s *Server) tokens(rq *request) *Problem {
+func (s *Server) tokens(rq *request) *api.Problem {
 	if rq.route == routeToken {
 		return s.token(rq)
 	}
@@ -86,7 +67,7 @@ func (s *Server) tokens(rq *request) *Problem {
 }
 
 // token revokes a join token.
-func (s *Server) token(rq *request) *Problem {
+func (s *Server) token(rq *request) *api.Problem {
 	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
 	defer cancel()
 	if err := s.cfg.Cluster.DeleteToken(ctx, rq.arg); err != nil {

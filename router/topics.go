@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
+	"lockstep/router/api"
 	"lockstep/router/units"
 )
 
@@ -80,7 +81,7 @@ type topicRequest struct {
 }
 
 // serveTopics serves all routes of topics and consumers. f is nil without a local replica.
-func (s *Server) serveTopics(rq *request, f *localGroup) *Problem {
+func (s *Server) serveTopics(rq *request, f *localGroup) *api.Problem {
 	t := topicRequest{rq, s, f}
 	method, limit := methodOf(&rq.ctx.Request.Header), maxDocumentBytes
 	if rq.route == routeTopic {
@@ -116,10 +117,10 @@ func (s *Server) serveTopics(rq *request, f *localGroup) *Problem {
 }
 
 // declared finds the request's topic in a schema.
-func (t topicRequest) declared(c Catalog) (*schema.Topic, *Problem) {
+func (t topicRequest) declared(c Catalog) (*schema.Topic, *api.Problem) {
 	topics, ok := c.(TopicCatalog)
 	if !ok {
-		return nil, UnknownTopic(t.arg)
+		return nil, api.UnknownTopic(t.arg)
 	}
 	found, err := topics.Topic(t.arg)
 	if err != nil {
@@ -130,14 +131,14 @@ func (t topicRequest) declared(c Catalog) (*schema.Topic, *Problem) {
 
 // ifDeclared builds a transaction that needs nothing from the schema but the topic.
 func (t topicRequest) ifDeclared(typed program.Typed) buildFunc {
-	return func(c Catalog) (program.Typed, *Problem) {
+	return func(c Catalog) (program.Typed, *api.Problem) {
 		_, p := t.declared(c)
 		return typed, p
 	}
 }
 
 // execute runs the request as one operation.
-func (t topicRequest) execute(build buildFunc, result any) (revision uint64, p *Problem) {
+func (t topicRequest) execute(build buildFunc, result any) (revision uint64, p *api.Problem) {
 	op, p := newOperation(t.request, build)
 	if p != nil {
 		return 0, p
@@ -150,12 +151,12 @@ func (t topicRequest) execute(build buildFunc, result any) (revision uint64, p *
 }
 
 // catchUp waits until the local replica has everything that was acknowledged.
-func (t topicRequest) catchUp() *Problem {
+func (t topicRequest) catchUp() *api.Problem {
 	return t.srv.linearize(t.local, t.deadline, t.srv.patience(t.deadline))
 }
 
 // inspect calls read with a snapshot of the local replica.
-func (t topicRequest) inspect(read func(TopicView) error) *Problem {
+func (t topicRequest) inspect(read func(TopicView) error) *api.Problem {
 	v, err := t.local.View(t.caller.Who())
 	if err != nil {
 		return replicaClosed(err)
@@ -165,21 +166,21 @@ func (t topicRequest) inspect(read func(TopicView) error) *Problem {
 }
 
 // inspectAfter is inspect for the answer to a committed operation. A failure doesn't undo that.
-func (t topicRequest) inspectAfter(revision uint64, read func(TopicView) error) *Problem {
+func (t topicRequest) inspectAfter(revision uint64, read func(TopicView) error) *api.Problem {
 	p := t.srv.reachRevision(t.local, revision, t.deadline)
 	if p == nil {
 		p = t.inspect(read)
 	}
 	if p != nil {
-		p.unknown = true
+		p.Unknown = true
 	}
 	return p
 }
 
-func inspectTopics(v View, read func(TopicView) error) *Problem {
+func inspectTopics(v View, read func(TopicView) error) *api.Problem {
 	topics, ok := v.(TopicView)
 	if !ok {
-		return &Problem{Code: "not_implemented", Detail: "this node has no topics"}
+		return &api.Problem{Code: "not_implemented", Detail: "this node has no topics"}
 	}
 	if err := read(topics); err != nil {
 		return readFailed(TopicError(err))
@@ -187,15 +188,10 @@ func inspectTopics(v View, read func(TopicView) error) *Problem {
 	return nil
 }
 
-// UnknownTopic returns the problem for a topic that the schema doesn't declare.
-func UnknownTopic(name string) *Problem {
-	return &Problem{Code: topic.CodeUnknownTopic, Detail: fmt.Sprintf("the schema has no topic %q: declare it under topics", name)}
-}
-
 // TopicError converts the refusal of a topic.Reader to a *Problem. Other errors stay as they are.
 func TopicError(err error) error {
 	if lost, ok := errors.AsType[*topic.LostOffsetError](err); ok {
-		return &Problem{Code: "unknown_revision", Revision: lost.Revision, Detail: fmt.Sprintf(
+		return &api.Problem{Code: "unknown_revision", Revision: lost.Revision, Detail: fmt.Sprintf(
 			"offset: %v, because it or its group was restored, recovered or created again. Check what you made of them, then read the messages since that break with from=%d", lost, lost.Revision)}
 	}
 	if abort, ok := errors.AsType[*program.Abort](err); ok {
@@ -205,16 +201,16 @@ func TopicError(err error) error {
 }
 
 // engineProblem converts an abort whose code no user has chosen, so it can have its own status.
-func engineProblem(code, detail string) *Problem {
+func engineProblem(code, detail string) *api.Problem {
 	if code == topic.CodeTrimmed {
 		code = "compacted"
 	}
-	known := slices.ContainsFunc(ruleTable[:], func(r rule) bool { return r.code == code })
-	return &Problem{Code: code, Detail: detail, aborted: !known}
+	known := slices.ContainsFunc(api.Rules[:], func(r api.Rule) bool { return r.Code == code })
+	return &api.Problem{Code: code, Detail: detail, Aborted: !known}
 }
 
 // parseMillis parses a duration between least and most milliseconds. An empty one is 0.
-func parseMillis(pointer, text string, least, most int64) (int64, *Problem) {
+func parseMillis(pointer, text string, least, most int64) (int64, *api.Problem) {
 	if text == "" {
 		return 0, nil
 	}
@@ -242,7 +238,7 @@ func formatMillis(millis int64) string {
 }
 
 // parseCount checks an optional number from 1 to most. A missing one is 0.
-func parseCount(pointer string, n *int, most int) (int, *Problem) {
+func parseCount(pointer string, n *int, most int) (int, *api.Problem) {
 	switch {
 	case n == nil:
 		return 0, nil

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
+	"lockstep/router/api"
 	"lockstep/router/push"
 )
 
@@ -31,7 +32,7 @@ func consuming(name, consumer string) program.Use {
 }
 
 // manageConsumer creates, changes or deletes a consumer.
-func (t topicRequest) manageConsumer(method methods) *Problem {
+func (t topicRequest) manageConsumer(method methods) *api.Problem {
 	if p := t.guardPush(); p != nil {
 		return p
 	}
@@ -62,7 +63,7 @@ func (t topicRequest) manageConsumer(method methods) *Problem {
 }
 
 // guardPush lets only operators change a push consumer, because it makes nodes call other hosts.
-func (t topicRequest) guardPush() *Problem {
+func (t topicRequest) guardPush() *api.Problem {
 	refusal := t.checkOperator()
 	if refusal == nil || t.viewer().strangerIn(t.group) { // the operation refuses a stranger, and reveals nothing
 		return nil
@@ -83,13 +84,13 @@ func (t topicRequest) guardPush() *Problem {
 	return p
 }
 
-func (t topicRequest) putConsumer() *Problem {
+func (t topicRequest) putConsumer() *api.Problem {
 	var spec consumerSpec
 	if p := t.decode(&spec); p != nil {
 		return p
 	}
 	var from topic.From
-	var badFrom *Problem
+	var badFrom *api.Problem
 	if len(spec.From) > 0 {
 		from, badFrom = decodeFrom(spec.From)
 		from.Start = from == topic.From{}
@@ -100,7 +101,7 @@ func (t topicRequest) putConsumer() *Problem {
 		return p
 	}
 	config := topic.Config{Mode: spec.Mode, LeaseMillis: lease, Attempts: attempts, DeadLetters: spec.DeadLetters, Filter: spec.Filter, Push: spec.Push}
-	return t.changeConsumer(func(c Catalog) (program.Typed, *Problem) {
+	return t.changeConsumer(func(c Catalog) (program.Typed, *api.Problem) {
 		declared, p := t.declared(c)
 		if p == nil && spec.Filter != "" {
 			if err := c.(TopicCatalog).CheckFilter(declared, spec.Filter); err != nil {
@@ -111,7 +112,7 @@ func (t topicRequest) putConsumer() *Problem {
 	})
 }
 
-func (t topicRequest) checkPush(to *topic.Push) *Problem {
+func (t topicRequest) checkPush(to *topic.Push) *api.Problem {
 	if to == nil {
 		return nil
 	}
@@ -121,7 +122,7 @@ func (t topicRequest) checkPush(to *topic.Push) *Problem {
 	return t.checkOperator()
 }
 
-func decodeFrom(raw jsontext.Value) (topic.From, *Problem) {
+func decodeFrom(raw jsontext.Value) (topic.From, *api.Problem) {
 	from, ok := parseFrom(strings.Trim(string(raw), `"`))
 	if !ok {
 		return from, invalidAt("/from", fromForm)
@@ -129,7 +130,7 @@ func decodeFrom(raw jsontext.Value) (topic.From, *Problem) {
 	return from, nil
 }
 
-func (t topicRequest) seek() *Problem {
+func (t topicRequest) seek() *api.Problem {
 	var doc struct {
 		From jsontext.Value `json:"from"`
 	}
@@ -144,7 +145,7 @@ func (t topicRequest) seek() *Problem {
 }
 
 // changeConsumer executes an operation and answers with the consumer.
-func (t topicRequest) changeConsumer(build buildFunc) *Problem {
+func (t topicRequest) changeConsumer(build buildFunc) *api.Problem {
 	var done topic.Configured
 	revision, p := t.execute(build, &done)
 	if p != nil {
@@ -164,7 +165,7 @@ func (t topicRequest) changeConsumer(build buildFunc) *Problem {
 	return t.srv.answerDocument(t.request, fasthttp.StatusOK, doc)
 }
 
-func (t topicRequest) redrive() *Problem {
+func (t topicRequest) redrive() *api.Problem {
 	var doc struct {
 		Max *int `json:"max"`
 	}
@@ -184,7 +185,7 @@ func (t topicRequest) redrive() *Problem {
 }
 
 // settle serves ack, retry and extend.
-func (t topicRequest) settle() *Problem {
+func (t topicRequest) settle() *api.Problem {
 	typed, p := t.parseSettlement()
 	if p != nil {
 		return p
@@ -195,12 +196,12 @@ func (t topicRequest) settle() *Problem {
 		return p
 	}
 	if len(done.Lost) > 0 {
-		return &Problem{Code: topic.CodeLeaseLost, Revision: revision, receipts: done.Lost, partial: done.Count > 0, Detail: t.whyLost(done, revision)}
+		return &api.Problem{Code: topic.CodeLeaseLost, Revision: revision, Receipts: done.Lost, Partial: done.Count > 0, Detail: t.whyLost(done, revision)}
 	}
 	return t.srv.answerDocument(t.request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count})
 }
 
-func (t topicRequest) parseSettlement() (typed program.Typed, p *Problem) {
+func (t topicRequest) parseSettlement() (typed program.Typed, p *api.Problem) {
 	var doc struct {
 		Receipts []string `json:"receipts"`
 		After    string   `json:"after"`

@@ -11,13 +11,14 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
+	"lockstep/router/api"
 )
 
 // defaultDeadPage is the number of dead messages in an answer, unless the request has a limit.
 const defaultDeadPage = 100
 
 // listDead answers with a page of a consumer's dead messages. It is a readFunc.
-func (t topicRequest) listDead(_ *request, _ *localGroup, v View) (*Problem, bool) {
+func (t topicRequest) listDead(_ *request, _ *localGroup, v View) (*api.Problem, bool) {
 	args := t.ctx.QueryArgs()
 	offset, _ := strconv.ParseUint(string(args.Peek("offset")), 10, 64) // parameters has checked both numbers
 	limit, _ := strconv.Atoi(string(args.Peek("limit")))
@@ -50,7 +51,7 @@ func (t topicRequest) listDead(_ *request, _ *localGroup, v View) (*Problem, boo
 }
 
 // discardDead deletes some of a consumer's dead messages.
-func (t topicRequest) discardDead() *Problem {
+func (t topicRequest) discardDead() *api.Problem {
 	var doc struct {
 		Offsets []uint64 `json:"offsets"`
 	}
@@ -61,7 +62,7 @@ func (t topicRequest) discardDead() *Problem {
 		return invalidAt("/offsets", fmt.Sprintf("list the offsets of 1 to %d dead messages", topic.MaxBatch))
 	}
 	var done topic.Discarded
-	revision, p := t.execute(func(c Catalog) (program.Typed, *Problem) {
+	revision, p := t.execute(func(c Catalog) (program.Typed, *api.Problem) {
 		_, p := t.declared(c)
 		if p == nil {
 			if err := c.(TopicCatalog).CheckDiscard(); err != nil {

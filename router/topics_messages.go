@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
 	"lockstep/engine/value"
+	"lockstep/router/api"
 )
 
 // appendResult answers an append.
@@ -25,7 +26,7 @@ type appendResult struct {
 }
 
 // appendMessages appends one message, or all lines of the body together.
-func (t topicRequest) appendMessages() *Problem {
+func (t topicRequest) appendMessages() *api.Problem {
 	var done topic.Appended
 	revision, p := t.execute(t.buildAppend, &done)
 	if p != nil {
@@ -41,7 +42,7 @@ func (t topicRequest) appendMessages() *Problem {
 	return t.srv.answerDocument(t.request, fasthttp.StatusOK, answer)
 }
 
-func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *Problem) {
+func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *api.Problem) {
 	var d draftParser
 	if d.topic, p = t.declared(c); p != nil {
 		return typed, p
@@ -62,8 +63,8 @@ func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *Problem) {
 	return typed, nil
 }
 
-func appendTooLarge() *Problem {
-	return &Problem{Code: "too_large", Detail: fmt.Sprintf("one request appends at most %d messages or %d bytes: send several requests", topic.MaxAppend, topic.MaxAppendBytes)}
+func appendTooLarge() *api.Problem {
+	return &api.Problem{Code: "too_large", Detail: fmt.Sprintf("one request appends at most %d messages or %d bytes: send several requests", topic.MaxAppend, topic.MaxAppendBytes)}
 }
 
 // draftParser collects the messages of an append.
@@ -82,7 +83,7 @@ type draftSpec struct {
 	Delay string         `json:"delay"`
 }
 
-func (d *draftParser) addLines(body []byte) *Problem {
+func (d *draftParser) addLines(body []byte) *api.Problem {
 	number := 0
 	for line := range bytes.Lines(body) {
 		if number++; len(bytes.TrimSpace(line)) == 0 {
@@ -97,12 +98,12 @@ func (d *draftParser) addLines(body []byte) *Problem {
 		}
 	}
 	if len(d.drafts) == 0 {
-		return &Problem{Code: "malformed", Detail: `the body has no messages: write {"value": …} on each line`}
+		return &api.Problem{Code: "malformed", Detail: `the body has no messages: write {"value": …} on each line`}
 	}
 	return nil
 }
 
-func (d *draftParser) add(raw []byte) *Problem {
+func (d *draftParser) add(raw []byte) *api.Problem {
 	d.doc = draftSpec{Value: d.doc.Value[:0]}
 	if p := decodeStrict(raw, &d.doc); p != nil {
 		return p
@@ -120,34 +121,27 @@ func (d *draftParser) add(raw []byte) *Problem {
 	}
 	draft := topic.Draft{ID: d.doc.ID, Key: d.doc.Key, Value: values[len(d.values):], DelayMillis: delay}
 	if err := draft.Check(); err != nil {
-		return &Problem{Code: "invalid", Detail: err.Error()}
+		return &api.Problem{Code: "invalid", Detail: err.Error()}
 	}
 	d.values, d.drafts = values, append(d.drafts, draft)
 	return nil
 }
 
-// TopicRead makes a feed show a topic's stored messages instead of the group's changes.
-type TopicRead struct {
-	Name   string  `json:"name"`
-	Offset *uint64 `json:"offset,omitempty"` // if set, it replaces the feed's From
-	Limit  uint64  `json:"limit,omitempty"`  // 0 for all messages
-}
-
 // readMessages streams a topic's messages.
-func (t topicRequest) readMessages() *Problem {
+func (t topicRequest) readMessages() *api.Problem {
 	args := t.ctx.QueryArgs()
-	o := ChangesOptions{Who: t.caller.Who(), Follow: t.boolParam("follow", true), Topic: &TopicRead{Name: t.arg}}
+	o := api.ChangesOptions{Who: t.caller.Who(), Follow: t.boolParam("follow", true), Topic: &api.TopicRead{Name: t.arg}}
 	o.Topic.Limit, _ = strconv.ParseUint(string(args.Peek("limit")), 10, 64) // parameters has checked both numbers
 	offset, _ := strconv.ParseUint(string(args.Peek("offset")), 10, 64)
 	switch {
 	case args.Has("offset") && args.Has("from"):
-		return &Problem{Code: "malformed", Detail: "offset: give it or from, not both"}
+		return &api.Problem{Code: "malformed", Detail: "offset: give it or from, not both"}
 	case args.Has("offset"):
 		o.Topic.Offset = &offset
 	case args.Has("from"):
 		from, ok := parseFrom(string(args.Peek("from")))
 		if !ok {
-			return &Problem{Code: "malformed", Detail: "from: " + fromForm}
+			return &api.Problem{Code: "malformed", Detail: "from: " + fromForm}
 		}
 		o.From, o.Now = from.Revision, from.End
 	default:

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
 )
 
 // pollers queues a node's waiting receive requests by consumer. Only the first of each queue
@@ -46,7 +48,7 @@ func (ps *pollers) join(to target) (turn chan struct{}, leave func()) {
 
 // poll waits for messages after a try that found none. That try's answer stands if the time is
 // over, the client has gone or the node stops.
-func (r *receiver) poll(until time.Time) *Problem {
+func (r *receiver) poll(until time.Time) *api.Problem {
 	allowed, release := r.srv.grantOf(r.request).while(r.srv.ctx)
 	defer release()
 	ctx, cancel := context.WithDeadline(allowed, until)
@@ -66,7 +68,7 @@ func (r *receiver) poll(until time.Time) *Problem {
 	case <-ctx.Done():
 	}
 	for ctx.Err() == nil && !r.srv.isStopping() {
-		var p *Problem
+		var p *api.Problem
 		if r.local, p = r.srv.find(r.group); p != nil { // replicas come and go
 			return p
 		}
@@ -127,7 +129,7 @@ func (r *receiver) awaitRemote(ctx context.Context) bool {
 }
 
 // awaitForPeer answers awaitRemote, with 204 if there is nothing to receive.
-func (r *receiver) awaitForPeer() *Problem {
+func (r *receiver) awaitForPeer() *api.Problem {
 	patience := pollRound
 	defer r.srv.pollers.forPeers.Add(-1)
 	if r.srv.pollers.forPeers.Add(1) > maxPeerPolls {

@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/topic"
+	"lockstep/router/api"
 )
 
 // receiver serves one receive request. That may take several operations: another worker may be
@@ -24,7 +25,7 @@ type receiver struct {
 }
 
 // receive leases messages to the caller. It logs nothing while there are none.
-func (t topicRequest) receive() *Problem {
+func (t topicRequest) receive() *api.Problem {
 	var doc struct {
 		Max   *int   `json:"max"`
 		Wait  string `json:"wait"`
@@ -58,7 +59,7 @@ func (t topicRequest) receive() *Problem {
 
 // try answers with the messages that are available now. done is false if there are none; a later
 // try may then replace the answer.
-func (r *receiver) try() (done bool, p *Problem) {
+func (r *receiver) try() (done bool, p *api.Problem) {
 	if r.local == nil {
 		p := r.srv.serveElsewhere(r.request)
 		return !bytes.HasPrefix(r.ctx.Response.Body(), []byte(`{"messages":[]`)), p
@@ -95,7 +96,7 @@ func (r *receiver) try() (done bool, p *Problem) {
 
 // next returns the result of the next operation, or revision 0 if that isn't worth logging. Only a
 // current replica may refuse the request.
-func (r *receiver) next(current bool) (got topic.Received, revision uint64, p *Problem) {
+func (r *receiver) next(current bool) (got topic.Received, revision uint64, p *api.Problem) {
 	ready, _, p := r.ready()
 	if p != nil {
 		if !current {
@@ -111,7 +112,7 @@ func (r *receiver) next(current bool) (got topic.Received, revision uint64, p *P
 }
 
 // ready reports whether an operation would make progress at the local replica's revision.
-func (r *receiver) ready() (ready bool, revision uint64, p *Problem) {
+func (r *receiver) ready() (ready bool, revision uint64, p *api.Problem) {
 	p = r.inspect(func(v TopicView) error {
 		if err := v.CheckTopic(consuming(r.arg, r.consumer)); err != nil {
 			return err
@@ -122,7 +123,7 @@ func (r *receiver) ready() (ready bool, revision uint64, p *Problem) {
 			return err
 		}
 		if c.Push != nil {
-			return &Problem{Code: "invalid", Detail: "this consumer pushes its messages to a webhook: receive from another one"}
+			return &api.Problem{Code: "invalid", Detail: "this consumer pushes its messages to a webhook: receive from another one"}
 		}
 		revision, r.leaseMillis = v.Revision(), cmp.Or(r.leaseMillis, c.LeaseMillis)
 		ready, err = topics.Ready(r.ref())
@@ -132,7 +133,7 @@ func (r *receiver) ready() (ready bool, revision uint64, p *Problem) {
 }
 
 // deliver answers with the leased messages. The outcome has only their offsets.
-func (r *receiver) deliver(revision uint64, got *topic.Received) *Problem {
+func (r *receiver) deliver(revision uint64, got *topic.Received) *api.Problem {
 	return r.inspectAfter(revision, func(v TopicView) error {
 		list, err := v.Topics().Deliveries(r.ref(), got)
 		if err == nil {

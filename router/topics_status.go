@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/outcome"
 	"lockstep/engine/topic"
+	"lockstep/router/api"
 )
 
 // topicStatus describes a topic.
@@ -43,7 +44,7 @@ type consumerStatus struct {
 }
 
 // describe answers with the topics, a topic's consumers, or one consumer. It is a readFunc.
-func (t topicRequest) describe(_ *request, _ *localGroup, v View) (*Problem, bool) {
+func (t topicRequest) describe(_ *request, _ *localGroup, v View) (*api.Problem, bool) {
 	var doc any
 	p := inspectTopics(v, func(v TopicView) (err error) {
 		doc, err = t.description(v)
@@ -68,7 +69,7 @@ func (t topicRequest) description(v TopicView) (any, error) {
 		}
 		return map[string]any{"topics": shown}, err
 	case !sees(t.arg):
-		return nil, &Problem{Code: "forbidden", Detail: fmt.Sprintf("%s may not see the topic %q: it needs a role that may read it, append to it or consume it", t.caller.Name, t.arg)}
+		return nil, &api.Problem{Code: "forbidden", Detail: fmt.Sprintf("%s may not see the topic %q: it needs a role that may read it, append to it or consume it", t.caller.Name, t.arg)}
 	case t.route == routeConsumers:
 		s, err := v.Topics().Topic(t.arg)
 		return map[string]any{"consumers": t.topicStatus(v, &s).Consumers}, err

@@ -10,6 +10,7 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/trace"
 
+	"lockstep/router/api"
 	"lockstep/router/order"
 )
 
@@ -42,7 +43,7 @@ func (s *Server) trace(rq *request) {
 }
 
 // refused adds a refusal to the span.
-func (t *traced) refused(p *Problem) {
+func (t *traced) refused(p *api.Problem) {
 	if t != nil {
 		t.span.SetAttributes(attribute.String("error.type", p.Code))
 	}

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 	"lockstep/router/across/document"
+	"lockstep/router/api"
 	"lockstep/router/order"
 	"lockstep/router/windows"
 )
@@ -45,7 +46,7 @@ type call struct {
 	answered chan struct{} // signals the orderer's answer; capacity 1
 	timer    *time.Timer
 
-	problem *Problem      // set if the transaction was refused
+	problem *api.Problem  // set if the transaction was refused
 	settled chan struct{} // signals a stream line's final result; capacity 1
 	cost    int           // bytes charged to the stream's window
 }
@@ -134,7 +135,7 @@ func (c *call) begin() step {
 
 // identify returns the transaction's id, or zero if the orderer should generate one. It also
 // records the document's fingerprint, so that reusing any id with another document is refused.
-func (c *call) identify(inDocument string) (entry.ID, *Problem) {
+func (c *call) identify(inDocument string) (entry.ID, *api.Problem) {
 	text := c.key
 	if text == "" {
 		text = inDocument
@@ -152,7 +153,7 @@ func (c *call) identify(inDocument string) (entry.ID, *Problem) {
 	}
 	print, err := c.fingerprint()
 	if err != nil {
-		return entry.ID{}, &Problem{Code: "malformed", Detail: err.Error()}
+		return entry.ID{}, &api.Problem{Code: "malformed", Detail: err.Error()}
 	}
 	c.req.Item.Fingerprint = print
 	if text == "" {
@@ -163,7 +164,7 @@ func (c *call) identify(inDocument string) (entry.ID, *Problem) {
 
 // checkRouterID refuses an id in the routers' format unless it is known to have been issued. A made-up id
 // could collide with another client's transaction.
-func (c *call) checkRouterID(id entry.ID) *Problem {
+func (c *call) checkRouterID(id entry.ID) *api.Problem {
 	if id.Session == 0 {
 		return nil
 	}
@@ -174,12 +175,12 @@ func (c *call) checkRouterID(id entry.ID) *Problem {
 	case given:
 		return nil
 	}
-	return &Problem{Code: "invalid", unknown: true, Group: c.group.name, ID: id.String(),
+	return &api.Problem{Code: "invalid", Unknown: true, Group: c.group.name, ID: id.String(),
 		Detail: "ids that begin with ls- are issued by routers, and this one is unknown: send the document again to the node that issued the id, or use an id of your own"}
 }
 
-func (c *call) refuse(p *Problem) step {
-	p.unknown = p.unknown || c.req.Attempted
+func (c *call) refuse(p *api.Problem) step {
+	p.Unknown = p.Unknown || c.req.Attempted
 	c.problem = p
 	return ended
 }
@@ -289,13 +290,13 @@ func (c *call) await() bool {
 }
 
 // unanswered returns the problem for a call that the orderer never answered.
-func (c *call) unanswered() *Problem {
-	return &Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.group.name, ID: c.req.Item.ID.String()}
+func (c *call) unanswered() *api.Problem {
+	return &api.Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.group.name, ID: c.req.Item.ID.String()}
 }
 
 // catchUp waits until the local replica has everything that was acknowledged so far. If that fails
 // and an attempt may have been proposed, the outcome is unknown.
-func (c *call) catchUp() *Problem {
+func (c *call) catchUp() *api.Problem {
 	c.caughtUp = true
 	p := c.srv.linearize(c.group, c.deadline, c.srv.patience(c.deadline))
 	if p != nil && c.req.Attempted {
@@ -305,7 +306,7 @@ func (c *call) catchUp() *Problem {
 }
 
 // awaitNewSchema waits for a newer schema after the log reported that the document's was stale.
-func (c *call) awaitNewSchema() *Problem {
+func (c *call) awaitNewSchema() *api.Problem {
 	if c.group.catalog().Version() > c.req.SchemaVersion {
 		return nil
 	}
@@ -333,7 +334,7 @@ func (c *call) giveUp() {
 
 // end returns the call's final problem, or nil if it has an outcome. Its answer never changes: an
 // ordered stream asks once to decide whether it goes on, and again to write the line.
-func (c *call) end() *Problem {
+func (c *call) end() *api.Problem {
 	p := c.problem
 	switch {
 	case c.abandoned:
@@ -344,9 +345,9 @@ func (c *call) end() *Problem {
 	case c.answer.Err != nil:
 		p = problemOf(c.answer.Err)
 	case c.answer.Verdict.Kind == outcome.KeyReused:
-		p = &Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
+		p = &api.Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
 	case c.answer.Verdict.Kind == outcome.Expired:
-		p = &Problem{Code: "unknown_transaction", Detail: "the id is too old: its outcome is no longer known, and it won't be executed now"}
+		p = &api.Problem{Code: "unknown_transaction", Detail: "the id is too old: its outcome is no longer known, and it won't be executed now"}
 	default:
 		if p = c.checkSender(); p == nil {
 			c.cleared = true
@@ -366,13 +367,13 @@ func (c *call) end() *Problem {
 func (c *call) outcome() *outcome.Outcome { return &c.answer.Verdict.Outcome }
 
 // problemOf converts an error from the orderer or the group to a problem.
-func problemOf(err error) *Problem {
-	var p *Problem
+func problemOf(err error) *api.Problem {
+	var p *api.Problem
 	if errors.As(err, &p) {
 		found := *p
 		return &found
 	}
-	p = &Problem{Detail: err.Error()}
+	p = &api.Problem{Detail: err.Error()}
 	for _, known := range [...]struct {
 		err  error
 		code string
@@ -400,7 +401,7 @@ func problemOf(err error) *Problem {
 }
 
 // transact serves one transaction.
-func (s *Server) transact(rq *request, f *localGroup) *Problem {
+func (s *Server) transact(rq *request, f *localGroup) *api.Problem {
 	key, present, p := checkedKey(rq)
 	if p != nil {
 		return p
@@ -456,7 +457,7 @@ func (s *Server) answerOutcome(rq *request, f *localGroup, v *outcome.Verdict, k
 	}
 	if !o.Committed {
 		p := abortedBy(o, f.name)
-		p.aborted = !abortedAsForbidden(o)
+		p.Aborted = !abortedAsForbidden(o)
 		f.contention.adviseOn(p, o, now)
 		s.refuse(rq, p)
 		return
@@ -469,16 +470,16 @@ func (s *Server) answerOutcome(rq *request, f *localGroup, v *outcome.Verdict, k
 }
 
 // abortedBy is an abort as a problem.
-func abortedBy(o *outcome.Outcome, group string) *Problem {
-	return &Problem{
-		aborted: true, Code: o.Code, Detail: o.Message, Step: o.Step,
+func abortedBy(o *outcome.Outcome, group string) *api.Problem {
+	return &api.Problem{
+		Aborted: true, Code: o.Code, Detail: o.Message, Step: o.Step,
 		ID: o.ID.String(), Revision: o.Revision, Group: group,
 	}
 }
 
 // abortOf is a query's abort as a problem.
-func abortOf(a *program.Abort, group string, revision uint64) *Problem {
-	return &Problem{aborted: true, Code: a.Code, Detail: a.Message, Step: a.Step, Group: group, Revision: revision}
+func abortOf(a *program.Abort, group string, revision uint64) *api.Problem {
+	return &api.Problem{Aborted: true, Code: a.Code, Detail: a.Message, Step: a.Step, Group: group, Revision: revision}
 }
 
 // keyWindow sets the header that reports how long idempotency keys are actually kept.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockstep/engine/program"
+	"lockstep/router/api"
 	"lockstep/router/order"
 	"lockstep/router/windows"
 )
@@ -50,7 +51,7 @@ func (c *call) submit() step {
 }
 
 // CheckUpdates returns the problem for an update at a time when the windows allow none, or nil.
-func CheckUpdates(w *windows.Windows, now time.Time) *Problem {
+func CheckUpdates(w *windows.Windows, now time.Time) *api.Problem {
 	if closure, closed := w.Closed(windows.Updates, now); closed {
 		return windowClosed(&closure, windows.Updates, now)
 	}
@@ -58,29 +59,29 @@ func CheckUpdates(w *windows.Windows, now time.Time) *Problem {
 }
 
 // windowClosed returns the problem for a request during a closed window.
-func windowClosed(closure *windows.Closure, kind windows.Kind, now time.Time) *Problem {
+func windowClosed(closure *windows.Closure, kind windows.Kind, now time.Time) *api.Problem {
 	what := "transactions"
 	if kind == windows.HeavyQueries {
 		what = "queries that use more than a transaction may"
 	}
 	opens := closure.Opens.UTC().Format(time.RFC3339)
-	return &Problem{
-		Code:   "held",
-		Detail: "the group takes no " + what + " at this time (" + closure.Window + "): they are accepted again at " + opens,
-		window: closure.Window, opens: opens,
-		retryAfter: (closure.Opens.Sub(now) + time.Second - 1).Truncate(time.Second),
+	return &api.Problem{
+		Code:       "held",
+		Detail:     "the group takes no " + what + " at this time (" + closure.Window + "): they are accepted again at " + opens,
+		WindowName: closure.Window, OpensAt: opens,
+		RetryAfter: (closure.Opens.Sub(now) + time.Second - 1).Truncate(time.Second),
 	}
 }
 
 // checkWindows validates the update windows in a new group's settings.
-func checkWindows(settings map[string]any) *Problem {
+func checkWindows(settings map[string]any) *api.Problem {
 	setting, ok := settings["update_windows"]
 	if !ok {
 		return nil
 	}
 	raw, err := json.Marshal(setting)
 	if err != nil {
-		return &Problem{Code: "malformed", Detail: err.Error()}
+		return &api.Problem{Code: "malformed", Detail: err.Error()}
 	}
 	_, problems := windows.Parse(raw)
 	if problems == nil {
@@ -91,19 +92,4 @@ func checkWindows(settings map[string]any) *Problem {
 		p.Errors = append(p.Errors, program.PointerDetail{Pointer: "/settings/update_windows" + more.Pointer, Detail: more.Detail})
 	}
 	return p
-}
-
-// ClosedWindow is the part of a Problem about a closed window. Nodes pass it on beside the
-// Problem, whose JSON lacks it.
-type ClosedWindow struct {
-	Name, Opens string
-	RetryAfter  time.Duration
-}
-
-// Window returns the window that has refused the request, if any.
-func (p *Problem) Window() ClosedWindow { return ClosedWindow{p.window, p.opens, p.retryAfter} }
-
-// SetWindow restores what Window returned on another node.
-func (p *Problem) SetWindow(w ClosedWindow) {
-	p.window, p.opens, p.retryAfter = w.Name, w.Opens, w.RetryAfter
 }

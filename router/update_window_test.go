@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockstep/engine/entry"
+	"lockstep/router/api"
 	"lockstep/router/windows"
 )
 
@@ -105,7 +106,7 @@ func TestHeavyQueriesWaitForTheirWindow(t *testing.T) {
 
 // Unsatisfiable windows are refused, with their position in the document.
 func TestWindowsOfANewGroupAreChecked(t *testing.T) {
-	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{}, create: func(GroupSpec) (bool, error) { return true, nil }})
+	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{}, create: func(api.GroupSpec) (bool, error) { return true, nil }})
 	c := clientOf(t, ln)
 	for setting, want := range map[string]string{
 		`[{"deny": "updates", "days": "mon-fry"}]`: `"pointer":"/settings/update_windows/0/days"`,

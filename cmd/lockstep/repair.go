@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -62,7 +62,7 @@ func (a *app) repairAll(ctx context.Context, cl *client.Client, group string) er
 		if err != nil {
 			return err
 		}
-		var list router.MissingParts
+		var list api.MissingParts
 		if err := decodeAnswer(doc, &list); err != nil || len(list.Missing) == 0 {
 			return err
 		}
@@ -79,7 +79,7 @@ func (a *app) repairPart(ctx context.Context, cl *client.Client, group string, r
 	if err != nil {
 		return err
 	}
-	var r router.Repaired
+	var r api.Repaired
 	if err := decodeAnswer(doc, &r); err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (a *app) repairPart(ctx context.Context, cl *client.Client, group string, r
 }
 
 func missingTable(w io.Writer, doc json.RawMessage) error {
-	var list router.MissingParts
+	var list api.MissingParts
 	if err := decodeAnswer(doc, &list); err != nil {
 		return err
 	}

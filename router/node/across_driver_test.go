@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // Nobody asks for the transaction, so only the primaries can end it.
@@ -15,7 +15,7 @@ func TestAForgottenHoldExpires(t *testing.T) {
 	m := cluster(t, 3, 1)[0]
 	m.createRegions("n1", "n2")
 	m.must("POST", euTransactions, bothDeposits(`"id": "forgotten", "hold": "200ms"`, "5"))
-	m.untilStatus("a free row", func(*router.ClusterStatus) bool {
+	m.untilStatus("a free row", func(*api.ClusterStatus) bool {
 		_, answer := m.as("", "POST", usTransactions, depositOne)
 		return strings.Contains(answer, `"result":101`)
 	})

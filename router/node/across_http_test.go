@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/testkit/wait"
 )
@@ -74,7 +74,7 @@ func TestPartsOverHTTP(t *testing.T) {
 	expect("GET", euTransactions+"/held", "", 200, `"status":"prepared"`)
 	expect("GET", "/v1/groups/us/tables/accounts/rows?key=a", "", 200, `"balance":111`)
 	expect("POST", usTransactions, depositOne, 409, `"code":"row_held","outcome":"not_applied","retryable":true`)
-	m.untilStatus("both parts in doubt", func(s *router.ClusterStatus) bool {
+	m.untilStatus("both parts in doubt", func(s *api.ClusterStatus) bool {
 		return len(s.InDoubt) == 2 && !s.InDoubt[1].Expires.IsZero() && len(s.InDoubt[1].Rows) > 0 && trouble(s, "in doubt") == nil
 	})
 	for range 2 {
@@ -90,7 +90,7 @@ func TestPartsOverHTTP(t *testing.T) {
 	expect("POST", euTransactions, bothDeposits(`"id": "late", "hold": "300ms"`, "5"), 202)
 	m.showsText(euTransactions+"/late", "hold_expired")
 	expect("POST", euTransactions+"/late/commit", "", 409, "hold_expired")
-	m.untilStatus("nothing in doubt", func(s *router.ClusterStatus) bool { return len(s.InDoubt) == 0 })
+	m.untilStatus("nothing in doubt", func(s *api.ClusterStatus) bool { return len(s.InDoubt) == 0 })
 	expect("POST", euTransactions, bothDeposits(`"id": "last"`, "1"), 200, `"result":130`, `"result":118`)
 
 	now := time.Now().UTC()
@@ -109,7 +109,7 @@ func TestPartsWithoutACoordinatorAreReported(t *testing.T) {
 	m.createRegions("n3", "n1")
 	m.must("POST", euTransactions, bothDeposits(`"id": "held", "hold": "1m"`, "5"))
 	nodes[2].crash()
-	m.untilStatus("the stuck part", func(s *router.ClusterStatus) bool { return trouble(s, "its part in us is prepared") != nil })
+	m.untilStatus("the stuck part", func(s *api.ClusterStatus) bool { return trouble(s, "its part in us is prepared") != nil })
 	m.awaitMetric(`lockstep_group_in_doubt_stuck{group="us"} 1`)
 }
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/testkit/wait"
@@ -30,7 +30,7 @@ func TestAnEmptyCopyIsNotInPlace(t *testing.T) {
 	n2.must("POST", "/v1/groups/bank/partitions?wait=false", `{"node": "n2"}`)
 	wait.For(t, "n2 to open its copy", opened)
 	n3.stop()
-	n2.until("n3 is away", func(g router.GroupStatus) bool { return partitionOf(g, "n3").Status == "unavailable" })
+	n2.until("n3 is away", func(g api.GroupStatus) bool { return partitionOf(g, "n3").Status == "unavailable" })
 	// A new replica has no reachable source either. The request is refused or, if the node heard from
 	// n3 a moment ago, the replica is never reported as in place.
 	if _, _, text := nodes[0].ask("POST", "/v1/groups/bank/partitions?timeout=2", "application/json", []byte(`{"node": "n1"}`)); !strings.Contains(text, `"quorum_at_risk"`) && !strings.Contains(text, "has no primary that could add it") {

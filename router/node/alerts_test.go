@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/router/testkit/alerts"
 )
@@ -85,7 +85,7 @@ var alertCases = []alertCase{{
 	once: func(c *faultyCluster) {
 		c.random[2].on.Store(true)
 		c.n1.must("POST", transactions, drawing)
-		c.n1.until("n3 differs", func(g router.GroupStatus) bool { return partitionOf(g, "n3").Divergence != nil })
+		c.n1.until("n3 differs", func(g api.GroupStatus) bool { return partitionOf(g, "n3").Divergence != nil })
 		c.random[2].on.Store(false)
 		c.n1.rebuilt("n3") // the alert must outlast the repair
 	},

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -28,14 +28,14 @@ func TestACopyThatIsAwayKeepsItsDataWhileItHasItsVote(t *testing.T) {
 	n1, n3 := nodes[0], nodes[2]
 	folder := n3.CopyFolder("bank")
 	n3.stop()
-	n1.until("n3 is to be taken out", func(router.GroupStatus) bool { return met.Load() })
+	n1.until("n3 is to be taken out", func(api.GroupStatus) bool { return met.Load() })
 	n3.start()
 	n3.awaitReady() // any wipe has happened by now
 	if _, err := os.Stat(folder); err != nil {
 		t.Errorf("data of a voting replica: %v", err)
 	}
 	held.Store(false)
-	n1.until("n3 is back, and no witness is left", func(g router.GroupStatus) bool {
+	n1.until("n3 is back, and no witness is left", func(g api.GroupStatus) bool {
 		return len(g.Partitions) == 3 && g.Durability == "" && witnessesOf(g) == 0
 	})
 	if aside, err := filepath.Glob(filepath.Join(n3.cfg.Data, "aside", "*")); err != nil || len(aside) != 1 {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -49,7 +49,7 @@ func TestClustersShareAPlaceForBackups(t *testing.T) {
 	if third := backup(a); len(third.Removed) != 0 {
 		t.Errorf("backups of the deleted group were removed: %v", third.Removed)
 	}
-	var list router.BackupList
+	var list api.BackupList
 	if err := json.Unmarshal([]byte(b.must("GET", "/v1/backups?group=bank", "")), &list); err != nil {
 		t.Fatal(err)
 	}

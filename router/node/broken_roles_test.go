@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"lockstep/engine"
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // answerHas waits until a caller's answer contains a text.
@@ -75,7 +75,7 @@ func TestStatusTellsHoldsWithOneIDApart(t *testing.T) {
 	}
 	operator := m.grant(token, "ops", "operator@g")
 	awaits(t, "each hold has its owner and its own end", func() bool {
-		var s router.ClusterStatus
+		var s api.ClusterStatus
 		_, text := m.as(operator, "GET", "/v1/status", "")
 		minutes := map[string]int{}
 		if err := json.Unmarshal([]byte(text), &s); err != nil {

@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
 )
 
 // recoverCatalog rebuilds the catalog from the surviving replica, as an operator would.
-func (m *member) recoverCatalog() (p router.RecoveryPlan) {
+func (m *member) recoverCatalog() (p api.RecoveryPlan) {
 	m.t.Helper()
 	p = m.plan("system")
 	order := fmt.Sprintf(`{"token": %q, "by": "somebody"}`, p.Token)
@@ -32,11 +32,11 @@ func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	n3.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
-	n1.until("n1 has all", func(g router.GroupStatus) bool { return partitionOf(g, "n1").Revision >= g.Revision && g.Revision > 1 })
+	n1.until("n1 has all", func(g api.GroupStatus) bool { return partitionOf(g, "n1").Revision >= g.Revision && g.Revision > 1 })
 	n2.crash()
 	n3.crash()
-	s := n1.untilStatus("the catalog has no majority", func(s *router.ClusterStatus) bool { return s.Catalog.Status == router.HealthNoQuorum })
-	if x := s.Troubles[0]; x.Severity != router.Critical || !strings.Contains(x.What, "catalog") || !strings.Contains(x.Do, "check whether n2, n3 are running") || !strings.Contains(x.Do, "lockstep group recover system") {
+	s := n1.untilStatus("the catalog has no majority", func(s *api.ClusterStatus) bool { return s.Catalog.Status == api.HealthNoQuorum })
+	if x := s.Troubles[0]; x.Severity != api.Critical || !strings.Contains(x.What, "catalog") || !strings.Contains(x.Do, "check whether n2, n3 are running") || !strings.Contains(x.Do, "lockstep group recover system") {
 		t.Errorf("the first problem is %+v", x)
 	}
 	for _, ask := range [][2]string{{"GET", "/v1/groups/bank/recover"}, {"POST", "/v1/nodes/n2/drain"}} {
@@ -50,7 +50,7 @@ func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 	n1.rebuild("bank")
 	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "b", "owner": "B", "balance": 100}}`)
 	c := n1.status().Catalog
-	if c.Status != router.HealthAvailable || c.Incarnation != 1 || len(c.Recoveries) != 1 || c.Recoveries[0].By != "somebody" || c.Recoveries[0].Node != "n1" {
+	if c.Status != api.HealthAvailable || c.Incarnation != 1 || len(c.Recoveries) != 1 || c.Recoveries[0].By != "somebody" || c.Recoveries[0].Node != "n1" {
 		t.Errorf("the catalog is %+v", c)
 	}
 	// The recovery survives a restart, and the lost nodes rejoin.
@@ -61,13 +61,13 @@ func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 		starting.Go(m.start)
 	}
 	starting.Wait()
-	n1.until("all copies", func(g router.GroupStatus) bool {
+	n1.until("all copies", func(g api.GroupStatus) bool {
 		return g.Durability == "" && len(g.Partitions) == 3 && !strings.Contains(fmt.Sprint(g.Partitions), "joining") && g.Incarnation == 1
 	})
 	if r := n2.verify(); !r.Equal || len(r.Partitions) != 3 {
 		t.Errorf("the replicas are %+v", r)
 	}
-	if s := n2.untilStatus("three nodes vote on the catalog", func(s *router.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 }); s.Catalog.Incarnation != 1 {
+	if s := n2.untilStatus("three nodes vote on the catalog", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 3 }); s.Catalog.Incarnation != 1 {
 		t.Errorf("n2 has the catalog %+v", s.Catalog)
 	}
 }
@@ -81,15 +81,15 @@ func TestReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
 	n5.must("POST", "/v1/groups", `{"name": "bank", "nodes": ["n1", "n2", "n3"]}`)
 	n5.must("PUT", "/v1/groups/bank/schema", bank.Schema)
 	n5.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
-	n4.untilStatus("all five vote on the catalog", func(s *router.ClusterStatus) bool { return len(s.Catalog.Voters) == 5 })
+	n4.untilStatus("all five vote on the catalog", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 5 })
 	for _, m := range nodes[:3] {
 		m.crash()
 	}
-	n4.untilStatus("the catalog has no majority", func(s *router.ClusterStatus) bool { return s.Catalog.Status == router.HealthNoQuorum })
+	n4.untilStatus("the catalog has no majority", func(s *api.ClusterStatus) bool { return s.Catalog.Status == api.HealthNoQuorum })
 	n5.recoverCatalog()
 	for _, m := range []*member{n4, n5} {
-		m.untilStatus("both vote on the new catalog", func(s *router.ClusterStatus) bool {
-			return s.Catalog.Incarnation == 1 && len(s.Catalog.Voters) == 2 && s.Catalog.Status == router.HealthAvailable
+		m.untilStatus("both vote on the new catalog", func(s *api.ClusterStatus) bool {
+			return s.Catalog.Incarnation == 1 && len(s.Catalog.Voters) == 2 && s.Catalog.Status == api.HealthAvailable
 		})
 	}
 	n4.must("POST", "/v1/groups", `{"name": "orders", "nodes": ["n4", "n5"]}`)
@@ -99,7 +99,7 @@ func TestReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
 	}
 	starting.Wait()
 	for _, m := range nodes {
-		m.untilStatus("all five vote on the new catalog", func(s *router.ClusterStatus) bool {
+		m.untilStatus("all five vote on the new catalog", func(s *api.ClusterStatus) bool {
 			return s.Catalog.Incarnation == 1 && len(s.Catalog.Voters) == 5 && len(s.Groups) == 2
 		})
 	}
@@ -129,9 +129,9 @@ func TestInterruptedCatalogRecovery(t *testing.T) {
 		})
 	})
 	n1 := nodes[0]
-	n1.untilStatus("both vote on the catalog", func(s *router.ClusterStatus) bool { return len(s.Catalog.Voters) == 2 })
+	n1.untilStatus("both vote on the catalog", func(s *api.ClusterStatus) bool { return len(s.Catalog.Voters) == 2 })
 	nodes[1].crash()
-	n1.untilStatus("the catalog has no majority", func(s *router.ClusterStatus) bool { return s.Catalog.Status == router.HealthNoQuorum })
+	n1.untilStatus("the catalog has no majority", func(s *api.ClusterStatus) bool { return s.Catalog.Status == api.HealthNoQuorum })
 	order := fmt.Sprintf(`{"token": %q}`, n1.plan("system").Token)
 	if status, _, text := n1.ask("POST", "/v1/groups/system/recover?timeout=8", "application/json", []byte(order)); status != 504 {
 		t.Fatalf("%d %s", status, text)
@@ -154,7 +154,7 @@ func TestInterruptedCatalogRecovery(t *testing.T) {
 	if c := n1.status().Catalog; c.Incarnation != 1 || len(c.Recoveries) != 1 {
 		t.Errorf("the catalog is %+v", c)
 	}
-	n1.until("the bank is open again", func(g router.GroupStatus) bool { return g.Primary == "n1" })
+	n1.until("the bank is open again", func(g api.GroupStatus) bool { return g.Primary == "n1" })
 	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	n1.must("POST", "/v1/groups", `{"name": "orders", "copies": 1}`)
 }

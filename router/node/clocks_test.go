@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
 )
@@ -70,7 +70,7 @@ func TestAPrimaryWithAWrongClock(t *testing.T) {
 			}
 		}
 		awaits(t, fmt.Sprintf("status tells that the clock of n2 is %v off", off), func() bool {
-			var s router.ClusterStatus
+			var s api.ClusterStatus
 			if err := json.Unmarshal([]byte(nodes[0].must("GET", "/v1/status", "")), &s); err != nil {
 				t.Fatal(err)
 			}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
 )
@@ -55,8 +55,8 @@ func TestWritesStopBeforeADiskIsFull(t *testing.T) {
 	if text := n1.must("POST", path, opening); !strings.Contains(text, `"committed"`) {
 		t.Errorf("retrying a committed transaction: %s", text)
 	}
-	n1.untilStatus("the disk of n2 is full, and that concerns the bank", func(s *router.ClusterStatus) bool {
-		return len(s.Troubles) > 0 && s.Troubles[0].Severity == router.Critical && s.Troubles[0].Node == "n2" && strings.Contains(s.Troubles[0].Affects, "bank")
+	n1.untilStatus("the disk of n2 is full, and that concerns the bank", func(s *api.ClusterStatus) bool {
+		return len(s.Troubles) > 0 && s.Troubles[0].Severity == api.Critical && s.Troubles[0].Node == "n2" && strings.Contains(s.Troubles[0].Affects, "bank")
 	})
 	n1.must("POST", "/v1/groups", `{"name": "elsewhere", "nodes": ["n1"]}`) // the catalog keeps working
 

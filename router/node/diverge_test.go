@@ -17,7 +17,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/store"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/router/node/datadir"
 	"lockstep/testdata/bank"
@@ -53,22 +53,22 @@ func checked(t *testing.T, change ...func(name string, cfg *node.Config)) []*mem
 	return all
 }
 
-func (m *member) group() router.GroupStatus {
+func (m *member) group() api.GroupStatus {
 	m.t.Helper()
-	var s router.ClusterStatus
+	var s api.ClusterStatus
 	if err := json.Unmarshal([]byte(m.must("GET", "/v1/status", "")), &s); err != nil {
 		m.t.Fatal(err)
 	}
 	if len(s.Groups) == 0 {
-		return router.GroupStatus{} // it has just started and knows of none yet
+		return api.GroupStatus{} // it has just started and knows of none yet
 	}
 	return s.Groups[0]
 }
 
 // until waits for a state of the bank as this node sees it.
-func (m *member) until(what string, is func(router.GroupStatus) bool) router.GroupStatus {
+func (m *member) until(what string, is func(api.GroupStatus) bool) api.GroupStatus {
 	m.t.Helper()
-	return wait.Until(m.t, what+" at "+m.cfg.Name, func() (router.GroupStatus, bool) { g := m.group(); return g, is(g) })
+	return wait.Until(m.t, what+" at "+m.cfg.Name, func() (api.GroupStatus, bool) { g := m.group(); return g, is(g) })
 }
 
 // awaitMetric waits until a node's metrics contain a line.
@@ -77,19 +77,19 @@ func (m *member) awaitMetric(line string) {
 	awaits(m.t, "the metrics have "+line, func() bool { return strings.Contains(m.must("GET", "/metrics", ""), line) })
 }
 
-func partitionOf(g router.GroupStatus, name string) router.PartitionStatus {
+func partitionOf(g api.GroupStatus, name string) api.PartitionStatus {
 	for _, p := range g.Partitions {
 		if p.Node == name {
 			return p
 		}
 	}
-	return router.PartitionStatus{}
+	return api.PartitionStatus{}
 }
 
 // rebuilt waits until a diverged replica is an equal, full member with a new replica id.
-func (m *member) rebuilt(name string) *router.Divergence {
+func (m *member) rebuilt(name string) *api.Divergence {
 	m.t.Helper()
-	g := m.until(name+" was rebuilt", func(g router.GroupStatus) bool {
+	g := m.until(name+" was rebuilt", func(g api.GroupStatus) bool {
 		p := partitionOf(g, name)
 		return p.Divergence != nil && p.Status == "available" && p.Role != "joining" && g.Primary != "" && g.Held == ""
 	})
@@ -102,7 +102,7 @@ func (m *member) rebuilt(name string) *router.Divergence {
 // lead makes a node the bank's primary.
 func (m *member) lead() {
 	m.t.Helper()
-	m.until(m.cfg.Name+" is primary", func(g router.GroupStatus) bool {
+	m.until(m.cfg.Name+" is primary", func(g api.GroupStatus) bool {
 		if g.Primary == m.cfg.Name {
 			return true
 		}
@@ -144,7 +144,7 @@ func alter(t *testing.T, dir, from, to string) {
 	}
 }
 
-func (m *member) evidence(t *testing.T, d *router.Divergence) datadir.Evidence {
+func (m *member) evidence(t *testing.T, d *api.Divergence) datadir.Evidence {
 	t.Helper()
 	raw, err := os.ReadFile(d.Evidence)
 	if err != nil {
@@ -194,7 +194,7 @@ func TestAlteredDataIsFoundAndRebuilt(t *testing.T) {
 			alter(t, dir, "Alice", "Malic")
 			bad.start()
 			bad.awaitReady()
-			nodes[0].until(c.bad+" was found", func(g router.GroupStatus) bool {
+			nodes[0].until(c.bad+" was found", func(g api.GroupStatus) bool {
 				// The current leader must scrub, and a restart may have changed the leader.
 				if partitionOf(g, c.bad).Divergence == nil && g.Primary != c.scrubber {
 					by[c.scrubber].tryToLead()
@@ -263,7 +263,7 @@ func TestNondeterminismIsFound(t *testing.T) {
 	d.on.Store(true)
 	nodes[0].must("POST", "/v1/groups/bank/transactions", drawing)
 	d.on.Store(false) // the primary has executed it; the replica that replaces this one must not differ again
-	nodes[0].until("n2 was found", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
+	nodes[0].until("n2 was found", func(g api.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
 	found := nodes[0].rebuilt("n2")
 	e := nodes[1].evidence(t, found)
 	if found.Kind != "running" || e.Own.Running == e.Majority.Running || e.Revision <= e.EqualRevision || len(e.Agreed) != 2 {
@@ -289,7 +289,7 @@ func TestNoMajorityRefusesWrites(t *testing.T) {
 	d.on.Store(true)
 	nodes[0].must("POST", "/v1/groups/bank/transactions", drawing)
 	for _, n := range nodes {
-		g := n.until("the group is held", func(g router.GroupStatus) bool { return g.Held != "" })
+		g := n.until("the group is held", func(g api.GroupStatus) bool { return g.Held != "" })
 		if !strings.Contains(g.Held, "n1, n2, n3 differ") || !strings.Contains(g.Held, "lockstep group trust bank NODE") {
 			t.Errorf("status at %s says %q", n.cfg.Name, g.Held)
 		}
@@ -300,11 +300,11 @@ func TestNoMajorityRefusesWrites(t *testing.T) {
 	}
 	d.on.Store(false)
 	nodes[1].must("POST", "/v1/groups/bank/trust", `{"node": "n1"}`)
-	both := func(g router.GroupStatus) bool {
+	both := func(g api.GroupStatus) bool {
 		return partitionOf(g, "n2").Status == "available" && partitionOf(g, "n3").Divergence != nil && partitionOf(g, "n3").Status == "available"
 	}
 	nodes[0].until("both were found", both)
-	nodes[0].until("both vote again", func(g router.GroupStatus) bool {
+	nodes[0].until("both vote again", func(g api.GroupStatus) bool {
 		return both(g) && partitionOf(g, "n2").Role != "joining" && partitionOf(g, "n3").Role != "joining"
 	})
 	nodes[0].rebuilt("n2")
@@ -332,8 +332,8 @@ func TestRestartAfterTheFinding(t *testing.T) {
 	d.on.Store(true)
 	good.must("POST", "/v1/groups/bank/transactions", drawing)
 	rows := good.must("GET", "/v1/groups/bank/tables/accounts/rows", "")
-	is := func(status string) func(router.GroupStatus) bool {
-		return func(g router.GroupStatus) bool { return partitionOf(g, "n2").Status == status }
+	is := func(status string) func(api.GroupStatus) bool {
+		return func(g api.GroupStatus) bool { return partitionOf(g, "n2").Status == status }
 	}
 	same := func(when string) {
 		t.Helper()
@@ -352,7 +352,7 @@ func TestRestartAfterTheFinding(t *testing.T) {
 	good.until("n2 was known to differ after a restart", is("diverged"))
 	same("restarted before it was replaced,")
 	halt("aside") // the catalog has a new replica id, but the old data has not moved
-	good.until("n2 lost its membership", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Role == "joining" })
+	good.until("n2 lost its membership", func(g api.GroupStatus) bool { return partitionOf(g, "n2").Role == "joining" })
 	same("replaced in the catalog,")
 	bad.stop()
 	halt("")
@@ -403,7 +403,7 @@ func TestFoundWhileItIsOpened(t *testing.T) {
 	nodes[0].awaitMetric(want)
 	d.on.Store(true)
 	bad.start()
-	nodes[0].until("n2 was found", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
+	nodes[0].until("n2 was found", func(g api.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
 	d.on.Store(false)
 	nodes[0].rebuilt("n2")
 }
@@ -427,7 +427,7 @@ func TestEvidenceIsWrittenWhenTheDiskTakesIt(t *testing.T) {
 	}
 	d.on.Store(true)
 	nodes[0].must("POST", "/v1/groups/bank/transactions", drawing)
-	g := nodes[0].until("n2 was found", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
+	g := nodes[0].until("n2 was found", func(g api.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
 	d.on.Store(false)
 	if _, err := os.Stat(old); err != nil || partitionOf(g, "n2").Role == "joining" {
 		t.Errorf("replaced before the evidence was saved: %v, %+v", err, g)
@@ -461,7 +461,7 @@ func TestRunningDigestsAreComparedDuringAScrub(t *testing.T) {
 	awaits(t, "a scrub reads", reads)
 	d.on.Store(true)
 	nodes[0].must("POST", "/v1/groups/bank/transactions", drawing)
-	g := nodes[0].until("n2 was found", func(g router.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
+	g := nodes[0].until("n2 was found", func(g api.GroupStatus) bool { return partitionOf(g, "n2").Divergence != nil })
 	d.on.Store(false)
 	if kind := partitionOf(g, "n2").Divergence.Kind; kind != "running" || !reads() {
 		t.Errorf("found by the %s digest; scrub still running: %t", kind, reads())

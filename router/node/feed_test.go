@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/txlog/testkit/wait"
 )
@@ -39,7 +39,7 @@ func TestNodeAnswersWhileItsReplicaJoins(t *testing.T) {
 		t.Errorf("answers took %v while the replica waited to join", took)
 	}
 	closed.Store(false)
-	n4.until("its copy is there", func(g router.GroupStatus) bool {
+	n4.until("its copy is there", func(g api.GroupStatus) bool {
 		for _, p := range g.Partitions {
 			if p.Node == "n4" {
 				return p.Role == "subscriber" && p.Status == "available"

@@ -14,7 +14,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/recording"
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // openFeed is a feed being read, with the events received so far.
@@ -298,7 +298,7 @@ func TestAnEpochThatIsNotThere(t *testing.T) {
 	n1 := nodes[0]
 	n1.must("PUT", "/v1/tasks/sweep", `{"group": "bank"}`)
 	for _, m := range nodes {
-		told := make(chan router.TaskStatus, 1)
+		told := make(chan api.TaskStatus, 1)
 		go func() { told <- m.task("/v1/tasks/sweep?after_epoch=5000&timeout=300") }()
 		holder, was := n1, uint64(0)
 		awaits(t, "an assignment is told at "+m.cfg.Name, func() bool {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // FIG. 7 of the patent (paragraphs 64 to 67): the primary fails, another takes over, and a fourth
@@ -25,7 +25,7 @@ func TestFigure7(t *testing.T) {
 		opened++
 		at.must("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "A", "balance": 1}}`, opened))
 	}
-	led := func(s *router.ClusterStatus) string { return s.Groups[0].Primary }
+	led := func(s *api.ClusterStatus) string { return s.Groups[0].Primary }
 	first := by[led(ptr(nodes[0].status()))]
 	var witness *member
 	for _, n := range nodes {
@@ -36,7 +36,7 @@ func TestFigure7(t *testing.T) {
 	open(witness)
 	first.stop()
 	open(witness)
-	s := witness.untilStatus("another leads, and is recorded", func(s *router.ClusterStatus) bool {
+	s := witness.untilStatus("another leads, and is recorded", func(s *api.ClusterStatus) bool {
 		return led(s) != "" && led(s) != first.cfg.Name && primaryOf(&s.Groups[0]).Holder == led(s)
 	})
 	second, epoch := led(&s), primaryOf(&s.Groups[0]).Epoch
@@ -45,21 +45,21 @@ func TestFigure7(t *testing.T) {
 	witness.must("POST", "/v1/groups/bank/partitions", `{"node": "n4"}`)
 	open(witness)
 	first.start()
-	s = witness.untilStatus("all four have all of it", func(s *router.ClusterStatus) bool {
+	s = witness.untilStatus("all four have all of it", func(s *api.ClusterStatus) bool {
 		g := s.Groups[0]
 		for _, p := range g.Partitions {
 			if p.Status != "available" || p.Role == "joining" || p.Lag != 0 {
 				return false
 			}
 		}
-		return len(g.Partitions) == 4 && g.GroupHealth.Status == router.HealthAvailable
+		return len(g.Partitions) == 4 && g.GroupHealth.Status == api.HealthAvailable
 	})
 	if p := primaryOf(&s.Groups[0]); led(&s) != second || p.Holder != second || p.Epoch != epoch {
 		t.Errorf("%s led under epoch %d, and when the first was back %s did: %+v", second, epoch, led(&s), p)
 	}
 	// A policy wants n4.
 	witness.must("PUT", "/v1/policies/to-four", `{"policy": "to-four", "task": "primary", "prefer": [{"expr": "node.name == 'n4'", "weight": 10}]}`)
-	s = first.untilStatus("the policy is obeyed", func(s *router.ClusterStatus) bool {
+	s = first.untilStatus("the policy is obeyed", func(s *api.ClusterStatus) bool {
 		open(witness)
 		return led(s) == "n4" && primaryOf(&s.Groups[0]).Holder == "n4"
 	})

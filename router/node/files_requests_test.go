@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 const chunkedBody = "Transfer-Encoding: chunked"
@@ -29,7 +29,7 @@ func checkFileMethods(c, other fileClient, folder string) {
 	c.get(path).is(404, "unknown_file")
 	c.send("HEAD", path, "").has(404, "")
 	c.put(path, "one", "If-Match: *").is(412, "changed")
-	var info router.FileInfo
+	var info api.FileInfo
 	created := c.put(path, "one", "Content-Type: text/plain", "If-None-Match: *").is(201)
 	created.with("ETag: " + one)
 	if created.into(&info); info.Path != path || info.Size != 3 || info.SHA256 != hashOfFile("one") || info.Type != "text/plain" || info.Expires != nil {
@@ -80,7 +80,7 @@ func checkFileRanges(c, _ fileClient, folder string) {
 }
 
 func checkFileSizes(c, other fileClient, folder string) {
-	want := router.FileUsage{Folder: folder}
+	want := api.FileUsage{Folder: folder}
 	for _, size := range []int{0, 1, filePiece - 1, filePiece, filePiece + 1, 2 * filePiece} {
 		content := fileContent(byte(size), size)
 		var packed bytes.Buffer
@@ -147,7 +147,7 @@ func checkFileRefusals(c, _ fileClient, folder string) {
 	c.send("POST", path, "text").is(405)
 	c.put("/v1/groups/none/files/a", "text").is(404, "unknown_group")
 	c.get("/v1/groups/none/files/a").is(404, "unknown_group")
-	c.uses(router.FileUsage{Folder: folder, Uploads: 1}) // the bodies with wrong lengths have begun it
+	c.uses(api.FileUsage{Folder: folder, Uploads: 1}) // the bodies with wrong lengths have begun it
 }
 
 func checkFileHashes(c, _ fileClient, folder string) {
@@ -165,7 +165,7 @@ func checkFileHashes(c, _ fileClient, folder string) {
 	c.put(path, "new", key, "Content-Range: bytes 0-2/*").is(202)
 	c.put(path+"?sha256="+hashOfFile("other"), "", key, "Content-Range: bytes */3").is(422, "checksum_mismatch")
 	c.get(path).has(200, "old")
-	c.uses(router.FileUsage{Folder: folder, Files: 1, Bytes: 3})
+	c.uses(api.FileUsage{Folder: folder, Files: 1, Bytes: 3})
 }
 
 // A repeat never undoes a later change.
@@ -182,7 +182,7 @@ func checkFileRepeats(c, other fileClient, folder string) {
 		c.put(path+"-2", content, key).is(422, "idempotency_key_reused")
 		c.get(path).has(200, "later")
 	}
-	c.uses(router.FileUsage{Folder: folder, Files: 2, Bytes: 10})
+	c.uses(api.FileUsage{Folder: folder, Files: 2, Bytes: 10})
 }
 
 func checkFileParts(c, other fileClient, folder string) {
@@ -200,11 +200,11 @@ func checkFileParts(c, other fileClient, folder string) {
 	c.put(path, "g", key, part+"6-6/8").is(409, "upload_conflict")
 	c.put(path, "g", key, part+"6-6/*").is(202, `"received":7`)
 	c.get(path).is(404)
-	c.uses(router.FileUsage{Folder: folder, Uploads: 1, UploadBytes: 7})
+	c.uses(api.FileUsage{Folder: folder, Uploads: 1, UploadBytes: 7})
 	other.put(path+"?sha256="+hashOfFile("abcdefg"), "", key, part+"*/7").is(201)
 	c.get(path).has(200, "abcdefg").with("Content-Type: text/plain")
 	c.put(folder+"/empty", "", key+"-empty", part+"*/0").is(201, hashOfFile(""))
-	c.uses(router.FileUsage{Folder: folder, Files: 2, Bytes: 7})
+	c.uses(api.FileUsage{Folder: folder, Files: 2, Bytes: 7})
 }
 
 // Nothing that a client has said or sent wrongly may be forgotten between the requests of an upload.
@@ -253,7 +253,7 @@ func checkBrokenUploads(c, other fileClient, folder string) {
 		c.get(path).has(200, content)
 	}
 	// Nobody can continue an upload without a key, so it takes no room.
-	c.uses(router.FileUsage{Folder: folder, Files: 7, Bytes: 7 * size})
+	c.uses(api.FileUsage{Folder: folder, Files: 7, Bytes: 7 * size})
 }
 
 func checkFilePages(c, _ fileClient, folder string) {

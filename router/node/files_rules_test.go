@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // setFolder gives one folder settings, and waits until they apply.
@@ -32,7 +32,7 @@ func checkFolderQuota(c, _ fileClient, folder string) {
 	c.put(folder+"/a", large+large[:filePiece], chunkedBody).is(200)
 	c.put(folder+"/b", "x").is(409, "quota_exceeded")
 	c.put(folder+"-other/b", "x").is(201)
-	c.uses(router.FileUsage{Folder: folder, Files: 1, Bytes: quota, Quota: quota})
+	c.uses(api.FileUsage{Folder: folder, Files: 1, Bytes: quota, Quota: quota})
 }
 
 func checkGroupQuota(c fileClient) {
@@ -81,7 +81,7 @@ func checkSlowDownloads(clients ...fileClient) {
 func checkFileRetention(c fileClient) {
 	c.setFolder("logs", 1<<30, `, "retain": "1s"`)
 	content := fileContent(1, 2*filePiece+1)
-	var kept router.FileInfo
+	var kept api.FileInfo
 	c.put("logs/kept?retain=30d", "kept").is(201).into(&kept)
 	if kept.Expires == nil || kept.Expires.Sub(kept.Modified) != 30*24*time.Hour {
 		c.t.Fatalf("stored %+v", kept)
@@ -107,7 +107,7 @@ func checkFileRights(t *testing.T, nodes ...*member) {
 	n1.must("PUT", "/v1/roles/clerk", `{"role": "clerk", "group": "bank", "files": {"read": ["forms/"], "write": ["receipts/2"]}}`)
 	n1.must("PUT", "/v1/roles/rows", `{"role": "rows", "group": "bank", "read": ["*"]}`)
 	form := fileContent(1, filePiece+1)
-	var secret router.FileInfo
+	var secret api.FileInfo
 	n1.files(t).put("forms/a", form).is(201)
 	n1.files(t).put("secret", "text").is(201).into(&secret)
 	n1.files(t).put("secret", "more").is(200)

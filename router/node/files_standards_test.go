@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/compress"
 )
 
@@ -34,7 +34,7 @@ func checkFileTagLists(c, other fileClient, folder string) {
 func checkFileDates(c, other fileClient, folder string) {
 	since := func(t time.Time) string { return "If-Unmodified-Since: " + t.UTC().Format(http.TimeFormat) }
 	path, key, long := folder+"/a", "Idempotency-Key: "+folder, since(time.Unix(0, 0))
-	var info router.FileInfo
+	var info api.FileInfo
 	created := c.put(path, "one", long, key).is(201) // what doesn't exist has no date
 	other.put(path, "one", long, key).has(201, created.body)
 	created.into(&info)
@@ -113,7 +113,7 @@ func checkFileDigests(c, other fileClient, folder string) {
 	checkDigestOfStalledBody(c, other, path)
 
 	c.get(path).has(200, "old")
-	c.uses(router.FileUsage{Folder: folder, Files: 1, Bytes: 3})
+	c.uses(api.FileUsage{Folder: folder, Files: 1, Bytes: 3})
 	c.withTrailer(path, "new", "Repr-Digest: sha-512=:AAAA:").is(200) // a recipient may ignore an algorithm
 }
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -118,14 +118,14 @@ func (c fileClient) breakOff(path, start string, headers ...string) fileAnswer {
 	return c.read(fmt.Sprint("a broken PUT of ", path, headers), rs)
 }
 
-func (c fileClient) list(query string, headers ...string) (list router.FileList) {
+func (c fileClient) list(query string, headers ...string) (list api.FileList) {
 	c.t.Helper()
 	c.get("/v1/groups/bank/files?"+query, headers...).is(200).into(&list)
 	return list
 }
 
 // uses checks the usage of a folder.
-func (c fileClient) uses(want router.FileUsage) {
+func (c fileClient) uses(want api.FileUsage) {
 	c.t.Helper()
 	if got := c.list("prefix=" + want.Folder + "/").Usage; got == nil || *got != want {
 		c.t.Errorf("the usage is %+v, want %+v", got, want)
@@ -202,7 +202,7 @@ func TestFilesAreInEveryCopy(t *testing.T) {
 	nodes := cluster(t, 2, 1)
 	n1, c1, c2 := nodes[0], nodes[0].files(t), nodes[1].files(t)
 	old, content := fileContent(1, filePiece+1), fileContent(2, 2*filePiece+7)
-	var first router.FileInfo
+	var first api.FileInfo
 	c1.put("a", old).is(201).into(&first)
 	c1.put("a", content).is(200)
 	c1.put("gone", old).is(201)

@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
 const bankUploads = "/v1/groups/bank/uploads"
 
-func (c fileClient) uploads(query string, headers ...string) (list router.UploadList) {
+func (c fileClient) uploads(query string, headers ...string) (list api.UploadList) {
 	c.t.Helper()
 	c.get(bankUploads+"?"+query, headers...).is(200).into(&list)
 	return list
@@ -45,7 +45,7 @@ func checkUnfinishedUploads(c, other fileClient, folder string) {
 	if none := c.uploads("prefix=" + path + "b"); len(none.Uploads) > 0 {
 		c.t.Errorf("another prefix has %+v", none)
 	}
-	var cancelled router.UploadCancellation
+	var cancelled api.UploadCancellation
 	c.send("DELETE", upload+"-1", "").is(200, `"status":"cancelled"`, `"received":600`).into(&cancelled)
 	if cancelled.Path != path || first.Revision == 0 || cancelled.Revision <= first.Revision {
 		c.t.Errorf("after the revision %d, the cancellation is %+v", first.Revision, cancelled)
@@ -55,7 +55,7 @@ func checkUnfinishedUploads(c, other fileClient, folder string) {
 	c.put(path, "c", "Idempotency-Key: "+folder+"-2", "Content-Range: bytes 2-2/3").is(416)
 	c.get(path).has(200, "old")
 	c.put(path, fileContent(2, 600), "Idempotency-Key: "+folder+"-1").is(200)
-	c.uses(router.FileUsage{Folder: folder, Files: 1, Bytes: 600, Quota: 1024})
+	c.uses(api.FileUsage{Folder: folder, Files: 1, Bytes: 600, Quota: 1024})
 	if full := c.put(folder+"/b", fileContent(2, 600)).is(409); strings.Contains(full.body, "lockstep file cancel") {
 		c.t.Errorf("there is nothing to cancel, but the refusal is %s", full.body)
 	}
@@ -86,7 +86,7 @@ func checkUploadsInAWindow(c, other fileClient, folder string) {
 	c.put(folder+"/a", fileContent(2, filePiece), key).is(422, "idempotency_key_reused")
 	c.put(folder+"/c", content, key+"-c").is(422, "checksum_mismatch")
 	c.send("DELETE", bankUploads+"/"+folder+"/b?id="+folder+"-b", "").is(200, `"status":"cancelled"`)
-	other.uses(router.FileUsage{Folder: folder, Files: 1, Bytes: filePiece})
+	other.uses(api.FileUsage{Folder: folder, Files: 1, Bytes: filePiece})
 
 	c.put(settings, `{"update_windows": []}`).is(200)
 	awaits(c.t, "the window is open", func() bool { return c.send("DELETE", folder+"/none", "").status == 404 })
@@ -133,5 +133,5 @@ func TestCallersCancelTheirUploadsInFormat6(t *testing.T) {
 		return strings.Contains(c.put("late/a", "", "Idempotency-Key: k", "Content-Range: bytes */*").body, `"received":0`)
 	})
 	c.send("DELETE", bankUploads+"/late/a?id=k", "").is(200, `"status":"cancelled"`, `"received":2`)
-	c.uses(router.FileUsage{Folder: "late"})
+	c.uses(api.FileUsage{Folder: "late"})
 }

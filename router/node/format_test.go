@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"lockstep/engine"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
-func (m *member) format() (f router.FormatStatus) {
+func (m *member) format() (f api.FormatStatus) {
 	m.t.Helper()
 	if err := json.Unmarshal([]byte(m.must("GET", "/v1/format", "")), &f); err != nil {
 		m.t.Fatal(err)

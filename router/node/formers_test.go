@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -24,7 +24,7 @@ func TestOldShardIsNotReopenedAfterRecovery(t *testing.T) {
 		t.Fatal(err)
 	}
 	n3.stop()
-	n1.until("no majority", func(g router.GroupStatus) bool { return g.Primary == "" })
+	n1.until("no majority", func(g api.GroupStatus) bool { return g.Primary == "" })
 	n1.rebuild("bank")
 	n2.stop()
 	n2.start()
@@ -35,7 +35,7 @@ func TestOldShardIsNotReopenedAfterRecovery(t *testing.T) {
 		"update": map[string]any{"table": "groups", "key": []string{"'bank'"}, "set": map[string]any{"shard": "params.row", "origin": "null"}}}); err != nil {
 		t.Fatal(err)
 	}
-	n1.until("n2 does not open it", func(router.GroupStatus) bool {
-		return slices.ContainsFunc(n2.Unready(), func(u router.Unready) bool { return strings.Contains(u.Detail, "was rebuilt") })
+	n1.until("n2 does not open it", func(api.GroupStatus) bool {
+		return slices.ContainsFunc(n2.Unready(), func(u api.Unready) bool { return strings.Contains(u.Detail, "was rebuilt") })
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -60,7 +60,7 @@ func (s *tellers) more(n int64) {
 	})
 }
 
-func (m *member) handOver(group, to string) (h router.Handover) {
+func (m *member) handOver(group, to string) (h api.Handover) {
 	m.t.Helper()
 	text := m.must("POST", "/v1/groups/"+group+"/primary", fmt.Sprintf(`{"node": %q}`, to))
 	if err := json.Unmarshal([]byte(text), &h); err != nil {

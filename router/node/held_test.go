@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
 )
@@ -43,12 +43,12 @@ func defective(t *testing.T) (nodes []*member, on [3]*atomic.Bool) {
 const transactions = "/v1/groups/bank/transactions"
 
 // untilHeld waits until the group is held, and returns the position.
-func (m *member) untilHeld() router.GroupFault {
+func (m *member) untilHeld() api.GroupFault {
 	m.t.Helper()
-	var f *router.GroupFault
-	m.untilStatus("the bank stands still", func(s *router.ClusterStatus) bool {
+	var f *api.GroupFault
+	m.untilStatus("the bank stands still", func(s *api.ClusterStatus) bool {
 		for _, g := range s.Groups {
-			if g.Name == "bank" && g.GroupHealth.Status == router.HealthHeld && g.Fault != nil && len(g.Fault.Nodes) == 3 {
+			if g.Name == "bank" && g.GroupHealth.Status == api.HealthHeld && g.Fault != nil && len(g.Fault.Nodes) == 3 {
 				f = g.Fault
 			}
 		}
@@ -115,9 +115,9 @@ func TestReplicaThatFailsAloneIsRebuilt(t *testing.T) {
 		return nodes[0].Lead(t.Context(), "bank")
 	})
 	nodes[0].must("POST", transactions, `{"procedure": "close", "params": {"id": "a"}}`)
-	third := func(what string, is func(p *router.PartitionStatus) bool) {
+	third := func(what string, is func(p *api.PartitionStatus) bool) {
 		t.Helper()
-		nodes[0].untilStatus(what, func(s *router.ClusterStatus) bool {
+		nodes[0].untilStatus(what, func(s *api.ClusterStatus) bool {
 			for _, g := range s.Groups {
 				for i := range g.Partitions {
 					if p := &g.Partitions[i]; g.Name == "bank" && p.Node == "n3" && p.Divergence != nil {
@@ -128,9 +128,9 @@ func TestReplicaThatFailsAloneIsRebuilt(t *testing.T) {
 			return false
 		})
 	}
-	third("the third copy was found to differ", func(*router.PartitionStatus) bool { return true })
+	third("the third copy was found to differ", func(*api.PartitionStatus) bool { return true })
 	on[2].Store(false)
-	third("it is there again", func(p *router.PartitionStatus) bool { return p.Status == "available" && p.Votes })
+	third("it is there again", func(p *api.PartitionStatus) bool { return p.Status == "available" && p.Votes })
 	if r := nodes[0].verify(); !r.Equal {
 		t.Errorf("the replicas differ: %+v", r)
 	}

@@ -5,7 +5,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/across"
 	"lockstep/router/node/catalog"
@@ -108,7 +108,7 @@ func (n hooks) AwaitFeedSupport(ctx context.Context, group string) bool {
 	return n.monitor.AwaitFeedSupport(ctx, group)
 }
 
-func (n hooks) CatalogHealth(cat *catalog.Catalog) router.CatalogStatus {
+func (n hooks) CatalogHealth(cat *catalog.Catalog) api.CatalogStatus {
 	return n.monitor.CatalogHealth(cat)
 }
 

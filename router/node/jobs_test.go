@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"lockstep/engine/recording"
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
-func (m *member) run(path string, status int) (r router.TaskRun) {
+func (m *member) run(path string, status int) (r api.TaskRun) {
 	m.t.Helper()
 	got, _, text := m.ask("POST", path, "application/json", nil)
 	if got != status {
@@ -31,7 +31,7 @@ func TestVerifyAndBackupRunOnRequest(t *testing.T) {
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	// The holder is not the primary, which has enough to do.
-	var s router.TaskStatus
+	var s api.TaskStatus
 	eventually(t, func() error {
 		if s = n2.task("/v1/tasks/verify?group=bank"); s.Holder == "" || s.Holder == n2.task("/v1/tasks/primary?group=bank").Holder {
 			return fmt.Errorf("%+v", s)
@@ -39,7 +39,7 @@ func TestVerifyAndBackupRunOnRequest(t *testing.T) {
 		return nil
 	})
 	run := n3.run("/v1/tasks/verify/run?group=bank", http.StatusOK)
-	var report router.VerifyReport
+	var report api.VerifyReport
 	if err := json.Unmarshal(run.Result, &report); err != nil || !report.Equal || len(report.Partitions) != 3 || run.Status != "done" || run.Node != s.Holder || run.Epoch != s.Epoch {
 		t.Errorf("%+v %v", run, err)
 	}

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // lastLost fails the bank's replicas on n3, n2 and n1 in turn, until only witnesses remain. Each
@@ -22,10 +22,10 @@ func lastLost(t *testing.T, halt func(step string) bool, before func(nodes []*me
 	}
 	open("three")
 	n3.crash()
-	n1.until("a witness has the place of n3", func(g router.GroupStatus) bool { return witnessesOf(g) == 1 && g.Durability == "2 copies" })
+	n1.until("a witness has the place of n3", func(g api.GroupStatus) bool { return witnessesOf(g) == 1 && g.Durability == "2 copies" })
 	open("two")
 	n2.crash() // it has the last account only in its log
-	n1.until("a witness has the place of n2", func(g router.GroupStatus) bool { return witnessesOf(g) == 2 && g.Durability == "1 copy" })
+	n1.until("a witness has the place of n2", func(g api.GroupStatus) bool { return witnessesOf(g) == 2 && g.Durability == "1 copy" })
 	open("one")
 	if before != nil {
 		before(nodes)
@@ -57,7 +57,7 @@ func TestAGroupIsRecoveredFromACopyThatWasReplaced(t *testing.T) {
 			before: func(nodes []*member) {
 				n2 := nodes[1]
 				n2.start()
-				nodes[0].until("the old data of n2 is aside", func(router.GroupStatus) bool {
+				nodes[0].until("the old data of n2 is aside", func(api.GroupStatus) bool {
 					aside, err := filepath.Glob(filepath.Join(n2.cfg.Data, "aside", "*"))
 					return err == nil && len(aside) == 1
 				})
@@ -71,13 +71,13 @@ func TestAGroupIsRecoveredFromACopyThatWasReplaced(t *testing.T) {
 					m.start()
 				}
 			}
-			var p router.RecoveryPlan
-			n4.until("n2 has what is left", func(router.GroupStatus) bool {
+			var p api.RecoveryPlan
+			n4.until("n2 has what is left", func(api.GroupStatus) bool {
 				status, _, text := n4.ask("GET", "/v1/groups/bank/recover", "", nil)
 				if status != 200 { // no node with data has reported yet
 					return false
 				}
-				p = router.RecoveryPlan{}
+				p = api.RecoveryPlan{}
 				if err := json.Unmarshal([]byte(text), &p); err != nil {
 					t.Fatal(err)
 				}

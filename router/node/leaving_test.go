@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -29,7 +29,7 @@ func TestACopyStaysWhileTheGroupNeedsIt(t *testing.T) {
 	n2.must("DELETE", "/v1/groups/bank/partitions/n1?wait=false", "")
 	n3.stop()
 	for _, m := range []*member{n1, n2} {
-		m.until("n3 is away", func(g router.GroupStatus) bool {
+		m.until("n3 is away", func(g api.GroupStatus) bool {
 			return partitionOf(g, "n3").Status == "unavailable" && g.Primary != "" && g.Primary != "n3"
 		})
 	}
@@ -41,6 +41,6 @@ func TestACopyStaysWhileTheGroupNeedsIt(t *testing.T) {
 		t.Errorf("the replicas are on %s", got)
 	}
 	n3.start()
-	n2.until("n1 is out", func(g router.GroupStatus) bool { return partitionOf(g, "n1").Node == "" })
+	n2.until("n1 is out", func(g api.GroupStatus) bool { return partitionOf(g, "n1").Node == "" })
 	n2.must("POST", "/v1/groups/bank/transactions", `{"procedure": "deposit", "params": {"id": "a", "amount": 1}}`)
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
@@ -156,7 +156,7 @@ func (l *load) stop(at *member) {
 
 func (m *member) copies(group string) []string {
 	m.t.Helper()
-	var list struct{ Partitions []router.PartitionStatus }
+	var list struct{ Partitions []api.PartitionStatus }
 	if err := json.Unmarshal([]byte(m.must("GET", "/v1/groups/"+group+"/partitions", "")), &list); err != nil {
 		m.t.Fatal(err)
 	}
@@ -269,12 +269,12 @@ func TestRefusedChangesOfCopies(t *testing.T) {
 	refused("DELETE", partitions+"/n1", "", 409, "last_copy", "lockstep group delete bank")
 	n1.must("POST", partitions, `{"node": "n3"}`)
 	nodes[2].stop()
-	n1.until("n3 is away", func(g router.GroupStatus) bool { return partitionOf(g, "n3").Status == "unavailable" })
+	n1.until("n3 is away", func(g api.GroupStatus) bool { return partitionOf(g, "n3").Status == "unavailable" })
 	refused("DELETE", partitions+"/n1", "", 409, "last_copy", "bring back n3")
 	refused("DELETE", partitions+"/n3", "", 409, "quorum_at_risk", "1 of the 2")
 	nodes[2].start()
 	nodes[2].awaitReady()
-	n1.until("n3 is back", func(g router.GroupStatus) bool { return partitionOf(g, "n3").Status == "available" })
+	n1.until("n3 is back", func(g api.GroupStatus) bool { return partitionOf(g, "n3").Status == "available" })
 	n1.must("DELETE", partitions+"/n1?timeout=60", "")
 	if _, err := os.Stat(filepath.Join(n1.cfg.Data, "groups")); err != nil {
 		t.Error(err) // the catalog's replica is still there

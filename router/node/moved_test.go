@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // Unreachable nodes are not lost. All nodes restart, first with swapped addresses, then with new
@@ -32,12 +32,12 @@ func TestAllNodesGetOtherAddresses(t *testing.T) {
 	}
 	open("b")
 	restart(freeAddress(t), freeAddress(t), freeAddress(t))
-	s := nodes[0].untilStatus("the others are looked for at their former addresses", func(s *router.ClusterStatus) bool {
-		return s.Catalog.Status == router.HealthNoQuorum
+	s := nodes[0].untilStatus("the others are looked for at their former addresses", func(s *api.ClusterStatus) bool {
+		return s.Catalog.Status == api.HealthNoQuorum
 	})
 	for _, x := range s.Troubles {
 		run, join, lost := strings.Index(x.Do, "run"), strings.Index(x.Do, "--join"), strings.Index(x.Do, "lockstep")
-		if x.Severity == router.Critical && (run < 0 || join < run || lost >= 0 && lost < join) {
+		if x.Severity == api.Critical && (run < 0 || join < run || lost >= 0 && lost < join) {
 			t.Errorf("%s: want advice to check the nodes first, then --join; got %s", x.What, x.Do)
 		}
 	}

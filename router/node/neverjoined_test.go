@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -20,8 +20,8 @@ func TestCopiesThatHaveNotJoinedAreNotCounted(t *testing.T) {
 		n1.must("POST", "/v1/groups/bank/partitions?wait=false", `{"node": "`+more+`"}`)
 	}
 	n5.stop()
-	n1.until("n4 is what is left", func(g router.GroupStatus) bool {
-		return g.GroupHealth.Status == router.HealthNoQuorum && g.Durability == "1 copy" &&
+	n1.until("n4 is what is left", func(g api.GroupStatus) bool {
+		return g.GroupHealth.Status == api.HealthNoQuorum && g.Durability == "1 copy" &&
 			partitionOf(g, "n2").Role == "joining" && partitionOf(g, "n3").Role == "joining" && partitionOf(g, "n4").Role != "joining"
 	})
 	for _, ask := range []struct{ method, path, body, code string }{

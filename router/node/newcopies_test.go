@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // Policies for the task "copy" place the replicas of a new group and those moved by a drain. A
@@ -14,8 +14,8 @@ func TestNewCopiesGoByPolicy(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 0)
 	n1 := nodes[0]
-	n1.untilStatus("all nodes are there", func(s *router.ClusterStatus) bool { // they are ready, but their heartbeats may not have arrived
-		return len(s.Nodes) == 4 && !slices.ContainsFunc(s.Nodes, func(n router.NodeStatus) bool { return n.Status != "available" })
+	n1.untilStatus("all nodes are there", func(s *api.ClusterStatus) bool { // they are ready, but their heartbeats may not have arrived
+		return len(s.Nodes) == 4 && !slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Status != "available" })
 	})
 	policy := func(body string) {
 		t.Helper()

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/router/node/datadir"
 	"lockstep/router/order"
@@ -131,9 +131,9 @@ func three(t *testing.T) []*member {
 	return []*member{n1, n2, n3}
 }
 
-func (m *member) verify() router.VerifyReport {
+func (m *member) verify() api.VerifyReport {
 	m.t.Helper()
-	var r router.VerifyReport
+	var r api.VerifyReport
 	if err := json.Unmarshal([]byte(m.must("POST", "/v1/groups/bank/verify?timeout=60", "")), &r); err != nil {
 		m.t.Fatal(err)
 	}

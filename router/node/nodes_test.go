@@ -11,18 +11,18 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/router/node/monitor"
 	"lockstep/txlog/testkit/wait"
 )
 
-func (m *member) node(name string) router.NodeDetail {
+func (m *member) node(name string) api.NodeDetail {
 	m.t.Helper()
-	var d router.NodeDetail
+	var d api.NodeDetail
 	status, _, text := m.ask("GET", "/v1/nodes/"+name, "application/json", nil)
 	if status == 404 {
-		return router.NodeDetail{Name: name, Status: "removed"}
+		return api.NodeDetail{Name: name, Status: "removed"}
 	}
 	if err := json.Unmarshal([]byte(text), &d); err != nil {
 		m.t.Fatal(err)
@@ -157,7 +157,7 @@ func TestReplacedNodes(t *testing.T) {
 
 func (m *member) nodeNames() []string {
 	m.t.Helper()
-	var list struct{ Nodes []router.NodeDetail }
+	var list struct{ Nodes []api.NodeDetail }
 	if err := json.Unmarshal([]byte(m.must("GET", "/v1/nodes", "")), &list); err != nil {
 		m.t.Fatal(err)
 	}
@@ -233,7 +233,7 @@ func TestJoinTokens(t *testing.T) {
 	n2.cfg.JoinToken = token
 	n2.start()
 	n2.awaitReady()
-	var made router.Token
+	var made api.Token
 	if err := json.Unmarshal([]byte(n2.must("POST", "/v1/tokens", `{"ttl": "1ms"}`)), &made); err != nil {
 		t.Fatal(err)
 	}

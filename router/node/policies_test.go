@@ -14,7 +14,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // policyStory sends a story's requests to nodes, and writes versions as v1, v2 …
@@ -130,7 +130,7 @@ func TestAPolicyMovesThePrimary(t *testing.T) {
 	n2.must("PUT", "/v1/policies/near", `{"policy": "near", "task": "primary", "prefer": [{"expr": "node.labels.zone == 'us'", "weight": 10}]}`)
 	holder := func(name, reason string) {
 		t.Helper()
-		s := n1.untilTask("primary", "held by "+name, func(s *router.TaskStatus) bool { return s.Holder == name })
+		s := n1.untilTask("primary", "held by "+name, func(s *api.TaskStatus) bool { return s.Holder == name })
 		if last := s.History[len(s.History)-1]; last.Why != reason || last.Reason != "normal" {
 			t.Errorf("%+v", last)
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/testdata/bank"
 )
 
@@ -21,7 +21,7 @@ func TestRecreatedGroupReusesNoRevisions(t *testing.T) {
 		}
 		return o
 	}
-	epoch := func(m *member) (s router.TaskStatus) {
+	epoch := func(m *member) (s api.TaskStatus) {
 		awaits(t, "the primary is recorded", func() bool { s = m.task("/v1/tasks/primary?group=bank"); return s.Holder != "" })
 		return s
 	}

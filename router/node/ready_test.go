@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // Load balancers use readiness. A node stays ready if a group loses its majority, because local
@@ -28,7 +28,7 @@ func TestAGroupWithoutPrimaryLeavesItsNodesReady(t *testing.T) {
 		answers(m, "/v1/groups/bank/health", 200, "ready")
 	}
 	n2.stop()
-	n1.until("the bank has no primary", func(g router.GroupStatus) bool { return g.Primary == "" })
+	n1.until("the bank has no primary", func(g api.GroupStatus) bool { return g.Primary == "" })
 	for _, m := range []*member{n1, n3} {
 		answers(m, "/readyz", 200, "ready")
 		answers(m, "/v1/groups/bank/health", 503, "no_quorum")

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
 )
@@ -31,19 +31,19 @@ func lost(t *testing.T, halt func(step string) bool) (nodes []*member, left *mem
 		n1.must("POST", "/v1/groups/bank/transactions", fmt.Sprintf(`{"procedure": "open", "params": {"id": "a%d", "owner": "A", "balance": 100}}`, i))
 	}
 	// A plan describes a lost replica by its last report.
-	n1.until("heard of what each copy has", func(g router.GroupStatus) bool {
-		return len(g.Partitions) == 3 && !slices.ContainsFunc(g.Partitions, func(p router.PartitionStatus) bool { return p.Revision < 20 })
+	n1.until("heard of what each copy has", func(g api.GroupStatus) bool {
+		return len(g.Partitions) == 3 && !slices.ContainsFunc(g.Partitions, func(p api.PartitionStatus) bool { return p.Revision < 20 })
 	})
 	var stopping sync.WaitGroup
 	for _, m := range nodes[4:] {
 		stopping.Go(m.stop)
 	}
 	stopping.Wait()
-	n1.until("no majority", func(g router.GroupStatus) bool { return g.Primary == "" })
+	n1.until("no majority", func(g api.GroupStatus) bool { return g.Primary == "" })
 	return nodes, nodes[3]
 }
 
-func (m *member) plan(group string) (p router.RecoveryPlan) {
+func (m *member) plan(group string) (p api.RecoveryPlan) {
 	m.t.Helper()
 	if err := json.Unmarshal([]byte(m.must("GET", "/v1/groups/"+group+"/recover", "")), &p); err != nil {
 		m.t.Fatal(err)
@@ -95,7 +95,7 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	}
 	order := fmt.Sprintf(`{"token": %q, "by": "somebody"}`, p.Token)
 	for range 2 { // a repeated request waits again
-		var r router.RecoveryResult
+		var r api.RecoveryResult
 		if err := json.Unmarshal([]byte(n1.must("POST", "/v1/groups/bank/recover", order)), &r); err != nil || r.Status != "recovered" || r.Node != "n4" || r.Incarnation != 1 || r.Revision < p.Revision+1_000_000 {
 			t.Fatalf("%+v %v", r, err)
 		}
@@ -112,7 +112,7 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	for _, m := range nodes[4:] {
 		m.start()
 	}
-	n1.until("all copies", func(g router.GroupStatus) bool {
+	n1.until("all copies", func(g api.GroupStatus) bool {
 		return g.Durability == "" && len(g.Partitions) == 3 && !strings.Contains(fmt.Sprint(g.Partitions), "joining") && g.Primary == "n4"
 	})
 	if r := n1.verify(); !r.Equal || len(r.Partitions) != 3 || r.Revision < 1_000_000 {
@@ -158,7 +158,7 @@ func TestInterruptedRecovery(t *testing.T) {
 	for _, step := range steps {
 		at.Store(&step)
 		met.Store(0)
-		n1.until("about to "+step, func(router.GroupStatus) bool { return met.Load() > 0 })
+		n1.until("about to "+step, func(api.GroupStatus) bool { return met.Load() > 0 })
 		n4.stop()
 		n4.start()
 	}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
 )
@@ -34,7 +34,7 @@ func TestAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
 	}
 	nodes[3].stop()
 	nodes[4].stop()
-	n1.until("no majority", func(g router.GroupStatus) bool { return g.Primary == "" })
+	n1.until("no majority", func(g api.GroupStatus) bool { return g.Primary == "" })
 	held.Store(false)
 	p := n1.plan("bank")
 	from, other := n2, n3
@@ -45,7 +45,7 @@ func TestAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
 	if text := from.must("GET", "/v1/groups/bank/tables/accounts/rows?limit=100", ""); strings.Count(text, `"owner":"A"`) != 20 {
 		t.Errorf("surviving accounts: %s", text)
 	}
-	n1.until("the other one has left", func(g router.GroupStatus) bool {
+	n1.until("the other one has left", func(g api.GroupStatus) bool {
 		aside, err := filepath.Glob(filepath.Join(other.cfg.Data, "aside", "*"))
 		return err == nil && len(aside) == 1 && g.Primary == from.cfg.Name && partitionOf(g, other.cfg.Name).Node == ""
 	})

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/testdata/bank"
 )
 
@@ -68,15 +68,15 @@ func TestARecoveredGroupFindsWhatItLost(t *testing.T) {
 
 	expect("POST", us, payment("all", ""), 200, "committed") // must not run again
 	expect("POST", eu+"/undecided/commit", "", 409, "part_lost")
-	var list router.MissingParts
+	var list api.MissingParts
 	eventually(t, func() error {
-		list = router.MissingParts{}
+		list = api.MissingParts{}
 		if err := json.Unmarshal([]byte(n1.must("GET", repair, "")), &list); err != nil || list.Searching {
 			return fmt.Errorf("the list is %+v, %v", list, err)
 		}
 		return nil
 	})
-	if !slices.EqualFunc(list.Missing, ids[2:5], func(m router.MissingPart, id string) bool { return m.ID == id }) {
+	if !slices.EqualFunc(list.Missing, ids[2:5], func(m api.MissingPart, id string) bool { return m.ID == id }) {
 		t.Fatalf("missing are %+v, want %v", list, ids[2:5])
 	}
 	n1.showsText("/v1/status", fmt.Sprintf("lockstep group repair us@%d --apply", list.Missing[0].Revision))
@@ -91,7 +91,7 @@ func TestARecoveredGroupFindsWhatItLost(t *testing.T) {
 		n1.awaitBalance("eu", id, 100-moved)
 		n1.awaitBalance("us", id, 100+moved)
 	}
-	n1.untilStatus("nothing is in doubt", func(s *router.ClusterStatus) bool { return len(s.InDoubt) == 0 })
+	n1.untilStatus("nothing is in doubt", func(s *api.ClusterStatus) bool { return len(s.InDoubt) == 0 })
 }
 
 // A fork aborts only its own parts, and a group in doubt can't be deleted.

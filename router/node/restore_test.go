@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"lockstep/engine/recording"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
-func (m *member) restore(path string, recording []byte) (r router.Restored) {
+func (m *member) restore(path string, recording []byte) (r api.Restored) {
 	m.t.Helper()
 	status, _, text := m.ask("POST", path, "application/vnd.lockstep.recording", recording)
 	if status != 201 {
@@ -80,7 +80,7 @@ func TestABackupIsRestored(t *testing.T) {
 	if again := open(m2, "a"); fmt.Sprint(verdictOf(t, again)) != fmt.Sprint(verdictOf(t, was)) {
 		t.Errorf("a retry got %s, want %s", again, was)
 	}
-	m2.until("three copies", func(g router.GroupStatus) bool {
+	m2.until("three copies", func(g api.GroupStatus) bool {
 		return g.Durability == "" && len(g.Partitions) == 3 && !strings.Contains(fmt.Sprint(g.Partitions), "joining")
 	})
 	if v := m2.verify(); !v.Equal || len(v.Partitions) != 3 {

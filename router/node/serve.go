@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/admin"
 	"lockstep/router/node/backup"
 	"lockstep/router/node/catalog"
@@ -77,7 +78,7 @@ func (n *Node) servePeers() {
 func (n *Node) answerForward(_ context.Context, _ uint64, request []byte) ([]byte, error) {
 	server := n.front.Load()
 	if server == nil {
-		return nil, router.ErrNoCopy // the node is starting
+		return nil, api.ErrNoCopy // the node is starting
 	}
 	return server.ServeForwarded(request)
 }
@@ -115,9 +116,9 @@ type (
 )
 
 // DeleteGroup deletes a group unless a transaction across groups still needs it.
-func (c *clusterAPI) DeleteGroup(ctx context.Context, group string, wait bool) (router.Removal, error) {
+func (c *clusterAPI) DeleteGroup(ctx context.Context, group string, wait bool) (api.Removal, error) {
 	if err := c.repairer.MayDelete(ctx, group); err != nil {
-		return router.Removal{}, err
+		return api.Removal{}, err
 	}
 	return c.Admin.DeleteGroup(ctx, group, wait)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -15,7 +15,7 @@ import (
 func (m *member) session(by, spec string) string {
 	m.t.Helper()
 	status, text := m.as(by, "POST", "/v1/auth/session", spec)
-	var s router.Session
+	var s api.Session
 	if err := json.Unmarshal([]byte(text), &s); err != nil || status != 200 || s.Token == "" {
 		m.t.Fatalf("no session for %s: %d %s", spec, status, text)
 	}

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/txlog/testkit/wait"
 )
 
-func (m *member) status() (s router.ClusterStatus) {
+func (m *member) status() (s api.ClusterStatus) {
 	m.t.Helper()
 	if err := json.Unmarshal([]byte(m.must("GET", "/v1/status", "")), &s); err != nil {
 		m.t.Fatal(err)
@@ -19,13 +19,13 @@ func (m *member) status() (s router.ClusterStatus) {
 }
 
 // untilStatus waits until a node's cluster status meets a condition.
-func (m *member) untilStatus(what string, is func(s *router.ClusterStatus) bool) router.ClusterStatus {
+func (m *member) untilStatus(what string, is func(s *api.ClusterStatus) bool) api.ClusterStatus {
 	m.t.Helper()
-	return wait.Until(m.t, m.cfg.Name+" finds that "+what, func() (router.ClusterStatus, bool) { s := m.status(); return s, is(&s) })
+	return wait.Until(m.t, m.cfg.Name+" finds that "+what, func() (api.ClusterStatus, bool) { s := m.status(); return s, is(&s) })
 }
 
-func nodeIs(name, status, reason string) func(s *router.ClusterStatus) bool {
-	return func(s *router.ClusterStatus) bool {
+func nodeIs(name, status, reason string) func(s *api.ClusterStatus) bool {
+	return func(s *api.ClusterStatus) bool {
 		for _, n := range s.Nodes {
 			if n.Name == name {
 				return n.Status == status && strings.Contains(n.Reason, reason)
@@ -36,13 +36,13 @@ func nodeIs(name, status, reason string) func(s *router.ClusterStatus) bool {
 }
 
 // primaryOf returns the primary recorded in the group's log.
-func primaryOf(g *router.GroupStatus) router.TaskBrief {
+func primaryOf(g *api.GroupStatus) api.TaskBrief {
 	for _, t := range g.Tasks {
 		if t.Task == "primary" {
 			return t
 		}
 	}
-	return router.TaskBrief{}
+	return api.TaskBrief{}
 }
 
 // Any node reports the status of all groups (patent, paragraph 39): each problem with its effect
@@ -51,14 +51,14 @@ func TestStatusReportsProblems(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	for _, n := range nodes {
-		s := n.untilStatus("all is well", func(s *router.ClusterStatus) bool {
+		s := n.untilStatus("all is well", func(s *api.ClusterStatus) bool {
 			for _, n := range s.Nodes {
 				if n.Status != "available" || n.CPU == nil {
 					return false
 				}
 			}
 			g := s.Groups[0]
-			return len(s.Nodes) == 3 && g.GroupHealth.Status == router.HealthAvailable && len(s.Troubles) == 0 &&
+			return len(s.Nodes) == 3 && g.GroupHealth.Status == api.HealthAvailable && len(s.Troubles) == 0 &&
 				primaryOf(&g).Holder == g.Primary
 		})
 		if f := s.Nodes[0]; *f.DiskFree <= 0 || *f.MemoryFree <= 0 || f.OS == "" || f.Arch == "" {
@@ -78,20 +78,20 @@ func TestStatusReportsProblems(t *testing.T) {
 		}
 	}
 	s := left[0].untilStatus("the primary's node is away", nodeIs(first, "unavailable", "nobody listens at its address"))
-	s = left[1].untilStatus("another leads, with the reason", func(s *router.ClusterStatus) bool {
+	s = left[1].untilStatus("another leads, with the reason", func(s *api.ClusterStatus) bool {
 		g := s.Groups[0]
-		return g.GroupHealth.Status == router.HealthDegraded && g.Primary != "" && g.Primary != first &&
+		return g.GroupHealth.Status == api.HealthDegraded && g.Primary != "" && g.Primary != first &&
 			primaryOf(&g).Holder == g.Primary
 	})
 	if p := primaryOf(&s.Groups[0]); p.Reason != "shutdown" || p.Epoch < 2 {
 		t.Errorf("after a clean stop, the next primary is recorded as %+v", p)
 	}
 	left[1].stop()
-	s = left[0].untilStatus("the group has no majority", func(s *router.ClusterStatus) bool {
-		return s.Groups[0].GroupHealth.Status == router.HealthNoQuorum
+	s = left[0].untilStatus("the group has no majority", func(s *api.ClusterStatus) bool {
+		return s.Groups[0].GroupHealth.Status == api.HealthNoQuorum
 	})
-	if !slices.ContainsFunc(s.Troubles, func(x router.Trouble) bool {
-		return x.Severity == router.Critical && strings.Contains(x.Do, first) && strings.Contains(x.Do, "lockstep group recover bank")
+	if !slices.ContainsFunc(s.Troubles, func(x api.Trouble) bool {
+		return x.Severity == api.Critical && strings.Contains(x.Do, first) && strings.Contains(x.Do, "lockstep group recover bank")
 	}) {
 		t.Errorf("the troubles are %+v", s.Troubles)
 	}

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // untilTask waits until a task meets a condition.
-func (m *member) untilTask(name, what string, is func(s *router.TaskStatus) bool) (s router.TaskStatus) {
+func (m *member) untilTask(name, what string, is func(s *api.TaskStatus) bool) (s api.TaskStatus) {
 	m.t.Helper()
 	eventually(m.t, func() error {
 		if s = m.task("/v1/tasks/" + name + "?group=bank"); !is(&s) {
@@ -26,7 +26,7 @@ func TestTheSupervisorAssignsTasks(t *testing.T) {
 	nodes := three(t)
 	nodes[0].must("PUT", "/v1/tasks/sweep", `{"group": "bank"}`)
 	for _, name := range []string{"sweep", "verify", "backup"} {
-		s := nodes[1].untilTask(name, "assigned", func(s *router.TaskStatus) bool { return s.Holder != "" })
+		s := nodes[1].untilTask(name, "assigned", func(s *api.TaskStatus) bool { return s.Holder != "" })
 		if s.Reason != "normal" || s.Epoch == 0 || s.Why == "" {
 			t.Errorf("%s: %+v", name, s)
 		}
@@ -47,7 +47,7 @@ func TestTheSupervisorAssignsTasks(t *testing.T) {
 	}
 	gone.must("GET", "/v1/groups/bank/schema", "") // it can give back only what its replica knows that it holds
 	gone.stop()
-	s := left[0].untilTask("sweep", "held by another", func(s *router.TaskStatus) bool { return s.Holder != "" && s.Holder != first.Holder })
+	s := left[0].untilTask("sweep", "held by another", func(s *api.TaskStatus) bool { return s.Holder != "" && s.Holder != first.Holder })
 	reasons := ""
 	for _, a := range s.History {
 		reasons += a.Reason + ":" + a.Holder + " "
@@ -61,7 +61,7 @@ func TestTheSupervisorAssignsTasks(t *testing.T) {
 	left[0].must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	gone.start()
 	gone.awaitReady()
-	gone.untilStatus("all are there", func(s *router.ClusterStatus) bool { return s.Groups[0].GroupHealth.Status == router.HealthAvailable })
+	gone.untilStatus("all are there", func(s *api.ClusterStatus) bool { return s.Groups[0].GroupHealth.Status == api.HealthAvailable })
 	if now := gone.task("/v1/tasks/sweep?group=bank"); now.Epoch != s.Epoch || now.Holder != s.Holder {
 		t.Errorf("the first holder is back, and the task went from %+v to %+v", s, now)
 	}
@@ -114,6 +114,6 @@ func TestGroupSettings(t *testing.T) {
 	// long.
 	nodes[0].must("PUT", "/v1/groups/bank/settings", `{"key_retention": "1h"}`)
 	for _, n := range nodes {
-		n.until("keys are kept for an hour", func(g router.GroupStatus) bool { return g.KeyWindowSeconds == 3600 })
+		n.until("keys are kept for an hour", func(g api.GroupStatus) bool { return g.KeyWindowSeconds == 3600 })
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // trouble finds a problem in a status.
-func trouble(s *router.ClusterStatus, what string) *router.Trouble {
-	i := slices.IndexFunc(s.Troubles, func(x router.Trouble) bool { return strings.Contains(x.What, what) })
+func trouble(s *api.ClusterStatus, what string) *api.Trouble {
+	i := slices.IndexFunc(s.Troubles, func(x api.Trouble) bool { return strings.Contains(x.What, what) })
 	if i < 0 {
 		return nil
 	}
@@ -42,17 +42,17 @@ func TestStatusReportsTaskProblems(t *testing.T) {
 	for i := range 5 {
 		n1.must("PUT", fmt.Sprintf("/v1/tasks/a%d", i), `{"group": "bank"}`)
 	}
-	n1.untilStatus("tasks are not done", func(s *router.ClusterStatus) bool {
+	n1.untilStatus("tasks are not done", func(s *api.ClusterStatus) bool {
 		ghost, refused, failing, many := trouble(s, "nobody holds the task ghost of bank"), trouble(s, "holds the task refused of bank, but can't run it"),
 			trouble(s, "the task failing of alone fails on n1"), trouble(s, "the task mailer of bank has 3 holders, and its policy wants 9")
 		return ghost != nil && refused != nil && failing != nil && many != nil && strings.Contains(refused.What, "can start no commands") && strings.Contains(failing.What, "418") &&
-			slices.ContainsFunc(s.Groups, func(g router.GroupStatus) bool { return len(g.Tasks) >= 3+1+9+1+5 })
+			slices.ContainsFunc(s.Groups, func(g api.GroupStatus) bool { return len(g.Tasks) >= 3+1+9+1+5 })
 	})
 	for _, path := range []string{"policies/many", "policies/nowhere", "tasks/refused", "tasks/failing", "tasks/a0", "tasks/a1", "tasks/a2", "tasks/a3", "tasks/a4"} {
 		n1.must("DELETE", "/v1/"+path, "")
 	}
-	n1.untilStatus("all is well", func(s *router.ClusterStatus) bool {
-		i := slices.IndexFunc(s.Groups, func(g router.GroupStatus) bool { return g.Name == "bank" })
+	n1.untilStatus("all is well", func(s *api.ClusterStatus) bool {
+		i := slices.IndexFunc(s.Groups, func(g api.GroupStatus) bool { return g.Name == "bank" })
 		var names []string
 		for _, t := range s.Groups[i].Tasks {
 			names = append(names, t.Task)

@@ -12,12 +12,12 @@ import (
 	"testing"
 
 	"lockstep/engine/entry"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/router/tasks"
 )
 
-func (m *member) task(path string) (s router.TaskStatus) {
+func (m *member) task(path string) (s api.TaskStatus) {
 	m.t.Helper()
 	if err := json.Unmarshal([]byte(m.must("GET", path, "")), &s); err != nil {
 		m.t.Fatal(err)
@@ -104,7 +104,7 @@ func TestTasksAreDefinedAtAnyNode(t *testing.T) {
 		if s := m.task("/v1/tasks/primary?group=alone"); s.Holder != "n1" || s.Kind != "primary" || s.Epoch == 0 || len(s.History) == 0 {
 			t.Errorf("%s: %+v", m.cfg.Name, s)
 		}
-		var list struct{ Tasks []router.TaskStatus }
+		var list struct{ Tasks []api.TaskStatus }
 		if err := json.Unmarshal([]byte(m.must("GET", "/v1/tasks", "")), &list); err != nil {
 			t.Fatal(err)
 		}
@@ -133,7 +133,7 @@ func TestATaskIsAnsweredAsItWasPut(t *testing.T) {
 	nodes[0].must("POST", "/v1/groups", `{"name": "alone", "nodes": ["n1"]}`)
 	for i := range 60 {
 		m := nodes[1+i%2]
-		var s router.TaskStatus
+		var s api.TaskStatus
 		if err := json.Unmarshal([]byte(m.must("PUT", "/v1/tasks/sweep", fmt.Sprintf(`{"group": "alone", "payload": %d}`, i))), &s); err != nil {
 			t.Fatal(err)
 		}
@@ -164,7 +164,7 @@ func TestAStaleHolderIsFenced(t *testing.T) {
 		t.Errorf("the holder's transaction: %s", text)
 	}
 	// A waiting client gets the next assignment and its reason.
-	told := make(chan router.TaskStatus)
+	told := make(chan api.TaskStatus)
 	go func() { told <- n3.task(fmt.Sprintf("/v1/tasks/sweep?after_epoch=%d", first.Epoch)) }()
 	n1.assign("sweep", n3, entry.ReasonRecovery)
 	second := <-told
@@ -291,7 +291,7 @@ func TestATaskMayHaveSeveralHolders(t *testing.T) {
 		t.Fatal(err)
 	}
 	n1.must("PUT", "/v1/tasks/work", `{"group": "bank"}`)
-	var s router.TaskStatus
+	var s api.TaskStatus
 	eventually(t, func() error {
 		if s = n3.task("/v1/tasks/work"); len(s.Holders) != 2 || s.Holders[0].Holder == "" || s.Holders[1].Holder == "" {
 			return fmt.Errorf("%+v", s)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 )
 
@@ -116,7 +116,7 @@ func TestTimersInTheStatus(t *testing.T) {
 	m := cluster(t, 1, 0)[0]
 	m.neglectTimers()
 	m.restore("/v1/groups/back/restore", []byte(m.must("GET", beatGroup+"/export", "")))
-	s := m.untilStatus("the timers' troubles", func(s *router.ClusterStatus) bool {
+	s := m.untilStatus("the timers' troubles", func(s *api.ClusterStatus) bool {
 		return trouble(s, "the schedule fail of beat is failing with broken") != nil && trouble(s, "beat has failed delayed calls: 1") != nil &&
 			trouble(s, "the timers of copy are paused") != nil && trouble(s, "the timers of back are paused") != nil
 	})

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 const (
@@ -275,7 +275,7 @@ func TestTopicsInTheStatus(t *testing.T) {
 	nodes := cluster(t, 2, 1)
 	m := nodes[1]
 	m.neglectTopic()
-	m.untilStatus("the topic's troubles", func(s *router.ClusterStatus) bool {
+	m.untilStatus("the topic's troubles", func(s *api.ClusterStatus) bool {
 		return trouble(s, "% full") != nil && trouble(s, "has dead letters: 1") != nil
 	})
 	nodes[0].awaitMetric(`lockstep_consumer_dead{consumer="slow",group="queue",topic="small"} 1`)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/testkit/wait"
@@ -43,7 +43,7 @@ func TestUnreadableCatalogRemovesNoReplica(t *testing.T) {
 	}
 	served := func() {
 		t.Helper()
-		n.until("it serves", func(g router.GroupStatus) bool { return g.Primary == "n1" })
+		n.until("it serves", func(g api.GroupStatus) bool { return g.Primary == "n1" })
 		if text := n.must("GET", "/v1/groups/bank/tables/accounts/rows?key=a", ""); !strings.Contains(text, `"balance":100`) {
 			t.Fatalf("the account is %s", text)
 		}

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node"
 	"lockstep/testdata/bank"
 )
@@ -26,7 +26,7 @@ func serving(t *testing.T, halt func(step string) bool) []*member {
 	return nodes
 }
 
-func witnessesOf(g router.GroupStatus) (n int) {
+func witnessesOf(g api.GroupStatus) (n int) {
 	for _, p := range g.Partitions {
 		if p.Role == "witness" && p.Status == "available" {
 			n++
@@ -65,14 +65,14 @@ func TestDownToTheLastCopy(t *testing.T) {
 	l := startLoad(t, []*member{n1, n4, nodes[4]})
 	l.through("n3 stops", func() {
 		n3.stop()
-		n1.until("a witness has the place of n3", func(g router.GroupStatus) bool { return witnessesOf(g) == 1 && g.Durability == "2 copies" })
+		n1.until("a witness has the place of n3", func(g api.GroupStatus) bool { return witnessesOf(g) == 1 && g.Durability == "2 copies" })
 	})
 	l.through("n2 stops", func() {
 		n2.stop()
-		n1.until("a witness has the place of n2", func(g router.GroupStatus) bool { return witnessesOf(g) == 2 && g.Durability == "1 copy" })
+		n1.until("a witness has the place of n2", func(g api.GroupStatus) bool { return witnessesOf(g) == 2 && g.Durability == "1 copy" })
 	})
 	l.through("one copy", func() {
-		g := n4.until("n1 is primary", func(g router.GroupStatus) bool { return g.Primary == "n1" })
+		g := n4.until("n1 is primary", func(g api.GroupStatus) bool { return g.Primary == "n1" })
 		for _, p := range g.Partitions {
 			if p.Role == "witness" && (p.Kind != "witness" || p.Revision != 0) {
 				t.Errorf("a witness is shown as %+v", p)
@@ -89,11 +89,11 @@ func TestDownToTheLastCopy(t *testing.T) {
 	}
 	l.through("n2 comes back", func() {
 		n2.start()
-		n1.until("a witness has gone", func(g router.GroupStatus) bool { return witnessesOf(g) == 1 && g.Durability == "2 copies" })
+		n1.until("a witness has gone", func(g api.GroupStatus) bool { return witnessesOf(g) == 1 && g.Durability == "2 copies" })
 	})
 	l.through("n3 comes back", func() {
 		n3.start()
-		n1.until("no witness is left", func(g router.GroupStatus) bool { return len(g.Partitions) == 3 && g.Durability == "" })
+		n1.until("no witness is left", func(g api.GroupStatus) bool { return len(g.Partitions) == 3 && g.Durability == "" })
 	})
 	for _, m := range []*member{n2, n3} {
 		aside, err := filepath.Glob(filepath.Join(m.cfg.Data, "aside", "*"))
@@ -102,7 +102,7 @@ func TestDownToTheLastCopy(t *testing.T) {
 		}
 	}
 	for _, m := range nodes[3:] {
-		m.until("its witness is wiped", func(router.GroupStatus) bool { return len(m.onDisk()) == 0 })
+		m.until("its witness is wiped", func(api.GroupStatus) bool { return len(m.onDisk()) == 0 })
 	}
 	l.stop(n1)
 }
@@ -128,7 +128,7 @@ func TestDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
 	n1, n3 := nodes[0], nodes[2]
 	brokenOff := func(step string) {
 		t.Helper()
-		n1.until("about to "+step, func(router.GroupStatus) bool {
+		n1.until("about to "+step, func(api.GroupStatus) bool {
 			mu.Lock()
 			defer mu.Unlock()
 			return met[step]
@@ -145,7 +145,7 @@ func TestDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
 	halt("let in")
 	brokenOff("let in")
 	halt("")
-	n1.until("a witness has the place of n3", func(g router.GroupStatus) bool { return witnessesOf(g) == 1 })
+	n1.until("a witness has the place of n3", func(g api.GroupStatus) bool { return witnessesOf(g) == 1 })
 	halt("return")
 	n3.start()
 	brokenOff("return")
@@ -160,7 +160,7 @@ func TestDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
 	halt("end_partition")
 	brokenOff("end_partition")
 	halt("")
-	n1.until("no witness is left", func(g router.GroupStatus) bool { return len(g.Partitions) == 3 && g.Durability == "" })
+	n1.until("no witness is left", func(g api.GroupStatus) bool { return len(g.Partitions) == 3 && g.Durability == "" })
 	n1.must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 100}}`)
 	if r := n1.verify(); !r.Equal {
 		t.Errorf("the replicas differ: %+v", r)

@@ -13,6 +13,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router"
 	"lockstep/router/across/driver"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
@@ -40,7 +41,7 @@ func (gs *Groups) Find(ctx context.Context, name string) (coordinator.Group, err
 		row, ok = gs.Catalog.Current().Group(name)
 	}
 	if !ok || name == catalog.SystemGroup {
-		return coordinator.Group{}, &router.Problem{Code: "unknown_group", Group: name, Detail: "there is no group " + strconv.Quote(name)}
+		return coordinator.Group{}, &api.Problem{Code: "unknown_group", Group: name, Detail: "there is no group " + strconv.Quote(name)}
 	}
 	return Identity(row), nil
 }
@@ -112,7 +113,7 @@ func (gs *Groups) call(ctx context.Context, q *question) (answer, error) {
 			continue
 		}
 		for _, node := range gs.Remote.Servers(gs.Catalog.Current(), q.Group.Name) {
-			if a, err := gs.ask(ctx, node, q); !errors.Is(err, router.ErrNoCopy) && !errors.Is(err, order.ErrDraining) {
+			if a, err := gs.ask(ctx, node, q); !errors.Is(err, api.ErrNoCopy) && !errors.Is(err, order.ErrDraining) {
 				return a, err
 			}
 		}

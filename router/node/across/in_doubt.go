@@ -9,7 +9,7 @@ import (
 
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 )
@@ -29,17 +29,17 @@ type survey struct {
 	mu      sync.Mutex
 	running bool
 	ended   time.Time
-	doubts  router.Doubts
+	doubts  api.Doubts
 }
 
 // InDoubt returns what was recently in doubt. It reads in the background, because heartbeats must
 // not wait for the disk.
-func InDoubt(self *process.Process, c *replica.Replica) router.Doubts {
+func InDoubt(self *process.Process, c *replica.Replica) api.Doubts {
 	at, s := c.State.Position(), replica.Local[survey](c)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if at.Prepared+at.Coordinated == 0 {
-		s.doubts = router.Doubts{}
+		s.doubts = api.Doubts{}
 	} else if !s.running && time.Since(s.ended) >= surveyEvery {
 		s.running = true
 		self.GoUnlessStopping(func() {
@@ -52,7 +52,7 @@ func InDoubt(self *process.Process, c *replica.Replica) router.Doubts {
 	return s.doubts
 }
 
-func readDoubts(c *replica.Replica, now time.Time) (found router.Doubts, err error) {
+func readDoubts(c *replica.Replica, now time.Time) (found api.Doubts, err error) {
 	v, err := c.State.View()
 	if err != nil {
 		return found, err
@@ -75,7 +75,7 @@ func readDoubts(c *replica.Replica, now time.Time) (found router.Doubts, err err
 		if err != nil {
 			return found, err
 		}
-		d := router.InDoubt{ID: p.ID.Key, Owner: p.ID.Caller, Coordinator: note.Coordinator.Name, Group: c.Group, Status: coordinator.Prepared.String(), Since: since}
+		d := api.InDoubt{ID: p.ID.Key, Owner: p.ID.Caller, Coordinator: note.Coordinator.Name, Group: c.Group, Status: coordinator.Prepared.String(), Since: since}
 		if d.Tables, d.Rows = v.Marked(p); len(d.Rows) > maxRows {
 			d.Rows = append(d.Rows[:maxRows:maxRows], fmt.Sprintf("%d more", len(d.Rows)-maxRows))
 		}
@@ -93,7 +93,7 @@ func deadlines(records []*coordinator.Record) map[string]time.Time {
 	for _, r := range records {
 		if r.Status == coordinator.Prepared && len(ends) < maxDeadlines {
 			end := time.UnixMilli(r.DeadlineMillis).UTC()
-			ends[r.ID.Key], ends[router.DeadlineKey(r.ID.Caller, r.ID.Key)] = end, end
+			ends[r.ID.Key], ends[api.DeadlineKey(r.ID.Caller, r.ID.Key)] = end, end
 		}
 	}
 	return ends

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router"
 	"lockstep/router/across/driver"
+	"lockstep/router/api"
 	"lockstep/router/node/replica"
 	"lockstep/router/order"
 )
@@ -58,7 +59,7 @@ func read(ctx context.Context, c *replica.Replica, q *question, a *answer) error
 	}
 	v, err := c.State.View()
 	if err != nil {
-		return &router.Problem{Code: "unavailable", Group: c.Group, Detail: err.Error()}
+		return &api.Problem{Code: "unavailable", Group: c.Group, Detail: err.Error()}
 	}
 	defer v.Close()
 	if q.Lookup != nil {
@@ -117,10 +118,10 @@ func (gs *Groups) fill(r *order.Request, c *replica.Replica, compiled *program.C
 	var op program.Typed
 	switch {
 	case c.State.Position().Format < engine.FormatServices:
-		return &router.Problem{Code: program.CodeInvalid, Group: c.Group,
+		return &api.Problem{Code: program.CodeInvalid, Group: c.Group,
 			Detail: fmt.Sprintf("transactions across groups need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
 	case compiled == nil:
-		return &router.Problem{Code: program.CodeInvalid, Group: c.Group, Detail: "group " + c.Group + " has no schema yet: run lockstep schema apply"}
+		return &api.Problem{Code: program.CodeInvalid, Group: c.Group, Detail: "group " + c.Group + " has no schema yet: run lockstep schema apply"}
 	case q.Prepare == nil:
 		op = *q.Operate
 		r.Linger = lingers[string(op.Source)]

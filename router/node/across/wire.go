@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/router"
 	"lockstep/router/across/driver"
+	"lockstep/router/api"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/service"
 	"lockstep/router/order"
@@ -41,11 +42,11 @@ type answer struct {
 
 // reply has an answer or one kind of error.
 type reply struct {
-	Answer  answer              `json:",omitzero"`
-	Refusal *program.Refusal    `json:",omitzero"`
-	Problem *router.Problem     `json:",omitzero"`
-	Window  router.ClosedWindow `json:",omitzero"` // of the Problem
-	Error   string              `json:",omitzero"` // a key of definiteErrors
+	Answer  answer           `json:",omitzero"`
+	Refusal *program.Refusal `json:",omitzero"`
+	Problem *api.Problem     `json:",omitzero"`
+	Window  api.ClosedWindow `json:",omitzero"` // of the Problem
+	Error   string           `json:",omitzero"` // a key of definiteErrors
 }
 
 // definiteErrors names the errors that say that a call had no effect. It is read-only.
@@ -55,7 +56,7 @@ var definiteErrors = map[string]error{
 	"diverged": order.ErrDiverged, "disk_full": order.ErrDiskFull, "held": order.ErrHeld,
 }
 
-// ask sends a question to one node. It returns router.ErrNoCopy if another node may be asked.
+// ask sends a question to one node. It returns api.ErrNoCopy if another node may be asked.
 func (gs *Groups) ask(ctx context.Context, node txlog.NodeID, q *question) (answer, error) {
 	raw, err := json.Marshal(q)
 	if err != nil {
@@ -69,7 +70,7 @@ func (gs *Groups) ask(ctx context.Context, node txlog.NodeID, q *question) (answ
 	}
 	switch {
 	case err != nil && (!q.writes() || monitor.NotSent(err)):
-		err = router.ErrNoCopy
+		err = api.ErrNoCopy
 	case err != nil:
 		err = order.ErrOutcomeUnknown
 	case r.Refusal != nil:
@@ -93,7 +94,7 @@ func (gs *Groups) Answer(ctx context.Context, _ uint64, raw []byte) ([]byte, err
 	}
 	c, _ := gs.locate(q.Group)
 	if c == nil {
-		return nil, router.ErrNoCopy
+		return nil, api.ErrNoCopy
 	}
 	a, err := gs.serve(ctx, c, &q)
 	r := reply{Answer: a}

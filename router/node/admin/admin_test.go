@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"lockstep/engine/outcome"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/nodetest"
@@ -49,7 +49,7 @@ func TestANewFormatNeedsEveryNode(t *testing.T) {
 }
 
 func codeOf(err error) string {
-	var p *router.Problem
+	var p *api.Problem
 	switch {
 	case err == nil:
 		return ""
@@ -75,7 +75,7 @@ func (*fakeCatalog) Current() *catalog.Catalog {
 
 func (c *fakeCatalog) Execute(context.Context, []byte) (o outcome.Outcome, err error) {
 	if len(c.failures) > 0 {
-		err, c.failures = &router.Problem{Code: c.failures[0]}, c.failures[1:]
+		err, c.failures = &api.Problem{Code: c.failures[0]}, c.failures[1:]
 	}
 	return o, err
 }

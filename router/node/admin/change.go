@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/plan"
 	"lockstep/router/node/process"
@@ -29,7 +29,7 @@ func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) 
 		}
 		_, err = adm.Catalog.Execute(ctx, raw)
 		adm.Catalog.Refresh()
-		var p *router.Problem
+		var p *api.Problem
 		switch {
 		case err == nil:
 			return true, nil
@@ -37,7 +37,7 @@ func (adm *Admin) Change(ctx context.Context, decide func(cat *catalog.Catalog) 
 			return false, err
 		}
 	}
-	return false, &router.Problem{Code: plan.InProgress, Detail: "other requests keep changing the same nodes and copies: try again"}
+	return false, &api.Problem{Code: plan.InProgress, Detail: "other requests keep changing the same nodes and copies: try again"}
 }
 
 // changeWhenFree is like Change, but waits for conflicting changes to finish until ctx ends.
@@ -53,7 +53,7 @@ func (adm *Admin) changeWhenFree(ctx context.Context, decide func(cat *catalog.C
 		if err != nil && !proposed && ctx.Err() != nil && refused != nil {
 			err = refused // more useful than a timeout during the last check
 		}
-		var p *router.Problem
+		var p *api.Problem
 		busy := errors.As(err, &p) && p.Code == plan.InProgress
 		if busy {
 			refused = err
@@ -67,7 +67,7 @@ func (adm *Admin) changeWhenFree(ctx context.Context, decide func(cat *catalog.C
 func problemOf(err error) error {
 	var r *plan.Refusal
 	if errors.As(err, &r) {
-		return &router.Problem{Code: r.Code, Detail: r.Detail}
+		return &api.Problem{Code: r.Code, Detail: r.Detail}
 	}
 	return err
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"lockstep/engine"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
 )
@@ -14,7 +14,7 @@ import (
 // SetFormat raises the cluster's format if all nodes support it. It then waits briefly for the
 // groups to follow.
 func (adm *Admin) SetFormat(ctx context.Context, version uint32) error {
-	refuse := func(code, detail string) error { return &router.Problem{Code: code, Detail: detail} }
+	refuse := func(code, detail string) error { return &api.Problem{Code: code, Detail: detail} }
 	has := adm.Catalog.ClusterFormat()
 	switch {
 	case version > adm.Self.Config.Overrides.NewestFormat:

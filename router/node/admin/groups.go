@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/plan"
@@ -20,15 +20,15 @@ import (
 )
 
 // CreateGroup creates a group and waits until it is available. It reports whether the group is new.
-func (adm *Admin) CreateGroup(ctx context.Context, spec router.GroupSpec) (router.GroupStatus, bool, error) {
+func (adm *Admin) CreateGroup(ctx context.Context, spec api.GroupSpec) (api.GroupStatus, bool, error) {
 
 	// Another node may have just created the group.
 	if err := adm.Catalog.CatchUp(ctx); err != nil {
-		return router.GroupStatus{}, false, err
+		return api.GroupStatus{}, false, err
 	}
 	cat := adm.Catalog.Current()
 	if err := CheckSpec(spec); err != nil {
-		return router.GroupStatus{}, false, err
+		return api.GroupStatus{}, false, err
 	}
 	if _, ok := cat.Group(spec.Name); ok {
 		return adm.existing(ctx, cat, spec)
@@ -36,19 +36,19 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec router.GroupSpec) (route
 	adm.Monitor.AskSilent(cat)
 	nodes, err := adm.ChooseNodes(cat, spec)
 	if err != nil {
-		return router.GroupStatus{}, false, err
+		return api.GroupStatus{}, false, err
 	}
 	doc, err := createGroup(cat.Version, spec.Name, nodes, spec.Labels, spec.Settings)
 	if err != nil {
-		return router.GroupStatus{}, false, err
+		return api.GroupStatus{}, false, err
 	}
 	if _, err := adm.Catalog.Execute(ctx, doc); err != nil {
-		var p *router.Problem
+		var p *api.Problem
 		if errors.As(err, &p) && p.Code == "already_exists" {
 			adm.Catalog.Refresh()
 			return adm.existing(ctx, adm.Catalog.Current(), spec)
 		}
-		return router.GroupStatus{}, false, err
+		return api.GroupStatus{}, false, err
 	}
 	adm.Catalog.Refresh()
 	status, err := adm.waitForGroup(ctx, spec.Name)
@@ -56,9 +56,9 @@ func (adm *Admin) CreateGroup(ctx context.Context, spec router.GroupSpec) (route
 }
 
 // CheckSpec rejects a spec that is invalid in any cluster. It normalizes the settings in place.
-func CheckSpec(spec router.GroupSpec) error {
+func CheckSpec(spec api.GroupSpec) error {
 	invalid := func(format string, args ...any) error {
-		return &router.Problem{Code: "invalid", Group: spec.Name, Detail: fmt.Sprintf(format, args...)}
+		return &api.Problem{Code: "invalid", Group: spec.Name, Detail: fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case !config.ValidName(spec.Name) || spec.Name == catalog.SystemGroup:
@@ -89,7 +89,7 @@ func CheckSpec(spec router.GroupSpec) error {
 }
 
 // ChooseNodes returns the nodes for a new group's replicas. It refuses a spec that this cluster can't meet.
-func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]catalog.Node, error) {
+func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec) ([]catalog.Node, error) {
 	if err := checkSettingsFormat(cat, spec.Name, spec.Settings); err != nil {
 		return nil, prefixPointers(err, "/settings")
 	}
@@ -100,7 +100,7 @@ func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]ca
 	}
 	switch {
 	case refusal != nil && (refusal.Code == plan.NotFound || spec.Copies > len(cat.Nodes)):
-		return nil, &router.Problem{Code: "invalid", Group: spec.Name, Detail: refusal.Detail} // retrying won't help
+		return nil, &api.Problem{Code: "invalid", Group: spec.Name, Detail: refusal.Detail} // retrying won't help
 	case refusal != nil:
 		return nil, problemOf(refusal)
 	}
@@ -114,7 +114,7 @@ func (adm *Admin) ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]ca
 
 // existing handles a request to create an existing group. It succeeds if the group matches the
 // spec.
-func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec router.GroupSpec) (router.GroupStatus, bool, error) {
+func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec api.GroupSpec) (api.GroupStatus, bool, error) {
 	g, _ := cat.Group(spec.Name)
 	replicas := cat.Members(spec.Name)
 	same := len(replicas) == len(spec.Nodes)
@@ -122,17 +122,17 @@ func (adm *Admin) existing(ctx context.Context, cat *catalog.Catalog, spec route
 		same = same && slices.Contains(spec.Nodes, cat.NodeName(p.Node))
 	}
 	if !same && (len(spec.Nodes) > 0 || g.Copies != spec.Copies) {
-		return router.GroupStatus{}, false, &router.Problem{Code: "already_exists", Group: spec.Name, Detail: "the group exists with other copies"}
+		return api.GroupStatus{}, false, &api.Problem{Code: "already_exists", Group: spec.Name, Detail: "the group exists with other copies"}
 	}
 	if err := checkSameSpec(&g, spec); err != nil {
-		return router.GroupStatus{}, false, err
+		return api.GroupStatus{}, false, err
 	}
 	status, err := adm.waitForGroup(ctx, spec.Name)
 	return status, false, err
 }
 
 // waitForGroup waits until the group has a primary and all its replicas are open.
-func (adm *Admin) waitForGroup(ctx context.Context, name string) (router.GroupStatus, error) {
+func (adm *Admin) waitForGroup(ctx context.Context, name string) (api.GroupStatus, error) {
 	tick := time.NewTicker(timing.Poll)
 	defer tick.Stop()
 	for {
@@ -144,14 +144,14 @@ func (adm *Admin) waitForGroup(ctx context.Context, name string) (router.GroupSt
 				}
 			}
 			s := adm.Monitor.GroupStatus(cat, g)
-			if s.Primary != "" && !slices.ContainsFunc(s.Partitions, func(p router.PartitionStatus) bool { return p.Status != "available" }) {
+			if s.Primary != "" && !slices.ContainsFunc(s.Partitions, func(p api.PartitionStatus) bool { return p.Status != "available" }) {
 				return s, nil
 			}
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return router.GroupStatus{}, &router.Problem{Code: "outcome_unknown", Group: name, Detail: "the group is being created; not all of its copies are open yet"}
+			return api.GroupStatus{}, &api.Problem{Code: "outcome_unknown", Group: name, Detail: "the group is being created; not all of its copies are open yet"}
 		}
 	}
 }
@@ -194,20 +194,20 @@ func createGroup(version int64, name string, nodes []catalog.Node, labels map[st
 }
 
 // DeleteGroup deletes a group with all its replicas.
-func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (router.Removal, error) {
+func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (api.Removal, error) {
 	var shard uint64
 	var at []txlog.NodeID
 	if err := adm.Catalog.CatchUp(ctx); err != nil {
-		return router.Removal{}, err
+		return api.Removal{}, err
 	}
 	adm.Monitor.AskSilent(adm.Catalog.Current())
 	if err := adm.saveProgress(ctx, group); err != nil {
-		return router.Removal{}, err
+		return api.Removal{}, err
 	}
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		g, ok := cat.Group(group)
 		if !ok {
-			return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+			return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 		}
 		at, shard = nil, g.Shard
 		for _, p := range cat.Replicas(group) {
@@ -216,10 +216,10 @@ func (adm *Admin) DeleteGroup(ctx context.Context, group string, wait bool) (rou
 		return catalog.Call("delete_group", map[string]any{"group": group, "shard": shard}), nil
 	})
 	if err != nil {
-		return router.Removal{}, err
+		return api.Removal{}, err
 	}
 	adm.Self.Log.Info("a group was deleted", "group", group, "shard", shard)
-	r := router.Removal{Group: group, Status: "removing"}
+	r := api.Removal{Group: group, Status: "removing"}
 	if !wait {
 		return r, nil
 	}

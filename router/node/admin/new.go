@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"lockstep/engine/outcome"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
@@ -56,10 +56,10 @@ type Monitor interface {
 	AskSilent(cat *catalog.Catalog)
 	AskStatus(id txlog.NodeID) (answered bool)
 	CatalogVoters() (voters []uint64)
-	Format() router.FormatStatus
-	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+	Format() api.FormatStatus
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
 	LastReports() map[txlog.NodeID]monitor.LastReport
-	NodeDetail(name string) router.NodeDetail
+	NodeDetail(name string) api.NodeDetail
 	ReportOf(id txlog.NodeID) (monitor.NodeReport, bool)
 	ReportedVoters(cat *catalog.Catalog, g catalog.Group) []uint64
 }

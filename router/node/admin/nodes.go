@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/process"
@@ -15,7 +15,7 @@ import (
 )
 
 // DrainNode takes a node out of service.
-func (adm *Admin) DrainNode(ctx context.Context, node string, partitions, wait bool) (router.NodeDetail, error) {
+func (adm *Admin) DrainNode(ctx context.Context, node string, partitions, wait bool) (api.NodeDetail, error) {
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if err := orNil(adm.Placer.RankedCluster(cat, nil).Drain(node, partitions)); err != nil {
 			return nil, err
@@ -33,8 +33,8 @@ func (adm *Admin) DrainNode(ctx context.Context, node string, partitions, wait b
 }
 
 // awaitNode waits until done accepts the node's catalog row.
-func (adm *Admin) awaitNode(ctx context.Context, node string, done func(row catalog.Node, ok bool) bool) (router.NodeDetail, error) {
-	d, err := process.Await(ctx, adm.Self, func() (router.NodeDetail, bool) {
+func (adm *Admin) awaitNode(ctx context.Context, node string, done func(row catalog.Node, ok bool) bool) (api.NodeDetail, error) {
+	d, err := process.Await(ctx, adm.Self, func() (api.NodeDetail, bool) {
 		row, ok := adm.Catalog.Current().NodeNamed(node)
 		return adm.Monitor.NodeDetail(node), done(row, ok)
 	})
@@ -45,11 +45,11 @@ func (adm *Admin) awaitNode(ctx context.Context, node string, done func(row cata
 	if len(d.Blocked) > 0 {
 		detail += "; " + strings.Join(d.Blocked, "; ")
 	}
-	return d, &router.Problem{Code: "outcome_unknown", Detail: detail + "; the change continues: repeat the request to wait for it"}
+	return d, &api.Problem{Code: "outcome_unknown", Detail: detail + "; the change continues: repeat the request to wait for it"}
 }
 
 // UndrainNode puts a node in service again.
-func (adm *Admin) UndrainNode(ctx context.Context, node string) (router.NodeDetail, error) {
+func (adm *Admin) UndrainNode(ctx context.Context, node string) (api.NodeDetail, error) {
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		row, ok := cat.NodeNamed(node)
 		switch {
@@ -63,12 +63,12 @@ func (adm *Admin) UndrainNode(ctx context.Context, node string) (router.NodeDeta
 	return adm.Monitor.NodeDetail(node), err
 }
 
-func unknownNode(node string) *router.Problem {
-	return &router.Problem{Code: "not_found", Detail: fmt.Sprintf("the cluster has no node %q", node)}
+func unknownNode(node string) *api.Problem {
+	return &api.Problem{Code: "not_found", Detail: fmt.Sprintf("the cluster has no node %q", node)}
 }
 
 // RemoveNode removes a node from the cluster permanently.
-func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool) (router.NodeDetail, error) {
+func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool) (api.NodeDetail, error) {
 	return adm.depart(ctx, node, wait, func(cat *catalog.Catalog) (map[string]any, error) {
 		if err := orNil(adm.Placer.Cluster(cat).RemoveNode(node, force)); err != nil {
 			return nil, err
@@ -79,7 +79,7 @@ func (adm *Admin) RemoveNode(ctx context.Context, node string, force, wait bool)
 }
 
 // ReplaceNode moves all replicas of a node to another one, then removes the node.
-func (adm *Admin) ReplaceNode(ctx context.Context, node, with string, wait bool) (router.NodeDetail, error) {
+func (adm *Admin) ReplaceNode(ctx context.Context, node, with string, wait bool) (api.NodeDetail, error) {
 	return adm.depart(ctx, node, wait, func(cat *catalog.Catalog) (map[string]any, error) {
 		if err := orNil(adm.Placer.Cluster(cat).ReplaceNode(node, with)); err != nil {
 			return nil, err
@@ -91,7 +91,7 @@ func (adm *Admin) ReplaceNode(ctx context.Context, node, with string, wait bool)
 }
 
 // depart starts the removal of a node. If wait is set, it waits until the node has left.
-func (adm *Admin) depart(ctx context.Context, node string, wait bool, decide func(cat *catalog.Catalog) (map[string]any, error)) (router.NodeDetail, error) {
+func (adm *Admin) depart(ctx context.Context, node string, wait bool, decide func(cat *catalog.Catalog) (map[string]any, error)) (api.NodeDetail, error) {
 	var id txlog.NodeID
 	var replica uint64
 	_, err := adm.changeWhenFree(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
@@ -125,7 +125,7 @@ func successorText(row catalog.Node) string {
 }
 
 // SetNode changes a node's labels or the group that it is dedicated to.
-func (adm *Admin) SetNode(ctx context.Context, node string, change router.NodeChange) (router.NodeDetail, error) {
+func (adm *Admin) SetNode(ctx context.Context, node string, change api.NodeChange) (api.NodeDetail, error) {
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		row, ok := cat.NodeNamed(node)
 		if !ok {
@@ -134,7 +134,7 @@ func (adm *Admin) SetNode(ctx context.Context, node string, change router.NodeCh
 		dedicated := row.Dedicated
 		if change.Dedicated != nil {
 			if dedicated = *change.Dedicated; dedicated != "" && (!config.ValidName(dedicated) || dedicated == catalog.SystemGroup) {
-				return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("%q can't be the name of a group", dedicated)}
+				return nil, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("%q can't be the name of a group", dedicated)}
 			}
 			if err := orNil(adm.Placer.Cluster(cat).Dedicate(node, dedicated)); err != nil {
 				return nil, err
@@ -142,7 +142,7 @@ func (adm *Admin) SetNode(ctx context.Context, node string, change router.NodeCh
 		}
 		overrides := row.Overridden(change.Labels)
 		if len(overrides) > max(maxLabels, len(row.Overrides)) { // a node above the limit can still lose labels
-			return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("a node has at most %d labels, and %s would have %d: remove some", maxLabels, node, len(overrides))}
+			return nil, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("a node has at most %d labels, and %s would have %d: remove some", maxLabels, node, len(overrides))}
 		}
 		if dedicated == row.Dedicated && maps.Equal(overrides, row.Overrides) {
 			return nil, nil

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/plan"
@@ -14,7 +14,7 @@ import (
 )
 
 // AddPartition adds a replica of a group to a node. It reports whether the replica is new.
-func (adm *Admin) AddPartition(ctx context.Context, group string, spec router.PartitionSpec, wait bool) (router.PartitionStatus, bool, error) {
+func (adm *Admin) AddPartition(ctx context.Context, group string, spec api.PartitionSpec, wait bool) (api.PartitionStatus, bool, error) {
 	change := adm.Change
 	if wait {
 		change = adm.changeWhenFree
@@ -28,7 +28,7 @@ func (adm *Admin) AddPartition(ctx context.Context, group string, spec router.Pa
 			return nil, nil
 		}
 		if len(cat.Members(group)) >= maxReplicas {
-			return nil, &router.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("a group has 1 to %d copies", maxReplicas)}
+			return nil, &api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("a group has 1 to %d copies", maxReplicas)}
 		}
 		replaces := ""
 		if old, ok := cat.NodeNamed(spec.Replaces); ok {
@@ -37,9 +37,9 @@ func (adm *Admin) AddPartition(ctx context.Context, group string, spec router.Pa
 		return catalog.Call("add_partition", map[string]any{"group": group, "node": at.ID.String(), "kind": catalog.KindData, "replaces": replaces, "from": spec.From}), nil
 	})
 	if err != nil {
-		return router.PartitionStatus{}, false, err
+		return api.PartitionStatus{}, false, err
 	}
-	status := func() (s router.PartitionStatus, done bool) { return adm.addedStatus(group, spec) }
+	status := func() (s api.PartitionStatus, done bool) { return adm.addedStatus(group, spec) }
 	if s, _ := status(); !wait {
 		return s, created, nil
 	}
@@ -53,12 +53,12 @@ func (adm *Admin) AddPartition(ctx context.Context, group string, spec router.Pa
 		if g, ok := cat.Group(group); ok && adm.Monitor.ReportedVoters(cat, g) == nil {
 			detail += ", and group " + group + " has no primary that could add it: bring back nodes that are away (lockstep status says how)"
 		}
-		return s, created, &router.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; the change continues: repeat the request to wait for it"}
+		return s, created, &api.Problem{Code: "outcome_unknown", Group: group, Detail: detail + "; the change continues: repeat the request to wait for it"}
 	}
 	return s, created, nil
 }
 
-func checkAdd(c *plan.Cluster, group string, spec router.PartitionSpec) *plan.Refusal {
+func checkAdd(c *plan.Cluster, group string, spec api.PartitionSpec) *plan.Refusal {
 	switch {
 	case spec.Replaces != "":
 		return c.Move(group, spec.Replaces, spec.Node)
@@ -70,7 +70,7 @@ func checkAdd(c *plan.Cluster, group string, spec router.PartitionSpec) *plan.Re
 
 // addedStatus returns the status of a new replica and whether the change is complete. The replica
 // votes once it has caught up, and only the primary can confirm that.
-func (adm *Admin) addedStatus(group string, spec router.PartitionSpec) (s router.PartitionStatus, done bool) {
+func (adm *Admin) addedStatus(group string, spec api.PartitionSpec) (s api.PartitionStatus, done bool) {
 	cat := adm.Catalog.Current()
 	at, _ := cat.NodeNamed(spec.Node)
 	g, ok := cat.Group(group)
@@ -90,7 +90,7 @@ func (adm *Admin) addedStatus(group string, spec router.PartitionSpec) (s router
 }
 
 // RemovePartition removes a node's replica from its group.
-func (adm *Admin) RemovePartition(ctx context.Context, group, node string, wait bool) (router.Removal, error) {
+func (adm *Admin) RemovePartition(ctx context.Context, group, node string, wait bool) (api.Removal, error) {
 	var shard uint64
 	var at txlog.NodeID
 	_, err := adm.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
@@ -106,9 +106,9 @@ func (adm *Admin) RemovePartition(ctx context.Context, group, node string, wait 
 		return catalog.Call("leave_partition", map[string]any{"group": group, "node": row.ID.String()}), nil
 	})
 	if err != nil {
-		return router.Removal{}, err
+		return api.Removal{}, err
 	}
-	r := router.Removal{Group: group, Node: node, Status: "removing"}
+	r := api.Removal{Group: group, Node: node, Status: "removing"}
 	if !wait {
 		return r, nil
 	}
@@ -117,7 +117,7 @@ func (adm *Admin) RemovePartition(ctx context.Context, group, node string, wait 
 
 // awaitRemoved waits until the reachable nodes have wiped their replicas of a shard. The other
 // nodes wipe theirs when they return.
-func (adm *Admin) awaitRemoved(ctx context.Context, r router.Removal, shard uint64, at []txlog.NodeID) (router.Removal, error) {
+func (adm *Admin) awaitRemoved(ctx context.Context, r api.Removal, shard uint64, at []txlog.NodeID) (api.Removal, error) {
 	waiting, err := process.Await(ctx, adm.Self, func() (waiting []string, done bool) {
 		cat := adm.Catalog.Current()
 		done = true
@@ -134,7 +134,7 @@ func (adm *Admin) awaitRemoved(ctx context.Context, r router.Removal, shard uint
 		return waiting, done
 	})
 	if err != nil {
-		return r, &router.Problem{Code: "outcome_unknown", Group: r.Group, Detail: fmt.Sprintf("not all copies are gone yet (%v); the change continues: repeat the request to wait for it", waiting)}
+		return r, &api.Problem{Code: "outcome_unknown", Group: r.Group, Detail: fmt.Sprintf("not all copies are gone yet (%v); the change continues: repeat the request to wait for it", waiting)}
 	}
 	r.Status, r.Waiting = "removed", waiting
 	return r, nil

@@ -11,7 +11,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/program"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/settings"
 )
@@ -30,7 +30,7 @@ func (adm *Admin) groupRow(ctx context.Context, group string) (catalog.Group, er
 	_ = adm.Catalog.CatchUp(ctx)
 	g, ok := adm.Catalog.Current().Group(group)
 	if !ok {
-		return g, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return g, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	return g, nil
 }
@@ -64,7 +64,7 @@ func (adm *Admin) PutGroupSettings(ctx context.Context, group string, change []b
 		if string(next) != string(g.RawSettings) && (len(g.RawSettings) > 0 || string(next) != "{}") {
 			err = adm.writeSettings(ctx, g, next)
 		}
-		var p *router.Problem
+		var p *api.Problem
 		if errors.As(err, &p) && p.Code == abortSettings && ctx.Err() == nil {
 			continue // merge again with the concurrent change
 		}
@@ -103,7 +103,7 @@ func (adm *Admin) checkStop(g catalog.Group) error {
 		return nil // any witnesses leave at once
 	}
 	names := strings.Join(away, ", ")
-	return &router.Problem{Code: "quorum_at_risk", Group: g.Name, Detail: fmt.Sprintf("witnesses vote in the place of copies, and with last_copy=stop updates need a majority of the %d copies with data, of which %d are available: "+
+	return &api.Problem{Code: "quorum_at_risk", Group: g.Name, Detail: fmt.Sprintf("witnesses vote in the place of copies, and with last_copy=stop updates need a majority of the %d copies with data, of which %d are available: "+
 		"start %s again and wait until the witnesses have gone (lockstep group get %s), or remove the copies that are lost (lockstep partition remove %s NODE); then ask again", chosen, there, names, g.Name, g.Name)}
 }
 
@@ -127,7 +127,7 @@ func (adm *Admin) writeSettings(ctx context.Context, g catalog.Group, next []byt
 
 // settingsProblem returns a problem that lists every invalid key.
 func settingsProblem(group string, list []settings.Problem) error {
-	p := &router.Problem{Code: "invalid", Group: group}
+	p := &api.Problem{Code: "invalid", Group: group}
 	var texts []string
 	for _, one := range list {
 		texts = append(texts, strings.TrimPrefix(one.Pointer+": "+one.Detail, ": "))
@@ -156,9 +156,9 @@ func checkSettingsFormat(cat *catalog.Catalog, group string, given map[string]an
 
 // checkSameSpec rejects a spec whose labels or settings differ from the existing group's. Labels
 // never change. Settings that the spec omits are ignored, because they may have been set later.
-func checkSameSpec(g *catalog.Group, spec router.GroupSpec) error {
+func checkSameSpec(g *catalog.Group, spec api.GroupSpec) error {
 	exists := func(what, remedy string) error {
-		return &router.Problem{Code: "already_exists", Group: spec.Name, Detail: "the group exists with other " + what + ": " + remedy}
+		return &api.Problem{Code: "already_exists", Group: spec.Name, Detail: "the group exists with other " + what + ": " + remedy}
 	}
 	if !maps.Equal(g.Labels, spec.Labels) {
 		return exists("labels", "use the same labels, or choose another name")
@@ -183,7 +183,7 @@ func checkSameSpec(g *catalog.Group, spec router.GroupSpec) error {
 
 // prefixPointers makes a problem's JSON pointers relative to the enclosing document.
 func prefixPointers(err error, pointer string) error {
-	var p *router.Problem
+	var p *api.Problem
 	if errors.As(err, &p) {
 		for i := range p.Errors {
 			p.Errors[i].Pointer = pointer + p.Errors[i].Pointer

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/value"
 	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
@@ -15,9 +16,9 @@ import (
 )
 
 // Begin records an action in the catalog before it runs.
-func (au *Authority) Begin(ctx context.Context, a *router.Action) (number int64, err error) {
+func (au *Authority) Begin(ctx context.Context, a *api.Action) (number int64, err error) {
 	if au.Catalog.Current().Version < catalog.AuditVersion {
-		return 0, &router.Problem{Code: "unavailable", Detail: "the catalog still has the schema of an older version"}
+		return 0, &api.Problem{Code: "unavailable", Detail: "the catalog still has the schema of an older version"}
 	}
 	doc, err := json.Marshal(catalog.Call("record_action", map[string]any{
 		"time": a.Time.Format(time.RFC3339Nano), "caller": a.Caller, "token": a.Token, "from": a.From, "node": au.Self.Config.Name,
@@ -35,7 +36,7 @@ func (au *Authority) Begin(ctx context.Context, a *router.Action) (number int64,
 
 // End records an action's result. It retries until the catalog has a majority. If too many actions
 // are waiting, or the node stops, it only logs the action.
-func (au *Authority) End(a router.Action) {
+func (au *Authority) End(a api.Action) {
 	select {
 	case au.recording <- struct{}{}:
 	default:
@@ -60,12 +61,12 @@ func (au *Authority) End(a router.Action) {
 }
 
 // logAction writes the only record of an action, or of its result.
-func (au *Authority) logAction(a *router.Action, why string) {
+func (au *Authority) logAction(a *api.Action, why string) {
 	loglimit.Exempt(au.Self.Log).Warn("an administrative action can't be recorded: "+why, "action", a.Action, "group", a.Group, "target", a.Target,
 		"caller", a.Caller, "from", a.From, "began", a.Time, "status", a.Status, "detail", a.Detail, "request", a.Request)
 }
 
-func (au *Authority) recordEnd(ctx context.Context, a *router.Action) (err error) {
+func (au *Authority) recordEnd(ctx context.Context, a *api.Action) (err error) {
 	if a.Number == 0 {
 		if a.Number, err = au.Begin(ctx, a); err != nil {
 			return err
@@ -79,7 +80,7 @@ func (au *Authority) recordEnd(ctx context.Context, a *router.Action) (err error
 }
 
 // Actions returns the last actions, oldest first, or all of them if last is 0.
-func (au *Authority) Actions(ctx context.Context, last int) ([]router.Action, error) {
+func (au *Authority) Actions(ctx context.Context, last int) ([]api.Action, error) {
 	if err := au.Catalog.CatchUp(ctx); err != nil {
 		return nil, err
 	}
@@ -88,10 +89,10 @@ func (au *Authority) Actions(ctx context.Context, last int) ([]router.Action, er
 		return nil, err
 	}
 	defer v.Close()
-	list := []router.Action{}
+	list := []api.Action{}
 	err = catalog.EachRow(v, "audit", func(row value.Value) error {
 		at := catalog.Field(row, "time")
-		list = append(list, router.Action{
+		list = append(list, api.Action{
 			Number: catalog.Number(row, "number"), Time: time.Unix(at.Seconds(), int64(at.Nanos())).UTC(), Caller: catalog.Text(row, "caller"), Token: catalog.Text(row, "token"),
 			From: catalog.Text(row, "from"), Node: catalog.Text(row, "node"), Action: catalog.Text(row, "action"), Group: catalog.Text(row, "group"), Target: catalog.Text(row, "target"),
 			Status: int(catalog.Number(row, "status")), Detail: catalog.Text(row, "detail"), Request: catalog.Text(row, "request"),

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
 	"lockstep/router/node/nodetest"
@@ -24,7 +24,7 @@ func TestTheLogHasEachActionThatTheCatalogMisses(t *testing.T) {
 			self.Cancel()
 			self.Wait()
 		}
-		au.End(router.Action{Action: "put role", Request: fmt.Sprint("r", i)})
+		au.End(api.Action{Action: "put role", Request: fmt.Sprint("r", i)})
 	}
 	for i := range actions {
 		if n := strings.Count(out.String(), fmt.Sprintf("request=r%d\n", i)); n != 1 {

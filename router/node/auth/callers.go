@@ -11,7 +11,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/program"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
@@ -20,18 +20,18 @@ import (
 
 // changeCallers changes access rights in the catalog and waits until every group's log has the
 // change.
-func (au *Authority) changeCallers(ctx context.Context, decide func(cat *catalog.Catalog) (map[string]any, error)) (router.CallersResult, error) {
+func (au *Authority) changeCallers(ctx context.Context, decide func(cat *catalog.Catalog) (map[string]any, error)) (api.CallersResult, error) {
 	_, err := au.Admin.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if cat.Version < catalog.RateVersion {
-			return nil, &router.Problem{Code: "unavailable", Detail: "the catalog's schema is too old for tokens and roles: upgrade all nodes first"}
+			return nil, &api.Problem{Code: "unavailable", Detail: "the catalog's schema is too old for tokens and roles: upgrade all nodes first"}
 		}
 		return decide(cat)
 	})
 	if err != nil {
-		return router.CallersResult{}, err
+		return api.CallersResult{}, err
 	}
 	au.Supervisor.Reassess()
-	r := router.CallersResult{Status: "done"}
+	r := api.CallersResult{Status: "done"}
 	if r.Pending = au.awaitAccessTables(ctx); r.Pending != nil {
 		r.Status = "pending"
 	}
@@ -40,9 +40,9 @@ func (au *Authority) changeCallers(ctx context.Context, decide func(cat *catalog
 
 // RequireCallers turns authentication on or off. Only a caller that could turn it off again may
 // turn it on.
-func (au *Authority) RequireCallers(ctx context.Context, required bool, by *callers.Token) (router.CallersResult, error) {
+func (au *Authority) RequireCallers(ctx context.Context, required bool, by *callers.Token) (api.CallersResult, error) {
 	if required && (!by.May(callers.Administer, "") || by.ID == au.recovery.token.ID) {
-		return router.CallersResult{}, &router.Problem{Code: "invalid", Detail: "only an admin can turn authentication on, or nobody could turn it off: " +
+		return api.CallersResult{}, &api.Problem{Code: "invalid", Detail: "only an admin can turn authentication on, or nobody could turn it off: " +
 			"send an admin's token with this request; lockstep auth enable creates one in the same step"}
 	}
 	return au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
@@ -53,7 +53,7 @@ func (au *Authority) RequireCallers(ctx context.Context, required bool, by *call
 			return catalog.Call("require_callers", map[string]any{"required": 0, "by": ""}), nil
 		}
 		if behind := au.nodesWithoutAuth(cat); behind != nil {
-			return nil, &router.Problem{Code: "unavailable", Detail: "every node must support authentication, and " + strings.Join(behind, ", ") + " did not confirm that: upgrade and start them first"}
+			return nil, &api.Problem{Code: "unavailable", Detail: "every node must support authentication, and " + strings.Join(behind, ", ") + " did not confirm that: upgrade and start them first"}
 		}
 		return catalog.Call("require_callers", map[string]any{"required": 1, "by": by.ID}), nil
 	})
@@ -74,9 +74,9 @@ func (au *Authority) nodesWithoutAuth(cat *catalog.Catalog) (names []string) {
 }
 
 // AddCaller creates a token. Its secret is returned only once.
-func (au *Authority) AddCaller(ctx context.Context, spec router.CallerSpec) (router.NewCaller, error) {
+func (au *Authority) AddCaller(ctx context.Context, spec api.CallerSpec) (api.NewCaller, error) {
 	t := callers.Token{Name: spec.Name, Made: au.Self.Clock.Now().UTC()}
-	made := router.NewCaller{}
+	made := api.NewCaller{}
 	if spec.Certificate {
 		t.ID = callers.NewID()
 	} else {
@@ -88,7 +88,7 @@ func (au *Authority) AddCaller(ctx context.Context, spec router.CallerSpec) (rou
 	result, err := au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		d := cat.Directory()
 		if len(d.Tokens) >= access.MaxCallers {
-			return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the cluster has the maximum of %d tokens: remove some with lockstep token revoke", access.MaxCallers)}
+			return nil, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("the cluster has the maximum of %d tokens: remove some with lockstep token revoke", access.MaxCallers)}
 		}
 		for i, g := range t.Grants {
 			if _, known := d.Role(g.Role); !known && !slices.Contains(d.Builtins(), g.Role) {
@@ -105,16 +105,16 @@ func (au *Authority) AddCaller(ctx context.Context, spec router.CallerSpec) (rou
 		row["limits"] = otherLimits(t.Limits)
 		return catalog.Call("enter_caller", row), nil
 	})
-	made.CallerStatus, made.CallersResult = router.StatusOf(&t, au.Self.Clock.Now()), result
+	made.CallerStatus, made.CallersResult = api.StatusOf(&t, au.Self.Clock.Now()), result
 	return made, err
 }
 
-func invalidCaller(pointer, detail string) *router.Problem {
-	return &router.Problem{Code: "invalid", Detail: pointer + ": " + detail, Errors: []program.PointerDetail{{Pointer: pointer, Detail: detail}}}
+func invalidCaller(pointer, detail string) *api.Problem {
+	return &api.Problem{Code: "invalid", Detail: pointer + ": " + detail, Errors: []program.PointerDetail{{Pointer: pointer, Detail: detail}}}
 }
 
 // fillCaller validates spec and copies it into t.
-func fillCaller(t *callers.Token, spec router.CallerSpec) error {
+func fillCaller(t *callers.Token, spec api.CallerSpec) error {
 	switch {
 	case !access.IsName(spec.Name):
 		return invalidCaller("/name", "a caller's name has letters, digits, '-', '_' and '.', at most 64, and begins with a letter or digit")
@@ -160,16 +160,16 @@ func parseLifetime(text string) (time.Duration, error) {
 
 // RevokeCaller revokes the tokens with this name or id. It refuses to revoke the last admin while
 // authentication is on.
-func (au *Authority) RevokeCaller(ctx context.Context, name string) (router.CallersResult, error) {
+func (au *Authority) RevokeCaller(ctx context.Context, name string) (api.CallersResult, error) {
 	return au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		d := cat.Directory()
 		ids := d.Named(name)
 		if ids == nil {
-			return nil, &router.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no token with the name or id %q", name)}
+			return nil, &api.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no token with the name or id %q", name)}
 		}
 		left := slices.DeleteFunc(slices.Clone(d.Tokens), func(t callers.Token) bool { return slices.Contains(ids, t.ID) })
 		if d.On && len(callers.NewDirectory(true, left, nil).Admins(au.Self.Clock.Now())) == 0 {
-			return nil, &router.Problem{Code: "invalid", Detail: "this is the last admin's token: create another admin first, or turn authentication off"}
+			return nil, &api.Problem{Code: "invalid", Detail: "this is the last admin's token: create another admin first, or turn authentication off"}
 		}
 		return catalog.Call("revoke_callers", map[string]any{"ids": ids}), nil
 	})

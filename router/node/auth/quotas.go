@@ -4,14 +4,14 @@ import (
 	"context"
 	"fmt"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 )
 
 // LimitCaller changes the limits of the tokens with this name or id. Routers enforce limits; the
 // groups' logs don't contain them.
-func (au *Authority) LimitCaller(ctx context.Context, name string, change router.LimitsChange) (router.CallersResult, error) {
+func (au *Authority) LimitCaller(ctx context.Context, name string, change api.LimitsChange) (api.CallersResult, error) {
 	return au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if cat.Version < catalog.LimitsVersion {
 			return nil, errLimitsUnsupported()
@@ -19,7 +19,7 @@ func (au *Authority) LimitCaller(ctx context.Context, name string, change router
 		d := cat.Directory()
 		ids := d.Named(name)
 		if ids == nil {
-			return nil, &router.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no token with the name or id %q", name)}
+			return nil, &api.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no token with the name or id %q", name)}
 		}
 		var list []map[string]any
 		for _, id := range ids {
@@ -72,5 +72,5 @@ func otherLimits(l callers.Limits) map[string]any {
 }
 
 func errLimitsUnsupported() error {
-	return &router.Problem{Code: "unavailable", Detail: "the catalog's schema is too old for limits other than the rate: upgrade all nodes first"}
+	return &api.Problem{Code: "unavailable", Detail: "the catalog's schema is too old for limits other than the rate: upgrade all nodes first"}
 }

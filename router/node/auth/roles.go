@@ -9,7 +9,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
@@ -19,8 +19,8 @@ import (
 const abortManyRoles = "many_roles"
 
 // PutRole stores a role, unless it is invalid in a group that it covers.
-func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.RoleResult, error) {
-	name, result := put.Name, router.RoleResult{Role: put.Name, DryRun: put.DryRun}
+func (au *Authority) PutRole(ctx context.Context, put api.RolePut) (api.RoleResult, error) {
+	name, result := put.Name, api.RoleResult{Role: put.Name, DryRun: put.DryRun}
 	r, problems := access.Parse(put.Document)
 	if problems != nil {
 		return result, catalog.InvalidDocument("the role", problems)
@@ -78,10 +78,10 @@ func (au *Authority) PutRole(ctx context.Context, put router.RolePut) (router.Ro
 }
 
 // DeleteRole deletes a role. Callers that have it lose its rights.
-func (au *Authority) DeleteRole(ctx context.Context, name string, only router.Precondition) (router.CallersResult, error) {
+func (au *Authority) DeleteRole(ctx context.Context, name string, only api.Precondition) (api.CallersResult, error) {
 	done, err := au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if _, ok := cat.Directory().Role(name); !ok {
-			return nil, &router.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no role %q", name)}
+			return nil, &api.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no role %q", name)}
 		}
 		if err := checkRoleDeletion(cat.Directory(), name); err != nil {
 			return nil, err
@@ -107,7 +107,7 @@ func checkRoleDeletion(d *callers.Directory, name string) error {
 	}
 	for _, t := range d.Tokens {
 		if slices.ContainsFunc(t.Grants, func(g callers.Grant) bool { return g.Role == name }) {
-			return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("%s has the role %s, and would get the built-in role of that name instead: first run lockstep token revoke %s", t.Name, name, t.ID)}
+			return &api.Problem{Code: "invalid", Detail: fmt.Sprintf("%s has the role %s, and would get the built-in role of that name instead: first run lockstep token revoke %s", t.Name, name, t.ID)}
 		}
 	}
 	return nil
@@ -115,7 +115,7 @@ func checkRoleDeletion(d *callers.Directory, name string) error {
 
 // putRole builds the transaction that stores a role. Older versions call the catalog's procedure
 // put_role, which has no precondition.
-func putRole(name, document string, only router.Precondition) map[string]any {
+func putRole(name, document string, only api.Precondition) map[string]any {
 	type step map[string]any
 	expr, version := catalog.Precondition(only)
 	return map[string]any{
@@ -136,7 +136,7 @@ func putRole(name, document string, only router.Precondition) map[string]any {
 }
 
 // deleteRole builds the transaction that deletes a role.
-func deleteRole(name string, only router.Precondition) map[string]any {
+func deleteRole(name string, only api.Precondition) map[string]any {
 	type step map[string]any
 	expr, version := catalog.Precondition(only)
 	return map[string]any{
@@ -151,7 +151,7 @@ func deleteRole(name string, only router.Precondition) map[string]any {
 
 // roleRefusal translates an aborted role transaction into an API error.
 func roleRefusal(err error, name string) error {
-	var p *router.Problem
+	var p *api.Problem
 	if !errors.As(err, &p) {
 		return err
 	}
@@ -159,11 +159,11 @@ func roleRefusal(err error, name string) error {
 	case catalog.AbortOtherVersion:
 		return roleChanged(name)
 	case abortManyRoles:
-		return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("there are %d roles already, which is the maximum: delete an unused one", access.MaxRoles)}
+		return &api.Problem{Code: "invalid", Detail: fmt.Sprintf("there are %d roles already, which is the maximum: delete an unused one", access.MaxRoles)}
 	}
 	return err
 }
 
-func roleChanged(name string) *router.Problem {
-	return &router.Problem{Code: "changed", Detail: fmt.Sprintf("the role %s does not satisfy If-Match or If-None-Match: read it again", name)}
+func roleChanged(name string) *api.Problem {
+	return &api.Problem{Code: "changed", Detail: fmt.Sprintf("the role %s does not satisfy If-Match or If-None-Match: read it again", name)}
 }

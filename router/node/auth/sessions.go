@@ -9,7 +9,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 )
@@ -21,26 +21,26 @@ type signingKey struct {
 }
 
 // IssueSession returns a short-lived token with at most the rights of by.
-func (au *Authority) IssueSession(ctx context.Context, by *callers.Token, spec router.SessionSpec) (router.Session, error) {
+func (au *Authority) IssueSession(ctx context.Context, by *callers.Token, spec api.SessionSpec) (api.Session, error) {
 	now := au.Self.Clock.Now()
 	t, err := sessionOf(au.Directory(), by, spec, now)
 	if err != nil {
-		return router.Session{}, err
+		return api.Session{}, err
 	}
 	signer, err := au.signer(ctx, now)
 	if err != nil {
-		return router.Session{}, err
+		return api.Session{}, err
 	}
-	return router.Session{Token: signer.Sign(t), Caller: t.Name, Role: spec.Role, Expires: time.UnixMilli(t.Expires).UTC()}, nil
+	return api.Session{Token: signer.Sign(t), Caller: t.Name, Role: spec.Role, Expires: time.UnixMilli(t.Expires).UTC()}, nil
 }
 
 // sessionOf validates a request for a session and returns its rights.
-func sessionOf(d *callers.Directory, by *callers.Token, spec router.SessionSpec, now time.Time) (*callers.Token, error) {
+func sessionOf(d *callers.Directory, by *callers.Token, spec api.SessionSpec, now time.Time) (*callers.Token, error) {
 	switch {
 	case by.Session != access.Session{}:
-		return nil, &router.Problem{Code: "forbidden", Detail: "a session token can't issue sessions, or it would never expire: use the caller's own token"}
+		return nil, &api.Problem{Code: "forbidden", Detail: "a session token can't issue sessions, or it would never expire: use the caller's own token"}
 	case d.ByID(by.ID) == nil:
-		return nil, &router.Problem{Code: "forbidden", Detail: "the recovery token can't issue sessions, because only its node knows it: use a token from lockstep token create"}
+		return nil, &api.Problem{Code: "forbidden", Detail: "the recovery token can't issue sessions, because only its node knows it: use a token from lockstep token create"}
 	}
 	lifetime := defaultSession
 	if spec.Expires != "" {
@@ -57,7 +57,7 @@ func sessionOf(d *callers.Directory, by *callers.Token, spec router.SessionSpec,
 	s.ExpiresMillis = s.Expiry(by.Expires) // the directory doesn't know when a certificate ends
 	t := by.InSession(s)
 	if len(t.Grants) == 0 {
-		return nil, &router.Problem{Code: "forbidden", Detail: fmt.Sprintf(
+		return nil, &api.Problem{Code: "forbidden", Detail: fmt.Sprintf(
 			"%s may not issue a session with the role %s: it needs that role itself, or one that includes it", by.Name, spec.Role)}
 	}
 	return t, nil
@@ -78,7 +78,7 @@ func (au *Authority) signer(ctx context.Context, now time.Time) (*callers.Signer
 	next := callers.NewSigner()
 	_, err := au.changeCallers(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if format := au.Catalog.ClusterFormat(); format < engine.FormatSessions || cat.Version < catalog.SessionsVersion {
-			return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf(
+			return nil, &api.Problem{Code: "invalid", Detail: fmt.Sprintf(
 				"sessions need format %[1]d, and the cluster has %d: upgrade all nodes, then run lockstep cluster format %[1]d", engine.FormatSessions, format)}
 		}
 		return catalog.Call("add_session_key", map[string]any{

@@ -14,7 +14,7 @@ import (
 	"lockstep/engine/recording"
 	"lockstep/engine/replay"
 	"lockstep/policy"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
@@ -167,7 +167,7 @@ func (bk *Manager) backupLog(ctx context.Context, c *replica.Replica, run jobs.R
 
 // backupFull writes a recording of the replica's whole state.
 func (bk *Manager) backupFull(ctx context.Context, c *replica.Replica, run jobs.Run, out *backupResult, progress func(string)) error {
-	e, err := bk.Exporter.ExportLocal(ctx, c, router.ExportOptions{From: "now"})
+	e, err := bk.Exporter.ExportLocal(ctx, c, api.ExportOptions{From: "now"})
 	if err != nil {
 		return err
 	}
@@ -218,7 +218,7 @@ type diskCheckWriter struct {
 
 func (w *diskCheckWriter) Write(b []byte) (int, error) {
 	if w.manager.backups.Shared() && w.manager.Self.Meter.Sample().DiskLow {
-		return 0, &router.Problem{Code: "disk_full", Detail: "this node's disk has no room to stage the backup: free some space, or let a policy choose another node"}
+		return 0, &api.Problem{Code: "disk_full", Detail: "this node's disk has no room to stage the backup: free some space, or let a policy choose another node"}
 	}
 	return w.progressWriter.Write(b)
 }
@@ -232,7 +232,7 @@ func (bk *Manager) Configured() bool { return bk.backups != nil }
 
 // NotConfiguredError explains that this node has no place for backups.
 func (bk *Manager) NotConfiguredError() error {
-	return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the node %s has no place for backups: name one in its configuration (backup.dir) and restart it, or have a policy choose nodes that have one", bk.Self.Config.Name)}
+	return &api.Problem{Code: "invalid", Detail: fmt.Sprintf("the node %s has no place for backups: name one in its configuration (backup.dir) and restart it, or have a policy choose nodes that have one", bk.Self.Config.Name)}
 }
 
 // progressWriter reports how many bytes were written.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
@@ -44,7 +44,7 @@ func TestSweepRemovesOnlyAbandonedRestores(t *testing.T) {
 
 func TestBackupsListsSharedFilesOnceAndNamesMissingNodes(t *testing.T) {
 	cat := &catalog.Catalog{Nodes: []catalog.Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}, {ID: 3, Name: "n3"}, {ID: 4, Name: "n4"}}}
-	shared := router.BackupList{Backups: []router.BackupStatus{{Backup: backups.Backup{Name: "a"}, Place: "shared"}}}
+	shared := api.BackupList{Backups: []api.BackupStatus{{Backup: backups.Backup{Name: "a"}, Place: "shared"}}}
 	bk, err := New(Deps{Self: nodetest.Process(t), Dir: openDir(t), Catalog: &staleCatalog{local: cat}, Remote: lists{2: shared, 3: shared}})
 	if err != nil {
 		t.Fatal(err)
@@ -56,14 +56,14 @@ func TestBackupsListsSharedFilesOnceAndNamesMissingNodes(t *testing.T) {
 }
 
 // lists has the answers of the nodes that are up.
-type lists map[txlog.NodeID]router.BackupList
+type lists map[txlog.NodeID]api.BackupList
 
 func (l lists) AskNode(_ context.Context, at txlog.NodeID, _ remote.Question, into any) error {
 	list, ok := l[at]
 	if !ok {
 		return errors.New("down")
 	}
-	*into.(*router.BackupList) = list
+	*into.(*api.BackupList) = list
 	return nil
 }
 

@@ -7,15 +7,15 @@ import (
 	"io"
 
 	"lockstep/engine/recording"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/timing"
 )
 
 // Fork creates a group from another group's current or past state. A past state comes from the log
 // if that is complete, and otherwise from this node's backups.
-func (bk *Manager) Fork(ctx context.Context, spec router.RestoreSpec, group string) (router.Restored, error) {
+func (bk *Manager) Fork(ctx context.Context, spec api.RestoreSpec, group string) (api.Restored, error) {
 	if _, err := bk.mayRestore(ctx, &spec); err != nil {
-		return router.Restored{}, err
+		return api.Restored{}, err
 	}
 	begin, cancel := context.WithTimeout(ctx, timing.DefaultWait)
 	defer cancel()
@@ -23,20 +23,20 @@ func (bk *Manager) Fork(ctx context.Context, spec router.RestoreSpec, group stri
 	if spec.AtRevision != 0 || spec.AtMillis != 0 {
 		from = "start"
 	}
-	rec, err := bk.Exporter.Export(begin, group, router.ExportOptions{From: from})
-	var p *router.Problem
+	rec, err := bk.Exporter.Export(begin, group, api.ExportOptions{From: from})
+	var p *api.Problem
 	if errors.As(err, &p) && p.Code == "compacted" {
 		return bk.forkBackup(ctx, spec, group)
 	}
 	if err != nil {
-		return router.Restored{}, err
+		return api.Restored{}, err
 	}
 	defer rec.Close()
 	return bk.restoreFrom(ctx, spec, func(w io.Writer) error { return rec.Write(ctx, w) })
 }
 
 // restoreFrom restores the recording that write produces.
-func (bk *Manager) restoreFrom(ctx context.Context, spec router.RestoreSpec, write func(io.Writer) error) (router.Restored, error) {
+func (bk *Manager) restoreFrom(ctx context.Context, spec api.RestoreSpec, write func(io.Writer) error) (api.Restored, error) {
 	out, in := io.Pipe()
 	written := make(chan struct{})
 	go func() {
@@ -50,14 +50,14 @@ func (bk *Manager) restoreFrom(ctx context.Context, spec router.RestoreSpec, wri
 }
 
 // forkBackup creates the group from the backups that lead to the requested point.
-func (bk *Manager) forkBackup(ctx context.Context, spec router.RestoreSpec, group string) (router.Restored, error) {
+func (bk *Manager) forkBackup(ctx context.Context, spec api.RestoreSpec, group string) (api.Restored, error) {
 	names, sources, unknown, err := bk.sourcesOf(ctx, group)
 	if err != nil {
-		return router.Restored{}, err
+		return api.Restored{}, err
 	}
 	chosen, err := recording.Lead(sources, spec.AtRevision, spec.AtMillis)
 	if err != nil {
-		return router.Restored{}, err
+		return api.Restored{}, err
 	}
 	var lead []io.Reader
 	for _, i := range chosen {
@@ -71,7 +71,7 @@ func (bk *Manager) forkBackup(ctx context.Context, spec router.RestoreSpec, grou
 		if unknown > 0 {
 			detail += fmt.Sprintf("; %d backups have no cluster id and were left out", unknown)
 		}
-		return router.Restored{}, &router.Problem{Code: "compacted", Group: group, Detail: detail}
+		return api.Restored{}, &api.Problem{Code: "compacted", Group: group, Detail: detail}
 	}
 	return bk.restoreFrom(ctx, spec, func(w io.Writer) error { return recording.Join(w, lead...) })
 }
@@ -93,7 +93,7 @@ func (bk *Manager) sourcesOf(ctx context.Context, group string) (names []string,
 		r, err := recording.NewReader(f)
 		f.Close()
 		if err != nil {
-			return nil, nil, 0, &router.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("the backup %s: %v", b.Name, err)}
+			return nil, nil, 0, &api.Problem{Code: "invalid", Group: group, Detail: fmt.Sprintf("the backup %s: %v", b.Name, err)}
 		}
 		names, sources = append(names, b.Name), append(sources, recording.Source{Begin: r.Begin(), Cluster: b.Cluster, Shard: b.Shard})
 	}

@@ -11,18 +11,18 @@ import (
 	"time"
 
 	"lockstep/engine/recording"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/remote"
 )
 
 // ListLocal returns the backups that this node can read.
-func (bk *Manager) ListLocal(ctx context.Context, group string) (out router.BackupList) {
+func (bk *Manager) ListLocal(ctx context.Context, group string) (out api.BackupList) {
 	if bk.backups == nil {
 		return out
 	}
-	place := router.BackupPlace{Place: bk.backups.Place(), Nodes: []string{bk.Self.Config.Name}, Encrypts: bk.backups.Encrypts()}
+	place := api.BackupPlace{Place: bk.backups.Place(), Nodes: []string{bk.Self.Config.Name}, Encrypts: bk.backups.Encrypts()}
 	list, err := bk.backups.List(ctx, group)
 	if err != nil {
 		place.Error = err.Error()
@@ -31,7 +31,7 @@ func (bk *Manager) ListLocal(ctx context.Context, group string) (out router.Back
 		place.Error = err.Error()
 	}
 	for _, b := range list {
-		out.Backups = append(out.Backups, router.BackupStatus{Backup: b, Place: place.Place, Node: bk.Self.Config.Name})
+		out.Backups = append(out.Backups, api.BackupStatus{Backup: b, Place: place.Place, Node: bk.Self.Config.Name})
 	}
 	out.Places = append(out.Places, place)
 	return out
@@ -39,11 +39,11 @@ func (bk *Manager) ListLocal(ctx context.Context, group string) (out router.Back
 
 // Backups lists the backups of all nodes. Names are unique, so a file in a shared place is listed
 // once.
-func (bk *Manager) Backups(ctx context.Context, group string) (router.BackupList, error) {
+func (bk *Manager) Backups(ctx context.Context, group string) (api.BackupList, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupListWait)
 	defer cancel()
 	cat := bk.Catalog.Current()
-	found := make([]router.BackupList, len(cat.Nodes))
+	found := make([]api.BackupList, len(cat.Nodes))
 	var asking sync.WaitGroup
 	for i, row := range cat.Nodes {
 		asking.Go(func() {
@@ -55,11 +55,11 @@ func (bk *Manager) Backups(ctx context.Context, group string) (router.BackupList
 		})
 	}
 	asking.Wait()
-	all := router.BackupList{Cluster: bk.clusterDigits(), Backups: []router.BackupStatus{}, Places: []router.BackupPlace{}}
+	all := api.BackupList{Cluster: bk.clusterDigits(), Backups: []api.BackupStatus{}, Places: []api.BackupPlace{}}
 	for _, f := range found {
 		all.Missing = append(all.Missing, f.Missing...)
 		for _, p := range f.Places {
-			same := slices.IndexFunc(all.Places, func(q router.BackupPlace) bool {
+			same := slices.IndexFunc(all.Places, func(q api.BackupPlace) bool {
 				return q.Place == p.Place && q.Encrypts == p.Encrypts && q.Error == p.Error
 			})
 			if same < 0 {
@@ -69,20 +69,20 @@ func (bk *Manager) Backups(ctx context.Context, group string) (router.BackupList
 			}
 		}
 		for _, b := range f.Backups {
-			if !slices.ContainsFunc(all.Backups, func(o router.BackupStatus) bool { return o.Name == b.Name && o.Place == b.Place }) {
+			if !slices.ContainsFunc(all.Backups, func(o api.BackupStatus) bool { return o.Name == b.Name && o.Place == b.Place }) {
 				all.Backups = append(all.Backups, b)
 			}
 		}
 	}
-	slices.SortStableFunc(all.Backups, func(a, b router.BackupStatus) int {
+	slices.SortStableFunc(all.Backups, func(a, b api.BackupStatus) int {
 		return cmp.Or(b.Time.Compare(a.Time), strings.Compare(a.Name, b.Name))
 	})
 	return all, nil
 }
 
 // CheckBackup asks a node that has the backup to read it.
-func (bk *Manager) CheckBackup(ctx context.Context, name string) (router.BackupCheck, error) {
-	last := &router.Problem{Code: "not_found", Detail: "no node that answers has a backup " + name + ": GET /v1/backups lists them"}
+func (bk *Manager) CheckBackup(ctx context.Context, name string) (api.BackupCheck, error) {
+	last := &api.Problem{Code: "not_found", Detail: "no node that answers has a backup " + name + ": GET /v1/backups lists them"}
 	ids := []catalog.Node{}
 	for _, row := range bk.Catalog.Current().Nodes {
 		if row.ID == bk.Self.ID {
@@ -92,56 +92,56 @@ func (bk *Manager) CheckBackup(ctx context.Context, name string) (router.BackupC
 		}
 	}
 	for _, row := range ids {
-		var check router.BackupCheck
+		var check api.BackupCheck
 		var err error
 		if row.ID == bk.Self.ID {
 			check, err = bk.CheckLocal(ctx, name)
 		} else {
 			err = bk.Remote.AskNode(ctx, row.ID, remote.Question{Op: "backup", Document: name}, &check)
 		}
-		var p *router.Problem
+		var p *api.Problem
 		switch {
 		case err == nil:
 			return check, nil
 		case ctx.Err() != nil:
-			return check, &router.Problem{Code: "deadline_exceeded", Detail: "reading the backup timed out: allow more time (timeout=), or check it elsewhere (lockstep backup verify)"}
+			return check, &api.Problem{Code: "deadline_exceeded", Detail: "reading the backup timed out: allow more time (timeout=), or check it elsewhere (lockstep backup verify)"}
 		case errors.As(err, &p) && p.Code != "not_found":
 			last = p
 		}
 	}
-	return router.BackupCheck{}, last
+	return api.BackupCheck{}, last
 }
 
 // CheckLocal reads a backup on this node. It does not replay it, which would take too much of the
 // node's time and disk. "lockstep backup verify" does.
-func (bk *Manager) CheckLocal(ctx context.Context, name string) (router.BackupCheck, error) {
-	none := &router.Problem{Code: "not_found", Detail: "this node has no such backup"}
+func (bk *Manager) CheckLocal(ctx context.Context, name string) (api.BackupCheck, error) {
+	none := &api.Problem{Code: "not_found", Detail: "this node has no such backup"}
 	if bk.backups == nil {
-		return router.BackupCheck{}, none
+		return api.BackupCheck{}, none
 	}
 	list, err := bk.backups.List(ctx, "")
 	if err != nil {
-		return router.BackupCheck{}, err
+		return api.BackupCheck{}, err
 	}
 	// The name comes from a client, so open only listed backups.
 	if !slices.ContainsFunc(list, func(b backups.Backup) bool { return b.Name == name }) {
-		return router.BackupCheck{}, none
+		return api.BackupCheck{}, none
 	}
 	release, err := bk.Exporter.Reserve()
 	if err != nil {
-		return router.BackupCheck{}, err
+		return api.BackupCheck{}, err
 	}
 	defer release()
 	file := bk.backups.File(ctx, name)
 	defer file.Close()
 	s, err := recording.Summarize(&contextReader{ctx: ctx, r: file})
 	if ctx.Err() != nil {
-		return router.BackupCheck{}, ctx.Err()
+		return api.BackupCheck{}, ctx.Err()
 	}
 	if err != nil {
-		return router.BackupCheck{}, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the backup %s: %v", name, err)}
+		return api.BackupCheck{}, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("the backup %s: %v", name, err)}
 	}
-	return router.BackupCheck{
+	return api.BackupCheck{
 		Name: name, Node: bk.Self.Config.Name, Group: s.Group, Log: s.GoesOn, From: s.From.Revision, To: s.To.Revision,
 		Time: time.UnixMilli(s.To.TimeMillis).UTC(), Transactions: s.Transactions,
 	}, nil

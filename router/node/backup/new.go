@@ -7,7 +7,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/partition"
 	"lockstep/engine/store"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
@@ -72,7 +72,7 @@ type Replicas interface {
 // Monitor is implemented by monitor.Monitor.
 type Monitor interface {
 	AskSilent(cat *catalog.Catalog)
-	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
 }
 
 // Remote is implemented by remote.Caller.
@@ -82,12 +82,12 @@ type Remote interface {
 
 // Exporter is implemented by export.Exporter.
 type Exporter interface {
-	Export(ctx context.Context, group string, o router.ExportOptions) (router.Recording, error)
-	ExportLocal(ctx context.Context, c *replica.Replica, o router.ExportOptions) (*export.Recording, error)
+	Export(ctx context.Context, group string, o api.ExportOptions) (api.Recording, error)
+	ExportLocal(ctx context.Context, c *replica.Replica, o api.ExportOptions) (*export.Recording, error)
 	Reserve() (release func(), err error)
 }
 
 // Admin is implemented by admin.Admin.
 type Admin interface {
-	ChooseNodes(cat *catalog.Catalog, spec router.GroupSpec) ([]catalog.Node, error)
+	ChooseNodes(cat *catalog.Catalog, spec api.GroupSpec) ([]catalog.Node, error)
 }

@@ -17,7 +17,7 @@ import (
 	"lockstep/engine/recording"
 	"lockstep/engine/replay"
 	"lockstep/engine/store"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/node/admin"
 	"lockstep/router/node/catalog"
@@ -30,39 +30,39 @@ import (
 // Restore creates a group from a recording. It builds the state on this node and then adds the
 // group in one catalog transaction. A failure before that transaction leaves only a folder, which
 // is removed. After it, package reconcile finishes the work.
-func (bk *Manager) Restore(ctx context.Context, spec router.RestoreSpec, file io.Reader) (router.Restored, error) {
+func (bk *Manager) Restore(ctx context.Context, spec api.RestoreSpec, file io.Reader) (api.Restored, error) {
 	nodes, err := bk.mayRestore(ctx, &spec)
 	if err != nil {
-		return router.Restored{}, err
+		return api.Restored{}, err
 	}
 	if file, err = checkMagic(file); err != nil {
-		return router.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
+		return api.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
 	}
 	select {
 	case bk.restores <- struct{}{}:
 		defer func() { <-bk.restores }()
 	default:
-		return router.Restored{}, &router.Problem{Code: "overloaded", Group: spec.Name, Detail: fmt.Sprintf("this node is already restoring %d groups: wait for one to finish, or ask another node", cap(bk.restores))}
+		return api.Restored{}, &api.Problem{Code: "overloaded", Group: spec.Name, Detail: fmt.Sprintf("this node is already restoring %d groups: wait for one to finish, or ask another node", cap(bk.restores))}
 	}
 	shard, err := bk.reserveShard(ctx)
 	if err != nil {
-		return router.Restored{}, err
+		return api.Restored{}, err
 	}
 	bk.noteRestoring(shard, true)
 	defer bk.noteRestoring(shard, false) // by then the catalog has the group, or the folder can be swept
 	done, err := bk.makeState(ctx, shard, &spec, file)
 	if err != nil {
-		return router.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
+		return api.Restored{}, bk.restoreProblem(ctx, spec.Name, err)
 	}
 	if bk.Self.Halted("restore " + spec.Name) {
-		return router.Restored{}, errors.New("halted")
+		return api.Restored{}, errors.New("halted")
 	}
 	doc, err := restoredGroup(&spec, nodes, bk.Self.ID, shard, done, bk.Self.Clock.Now())
 	if err != nil {
-		return router.Restored{}, err
+		return api.Restored{}, err
 	}
 	if _, err := bk.Catalog.Execute(ctx, doc); err != nil {
-		return router.Restored{}, err
+		return api.Restored{}, err
 	}
 	bk.Catalog.Refresh()
 	bk.Self.Log.Info("restored a group from a recording", "group", spec.Name, "recording_of", done.Group, "revision", done.To.Revision, "by", spec.By)
@@ -70,7 +70,7 @@ func (bk *Manager) Restore(ctx context.Context, spec router.RestoreSpec, file io
 }
 
 // MayRestore checks a request before the client sends the recording.
-func (bk *Manager) MayRestore(ctx context.Context, spec router.RestoreSpec) error {
+func (bk *Manager) MayRestore(ctx context.Context, spec api.RestoreSpec) error {
 	_, err := bk.mayRestore(ctx, &spec)
 	return err
 }
@@ -87,13 +87,13 @@ func checkMagic(file io.Reader) (io.Reader, error) {
 		if more, _ := in.Peek(backups.MagicBytes); backups.Encrypted(more) {
 			what = "the recording is encrypted, and nodes don't have the key: lockstep restore FILE --identity KEY decrypts and sends it"
 		}
-		return nil, &router.Problem{Code: "invalid", Detail: what + "; nothing was made"}
+		return nil, &api.Problem{Code: "invalid", Detail: what + "; nothing was made"}
 	}
 	return in, nil
 }
 
 // mayRestore runs the checks that don't need the recording, and chooses nodes for the replicas.
-func (bk *Manager) mayRestore(ctx context.Context, spec *router.RestoreSpec) ([]catalog.Node, error) {
+func (bk *Manager) mayRestore(ctx context.Context, spec *api.RestoreSpec) ([]catalog.Node, error) {
 	if err := bk.Catalog.CatchUp(ctx); err != nil {
 		return nil, err
 	}
@@ -105,13 +105,13 @@ func (bk *Manager) mayRestore(ctx context.Context, spec *router.RestoreSpec) ([]
 		return nil, err
 	}
 	if _, ok := cat.Group(spec.Name); ok {
-		return nil, &router.Problem{Code: "already_exists", Group: spec.Name, Detail: fmt.Sprintf("there is a group %s, and restoring never changes one: choose another name, or delete it first (lockstep group delete %s)", spec.Name, spec.Name)}
+		return nil, &api.Problem{Code: "already_exists", Group: spec.Name, Detail: fmt.Sprintf("there is a group %s, and restoring never changes one: choose another name, or delete it first (lockstep group delete %s)", spec.Name, spec.Name)}
 	}
 	if cat.Version < catalog.LifecycleVersion {
-		return nil, &router.Problem{Code: "unavailable", Group: spec.Name, Detail: "some nodes run a version that can't restore: wait until all are upgraded"}
+		return nil, &api.Problem{Code: "unavailable", Group: spec.Name, Detail: "some nodes run a version that can't restore: wait until all are upgraded"}
 	}
 	if !bk.Self.Meter.Holds(ctx, spec.Bytes) {
-		return nil, &router.Problem{Code: "disk_full", Group: spec.Name, Detail: fmt.Sprintf("the recording has %d bytes, and this node's disk has no room for them: make room, or ask another node", spec.Bytes)}
+		return nil, &api.Problem{Code: "disk_full", Group: spec.Name, Detail: fmt.Sprintf("the recording has %d bytes, and this node's disk has no room for them: make room, or ask another node", spec.Bytes)}
 	}
 	bk.Monitor.AskSilent(cat)
 	return bk.Admin.ChooseNodes(cat, spec.GroupSpec)
@@ -119,14 +119,14 @@ func (bk *Manager) mayRestore(ctx context.Context, spec *router.RestoreSpec) ([]
 
 // restoreProblem translates a failed restore into an API error.
 func (bk *Manager) restoreProblem(ctx context.Context, group string, err error) error {
-	var p *router.Problem
+	var p *api.Problem
 	switch {
 	case errors.As(err, &p):
 		return p
 	case errors.Is(err, replay.ErrOutOfReach), errors.Is(err, replay.ErrLaterFormat), errors.Is(err, recording.ErrDamaged), errors.Is(err, recording.ErrGivenUp), errors.Is(err, store.ErrBadStream):
-		return &router.Problem{Code: "invalid", Group: group, Detail: err.Error() + "; nothing was made"}
+		return &api.Problem{Code: "invalid", Group: group, Detail: err.Error() + "; nothing was made"}
 	case ctx.Err() != nil || bk.Self.Ctx.Err() != nil:
-		return &router.Problem{Code: "unavailable", Group: group, Detail: "the restore was interrupted, and nothing was made: try again"}
+		return &api.Problem{Code: "unavailable", Group: group, Detail: "the restore was interrupted, and nothing was made: try again"}
 	}
 	return err
 }
@@ -161,7 +161,7 @@ func (bk *Manager) noteRestoring(shard uint64, is bool) {
 }
 
 // makeState replays the recording into a new folder.
-func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *router.RestoreSpec, file io.Reader) (done *replay.Restored, err error) {
+func (bk *Manager) makeState(ctx context.Context, shard uint64, spec *api.RestoreSpec, file io.Reader) (done *replay.Restored, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(bk.Self.Ctx, cancel)()
@@ -200,14 +200,14 @@ type diskCheckReader struct {
 
 func (r *diskCheckReader) Read(b []byte) (int, error) {
 	if r.manager.Self.Meter.Sample().DiskLow {
-		return 0, &router.Problem{Code: "disk_full", Detail: "this node's disk has no room for the restored group, and nothing was made: make room, or ask another node"}
+		return 0, &api.Problem{Code: "disk_full", Detail: "this node's disk has no room for the restored group, and nothing was made: make room, or ask another node"}
 	}
 	return r.contextReader.Read(b)
 }
 
 // restoredGroup builds the transaction that creates a group from a state on the node at. If that
 // node was not chosen, its replica leaves once the first chosen replica votes.
-func restoredGroup(spec *router.RestoreSpec, nodes []catalog.Node, at txlog.NodeID, shard uint64, done *replay.Restored, now time.Time) ([]byte, error) {
+func restoredGroup(spec *api.RestoreSpec, nodes []catalog.Node, at txlog.NodeID, shard uint64, done *replay.Restored, now time.Time) ([]byte, error) {
 	type step map[string]any
 	token := "restored-" + strconv.FormatUint(shard, 10)
 	params := map[string]any{
@@ -258,15 +258,15 @@ func restoredGroup(spec *router.RestoreSpec, nodes []catalog.Node, at txlog.Node
 }
 
 // awaitRestored waits until the group accepts updates. Its other replicas may still be joining.
-func (bk *Manager) awaitRestored(ctx context.Context, spec *router.RestoreSpec, done *replay.Restored) (router.Restored, error) {
+func (bk *Manager) awaitRestored(ctx context.Context, spec *api.RestoreSpec, done *replay.Restored) (api.Restored, error) {
 	ctx, cancel := context.WithTimeout(ctx, spec.Wait)
 	defer cancel()
-	r := router.Restored{
+	r := api.Restored{
 		Recording: done.Group, Restored: done.To.Revision, Time: time.UnixMilli(done.To.TimeMillis).UTC(),
 		Transactions: done.Transactions, Digests: done.Compared.Equal, Incarnation: done.Incarnation,
 	}
 	var err error
-	r.GroupStatus, err = process.Await(ctx, bk.Self, func() (s router.GroupStatus, is bool) {
+	r.GroupStatus, err = process.Await(ctx, bk.Self, func() (s api.GroupStatus, is bool) {
 		cat := bk.Catalog.Current()
 		g, ok := cat.Group(spec.Name)
 		if !ok {
@@ -276,7 +276,7 @@ func (bk *Manager) awaitRestored(ctx context.Context, spec *router.RestoreSpec, 
 		return s, s.Primary != "" && s.Incarnation == g.Incarnation
 	})
 	if err != nil {
-		return r, &router.Problem{Code: "outcome_unknown", Group: spec.Name, Detail: fmt.Sprintf("the group was created but does not accept updates yet: see lockstep group get %s", spec.Name)}
+		return r, &api.Problem{Code: "outcome_unknown", Group: spec.Name, Detail: fmt.Sprintf("the group was created but does not accept updates yet: see lockstep group get %s", spec.Name)}
 	}
 	return r, nil
 }

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
 	"lockstep/txlog"
@@ -37,6 +37,6 @@ type Deps struct {
 type Hooks interface {
 	CatalogChanged(c *Catalog)
 	CatalogConfirmed()
-	CatalogHealth(cat *Catalog) router.CatalogStatus
+	CatalogHealth(cat *Catalog) api.CatalogStatus
 	NodeMoved(id txlog.NodeID, addr string)
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockstep/engine/value"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/datadir"
 )
 
@@ -17,7 +17,7 @@ type Recovery struct {
 	Token string // the plan's token
 	// incarnation is the group's new incarnation.
 	incarnation uint64
-	router.Recovered
+	api.Recovered
 }
 
 func (c *Catalog) addRecovery(row value.Value) error {
@@ -25,7 +25,7 @@ func (c *Catalog) addRecovery(row value.Value) error {
 	var plan struct {
 		Token       string `json:"token"`
 		Incarnation uint64 `json:"incarnation"` // set for a restore; otherwise the previous one plus 1
-		router.Recovered
+		api.Recovered
 	}
 	// Skip unreadable parts of the plan, because the rest of the record is still useful.
 	_ = json.Unmarshal(value.AppendJSON(nil, Field(row, "plan")), &plan)
@@ -41,13 +41,13 @@ func (c *Catalog) addRecovery(row value.Value) error {
 
 // RecoveriesOf returns a group's recoveries, newest first. It omits those of earlier groups of the
 // same name.
-func (c *Catalog) RecoveriesOf(g Group) (out []router.Recovered) {
+func (c *Catalog) RecoveriesOf(g Group) (out []api.Recovered) {
 	for _, r := range c.Recoveries {
 		if r.Group == g.Name && (r.Group == SystemGroup || r.shard == g.Shard || g.Origin != nil && slices.Contains(g.Origin.Formers, r.shard)) {
 			out = append(out, r.Recovered)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b router.Recovered) int { return b.Time.Compare(a.Time) })
+	slices.SortStableFunc(out, func(a, b api.Recovered) int { return b.Time.Compare(a.Time) })
 	return out
 }
 

@@ -7,13 +7,13 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/outcome"
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
 )
 
-// An Executor runs a transaction on the system group. An abort is a *router.Problem.
+// An Executor runs a transaction on the system group. An abort is a *api.Problem.
 type Executor interface {
 	Execute(ctx context.Context, doc []byte) (outcome.Outcome, error)
 }
@@ -85,7 +85,7 @@ func (cs *Store) CatchUp(ctx context.Context) error {
 		return cs.Unavailable()
 	}
 	if err := cs.Reload(); err != nil {
-		return &router.Problem{Code: "unavailable", Detail: fmt.Sprintf("this node doesn't know which groups exist: %v; start it with the version that the others run, or ask another node", err)}
+		return &api.Problem{Code: "unavailable", Detail: fmt.Sprintf("this node doesn't know which groups exist: %v; start it with the version that the others run, or ask another node", err)}
 	}
 	cs.reading.Lock()
 	defer cs.reading.Unlock()
@@ -108,7 +108,7 @@ func (cs *Store) awaitMajority(ctx context.Context) error {
 }
 
 func (cs *Store) lacksMajority() bool {
-	return cs.Hooks.CatalogHealth(cs.Current()).Status == router.HealthNoQuorum
+	return cs.Hooks.CatalogHealth(cs.Current()).Status == api.HealthNoQuorum
 }
 
 // TryCatchUp is CatchUp with a short timeout. It reports whether it succeeded.
@@ -132,16 +132,16 @@ func (cs *Store) WaitRevision(ctx context.Context, revision uint64) {
 }
 
 // Unavailable returns the error for a request that needs a majority of the catalog and found none.
-func (cs *Store) Unavailable() *router.Problem {
+func (cs *Store) Unavailable() *api.Problem {
 	if cs.PendingRenewal() != nil {
-		return &router.Problem{Code: "starting", Detail: "the catalog is being rebuilt from the copy of one node"}
+		return &api.Problem{Code: "starting", Detail: "the catalog is being rebuilt from the copy of one node"}
 	}
 	s := cs.Hooks.CatalogHealth(cs.Current())
-	if s.Status != router.HealthNoQuorum {
-		return &router.Problem{Code: "starting", Detail: "this node doesn't know yet which groups exist: no majority of the cluster's catalog answers"}
+	if s.Status != api.HealthNoQuorum {
+		return &api.Problem{Code: "starting", Detail: "this node doesn't know yet which groups exist: no majority of the cluster's catalog answers"}
 	}
-	return &router.Problem{Code: "no_quorum", Detail: fmt.Sprintf("the cluster's catalog has no majority: %s; %s", s.Reason,
-		router.Silence(s.Away, "lockstep group recover system --plan shows what else would be lost"))}
+	return &api.Problem{Code: "no_quorum", Detail: fmt.Sprintf("the cluster's catalog has no majority: %s; %s", s.Reason,
+		api.Silence(s.Away, "lockstep group recover system --plan shows what else would be lost"))}
 }
 
 // ClusterFormat returns the format that the cluster writes, which all groups follow. It is the

@@ -10,7 +10,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
 	"lockstep/policy"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/order"
 	"lockstep/txlog"
 )
@@ -84,7 +84,7 @@ func (cs *Store) ReplaceReplica(ctx context.Context, sys Executor, group string,
 }
 
 // Precondition returns an expression that checks the row t, and the value for params.match.
-func Precondition(only router.Precondition) (string, int64) {
+func Precondition(only api.Precondition) (string, int64) {
 	switch {
 	case only.Any:
 		return "t != null", 0
@@ -102,8 +102,8 @@ func Precondition(only router.Precondition) (string, int64) {
 }
 
 // InvalidDocument returns the error for a rejected document, with the position of each problem.
-func InvalidDocument(what string, problems []policy.Problem) *router.Problem {
-	p := &router.Problem{Code: "invalid"}
+func InvalidDocument(what string, problems []policy.Problem) *api.Problem {
+	p := &api.Problem{Code: "invalid"}
 	if tree.Worst(problems) == tree.Malformed {
 		p.Code = "malformed"
 	}

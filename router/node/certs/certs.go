@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/config"
 	"lockstep/router/node/monitor"
 	"lockstep/txlog/cert"
@@ -101,7 +101,7 @@ func (cw *Watcher) ReloadCertificates() (replaced bool, err error) {
 func (cw *Watcher) AddToReport(r *monitor.NodeReport) {
 	if at := cw.certs.Ends(); !at.IsZero() {
 		at = at.UTC()
-		r.Certificate = &router.CertificateStatus{Ends: at, Soon: time.Until(at) < cert.Soon}
+		r.Certificate = &api.CertificateStatus{Ends: at, Soon: time.Until(at) < cert.Soon}
 		r.Certificate.Rejected = cmp.Or(cw.certs.Nodes.Rejected(), cw.certs.Clients.Rejected())
 	}
 }

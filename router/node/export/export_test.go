@@ -6,18 +6,18 @@ import (
 	"testing"
 
 	"lockstep/engine"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/nodetest"
 	"lockstep/router/node/replica"
 )
 
 func hasCode(err error, code string) bool {
-	var p *router.Problem
+	var p *api.Problem
 	return errors.As(err, &p) && p.Code == code
 }
 
 // openFilter returns the filter of a reader that may see everything.
-func openFilter(t *testing.T, o router.ChangesOptions) *feedFilter {
+func openFilter(t *testing.T, o api.ChangesOptions) *feedFilter {
 	t.Helper()
 	f, err := newFeedFilter(nodetest.Process(t).Env, &o)
 	if err != nil {
@@ -31,7 +31,7 @@ func openFilter(t *testing.T, o router.ChangesOptions) *feedFilter {
 }
 
 func TestFilterKeepsOnlyRequestedChanges(t *testing.T) {
-	for want, o := range map[string]router.ChangesOptions{
+	for want, o := range map[string]api.ChangesOptions{
 		"accounts orders paid sent": {},
 		"paid":                      {Topics: []string{"paid"}},
 		"orders paid sent":          {Where: "table == 'orders'"},
@@ -55,7 +55,7 @@ func TestFilterKeepsOnlyRequestedChanges(t *testing.T) {
 }
 
 func TestLosingAccessEndsTheFeed(t *testing.T) {
-	f := openFilter(t, router.ChangesOptions{})
+	f := openFilter(t, api.ChangesOptions{})
 	f.sees = func(string) bool { return false }
 	if err := f.show("reader", f.sees("")); !hasCode(err, "forbidden") {
 		t.Errorf("got %v, want forbidden", err)
@@ -71,7 +71,7 @@ func TestRecordingsAreLimited(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := ex.ExportLocal(t.Context(), &replica.Replica{}, router.ExportOptions{}); !hasCode(err, "overloaded") {
+	if _, err := ex.ExportLocal(t.Context(), &replica.Replica{}, api.ExportOptions{}); !hasCode(err, "overloaded") {
 		t.Errorf("got %v, want overloaded", err)
 	}
 	release()

@@ -18,6 +18,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
@@ -25,9 +26,9 @@ import (
 )
 
 // Changes opens a group's change feed from the local replica, or else from another node.
-func (ex *Exporter) Changes(ctx context.Context, group string, o router.ChangesOptions) (router.Recording, error) {
+func (ex *Exporter) Changes(ctx context.Context, group string, o api.ChangesOptions) (api.Recording, error) {
 	if group == catalog.SystemGroup {
-		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	if c := ex.Replicas.Serving(group); c != nil {
 		return ex.openFeed(ctx, c, o)
@@ -39,10 +40,10 @@ func (ex *Exporter) Changes(ctx context.Context, group string, o router.ChangesO
 }
 
 // changesForPeer opens the local replica's feed for another node.
-func (ex *Exporter) changesForPeer(ctx context.Context, q exportQuestion) (router.Recording, error) {
+func (ex *Exporter) changesForPeer(ctx context.Context, q exportQuestion) (api.Recording, error) {
 	c := ex.Replicas.Serving(q.Group)
 	if c == nil || q.Group == catalog.SystemGroup || q.Changes == nil {
-		return nil, &router.Problem{Code: "starting", Detail: "this node has no copy of the group"}
+		return nil, &api.Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
 	return ex.openFeed(ctx, c, *q.Changes)
 }
@@ -52,7 +53,7 @@ func (ex *Exporter) changesForPeer(ctx context.Context, q exportQuestion) (route
 type changeFeed struct {
 	exporter    *Exporter
 	replica     *replica.Replica
-	o           router.ChangesOptions
+	o           api.ChangesOptions
 	filter      *feedFilter
 	cursor      *topicCursor      // nil unless the feed shows a topic
 	at          uint64            // events up to this revision were collected or filtered out
@@ -63,7 +64,7 @@ type changeFeed struct {
 	close       sync.Once
 }
 
-func (ex *Exporter) openFeed(ctx context.Context, c *replica.Replica, o router.ChangesOptions) (*changeFeed, error) {
+func (ex *Exporter) openFeed(ctx context.Context, c *replica.Replica, o api.ChangesOptions) (*changeFeed, error) {
 	filter, err := newFeedFilter(c.Env, &o)
 	if err != nil {
 		return nil, err
@@ -71,7 +72,7 @@ func (ex *Exporter) openFeed(ctx context.Context, c *replica.Replica, o router.C
 	select {
 	case ex.feeds <- struct{}{}:
 	default:
-		return nil, &router.Problem{Code: "overloaded", Group: c.Group, Detail: fmt.Sprintf("this node serves %d change feeds already: ask another node", cap(ex.feeds))}
+		return nil, &api.Problem{Code: "overloaded", Group: c.Group, Detail: fmt.Sprintf("this node serves %d change feeds already: ask another node", cap(ex.feeds))}
 	}
 	f := &changeFeed{exporter: ex, replica: c, o: o, filter: filter}
 	if err := f.begin(ctx); err != nil { // report errors before the first byte
@@ -90,7 +91,7 @@ func (f *changeFeed) begin(ctx context.Context) error {
 	defer cancelSoon()
 	current := f.replica.CatchUp(soon) == nil
 	err := f.start()
-	var p *router.Problem
+	var p *api.Problem
 	if current || !errors.As(err, &p) || !slices.Contains(staleCodes, p.Code) {
 		return err
 	}
@@ -109,7 +110,7 @@ func (f *changeFeed) start() error {
 		f.at = at
 	}
 	if f.at > at {
-		return router.UnknownRevision("from", f.at, at)
+		return api.UnknownRevision("from", f.at, at)
 	}
 	return f.collect()
 }
@@ -122,16 +123,16 @@ func (f *changeFeed) problem(err error) error {
 	var compacted *engine.CompactedError
 	switch {
 	case errors.As(err, &compacted):
-		return &router.Problem{Code: "compacted", Group: f.replica.Group, Revision: compacted.Earliest,
+		return &api.Problem{Code: "compacted", Group: f.replica.Group, Revision: compacted.Earliest,
 			Detail: fmt.Sprintf("%v: read the current rows, then begin there with from=%d", err, compacted.Earliest)}
 	case errors.Is(err, engine.ErrNeverHad):
-		p := router.UnknownRevision("from", f.at, f.replica.State.Position().Revision)
+		p := api.UnknownRevision("from", f.at, f.replica.State.Position().Revision)
 		p.Group = f.replica.Group
 		return p
 	case errors.Is(err, replica.ErrStalled):
-		return &router.Problem{Code: "unavailable", Group: f.replica.Group, Detail: err.Error() + ": ask another node"}
+		return &api.Problem{Code: "unavailable", Group: f.replica.Group, Detail: err.Error() + ": ask another node"}
 	case errors.Is(err, engine.ErrNoFeed):
-		return &router.Problem{Code: "unavailable", Group: f.replica.Group, Detail: err.Error() + "; it begins an hour after the last such node was upgraded"}
+		return &api.Problem{Code: "unavailable", Group: f.replica.Group, Detail: err.Error() + "; it begins an hour after the last such node was upgraded"}
 	}
 	return exportProblem(f.replica.Group, err)
 }
@@ -299,7 +300,7 @@ func (f *changeFeed) appendShown(dst []byte) []byte {
 // appendProblem ends a feed whose reader fell behind the retention or lost access. The problem has
 // the feed's position, unless it already names a revision.
 func (f *changeFeed) appendProblem(dst []byte, err error) []byte {
-	var p *router.Problem
+	var p *api.Problem
 	if !errors.As(f.problem(err), &p) {
 		return dst
 	}

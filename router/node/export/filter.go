@@ -11,7 +11,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/replica"
 )
 
@@ -55,13 +55,13 @@ const (
 	maxWhereCost = 10_000
 )
 
-func newFeedFilter(env *lang.Env, o *router.ChangesOptions) (*feedFilter, error) {
+func newFeedFilter(env *lang.Env, o *api.ChangesOptions) (*feedFilter, error) {
 	f := &feedFilter{tables: o.Tables, topics: o.Topics, all: len(o.Tables)+len(o.Topics) == 0, shown: map[string]bool{}, followed: newFollowed()}
 	if o.Where == "" {
 		return f, nil
 	}
 	if len(o.Where) > maxWhere {
-		return nil, &router.Problem{Code: "too_large", Detail: "where: the expression is too long"}
+		return nil, &api.Problem{Code: "too_large", Detail: "where: the expression is too long"}
 	}
 	text, any := lang.Type{Kind: lang.KString}, lang.Type{Kind: lang.KJSON}
 	scope := lang.NewScope(lang.TxNone).With(
@@ -79,11 +79,11 @@ func newFeedFilter(env *lang.Env, o *router.ChangesOptions) (*feedFilter, error)
 	return f, nil
 }
 
-func invalidWhere(detail, snippet string) *router.Problem {
-	return &router.Problem{Code: "invalid", Detail: "where: " + detail, Errors: []program.PointerDetail{{Pointer: "?where", Detail: detail, Snippet: snippet}}}
+func invalidWhere(detail, snippet string) *api.Problem {
+	return &api.Problem{Code: "invalid", Detail: "where: " + detail, Errors: []program.PointerDetail{{Pointer: "?where", Detail: detail, Snippet: snippet}}}
 }
 
-// refresh updates the reader's access. It returns a *router.Problem if the reader is no longer known
+// refresh updates the reader's access. It returns a *api.Problem if the reader is no longer known
 // or may see less than before.
 func (f *feedFilter) refresh(v *replica.View) error {
 	now, rules := v.Now(), v.Rules
@@ -92,7 +92,7 @@ func (f *feedFilter) refresh(v *replica.View) error {
 	}
 	if rules != nil {
 		if err := v.Directory.Knows(v.Who, now); err != nil {
-			return router.Unauthenticated(err.Error())
+			return api.Unauthenticated(err.Error())
 		}
 	}
 	if f.initialized && rules == f.rules && v.Compiled() == f.schema {
@@ -150,7 +150,7 @@ func (f *feedFilter) show(who string, messages bool) error {
 		lost = append(lost, "every row of any table")
 	}
 	if lost != nil {
-		return &router.Problem{Code: "forbidden", Detail: who + " may not read " + strings.Join(lost, ", nor ") + ", which this feed would show: it needs a role that allows it, or a feed of other tables (tables=)"}
+		return &api.Problem{Code: "forbidden", Detail: who + " may not read " + strings.Join(lost, ", nor ") + ", which this feed would show: it needs a role that allows it, or a feed of other tables (tables=)"}
 	}
 	f.unannounced = f.unannounced || f.all && (!f.initialized || messages != f.messages)
 	if f.messages = messages; !f.everything {
@@ -176,7 +176,7 @@ func (f *feedFilter) check() error {
 	for _, name := range f.tables {
 		if f.table(name) == nil {
 			detail := fmt.Sprintf("tables: the schema has no table %q; it has %s", name, listed(tables))
-			return &router.Problem{Code: program.CodeUnknownTable, Detail: detail, Errors: []program.PointerDetail{{Pointer: "?tables", Detail: detail}}}
+			return &api.Problem{Code: program.CodeUnknownTable, Detail: detail, Errors: []program.PointerDetail{{Pointer: "?tables", Detail: detail}}}
 		}
 	}
 	for _, c := range f.outline.Compared {
@@ -220,7 +220,7 @@ func listed(names []string) string {
 }
 
 // apply filters an event in place and reports whether anything is left. It returns a
-// *router.Problem if the where expression exceeds its limits.
+// *api.Problem if the where expression exceeds its limits.
 func (f *feedFilter) apply(e *engine.Event) (bool, error) {
 	if e.Notices != nil {
 		e.Notices = f.notices(e.Notices)

@@ -12,7 +12,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
 	"lockstep/engine/recording"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
@@ -22,10 +22,10 @@ import (
 )
 
 // Export opens a recording of a group from the local replica, or else from another node.
-func (ex *Exporter) Export(ctx context.Context, group string, o router.ExportOptions) (router.Recording, error) {
+func (ex *Exporter) Export(ctx context.Context, group string, o api.ExportOptions) (api.Recording, error) {
 	c := ex.Replicas.Serving(group)
 	if group == catalog.SystemGroup {
-		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	if c == nil {
 		return ex.relayed(ctx, service.Export, exportQuestion{Group: group, From: o.From, Follow: o.Follow})
@@ -47,11 +47,11 @@ type Recording struct {
 }
 
 // ExportLocal opens a recording of a local replica.
-func (ex *Exporter) ExportLocal(ctx context.Context, c *replica.Replica, o router.ExportOptions) (*Recording, error) {
+func (ex *Exporter) ExportLocal(ctx context.Context, c *replica.Replica, o api.ExportOptions) (*Recording, error) {
 	select {
 	case ex.exports <- struct{}{}:
 	default:
-		return nil, &router.Problem{Code: "overloaded", Group: c.Group, Detail: fmt.Sprintf("this node writes %d recordings already: wait for one to end, or ask another node", cap(ex.exports))}
+		return nil, &api.Problem{Code: "overloaded", Group: c.Group, Detail: fmt.Sprintf("this node writes %d recordings already: wait for one to end, or ask another node", cap(ex.exports))}
 	}
 	e := &Recording{exporter: ex, replica: c, follow: o.Follow}
 	if err := e.begin(ctx, o); err != nil {
@@ -61,7 +61,7 @@ func (ex *Exporter) ExportLocal(ctx context.Context, c *replica.Replica, o route
 	return e, nil
 }
 
-func (e *Recording) begin(ctx context.Context, o router.ExportOptions) error {
+func (e *Recording) begin(ctx context.Context, o api.ExportOptions) error {
 	// Try to include every acknowledged transaction. An isolated replica is recorded anyway, because
 	// it may be the one that someone wants to examine.
 	fresh, cancel := context.WithTimeout(ctx, exportFreshWait)
@@ -75,7 +75,7 @@ func (e *Recording) begin(ctx context.Context, o router.ExportOptions) error {
 	case first <= 1 && o.From != "now":
 		return nil
 	case o.From == "start" || o.From == "" && o.Follow == 0:
-		return &router.Problem{Code: "compacted", Group: e.replica.Group,
+		return &api.Problem{Code: "compacted", Group: e.replica.Group,
 			Detail: fmt.Sprintf("the log of this copy begins with entry %d and no longer reaches back to the group's beginning: record its present state and what follows (from=now&follow=10m; --from-now --follow 10m)", first)}
 	}
 	if e.state, err = e.replica.State.Freeze(); err != nil {
@@ -88,9 +88,9 @@ func (e *Recording) begin(ctx context.Context, o router.ExportOptions) error {
 func exportProblem(group string, err error) error {
 	switch {
 	case errors.Is(err, partition.ErrDiverged):
-		return &router.Problem{Code: "diverged", Group: group, Detail: err.Error()}
+		return &api.Problem{Code: "diverged", Group: group, Detail: err.Error()}
 	case errors.Is(err, partition.ErrClosed), errors.Is(err, txlog.ErrClosed):
-		return &router.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group is not open"}
+		return &api.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group is not open"}
 	}
 	return err
 }
@@ -248,6 +248,6 @@ func (ex *Exporter) Reserve() (release func(), err error) {
 	case ex.exports <- struct{}{}:
 		return func() { <-ex.exports }, nil
 	default:
-		return nil, &router.Problem{Code: "overloaded", Detail: fmt.Sprintf("this node reads and writes %d recordings already: wait for one to end", cap(ex.exports))}
+		return nil, &api.Problem{Code: "overloaded", Detail: fmt.Sprintf("this node reads and writes %d recordings already: wait for one to end", cap(ex.exports))}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
@@ -28,7 +29,7 @@ type exportQuestion struct {
 	Follow  time.Duration `json:"follow"`
 	Timeout time.Duration `json:"timeout"` // for the first frame
 	// Changes, has the options for service.Changes.
-	Changes *router.ChangesOptions `json:"changes,omitempty"`
+	Changes *api.ChangesOptions `json:"changes,omitempty"`
 	// Catalog is the catalog revision that the asker has read. Access checks must not use an older
 	// one.
 	Catalog uint64 `json:"catalog,omitempty"`
@@ -41,7 +42,7 @@ const (
 	exportEnded   byte = 4 // the error, or nothing after success
 )
 
-// refusal is the encoding of a *router.Problem between nodes.
+// refusal is the encoding of a *api.Problem between nodes.
 type refusal struct {
 	Code   string `json:"code"`
 	Detail string `json:"detail"`
@@ -50,12 +51,12 @@ type refusal struct {
 	Errors   []program.PointerDetail `json:"errors,omitempty"`
 }
 
-func (r *refusal) problem() *router.Problem {
-	return &router.Problem{Code: r.Code, Detail: r.Detail, Revision: r.Revision, Errors: r.Errors}
+func (r *refusal) problem() *api.Problem {
+	return &api.Problem{Code: r.Code, Detail: r.Detail, Revision: r.Revision, Errors: r.Errors}
 }
 
 // relayed opens a recording or a change feed on another node.
-func (ex *Exporter) relayed(ctx context.Context, service byte, q exportQuestion) (router.Recording, error) {
+func (ex *Exporter) relayed(ctx context.Context, service byte, q exportQuestion) (api.Recording, error) {
 	group := q.Group
 	q.Catalog = ex.Catalog.Current().Revision
 	q.Timeout = timing.DefaultWait
@@ -72,17 +73,17 @@ func (ex *Exporter) relayed(ctx context.Context, service byte, q exportQuestion)
 		if r, err = ex.askExport(ctx, service, id, raw, q.Timeout); err == nil {
 			return r, nil
 		}
-		var p *router.Problem
+		var p *api.Problem
 		if errors.As(err, &p) && !slices.Contains(nodeCodes, p.Code) {
 			return nil, err
 		}
 		last = err
 	}
-	var p *router.Problem
+	var p *api.Problem
 	if errors.As(last, &p) {
 		return nil, last
 	}
-	return nil, &router.Problem{Code: "no_primary", Group: group, Detail: "no node with a copy of the group could be reached: " + last.Error()}
+	return nil, &api.Problem{Code: "no_primary", Group: group, Detail: "no node with a copy of the group could be reached: " + last.Error()}
 }
 
 // nodeCodes are the codes that concern only one node, so another may succeed.
@@ -126,7 +127,7 @@ func (r *relayedRecording) Close() { _ = r.conn.Close() }
 // end asks the other node to end its answer with the reason, if that is meant for the client. Its
 // remaining output is still relayed.
 func (r *relayedRecording) end(why error) {
-	var p *router.Problem
+	var p *api.Problem
 	if !errors.As(why, &p) || r.conn.Send(refusalOf(p)) != nil {
 		r.Close()
 		return
@@ -170,7 +171,7 @@ func (ex *Exporter) ServeExport(_ uint64, conn *peer.Conn) { ex.relay(conn, ex.e
 func (ex *Exporter) ServeChanges(_ uint64, conn *peer.Conn) { ex.relay(conn, ex.changesForPeer) }
 
 // relay reads an exportQuestion and streams the answer.
-func (ex *Exporter) relay(conn *peer.Conn, begin func(context.Context, exportQuestion) (router.Recording, error)) {
+func (ex *Exporter) relay(conn *peer.Conn, begin func(context.Context, exportQuestion) (api.Recording, error)) {
 	defer conn.Close()
 	_ = conn.SetReadDeadline(time.Now().Add(timing.DefaultWait))
 	frame, err := conn.ReadFrame()
@@ -212,17 +213,17 @@ func (ex *Exporter) relay(conn *peer.Conn, begin func(context.Context, exportQue
 }
 
 // exportForPeer opens a local recording for another node. A request is never relayed twice.
-func (ex *Exporter) exportForPeer(ctx context.Context, q exportQuestion) (router.Recording, error) {
+func (ex *Exporter) exportForPeer(ctx context.Context, q exportQuestion) (api.Recording, error) {
 	c := ex.Replicas.Serving(q.Group)
 	if c == nil || q.Group == catalog.SystemGroup {
-		return nil, &router.Problem{Code: "starting", Detail: "this node has no copy of the group"}
+		return nil, &api.Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
-	return ex.ExportLocal(ctx, c, router.ExportOptions{From: q.From, Follow: q.Follow})
+	return ex.ExportLocal(ctx, c, api.ExportOptions{From: q.From, Follow: q.Follow})
 }
 
 func refusalOf(err error) []byte {
 	r := refusal{Code: "starting", Detail: err.Error()}
-	var p *router.Problem
+	var p *api.Problem
 	if errors.As(err, &p) {
 		r = refusal{Code: p.Code, Detail: p.Detail, Revision: p.Revision, Errors: p.Errors}
 	}

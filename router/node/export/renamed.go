@@ -6,7 +6,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // table returns the table with a name or old name, or nil.
@@ -51,7 +51,7 @@ func (f *feedFilter) followRenames(next *program.Compiled) error {
 		}
 		for _, name := range []string{was.Name, was.RenamedFrom} {
 			if f.names(name) && next.Table(name) != t {
-				return &router.Problem{Code: program.CodeUnknownTable, Detail: fmt.Sprintf("the table %s is now called %s: continue with that name", name, t.Name)}
+				return &api.Problem{Code: program.CodeUnknownTable, Detail: fmt.Sprintf("the table %s is now called %s: continue with that name", name, t.Name)}
 			}
 		}
 		if err := f.checkColumns(was, t); err != nil {

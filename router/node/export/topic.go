@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
 	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/replica"
 )
 
@@ -18,7 +19,7 @@ type topicCursor struct {
 	left      uint64 // messages; offsets can't count them, because they may jump
 }
 
-func newTopicCursor(r *topic.Reader, id uint32, o *router.ChangesOptions) (*topicCursor, error) {
+func newTopicCursor(r *topic.Reader, id uint32, o *api.ChangesOptions) (*topicCursor, error) {
 	last, err := r.Offset(o.Topic.Name, topic.From{End: true})
 	if err != nil {
 		return nil, err
@@ -33,7 +34,7 @@ func newTopicCursor(r *topic.Reader, id uint32, o *router.ChangesOptions) (*topi
 		if _, err := r.Read(o.Topic.Name, c.next, 1); err != nil { // the topic may know of a break
 			return nil, err
 		}
-		return nil, &router.Problem{Code: program.CodeInvalid, Detail: fmt.Sprintf("offset: the topic has not reached %d; its next message gets %d", c.next, last)}
+		return nil, &api.Problem{Code: program.CodeInvalid, Detail: fmt.Sprintf("offset: the topic has not reached %d; its next message gets %d", c.next, last)}
 	}
 	if o.Follow {
 		c.end = math.MaxUint64
@@ -62,7 +63,7 @@ func (f *changeFeed) collectMessages(v *replica.View) error {
 	}
 	c := f.cursor
 	if c.id != declared.ID {
-		return &router.Problem{Code: topic.CodeUnknownTopic, Detail: fmt.Sprintf("the topic %q was dropped and declared again: read it from its start", name)}
+		return &api.Problem{Code: topic.CodeUnknownTopic, Detail: fmt.Sprintf("the topic %q was dropped and declared again: read it from its start", name)}
 	}
 	for c.next < c.end && len(f.buf) < feedPiece {
 		list, err := r.Read(name, c.next, int(min(c.end-c.next, c.left, topic.MaxBatch)))

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
 )
@@ -28,12 +28,12 @@ func (jn *Joiner) DecideToken(ctx context.Context, sys *replica.Replica) error {
 }
 
 // Tokens lists the join tokens without their secrets.
-func (jn *Joiner) Tokens() router.TokenList {
+func (jn *Joiner) Tokens() api.TokenList {
 	cat := jn.Catalog.Current()
-	list := router.TokenList{Required: cat.TokenRequired, Tokens: []router.TokenStatus{}}
+	list := api.TokenList{Required: cat.TokenRequired, Tokens: []api.TokenStatus{}}
 	for i := range cat.Tokens {
 		t := &cat.Tokens[i]
-		s := router.TokenStatus{ID: t.ID, Made: t.Created}
+		s := api.TokenStatus{ID: t.ID, Made: t.Created}
 		if t.Expires != 0 {
 			at := time.UnixMilli(t.Expires).UTC()
 			s.Expires, s.Expired = &at, t.Expired(jn.Self.Clock.Now())
@@ -44,13 +44,13 @@ func (jn *Joiner) Tokens() router.TokenList {
 }
 
 // CreateToken creates a join token. Only its hash is stored, so it is shown only once.
-func (jn *Joiner) CreateToken(ctx context.Context, ttl time.Duration) (router.Token, error) {
+func (jn *Joiner) CreateToken(ctx context.Context, ttl time.Duration) (api.Token, error) {
 	var raw [tokenBytes]byte
 	_, _ = rand.Read(raw[:]) // never fails: crypto/rand ends the process instead
 	token := hex.EncodeToString(raw[:])
 	id, hash := catalog.HashToken(token)
 	expires := int64(0)
-	t := router.Token{Token: token}
+	t := api.Token{Token: token}
 	t.ID, t.Made = id, jn.Self.Clock.Now().UTC()
 	if ttl > 0 {
 		at := t.Made.Add(ttl)
@@ -58,7 +58,7 @@ func (jn *Joiner) CreateToken(ctx context.Context, ttl time.Duration) (router.To
 	}
 	_, err := jn.Admin.Change(ctx, func(cat *catalog.Catalog) (map[string]any, error) {
 		if len(cat.Tokens) >= maxTokens {
-			return nil, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the limit of %d join tokens is reached: delete one with lockstep node token delete ID", maxTokens)}
+			return nil, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("the limit of %d join tokens is reached: delete one with lockstep node token delete ID", maxTokens)}
 		}
 		return catalog.Call("add_token", map[string]any{"id": id, "hash": hash, "expires": expires}), nil
 	})
@@ -73,7 +73,7 @@ func (jn *Joiner) DeleteToken(ctx context.Context, id string) error {
 				return catalog.Call("delete_token", map[string]any{"id": id}), nil
 			}
 		}
-		return nil, &router.Problem{Code: "not_found", Detail: "there is no join token " + id}
+		return nil, &api.Problem{Code: "not_found", Detail: "there is no join token " + id}
 	})
 	return err
 }

@@ -5,14 +5,14 @@ import (
 	"errors"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/nodetest"
 	"lockstep/txlog"
 )
 
 func TestHandOverAsksThePrimary(t *testing.T) {
-	handOver := func(to string, answers ...string) (router.Handover, error) {
+	handOver := func(to string, answers ...string) (api.Handover, error) {
 		cat := &catalog.Catalog{Nodes: []catalog.Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}}}
 		ld := New(Deps{Self: nodetest.Process(t), Catalog: fixedCatalog{current: cat}, Monitor: ledByN2{}, Peers: &scriptedPeers{answers}})
 		return ld.HandOver(t.Context(), "bank", to)
@@ -28,7 +28,7 @@ func TestHandOverAsksThePrimary(t *testing.T) {
 		t.Errorf("stale roles: %+v", h.Partitions)
 	}
 
-	var p *router.Problem
+	var p *api.Problem
 	if _, err := handOver("n1", `{"code": "behind"}`); !errors.As(err, &p) || p.Code != "behind" {
 		t.Errorf("got %v, want the primary's refusal", err)
 	}
@@ -49,8 +49,8 @@ type ledByN2 struct{ Monitor }
 
 func (ledByN2) LeaderOf(string) (txlog.NodeID, bool) { return 2, true }
 
-func (ledByN2) GroupStatus(*catalog.Catalog, catalog.Group) router.GroupStatus {
-	return router.GroupStatus{Primary: "n2", Partitions: []router.PartitionStatus{{Node: "n1", Role: "subscriber"}, {Node: "n2", Role: "primary"}}}
+func (ledByN2) GroupStatus(*catalog.Catalog, catalog.Group) api.GroupStatus {
+	return api.GroupStatus{Primary: "n2", Partitions: []api.PartitionStatus{{Node: "n1", Role: "subscriber"}, {Node: "n2", Role: "primary"}}}
 }
 
 // fixedCatalog is a store whose catalog never changes.

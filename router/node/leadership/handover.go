@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/plan"
 	"lockstep/router/node/process"
@@ -37,14 +37,14 @@ type (
 )
 
 // HandOver makes the named node the group's primary. It can be called on any node.
-func (ld *Leadership) HandOver(ctx context.Context, group, name string) (router.Handover, error) {
+func (ld *Leadership) HandOver(ctx context.Context, group, name string) (api.Handover, error) {
 	row, ok := ld.Catalog.Current().NodeNamed(name)
 	if !ok {
 		if err := ld.Catalog.CatchUp(ctx); err != nil {
-			return router.Handover{}, err
+			return api.Handover{}, err
 		}
 		if row, ok = ld.Catalog.Current().NodeNamed(name); !ok {
-			return router.Handover{}, &router.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("the cluster has no node %q", name)}
+			return api.Handover{}, &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("the cluster has no node %q", name)}
 		}
 	}
 	for {
@@ -55,13 +55,13 @@ func (ld *Leadership) HandOver(ctx context.Context, group, name string) (router.
 			case err != nil:
 				ld.Self.Log.Debug("the primary did not answer a handover request", "group", group, "peer", leader.String(), "error", err)
 			case a.Code != "":
-				return router.Handover{}, &router.Problem{Code: a.Code, Group: group, Detail: a.Detail}
+				return api.Handover{}, &api.Problem{Code: a.Code, Group: group, Detail: a.Detail}
 			case !a.Elsewhere:
 				return ld.handedOver(group, leader, row, &a), nil
 			}
 		}
 		if process.Sleep(ctx, handOverAsk); ctx.Err() != nil {
-			return router.Handover{}, ld.timeoutError(ctx, group, name, known)
+			return api.Handover{}, ld.timeoutError(ctx, group, name, known)
 		}
 	}
 }
@@ -70,21 +70,21 @@ func (ld *Leadership) HandOver(ctx context.Context, group, name string) (router.
 // repeating the request shows the result.
 func (ld *Leadership) timeoutError(ctx context.Context, group, name string, known bool) error {
 	if ld.Self.Ctx.Err() != nil {
-		return &router.Problem{Code: "draining", Group: group, Detail: "this node is stopping"}
+		return &api.Problem{Code: "draining", Group: group, Detail: "this node is stopping"}
 	}
 	if !known {
-		return &router.Problem{Code: "no_primary", Group: group, Detail: "the group has no primary that could hand over: try again when it has one"}
+		return &api.Problem{Code: "no_primary", Group: group, Detail: "the group has no primary that could hand over: try again when it has one"}
 	}
 	return fmt.Errorf("hand group %s over to node %s: %w", group, name, context.Cause(ctx))
 }
 
 // handedOver builds the response, with the group's status after the handover.
-func (ld *Leadership) handedOver(group string, from txlog.NodeID, to catalog.Node, a *handoverAnswer) router.Handover {
+func (ld *Leadership) handedOver(group string, from txlog.NodeID, to catalog.Node, a *handoverAnswer) api.Handover {
 	if to.ID != ld.Self.ID {
 		ld.Monitor.AskStatus(to.ID)
 	}
 	cat := ld.Catalog.Current()
-	h := router.Handover{From: cat.NodeName(from), Changed: a.Changed, PauseMillis: a.Pause}
+	h := api.Handover{From: cat.NodeName(from), Changed: a.Changed, PauseMillis: a.Pause}
 	g, _ := cat.Group(group)
 	h.GroupStatus = ld.Monitor.GroupStatus(cat, g)
 	h.Primary = to.Name
@@ -144,7 +144,7 @@ func (ld *Leadership) handOverHere(ctx context.Context, w handoverRequest) (a ha
 		return handoverAnswer{Code: err.Code, Detail: err.Detail}
 	}
 	paused, err := ld.MakePrimary(ctx, c, w.To)
-	var p *router.Problem
+	var p *api.Problem
 	switch {
 	case err == nil:
 		return handoverAnswer{Changed: true, Pause: float64(paused.Microseconds()) / 1000}
@@ -158,7 +158,7 @@ func (ld *Leadership) handOverHere(ctx context.Context, w handoverRequest) (a ha
 
 // checkInService rejects a draining or drained node, which would hand the group over again at once.
 // If the catalog has no majority, the local catalog decides.
-func (ld *Leadership) checkInService(ctx context.Context, to txlog.NodeID, group string) *router.Problem {
+func (ld *Leadership) checkInService(ctx context.Context, to txlog.NodeID, group string) *api.Problem {
 	ctx, cancel := context.WithTimeout(ctx, timing.StatusWait)
 	defer cancel()
 	if err := ld.Catalog.CatchUp(ctx); err != nil {
@@ -168,14 +168,14 @@ func (ld *Leadership) checkInService(ctx context.Context, to txlog.NodeID, group
 		return nil
 	}
 	name := ld.Catalog.Current().NodeName(to)
-	return &router.Problem{Code: plan.Draining, Group: group, Detail: fmt.Sprintf("node %s can't be primary: it is drained or draining, and would give the group away at once; lockstep node undrain %s, or choose another node", name, name)}
+	return &api.Problem{Code: plan.Draining, Group: group, Detail: fmt.Sprintf("node %s can't be primary: it is drained or draining, and would give the group away at once; lockstep node undrain %s, or choose another node", name, name)}
 }
 
 // ErrNotPrimary means that another node has been elected.
 var ErrNotPrimary = errors.New("this node is not the group's primary")
 
 // MakePrimary hands a group that this node leads to another node, and returns how long transactions
-// waited. A *router.Problem explains why that node can't lead. Every handover uses this function.
+// waited. A *api.Problem explains why that node can't lead. Every handover uses this function.
 func (ld *Leadership) MakePrimary(ctx context.Context, c *replica.Replica, to txlog.NodeID) (paused time.Duration, err error) {
 	slot := replica.Local[handoverSlot](c).channel()
 	select {
@@ -199,7 +199,7 @@ func (ld *Leadership) MakePrimary(ctx context.Context, c *replica.Replica, to tx
 		}
 		ld.Self.Log.Warn("a handover attempt failed", "group", c.Group, "to", name, "error", err)
 		if try == handOverTries || ctx.Err() != nil {
-			return 0, &router.Problem{Code: "unavailable", Group: c.Group, Detail: fmt.Sprintf("the copy on node %s did not take over in time, so the primary is unchanged: %v", name, err)}
+			return 0, &api.Problem{Code: "unavailable", Group: c.Group, Detail: fmt.Sprintf("the copy on node %s did not take over in time, so the primary is unchanged: %v", name, err)}
 		}
 		process.Sleep(ctx, handOverPause)
 	}
@@ -249,7 +249,7 @@ func (ld *Leadership) checkSuccessor(ctx context.Context, c *replica.Replica, to
 	cat := ld.Catalog.Current()
 	name := cat.NodeName(to)
 	refused := func(code, format string, args ...any) error {
-		return &router.Problem{Code: code, Group: c.Group, Detail: "node " + name + " can't be primary: " + fmt.Sprintf(format, args...)}
+		return &api.Problem{Code: code, Group: c.Group, Detail: "node " + name + " can't be primary: " + fmt.Sprintf(format, args...)}
 	}
 	at := -1
 	for i, m := range members.Members {

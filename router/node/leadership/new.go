@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"lockstep/engine/entry"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
@@ -52,7 +52,7 @@ type Replicas interface {
 type Monitor interface {
 	AskReport(ctx context.Context, id txlog.NodeID) (r monitor.NodeReport, ok bool)
 	AskStatus(id txlog.NodeID) (answered bool)
-	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
 	LeaderOf(group string) (txlog.NodeID, bool)
 	PeerReport(id txlog.NodeID) (monitor.NodeReport, bool)
 	Reachable(id txlog.NodeID) bool

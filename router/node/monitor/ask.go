@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/service"
 	"lockstep/router/node/timing"
@@ -138,7 +138,7 @@ func (mon *Monitor) SuggestAddresses(where map[string]string) {
 func NotSent(err error) bool {
 	var answer *peer.RemoteError
 	if errors.As(err, &answer) {
-		return answer.Message == router.ErrNoCopy.Error()
+		return answer.Message == api.ErrNoCopy.Error()
 	}
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {

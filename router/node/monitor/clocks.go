@@ -6,7 +6,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"lockstep/router"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/clock"
 	"lockstep/router/node/process"
@@ -58,7 +57,7 @@ func (mon *Monitor) clockOf(id txlog.NodeID) *int64 {
 // ahead returns how far a wrong clock has pushed a group's time beyond the agreed time, or 0 if
 // that is negligible.
 func (mon *Monitor) ahead(c *replica.Replica) time.Duration {
-	if d := time.UnixMilli(c.State.Position().NowMillis).Sub(mon.Self.Clock.Now()); d >= router.ClockOff {
+	if d := time.UnixMilli(c.State.Position().NowMillis).Sub(mon.Self.Clock.Now()); d >= clockOff {
 		return d
 	}
 	return 0

@@ -9,7 +9,7 @@ import (
 	"lockstep/engine"
 	"lockstep/policy"
 	"lockstep/policy/supervision"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/config"
@@ -17,9 +17,9 @@ import (
 )
 
 // Status returns this node's view of the whole cluster.
-func (mon *Monitor) Status() router.ClusterStatus {
+func (mon *Monitor) Status() api.ClusterStatus {
 	cat := mon.Catalog.Current()
-	s := router.ClusterStatus{Cluster: mon.Dir.Identity.Cluster, Node: mon.Self.Config.Name, Groups: mon.Groups()}
+	s := api.ClusterStatus{Cluster: mon.Dir.Identity.Cluster, Node: mon.Self.Config.Name, Groups: mon.Groups()}
 	states := mon.States(catalog.SystemGroup)
 	for _, row := range cat.Nodes {
 		s.Nodes = append(s.Nodes, mon.nodeStatus(row, states))
@@ -30,8 +30,8 @@ func (mon *Monitor) Status() router.ClusterStatus {
 	for i := range s.Groups {
 		s.Groups[i].FailedRuns = mon.failedRuns(s.Groups[i].Name)
 	}
-	router.ExplainDoubts(s.Groups, mon.Self.Clock.Now())
-	s.Troubles = router.Diagnose(&s)
+	explainDoubts(s.Groups, mon.Self.Clock.Now())
+	s.Troubles = diagnose(&s)
 	return s
 }
 
@@ -46,8 +46,8 @@ func (mon *Monitor) failedRuns(group string) (out []jobs.Run) {
 	return out
 }
 
-func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.Status) router.NodeStatus {
-	s := router.NodeStatus{Name: row.Name, HTTP: row.HTTP, Version: row.Version, Status: string(supervision.Unavailable)}
+func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.Status) api.NodeStatus {
+	s := api.NodeStatus{Name: row.Name, HTTP: row.HTTP, Version: row.Version, Status: string(supervision.Unavailable)}
 	s.ClockAheadMillis = mon.clockOf(row.ID)
 	s.Labels, s.OS, s.Arch, s.Dedicated = row.Labels, row.OS, row.Arch, row.Dedicated
 	if w, ok := states[row.Name]; ok {
@@ -79,9 +79,9 @@ func (mon *Monitor) nodeStatus(row catalog.Node, states map[string]supervision.S
 }
 
 // Nodes lists the nodes of the cluster.
-func (mon *Monitor) Nodes() []router.NodeDetail {
+func (mon *Monitor) Nodes() []api.NodeDetail {
 	cat := mon.Catalog.Current()
-	out := make([]router.NodeDetail, 0, len(cat.Nodes))
+	out := make([]api.NodeDetail, 0, len(cat.Nodes))
 	for _, row := range cat.Nodes {
 		out = append(out, mon.nodeDetail(cat, row))
 	}
@@ -89,17 +89,17 @@ func (mon *Monitor) Nodes() []router.NodeDetail {
 }
 
 // NodeDetail describes one node. An unknown name has the status "removed".
-func (mon *Monitor) NodeDetail(name string) router.NodeDetail {
+func (mon *Monitor) NodeDetail(name string) api.NodeDetail {
 	cat := mon.Catalog.Current()
 	row, ok := cat.NodeNamed(name)
 	if !ok {
-		return router.NodeDetail{Name: name, Status: "removed", Primaries: []string{}, Partitions: []string{}}
+		return api.NodeDetail{Name: name, Status: "removed", Primaries: []string{}, Partitions: []string{}}
 	}
 	return mon.nodeDetail(cat, row)
 }
 
-func (mon *Monitor) nodeDetail(cat *catalog.Catalog, row catalog.Node) router.NodeDetail {
-	d := router.NodeDetail{
+func (mon *Monitor) nodeDetail(cat *catalog.Catalog, row catalog.Node) api.NodeDetail {
+	d := api.NodeDetail{
 		Name: row.Name, ID: row.ID.String(), Status: "unavailable", HTTP: row.HTTP, Raft: row.Raft,
 		Version: row.Version, OS: row.OS, Arch: row.Arch, Labels: row.Labels, Dedicated: row.Dedicated,
 		Evacuating: row.Evacuate && row.State == catalog.StateDraining, Removing: row.Leaving,
@@ -141,10 +141,10 @@ func (mon *Monitor) nodeDetail(cat *catalog.Catalog, row catalog.Node) router.No
 }
 
 // CatalogHealth derives the catalog's health from which of its voters answer.
-func (mon *Monitor) CatalogHealth(cat *catalog.Catalog) router.CatalogStatus {
+func (mon *Monitor) CatalogHealth(cat *catalog.Catalog) api.CatalogStatus {
 	with, g := mon.SystemGroupOf(cat)
 	voters, states := mon.VotersOf(with, g), mon.States(catalog.SystemGroup)
-	s := router.CatalogStatus{Status: router.HealthAvailable, Incarnation: cat.Incarnation, Recoveries: cat.RecoveriesOf(catalog.Group{Name: catalog.SystemGroup})}
+	s := api.CatalogStatus{Status: api.HealthAvailable, Incarnation: cat.Incarnation, Recoveries: cat.RecoveriesOf(catalog.Group{Name: catalog.SystemGroup})}
 	var away []string
 	for _, p := range with.AllReplicas {
 		row, _ := cat.Node(p.Node)
@@ -159,7 +159,7 @@ func (mon *Monitor) CatalogHealth(cat *catalog.Catalog) router.CatalogStatus {
 		}
 	}
 	if present := len(s.Voters) - len(s.Away); len(s.Voters) > 0 && 2*present <= len(s.Voters) {
-		s.Status = router.HealthNoQuorum
+		s.Status = api.HealthNoQuorum
 		s.Reason = fmt.Sprintf("%d of the %d nodes that vote on it are there; %s", present, len(s.Voters), strings.Join(away, ", "))
 	}
 	return s

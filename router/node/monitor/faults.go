@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"lockstep/engine"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 )
 
@@ -42,7 +42,7 @@ func (mon *Monitor) Stall(cat *catalog.Catalog, group string, f *engine.Fault) (
 }
 
 // addFault adds the transaction at which replicas are stalled, unless a majority has executed it.
-func (mon *Monitor) addFault(cat *catalog.Catalog, s *router.GroupStatus, reports []ReplicaReport) {
+func (mon *Monitor) addFault(cat *catalog.Catalog, s *api.GroupStatus, reports []ReplicaReport) {
 	for i := range reports {
 		f := reports[i].Fault
 		if f == nil {
@@ -52,7 +52,7 @@ func (mon *Monitor) addFault(cat *catalog.Catalog, s *router.GroupStatus, report
 		if 2*len(at.Beyond) > at.All {
 			continue
 		}
-		s.Fault = &router.GroupFault{ID: f.ID, Revision: f.Revision, Reason: f.Reason, Nodes: at.nodes}
+		s.Fault = &api.GroupFault{ID: f.ID, Revision: f.Revision, Reason: f.Reason, Nodes: at.nodes}
 		s.Held = fmt.Sprintf("the copies on %s are stalled before the transaction %s, which their version can't execute (%s): start one that can, and they continue by themselves; "+
 			"or skip it with lockstep group skip %s@%d --reason …", strings.Join(at.nodes, ", "), f.ID, f.Reason, s.Name, f.Revision)
 		return

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"lockstep/policy/supervision"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/txlog"
 )
 
 // Groups lists every group.
-func (mon *Monitor) Groups() []router.GroupStatus {
+func (mon *Monitor) Groups() []api.GroupStatus {
 	cat := mon.Catalog.Current()
-	out := make([]router.GroupStatus, 0, len(cat.Groups))
+	out := make([]api.GroupStatus, 0, len(cat.Groups))
 	for _, g := range cat.Groups {
 		s := mon.GroupStatus(cat, g)
 		s.Recoveries = cat.RecoveriesOf(g)
@@ -26,11 +26,11 @@ func (mon *Monitor) Groups() []router.GroupStatus {
 }
 
 // Partitions returns the status of a group's replicas.
-func (mon *Monitor) Partitions(group string) ([]router.PartitionStatus, error) {
+func (mon *Monitor) Partitions(group string) ([]api.PartitionStatus, error) {
 	cat := mon.Catalog.Current()
 	g, ok := cat.Group(group)
 	if !ok {
-		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	return mon.GroupStatus(cat, g).Partitions, nil
 }
@@ -61,32 +61,32 @@ func (mon *Monitor) PrimaryOf(cat *catalog.Catalog, group string) string {
 
 // Refuses returns why a group accepts no updates through this node now, or nil. A local replica
 // notices a lost majority within an election timeout. Without one, the node relies on reports.
-func (mon *Monitor) Refuses(group string) *router.Problem {
+func (mon *Monitor) Refuses(group string) *api.Problem {
 	if mon.Self.Draining.Load() {
-		return &router.Problem{Code: "draining", Group: group, Detail: "the node is stopping"}
+		return &api.Problem{Code: "draining", Group: group, Detail: "the node is stopping"}
 	}
 	cat := mon.Catalog.Current()
 	g, ok := cat.Group(group)
 	if !ok {
-		return &router.Problem{Code: "unknown_group", Group: group, Detail: "there is no such group"}
+		return &api.Problem{Code: "unknown_group", Group: group, Detail: "there is no such group"}
 	}
 	s := mon.GroupStatus(cat, g)
 	health := s.GroupHealth.Status
-	if c := mon.Replicas.Serving(group); c != nil && health != router.HealthHeld {
+	if c := mon.Replicas.Serving(group); c != nil && health != api.HealthHeld {
 		switch led := c.HasPrimary(); {
 		case led:
-			health = router.HealthAvailable
-		case health != router.HealthNoQuorum:
-			health = router.HealthNoPrimary
+			health = api.HealthAvailable
+		case health != api.HealthNoQuorum:
+			health = api.HealthNoPrimary
 		}
 	}
 	switch {
-	case health == router.HealthHeld && s.Fault == nil:
-		return &router.Problem{Code: "diverged", Group: group, Detail: s.Reason}
-	case health == router.HealthHeld, health == router.HealthNoPrimary, health == router.HealthNoQuorum:
-		return &router.Problem{Code: health, Group: group, Detail: s.Reason}
+	case health == api.HealthHeld && s.Fault == nil:
+		return &api.Problem{Code: "diverged", Group: group, Detail: s.Reason}
+	case health == api.HealthHeld, health == api.HealthNoPrimary, health == api.HealthNoQuorum:
+		return &api.Problem{Code: health, Group: group, Detail: s.Reason}
 	case len(s.Full) > 0:
-		return &router.Problem{Code: "disk_full", Group: group, Detail: "the disks that the group is on are nearly full"}
+		return &api.Problem{Code: "disk_full", Group: group, Detail: "the disks that the group is on are nearly full"}
 	}
 	return nil
 }
@@ -117,8 +117,8 @@ func (mon *Monitor) LowDisks(cat *catalog.Catalog, group string) (names []string
 }
 
 // GroupStatus derives a group's status from the reports of its replicas.
-func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus {
-	s := router.GroupStatus{Name: g.Name, Labels: g.Labels}
+func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus {
+	s := api.GroupStatus{Name: g.Name, Labels: g.Labels}
 	var primary txlog.NodeID
 	var term uint64
 	reports := map[txlog.NodeID]ReplicaReport{}
@@ -166,7 +166,7 @@ func (mon *Monitor) GroupStatus(cat *catalog.Catalog, g catalog.Group) router.Gr
 }
 
 // newerChange returns the newer of two reports of a schema change.
-func newerChange(a, b *router.SchemaChange) *router.SchemaChange {
+func newerChange(a, b *api.SchemaChange) *api.SchemaChange {
 	if a == nil || b != nil && (b.Change > a.Change || b.Change == a.Change && b.RowsDone > a.RowsDone) {
 		return b
 	}
@@ -188,8 +188,8 @@ func heldText(cat *catalog.Catalog, replicas []catalog.Replica, differ []uint64)
 // RoleJoining is the role of a replica that has no vote yet.
 const RoleJoining = "joining"
 
-func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, reports map[txlog.NodeID]ReplicaReport, primary txlog.NodeID, voters []uint64, revision uint64) router.PartitionStatus {
-	s := router.PartitionStatus{
+func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, reports map[txlog.NodeID]ReplicaReport, primary txlog.NodeID, voters []uint64, revision uint64) api.PartitionStatus {
+	s := api.PartitionStatus{
 		Node: cat.NodeName(p.Node), Role: "subscriber", Status: "unavailable", Kind: p.Kind, Leaving: p.Leaving,
 		Votes: slices.Contains(voters, p.ID),
 	}
@@ -223,7 +223,7 @@ func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, rep
 		s.Lag = revision - s.Revision
 	}
 	if s.Role == RoleJoining && p.Kind != catalog.KindWitness {
-		s.Progress = &router.Progress{Revision: s.Revision, Of: max(revision, s.Revision)}
+		s.Progress = &api.Progress{Revision: s.Revision, Of: max(revision, s.Revision)}
 	}
 	mon.addState(&s, p.Group, ok)
 	return s
@@ -231,7 +231,7 @@ func (mon *Monitor) partitionStatus(cat *catalog.Catalog, p catalog.Replica, rep
 
 // addState adds the supervision state of a replica's node. answers means that the node has recently
 // reported the replica.
-func (mon *Monitor) addState(s *router.PartitionStatus, group string, answers bool) {
+func (mon *Monitor) addState(s *api.PartitionStatus, group string, answers bool) {
 	w, ok := mon.stateOf(group, s.Node)
 	if !ok || s.Status == "diverged" {
 		return
@@ -247,7 +247,7 @@ func (mon *Monitor) addState(s *router.PartitionStatus, group string, answers bo
 }
 
 // addHealth adds the group's health. at is the primary's report.
-func (mon *Monitor) addHealth(cat *catalog.Catalog, s *router.GroupStatus, at ReplicaReport) {
+func (mon *Monitor) addHealth(cat *catalog.Catalog, s *api.GroupStatus, at ReplicaReport) {
 	var away []string
 	present, voters := 0, 0
 	for _, p := range s.Partitions {
@@ -264,31 +264,31 @@ func (mon *Monitor) addHealth(cat *catalog.Catalog, s *router.GroupStatus, at Re
 	s.Wanted, s.WantedWhy, s.Doubts = at.Wanted, at.WantedWhy, at.Doubts
 	s.TopicTroubles, s.TimerTroubles, s.BrokenRoles = at.TopicTroubles, at.TimerTroubles, at.BrokenRoles
 	for _, t := range at.Tasks {
-		s.Tasks = append(s.Tasks, router.TaskBrief{Task: t.Task, Holder: cat.HolderName(t.Holder), Epoch: t.Epoch,
+		s.Tasks = append(s.Tasks, api.TaskBrief{Task: t.Task, Holder: cat.HolderName(t.Holder), Epoch: t.Epoch,
 			Since: time.UnixMilli(t.Since).UTC(), Reason: t.Reason, Why: t.Why})
 	}
 	switch {
 	case s.Fault != nil:
-		s.GroupHealth.Status, s.Reason = router.HealthHeld, "its copies are stalled at a transaction that their version can't execute"
+		s.GroupHealth.Status, s.Reason = api.HealthHeld, "its copies are stalled at a transaction that their version can't execute"
 	case s.Held != "":
-		s.GroupHealth.Status, s.Reason = router.HealthHeld, "its copies differ and no majority agrees"
+		s.GroupHealth.Status, s.Reason = api.HealthHeld, "its copies differ and no majority agrees"
 	case voters > 0 && 2*present <= voters:
-		s.GroupHealth.Status = router.HealthNoQuorum
+		s.GroupHealth.Status = api.HealthNoQuorum
 		s.Reason = fmt.Sprintf("%d of the %d copies that vote are there; %s", present, voters, strings.Join(away, ", "))
 	case s.Primary == "" || primaryAway(s):
-		s.GroupHealth.Status, s.Reason = router.HealthNoPrimary, strings.Join(away, ", ")
+		s.GroupHealth.Status, s.Reason = api.HealthNoPrimary, strings.Join(away, ", ")
 		if len(away) == 0 {
 			s.Reason = "its copies answer, and none of them leads"
 		}
 	case len(away) > 0:
-		s.GroupHealth.Status, s.Reason = router.HealthDegraded, strings.Join(away, ", ")
+		s.GroupHealth.Status, s.Reason = api.HealthDegraded, strings.Join(away, ", ")
 	default:
-		s.GroupHealth.Status = router.HealthAvailable
+		s.GroupHealth.Status = api.HealthAvailable
 	}
 }
 
 // primaryAway reports whether the last known primary is unavailable.
-func primaryAway(s *router.GroupStatus) bool {
+func primaryAway(s *api.GroupStatus) bool {
 	for _, p := range s.Partitions {
 		if p.Node == s.Primary {
 			return p.Status == "unavailable"
@@ -299,7 +299,7 @@ func primaryAway(s *router.GroupStatus) bool {
 
 // durability returns the number of working data replicas as text, or "" if none is missing. Joining
 // replicas count neither as working nor as missing.
-func durability(replicas []router.PartitionStatus, made int) string {
+func durability(replicas []api.PartitionStatus, made int) string {
 	data, have := 0, 0
 	for _, p := range replicas {
 		switch {

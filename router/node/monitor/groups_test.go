@@ -4,27 +4,27 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 )
 
 // Joining replicas and those that witnesses replaced don't count towards the majority.
 func TestHealthCountsOnlyVoters(t *testing.T) {
-	replicaOn := func(node, status string, votes bool) router.PartitionStatus {
-		return router.PartitionStatus{Node: node, Status: status, Votes: votes, Kind: catalog.KindData}
+	replicaOn := func(node, status string, votes bool) api.PartitionStatus {
+		return api.PartitionStatus{Node: node, Status: status, Votes: votes, Kind: catalog.KindData}
 	}
 	for _, k := range []struct {
 		name, want string
-		replicas   []router.PartitionStatus
+		replicas   []api.PartitionStatus
 	}{
-		{"two are replaced, and one witness is away", router.HealthDegraded, []router.PartitionStatus{
+		{"two are replaced, and one witness is away", api.HealthDegraded, []api.PartitionStatus{
 			replicaOn("n1", "unavailable", false), replicaOn("n2", "available", true), replicaOn("n3", "unavailable", false), replicaOn("n4", "unavailable", true), replicaOn("n5", "available", true)}},
-		{"two of three are away", router.HealthNoQuorum, []router.PartitionStatus{
+		{"two of three are away", api.HealthNoQuorum, []api.PartitionStatus{
 			replicaOn("n1", "unavailable", true), replicaOn("n2", "available", true), replicaOn("n3", "unavailable", true)}},
-		{"joining replicas don't count", router.HealthNoQuorum, []router.PartitionStatus{
+		{"joining replicas don't count", api.HealthNoQuorum, []api.PartitionStatus{
 			replicaOn("n1", "unavailable", true), replicaOn("n2", "available", true), replicaOn("n3", "available", false), replicaOn("n4", "available", false)}},
 	} {
-		s := router.GroupStatus{Primary: "n2", Partitions: k.replicas}
+		s := api.GroupStatus{Primary: "n2", Partitions: k.replicas}
 		if (&Monitor{}).addHealth(&catalog.Catalog{}, &s, ReplicaReport{}); s.GroupHealth.Status != k.want {
 			t.Errorf("%s: it is %s: %s", k.name, s.GroupHealth.Status, s.Reason)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
@@ -87,7 +88,7 @@ type Catalog interface {
 type Replicas interface {
 	All() []*replica.Replica
 	AllRebuilding() map[string]*datadir.Evidence
-	Divergence(e *datadir.Evidence) *router.Divergence
+	Divergence(e *datadir.Evidence) *api.Divergence
 	Get(name string) *replica.Replica
 	LastEvidence(group string) *datadir.Evidence
 	Serving(name string) *replica.Replica

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/nodetest"
@@ -32,11 +32,11 @@ func TestStatusFollowsReports(t *testing.T) {
 			t.Errorf("got %+v, want %s with primary n2 and n4 at revision 7", s, want)
 		}
 	}
-	expect(router.HealthAvailable)
+	expect(api.HealthAvailable)
 	mon.markGone(4)
-	expect(router.HealthDegraded)
+	expect(api.HealthDegraded)
 	mon.markGone(3)
-	expect(router.HealthNoQuorum)
+	expect(api.HealthNoQuorum)
 }
 
 func TestEntitlementNeverGoesBack(t *testing.T) {

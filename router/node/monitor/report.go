@@ -9,7 +9,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/measure"
 	"lockstep/router/node/replica"
 	"lockstep/router/tasks"
@@ -40,13 +40,13 @@ type NodeReport struct {
 	// UptimeSeconds is the age of its process.
 	UptimeSeconds int64 `json:"uptime_seconds"`
 	measure.Sample
-	Certificate *router.CertificateStatus `json:"certificate,omitempty"`
+	Certificate *api.CertificateStatus `json:"certificate,omitempty"`
 	// Holds lists its tasks according to its replicas' logs, as group/slot.
 	Holds []string `json:"holds,omitempty"`
 	// Failures are the tasks that have recently failed on it, including those that have moved away.
 	Failures []tasks.Failure `json:"failures,omitempty"`
 	// Failing are the tasks that it holds but can't run.
-	Failing []router.TaskFailure     `json:"failing,omitempty"`
+	Failing []api.TaskFailure        `json:"failing,omitempty"`
 	Groups  map[string]ReplicaReport `json:"groups"`
 	// Catalog is the catalog revision that the node's replicas match. Kept lists the shards of which
 	// it still has files of a former replica.
@@ -99,8 +99,8 @@ type ReplicaReport struct {
 	ApplyRate float64 `json:"apply_rate,omitempty"`
 	// Diverged is set while the replica differs from the majority and is not served. Former is set if
 	// a predecessor did.
-	Diverged *router.Divergence `json:"diverged,omitempty"`
-	Former   *router.Divergence `json:"former,omitempty"`
+	Diverged *api.Divergence `json:"diverged,omitempty"`
+	Former   *api.Divergence `json:"former,omitempty"`
 	// Held lists the replicas that differ while no majority agrees and the group accepts no updates.
 	Held []uint64 `json:"held,omitempty"`
 	// Fault is the transaction at which the replica is stalled.
@@ -124,12 +124,12 @@ type ReplicaReport struct {
 	Wanted    string       `json:"wanted,omitempty"`
 	WantedWhy string       `json:"wanted_why,omitempty"`
 	// TopicTroubles, TimerTroubles and BrokenRoles also come only from the primary.
-	TopicTroubles []router.Trouble   `json:"topic_troubles,omitempty"`
-	TimerTroubles []router.Trouble   `json:"timer_troubles,omitempty"`
-	BrokenRoles   router.BrokenRoles `json:"broken_roles,omitzero"`
-	router.Doubts
+	TopicTroubles []api.Trouble   `json:"topic_troubles,omitempty"`
+	TimerTroubles []api.Trouble   `json:"timer_troubles,omitempty"`
+	BrokenRoles   api.BrokenRoles `json:"broken_roles,omitzero"`
+	api.Doubts
 
-	Change *router.SchemaChange `json:"schema_change,omitempty"`
+	Change *api.SchemaChange `json:"schema_change,omitempty"`
 }
 
 // OwnReport builds this node's current report.

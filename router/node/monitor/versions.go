@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"lockstep/engine"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
@@ -52,9 +52,9 @@ func (mon *Monitor) AwaitFeedSupport(ctx context.Context, group string) bool {
 }
 
 // Format returns the cluster's format and the groups that don't have it or its language yet.
-func (mon *Monitor) Format() router.FormatStatus {
+func (mon *Monitor) Format() api.FormatStatus {
 	cat := mon.Catalog.Current()
-	s := router.FormatStatus{Version: mon.Catalog.ClusterFormat(), Newest: mon.Self.Config.Overrides.NewestFormat}
+	s := api.FormatStatus{Version: mon.Catalog.ClusterFormat(), Newest: mon.Self.Config.Overrides.NewestFormat}
 	for _, row := range cat.Nodes {
 		if r, ok := mon.ReportOf(row.ID); ok {
 			s.Newest = min(s.Newest, max(engine.FirstFormat, r.Format))
@@ -64,7 +64,7 @@ func (mon *Monitor) Format() router.FormatStatus {
 	s.Language = engine.LanguageOf(s.Version)
 	for _, g := range cat.Groups {
 		if at := mon.languageOf(cat, g.Name); at != 0 && at < s.Language {
-			s.OldLanguages = append(s.OldLanguages, router.GroupLanguage{Group: g.Name, Language: at})
+			s.OldLanguages = append(s.OldLanguages, api.GroupLanguage{Group: g.Name, Language: at})
 		}
 		if at, known := mon.formatOf(cat, g.Name); known && at < s.Version {
 			s.Pending = append(s.Pending, g.Name)

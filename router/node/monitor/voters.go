@@ -3,19 +3,19 @@ package monitor
 import (
 	"slices"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
 )
 
 // tolerates returns how many arbitrary members of a group can fail now without stopping updates, or
-// router.TakesNoUpdates. A member counts only if it answers, keeps up, and has applied the last
+// api.TakesNoUpdates. A member counts only if it answers, keeps up, and has applied the last
 // membership change.
-func (mon *Monitor) tolerates(s *router.GroupStatus, replicas []catalog.Replica, reports map[txlog.NodeID]ReplicaReport, at ReplicaReport, low []string) int {
+func (mon *Monitor) tolerates(s *api.GroupStatus, replicas []catalog.Replica, reports map[txlog.NodeID]ReplicaReport, at ReplicaReport, low []string) int {
 	switch {
-	case s.GroupHealth.Status != router.HealthAvailable && s.GroupHealth.Status != router.HealthDegraded, len(s.Full) > 0:
-		return router.TakesNoUpdates
+	case s.GroupHealth.Status != api.HealthAvailable && s.GroupHealth.Status != api.HealthDegraded, len(s.Full) > 0:
+		return api.TakesNoUpdates
 	case at.VotersAt == 0 || at.Altering || at.KnownAt != at.VotersAt:
 		return 0
 	}

@@ -8,7 +8,7 @@ import (
 	"lockstep/engine"
 	"lockstep/policy"
 	"lockstep/policy/supervision"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/placement"
 	"lockstep/router/node/replica"
@@ -20,7 +20,7 @@ import (
 func (pl *Placer) TaskInput(group, task string) (policy.Input, error) {
 	cat := pl.Catalog.Current()
 	if _, ok := cat.Group(group); !ok {
-		return policy.Input{}, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return policy.Input{}, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	var in *policy.Input
 	var held []placement.Held

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"lockstep/policy"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/remote"
 )
@@ -41,7 +41,7 @@ func (pl *Placer) Explain(ctx context.Context, question []byte) (json.RawMessage
 		asking, cancel := context.WithTimeout(ctx, explainWait)
 		err := pl.Remote.AskNode(asking, leader, remote.Question{Op: "explain", Group: q.Group, Document: string(question)}, &doc)
 		cancel()
-		var p *router.Problem
+		var p *api.Problem
 		if err == nil || errors.As(err, &p) {
 			return doc, err
 		}
@@ -82,10 +82,10 @@ func (pl *Placer) question(text []byte) (*policy.Question, *policy.Input, error)
 	}
 	cat := pl.Catalog.Current()
 	if _, ok := cat.Group(q.Group); !ok {
-		return nil, nil, &router.Problem{Code: "unknown_group", Group: q.Group, Detail: fmt.Sprintf("there is no group %q", q.Group)}
+		return nil, nil, &api.Problem{Code: "unknown_group", Group: q.Group, Detail: fmt.Sprintf("there is no group %q", q.Group)}
 	}
 	if t, ok := cat.Task(q.Task); policy.KindOf(q.Task) == policy.KindApplication && (!ok || t.Group != q.Group) {
-		return nil, nil, &router.Problem{Code: "not_found", Group: q.Group, Detail: fmt.Sprintf("the group %s has no task %q: define it first (PUT /v1/tasks/%s), or ask for primary, reader, backup, verify or copy", q.Group, q.Task, q.Task)}
+		return nil, nil, &api.Problem{Code: "not_found", Group: q.Group, Detail: fmt.Sprintf("the group %s has no task %q: define it first (PUT /v1/tasks/%s), or ask for primary, reader, backup, verify or copy", q.Group, q.Task, q.Task)}
 	}
 	in, err := pl.TaskInput(q.Group, q.Task)
 	return q, &in, err

@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/policy/supervision"
 	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
@@ -67,7 +68,7 @@ type Replicas interface {
 type Monitor interface {
 	CachedReport(id txlog.NodeID) (monitor.NodeReport, bool)
 	CatalogVoters() (voters []uint64)
-	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
 	LeaderOf(group string) (txlog.NodeID, bool)
 	PeerReport(id txlog.NodeID) (monitor.NodeReport, bool)
 	Reachable(id txlog.NodeID) bool

@@ -10,7 +10,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/policy"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 )
 
@@ -24,18 +24,18 @@ const (
 )
 
 // AllPolicies lists the users' policies in order of precedence.
-func (pl *Placer) AllPolicies(ctx context.Context) ([]router.PolicyStatus, error) {
+func (pl *Placer) AllPolicies(ctx context.Context) ([]api.PolicyStatus, error) {
 	stale := !pl.Catalog.TryCatchUp(ctx)
 	set, rows, list := pl.compiledPolicies()
 	place := map[string]int{}
 	for i, p := range set.Policies() {
 		place[p.Name] = i + 1
 	}
-	out := make([]router.PolicyStatus, len(rows))
+	out := make([]api.PolicyStatus, len(rows))
 	for i := range rows {
 		out[i] = policyStatus(rows[i], list[i], stale)
 	}
-	slices.SortStableFunc(out, func(a, b router.PolicyStatus) int {
+	slices.SortStableFunc(out, func(a, b api.PolicyStatus) int {
 		x, y := place[a.Name], place[b.Name]
 		if x == 0 || y == 0 {
 			x, y = -x, -y // policies that don't compile come last
@@ -46,7 +46,7 @@ func (pl *Placer) AllPolicies(ctx context.Context) ([]router.PolicyStatus, error
 }
 
 // Policy returns the policy with this name.
-func (pl *Placer) Policy(ctx context.Context, name string) (router.PolicyStatus, error) {
+func (pl *Placer) Policy(ctx context.Context, name string) (api.PolicyStatus, error) {
 	stale := !pl.Catalog.TryCatchUp(ctx)
 	_, rows, list := pl.compiledPolicies()
 	for i := range rows {
@@ -55,17 +55,17 @@ func (pl *Placer) Policy(ctx context.Context, name string) (router.PolicyStatus,
 		}
 	}
 	if stale {
-		return router.PolicyStatus{}, &router.Problem{Code: "starting", Detail: fmt.Sprintf("this node knows no policy %q, and no majority of the cluster's catalog answers", name)}
+		return api.PolicyStatus{}, &api.Problem{Code: "starting", Detail: fmt.Sprintf("this node knows no policy %q, and no majority of the cluster's catalog answers", name)}
 	}
-	return router.PolicyStatus{}, noPolicy(name)
+	return api.PolicyStatus{}, noPolicy(name)
 }
 
-func noPolicy(name string) *router.Problem {
-	return &router.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no policy %q", name)}
+func noPolicy(name string) *api.Problem {
+	return &api.Problem{Code: "not_found", Detail: fmt.Sprintf("there is no policy %q", name)}
 }
 
-func policyStatus(row catalog.Policy, c *compiled, stale bool) router.PolicyStatus {
-	s := router.PolicyStatus{Name: row.Name, Version: row.Version, Document: []byte(row.Document), Problem: c.problem, Stale: stale}
+func policyStatus(row catalog.Policy, c *compiled, stale bool) api.PolicyStatus {
+	s := api.PolicyStatus{Name: row.Name, Version: row.Version, Document: []byte(row.Document), Problem: c.problem, Stale: stale}
 	if c.Policy != nil {
 		s.Warnings = c.Warnings
 	}
@@ -73,14 +73,14 @@ func policyStatus(row catalog.Policy, c *compiled, stale bool) router.PolicyStat
 }
 
 // PutPolicy validates a policy and stores it in the catalog.
-func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.PolicyResult, error) {
-	result := router.PolicyResult{Policy: put.Name, DryRun: put.DryRun}
+func (pl *Placer) PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyResult, error) {
+	result := api.PolicyResult{Policy: put.Name, DryRun: put.DryRun}
 	p, problems := pl.policies.compiler.Read(put.Document)
 	if problems != nil {
 		return result, catalog.InvalidDocument("the policy", problems)
 	}
 	if p.Name != put.Name {
-		return result, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the path names the policy %s and the document %s: make them the same", put.Name, p.Name),
+		return result, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("the path names the policy %s and the document %s: make them the same", put.Name, p.Name),
 			Errors: []program.PointerDetail{{Pointer: "/policy", Detail: "it must be " + put.Name + ", as in the path"}}}
 	}
 	doc, err := p.MarshalJSON()
@@ -93,13 +93,13 @@ func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.P
 	}
 	cat := pl.Catalog.Current()
 	if cat.Version < policyCatalog {
-		return result, &router.Problem{Code: "unavailable", Detail: "the cluster's catalog is from an older version without policies: upgrade all nodes first"}
+		return result, &api.Problem{Code: "unavailable", Detail: "the cluster's catalog is from an older version without policies: upgrade all nodes first"}
 	}
 	if p.ReadsFailures() && pl.Catalog.ClusterFormat() == engine.FirstFormat {
-		return result, &router.Problem{Code: "invalid", Detail: "task.failures needs format 2, because older nodes would ignore the policy: upgrade all nodes and raise the cluster's format"}
+		return result, &api.Problem{Code: "invalid", Detail: "task.failures needs format 2, because older nodes would ignore the policy: upgrade all nodes and raise the cluster's format"}
 	}
 	if p.NamesPush() && pl.Catalog.ClusterFormat() < engine.FormatServices {
-		return result, &router.Problem{Code: "invalid", Detail: fmt.Sprintf("push tasks need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
+		return result, &api.Problem{Code: "invalid", Detail: fmt.Sprintf("push tasks need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
 	}
 	row, there := cat.Policy(put.Name)
 	same := there && row.Document == string(doc)
@@ -136,7 +136,7 @@ func (pl *Placer) PutPolicy(ctx context.Context, put router.PolicyPut) (router.P
 }
 
 // DeletePolicy deletes a policy from the catalog.
-func (pl *Placer) DeletePolicy(ctx context.Context, name string, only router.Precondition) error {
+func (pl *Placer) DeletePolicy(ctx context.Context, name string, only api.Precondition) error {
 	if err := pl.Catalog.CatchUp(ctx); err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (pl *Placer) DeletePolicy(ctx context.Context, name string, only router.Pre
 }
 
 // putPolicy returns the transaction that stores a policy.
-func putPolicy(name, document string, only router.Precondition) ([]byte, error) {
+func putPolicy(name, document string, only api.Precondition) ([]byte, error) {
 	type step map[string]any
 	expr, version := catalog.Precondition(only)
 	return json.Marshal(map[string]any{
@@ -177,7 +177,7 @@ func putPolicy(name, document string, only router.Precondition) ([]byte, error) 
 }
 
 // deletePolicy returns the transaction that deletes a policy.
-func deletePolicy(name string, only router.Precondition) ([]byte, error) {
+func deletePolicy(name string, only api.Precondition) ([]byte, error) {
 	type step map[string]any
 	expr, version := catalog.Precondition(only)
 	return json.Marshal(map[string]any{
@@ -191,13 +191,13 @@ func deletePolicy(name string, only router.Precondition) ([]byte, error) {
 	})
 }
 
-func policyChanged(name string) *router.Problem {
-	return &router.Problem{Code: "changed", Detail: fmt.Sprintf("the policy %s does not satisfy If-Match or If-None-Match: read it again", name)}
+func policyChanged(name string) *api.Problem {
+	return &api.Problem{Code: "changed", Detail: fmt.Sprintf("the policy %s does not satisfy If-Match or If-None-Match: read it again", name)}
 }
 
 // policyRefusal translates the abort code of a policy transaction into an API problem.
 func policyRefusal(err error, name string) error {
-	var p *router.Problem
+	var p *api.Problem
 	if !errors.As(err, &p) {
 		return err
 	}
@@ -207,7 +207,7 @@ func policyRefusal(err error, name string) error {
 	case catalog.AbortOtherVersion:
 		return policyChanged(name)
 	case abortManyPolicies:
-		return &router.Problem{Code: "invalid", Detail: fmt.Sprintf("the limit of %d policies is reached: delete an unused one", policy.MaxPolicies)}
+		return &api.Problem{Code: "invalid", Detail: fmt.Sprintf("the limit of %d policies is reached: delete an unused one", policy.MaxPolicies)}
 	}
 	return err
 }
@@ -219,7 +219,7 @@ func (pl *Placer) checkSatisfiable(cat *catalog.Catalog, p *policy.Policy) error
 	if len(list) == 0 {
 		return nil
 	}
-	refusal := &router.Problem{Code: "invalid"}
+	refusal := &api.Problem{Code: "invalid"}
 	for _, u := range list {
 		refusal.Errors = append(refusal.Errors, program.PointerDetail{Pointer: "/require", Detail: u.String()})
 	}

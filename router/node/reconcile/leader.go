@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
@@ -61,7 +61,7 @@ func (rc *Reconciler) upgradeSchema(ctx context.Context, sys *replica.Replica) e
 	} else if err := sys.RaiseFormat(ctx, rc.Self.Config.Overrides.NewestFormat); err != nil {
 		return err // a new cluster must start with the newest format
 	}
-	v, err := sys.PutSchema(ctx, router.SchemaPut{Document: rc.Self.Config.Overrides.CatalogSchema})
+	v, err := sys.PutSchema(ctx, api.SchemaPut{Document: rc.Self.Config.Overrides.CatalogSchema})
 	if err != nil {
 		return fmt.Errorf("apply the catalog's schema: %w", err)
 	}

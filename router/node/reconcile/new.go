@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/monitor"
@@ -64,7 +64,7 @@ type Catalog interface {
 	PendingRenewal() *datadir.Renewal
 	Refresh()
 	Reload() error
-	Unavailable() *router.Problem
+	Unavailable() *api.Problem
 }
 
 // Replicas is implemented by replica.Set.

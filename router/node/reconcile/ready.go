@@ -4,33 +4,33 @@ import (
 	"fmt"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/timing"
 )
 
 // Unready returns the reasons why the node should get no traffic.
-func (rc *Reconciler) Unready() []router.Unready {
-	var out []router.Unready
+func (rc *Reconciler) Unready() []api.Unready {
+	var out []api.Unready
 	if rc.Self.Draining.Load() {
-		out = append(out, router.Unready{Code: "draining", Detail: "the node is stopping"})
+		out = append(out, api.Unready{Code: "draining", Detail: "the node is stopping"})
 	}
 	cat := rc.Catalog.Current()
 	if _, ok := cat.Node(rc.Self.ID); !ok {
-		out = append(out, router.Unready{Code: "starting", Detail: "the node has not found itself in the catalog yet"})
+		out = append(out, api.Unready{Code: "starting", Detail: "the node has not found itself in the catalog yet"})
 	} else if cat.Version == 0 { // requests that need a newer schema would briefly fail
-		out = append(out, router.Unready{Code: "starting", Detail: "the cluster's catalog is being created"})
+		out = append(out, api.Unready{Code: "starting", Detail: "the cluster's catalog is being created"})
 	}
 	for _, p := range cat.AllReplicas {
 		if p.Node != rc.Self.ID || rc.Replicas.Get(p.Group) != nil || p.Away || p.Kind == catalog.KindWitness && rc.Replicas.WitnessRuns(p) {
 			continue
 		}
 		if g, _ := cat.Group(p.Group); rc.isFormer(g.Shard) {
-			out = append(out, router.Unready{Code: "starting", Group: p.Group, Detail: "the group was rebuilt; the copy opens when this node's catalog has caught up"})
+			out = append(out, api.Unready{Code: "starting", Group: p.Group, Detail: "the group was rebuilt; the copy opens when this node's catalog has caught up"})
 		} else if e := rc.Replicas.Rebuilding(p.Group); e != nil {
-			out = append(out, router.Unready{Code: "diverged", Group: p.Group, Detail: "the copy differs from the others and is being rebuilt: " + e.Reason})
+			out = append(out, api.Unready{Code: "diverged", Group: p.Group, Detail: "the copy differs from the others and is being rebuilt: " + e.Reason})
 		} else {
-			out = append(out, router.Unready{Code: "starting", Group: p.Group, Detail: "the copy is not open yet"})
+			out = append(out, api.Unready{Code: "starting", Group: p.Group, Detail: "the copy is not open yet"})
 		}
 	}
 	for _, c := range rc.Replicas.All() {
@@ -40,9 +40,9 @@ func (rc *Reconciler) Unready() []router.Unready {
 			// The group has lost its majority. Stay ready: otherwise load balancers would remove
 			// all remaining nodes, which local reads, the status and other groups still need.
 		case !ok:
-			out = append(out, router.Unready{Code: "no_primary", Group: c.Group, Detail: "no primary is known"})
+			out = append(out, api.Unready{Code: "no_primary", Group: c.Group, Detail: "no primary is known"})
 		case leader != rc.Self.ID && c.Lag() > timing.ReadyLag:
-			out = append(out, router.Unready{Code: "behind", Group: c.Group, Detail: fmt.Sprintf("the copy is %d revisions behind", c.Lag())})
+			out = append(out, api.Unready{Code: "behind", Group: c.Group, Detail: fmt.Sprintf("the copy is %d revisions behind", c.Lag())})
 		}
 	}
 	return out

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockstep/engine/value"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/monitor"
@@ -136,7 +136,7 @@ func (rc *Reconciler) recordRenewal(ctx context.Context, r *datadir.Renewal) err
 		return err
 	}
 	_, err = sys.Execute(ctx, doc)
-	var refused *router.Problem
+	var refused *api.Problem
 	if errors.As(err, &refused) && refused.Code == catalog.CodeStale {
 		return nil // it was written before a crash
 	}

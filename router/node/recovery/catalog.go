@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
@@ -25,7 +25,7 @@ func (rp *Planner) planCatalog(ctx context.Context) (*planned, error) {
 
 // recoverCatalog orders the node with the best replica to rebuild the catalog, and waits until it
 // accepts changes.
-func (rp *Planner) recoverCatalog(ctx context.Context, order router.RecoveryOrder) (r router.RecoveryResult, err error) {
+func (rp *Planner) recoverCatalog(ctx context.Context, order api.RecoveryOrder) (r api.RecoveryResult, err error) {
 	pending := rp.Catalog.PendingRenewal()
 	if (pending == nil || pending.Token != order.Token) && !slices.ContainsFunc(rp.Catalog.Current().Recoveries, func(r catalog.Recovery) bool { return r.Group == catalog.SystemGroup && r.Token == order.Token }) {
 		p, err := rp.planCatalog(ctx)
@@ -48,12 +48,12 @@ func (rp *Planner) recoverCatalog(ctx context.Context, order router.RecoveryOrde
 		}
 		loglimit.Exempt(rp.Self.Log).Warn("rebuilding the catalog from one of its copies", "from", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
 	}
-	r, err = process.Await(ctx, rp.Self, func() (router.RecoveryResult, bool) {
+	r, err = process.Await(ctx, rp.Self, func() (api.RecoveryResult, bool) {
 		asking, cancel := context.WithTimeout(ctx, timing.MajorityWait)
 		defer cancel()
 		failed := rp.Catalog.CatchUp(asking)
 		cat := rp.Catalog.Current()
-		r := router.RecoveryResult{Group: catalog.SystemGroup, Status: "recovering", Incarnation: cat.Incarnation, Revision: cat.Revision}
+		r := api.RecoveryResult{Group: catalog.SystemGroup, Status: "recovering", Incarnation: cat.Incarnation, Revision: cat.Revision}
 		for _, done := range cat.Recoveries {
 			if done.Group == catalog.SystemGroup && done.Token == order.Token && failed == nil {
 				r.Status, r.Node = "recovered", done.Node
@@ -62,7 +62,7 @@ func (rp *Planner) recoverCatalog(ctx context.Context, order router.RecoveryOrde
 		return r, r.Status == "recovered"
 	})
 	if err != nil {
-		return r, &router.Problem{Code: "outcome_unknown", Group: catalog.SystemGroup, Detail: "the catalog is still being rebuilt; repeat the request to wait for it"}
+		return r, &api.Problem{Code: "outcome_unknown", Group: catalog.SystemGroup, Detail: "the catalog is still being rebuilt; repeat the request to wait for it"}
 	}
 	return r, nil
 }
@@ -83,14 +83,14 @@ func (rp *Planner) orderRenewal(ctx context.Context, at txlog.NodeID, r *datadir
 func (rp *Planner) acceptRenewal(ctx context.Context, r *datadir.Renewal) error {
 	sys := rp.Replicas.System()
 	if sys == nil {
-		return &router.Problem{Code: "starting", Detail: "the node that has the best copy of the catalog is starting"}
+		return &api.Problem{Code: "starting", Detail: "the node that has the best copy of the catalog is starting"}
 	}
 	asking, cancel := context.WithTimeout(ctx, timing.MajorityWait)
 	defer cancel()
 	_, failed := sys.Log.ReadIndex(asking)
 	switch {
 	case failed == nil:
-		return &router.Problem{Code: "quorum_present", Group: catalog.SystemGroup, Detail: "the majority of the catalog answers: there is nothing to recover"}
+		return &api.Problem{Code: "quorum_present", Group: catalog.SystemGroup, Detail: "the majority of the catalog answers: there is nothing to recover"}
 	case r.Replica != sys.Log.Replica() || r.Catalog != sys.State.Position().Incarnation+1 || r.Shard < catalog.RenewedShard:
 		return changedPlan(catalog.SystemGroup)
 	}
@@ -98,6 +98,6 @@ func (rp *Planner) acceptRenewal(ctx context.Context, r *datadir.Renewal) error 
 	return nil
 }
 
-func changedPlan(group string) *router.Problem {
-	return &router.Problem{Code: "changed", Group: group, Detail: "the group has changed since this plan was made: look at the plan again (GET) and confirm the new one"}
+func changedPlan(group string) *api.Problem {
+	return &api.Problem{Code: "changed", Group: group, Detail: "the group has changed since this plan was made: look at the plan again (GET) and confirm the new one"}
 }

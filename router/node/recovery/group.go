@@ -8,42 +8,42 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/txlog/loglimit"
 )
 
 // Recover rebuilds a group as the plan says.
-func (rp *Planner) Recover(ctx context.Context, group string, order router.RecoveryOrder) (router.RecoveryResult, error) {
+func (rp *Planner) Recover(ctx context.Context, group string, order api.RecoveryOrder) (api.RecoveryResult, error) {
 	if group == catalog.SystemGroup {
 		return rp.recoverCatalog(ctx, order)
 	}
 	if err := rp.Catalog.CatchUp(ctx); err != nil {
-		return router.RecoveryResult{}, err
+		return api.RecoveryResult{}, err
 	}
 	if g, ok := rp.Catalog.Current().Group(group); ok && g.Origin != nil && g.Origin.Token == order.Token {
 		return rp.awaitRecovered(ctx, group) // a repeated request
 	}
 	p, err := rp.planRecovery(ctx, group)
 	if err != nil {
-		return router.RecoveryResult{}, err
+		return api.RecoveryResult{}, err
 	}
 	if p.Token != order.Token {
-		return router.RecoveryResult{}, changedPlan(group)
+		return api.RecoveryResult{}, changedPlan(group)
 	}
 	cat := rp.Catalog.Current()
 	g, _ := cat.Group(group)
 	doc, err := recoverGroup(cat, g, p, order.By, time.Now())
 	if err != nil {
-		return router.RecoveryResult{}, err
+		return api.RecoveryResult{}, err
 	}
 	if _, err := rp.Catalog.Execute(ctx, doc); err != nil {
-		var refused *router.Problem
+		var refused *api.Problem
 		if errors.As(err, &refused) && refused.Code == catalog.CodeStale {
-			return router.RecoveryResult{}, &router.Problem{Code: "changed", Group: group, Detail: "the group's copies have changed: look at the plan again (GET) and confirm the new one"}
+			return api.RecoveryResult{}, &api.Problem{Code: "changed", Group: group, Detail: "the group's copies have changed: look at the plan again (GET) and confirm the new one"}
 		}
-		return router.RecoveryResult{}, err
+		return api.RecoveryResult{}, err
 	}
 	rp.Catalog.Refresh()
 	loglimit.Exempt(rp.Self.Log).Warn("rebuilding a group from one of its copies", "group", group, "source", p.Node, "revision", p.Revision, "may_be_lost", p.MayBeLost, "by", order.By)
@@ -51,22 +51,22 @@ func (rp *Planner) Recover(ctx context.Context, group string, order router.Recov
 }
 
 // awaitRecovered waits until the rebuilt group accepts updates.
-func (rp *Planner) awaitRecovered(ctx context.Context, group string) (router.RecoveryResult, error) {
-	r, err := process.Await(ctx, rp.Self, func() (r router.RecoveryResult, done bool) {
+func (rp *Planner) awaitRecovered(ctx context.Context, group string) (api.RecoveryResult, error) {
+	r, err := process.Await(ctx, rp.Self, func() (r api.RecoveryResult, done bool) {
 		cat := rp.Catalog.Current()
 		g, ok := cat.Group(group)
 		if !ok || g.Origin == nil {
 			return r, false
 		}
 		s := rp.Monitor.GroupStatus(cat, g)
-		r = router.RecoveryResult{Group: group, Status: "recovering", Node: cat.NodeName(g.Origin.NodeID), Incarnation: g.Incarnation, Revision: s.Revision}
+		r = api.RecoveryResult{Group: group, Status: "recovering", Node: cat.NodeName(g.Origin.NodeID), Incarnation: g.Incarnation, Revision: s.Revision}
 		if s.Primary != "" && s.Incarnation == g.Incarnation {
 			r.Status = "recovered"
 		}
 		return r, r.Status == "recovered"
 	})
 	if err != nil {
-		return r, &router.Problem{Code: "outcome_unknown", Group: group, Detail: "the group is still being rebuilt; repeat the request to wait for it"}
+		return r, &api.Problem{Code: "outcome_unknown", Group: group, Detail: "the group is still being rebuilt; repeat the request to wait for it"}
 	}
 	return r, nil
 }

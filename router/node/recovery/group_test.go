@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"lockstep/engine/outcome"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/nodetest"
 )
@@ -19,11 +19,11 @@ func TestRecoverNeedsTheTokenOfTheCurrentPlan(t *testing.T) {
 	if err != nil || plan.Node != "n2" {
 		t.Fatalf("got %+v, %v, want a plan from n2", plan, err)
 	}
-	order := router.RecoveryOrder{Token: plan.Token}
+	order := api.RecoveryOrder{Token: plan.Token}
 	if _, err := rp.Recover(t.Context(), "bank", order); !errors.Is(err, errReadOnly) {
 		t.Errorf("current token: got %v, want a write to the catalog", err)
 	}
-	var p *router.Problem
+	var p *api.Problem
 	peer.LastIndex++
 	if _, err := rp.Recover(t.Context(), "bank", order); !errors.As(err, &p) || p.Code != "changed" {
 		t.Errorf("after the log grew: got %v, want changed", err)

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"lockstep/engine/outcome"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/monitor"
@@ -57,7 +57,7 @@ type Replicas interface {
 
 // Monitor is implemented by monitor.Monitor.
 type Monitor interface {
-	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
 	LastReports() map[txlog.NodeID]monitor.LastReport
 	SystemGroupOf(cat *catalog.Catalog) (*catalog.Catalog, catalog.Group)
 }

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/reconcile"
@@ -22,16 +22,16 @@ import (
 
 // planned is a plan with the fields that clients don't see.
 type planned struct {
-	router.RecoveryPlan
+	api.RecoveryPlan
 	at      txlog.NodeID
 	replica uint64
 }
 
 // RecoveryPlan reports a group's surviving replicas and what a recovery would lose.
-func (rp *Planner) RecoveryPlan(ctx context.Context, group string) (router.RecoveryPlan, error) {
+func (rp *Planner) RecoveryPlan(ctx context.Context, group string) (api.RecoveryPlan, error) {
 	p, err := rp.planRecovery(ctx, group)
 	if err != nil {
-		return router.RecoveryPlan{}, err
+		return api.RecoveryPlan{}, err
 	}
 	return p.RecoveryPlan, nil
 }
@@ -46,7 +46,7 @@ func (rp *Planner) planRecovery(ctx context.Context, group string) (*planned, er
 	cat := rp.Catalog.Current()
 	g, ok := cat.Group(group)
 	if !ok {
-		return nil, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return nil, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	return recoveryOf(cat, g, rp.askRecoverable(ctx, cat, group))
 }
@@ -163,7 +163,7 @@ func (rp *Planner) askRecoverable(ctx context.Context, cat *catalog.Catalog, gro
 
 // recoveryOf computes the plan from the nodes' answers. It is a pure function.
 func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]recoverAnswer) (*planned, error) {
-	p := &planned{RecoveryPlan: router.RecoveryPlan{Group: g.Name, Copies: []router.SurvivingCopy{}, MayBeLost: []router.LostRevisions{}, Warnings: []string{}}}
+	p := &planned{RecoveryPlan: api.RecoveryPlan{Group: g.Name, Copies: []api.SurvivingCopy{}, MayBeLost: []api.LostRevisions{}, Warnings: []string{}}}
 	var best *recoverAnswer
 	var spare *reconcile.ReplacedReplica // the replica that was replaced last
 	var away []string
@@ -172,7 +172,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 		name := cat.NodeName(row.Node)
 		// A replica that has just started to join has no data.
 		has := answered && a.Open && a.Applied > 0 && a.Shard == g.Shard && a.Replica == row.ID
-		s := router.SurvivingCopy{Node: name, Kind: row.Kind, Status: "unavailable"}
+		s := api.SurvivingCopy{Node: name, Kind: row.Kind, Status: "unavailable"}
 		switch {
 		case row.Kind == catalog.KindWitness && answered:
 			s.Status = "none"
@@ -181,7 +181,7 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 		case has:
 			s.Status, s.Revision, s.LastTerm, s.LastIndex = "available", a.Revision, a.LastTerm, a.LastIndex
 			if a.Majority {
-				return nil, &router.Problem{Code: "quorum_present", Group: g.Name, Detail: fmt.Sprintf("the majority of group %s answers, as node %s says: there is nothing to recover", g.Name, name)}
+				return nil, &api.Problem{Code: "quorum_present", Group: g.Name, Detail: fmt.Sprintf("the majority of group %s answers, as node %s says: there is nothing to recover", g.Name, name)}
 			}
 			if best == nil || cmp.Or(cmp.Compare(a.LastTerm, best.LastTerm), cmp.Compare(a.LastIndex, best.LastIndex)) > 0 {
 				best, p.Node, p.at, p.replica = &a, name, row.Node, row.ID
@@ -209,15 +209,15 @@ func recoveryOf(cat *catalog.Catalog, g catalog.Group, answers map[txlog.NodeID]
 		p.Warnings = append(p.Warnings, lost)
 	}
 	if best == nil && g.Origin != nil {
-		return nil, &router.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("group %s is being rebuilt from the copy on node %s, and no other has it: wait for that node, or start it", g.Name, cat.NodeName(g.Origin.NodeID))}
+		return nil, &api.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("group %s is being rebuilt from the copy on node %s, and no other has it: wait for that node, or start it", g.Name, cat.NodeName(g.Origin.NodeID))}
 	}
 	if best == nil {
-		return nil, &router.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("no node that answers has a copy of group %s: start one of %s", g.Name, strings.Join(away, ", "))}
+		return nil, &api.Problem{Code: "no_copy", Group: g.Name, Detail: fmt.Sprintf("no node that answers has a copy of group %s: start one of %s", g.Name, strings.Join(away, ", "))}
 	}
 	p.Revision, p.Unapplied = best.Revision, best.LastIndex-min(best.LastIndex, best.Applied)
 	for _, s := range p.Copies {
 		if s.Status == "unavailable" && s.Revision > p.Revision {
-			p.MayBeLost = append(p.MayBeLost, router.LostRevisions{Node: s.Node, From: p.Revision + 1, To: s.Revision})
+			p.MayBeLost = append(p.MayBeLost, api.LostRevisions{Node: s.Node, From: p.Revision + 1, To: s.Revision})
 		}
 	}
 	if len(away) > 0 {
@@ -242,7 +242,7 @@ func awayWarnings(g catalog.Group, from, away string) []string {
 }
 
 // lastHeard fills in the latest report that any node has of an unreachable replica.
-func lastHeard(s *router.SurvivingCopy, id txlog.NodeID, answers map[txlog.NodeID]recoverAnswer) {
+func lastHeard(s *api.SurvivingCopy, id txlog.NodeID, answers map[txlog.NodeID]recoverAnswer) {
 	for _, a := range answers {
 		h, ok := a.Heard[id.String()]
 		if !ok {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/reconcile"
 	"lockstep/txlog"
@@ -52,7 +52,7 @@ func TestThePlanOfARecovery(t *testing.T) {
 		{"a witness alone", map[txlog.NodeID]recoverAnswer{w: witness}, "", "no_copy"},
 	} {
 		p, err := recoveryOf(cat, g, k.answers)
-		var refused *router.Problem
+		var refused *api.Problem
 		switch {
 		case k.refused != "":
 			if !errors.As(err, &refused) || refused.Code != k.refused {
@@ -63,7 +63,7 @@ func TestThePlanOfARecovery(t *testing.T) {
 		}
 	}
 	p, err := recoveryOf(cat, g, map[txlog.NodeID]recoverAnswer{a: has(a, 3, 21, 15), w: witness})
-	if err != nil || len(p.MayBeLost) != 1 || p.MayBeLost[0] != (router.LostRevisions{Node: "c", From: 16, To: 30}) || p.Unapplied != 1 || !strings.Contains(p.Warnings[0], "b, c") {
+	if err != nil || len(p.MayBeLost) != 1 || p.MayBeLost[0] != (api.LostRevisions{Node: "c", From: 16, To: 30}) || p.Unapplied != 1 || !strings.Contains(p.Warnings[0], "b, c") {
 		t.Errorf("what may be lost: %+v %v", p, err)
 	}
 	other, err := recoveryOf(cat, g, map[txlog.NodeID]recoverAnswer{a: has(a, 3, 22, 15), w: witness})
@@ -71,7 +71,7 @@ func TestThePlanOfARecovery(t *testing.T) {
 		t.Errorf("another log has the same token: %v", err)
 	}
 	g.Origin = &catalog.Origin{NodeID: a}
-	var refused *router.Problem
+	var refused *api.Problem
 	if _, err := recoveryOf(cat, g, map[txlog.NodeID]recoverAnswer{w: witness}); !errors.As(err, &refused) || !strings.Contains(refused.Detail, "rebuilt from the copy on node a") {
 		t.Errorf("while it is rebuilt: %v", err)
 	}

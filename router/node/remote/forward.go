@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
@@ -40,7 +40,7 @@ func (rm *Caller) Forward(ctx context.Context, group string, request func() ([]b
 	if sent {
 		return nil, sent, last
 	}
-	return nil, sent, fmt.Errorf("%w: %w", router.ErrNotForwarded, last)
+	return nil, sent, fmt.Errorf("%w: %w", api.ErrNotForwarded, last)
 }
 
 // Servers returns the other nodes with a group's data: the primary, then available nodes, then the

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/nodetest"
 	"lockstep/txlog"
@@ -31,8 +31,8 @@ func (cluster) Current() *catalog.Catalog {
 	return cat
 }
 
-func (cluster) GroupStatus(*catalog.Catalog, catalog.Group) router.GroupStatus {
-	return router.GroupStatus{Partitions: []router.PartitionStatus{{Node: "n3", Role: "primary", Status: "available"}}}
+func (cluster) GroupStatus(*catalog.Catalog, catalog.Group) api.GroupStatus {
+	return api.GroupStatus{Partitions: []api.PartitionStatus{{Node: "n3", Role: "primary", Status: "available"}}}
 }
 
 func newCaller(t *testing.T, c cluster) *Caller {
@@ -51,7 +51,7 @@ func TestForwardReportsWhetherARequestMayHaveArrived(t *testing.T) {
 			return nil, peer.ErrBusy
 		})
 		_, sent, err := rm.Forward(ctx, "bank", func() ([]byte, error) { return nil, nil })
-		if sent != want || err == nil || errors.Is(err, router.ErrNotForwarded) == want {
+		if sent != want || err == nil || errors.Is(err, api.ErrNotForwarded) == want {
 			t.Errorf("after %v: sent is %v with error %v", fromPrimary, sent, err)
 		}
 		if !slices.Equal(asked, []uint64{3, 2}) {

@@ -3,7 +3,7 @@ package remote
 import (
 	"context"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/txlog/peer"
@@ -39,7 +39,7 @@ type Catalog interface {
 
 // Monitor is implemented by monitor.Monitor.
 type Monitor interface {
-	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
 }
 
 // Hooks are the calls into parts above this one. The node connects them.

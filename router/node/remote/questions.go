@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/process"
 	"lockstep/router/node/service"
 	"lockstep/router/node/timing"
@@ -29,7 +29,7 @@ type Question struct {
 	Document string `json:"document,omitempty"`
 }
 
-// reply has an answer, or the code and detail of a *router.Problem.
+// reply has an answer, or the code and detail of a *api.Problem.
 type reply struct {
 	Answer json.RawMessage `json:"answer,omitempty"`
 	Code   string          `json:"code,omitempty"`
@@ -43,7 +43,7 @@ func (rm *Caller) AskGroup(ctx context.Context, group string, q Question, into a
 	for {
 		for _, id := range rm.Servers(rm.Catalog.Current(), group) {
 			err := rm.AskNode(ctx, id, q, into)
-			var p *router.Problem
+			var p *api.Problem
 			if err == nil || errors.As(err, &p) && p.Code != "starting" {
 				return err
 			}
@@ -51,12 +51,12 @@ func (rm *Caller) AskGroup(ctx context.Context, group string, q Question, into a
 		}
 		process.Sleep(ctx, forwardPause)
 		if ctx.Err() != nil || time.Now().After(giveUp) {
-			return &router.Problem{Code: "no_primary", Group: group, Detail: fmt.Sprintf("no node with a copy of the group answers: %v", last)}
+			return &api.Problem{Code: "no_primary", Group: group, Detail: fmt.Sprintf("no node with a copy of the group answers: %v", last)}
 		}
 	}
 }
 
-// AskNode asks one node and decodes its answer. A refusal is a *router.Problem.
+// AskNode asks one node and decodes its answer. A refusal is a *api.Problem.
 func (rm *Caller) AskNode(ctx context.Context, at txlog.NodeID, q Question, into any) error {
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
@@ -75,7 +75,7 @@ func (rm *Caller) AskNode(ctx context.Context, at txlog.NodeID, q Question, into
 		return fmt.Errorf("the node's answer can't be read: %w", err)
 	}
 	if reply.Code != "" {
-		return &router.Problem{Code: reply.Code, Detail: reply.Detail, Group: q.Group}
+		return &api.Problem{Code: reply.Code, Detail: reply.Detail, Group: q.Group}
 	}
 	return json.Unmarshal(reply.Answer, into)
 }
@@ -93,7 +93,7 @@ func (rm *Caller) Serve(ctx context.Context, _ uint64, raw []byte) ([]byte, erro
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	answer, err := rm.Hooks.Answer(ctx, q)
-	var p *router.Problem
+	var p *api.Problem
 	if errors.As(err, &p) {
 		return json.Marshal(reply{Code: p.Code, Detail: p.Detail})
 	}

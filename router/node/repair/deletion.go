@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockstep/engine"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
 )
@@ -25,7 +25,7 @@ func (rp *Repairer) MayDelete(ctx context.Context, group string) error {
 			return ctx.Err()
 		}
 		if time.Now().After(giveUp) {
-			return &router.Problem{Code: "in_doubt", Group: group, Detail: fmt.Sprintf("the group takes part in the unfinished transaction %q: let its caller commit or abort it, or wait until it ends; see lockstep status", id)}
+			return &api.Problem{Code: "in_doubt", Group: group, Detail: fmt.Sprintf("the group takes part in the unfinished transaction %q: let its caller commit or abort it, or wait until it ends; see lockstep status", id)}
 		}
 	}
 }

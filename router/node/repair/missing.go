@@ -15,14 +15,14 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
-	"lockstep/router"
 	"lockstep/router/across/driver"
+	"lockstep/router/api"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 )
 
 // Missing lists the oldest missing parts of a local group.
-func (rp *Repairer) Missing(ctx context.Context, group string) (list router.MissingParts, err error) {
+func (rp *Repairer) Missing(ctx context.Context, group string) (list api.MissingParts, err error) {
 	c, err := rp.local(group)
 	if err == nil {
 		err = c.CatchUp(ctx)
@@ -36,8 +36,8 @@ func (rp *Repairer) Missing(ctx context.Context, group string) (list router.Miss
 	return list, err
 }
 
-func readMissing(c *replica.Replica) (router.MissingParts, error) {
-	list, size := router.MissingParts{Missing: []router.MissingPart{}}, 0
+func readMissing(c *replica.Replica) (api.MissingParts, error) {
+	list, size := api.MissingParts{Missing: []api.MissingPart{}}, 0
 	v, err := c.State.View()
 	if err != nil {
 		return list, err
@@ -48,7 +48,7 @@ func readMissing(c *replica.Replica) (router.MissingParts, error) {
 			list.More++
 			return true
 		}
-		m := router.MissingPart{Revision: l.Revision, ID: l.ID.Key, Caller: l.ID.Caller, Coordinator: l.Coordinator, Since: time.UnixMilli(l.SinceMillis).UTC()}
+		m := api.MissingPart{Revision: l.Revision, ID: l.ID.Key, Caller: l.ID.Caller, Coordinator: l.Coordinator, Since: time.UnixMilli(l.SinceMillis).UTC()}
 		for _, doc := range l.Documents {
 			m.Documents, size = append(m.Documents, doc), size+len(doc)
 		}
@@ -68,9 +68,9 @@ func (rp *Repairer) watchMissing(c *replica.Replica) {
 			continue // an unreadable replica is reported by itself
 		}
 		shown := list.Missing[:min(len(list.Missing), maxReported)]
-		d := router.Doubts{MoreInDoubt: list.More + len(list.Missing) - len(shown)}
+		d := api.Doubts{MoreInDoubt: list.More + len(list.Missing) - len(shown)}
 		for _, m := range shown {
-			d.InDoubt = append(d.InDoubt, router.InDoubt{
+			d.InDoubt = append(d.InDoubt, api.InDoubt{
 				ID: m.ID, Owner: m.Caller, Coordinator: m.Coordinator, Group: c.Group, Status: string(participant.Missing), Since: m.Since,
 				Remedy: fmt.Sprintf("lockstep group repair %s@%d --apply", c.Group, m.Revision),
 			})
@@ -83,7 +83,7 @@ func (rp *Repairer) watchMissing(c *replica.Replica) {
 }
 
 // AddToReport adds a group's missing parts to its transactions in doubt.
-func AddToReport(c *replica.Replica, to *router.Doubts) {
+func AddToReport(c *replica.Replica, to *api.Doubts) {
 	if d := replica.Local[progress](c).missing.Load(); d != nil {
 		to.InDoubt = slices.Concat(d.InDoubt, to.InDoubt)
 		to.MoreInDoubt += d.MoreInDoubt
@@ -91,7 +91,7 @@ func AddToReport(c *replica.Replica, to *router.Doubts) {
 }
 
 // Repair applies or discards a missing part of a local group.
-func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, order router.RepairOrder) (done router.Repaired, err error) {
+func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, order api.RepairOrder) (done api.Repaired, err error) {
 	c, err := rp.local(group)
 	if err != nil {
 		return done, err
@@ -100,7 +100,7 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 	if err != nil {
 		return done, err
 	}
-	done = router.Repaired{ID: loss.ID.Key, Status: "discarded"}
+	done = api.Repaired{ID: loss.ID.Key, Status: "discarded"}
 	request := participant.Repair{Revision: loss.Revision}
 	if !order.Discard {
 		done.Status, request.Attempt = "applied", rand.Text()
@@ -118,7 +118,7 @@ func (rp *Repairer) Repair(ctx context.Context, group string, who access.Who, or
 	case participant.CodeRepaired:
 		return done, notMissing(group, loss.Revision)
 	case participant.CodeDecided:
-		return done, &router.Problem{Code: "unavailable", Group: group, Detail: o.Message + ": try again"}
+		return done, &api.Problem{Code: "unavailable", Group: group, Detail: o.Message + ": try again"}
 	}
 	done.Revision = o.Revision
 	return done, err
@@ -141,7 +141,7 @@ func findLoss(ctx context.Context, c *replica.Replica, revision uint64) (found p
 }
 
 func notMissing(group string, revision uint64) error {
-	return &router.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("no part with revision %d is missing; it may be repaired already: see lockstep group repair %s", revision, group)}
+	return &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("no part with revision %d is missing; it may be repaired already: see lockstep group repair %s", revision, group)}
 }
 
 // prepareAgain prepares the lost documents under a new attempt, and returns their results.
@@ -160,15 +160,15 @@ func (rp *Repairer) prepareAgain(ctx context.Context, group string, who access.W
 		})
 		switch refusal, refused := errors.AsType[*program.Refusal](err); {
 		case refused:
-			return nil, &router.Problem{Code: "invalid", Group: group, Detail: refusal.Error() + advice}
+			return nil, &api.Problem{Code: "invalid", Group: group, Detail: refusal.Error() + advice}
 		case err != nil:
 			return nil, err
 		case v.Outcome.Committed:
 			results = append(results, v.Outcome.Result)
 		case v.Kind != outcome.Held:
-			return nil, &router.Problem{Code: "in_doubt", Group: group, Step: v.Outcome.Step, Detail: fmt.Sprintf("the part aborts with %s: %s%s", v.Outcome.Code, v.Outcome.Message, advice)}
+			return nil, &api.Problem{Code: "in_doubt", Group: group, Step: v.Outcome.Step, Detail: fmt.Sprintf("the part aborts with %s: %s%s", v.Outcome.Code, v.Outcome.Message, advice)}
 		case time.Now().After(giveUp):
-			return nil, &router.Problem{Code: outcome.CodeHeld, Group: group, Detail: v.Outcome.Message}
+			return nil, &api.Problem{Code: outcome.CodeHeld, Group: group, Detail: v.Outcome.Message}
 		default:
 			process.Sleep(ctx, settlePause)
 		}

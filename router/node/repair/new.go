@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"lockstep/engine/partition"
-	"lockstep/router"
 	"lockstep/router/across/driver"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
@@ -41,7 +41,7 @@ func (rp *Repairer) local(group string) (*replica.Replica, error) {
 	if c := rp.Replicas.Serving(group); c != nil {
 		return c, nil
 	}
-	return nil, &router.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group is not open"}
+	return nil, &api.Problem{Code: "starting", Group: group, Detail: "this node's copy of the group is not open"}
 }
 
 // freshView returns a view with every acknowledged transaction. The caller closes it.

@@ -13,8 +13,8 @@ import (
 	"lockstep/engine/across/participant"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
-	"lockstep/router"
 	"lockstep/router/across/driver"
+	"lockstep/router/api"
 	"lockstep/router/node/across"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
@@ -25,7 +25,7 @@ import (
 type progress struct {
 	done    atomic.Bool
 	heard   sync.Map // the names of the groups that have answered
-	missing atomic.Pointer[router.Doubts]
+	missing atomic.Pointer[api.Doubts]
 }
 
 // Watch searches whenever this node is the primary of a recovered group, until all groups have
@@ -67,7 +67,7 @@ func (rp *Repairer) Run(ctx context.Context, t *driver.Transaction) (*coordinato
 		}
 	}
 	if err != nil {
-		return nil, &router.Problem{Code: "unavailable", Group: c.Group, Detail: fmt.Sprintf("the group was recovered, and must first ask the others what it has lost: %v", err)}
+		return nil, &api.Problem{Code: "unavailable", Group: c.Group, Detail: fmt.Sprintf("the group was recovered, and must first ask the others what it has lost: %v", err)}
 	}
 	return rp.Driver.Run(ctx, t)
 }

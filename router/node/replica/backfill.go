@@ -10,7 +10,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/order"
 )
 
@@ -121,7 +121,7 @@ func (rs *Set) countRows(c *Replica, change *engine.ChangeStatus) {
 }
 
 // SchemaChange returns the status of the change in progress, or nil.
-func (c *Replica) SchemaChange() *router.SchemaChange {
+func (c *Replica) SchemaChange() *api.SchemaChange {
 	change, _ := c.State.Change()
 	if change == nil {
 		return nil
@@ -129,8 +129,8 @@ func (c *Replica) SchemaChange() *router.SchemaChange {
 	return c.changeOf(change)
 }
 
-func (c *Replica) changeOf(change *engine.ChangeStatus) *router.SchemaChange {
-	s := &router.SchemaChange{
+func (c *Replica) changeOf(change *engine.ChangeStatus) *api.SchemaChange {
+	s := &api.SchemaChange{
 		Change: change.ID, Version: change.Base, State: change.Phase.String(),
 		Started:  string(outcome.AppendTime(nil, change.BeganMillis)),
 		RowsDone: change.Rows,
@@ -145,7 +145,7 @@ func (c *Replica) changeOf(change *engine.ChangeStatus) *router.SchemaChange {
 }
 
 // rowsText describes the progress of a change.
-func rowsText(s *router.SchemaChange) string {
+func rowsText(s *api.SchemaChange) string {
 	if s.RowsTotal == 0 {
 		return fmt.Sprintf("%d rows have been checked", s.RowsDone)
 	}

@@ -10,7 +10,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/catalog"
 )
@@ -27,7 +27,7 @@ type roleSurvey struct {
 	running bool
 	roles   []callers.Role
 	basis   roleBasis
-	broken  router.BrokenRoles
+	broken  api.BrokenRoles
 }
 
 // roleBasis is what a role's meaning in a group depends on.
@@ -39,11 +39,11 @@ type roleBasis struct {
 
 // BrokenRoles returns the roles that recently had rules that permit nothing in the group. After a
 // change it checks them in the background, because heartbeats must not wait for a compiler.
-func (c *Replica) BrokenRoles() router.BrokenRoles {
+func (c *Replica) BrokenRoles() api.BrokenRoles {
 	d := c.set.Hooks.Directory()
 	basis := roleBasis{c.State.Compiled(), c.language(), c.State.Position().Format >= engine.FormatGuards}
 	if d == nil || basis.schema == nil || c.Group == catalog.SystemGroup {
-		return router.BrokenRoles{}
+		return api.BrokenRoles{}
 	}
 	s := Local[roleSurvey](c)
 	s.mu.Lock()
@@ -60,7 +60,7 @@ func (c *Replica) BrokenRoles() router.BrokenRoles {
 	return s.broken
 }
 
-func (b roleBasis) broken(group string, roles []callers.Role) (found router.BrokenRoles) {
+func (b roleBasis) broken(group string, roles []callers.Role) (found api.BrokenRoles) {
 	language := b.env.Version()
 	if b.guarded { // as in access.NewJudge
 		language = max(language, lang.ServicesVersion)
@@ -84,11 +84,11 @@ func (b roleBasis) broken(group string, roles []callers.Role) (found router.Brok
 	return found
 }
 
-func (b roleBasis) describe(r callers.Role, first tree.Problem) router.BrokenRole {
+func (b roleBasis) describe(r callers.Role, first tree.Problem) api.BrokenRole {
 	_, tooNew := access.ParseIn(b.env.Version(), []byte(r.Document))
 	detail := first.Pointer + ": " + first.Detail
 	if short := fmt.Sprintf("%.*s", maxBrokenRoleLength, detail); short != detail {
 		detail = short + "…"
 	}
-	return router.BrokenRole{Role: r.Name, Version: r.Version, Detail: detail, OldLanguage: tooNew != nil}
+	return api.BrokenRole{Role: r.Name, Version: r.Version, Detail: detail, OldLanguage: tooNew != nil}
 }

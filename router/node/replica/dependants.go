@@ -9,7 +9,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/timetable"
 )
@@ -33,7 +33,7 @@ func (c *Replica) dependants(v *engine.View, next *program.Compiled, hideRoles b
 			if hideRoles {
 				role = "a role"
 			}
-			return nil, &router.Problem{Code: engine.CodeInvalid, Group: c.Group, Detail: fmt.Sprintf(
+			return nil, &api.Problem{Code: engine.CodeInvalid, Group: c.Group, Detail: fmt.Sprintf(
 				"%s limits %s by a condition on %s, but %[2]s doesn't use the new table of that name and would run without a limit; correct the role first",
 				role, procedure, table)}
 		}

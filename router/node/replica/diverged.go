@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/process"
 	"lockstep/router/node/timing"
@@ -282,8 +282,8 @@ func (rs *Set) LastEvidence(group string) *datadir.Evidence {
 }
 
 // Divergence converts evidence for the status.
-func (rs *Set) Divergence(e *datadir.Evidence) *router.Divergence {
-	return &router.Divergence{
+func (rs *Set) Divergence(e *datadir.Evidence) *api.Divergence {
+	return &api.Divergence{
 		Found: e.Found, Kind: e.Kind, Reason: e.Reason, EqualRevision: e.EqualRevision, Revision: e.Revision,
 		Replica: e.Replica, Evidence: rs.Dir.CheckFile(e.Shard, e.Replica, datadir.EvidenceSuffix),
 	}

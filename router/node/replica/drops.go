@@ -8,7 +8,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/order"
 )
 
@@ -21,19 +21,19 @@ const (
 )
 
 // purgeDrop gives up a kept drop. Its entry has no revision, so this waits for the log's index.
-func (c *Replica) purgeDrop(ctx context.Context, drop entry.Restore, version uint64) (router.SchemaResult, error) {
+func (c *Replica) purgeDrop(ctx context.Context, drop entry.Restore, version uint64) (api.SchemaResult, error) {
 	v, err := c.Order(ctx, &order.Request{Schema: &entry.Schema{Restore: drop, IfMatch: version}})
 	switch {
 	case err != nil:
-		return router.SchemaResult{}, err
+		return api.SchemaResult{}, err
 	case !v.Outcome.Committed:
-		return router.SchemaResult{}, c.refused(&v.Outcome)
+		return api.SchemaResult{}, c.refused(&v.Outcome)
 	}
 	index, err := c.Log.ReadIndex(ctx)
 	if err != nil || c.WaitIndex(ctx, index) != nil {
-		return router.SchemaResult{}, &router.Problem{Code: "outcome_unknown", Group: c.Group, Detail: drop.Name + " was purged, but this node may still list it"}
+		return api.SchemaResult{}, &api.Problem{Code: "outcome_unknown", Group: c.Group, Detail: drop.Name + " was purged, but this node may still list it"}
 	}
-	return router.SchemaResult{Version: v.Outcome.Revision, Changed: true}, nil
+	return api.SchemaResult{Version: v.Outcome.Revision, Changed: true}, nil
 }
 
 // DropWatch purges a group's drops when their day is over. The group does that itself only if it

@@ -7,7 +7,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/timer"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/nodetest"
@@ -36,7 +36,7 @@ func TestAQuietGroupEndsItsDrops(t *testing.T) {
 	must(t, err)
 	must(t, c.RaiseFormat(ctx, engine.FormatGuards))
 	for _, doc := range []string{"tables: {t: {key: [id], columns: {id: {type: int}}}}", "tables: {}"} {
-		_, err := c.PutSchema(ctx, router.SchemaPut{Document: []byte(doc)})
+		_, err := c.PutSchema(ctx, api.SchemaPut{Document: []byte(doc)})
 		must(t, err)
 	}
 

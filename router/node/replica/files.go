@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/file"
 	"lockstep/engine/program"
 	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/settings"
 )
 
@@ -21,7 +22,7 @@ func CheckFileFormat(format uint32) error {
 	if format >= engine.FormatFiles {
 		return nil
 	}
-	return &router.Problem{Code: program.CodeInvalid,
+	return &api.Problem{Code: program.CodeInvalid,
 		Detail: fmt.Sprintf("files need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatFiles)}
 }
 
@@ -29,7 +30,7 @@ func (s *schemaCatalog) FileSettings() (settings.Files, error) {
 	c := s.replica
 	row, ok := c.set.Catalog.Current().Group(c.Group)
 	if !ok {
-		return settings.Files{}, &router.Problem{Code: "unknown_group", Detail: "the group was deleted"}
+		return settings.Files{}, &api.Problem{Code: "unknown_group", Detail: "the group was deleted"}
 	}
 	return row.Settings().Files, CheckFileFormat(c.State.Position().Format)
 }
@@ -38,7 +39,7 @@ func (s *schemaCatalog) CheckCancelling() error {
 	if s.replica.State.Position().Format >= engine.FormatGuards {
 		return nil
 	}
-	return &router.Problem{Code: program.CodeInvalid, Detail: fmt.Sprintf("cancelling the upload of another caller needs format %d: use the token of its owner, "+
+	return &api.Problem{Code: program.CodeInvalid, Detail: fmt.Sprintf("cancelling the upload of another caller needs format %d: use the token of its owner, "+
 		"wait until it expires, or upgrade all nodes and run: lockstep cluster format %[1]d", engine.FormatGuards)}
 }
 
@@ -49,27 +50,27 @@ func (v *View) WritableFiles(prefix string) (func(path string) bool, error) {
 	}
 	now := v.Now()
 	if err := v.Directory.Knows(v.Who, now); err != nil {
-		return nil, router.Unauthenticated(err.Error())
+		return nil, api.Unauthenticated(err.Error())
 	}
 	if writable := v.Rules.WritableFiles(v.Who, now.UnixMilli(), prefix); writable != nil {
 		return writable, nil
 	}
-	return nil, &router.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, true) + v.Rules.Why(v.Who)}
+	return nil, &api.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, true) + v.Rules.Why(v.Who)}
 }
 
-// CheckFiles returns a *router.Problem unless the caller may read all paths with a prefix.
+// CheckFiles returns a *api.Problem unless the caller may read all paths with a prefix.
 func (v *View) CheckFiles(prefix string) error {
 	if v.Rules == nil || !v.Rules.On() {
 		return nil
 	}
 	now := v.Now()
 	if err := v.Directory.Knows(v.Who, now); err != nil {
-		return router.Unauthenticated(err.Error())
+		return api.Unauthenticated(err.Error())
 	}
 	if v.Rules.ReadsFiles(v.Who, now.UnixMilli(), prefix) {
 		return nil
 	}
-	return &router.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, false) + v.Rules.Why(v.Who)}
+	return &api.Problem{Code: access.Code, Detail: access.FileRefusal(v.Who.Name, false) + v.Rules.Why(v.Who)}
 }
 
 // FileHousekeeping is the due.Schedule of a group's files.

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/order"
 	"lockstep/router/windows"
@@ -80,7 +81,7 @@ func (c *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 		// state never sees, so nobody could wait for those.
 		return min(index, c.State.Position().Index), nil
 	case errors.Is(err, txlog.ErrNoLeader), errors.Is(err, txlog.ErrNoQuorum):
-		return 0, &router.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers; a read with consistency=local or session does not need one"}
+		return 0, &api.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers; a read with consistency=local or session does not need one"}
 	}
 	return 0, err
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"lockstep/engine/outcome"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/order"
 )
 
@@ -29,7 +29,7 @@ func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Ve
 		if err != nil || v.Kind != outcome.Held {
 			return v, err
 		}
-		held := &router.Problem{Code: outcome.CodeHeld, Group: c.Group, Detail: v.Outcome.Message}
+		held := &api.Problem{Code: outcome.CodeHeld, Group: c.Group, Detail: v.Outcome.Message}
 		for {
 			if time.Until(deadline) < heldMargin || r.Assign != nil && time.Since(began) > heldAssignWait {
 				return v, held

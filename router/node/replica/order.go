@@ -10,7 +10,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/timing"
 	"lockstep/router/order"
 )
@@ -40,7 +40,7 @@ func DeadlineOf(ctx context.Context) time.Time {
 	return time.Now().Add(timing.DefaultWait)
 }
 
-// Execute runs one of the node's own transactions on the group. An abort is a *router.Problem.
+// Execute runs one of the node's own transactions on the group. An abort is a *api.Problem.
 func (c *Replica) Execute(ctx context.Context, doc []byte) (outcome.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.CatalogWait)
 	defer cancel()
@@ -52,7 +52,7 @@ func (c *Replica) Execute(ctx context.Context, doc []byte) (outcome.Outcome, err
 		return program.ParseTransaction(doc, compiled)
 	})
 	if err == nil && !o.Committed {
-		err = &router.Problem{Code: o.Code, Group: c.Group, Step: o.Step, Detail: o.Message}
+		err = &api.Problem{Code: o.Code, Group: c.Group, Step: o.Step, Detail: o.Message}
 	}
 	return o, err
 }

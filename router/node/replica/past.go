@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // ViewAt returns the state at a revision. Today's access rules apply to it.
@@ -83,15 +84,15 @@ func (c *Replica) PinnedView(who access.Who, revision uint64, poll func() error)
 func rewindProblem(err error, revision, present uint64) error {
 	switch compacted, tooOld := errors.AsType[*engine.CompactedError](err); {
 	case tooOld:
-		return &router.Problem{Code: "compacted", Revision: compacted.Earliest,
+		return &api.Problem{Code: "compacted", Revision: compacted.Earliest,
 			Detail: fmt.Sprintf("at_revision: revision %d is no longer kept; the earliest available revision is %d", revision, compacted.Earliest)}
 	case errors.Is(err, engine.ErrNeverHad):
-		return router.UnknownPastRevision(revision, present)
+		return api.UnknownPastRevision(revision, present)
 	case errors.Is(err, engine.ErrNoHistory):
-		return &router.Problem{Code: "not_implemented",
+		return &api.Problem{Code: "not_implemented",
 			Detail: fmt.Sprintf("at_revision: %v yet: upgrade all nodes, then run `lockstep cluster format %d`", err, engine.FormatHistory)}
 	case errors.Is(err, partition.ErrPastBusy):
-		return &router.Problem{Code: "overloaded", Detail: "at_revision: " + err.Error() + ": try again later"}
+		return &api.Problem{Code: "overloaded", Detail: "at_revision: " + err.Error() + ": try again later"}
 	}
 	return err
 }

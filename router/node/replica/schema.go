@@ -14,7 +14,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/schema/tree"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/order"
 	"lockstep/router/timetable"
 )
@@ -25,7 +25,7 @@ const schemaAttempts = 8
 // PutSchema replaces the schema through the log, or does a dry run on this replica. The entry names
 // the schema that it was checked against and the number of earlier changes. So a late or repeated
 // entry can't undo another change or restart an abandoned one.
-func (c *Replica) PutSchema(ctx context.Context, put router.SchemaPut) (router.SchemaResult, error) {
+func (c *Replica) PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaResult, error) {
 	if put.Restore.Name != "" {
 		return c.restoreDrop(ctx, put)
 	}
@@ -38,7 +38,7 @@ func (c *Replica) PutSchema(ctx context.Context, put router.SchemaPut) (router.S
 		doc, err := c.rehearse(ctx, put)
 		switch {
 		case err != nil && doubt != nil:
-			return router.SchemaResult{}, doubt
+			return api.SchemaResult{}, doubt
 		case err != nil || put.DryRun:
 			return doc.result(doc.base), err
 		case doc.underWay != 0:
@@ -50,7 +50,7 @@ func (c *Replica) PutSchema(ctx context.Context, put router.SchemaPut) (router.S
 			r.Changed, r.Created = doubt != nil, doc.base == 0 || doubt != nil && first.base == 0
 			return r, nil
 		case doubt != nil && doc.base != first.base:
-			return router.SchemaResult{}, doubt // ours may have been applied, and another after it
+			return api.SchemaResult{}, doubt // ours may have been applied, and another after it
 		}
 		first = doc
 		if doc.base == 0 && !c.State.Position().Feed && c.set.Hooks.AwaitFeedSupport(ctx, c.Group) {
@@ -59,7 +59,7 @@ func (c *Replica) PutSchema(ctx context.Context, put router.SchemaPut) (router.S
 		if doc.base == 0 {
 			// A group begins in the cluster's format, with the language that belongs to it.
 			if err := errors.Join(c.RaiseFormat(ctx, c.set.Catalog.ClusterFormat()), c.set.BeginGroup(ctx, c)); err != nil {
-				return router.SchemaResult{}, err
+				return api.SchemaResult{}, err
 			}
 		}
 		v, err := c.Order(ctx, &order.Request{Schema: &entry.Schema{Document: doc.canonical, IfMatch: precondition(doc.base), IfBegun: doc.begun + 1}})
@@ -68,13 +68,13 @@ func (c *Replica) PutSchema(ctx context.Context, put router.SchemaPut) (router.S
 		case errors.Is(err, order.ErrOutcomeUnknown) && again:
 			doubt = err
 		case err != nil:
-			return router.SchemaResult{}, err
+			return api.SchemaResult{}, err
 		case engine.Begun(&v.Outcome) != 0:
 			return c.awaitChange(ctx, &doc, engine.Begun(&v.Outcome))
 		case v.Outcome.Committed:
 			return c.schemaApplied(ctx, &doc, v.Outcome.Revision)
 		case v.Outcome.Code != engine.CodeChanged || put.IfMatch != 0 || !again:
-			return router.SchemaResult{}, c.refused(&v.Outcome)
+			return api.SchemaResult{}, c.refused(&v.Outcome)
 		}
 	}
 }
@@ -89,9 +89,9 @@ func precondition(base uint64) uint64 {
 
 // schemaApplied returns the result after this replica has the new schema, because the client may
 // ask this node next.
-func (c *Replica) schemaApplied(ctx context.Context, doc *rehearsal, revision uint64) (router.SchemaResult, error) {
+func (c *Replica) schemaApplied(ctx context.Context, doc *rehearsal, revision uint64) (api.SchemaResult, error) {
 	if err := c.State.WaitRevision(ctx, revision); err != nil {
-		return router.SchemaResult{}, &router.Problem{Code: "outcome_unknown", Group: c.Group, Detail: fmt.Sprintf("the schema was changed at revision %d, which this node has not reached", revision)}
+		return api.SchemaResult{}, &api.Problem{Code: "outcome_unknown", Group: c.Group, Detail: fmt.Sprintf("the schema was changed at revision %d, which this node has not reached", revision)}
 	}
 	r := doc.result(revision)
 	r.Changed = doc.base != revision
@@ -99,12 +99,12 @@ func (c *Replica) schemaApplied(ctx context.Context, doc *rehearsal, revision ui
 }
 
 // awaitChange waits for the end of a multi-step change.
-func (c *Replica) awaitChange(ctx context.Context, doc *rehearsal, id uint64) (router.SchemaResult, error) {
+func (c *Replica) awaitChange(ctx context.Context, doc *rehearsal, id uint64) (api.SchemaResult, error) {
 	end, err := c.State.WaitChangeEnd(ctx, id)
 	if err == nil && end != nil {
 		return c.changeEnded(ctx, doc, end)
 	}
-	p := &router.Problem{Code: "outcome_unknown", Group: c.Group, Change: c.SchemaChange()}
+	p := &api.Problem{Code: "outcome_unknown", Group: c.Group, Change: c.SchemaChange()}
 	switch {
 	case err == nil:
 		p.Detail = "the change has ended, but this node no longer knows its result: read the schema"
@@ -113,13 +113,13 @@ func (c *Replica) awaitChange(ctx context.Context, doc *rehearsal, id uint64) (r
 	default:
 		p.Detail = "the change is still running; ask again with the same document to wait for its end"
 	}
-	return router.SchemaResult{}, p
+	return api.SchemaResult{}, p
 }
 
 // changeEnded returns the result of a multi-step change.
-func (c *Replica) changeEnded(ctx context.Context, doc *rehearsal, end *engine.ChangeEnd) (router.SchemaResult, error) {
+func (c *Replica) changeEnded(ctx context.Context, doc *rehearsal, end *engine.ChangeEnd) (api.SchemaResult, error) {
 	if end.Version == 0 {
-		return router.SchemaResult{}, c.brokenRows(end.First, end.Broken, fmt.Sprintf("as far as %d rows have been looked at", end.Rows), &doc.plan)
+		return api.SchemaResult{}, c.brokenRows(end.First, end.Broken, fmt.Sprintf("as far as %d rows have been looked at", end.Rows), &doc.plan)
 	}
 	return c.schemaApplied(ctx, doc, end.Version)
 }
@@ -132,11 +132,11 @@ type rehearsal struct {
 	begun     uint64 // the number of multi-step changes so far
 	underWay  uint64 // the change in progress, if it has the same document
 	ends      []engine.ChangeEnd
-	plan      router.SchemaPlan
+	plan      api.SchemaPlan
 }
 
-func (r *rehearsal) result(version uint64) router.SchemaResult {
-	return router.SchemaResult{Version: version, Created: r.base == 0, Changed: r.changed, Plan: r.plan}
+func (r *rehearsal) result(version uint64) api.SchemaResult {
+	return api.SchemaResult{Version: version, Created: r.base == 0, Changed: r.changed, Plan: r.plan}
 }
 
 // ended returns the end of the change that an attempt with an unknown outcome started, or nil.
@@ -151,9 +151,9 @@ func (r *rehearsal) ended(attempt *rehearsal) *engine.ChangeEnd {
 
 // rehearse checks a document before it is proposed. A dry run checks all affected rows. A real
 // change checks only some, which rejects most bad changes early.
-func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal, error) {
+func (c *Replica) rehearse(ctx context.Context, put api.SchemaPut) (rehearsal, error) {
 	if _, err := c.Log.ReadIndex(ctx); err != nil {
-		return rehearsal{}, &router.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
+		return rehearsal{}, &api.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
 	}
 	view, err := c.rehearsalView()
 	if err != nil {
@@ -213,7 +213,7 @@ func (c *Replica) rehearse(ctx context.Context, put router.SchemaPut) (rehearsal
 }
 
 // join accepts the document of the change in progress and rejects any other.
-func (c *Replica) join(doc *rehearsal, put router.SchemaPut, status *engine.ChangeStatus, present []byte) error {
+func (c *Replica) join(doc *rehearsal, put api.SchemaPut, status *engine.ChangeStatus, present []byte) error {
 	parsed, problems := schema.Parse(put.Document)
 	switch {
 	case problems != nil:
@@ -221,7 +221,7 @@ func (c *Replica) join(doc *rehearsal, put router.SchemaPut, status *engine.Chan
 	case put.IfMatch != 0 && put.IfMatch != precondition(doc.base):
 		return c.versionMismatch(put.IfMatch, doc.base)
 	case string(parsed.Canonical()) != string(present):
-		return &router.Problem{Code: engine.CodeInProgress, Group: c.Group, Detail: status.Sentence(), Change: c.changeOf(status)}
+		return &api.Problem{Code: engine.CodeInProgress, Group: c.Group, Detail: status.Sentence(), Change: c.changeOf(status)}
 	}
 	doc.canonical, doc.changed, doc.underWay = parsed.Canonical(), true, status.ID
 	return nil
@@ -230,11 +230,11 @@ func (c *Replica) join(doc *rehearsal, put router.SchemaPut, status *engine.Chan
 func (c *Replica) invalidSchema(problems []schema.Problem) error {
 	schema.HintFormat(problems, c.set.Catalog.ClusterFormat())
 	refusal := program.RefuseSchema(problems)
-	return &router.Problem{Code: refusal.Code, Group: c.Group, Detail: refusal.Detail, Errors: refusal.Errors}
+	return &api.Problem{Code: refusal.Code, Group: c.Group, Detail: refusal.Detail, Errors: refusal.Errors}
 }
 
 func (c *Replica) versionMismatch(want, present uint64) error {
-	p := &router.Problem{Code: engine.CodeChanged, Group: c.Group, Revision: present, Detail: fmt.Sprintf("the schema is at version %d, not %d; read it and try again", present, want)}
+	p := &api.Problem{Code: engine.CodeChanged, Group: c.Group, Revision: present, Detail: fmt.Sprintf("the schema is at version %d, not %d; read it and try again", present, want)}
 	if want == entry.NoSchema {
 		p.Detail = fmt.Sprintf("there is a schema already, at version %d, and If-None-Match wants none", present)
 	}
@@ -242,8 +242,8 @@ func (c *Replica) versionMismatch(want, present uint64) error {
 }
 
 // brokenRows returns the error for a schema that existing rows violate.
-func (c *Replica) brokenRows(first []engine.Violation, count uint64, extent string, plan *router.SchemaPlan) error {
-	p := &router.Problem{Code: engine.CodeInvalid, Group: c.Group, Broken: count, Plan: plan}
+func (c *Replica) brokenRows(first []engine.Violation, count uint64, extent string, plan *api.SchemaPlan) error {
+	p := &api.Problem{Code: engine.CodeInvalid, Group: c.Group, Broken: count, Plan: plan}
 	for _, v := range first {
 		p.Errors = append(p.Errors, program.PointerDetail{Pointer: tree.PointerTo(v.Place), Detail: v.String()})
 	}
@@ -259,7 +259,7 @@ func (c *Replica) brokenRows(first []engine.Violation, count uint64, extent stri
 }
 
 func (c *Replica) refused(o *outcome.Outcome) error {
-	p := &router.Problem{Code: o.Code, Group: c.Group, Detail: o.Message}
+	p := &api.Problem{Code: o.Code, Group: c.Group, Detail: o.Message}
 	if o.Code == engine.CodeInProgress {
 		p.Change = c.SchemaChange()
 	} else {
@@ -271,11 +271,11 @@ func (c *Replica) refused(o *outcome.Outcome) error {
 // switchLanguage changes the group's language version. The schema must stay the same, so that the
 // switch is atomic. It fails if a replica's node is silent or lacks the version, because that
 // replica would stop at the switch.
-func (c *Replica) switchLanguage(ctx context.Context, put router.SchemaPut) (router.SchemaResult, error) {
-	none := router.SchemaResult{}
-	invalid := func(detail string) error { return &router.Problem{Code: "invalid", Group: c.Group, Detail: detail} }
+func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.SchemaResult, error) {
+	none := api.SchemaResult{}
+	invalid := func(detail string) error { return &api.Problem{Code: "invalid", Group: c.Group, Detail: detail} }
 	if _, err := c.Log.ReadIndex(ctx); err != nil {
-		return none, &router.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
+		return none, &api.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
 	}
 	doc, problems := schema.Parse(put.Document)
 	present, at := c.State.Compiled(), c.State.Position()
@@ -287,7 +287,7 @@ func (c *Replica) switchLanguage(ctx context.Context, put router.SchemaPut) (rou
 	case present == nil || string(doc.Canonical()) != string(present.Doc.Canonical()):
 		return none, invalid("language: the document is not the group's present schema; switch the language with the schema as it is, and change it afterwards")
 	case at.Language == put.Language:
-		return router.SchemaResult{Version: present.Version}, nil
+		return api.SchemaResult{Version: present.Version}, nil
 	}
 	if err := c.set.Hooks.CheckLanguage(c.Group, put.Language); err != nil {
 		return none, invalid(err.Error())
@@ -306,6 +306,6 @@ func (c *Replica) switchLanguage(ctx context.Context, put router.SchemaPut) (rou
 		case !v.Outcome.Committed:
 			return none, c.refused(&v.Outcome)
 		}
-		return router.SchemaResult{Version: v.Outcome.Revision, Changed: true, Plan: planned.plan}, c.State.WaitRevision(ctx, v.Outcome.Revision)
+		return api.SchemaResult{Version: v.Outcome.Revision, Changed: true, Plan: planned.plan}, c.State.WaitRevision(ctx, v.Outcome.Revision)
 	}
 }

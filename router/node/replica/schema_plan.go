@@ -8,31 +8,31 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 // shownDependants limits the list in a plan. Nobody reads more.
 const shownDependants = 1000
 
 // planOf returns the plan of a rehearsal, as the request's caller may see it.
-func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *router.SchemaPut) (router.SchemaPlan, error) {
-	plan := router.SchemaPlan{Adds: r.Plan.Adds, Changes: r.Plan.Changes, Drops: r.Plan.Drops, Warnings: r.Plan.Warnings}
+func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *api.SchemaPut) (api.SchemaPlan, error) {
+	plan := api.SchemaPlan{Adds: r.Plan.Adds, Changes: r.Plan.Changes, Drops: r.Plan.Drops, Warnings: r.Plan.Warnings}
 	for _, name := range r.Plan.Renames {
-		plan.Renames = append(plan.Renames, router.SchemaRename(name))
+		plan.Renames = append(plan.Renames, api.SchemaRename(name))
 	}
 	for _, name := range r.Plan.Retires {
-		plan.Retires = append(plan.Retires, router.SchemaRename(name))
+		plan.Retires = append(plan.Retires, api.SchemaRename(name))
 	}
 	for _, l := range r.Lost {
-		plan.Lost = append(plan.Lost, router.SchemaLoss(l))
+		plan.Lost = append(plan.Lost, api.SchemaLoss(l))
 	}
 	for _, p := range r.Passes {
-		plan.Passes = append(plan.Passes, router.SchemaPass(p))
+		plan.Passes = append(plan.Passes, api.SchemaPass(p))
 	}
 	known, err := c.dependants(view.View, r.Next, put.HideRoles)
 	all := slices.Concat(known, r.Dependants)
 	for _, d := range all[:min(len(all), shownDependants)] {
-		plan.Dependants = append(plan.Dependants, router.SchemaDependant(d))
+		plan.Dependants = append(plan.Dependants, api.SchemaDependant(d))
 	}
 	plan.MoreDependants = len(all) - len(plan.Dependants)
 	return plan, err
@@ -40,7 +40,7 @@ func (c *Replica) planOf(view *partition.View, r *engine.Rehearsal, put *router.
 
 // objection returns the error for a plan that does what the request refuses, or nil. Both errors have
 // the whole plan, so that a person needs to be asked only once.
-func (c *Replica) objection(doc *rehearsal, put *router.SchemaPut, revision uint64) error {
+func (c *Replica) objection(doc *rehearsal, put *api.SchemaPut, revision uint64) error {
 	plan := &doc.plan
 	breaks := put.RefuseBreaks && len(plan.Dependants) > 0
 	if !breaks && (!put.RefuseDrops || len(plan.Lost) == 0) {
@@ -59,7 +59,7 @@ func (c *Replica) objection(doc *rehearsal, put *router.SchemaPut, revision uint
 
 // dropsData returns the error for a schema that would drop data. An entry applies only to the schema
 // that it was rehearsed with (see precondition), so it never drops more than is listed here.
-func (c *Replica) dropsData(doc *rehearsal, revision uint64) *router.Problem {
+func (c *Replica) dropsData(doc *rehearsal, revision uint64) *api.Problem {
 	var places, does []string
 	kept, hint := c.State.Position().Format >= engine.FormatDrops, ""
 	for _, l := range doc.plan.Lost {
@@ -78,15 +78,15 @@ func (c *Replica) dropsData(doc *rehearsal, revision uint64) *router.Problem {
 		does = slices.Insert(does, 0, "drop "+strings.Join(places, ", ")+" with all data")
 	}
 	first, err := c.Log.FirstEntry()
-	return &router.Problem{
+	return &api.Problem{
 		Code: "drops_data", Group: c.Group, Plan: &doc.plan,
-		Dropping: &router.Dropping{Schema: doc.base, Revision: revision, LogFromStart: err == nil && first <= 1, Kept: kept},
+		Dropping: &api.Dropping{Schema: doc.base, Revision: revision, LogFromStart: err == nil && first <= 1, Kept: kept},
 		Detail:   fmt.Sprintf("it would %s; without drops=refuse, and with the header If-Match: \"%d\", this and nothing else is dropped%s", strings.Join(does, ", and "), doc.base, hint),
 	}
 }
 
 // rehearseWith plans a change that has no new document. base is the version that its entry names.
-func (c *Replica) rehearseWith(put *router.SchemaPut, base uint64, rehearse func(*partition.View) engine.Rehearsal) (rehearsal, error) {
+func (c *Replica) rehearseWith(put *api.SchemaPut, base uint64, rehearse func(*partition.View) engine.Rehearsal) (rehearsal, error) {
 	doc := rehearsal{base: base}
 	view, err := c.rehearsalView()
 	if err != nil {
@@ -102,7 +102,7 @@ func (c *Replica) rehearseWith(put *router.SchemaPut, base uint64, rehearse func
 		return doc, r.Err
 	case r.Problems != nil:
 		refusal := program.RefuseSchema(r.Problems) // the request is well-formed, whatever the stored schema lacks
-		return doc, &router.Problem{Code: engine.CodeInvalid, Group: c.Group, Detail: refusal.Detail, Errors: refusal.Errors}
+		return doc, &api.Problem{Code: engine.CodeInvalid, Group: c.Group, Detail: refusal.Detail, Errors: refusal.Errors}
 	}
 	if doc.plan, err = c.planOf(view, &r, put); err != nil {
 		return doc, err

@@ -8,26 +8,26 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/order"
 )
 
 // restoreDrop brings back or purges a dropped table or column. The entry names the schema's version,
 // so that a late entry can't undo a later drop.
-func (c *Replica) restoreDrop(ctx context.Context, put router.SchemaPut) (router.SchemaResult, error) {
-	none := router.SchemaResult{}
+func (c *Replica) restoreDrop(ctx context.Context, put api.SchemaPut) (api.SchemaResult, error) {
+	none := api.SchemaResult{}
 	if _, err := c.Log.ReadIndex(ctx); err != nil {
-		return none, &router.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
+		return none, &api.Problem{Code: "no_quorum", Group: c.Group, Detail: "no majority of the group's copies answers"}
 	}
 	at := c.State.Position()
 	switch {
 	case at.Schema == 0:
-		return none, &router.Problem{Code: "not_found", Group: c.Group, Detail: "the group has no schema yet"}
+		return none, &api.Problem{Code: "not_found", Group: c.Group, Detail: "the group has no schema yet"}
 	case put.Restore.Purge && at.Format < engine.FormatGuards:
-		return none, &router.Problem{Code: "invalid", Group: c.Group, Detail: fmt.Sprintf(
+		return none, &api.Problem{Code: "invalid", Group: c.Group, Detail: fmt.Sprintf(
 			"purging needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
 	case at.Format < engine.FormatDrops:
-		return none, &router.Problem{Code: "invalid", Group: c.Group, Detail: fmt.Sprintf(
+		return none, &api.Problem{Code: "invalid", Group: c.Group, Detail: fmt.Sprintf(
 			"the group keeps drops only after `lockstep cluster format %d`; for an earlier drop, use `lockstep group fork` or a backup", engine.FormatDrops)}
 	}
 	version := cmp.Or(put.IfMatch, at.Schema)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/nodetest"
@@ -33,8 +33,8 @@ func (noUpperParts) Spent(string, uint64, int64)                   {}
 func (noUpperParts) CatalogChanged(*catalog.Catalog)               {}
 func (noUpperParts) CatalogConfirmed()                             {}
 func (noUpperParts) NodeMoved(txlog.NodeID, string)                {}
-func (noUpperParts) CatalogHealth(*catalog.Catalog) router.CatalogStatus {
-	return router.CatalogStatus{}
+func (noUpperParts) CatalogHealth(*catalog.Catalog) api.CatalogStatus {
+	return api.CatalogStatus{}
 }
 
 func TestReplicaRunsTheCatalog(t *testing.T) {
@@ -57,7 +57,7 @@ func TestReplicaRunsTheCatalog(t *testing.T) {
 	must(t, err)
 
 	for _, want := range []bool{true, false} {
-		if r, err := c.PutSchema(ctx, router.SchemaPut{Document: catalog.Schema}); err != nil || r.Changed != want {
+		if r, err := c.PutSchema(ctx, api.SchemaPut{Document: catalog.Schema}); err != nil || r.Changed != want {
 			t.Fatalf("PutSchema: changed is %v, want %v: %v", r.Changed, want, err)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 )
 
@@ -21,7 +21,7 @@ func (v *View) RowFilter(table string) (engine.RowFilter, error) {
 	}
 	now := v.Now()
 	if err := v.Directory.Knows(v.Who, now); err != nil {
-		return nil, router.Unauthenticated(err.Error())
+		return nil, api.Unauthenticated(err.Error())
 	}
 	t := v.Compiled().Table(table)
 	if t == nil {

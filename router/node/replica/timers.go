@@ -6,6 +6,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/program"
 	"lockstep/router"
+	"lockstep/router/api"
 )
 
 var (
@@ -18,7 +19,7 @@ func (s *schemaCatalog) CheckTimers() error {
 	if s.replica.State.Position().Format >= engine.FormatTimers {
 		return nil
 	}
-	return &router.Problem{Code: program.CodeInvalid,
+	return &api.Problem{Code: program.CodeInvalid,
 		Detail: fmt.Sprintf("timers need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatTimers)}
 }
 

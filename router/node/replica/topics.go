@@ -8,6 +8,7 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/router"
+	"lockstep/router/api"
 )
 
 var (
@@ -20,7 +21,7 @@ func CheckTopicFormat(format uint32) error {
 	if format >= engine.FormatServices {
 		return nil
 	}
-	return &router.Problem{Code: program.CodeInvalid,
+	return &api.Problem{Code: program.CodeInvalid,
 		Detail: fmt.Sprintf("topics need format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatServices)}
 }
 
@@ -37,18 +38,18 @@ func (s *schemaCatalog) CheckDiscard() error {
 	if s.replica.State.Position().Format >= engine.FormatGuards {
 		return nil
 	}
-	return &router.Problem{Code: program.CodeInvalid,
+	return &api.Problem{Code: program.CodeInvalid,
 		Detail: fmt.Sprintf("discarding dead messages needs format %d: upgrade all nodes, then run: lockstep cluster format %[1]d", engine.FormatGuards)}
 }
 
-// DeclaredTopic finds a topic in the view's schema. A refusal is a *router.Problem.
+// DeclaredTopic finds a topic in the view's schema. A refusal is a *api.Problem.
 func (v *View) DeclaredTopic(name string) (*schema.Topic, error) {
 	return findTopic(v.Compiled(), v.Position().Format, name)
 }
 
 func findTopic(compiled *program.Compiled, format uint32, name string) (*schema.Topic, error) {
 	if compiled == nil {
-		return nil, router.UnknownTopic(name)
+		return nil, api.UnknownTopic(name)
 	}
 	if err := CheckTopicFormat(format); err != nil {
 		return nil, err
@@ -56,7 +57,7 @@ func findTopic(compiled *program.Compiled, format uint32, name string) (*schema.
 	if t := compiled.Topic(name); t != nil {
 		return t, nil
 	}
-	return nil, router.UnknownTopic(name)
+	return nil, api.UnknownTopic(name)
 }
 
 // KnowsTopic reports whether the caller has any right to a topic.
@@ -64,17 +65,17 @@ func (v *View) KnowsTopic(name string) bool {
 	return v.Rules == nil || !v.Rules.On() || v.Rules.KnowsTopic(v.Who, v.Now().UnixMilli(), name)
 }
 
-// CheckTopic returns a *router.Problem if the caller may not read or consume a topic.
+// CheckTopic returns a *api.Problem if the caller may not read or consume a topic.
 func (v *View) CheckTopic(use program.Use) error {
 	if v.Rules == nil || !v.Rules.On() {
 		return nil
 	}
 	now := v.Now()
 	if err := v.Directory.Knows(v.Who, now); err != nil {
-		return router.Unauthenticated(err.Error())
+		return api.Unauthenticated(err.Error())
 	}
 	if v.Rules.MayTopic(v.Who, now.UnixMilli(), use) {
 		return nil
 	}
-	return &router.Problem{Code: access.Code, Detail: access.TopicRefusal(v.Who.Name, use) + v.Rules.Why(v.Who)}
+	return &api.Problem{Code: access.Code, Detail: access.TopicRefusal(v.Who.Name, use) + v.Rules.Why(v.Who)}
 }

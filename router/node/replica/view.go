@@ -11,7 +11,7 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/node/clock"
 )
@@ -45,7 +45,7 @@ func (v *View) Row(table string, key []string) (value.Value, *program.Refusal, e
 }
 
 // Page reads a page of rows, and returns the cursor of the next page.
-func (v *View) Page(table string, o router.PageOptions) ([]value.Value, string, *program.Refusal, error) {
+func (v *View) Page(table string, o api.PageOptions) ([]value.Value, string, *program.Refusal, error) {
 	if refusal := v.guardTable(table); refusal != nil {
 		return nil, "", refusal, nil
 	}
@@ -55,17 +55,17 @@ func (v *View) Page(table string, o router.PageOptions) ([]value.Value, string, 
 }
 
 // Query parses and runs a query.
-func (v *View) Query(raw []byte, o router.QueryOptions) (router.QueryAnswer, *program.Refusal, error) {
+func (v *View) Query(raw []byte, o api.QueryOptions) (api.QueryAnswer, *program.Refusal, error) {
 	compiled := v.Compiled()
 	if compiled == nil {
-		return router.QueryAnswer{}, &program.Refusal{Status: 422, Code: program.CodeInvalid, Detail: "the group has no schema yet: apply one first"}, nil
+		return api.QueryAnswer{}, &program.Refusal{Status: 422, Code: program.CodeInvalid, Detail: "the group has no schema yet: apply one first"}, nil
 	}
 	p, params, refusal := program.ParseQuery(raw, compiled)
 	if refusal != nil {
-		return router.QueryAnswer{}, refusal, nil
+		return api.QueryAnswer{}, refusal, nil
 	}
 	if refusal := v.guardQuery(p, params); refusal != nil {
-		return router.QueryAnswer{}, refusal, nil
+		return api.QueryAnswer{}, refusal, nil
 	}
 	run := engine.QueryOptions{Budget: v.queryBudget, Poll: o.Poll, Limit: o.Limit, After: o.After, Explain: o.Explain}
 	if p.SeesCaller {
@@ -77,13 +77,13 @@ func (v *View) Query(raw []byte, o router.QueryOptions) (router.QueryAnswer, *pr
 		var c value.Canonicalizer
 		fingerprint, err := c.Fingerprint(raw)
 		if err != nil {
-			return router.QueryAnswer{}, &program.Refusal{Status: 400, Code: program.CodeMalformed, Detail: err.Error()}, nil
+			return api.QueryAnswer{}, &program.Refusal{Status: 400, Code: program.CodeMalformed, Detail: err.Error()}, nil
 		}
 		run.Document = fingerprint
 	}
 	a, err := v.Run(p, params, run)
 	refusal, err = readRefusal("", err)
-	return router.QueryAnswer(a), refusal, err
+	return api.QueryAnswer(a), refusal, err
 }
 
 // guard restricts the view to what the caller may see. The access rules have a cost budget of their

@@ -12,7 +12,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/policy"
 	"lockstep/policy/supervision"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/leadership"
 	"lockstep/router/node/placement"
@@ -257,7 +257,7 @@ func (sup *Supervisor) movePrimary(cat *catalog.Catalog, c *replica.Replica, in 
 		}
 		failed := *next
 		failed.Delay = "the handover failed: " + err.Error()
-		var p *router.Problem
+		var p *api.Problem
 		if errors.As(err, &p) {
 			failed.Delay = p.Detail
 		}

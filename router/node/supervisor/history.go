@@ -15,7 +15,7 @@ import (
 	"lockstep/engine"
 	"lockstep/policy"
 	"lockstep/policy/history"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/chronicle"
 	"lockstep/router/node/remote"
@@ -243,7 +243,7 @@ func (sup *Supervisor) History(ctx context.Context, group string, since time.Tim
 	slices.Sort(missing)
 	rec, err := history.Read(&all)
 	if err != nil {
-		return nil, missing, &router.Problem{Code: "internal", Group: group, Detail: "the history can't be read: " + err.Error()}
+		return nil, missing, &api.Problem{Code: "internal", Group: group, Detail: "the history can't be read: " + err.Error()}
 	}
 	records := rec.Records
 	if !since.IsZero() {

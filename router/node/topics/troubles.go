@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockstep/engine/topic"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
 	"lockstep/router/push"
@@ -27,12 +27,12 @@ type survey struct {
 	mu       sync.Mutex
 	running  bool
 	ended    time.Time
-	troubles []router.Trouble
+	troubles []api.Trouble
 }
 
 // Troubles returns what was recently wrong with a group's topics. It reads them in the background,
 // because heartbeats must not wait for the disk.
-func Troubles(self *process.Process, c *replica.Replica) []router.Trouble {
+func Troubles(self *process.Process, c *replica.Replica) []api.Trouble {
 	if !hasTopics(c) {
 		return nil
 	}
@@ -53,13 +53,13 @@ func Troubles(self *process.Process, c *replica.Replica) []router.Trouble {
 }
 
 // diagnose lists full topics first, so that the limit cuts off lesser troubles.
-func diagnose(group string, all []topic.Status, now time.Time) (out []router.Trouble) {
+func diagnose(group string, all []topic.Status, now time.Time) (out []api.Trouble) {
 	add := func(severity, what, affects, do string) {
-		out = append(out, router.Trouble{Severity: severity, Group: group, What: what, Affects: affects, Do: do})
+		out = append(out, api.Trouble{Severity: severity, Group: group, What: what, Affects: affects, Do: do})
 	}
 	for _, t := range all {
 		if share := float64(t.Bytes) / float64(t.MaxSize); share > nearlyFull {
-			add(router.Warning, fmt.Sprintf("the topic %s of %s is %.0f%% full", t.Name, group, 100*share),
+			add(api.Warning, fmt.Sprintf("the topic %s of %s is %.0f%% full", t.Name, group, 100*share),
 				"when it is full, appends and transactions that emit to it fail (409 topic_full)",
 				"let its consumers catch up, delete unused ones, or change max_size or retain in the schema")
 		}
@@ -69,10 +69,10 @@ func diagnose(group string, all []topic.Status, now time.Time) (out []router.Tro
 			name := fmt.Sprintf("the consumer %s of the topic %s of %s", c.Name, t.Name, group)
 			path := group + " " + t.Name + " " + c.Name
 			if c.Push != nil && c.Paused && push.WasGone(c.LastError) {
-				add(router.Warning, "push delivery is paused for "+name+": its receiver answered 410 Gone", "its webhook isn't called, and its messages wait",
+				add(api.Warning, "push delivery is paused for "+name+": its receiver answered 410 Gone", "its webhook isn't called, and its messages wait",
 					"check its URL, or fix the receiver; then: lockstep consumer resume "+path)
 			} else if c.Push != nil && c.Paused {
-				add(router.Notice, "push delivery is paused for "+name, "its webhook isn't called, and its messages wait",
+				add(api.Notice, "push delivery is paused for "+name, "its webhook isn't called, and its messages wait",
 					"forked and restored groups begin like this; check its URL, then: lockstep consumer resume "+path)
 			}
 			if age(c.OldestMillis, now) > behindAfter {
@@ -80,21 +80,21 @@ func diagnose(group string, all []topic.Status, now time.Time) (out []router.Tro
 				if c.Paused {
 					do = "it is paused: lockstep consumer resume "
 				}
-				add(router.Warning, fmt.Sprintf("%s is more than %.0f minutes behind", name, behindAfter.Minutes()), "its messages wait, and the topic grows", do+path)
+				add(api.Warning, fmt.Sprintf("%s is more than %.0f minutes behind", name, behindAfter.Minutes()), "its messages wait, and the topic grows", do+path)
 			}
 			if c.Broken != "" {
-				add(router.Warning, "a schema change has broken "+name, c.Broken, "change its settings; to see them: lockstep consumer get "+path)
+				add(api.Warning, "a schema change has broken "+name, c.Broken, "change its settings; to see them: lockstep consumer get "+path)
 			}
 			if c.Dead > 0 {
-				add(router.Notice, fmt.Sprintf("%s has dead letters: %d", name, c.Dead), "these messages were not handled",
+				add(api.Notice, fmt.Sprintf("%s has dead letters: %d", name, c.Dead), "these messages were not handled",
 					"remove the cause, then send them again: lockstep consumer redrive "+path)
 			}
 		}
 	}
 	if more := len(out) - maxTroubles; more > 1 {
-		router.SortTroubles(out)
+		api.SortTroubles(out)
 		out = out[:maxTroubles]
-		add(router.Notice, fmt.Sprintf("the topics of %s have %d more troubles", group, more), "", "lockstep topic list "+group)
+		add(api.Notice, fmt.Sprintf("the topics of %s have %d more troubles", group, more), "", "lockstep topic list "+group)
 	}
 	return out
 }

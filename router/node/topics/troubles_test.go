@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"lockstep/engine/topic"
-	"lockstep/router"
+	"lockstep/router/api"
 )
 
 func TestPausedPushDeliveryIsReportedAtOnce(t *testing.T) {
@@ -24,7 +24,7 @@ func TestNoticesDoNotCrowdOutAWarning(t *testing.T) {
 	consumers := slices.Repeat([]topic.ConsumerStatus{{Name: "lossy", Dead: 1}}, maxTroubles+1)
 	consumers = append(consumers, topic.ConsumerStatus{Name: "crm", Broken: "its filter"})
 	got := diagnose("shop", []topic.Status{{Name: "orders", MaxSize: 1, Consumers: consumers}}, time.Now())
-	if len(got) != maxTroubles+1 || got[0].Severity != router.Warning || !strings.HasSuffix(got[maxTroubles].What, "2 more troubles") {
+	if len(got) != maxTroubles+1 || got[0].Severity != api.Warning || !strings.HasSuffix(got[maxTroubles].What, "2 more troubles") {
 		t.Errorf("got %+v", got)
 	}
 }

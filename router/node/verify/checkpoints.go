@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockstep/engine/entry"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
 	"lockstep/router/order"
@@ -299,21 +299,21 @@ func verdictFor(right *vote, answers []vote) entry.Verdict {
 
 // Trust lets an operator choose the correct replica if no majority agrees. Replicas that differ are
 // rebuilt from it.
-func (ver *Verifier) Trust(ctx context.Context, group, node string) (router.GroupStatus, error) {
+func (ver *Verifier) Trust(ctx context.Context, group, node string) (api.GroupStatus, error) {
 	cat := ver.Catalog.Current()
 	g, ok := cat.Group(group)
 	if !ok {
-		return router.GroupStatus{}, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return api.GroupStatus{}, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	row, ok := cat.NodeNamed(node)
 	c := ver.Replicas.Get(group)
 	switch {
 	case !ok:
-		return router.GroupStatus{}, &router.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("the cluster has no node %q", node)}
+		return api.GroupStatus{}, &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("the cluster has no node %q", node)}
 	case c == nil:
-		return router.GroupStatus{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
+		return api.GroupStatus{}, &api.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
 	case c.State.Judged().Held == nil:
-		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group, Detail: "a majority of the group's copies agrees: there is nothing to choose"}
+		return api.GroupStatus{}, &api.Problem{Code: "invalid", Group: group, Detail: "a majority of the group's copies agrees: there is nothing to choose"}
 	}
 	contents := entry.ContentsNone
 	if c.State.Judged().Held.HasContent {
@@ -321,16 +321,16 @@ func (ver *Verifier) Trust(ctx context.Context, group, node string) (router.Grou
 	}
 	p, err := ver.poll(ctx, c, contents)
 	if err != nil {
-		return router.GroupStatus{}, err
+		return api.GroupStatus{}, err
 	}
 	i := slices.IndexFunc(p.answers, func(a vote) bool { return a.node == row.ID && a.digests.unreadable == "" })
 	if i < 0 {
-		return router.GroupStatus{}, &router.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the copy on node %s did not answer with its digests: %v", node, errors.Join(p.silent...))}
+		return api.GroupStatus{}, &api.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the copy on node %s did not answer with its digests: %v", node, errors.Join(p.silent...))}
 	}
 	v := verdictFor(&p.answers[i], p.answers)
 	v.Checkpoint, v.Chosen = p.checkpoint, true
 	if err := ver.orderVerdict(ver.Self.Ctx, c, &v); err != nil {
-		return router.GroupStatus{}, err
+		return api.GroupStatus{}, err
 	}
 	loglimit.Exempt(ver.Self.Log).Warn("an operator chose the copy to trust", "group", group, "source", node)
 	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil

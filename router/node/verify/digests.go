@@ -12,7 +12,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/service"
 	"lockstep/router/order"
@@ -40,23 +40,23 @@ type digestAnswer struct {
 
 // Verify compares the contents of all replicas at one checkpoint, which is ordered like a
 // transaction.
-func (ver *Verifier) Verify(ctx context.Context, group string) (router.VerifyReport, error) {
+func (ver *Verifier) Verify(ctx context.Context, group string) (api.VerifyReport, error) {
 	c := ver.Replicas.Get(group)
 	cat := ver.Catalog.Current()
 	if c == nil || group == catalog.SystemGroup {
 		if _, ok := cat.Group(group); ok {
-			return router.VerifyReport{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
+			return api.VerifyReport{}, &api.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
 		}
-		return router.VerifyReport{}, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return api.VerifyReport{}, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	id := checkpointID()
 	v, err := c.Order(ctx, &order.Request{Checkpoint: &entry.Checkpoint{ID: id, Contents: entry.ContentsAsked}})
 	if err != nil {
-		return router.VerifyReport{}, err
+		return api.VerifyReport{}, err
 	}
-	report := router.VerifyReport{Group: group, Revision: v.Outcome.Revision}
+	report := api.VerifyReport{Group: group, Revision: v.Outcome.Revision}
 	replicas := cat.DataReplicas(group)
-	report.Partitions = make([]router.VerifiedCopy, len(replicas))
+	report.Partitions = make([]api.VerifiedCopy, len(replicas))
 	var asking sync.WaitGroup
 	for i, p := range replicas {
 		asking.Go(func() {
@@ -74,7 +74,7 @@ func checkpointID() uint64 {
 	return binary.BigEndian.Uint64(raw[:])
 }
 
-func allEqual(replicas []router.VerifiedCopy) bool {
+func allEqual(replicas []api.VerifiedCopy) bool {
 	for _, c := range replicas {
 		if c.Error != "" || c.Digest != replicas[0].Digest || c.Revision != replicas[0].Revision {
 			return false
@@ -83,8 +83,8 @@ func allEqual(replicas []router.VerifiedCopy) bool {
 	return len(replicas) > 0
 }
 
-func (ver *Verifier) verifyReplica(ctx context.Context, cat *catalog.Catalog, p catalog.Replica, q digestQuestion) router.VerifiedCopy {
-	out := router.VerifiedCopy{Node: cat.NodeName(p.Node)}
+func (ver *Verifier) verifyReplica(ctx context.Context, cat *catalog.Catalog, p catalog.Replica, q digestQuestion) api.VerifiedCopy {
+	out := api.VerifiedCopy{Node: cat.NodeName(p.Node)}
 	answer, err := ver.digestOf(ctx, p.Node, q)
 	if err != nil {
 		out.Error = err.Error()

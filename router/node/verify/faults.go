@@ -7,7 +7,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
 	"lockstep/router/order"
@@ -41,30 +41,30 @@ func (ver *Verifier) handleFault(cat *catalog.Catalog, c *replica.Replica) {
 
 // Skip lets an operator skip the transaction at which a group is stalled. A majority must be
 // stalled there. Otherwise other replicas may have executed it and reported its outcome.
-func (ver *Verifier) Skip(ctx context.Context, group string, revision uint64, reason string) (router.GroupStatus, error) {
+func (ver *Verifier) Skip(ctx context.Context, group string, revision uint64, reason string) (api.GroupStatus, error) {
 	cat := ver.Catalog.Current()
 	g, ok := cat.Group(group)
 	c := ver.Replicas.Get(group)
 	switch {
 	case !ok:
-		return router.GroupStatus{}, &router.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
+		return api.GroupStatus{}, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	case c == nil:
-		return router.GroupStatus{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
+		return api.GroupStatus{}, &api.Problem{Code: "starting", Group: group, Detail: "this node has no copy of the group: ask a node that has one"}
 	}
 	f := c.State.Fault()
 	if f == nil {
-		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group, Detail: "the copy on this node is not stalled: there is nothing to skip"}
+		return api.GroupStatus{}, &api.Problem{Code: "invalid", Group: group, Detail: "the copy on this node is not stalled: there is nothing to skip"}
 	}
 	if f.Revision != revision {
-		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group, Revision: f.Revision, Detail: fmt.Sprintf("the copy is stalled before %s@%d, not %s@%d", group, f.Revision, group, revision)}
+		return api.GroupStatus{}, &api.Problem{Code: "invalid", Group: group, Revision: f.Revision, Detail: fmt.Sprintf("the copy is stalled before %s@%d, not %s@%d", group, f.Revision, group, revision)}
 	}
 	if s := ver.Monitor.Stall(cat, group, f); 2*len(s.Stalled) <= s.All {
-		return router.GroupStatus{}, &router.Problem{Code: "invalid", Group: group,
+		return api.GroupStatus{}, &api.Problem{Code: "invalid", Group: group,
 			Detail: fmt.Sprintf("only %d of %d copies are known to be stalled there, which is not a majority: others may have executed the transaction; bring back the nodes that are away", len(s.Stalled), s.All)}
 	}
 	loglimit.Exempt(ver.Self.Log).Warn("an operator skips a transaction", "group", group, "revision", revision, "transaction", f.ID, "reason", reason)
 	if _, err := c.Order(ctx, &order.Request{Skip: &entry.Skip{Index: f.Index, Item: f.Item, Reason: reason}}); err != nil {
-		return router.GroupStatus{}, err
+		return api.GroupStatus{}, err
 	}
 	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil
 }

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"lockstep/engine"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/datadir"
 	"lockstep/router/node/monitor"
@@ -56,7 +56,7 @@ type Replicas interface {
 
 // Monitor is implemented by monitor.Monitor.
 type Monitor interface {
-	GroupStatus(cat *catalog.Catalog, g catalog.Group) router.GroupStatus
+	GroupStatus(cat *catalog.Catalog, g catalog.Group) api.GroupStatus
 	LowDisks(cat *catalog.Catalog, group string) (names []string, few bool)
 	Stall(cat *catalog.Catalog, group string, f *engine.Fault) (s monitor.Stall)
 }

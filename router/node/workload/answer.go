@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/remote"
 	"lockstep/router/tasks"
 )
@@ -23,7 +23,7 @@ func (wl *Runner) Answer(ctx context.Context, q remote.Question) (any, error) {
 	wl.Catalog.WaitRevision(ctx, q.Catalog)
 	c := wl.Replicas.Get(q.Group)
 	if c == nil {
-		return nil, &router.Problem{Code: "starting", Group: q.Group, Detail: "this node has no open copy of the group"}
+		return nil, &api.Problem{Code: "starting", Group: q.Group, Detail: "this node has no open copy of the group"}
 	}
 	switch q.Op {
 	case "task":
@@ -47,7 +47,7 @@ func (wl *Runner) states() []tasks.State {
 }
 
 // addExecutions asks the holders for the state of their tasks.
-func (wl *Runner) addExecutions(ctx context.Context, list []router.TaskStatus) {
+func (wl *Runner) addExecutions(ctx context.Context, list []api.TaskStatus) {
 	ctx, cancel := context.WithTimeout(ctx, taskStateWait)
 	defer cancel()
 	cat := wl.Catalog.Current()
@@ -84,7 +84,7 @@ func (wl *Runner) addExecutions(ctx context.Context, list []router.TaskStatus) {
 }
 
 // holdersOf returns the nodes that hold application tasks.
-func holdersOf(list []router.TaskStatus) (names []string) {
+func holdersOf(list []api.TaskStatus) (names []string) {
 	for _, s := range list {
 		if tasks.BuiltIn(s.Task) {
 			continue

@@ -7,29 +7,29 @@ import (
 	"fmt"
 
 	"lockstep/engine/partition"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 )
 
 // PutTask defines a task in the catalog.
-func (wl *Runner) PutTask(ctx context.Context, put router.TaskPut) (router.TaskStatus, bool, error) {
+func (wl *Runner) PutTask(ctx context.Context, put api.TaskPut) (api.TaskStatus, bool, error) {
 	doc, err := put.Definition.Canonical()
 	if err != nil {
-		return router.TaskStatus{}, false, err
+		return api.TaskStatus{}, false, err
 	}
 	tx, err := putTask(put.Name, put.Definition.Group, string(doc), put.Only)
 	if err != nil {
-		return router.TaskStatus{}, false, err
+		return api.TaskStatus{}, false, err
 	}
 	o, err := wl.Catalog.Execute(ctx, tx)
 	if err != nil {
-		return router.TaskStatus{}, false, taskRefusal(err, put.Name, put.Definition.Group)
+		return api.TaskStatus{}, false, taskRefusal(err, put.Name, put.Definition.Group)
 	}
 	var done struct {
 		Created bool `json:"created"`
 	}
 	if err := json.Unmarshal(o.Result, &done); err != nil {
-		return router.TaskStatus{}, false, err
+		return api.TaskStatus{}, false, err
 	}
 	wl.Catalog.Refresh()
 	s, err := wl.Task(ctx, put.Definition.Group, put.Name, nil)
@@ -42,7 +42,7 @@ func (wl *Runner) PutTask(ctx context.Context, put router.TaskPut) (router.TaskS
 }
 
 // DeleteTask removes a task from the catalog. The group's primary then unassigns it.
-func (wl *Runner) DeleteTask(ctx context.Context, name string, only router.Precondition) error {
+func (wl *Runner) DeleteTask(ctx context.Context, name string, only api.Precondition) error {
 	tx, err := deleteTask(name, only)
 	if err != nil {
 		return err
@@ -56,12 +56,12 @@ func (wl *Runner) DeleteTask(ctx context.Context, name string, only router.Preco
 
 // taskRefusal translates an aborted task transaction into an API error.
 func taskRefusal(err error, name, group string) error {
-	var p *router.Problem
+	var p *api.Problem
 	if !errors.As(err, &p) {
 		return err
 	}
 	problem := func(code, format string, args ...any) error {
-		return &router.Problem{Code: code, Group: group, Detail: fmt.Sprintf(format, args...)}
+		return &api.Problem{Code: code, Group: group, Detail: fmt.Sprintf(format, args...)}
 	}
 	switch p.Code {
 	case catalog.AbortNoGroup:
@@ -79,7 +79,7 @@ func taskRefusal(err error, name, group string) error {
 }
 
 // putTask builds the transaction that defines a task.
-func putTask(name, group, definition string, only router.Precondition) ([]byte, error) {
+func putTask(name, group, definition string, only api.Precondition) ([]byte, error) {
 	type step map[string]any
 	expr, version := catalog.Precondition(only)
 	steps := []step{
@@ -105,7 +105,7 @@ func putTask(name, group, definition string, only router.Precondition) ([]byte, 
 }
 
 // deleteTask builds the transaction that deletes a task.
-func deleteTask(name string, only router.Precondition) ([]byte, error) {
+func deleteTask(name string, only api.Precondition) ([]byte, error) {
 	type step map[string]any
 	expr, version := catalog.Precondition(only)
 	return json.Marshal(map[string]any{

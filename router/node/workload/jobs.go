@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"lockstep/policy"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/placer"
@@ -92,7 +92,7 @@ func (wl *Runner) doVerify(ctx context.Context, run jobs.Run, progress func(stri
 }
 
 // RunTask starts verify or backup. If wait is set, it waits until the run or ctx ends.
-func (wl *Runner) RunTask(ctx context.Context, group, name string, wait bool) (router.TaskRun, error) {
+func (wl *Runner) RunTask(ctx context.Context, group, name string, wait bool) (api.TaskRun, error) {
 	run, err := wl.beginRun(ctx, group, name)
 	if err != nil || !wait {
 		return run, err
@@ -117,10 +117,10 @@ func (wl *Runner) RunTask(ctx context.Context, group, name string, wait bool) (r
 
 // beginRun starts a run on the holder, or else on another node with a replica. It tries the
 // primary last.
-func (wl *Runner) beginRun(ctx context.Context, group, name string) (router.TaskRun, error) {
+func (wl *Runner) beginRun(ctx context.Context, group, name string) (api.TaskRun, error) {
 	s, err := wl.Task(ctx, group, name, nil)
 	if err != nil {
-		return router.TaskRun{}, err
+		return api.TaskRun{}, err
 	}
 	cat := wl.Catalog.Current()
 	// Just after a handover the new primary still holds the task, although it is about to move.
@@ -143,9 +143,9 @@ func (wl *Runner) beginRun(ctx context.Context, group, name string) (router.Task
 			order = append(order, p.Node)
 		}
 	}
-	var last error = &router.Problem{Code: "no_primary", Group: group, Detail: "no node with a copy of the group is known"}
+	var last error = &api.Problem{Code: "no_primary", Group: group, Detail: "no node with a copy of the group is known"}
 	for _, id := range order {
-		var run router.TaskRun
+		var run api.TaskRun
 		if id == wl.Self.ID {
 			run, err = wl.beginHere(ctx, group, name)
 		} else {
@@ -154,13 +154,13 @@ func (wl *Runner) beginRun(ctx context.Context, group, name string) (router.Task
 		if err == nil || ctx.Err() != nil {
 			return run, err
 		}
-		var p *router.Problem
+		var p *api.Problem
 		if !errors.As(err, &p) {
-			err = &router.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the node %s does not answer: %v", cat.NodeName(id), err)}
+			err = &api.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the node %s does not answer: %v", cat.NodeName(id), err)}
 		}
 		last = err
 	}
-	return router.TaskRun{}, last
+	return api.TaskRun{}, last
 }
 
 func b2i(b bool) int {
@@ -171,12 +171,12 @@ func b2i(b bool) int {
 }
 
 // beginHere begins a run on this node.
-func (wl *Runner) beginHere(ctx context.Context, group, name string) (router.TaskRun, error) {
+func (wl *Runner) beginHere(ctx context.Context, group, name string) (api.TaskRun, error) {
 	if name == policy.TaskBackup && !wl.Backup.Configured() {
-		return router.TaskRun{}, wl.Backup.NotConfiguredError()
+		return api.TaskRun{}, wl.Backup.NotConfiguredError()
 	}
 	if wl.Replicas.Get(group) == nil {
-		return router.TaskRun{}, &router.Problem{Code: "starting", Group: group, Detail: "this node has no open copy of the group"}
+		return api.TaskRun{}, &api.Problem{Code: "starting", Group: group, Detail: "this node has no open copy of the group"}
 	}
 	return wl.jobs.Start(ctx, jobs.Key{Group: group, Task: name}, jobs.ByRequest)
 }

@@ -7,7 +7,7 @@ import (
 
 	"lockstep/engine/outcome"
 	"lockstep/policy"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
@@ -93,7 +93,7 @@ type Remote interface {
 
 // Verifier is implemented by verify.Verifier.
 type Verifier interface {
-	Verify(ctx context.Context, group string) (router.VerifyReport, error)
+	Verify(ctx context.Context, group string) (api.VerifyReport, error)
 }
 
 // Placer is implemented by placer.Placer.

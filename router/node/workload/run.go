@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockstep/engine/entry"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/replica"
 	"lockstep/router/node/timing"
@@ -222,7 +222,7 @@ func (wl *Runner) Stop(ctx context.Context) {
 }
 
 // FailingTasks returns the tasks that this node holds but can't run.
-func (wl *Runner) FailingTasks() (out []router.TaskFailure) {
+func (wl *Runner) FailingTasks() (out []api.TaskFailure) {
 	if wl.runner == nil {
 		return nil
 	}
@@ -230,7 +230,7 @@ func (wl *Runner) FailingTasks() (out []router.TaskFailure) {
 		if len(out) == reportedFailures {
 			break
 		}
-		f := router.TaskFailure{Group: s.Group, Task: s.Task, Refused: s.Phase == tasks.PhaseRefused, Times: s.Failures, Why: s.Exit}
+		f := api.TaskFailure{Group: s.Group, Task: s.Task, Refused: s.Phase == tasks.PhaseRefused, Times: s.Failures, Why: s.Exit}
 		if f.Refused || f.Why == "" {
 			f.Why = s.Detail
 		}

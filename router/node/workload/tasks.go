@@ -14,7 +14,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/partition"
 	"lockstep/policy"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
@@ -31,8 +31,8 @@ func (wl *Runner) TaskGroup(name string) (string, bool) {
 }
 
 // Task returns a task's status from a local or remote replica.
-func (wl *Runner) Task(ctx context.Context, group, name string, after *uint64) (router.TaskStatus, error) {
-	var s router.TaskStatus
+func (wl *Runner) Task(ctx context.Context, group, name string, after *uint64) (api.TaskStatus, error) {
+	var s api.TaskStatus
 	if c := wl.Replicas.Get(group); c != nil {
 		var err error
 		if s, err = wl.localTask(ctx, c, name, after); err != nil {
@@ -42,13 +42,13 @@ func (wl *Runner) Task(ctx context.Context, group, name string, after *uint64) (
 		return s, err
 	}
 	wl.addRuns(&s)
-	list := []router.TaskStatus{s}
+	list := []api.TaskStatus{s}
 	wl.addExecutions(ctx, list)
 	return list[0], nil
 }
 
 // addRuns adds the runs of verify and backup, and their schedule.
-func (wl *Runner) addRuns(s *router.TaskStatus) {
+func (wl *Runner) addRuns(s *api.TaskStatus) {
 	g, ok := wl.Catalog.Current().Group(s.Group)
 	if !ok || s.Task != policy.TaskVerify && s.Task != policy.TaskBackup {
 		return
@@ -63,13 +63,13 @@ func (wl *Runner) addRuns(s *router.TaskStatus) {
 }
 
 // AllTasks returns the tasks of a group, or of all groups if group is empty.
-func (wl *Runner) AllTasks(ctx context.Context, group string) ([]router.TaskStatus, error) {
-	var out []router.TaskStatus
+func (wl *Runner) AllTasks(ctx context.Context, group string) ([]api.TaskStatus, error) {
+	var out []api.TaskStatus
 	for _, g := range wl.Catalog.Current().Groups {
 		if group != "" && g.Name != group {
 			continue
 		}
-		var list []router.TaskStatus
+		var list []api.TaskStatus
 		if c := wl.Replicas.Get(g.Name); c != nil {
 			list = wl.localTasks(ctx, c)
 		} else if err := wl.Remote.AskGroup(ctx, g.Name, remote.Question{Op: "list", Group: g.Name}, &list); err != nil {
@@ -82,7 +82,7 @@ func (wl *Runner) AllTasks(ctx context.Context, group string) ([]router.TaskStat
 }
 
 // localTasks returns a group's defined tasks and the built-in ones that were ever assigned.
-func (wl *Runner) localTasks(ctx context.Context, c *replica.Replica) []router.TaskStatus {
+func (wl *Runner) localTasks(ctx context.Context, c *replica.Replica) []api.TaskStatus {
 	stale := !wl.catchUp(ctx, c)
 	cat, now := wl.Catalog.Current(), c.State.Tasks()
 	var names []string
@@ -98,7 +98,7 @@ func (wl *Runner) localTasks(ctx context.Context, c *replica.Replica) []router.T
 			names = append(names, t.Name)
 		}
 	}
-	var out []router.TaskStatus
+	var out []api.TaskStatus
 	for _, name := range slices.Compact(names) {
 		s := taskStatus(cat, c.Group, name, now)
 		s.Stale = stale
@@ -110,10 +110,10 @@ func (wl *Runner) localTasks(ctx context.Context, c *replica.Replica) []router.T
 
 // localTask returns a task's status from the local replica. If after is set, it waits for a later
 // epoch.
-func (wl *Runner) localTask(ctx context.Context, c *replica.Replica, name string, after *uint64) (router.TaskStatus, error) {
+func (wl *Runner) localTask(ctx context.Context, c *replica.Replica, name string, after *uint64) (api.TaskStatus, error) {
 	stale := !wl.catchUp(ctx, c)
 	if push.IsTask(name) && c.PushConsumers(0)[name] == nil {
-		return router.TaskStatus{}, &router.Problem{Code: "not_found", Group: c.Group, Detail: fmt.Sprintf("there is no task %q: the group has no such push consumer", name)}
+		return api.TaskStatus{}, &api.Problem{Code: "not_found", Group: c.Group, Detail: fmt.Sprintf("there is no task %q: the group has no such push consumer", name)}
 	}
 	if now := c.State.Tasks(); after != nil && *after > now.Epoch && !stale {
 		// The epoch is from a deleted group with the same name. Wait for the next change.
@@ -133,13 +133,13 @@ func (wl *Runner) localTask(ctx context.Context, c *replica.Replica, name string
 		case <-ctx.Done():
 			return s, nil
 		case <-c.State.Closed():
-			return s, &router.Problem{Code: "starting", Group: c.Group, Detail: "this node's copy of the group was closed"}
+			return s, &api.Problem{Code: "starting", Group: c.Group, Detail: "this node's copy of the group was closed"}
 		}
 	}
 }
 
 // explainUnassigned adds the reason if no node is eligible, judged by the reports that this node has.
-func (wl *Runner) explainUnassigned(s *router.TaskStatus) {
+func (wl *Runner) explainUnassigned(s *api.TaskStatus) {
 	if s.Status == "assigned" || s.Kind == policy.TaskPrimary || s.Kind == policy.TaskReader {
 		return
 	}
@@ -184,8 +184,8 @@ func lastEpoch(now partition.Tasks, name string) (last uint64) {
 }
 
 // taskStatus combines a task's assignments with its definition.
-func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) router.TaskStatus {
-	s := router.TaskStatus{Task: name, Group: group, Kind: policy.KindOf(name), Status: "unassigned", History: []router.TaskAssignment{}}
+func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) api.TaskStatus {
+	s := api.TaskStatus{Task: name, Group: group, Kind: policy.KindOf(name), Status: "unassigned", History: []api.TaskAssignment{}}
 	if row, ok := cat.Task(name); ok && row.Group == group {
 		s.Version, s.Definition = row.Version, row.Definition
 	}
@@ -206,18 +206,18 @@ func taskStatus(cat *catalog.Catalog, group, name string, now partition.Tasks) r
 			s.Status = "assigned"
 		}
 		if len(at) > 1 {
-			s.Holders = append(s.Holders, router.TaskHolder{Slot: t.Name, Holder: present.Holder, TaskAssignment: present})
+			s.Holders = append(s.Holders, api.TaskHolder{Slot: t.Name, Holder: present.Holder, TaskAssignment: present})
 		}
 		if i == 0 || s.Holder == "" && t.Holder != 0 {
 			s.Holder, s.Epoch, s.Since, s.Reason, s.Why = present.Holder, present.Epoch, present.Since, present.Reason, present.Why
 		}
 	}
-	slices.SortStableFunc(s.History, func(a, b router.TaskAssignment) int { return cmp.Compare(a.Epoch, b.Epoch) })
+	slices.SortStableFunc(s.History, func(a, b api.TaskAssignment) int { return cmp.Compare(a.Epoch, b.Epoch) })
 	return s
 }
 
-func assignmentOf(cat *catalog.Catalog, slot string, a engine.Assignment) router.TaskAssignment {
-	out := router.TaskAssignment{Slot: slot, Epoch: a.Epoch, Since: time.UnixMilli(a.SinceMillis).UTC(), Reason: a.Reason.String(), Why: a.Text}
+func assignmentOf(cat *catalog.Catalog, slot string, a engine.Assignment) api.TaskAssignment {
+	out := api.TaskAssignment{Slot: slot, Epoch: a.Epoch, Since: time.UnixMilli(a.SinceMillis).UTC(), Reason: a.Reason.String(), Why: a.Text}
 	if a.Holder != 0 {
 		out.Holder = cat.NodeName(txlog.NodeID(a.Holder))
 	}
@@ -225,16 +225,16 @@ func assignmentOf(cat *catalog.Catalog, slot string, a engine.Assignment) router
 }
 
 // ReleaseTask gives a task back.
-func (wl *Runner) ReleaseTask(ctx context.Context, group, name string, epoch uint64) (router.TaskStatus, error) {
+func (wl *Runner) ReleaseTask(ctx context.Context, group, name string, epoch uint64) (api.TaskStatus, error) {
 	c := wl.Replicas.Get(group)
 	if c == nil {
-		var s router.TaskStatus
+		var s api.TaskStatus
 		err := wl.Remote.AskGroup(ctx, group, remote.Question{Op: "release", Group: group, Task: name, After: &epoch}, &s)
 		return s, err
 	}
 	for {
 		if !wl.catchUp(ctx, c) {
-			return router.TaskStatus{}, &router.Problem{Code: "no_quorum", Group: group, Detail: "no majority of the group answers"}
+			return api.TaskStatus{}, &api.Problem{Code: "no_quorum", Group: group, Detail: "no majority of the group answers"}
 		}
 		now := c.State.Tasks()
 		slot, done, err := heldUnder(now, group, name, epoch)
@@ -243,7 +243,7 @@ func (wl *Runner) ReleaseTask(ctx context.Context, group, name string, epoch uin
 		}
 		committed, err := c.Assign(ctx, now.Epoch, entry.Assign{Task: slot, Reason: entry.ReasonNormal, Text: "given back by its holder"})
 		if err != nil {
-			return router.TaskStatus{}, err
+			return api.TaskStatus{}, err
 		}
 		if committed {
 			return wl.localTask(ctx, c, name, nil)
@@ -272,14 +272,14 @@ func heldUnder(now partition.Tasks, group, name string, epoch uint64) (slot stri
 	if len(held) > 0 {
 		detail = "it is held under epoch " + strings.Join(held, ", ")
 	}
-	return "", false, &router.Problem{Code: "fenced", Group: group, Detail: fmt.Sprintf("the task %s is not held under epoch %d: %s", name, epoch, detail)}
+	return "", false, &api.Problem{Code: "fenced", Group: group, Detail: fmt.Sprintf("the task %s is not held under epoch %d: %s", name, epoch, detail)}
 }
 
 // TaskLogs returns the recent output of a task's command from its last holder.
-func (wl *Runner) TaskLogs(ctx context.Context, group, name string) (router.TaskLogs, error) {
+func (wl *Runner) TaskLogs(ctx context.Context, group, name string) (api.TaskLogs, error) {
 	s, err := wl.Task(ctx, group, tasks.SlotOf(name), nil)
 	if err != nil {
-		return router.TaskLogs{}, err
+		return api.TaskLogs{}, err
 	}
 	slot := name
 	if slot == s.Task {
@@ -293,14 +293,14 @@ func (wl *Runner) TaskLogs(ctx context.Context, group, name string) (router.Task
 	}
 	row, ok := wl.Catalog.Current().NodeNamed(holder)
 	if !ok {
-		return router.TaskLogs{}, &router.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("no node has held the task %s yet", name)}
+		return api.TaskLogs{}, &api.Problem{Code: "not_found", Group: group, Detail: fmt.Sprintf("no node has held the task %s yet", name)}
 	}
-	logs := router.TaskLogs{Task: name, Group: group, Node: holder}
+	logs := api.TaskLogs{Task: name, Group: group, Node: holder}
 	q := remote.Question{Op: "logs", Group: group, Task: name}
 	if row.ID == wl.Self.ID {
 		logs.Lines = wl.runner.Output(tasks.Key{Group: group, Task: name})
 	} else if err := wl.Remote.AskNode(ctx, row.ID, q, &logs.Lines); err != nil {
-		return logs, &router.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the node %s, which held the task last, does not answer: %v", holder, err)}
+		return logs, &api.Problem{Code: "behind", Group: group, Detail: fmt.Sprintf("the node %s, which held the task last, does not answer: %v", holder, err)}
 	}
 	if logs.Lines == nil {
 		logs.Lines = []tasks.Line{}

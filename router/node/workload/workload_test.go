@@ -9,7 +9,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/partition"
 	"lockstep/policy"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/nodetest"
 	"lockstep/router/node/remote"
@@ -42,7 +42,7 @@ func TestAReleaseIsRepeatableAndFenced(t *testing.T) {
 	if _, done, err := heldUnder(now, "bank", "sweep", 1); !done || err != nil {
 		t.Errorf("released epoch: got %t, %v", done, err)
 	}
-	var p *router.Problem
+	var p *api.Problem
 	if _, _, err := heldUnder(now, "bank", "sweep", 3); !errors.As(err, &p) || p.Code != "fenced" {
 		t.Errorf("superseded epoch: got %v, want fenced", err)
 	}
@@ -72,7 +72,7 @@ func (c *cluster) TaskInput(string, string) (policy.Input, error) {
 }
 
 func (c *cluster) AskGroup(_ context.Context, _ string, q remote.Question, into any) error {
-	*into.(*router.TaskStatus) = router.TaskStatus{Task: q.Task, Holder: c.holder}
+	*into.(*api.TaskStatus) = api.TaskStatus{Task: q.Task, Holder: c.holder}
 	return nil
 }
 

@@ -1,0 +1,131 @@
+package api
+
+import (
+	"encoding/json"
+	"time"
+
+	"lockstep/router/callers"
+)
+
+// CallerSpec describes a token to create.
+type CallerSpec struct {
+	Name  string   `json:"name"`
+	Roles []string `json:"roles"`
+	// Expires is the lifetime, such as 90d, 12h or 30m. Empty means unlimited.
+	Expires string `json:"expires"`
+	// Certificate registers client certificates with this name instead of creating a token.
+	Certificate bool `json:"certificate"`
+	callers.Limits
+}
+
+// LimitsChange changes the limits that are not nil. 0 removes a limit.
+type LimitsChange struct {
+	Rate        *int `json:"rate"`
+	Concurrency *int `json:"concurrency"`
+	MaxBytes    *int `json:"max_bytes"`
+	Cost        *int `json:"cost"`
+}
+
+// Over returns l with the change applied.
+func (c LimitsChange) Over(l callers.Limits) callers.Limits {
+	for _, f := range [...]struct{ to, from *int }{{&l.Rate, c.Rate}, {&l.Concurrency, c.Concurrency}, {&l.MaxBytes, c.MaxBytes}, {&l.Cost, c.Cost}} {
+		if f.from != nil {
+			*f.to = *f.from
+		}
+	}
+	return l
+}
+
+// NewCaller is a new token. Its secret is shown only once.
+type NewCaller struct {
+	Token string `json:"token,omitempty"`
+	CallerStatus
+	CallersResult
+}
+
+// CallerStatus describes a token without its secret.
+type CallerStatus struct {
+	ID          string     `json:"id"`
+	Name        string     `json:"name"`
+	Roles       []string   `json:"roles"`
+	Certificate bool       `json:"certificate,omitempty"`
+	Made        time.Time  `json:"made"`
+	Expires     *time.Time `json:"expires,omitempty"`
+	Expired     bool       `json:"expired,omitempty"`
+	callers.Limits
+}
+
+// StatusOf describes a token without its secret.
+func StatusOf(t *callers.Token, now time.Time) CallerStatus {
+	s := CallerStatus{ID: t.ID, Name: t.Name, Certificate: t.Hash == "", Limits: t.Limits, Made: t.Made, Expired: t.Expired(now), Roles: []string{}}
+	for _, g := range t.Grants {
+		s.Roles = append(s.Roles, g.String())
+	}
+	if t.Expires != 0 {
+		at := time.UnixMilli(t.Expires).UTC()
+		s.Expires = &at
+	}
+	return s
+}
+
+// RolePut is a request to store a role.
+type RolePut struct {
+	Name     string // must match the document
+	Document []byte // YAML or JSON, as the client sent it
+	Only     Precondition
+	DryRun   bool // only check
+	Rebind   bool // its names get their present meaning
+}
+
+// RoleResult is the result of a RolePut.
+type RoleResult struct {
+	Role    string `json:"role"`
+	Version uint64 `json:"version"`
+	Created bool   `json:"created"`
+	Changed bool   `json:"changed"`
+	DryRun  bool   `json:"dry_run"`
+	// Unchecked lists the role's groups whose schema this node doesn't know. Their conditions are
+	// compiled on first use.
+	Unchecked []string        `json:"unchecked,omitempty"`
+	Document  json.RawMessage `json:"document"`
+	CallersResult
+}
+
+// CallersResult is the result of a change to access rights.
+type CallersResult struct {
+	Status string `json:"status"`
+	// Pending lists the groups whose logs don't have the change yet. Until they do, only the
+	// routers enforce it.
+	Pending []string `json:"pending,omitempty"`
+}
+
+// SessionSpec is a request for a session token.
+type SessionSpec struct {
+	Role    string `json:"role,omitempty"`    // empty: all roles of the caller
+	Expires string `json:"expires,omitempty"` // a duration
+}
+
+// Session is a short-lived token that stands for a caller.
+type Session struct {
+	Token   string    `json:"token"`
+	Caller  string    `json:"caller"`
+	Role    string    `json:"role,omitempty"`
+	Expires time.Time `json:"expires"`
+}
+
+// Action is an administrative request in the audit log.
+type Action struct {
+	Number int64     `json:"number"`
+	Time   time.Time `json:"time"`
+	Caller string    `json:"caller"` // empty if anonymous
+	Token  string    `json:"token,omitempty"`
+	From   string    `json:"from"` // the client's address
+	Node   string    `json:"node"` // the node that got the request
+	Action string    `json:"action"`
+	Group  string    `json:"group,omitempty"`
+	Target string    `json:"target,omitempty"`
+	// Status is the HTTP status, or 0 if the node stopped before it responded.
+	Status  int    `json:"status"`
+	Detail  string `json:"detail,omitempty"` // why it was refused
+	Request string `json:"request"`          // the request's id
+}

@@ -1,0 +1,9 @@
+// Package api has the documents of the HTTP API: requests, answers, and the [Problem] that refuses a
+// request. ../openapi.yaml describes them for users, and a test compares the two.
+//
+// The parts of a node fill these types, and package router and its routes send them. So a part of a
+// node needn't import the HTTP server.
+//
+// The package has no state and does no I/O. Package client keeps its own types, because they must also
+// fit older servers.
+package api

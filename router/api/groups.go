@@ -1,0 +1,199 @@
+package api
+
+import (
+	"time"
+
+	"lockstep/router/jobs"
+)
+
+// GroupSpec describes a group to create.
+type GroupSpec struct {
+	Name     string            `json:"name"`
+	Nodes    []string          `json:"nodes,omitempty"`
+	Copies   int               `json:"copies,omitempty"`
+	Labels   map[string]string `json:"labels,omitempty"`
+	Settings map[string]any    `json:"settings,omitempty"`
+}
+
+// GroupStatus is one group as this node sees it.
+type GroupStatus struct {
+	Name     string `json:"name"`
+	Primary  string `json:"primary"` // a node's name; empty while there is none
+	Revision uint64 `json:"revision"`
+	// Incarnation counts how often the group was rebuilt from one of its replicas.
+	Incarnation      uint64 `json:"incarnation,omitempty"`
+	SchemaVersion    uint64 `json:"schema_version"`
+	KeyWindowSeconds int64  `json:"key_window_seconds"`
+	// TimeAheadMillis is how far the group's time is ahead of the nodes' clocks.
+	TimeAheadMillis int64  `json:"time_ahead_ms,omitempty"`
+	Durability      string `json:"durability,omitempty"`
+	// Tolerates is how many arbitrary members can fail now without stopping updates, or
+	// TakesNoUpdates.
+	Tolerates int `json:"tolerates"`
+	// Made is the number of replicas that the group was created with.
+	Made int `json:"-"`
+	// Held, if set, explains why the group accepts no changes and what to do.
+	Held string `json:"held,omitempty"`
+	// Fault is the transaction that replicas are stuck at, if any.
+	Fault *GroupFault `json:"fault,omitempty"`
+	// Full lists the replicas' nodes with nearly full disks, if there are enough of them to block
+	// writes.
+	Full         []string          `json:"full,omitempty"`
+	Labels       map[string]string `json:"labels,omitempty"`
+	Partitions   []PartitionStatus `json:"partitions"`
+	SchemaChange *SchemaChange     `json:"schema_change,omitempty"`
+	// Recoveries lists the group's recoveries, newest first.
+	Recoveries []Recovered `json:"recoveries,omitempty"`
+	GroupHealth
+}
+
+// TakesNoUpdates is the tolerance of a group that has no majority, no primary or no disk space, or
+// is held.
+const TakesNoUpdates = -1
+
+// GroupHealth has a group's health and tasks.
+type GroupHealth struct {
+	Status string `json:"status,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	// Wanted is the node that the policies want as primary, if it isn't the current one. WantedWhy
+	// explains the difference.
+	Wanted    string `json:"wanted,omitempty"`
+	WantedWhy string `json:"wanted_why,omitempty"`
+	// Tasks lists a limited number of tasks that have or need a holder.
+	Tasks []TaskBrief `json:"tasks,omitempty"`
+	// FailedRuns has the last backup and verification, if they failed. They are shown as troubles.
+	FailedRuns []jobs.Run `json:"-"`
+	// TopicTroubles and TimerTroubles come from the primary. They are shown with the other troubles.
+	TopicTroubles []Trouble `json:"-"`
+	TimerTroubles []Trouble `json:"-"`
+	// BrokenRoles come from the primary, and are shown only to callers that may read roles.
+	BrokenRoles BrokenRoles `json:"-"`
+	// Doubts come from the primary too. They are shown in one list for the cluster.
+	Doubts `json:"-"`
+}
+
+// Health states of a group.
+const (
+	HealthAvailable = "available" // all replicas are available
+	HealthDegraded  = "degraded"  // it works with too few replicas
+	HealthNoPrimary = "no_primary"
+	HealthNoQuorum  = "no_quorum" // no majority of replicas answers
+	HealthHeld      = "held"      // replicas differ and no majority agrees, or they are stuck
+)
+
+// GroupFault is a transaction that triggers a bug. Affected replicas store later entries without
+// executing them.
+type GroupFault struct {
+	ID       string   `json:"id"` // of the transaction; empty for other log entries
+	Revision uint64   `json:"revision"`
+	Reason   string   `json:"reason"`
+	Nodes    []string `json:"nodes"` // nodes whose replicas are stuck
+}
+
+// PartitionStatus describes one replica of a group.
+type PartitionStatus struct {
+	Node     string `json:"node"`
+	Role     string `json:"role"`
+	Status   string `json:"status"`
+	Revision uint64 `json:"revision"`
+	Lag      uint64 `json:"lag"`
+	// Kind is data or witness. A witness votes but has no data.
+	Kind string `json:"kind,omitempty"`
+	// Votes means that the replica counts towards majorities: it has joined and wasn't replaced.
+	Votes bool `json:"votes,omitempty"`
+	// Leaving means that the replica is being removed and wiped.
+	Leaving bool `json:"leaving,omitempty"`
+	// Replaces is the node whose replica leaves once this one votes.
+	Replaces string `json:"replaces,omitempty"`
+	// Progress is set while the replica joins.
+	Progress *Progress `json:"progress,omitempty"`
+	// Reason explains why the replica is not available, if known.
+	Reason string `json:"reason,omitempty"`
+	// Divergence is the latest divergence on this node, including those of earlier replicas.
+	Divergence *Divergence `json:"divergence,omitempty"`
+}
+
+// Progress shows how far a joining replica has caught up.
+type Progress struct {
+	// Revision is the replica's revision, and Of the primary's.
+	Revision uint64 `json:"revision"`
+	Of       uint64 `json:"of"`
+}
+
+// Divergence describes how a replica differed from the majority.
+type Divergence struct {
+	Found  time.Time `json:"found"`
+	Kind   string    `json:"kind"` // the digest that showed it: running or content
+	Reason string    `json:"reason"`
+	// The replica was last known to be equal at EqualRevision (0 if unknown), and differed at
+	// Revision.
+	EqualRevision uint64 `json:"equal_revision"`
+	Revision      uint64 `json:"revision"`
+	Replica       uint64 `json:"replica"`  // replica id; the rebuilt replica gets a new one
+	Evidence      string `json:"evidence"` // file on the node
+}
+
+// PartitionSpec describes a replica to add.
+type PartitionSpec struct {
+	Node string `json:"node"`
+	// Replaces is the node whose replica leaves once this one votes.
+	Replaces string `json:"replaces,omitempty"`
+	// From is another group that the node leaves.
+	From string `json:"from,omitempty"`
+}
+
+// Removal is the progress of removing replicas.
+type Removal struct {
+	Group string `json:"group"`
+	Node  string `json:"node,omitempty"`
+	// Status is removed, or removing.
+	Status string `json:"status"`
+	// Waiting lists the nodes that haven't wiped their replica. Unavailable nodes do so when they
+	// return.
+	Waiting []string `json:"waiting,omitempty"`
+}
+
+// Handover is the result of a planned handover.
+type Handover struct {
+	GroupStatus
+	// From is the previous primary.
+	From string `json:"from"`
+	// Changed is false if the node was already primary.
+	Changed bool `json:"changed"`
+	// PauseMillis is how long the group's transactions waited.
+	PauseMillis float64 `json:"pause_ms"`
+}
+
+// VerifyReport compares a group's replicas at one revision.
+type VerifyReport struct {
+	Group      string         `json:"group"`
+	Revision   uint64         `json:"revision"`
+	Equal      bool           `json:"equal"`
+	Partitions []VerifiedCopy `json:"partitions"`
+}
+
+// VerifiedCopy has one replica's digest, or the reason why it is missing.
+type VerifiedCopy struct {
+	Node     string `json:"node"`
+	Revision uint64 `json:"revision"`
+	Digest   string `json:"digest,omitempty"`
+	Error    string `json:"error,omitempty"`
+}
+
+// BrokenRoles is what a group's primary reports about roles with rules that permit nothing there.
+type BrokenRoles struct {
+	Listed []BrokenRole `json:"listed,omitempty"`
+	More   int          `json:"more,omitempty"` // counts the others
+}
+
+// BrokenRole has the first error of a role in a group.
+type BrokenRole struct {
+	Role    string `json:"role"`
+	Version uint64 `json:"version"`
+	Detail  string `json:"detail"`
+	// OldLanguage means that a later language would accept more of the role.
+	OldLanguage bool `json:"old_language,omitempty"`
+}
+
+// KindWitness is a member that votes but has no data.
+const KindWitness = "witness"

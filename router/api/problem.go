@@ -1,0 +1,336 @@
+package api
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"lockstep/engine/program"
+	"lockstep/engine/topic"
+	"lockstep/engine/value"
+	"lockstep/router/callers"
+)
+
+// Values of a problem's outcome field.
+const (
+	NotApplied     = "not_applied"
+	outcomeApplied = "applied"
+	OutcomeUnknown = "unknown"
+)
+
+// Problem is a refusal, sent as application/problem+json (RFC 9457). The parts of a node
+// return one as an error if they know the code.
+type Problem struct {
+	Code     string
+	Detail   string
+	ID       string // of the transaction
+	Group    string
+	Revision uint64
+	Step     string                  // of an abort
+	Errors   []program.PointerDetail // places in the input
+	Reasons  []Unready               // of readyz
+	Plan     *SchemaPlan             // for a schema that rows violate, or that would drop data
+	Dropping *Dropping               // for a schema that would drop data
+	Broken   uint64                  // rows known to violate the schema
+	Change   *SchemaChange           // the schema change in progress
+
+	// The rest stays on the node that refused: a Problem travels between nodes as JSON.
+
+	// The limit that was reached, and the caller that it belongs to.
+	Limit, Caller string `json:"-"`
+
+	RetryAfter time.Duration `json:"-"` // 0 if not set yet
+	Heavy      bool          `json:"-"` // the queue of heavy queries was full
+
+	// The closed window that refused the request, and when it opens (RFC 3339).
+	WindowName, OpensAt string `json:"-"`
+
+	Part *int `json:"-"` // index of the part that failed, in a transaction across groups
+
+	Explained []byte `json:"-"` // trace of an aborted query, as JSON
+
+	Receipts []string `json:"-"` // whose leases were lost
+	Partial  bool     `json:"-"` // the rest of the request took effect
+
+	Aborted bool `json:"-"` // Code comes from an abort, not from Rules
+	Unknown bool `json:"-"` // the outcome is unknown although Rules says otherwise
+}
+
+// Dropping has details about a schema that would drop data.
+type Dropping struct {
+	// Schema is the version of the schema that it would replace, for If-Match.
+	Schema uint64 `json:"schema"`
+	// Revision is the group's current revision, which still has the data.
+	Revision uint64 `json:"revision"`
+	// LogFromStart means that the replica's log has the whole history, so lockstep group fork can
+	// restore any revision.
+	LogFromStart bool `json:"log_from_start"`
+	// Kept means that lockstep schema restore can bring the data back for a day.
+	Kept bool `json:"kept,omitempty"`
+}
+
+func (p *Problem) Error() string {
+	if p.Detail == "" {
+		return p.Code
+	}
+	return p.Code + ": " + p.Detail
+}
+
+// Rule describes a problem code.
+type Rule struct {
+	Code      string
+	Status    int
+	title     string
+	retryable bool
+	Outcome   string
+	Later     bool // Retry-After is sent
+}
+
+// Rules is the only place that maps codes to HTTP statuses. It is read-only.
+var Rules = [...]Rule{
+	{"malformed", 400, "The request is malformed", false, NotApplied, false},
+	{"ambiguous", 400, "The request is ambiguous", false, NotApplied, false},
+	{"unauthenticated", 401, "The caller is not authenticated", false, NotApplied, false},
+	{"forbidden", 403, "Not allowed", false, NotApplied, false},
+	{"unknown_group", 404, "No such group", false, NotApplied, false},
+	{"unknown_procedure", 404, "No such procedure", false, NotApplied, false},
+	{"unknown_table", 404, "No such table", false, NotApplied, false},
+	{"unknown_topic", 404, "No such topic", false, NotApplied, false},
+	{"unknown_consumer", 404, "No such consumer", false, NotApplied, false},
+	{"unknown_schedule", 404, "No such schedule", false, NotApplied, false},
+	{"unknown_call", 404, "No such delayed call", false, NotApplied, false},
+	{"unknown_file", 404, "No such file", false, NotApplied, false},
+	{"unknown_transaction", 404, "No outcome of this transaction is known", false, OutcomeUnknown, false},
+	{"unknown_revision", 404, "The group has no such revision", false, NotApplied, false},
+	{"not_found", 404, "Not found", false, NotApplied, false},
+	{"method_not_allowed", 405, "The method is not allowed here", false, NotApplied, false},
+	{"already_exists", 409, "It already exists with a different definition", false, NotApplied, false},
+	{"fenced", 409, "The task is held under another epoch", false, NotApplied, false},
+	{"row_held", 409, "A transaction across groups holds the rows", true, NotApplied, true},
+	{"already_committed", 409, "The transaction has already committed", false, NotApplied, false},
+	{"lease_lost", 409, "The receipt is no longer valid", false, NotApplied, false},
+	{"topic_full", 409, "The topic is full", false, NotApplied, false},
+	{"quota_exceeded", 409, "The files would exceed their quota", false, NotApplied, false},
+	{"upload_conflict", 409, "The data doesn't continue the upload", false, NotApplied, false},
+	{"not_failed", 409, "There is nothing to retry", false, NotApplied, false},
+	{"change_in_progress", 409, "Another change is under way", true, NotApplied, false},
+	{"drops_data", 409, "Data would be dropped", false, NotApplied, false},
+	{"breaks_dependants", 409, "The change would break what depends on the schema", false, NotApplied, false},
+	{"node_unavailable", 409, "The node does not answer", true, NotApplied, false},
+	{"node_draining", 409, "The node is draining or drained", false, NotApplied, false},
+	{"node_dedicated", 409, "The node is reserved for another group", false, NotApplied, false},
+	{"node_in_use", 409, "The node is in use", false, NotApplied, false},
+	{"in_doubt", 409, "A transaction across groups is unfinished", false, NotApplied, false},
+	{"quorum_present", 409, "The group has its majority", false, NotApplied, false},
+	{"no_copy", 409, "No copy of the group answers", false, NotApplied, false},
+	{"quorum_at_risk", 409, "The group would be left without a majority", false, NotApplied, false},
+	{"last_copy", 409, "It is the group's last copy", false, NotApplied, false},
+	{"too_few_nodes", 409, "There are too few nodes", false, NotApplied, false},
+	{"compacted", 410, "The requested changes are no longer kept", false, NotApplied, false},
+	{"changed", 412, "It has changed since it was read", false, NotApplied, false},
+	{"too_large", 413, "The request is too large", false, NotApplied, false},
+	{"unsupported_encoding", 415, "The body's encoding is not supported", false, NotApplied, false},
+	{"range_not_satisfiable", 416, "The range is beyond the end", false, NotApplied, false},
+	{"checksum_mismatch", 422, "The content doesn't have the given hash", false, NotApplied, false},
+	{"invalid", 422, "The request is not valid", false, NotApplied, false},
+	{"idempotency_key_reused", 422, "The id was used with another document", false, NotApplied, false},
+	{"overloaded", 429, "Too many requests are waiting", true, NotApplied, true},
+	{"header_too_large", 431, "The request headers are too large", false, NotApplied, false},
+	{"internal", 500, "Internal server error", false, OutcomeUnknown, false},
+	{"not_implemented", 501, "Not available in this version", false, NotApplied, false},
+	{"no_primary", 503, "The group has no primary at the moment", true, NotApplied, true},
+	{"no_quorum", 503, "No majority of the group answers", true, NotApplied, true},
+	{"unavailable", 503, "The node can't serve at the moment", true, NotApplied, true},
+	{"starting", 503, "The node is starting", true, NotApplied, true},
+	{"draining", 503, "The node is stopping", true, NotApplied, true},
+	{"diverged", 503, "Copies differ and no majority agrees", true, NotApplied, true},
+	{"held", 503, "The group is held", true, NotApplied, true},
+	{"behind", 503, "No copy could serve the read in time", true, NotApplied, true},
+	{"outcome_unknown", 504, "It was proposed, and its outcome is not known yet", true, OutcomeUnknown, false},
+	{"deadline_exceeded", 504, "The deadline has passed", true, NotApplied, false},
+	{"disk_full", 507, "The disk is nearly full", true, NotApplied, true},
+}
+
+// Rule returns a problem's rule. An unknown code is an internal error.
+func (p *Problem) Rule() Rule {
+	if p.Aborted {
+		return Rule{"aborted", 409, "The transaction was aborted", false, NotApplied, false}
+	}
+	for _, r := range Rules {
+		if r.Code == p.Code {
+			if p.Unknown {
+				r.Outcome = OutcomeUnknown
+			} else if p.Partial {
+				r.Outcome = outcomeApplied
+			}
+			return r
+		}
+	}
+	return Rule{p.Code, 500, "Internal server error", false, OutcomeUnknown, false}
+}
+
+// Label returns the code for metrics. User-defined codes share one label to limit cardinality.
+func (p *Problem) Label() string {
+	if p.Aborted {
+		return "aborted"
+	}
+	return p.Code
+}
+
+// Document returns the problem as one line of JSON.
+func (p *Problem) Document() []byte { return p.AppendJSON(nil) }
+
+// AppendJSON appends the document, on one line.
+func (p *Problem) AppendJSON(dst []byte) []byte {
+	r := p.Rule()
+	dst = append(append(append(dst, `{"type":"/problems/`...), r.Code...), `","title":`...)
+	dst = value.AppendJSONString(dst, r.title)
+	dst = strconv.AppendInt(append(dst, `,"status":`...), int64(r.Status), 10)
+	if p.Detail != "" {
+		dst = value.AppendJSONString(append(dst, `,"detail":`...), p.Detail)
+	}
+	dst = value.AppendJSONString(append(dst, `,"code":`...), p.Code)
+	dst = append(append(append(dst, `,"outcome":"`...), r.Outcome...), `","retryable":`...)
+	dst = strconv.AppendBool(dst, r.retryable)
+	if p.RetryAfter%time.Second > 0 {
+		dst = strconv.AppendInt(append(dst, `,"retry_after_ms":`...), ceil(p.RetryAfter, time.Millisecond), 10)
+	}
+	if p.Limit != "" {
+		dst = value.AppendJSONString(append(dst, `,"limit":`...), p.Limit)
+		dst = value.AppendJSONString(append(dst, `,"caller":`...), p.Caller)
+	}
+	if p.OpensAt != "" {
+		dst = value.AppendJSONString(append(dst, `,"opens_at":`...), p.OpensAt)
+		dst = value.AppendJSONString(append(dst, `,"window":`...), p.WindowName)
+	}
+	if p.ID != "" {
+		dst = value.AppendJSONString(append(dst, `,"id":`...), p.ID)
+	}
+	if p.Revision != 0 {
+		dst = strconv.AppendUint(append(dst, `,"revision":`...), p.Revision, 10)
+	}
+	if p.Group != "" {
+		dst = value.AppendJSONString(append(dst, `,"group":`...), p.Group)
+	}
+	if p.Part != nil {
+		dst = strconv.AppendInt(append(dst, `,"part":`...), int64(*p.Part), 10)
+	}
+	if p.Step != "" {
+		dst = value.AppendJSONString(append(dst, `,"step":`...), p.Step)
+	}
+	if p.Explained != nil {
+		dst = append(append(dst, `,"explain":`...), p.Explained...)
+	}
+	if len(p.Errors) > 0 {
+		dst = append(dst, `,"errors":[`...)
+		for i, e := range p.Errors {
+			dst = value.AppendJSONString(append(comma(dst, i), `{"pointer":`...), e.Pointer)
+			dst = value.AppendJSONString(append(dst, `,"detail":`...), e.Detail)
+			if e.Snippet != "" {
+				dst = value.AppendJSONString(append(dst, `,"snippet":`...), e.Snippet)
+			}
+			dst = append(dst, '}')
+		}
+		dst = append(dst, ']')
+	}
+	if p.Broken > 0 {
+		dst = strconv.AppendUint(append(dst, `,"rows_broken":`...), p.Broken, 10)
+	}
+	if p.Receipts != nil {
+		dst = appendMember(dst, `,"receipts":`, p.Receipts)
+	}
+	if p.Plan != nil {
+		dst = appendMember(dst, `,"plan":`, p.Plan)
+	}
+	if p.Dropping != nil {
+		dst = appendMember(dst, `,"dropping":`, p.Dropping)
+	}
+	if p.Change != nil {
+		dst = appendMember(dst, `,"schema_change":`, p.Change)
+	}
+	if len(p.Reasons) > 0 {
+		dst = append(dst, `,"reasons":[`...)
+		for i, u := range p.Reasons {
+			dst = value.AppendJSONString(append(comma(dst, i), `{"code":`...), u.Code)
+			if u.Group != "" {
+				dst = value.AppendJSONString(append(dst, `,"group":`...), u.Group)
+			}
+			dst = value.AppendJSONString(append(dst, `,"detail":`...), u.Detail)
+			dst = append(dst, '}')
+		}
+		dst = append(dst, ']')
+	}
+	return append(dst, '}')
+}
+
+// ceil is a duration in whole units, rounded up.
+func ceil(d, unit time.Duration) int64 { return int64((d + unit - 1) / unit) }
+
+// appendMember appends a member whose value is a plain structure.
+func appendMember(dst []byte, name string, v any) []byte {
+	raw, err := json.Marshal(v)
+	if err != nil {
+		return dst // unreachable for structs of strings and numbers
+	}
+	return append(append(dst, name...), raw...)
+}
+
+func comma(dst []byte, i int) []byte {
+	if i > 0 {
+		return append(dst, ',')
+	}
+	return dst
+}
+
+// ClosedWindow is the part of a Problem about a closed window. Nodes pass it on beside the
+// Problem, whose JSON lacks it.
+type ClosedWindow struct {
+	Name, Opens string
+	RetryAfter  time.Duration
+}
+
+// Window returns the window that has refused the request, if any.
+func (p *Problem) Window() ClosedWindow { return ClosedWindow{p.WindowName, p.OpensAt, p.RetryAfter} }
+
+// SetWindow restores what Window returned on another node.
+func (p *Problem) SetWindow(w ClosedWindow) {
+	p.WindowName, p.OpensAt, p.RetryAfter = w.Name, w.Opens, w.RetryAfter
+}
+
+// Unauthenticated returns the problem for an unknown caller.
+func Unauthenticated(why string) *Problem {
+	if why == callers.ErrSessionExpired.Error() { // it has its own advice
+		return &Problem{Code: "unauthenticated", Detail: why}
+	}
+	return &Problem{Code: "unauthenticated", Detail: why + ": send a token (Authorization: Bearer TOKEN; lockstep --token); lockstep token create NAME --role ROLE creates one"}
+}
+
+// UnknownRevision returns the problem for a revision beyond the group's current one, at.
+func UnknownRevision(field string, revision, at uint64) *Problem {
+	return &Problem{Code: "unknown_revision", Revision: at,
+		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably recreated or restored. Discard your cached data, read the rows again, and continue from their revision", field, revision, at)}
+}
+
+// UnknownPastRevision returns the problem for an at_revision that the group never had.
+func UnknownPastRevision(revision, present uint64) *Problem {
+	why := "has not reached"
+	if revision < present {
+		why = "was recovered or restored without"
+	}
+	return &Problem{Code: "unknown_revision", Revision: present,
+		Detail: fmt.Sprintf("at_revision: the group %s revision %d; it is at %d. Use the revision of a recent answer", why, revision, present)}
+}
+
+// UnknownTopic returns the problem for a topic that the schema doesn't declare.
+func UnknownTopic(name string) *Problem {
+	return &Problem{Code: topic.CodeUnknownTopic, Detail: fmt.Sprintf("the schema has no topic %q: declare it under topics", name)}
+}
+
+// ErrNotForwarded means that a request reached no other node, so it had no effect.
+var ErrNotForwarded = errors.New("the request reached no node with a copy of the group")
+
+// ErrNoCopy means that a forwarded request reached a node without an open replica. It had no effect
+// and may be sent to another node.
+var ErrNoCopy = errors.New("no copy of the group is open on this node")

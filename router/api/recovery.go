@@ -1,0 +1,143 @@
+package api
+
+import (
+	"time"
+
+	"lockstep/router/backups"
+)
+
+// BackupList lists backups and their locations.
+type BackupList struct {
+	// Cluster identifies this cluster in its backups.
+	Cluster string         `json:"cluster"`
+	Backups []BackupStatus `json:"backups"` // the newest first
+	Places  []BackupPlace  `json:"places"`
+	// Missing are nodes that did not answer.
+	Missing []string `json:"missing,omitempty"`
+}
+
+// BackupStatus is one backup, or the log between two.
+type BackupStatus struct {
+	backups.Backup
+	Place string `json:"place"`
+	Node  string `json:"node"` // a node that has it
+}
+
+// BackupPlace is a folder or a bucket in which nodes keep backups.
+type BackupPlace struct {
+	Place    string   `json:"place"`
+	Nodes    []string `json:"nodes"`
+	Encrypts bool     `json:"encrypts"`
+	Error    string   `json:"error,omitempty"` // why it can't be listed
+}
+
+// BackupCheck describes a backup whose checksums are all correct.
+type BackupCheck struct {
+	Name         string    `json:"name"`
+	Node         string    `json:"node"` // the node that read it
+	Group        string    `json:"group"`
+	Log          bool      `json:"log,omitempty"`
+	From         uint64    `json:"from"` // revisions
+	To           uint64    `json:"to"`
+	Time         time.Time `json:"time"` // of the last revision
+	Transactions uint64    `json:"transactions"`
+}
+
+// RestoreSpec describes a group to restore.
+type RestoreSpec struct {
+	GroupSpec // placed automatically if Nodes and Copies are unset
+	// AtRevision and AtMillis are the last revision or time to restore. 0 means everything.
+	AtRevision uint64
+	AtMillis   int64
+	// Bytes is the recording's size, if positive.
+	Bytes int64
+	// By is who asked for it, for the record.
+	By   string
+	Wait time.Duration
+}
+
+// Restored describes a restored group.
+type Restored struct {
+	GroupStatus
+	// Recording names the recorded group. Restored and Time identify the last restored revision.
+	// The new group's revisions continue at least a million higher.
+	Recording string    `json:"recording"`
+	Restored  uint64    `json:"restored_revision"`
+	Time      time.Time `json:"restored_time"`
+	// Transactions counts the replayed transactions, and Digests the verified digests.
+	Transactions uint64 `json:"transactions"`
+	Digests      uint64 `json:"digests"`
+	Incarnation  uint64 `json:"incarnation"`
+}
+
+// RecoveryPlan is a proposed recovery for an operator to approve.
+type RecoveryPlan struct {
+	Group string `json:"group"`
+	// Token identifies the plan. Sending it back executes the plan, unless the facts have changed.
+	Token string `json:"token"`
+	// Node has the replica to rebuild from: the reachable one that would win an election.
+	Node string `json:"node"`
+	// Revision is that replica's applied revision. Unapplied counts its later log entries, which
+	// are applied first.
+	Revision  uint64 `json:"revision"`
+	Unapplied uint64 `json:"unapplied"`
+	// Copies lists all replicas. Unavailable ones have their last known state.
+	Copies []SurvivingCopy `json:"copies"`
+	// MayBeLost lists revisions that only unavailable replicas are known to have.
+	MayBeLost []LostRevisions `json:"may_be_lost"`
+	// Warnings are shown to the operator.
+	Warnings []string `json:"warnings"`
+}
+
+// SurvivingCopy is a replica of a group without a majority.
+type SurvivingCopy struct {
+	Node string `json:"node"`
+	// Status is available, unavailable, diverged, replaced (while its node was down, so it lacks
+	// later updates) or none (it has no data).
+	Status   string `json:"status"`
+	Kind     string `json:"kind"`
+	Revision uint64 `json:"revision"`
+	// LastTerm and LastIndex identify its last log entry.
+	LastTerm  uint64 `json:"last_term,omitempty"`
+	LastIndex uint64 `json:"last_index,omitempty"`
+	// LastHeard is the last contact with an unavailable replica.
+	LastHeard *time.Time `json:"last_heard,omitempty"`
+}
+
+// LostRevisions are revisions on an unavailable replica.
+type LostRevisions struct {
+	Node string `json:"node"`
+	From uint64 `json:"from"`
+	To   uint64 `json:"to"`
+}
+
+// RecoveryOrder approves a plan.
+type RecoveryOrder struct {
+	Token string `json:"token"`
+	// By is who decided, for the record.
+	By string `json:"by,omitempty"`
+}
+
+// RecoveryResult is a group that was rebuilt.
+type RecoveryResult struct {
+	Group string `json:"group"`
+	// Status is recovered, or recovering.
+	Status string `json:"status"`
+	Node   string `json:"node"`
+	// Incarnation counts how often the group was rebuilt: each skips a million revisions.
+	Incarnation uint64 `json:"incarnation"`
+	Revision    uint64 `json:"revision"`
+}
+
+// Recovered is the record of a recovery.
+type Recovered struct {
+	Time time.Time `json:"time"`
+	By   string    `json:"by,omitempty"`
+	// Node and Revision identify the replica that the group was rebuilt from.
+	Node     string `json:"node"`
+	Revision uint64 `json:"revision"`
+	// Backup names the recording that the group was restored from. It is empty if the group was
+	// rebuilt from a replica.
+	Backup    string          `json:"backup,omitempty"`
+	MayBeLost []LostRevisions `json:"may_be_lost,omitempty"`
+}

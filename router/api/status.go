@@ -1,0 +1,109 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// SortTroubles puts the most severe troubles first, and otherwise keeps their order.
+func SortTroubles(all []Trouble) {
+	rank := []string{Critical, Warning, Notice}
+	slices.SortStableFunc(all, func(a, b Trouble) int {
+		return slices.Index(rank, a.Severity) - slices.Index(rank, b.Severity)
+	})
+}
+
+// ClusterStatus answers GET /v1/status.
+type ClusterStatus struct {
+	Cluster string        `json:"cluster,omitempty"`
+	Node    string        `json:"node,omitempty"` // the responding node
+	Nodes   []NodeStatus  `json:"nodes"`
+	Groups  []GroupStatus `json:"groups"`
+	// Catalog is the status of the cluster's metadata: nodes, groups, settings and so on.
+	Catalog CatalogStatus `json:"catalog,omitzero"`
+	// Open means that other machines can reach the cluster and authentication is off.
+	Open bool `json:"open,omitempty"`
+	// Format is the cluster's storage format.
+	Format FormatStatus `json:"format,omitzero"`
+	// Troubles are sorted by severity, worst first.
+	Troubles []Trouble `json:"troubles,omitempty"`
+	// InDoubt has the oldest transactions in doubt of each group.
+	InDoubt []InDoubt `json:"in_doubt,omitempty"`
+}
+
+// CatalogStatus is the health of the cluster's catalog.
+type CatalogStatus struct {
+	Status string `json:"status"` // available, or no_quorum
+	Reason string `json:"reason,omitempty"`
+	// Voters are the nodes that vote on it, and Away those of them that do not answer.
+	Voters []string `json:"voters,omitempty"`
+	Away   []string `json:"away,omitempty"`
+	// Incarnation counts how often the catalog was rebuilt from one replica. Recoveries has the
+	// details.
+	Incarnation uint64      `json:"incarnation,omitempty"`
+	Recoveries  []Recovered `json:"recoveries,omitempty"`
+}
+
+// FormatStatus describes the format of the cluster's logs and data. Versions that don't support it
+// can't be part of the cluster.
+type FormatStatus struct {
+	Version uint32 `json:"version"`
+	// Newest is the latest format that all nodes are known to support.
+	Newest uint32 `json:"newest"`
+	// Pending lists the groups that still write an older format.
+	Pending []string `json:"pending,omitempty"`
+	// Language is the language version of new groups. OldLanguages lists the groups with an earlier one.
+	Language     uint32          `json:"language,omitempty"`
+	OldLanguages []GroupLanguage `json:"old_languages,omitempty"`
+}
+
+// GroupLanguage is the language version of a group.
+type GroupLanguage struct {
+	Group    string `json:"group"`
+	Language uint32 `json:"language"`
+}
+
+// Unready is a reason why a node is not ready.
+type Unready struct {
+	Code   string `json:"code"` // starting, draining, no_primary …
+	Group  string `json:"group,omitempty"`
+	Detail string `json:"detail"`
+}
+
+// Trouble is something that is wrong, what it affects, and what to do (patent,
+// paragraph 39: find a failure's scope and the recovery procedure).
+type Trouble struct {
+	Severity string `json:"severity"` // critical: something is refused; warning; notice
+	Node     string `json:"node,omitempty"`
+	Group    string `json:"group,omitempty"`
+	What     string `json:"what"`
+	Affects  string `json:"affects,omitempty"`
+	Do       string `json:"do,omitempty"`
+	Output   string `json:"output,omitempty"` // last lines of a failed task
+}
+
+// Severities of a Trouble.
+const (
+	Critical = "critical"
+	Warning  = "warning"
+	Notice   = "notice"
+)
+
+// Silence returns advice for unresponsive nodes while a majority is missing. They may only be
+// stopped, or have new addresses or expired certificates. lost is the command that gives up their
+// data.
+func Silence(nodes []string, lost string) string {
+	return fmt.Sprintf("check whether %s are running, and start those that aren't; if they are, their addresses "+
+		"may have changed: restart one node with --join and the raft addresses of the others; "+
+		"with TLS, look for expired or rejected certificates in their logs; only if their data is lost for good: %s", strings.Join(nodes, ", "), lost)
+}
+
+// JoinNames joins names for a sentence.
+func JoinNames(names []string, last string) string {
+	if len(names) < 2 {
+		return strings.Join(names, "")
+	}
+	n := len(names) - 1
+	return strings.Join(names[:n], ", ") + " " + last + " " + names[n]
+}

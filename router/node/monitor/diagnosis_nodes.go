@@ -1,0 +1,160 @@
+package monitor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/router/api"
+)
+
+const setClock = "correct it, and keep it in sync with chrony or another NTP client"
+
+// clockTroubles reports clock skew. With only two clocks, either may be the wrong one.
+func clockTroubles(s *api.ClusterStatus) (out []api.Trouble) {
+	var known, off []*api.NodeStatus
+	for i := range s.Nodes {
+		n := &s.Nodes[i]
+		if n.ClockAheadMillis == nil {
+			continue
+		}
+		known = append(known, n)
+		if clockAhead(n).Abs() >= clockOff {
+			off = append(off, n)
+		}
+	}
+	affects := "times in its log and its metrics are wrong; the group's time, tokens and schedules use the other nodes' clocks"
+	for _, n := range off {
+		t := api.Trouble{Severity: api.Warning, Node: n.Name, Affects: affects, Do: setClock}
+		d := clockAhead(n)
+		switch {
+		case len(known) > 2 && d > 0:
+			t.What = fmt.Sprintf("the clock of %s is %v ahead of the other nodes'", n.Name, d)
+		case len(known) > 2:
+			t.What = fmt.Sprintf("the clock of %s is %v behind the other nodes'", n.Name, -d)
+		default:
+			t.What = fmt.Sprintf("the clocks of %s and %s differ by %v, and %s is ahead", known[0].Name, known[1].Name, d.Abs(), n.Name)
+			t.Affects, t.Do = "the cluster uses the clock that is behind, which may be wrong", "find out which one is wrong; "+setClock
+		}
+		out = append(out, t)
+	}
+	for i := range s.Groups {
+		if ahead := time.Duration(s.Groups[i].TimeAheadMillis) * time.Millisecond; ahead > 0 {
+			out = append(out, api.Trouble{
+				Severity: api.Notice, Group: s.Groups[i].Name, What: fmt.Sprintf("the time of %s (tx.now) is %v ahead of the nodes' clocks, because one of them was wrong earlier", s.Groups[i].Name, ahead.Round(time.Second)),
+				Affects: "tx.now and the expiry of leases", Do: timeAheadRemedy(s),
+			})
+		}
+	}
+	return out
+}
+
+func timeAheadRemedy(s *api.ClusterStatus) string {
+	if s.Format.Version < 2 {
+		return "nothing: it stands still until the clocks have caught up; from format 2 on it only runs slower: lockstep cluster format"
+	}
+	return "nothing: it runs an eighth slower until the clocks have caught up"
+}
+
+func clockAhead(n *api.NodeStatus) time.Duration {
+	return time.Duration(*n.ClockAheadMillis) * time.Millisecond
+}
+
+func nodeTroubles(n *api.NodeStatus, s *api.ClusterStatus) (out []api.Trouble) {
+	add := func(severity, what, affects, do string) {
+		out = append(out, api.Trouble{Severity: severity, Node: n.Name, What: what, Affects: affects, Do: do})
+	}
+	why := n.Name + " is " + n.Status
+	if n.Reason != "" {
+		why += ": " + n.Reason
+	}
+	switch n.Status {
+	case "unavailable":
+		add(api.Warning, why, affected(n.Name, s), unresponsiveAdvice(n.Name, s))
+	case "suspect":
+		add(api.Warning, why, affected(n.Name, s), "wait until it comes back or is marked unavailable")
+	case "draining":
+		add(api.Notice, why, "its tasks move to other nodes", "lockstep node undrain "+n.Name+" returns it to service")
+	case "drained":
+		add(api.Notice, why, "it is given no tasks", "stop it, remove it, or return it to service with lockstep node undrain "+n.Name)
+	}
+	out = append(out, failedTaskTroubles(n)...)
+	if c := n.Certificate; c != nil && c.Rejected != "" {
+		add(api.Warning, fmt.Sprintf("%s rejects its certificate files: %s", n.Name, c.Rejected), "it keeps using the previous certificates and revocation lists, and can't start again if it stops",
+			"correct the files, or put the previous ones back; the node reads them every second")
+	}
+	if c := n.Certificate; c != nil && c.Soon {
+		add(api.Warning, fmt.Sprintf("the certificate of %s expires at %s", n.Name, c.Ends.Format(time.RFC3339)), "after that, nodes and clients can't connect to it",
+			fmt.Sprintf("lockstep cert node %s --overwrite, with its hosts, creates a new one; replace the old files, and the node loads them without a restart", n.Name))
+	}
+	switch {
+	case n.DiskLow && len(blockedByDisk(n.Name, s)) > 0:
+		add(api.Critical, fmt.Sprintf("the disk of %s is nearly full", n.Name), "too few copies have disk space, so these groups take no writes (507 disk_full): "+strings.Join(blockedByDisk(n.Name, s), ", "),
+			"make room, or move copies elsewhere; writes resume automatically")
+	case n.DiskLow:
+		add(api.Critical, fmt.Sprintf("the disk of %s is nearly full", n.Name), "when it is full the node stops, and the others continue", "make room, or move copies elsewhere")
+	case n.DiskFree != nil && *n.DiskFree < lowDiskShare:
+		add(api.Warning, fmt.Sprintf("the disk of %s has %.0f%% free", n.Name, *n.DiskFree*100), "when it is full, writes stop (507 disk_full)", "make room, or move copies elsewhere")
+	}
+	return out
+}
+
+// blockedByDisk returns the groups whose writes are blocked by a node's full disk.
+func blockedByDisk(node string, s *api.ClusterStatus) (names []string) {
+	for i := range s.Groups {
+		g := &s.Groups[i]
+		if slices.Contains(g.Full, node) {
+			names = append(names, g.Name)
+		}
+	}
+	return names
+}
+
+// affected describes the impact of an unavailable node.
+func affected(name string, s *api.ClusterStatus) string {
+	var parts []string
+	for i := range s.Groups {
+		g := &s.Groups[i]
+		has, there, all := false, 0, 0
+		for _, p := range g.Partitions {
+			has = has || p.Node == name
+			if p.Kind == api.KindWitness || p.Role == "joining" {
+				continue
+			}
+			if all++; p.Status == "available" {
+				there++
+			}
+		}
+		if has {
+			parts = append(parts, fmt.Sprintf("%s (%d of %d copies are available)", g.Name, there, all))
+		}
+	}
+	if slices.Contains(s.Catalog.Voters, name) {
+		parts = append(parts, fmt.Sprintf("the catalog (%d of %d votes are available)", len(s.Catalog.Voters)-len(s.Catalog.Away), len(s.Catalog.Voters)))
+	}
+	if len(parts) == 0 {
+		return "no group has a copy there"
+	}
+	const shown = 5
+	if len(parts) > shown {
+		parts = append(parts[:shown:shown], fmt.Sprintf("%d more groups", len(parts)-shown))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// unresponsiveAdvice returns advice for one unresponsive node while the others have a majority.
+func unresponsiveAdvice(name string, s *api.ClusterStatus) string {
+	hasReplicas := slices.ContainsFunc(s.Groups, func(g api.GroupStatus) bool {
+		return slices.ContainsFunc(g.Partitions, func(p api.PartitionStatus) bool { return p.Node == name })
+	})
+	lost := "only if its data is lost for good: lockstep node replace " + name + " --with NODE"
+	if !hasReplicas {
+		lost = "only if it won't come back: lockstep node remove " + name
+	}
+	advice := "start it if it isn't running, and it catches up by itself; if it is running, its address may have changed: restart it with --join and another node's raft address; "
+	if slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Certificate != nil }) {
+		advice += "look for an expired or rejected certificate in its log; "
+	}
+	return advice + lost
+}
