@@ -28,7 +28,7 @@ type acrossTransfers struct {
 	previous, next *acrossTransfers
 }
 
-func makeAcrossTransfers(cfg *ThroughputConfig) workload {
+func makeAcrossTransfers(cfg *Options) workload {
 	return &acrossTransfers{transfers: makeTransfers(cfg).(*transfers)}
 }
 
@@ -46,8 +46,8 @@ func (a *acrossTransfers) schema() string { return bank.Schema + debitProcedure 
 func (a *acrossTransfers) appendDocument(dst []byte, worker, number int) []byte {
 	d := a.draw(worker, number)
 	dst = a.appendID(append(dst, `{"id":"`...), worker, number)
-	dst = a.appendPart(append(dst, `","parts":[`...), "debit", d.from, d.amount)
-	dst = a.next.appendPart(append(dst, ','), "deposit", d.to, d.amount)
+	dst = a.appendPart(append(dst, `","parts":[`...), "debit", d.From, d.Amount)
+	dst = a.next.appendPart(append(dst, ','), "deposit", d.To, d.Amount)
 	return append(dst, `]}`...)
 }
 
@@ -67,8 +67,8 @@ func (a *acrossTransfers) check(ctx context.Context, g *groupRun, b book) (Check
 		return nil, err
 	}
 	change := make([]int64, a.accounts)
-	sent := a.eachCommitted(b, func(d drawn) { change[d.from] -= d.amount })
-	received := a.previous.eachCommitted(a.previous.own.pool.book(), func(d drawn) { change[d.to] += d.amount })
+	sent := a.eachCommitted(b, func(d Transfer) { change[d.From] -= d.Amount })
+	received := a.previous.eachCommitted(a.previous.own.pool.book(), func(d Transfer) { change[d.To] += d.Amount })
 	var f finding
 	for i, balance := range balances {
 		if want := firstBalance + change[i]; balance != want {
@@ -82,7 +82,7 @@ func (a *acrossTransfers) check(ctx context.Context, g *groupRun, b book) (Check
 }
 
 // eachCommitted calls f for every committed transfer, and returns their number.
-func (t *transfers) eachCommitted(b book, f func(drawn)) (count int) {
+func (t *transfers) eachCommitted(b book, f func(Transfer)) (count int) {
 	b.each(func(worker, number int, a answer) {
 		if a.committed() {
 			f(t.draw(worker, number))

@@ -16,6 +16,13 @@ import (
 	"lockstep/router/client"
 )
 
+const (
+	// adminGrace is how much longer than its timeout a request waits, for the node's answer about it.
+	adminGrace = 500 * time.Millisecond
+	// maxAdminBytes is the largest answer that is read.
+	maxAdminBytes = 16 << 20
+)
+
 // refusedError is a definite refusal of an administrative request.
 type refusedError struct {
 	what   string
@@ -65,7 +72,7 @@ func (c *Cluster) requestOf(ctx context.Context, server, method, path string, do
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, adminTime+attemptGrace)
+	ctx, cancel := context.WithTimeout(ctx, adminTime+adminGrace)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, base+path, bytes.NewReader(doc))
 	if err != nil {
@@ -78,7 +85,7 @@ func (c *Cluster) requestOf(ctx context.Context, server, method, path string, do
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))
+	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminBytes))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", what, err)

@@ -77,27 +77,10 @@ func auditBook(ctx context.Context, load documents, s *servers, b book, most int
 }
 
 // auditCopies checks that a group's copies are equal, and that no node ended by itself.
-func auditCopies(ctx context.Context, c *Cluster, group string) (Checks, error) {
+func (c *Cluster) auditCopies(ctx context.Context, group string) (Checks, error) {
 	v, err := c.Client().Verify(ctx, group, startTime)
 	if err != nil {
 		return nil, fmt.Errorf("comparing the copies of %s: %w", group, err)
 	}
-	return Checks{checkDigests(v), checkNodes(c)}, nil
-}
-
-// audit runs the checks that end every run with transfers.
-func audit(ctx context.Context, c *Cluster, t *transfers, s *servers, b book, most int, progress func(string)) (Checks, []int64, error) {
-	checks, err := auditBook(ctx, t, s, b, most, progress)
-	if err != nil {
-		return nil, nil, err
-	}
-	progress("checking the balances")
-	balances, err := readBalances(ctx, c, c.Group, t)
-	if err != nil {
-		return nil, nil, err
-	}
-	checks = append(checks, checkMoney(t, balances), checkBalances(t, b, balances))
-	progress("comparing the copies")
-	copies, err := auditCopies(ctx, c, c.Group)
-	return append(checks, copies...), balances, err
+	return Checks{checkDigests(v), c.checkNodes()}, nil
 }

@@ -101,11 +101,3 @@ func (t *tally) errors() map[string]int64 {
 	defer t.mu.Unlock()
 	return maps.Clone(t.seen)
 }
-
-// failures returns the number of answers that indicate a failure.
-func (t *tally) failures() (n int64) {
-	for _, count := range t.errors() {
-		n += count
-	}
-	return n
-}

@@ -10,12 +10,10 @@ import (
 
 const topicSchema = `topics: {messages: {value: {"n": int, order: string, total: int}}}`
 
-// ownBroker is Lockstep as a Broker: one topic with one shared consumer, used through the Go client.
+// ownBroker is one topic of Lockstep with one shared consumer, used through the Go client.
 type ownBroker struct {
-	cluster        *Cluster
-	group, version string
-	clients        []*client.Client // one for each node
-	connected      int
+	group   string
+	clients []*client.Client // one for each node
 }
 
 func openOwnBroker(ctx context.Context, c *Cluster, group string, lease time.Duration) (_ *ownBroker, err error) {
@@ -27,21 +25,9 @@ func openOwnBroker(ctx context.Context, c *Cluster, group string, lease time.Dur
 	if _, err := newOwnQueue(c.Client(), group).consumer.Put(ctx, client.ConsumerConfig{Mode: client.Shared, Lease: lease}); err != nil {
 		return nil, fmt.Errorf("creating the consumer: %w", err)
 	}
-	b := &ownBroker{cluster: c, group: group}
-	if b.version, err = c.version(ctx); err != nil {
-		return nil, err
-	}
+	b := &ownBroker{group: group}
 	b.clients, err = c.clients()
 	return b, err
-}
-
-func (b *ownBroker) About() About {
-	return About{Name: "lockstep", Version: b.version, Settings: "defaults: on disk at 2 of 3 nodes"}
-}
-
-func (b *ownBroker) Connect(context.Context) (Queue, error) {
-	b.connected++
-	return b.queue(b.connected), nil
 }
 
 // Close leaves the cluster running.

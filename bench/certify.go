@@ -98,23 +98,18 @@ func RunCertify(ctx context.Context, cfg CertifyConfig) (*Certify, error) {
 }
 
 func (cfg *CertifyConfig) measure(ctx context.Context, c *Cluster) (*Certify, error) {
-	t := newTransfers(cfg.Seed, cfg.Rows)
-	s, err := c.workers(c.Group, loadConnections+historyClients)
-	if err != nil {
-		return nil, err
-	}
-	defer s.close()
 	cfg.Progress("measuring the empty handler")
-	empty, err := yardstick(ctx, cfg.Connections, min(cfg.Duration, yardstickTime))
+	empty, err := yardstick(ctx, cfg.Connections, cfg.Duration)
 	if err != nil {
 		return nil, err
 	}
-	if err := openAccounts(ctx, t, s, cfg.Progress); err != nil {
+	accounts, err := OpenBank(ctx, c, BankConfig{Accounts: cfg.Rows, Seed: cfg.Seed, Progress: cfg.Progress})
+	if err != nil {
 		return nil, err
 	}
-	run := &certifyRun{cfg: cfg, cluster: c, t: t, added: make([]atomic.Int64, cfg.Rows)}
-	run.recorder = newHistoryRecorder(c, c.Group, s, newRun(), cfg.Seed, accountCells())
-	if err := run.recorder.prepare(ctx); err != nil {
+	defer accounts.Close()
+	run := &certifyRun{cfg: cfg, cluster: c, accounts: accounts, added: make([]atomic.Int64, cfg.Rows)}
+	if run.recorder, err = accounts.NewHistory(ctx, accountCells()); err != nil {
 		return nil, err
 	}
 	course := newCourse()
@@ -144,7 +139,7 @@ func (cfg *CertifyConfig) measure(ctx context.Context, c *Cluster) (*Certify, er
 type certifyRun struct {
 	cfg      *CertifyConfig
 	cluster  *Cluster
-	t        *transfers
+	accounts *Bank
 	recorder *historyRecorder
 	from, to time.Time
 	added    []atomic.Int64 // by row: the sum of the acknowledged increments
@@ -246,7 +241,7 @@ func (c *certifyClient) more(made int) bool {
 
 // increment reads a row, computes the new value here, and writes it.
 func (c *certifyClient) increment(ctx context.Context, row int, amount int64, seen uint64) (*client.Certified, error) {
-	id := string(c.t.appendAccount(nil, row))
+	id := c.accounts.Account(row)
 	read := client.ReadOptions{Consistency: c.cfg.Consistency}
 	switch c.cfg.Consistency {
 	case "session":
@@ -314,12 +309,12 @@ func (r *certifyRun) result(course *course) *Certify {
 // audit checks that no update was lost and that the copies are equal.
 func (r *certifyRun) audit(ctx context.Context) (Checks, error) {
 	r.cfg.Progress("checking that no update was lost")
-	balances, err := readBalances(ctx, r.cluster, r.cluster.Group, r.t)
+	balances, err := r.accounts.Balances(ctx)
 	if err != nil {
 		return nil, err
 	}
 	r.cfg.Progress("comparing the copies")
-	copies, err := auditCopies(ctx, r.cluster, r.cluster.Group)
+	copies, err := r.cluster.auditCopies(ctx, r.cluster.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -327,7 +322,7 @@ func (r *certifyRun) audit(ctx context.Context) (Checks, error) {
 	for i := range r.added {
 		added[i] = r.added[i].Load()
 	}
-	checks := append(Checks{checkAdded(balances, added), checkHistory(r.recorder.history)}, copies...)
+	checks := append(Checks{checkAdded(balances, added), r.recorder.Check()}, copies...)
 	if r.cfg.Backoff == "advised" {
 		checks = append(checks, r.checkProgress())
 	}

@@ -106,7 +106,7 @@ func (cfg *ChaosConfig) run(ctx context.Context, c *Cluster) (*Chaos, error) {
 	r := &chaosRun{ChaosConfig: cfg, trial: t}
 	r.striker = newStriker(c, r.pool.gaps, cfg.KillEvery, cfg.Seed, cfg.Script)
 	r.striker.course = newCourse()
-	stop := r.striker.course.following(ctx, r.pool.tally.committed.Load)
+	stop := r.striker.course.following(ctx, r.pool.commits)
 	defer stop()
 	if err := r.work(ctx); err != nil {
 		return nil, err
@@ -130,10 +130,8 @@ func (cfg *ChaosConfig) run(ctx context.Context, c *Cluster) (*Chaos, error) {
 
 // work runs the transfers, the strikes and the history until the transfers are done.
 func (r *chaosRun) work(ctx context.Context) error {
-	var b budget
 	var scripted atomic.Bool
-	b.left.Store(int64(r.Transfers))
-	b.extra = func() bool { return !scripted.Load() }
+	b := newBudget(r.Transfers, func() bool { return !scripted.Load() })
 	began := time.Now()
 	g, ctx := errgroup.WithContext(ctx)
 	striking, enough := context.WithCancel(ctx)
@@ -143,7 +141,7 @@ func (r *chaosRun) work(ctx context.Context) error {
 	g.Go(func() error {
 		defer end()
 		err := r.pool.run(ctx, r.Batch, func(most int) int {
-			r.Progress(fmt.Sprintf("%d of %d transfers", r.pool.tally.acknowledged(), r.Transfers))
+			r.Progress(fmt.Sprintf("%d of %d transfers", r.pool.acknowledged(), r.Transfers))
 			return b.take(most)
 		})
 		r.took = time.Since(began)
@@ -164,11 +162,11 @@ func (r *chaosRun) work(ctx context.Context) error {
 // sum returns the counts.
 func (r *chaosRun) sum() *Chaos {
 	r.striker.note()
-	t := r.pool.tally
+	n := r.pool.counts()
 	result := &Chaos{
-		Seed: r.Seed, Transfers: t.acknowledged(), Committed: t.committed.Load(), Aborted: t.aborted.Load(),
+		Seed: r.Seed, Transfers: r.pool.acknowledged(), Committed: n.Committed, Aborted: n.Aborted,
 		Kills: r.striker.kills, Restarts: r.striker.restarts, Strikes: r.striker.strikes,
-		Retries: t.retries.Load(), Unknown: t.doubted.Load(), Resolved: t.resolved.Load(), Errors: t.errors(),
+		Retries: n.Retries, Unknown: n.Unknown, Resolved: n.Resolved, Errors: n.Errors,
 		Operations: r.operations(), Seconds: r.took.Seconds(),
 	}
 	if gaps := r.striker.longest; len(gaps) > 0 {

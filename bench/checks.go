@@ -122,8 +122,8 @@ func checkBalances(t *transfers, b book, balances []int64) Check {
 	b.each(func(worker, number int, a answer) {
 		if a.committed() {
 			d := t.draw(worker, number)
-			want[d.from] -= d.amount
-			want[d.to] += d.amount
+			want[d.From] -= d.Amount
+			want[d.To] += d.Amount
 			replayed++
 		}
 	})
@@ -210,7 +210,7 @@ func checkDigests(v *client.Verification) Check {
 }
 
 // checkNodes checks that no node ended by itself.
-func checkNodes(c *Cluster) Check {
+func (c *Cluster) checkNodes() Check {
 	var f finding
 	for _, n := range c.Nodes() {
 		if err := n.fault(); err != nil {

@@ -34,11 +34,11 @@ func sound() *madeUp {
 			continue
 		}
 		d := m.t.draw(worker, number)
-		m.balances[d.from] -= d.amount
-		m.balances[d.to] += d.amount
+		m.balances[d.From] -= d.Amount
+		m.balances[d.To] += d.Amount
 		m.rows = append(m.rows, entry{
 			id: string(m.t.appendID(nil, worker, number)), revision: revision, worker: worker, count: number,
-			from: d.from, to: d.to, amount: d.amount, fromBalance: m.balances[d.from], toBalance: m.balances[d.to],
+			from: d.From, to: d.To, amount: d.Amount, fromBalance: m.balances[d.From], toBalance: m.balances[d.To],
 		})
 	}
 	return m

@@ -93,7 +93,6 @@ type Cluster struct {
 	client   *client.Client
 	dir      string
 	binary   string
-	joining  string // the program of the nodes that are added from now on; empty: binary
 	profile  string
 	exact    bool
 	small    bool
@@ -162,7 +161,7 @@ func (c *Cluster) launch(cfg ClusterConfig) (err error) {
 		if i == 0 {
 			join = []string{"--bootstrap"}
 		}
-		if _, err := c.add(p, join...); err != nil {
+		if _, err := c.add(p, "", join...); err != nil {
 			return err
 		}
 	}
@@ -170,9 +169,9 @@ func (c *Cluster) launch(cfg ClusterConfig) (err error) {
 }
 
 // add starts a new node.
-func (c *Cluster) add(p place, join ...string) (*Node, error) {
+func (c *Cluster) add(p place, binary string, join ...string) (*Node, error) {
 	c.made++
-	n := &Node{Name: "n" + strconv.Itoa(c.made), HTTP: c.scheme(p.http), raft: p.raft, binary: c.joining, within: p.within, clocked: c.clocks}
+	n := &Node{Name: "n" + strconv.Itoa(c.made), HTTP: c.scheme(p.http), raft: p.raft, binary: binary, within: p.within, clocked: c.clocks}
 	n.dir, n.log = filepath.Join(c.dir, n.Name), filepath.Join(c.dir, n.Name+".log")
 	n.args = append([]string{"serve", "--name", n.Name, "--data", n.dir, "--http", p.http, "--raft", p.raft}, join...)
 	shown, err := c.certify(n.Name, p.http)
@@ -303,7 +302,11 @@ func (c *Cluster) allJoined(ctx context.Context) error {
 	})
 }
 
-// poll calls look until it returns nil, a node ends by itself, or the time is up.
+// errFinal matches errors that more waiting can't cure.
+var errFinal = errors.New("waiting won't help")
+
+// poll calls look until it returns nil or an error that matches ErrFinal, or until ctx ends. The
+// goal completes the phrase "waiting until".
 func poll(ctx context.Context, goal string, look func(context.Context) error) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -312,8 +315,7 @@ func poll(ctx context.Context, goal string, look func(context.Context) error) er
 		one, cancel := context.WithTimeout(ctx, probeTime)
 		err := look(one)
 		cancel()
-		var ended *endedError
-		if err == nil || errors.As(err, &ended) {
+		if err == nil || errors.Is(err, errFinal) {
 			return err
 		}
 		if ctx.Err() == nil {
@@ -336,7 +338,7 @@ func (c *Cluster) WaitReady(ctx context.Context) error { return c.waitReady(ctx,
 
 func (c *Cluster) waitReady(ctx context.Context, group string) error {
 	for _, server := range c.Servers() {
-		one, err := c.newClient(client.Config{Servers: []string{server}, DialPatience: -1})
+		one, err := c.clientOf(server)
 		if err != nil {
 			return err
 		}

@@ -32,12 +32,6 @@ type About struct {
 	Settings string // settings that make a committed transfer durable
 }
 
-// Transfer moves money from one account to another.
-type Transfer struct {
-	From, To int
-	Amount   int64
-}
-
 // Teller is a client of a peer.
 type Teller interface {
 	// Transfer moves the money if the account has enough, the way the peer's users would do it. An
@@ -179,7 +173,7 @@ func (r *Comparison) measure(ctx context.Context, cfg *CompareConfig, own *ownPe
 	if err != nil {
 		return err
 	}
-	empty, err := yardstick(ctx, cfg.Connections, min(cfg.Duration, yardstickTime))
+	empty, err := yardstick(ctx, cfg.Connections, cfg.Duration)
 	if err != nil {
 		return err
 	}
@@ -224,8 +218,7 @@ func (r *Comparison) measure(ctx context.Context, cfg *CompareConfig, own *ownPe
 type competitor struct {
 	peer      Peer
 	tellers   []Teller
-	load      *transfers // generates the transfers, the same for all
-	book      book
+	journal   *Journal  // has the same transfers for all
 	transfers []Figures // by turn
 	puts      []Figures
 	gaps      []float64    // by kill, in milliseconds
@@ -233,11 +226,10 @@ type competitor struct {
 }
 
 func (s *competitor) prepare(ctx context.Context, cfg *CompareConfig) error {
-	s.load = newTransfers(cfg.Seed, cfg.Accounts)
+	s.journal = NewJournal(cfg.Seed, cfg.Accounts, cfg.Connections)
 	if err := s.peer.Open(ctx, cfg.Accounts, firstBalance); err != nil {
 		return fmt.Errorf("creating accounts: %w", err)
 	}
-	s.book = make(book, cfg.Connections)
 	for range cfg.Connections {
 		t, err := s.peer.Connect(ctx)
 		if err != nil {
@@ -271,8 +263,8 @@ func (s *competitor) turn(ctx context.Context, cfg *CompareConfig) error {
 	}
 	var count atomic.Int64
 	f, err = s.work(ctx, cfg, func(ctx context.Context, i int) (bool, error) {
-		d := s.load.draw(i, int(count.Add(1)))
-		return true, s.tellers[i].(Putter).Put(ctx, d.from)
+		d := s.journal.Draw(i, int(count.Add(1)))
+		return true, s.tellers[i].(Putter).Put(ctx, d.From)
 	})
 	s.puts = append(s.puts, f)
 	return err
@@ -280,16 +272,11 @@ func (s *competitor) turn(ctx context.Context, cfg *CompareConfig) error {
 
 // transfer does the next transfer of a client and records the answer.
 func (s *competitor) transfer(ctx context.Context, i int) (bool, error) {
-	d := s.load.draw(i, len(s.book[i]))
-	done, err := s.tellers[i].Transfer(ctx, Transfer{From: d.from, To: d.to, Amount: d.amount})
+	done, err := s.tellers[i].Transfer(ctx, s.journal.Next(i))
 	if err != nil {
 		return false, err
 	}
-	r := reply{kind: aborted, revision: 1} // peers have no revisions
-	if done {
-		r.kind = committed
-	}
-	s.book[i] = append(s.book[i], answerOf(r))
+	s.journal.Record(i, done)
 	return done, nil
 }
 
@@ -326,7 +313,7 @@ func (s *competitor) work(ctx context.Context, cfg *CompareConfig, do func(ctx c
 	for _, m := range meters {
 		all.add(m)
 	}
-	return (&measurement{meter: all}).figures(false), nil
+	return all.figures(false), nil
 }
 
 // check checks the total and the balances against the acknowledged transfers. If the outcome of
@@ -336,10 +323,7 @@ func (s *competitor) check(ctx context.Context) (Checks, error) {
 	if err != nil {
 		return nil, err
 	}
-	checks := Checks{checkMoney(s.load, balances)}
-	if s.doubts.Load() == 0 {
-		checks = append(checks, checkBalances(s.load, s.book, balances))
-	}
+	checks := s.journal.Check(balances, s.doubts.Load() == 0)
 	for i := range checks {
 		checks[i].Name = s.peer.About().Name + "_" + checks[i].Name
 	}

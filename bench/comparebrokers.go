@@ -49,7 +49,12 @@ type brokerTurns struct {
 // compareBrokers starts the brokers and measures them in turn, Lockstep first.
 func (r *Comparison) compareBrokers(ctx context.Context, cfg *CompareConfig, c *Cluster) (err error) {
 	own := func(ctx context.Context) (Broker, error) {
-		return openOwnBroker(ctx, c, c.Group+"-topics", BrokerLease)
+		version, err := c.version(ctx)
+		if err != nil {
+			return nil, err
+		}
+		topic, err := openOwnBroker(ctx, c, c.Group+"-topics", BrokerLease)
+		return &ownTopics{ownBroker: topic, version: version}, err
 	}
 	var opened []io.Closer
 	defer func() {
@@ -87,7 +92,7 @@ func (r *Comparison) compareBrokers(ctx context.Context, cfg *CompareConfig, c *
 		}
 	}
 	for _, b := range all {
-		r.Checks = append(r.Checks, b.flow.wrong.check(b.about.Name+"_messages_once", "%d messages", b.flow.appended))
+		r.Checks = append(r.Checks, b.flow.check(b.about.Name+"_messages_once"))
 		r.Brokers = append(r.Brokers, ComparedBroker{b.about.Name, median(b.appended), median(b.consumed), b.about.Version, b.about.Settings})
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -85,7 +86,7 @@ func (r *Comparison) killPrimary(ctx context.Context, cfg *CompareConfig, s *com
 
 // loseOne kills the primary once.
 func (s *competitor) loseOne(ctx context.Context, p Survivor, m *gapMeter) error {
-	if err := m.commitsAfter(ctx, m.now()+int64(settleTime)); err != nil {
+	if err := m.awaitCommit(ctx, settleTime); err != nil {
 		return fmt.Errorf("before it: %w", err)
 	}
 	m.reset()
@@ -93,7 +94,7 @@ func (s *competitor) loseOne(ctx context.Context, p Survivor, m *gapMeter) error
 	if err != nil {
 		return err
 	}
-	if err := m.commitsAfter(ctx, m.now()+int64(gapTime)); err != nil {
+	if err := m.awaitCommit(ctx, gapTime); err != nil {
 		return err
 	}
 	s.gaps = append(s.gaps, inMillis(m.gap()))
@@ -129,7 +130,7 @@ func (s *competitor) meanwhile(ctx context.Context, m *gapMeter, f func(context.
 					rest(ctx, pause)
 					pause = min(2*pause, longestPause)
 				case done:
-					m.commitAt(m.now())
+					m.commit(time.Now())
 					pause = firstPause
 				}
 			}

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"lockstep/router/client"
 )
 
 // damage returns a fault that kills a node, changes one of its files that match, and restarts it.
@@ -27,16 +25,11 @@ func damage(patterns ...string) func(context.Context, *storm, Stroke) (func() er
 		}
 		n := s.nodes(k)[0]
 		s.cluster.Kill(n)
-		var what string
-		var mend func() error
-		err := s.cluster.launcher.start(func() (err error) {
-			what, mend, err = alter(n.dir, patterns, drawOf(k))
-			return err
-		})
+		what, mend, err := s.cluster.damageFile(n, patterns, drawOf(k))
 		if err != nil || what == "" {
 			return nil, leftOut + "there is no such file yet", errors.Join(err, s.cluster.Start(n))
 		}
-		from, err := logSize(n)
+		from, err := n.logSize()
 		if err != nil {
 			return nil, "", err
 		}
@@ -50,7 +43,7 @@ func damage(patterns ...string) func(context.Context, *storm, Stroke) (func() er
 			return nil, "", fmt.Errorf("%s: %w", what, err)
 		}
 		if how == unaffected {
-			if err := s.cluster.launcher.start(mend); err != nil {
+			if err := mend(); err != nil {
 				return nil, "", fmt.Errorf("repairing: %s: %w", what, err)
 			}
 		}
@@ -59,8 +52,22 @@ func damage(patterns ...string) func(context.Context, *storm, Stroke) (func() er
 	}
 }
 
+// shownLogBytes is how much of a node's log an error shows.
+const shownLogBytes = 3000
+
 // unaffected is the outcome for a node that didn't read the damaged part.
 const unaffected = "it went on, and its copies are equal"
+
+// damageFile flips a bit in one of a stopped node's files that match, or truncates it. what describes
+// the damage, and is empty if there is no such file. mend repairs a damaged table.
+func (c *Cluster) damageFile(n *Node, patterns []string, random *rand.Rand) (what string, mend func() error, err error) {
+	var undo func() error
+	err = c.launcher.start(func() (err error) { // only its thread sees a small disk
+		what, undo, err = alter(n.dir, patterns, random)
+		return err
+	})
+	return what, func() error { return c.launcher.start(undo) }, err
+}
 
 // dataFile is a file that may be damaged.
 type dataFile struct {
@@ -130,21 +137,13 @@ func dataFiles(dir string, patterns []string) ([]dataFile, error) {
 	return all, nil
 }
 
-func logSize(n *Node) (int64, error) {
-	info, err := os.Stat(n.log)
-	if err != nil {
-		return 0, fmt.Errorf("reading the size of the log of %s: %w", n.Name, err)
-	}
-	return info.Size(), nil
-}
-
 // survive waits until a node with damaged files is ready again, and returns how it recovered. from
 // is the size of its log when it was started.
 func (s *storm) survive(ctx context.Context, n *Node, from int64) (how string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
 	before, how := time.Now(), unaffected
-	one, err := s.cluster.newClient(client.Config{Servers: []string{n.HTTP}, DialPatience: -1})
+	one, err := s.cluster.clientOf(n.HTTP)
 	if err != nil {
 		return "", err
 	}
@@ -152,15 +151,15 @@ func (s *storm) survive(ctx context.Context, n *Node, from int64) (how string, e
 	var mute error
 	err = poll(ctx, n.Name+" is whole again", func(ctx context.Context) error {
 		if n.PID() == 0 {
-			said, err := saidSince(n, from)
+			said, err := n.logSince(from)
 			if err != nil {
 				return err
 			}
 			if !mentionsDamage(said) && mute == nil {
-				mute = fmt.Errorf("%s ended without reporting that its data is damaged:\n%s", n.Name, said[:min(len(said), tailBytes)])
+				mute = fmt.Errorf("%s ended without reporting that its data is damaged:\n%s", n.Name, said[:min(len(said), shownLogBytes)])
 			}
 			how = "the node refused it and was replaced"
-			if from, err = logSize(n); err != nil {
+			if from, err = n.logSize(); err != nil {
 				return err
 			}
 			return s.replace(n)
@@ -187,15 +186,6 @@ func (s *storm) survive(ctx context.Context, n *Node, from int64) (how string, e
 	return how, nil
 }
 
-// saidSince returns what a node has logged since its log had the given size.
-func saidSince(n *Node, from int64) (string, error) {
-	f, err := os.ReadFile(n.log)
-	if err != nil {
-		return "", fmt.Errorf("reading the log of %s: %w", n.Name, err)
-	}
-	return string(f[min(from, int64(len(f))):]), nil
-}
-
 // mentionsDamage reports whether a log message says that data is damaged, so that an operator
 // doesn't take it for a bug of the program.
 func mentionsDamage(said string) bool {
@@ -205,16 +195,16 @@ func mentionsDamage(said string) bool {
 
 // replace starts a node with an empty folder as the replacement of itself.
 func (s *storm) replace(n *Node) error {
-	if err := s.rejoin(n, "--replace"); err != nil {
+	if err := s.cluster.rejoin(n, "--replace"); err != nil {
 		return err
 	}
 	n.mayEnd(true)
 	return fmt.Errorf("%s has just got an empty folder", n.Name)
 }
 
-// rejoin starts a node with an empty folder.
-func (s *storm) rejoin(n *Node, how ...string) error {
-	err := s.cluster.launcher.start(func() error {
+// rejoin starts a node with an empty folder. how are additional flags.
+func (c *Cluster) rejoin(n *Node, how ...string) error {
+	err := c.launcher.start(func() error {
 		all, err := os.ReadDir(n.dir)
 		for _, one := range all {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(n.dir, one.Name())))
@@ -225,7 +215,7 @@ func (s *storm) rejoin(n *Node, how ...string) error {
 		return fmt.Errorf("emptying the folder of %s: %w", n.Name, err)
 	}
 	var others []string
-	for _, other := range s.cluster.Nodes() {
+	for _, other := range c.Nodes() {
 		if other != n {
 			others = append(others, other.raft)
 		}
@@ -239,5 +229,5 @@ func (s *storm) rejoin(n *Node, how ...string) error {
 		rest = rest[1:]
 	}
 	n.args = append(n.args, rest...)
-	return s.cluster.Start(n)
+	return c.Start(n)
 }

@@ -108,10 +108,10 @@ func (cfg *DayConfig) run(ctx context.Context, c *Cluster) (*Day, error) {
 	}
 	defer t.close()
 	d := &day{DayConfig: cfg, trial: t, course: newCourse()}
-	stop := d.course.following(ctx, t.pool.tally.committed.Load)
+	stop := d.course.following(ctx, t.pool.commits)
 	defer stop()
 	err = t.during(ctx, func(ctx context.Context) error {
-		if err := t.pool.commitsAfter(ctx, t.pool.gaps.now()+int64(settleTime)); err != nil {
+		if err := t.pool.gaps.awaitCommit(ctx, settleTime); err != nil {
 			return err
 		}
 		for _, e := range cfg.events {
@@ -125,10 +125,10 @@ func (cfg *DayConfig) run(ctx context.Context, c *Cluster) (*Day, error) {
 		return nil, err
 	}
 	stop()
-	tally := t.pool.tally
+	n := t.pool.counts()
 	result := &Day{
-		Nodes: cfg.nodes, Copies: clusterNodes, Connections: cfg.Connections, Transfers: tally.acknowledged(),
-		Unknown: tally.doubted.Load(), Resolved: tally.resolved.Load(), Operations: t.operations(), Events: d.events,
+		Nodes: cfg.nodes, Copies: clusterNodes, Connections: cfg.Connections, Transfers: t.pool.acknowledged(),
+		Unknown: n.Unknown, Resolved: n.Resolved, Operations: t.operations(), Events: d.events,
 		kept: cfg.record(d.course),
 	}
 	if result.kept.version, err = c.version(ctx); err != nil {
@@ -177,7 +177,7 @@ func (d *day) well(ctx context.Context) error {
 			return err
 		}
 	}
-	return d.pool.commitsAfter(ctx, d.pool.gaps.now())
+	return d.pool.gaps.awaitCommit(ctx, 0)
 }
 
 // compare compares the copies while the clients continue.

@@ -74,15 +74,12 @@ func createSecond(ctx context.Context, d *day) (string, error) {
 
 // loadSecond creates accounts in the second group, as fast as possible.
 func loadSecond(ctx context.Context, d *day) (string, error) {
-	s, err := d.cluster.workers(secondGroup, loadConnections)
+	began := time.Now()
+	second, err := OpenBank(ctx, d.cluster, BankConfig{Group: secondGroup, Accounts: d.Rows, Seed: d.Seed, Progress: d.Progress})
 	if err != nil {
 		return "", err
 	}
-	defer s.close()
-	began := time.Now()
-	if err := openAccounts(ctx, newTransfers(d.Seed, d.Rows), s, d.Progress); err != nil {
-		return "", err
-	}
+	defer second.Close()
 	return fmt.Sprintf("%d rows into group %s, %.0f a second", d.Rows, secondGroup, float64(d.Rows)/time.Since(began).Seconds()), nil
 }
 
@@ -110,7 +107,7 @@ func handOverPrimary(ctx context.Context, d *day) (string, error) {
 }
 
 func killThePrimary(ctx context.Context, d *day) (string, error) {
-	n, err := primaryNode(ctx, d.cluster)
+	n, err := d.cluster.primaryNode(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -149,7 +146,7 @@ func returnFromDeath(ctx context.Context, d *day) (string, error) {
 // upgradeAll restarts the nodes one by one. It waits until each is ready.
 func upgradeAll(ctx context.Context, d *day) (string, error) {
 	if d.Upgrade != "" {
-		d.cluster.binary = d.Upgrade
+		d.cluster.SetBinary(d.Upgrade)
 	}
 	for _, n := range d.cluster.Nodes() {
 		d.Progress("upgrade: " + n.Name)

@@ -81,7 +81,7 @@ func downToTheLastCopy(ctx context.Context, d *day) (string, error) {
 		if err := d.spared(ctx); err != nil {
 			return "", err
 		}
-		n, err := primaryNode(ctx, d.cluster)
+		n, err := d.cluster.primaryNode(ctx)
 		if err != nil {
 			return "", err
 		}
@@ -91,7 +91,7 @@ func downToTheLastCopy(ctx context.Context, d *day) (string, error) {
 		if err := d.settle(ctx, clusterNodes-killed, killed, false); err != nil {
 			return "", fmt.Errorf("after %s was killed: %w", n.Name, err)
 		}
-		if err := d.pool.commitsAfter(ctx, d.pool.gaps.now()); err != nil {
+		if err := d.pool.gaps.awaitCommit(ctx, 0); err != nil {
 			return "", fmt.Errorf("after a witness took the place of %s: %w", n.Name, err)
 		}
 	}

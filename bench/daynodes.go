@@ -44,7 +44,7 @@ func replaceNode(ctx context.Context, d *day) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	fresh, err := d.cluster.Grow(ctx)
+	fresh, err := d.cluster.Grow(ctx, "")
 	if err != nil {
 		return "", err
 	}

@@ -36,7 +36,7 @@ type generatorState struct {
 // of them can be sent again at the end.
 const keptDocuments = 20_000
 
-func newDependentDocuments(cfg *ThroughputConfig, begin func(seed uint64, stem string) dependentGenerator) *dependentDocuments {
+func newDependentDocuments(cfg *Options, begin func(seed uint64, stem string) dependentGenerator) *dependentDocuments {
 	return &dependentDocuments{run: newRun(), batch: cfg.Batch, begin: begin, seed: cfg.Seed, states: make([]generatorState, cfg.Connections)}
 }
 

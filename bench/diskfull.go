@@ -4,20 +4,18 @@ import (
 	"context"
 	"fmt"
 	"time"
-
-	"lockstep/router/client"
 )
 
 // fillPrimary fills the disk of the primary's node. heal frees the space and restarts the node if
 // it has stopped.
 func fillPrimary(ctx context.Context, c *Cluster) (b injectedFault, err error) {
-	n, err := primaryNode(ctx, c)
+	n, err := c.primaryNode(ctx)
 	if err != nil {
 		return b, err
 	}
 	n.mayEnd(true)
-	b = injectedFault{at: time.Now(), victim: n.Name, heal: func(ctx context.Context) error { return c.makeRoom(ctx, n) }}
-	return b, c.launcher.start(func() error { return fillDisk(n.dir) })
+	b = injectedFault{at: time.Now(), victim: n.Name, heal: func(ctx context.Context) error { return makeRoom(ctx, c, n) }}
+	return b, c.fillDisk(n)
 }
 
 // awaitFullDisk waits until a node stops because its disk is full, or until nothing commits any
@@ -30,7 +28,7 @@ func awaitFullDisk(ctx context.Context, c *Cluster, b injectedFault, m *gapMeter
 	}
 	for until := time.Now().Add(fullTime); n.PID() != 0; {
 		if m.now()-m.lastCommit() > int64(gapTime) {
-			return c.makeRoom(ctx, n) // this ends the wait in any case
+			return makeRoom(ctx, c, n) // this ends the wait in any case
 		}
 		if m.now()-m.longestGap().until > int64(gapTime) {
 			m.reset()
@@ -46,8 +44,8 @@ func awaitFullDisk(ctx context.Context, c *Cluster, b injectedFault, m *gapMeter
 }
 
 // makeRoom frees the space on a node's disk, and makes sure that the node runs.
-func (c *Cluster) makeRoom(ctx context.Context, n *Node) error {
-	if err := c.launcher.start(func() error { return resizeDisk(n.dir, diskBytes) }); err != nil {
+func makeRoom(ctx context.Context, c *Cluster, n *Node) error {
+	if err := c.freeDisk(n); err != nil {
 		return err
 	}
 	return c.revive(ctx, n)
@@ -55,7 +53,7 @@ func (c *Cluster) makeRoom(ctx context.Context, n *Node) error {
 
 // revive makes sure that a node runs that may have ended by itself.
 func (c *Cluster) revive(ctx context.Context, n *Node) error {
-	one, err := c.newClient(client.Config{Servers: []string{n.HTTP}, DialPatience: -1})
+	one, err := c.clientOf(n.HTTP)
 	if err != nil {
 		return err
 	}
@@ -78,4 +76,14 @@ func (n *Node) mayEnd(may bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.wanted = !may && n.run != nil && n.running()
+}
+
+// fillDisk fills a node's small disk.
+func (c *Cluster) fillDisk(n *Node) error {
+	return c.launcher.start(func() error { return fillDisk(n.dir) })
+}
+
+// freeDisk undoes FillDisk.
+func (c *Cluster) freeDisk(n *Node) error {
+	return c.launcher.start(func() error { return resizeDisk(n.dir, diskBytes) })
 }

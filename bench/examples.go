@@ -30,7 +30,7 @@ type jobQueues struct {
 
 const jobsPerQueue = 50 // at the beginning
 
-func makeJobs(cfg *ThroughputConfig) workload {
+func makeJobs(cfg *Options) workload {
 	return &jobQueues{newDependentDocuments(cfg, func(seed uint64, _ string) dependentGenerator { return priorities.NewTraffic(seed, cfg.Size) }), cfg.Size}
 }
 
@@ -49,7 +49,7 @@ func (j *jobQueues) check(ctx context.Context, g *groupRun, _ book) (Checks, err
 	}
 	var f finding
 	queued, completed := 0, 0
-	err := eachOf(ctx, g, "queues", func(row struct{ Next, Completed int }) {
+	err := eachOf(ctx, g.cluster, g.group, "queues", func(row struct{ Next, Completed int }) {
 		queued += row.Next - 1
 		completed += row.Completed
 	})
@@ -58,7 +58,7 @@ func (j *jobQueues) check(ctx context.Context, g *groupRun, _ book) (Checks, err
 		if err != nil {
 			return nil, err
 		}
-		err = eachOf(ctx, g, table, func(row job) {
+		err = eachOf(ctx, g.cluster, g.group, table, func(row job) {
 			if there[row] {
 				f.add("job %d of %s is both queued and dead", row.Number, row.Queue)
 			}
@@ -80,7 +80,7 @@ type seats struct {
 	size reservations.Size
 }
 
-func makeReservations(cfg *ThroughputConfig) workload {
+func makeReservations(cfg *Options) workload {
 	size := reservations.Size{Events: cfg.Size, Rows: 18, Customers: 100 * cfg.Size}
 	return &seats{newDependentDocuments(cfg, func(seed uint64, stem string) dependentGenerator {
 		t := reservations.NewTraffic(seed, size)
@@ -99,7 +99,7 @@ func (s *seats) fill(ctx context.Context, g *groupRun) error {
 func (s *seats) check(ctx context.Context, g *groupRun, _ book) (Checks, error) {
 	type seat struct{ Event, Seat string }
 	prices := map[seat]int{}
-	err := eachOf(ctx, g, "seats", func(row struct {
+	err := eachOf(ctx, g.cluster, g.group, "seats", func(row struct {
 		seat
 		Price int
 	}) {
@@ -110,7 +110,7 @@ func (s *seats) check(ctx context.Context, g *groupRun, _ book) (Checks, error) 
 	}
 	var f finding
 	taken, worth := map[seat]string{}, map[string]int{}
-	err = eachOf(ctx, g, "claims", func(row struct {
+	err = eachOf(ctx, g.cluster, g.group, "claims", func(row struct {
 		seat
 		Reservation string
 	}) {
@@ -124,7 +124,7 @@ func (s *seats) check(ctx context.Context, g *groupRun, _ book) (Checks, error) 
 		return nil, err
 	}
 	made := 0
-	err = eachOf(ctx, g, "reservations", func(row struct {
+	err = eachOf(ctx, g.cluster, g.group, "reservations", func(row struct {
 		ID, Status string
 		Total      int
 	}) {
@@ -145,7 +145,7 @@ func (s *seats) check(ctx context.Context, g *groupRun, _ book) (Checks, error) 
 // limiter is the workload of the example ratelimit.
 type limiter struct{ example }
 
-func makeRateLimit(cfg *ThroughputConfig) workload {
+func makeRateLimit(cfg *Options) workload {
 	return limiter{example{newRun(), cfg.Seed, func(seed uint64) string { return ratelimit.NewTraffic(seed, cfg.Size).Next() }}}
 }
 
@@ -163,11 +163,11 @@ func (l limiter) check(ctx context.Context, g *groupRun, _ book) (Checks, error)
 	}
 	var f finding
 	limits := map[string]limit{}
-	err := eachOf(ctx, g, "limits", func(row limit) { limits[row.Name] = row })
+	err := eachOf(ctx, g.cluster, g.group, "limits", func(row limit) { limits[row.Name] = row })
 	if err != nil {
 		return nil, err
 	}
-	err = eachOf(ctx, g, "buckets", func(row struct {
+	err = eachOf(ctx, g.cluster, g.group, "buckets", func(row struct {
 		Limit, Key string
 		Level      int
 	}) {
@@ -180,7 +180,7 @@ func (l limiter) check(ctx context.Context, g *groupRun, _ book) (Checks, error)
 	}
 	type whose struct{ Limit, Key string }
 	hits, all := map[whose][]time.Time{}, 0
-	err = eachOf(ctx, g, "hits", func(row struct {
+	err = eachOf(ctx, g.cluster, g.group, "hits", func(row struct {
 		whose
 		At time.Time
 	}) {

@@ -85,24 +85,19 @@ func RunFailover(ctx context.Context, cfg FailoverConfig) (*Failover, error) {
 }
 
 func (cfg *FailoverConfig) measure(ctx context.Context, c *Cluster, f fault) (*Failover, error) {
-	t := newTransfers(cfg.Seed, cfg.Accounts)
-	s, err := c.workers(c.Group, cfg.Connections+loadConnections)
+	pool, err := OpenBank(ctx, c, BankConfig{Accounts: cfg.Accounts, Connections: cfg.Connections, Seed: cfg.Seed, Progress: cfg.Progress})
 	if err != nil {
 		return nil, err
 	}
-	defer s.close()
-	if err := openAccounts(ctx, t, s, cfg.Progress); err != nil {
-		return nil, err
-	}
-	pool := newWorkerPool(t, s, cfg.Connections)
+	defer pool.Close()
 	var all []measuredFault
 	course := newCourse()
-	stop := course.following(ctx, pool.tally.committed.Load)
+	stop := course.following(ctx, pool.commits)
 	defer stop()
 	err = pool.during(ctx, c, func(ctx context.Context) error {
 		for i := range cfg.Repeat {
 			cfg.Progress(fmt.Sprintf("fault %d of %d", i+1, cfg.Repeat))
-			one, err := pool.measureFault(ctx, c, f, course)
+			one, err := measureFault(ctx, c, pool.gaps, f, course)
 			if err != nil {
 				return fmt.Errorf("fault %d, %s: %w", i+1, f.name, err)
 			}
@@ -114,11 +109,11 @@ func (cfg *FailoverConfig) measure(ctx context.Context, c *Cluster, f fault) (*F
 	if err != nil {
 		return nil, err
 	}
-	result := &Failover{Fault: cfg.Fault, Connections: cfg.Connections, Errors: pool.tally.errors(), kept: cfg.record(course)}
+	result := &Failover{Fault: cfg.Fault, Connections: cfg.Connections, Errors: pool.counts().Errors, kept: cfg.record(course)}
 	if result.kept.version, err = c.version(ctx); err != nil {
 		return nil, err
 	}
-	if result.Checks, _, err = audit(ctx, c, t, s, pool.book(), maxResend, cfg.Progress); err != nil {
+	if result.Checks, err = pool.Audit(ctx); err != nil {
 		return nil, err
 	}
 	if err := result.Checks.Failure(); err != nil {
@@ -132,14 +127,14 @@ func (r *Failover) sum(c *Cluster, m *gapMeter, all []measuredFault) error {
 	var turns []turn
 	if c.Own() {
 		var err error
-		if turns, err = c.turns(m); err != nil {
+		if turns, err = leaderChanges(c, m); err != nil {
 			return err
 		}
 	}
 	for _, one := range all {
 		s := FaultGap{Gap: millisOf(one.gap.until - one.gap.from), Primary: one.fault.victim}
 		if c.Own() {
-			p, next := one.gap.split(m.since(one.fault.at), one.fault.victim, turns)
+			p, next := split(one.gap, m.since(one.fault.at), one.fault.victim, turns)
 			s.Parts, s.Next = &p, next
 		}
 		r.Gaps, r.Faults = append(r.Gaps, s.Gap), append(r.Faults, s)
@@ -154,25 +149,18 @@ func (r *Failover) sum(c *Cluster, m *gapMeter, all []measuredFault) error {
 
 // during runs the workers as long as f runs, with one transaction in each request. The first error
 // ends both. A node that ends by itself is an error.
-func (c *workerPool) during(ctx context.Context, cluster *Cluster, f func(context.Context) error) error {
+func (p *workerPool) during(ctx context.Context, c *Cluster, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
-		if err := cluster.Watch(ctx); err != nil {
+		if err := c.Watch(ctx); err != nil {
 			cancel(err)
 		}
 	}()
 	over := make(chan struct{})
 	worked := make(chan error, 1)
 	go func() {
-		err := c.run(ctx, 1, func(most int) int {
-			select {
-			case <-over:
-				return 0
-			default:
-				return most
-			}
-		})
+		err := p.runUntil(ctx, over)
 		if err != nil {
 			cancel(err)
 		}
@@ -198,23 +186,23 @@ type measuredFault struct {
 
 // measureFault injects a fault, measures the gap, heals the cluster and waits until it has
 // recovered. It records the time of the fault in the course.
-func (c *workerPool) measureFault(ctx context.Context, cluster *Cluster, f fault, course *course) (s measuredFault, err error) {
-	if err := c.commitsAfter(ctx, c.gaps.now()+int64(settleTime)); err != nil {
+func measureFault(ctx context.Context, c *Cluster, gaps *gapMeter, f fault, course *course) (s measuredFault, err error) {
+	if err := gaps.awaitCommit(ctx, settleTime); err != nil {
 		return s, fmt.Errorf("before the fault: %w", err)
 	}
-	c.gaps.reset()
-	if s.fault, err = f.inject(ctx, cluster); err != nil {
+	gaps.reset()
+	if s.fault, err = f.inject(ctx, c); err != nil {
 		return s, err
 	}
 	if f.awaitEffect != nil {
-		if err := f.awaitEffect(ctx, cluster, s.fault, c.gaps); err != nil {
+		if err := f.awaitEffect(ctx, c, s.fault, gaps); err != nil {
 			return s, err
 		}
 	}
-	if err := c.commitsAfter(ctx, c.gaps.now()+int64(gapTime)); err != nil {
+	if err := gaps.awaitCommit(ctx, gapTime); err != nil {
 		return s, err
 	}
-	s.gap = c.gaps.longestGap()
+	s.gap = gaps.longestGap()
 	if s.fault.heal != nil {
 		if err := s.fault.heal(ctx); err != nil {
 			return s, fmt.Errorf("healing: %w", err)
@@ -222,16 +210,11 @@ func (c *workerPool) measureFault(ctx context.Context, cluster *Cluster, f fault
 	}
 	ready, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	if err := cluster.WaitReady(ready); err != nil {
+	if err := c.WaitReady(ready); err != nil {
 		return s, err
 	}
 	course.note(report.Event{What: f.name, Fault: true}, s.fault.at, time.Now())
 	return s, nil
-}
-
-// commitsAfter waits for a commit after a moment of the gap meter.
-func (c *workerPool) commitsAfter(ctx context.Context, at int64) error {
-	return c.gaps.commitsAfter(ctx, at)
 }
 
 // medianParts returns the median of each part of the gaps.

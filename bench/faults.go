@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"syscall"
 	"time"
 
 	"lockstep/bench/wire"
@@ -67,7 +66,7 @@ func findFault(name string) (fault, error) {
 }
 
 // primaryNode returns the process of the group's primary.
-func primaryNode(ctx context.Context, c *Cluster) (*Node, error) {
+func (c *Cluster) primaryNode(ctx context.Context) (*Node, error) {
 	name, err := c.Primary(ctx)
 	if err != nil {
 		return nil, err
@@ -109,7 +108,7 @@ func cutOffPrimary(ctx context.Context, c *Cluster) (b injectedFault, err error)
 }
 
 func killPrimary(ctx context.Context, c *Cluster) (b injectedFault, err error) {
-	n, err := primaryNode(ctx, c)
+	n, err := c.primaryNode(ctx)
 	if err != nil {
 		return b, err
 	}
@@ -119,18 +118,18 @@ func killPrimary(ctx context.Context, c *Cluster) (b injectedFault, err error) {
 }
 
 func pausePrimary(ctx context.Context, c *Cluster) (b injectedFault, err error) {
-	n, err := primaryNode(ctx, c)
+	n, err := c.primaryNode(ctx)
 	if err != nil {
 		return b, err
 	}
 	b = injectedFault{at: time.Now(), victim: n.Name, heal: func(ctx context.Context) error {
 		rest(ctx, pauseTime-gapTime)
-		if _, sent := n.signal(syscall.SIGCONT, false); !sent {
+		if !n.resume() {
 			return fmt.Errorf("resuming %s: it does not run", n.Name)
 		}
 		return nil
 	}}
-	if _, sent := n.signal(syscall.SIGSTOP, false); !sent {
+	if !n.pause() {
 		return b, fmt.Errorf("pausing %s: it does not run", n.Name)
 	}
 	return b, nil
@@ -158,7 +157,7 @@ func probeHandover(ctx context.Context, c *Cluster) error {
 }
 
 func handOver(ctx context.Context, c *Cluster) (b injectedFault, err error) {
-	s, err := c.client.Status(ctx)
+	s, err := c.Client().Status(ctx)
 	if err != nil {
 		return b, fmt.Errorf("reading the cluster's status: %w", err)
 	}
@@ -218,7 +217,7 @@ func (c *Cluster) drain(ctx context.Context, node, verb string) error {
 		return fmt.Errorf("requesting that %s is %sed: %w", node, verb, err)
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminBytes))
 	switch {
 	case err != nil:
 		return fmt.Errorf("requesting that %s is %sed: %w", node, verb, err)

@@ -48,11 +48,11 @@ func TestFIG7(t *testing.T) {
 func fig7(ctx context.Context, t *testing.T, trial *trial) error {
 	c := trial.cluster
 	group := &day{DayConfig: &DayConfig{}, trial: trial}
-	failed, err := primaryNode(ctx, c)
+	failed, err := c.primaryNode(ctx)
 	if err != nil {
 		return err
 	}
-	if err := trial.pool.commitsAfter(ctx, trial.pool.gaps.now()); err != nil {
+	if err := trial.pool.gaps.awaitCommit(ctx, 0); err != nil {
 		return err
 	}
 
@@ -76,7 +76,7 @@ func fig7(ctx context.Context, t *testing.T, trial *trial) error {
 	if err := follow(ctx, c, next, failed.Name); err != nil {
 		return err
 	}
-	if err := trial.pool.commitsAfter(ctx, trial.pool.gaps.now()); err != nil {
+	if err := trial.pool.gaps.awaitCommit(ctx, 0); err != nil {
 		return fmt.Errorf("after %s failed and %s took over: %w", failed.Name, next, err)
 	}
 

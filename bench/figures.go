@@ -64,7 +64,7 @@ func latencyOf(h *hdrhistogram.Histogram) *Latency {
 func millis(micros int64) float64 { return float64(micros) / 1000 }
 
 // result returns the result without figures: the configuration and the errors.
-func (c *ThroughputConfig) result(f *groupRuns) *Throughput {
+func (c *ThroughputConfig) result(f *workloadRun) *Throughput {
 	r := &Throughput{
 		Workload: c.Workload, Connections: c.Connections, Batch: c.Batch, Rate: c.Rate,
 		Size: c.Size, Unit: c.kind.Unit, Skew: *c.Skew, Aborted: map[string]int64{},
@@ -77,11 +77,12 @@ func (c *ThroughputConfig) result(f *groupRuns) *Throughput {
 		r.Groups = c.Groups
 	}
 	for _, g := range f.groups {
-		r.Errors += g.pool.tally.failures()
-		for code, n := range g.pool.tally.aborts() {
+		counts := g.pool.counts()
+		for code, n := range counts.Aborts {
 			r.Aborted[code] += n
 		}
-		for code, n := range g.pool.tally.errors() {
+		for code, n := range counts.Errors {
+			r.Errors += n
 			r.kept.errors[code] += n
 		}
 	}
@@ -113,14 +114,15 @@ func (r *Throughput) figures(windows []*measurement, reads bool) {
 	}
 }
 
-func (w *measurement) figures(reads bool) Figures {
-	seconds := w.to.Sub(w.from).Seconds()
-	rate, read := float64(w.committed+w.reads)/seconds, float64(w.reads)/seconds
+// figures returns the rate and the latencies. With reads, it also returns their rate.
+func (m *meter) figures(reads bool) Figures {
+	seconds := m.to.Sub(m.from).Seconds()
+	rate, read := float64(m.committed+m.reads)/seconds, float64(m.reads)/seconds
 	at := func(percentile float64) *float64 {
-		ms := millis(w.latency.ValueAtPercentile(percentile))
+		ms := millis(m.latency.ValueAtPercentile(percentile))
 		return &ms
 	}
-	f := Figures{PerSecond: &rate, P50: at(50), P99: at(99), P999: at(99.9), Max: at(100), latency: w.latency}
+	f := Figures{PerSecond: &rate, P50: at(50), P99: at(99), P999: at(99.9), Max: at(100), latency: m.latency}
 	if reads {
 		f.Reads = &read
 	}

@@ -36,10 +36,9 @@ func TestAStallIsNotHidden(t *testing.T) {
 	if last := due[len(due)-1]; to.Sub(last) > time.Millisecond || !last.Before(to) {
 		t.Errorf("the last start was %v before the end", to.Sub(last))
 	}
-	w := &measurement{meter: newMeter(from, to)}
-	w.wait(p)
-	if w.behind != len(p.behind) || w.latency.TotalCount() != int64(w.behind) || w.committed != 0 {
-		t.Errorf("%d of %d requests counted as behind, with %d latencies", w.behind, len(p.behind), w.latency.TotalCount())
+	w := newMeter(from, to)
+	if behind := p.addBehind(w); behind != len(p.behind) || w.latency.TotalCount() != int64(behind) || w.committed != 0 {
+		t.Errorf("%d of %d requests counted as behind, with %d latencies", behind, len(p.behind), w.latency.TotalCount())
 	}
 }
 

@@ -96,9 +96,9 @@ func RunFiles(ctx context.Context, cfg FilesConfig) (*Files, error) {
 			if err != nil {
 				return nil, err
 			}
-			for _, check := range append(checks, copies...) {
-				check.Name = part.name + "_" + check.Name
-				result.Checks = append(result.Checks, check)
+			for _, one := range append(checks, copies...) {
+				one.Name = part.name + "_" + one.Name
+				result.Checks = append(result.Checks, one)
 			}
 			return &Files{Checks: result.Checks}, result.Checks.Failure()
 		})
@@ -231,5 +231,5 @@ func (r *fileRun) audit(ctx context.Context) (Checks, error) {
 		return nil, fmt.Errorf("comparing the copies of %s: %w", r.cluster.Group, err)
 	}
 	unchanged := f.check("file_unchanged", "%d bytes from each of %d nodes, SHA-256 %s", r.content.size, len(r.cluster.Nodes()), r.sum)
-	return Checks{unchanged, checkDigests(v), checkNodes(r.cluster)}, nil
+	return Checks{unchanged, checkDigests(v), r.cluster.checkNodes()}, nil
 }

@@ -31,16 +31,12 @@ type filePairs struct {
 
 // measurePairs measures the pairs, and checks the transfers.
 func (r *fileRun) measurePairs(ctx context.Context, speed *FileSpeed) (Checks, error) {
-	c, load := r.cluster, newTransfers(r.Seed, pairAccounts)
-	s, err := c.workers(c.Group, r.Connections+loadConnections)
+	pool, err := OpenBank(ctx, r.cluster, BankConfig{Accounts: pairAccounts, Connections: r.Connections, Seed: r.Seed, Progress: r.Progress})
 	if err != nil {
 		return nil, err
 	}
-	defer s.close()
-	if err := openAccounts(ctx, load, s, r.Progress); err != nil {
-		return nil, err
-	}
-	p := &filePairs{fileRun: r, pool: newWorkerPool(load, s, r.Connections)}
+	defer pool.Close()
+	p := &filePairs{fileRun: r, pool: pool.workerPool}
 	r.Progress("warming up")
 	if err := p.alone(ctx, &TransferPair{}); err != nil {
 		return nil, err
@@ -65,11 +61,11 @@ func (r *fileRun) measurePairs(ctx context.Context, speed *FileSpeed) (Checks, e
 	}
 	speed.atLeast("transfers kept beside an upload", median(ratios), leastTransfersKept)
 	r.Progress("checking the balances")
-	return load.check(ctx, &groupRun{cluster: c, group: c.Group}, p.pool.book())
+	return pool.CheckBalances(ctx)
 }
 
 func (p *filePairs) alone(ctx context.Context, pair *TransferPair) (err error) {
-	pair.Alone, err = transfersWhile(ctx, p.pool, p.wait)
+	pair.Alone, err = p.pool.rateWhile(ctx, p.wait)
 	return err
 }
 
@@ -106,7 +102,7 @@ func (p *filePairs) besideUpload(ctx context.Context, pair *TransferPair) error 
 			}
 			rest(ctx, pollEvery)
 		}
-		pair.Beside, err = transfersWhile(ctx, p.pool, func(ctx context.Context) error {
+		pair.Beside, err = p.pool.rateWhile(ctx, func(ctx context.Context) error {
 			began := time.Now()
 			if err := p.wait(ctx); err != nil {
 				return err

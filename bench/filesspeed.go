@@ -220,7 +220,7 @@ func repeatUntil(ctx context.Context, stop <-chan struct{}, f func() error) erro
 			return nil
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(sampleEvery):
+		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -35,8 +35,6 @@ func (g *gapMeter) now() int64 { return int64(time.Since(g.origin)) }
 // commit records that a client has just received the answer to a request: a commit.
 func (g *gapMeter) commit(sent time.Time) { g.note(g.now(), int64(sent.Sub(g.origin))) }
 
-func (g *gapMeter) commitAt(now int64) { g.note(now, 0) }
-
 func (g *gapMeter) note(now, asked int64) {
 	before := g.last.Swap(now)
 	if before == 0 || now-before <= g.longest.Load() {
@@ -74,8 +72,9 @@ func (g *gapMeter) gap() time.Duration { return time.Duration(g.longest.Load()) 
 // lastCommit returns the time of the last commit, in nanoseconds since origin.
 func (g *gapMeter) lastCommit() int64 { return g.last.Load() }
 
-// commitsAfter waits for a commit after a moment.
-func (g *gapMeter) commitsAfter(ctx context.Context, at int64) error {
+// awaitCommit waits for a commit that is later than the given time from now.
+func (g *gapMeter) awaitCommit(ctx context.Context, after time.Duration) error {
+	at := g.now() + int64(after)
 	ctx, cancel := context.WithTimeout(ctx, recoveryTime)
 	defer cancel()
 	return poll(ctx, "transactions commit", func(context.Context) error {

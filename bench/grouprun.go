@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// groupRuns contains the groups that a throughput run works on, usually one.
+// groupRuns runs a workload on one or more groups. Fill makes the zero value ready.
 type groupRuns struct {
 	groups   []*groupRun
+	batch    int
 	progress func(string)
-	course   *course
 }
 
 // groupRun is the work on one group.
@@ -39,15 +39,20 @@ func (g *groupRun) prepare(ctx context.Context, connections int, own bool, seed 
 	if own && !made {
 		return fmt.Errorf("group %s already exists, but this workload needs a new one: name another with --group, or delete it", g.group)
 	}
-	if g.servers, err = g.cluster.workers(g.group, connections+loadConnections+historyClients); err != nil {
+	if g.servers, err = connect(g.cluster, g.group, connections+loadConnections+historyClients); err != nil {
 		return err
 	}
 	g.pool = newWorkerPool(g.load, g.servers, connections)
 	if err := g.load.fill(ctx, g); err != nil {
 		return err
 	}
-	g.recorder = newHistoryRecorder(g.cluster, g.group, g.servers, newRun(), seed, accountCells())
+	g.recorder = newHistoryRecorder(g.cluster, g.group, g.servers, seed, accountCells())
 	return g.recorder.prepare(ctx)
+}
+
+// checkData checks the data against the acknowledged transactions. The workers must have ended.
+func (g *groupRun) checkData(ctx context.Context) (Checks, error) {
+	return g.load.check(ctx, g, g.pool.book())
 }
 
 // audit runs all checks of the group.
@@ -60,32 +65,34 @@ func (g *groupRun) audit(ctx context.Context) (Checks, error) {
 	if r, ok := g.load.(reads); ok {
 		checks = append(checks, g.pool.fresh.check(r.consistency()))
 	}
-	checks = append(checks, checkHistory(g.recorder.history))
+	checks = append(checks, g.recorder.Check())
 	g.progress("checking the data")
-	own, err := g.load.check(ctx, g, b)
+	own, err := g.checkData(ctx)
 	if err != nil {
 		return nil, err
 	}
 	g.progress("comparing the copies")
-	copies, err := auditCopies(ctx, g.cluster, g.group)
+	copies, err := g.cluster.auditCopies(ctx, g.group)
 	return slices.Concat(checks, own, copies), err
 }
 
-// fill creates the groups and loads their data, one after another.
-func (c *ThroughputConfig) fill(ctx context.Context, cluster *Cluster, f *groupRuns) error {
-	for i := range c.Groups {
-		share := *c
-		share.Connections = (c.Connections + c.Groups - 1 - i) / c.Groups
-		g := &groupRun{cluster: cluster, group: c.Cluster.Group, load: c.kind.make(&share), progress: c.Progress}
-		if c.Groups > 1 {
+// fill creates the groups and loads their data, one after another. Close and Tidy clean up even if it
+// fails.
+func (f *groupRuns) fill(ctx context.Context, c *Cluster, w Workload, o Options) error {
+	f.batch, f.progress = o.Batch, o.Progress
+	for i := range o.Groups {
+		share := o
+		share.Connections = (o.Connections + o.Groups - 1 - i) / o.Groups
+		g := &groupRun{cluster: c, group: o.Group, load: w.make(&share), progress: o.Progress}
+		if o.Groups > 1 {
 			g.group = fmt.Sprintf("%s-%d", g.group, i+1)
 		}
 		f.groups = append(f.groups, g)
-		if err := g.prepare(ctx, share.Connections, !c.kind.shared, c.Seed); err != nil {
+		if err := g.prepare(ctx, share.Connections, !w.shared, o.Seed); err != nil {
 			return err
 		}
 	}
-	if c.kind.across {
+	if w.across {
 		formRing(f.groups)
 	}
 	return nil
@@ -99,43 +106,31 @@ func (f *groupRuns) close() {
 	}
 }
 
-// measurement is one measured period.
-type measurement struct {
-	*meter
-	before, after *usageMeter
-	behind        int // requests of an open loop that were due but never sent
-}
-
-// work runs the workers of all groups until `to`, and returns what was measured since `from`. With
-// a pace, it determines when each request begins.
-func (f *groupRuns) work(ctx context.Context, batch int, p *pace, from, to time.Time) (*measurement, error) {
-	w := &measurement{meter: newMeter(from, to)}
+// work runs the workers of all groups until `to`, and returns what was measured since `from`. rate is
+// the transactions and reads to begin per second; 0: a closed loop. behind is the number of requests
+// that were due but never sent.
+func (f *groupRuns) work(ctx context.Context, rate float64, from, to time.Time) (all *meter, behind int, err error) {
 	work, ctx := errgroup.WithContext(ctx)
 	watched, stop := context.WithCancel(ctx)
 	defer stop()
 	go f.watch(watched, from, to)
-	work.Go(func() (err error) {
-		if rest(ctx, time.Until(from)) {
-			w.before, err = readUsage(ctx, f.groups[0].cluster)
-		}
-		if err == nil && rest(ctx, time.Until(to)) {
-			w.after, err = readUsage(ctx, f.groups[0].cluster)
-		}
-		return err
-	})
-	if p != nil {
+	var p *pace
+	if rate > 0 {
+		p = newPace(rate, f.batch)
 		work.Go(func() error { p.run(ctx, to); return nil })
 	}
+	var meters []*meter
 	for _, g := range f.groups {
-		for _, one := range g.pool.workers {
+		for _, one := range g.pool.workers[:g.pool.used] {
 			// Workers that yield share one meter per group: thousands of meters would fill the
 			// memory.
 			if one.meter, one.pace = nil, p; one.yields == nil {
 				one.meter = newMeter(from, to)
+				meters = append(meters, one.meter)
 			}
 		}
 		work.Go(func() error {
-			return g.pool.run(ctx, batch, func(most int) int {
+			return g.pool.run(ctx, f.batch, func(most int) int {
 				if p == nil && time.Now().After(to) {
 					return 0
 				}
@@ -144,28 +139,13 @@ func (f *groupRuns) work(ctx context.Context, batch int, p *pace, from, to time.
 		})
 	}
 	if err := work.Wait(); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	for _, g := range f.groups {
-		for _, one := range g.pool.workers {
-			if one.meter != nil {
-				w.add(one.meter)
-			}
-		}
+	all = newMeter(from, to)
+	for _, m := range meters {
+		all.add(m)
 	}
-	w.wait(p)
-	return w, nil
-}
-
-// wait adds the requests that were never sent to the latencies, with their time of waiting.
-func (w *measurement) wait(p *pace) {
-	if p == nil {
-		return
-	}
-	for _, due := range p.behind {
-		w.within(due, w.to)
-	}
-	w.behind = len(p.behind)
+	return all, p.addBehind(all), nil
 }
 
 // done returns the number of committed transactions and answered reads.

@@ -100,6 +100,12 @@ func (h *historyRecorder) prepare(ctx context.Context) error {
 	return nil
 }
 
+// Len returns the number of operations. The clients must have ended.
+func (h *historyRecorder) Len() int { return len(h.history) }
+
+// Check checks that the history is linearizable. The clients must have ended.
+func (h *historyRecorder) Check() Check { return checkHistory(h.history) }
+
 func (h *historyRecorder) cell(i int) string { return h.run + "-c" + strconv.Itoa(i) }
 
 // work runs all clients until stop closes or the history is long enough.

@@ -50,16 +50,16 @@ type IdleCost struct {
 }
 
 // Validate returns an error that names the first invalid field and the valid values.
-func (c *IdleConfig) Validate() error {
+func (cfg *IdleConfig) Validate() error {
 	switch {
-	case len(c.Cluster.Servers) > 0:
+	case len(cfg.Cluster.Servers) > 0:
 		return errors.New("idle needs a cluster that nobody else uses: leave the servers out")
-	case c.Cluster.Group == "":
+	case cfg.Cluster.Group == "":
 		return errors.New("the group's name is empty: give one, the added groups are named after it")
-	case c.Groups < 1 || c.Groups > maxIdleGroups:
-		return fmt.Errorf("groups %d: must be 1 to %d", c.Groups, maxIdleGroups)
+	case cfg.Groups < 1 || cfg.Groups > maxIdleGroups:
+		return fmt.Errorf("groups %d: must be 1 to %d", cfg.Groups, maxIdleGroups)
 	}
-	return validTime(c.Warmup, c.Duration)
+	return validTime(cfg.Warmup, cfg.Duration)
 }
 
 // RunIdle measures a cluster with one idle group, adds more groups and measures again.
@@ -71,31 +71,31 @@ func RunIdle(ctx context.Context, cfg IdleConfig) (*Idle, error) {
 	return onCluster(ctx, cfg.Cluster, cfg.Progress, cfg.run)
 }
 
-func (c *IdleConfig) run(ctx context.Context, cluster *Cluster) (*Idle, error) {
-	before, err := c.measure(ctx, cluster, "1 group")
+func (cfg *IdleConfig) run(ctx context.Context, c *Cluster) (*Idle, error) {
+	before, err := cfg.measure(ctx, c, "1 group")
 	if err != nil {
 		return nil, err
 	}
-	c.Progress("creating the groups")
-	if err := c.eachGroup(ctx, func(ctx context.Context, name string) error {
-		_, err := cluster.ensureGroup(ctx, name, bank.Schema)
+	cfg.Progress("creating the groups")
+	if err := cfg.eachGroup(ctx, func(ctx context.Context, name string) error {
+		_, err := c.ensureGroup(ctx, name, bank.Schema)
 		return err
 	}); err != nil {
 		return nil, err
 	}
-	after, err := c.measure(ctx, cluster, fmt.Sprintf("%d groups", 1+c.Groups))
+	after, err := cfg.measure(ctx, c, fmt.Sprintf("%d groups", 1+cfg.Groups))
 	if err != nil {
 		return nil, err
 	}
 	var f finding
-	if err := c.eachGroup(ctx, cluster.waitReady); err != nil {
+	if err := cfg.eachGroup(ctx, c.waitReady); err != nil {
 		f.add("%v", err)
 	}
-	result := &Idle{Groups: c.Groups, Checks: Checks{f.check("groups_answer", "every added group answers on every node")}}
+	result := &Idle{Groups: cfg.Groups, Checks: Checks{f.check("groups_answer", "every added group answers on every node")}}
 	if err := errors.Join(ctx.Err(), result.Checks.Failure()); err != nil {
 		return result, err
 	}
-	n := float64(c.Groups)
+	n := float64(cfg.Groups)
 	result.Costs = []IdleCost{before, after, {
 		Of: "each added group", CPU: (after.CPU - before.CPU) / n, Memory: (after.Memory - before.Memory) / n,
 		Goroutines: (after.Goroutines - before.Goroutines) / n, Files: (after.Files - before.Files) / n,
@@ -104,33 +104,33 @@ func (c *IdleConfig) run(ctx context.Context, cluster *Cluster) (*Idle, error) {
 }
 
 // eachGroup calls do for each added group.
-func (c *IdleConfig) eachGroup(ctx context.Context, do func(ctx context.Context, name string) error) error {
+func (cfg *IdleConfig) eachGroup(ctx context.Context, do func(ctx context.Context, name string) error) error {
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(idleCreators)
-	for i := range c.Groups {
+	for i := range cfg.Groups {
 		all.Go(func() error {
 			ctx, cancel := context.WithTimeout(ctx, startTime)
 			defer cancel()
-			return do(ctx, fmt.Sprintf("%s-%d", c.Cluster.Group, i+1))
+			return do(ctx, fmt.Sprintf("%s-%d", cfg.Cluster.Group, i+1))
 		})
 	}
 	return all.Wait()
 }
 
 // measure leaves the cluster alone and returns what its average node used meanwhile.
-func (c *IdleConfig) measure(ctx context.Context, cluster *Cluster, of string) (cost IdleCost, err error) {
-	c.Progress("measuring " + of)
+func (cfg *IdleConfig) measure(ctx context.Context, c *Cluster, of string) (cost IdleCost, err error) {
+	cfg.Progress("measuring " + of)
 	var read [2]*usageMeter
-	for i, pause := range []time.Duration{c.Warmup, c.Duration} {
+	for i, pause := range []time.Duration{cfg.Warmup, cfg.Duration} {
 		if !rest(ctx, pause) {
 			return cost, context.Cause(ctx)
 		}
-		if read[i], err = readUsage(ctx, cluster); err != nil {
+		if read[i], err = readUsage(ctx, c); err != nil {
 			return cost, err
 		}
 	}
 	cost.Of = of
-	nodes := float64(len(cluster.Servers()))
+	nodes := float64(len(c.Servers()))
 	used, _ := read[1].since(read[0])
 	for _, u := range used {
 		if u.Process != generator {
@@ -138,8 +138,8 @@ func (c *IdleConfig) measure(ctx context.Context, cluster *Cluster, of string) (
 			cost.Memory += u.Memory / nodes
 		}
 	}
-	for _, server := range cluster.Servers() {
-		text, err := cluster.requestOf(ctx, server, http.MethodGet, "/metrics", nil)
+	for _, server := range c.Servers() {
+		text, err := c.requestOf(ctx, server, http.MethodGet, "/metrics", nil)
 		if err != nil {
 			return cost, err
 		}

@@ -41,8 +41,8 @@ func checkLedger(t *transfers, b book, rows []entry) Check {
 			f.add("%s was acknowledged as %s, but is in the ledger at revision %d", r.id, was, r.revision)
 		case was.revision() != r.revision:
 			f.add("%s was acknowledged as %s, but is in the ledger at revision %d", r.id, was, r.revision)
-		case d.from != r.from || d.to != r.to || d.amount != r.amount:
-			f.add("%s had to move %d from %d to %d, but moved %d from %d to %d", r.id, d.amount, d.from, d.to, r.amount, r.from, r.to)
+		case d.From != r.from || d.To != r.to || d.Amount != r.amount:
+			f.add("%s had to move %d from %d to %d, but moved %d from %d to %d", r.id, d.Amount, d.From, d.To, r.amount, r.from, r.to)
 		}
 		seen[r.worker][r.count] = r.revision
 	}
@@ -139,8 +139,8 @@ func readBalances(ctx context.Context, c *Cluster, group string, t *transfers) (
 }
 
 // readLedger reads the ledger. quiet reports whether no transaction was executed meanwhile.
-func readLedger(ctx context.Context, c *Cluster, t *transfers) (rows []entry, quiet bool, err error) {
-	first, last, err := eachRow(ctx, c, c.Group, "ledger", func(raw json.RawMessage) error {
+func readLedger(ctx context.Context, c *Cluster, group string, t *transfers) (rows []entry, quiet bool, err error) {
+	first, last, err := eachRow(ctx, c, group, "ledger", func(raw json.RawMessage) error {
 		var row struct {
 			ID            string `json:"id"`
 			Revision      uint64 `json:"revision"`

@@ -48,14 +48,14 @@ func (l *lister) work(ctx context.Context, stop <-chan struct{}) error {
 }
 
 // clientAt returns a client that prefers one of the nodes, and gives up after listPatience.
-func (c *Cluster) clientAt(number int) (*client.Client, error) {
+func clientAt(c *Cluster, number int) (*client.Client, error) {
 	all := c.Servers()
 	at := number % len(all)
 	return c.newClient(client.Config{Servers: slices.Concat(all[at:], all[:at]), Timeout: listPatience, DialPatience: -1})
 }
 
 func (l *lister) client(ctx context.Context, number int, stop <-chan struct{}) error {
-	cl, err := l.cluster.clientAt(number)
+	cl, err := clientAt(l.cluster, number)
 	if err != nil {
 		return err
 	}

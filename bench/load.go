@@ -56,8 +56,7 @@ func (q sequence) send(ctx context.Context, s *servers, progress func(string)) e
 	for _, w := range c.workers {
 		share := (q.count - w.number + q.workers - 1) / q.workers
 		g.Go(func() error {
-			var b budget
-			b.left.Store(int64(share))
+			b := newBudget(share, nil)
 			return w.run(ctx, q.batch, func(most int) int {
 				progress(fmt.Sprintf("loading %s: %d of %d", q.what, c.tally.committed.Load(), q.count))
 				return b.take(most)

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Grow starts another node, which joins the cluster, and waits until it is ready. It doesn't
-// support nodes in network namespaces.
-func (c *Cluster) Grow(ctx context.Context) (*Node, error) {
-	ports, err := freePorts(2)
+// Grow starts another node, which joins the cluster, and waits until it is ready. binary is its
+// program; empty: the cluster's. Grow doesn't support nodes in network namespaces.
+func (c *Cluster) Grow(ctx context.Context, binary string) (*Node, error) {
+	ports, err := FreePorts(2)
 	if err != nil {
 		return nil, err
 	}
@@ -17,7 +17,7 @@ func (c *Cluster) Grow(ctx context.Context) (*Node, error) {
 	for _, n := range c.Nodes() {
 		members = append(members, n.raft)
 	}
-	n, err := c.add(place{http: local(ports[0]), raft: local(ports[1])}, "--join", strings.Join(members, ","))
+	n, err := c.add(place{http: local(ports[0]), raft: local(ports[1])}, binary, "--join", strings.Join(members, ","))
 	if err != nil {
 		return nil, err
 	}
@@ -43,3 +43,6 @@ func (c *Cluster) Retire(gone *Node) {
 	defer c.mu.Unlock()
 	c.nodes = slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return n == gone })
 }
+
+// SetBinary changes the program that nodes are started with from now on.
+func (c *Cluster) SetBinary(path string) { c.binary = path }

@@ -111,3 +111,6 @@ func (f *messageFlow) consume(ctx context.Context) (float64, error) {
 	}
 	return float64(f.consumed-first) / last.Sub(began).Seconds(), err
 }
+
+// check checks that each appended message was consumed once.
+func (f *messageFlow) check(name string) Check { return f.wrong.check(name, "%d messages", f.appended) }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"syscall"
 )
 
 // RunMixed starts two nodes and, under load, lets a node of another program join them, such as the
@@ -31,8 +30,7 @@ type guest struct {
 }
 
 func (g *guest) join(ctx context.Context, d *day) (_ string, err error) {
-	d.cluster.joining = g.program
-	if g.Node, err = d.cluster.Grow(ctx); err != nil {
+	if g.Node, err = d.cluster.Grow(ctx, g.program); err != nil {
 		return "", err
 	}
 	return g.Name + " joined and got a copy", d.addCopy(ctx, g.Name)
@@ -62,11 +60,10 @@ func (g *guest) send(ctx context.Context, d *day) (string, error) {
 	return fmt.Sprintf("%s got a new copy from %s", first, g.Name), d.addCopy(ctx, first)
 }
 
-// restart stops the node with SIGINT, which Wine passes on as Ctrl-C, and starts it again.
+// restart stops the node and starts it again.
 func (g *guest) restart(_ context.Context, d *day) (string, error) {
-	g.end(syscall.SIGINT)
-	if !g.run.ProcessState.Success() {
-		return "", fmt.Errorf("%s was asked to stop, and ended with %v; the end of its log:\n%s", g.Name, g.run.ProcessState, logTail(g.log))
+	if err := g.interrupt(); err != nil {
+		return "", err
 	}
 	return g.Name + " stopped in order and started again", d.cluster.Start(g.Node)
 }

@@ -10,7 +10,6 @@ import (
 	"lockstep/bench/chaos"
 	"lockstep/bench/report"
 	"lockstep/bench/wire"
-	"lockstep/router/client"
 )
 
 // NetworkConfig configures a run of network faults under load.
@@ -124,7 +123,7 @@ func (cfg *NetworkConfig) run(ctx context.Context, c *Cluster) (*Network, error)
 		result.Profile = "lan"
 	}
 	result.kept = cfg.record(newCourse())
-	stop := result.kept.course.following(ctx, t.pool.tally.committed.Load)
+	stop := result.kept.course.following(ctx, t.pool.commits)
 	defer stop()
 	err = t.during(ctx, func(ctx context.Context) error {
 		before, err := t.quiet(ctx)
@@ -152,7 +151,8 @@ func (cfg *NetworkConfig) run(ctx context.Context, c *Cluster) (*Network, error)
 	if result.kept.version, err = c.version(ctx); err != nil {
 		return nil, err
 	}
-	result.Transfers, result.Unknown, result.Resolved = t.pool.tally.acknowledged(), t.pool.tally.doubted.Load(), t.pool.tally.resolved.Load()
+	n := t.pool.counts()
+	result.Transfers, result.Unknown, result.Resolved = t.pool.acknowledged(), n.Unknown, n.Resolved
 	result.Operations = t.operations()
 	if result.Checks, err = t.check(ctx, maxResend); err != nil {
 		return nil, err
@@ -192,7 +192,7 @@ func (cfg *NetworkConfig) injectFault(ctx context.Context, t *trial, f networkFa
 	m := t.pool.span()
 	stop := f.impose(w, primary, cfg)
 	if rest(ctx, time.Duration(float64(cfg.Time)*sightAfter)) {
-		result.Sightings = append(result.Sightings, c.sight(ctx, f.name, name)...)
+		result.Sightings = append(result.Sightings, sight(ctx, c, f.name, name)...)
 		rest(ctx, time.Until(m.began.Add(cfg.Time)))
 	}
 	if stop != nil {
@@ -217,7 +217,7 @@ func (cfg *NetworkConfig) heal(ctx context.Context, t *trial, e *NetworkEffect) 
 		return fmt.Errorf("healing: %w", err)
 	}
 	e.Ready = inMillis(time.Since(m.began))
-	if err := t.pool.commitsAfter(ctx, t.pool.gaps.now()); err != nil {
+	if err := t.pool.gaps.awaitCommit(ctx, 0); err != nil {
 		return fmt.Errorf("after it: %w", err)
 	}
 	e.HealGap = m.end().Gap
@@ -232,7 +232,7 @@ func (cfg *NetworkConfig) heal(ctx context.Context, t *trial, e *NetworkEffect) 
 // quiet returns the rate of commits without a fault, once transactions commit.
 func (t *trial) quiet(ctx context.Context) (float64, error) {
 	t.pool.resetNodes()
-	if err := t.pool.commitsAfter(ctx, t.pool.gaps.now()+int64(settleTime)); err != nil {
+	if err := t.pool.gaps.awaitCommit(ctx, settleTime); err != nil {
 		return 0, err
 	}
 	m := t.pool.span()
@@ -243,13 +243,13 @@ func (t *trial) quiet(ctx context.Context) (float64, error) {
 }
 
 // sight reads the cluster's status from every node.
-func (c *Cluster) sight(ctx context.Context, fault, primary string) (all []Sighting) {
+func sight(ctx context.Context, c *Cluster, fault, primary string) (all []Sighting) {
 	for _, n := range c.Nodes() {
 		s := Sighting{Fault: fault, Asked: n.Name, Side: "other"}
 		if n.Name == primary {
 			s.Side = "primary"
 		}
-		if err := c.ask(ctx, n, &s); err != nil {
+		if err := ask(ctx, c, n, &s); err != nil {
 			s.Error = err.Error()
 		}
 		all = append(all, s)
@@ -258,8 +258,8 @@ func (c *Cluster) sight(ctx context.Context, fault, primary string) (all []Sight
 }
 
 // ask fills in a sighting with one node's status.
-func (c *Cluster) ask(ctx context.Context, n *Node, s *Sighting) error {
-	one, err := c.newClient(client.Config{Servers: []string{n.HTTP}, DialPatience: -1})
+func ask(ctx context.Context, c *Cluster, n *Node, s *Sighting) error {
+	one, err := c.clientOf(n.HTTP)
 	if err != nil {
 		return err
 	}

@@ -75,17 +75,17 @@ func RunNewCopy(ctx context.Context, cfg NewCopyConfig) (*NewCopy, error) {
 	if err != nil {
 		return nil, err
 	}
-	cluster := usual.Cluster
-	cluster.Group = "" // created below, with its schema
-	return onCluster(ctx, cluster, cfg.Progress, func(ctx context.Context, c *Cluster) (*NewCopy, error) {
+	bare := usual.Cluster
+	bare.Group = "" // created below, with its schema
+	return onCluster(ctx, bare, cfg.Progress, func(ctx context.Context, c *Cluster) (*NewCopy, error) {
 		return cfg.measure(ctx, c, &usual)
 	})
 }
 
 func (cfg *NewCopyConfig) measure(ctx context.Context, c *Cluster, usual *ThroughputConfig) (*NewCopy, error) {
-	f := &groupRuns{progress: cfg.Progress}
+	f := &workloadRun{cluster: c}
 	defer f.close()
-	if err := usual.fill(ctx, c, f); err != nil {
+	if err := usual.fill(ctx, f); err != nil {
 		return nil, err
 	}
 	f.course = newCourse()
@@ -96,15 +96,15 @@ func (cfg *NewCopyConfig) measure(ctx context.Context, c *Cluster, usual *Throug
 	var before, during window
 	err := beside(ctx, f.observe, func(ctx context.Context) error {
 		return g.pool.during(ctx, c, func(ctx context.Context) error {
-			if err := g.pool.commitsAfter(ctx, g.pool.gaps.now()+int64(settleTime)); err != nil {
+			if err := g.pool.gaps.awaitCommit(ctx, settleTime); err != nil {
 				return err
 			}
 			cfg.Progress("measuring without the new copy")
-			if err := g.pool.windowOf(&before, func() error { rest(ctx, cfg.Before); return ctx.Err() }); err != nil {
+			if err := windowOf(g.pool, &before, func() error { rest(ctx, cfg.Before); return ctx.Err() }); err != nil {
 				return err
 			}
 			began := time.Now()
-			err := g.pool.windowOf(&during, func() error { return cfg.add(ctx, c, g.group) })
+			err := windowOf(g.pool, &during, func() error { return cfg.add(ctx, c, g.group) })
 			f.course.note(report.Event{What: "new copy"}, began, time.Now())
 			return err
 		})
@@ -116,7 +116,7 @@ func (cfg *NewCopyConfig) measure(ctx context.Context, c *Cluster, usual *Throug
 	if result.kept.version, err = c.version(ctx); err != nil {
 		return nil, err
 	}
-	result.Errors = g.pool.tally.errors()
+	result.Errors = g.pool.counts().Errors
 	if result.Checks, err = f.audit(ctx); err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // ownFigures reads the resource usage of a node that bench did not start from its metrics.
-func (c *Cluster) ownFigures(ctx context.Context, server string) (taken, error) {
+func ownFigures(ctx context.Context, c *Cluster, server string) (taken, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
 	text, err := c.requestOf(ctx, server, http.MethodGet, "/metrics", nil)

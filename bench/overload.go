@@ -80,9 +80,9 @@ func RunOverload(ctx context.Context, cfg OverloadConfig) (*Overload, error) {
 		return nil, err
 	}
 	cfg.Progress = orDiscard(cfg.Progress)
-	cluster := cfg.Cluster
-	cluster.Group = "" // created below, with its schema
-	return onCluster(ctx, cluster, cfg.Progress, cfg.measure)
+	bare := cfg.Cluster
+	bare.Group = "" // created below, with its schema
+	return onCluster(ctx, bare, cfg.Progress, cfg.measure)
 }
 
 // usual returns the run that measures the peak.
@@ -99,9 +99,9 @@ func (cfg *OverloadConfig) measure(ctx context.Context, c *Cluster) (*Overload, 
 	if err != nil {
 		return nil, err
 	}
-	f := &groupRuns{progress: cfg.Progress}
+	f := &workloadRun{cluster: c}
 	defer f.close()
-	if err := usual.fill(ctx, c, f); err != nil {
+	if err := usual.fill(ctx, f); err != nil {
 		return nil, err
 	}
 	f.course = newCourse()
@@ -117,7 +117,7 @@ func (cfg *OverloadConfig) measure(ctx context.Context, c *Cluster) (*Overload, 
 		return nil, err
 	}
 	stop()
-	r := &Overload{Workload: cfg.Workload, Connections: cfg.Connections, Factor: cfg.Factor, Errors: f.groups[0].pool.tally.errors(), kept: usual.record(f.course)}
+	r := &Overload{Workload: cfg.Workload, Connections: cfg.Connections, Factor: cfg.Factor, Errors: f.groups[0].pool.counts().Errors, kept: usual.record(f.course)}
 	r.kept.settings = append(r.kept.settings, facts("overload", fmt.Sprintf("%v times what %d connections can do", cfg.Factor, cfg.Peak))...)
 	if r.Checks, err = f.audit(ctx); err != nil {
 		return nil, err
@@ -133,28 +133,24 @@ func (cfg *OverloadConfig) measure(ctx context.Context, c *Cluster) (*Overload, 
 }
 
 // both measures the peak and the overload.
-func (cfg *OverloadConfig) both(ctx context.Context, f *groupRuns) (peak, over *measurement, all *refusals, err error) {
+func (cfg *OverloadConfig) both(ctx context.Context, f *workloadRun) (peak, over *measurement, all *refusals, err error) {
 	pool := f.groups[0].pool
-	workers := pool.workers
-	defer func() { pool.workers = workers }()
-	pool.workers = workers[:cfg.Peak]
+	pool.use(cfg.Peak)
 	from := time.Now().Add(cfg.Warmup)
 	f.course.note(report.Event{What: "warm-up"}, time.Now(), from)
-	if peak, err = f.work(ctx, 1, nil, from, from.Add(cfg.Duration)); err != nil {
+	if peak, err = f.measure(ctx, 0, from, from.Add(cfg.Duration)); err != nil {
 		return nil, nil, nil, err
 	}
 	if peak.committed == 0 {
 		return nil, nil, nil, fmt.Errorf("nothing committed in %v, so the peak is unknown", cfg.Duration)
 	}
-	pool.workers = workers
+	pool.use(cfg.Connections)
 	from = time.Now().Add(cfg.Warmup)
 	all = newRefusals(from, from.Add(cfg.Duration))
-	for _, w := range workers {
-		w.yields = all
-	}
+	pool.yield(all)
 	f.course.note(report.Event{What: "overload"}, time.Now(), from.Add(cfg.Duration))
 	rate := cfg.Factor * float64(peak.committed) / cfg.Duration.Seconds()
-	over, err = f.work(ctx, 1, newPace(rate, 1), from, from.Add(cfg.Duration))
+	over, err = f.measure(ctx, rate, from, from.Add(cfg.Duration))
 	return peak, over, all, err
 }
 

@@ -52,3 +52,15 @@ func (p *pace) next() (time.Time, bool) {
 	due, ok := <-p.starts
 	return due, ok
 }
+
+// addBehind adds the requests that were never sent to the latencies, with their time of waiting. It
+// returns their number.
+func (p *pace) addBehind(m *meter) int {
+	if p == nil {
+		return 0
+	}
+	for _, due := range p.behind {
+		m.within(due, m.to)
+	}
+	return len(p.behind)
+}

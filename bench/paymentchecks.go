@@ -65,13 +65,12 @@ func (p *payments) checkNoDoubt(ctx context.Context) Check {
 // compare checks that a group has each leg of the committed payments once, no other legs, and the
 // balances that follow from them.
 func (p *payments) compare(ctx context.Context, group string, f *finding) error {
-	g := &groupRun{cluster: p.cluster, group: group}
 	type legRow struct {
 		Payment        string
 		Wallet, Amount int64
 	}
 	stored := map[string][]leg{}
-	err := eachOf(ctx, g, "legs", func(r legRow) { stored[r.Payment] = append(stored[r.Payment], leg{group, r.Wallet, r.Amount}) })
+	err := eachOf(ctx, p.cluster, group, "legs", func(r legRow) { stored[r.Payment] = append(stored[r.Payment], leg{group, r.Wallet, r.Amount}) })
 	if err != nil {
 		return err
 	}
@@ -88,7 +87,7 @@ func (p *payments) compare(ctx context.Context, group string, f *finding) error 
 			f.add("%s ended as %s, but %s has the legs %v instead of %v", pay.id, pay.outcome, group, stored[pay.id], want)
 		}
 	}
-	return eachOf(ctx, g, "wallets", func(w struct{ ID, Balance int64 }) {
+	return eachOf(ctx, p.cluster, group, "wallets", func(w struct{ ID, Balance int64 }) {
 		if want := firstBalance + change[w.ID]; w.Balance != want {
 			f.add("wallet %d of %s has %d, but the acknowledged payments give %d", w.ID, group, w.Balance, want)
 		}

@@ -88,7 +88,7 @@ func (p *payments) work(ctx context.Context, stop <-chan struct{}) error {
 			step, pause = p.readTotal, totalPause
 		}
 		g.Go(func() error {
-			cl, err := p.cluster.clientAt(number)
+			cl, err := clientAt(p.cluster, number)
 			if err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strconv"
 
+	"lockstep/bench/tamper"
 	"lockstep/bench/wire"
 )
 
@@ -35,7 +36,7 @@ func (cfg *ClusterConfig) copies() int {
 func (c *Cluster) places(cfg ClusterConfig) (all []place, err error) {
 	n := cfg.nodes()
 	if !cfg.Apart {
-		ports, err := freePorts(2 * n)
+		ports, err := FreePorts(2 * n)
 		if err != nil {
 			return nil, err
 		}
@@ -72,9 +73,9 @@ func (c *Cluster) host(name string) (int, error) {
 	return 0, fmt.Errorf("no node %s is in a network namespace of this cluster", name)
 }
 
-// freePorts finds unused ports. It begins at a random one, because another bench may be searching
-// at the same time.
-func freePorts(n int) ([]int, error) {
+// FreePorts finds unused ports of the loopback interface. It begins at a random one, because another
+// bench may be searching at the same time.
+func FreePorts(n int) ([]int, error) {
 	const span = lastPort - firstPort
 	first := rand.IntN(span)
 	var ports []int
@@ -96,3 +97,6 @@ func freePorts(n int) ([]int, error) {
 }
 
 func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+
+// Syncs returns the control over the nodes' disk syncs; nil if they work normally.
+func (c *Cluster) Syncs() *tamper.Syncs { return c.syncs }

@@ -69,6 +69,9 @@ func (e *endedError) Error() string {
 	return fmt.Sprintf("%s ended by itself: %v; the end of its log:\n%s", e.node, e.how, e.tail)
 }
 
+// Is makes polling give up.
+func (e *endedError) Is(target error) bool { return target == errFinal }
+
 // launcher starts all nodes from one thread that lives as long as the cluster. The kernel kills a
 // child when its parent dies (PDEATHSIG), and "parent" means the thread that started it.
 type launcher chan func()
@@ -250,4 +253,46 @@ func logTail(path string) string {
 		return ""
 	}
 	return strings.TrimSpace(string(text))
+}
+
+// pause stops the process until resume is called. It reports whether the process runs.
+func (n *Node) pause() bool {
+	_, sent := n.signal(syscall.SIGSTOP, false)
+	return sent
+}
+
+// resume ends a pause. It reports whether the process runs.
+func (n *Node) resume() bool {
+	_, sent := n.signal(syscall.SIGCONT, false)
+	return sent
+}
+
+// interrupt stops the node with SIGINT, which Wine passes on as Ctrl-C. The node must exit with 0.
+func (n *Node) interrupt() error {
+	n.end(syscall.SIGINT)
+	if !n.run.ProcessState.Success() {
+		return fmt.Errorf("%s was asked to stop, and ended with %v; the end of its log:\n%s", n.Name, n.run.ProcessState, logTail(n.log))
+	}
+	return nil
+}
+
+// setEnvironment sets additional variables for the next starts.
+func (n *Node) setEnvironment(pairs ...string) { n.more = pairs }
+
+// logSize returns how many bytes the node has logged.
+func (n *Node) logSize() (int64, error) {
+	info, err := os.Stat(n.log)
+	if err != nil {
+		return 0, fmt.Errorf("reading the size of the log of %s: %w", n.Name, err)
+	}
+	return info.Size(), nil
+}
+
+// logSince returns what the node has logged since its log had the given size.
+func (n *Node) logSince(size int64) (string, error) {
+	text, err := os.ReadFile(n.log)
+	if err != nil {
+		return "", fmt.Errorf("reading the log of %s: %w", n.Name, err)
+	}
+	return string(text[min(size, int64(len(text))):]), nil
 }

@@ -81,6 +81,3 @@ func (p *Programs) Close() error {
 	}
 	return nil
 }
-
-// FreePorts finds unused ports of the loopback interface.
-func FreePorts(n int) ([]int, error) { return freePorts(n) }

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -36,10 +37,7 @@ func facts(all ...string) (list []report.Fact) {
 
 // clusterFacts describes the cluster, without addresses, because reports are given to others.
 func clusterFacts(c *ClusterConfig) []report.Fact {
-	nodes, where := c.Nodes, "started by bench, all on this machine"
-	if nodes == 0 {
-		nodes = clusterNodes
-	}
+	nodes, where := cmp.Or(c.Nodes, clusterNodes), "started by bench, all on this machine"
 	if len(c.Servers) > 0 {
 		nodes, where = len(c.Servers), "a running cluster"
 	}

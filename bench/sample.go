@@ -46,10 +46,10 @@ func withAccounts(schema string) string {
 		"    columns: {id: {type: string}, owner: {type: string}, balance: {type: int}}\n    key: [id]\n", 1)
 }
 
-// newHistoryRecorder returns a recorder for a group. No other run may use the same run name.
-func newHistoryRecorder(c *Cluster, group string, s *servers, run string, seed uint64, cells cellForm) *historyRecorder {
+// newHistoryRecorder returns a recorder for a group.
+func newHistoryRecorder(c *Cluster, group string, s *servers, seed uint64, cells cellForm) *historyRecorder {
 	return &historyRecorder{
-		cluster: c, group: group, servers: s, cells: cells, run: run, seed: seed, origin: time.Now(), pause: historyPause,
+		cluster: c, group: group, servers: s, cells: cells, run: newRun(), seed: seed, origin: time.Now(), pause: historyPause,
 	}
 }
 

@@ -81,10 +81,7 @@ func (l *liar) answer(r *http.Response) error {
 // Every workload's schema has the accounts table, which the registers need.
 func TestEverySchemaHasAccounts(t *testing.T) {
 	for _, w := range Workloads() {
-		cfg := ThroughputConfig{Workload: w.Name}
-		if err := cfg.complete(); err != nil {
-			t.Fatal(err)
-		}
+		cfg := Options{Size: w.Size, Skew: w.Skew, Scale: 0.1}
 		if n := strings.Count(withAccounts(w.make(&cfg).schema()), "\n  accounts:\n"); n != 1 {
 			t.Errorf("the schema of %s has %d accounts tables", w.Name, n)
 		}

@@ -84,34 +84,29 @@ func RunSchemaChange(ctx context.Context, cfg SchemaChangeConfig) (*SchemaChange
 }
 
 func (cfg *SchemaChangeConfig) measure(ctx context.Context, c *Cluster) (*SchemaChange, error) {
-	t := newTransfers(cfg.Seed, cfg.Rows)
-	s, err := c.workers(c.Group, cfg.Connections+loadConnections)
+	pool, err := OpenBank(ctx, c, BankConfig{Accounts: cfg.Rows, Connections: cfg.Connections, Seed: cfg.Seed, Progress: cfg.Progress})
 	if err != nil {
 		return nil, err
 	}
-	defer s.close()
-	if err := openAccounts(ctx, t, s, cfg.Progress); err != nil {
-		return nil, err
-	}
-	pool := newWorkerPool(t, s, cfg.Connections)
+	defer pool.Close()
 	course := newCourse()
-	stop := course.following(ctx, pool.tally.committed.Load)
+	stop := course.following(ctx, pool.commits)
 	defer stop()
 	result := &SchemaChange{Rows: cfg.Rows, Connections: cfg.Connections, kept: cfg.record(course)}
 	var before, during window
 	err = pool.during(ctx, c, func(ctx context.Context) error {
-		if err := pool.commitsAfter(ctx, pool.gaps.now()); err != nil {
+		if err := pool.gaps.awaitCommit(ctx, 0); err != nil {
 			return err
 		}
 		cfg.Progress("measuring before the change")
-		if err := pool.windowOf(&before, func() error {
+		if err := windowOf(pool.workerPool, &before, func() error {
 			rest(ctx, changeBefore)
 			return ctx.Err()
 		}); err != nil {
 			return err
 		}
 		began := time.Now()
-		err := pool.windowOf(&during, func() error { return cfg.change(ctx, c, result) })
+		err := windowOf(pool.workerPool, &during, func() error { return cfg.change(ctx, c, result) })
 		course.note(report.Event{What: "schema change"}, began, time.Now())
 		if err != nil || !cfg.Kill {
 			return err
@@ -125,18 +120,19 @@ func (cfg *SchemaChangeConfig) measure(ctx context.Context, c *Cluster) (*Schema
 	if result.kept.version, err = c.version(ctx); err != nil {
 		return nil, err
 	}
-	result.Errors = pool.tally.errors()
-	if result.Checks, _, err = audit(ctx, c, t, s, pool.book(), maxResend, cfg.Progress); err != nil {
+	result.Errors = pool.counts().Errors
+	if result.Checks, err = pool.Audit(ctx); err != nil {
 		return nil, err
 	}
-	check := checkIndex
+	var held Check
 	if cfg.Convert {
-		check = checkConverted
 		if !cfg.Kill {
 			result.Checks = append(result.Checks, checkNoneRejected(result.Errors))
 		}
+		held, err = checkConverted(ctx, c)
+	} else {
+		held, err = checkIndex(ctx, c, pool, cfg.Rows)
 	}
-	held, err := check(ctx, c, t)
 	if err != nil {
 		return nil, err
 	}
@@ -158,13 +154,13 @@ type window struct {
 }
 
 // windowOf measures while f runs.
-func (c *workerPool) windowOf(w *window, f func() error) error {
-	c.gaps.reset()
-	count, began := c.tally.committed.Load(), time.Now()
+func windowOf(pool *workerPool, w *window, f func() error) error {
+	pool.gaps.reset()
+	count, began := pool.commits(), time.Now()
 	err := f()
 	w.took = time.Since(began)
-	w.gap = inMillis(c.gaps.gap())
-	w.rate = float64(c.tally.committed.Load()-count) / w.took.Seconds()
+	w.gap = inMillis(pool.gaps.gap())
+	w.rate = float64(pool.commits()-count) / w.took.Seconds()
 	return err
 }
 
@@ -192,7 +188,7 @@ func (cfg *SchemaChangeConfig) follow(ctx context.Context, c *Cluster, result *S
 			return err
 		case <-time.After(pollEvery):
 		}
-		g, err := c.underWay(ctx)
+		g, err := underWay(ctx, c)
 		if err != nil || g.SchemaChange == nil {
 			continue // the change hasn't begun or has ended, or a node is down
 		}
@@ -209,10 +205,10 @@ func (cfg *SchemaChangeConfig) follow(ctx context.Context, c *Cluster, result *S
 }
 
 // underWay returns the group's status from a node that names its primary.
-func (c *Cluster) underWay(ctx context.Context) (client.GroupStatus, error) {
+func underWay(ctx context.Context, c *Cluster) (client.GroupStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
-	s, err := c.client.Status(ctx)
+	s, err := c.Client().Status(ctx)
 	if err != nil {
 		return client.GroupStatus{}, err
 	}
@@ -237,13 +233,13 @@ func (cfg *SchemaChangeConfig) heal(ctx context.Context, c *Cluster) error {
 }
 
 // checkIndex checks that the new index finds accounts by their current values, each exactly once.
-func checkIndex(ctx context.Context, c *Cluster, t *transfers) (Check, error) {
+func checkIndex(ctx context.Context, c *Cluster, pool *Bank, accounts int) (Check, error) {
 	var f finding
 	asked := 0
-	for i := 0; i < t.accounts; i += max(1, t.accounts/changeSamples) {
+	for i := 0; i < accounts; i += max(1, accounts/changeSamples) {
 		asked++
 		query, err := json.Marshal(map[string]any{
-			"params": map[string]any{"id": string(t.appendAccount(nil, i))},
+			"params": map[string]any{"id": pool.Account(i)},
 			"steps": []any{
 				map[string]any{"get": map[string]any{"table": "accounts", "key": []string{"params.id"}, "as": "a"}},
 				map[string]any{"scan": map[string]any{"table": "accounts", "index": "by_balance", "prefix": []string{"a.balance", "params.id"}, "count": true, "as": "n"}},

@@ -29,7 +29,7 @@ func convertedSchema() string {
 }
 
 // checkConverted checks the renamed and the converted column of every account.
-func checkConverted(ctx context.Context, c *Cluster, _ *transfers) (Check, error) {
+func checkConverted(ctx context.Context, c *Cluster) (Check, error) {
 	var f finding
 	read := 0
 	_, _, err := eachRow(ctx, c, c.Group, "accounts", func(raw json.RawMessage) error {

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -73,6 +74,20 @@ func (c *Cluster) newClient(cfg client.Config) (*client.Client, error) {
 	return client.New(cfg)
 }
 
+// clientOf returns a client that uses only one node.
+func (c *Cluster) clientOf(server string) (*client.Client, error) {
+	return c.newClient(client.Config{Servers: []string{server}, DialPatience: -1})
+}
+
+// credentials returns what other HTTP clients need: the TLS settings, nil without encryption, and
+// the value of the Authorization header, empty without authentication.
+func (c *Cluster) credentials() (config *tls.Config, authorization string) {
+	if c.token != "" {
+		authorization = bearer(c.token)
+	}
+	return c.tls, authorization
+}
+
 func bearer(token string) string { return "Bearer " + token }
 
 // do sends a request with this client's token.
@@ -111,20 +126,16 @@ func (c *Cluster) requireCallers(ctx context.Context, config client.Config) erro
 	return nil
 }
 
-// workers prepares connections to all nodes for a group.
-func (c *Cluster) workers(group string, connections int) (*servers, error) {
+// connect prepares connections to all nodes for a group.
+func connect(c *Cluster, group string, connections int) (*servers, error) {
 	s, err := newServers(c.Servers(), group, connections)
 	if err != nil {
 		return nil, err
 	}
-	if c.token != "" {
-		s.authorization = bearer(c.token)
-	}
-	if c.tls == nil {
-		return s, nil
-	}
+	config, authorization := c.credentials()
+	s.authorization = authorization
 	for i := range s.hosts {
-		s.hosts[i].TLSConfig, s.lines[i].TLSConfig = c.tls, c.tls
+		s.hosts[i].TLSConfig, s.lines[i].TLSConfig = config, config
 	}
 	return s, nil
 }

@@ -19,7 +19,7 @@ type wholesaler struct {
 // shopBatch is the number of transactions in a request that loads data; each has fifty rows.
 const shopBatch = 20
 
-func makeShop(cfg *ThroughputConfig) workload {
+func makeShop(cfg *Options) workload {
 	size := shop.Full(cfg.Size)
 	size.Customers = max(3, int(math.Round(float64(size.Customers)*cfg.Scale)))
 	size.Items = max(20, int(math.Round(float64(size.Items)*cfg.Scale)))
@@ -125,7 +125,7 @@ func (b *books) read(ctx context.Context, g *groupRun) error {
 			o.mixed = o.mixed || (r.Delivered != nil) != o.delivered
 		}},
 	} {
-		if err := eachOf(ctx, g, table.name, table.add); err != nil {
+		if err := eachOf(ctx, g.cluster, g.group, table.name, table.add); err != nil {
 			return err
 		}
 	}

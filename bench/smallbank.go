@@ -36,7 +36,7 @@ type smallBank struct {
 	opening   *accounts // balances before the first transaction
 }
 
-func makeSmallBank(cfg *ThroughputConfig) workload {
+func makeSmallBank(cfg *Options) workload {
 	s := &smallBank{customers: cfg.Size}
 	s.example = example{newRun(), cfg.Seed, func(seed uint64) string { return s.draw(seed).Document() }}
 	return s
@@ -108,7 +108,7 @@ func (a *accounts) apply(c bank.Call) bool {
 func (s *smallBank) check(ctx context.Context, g *groupRun, b book) (Checks, error) {
 	now := newAccounts(s.customers)
 	for table, balances := range map[string][]int{"savings": now.savings, "checking": now.checking} {
-		err := eachOf(ctx, g, table, func(row struct{ ID, Balance int }) {
+		err := eachOf(ctx, g.cluster, g.group, table, func(row struct{ ID, Balance int }) {
 			if row.ID > 0 && row.ID < len(balances) {
 				balances[row.ID] = row.Balance
 			}
@@ -159,8 +159,8 @@ func (b book) ordered() []done {
 }
 
 // eachOf reads a table's rows as values of a type.
-func eachOf[T any](ctx context.Context, g *groupRun, table string, row func(T)) error {
-	_, _, err := eachRow(ctx, g.cluster, g.group, table, func(raw json.RawMessage) error {
+func eachOf[T any](ctx context.Context, c *Cluster, group, table string, row func(T)) error {
+	_, _, err := eachRow(ctx, c, group, table, func(raw json.RawMessage) error {
 		var one T
 		if err := client.Unmarshal(raw, &one); err != nil {
 			return err

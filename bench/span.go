@@ -23,10 +23,10 @@ type spanMeter struct {
 }
 
 // span begins a period. There can be only one at a time.
-func (c *workerPool) span() *spanMeter {
-	c.gaps.reset()
-	c.gaps.slowest.Store(0)
-	return &spanMeter{pool: c, began: time.Now(), commits: c.tally.committed.Load(), errors: c.tally.errors()}
+func (p *workerPool) span() *spanMeter {
+	p.gaps.reset()
+	p.gaps.slowest.Store(0)
+	return &spanMeter{pool: p, began: time.Now(), commits: p.tally.committed.Load(), errors: p.tally.errors()}
 }
 
 // end returns what clients saw in the period.

@@ -1,15 +1,10 @@
 package bench
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/bench/report"
@@ -46,14 +41,14 @@ type turn struct {
 	leader string // empty: none
 }
 
-// within returns how much of the gap lies between two moments.
-func (g gap) within(from, until int64) int64 {
+// overlap returns how much of the gap lies between two moments.
+func overlap(g gap, from, until int64) int64 {
 	return max(0, min(until, g.until)-max(from, g.from))
 }
 
 // split divides the gap at a fault, and returns the elected node. The turns are in the order of
 // time.
-func (g gap) split(fault int64, victim string, turns []turn) (p Parts, next string) {
+func split(g gap, fault int64, victim string, turns []turn) (p Parts, next string) {
 	var elected, noticed int64
 	alone := map[string]int64{} // nodes that know no leader, and since when
 	for _, t := range turns {
@@ -82,8 +77,8 @@ func (g gap) split(fault int64, victim string, turns []turn) (p Parts, next stri
 		return Parts{Other: millisOf(g.until - g.from)}, next
 	}
 	asked := max(g.asked, elected)
-	detection, election := g.within(fault, noticed), g.within(noticed, elected)
-	retry, commit := g.within(elected, asked), g.within(asked, g.until)
+	detection, election := overlap(g, fault, noticed), overlap(g, noticed, elected)
+	retry, commit := overlap(g, elected, asked), overlap(g, asked, g.until)
 	return Parts{
 		Detection: millisOf(detection), Election: millisOf(election), Retry: millisOf(retry), Commit: millisOf(commit),
 		Other: millisOf(g.until - g.from - detection - election - retry - commit),
@@ -116,17 +111,14 @@ func (r *Failover) partFigures() (all []report.Figure) {
 
 func millisOf(nanoseconds int64) float64 { return inMillis(time.Duration(nanoseconds)) }
 
-// turns reads from the logs of the nodes when the group's leader changed.
-func (c *Cluster) turns(m *gapMeter) (all []turn, err error) {
+// leaderChanges reads from the logs of the nodes when the group's leader changed.
+func leaderChanges(c *Cluster, m *gapMeter) (all []turn, err error) {
 	for _, n := range c.Nodes() {
-		f, err := os.Open(n.log)
+		log, err := n.logSince(0)
 		if err != nil {
-			return nil, fmt.Errorf("reading the leader changes in the log of %s: %w", n.Name, err)
+			return nil, err
 		}
-		all, err = readTurns(all, f, c.Group, m)
-		if err := errors.Join(err, f.Close()); err != nil {
-			return nil, fmt.Errorf("reading the leader changes in the log of %s: %w", n.Name, err)
-		}
+		all = readTurns(all, log, c.Group, m)
 	}
 	slices.SortStableFunc(all, func(a, b turn) int { return cmp.Compare(a.at, b.at) })
 	return all, nil
@@ -134,22 +126,16 @@ func (c *Cluster) turns(m *gapMeter) (all []turn, err error) {
 
 // readTurns appends the leader changes in one log. It ignores lines that aren't JSON: a crashing
 // program writes such lines.
-func readTurns(all []turn, log io.Reader, group string, m *gapMeter) ([]turn, error) {
+func readTurns(all []turn, log, group string, m *gapMeter) []turn {
 	const says = "the leader of a group has changed"
-	for r := bufio.NewReader(log); ; {
-		line, err := r.ReadBytes('\n')
+	for line := range strings.Lines(log) {
 		var l struct {
 			Time                     time.Time
 			Msg, Node, Group, Leader string
 		}
-		if bytes.Contains(line, []byte(says)) && json.Unmarshal(line, &l) == nil && l.Msg == says && l.Group == group {
+		if strings.Contains(line, says) && json.Unmarshal([]byte(line), &l) == nil && l.Msg == says && l.Group == group {
 			all = append(all, turn{m.since(l.Time), l.Node, l.Leader})
 		}
-		switch {
-		case err == io.EOF:
-			return all, nil
-		case err != nil:
-			return nil, err
-		}
 	}
+	return all
 }

@@ -182,9 +182,9 @@ func (cfg *StormConfig) run(ctx context.Context, c *Cluster, result *Storm) erro
 	}
 	s.day = &day{DayConfig: &DayConfig{Progress: cfg.Progress, Seed: cfg.Seed}, trial: t, course: s.course}
 	result.kept = cfg.record(s.course)
-	stop := s.course.following(ctx, t.pool.tally.committed.Load)
+	stop := s.course.following(ctx, t.pool.commits)
 	defer stop()
-	s.rivals = &contenders{cluster: c, run: t.load.run, seed: cfg.Seed}
+	s.rivals = &contenders{cluster: c, run: newRun(), seed: cfg.Seed}
 	s.holders = &taskHolders{cluster: c, task: stormTask, seed: cfg.Seed}
 	if err := errors.Join(s.rivals.prepare(ctx), s.holders.prepare(ctx)); err != nil {
 		return err
@@ -248,8 +248,8 @@ func (s *storm) injectAndRecover(ctx context.Context) error {
 
 // sum fills in the counts.
 func (s *storm) sum() {
-	r, t := s.result, s.pool.tally
-	r.Transfers, r.Unknown, r.Resolved, r.Errors = t.acknowledged(), t.doubted.Load(), t.resolved.Load(), t.errors()
+	r, n := s.result, s.pool.counts()
+	r.Transfers, r.Unknown, r.Resolved, r.Errors = s.pool.acknowledged(), n.Unknown, n.Resolved, n.Errors
 	r.Operations, r.Missing = s.operations(), s.missing.Load()
 }
 
@@ -302,7 +302,7 @@ func (s *storm) wave(ctx context.Context, strokes []Stroke) error {
 		}
 	}
 	s.pool.resetNodes()
-	err := s.pool.commitsAfter(ctx, s.pool.gaps.now())
+	err := s.pool.gaps.awaitCommit(ctx, 0)
 	var names []string
 	for _, k := range strokes {
 		names = append(names, k.Fault)
@@ -404,7 +404,7 @@ func (s *storm) whole(ctx context.Context) error {
 	if err := s.cluster.WaitReady(ctx); err != nil {
 		return err
 	}
-	if err := s.pool.commitsAfter(ctx, s.pool.gaps.now()); err != nil {
+	if err := s.pool.gaps.awaitCommit(ctx, 0); err != nil {
 		return err
 	}
 	return poll(ctx, "all copies are equal", func(context.Context) error {

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"lockstep/bench/chaos"
@@ -114,11 +113,11 @@ func killSome(_ context.Context, s *storm, k Stroke) (func() error, string, erro
 
 func pauseSome(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
 	for _, n := range s.nodes(k) {
-		n.signal(syscall.SIGSTOP, false)
+		n.pause()
 	}
 	return func() error {
 		for _, n := range s.nodes(k) {
-			n.signal(syscall.SIGCONT, false)
+			n.resume()
 		}
 		return nil
 	}, "", nil
@@ -135,17 +134,17 @@ func restartOne(_ context.Context, s *storm, k Stroke) (func() error, string, er
 
 // fillOne fills a node's disk. The node may stop because of that, and is then restarted.
 func fillOne(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
-	if !s.cluster.small {
+	if !s.Cluster.small {
 		return nil, leftOut + "disks can't be filled", nil
 	}
 	n := s.nodes(k)[0]
 	n.mayEnd(true)
 	s.suspect(n)
-	if err := s.cluster.launcher.start(func() error { return fillDisk(n.dir) }); err != nil {
+	if err := s.cluster.fillDisk(n); err != nil {
 		return nil, "", err
 	}
 	return func() error {
-		if err := s.cluster.launcher.start(func() error { return resizeDisk(n.dir, diskBytes) }); err != nil {
+		if err := s.cluster.freeDisk(n); err != nil {
 			return err
 		}
 		return s.again(n)

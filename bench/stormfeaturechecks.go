@@ -39,7 +39,7 @@ func (t *featureTrial) check(ctx context.Context, clocksJumped bool) (Checks, er
 	if err != nil {
 		return nil, fmt.Errorf("checking %s: %w", t.group, err)
 	}
-	copies, err := auditCopies(ctx, t.cluster, t.group)
+	copies, err := t.cluster.auditCopies(ctx, t.group)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 		return nil, err
 	}
 	for _, table := range []string{"handled", "made", "sessions", "runs", "items"} {
-		err := eachOf(ctx, &groupRun{cluster: t.cluster, group: t.group}, table, func(r featureRow) { s.rows[table] = append(s.rows[table], r) })
+		err := eachOf(ctx, t.cluster, t.group, table, func(r featureRow) { s.rows[table] = append(s.rows[table], r) })
 		if err != nil {
 			return nil, err
 		}

@@ -112,7 +112,7 @@ func (t *featureTrial) work(ctx context.Context, stop <-chan struct{}) error {
 	each := func(ctx context.Context, stop <-chan struct{}, steps map[string]step, first int) error {
 		g, ctx := errgroup.WithContext(ctx)
 		for name, do := range steps {
-			cl, err := t.cluster.clientAt(first)
+			cl, err := clientAt(t.cluster, first)
 			if first++; err != nil {
 				return err
 			}

@@ -14,6 +14,8 @@ const (
 	// uploads delete content that downloads may still need.
 	replacedPath  = "replaced/file"
 	replacedQuota = `{"file_folders": {"replaced": {"quota": "1MiB"}}}`
+	// versionBytes is the size of the largest version: more than one piece.
+	versionBytes = 300_000
 	// briefFolder gets files whose retention ends at once.
 	briefFolder = "brief/"
 )
@@ -45,7 +47,7 @@ func (v *fileVersions) prepare(ctx context.Context, cl *client.Client) error {
 // put uploads the next version, and a small file that expires.
 func (v *fileVersions) put(ctx context.Context, cl *client.Client) error {
 	version := len(v.sums)
-	content := noise{seed: v.seed}.other(version, oldBytes>>(version%3*4))
+	content := noise{seed: v.seed}.other(version, versionBytes>>(version%3*4))
 	sum, err := sha256Of(content.reader())
 	if err != nil {
 		return err

@@ -18,52 +18,55 @@ func drawOf(k Stroke) *rand.Rand { return rand.New(rand.NewPCG(uint64(k.Wave), u
 
 // slowSyncs delays each sync of a node by the same time.
 func slowSyncs(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
-	if s.cluster.syncs == nil {
+	if s.cluster.Syncs() == nil {
 		return nil, leftOut + tamper.ErrSyncs.Error(), nil
 	}
 	late := drawTime(drawOf(k), longestSync)
 	set := func(how tamper.How) {
 		for _, n := range s.nodes(k) {
-			s.cluster.syncs.Set(n.PID(), how)
+			s.cluster.Syncs().Set(n.PID(), how)
 		}
 	}
 	set(tamper.How{Late: late})
 	return func() error { set(tamper.How{}); return nil }, fmt.Sprintf("each by %v", late), nil
 }
 
+// failingTime is how long a node may keep running after a sync has failed.
+const failingTime = 10 * time.Second
+
 // failSyncs makes all syncs of a node fail. The node must notice: it must reject what it can't
 // store, or end with a message.
 func failSyncs(ctx context.Context, s *storm, k Stroke) (func() error, string, error) {
-	if s.cluster.syncs == nil {
+	if s.cluster.Syncs() == nil {
 		return nil, leftOut + tamper.ErrSyncs.Error(), nil
 	}
 	n := s.nodes(k)[0]
-	from, err := logSize(n)
+	from, err := n.logSize()
 	if err != nil {
 		return nil, "", err
 	}
 	n.mayEnd(true)
 	s.suspect(n)
-	pid, before := n.PID(), s.cluster.syncs.Failed()
-	s.cluster.syncs.Set(pid, tamper.How{Fail: true})
+	pid, before := n.PID(), s.cluster.Syncs().Failed()
+	s.cluster.Syncs().Set(pid, tamper.How{Fail: true})
 	return func() error {
-		failed := s.cluster.syncs.Failed() - before
+		failed := s.cluster.Syncs().Failed() - before
 		if failed == 0 {
-			s.cluster.syncs.Set(pid, tamper.How{})
+			s.cluster.Syncs().Set(pid, tamper.How{})
 			s.damaged(k.Fault, "nothing was to be synced")
 			return nil
 		}
-		for patience := time.Now().Add(stopTime); n.PID() != 0; rest(ctx, pollEvery) {
+		for patience := time.Now().Add(failingTime); n.PID() != 0; rest(ctx, pollEvery) {
 			if time.Now().After(patience) {
 				return fmt.Errorf("%d syncs of %s failed, but it continues", failed, n.Name)
 			}
 		}
-		said, err := saidSince(n, from)
+		said, err := n.logSince(from)
 		if err != nil {
 			return err
 		}
 		if !strings.Contains(said, "input/output error") {
-			return fmt.Errorf("%s ended without reporting that its disk fails:\n%s", n.Name, said[:min(len(said), tailBytes)])
+			return fmt.Errorf("%s ended without reporting that its disk fails:\n%s", n.Name, said[:min(len(said), shownLogBytes)])
 		}
 		s.damaged(k.Fault, "the node ended and said why")
 		return s.again(n)
@@ -73,7 +76,7 @@ func failSyncs(ctx context.Context, s *storm, k Stroke) (func() error, string, e
 // jumpClocks makes the clocks of nodes jump, each by a different time, from seconds to years,
 // forwards or back. At the end they jump back.
 func jumpClocks(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
-	if !s.cluster.clocks {
+	if !s.Cluster.clocks {
 		return nil, leftOut + tamper.ErrClock.Error(), nil
 	}
 	random := drawOf(k)
@@ -113,7 +116,7 @@ func leaveLittleMemory(_ context.Context, s *storm, k Stroke) (func() error, str
 	nodes := s.nodes(k)
 	again := func(more ...string) error {
 		nodes[0].stop()
-		nodes[0].more = more
+		nodes[0].setEnvironment(more...)
 		return s.startAll(nodes)
 	}
 	return func() error { return again() }, littleMemory, again("GOMEMLIMIT=" + littleMemory)

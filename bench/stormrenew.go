@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"lockstep/router/client"
 )
 
 // renewOne removes a node from the cluster, after its copies have been moved, and adds a new node
@@ -23,10 +21,10 @@ func renewOne(ctx context.Context, s *storm, k Stroke) (func() error, string, er
 		return nil, "", err
 	}
 	n.stop()
-	if err := s.rejoin(n); err != nil {
+	if err := s.cluster.rejoin(n); err != nil {
 		return nil, "", err
 	}
-	one, err := s.cluster.newClient(client.Config{Servers: []string{n.HTTP}, DialPatience: -1})
+	one, err := s.cluster.clientOf(n.HTTP)
 	if err != nil {
 		return nil, "", err
 	}

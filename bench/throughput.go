@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+	"golang.org/x/sync/errgroup"
 
 	"lockstep/bench/report"
 )
@@ -39,73 +40,73 @@ type ThroughputConfig struct {
 }
 
 // complete fills in the workload's defaults.
-func (c *ThroughputConfig) complete() error {
-	w, err := findWorkload(c.Workload)
+func (cfg *ThroughputConfig) complete() error {
+	w, err := findWorkload(cfg.Workload)
 	if err != nil {
 		return err
 	}
-	c.kind = w
-	if c.Size == 0 {
-		c.Size = w.Size
+	cfg.kind = w
+	if cfg.Size == 0 {
+		cfg.Size = w.Size
 	}
-	if c.Skew == nil {
-		c.Skew = &w.Skew
+	if cfg.Skew == nil {
+		cfg.Skew = &w.Skew
 	}
-	if c.Scale == 0 {
-		c.Scale = 0.1
+	if cfg.Scale == 0 {
+		cfg.Scale = 0.1
 	}
-	if c.Groups == 0 {
-		c.Groups = w.Groups
+	if cfg.Groups == 0 {
+		cfg.Groups = w.Groups
 	}
-	c.Repeat = max(1, c.Repeat)
-	if c.Consistency == "" {
-		c.Consistency = "linearizable"
+	cfg.Repeat = max(1, cfg.Repeat)
+	if cfg.Consistency == "" {
+		cfg.Consistency = "linearizable"
 	}
-	if c.Cluster.Group == "" {
-		if c.Cluster.Group = "bench"; !w.shared {
-			c.Cluster.Group += "-" + w.Name
+	if cfg.Cluster.Group == "" {
+		if cfg.Cluster.Group = "bench"; !w.shared {
+			cfg.Cluster.Group += "-" + w.Name
 		}
 	}
-	c.Progress = orDiscard(c.Progress)
+	cfg.Progress = orDiscard(cfg.Progress)
 	return nil
 }
 
 // Validate returns an error that names the first invalid field and the valid values.
-func (c *ThroughputConfig) Validate() error {
-	whole := *c
+func (cfg *ThroughputConfig) Validate() error {
+	whole := *cfg
 	if err := whole.complete(); err != nil {
 		return err
 	}
 	return whole.validate()
 }
 
-func (c *ThroughputConfig) validate() error {
-	if err := errors.Join(validTime(c.Warmup, c.Duration), validWork(c.Connections, 2)); err != nil {
+func (cfg *ThroughputConfig) validate() error {
+	if err := errors.Join(validTime(cfg.Warmup, cfg.Duration), validWork(cfg.Connections, 2)); err != nil {
 		return err
 	}
 	switch {
-	case c.Batch < 1 || c.Batch > MaxBatch:
-		return fmt.Errorf("batch %d: must be 1 to %d", c.Batch, MaxBatch)
-	case c.Batch > 1 && c.kind.reads:
-		return fmt.Errorf("batch %d: %s has reads, and each read needs its own request", c.Batch, c.Workload)
-	case c.Size < c.kind.least() || c.Size > 1<<30:
-		return fmt.Errorf("size %d: must be %d to %d %s", c.Size, c.kind.least(), 1<<30, c.kind.Unit)
-	case *c.Skew < 0 || *c.Skew >= 1:
-		return fmt.Errorf("skew %v: must be from 0 to below 1", *c.Skew)
-	case c.Scale < 0 || c.Scale > 1:
-		return fmt.Errorf("scale %v: must be above 0 and at most 1", c.Scale)
-	case !slices.Contains(Consistencies(), c.Consistency):
-		return fmt.Errorf("consistency %q: there are %v", c.Consistency, Consistencies())
-	case c.Rate < 0 || c.Rate > 1e7:
-		return fmt.Errorf("rate %v: must be above 0, and at most 10 million per second", c.Rate)
-	case c.Repeat > maxRepeat:
-		return fmt.Errorf("repeat %d: must be 1 to %d", c.Repeat, maxRepeat)
-	case c.kind.across && c.Batch > 1:
-		return fmt.Errorf("batch %d: each transaction across groups needs its own request", c.Batch)
-	case c.kind.across && (c.Groups < 2 || c.Groups > c.Connections+1):
-		return fmt.Errorf("groups %d: must be 2 to %d, one more than the number of connections", c.Groups, c.Connections+1)
-	case !c.kind.across && (c.Groups < 1 || c.Groups > c.Connections):
-		return fmt.Errorf("groups %d: must be 1 to %d, the number of connections", c.Groups, c.Connections)
+	case cfg.Batch < 1 || cfg.Batch > MaxBatch:
+		return fmt.Errorf("batch %d: must be 1 to %d", cfg.Batch, MaxBatch)
+	case cfg.Batch > 1 && cfg.kind.reads:
+		return fmt.Errorf("batch %d: %s has reads, and each read needs its own request", cfg.Batch, cfg.Workload)
+	case cfg.Size < cfg.kind.least() || cfg.Size > 1<<30:
+		return fmt.Errorf("size %d: must be %d to %d %s", cfg.Size, cfg.kind.least(), 1<<30, cfg.kind.Unit)
+	case *cfg.Skew < 0 || *cfg.Skew >= 1:
+		return fmt.Errorf("skew %v: must be from 0 to below 1", *cfg.Skew)
+	case cfg.Scale < 0 || cfg.Scale > 1:
+		return fmt.Errorf("scale %v: must be above 0 and at most 1", cfg.Scale)
+	case !slices.Contains(Consistencies(), cfg.Consistency):
+		return fmt.Errorf("consistency %q: there are %v", cfg.Consistency, Consistencies())
+	case cfg.Rate < 0 || cfg.Rate > 1e7:
+		return fmt.Errorf("rate %v: must be above 0, and at most 10 million per second", cfg.Rate)
+	case cfg.Repeat > maxRepeat:
+		return fmt.Errorf("repeat %d: must be 1 to %d", cfg.Repeat, maxRepeat)
+	case cfg.kind.across && cfg.Batch > 1:
+		return fmt.Errorf("batch %d: each transaction across groups needs its own request", cfg.Batch)
+	case cfg.kind.across && (cfg.Groups < 2 || cfg.Groups > cfg.Connections+1):
+		return fmt.Errorf("groups %d: must be 2 to %d, one more than the number of connections", cfg.Groups, cfg.Connections+1)
+	case !cfg.kind.across && (cfg.Groups < 1 || cfg.Groups > cfg.Connections):
+		return fmt.Errorf("groups %d: must be 1 to %d, the number of connections", cfg.Groups, cfg.Connections)
 	}
 	return nil
 }
@@ -136,35 +137,35 @@ func RunThroughput(ctx context.Context, cfg ThroughputConfig) (*Throughput, erro
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	cluster := cfg.Cluster
-	cluster.Group = "" // created below, with their schemas
-	return onCluster(ctx, cluster, cfg.Progress, cfg.measure)
+	bare := cfg.Cluster
+	bare.Group = "" // created below, with their schemas
+	return onCluster(ctx, bare, cfg.Progress, cfg.measure)
 }
 
 // measure runs the workload on an open cluster.
-func (c *ThroughputConfig) measure(ctx context.Context, cluster *Cluster) (*Throughput, error) {
-	c.Progress("measuring the disk and the empty handler")
+func (cfg *ThroughputConfig) measure(ctx context.Context, c *Cluster) (*Throughput, error) {
+	cfg.Progress("measuring the disk and the empty handler")
 	var disk *hdrhistogram.Histogram
 	var err error
-	if cluster.Own() {
-		if disk, err = syncLatency(cluster.Dir()); err != nil {
+	if c.Own() {
+		if disk, err = syncLatency(c.Dir()); err != nil {
 			return nil, err
 		}
 	}
-	empty, err := yardstick(ctx, c.Connections, min(c.Duration, yardstickTime))
+	empty, err := yardstick(ctx, cfg.Connections, cfg.Duration)
 	if err != nil {
 		return nil, err
 	}
-	f := &groupRuns{progress: c.Progress}
+	f := &workloadRun{cluster: c}
 	defer f.close()
 	var result *Throughput
-	if err = c.fill(ctx, cluster, f); err == nil {
-		result, err = c.run(ctx, f)
+	if err = cfg.fill(ctx, f); err == nil {
+		result, err = cfg.run(ctx, f)
 	}
 	if err == nil {
 		result.Yardstick, result.Sync = &empty, latencyOf(disk)
 		result.Machine = fmt.Sprintf("%d processors, %s/%s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH)
-		result.Version, err = cluster.version(ctx)
+		result.Version, err = c.version(ctx)
 		result.kept.version = result.Version
 	}
 	if err == nil || ctx.Err() != nil {
@@ -174,42 +175,38 @@ func (c *ThroughputConfig) measure(ctx context.Context, cluster *Cluster) (*Thro
 }
 
 // run makes all measurements, and checks the data.
-func (c *ThroughputConfig) run(ctx context.Context, f *groupRuns) (*Throughput, error) {
+func (cfg *ThroughputConfig) run(ctx context.Context, f *workloadRun) (*Throughput, error) {
 	for _, g := range f.groups {
-		g.pool.followPrimary(!c.Spread)
+		g.pool.followPrimary(!cfg.Spread)
 	}
 	f.course = newCourse()
 	stop := f.course.following(ctx, f.done)
 	defer stop()
 	var windows []*measurement
 	err := beside(ctx, f.observe, func(ctx context.Context) (err error) {
-		windows, err = c.windows(ctx, f)
+		windows, err = cfg.windows(ctx, f)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	stop()
-	result := c.result(f)
+	result := cfg.result(f)
 	if result.Checks, err = f.audit(ctx); err != nil {
 		return nil, err
 	}
 	if err := result.Checks.Failure(); err != nil {
 		return result, err
 	}
-	result.figures(windows, c.kind.reads)
+	result.figures(windows, cfg.kind.reads)
 	result.kept.latency = latencyCurve(windows)
 	return result, nil
 }
 
 // windows makes all measurements.
-func (c *ThroughputConfig) windows(ctx context.Context, f *groupRuns) (all []*measurement, err error) {
-	warmup := c.Warmup
-	for i := range c.Repeat {
-		var p *pace
-		if c.Rate > 0 {
-			p = newPace(c.Rate, c.Batch)
-		}
+func (cfg *ThroughputConfig) windows(ctx context.Context, f *workloadRun) (all []*measurement, err error) {
+	warmup := cfg.Warmup
+	for i := range cfg.Repeat {
 		from := time.Now().Add(warmup)
 		switch {
 		case warmup > 0:
@@ -217,7 +214,7 @@ func (c *ThroughputConfig) windows(ctx context.Context, f *groupRuns) (all []*me
 		case i > 0:
 			f.course.note(report.Event{What: fmt.Sprintf("run %d", i+1)}, from, from)
 		}
-		w, err := f.work(ctx, c.Batch, p, from, from.Add(c.Duration))
+		w, err := f.measure(ctx, cfg.Rate, from, from.Add(cfg.Duration))
 		if err != nil {
 			return nil, err
 		}
@@ -225,4 +222,46 @@ func (c *ThroughputConfig) windows(ctx context.Context, f *groupRuns) (all []*me
 		warmup = 0 // the cluster is warm now
 	}
 	return all, nil
+}
+
+// workloadRun is a workload on an open cluster.
+type workloadRun struct {
+	groupRuns
+	cluster *Cluster
+	course  *course // nil until the measurements begin
+}
+
+// fill creates the groups and loads their data.
+func (cfg *ThroughputConfig) fill(ctx context.Context, f *workloadRun) error {
+	return f.fill(ctx, f.cluster, cfg.kind, Options{
+		Group: cfg.Cluster.Group, Groups: cfg.Groups, Connections: cfg.Connections, Batch: cfg.Batch, Size: cfg.Size,
+		Skew: *cfg.Skew, Scale: cfg.Scale, Consistency: cfg.Consistency, Seed: cfg.Seed, Progress: cfg.Progress,
+	})
+}
+
+// measurement is one measured period.
+type measurement struct {
+	*meter
+	before, after *usageMeter
+	behind        int // requests of an open loop that were due but never sent
+}
+
+// measure runs the workers until `to`, and reads the processes' usage at both ends of the period.
+func (f *workloadRun) measure(ctx context.Context, rate float64, from, to time.Time) (*measurement, error) {
+	w := &measurement{}
+	both, ctx := errgroup.WithContext(ctx)
+	both.Go(func() (err error) {
+		if rest(ctx, time.Until(from)) {
+			w.before, err = readUsage(ctx, f.cluster)
+		}
+		if err == nil && rest(ctx, time.Until(to)) {
+			w.after, err = readUsage(ctx, f.cluster)
+		}
+		return err
+	})
+	both.Go(func() (err error) {
+		w.meter, w.behind, err = f.work(ctx, rate, from, to)
+		return err
+	})
+	return w, both.Wait()
 }

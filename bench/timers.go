@@ -90,9 +90,9 @@ func RunTimers(ctx context.Context, cfg TimersConfig) (*Timers, error) {
 			if err := errors.Join(err, c.Fault()); err != nil {
 				return nil, err
 			}
-			for _, check := range checks {
-				check.Name = part.name + "_" + check.Name
-				result.Checks = append(result.Checks, check)
+			for _, one := range checks {
+				one.Name = part.name + "_" + one.Name
+				result.Checks = append(result.Checks, one)
 			}
 			return &Timers{Checks: result.Checks}, result.Checks.Failure()
 		})

@@ -77,7 +77,7 @@ func (cfg *TimersConfig) schedule(ctx context.Context, c *Cluster, result *Timer
 	}
 	result.ScheduleRuns = &ScheduleRuns{len(runs), cfg.Failovers, cfg.Jump.Seconds(), cfg.Jump.Seconds() / 2}
 	cfg.Progress("comparing the copies")
-	copies, err := auditCopies(ctx, c, c.Group)
+	copies, err := c.auditCopies(ctx, c.Group)
 	return append(Checks{checkRuns(runs, state)}, copies...), err
 }
 
@@ -85,7 +85,7 @@ func (cfg *TimersConfig) schedule(ctx context.Context, c *Cluster, result *Timer
 func replacePrimary(ctx context.Context, c *Cluster, ahead time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	old, err := primaryNode(ctx, c)
+	old, err := c.primaryNode(ctx)
 	if err != nil {
 		return err
 	}

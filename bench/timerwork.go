@@ -148,19 +148,16 @@ func (cfg *TimersConfig) rows(ctx context.Context, c *Cluster, result *Timers) (
 
 // measure creates the work, lets it come due, and checks the transfers and the copies.
 func (w *dueWork) measure(ctx context.Context) (Checks, error) {
-	c, load, due := w.cluster, newTransfers(w.Seed, timerAccounts), time.Now().Add(dueAfter).Truncate(time.Second)
-	s, err := c.workers(c.Group, w.Connections+loadConnections)
+	c, due := w.cluster, time.Now().Add(dueAfter).Truncate(time.Second)
+	pool, err := OpenBank(ctx, c, BankConfig{Accounts: timerAccounts, Connections: w.Connections, Seed: w.Seed, Progress: w.Progress})
 	if err != nil {
 		return nil, err
 	}
-	defer s.close()
-	if err := openAccounts(ctx, load, s, w.Progress); err != nil {
+	defer pool.Close()
+	if err := w.create(ctx, pool, due); err != nil {
 		return nil, err
 	}
-	if err := w.create(ctx, s, due); err != nil {
-		return nil, err
-	}
-	pool, cost := newWorkerPool(load, s, w.Connections), TransferCost{Beside: w.what}
+	cost := TransferCost{Beside: w.what}
 	if _, err := w.alone(ctx, pool, "to warm up", w.Duration/2); err != nil {
 		return nil, err
 	}
@@ -173,7 +170,7 @@ func (w *dueWork) measure(ctx context.Context) (Checks, error) {
 	if early := w.handled(w.state); early != 0 {
 		return nil, fmt.Errorf("%d %s are gone before they are due", early, w.what)
 	}
-	cost.During, err = transfersWhile(ctx, pool, func(ctx context.Context) error {
+	cost.During, err = pool.rateWhile(ctx, func(ctx context.Context) error {
 		if err := setClocks(c, time.Until(due)); err != nil {
 			return err
 		}
@@ -193,24 +190,20 @@ func (w *dueWork) measure(ctx context.Context) (Checks, error) {
 	if w.state, err = readTimers(ctx, c); err != nil {
 		return nil, err
 	}
-	checks, _, err := audit(ctx, c, load, s, pool.book(), maxResend, w.Progress)
-	return checks, err
+	return pool.Audit(ctx)
 }
 
 // create sends the transactions that make the calls or rows.
-func (w *dueWork) create(ctx context.Context, s *servers, due time.Time) error {
+func (w *dueWork) create(ctx context.Context, pool *Bank, due time.Time) error {
 	began, count := time.Now(), int(w.count)
-	err := sequence{
-		what: fmt.Sprintf("%s, %d at a time", w.what, timersPerTransaction), run: newRun(),
-		count: (count + timersPerTransaction - 1) / timersPerTransaction, workers: loadConnections, batch: 2,
-		document: func(dst, id []byte, i int) []byte {
-			dst = fmt.Appendf(dst, `{"id":"%s","procedure":"create","params":{"due":"%s","numbers":[`, id, due.UTC().Format(time.RFC3339))
-			for n := i * timersPerTransaction; n < min(count, (i+1)*timersPerTransaction); n++ {
-				dst = append(strconv.AppendInt(dst, int64(n), 10), ',')
-			}
-			return append(dst[:len(dst)-1], `]}}`...)
-		},
-	}.send(ctx, s, w.Progress)
+	what := fmt.Sprintf("%s, %d at a time", w.what, timersPerTransaction)
+	err := pool.Load(ctx, what, (count+timersPerTransaction-1)/timersPerTransaction, 2, func(dst, id []byte, i int) []byte {
+		dst = fmt.Appendf(dst, `{"id":"%s","procedure":"create","params":{"due":"%s","numbers":[`, id, due.UTC().Format(time.RFC3339))
+		for n := i * timersPerTransaction; n < min(count, (i+1)*timersPerTransaction); n++ {
+			dst = append(strconv.AppendInt(dst, int64(n), 10), ',')
+		}
+		return append(dst[:len(dst)-1], `]}}`...)
+	})
 	w.note("created", w.count, began)
 	return err
 }
@@ -249,31 +242,33 @@ func (w *dueWork) follow(ctx context.Context, phase string, longest time.Duratio
 }
 
 // alone measures transfers while no work is due.
-func (w *dueWork) alone(ctx context.Context, pool *workerPool, when string, d time.Duration) (float64, error) {
+func (w *dueWork) alone(ctx context.Context, pool *Bank, when string, d time.Duration) (float64, error) {
 	w.Progress(fmt.Sprintf("transfers %s, for %v", when, d))
-	return transfersWhile(ctx, pool, func(ctx context.Context) error {
+	return pool.rateWhile(ctx, func(ctx context.Context) error {
 		rest(ctx, d)
 		return context.Cause(ctx)
 	})
 }
 
-// transfersWhile sends transfers while f runs, and returns how many committed per second.
-func transfersWhile(ctx context.Context, pool *workerPool, f func(context.Context) error) (rate float64, err error) {
-	send := func(ctx context.Context, stop <-chan struct{}) error {
-		return pool.run(ctx, 1, func(most int) int {
-			select {
-			case <-stop:
-				return 0
-			default:
-				return most
-			}
-		})
-	}
-	err = beside(ctx, send, func(ctx context.Context) error {
-		began, before := time.Now(), pool.tally.committed.Load()
+// rateWhile runs the workers as long as f runs, and returns how many transactions committed per second.
+func (p *workerPool) rateWhile(ctx context.Context, f func(context.Context) error) (rate float64, err error) {
+	err = beside(ctx, p.runUntil, func(ctx context.Context) error {
+		began, before := time.Now(), p.commits()
 		err := f(ctx)
-		rate = float64(pool.tally.committed.Load()-before) / time.Since(began).Seconds()
+		rate = float64(p.commits()-before) / time.Since(began).Seconds()
 		return err
 	})
 	return rate, err
+}
+
+// runUntil runs the workers until stop closes, with one transaction in each request.
+func (p *workerPool) runUntil(ctx context.Context, stop <-chan struct{}) error {
+	return p.run(ctx, 1, func(most int) int {
+		select {
+		case <-stop:
+			return 0
+		default:
+			return most
+		}
+	})
 }

@@ -84,7 +84,7 @@ func RunTopics(ctx context.Context, cfg TopicsConfig) (*Topics, error) {
 	for _, part := range []struct {
 		name string
 		size int
-		run  func(context.Context, *ownBroker, *Topics) (Checks, error)
+		run  func(context.Context, *Cluster, *ownBroker, *Topics) (Checks, error)
 	}{{"workers", cfg.Messages, cfg.deliver}, {"rate", cfg.Repeat, cfg.appendRate}, {"backlog", cfg.Backlog, cfg.backlog}} {
 		if part.size == 0 {
 			continue
@@ -95,18 +95,18 @@ func RunTopics(ctx context.Context, cfg TopicsConfig) (*Topics, error) {
 				return nil, err
 			}
 			defer b.Close()
-			checks, err := part.run(ctx, b, result)
+			checks, err := part.run(ctx, c, b, result)
 			if err := errors.Join(err, c.Fault()); err != nil {
 				return nil, err
 			}
 			cfg.Progress("comparing the copies")
-			copies, err := auditCopies(ctx, c, c.Group)
+			copies, err := c.auditCopies(ctx, c.Group)
 			if err != nil {
 				return nil, err
 			}
-			for _, check := range append(checks, copies...) {
-				check.Name = part.name + "_" + check.Name
-				result.Checks = append(result.Checks, check)
+			for _, one := range append(checks, copies...) {
+				one.Name = part.name + "_" + one.Name
+				result.Checks = append(result.Checks, one)
 			}
 			return &Topics{Checks: result.Checks}, result.Checks.Failure()
 		})
@@ -118,29 +118,29 @@ func RunTopics(ctx context.Context, cfg TopicsConfig) (*Topics, error) {
 }
 
 // appendRate alternates between the transfers of RunThroughput and appends.
-func (c *TopicsConfig) appendRate(ctx context.Context, b *ownBroker, result *Topics) (Checks, error) {
-	load := ThroughputConfig{
-		Cluster: ClusterConfig{Group: c.Cluster.Group + "-bank"}, Workload: "transfer", Connections: c.Connections,
-		Batch: messageBatch, Size: 10_000, Seed: c.Seed, Progress: c.Progress,
+func (cfg *TopicsConfig) appendRate(ctx context.Context, c *Cluster, b *ownBroker, result *Topics) (Checks, error) {
+	usual := ThroughputConfig{
+		Cluster: ClusterConfig{Group: cfg.Cluster.Group + "-bank"}, Workload: "transfer", Connections: cfg.Connections,
+		Batch: messageBatch, Size: 10_000, Seed: cfg.Seed, Progress: cfg.Progress,
 	}
-	if err := load.complete(); err != nil {
+	if err := usual.complete(); err != nil {
 		return nil, err
 	}
-	bank := &groupRuns{progress: c.Progress}
+	bank := &workloadRun{cluster: c}
 	defer bank.close()
-	if err := load.fill(ctx, b.cluster, bank); err != nil {
+	if err := usual.fill(ctx, bank); err != nil {
 		return nil, err
 	}
-	flow := b.flow(c.Connections)
+	flow := b.flow(cfg.Connections)
 	var transfers, appends, ratios []float64
-	for turn := range c.Repeat {
-		from := time.Now().Add(c.Duration / 10)
-		w, err := bank.work(ctx, messageBatch, nil, from, from.Add(c.Duration))
+	for turn := range cfg.Repeat {
+		from := time.Now().Add(cfg.Duration / 10)
+		w, err := bank.measure(ctx, 0, from, from.Add(cfg.Duration))
 		if err != nil {
 			return nil, err
 		}
-		c.Progress(fmt.Sprintf("turn %d of %d: appending", turn+1, c.Repeat))
-		rate, err := flow.append(ctx, maxMessages, c.Duration)
+		cfg.Progress(fmt.Sprintf("turn %d of %d: appending", turn+1, cfg.Repeat))
+		rate, err := flow.append(ctx, maxMessages, cfg.Duration)
 		if err != nil {
 			return nil, err
 		}
@@ -149,7 +149,7 @@ func (c *TopicsConfig) appendRate(ctx context.Context, b *ownBroker, result *Top
 	}
 	result.AppendRate = &AppendRate{median(transfers), median(appends), median(ratios)}
 	g := bank.groups[0]
-	checks, err := g.load.check(ctx, g, g.pool.book())
+	checks, err := g.checkData(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -158,18 +158,18 @@ func (c *TopicsConfig) appendRate(ctx context.Context, b *ownBroker, result *Top
 }
 
 // backlog fills the topic in steps, to show how the cost grows, and restarts the nodes.
-func (c *TopicsConfig) backlog(ctx context.Context, b *ownBroker, result *Topics) (Checks, error) {
+func (cfg *TopicsConfig) backlog(ctx context.Context, c *Cluster, b *ownBroker, result *Topics) (Checks, error) {
 	const steps = 4
-	flow := b.flow(c.Connections)
+	flow := b.flow(cfg.Connections)
 	measure := func(when string) error {
-		cost, err := backlogCost(ctx, b.cluster)
+		cost, err := backlogCost(ctx, c)
 		cost.Waiting, cost.When = flow.appended, when
 		result.Backlog = append(result.Backlog, cost)
 		return err
 	}
 	for step := range steps + 1 {
-		for goal := c.Backlog * step / steps; flow.appended < goal; {
-			c.Progress(fmt.Sprintf("%d of %d messages wait", flow.appended, c.Backlog))
+		for goal := cfg.Backlog * step / steps; flow.appended < goal; {
+			cfg.Progress(fmt.Sprintf("%d of %d messages wait", flow.appended, cfg.Backlog))
 			if _, err := flow.append(ctx, goal-flow.appended, time.Second); err != nil {
 				return nil, err
 			}
@@ -178,13 +178,13 @@ func (c *TopicsConfig) backlog(ctx context.Context, b *ownBroker, result *Topics
 			return nil, err
 		}
 	}
-	c.Progress("killing and restarting all nodes")
-	if _, err := restartAll(ctx, b.cluster); err != nil {
+	cfg.Progress("killing and restarting all nodes")
+	if _, err := restartAll(ctx, c); err != nil {
 		return nil, err
 	}
 	ready, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	if err := b.cluster.WaitReady(ready); err != nil {
+	if err := c.WaitReady(ready); err != nil {
 		return nil, err
 	}
 	waiting, err := b.checkWaiting(ctx, flow.appended)

@@ -28,8 +28,9 @@ type Deliveries struct {
 // sharedRun sends numbered messages through shared workers, and records every delivery.
 type sharedRun struct {
 	*TopicsConfig
-	broker *ownBroker
-	began  time.Time
+	cluster *Cluster
+	broker  *ownBroker
+	began   time.Time
 
 	batches, abandoned, handled atomic.Int64
 
@@ -37,14 +38,14 @@ type sharedRun struct {
 	log deliveryLog
 }
 
-func (c *TopicsConfig) deliver(ctx context.Context, b *ownBroker, result *Topics) (Checks, error) {
-	r := &sharedRun{TopicsConfig: c, broker: b, began: time.Now(), log: deliveryLog{messages: c.Messages, lease: c.Lease}}
+func (cfg *TopicsConfig) deliver(ctx context.Context, c *Cluster, b *ownBroker, result *Topics) (Checks, error) {
+	r := &sharedRun{TopicsConfig: cfg, cluster: c, broker: b, began: time.Now(), log: deliveryLog{messages: cfg.Messages, lease: cfg.Lease}}
 	if err := beside(ctx, r.workers, r.drive); err != nil {
 		return nil, err
 	}
 	result.Deliveries = &Deliveries{
-		Messages: c.Messages, Kills: c.Kills, Abandoned: r.abandoned.Load(), Repeated: len(r.log.all) - c.Messages,
-		PerSecond: float64(c.Messages) / time.Since(r.began).Seconds(),
+		Messages: cfg.Messages, Kills: cfg.Kills, Abandoned: r.abandoned.Load(), Repeated: len(r.log.all) - cfg.Messages,
+		PerSecond: float64(cfg.Messages) / time.Since(r.began).Seconds(),
 	}
 	waiting, err := b.checkWaiting(ctx, 0)
 	return append(r.log.check(), waiting), err
@@ -102,11 +103,11 @@ func (r *sharedRun) await(ctx context.Context, count int) {
 func (r *sharedRun) kill(ctx context.Context, round int) error {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	c := r.broker.cluster
+	c := r.cluster
 	victims := c.Nodes()
 	switch round % 3 {
 	case 0:
-		primary, err := primaryNode(ctx, c)
+		primary, err := c.primaryNode(ctx)
 		if err != nil {
 			return err
 		}

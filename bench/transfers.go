@@ -28,14 +28,14 @@ func newRun() string { return hex.EncodeToString(binary.BigEndian.AppendUint32(n
 // total returns the sum of all balances.
 func (t *transfers) total() int64 { return int64(t.accounts) * firstBalance }
 
-// drawn is the content of a transfer.
-type drawn struct {
-	from, to int
-	amount   int64
+// Transfer moves money from one account to another.
+type Transfer struct {
+	From, To int
+	Amount   int64
 }
 
 // draw returns the content of a worker's transfer. The two accounts differ.
-func (t *transfers) draw(worker, number int) drawn {
+func (t *transfers) draw(worker, number int) Transfer {
 	x := hash(t.seed, worker, number)
 	from := t.skew.pick(x, t.accounts)
 	x = mix(x)
@@ -43,7 +43,7 @@ func (t *transfers) draw(worker, number int) drawn {
 	if to >= from {
 		to++
 	}
-	return drawn{from: from, to: to, amount: int64(mix(x)%maxAmount) + 1}
+	return Transfer{From: from, To: to, Amount: int64(mix(x)%maxAmount) + 1}
 }
 
 // hash returns a pseudo-random number that is a function of its arguments.
@@ -105,9 +105,9 @@ func (t *transfers) parseAccount(name string) (int, bool) {
 func (t *transfers) appendDocument(dst []byte, worker, number int) []byte {
 	d := t.draw(worker, number)
 	dst = t.appendID(append(dst, `{"id":"`...), worker, number)
-	dst = t.appendAccount(append(dst, `","procedure":"transfer","params":{"from":"`...), d.from)
-	dst = t.appendAccount(append(dst, `","to":"`...), d.to)
-	dst = strconv.AppendInt(append(dst, `","amount":`...), d.amount, 10)
+	dst = t.appendAccount(append(dst, `","procedure":"transfer","params":{"from":"`...), d.From)
+	dst = t.appendAccount(append(dst, `","to":"`...), d.To)
+	dst = strconv.AppendInt(append(dst, `","amount":`...), d.Amount, 10)
 	return append(dst, `}}`...)
 }
 

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"lockstep/router/client"
 )
 
 // A node starts in its own folder, but the path is relative to the user's.
@@ -31,16 +29,20 @@ func TestAProgramIsFoundByARelativePath(t *testing.T) {
 }
 
 func TestAnUpgradeMustEndInTheNewestFormat(t *testing.T) {
-	stale := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	stale := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/status" {
+			fmt.Fprint(w, `{}`)
+			return
+		}
 		fmt.Fprint(w, `{"version": 6, "newest": 6}`)
 	}))
 	defer stale.Close()
-	c, err := client.New(client.Config{Servers: []string{stale.URL}})
+	c, err := Open(t.Context(), ClusterConfig{Servers: []string{stale.URL}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
-	d := &day{DayConfig: &DayConfig{}, trial: &trial{cluster: &Cluster{client: c}}}
+	defer c.Close(false)
+	d := &day{DayConfig: &DayConfig{}, trial: &trial{cluster: c}}
 	if _, err := raiseFormat(t.Context(), d, 7); err == nil || !strings.Contains(err.Error(), "ends in format 6 instead of 7") {
 		t.Errorf("got %v", err)
 	}

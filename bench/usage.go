@@ -56,7 +56,7 @@ func readUsage(ctx context.Context, c *Cluster) (*usageMeter, error) {
 	}
 	if !c.Own() {
 		for i, server := range c.Servers() {
-			one, err := c.ownFigures(ctx, server)
+			one, err := ownFigures(ctx, c, server)
 			if err != nil {
 				m.notes = append(m.notes, fmt.Sprintf("the resource usage of node %d of %d is unknown: %v", i+1, len(c.Servers()), err))
 				continue

@@ -81,13 +81,13 @@ func scripted(t *testing.T, answer func(n int, id string) (string, bool)) (*work
 	return newWorkerPool(&transfers{run: "run", seed: 1, accounts: 3}, to, 1), s
 }
 
-func (c *workerPool) send(t *testing.T, transactions, batch int) error {
+func (p *workerPool) send(t *testing.T, transactions, batch int) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	var b budget
 	b.left.Store(int64(transactions))
-	return c.run(ctx, batch, b.take)
+	return p.run(ctx, batch, b.take)
 }
 
 // If the outcome of a transaction is unknown, the worker sends the same document with the same id
@@ -261,8 +261,8 @@ func TestDocumentsAreMadeAgain(t *testing.T) {
 			t.Fatalf("parsed %d %d %v", worker, n, ok)
 		}
 		d := load.draw(4, number)
-		account, ok := load.parseAccount(string(load.appendAccount(nil, d.from)))
-		if !ok || account != d.from || d.from == d.to || d.to < 0 || d.to >= 50 || d.amount < 1 || d.amount > maxAmount {
+		account, ok := load.parseAccount(string(load.appendAccount(nil, d.From)))
+		if !ok || account != d.From || d.From == d.To || d.To < 0 || d.To >= 50 || d.Amount < 1 || d.Amount > maxAmount {
 			t.Fatalf("drawn %+v, account %d %v", d, account, ok)
 		}
 	}
@@ -278,15 +278,15 @@ func TestDocumentsAreMadeAgain(t *testing.T) {
 func TestGaps(t *testing.T) {
 	g := newGapMeter()
 	for _, at := range []int64{100, 150, 400, 410} {
-		g.commitAt(at)
+		g.note(at, 0)
 	}
 	if g.gap() != 250 {
 		t.Errorf("the longest gap is %d", g.gap())
 	}
 	g.reset()
-	g.commitAt(500)
-	g.commitAt(495) // another client, which read the clock a moment before
-	g.commitAt(520)
+	g.note(500, 0)
+	g.note(495, 0) // another client, which read the clock a moment before
+	g.note(520, 0)
 	if g.gap() != 90 || g.lastCommit() != 520 {
 		t.Errorf("the longest gap is %d, the last commit at %d", g.gap(), g.lastCommit())
 	}

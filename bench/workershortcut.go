@@ -45,8 +45,8 @@ func (s *shortcut) learn(all *servers, x *exchange, definite bool) {
 }
 
 // followPrimary turns the shortcut on or off. The workers must not be running.
-func (c *workerPool) followPrimary(on bool) {
-	for _, w := range c.workers {
+func (p *workerPool) followPrimary(on bool) {
+	for _, w := range p.workers {
 		w.shortcut = shortcut{on: on}
 	}
 }

@@ -38,7 +38,21 @@ type Workload struct {
 	shared bool
 	reads  bool
 	across bool // each transaction has parts in two groups
-	make   func(cfg *ThroughputConfig) workload
+	make   func(cfg *Options) workload
+}
+
+// Options say how a workload runs. All of them must be set.
+type Options struct {
+	Group       string // with several groups, the stem of their names
+	Groups      int
+	Connections int // of all groups together
+	Batch       int // transactions in a request
+	Size        int // of each group, in the workload's unit
+	Skew        float64
+	Scale       float64 // of shop
+	Consistency string  // of reads
+	Seed        uint64
+	Progress    func(string)
 }
 
 // least returns the smallest size. Moving money needs two accounts.
@@ -74,9 +88,9 @@ func findWorkload(name string) (Workload, error) {
 	return Workload{}, fmt.Errorf("workload %q: there are %s and certify", name, strings.Join(names, ", "))
 }
 
-func makeTransfers(cfg *ThroughputConfig) workload {
+func makeTransfers(cfg *Options) workload {
 	t := newTransfers(cfg.Seed, cfg.Size)
-	t.skew = newZipfian(cfg.Size, *cfg.Skew)
+	t.skew = newZipfian(cfg.Size, cfg.Skew)
 	return t
 }
 
@@ -88,7 +102,12 @@ func (t *transfers) fill(ctx context.Context, g *groupRun) error {
 
 func (t *transfers) check(ctx context.Context, g *groupRun, b book) (Checks, error) {
 	balances, err := readBalances(ctx, g.cluster, g.group, t)
-	return Checks{checkMoney(t, balances), checkBalances(t, b, balances)}, err
+	return t.checkAll(b, balances), err
+}
+
+// checkAll checks the total and each balance.
+func (t *transfers) checkAll(b book, balances []int64) Checks {
+	return Checks{checkMoney(t, balances), checkBalances(t, b, balances)}
 }
 
 // rowReads reads accounts that don't change.
@@ -97,7 +116,7 @@ type rowReads struct {
 	level string
 }
 
-func makeRowReads(cfg *ThroughputConfig) workload {
+func makeRowReads(cfg *Options) workload {
 	return rowReads{makeTransfers(cfg).(*transfers), cfg.Consistency}
 }
 

@@ -34,7 +34,10 @@ func TestEveryWorkload(t *testing.T) {
 			continue // it is ycsb-a with more reads
 		}
 		t.Run(w.Name, func(t *testing.T) {
-			t.Parallel()
+			// Those that share a group take turns. The second must ignore the wrong rows of the first.
+			if !w.shared || w.Groups > 1 {
+				t.Parallel()
+			}
 			work(t, c, w)
 		})
 	}
@@ -78,9 +81,9 @@ func work(t *testing.T, c *Cluster, w Workload) {
 	if err := cfg.validate(); err != nil {
 		t.Fatal(err)
 	}
-	f := &groupRuns{progress: cfg.Progress}
+	f := &workloadRun{cluster: c}
 	defer f.close()
-	if err := cfg.fill(ctx, c, f); err != nil {
+	if err := cfg.fill(ctx, f); err != nil {
 		t.Fatal(err)
 	}
 	result, err := cfg.run(ctx, f)
@@ -93,13 +96,13 @@ func work(t *testing.T, c *Cluster, w Workload) {
 		t.Errorf("got the usage of %d processes, and %d runs", len(result.Processes), len(result.Runs))
 	}
 	g := f.groups[len(f.groups)-1]
-	if g.pool.tally.acknowledged() == 0 && g.pool.fresh == nil {
+	if g.pool.acknowledged() == 0 && !w.reads {
 		t.Error("no transactions committed")
 	}
-	if err := spoil(ctx, g, table, change); err != nil {
+	if err := spoil(ctx, c, g.group, table, change); err != nil {
 		t.Fatal(err)
 	}
-	checks, err := g.load.check(ctx, g, g.pool.book())
+	checks, err := g.checkData(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,9 +111,9 @@ func work(t *testing.T, c *Cluster, w Workload) {
 	}
 }
 
-// spoil changes a column in all of the workload's rows of a table, a few hundred, in a way that no
+// spoil changes a column in all rows of a table, a few hundred, in a way that no
 // transaction does.
-func spoil(ctx context.Context, g *groupRun, table, column string) error {
+func spoil(ctx context.Context, c *Cluster, group, table, column string) error {
 	keys := map[string]string{"usertable": `"r.key"`, "queues": `"r.name"`, "buckets": `"r.limit", "r.key"`}
 	key, ok := keys[table]
 	if !ok {
@@ -125,14 +128,9 @@ func spoil(ctx context.Context, g *groupRun, table, column string) error {
 	case "level":
 		value = "-1"
 	}
-	own := "true"
-	if table == "accounts" {
-		run, _, _ := strings.Cut(string(g.load.appendID(nil, 0, 0)), "-")
-		own = "row.id.startsWith('" + run + "')"
-	}
-	doc := fmt.Sprintf(`{"steps": [{"scan": {"table": %q, "where": %q, "as": "all"}}, {"each": {"in": "all", "as": "r", "do": [
-		{"update": {"table": %q, "key": [%s], "set": {%q: %q}}}]}}]}`, table, own, table, key, column, value)
-	_, err := g.cluster.Client().Transact(ctx, g.group, []byte(doc), "")
+	doc := fmt.Sprintf(`{"steps": [{"scan": {"table": %q, "as": "all"}}, {"each": {"in": "all", "as": "r", "do": [
+		{"update": {"table": %q, "key": [%s], "set": {%q: %q}}}]}}]}`, table, table, key, column, value)
+	_, err := c.Client().Transact(ctx, group, []byte(doc), "")
 	return err
 }
 

@@ -25,7 +25,7 @@ func yardstick(ctx context.Context, connections int, d time.Duration) (float64, 
 		return 0, err
 	}
 	defer s.close()
-	total, took, err := hammer(ctx, newTransfers(1, 1000), s, connections, d)
+	total, took, err := hammer(ctx, newTransfers(1, 1000), s, connections, min(d, yardstickTime))
 	s.close()
 	if failed := l.Close(); err == nil && failed != nil {
 		err = failed

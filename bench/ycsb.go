@@ -51,9 +51,9 @@ type ycsb struct {
 	inserted []atomic.Int64 // by worker: number of committed inserts
 }
 
-func (m ycsbMix) workload(cfg *ThroughputConfig) workload {
+func (m ycsbMix) workload(cfg *Options) workload {
 	return &ycsb{
-		ycsbMix: m, run: newRun(), seed: cfg.Seed, records: cfg.Size, skew: newZipfian(cfg.Size, *cfg.Skew),
+		ycsbMix: m, run: newRun(), seed: cfg.Seed, records: cfg.Size, skew: newZipfian(cfg.Size, cfg.Skew),
 		level: cfg.Consistency, inserted: make([]atomic.Int64, cfg.Connections),
 	}
 }
@@ -218,7 +218,7 @@ func (y *ycsb) check(ctx context.Context, g *groupRun, b book) (Checks, error) {
 	var f finding
 	want := y.expected(b)
 	records := len(want)
-	err := eachOf(ctx, g, "usertable", func(row map[string]json.RawMessage) {
+	err := eachOf(ctx, g.cluster, g.group, "usertable", func(row map[string]json.RawMessage) {
 		var key string
 		if json.Unmarshal(row["key"], &key) != nil || want[key] == nil {
 			f.add("record %s exists, but was never inserted", row["key"])
