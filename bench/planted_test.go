@@ -11,6 +11,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"lockstep/bench/benchtest"
+	"lockstep/bench/check"
+	"lockstep/bench/cluster"
+	"lockstep/bench/trial"
 )
 
 // plantedRuns makes the test not only add the bugs to the sources, but also run them.
@@ -122,9 +127,9 @@ func TestEachCheckFindsItsBug(t *testing.T) {
 	for _, p := range append(plants(), plant{name: "none", script: "1 0s 2s deaf 2\n"}, plant{name: "nothing"}) {
 		t.Run(p.name, func(t *testing.T) {
 			t.Setenv("PLANTED", p.name)
-			ctx := timed(t)
-			checks, err := p.run(ctx, ClusterConfig{Binary: binary, Dir: folder(t), Group: "planted"})
-			var failed *ChecksError
+			ctx := benchtest.Context(t)
+			checks, err := p.run(ctx, cluster.Config{Binary: binary, Dir: benchtest.Folder(t), Group: "planted"})
+			var failed *check.Error
 			if err != nil && !errors.As(err, &failed) {
 				t.Fatal(err)
 			}
@@ -146,19 +151,19 @@ func TestEachCheckFindsItsBug(t *testing.T) {
 }
 
 // run makes a run in which the bug has an effect.
-func (p *plant) run(ctx context.Context, c ClusterConfig) (Checks, error) {
+func (p *plant) run(ctx context.Context, c cluster.Config) (check.Results, error) {
 	if p.script == "" {
-		result, err := RunChaos(ctx, ChaosConfig{Cluster: c, Transfers: 20_000, Connections: 4, Batch: 50, Accounts: 100, KillEvery: time.Hour, Seed: 1})
+		result, err := trial.RunChaos(ctx, trial.ChaosConfig{Cluster: c, Transfers: 20_000, Connections: 4, Batch: 50, Accounts: 100, KillEvery: time.Hour, Seed: 1})
 		if result == nil {
 			return nil, err
 		}
 		return result.Checks, err
 	}
-	script, err := ParseStorm(strings.NewReader(p.script))
+	script, err := trial.ParseStorm(strings.NewReader(p.script))
 	if err != nil {
 		return nil, err
 	}
-	result, err := RunStorm(ctx, StormConfig{Cluster: c, Time: time.Minute, Longest: 5 * time.Second, Script: script, Connections: 4, Accounts: 100, Seed: 1})
+	result, err := trial.RunStorm(ctx, trial.StormConfig{Cluster: c, Time: time.Minute, Longest: 5 * time.Second, Script: script, Connections: 4, Accounts: 100, Seed: 1})
 	if result == nil {
 		return nil, err
 	}

@@ -16,12 +16,12 @@
 //	redis       pipelined XADDs; XREADGROUP and one XACK; each batch ends with WAIT
 //	nats        asynchronous publishing and a pull consumer, with and without a sync for each write
 //
-// For peers with a built-in failover, RunCompare also kills the primary (bench.Survivor), with the
+// For peers with a built-in failover, compare.Run also kills the primary (compare.Survivor), with the
 // default settings and with the fastest ones. redis and postgresql need another program for a
 // failover, which isn't part of the comparison.
 //
-// Find returns the peers whose programs are installed; bench.RunCompare then uses each as a
-// bench.Peer. The data is in a temporary folder, which Close removes.
+// Find returns the peers whose programs are installed; compare.Run then uses each as a
+// compare.Peer. The data is in a temporary folder, which Close removes.
 //
 // The package never makes a peer slower than its defaults, and never uses one that is already
 // running. Only bench imports it, so its client libraries aren't part of the lockstep program.

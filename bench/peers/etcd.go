@@ -12,7 +12,9 @@ import (
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"lockstep/bench"
+	"lockstep/bench/cluster"
+	"lockstep/bench/compare"
+	"lockstep/bench/load"
 )
 
 // etcdOperations is the number of keys written in one request; etcd allows 128.
@@ -21,17 +23,17 @@ const etcdOperations = 100
 // etcdPeer is an etcd cluster with default settings, which sync each commit to disk.
 type etcdPeer struct {
 	tuned     bool // settings for a fast failover, on a network without delay
-	programs  *bench.Programs
+	programs  *cluster.Programs
 	endpoints []string
 	client    *etcd.Client
 	version   string
 }
 
-func startEtcd(ctx context.Context, program, dir string) (bench.Peer, error) {
+func startEtcd(ctx context.Context, program, dir string) (compare.Peer, error) {
 	return startEtcdAs(ctx, &etcdPeer{}, program, dir)
 }
 
-func startTunedEtcd(ctx context.Context, program, dir string) (bench.Peer, error) {
+func startTunedEtcd(ctx context.Context, program, dir string) (compare.Peer, error) {
 	return startEtcdAs(ctx, &etcdPeer{tuned: true}, program, dir)
 }
 
@@ -39,15 +41,15 @@ func startTunedEtcd(ctx context.Context, program, dir string) (bench.Peer, error
 // election timeout is ten times the heartbeat interval.
 func etcdTuned() []string { return []string{"--heartbeat-interval", "10", "--election-timeout", "100"} }
 
-func startEtcdAs(ctx context.Context, p *etcdPeer, program, dir string) (_ bench.Peer, err error) {
+func startEtcdAs(ctx context.Context, p *etcdPeer, program, dir string) (_ compare.Peer, err error) {
 	if p.version, err = version(ctx, program); err != nil {
 		return nil, err
 	}
-	ports, err := bench.FreePorts(2 * processes)
+	ports, err := cluster.FreePorts(2 * processes)
 	if err != nil {
 		return nil, err
 	}
-	if p.programs, err = bench.NewPrograms(dir, "etcd", nil, syscall.SIGTERM); err != nil {
+	if p.programs, err = cluster.NewPrograms(dir, "etcd", nil, syscall.SIGTERM); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -101,8 +103,8 @@ func (p *etcdPeer) connect(endpoints []string) (*etcd.Client, error) {
 	return c, nil
 }
 
-func (p *etcdPeer) About() bench.About {
-	about := bench.About{
+func (p *etcdPeer) About() compare.About {
+	about := compare.About{
 		Name: "etcd", Version: p.version,
 		Transfer: "both read, then put if unchanged, again if not",
 		Settings: "defaults: on disk at 2 of 3 members; failover built in",
@@ -162,7 +164,9 @@ func (p *etcdPeer) Open(ctx context.Context, accounts int, balance int64) error 
 
 // Connect returns a client that all share, as etcd recommends. With a connection each, they are
 // slower.
-func (p *etcdPeer) Connect(context.Context) (bench.Teller, error) { return &etcdTeller{p.client}, nil }
+func (p *etcdPeer) Connect(context.Context) (compare.Teller, error) {
+	return &etcdTeller{p.client}, nil
+}
 
 func (p *etcdPeer) Balances(ctx context.Context) ([]int64, error) {
 	r, err := p.client.Get(ctx, etcdAccounts, etcd.WithPrefix())
@@ -205,7 +209,7 @@ type etcdTeller struct{ client *etcd.Client }
 // any member and may be stale, because the write detects that. Only before it refuses a transfer
 // for lack of money, the values must be current. If an account has changed, the answer contains the
 // new values, so another attempt costs one request.
-func (t *etcdTeller) Transfer(ctx context.Context, x bench.Transfer) (bool, error) {
+func (t *etcdTeller) Transfer(ctx context.Context, x load.Transfer) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	from, to := etcdKey(x.From), etcdKey(x.To)

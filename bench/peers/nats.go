@@ -14,13 +14,15 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"lockstep/bench"
+	"lockstep/bench/cluster"
+	"lockstep/bench/compare"
+	"lockstep/bench/messages"
 )
 
 // natsBroker is a JetStream stream with three replicas and a pull consumer.
 type natsBroker struct {
-	programs  *bench.Programs
-	about     bench.About
+	programs  *cluster.Programs
+	about     compare.About
 	addresses map[string]string // by server name
 	leader    string            // address of the stream's leader, which all clients use
 }
@@ -29,28 +31,28 @@ type natsBroker struct {
 var natsWithoutSync = regexp.MustCompile(`^2\.\d\.`)
 
 // startSyncedNATS syncs before it confirms a message, like the other systems.
-func startSyncedNATS(ctx context.Context, program, dir string) (bench.Broker, error) {
+func startSyncedNATS(ctx context.Context, program, dir string) (compare.Broker, error) {
 	if v, _ := version(ctx, program); natsWithoutSync.MatchString(v) { // startNATS reports an error
 		return nil, fmt.Errorf("%w: sync_interval needs version 2.10, not %s, so nats-synced is left out", errors.ErrUnsupported, v)
 	}
-	return startNATS(ctx, program, dir, "sync_interval: always", bench.About{Name: "nats-synced", Settings: "JetStream, 3 replicas, sync_interval always"})
+	return startNATS(ctx, program, dir, "sync_interval: always", compare.About{Name: "nats-synced", Settings: "JetStream, 3 replicas, sync_interval always"})
 }
 
 // startDefaultNATS is how most people run it.
-func startDefaultNATS(ctx context.Context, program, dir string) (bench.Broker, error) {
-	return startNATS(ctx, program, dir, "", bench.About{Name: "nats", Settings: "JetStream, 3 replicas, defaults: confirms before it syncs, so a power failure can lose it"})
+func startDefaultNATS(ctx context.Context, program, dir string) (compare.Broker, error) {
+	return startNATS(ctx, program, dir, "", compare.About{Name: "nats", Settings: "JetStream, 3 replicas, defaults: confirms before it syncs, so a power failure can lose it"})
 }
 
-func startNATS(ctx context.Context, program, dir, settings string, about bench.About) (_ bench.Broker, err error) {
+func startNATS(ctx context.Context, program, dir, settings string, about compare.About) (_ compare.Broker, err error) {
 	b := &natsBroker{about: about, addresses: map[string]string{}}
 	if b.about.Version, err = version(ctx, program); err != nil {
 		return nil, err
 	}
-	ports, err := bench.FreePorts(2 * processes)
+	ports, err := cluster.FreePorts(2 * processes)
 	if err != nil {
 		return nil, err
 	}
-	if b.programs, err = bench.NewPrograms(dir, "nats", nil, syscall.SIGINT); err != nil {
+	if b.programs, err = cluster.NewPrograms(dir, "nats", nil, syscall.SIGINT); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -107,14 +109,14 @@ func (b *natsBroker) create(ctx context.Context, address string) error {
 		return errors.New("the stream has no leader")
 	}
 	_, err = stream.CreateOrUpdateConsumer(ctx, jetstream.ConsumerConfig{
-		Durable: consumerName, AckPolicy: jetstream.AckExplicitPolicy, AckWait: bench.BrokerLease, MaxAckPending: -1,
+		Durable: consumerName, AckPolicy: jetstream.AckExplicitPolicy, AckWait: compare.BrokerLease, MaxAckPending: -1,
 	})
 	return err
 }
 
-func (b *natsBroker) About() bench.About { return b.about }
+func (b *natsBroker) About() compare.About { return b.about }
 
-func (b *natsBroker) Connect(ctx context.Context) (bench.Queue, error) {
+func (b *natsBroker) Connect(ctx context.Context) (messages.Queue, error) {
 	q, err := dialNATS(b.leader)
 	if err != nil {
 		return nil, err

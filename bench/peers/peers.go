@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"lockstep/bench"
+	"lockstep/bench/cluster"
+	"lockstep/bench/compare"
 )
 
 const (
@@ -36,7 +37,7 @@ type kind struct {
 	brokers []startBroker
 }
 
-type start func(ctx context.Context, program, dir string) (bench.Peer, error)
+type start func(ctx context.Context, program, dir string) (compare.Peer, error)
 
 func kinds() []kind {
 	return []kind{
@@ -57,7 +58,7 @@ func Names() (names []string) {
 }
 
 // Start starts a peer that Find has found.
-type Start func(context.Context) (bench.Peer, error)
+type Start func(context.Context) (compare.Peer, error)
 
 // Find looks for the programs of peers. Without names, it returns those that are installed, and a
 // message for each that isn't. If there are names, all of them must be installed. Their data will
@@ -93,7 +94,7 @@ func Find(names []string, dir string) (found, tuned []Start, missing []string, e
 
 // ready returns a function that starts the peer.
 func (k *kind) ready(s start, program, dir string) Start {
-	return func(ctx context.Context) (bench.Peer, error) {
+	return func(ctx context.Context) (compare.Peer, error) {
 		ctx, cancel := context.WithTimeout(ctx, startTime)
 		defer cancel()
 		p, err := s(ctx, program, dir)
@@ -141,7 +142,7 @@ func version(ctx context.Context, program string) (string, error) {
 }
 
 // await polls until look returns nil, as long as the programs run.
-func await(ctx context.Context, p *bench.Programs, look func(context.Context) error) error {
+func await(ctx context.Context, p *cluster.Programs, look func(context.Context) error) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {

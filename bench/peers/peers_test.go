@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/bench"
+	"lockstep/bench/compare"
+	"lockstep/bench/load"
 )
 
 // program creates a program that answers --version, so that Find finds it.
@@ -133,7 +134,7 @@ func TestPeersMoveMoney(t *testing.T) {
 	}
 }
 
-func moveMoney(ctx context.Context, t *testing.T, p bench.Peer) {
+func moveMoney(ctx context.Context, t *testing.T, p compare.Peer) {
 	t.Helper()
 	name := p.About().Name
 	if err := p.Open(ctx, 3, 100); err != nil {
@@ -147,13 +148,13 @@ func moveMoney(ctx context.Context, t *testing.T, p bench.Peer) {
 	}
 	defer teller.Close()
 	for _, one := range []struct {
-		bench.Transfer
+		load.Transfer
 		done bool
 	}{
-		{bench.Transfer{From: 0, To: 1, Amount: 60}, true},
-		{bench.Transfer{From: 0, To: 2, Amount: 41}, false}, // 40 are left
-		{bench.Transfer{From: 2, To: 0, Amount: 100}, true},
-		{bench.Transfer{From: 2, To: 1, Amount: 1}, false},
+		{load.Transfer{From: 0, To: 1, Amount: 60}, true},
+		{load.Transfer{From: 0, To: 2, Amount: 41}, false}, // 40 are left
+		{load.Transfer{From: 2, To: 0, Amount: 100}, true},
+		{load.Transfer{From: 2, To: 1, Amount: 1}, false},
 	} {
 		if done, err := teller.Transfer(ctx, one.Transfer); err != nil || done != one.done {
 			t.Errorf("%s: %+v: done %v, %v", name, one.Transfer, done, err)

@@ -13,7 +13,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"lockstep/bench"
+	"lockstep/bench/cluster"
+	"lockstep/bench/compare"
+	"lockstep/bench/load"
 )
 
 const (
@@ -26,7 +28,7 @@ const (
 // postgresPeer is a primary with two synchronous standbys. A commit waits until one of them has the
 // transaction on disk.
 type postgresPeer struct {
-	programs *bench.Programs
+	programs *cluster.Programs
 	bin      string              // folder of the programs
 	as       *syscall.Credential // the user that it runs as: it refuses to run as root
 	url      string
@@ -34,7 +36,7 @@ type postgresPeer struct {
 	version  string
 }
 
-func startPostgres(ctx context.Context, program, dir string) (_ bench.Peer, err error) {
+func startPostgres(ctx context.Context, program, dir string) (_ compare.Peer, err error) {
 	// The other programs are in the folder of the one that was found, but PATH may contain a link
 	// to it.
 	if program, err = filepath.EvalSymlinks(program); err != nil {
@@ -47,12 +49,12 @@ func startPostgres(ctx context.Context, program, dir string) (_ bench.Peer, err 
 	if p.as, err = ordinaryUser(); err != nil {
 		return nil, err
 	}
-	ports, err := bench.FreePorts(processes)
+	ports, err := cluster.FreePorts(processes)
 	if err != nil {
 		return nil, err
 	}
 	// SIGINT makes PostgreSQL shut down fast; with SIGTERM it waits for clients.
-	if p.programs, err = bench.NewPrograms(dir, "postgresql", p.as, syscall.SIGINT); err != nil {
+	if p.programs, err = cluster.NewPrograms(dir, "postgresql", p.as, syscall.SIGINT); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -129,8 +131,8 @@ func (p *postgresPeer) synchronous(ctx context.Context) error {
 	})
 }
 
-func (p *postgresPeer) About() bench.About {
-	return bench.About{
+func (p *postgresPeer) About() compare.About {
+	return compare.About{
 		Name: "postgresql", Version: p.version,
 		Transfer: "2 prepared UPDATEs in one round trip",
 		Settings: "synchronous_commit on, ANY 1 of 2 standbys; no failover built in",
@@ -146,7 +148,7 @@ func (p *postgresPeer) Open(ctx context.Context, accounts int, balance int64) er
 	return err
 }
 
-func (p *postgresPeer) Connect(ctx context.Context) (bench.Teller, error) {
+func (p *postgresPeer) Connect(ctx context.Context) (compare.Teller, error) {
 	c, err := pgx.Connect(ctx, p.url)
 	if err != nil {
 		return nil, err
@@ -174,7 +176,7 @@ type postgresTeller struct{ conn *pgx.Conn }
 
 // Transfer sends both UPDATEs at once. Without a BEGIN they are one transaction. They are in key
 // order, so there are no deadlocks. pgx prepares the statements at their first use.
-func (t *postgresTeller) Transfer(ctx context.Context, x bench.Transfer) (bool, error) {
+func (t *postgresTeller) Transfer(ctx context.Context, x load.Transfer) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	const update = "UPDATE accounts SET balance = balance + $2 WHERE id = $1"

@@ -12,7 +12,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"lockstep/bench"
+	"lockstep/bench/cluster"
+	"lockstep/bench/compare"
+	"lockstep/bench/load"
 )
 
 const (
@@ -27,7 +29,7 @@ const (
 
 // redisPeer is a Redis server with two replicas.
 type redisPeer struct {
-	programs *bench.Programs
+	programs *cluster.Programs
 	primary  string
 	client   *redis.Client
 	transfer *redis.Script
@@ -35,16 +37,16 @@ type redisPeer struct {
 	accounts int
 }
 
-func startRedis(ctx context.Context, program, dir string) (_ bench.Peer, err error) {
+func startRedis(ctx context.Context, program, dir string) (_ compare.Peer, err error) {
 	p := &redisPeer{transfer: redis.NewScript(redisTransfer)}
 	if p.version, err = version(ctx, program); err != nil {
 		return nil, err
 	}
-	ports, err := bench.FreePorts(processes)
+	ports, err := cluster.FreePorts(processes)
 	if err != nil {
 		return nil, err
 	}
-	if p.programs, err = bench.NewPrograms(dir, "redis", nil, syscall.SIGTERM); err != nil {
+	if p.programs, err = cluster.NewPrograms(dir, "redis", nil, syscall.SIGTERM); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -96,8 +98,8 @@ func (p *redisPeer) connect() *redis.Client {
 	})
 }
 
-func (p *redisPeer) About() bench.About {
-	return bench.About{
+func (p *redisPeer) About() compare.About {
+	return compare.About{
 		Name: "redis", Version: p.version,
 		Transfer: "a Lua script and WAIT 1",
 		Settings: "appendfsync always, WAIT 1 of 2 replicas; no consensus: a failover can lose it",
@@ -123,7 +125,7 @@ func (p *redisPeer) Open(ctx context.Context, accounts int, balance int64) error
 	return nil
 }
 
-func (p *redisPeer) Connect(ctx context.Context) (bench.Teller, error) {
+func (p *redisPeer) Connect(ctx context.Context) (compare.Teller, error) {
 	t := &redisTeller{p.connect(), p.transfer}
 	return t, t.client.Ping(ctx).Err()
 }
@@ -173,7 +175,7 @@ type redisTeller struct {
 }
 
 // Transfer sends the script and the WAIT together.
-func (t *redisTeller) Transfer(ctx context.Context, x bench.Transfer) (bool, error) {
+func (t *redisTeller) Transfer(ctx context.Context, x load.Transfer) (bool, error) {
 	pipe := t.client.Pipeline()
 	moved := t.transfer.EvalSha(ctx, pipe, []string{redisKey(x.From), redisKey(x.To)}, x.Amount)
 	if err := execReplicated(ctx, pipe); err != nil {

@@ -7,7 +7,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"lockstep/bench"
+	"lockstep/bench/compare"
+	"lockstep/bench/messages"
 )
 
 // redisStreams is a stream with a consumer group.
@@ -16,7 +17,7 @@ type redisStreams struct {
 	connected int
 }
 
-func startRedisStreams(ctx context.Context, program, dir string) (bench.Broker, error) {
+func startRedisStreams(ctx context.Context, program, dir string) (compare.Broker, error) {
 	p, err := startRedis(ctx, program, dir)
 	if err != nil {
 		return nil, err
@@ -28,13 +29,13 @@ func startRedisStreams(ctx context.Context, program, dir string) (bench.Broker, 
 	return b, nil
 }
 
-func (b *redisStreams) About() bench.About {
+func (b *redisStreams) About() compare.About {
 	about := b.redisPeer.About()
 	about.Name = "redis-streams"
 	return about
 }
 
-func (b *redisStreams) Connect(ctx context.Context) (bench.Queue, error) {
+func (b *redisStreams) Connect(ctx context.Context) (messages.Queue, error) {
 	b.connected++
 	q := &redisQueue{b.connect(), strconv.Itoa(b.connected)}
 	if err := q.client.Ping(ctx).Err(); err != nil {

@@ -13,7 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"lockstep/bench"
+	"lockstep/bench/cluster"
+	"lockstep/bench/compare"
+	"lockstep/bench/load"
 )
 
 const (
@@ -28,18 +30,18 @@ const (
 // rqlitePeer is an rqlite cluster with default settings, which sync the log of statements to disk.
 type rqlitePeer struct {
 	tuned    []string // for a fast failover
-	programs *bench.Programs
+	programs *cluster.Programs
 	nodes    []string // addresses
 	client   *http.Client
 	version  string
 	next     int // index of the node for the next client
 }
 
-func startRqlite(ctx context.Context, program, dir string) (bench.Peer, error) {
+func startRqlite(ctx context.Context, program, dir string) (compare.Peer, error) {
 	return startRqliteAs(ctx, program, dir, nil)
 }
 
-func startTunedRqlite(ctx context.Context, program, dir string) (bench.Peer, error) {
+func startTunedRqlite(ctx context.Context, program, dir string) (compare.Peer, error) {
 	// -h lists the flags, but exits with an error. The heartbeat's flag has had two names.
 	help, _ := exec.CommandContext(ctx, program, "-h").CombinedOutput()
 	heartbeat := "-raft-timeout"
@@ -53,16 +55,16 @@ func startTunedRqlite(ctx context.Context, program, dir string) (bench.Peer, err
 	return startRqliteAs(ctx, program, dir, tuned)
 }
 
-func startRqliteAs(ctx context.Context, program, dir string, tuned []string) (_ bench.Peer, err error) {
+func startRqliteAs(ctx context.Context, program, dir string, tuned []string) (_ compare.Peer, err error) {
 	p := &rqlitePeer{tuned: tuned, client: &http.Client{Timeout: answerTime, Transport: &http.Transport{MaxIdleConnsPerHost: 1 << 16}}}
 	if p.version, err = version(ctx, program); err != nil {
 		return nil, err
 	}
-	ports, err := bench.FreePorts(2 * processes)
+	ports, err := cluster.FreePorts(2 * processes)
 	if err != nil {
 		return nil, err
 	}
-	if p.programs, err = bench.NewPrograms(dir, "rqlite", nil, syscall.SIGTERM); err != nil {
+	if p.programs, err = cluster.NewPrograms(dir, "rqlite", nil, syscall.SIGTERM); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -105,8 +107,8 @@ func (p *rqlitePeer) ready(ctx context.Context, i int) error {
 	})
 }
 
-func (p *rqlitePeer) About() bench.About {
-	about := bench.About{
+func (p *rqlitePeer) About() compare.About {
+	about := compare.About{
 		Name: "rqlite", Version: p.version,
 		Transfer: "2 UPDATEs in one request, a transaction",
 		Settings: "defaults: log on disk at 2 of 3 nodes; failover built in",
@@ -190,7 +192,7 @@ func (p *rqlitePeer) Open(ctx context.Context, accounts int, balance int64) erro
 }
 
 // Connect gives each client the next node. A node forwards writes to the leader.
-func (p *rqlitePeer) Connect(context.Context) (bench.Teller, error) {
+func (p *rqlitePeer) Connect(context.Context) (compare.Teller, error) {
 	p.next++
 	return &rqliteTeller{p, p.next % len(p.nodes)}, nil
 }
@@ -252,7 +254,7 @@ type rqliteTeller struct {
 
 // Transfer takes the money first, so that the table's CHECK rejects an overdraft, and with it the
 // whole request. If a node fails, the client uses the next one.
-func (t *rqliteTeller) Transfer(ctx context.Context, x bench.Transfer) (bool, error) {
+func (t *rqliteTeller) Transfer(ctx context.Context, x load.Transfer) (bool, error) {
 	const update = "UPDATE accounts SET balance = balance + ? WHERE id = ?"
 	results, err := t.peer.statements(ctx, t.peer.nodes[t.node], rqliteTransaction, [][]any{{update, -x.Amount, x.From}, {update, x.Amount, x.To}})
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/bench"
+	"lockstep/bench/load"
 )
 
 // rqlite's answer to a transfer can be a success, a rejection, or unclear. In the last case the
@@ -42,7 +42,7 @@ func TestRqliteAnswers(t *testing.T) {
 		{503, `leader not found`, false, "leader not found", 0},
 	} {
 		status, answer = one.status, one.answer
-		done, err := teller.Transfer(t.Context(), bench.Transfer{From: 1, To: 2, Amount: 3})
+		done, err := teller.Transfer(t.Context(), load.Transfer{From: 1, To: 2, Amount: 3})
 		if done != one.done || (err == nil) != (one.says == "") || err != nil && !strings.Contains(err.Error(), one.says) || teller.node != one.node {
 			t.Errorf("%s: done %v, %v, next node %d", one.answer, done, err, teller.node)
 		}

@@ -8,14 +8,16 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"lockstep/bench"
+	"lockstep/bench/load"
+	"lockstep/bench/speed"
+	"lockstep/bench/trial"
 )
 
 func (a *app) throughputCommand() *cobra.Command {
 	var (
 		c       common
-		cfg     bench.ThroughputConfig
-		certify bench.CertifyConfig
+		cfg     speed.ThroughputConfig
+		certify speed.CertifyConfig
 	)
 	var skew float64
 	cmd := &cobra.Command{
@@ -60,7 +62,7 @@ and their distribution, and checks that no update is lost.`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunThroughput(cmd.Context(), cfg)
+				result, err := speed.RunThroughput(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
@@ -77,8 +79,8 @@ and their distribution, and checks that no update is lost.`,
 	f.Float64Var(&cfg.Scale, "scale", 0.1, "for shop: `SHARE` of TPC-C's customers and items per warehouse")
 	f.IntVar(&cfg.Groups, "groups", 0, "number of groups, each with its own data (default 1; 10 for the workload groups, 2 for across)")
 	f.SetNormalizeFunc(sizeNames)
-	f.StringVar(&certify.Backoff, "backoff", "advised", "for certify, backoff after a conflict: "+strings.Join(bench.Backoffs(), ", "))
-	f.StringVar(&cfg.Consistency, "consistency", "linearizable", "consistency of reads: "+strings.Join(bench.Consistencies(), ", "))
+	f.StringVar(&certify.Backoff, "backoff", "advised", "for certify, backoff after a conflict: "+strings.Join(speed.Backoffs(), ", "))
+	f.StringVar(&cfg.Consistency, "consistency", "linearizable", "consistency of reads: "+strings.Join(load.Consistencies(), ", "))
 	f.Float64Var(&cfg.Rate, "rate", 0, "transactions and reads to start per second, without waiting for answers (default: closed loop)")
 	f.DurationVar(&cfg.Warmup, "warmup", 2*time.Second, "warm-up time before measuring")
 	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time")
@@ -88,7 +90,7 @@ and their distribution, and checks that no update is lost.`,
 
 // sizeNames accepts the unit of a workload's size, such as --accounts, as an alias of --size.
 func sizeNames(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-	for _, w := range bench.Workloads() {
+	for _, w := range load.Workloads() {
 		if name == w.Unit {
 			return "size"
 		}
@@ -99,7 +101,7 @@ func sizeNames(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 // workloadTable lists the workloads for the help text.
 func workloadTable() string {
 	var text strings.Builder
-	for _, w := range bench.Workloads() {
+	for _, w := range load.Workloads() {
 		fmt.Fprintf(&text, "  %-13s %7d %-10s  %s\n", w.Name, w.Size, w.Unit, w.What)
 	}
 	fmt.Fprintf(&text, "  %-13s %7d %-10s  %s\n", "certify", 10, "rows", "see below")
@@ -107,7 +109,7 @@ func workloadTable() string {
 }
 
 // certify runs the certify workload, which has its own result type.
-func (a *app) certify(cmd *cobra.Command, c *common, of bench.ThroughputConfig, cfg bench.CertifyConfig) error {
+func (a *app) certify(cmd *cobra.Command, c *common, of speed.ThroughputConfig, cfg speed.CertifyConfig) error {
 	cfg.Cluster, cfg.Seed = c.cluster, c.seed
 	cfg.Connections, cfg.Warmup, cfg.Duration = of.Connections, of.Warmup, of.Duration
 	if cfg.Rows = of.Size; cfg.Rows == 0 {
@@ -123,7 +125,7 @@ func (a *app) certify(cmd *cobra.Command, c *common, of bench.ThroughputConfig, 
 	}
 	return a.execute(c, validate, func(progress func(string)) error {
 		cfg.Progress = progress
-		result, err := bench.RunCertify(cmd.Context(), cfg)
+		result, err := speed.RunCertify(cmd.Context(), cfg)
 		return finish(cmd.Context(), a, c, result, err)
 	})
 }
@@ -131,7 +133,7 @@ func (a *app) certify(cmd *cobra.Command, c *common, of bench.ThroughputConfig, 
 func (a *app) failoverCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.FailoverConfig
+		cfg speed.FailoverConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "failover",
@@ -139,7 +141,7 @@ func (a *app) failoverCommand() *cobra.Command {
 		Long: `Inject a fault several times under load, and measure the longest time between two
 successive commits seen by any client.
 
-Faults: ` + strings.Join(bench.Faults(), ", ") + `.
+Faults: ` + strings.Join(speed.Faults(), ", ") + `.
 kill, pause, partition, disk-full and restart-all need bench's own cluster. partition also
 needs network namespaces. disk-full needs mount namespaces and keeps the nodes' data in
 memory. none measures the longest gap without a fault, as a baseline for the others.
@@ -155,7 +157,7 @@ election explains).`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunFailover(cmd.Context(), cfg)
+				result, err := speed.RunFailover(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
@@ -173,7 +175,7 @@ election explains).`,
 func (a *app) schemaCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.SchemaChangeConfig
+		cfg speed.SchemaChangeConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "schema",
@@ -189,7 +191,7 @@ seen by any client.`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunSchemaChange(cmd.Context(), cfg)
+				result, err := speed.RunSchemaChange(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
@@ -207,7 +209,7 @@ seen by any client.`,
 func (a *app) chaosCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.ChaosConfig
+		cfg trial.ChaosConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "chaos",
@@ -228,7 +230,7 @@ is unknown. Then check that:
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunChaos(cmd.Context(), cfg)
+				result, err := trial.RunChaos(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},

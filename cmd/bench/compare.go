@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/compare"
 	"lockstep/bench/peers"
 )
 
 func (a *app) compareCommand() *cobra.Command {
 	var (
 		c     common
-		cfg   bench.CompareConfig
+		cfg   compare.Config
 		names []string
 	)
 	cmd := &cobra.Command{
@@ -58,7 +58,7 @@ receive and acknowledge them.`,
 			}
 			return a.execute(&c, validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunCompare(cmd.Context(), cfg)
+				result, err := compare.Run(cmd.Context(), cfg)
 				if result == nil {
 					return err
 				}

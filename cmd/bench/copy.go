@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/speed"
 )
 
 func (a *app) copyCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.NewCopyConfig
+		cfg speed.NewCopyConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "copy",
@@ -26,7 +26,7 @@ copy has caught up and votes, and the throughput during that time.`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunNewCopy(cmd.Context(), cfg)
+				result, err := speed.RunNewCopy(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},

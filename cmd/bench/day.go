@@ -7,13 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/trial"
 )
 
 func (a *app) dayCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.DayConfig
+		cfg trial.DayConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "day",
@@ -22,7 +22,7 @@ func (a *app) dayCommand() *cobra.Command {
 transfers run. Check the same properties as bench chaos, and compare the copies after
 each event.
 
-Events: ` + strings.Join(bench.DayEvents(), ", ") + `.
+Events: ` + strings.Join(trial.DayEvents(), ", ") + `.
 
 For each event, from its start until the cluster is healthy again, the result shows the
 throughput and the longest time between two successive commits seen by any client.`,
@@ -33,10 +33,10 @@ throughput and the longest time between two successive commits seen by any clien
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.executeWithLines(&c, cfg.Validate, func(p *progress) error {
 				cfg.Progress = p.set
-				cfg.Told = func(e bench.DayEvent) {
+				cfg.Told = func(e trial.DayEvent) {
 					p.keep(fmt.Sprintf("%-10s  gap %5.0f ms  %6.0f tx/s  %s", e.Event, e.Gap, e.PerSecond, e.What))
 				}
-				result, err := bench.RunDay(cmd.Context(), cfg)
+				result, err := trial.RunDay(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},

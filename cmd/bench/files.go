@@ -8,13 +8,13 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/speed"
 )
 
 func (a *app) filesCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.FilesConfig
+		cfg speed.FilesConfig
 	)
 	size, killSize := byteSize{1 << 30, "1GiB"}, byteSize{2e9, "2GB"}
 	cmd := &cobra.Command{
@@ -41,7 +41,7 @@ for about ten times the size. Only Linux reports the bytes written, and not for 
 			cfg.Cluster, cfg.Seed, cfg.Size, cfg.KillSize = c.cluster, c.seed, size.bytes, killSize.bytes
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunFiles(cmd.Context(), cfg)
+				result, err := speed.RunFiles(cmd.Context(), cfg)
 				if result == nil {
 					return err
 				}

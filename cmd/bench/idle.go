@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/speed"
 )
 
 func (a *app) idleCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.IdleConfig
+		cfg speed.IdleConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "idle",
@@ -25,7 +25,7 @@ its nodes. Every group has three copies and a schema, but no rows.`,
 			cfg.Cluster = c.cluster
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunIdle(cmd.Context(), cfg)
+				result, err := speed.RunIdle(cmd.Context(), cfg)
 				if result == nil {
 					return err
 				}

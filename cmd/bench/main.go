@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/cluster"
 	"lockstep/router/client"
 )
 
@@ -78,7 +78,7 @@ Exit codes: 0 all checks pass, 1 a check or the run failed, 2 wrong usage.`,
 
 // common holds the flags that several commands share.
 type common struct {
-	cluster bench.ClusterConfig
+	cluster cluster.Config
 	seed    uint64
 	format  string
 	out     string

@@ -8,7 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/bench"
+	"lockstep/bench/check"
+	"lockstep/bench/load"
+	"lockstep/bench/speed"
+	"lockstep/bench/stats"
+	"lockstep/bench/trial"
 	"lockstep/txlog/testkit/ports"
 )
 
@@ -57,10 +61,10 @@ func TestUsage(t *testing.T) {
 // reports no throughput.
 func TestResults(t *testing.T) {
 	rate, ms := 12345.678, 1.25
-	good := &bench.Throughput{
-		Workload: "transfer", Connections: 4, Batch: 1, Figures: bench.Figures{PerSecond: &rate, P50: &ms, P99: &ms}, Yardstick: &rate,
+	good := &speed.Throughput{
+		Workload: "transfer", Connections: 4, Batch: 1, Figures: stats.Figures{PerSecond: &rate, P50: &ms, P99: &ms}, Yardstick: &rate,
 		Notes:  []string{"other programs had 30% of this machine", "and: so on"},
-		Checks: bench.Checks{{Name: "money_conserved", OK: true, Detail: "5 accounts hold 50"}},
+		Checks: check.Results{{Name: "money_conserved", OK: true, Detail: "5 accounts hold 50"}},
 	}
 	var out, errs bytes.Buffer
 	a := &app{out: &out, err: &errs}
@@ -96,11 +100,11 @@ money conserved       ok: 5 accounts hold 50
 	}
 
 	out.Reset()
-	network := &bench.Network{
+	network := &trial.Network{
 		Profile: "lan", Nodes: 3,
-		Faults: []bench.NetworkEffect{
-			{Fault: "partition", Primary: "n1", Next: "n2", Before: 1234.56, Span: bench.Span{Seconds: 8, PerSecond: 640.2, Gap: 82.5, Errors: map[string]int64{"outcome_unknown": 2}}},
-			{Fault: "delay", Primary: "n2", Next: "n2", Before: 1300, Span: bench.Span{Seconds: 8}},
+		Faults: []trial.NetworkEffect{
+			{Fault: "partition", Primary: "n1", Next: "n2", Before: 1234.56, Span: load.Span{Seconds: 8, PerSecond: 640.2, Gap: 82.5, Errors: map[string]int64{"outcome_unknown": 2}}},
+			{Fault: "delay", Primary: "n2", Next: "n2", Before: 1300, Span: load.Span{Seconds: 8}},
 		},
 		Checks: good.Checks,
 	}
@@ -126,9 +130,9 @@ money conserved  ok: 5 accounts hold 50
 	}
 
 	out.Reset()
-	bad := &bench.Throughput{Checks: bench.Checks{{Name: "money_conserved", Detail: "5 accounts hold 49"}}}
+	bad := &speed.Throughput{Checks: check.Results{{Name: "money_conserved", Detail: "5 accounts hold 49"}}}
 	failure := bad.Checks.Failure()
-	var checks *bench.ChecksError
+	var checks *check.Error
 	if err := a.show("table", bad, failure); !errors.As(err, &checks) || !strings.Contains(err.Error(), "5 accounts hold 49") {
 		t.Errorf("failed with %v", err)
 	}

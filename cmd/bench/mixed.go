@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/trial"
 )
 
 func (a *app) mixedCommand() *cobra.Command {
 	var (
 		c     common
 		other string
-		cfg   = bench.DayConfig{Rows: 1, ReplaceAfter: time.Minute}
+		cfg   = trial.DayConfig{Rows: 1, ReplaceAfter: time.Minute}
 	)
 	cmd := &cobra.Command{
 		Use:   "mixed --with FILE",
@@ -28,7 +28,7 @@ exactly once. make windows does this with the Windows program under Wine.`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.executeWithLines(&c, cfg.Validate, func(p *progress) error {
 				cfg.Progress, cfg.Told = p.set, p.keepEvent
-				result, err := bench.RunMixed(cmd.Context(), cfg, other)
+				result, err := trial.RunMixed(cmd.Context(), cfg, other)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
@@ -44,6 +44,6 @@ exactly once. make windows does this with the Windows program under Wine.`,
 }
 
 // keepEvent prints the line of an event that is over.
-func (p *progress) keepEvent(e bench.DayEvent) {
+func (p *progress) keepEvent(e trial.DayEvent) {
 	p.keep(fmt.Sprintf("%-10s  gap %5.0f ms  %6.0f tx/s  %s", e.Event, e.Gap, e.PerSecond, e.What))
 }

@@ -6,13 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/trial"
 )
 
 func (a *app) networkCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.NetworkConfig
+		cfg trial.NetworkConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "network",
@@ -21,7 +21,7 @@ func (a *app) networkCommand() *cobra.Command {
 between the nodes, one at a time, while transfers run. Then check the same properties
 as bench chaos. Clients can always reach all nodes.
 
-Faults: ` + strings.Join(bench.NetworkFaults(), ", ") + ` (default: all).
+Faults: ` + strings.Join(trial.NetworkFaults(), ", ") + ` (default: all).
   partition    the primary is cut off from the other nodes
   one-way-in   the primary receives nothing from the other nodes
   one-way-out  the other nodes receive nothing from the primary
@@ -45,7 +45,7 @@ when bench ends, even if it is killed.`,
 			cfg.Cluster.Profile = profile
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunNetwork(cmd.Context(), cfg)
+				result, err := trial.RunNetwork(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},

@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/speed"
 )
 
 func (a *app) overloadCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.OverloadConfig
+		cfg speed.OverloadConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "overload",
@@ -29,7 +29,7 @@ they cause part of the drop.`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunOverload(cmd.Context(), cfg)
+				result, err := speed.RunOverload(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},

@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/speed"
 )
 
 func (a *app) scalingCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.ScalingConfig
+		cfg speed.ScalingConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "scaling",
@@ -25,7 +25,7 @@ with the checks of bench throughput. The first failure stops the series.`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunScaling(cmd.Context(), cfg)
+				result, err := speed.RunScaling(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},

@@ -9,13 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/trial"
 )
 
 func (a *app) stormCommand() *cobra.Command {
 	var (
 		c            common
-		cfg          bench.StormConfig
+		cfg          trial.StormConfig
 		replay, list string
 	)
 	cmd := &cobra.Command{
@@ -27,7 +27,7 @@ completes too few operations fails. Other clients send transactions across three
 which must be atomic and serialisable, and must not stay in doubt. In a fourth group,
 clients use topics, timers, files and imports while schema changes convert its rows.
 
-Faults: ` + strings.Join(bench.StormFaults(), ", ") + `.
+Faults: ` + strings.Join(trial.StormFaults(), ", ") + `.
   damage-…   a file of a stopped node gets a flipped bit or is truncated
   sync-…     a node's disk syncs are slow, or fail
   clock      the clocks of some nodes jump, and jump back at the end
@@ -68,7 +68,7 @@ Unavailable faults are skipped, and the result says so.`,
 						fmt.Fprintln(f, line) // Close reports a full disk
 					}
 				}
-				result, err := bench.RunStorm(cmd.Context(), cfg)
+				result, err := trial.RunStorm(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
@@ -87,11 +87,11 @@ Unavailable faults are skipped, and the result says so.`,
 	return cmd
 }
 
-func readStorm(path string) ([]bench.Stroke, error) {
+func readStorm(path string) ([]trial.Stroke, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("--replay: %w", err)
 	}
 	defer f.Close()
-	return bench.ParseStorm(f)
+	return trial.ParseStorm(f)
 }

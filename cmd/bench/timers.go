@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/speed"
 )
 
 func (a *app) timersCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.TimersConfig
+		cfg speed.TimersConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "timers",
@@ -35,7 +35,7 @@ All parts change the time of day of the nodes' processes, which needs Linux.`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunTimers(cmd.Context(), cfg)
+				result, err := speed.RunTimers(cmd.Context(), cfg)
 				if result == nil {
 					return err
 				}

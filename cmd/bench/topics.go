@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/speed"
 )
 
 func (a *app) topicsCommand() *cobra.Command {
 	var (
 		c   common
-		cfg bench.TopicsConfig
+		cfg speed.TopicsConfig
 	)
 	cmd := &cobra.Command{
 		Use:   "topics",
@@ -33,7 +33,7 @@ A message's value has about 50 bytes.`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := bench.RunTopics(cmd.Context(), cfg)
+				result, err := speed.RunTopics(cmd.Context(), cfg)
 				if result == nil {
 					return err
 				}

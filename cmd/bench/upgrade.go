@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockstep/bench"
+	"lockstep/bench/trial"
 )
 
 func (a *app) upgradeCommand() *cobra.Command {
 	var (
 		c   common
-		cfg = bench.DayConfig{Rows: 1, ReplaceAfter: time.Minute}
+		cfg = trial.DayConfig{Rows: 1, ReplaceAfter: time.Minute}
 	)
 	cmd := &cobra.Command{
 		Use:   "upgrade --from FILE",
@@ -27,7 +27,7 @@ make upgrade builds the older version from a commit.`,
 			cfg.Cluster.Binary, _ = cmd.Flags().GetString("from")
 			return a.executeWithLines(&c, cfg.Validate, func(p *progress) error {
 				cfg.Progress, cfg.Told = p.set, p.keepEvent
-				result, err := bench.RunUpgrade(cmd.Context(), cfg)
+				result, err := trial.RunUpgrade(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},

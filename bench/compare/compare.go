@@ -1,0 +1,224 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"lockstep/bench/check"
+	"lockstep/bench/cluster"
+	"lockstep/bench/load"
+	"lockstep/bench/messages"
+	"lockstep/bench/record"
+	"lockstep/bench/report"
+	"lockstep/bench/stats"
+)
+
+// Config configures a run in which Lockstep and its peers do the same work.
+type Config struct {
+	Cluster     cluster.Config // of Lockstep
+	Connections int            // to each database, with one operation at a time
+	Accounts    int
+	Warmup      time.Duration // time before each measurement
+	Duration    time.Duration // time of each measurement
+	Repeat      int           // number of turns of each database
+	Kills       int           // number of times to kill each primary, if another node takes over; 0: never
+	Seed        uint64
+
+	// Peers start the databases in the order of the table. They run beside Lockstep.
+	Peers []func(context.Context) (Peer, error)
+
+	// Tuned start peers with settings for a fast failover. Only their failover is measured. Each
+	// runs only during its turn.
+	Tuned []func(context.Context) (Peer, error)
+
+	// Brokers start the systems whose topics are compared with Lockstep's. Messages is the most that
+	// a turn appends and consumes; 0: topics are not compared.
+	Brokers  []func(context.Context) (Broker, error)
+	Messages int
+
+	// Progress receives messages about the progress; nil: none. It must return quickly.
+	Progress func(string)
+}
+
+// Validate returns an error that names the first invalid field and the valid values.
+func (c *Config) Validate() error {
+	if c.Repeat < 1 || c.Repeat > load.MaxRepeat {
+		return fmt.Errorf("repeat %d: must be 1 to %d", c.Repeat, load.MaxRepeat)
+	}
+	if c.Messages < 0 || c.Messages > messages.Max {
+		return fmt.Errorf("messages %d: must be 0 to %d", c.Messages, messages.Max)
+	}
+	if c.Kills < 0 || c.Kills > load.MaxRepeat {
+		return fmt.Errorf("kills %d: must be 0 to %d", c.Kills, load.MaxRepeat)
+	}
+	return errors.Join(load.ValidTime(c.Warmup, c.Duration), load.ValidWork(c.Connections, c.Accounts))
+}
+
+// Result is the result of RunCompare. It has no figures if a check failed.
+type Result struct {
+	Connections int            `json:"connections"`
+	Accounts    int            `json:"accounts"`
+	Repeat      int            `json:"repeat"`
+	Seconds     float64        `json:"seconds"` // duration of each measurement
+	Yardstick   *float64       `json:"yardstick_per_second,omitempty"`
+	Sync        *stats.Latency `json:"disk_sync_ms,omitempty"`
+	Machine     string         `json:"machine,omitempty"`
+	Notes       []string       `json:"notes,omitempty"`
+	Peers       []Line         `json:"peers,omitempty"`
+	Brokers     []BrokerLine   `json:"brokers,omitempty"`
+	Checks      check.Results  `json:"checks"`
+
+	kept record.Run
+}
+
+// Line has the medians of one database over its turns. It has no rates if only the failover was
+// measured.
+type Line struct {
+	Name      string  `json:"name"`
+	Work      string  `json:"work"`
+	PerSecond float64 `json:"tx_per_second,omitempty"`
+	P50       float64 `json:"p50_ms,omitempty"`
+	P99       float64 `json:"p99_ms,omitempty"`
+	Ratio     float64 `json:"ratio_to_lockstep,omitempty"` // of the rates
+	Faster    string  `json:"faster"`                      // the faster of Lockstep and this one
+	*Failovers
+	Version  string `json:"version"`
+	Settings string `json:"settings"`
+
+	turns []stats.Figures
+}
+
+// Run starts Lockstep and its peers, measures them in turn, and checks each. An error of
+// type *ChecksError comes with the result.
+func Run(ctx context.Context, cfg Config) (result *Result, err error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	cfg.Progress = load.OrDiscard(cfg.Progress)
+	cfg.Progress("starting Lockstep")
+	own, err := openOwn(ctx, &cfg)
+	if err != nil {
+		return nil, err
+	}
+	all := []*competitor{{peer: own}}
+	defer func() {
+		for _, s := range slices.Backward(all) {
+			if closed := s.close(); closed != nil {
+				err = errors.Join(err, closed)
+			}
+		}
+		err = own.cluster.Finish(err)
+	}()
+	for _, start := range cfg.Peers {
+		cfg.Progress("starting the peers")
+		p, err := start(ctx)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, &competitor{peer: p})
+	}
+	for _, s := range all {
+		cfg.Progress("creating the accounts of " + s.peer.About().Name)
+		if err := s.prepare(ctx, &cfg); err != nil {
+			return nil, fmt.Errorf("%s: %w", s.peer.About().Name, err)
+		}
+	}
+	result = &Result{
+		Connections: cfg.Connections, Accounts: cfg.Accounts, Repeat: cfg.Repeat, Seconds: cfg.Duration.Seconds(),
+		Machine: fmt.Sprintf("%d processors, %s/%s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH),
+		kept:    cfg.record(record.NewCourse()),
+	}
+	if err := result.measure(ctx, &cfg, own, all); err != nil {
+		return nil, err
+	}
+	return result, result.Checks.Failure()
+}
+
+// measure measures all databases in turn, and checks them.
+func (r *Result) measure(ctx context.Context, cfg *Config, own *ownPeer, all []*competitor) error {
+	disk, err := load.SyncLatency(own.cluster.Dir())
+	if err != nil {
+		return err
+	}
+	empty, err := load.Yardstick(ctx, cfg.Connections, cfg.Duration)
+	if err != nil {
+		return err
+	}
+	r.Yardstick, r.Sync = &empty, stats.LatencyOf(disk)
+	for turn := range cfg.Repeat {
+		for _, s := range all {
+			cfg.Progress(fmt.Sprintf("turn %d of %d: %s", turn+1, cfg.Repeat, s.peer.About().Name))
+			if err := s.turn(ctx, cfg); err != nil {
+				return fmt.Errorf("%s: %w", s.peer.About().Name, err)
+			}
+		}
+	}
+	for _, s := range all {
+		cfg.Progress("checking the balances: " + s.peer.About().Name)
+		checks, err := s.check(ctx)
+		if err != nil {
+			return fmt.Errorf("%s: reading the balances: %w", s.peer.About().Name, err)
+		}
+		r.Checks = append(r.Checks, checks...)
+	}
+	if r.Checks.OK() && cfg.Kills > 0 {
+		if all, err = r.killPrimaries(ctx, cfg, all); err != nil {
+			return err
+		}
+	}
+	if r.Checks.OK() && cfg.Messages > 0 {
+		if err := r.compareBrokers(ctx, cfg, own.cluster); err != nil {
+			return err
+		}
+	}
+	if !r.Checks.OK() {
+		r.Yardstick, r.Brokers = nil, nil
+		return nil
+	}
+	for _, s := range all {
+		r.Peers = append(r.Peers, s.compared(all[0])...)
+	}
+	return nil
+}
+
+func (c *Config) record(of *record.Course) record.Run {
+	return record.Run{Course: of, Settings: record.Facts(
+		"connections", strconv.Itoa(c.Connections), "data", record.Accounts(c.Accounts), "measured", c.Duration.String()+" a turn",
+		"turns", fmt.Sprintf("%d of each, one after the other; medians are given", c.Repeat), "seed", strconv.FormatUint(c.Seed, 10))}
+}
+
+// Reports returns a result for each database, Lockstep's first. If a check failed, it returns one
+// result without figures.
+func (r *Result) Reports(ctx context.Context) []report.Result {
+	common := r.kept.Report(ctx, "the same transfers", r.Checks)
+	common.Notes = r.Notes
+	common.Machine = append(common.Machine, record.YardstickFacts(r.Yardstick, r.Sync)...)
+	if len(r.Peers) == 0 {
+		common.System = "Lockstep and its peers"
+		return []report.Result{common}
+	}
+	var all []report.Result
+	for i, p := range r.Peers {
+		one := common
+		if one.System = p.Name + " " + p.Version; i == 0 {
+			one.System, one.Tables = "Lockstep "+p.Version, r.brokerTables()
+		} else {
+			one.Notes = nil // the notes are about the whole run
+		}
+		if i > 0 && p.Name == r.Peers[i-1].Name {
+			_, what, _ := strings.Cut(p.Work, ": ")
+			one.System += ", " + what
+		}
+		one.Settings = append(record.Facts("how", p.Work, "what is kept", p.Settings), common.Settings...)
+		one.Figures, one.Latency = record.Figures(&stats.Figures{PerSecond: &p.PerSecond, P50: &p.P50, P99: &p.P99}, p.turns), record.CurveOfRuns(p.turns)
+		one.Checks = slices.DeleteFunc(slices.Clone(common.Checks), func(c report.Check) bool { return !strings.HasPrefix(c.Name, p.Name+"_") })
+		all = append(all, one)
+	}
+	return all
+}

@@ -1,0 +1,139 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"lockstep/bench/benchtest"
+	"lockstep/bench/check"
+	"lockstep/bench/cluster"
+	"lockstep/bench/load"
+	"lockstep/bench/record"
+	"lockstep/bench/report"
+	"lockstep/bench/stats"
+)
+
+// till is a peer that keeps its balances in memory. It can lose money on purpose.
+type till struct {
+	mu       sync.Mutex
+	balances []int64
+	loses    int64 // in each transfer
+	kills    int
+	closed   bool
+}
+
+func (p *till) About() About {
+	return About{Name: "till", Version: "1", Transfer: "by hand", Settings: "none"}
+}
+
+func (p *till) Open(_ context.Context, accounts int, balance int64) error {
+	for range accounts {
+		p.balances = append(p.balances, balance)
+	}
+	return nil
+}
+
+func (p *till) Connect(context.Context) (Teller, error) { return tillTeller{p}, nil }
+
+func (p *till) Balances(context.Context) ([]int64, error) { return p.balances, nil }
+
+// KillPrimary counts the call; the peer continues immediately.
+func (p *till) KillPrimary(context.Context) (func(context.Context) error, error) {
+	p.kills++
+	return func(context.Context) error { return nil }, nil
+}
+
+func (p *till) Close() error {
+	p.closed = true
+	return nil
+}
+
+type tillTeller struct{ *till }
+
+func (t tillTeller) Transfer(_ context.Context, x load.Transfer) (bool, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.balances[x.From] < x.Amount {
+		return false, nil
+	}
+	t.balances[x.From] -= x.Amount
+	t.balances[x.To] += x.Amount - t.loses
+	return true, nil
+}
+
+func (t tillTeller) Put(context.Context, int) error { return nil }
+
+func (t tillTeller) Close() error { return nil }
+
+// If a peer is faster, the table says so. If a peer loses money, there are no figures for any
+// database.
+func TestAComparisonNamesTheWinner(t *testing.T) {
+	ctx := benchtest.Context(t)
+	for _, loses := range []int64{0, 1} {
+		dir := benchtest.Folder(t)
+		p, tuned := &till{loses: loses}, &till{}
+		result, err := Run(ctx, Config{
+			Cluster:     cluster.Config{Binary: benchtest.Program(t), Dir: dir, Group: "bench"},
+			Connections: 4, Accounts: 100, Duration: 600 * time.Millisecond, Repeat: 2, Seed: 1, Kills: 1, Messages: 250,
+			Peers: []func(context.Context) (Peer, error){func(context.Context) (Peer, error) { return p, nil }},
+			Tuned: []func(context.Context) (Peer, error){func(context.Context) (Peer, error) { return tuned, nil }},
+		})
+		if !p.closed {
+			t.Error("the peer was not closed")
+		}
+		if loses > 0 {
+			var failed *check.Error
+			if !errors.As(err, &failed) || !strings.Contains(err.Error(), "till_money_conserved") || len(result.Peers) > 0 {
+				t.Errorf("money was lost, but the result is %+v: %v", result, err)
+			}
+			continue
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(result.Peers) != 4 || len(result.Checks) != 11 || p.kills != 1 || tuned.kills != 1 || !tuned.closed {
+			t.Fatalf("got the lines %+v, the checks %+v", result.Peers, result.Checks)
+		}
+		if b := result.Brokers; len(b) != 1 || b[0].Appended <= 0 || b[0].Consumed <= 0 {
+			t.Errorf("got the brokers %+v", b)
+		}
+		for i, sooner := range []bool{false, true, false, true} {
+			l := result.Peers[i]
+			switch f := l.Failovers; {
+			case i == 2: // the line for puts
+			case f == nil || f.Gap == nil || *f.Gap <= 0 || sooner != (f.Sooner != ""):
+				t.Errorf("line %d, %s: got the failover %+v", i, l.Name, f)
+			}
+		}
+		if last := result.Peers[3]; last.PerSecond != 0 || last.Faster != "" {
+			t.Errorf("a peer that is measured only for its failover has rates: %+v", last)
+		}
+		own, other, put := result.Peers[0], result.Peers[1], result.Peers[2]
+		if own.Name != "lockstep" || own.Ratio != 1 || own.Faster != "" || own.PerSecond <= 0 || own.P50 <= 0 {
+			t.Errorf("Lockstep's line is %+v", own)
+		}
+		if other.Name != "till" || other.Ratio <= 1 || other.Faster != "till" || put.Work == other.Work {
+			t.Errorf("memory must be faster than three disks; got the lines %+v, %+v", other, put)
+		}
+		if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+			t.Errorf("the run left the files %v: %v", left, err)
+		}
+	}
+}
+
+func TestAComparisonHasAPage(t *testing.T) {
+	figure := 1234.0
+	turn := stats.Figures{PerSecond: &figure, P50: &figure, P99: &figure, Histogram: stats.NewHistogram()}
+	peer := func(name, work string) Line {
+		return Line{Name: name, Work: work, Version: "1", PerSecond: figure, P50: 1, P99: 2, turns: []stats.Figures{turn}}
+	}
+	peers := []Line{peer("lockstep", "by hand"), peer("till", "by hand"), peer("till", "no transfer: a put")}
+	benchtest.CheckPage(t, "till 1, a put", func(checks check.Results, kept record.Run) []report.Result {
+		return (&Result{Peers: peers, Checks: checks, kept: kept}).Reports(t.Context())
+	})
+}

@@ -1,0 +1,8 @@
+// Package compare gives Lockstep and other systems the same work, and compares the figures.
+//
+// Run starts Lockstep and each Peer (package peers has the real ones). They take turns, so that other
+// load on the machine affects all alike. Then Run kills the primary of each Survivor under load, and
+// measures the gap. Last, each Broker appends and consumes messages.
+//
+// The balances of every system are checked. If a check fails, there are no figures for any of them.
+package compare

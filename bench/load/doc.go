@@ -1,0 +1,23 @@
+// Package load sends transactions to a cluster, keeps their outcomes, and checks the data against
+// them.
+//
+//	workload ─► worker ─► servers (fasthttp) ─► reply ─► book, tally, gaps, meter
+//	                                                      │
+//	audit: resend, read rows, compare copies ◄────────────┘ ─► check.Results
+//
+// A Pool has a worker for each connection, spread over the nodes. A worker sends a transaction again,
+// with the same id and to the next node, until the answer is definite. It records the answer in the
+// book. Most documents are a function of the run, the worker and a number, so they needn't be kept to
+// be sent again.
+//
+// Runs use a pool in one of two forms:
+//
+//	Bank     transfers between accounts, as the load while something else happens (bank.go)
+//	Groups   any of the Workloads on one or more groups, in a closed or an open loop (groups.go)
+//
+// A History runs a few more clients beside them, whose operations must be linearizable. Yardstick and
+// SyncLatency measure the machine without Lockstep.
+//
+// The package never counts a transaction that wasn't acknowledged, and never lets a library retry a
+// worker's request.
+package load

@@ -1,0 +1,110 @@
+package load
+
+import (
+	"strconv"
+	"strings"
+)
+
+const (
+	// FirstBalance is the initial balance of an account. A thousand transfers in a row from one
+	// account don't empty it, so few transfers are aborted.
+	FirstBalance = 100_000
+	// MaxAmount is the largest amount of a transfer.
+	MaxAmount = 100
+)
+
+// transfers is the basic workload: money moved between random accounts. A document is a function of
+// the worker and the number, so any document can be sent again without storing it.
+type transfers struct {
+	run      string // prefix of the run's account names and ids
+	seed     uint64
+	accounts int
+	skew     *zipfian // distribution of the accounts; nil: uniform
+}
+
+// newTransfers returns a workload with names that no other run has used.
+func newTransfers(seed uint64, accounts int) *transfers {
+	return &transfers{run: NewRun(), seed: seed, accounts: accounts}
+}
+
+// total returns the sum of all balances.
+func (t *transfers) total() int64 { return int64(t.accounts) * FirstBalance }
+
+// Transfer moves money from one account to another.
+type Transfer struct {
+	From, To int
+	Amount   int64
+}
+
+// draw returns the content of a worker's transfer. The two accounts differ.
+func (t *transfers) draw(worker, number int) Transfer {
+	x := hash(t.seed, worker, number)
+	from := t.skew.pick(x, t.accounts)
+	x = Mix(x)
+	to := t.skew.pick(x, t.accounts-1)
+	if to >= from {
+		to++
+	}
+	return Transfer{From: from, To: to, Amount: int64(Mix(x)%MaxAmount) + 1}
+}
+
+// appendID appends the id of a transfer.
+func (t *transfers) appendID(dst []byte, worker, number int) []byte {
+	return appendNumbers(dst, t.run, worker, number)
+}
+
+func appendNumbers(dst []byte, run string, worker, number int) []byte {
+	dst = append(append(dst, run...), '-')
+	dst = append(strconv.AppendInt(dst, int64(worker), 10), '-')
+	return strconv.AppendInt(dst, int64(number), 10)
+}
+
+// parseID is the inverse of appendID; ok is false if the id doesn't belong to this run.
+func (t *transfers) parseID(id string) (worker, number int, ok bool) {
+	rest, ok := strings.CutPrefix(id, t.run+"-")
+	if !ok {
+		return 0, 0, false
+	}
+	first, second, ok := strings.Cut(rest, "-")
+	if !ok {
+		return 0, 0, false
+	}
+	worker, errWorker := strconv.Atoi(first)
+	number, errNumber := strconv.Atoi(second)
+	return worker, number, errWorker == nil && errNumber == nil && worker >= 0 && number >= 0
+}
+
+// appendAccount appends the name of an account.
+func (t *transfers) appendAccount(dst []byte, i int) []byte {
+	dst = append(append(dst, t.run...), '-', 'a')
+	return strconv.AppendInt(dst, int64(i), 10)
+}
+
+// parseAccount is the inverse of appendAccount.
+func (t *transfers) parseAccount(name string) (int, bool) {
+	rest, ok := strings.CutPrefix(name, t.run+"-a")
+	if !ok {
+		return 0, false
+	}
+	i, err := strconv.Atoi(rest)
+	return i, err == nil && i >= 0 && i < t.accounts
+}
+
+// appendDocument appends a transfer's document, without a line break.
+func (t *transfers) appendDocument(dst []byte, worker, number int) []byte {
+	d := t.draw(worker, number)
+	dst = t.appendID(append(dst, `{"id":"`...), worker, number)
+	dst = t.appendAccount(append(dst, `","procedure":"transfer","params":{"from":"`...), d.From)
+	dst = t.appendAccount(append(dst, `","to":"`...), d.To)
+	dst = strconv.AppendInt(append(dst, `","amount":`...), d.Amount, 10)
+	return append(dst, `}}`...)
+}
+
+// appendOpening appends the document that creates an account.
+func (t *transfers) appendOpening(dst, id []byte, i int) []byte {
+	dst = append(append(dst, `{"id":"`...), id...)
+	dst = t.appendAccount(append(dst, `","procedure":"open","params":{"id":"`...), i)
+	dst = append(dst, `","owner":"bench","balance":`...)
+	dst = strconv.AppendInt(dst, FirstBalance, 10)
+	return append(dst, `}}`...)
+}

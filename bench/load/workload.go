@@ -1,0 +1,142 @@
+package load
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"lockstep/bench/check"
+	"lockstep/testdata/bank"
+)
+
+// workload is the work of a throughput run on one group. It may also implement reads and listener.
+type workload interface {
+	documents
+	// schema returns the schema that the group must have.
+	schema() string
+	// fill loads the data.
+	fill(ctx context.Context, g *Group) error
+	// check checks the data against the acknowledged transactions, after the workers have stopped.
+	check(ctx context.Context, g *Group, b book) (check.Results, error)
+}
+
+// listener is implemented by workloads that need the outcomes of their documents. heard is called
+// in the order of the answers for one worker, and concurrently for different ones.
+type listener interface {
+	heard(worker, number int, outcome []byte, committed bool)
+}
+
+// Workload describes a workload of RunThroughput.
+type Workload struct {
+	Name string
+	What string
+	Unit string  // what Size counts
+	Size int     // default
+	Skew float64 // default
+	// Groups is the default number of groups.
+	Groups int
+	// Shared: the workload doesn't touch other data, so it can use an existing group.
+	Shared bool
+	Reads  bool
+	Across bool // each transaction has parts in two groups
+	make   func(cfg *Options) workload
+}
+
+// Options say how a workload runs. All of them must be set.
+type Options struct {
+	Group       string // with several groups, the stem of their names
+	Groups      int
+	Connections int // of all groups together
+	Batch       int // transactions in a request
+	Size        int // of each group, in the workload's unit
+	Skew        float64
+	Scale       float64 // of shop
+	Consistency string  // of reads
+	Seed        uint64
+	Progress    func(string)
+}
+
+// MinSize returns the smallest size. Moving money needs two accounts.
+func (w *Workload) MinSize() int {
+	if w.Unit == "accounts" || w.Unit == "customers" {
+		return 2
+	}
+	return 1
+}
+
+// Workloads returns all workloads except certify, which has a run of its own.
+func Workloads() []Workload {
+	all := []Workload{
+		{Name: "transfer", What: "money moved between two accounts", Unit: "accounts", Size: 100_000, Shared: true, make: makeTransfers},
+		{Name: "groups", What: "the same, spread over several groups", Unit: "accounts", Size: 10_000, Groups: 10, Shared: true, make: makeTransfers},
+		{Name: "across", What: "money moved from one group to another", Unit: "accounts", Size: 10_000, Groups: 2, Across: true, make: makeAcrossTransfers},
+		{Name: "read", What: "rows read by their keys", Unit: "accounts", Size: 10_000, Shared: true, Reads: true, make: makeRowReads},
+		{Name: "smallbank", What: "SmallBank's six procedures", Unit: "customers", Size: 10_000, make: makeSmallBank},
+	}
+	return append(all, exampleWorkloads()...)
+}
+
+func FindWorkload(name string) (Workload, error) {
+	all := Workloads()
+	names := []string{}
+	for _, w := range all {
+		if w.Name == name {
+			w.Groups = max(1, w.Groups)
+			return w, nil
+		}
+		names = append(names, w.Name)
+	}
+	return Workload{}, fmt.Errorf("workload %q: there are %s and certify", name, strings.Join(names, ", "))
+}
+
+func makeTransfers(cfg *Options) workload {
+	t := newTransfers(cfg.Seed, cfg.Size)
+	t.skew = newZipfian(cfg.Size, cfg.Skew)
+	return t
+}
+
+func (t *transfers) schema() string { return bank.Schema }
+
+func (t *transfers) fill(ctx context.Context, g *Group) error {
+	return openAccounts(ctx, t, g.servers, g.progress)
+}
+
+func (t *transfers) check(ctx context.Context, g *Group, b book) (check.Results, error) {
+	balances, err := readBalances(ctx, g.cluster, g.Name, t)
+	return t.checkAll(b, balances), err
+}
+
+// checkAll checks the total and each balance.
+func (t *transfers) checkAll(b book, balances []int64) check.Results {
+	return check.Results{checkMoney(t, balances), checkBalances(t, b, balances)}
+}
+
+// rowReads reads accounts that don't change.
+type rowReads struct {
+	*transfers
+	level string
+}
+
+func makeRowReads(cfg *Options) workload {
+	return rowReads{makeTransfers(cfg).(*transfers), cfg.Consistency}
+}
+
+func (r rowReads) isRead(int, int) bool { return true }
+func (r rowReads) consistency() string  { return r.level }
+
+func (r rowReads) account(worker, op int) int {
+	return r.skew.pick(hash(r.seed, worker, op), r.accounts)
+}
+
+func (r rowReads) appendRead(path, body []byte, worker, op int) ([]byte, []byte) {
+	return r.appendAccount(append(path, "/tables/accounts/rows?key="...), r.account(worker, op)), body
+}
+
+func (r rowReads) checkRead(answer []byte, worker, op int) error {
+	for _, part := range []string{fmt.Sprintf(`"balance":%d,`, FirstBalance), `"id":"` + string(r.appendAccount(nil, r.account(worker, op))) + `"`} {
+		if !strings.Contains(string(answer), part) {
+			return fmt.Errorf("%s is not in the answer %.200q", part, answer)
+		}
+	}
+	return nil
+}

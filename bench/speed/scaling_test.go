@@ -1,0 +1,40 @@
+package speed
+
+import (
+	"testing"
+
+	"lockstep/bench/stats"
+)
+
+// Each run varies one parameter. The runs need clusters that bench starts.
+func TestScalingChangesOneThingAtATime(t *testing.T) {
+	cfg := ScalingConfig{Connections: 8, Duration: 1}
+	usual := cfg.run()
+	for _, v := range variations() {
+		for _, n := range v.values {
+			run := cfg.run()
+			v.change(&run, n)
+			changed := 0
+			for _, differs := range []bool{
+				run.Cluster.Nodes != usual.Cluster.Nodes, run.Groups != usual.Groups, run.Size != usual.Size,
+				run.Batch != usual.Batch, run.Connections != usual.Connections,
+			} {
+				if differs {
+					changed++
+				}
+			}
+			if err := run.Validate(); changed > 1 || changed == 0 && v.name != "usual" || v.name != "groups" && err != nil {
+				t.Errorf("%s %d changes %d parameters: %v", v.name, n, changed, err)
+			}
+		}
+	}
+	rate, handler := 200.0, 1000.0
+	points := []ScalingPoint{{PerSecond: 100}}
+	if p := scalingPoint("copies", 1, &stats.Figures{PerSecond: &rate}, &handler, points); p.ToUsual != 2 || p.ToHandler != 0.2 {
+		t.Errorf("twice the usual rate, a fifth of the handler's: got %+v", p)
+	}
+	cfg.Cluster.Servers = []string{"127.0.0.1:7400"}
+	if cfg.Validate() == nil {
+		t.Error("a running cluster was accepted")
+	}
+}

@@ -1,0 +1,23 @@
+package speed
+
+import (
+	"testing"
+	"time"
+
+	"lockstep/bench/benchtest"
+	"lockstep/bench/cluster"
+)
+
+func TestMessagesSurviveKills(t *testing.T) {
+	r, err := RunTopics(benchtest.Context(t), TopicsConfig{
+		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"}, Connections: 4,
+		Messages: 4000, Kills: 2, Lease: time.Second, Repeat: 1, Duration: 200 * time.Millisecond, Backlog: 1050,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	last := r.Backlog[len(r.Backlog)-1]
+	if r.Abandoned == 0 || int64(r.Repeated) < r.Abandoned || r.Appends <= 0 || last.Waiting != 1050 || min(last.Topic, last.Memory, last.Disk) <= 0 {
+		t.Errorf("got %+v, %+v, %+v", r.Deliveries, r.AppendRate, r.Backlog)
+	}
+}

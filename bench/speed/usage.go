@@ -1,0 +1,259 @@
+package speed
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+	"github.com/shirou/gopsutil/v4/cpu"
+	"github.com/shirou/gopsutil/v4/process"
+
+	"lockstep/bench/await"
+	"lockstep/bench/cluster"
+	"lockstep/router/client"
+)
+
+// Usage is what a process used during the measurement.
+type Usage struct {
+	Process string  `json:"process"` // a node, or bench itself
+	Seconds float64 `json:"cpu_seconds"`
+	Share   float64 `json:"cpu_percent"` // of its machine's processors
+	Memory  float64 `json:"memory_mb"`   // resident, at the end
+}
+
+// generator is the name of the load generator's process.
+const generator = "bench"
+
+// usageMeter is a reading of what the nodes and bench have used so far.
+type usageMeter struct {
+	taken []taken // the nodes' first
+	notes []string
+	began time.Time
+	busy  float64 // time used on all of this machine's processors since it started, in seconds
+}
+
+// taken is what one process has used so far.
+type taken struct {
+	name       string
+	at         time.Time
+	seconds    float64 // CPU time
+	memory     float64 // resident, in MB
+	written    float64 // bytes sent to disks; 0 if the system does not say
+	processors float64 // number it may use
+	elsewhere  bool    // on another machine than bench
+}
+
+// readUsage reads the usage of all processes. Nodes that bench did not start report theirs as metrics.
+// If one doesn't, there is a note about it.
+func readUsage(ctx context.Context, c *cluster.Cluster) (*usageMeter, error) {
+	m := &usageMeter{}
+	for _, n := range c.Nodes() {
+		if pid := n.PID(); pid != 0 { // the checks report a node that has ended
+			if err := m.process(ctx, n.Name, pid); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if !c.Own() {
+		for i, server := range c.Servers() {
+			one, err := ownFigures(ctx, c, server)
+			if err != nil {
+				m.notes = append(m.notes, fmt.Sprintf("the resource usage of node %d of %d is unknown: %v", i+1, len(c.Servers()), err))
+				continue
+			}
+			if one.name == "" { // reports contain no addresses
+				one.name = fmt.Sprintf("node %d", i+1)
+			}
+			m.taken = append(m.taken, one)
+		}
+	}
+	if err := m.process(ctx, generator, os.Getpid()); err != nil {
+		return nil, err
+	}
+	m.began = time.Now()
+	all, err := cpu.TimesWithContext(ctx, false)
+	if err != nil || len(all) == 0 {
+		return nil, fmt.Errorf("reading the processors' usage: %w", err)
+	}
+	t := all[0]
+	m.busy = t.User + t.System + t.Nice + t.Irq + t.Softirq + t.Steal
+	return m, nil
+}
+
+// process reads the usage of a process on this machine.
+func (m *usageMeter) process(ctx context.Context, name string, pid int) error {
+	p, err := process.NewProcessWithContext(ctx, int32(pid))
+	if err != nil {
+		return fmt.Errorf("reading the usage of %s's process: %w", name, err)
+	}
+	times, err := p.TimesWithContext(ctx)
+	memory, failed := p.MemoryInfoWithContext(ctx)
+	if err := errors.Join(err, failed); err != nil {
+		return fmt.Errorf("reading the usage of %s's process: %w", name, err)
+	}
+	now := taken{
+		name: name, at: time.Now(), seconds: times.User + times.System, memory: float64(memory.RSS) / (1 << 20), processors: float64(runtime.NumCPU()),
+	}
+	if counters, err := p.IOCountersWithContext(ctx); err == nil { // not every system has them
+		now.written = float64(counters.DiskWriteBytes)
+	}
+	m.taken = append(m.taken, now)
+	return nil
+}
+
+// since returns the usage since an earlier reading, the nodes' first, and notes about the figures.
+func (m *usageMeter) since(before *usageMeter) (all []Usage, notes []string) {
+	capacity := m.began.Sub(before.began).Seconds() * float64(runtime.NumCPU())
+	known, own := 0.0, 0.0
+	for _, now := range m.taken {
+		was, ok := before.earlier(now)
+		if !ok {
+			continue
+		}
+		seconds := now.seconds - was.seconds
+		share := 100 * seconds / (now.at.Sub(was.at).Seconds() * now.processors)
+		if !now.elsewhere {
+			known += seconds
+		}
+		own = share // bench is the last
+		all = append(all, Usage{Process: now.name, Seconds: seconds, Share: share, Memory: now.memory})
+	}
+	return all, append(slices.Clone(m.notes), remarks(own, 100*known/capacity, 100*(m.busy-before.busy)/capacity)...)
+}
+
+// Cost is what one transaction costs a node, on average. Reads count as transactions.
+type Cost struct {
+	CPU     float64 `json:"node_cpu_us_per_tx,omitempty"`
+	Written float64 `json:"node_disk_bytes_per_tx,omitempty"` // only for nodes that bench started on Linux
+}
+
+// costSince divides the nodes' usage since an earlier reading by the transactions of that time.
+func (m *usageMeter) costSince(before *usageMeter, transactions float64) Cost {
+	var sum Cost
+	shares := 0.0
+	for _, now := range m.taken {
+		if was, ok := before.earlier(now); ok && now.name != generator {
+			sum.CPU += (now.seconds - was.seconds) * 1e6
+			sum.Written += now.written - was.written
+			shares += transactions
+		}
+	}
+	if shares == 0 {
+		return Cost{}
+	}
+	return Cost{CPU: sum.CPU / shares, Written: sum.Written / shares}
+}
+
+// earlier finds this reading of a process, unless the process was started afterwards.
+func (m *usageMeter) earlier(now taken) (taken, bool) {
+	for _, t := range m.taken {
+		if t.name == now.name {
+			return t, t.seconds <= now.seconds
+		}
+	}
+	return taken{}, false
+}
+
+const (
+	busyPercent  = 90 // of the machine: almost everything it had
+	otherPercent = 10 // by other programs: the figures are too low
+)
+
+// remarks returns notes about the use of the machine, in percent: by the load generator (own), by
+// the generator and the nodes (known), and by all programs (busy).
+func remarks(own, known, busy float64) (notes []string) {
+	if busy >= busyPercent && own >= known/2 {
+		notes = append(notes, fmt.Sprintf("the load generator was the bottleneck: it used %.0f%% of a busy machine", own))
+	}
+	if other := busy - known; other >= otherPercent {
+		notes = append(notes, fmt.Sprintf("other programs had %.0f%% of this machine", other))
+	}
+	return notes
+}
+
+// ownFigures reads the resource usage of a node that bench did not start from its metrics.
+func ownFigures(ctx context.Context, c *cluster.Cluster, server string) (taken, error) {
+	ctx, cancel := context.WithTimeout(ctx, await.ProbeTime)
+	defer cancel()
+	text, err := c.RequestTo(ctx, server, http.MethodGet, "/metrics", nil)
+	if err != nil {
+		return taken{}, err
+	}
+	t, err := readFigures(text)
+	if err != nil {
+		return taken{}, err
+	}
+	t.elsewhere = !onThisMachine(server)
+	return t, nil
+}
+
+// readFigures finds the standard process metrics.
+func readFigures(text []byte) (taken, error) {
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
+	if err != nil {
+		return taken{}, fmt.Errorf("reading the metrics: %w", err)
+	}
+	t := taken{at: time.Now()}
+	for name, value := range map[string]*float64{
+		"process_cpu_seconds_total": &t.seconds, "process_resident_memory_bytes": &t.memory, "go_sched_gomaxprocs_threads": &t.processors,
+	} {
+		all := families[name].GetMetric()
+		if len(all) != 1 {
+			return taken{}, fmt.Errorf("its metrics have no %s", name)
+		}
+		*value = all[0].GetCounter().GetValue() + all[0].GetGauge().GetValue() + all[0].GetUntyped().GetValue() // only one of the three is set
+	}
+	if t.memory /= 1 << 20; t.processors < 1 {
+		return taken{}, errors.New("its metrics say that it has no processors")
+	}
+	for _, info := range families["lockstep_node_info"].GetMetric() {
+		for _, label := range info.GetLabel() {
+			if label.GetName() == "node" {
+				t.name = label.GetValue()
+			}
+		}
+	}
+	return t, nil
+}
+
+// onThisMachine reports whether an address belongs to the machine that bench runs on.
+func onThisMachine(server string) bool {
+	base, err := client.BaseURL(server)
+	if err != nil {
+		return false
+	}
+	u, err := url.Parse(base)
+	if err != nil {
+		return false
+	}
+	there, err := net.LookupIP(u.Hostname())
+	if err != nil {
+		return false
+	}
+	here, err := net.InterfaceAddrs()
+	if err != nil {
+		return false
+	}
+	for _, ip := range there {
+		if ip.IsLoopback() {
+			return true
+		}
+		for _, address := range here {
+			if own, ok := address.(*net.IPNet); ok && own.IP.Equal(ip) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,19 @@
+// Package trial has the runs that inject faults under load, to find bugs.
+//
+//	RunChaos     processes are killed by a plan made from a seed
+//	RunNetwork   links are cut, slow or lossy
+//	RunDay       operators' actions and failures, one after another
+//	RunUpgrade   rolling upgrades to another version of lockstep, and back
+//	RunMixed     a node of another program joins, leads and is killed
+//	RunStorm     faults of all kinds, in waves
+//
+// All have the same clients (trial.go). Transfers leave rows in a ledger, which shows how often each
+// was executed. A few more clients record histories of registers, which must be linearizable, and of
+// lists, which must be strictly serializable (lists.go).
+//
+// A storm adds certified writes, holders of a task, transactions across three groups, and topics,
+// timers, files, imports and conversions in a fourth group. Each kind of client has a file
+// storm_*.go with its checks.
+//
+// A trial never runs on a cluster that it didn't start.
+package trial

@@ -1,0 +1,351 @@
+package trial
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"lockstep/bench/await"
+	"lockstep/bench/check"
+	"lockstep/bench/cluster"
+	"lockstep/bench/load"
+	"lockstep/bench/record"
+	"lockstep/bench/report"
+	"lockstep/bench/tamper"
+	"lockstep/bench/wire"
+)
+
+const (
+	// stormNodes is enough to move the copies of a group of three.
+	stormNodes = 4
+	// compareTime limits one comparison of the copies.
+	compareTime = 20 * time.Second
+)
+
+// StormConfig configures a run that injects faults of all kinds, alone and together, under load.
+type StormConfig struct {
+	Cluster     cluster.Config // bench must start it itself: no Servers
+	Time        time.Duration  // after this time, no new wave of faults begins
+	Longest     time.Duration  // longest duration of a fault
+	Faults      []string       // those of StormFaults to draw from; none: all
+	Script      []Stroke       // strokes to make instead of random ones
+	Connections int            // each sends one transfer after another; spread over the nodes
+	Accounts    int
+	Least       float64 // average operations per second below which the run proves nothing
+	Seed        uint64
+
+	// Progress receives messages about the progress. Told receives each stroke as a line; the lines
+	// together form a list that repeats the storm. nil: none.
+	Progress func(string)
+	Told     func(string)
+}
+
+// Validate returns an error that names the first invalid field and the valid values.
+func (c *StormConfig) Validate() error {
+	for _, name := range c.Faults {
+		if _, err := findStormFault(name); err != nil {
+			return err
+		}
+	}
+	switch {
+	case len(c.Cluster.Servers) > 0:
+		return errors.New("a storm injects faults into processes, so it must start the cluster itself: leave the servers out")
+	case c.Cluster.Auth && !c.Cluster.TLS:
+		return errors.New("tokens without TLS can be read by others: turn TLS on as well")
+	case c.Time <= 0:
+		return fmt.Errorf("time %v: must be above 0", c.Time)
+	case c.Longest < shortestFault || c.Longest > longestFault:
+		return fmt.Errorf("longest %v: must be %v to %v", c.Longest, shortestFault, longestFault)
+	case c.Least < 0:
+		return fmt.Errorf("least %v: must be 0 or more", c.Least)
+	}
+	return load.ValidWork(c.Connections, c.Accounts)
+}
+
+// Storm is the result of RunStorm.
+type Storm struct {
+	Seed       uint64           `json:"seed"`
+	Waves      int              `json:"waves"`
+	Faults     map[string]int   `json:"faults"` // how often each was injected
+	Damage     map[string]int   `json:"damage,omitempty"`
+	Refused    int              `json:"operations_refused"` // operators' actions that failed during faults
+	LeftOut    []string         `json:"left_out,omitempty"` // faults that this system doesn't support, with the reason
+	Missing    int64            `json:"packets_missing"`
+	Transfers  int64            `json:"transfers"` // acknowledged
+	Unknown    int64            `json:"unknown_outcomes"`
+	Resolved   int64            `json:"unknown_outcomes_resolved"`
+	Errors     map[string]int64 `json:"errors"`
+	Operations int              `json:"history_operations"`
+	Seconds    float64          `json:"seconds"` // until the last fault ended
+	Recovery   float64          `json:"recovery_seconds"`
+	Checks     check.Results    `json:"checks"`
+
+	kept record.Run
+}
+
+// stormTask is the task that the storm's holders compete for.
+const stormTask = "ferry"
+
+// storm is the state of one run.
+type storm struct {
+	*StormConfig
+	*trial
+	day      *day // for the operators' actions
+	rivals   *contenders
+	holders  *taskHolders
+	across   *acrossTrial
+	features *featureTrial
+	course   *record.Course
+	faults   []stormFault // the faults to draw from
+	began    time.Time
+	missing  atomic.Int64 // lost packets
+	indexed  bool
+
+	mu       sync.Mutex
+	result   *Storm
+	suspects []*cluster.Node       // nodes that may have ended by themselves
+	struck   map[*cluster.Node]int // the number of strokes in progress at each node
+}
+
+// RunStorm starts a cluster, injects waves of faults, and checks that the cluster recovers and that
+// the data is correct. An error of type *ChecksError comes with the result; the cluster's folder is
+// then kept.
+func RunStorm(ctx context.Context, cfg StormConfig) (*Storm, error) {
+	cfg.Cluster.Schema, cfg.Cluster.Nodes, cfg.Cluster.Copies = trialSchema, stormNodes, cluster.DefaultNodes
+	cfg.Cluster.WireSeed = cfg.Seed
+	cfg.Progress = load.OrDiscard(cfg.Progress)
+	cfg.Told = load.OrDiscard(cfg.Told)
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	result := &Storm{Seed: cfg.Seed, Faults: map[string]int{}, Damage: map[string]int{}}
+	c, err := cfg.open(ctx, result)
+	if err != nil {
+		return nil, err
+	}
+	err = cfg.run(ctx, c, result)
+	return result, c.Finish(err)
+}
+
+// open starts a cluster that supports all faults, or as many as this system allows.
+func (cfg *StormConfig) open(ctx context.Context, result *Storm) (*cluster.Cluster, error) {
+	cfg.Progress("starting the cluster")
+	cfg.Cluster.Apart, cfg.Cluster.SmallDisks, cfg.Cluster.FaultySyncs, cfg.Cluster.OwnClocks = true, true, true, true
+	for {
+		c, err := cluster.Open(ctx, cfg.Cluster)
+		switch {
+		case errors.Is(err, tamper.ErrSyncs) && cfg.Cluster.FaultySyncs:
+			cfg.Cluster.FaultySyncs = false
+		case errors.Is(err, tamper.ErrClock) && cfg.Cluster.OwnClocks:
+			cfg.Cluster.OwnClocks = false
+		case errors.Is(err, wire.ErrUnavailable) && cfg.Cluster.Apart:
+			cfg.Cluster.Apart = false
+		case errors.Is(err, cluster.ErrFault) && cfg.Cluster.SmallDisks:
+			cfg.Cluster.SmallDisks = false
+		default:
+			return c, err
+		}
+		result.LeftOut = append(result.LeftOut, err.Error())
+	}
+}
+
+// drawn returns the faults to draw from: the requested ones that this system supports.
+func (cfg *StormConfig) drawn() (all []stormFault) {
+	for _, f := range stormFaults() {
+		switch {
+		case len(cfg.Faults) > 0 && !slices.Contains(cfg.Faults, f.name):
+		case f.realm == network && !cfg.Cluster.Apart, f.realm == disks && !cfg.Cluster.SmallDisks,
+			f.realm == syncs && !cfg.Cluster.FaultySyncs, f.realm == clocks && !cfg.Cluster.OwnClocks:
+		case f.realm == processes:
+			all = append(all, f, f, f) // only few kinds affect processes, but they do the most harm
+		default:
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Storm) error {
+	t, err := newTrial(ctx, c, cfg.Connections, cfg.Accounts, cfg.Seed, cfg.Progress)
+	if err != nil {
+		return err
+	}
+	defer t.close()
+	across, err := newAcrossTrial(ctx, c, cfg.Seed)
+	if err != nil {
+		return err
+	}
+	features, err := newFeatureTrial(ctx, c, cfg.Seed)
+	if err != nil {
+		return err
+	}
+	uploads := &uploadTrial{cluster: c, group: features.group}
+	s := &storm{StormConfig: cfg, trial: t, across: across, features: features, course: record.NewCourse(), faults: cfg.drawn(), began: time.Now(), result: result}
+	if len(s.faults) == 0 && len(cfg.Script) == 0 {
+		return fmt.Errorf("%w here: %s", cluster.ErrFault, strings.Join(cfg.Faults, ", "))
+	}
+	s.day = &day{DayConfig: &DayConfig{Progress: cfg.Progress, Seed: cfg.Seed}, trial: t, course: s.course}
+	result.kept = cfg.record(s.course)
+	stop := s.course.Follow(ctx, t.pool.Commits)
+	defer stop()
+	s.rivals = &contenders{cluster: c, run: load.NewRun(), seed: cfg.Seed}
+	s.holders = &taskHolders{cluster: c, task: stormTask, seed: cfg.Seed}
+	if err := errors.Join(s.rivals.prepare(ctx), s.holders.prepare(ctx)); err != nil {
+		return err
+	}
+	err = t.during(ctx, func(ctx context.Context) error {
+		return await.Beside(ctx, s.rivals.work, func(ctx context.Context) error {
+			return await.Beside(ctx, s.holders.work, func(ctx context.Context) error {
+				return await.Beside(ctx, across.work, func(ctx context.Context) error {
+					return await.Beside(ctx, features.work, func(ctx context.Context) error { return await.Beside(ctx, uploads.work, s.injectAndRecover) })
+				})
+			})
+		})
+	})
+	stop()
+	s.sum()
+	if err != nil {
+		return err
+	}
+	if result.kept.Version, err = c.Version(ctx); err != nil {
+		return err
+	}
+	// This comes first: ending a transaction in doubt takes a revision, and the trial expects quiet.
+	cfg.Progress("checking the transactions across groups")
+	spanning, err := across.check(ctx)
+	if err != nil {
+		return err
+	}
+	if result.Checks, err = t.check(ctx, load.MaxResend); err != nil {
+		return err
+	}
+	rivals, err := s.rivals.check(ctx)
+	if err != nil {
+		return err
+	}
+	cfg.Progress("checking topics, timers, files, imports and conversions")
+	ended, err := uploads.check(ctx, result.Faults["clock"] > 0)
+	if err != nil {
+		return err
+	}
+	mixed, err := features.check(ctx, result.Faults["clock"] > 0)
+	if err != nil {
+		return err
+	}
+	result.Checks = append(slices.Concat(result.Checks, rivals, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
+	return result.Checks.Failure()
+}
+
+// injectAndRecover makes all waves, and waits until the cluster has recovered.
+func (s *storm) injectAndRecover(ctx context.Context) error {
+	if err := s.makeWaves(ctx); err != nil {
+		return err
+	}
+	s.result.Seconds = time.Since(s.began).Seconds()
+	calm := time.Now()
+	if err := s.recover(ctx); err != nil {
+		return fmt.Errorf("all faults have ended, but the cluster does not recover: %w", err)
+	}
+	s.result.Recovery = time.Since(calm).Seconds()
+	return nil
+}
+
+// sum fills in the counts.
+func (s *storm) sum() {
+	r, n := s.result, s.pool.Counts()
+	r.Transfers, r.Unknown, r.Resolved, r.Errors = s.pool.Acknowledged(), n.Unknown, n.Resolved, n.Errors
+	r.Operations, r.Missing = s.operations(), s.missing.Load()
+}
+
+// checkBusy checks that there were enough operations for the other checks to be meaningful.
+func (s *storm) checkBusy() check.Result {
+	var f check.Finding
+	rate := float64(s.result.Transfers+int64(s.result.Operations)) / s.result.Seconds
+	if rate < s.Least {
+		f.Add("%.1f operations per second are fewer than %v: a run with little load proves nothing", rate, s.Least)
+	}
+	return f.Result("busy", "%.0f operations per second during the faults", rate)
+}
+
+// recover waits until all nodes are ready, transactions commit, and all copies are present and
+// equal.
+func (s *storm) recover(ctx context.Context) error {
+	s.Progress("all faults have ended: waiting for the recovery")
+	if net := s.cluster.Wire(); net != nil {
+		net.Heal()
+	}
+	return s.whole(ctx)
+}
+
+// whole waits until every node is ready and all copies are equal.
+func (s *storm) whole(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
+	defer cancel()
+	if err := s.cluster.WaitReady(ctx); err != nil {
+		return err
+	}
+	if err := s.pool.Gaps.AwaitCommit(ctx, 0); err != nil {
+		return err
+	}
+	return await.Until(ctx, "all copies are equal", func(context.Context) error {
+		if err := s.cluster.Fault(); err != nil {
+			return err
+		}
+		return s.equal(ctx)
+	})
+}
+
+// equal compares the copies of every group. It returns an error if some are still missing.
+func (s *storm) equal(ctx context.Context) error {
+	for _, group := range append([]string{s.features.group}, s.across.groups...) {
+		if err := s.equalIn(ctx, group); err != nil {
+			return fmt.Errorf("group %s: %w", group, err)
+		}
+	}
+	return nil
+}
+
+func (s *storm) equalIn(ctx context.Context, group string) error {
+	v, err := s.cluster.Client().Verify(ctx, group, compareTime)
+	if err != nil {
+		return err
+	}
+	if len(v.Partitions) < cluster.DefaultNodes {
+		return fmt.Errorf("there are %d copies", len(v.Partitions))
+	}
+	if c := cluster.CheckDigests(v); !c.OK {
+		return errors.New(strings.Join(c.Anomalies, "; "))
+	}
+	return nil
+}
+
+func (c *StormConfig) record(of *record.Course) record.Run {
+	return record.New(of, &c.Cluster, c.Connections, c.Seed,
+		"what it does", "transfers, while faults of all kinds come in waves", "data", record.Accounts(c.Accounts),
+		"new faults for", c.Time.String(), "a fault lasts at most", c.Longest.String())
+}
+
+// Report shows how often each fault was injected.
+func (r *Storm) Report(ctx context.Context) report.Result {
+	all := r.kept.Report(ctx, "a storm", r.Checks)
+	all.Errors, all.Notes = r.Errors, r.LeftOut
+	table := report.Table{Title: "What was done to it", Columns: []string{"fault", "times"}}
+	for _, counts := range []map[string]int{r.Faults, r.Damage} {
+		for _, name := range slices.Sorted(maps.Keys(counts)) {
+			table.Rows = append(table.Rows, []any{name, float64(counts[name])})
+		}
+	}
+	all.Tables = []report.Table{table}
+	all.Figures = []report.Figure{
+		transfersFigure(r.Transfers),
+		{Name: "whole again", Unit: "s after the last fault", Value: r.Recovery},
+		{Name: "in doubt", Unit: "transfers, settled by their ids", Value: float64(r.Resolved)},
+	}
+	return all
+}

@@ -1,0 +1,261 @@
+package trial
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/bench/await"
+	"lockstep/bench/cluster"
+	"lockstep/bench/wire"
+	"lockstep/router/client"
+)
+
+const (
+	// longestPauseOfStorm limits how long a process is paused, longestOfStorm all other faults.
+	// Including the recovery, both are below a client's patience.
+	longestPauseOfStorm = 30 * time.Second
+	longestOfStorm      = 10 * time.Second
+	// operationTime is how long an operator retries an operation while faults are injected.
+	operationTime = 20 * time.Second
+)
+
+// realm is what a fault affects. Only faults of processes affect several nodes at a time.
+type realm int
+
+const (
+	processes realm = iota
+	network         // needs network namespaces
+	disks           // needs small disks
+	syncs           // needs disk syncs that can be delayed
+	clocks          // needs a clock for each process
+	memory
+	files     // of a stopped node
+	operators // not a fault, but an operator's action
+)
+
+// stormFault is a kind of stroke. do returns a function that ends the stroke, nil if it has ended.
+type stormFault struct {
+	name  string
+	realm realm
+	most  int  // the most nodes that it affects
+	lasts bool // for a random time
+	do    func(context.Context, *storm, Stroke) (end func() error, what string, err error)
+}
+
+// atMost returns the longest duration of the fault, which must be below a client's patience.
+func (f *stormFault) atMost() time.Duration {
+	if f.name == "pause" {
+		return longestPauseOfStorm
+	}
+	return longestOfStorm
+}
+
+// victims draws the number of affected nodes, usually one.
+func (f *stormFault) victims(random *rand.Rand) int {
+	if f.most <= 1 || random.IntN(2) == 0 {
+		return min(f.most, 1)
+	}
+	return 1 + random.IntN(f.most)
+}
+
+// StormFaults returns the names of the kinds of strokes.
+func StormFaults() []string {
+	var names []string
+	for _, f := range stormFaults() {
+		names = append(names, f.name)
+	}
+	return names
+}
+
+func stormFaults() []stormFault {
+	spoilt := func(name string, c wire.Condition) stormFault {
+		return stormFault{name, network, 0, true, linkFault(func(net wire.Links, _ []int) { wire.SetAll(net, c) })}
+	}
+	return []stormFault{
+		{"kill", processes, stormNodes, true, killSome},
+		{"pause", processes, 2, true, pauseSome},
+		{"restart", processes, 1, false, restartOne},
+		{"disk-full", disks, 1, true, fillOne},
+		{"sync-slow", syncs, 2, true, slowSyncs},
+		{"sync-fail", syncs, 1, true, failSyncs},
+		{"clock", clocks, stormNodes, true, jumpClocks},
+		{"memory-low", memory, 1, true, leaveLittleMemory},
+		{"memory-none", memory, 1, true, leaveNoMemory},
+		{"damage-state", files, 1, false, damage("groups/*/v*/*.sst")},
+		{"damage-log", files, 1, false, damage("raft/*/*/logdb-*/*.log", "raft/*/*/logdb-*/*.sst")},
+		{"damage-snapshot", files, 1, false, damage("raft/*/*/snapshot*/*/*/*", "raft/*/*/snapshot*/*/*")},
+		{"cut", network, 1, true, linkFault(func(net wire.Links, n []int) { wire.SetAround(net, n[0], wire.Condition{Cut: true}, true, true) })},
+		{"deaf", network, 1, true, linkFault(func(net wire.Links, n []int) { wire.SetAround(net, n[0], wire.Condition{Cut: true}, true, false) })},
+		{"mute", network, 1, true, linkFault(func(net wire.Links, n []int) { wire.SetAround(net, n[0], wire.Condition{Cut: true}, false, true) })},
+		{"halves", network, 2, true, linkFault(halve)},
+		{"bridge", network, 1, true, linkFault(bridge)},
+		spoilt("loss", wire.Condition{Loss: 0.1}),
+		spoilt("delay", wire.Condition{Delay: 100 * time.Millisecond}),
+		spoilt("twice", wire.Condition{Twice: 0.3}),
+		spoilt("overtaken", wire.Condition{Late: 0.1}),
+		spoilt("slow", wire.Condition{Rate: 200_000}),
+		{"schema", operators, 0, false, changeSchemaOnce},
+		{"move", operators, 0, false, operate(moveCopy)},
+		{"handover", operators, 0, false, operate(handOverPrimary)},
+		{"task", operators, 0, false, operate(moveTask)},
+		{"renew", operators, 1, false, renewOne},
+	}
+}
+
+// findStormFault returns the fault of a name.
+func findStormFault(name string) (stormFault, error) {
+	all := stormFaults()
+	if i := slices.IndexFunc(all, func(f stormFault) bool { return f.name == name }); i >= 0 {
+		return all[i], nil
+	}
+	return stormFault{}, fmt.Errorf("fault %q: there are %s", name, strings.Join(StormFaults(), ", "))
+}
+
+func killSome(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
+	nodes := s.nodes(k)
+	s.cluster.Kill(nodes...)
+	return func() error { return s.startAll(nodes) }, "", nil
+}
+
+func pauseSome(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
+	for _, n := range s.nodes(k) {
+		n.Pause()
+	}
+	return func() error {
+		for _, n := range s.nodes(k) {
+			n.Resume()
+		}
+		return nil
+	}, "", nil
+}
+
+// restartOne stops a node regularly and restarts it, like an upgrade.
+func restartOne(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
+	nodes := s.nodes(k)
+	for _, n := range nodes {
+		n.Stop()
+	}
+	return nil, "", s.startAll(nodes)
+}
+
+// fillOne fills a node's disk. The node may stop because of that, and is then restarted.
+func fillOne(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
+	if !s.Cluster.SmallDisks {
+		return nil, leftOut + "disks can't be filled", nil
+	}
+	n := s.nodes(k)[0]
+	n.MayEnd(true)
+	s.suspect(n)
+	if err := s.cluster.FillDisk(n); err != nil {
+		return nil, "", err
+	}
+	return func() error {
+		if err := s.cluster.FreeDisk(n); err != nil {
+			return err
+		}
+		return s.again(n)
+	}, "", nil
+}
+
+// linkFault returns a fault that sets the links between nodes, and heals them at the end.
+func linkFault(set func(net wire.Links, nodes []int)) func(context.Context, *storm, Stroke) (func() error, string, error) {
+	return func(_ context.Context, s *storm, k Stroke) (func() error, string, error) {
+		net := s.cluster.Wire()
+		if net == nil {
+			return nil, leftOut + "there are no network namespaces", nil
+		}
+		before := wire.Missing(net)
+		set(net, k.Nodes)
+		return func() error {
+			s.missing.Add(wire.Missing(net) - before)
+			net.Heal()
+			return nil
+		}, "", nil
+	}
+}
+
+// halve cuts the links between the given nodes and all others.
+func halve(net wire.Links, some []int) {
+	wire.CutWhere(net, func(a, b int) bool { return slices.Contains(some, a) != slices.Contains(some, b) })
+}
+
+// bridge divides the nodes into two halves that are connected only through one node.
+func bridge(net wire.Links, some []int) {
+	side := func(n int) int { return (n - some[0] + net.Hosts()) % net.Hosts() % 2 }
+	wire.CutWhere(net, func(a, b int) bool { return a != some[0] && b != some[0] && side(a) != side(b) })
+}
+
+// operate makes an event of RunDay happen. During a storm it may fail.
+func operate(event func(context.Context, *day) (string, error)) func(context.Context, *storm, Stroke) (func() error, string, error) {
+	return func(ctx context.Context, s *storm, _ Stroke) (func() error, string, error) {
+		ctx, cancel := context.WithTimeout(ctx, operationTime)
+		defer cancel()
+		what, err := event(ctx, s.day)
+		if err != nil {
+			what = s.refused(err)
+		}
+		return nil, what, nil
+	}
+}
+
+// changeSchemaOnce adds an index to the accounts, or removes it.
+func changeSchemaOnce(ctx context.Context, s *storm, _ Stroke) (func() error, string, error) {
+	ctx, cancel := context.WithTimeout(ctx, operationTime)
+	defer cancel()
+	schema, what := trialSchema, "index taken away"
+	if s.indexed = !s.indexed; s.indexed {
+		const checks = "    checks:\n"
+		schema, what = strings.Replace(schema, checks, "    indexes:\n      by_balance: {columns: [balance, id]}\n"+checks, 1), "index added"
+	}
+	if _, err := s.cluster.Client().PutSchema(ctx, s.cluster.Group, []byte(schema), client.SchemaOptions{}); err != nil {
+		what = s.refused(err)
+	}
+	return nil, what, nil
+}
+
+// renewOne removes a node from the cluster, after its copies have been moved, and adds a new node
+// with an empty folder in its place. Whatever other faults there are, both operations must end or
+// fail.
+func renewOne(ctx context.Context, s *storm, k Stroke) (func() error, string, error) {
+	n := s.nodes(k)[0]
+	err := s.remove(ctx, n)
+	var refused *cluster.RefusedError
+	if errors.As(err, &refused) {
+		_, undone := s.cluster.Request(ctx, "POST", cluster.NodePath(n.Name, "undrain"), map[string]any{})
+		return nil, s.refused(err), undone
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	n.Stop()
+	if err := s.cluster.Rejoin(n); err != nil {
+		return nil, "", err
+	}
+	one, err := s.cluster.ClientOf(n.HTTP)
+	if err != nil {
+		return nil, "", err
+	}
+	defer one.Close()
+	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
+	defer cancel()
+	err = await.Until(ctx, n.Name+", new, is ready", func(ctx context.Context) error { return one.Ready(ctx, n.HTTP) })
+	return nil, fmt.Sprintf("%s removed, and a new %s joined", n.Name, n.Name), err
+}
+
+// remove moves a node's copies to other nodes, and removes the node.
+func (s *storm) remove(ctx context.Context, n *cluster.Node) error {
+	if _, err := s.cluster.Request(ctx, "POST", cluster.NodePath(n.Name, "drain"), map[string]bool{"partitions": true}); err != nil {
+		return err
+	}
+	n.MayEnd(true)
+	_, err := s.cluster.Request(ctx, "DELETE", cluster.NodePath(n.Name), nil)
+	if err != nil {
+		n.MayEnd(false)
+	}
+	return err
+}

@@ -1,0 +1,86 @@
+package trial
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"lockstep/bench/check"
+	"lockstep/bench/messages"
+	"lockstep/router/client"
+)
+
+// rightFeatures returns the end of a storm with two messages, two imported rows and one conversion.
+func rightFeatures() (*featureWork, *featureState) {
+	w := &featureWork{handled: 2, imported: 2, conversions: 1, log: messages.Log{Messages: 2, All: []messages.Delivery{
+		{Number: 0, ID: "a", Attempt: 1, Acknowledged: true}, {Number: 1, ID: "b", Attempt: 1, Acknowledged: true},
+	}}}
+	numbered := func() []featureRow { return []featureRow{{N: 0, Age: 1}, {N: 1, Age: 1}} }
+	run := func(second int64) featureRow {
+		return featureRow{Age: 1, Due: time.Unix(second, 0), At: time.Unix(second, 0)}
+	}
+	item := func(n int) featureRow {
+		return featureRow{N: n, Age: 1, Text: itemText(n), Revision: 7, Zip: []byte(`"7"`)}
+	}
+	s := &featureState{
+		rows:    map[string][]featureRow{"handled": numbered(), "made": numbered(), "runs": {run(1), run(3)}, "items": {item(0), item(1)}},
+		imports: []client.ImportProgress{{Position: 2, ImportCounts: client.ImportCounts{Inserted: 2}}},
+	}
+	s.dead, w.discarded = numbered()[:1], numbered()[1:]
+	s.timers.Calls.Made, s.timers.Expiry.Removed, s.timers.Schedules = 2, 2, []client.ScheduleInfo{{Committed: 2, Missed: 1}}
+	return w, s
+}
+
+func TestEachCheckOfFeaturesFindsItsFault(t *testing.T) {
+	var w *featureWork
+	var s *featureState
+	lose := func(table string) func() { return func() { s.rows[table] = s.rows[table][1:] } }
+	repeat := func(table string) func() { return func() { s.rows[table] = append(s.rows[table], s.rows[table][1]) } }
+	for i, c := range []struct {
+		fails string
+		spoil func()
+	}{
+		{"", func() {}},
+		{"topic_acknowledged_once", func() { w.log.All[0].Acknowledged = false }},
+		{"topic_handled_once", lose("handled")},
+		{"topic_handled_once", repeat("handled")},
+		{"topic_dead_or_discarded", func() { s.dead = nil }},
+		{"topic_dead_or_discarded", func() { s.dead = append(s.dead, w.discarded...) }},
+		{"timers_calls_once", lose("made")},
+		{"timers_calls_once", repeat("made")},
+		{"timers_calls_once", func() { s.timers.Calls.Failed = 1 }},
+		{"timers_runs_once", lose("runs")},
+		{"timers_runs_once", func() { repeat("runs")(); s.timers.Schedules[0].Committed++ }},
+		{"timers_runs_once", func() { s.timers.Schedules[0].Missed = 0 }},
+		{"timers_runs_once", func() { s.rows["runs"][0].At = time.Unix(0, 0) }},
+		{"timers_caught_up", func() { s.unsettled = errors.New("an expired file is still there") }},
+		{"timers_caught_up", func() { s.rows["sessions"] = []featureRow{{Age: 1}} }},
+		{"timers_caught_up", func() { s.timers.Expiry.Removed++ }},
+		{"imported_once", lose("items")},
+		{"imported_once", func() { s.rows["items"][0].Text = "" }},
+		{"imported_once", func() { s.imports[0].Inserted++ }},
+		{"rows_converted", func() { s.rows["made"][0].Age++ }},
+		{"rows_converted", func() { s.rows["items"][0].Zip = []byte("7") }},
+	} {
+		w, s = rightFeatures()
+		c.spoil()
+		for _, got := range w.check(s) {
+			if got.OK == (got.Name == c.fails) {
+				t.Errorf("case %d must only fail %q, but gives %+v", i, c.fails, got)
+			}
+		}
+		if c.fails != "" && !slices.ContainsFunc(w.check(s), func(got check.Result) bool { return got.Name == c.fails }) {
+			t.Errorf("there is no check %s", c.fails)
+		}
+	}
+}
+
+func TestADownloadMustHaveAPresentVersion(t *testing.T) {
+	sums := []string{"replaced", "present", "uploading", "not begun"}
+	for sum, ok := range map[string]bool{"replaced": false, "present": true, "uploading": true, "not begun": false, "mixed": false} {
+		if got := checkDownloads(sums, []download{{sum, 1, 2}}); got.OK != ok {
+			t.Errorf("%s content gives %+v", sum, got)
+		}
+	}
+}
