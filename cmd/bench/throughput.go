@@ -10,7 +10,6 @@ import (
 
 	"lockstep/bench/load"
 	"lockstep/bench/speed"
-	"lockstep/bench/trial"
 )
 
 func (a *app) throughputCommand() *cobra.Command {
@@ -130,34 +129,28 @@ func (a *app) certify(cmd *cobra.Command, c *common, of speed.ThroughputConfig, 
 	})
 }
 
-func (a *app) failoverCommand() *cobra.Command {
+func (a *app) overloadCommand() *cobra.Command {
 	var (
 		c   common
-		cfg speed.FailoverConfig
+		cfg speed.OverloadConfig
 	)
 	cmd := &cobra.Command{
-		Use:   "failover",
-		Short: "Measure the longest gap between two commits during a fault",
-		Long: `Inject a fault several times under load, and measure the longest time between two
-successive commits seen by any client.
+		Use:   "overload",
+		Short: "Measure throughput under overload",
+		Long: `Measure how many transactions per second the cluster can execute. Then send a multiple of
+that rate without waiting for answers. Rejected requests (429 overloaded) are not retried.
+The result shows the remaining throughput and how quickly requests are rejected.
 
-Faults: ` + strings.Join(speed.Faults(), ", ") + `.
-kill, pause, partition, disk-full and restart-all need bench's own cluster. partition also
-needs network namespaces. disk-full needs mount namespaces and keeps the nodes' data in
-memory. none measures the longest gap without a fault, as a baseline for the others.
-
-With bench's own cluster, each gap is split into detection (until another node gives up on
-the primary), election (until a node leads), client retry (until the request that ended
-the gap was sent; 0 if it waited at a node), first commit, and other (time that no
-election explains).`,
-		Example: `  bench failover --fault kill --repeat 5
-  bench failover --fault restart-all --connections 64 -o json`,
+The clients use more CPU during the overload. If they share a machine with the cluster,
+they cause part of the drop.`,
+		Example: `  bench overload --factor 4
+  bench overload --server 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 --connections 10000`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := speed.RunFailover(cmd.Context(), cfg)
+				result, err := speed.RunOverload(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
@@ -165,72 +158,35 @@ election explains).`,
 	c.flags(cmd, true)
 	c.outFlag(cmd)
 	f := cmd.Flags()
-	f.StringVar(&cfg.Fault, "fault", "kill", "`NAME` of the fault")
-	f.IntVar(&cfg.Repeat, "repeat", 5, "number of faults")
-	f.IntVar(&cfg.Connections, "connections", 16, "connections, one transfer at a time on each")
-	f.IntVar(&cfg.Accounts, "accounts", 10_000, "number of accounts")
+	f.Float64Var(&cfg.Factor, "factor", 4, "offered load as a multiple of the capacity")
+	f.IntVar(&cfg.Peak, "peak-connections", 256, "connections for measuring the capacity")
+	f.IntVar(&cfg.Connections, "connections", 8192, "connections during the overload, one request at a time on each")
+	f.StringVar(&cfg.Workload, "workload", "transfer", "workload to run: see bench throughput --help")
+	f.IntVar(&cfg.Size, "size", 0, "accounts, records, warehouses …: how much data there is (default: see bench throughput --help)")
+	f.SetNormalizeFunc(sizeNames)
+	f.DurationVar(&cfg.Warmup, "warmup", 2*time.Second, "warm-up time before each measurement")
+	f.DurationVar(&cfg.Duration, "duration", 10*time.Second, "measured time per phase")
 	return cmd
 }
 
-func (a *app) schemaCommand() *cobra.Command {
+func (a *app) scalingCommand() *cobra.Command {
 	var (
 		c   common
-		cfg speed.SchemaChangeConfig
+		cfg speed.ScalingConfig
 	)
 	cmd := &cobra.Command{
-		Use:   "schema",
-		Short: "Measure a schema change that scans every row, under load",
-		Long: `Add two indexes and a check to a large table while transfers run. Measure the time
-until the change takes effect, and the longest time between two successive commits
-seen by any client.`,
-		Example: `  bench schema --rows 1000000 --connections 64
-  bench schema --rows 1000000 --convert
-  bench schema --rows 100000 --kill -o json`,
-		Args: cobra.NoArgs,
+		Use:   "scaling",
+		Short: "Measure how throughput scales with copies, groups, data, batches and clients",
+		Long: `Measure transfers repeatedly, each time on a new cluster, and vary one number at a time:
+copies per group, groups, accounts, transactions per request, and clients. Each run ends
+with the checks of bench throughput. The first failure stops the series.`,
+		Example: `  bench scaling --duration 10s --out growth`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
 				cfg.Progress = progress
-				result, err := speed.RunSchemaChange(cmd.Context(), cfg)
-				return finish(cmd.Context(), a, &c, result, err)
-			})
-		},
-	}
-	c.flags(cmd, true)
-	c.outFlag(cmd)
-	f := cmd.Flags()
-	f.IntVar(&cfg.Rows, "rows", 1_000_000, "accounts that the change must scan")
-	f.IntVar(&cfg.Connections, "connections", 64, "connections, one transfer at a time on each")
-	f.BoolVar(&cfg.Convert, "convert", false, "rename a column and convert two instead; fail on a wrong value or, without --kill, a rejected request")
-	f.BoolVar(&cfg.Kill, "kill", false, "kill the primary in the middle of the change")
-	return cmd
-}
-
-func (a *app) chaosCommand() *cobra.Command {
-	var (
-		c   common
-		cfg trial.ChaosConfig
-	)
-	cmd := &cobra.Command{
-		Use:   "chaos",
-		Short: "Run transfers while processes are killed, and check the results",
-		Long: `Send transfers as NDJSON while processes are killed (one, the primary, two, all three)
-and restarted. Each transfer has its own id and is retried with that id if its outcome
-is unknown. Then check that:
-
-  - every acknowledged id committed exactly once, according to a ledger
-  - replaying the ledger reproduces the balances, and money is conserved
-  - the copies are equal
-  - a history of single keys is linearizable
-  - a history of transactions on lists is strictly serialisable`,
-		Example: `  bench chaos --transfers 100000
-  bench chaos --transfers 1000000 --kill-every 2s --seed 7 -o json`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg.Cluster, cfg.Seed = c.cluster, c.seed
-			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
-				cfg.Progress = progress
-				result, err := trial.RunChaos(cmd.Context(), cfg)
+				result, err := speed.RunScaling(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
 		},
@@ -238,10 +194,41 @@ is unknown. Then check that:
 	c.flags(cmd, false)
 	c.outFlag(cmd)
 	f := cmd.Flags()
-	f.IntVar(&cfg.Transfers, "transfers", 1_000_000, "number of transfers")
-	f.IntVar(&cfg.Connections, "connections", 8, "concurrent streams, spread over the nodes")
-	f.IntVar(&cfg.Batch, "batch", 200, "transfers per request")
-	f.IntVar(&cfg.Accounts, "accounts", 1000, "number of accounts")
-	f.DurationVar(&cfg.KillEvery, "kill-every", 2*time.Second, "average time between kills")
+	f.IntVar(&cfg.Connections, "connections", 64, "connections in the runs that do not vary them")
+	f.DurationVar(&cfg.Warmup, "warmup", time.Second, "warm-up time before each measurement")
+	f.DurationVar(&cfg.Duration, "duration", 5*time.Second, "measured time per run")
+	return cmd
+}
+
+func (a *app) idleCommand() *cobra.Command {
+	var (
+		c   common
+		cfg speed.IdleConfig
+	)
+	cmd := &cobra.Command{
+		Use:   "idle",
+		Short: "Measure what an idle group costs each node",
+		Long: `Measure three nodes with one idle group, add more groups, and measure again. The
+difference is the CPU time, memory, goroutines and open files that a group costs each of
+its nodes. Every group has three copies and a schema, but no rows.`,
+		Example: `  bench idle --groups 100`,
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg.Cluster = c.cluster
+			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
+				cfg.Progress = progress
+				result, err := speed.RunIdle(cmd.Context(), cfg)
+				if result == nil {
+					return err
+				}
+				return a.show(c.format, result, err)
+			})
+		},
+	}
+	c.flags(cmd, false)
+	f := cmd.Flags()
+	f.IntVar(&cfg.Groups, "groups", 100, "number of groups to add")
+	f.DurationVar(&cfg.Warmup, "warmup", 15*time.Second, "time for the cluster to settle before each measurement")
+	f.DurationVar(&cfg.Duration, "duration", 20*time.Second, "time of each of the two measurements")
 	return cmd
 }

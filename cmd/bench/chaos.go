@@ -9,6 +9,46 @@ import (
 	"lockstep/bench/trial"
 )
 
+func (a *app) chaosCommand() *cobra.Command {
+	var (
+		c   common
+		cfg trial.ChaosConfig
+	)
+	cmd := &cobra.Command{
+		Use:   "chaos",
+		Short: "Run transfers while processes are killed, and check the results",
+		Long: `Send transfers as NDJSON while processes are killed (one, the primary, two, all three)
+and restarted. Each transfer has its own id and is retried with that id if its outcome
+is unknown. Then check that:
+
+  - every acknowledged id committed exactly once, according to a ledger
+  - replaying the ledger reproduces the balances, and money is conserved
+  - the copies are equal
+  - a history of single keys is linearizable
+  - a history of transactions on lists is strictly serialisable`,
+		Example: `  bench chaos --transfers 100000
+  bench chaos --transfers 1000000 --kill-every 2s --seed 7 -o json`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg.Cluster, cfg.Seed = c.cluster, c.seed
+			return a.execute(&c, cfg.Validate, func(progress func(string)) error {
+				cfg.Progress = progress
+				result, err := trial.RunChaos(cmd.Context(), cfg)
+				return finish(cmd.Context(), a, &c, result, err)
+			})
+		},
+	}
+	c.flags(cmd, false)
+	c.outFlag(cmd)
+	f := cmd.Flags()
+	f.IntVar(&cfg.Transfers, "transfers", 1_000_000, "number of transfers")
+	f.IntVar(&cfg.Connections, "connections", 8, "concurrent streams, spread over the nodes")
+	f.IntVar(&cfg.Batch, "batch", 200, "transfers per request")
+	f.IntVar(&cfg.Accounts, "accounts", 1000, "number of accounts")
+	f.DurationVar(&cfg.KillEvery, "kill-every", 2*time.Second, "average time between kills")
+	return cmd
+}
+
 func (a *app) networkCommand() *cobra.Command {
 	var (
 		c   common
