@@ -17,7 +17,7 @@ func answers(t *testing.T, f http.HandlerFunc, args ...string) (code int, errs s
 	s := httptest.NewServer(f)
 	defer s.Close()
 	var out, wrong bytes.Buffer
-	code = run(append(args, "--server", s.URL), strings.NewReader(""), &out, &wrong)
+	code = execute(append(args, "--server", s.URL), strings.NewReader(""), &out, &wrong)
 	return code, wrong.String()
 }
 
@@ -80,7 +80,7 @@ func TestATaskHasItsWholeHistory(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(f))
 	defer s.Close()
 	var out, errs bytes.Buffer
-	code := run(strings.Fields("task get sweep --history --server "+s.URL), strings.NewReader(""), &out, &errs)
+	code := execute(strings.Fields("task get sweep --history --server "+s.URL), strings.NewReader(""), &out, &errs)
 	_, got, _ := strings.Cut(lines(out.String()), "\n\n")
 	want := `EPOCH HOLDER SINCE REASON WHY
 9 n3 2026-01-01T08:00:00Z normal

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
-	"os"
 	"strings"
 	"time"
 
@@ -164,18 +162,7 @@ func (r *backupFlags) flags(c *cobra.Command) {
 
 // find locates the named files in folders or buckets.
 func (r *backupFlags) find(ctx context.Context, names ...string) ([]*backups.File, error) {
-	sources := []source{fromEnvironment(os.LookupEnv)}
-	if r.config != "" {
-		file, err := fromFile(r.config)
-		if err != nil {
-			return nil, err
-		}
-		sources = append([]source{file}, sources...)
-	}
-	for _, s := range sources {
-		maps.DeleteFunc(s.values, func(name, _ string) bool { return !strings.HasPrefix(name, "backup-") })
-	}
-	cfg, err := mergeSources(sources...)
+	cfg, err := forBackups(r.config)
 	if err != nil {
 		return nil, err
 	}

@@ -40,8 +40,11 @@ type cutPoint struct {
 }
 
 func (a *app) backupCut() *cobra.Command {
-	var f taskFlags
-	var out string
+	var (
+		conn connection
+		form format
+		out  string
+	)
 	c := &cobra.Command{
 		Use:   "cut GROUP GROUP… --out FILE",
 		Short: "Back up several groups at one consistent point",
@@ -57,25 +60,25 @@ FILE gets the revisions, for lockstep restore --cut. The data goes to backup.dir
 				return usagef("name the file for the cut with --out FILE")
 			}
 			if !cmd.Flags().Changed("timeout") {
-				f.conn.timeout = operationTimeout
+				conn.timeout = operationTimeout
 			}
-			return a.writeCut(cmd, &f, slices.Compact(slices.Sorted(slices.Values(args))), out)
+			return a.writeCut(cmd, &conn, form, slices.Compact(slices.Sorted(slices.Values(args))), out)
 		}),
 	}
-	f.conn.flags(c)
-	f.form.flag(c)
+	conn.flags(c)
+	form.flag(c)
 	c.Flags().StringVar(&out, "out", "", "the `FILE` to write; - is standard output")
 	return c
 }
 
-func (a *app) writeCut(cmd *cobra.Command, f *taskFlags, groups []string, out string) error {
+func (a *app) writeCut(cmd *cobra.Command, conn *connection, form format, groups []string, out string) error {
 	target, err := a.outFile(out, outfile.Create)
 	if err != nil {
 		return usagef("--out: %w", err)
 	}
 	defer target.Discard()
-	f.conn.needsMajority(cmd)
-	ctx, cl, release, err := f.conn.open(cmd)
+	conn.needsMajority(cmd)
+	ctx, cl, release, err := conn.open(cmd)
 	if err != nil {
 		return err
 	}
@@ -94,7 +97,7 @@ func (a *app) writeCut(cmd *cobra.Command, f *taskFlags, groups []string, out st
 	if err != nil || isOutput(out) {
 		return err
 	}
-	return a.show(f.form, doc, func(w io.Writer) error {
+	return a.show(form, doc, func(w io.Writer) error {
 		t := newTable(w, "GROUP", "REVISION")
 		for _, p := range c.Groups {
 			t.add(p.Group, p.Revision)
@@ -138,7 +141,7 @@ func (a *app) backUpCut(ctx context.Context, cl *client.Client, groups []string)
 
 func (a *app) runBackup(ctx context.Context, cl *client.Client, group string) (*client.TaskRun, error) {
 	for {
-		run, err := a.runTask(ctx, cl, &taskFlags{group: group}, "backup", true)
+		run, err := a.runTask(ctx, cl, group, "backup", true)
 		if err != nil {
 			return nil, err
 		}

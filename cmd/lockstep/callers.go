@@ -132,7 +132,7 @@ node. Only the given limits change, and 0 removes a limit.`,
 				}
 			}
 			if len(change) == 0 {
-				return nil, &exitError{exitUsage, errors.New("name what to change: --rate, --concurrency, --max-bytes or --cost")}
+				return nil, exit(exitUsage, errors.New("name what to change: --rate, --concurrency, --max-bytes or --cost"))
 			}
 			return cl.LimitCaller(ctx, args[0], change)
 		},
@@ -248,7 +248,7 @@ func (a *app) roleList() *cobra.Command {
 			for _, r := range list.Roles {
 				t.add(r.Role, r.Group, strings.Join(list.Broken[r.Role], ", "))
 			}
-			return errors.Join(t.write(w), writeTroubles(a.err, &client.Status{Troubles: list.Troubles})) // scripts may read the table
+			return errors.Join(t.write(w), writeTroubles(a.err, list.Troubles)) // scripts may read the table
 		},
 	})
 }
@@ -311,7 +311,7 @@ A request is refused unless one of the caller's roles allows it.`,
 			}
 			r, problems := access.Parse(src)
 			if problems != nil {
-				return nil, &exitError{exitRefused, problemsOf(args[0], problems)}
+				return nil, exit(exitRefused, problemsOf(args[0], problems))
 			}
 			if rebind {
 				return cl.RebindRole(ctx, r.Name, src, dryRun)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -44,11 +45,7 @@ Existing groups keep their language until "lockstep schema upgrade" switches the
 			return cl.SetFormat(ctx, uint32(version))
 		},
 		table: func(w io.Writer, doc json.RawMessage) error {
-			var s struct {
-				Version, Newest uint32
-				Pending         []string
-				languages
-			}
+			var s api.FormatStatus
 			if err := decodeAnswer(doc, &s); err != nil {
 				return err
 			}
@@ -56,7 +53,7 @@ Existing groups keep their language until "lockstep schema upgrade" switches the
 			if len(s.Pending) > 0 {
 				fmt.Fprintf(w, "These groups still write an older format and will switch soon: %s\n", strings.Join(s.Pending, ", "))
 			}
-			return errors.Join(formatNote(w, s.Version, s.Newest), s.write(w))
+			return errors.Join(formatNote(w, s.Version, s.Newest), writeOldLanguages(w, &s))
 		},
 	})
 }
@@ -68,4 +65,17 @@ func formatNote(w io.Writer, version, newest uint32) error {
 	}
 	_, err := fmt.Fprintf(w, "All nodes know format %d. Once you are sure that you stay with this version: lockstep cluster format %d\n", newest, newest)
 	return err
+}
+
+// writeOldLanguages lists the groups with an earlier language, if there are any.
+func writeOldLanguages(w io.Writer, s *api.FormatStatus) error {
+	if len(s.OldLanguages) == 0 {
+		return nil
+	}
+	fmt.Fprintf(w, "New groups get language version %d. To switch these: lockstep schema upgrade --all\n", s.Language)
+	t := newTable(w, "GROUP", "LANGUAGE")
+	for _, g := range s.OldLanguages {
+		t.add(g.Group, fmt.Sprint(g.Language))
+	}
+	return t.write(w)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -70,7 +71,7 @@ func parseConfig(text []byte, values map[string]string, lines map[string]int) er
 			if at := slices.IndexFunc(all, func(s setting) bool { return s.name == asFlag }); at >= 0 {
 				return fmt.Errorf("line %d: unknown key %q: write %s", key.Line, key.Value, all[at].key())
 			}
-			return fmt.Errorf("line %d: unknown key %q; the keys are %s", key.Line, key.Value, strings.Join(sortedNames(known), ", "))
+			return fmt.Errorf("line %d: unknown key %q; the keys are %s", key.Line, key.Value, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 		}
 		if _, twice := values[one.name]; twice {
 			return fmt.Errorf("line %d: %s appears twice", key.Line, key.Value)

@@ -56,12 +56,13 @@ func TestCommandsForDeadMessages(t *testing.T) {
 }
 
 func TestDiscardingAllSparesMessagesThatDieMeanwhile(t *testing.T) {
+	const discardStep = 1000 // the most that one request lists or discards
 	const counted = discardStep + 2
 	_, info := startDev(t, "--nodes", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))
 	shop := shopAt(t, info)
 	lines := strings.NewReader(strings.Repeat(`{"value": 1}`+"\n", counted+2))
 	var said bytes.Buffer
-	if run([]string{"topic", "append", "shop", "orders", "--file", "-", "--server", addresses(info)}, lines, &said, &said) != exitDone {
+	if execute([]string{"topic", "append", "shop", "orders", "--file", "-", "--server", addresses(info)}, lines, &said, &said) != exitDone {
 		t.Fatal(&said)
 	}
 	for name, flag := range map[string]string{"asked": "--yes=false", "unasked": "--yes"} {
@@ -91,7 +92,7 @@ func TestDiscardingAllSparesMessagesThatDieMeanwhile(t *testing.T) {
 		}
 		server := httptest.NewServer(proxy)
 		said.Reset()
-		code := run([]string{"consumer", "discard", "shop", "orders", name, "--all", flag, "-o", "json", "--server", server.URL}, strings.NewReader(""), &said, &said)
+		code := execute([]string{"consumer", "discard", "shop", "orders", name, "--all", flag, "-o", "json", "--server", server.URL}, strings.NewReader(""), &said, &said)
 		server.Close()
 		asked := strings.Contains(said.String(), fmt.Sprint("all ", counted))
 		if code != exitDone || asked != (name == "asked") || !strings.Contains(said.String(), fmt.Sprintf(`{"count":%d}`, counted-1)) {

@@ -84,11 +84,11 @@ func (a *app) commandHandler(guard *tasks.Guard, argv []string) client.Handler {
 
 // startGuard starts the process that ends a worker's commands if the worker is killed.
 func startGuard() (*tasks.Guard, error) {
-	keeper := keeperCommand(0)
-	if keeper == nil {
+	self, err := ownExecutable()
+	if err != nil {
 		return nil, errors.New("this program can't find its own file")
 	}
-	return tasks.StartGuard([]string{keeper[0], "consumer", "guard"})
+	return tasks.StartGuard([]string{self, "consumer", "guard"})
 }
 
 // consumerGuardCommand is that process. Only workers run it.

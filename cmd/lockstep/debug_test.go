@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 )
 
 // startDebugServer starts a debug server and returns its address and log.
@@ -25,22 +27,29 @@ func startDebugServer(t *testing.T) (address string, log func(string), written *
 	return strings.TrimPrefix(srv.URL, "http://"), func(text string) { l.Debug(text) }, written
 }
 
+// executeDebug runs a command line of lockstep debug and returns its exit code.
+func executeDebug(args []string, out, errs io.Writer) int {
+	a, root := newApp(nil, out, errs), &cobra.Command{Use: "lockstep"}
+	root.AddCommand(a.debugCommand())
+	return a.execute(root, args)
+}
+
 func TestLogLevelChangesWhileANodeRuns(t *testing.T) {
 	address, log, written := startDebugServer(t)
 	log("before")
 	var out, errs bytes.Buffer
-	if code := run([]string{"debug", "level", "debug", "--debug", address}, nil, &out, &errs); code != exitDone || out.String() != "debug\n" {
+	if code := executeDebug([]string{"debug", "level", "debug", "--debug", address}, &out, &errs); code != exitDone || out.String() != "debug\n" {
 		t.Fatalf("%d %s %s", code, &out, &errs)
 	}
 	log("after")
 	if text := written.String(); strings.Contains(text, "before") || !strings.Contains(text, "after") {
 		t.Errorf("the log has %q", text)
 	}
-	if code := run([]string{"debug", "level", "loud", "--debug", address}, nil, &out, &errs); code == exitDone || !strings.Contains(errs.String(), "must be debug, info, warn or error") {
+	if code := executeDebug([]string{"debug", "level", "loud", "--debug", address}, &out, &errs); code == exitDone || !strings.Contains(errs.String(), "must be debug, info, warn or error") {
 		t.Errorf("%d %s", code, &errs)
 	}
 	_, port, _ := strings.Cut(address, ":")
-	if code := run([]string{"debug", "level", "--debug", "0.0.0.0:" + port}, nil, &out, &errs); code != exitUsage || !strings.Contains(errs.String(), "loopback") {
+	if code := executeDebug([]string{"debug", "level", "--debug", "0.0.0.0:" + port}, &out, &errs); code != exitUsage || !strings.Contains(errs.String(), "loopback") {
 		t.Errorf("%d %s", code, &errs)
 	}
 }
@@ -98,7 +107,7 @@ func TestBundle(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "b.tar.gz")
 	args := []string{"debug", "bundle", "--server", self, "--debug", address, "--file", file, "--profile", "1s"}
 	var out, errs bytes.Buffer
-	if code := run(args, nil, &out, &errs); code != exitDone || !strings.Contains(out.String(), "policies.json                    missing: ") {
+	if code := executeDebug(args, &out, &errs); code != exitDone || !strings.Contains(out.String(), "policies.json                    missing: ") {
 		t.Fatalf("%d %s %s", code, &out, &errs)
 	}
 	names := strings.Join(filesIn(t, file), " ")
@@ -107,7 +116,7 @@ func TestBundle(t *testing.T) {
 			t.Errorf("the archive lacks %s: %s", want, names)
 		}
 	}
-	if code := run(args, nil, &out, &errs); code != exitUsage {
+	if code := executeDebug(args, &out, &errs); code != exitUsage {
 		t.Errorf("an existing file was overwritten: exit code %d", code)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -26,7 +27,7 @@ type destruction struct {
 // confirm asks the user to type a name, because "y" is easily typed without reading. Without a
 // terminal it prints the loss and the remedy to standard error.
 func (a *app) confirm(d *destruction) error {
-	person := isInteractive(a.in) && isInteractive(unescaped(a.err))
+	person := isInteractive(a.in) && isInteractive(a.err)
 	if !person && d.needsYes {
 		return usagef("this %s for good: give --yes to confirm", d.does)
 	}
@@ -53,6 +54,9 @@ func (a *app) confirm(d *destruction) error {
 
 // isInteractive reports whether a stream is a terminal. /dev/null is not.
 func isInteractive(stream any) bool {
+	if w, ok := stream.(io.Writer); ok {
+		stream = unescaped(w)
+	}
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }

@@ -41,7 +41,7 @@ func typed(t *testing.T, line string, args ...string) (code int, shown string) {
 			}
 		}
 	}()
-	code = run(args, terminal, terminal, terminal)
+	code = execute(args, terminal, terminal, terminal)
 	terminal.Close()
 	return code, <-screen
 }
@@ -139,7 +139,7 @@ To get it back, as long as the log reaches back to the group's beginning: lockst
 	}
 	defer null.Close()
 	var out, errs bytes.Buffer
-	if code := run(apply(c), null, &out, &errs); code != exitDone || out.String() != "g: applied\n" || strings.Count(errs.String(), listed) != 2 {
+	if code := execute(apply(c), null, &out, &errs); code != exitDone || out.String() != "g: applied\n" || strings.Count(errs.String(), listed) != 2 {
 		t.Errorf("in a script: exit code %d\n%s\n%s", code, &out, &errs)
 	}
 	puts(c, "refuse", `"12"`, "refuse", `"13"`)
@@ -152,7 +152,7 @@ To get it back, as long as the log reaches back to the group's beginning: lockst
 		c := newDropping(t)
 		c.fromLog, c.backups = false, backups
 		errs.Reset()
-		if code := run(apply(c), null, &out, &errs); code != exitDone || !strings.Contains(errs.String(), "The log no longer reaches back") || !strings.Contains(errs.String(), want) {
+		if code := execute(apply(c), null, &out, &errs); code != exitDone || !strings.Contains(errs.String(), "The log no longer reaches back") || !strings.Contains(errs.String(), want) {
 			t.Errorf("%s: exit code %d\n%s", backups, code, &errs)
 		}
 	}
@@ -212,12 +212,12 @@ func TestDestructiveCommandsAskFirst(t *testing.T) {
 		}
 		var out, errs bytes.Buffer
 		if line == "group delete g" { // the only one that needs --yes in scripts
-			if code := run(args, strings.NewReader(""), &out, &errs); code != exitUsage || !strings.Contains(errs.String(), "give --yes") || gone {
+			if code := execute(args, strings.NewReader(""), &out, &errs); code != exitUsage || !strings.Contains(errs.String(), "give --yes") || gone {
 				t.Errorf("%s in a script: exit code %d, gone: %t, %s", line, code, gone, &errs)
 			}
 			args = append(args, "--yes")
 		}
-		if code := run(args, strings.NewReader(""), &out, &errs); code != exitDone || !gone {
+		if code := execute(args, strings.NewReader(""), &out, &errs); code != exitDone || !gone {
 			t.Errorf("%s in a script: exit code %d, gone: %t, %s", line, code, gone, &errs)
 		}
 	}

@@ -117,7 +117,7 @@ func (a *app) dev(ctx context.Context, o dev.Options, schemaFile string, asJSON 
 	}
 	took := time.Since(began)
 	if info := c.Info(); schemaFile != "" && !c.Fresh() {
-		a.offerSchema(ctx, devSchema{info.Nodes[0].HTTP, info.Group, schemaFile, o.Schema}, !asJSON && a.canAsk())
+		a.offerSchema(ctx, devSchema{server: info.Nodes[0].HTTP, group: info.Group, file: schemaFile, document: o.Schema}, !asJSON && a.canAsk())
 		if ctx.Err() != nil {
 			return c.Stop()
 		}
@@ -163,7 +163,7 @@ func (a *app) devRestart() *cobra.Command {
 			n, err := dev.AskRestart(ctx, dir, args[0])
 			stop()
 			if errors.Is(err, dev.ErrNotRunning) || ctx.Err() != nil {
-				return &exitError{exitUnavailable, err}
+				return exit(exitUnavailable, err)
 			}
 			if err != nil {
 				return err

@@ -78,7 +78,11 @@ func (a *app) listDependants(ctx context.Context, cl *client.Client, s devSchema
 	if stop(); err != nil {
 		return err
 	}
-	var result schemaAnswer
+	var result struct {
+		Plan struct {
+			Dependants []struct{ Kind, Detail string }
+		}
+	}
 	if err := decodeAnswer(answer, &result); err != nil {
 		return err
 	}
@@ -124,5 +128,5 @@ func (s devSchema) advice() string {
 // canAsk reports whether a person can answer. A background job would be stopped by reading.
 func (a *app) canAsk() bool {
 	in, ok := a.in.(*os.File)
-	return ok && isInteractive(unescaped(a.err)) && inForeground(in)
+	return ok && isInteractive(a.err) && inForeground(in)
 }

@@ -17,8 +17,10 @@ const (
 	exitFinal       = 4 // the node can't run until its data folder or its version changes
 )
 
-// exitError attaches an exit code to an error. If err is nil, nothing is printed, because the
+// exit attaches an exit code to an error. If err is nil, nothing is printed, because the
 // command has already reported the failure.
+func exit(code int, err error) error { return &exitError{code, err} }
+
 type exitError struct {
 	code int
 	err  error
@@ -35,9 +37,10 @@ func (e *exitError) Unwrap() error { return e.err }
 
 // usagef reports a mistake in the command line or the configuration.
 func usagef(format string, args ...any) error {
-	return &exitError{code: exitUsage, err: fmt.Errorf(format, args...)}
+	return exit(exitUsage, fmt.Errorf(format, args...))
 }
 
+// exitCode returns the code that the program ends with after err.
 func exitCode(err error) int {
 	var own *exitError
 	var problem *client.Problem

@@ -124,7 +124,7 @@ func (e *tableExport) chooseFormat() error {
 		e.out = cmp.Or(e.out, e.group)
 	}
 	e.out = cmp.Or(e.out, "-")
-	if isOutput(e.out) && (e.format == "xlsx" || e.compression != "") && isInteractive(unescaped(e.app.out)) {
+	if isOutput(e.out) && (e.format == "xlsx" || e.compression != "") && isInteractive(e.app.out) {
 		return usagef("a terminal can't show this format: add --out %s.%s%s", cmp.Or(e.table, e.group), e.format, e.compression)
 	}
 	return nil
@@ -171,7 +171,7 @@ func (e *tableExport) run(ctx context.Context) error {
 }
 
 func (e *tableExport) write(ctx context.Context, source *exporter.Export) error {
-	if began := time.Now(); !isOutput(e.out) || !isInteractive(unescaped(e.app.out)) {
+	if began := time.Now(); !isOutput(e.out) || !isInteractive(e.app.out) {
 		defer e.app.progress(func() string {
 			rate := float64(source.Rows()) / time.Since(began).Seconds()
 			return fmt.Sprintf("exported %s rows, %s per second", humanize.Comma(source.Rows()), humanize.Comma(int64(rate)))

@@ -137,7 +137,7 @@ func TestExportUsage(t *testing.T) {
 		"--all --out all.csv":           "name a folder",
 	} {
 		var errs strings.Builder
-		if code := run(strings.Fields("export g --server , "+args), nil, io.Discard, &errs); code != exitUsage || !strings.Contains(errs.String(), want) {
+		if code := execute(strings.Fields("export g --server , "+args), nil, io.Discard, &errs); code != exitUsage || !strings.Contains(errs.String(), want) {
 			t.Errorf("%s: %d %s", args, code, &errs)
 		}
 	}

@@ -153,7 +153,7 @@ func (a *app) fileRemoveCommand() *cobra.Command {
 			switch left := len(args) - 2 - i; {
 			case fileProblemCode(err) == "unknown_file":
 				fmt.Fprintf(a.err, "lockstep: %s: %v\n", plain(path), err)
-				missing = &exitError{code: exitRefused}
+				missing = exit(exitRefused, nil)
 			case err != nil && left > 0:
 				return fmt.Errorf("%s: %w\nnot tried: the %s after it", path, err, counted(uint64(left), "path"))
 			case err != nil:

@@ -43,11 +43,11 @@ read it. A pipe gets the data at once, so check the exit code. A terminal gets o
 			ctx, release = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 			defer release()
 		}
-		switch err := a.downloadFile(ctx, files, path, to, isOutput(name) && isInteractive(unescaped(a.out))); {
+		switch err := a.downloadFile(ctx, files, path, to, isOutput(name) && isInteractive(a.out)); {
 		case err == nil:
 			return to.Commit()
 		case ctx.Err() != nil:
-			return &exitError{code: exitUnavailable, err: fmt.Errorf("interrupted: %s is unchanged", name)}
+			return exit(exitUnavailable, fmt.Errorf("interrupted: %s is unchanged", name))
 		case fileProblemCode(err) == "unknown_file" && name != "-":
 			if _, other := files.Stat(ctx, name); other == nil {
 				return usagef("the group has no file %s, but it has %s: the order is GROUP PATH FILE", path, name)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"time"
@@ -51,15 +50,5 @@ func (m *fileMeter) text() string {
 
 // showFileProgress redraws a line on a terminal, and otherwise prints one now and then.
 func (a *app) showFileProgress(m *fileMeter) (stop func()) {
-	if isTerminal(a.err) {
-		return a.progress(m.text)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var logging sync.WaitGroup
-	logging.Go(func() {
-		for pause(ctx, importLogEvery) {
-			fmt.Fprintln(a.err, plain(m.text()))
-		}
-	})
-	return func() { cancel(); logging.Wait() }
+	return a.loggedProgress(m.text, func(line string) { fmt.Fprintln(a.err, plain(line)) })
 }

@@ -157,7 +157,7 @@ func uploadFailure(err error, continued, given, interrupted bool) error {
 		id, outcome = u.ID, u.Outcome
 	}
 	if interrupted && u != nil {
-		err = &exitError{code: exitUnavailable, err: errors.New("interrupted")}
+		err = exit(exitUnavailable, errors.New("interrupted"))
 	}
 	switch code := fileProblemCode(err); {
 	case outcome == client.Unknown:

@@ -54,7 +54,7 @@ func TestFileCancelReportsEachUpload(t *testing.T) {
 	}))
 	defer s.Close()
 	var out, errs bytes.Buffer
-	code := run([]string{"file", "cancel", "bank", "a", "--server", s.URL}, strings.NewReader(""), &out, &errs)
+	code := execute([]string{"file", "cancel", "bank", "a", "--server", s.URL}, strings.NewReader(""), &out, &errs)
 	if code != 1 || out.String() != "ended has ended already\ncancelled open: 3 B of a\n" {
 		t.Errorf("exit code %d, and the output:\n%s", code, &out)
 	}

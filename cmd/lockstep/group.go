@@ -17,7 +17,7 @@ import (
 )
 
 func (a *app) groupCommand() *cobra.Command {
-	return a.parentCommand("group", "Create, list, repair and delete redundancy groups", a.groupCreate(), a.groupList(), a.groupGet(), a.groupDelete(), a.groupTrust(), a.groupSkip(), a.groupRecover(), a.groupRepair(), a.groupFork(), a.groupWriteBack(), a.groupHandover(), a.groupSettings())
+	return a.parentCommand("group", "Create, list, repair and delete redundancy groups", a.groupCreate(), a.groupList(), a.groupGet(), a.groupDelete(), a.groupTrust(), a.groupSkip(), a.groupRecover(), a.groupRepair(), a.groupHandover(), a.groupSettings())
 }
 
 func (a *app) groupCreate() *cobra.Command {

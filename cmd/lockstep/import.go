@@ -122,7 +122,7 @@ func (r *importRun) session(cmd *cobra.Command, group string, work func(ctx cont
 		r.say("import " + r.id)
 	}
 	if err = work(ctx); err != nil && ctx.Err() != nil {
-		err = &exitError{exitUnavailable, errors.New("interrupted; the last batch may still commit")}
+		err = exit(exitUnavailable, errors.New("interrupted; the last batch may still commit"))
 	}
 	if err != nil && !r.dryRun && (len(r.reports) > 0 || r.resume != "" && exitCode(err) == exitUnavailable) {
 		if r.create { // a person may have chosen it
@@ -148,7 +148,7 @@ func (r *importRun) table(ctx context.Context, t importTable) error {
 	} else if r.skip {
 		o.Existing = "skip"
 	}
-	defer r.showProgress(meter)()
+	defer r.loggedProgress(meter.text, r.say)()
 	var report *importer.Report
 	var err error
 	if t.isNew && r.dryRun {
@@ -256,6 +256,9 @@ func (r *importRun) readFile(ctx context.Context, table string, in io.Reader, si
 	return r.copyFile(ctx, importTable{name: table, matcher: matcher, rejects: r.rejects}, in, size)
 }
 
+// slowStart is how long the start of the input may take before the command says what it waits for.
+const slowStart = 5 * time.Second
+
 // copyFile imports a file into t, which has no source yet.
 func (r *importRun) copyFile(ctx context.Context, t importTable, in io.Reader, size int64) error {
 	reading, interrupt := context.WithCancel(ctx)
@@ -263,7 +266,7 @@ func (r *importRun) copyFile(ctx context.Context, t importTable, in io.Reader, s
 	if size == 0 {
 		in = interruptible(reading, in)
 	}
-	slow := time.AfterFunc(importLogEvery, func() { r.say("reading the start of the input, which decides how all rows are read") })
+	slow := time.AfterFunc(slowStart, func() { r.say("reading the start of the input, which decides how all rows are read") })
 	file, err := importer.OpenFile(in, importer.FileOptions{
 		Options: r.reading, Matcher: t.matcher, Size: size, Partial: r.upsert || r.skip, Notify: r.note,
 	})

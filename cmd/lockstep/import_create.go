@@ -127,7 +127,7 @@ func (r *importRun) offerTable(ctx context.Context, missing error, table string,
 		return missing
 	case isExportFolder(table):
 		return fmt.Errorf("%w\nTo import the folder %s, add --all", missing, table)
-	case r.dryRun || !isInteractive(r.in) || !isInteractive(unescaped(r.err)) || in == r.in:
+	case r.dryRun || !isInteractive(r.in) || !isInteractive(r.err) || in == r.in:
 		return fmt.Errorf("%w\nAdd --create to derive the table from the input, or --print-schema to see it first", missing)
 	}
 	r.say(missing.Error())

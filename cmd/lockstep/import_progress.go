@@ -1,16 +1,12 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"time"
 
 	"lockstep/cmd/lockstep/importer"
 )
-
-// importLogEvery is the time between progress lines if standard error is not a terminal.
-const importLogEvery = 5 * time.Second
 
 // importMeter measures an import. Rows of earlier runs don't count towards the rate.
 type importMeter struct {
@@ -54,20 +50,6 @@ func (m *importMeter) text() string {
 		text += fmt.Sprintf(", %d%%, %s left", int(100*m.now.Share), left.Round(time.Second))
 	}
 	return text
-}
-
-func (r *importRun) showProgress(m *importMeter) (stop func()) {
-	if isTerminal(r.err) {
-		return r.progress(m.text)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var logging sync.WaitGroup
-	logging.Go(func() {
-		for pause(ctx, importLogEvery) {
-			r.say(m.text())
-		}
-	})
-	return func() { cancel(); logging.Wait() }
 }
 
 // say prints a line on standard error. On a terminal it replaces the progress line.

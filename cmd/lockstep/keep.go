@@ -11,13 +11,10 @@ import (
 	"lockstep/router/tasks"
 )
 
-// keeperCommand returns the command line that starts a keeper. It runs this executable, even if
-// an upgrade has replaced the file. core is the core file limit for task commands.
+// keeperCommand returns the command line that starts a keeper. core is the core file limit for
+// task commands.
 func keeperCommand(core uint64) []string {
-	self, err := os.Executable()
-	if runtime.GOOS == "linux" {
-		self, err = "/proc/self/exe", nil
-	}
+	self, err := ownExecutable()
 	if err != nil {
 		return nil // the node will report that it can't run commands
 	}
@@ -48,4 +45,12 @@ func (a *app) keepCommand() *cobra.Command {
 			return nil
 		}),
 	}
+}
+
+// ownExecutable returns a path that runs this program, even if an upgrade has replaced its file.
+func ownExecutable() (string, error) {
+	if runtime.GOOS == "linux" {
+		return "/proc/self/exe", nil
+	}
+	return os.Executable()
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,7 +17,7 @@ import (
 func main() {
 	crashByAbort()
 	prepareConsole()
-	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(execute(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
 // app holds the streams that all commands use.
@@ -27,10 +28,23 @@ type app struct {
 	started bool // the command line was parsed, so errors are no longer usage errors
 }
 
-// run executes a command line and returns its exit code.
-func run(args []string, in io.Reader, out, errs io.Writer) int {
-	a := &app{in: in, out: escapedIfTerminal(out), err: escapedIfTerminal(errs)}
-	root := a.root()
+// newApp returns an app that protects terminals from the control characters in its output.
+func newApp(in io.Reader, out, errs io.Writer) *app {
+	return &app{in: in, out: escapedIfTerminal(out), err: escapedIfTerminal(errs)}
+}
+
+// execute runs a command line and returns its exit code.
+func execute(args []string, in io.Reader, out, errs io.Writer) int {
+	a := newApp(in, out, errs)
+	return a.execute(a.root(), args)
+}
+
+// execute runs a command line below root, prints its error and returns its exit code.
+func (a *app) execute(root *cobra.Command, args []string) int {
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.SetIn(a.in)
+	root.SetOut(a.out)
+	root.SetErr(a.err)
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(context.Background())
 	if err == nil {
@@ -41,10 +55,10 @@ func run(args []string, in io.Reader, out, errs io.Writer) int {
 		code = exitUsage
 	}
 	if text := errorText(cmd, err); text != "" {
-		fmt.Fprintln(escaper{errs}, "lockstep:", text)
+		fmt.Fprintln(escaper{unescaped(a.err)}, "lockstep:", text)
 	}
 	if code == exitUsage {
-		fmt.Fprintf(errs, "Run '%s --help' for usage.\n", cmd.CommandPath())
+		fmt.Fprintf(a.err, "Run '%s --help' for usage.\n", cmd.CommandPath())
 	}
 	return code
 }
@@ -62,34 +76,26 @@ Then:     lockstep status
 
 Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try again),
 4 the node can't start without an operator's help.`,
-		Version:       versionText(),
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Args:          onlySubcommands,
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Version: versionText(),
+		Args:    onlySubcommands,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.SetIn(a.in)
-	root.SetOut(a.out)
-	root.SetErr(a.err)
 	root.SetVersionTemplate("lockstep {{.Version}}\n")
 	root.AddGroup(
-		&cobra.Group{ID: "run", Title: "Running nodes:"},
-		&cobra.Group{ID: "use", Title: "Using a cluster:"},
-		&cobra.Group{ID: "operate", Title: "Operating a cluster:"},
+		&cobra.Group{ID: sectionRun, Title: "Running nodes:"},
+		&cobra.Group{ID: sectionUse, Title: "Using a cluster:"},
+		&cobra.Group{ID: sectionOperate, Title: "Operating a cluster:"},
 	)
-	add := func(group string, commands ...*cobra.Command) {
-		for _, c := range commands {
-			c.GroupID = group
-			root.AddCommand(c)
+	root.AddCommand(slices.Concat(
+		runCommands(a), dataCommands(a), schemaCommands(a), transferCommands(a), servicesCommands(a),
+		backupCommands(a), placementCommands(a), accessCommands(a), clusterCommands(a),
+	)...)
+	root.AddCommand(a.manCommand())
+	for _, c := range root.Commands() {
+		if c.Name() == "group" { // these two belong to other subjects
+			c.AddCommand(a.groupFork(), a.groupWriteBack())
 		}
 	}
-	add("run", a.devCommand(), a.serveCommand(), a.certCommand())
-	root.AddCommand(a.keepCommand(), a.manCommand())
-	add("use", a.txCommand(), a.queryCommand(), a.sqlCommand(), a.importCommand(), a.exportCommand(), a.changesCommand(), a.topicCommand(), a.consumerCommand(),
-		a.fileCommand(), a.scheduleCommand(), a.laterCommand(), a.schemaCommand(), a.taskCommand())
-	add("operate", a.groupCommand(), a.partitionCommand(), a.nodeCommand(), a.clusterCommand(), a.policyCommand(), a.statusCommand(), a.topCommand(), holdCommand(a), a.verifyCommand(),
-		a.backupCommand(), a.restoreCommand(), a.replayCommand(),
-		a.authCommand(), a.tokenCommand(), a.roleCommand(), a.auditCommand(), a.debugCommand())
 	acceptUnits(root)
 	return root
 }
@@ -132,4 +138,19 @@ func onlySubcommands(cmd *cobra.Command, args []string) error {
 
 func versionText() string {
 	return fmt.Sprintf("%s (%s, %s/%s)", version.String(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
+// The sections of lockstep --help.
+const (
+	sectionRun     = "run"
+	sectionUse     = "use"
+	sectionOperate = "operate"
+)
+
+// inSection puts commands into a section of lockstep --help, and returns them.
+func inSection(section string, commands ...*cobra.Command) []*cobra.Command {
+	for _, c := range commands {
+		c.GroupID = section
+	}
+	return commands
 }

@@ -217,7 +217,7 @@ func (a *app) nodeReplace() *cobra.Command {
 			if client.HasCode(err, "not_found") {
 				// The node was already replaced, unless it is the successor that is missing.
 				if _, missing := cl.Node(ctx, with); missing != nil {
-					return nil, &exitError{exitRefused, errors.New(err.Error())}
+					return nil, exit(exitRefused, errors.New(err.Error()))
 				}
 			}
 			return doc, err

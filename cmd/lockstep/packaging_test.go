@@ -138,7 +138,7 @@ func manifests(t *testing.T) (script string, pod podSpec) {
 
 func TestManualPages(t *testing.T) {
 	dir := t.TempDir()
-	if code := run([]string{"man", dir}, nil, os.Stdout, os.Stderr); code != exitDone {
+	if code := execute([]string{"man", dir}, nil, os.Stdout, os.Stderr); code != exitDone {
 		t.Fatalf("exit code %d", code)
 	}
 	for _, page := range []string{"lockstep.1", "lockstep-serve.1", "lockstep-debug-bundle.1"} {

@@ -109,7 +109,7 @@ func readPolicies(files []string) (set *policy.Set, warnings []string, err error
 		}
 	}
 	if bad != nil {
-		return nil, nil, &exitError{exitUsage, errors.Join(bad...)}
+		return nil, nil, exit(exitUsage, errors.Join(bad...))
 	}
 	return set, warnings, nil
 }
@@ -122,7 +122,7 @@ func (a *app) recorded(cmd *cobra.Command, conn *connection, group string, since
 	case from != "":
 		f, err := os.Open(from)
 		if err != nil {
-			return nil, &exitError{exitUsage, err}
+			return nil, exit(exitUsage, err)
 		}
 		return f, nil
 	}

@@ -43,7 +43,7 @@ Exit codes: 0 all are valid, 1 at least one is not.`,
 				}
 			}
 			if wrong != nil {
-				return &exitError{exitRefused, errors.Join(wrong...)}
+				return exit(exitRefused, errors.Join(wrong...))
 			}
 			return nil
 		}),

@@ -188,7 +188,7 @@ func (a *app) documentsOfPolicies(files []string) (list []policyFile, err error)
 		list = append(list, policyFile{p.Name, src})
 	}
 	if wrong != nil {
-		return nil, &exitError{exitRefused, errors.Join(wrong...)}
+		return nil, exit(exitRefused, errors.Join(wrong...))
 	}
 	return list, nil
 }

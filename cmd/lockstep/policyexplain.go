@@ -72,7 +72,7 @@ func (a *app) explainInCluster(ctx context.Context, cl *client.Client, form form
 		}
 		p, problems := policy.Parse(src)
 		if problems != nil {
-			return &exitError{exitRefused, problemsOf(file, problems)}
+			return exit(exitRefused, problemsOf(file, problems))
 		}
 		if doc, err = p.MarshalJSON(); err != nil {
 			return err
@@ -106,11 +106,11 @@ func (a *app) explainOffline(files []string, status string, nodes []string) (*po
 	}
 	src, err := a.document("", status)
 	if err != nil {
-		return nil, &exitError{exitUsage, err}
+		return nil, exit(exitUsage, err)
 	}
 	in, problems := policy.ParseInput(src)
 	if problems != nil {
-		return nil, &exitError{exitUsage, problemsOf(status, problems)}
+		return nil, exit(exitUsage, problemsOf(status, problems))
 	}
 	if len(nodes) > 0 {
 		o, err := overrides(nodes)

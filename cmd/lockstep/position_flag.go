@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"strconv"
+	"strings"
 
 	"lockstep/router/client"
 )
@@ -15,7 +16,7 @@ func (p *positionFlag) String() string { return string(*p) }
 func (p *positionFlag) Type() string { return "start|end|REVISION" }
 
 func (p *positionFlag) Set(text string) error {
-	word := client.Position(keyword(text))
+	word := client.Position(strings.ToLower(strings.TrimSpace(text)))
 	if _, err := strconv.ParseUint(string(word), 10, 64); err != nil && word != client.FromStart && word != client.FromEnd {
 		return errors.New("must be start, end or a revision")
 	}

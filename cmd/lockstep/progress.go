@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"sync"
@@ -12,6 +13,9 @@ const progressAfter = 2 * time.Second
 
 // progressEvery is the time between redraws.
 const progressEvery = 500 * time.Millisecond
+
+// logEvery is the time between progress lines if standard error is not a terminal.
+const logEvery = 5 * time.Second
 
 // progress shows a progress line on standard error if that is a terminal. stop erases it. Another
 // goroutine calls text for each redraw.
@@ -26,6 +30,22 @@ func (a *app) progress(text func() string) (stop func()) {
 		close(done)
 		finished.Wait()
 	})
+}
+
+// loggedProgress is progress for long transfers. If standard error is not a terminal, it passes a line
+// to log now and then.
+func (a *app) loggedProgress(text func() string, log func(line string)) (stop func()) {
+	if isTerminal(a.err) {
+		return a.progress(text)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var logging sync.WaitGroup
+	logging.Go(func() {
+		for pause(ctx, logEvery) {
+			log(text())
+		}
+	})
+	return func() { cancel(); logging.Wait() }
 }
 
 // waiting shows a progress line with a fixed text.

@@ -53,15 +53,15 @@ func (r *reloader) reload() {
 	} else {
 		log.Info("reload: the log level is the same", "level", levelName(before))
 	}
-	if changed := r.needRestart(cfg.given); len(changed) > 0 {
+	if changed := cfg.needRestart(&r.started); len(changed) > 0 {
 		log.Warn("reload: settings have changed that need a restart", "settings", strings.Join(changed, ", "))
 	}
 }
 
 // needRestart lists the settings that differ from the running ones.
-func (r *reloader) needRestart(now map[string]string) (changed []string) {
+func (c *serveConfig) needRestart(running *serveConfig) (changed []string) {
 	for _, one := range settings() {
-		if one.name != "log-level" && now[one.name] != r.started.given[one.name] {
+		if one.name != "log-level" && c.given[one.name] != running.given[one.name] {
 			changed = append(changed, one.key())
 		}
 	}

@@ -14,7 +14,7 @@ import (
 var (
 	// codesWithParameters are the problems whose remedy names parameters of the API. Others may quote
 	// a user's data, which must stay as it is.
-	codesWithParameters = []string{codeDrops, codeBreaks, codeUnknownRevision, "compacted", "no_quorum"}
+	codesWithParameters = []string{"drops_data", "breaks_dependants", "unknown_revision", "compacted", "no_quorum"}
 
 	apiParameter = regexp.MustCompile(` (drops|breaks|from|consistency)=`)
 	apiIfMatch   = regexp.MustCompile(`the header If-Match: ("\d+")`)
@@ -24,8 +24,6 @@ var (
 
 	apiHint = regexp.MustCompile(`([ (])\??(group|limit|timeout|tables|explain)=(?:true\b|(\)|$))`)
 )
-
-const codeUnknownRevision = "unknown_revision"
 
 // errorText returns an error's text, with the command's flags in the place of the API's parameters.
 func errorText(cmd *cobra.Command, err error) string {

@@ -74,7 +74,6 @@ func TestRemediesNameCommandsThatExist(t *testing.T) {
 }
 
 func TestRemediesNameFlagsInsteadOfParameters(t *testing.T) {
-	root := (&app{}).root()
 	for _, c := range [][4]string{
 		{"task get", "ambiguous", "say which with ?group=", "say which with --group"},
 		{"query", "deadline_exceeded", "read in pages (limit=), or allow more time (timeout=)", "read in pages (--limit), or allow more time (--timeout)"},
@@ -85,9 +84,18 @@ func TestRemediesNameFlagsInsteadOfParameters(t *testing.T) {
 		{"changes", "forbidden", `"a from=b timeout="`, `"a from=b timeout="`},
 		{"query", "invalid", "(limit=)", "(limit=)"},
 	} {
+		var errs strings.Builder
+		a := newApp(nil, nil, &errs)
+		root := a.root()
 		cmd, _, err := root.Find(strings.Fields(c[0]))
-		if got := errorText(cmd, &client.Problem{Code: c[1], Detail: c[2]}); err != nil || got != c[1]+": "+c[3] {
-			t.Errorf("%s: %q, %v; want %q", c[0], got, err, c[3])
+		if err != nil {
+			t.Fatal(err)
+		}
+		cmd.Args = nil
+		cmd.RunE = a.runs(func(*cobra.Command, []string) error { return &client.Problem{Code: c[1], Detail: c[2]} })
+		a.execute(root, strings.Fields(c[0]))
+		if got := errs.String(); got != "lockstep: "+c[1]+": "+c[3]+"\n" {
+			t.Errorf("%s: %q; want %q", c[0], got, c[3])
 		}
 	}
 }

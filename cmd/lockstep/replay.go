@@ -187,9 +187,9 @@ func encodeJSON(doc any) (json.RawMessage, error) {
 func replayError(r *replayed) error {
 	switch {
 	case !r.Equal:
-		return &exitError{exitRefused, errors.New("the replay differs from the recording: the file was altered, the copy that wrote it differs, or this version executes it differently")}
+		return exit(exitRefused, errors.New("the replay differs from the recording: the file was altered, the copy that wrote it differs, or this version executes it differently"))
 	case r.Rehearsal != nil && !r.Rehearsal.Equal:
-		return &exitError{exitRefused, nil}
+		return exit(exitRefused, nil)
 	}
 	return nil
 }

@@ -214,7 +214,10 @@ func checkFollowingExport(t *testing.T, info dev.Info, file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var e exported
+	var e struct {
+		Snapshot bool
+		From, To struct{ Revision uint64 }
+	}
 	if err := json.Unmarshal(out, &e); err != nil || !e.Snapshot {
 		t.Fatalf("%v: %s%s", err, out, p.errs.String())
 	}

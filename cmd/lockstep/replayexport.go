@@ -124,7 +124,7 @@ func (a *app) export(cmd *cobra.Command, conn *connection, form format, group, o
 	case sink.failed != nil:
 		return fmt.Errorf("writing %s: %w", out, sink.failed)
 	default:
-		return &exitError{exitUnavailable, fmt.Errorf("the recording broke off, %s: %w", left, err)}
+		return exit(exitUnavailable, fmt.Errorf("the recording broke off, %s: %w", left, err))
 	}
 	if err := target.Commit(); err != nil {
 		return fmt.Errorf("writing %s: %w", out, err)

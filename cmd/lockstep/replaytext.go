@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -139,7 +141,7 @@ func tablesText(w io.Writer, tables []replay.TableDiff) (same uint64, err error)
 		}
 		t.add(d.Table, d.OnlyBefore, d.OnlyAfter, d.Changed, cmp.Or(note, "-"))
 	}
-	if len(t.rows) > 1 {
+	if t.len() > 1 {
 		err = t.write(w)
 	}
 	return same, err
@@ -219,7 +221,7 @@ func changedText(d *replay.RowDiff) string {
 		return plain(string(d.Before) + " → " + string(d.After)) // the row was truncated
 	}
 	var parts []string
-	for _, name := range sortedNames(before) {
+	for _, name := range slices.Sorted(maps.Keys(before)) {
 		parts = append(parts, fmt.Sprintf("%s %s → %s", name, before[name], after[name]))
 	}
 	return plain(strings.Join(parts, ", "))

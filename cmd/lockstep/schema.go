@@ -310,7 +310,7 @@ func (a *app) checkSchema(file string) error {
 		_, err := fmt.Fprintf(a.out, "%s: correct\n", file)
 		return err
 	}
-	return &exitError{exitRefused, problemsOf(file, problems)}
+	return exit(exitRefused, problemsOf(file, problems))
 }
 
 // warnOfSchema prints the probable mistakes of a document that was found valid.

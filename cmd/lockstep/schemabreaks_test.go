@@ -26,7 +26,7 @@ func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
 	script := func(code int, text string, args ...string) {
 		t.Helper()
 		var shown strings.Builder
-		if got := run(append(args, server...), strings.NewReader(""), &shown, &shown); got != code || !strings.Contains(shown.String(), text) {
+		if got := execute(append(args, server...), strings.NewReader(""), &shown, &shown); got != code || !strings.Contains(shown.String(), text) {
 			t.Fatalf("%v: exit code %d, want %d and %q in\n%s", args, got, code, text, &shown)
 		}
 	}
@@ -84,7 +84,7 @@ func TestFilesRevealDeletionsAndBreaksOfTheFeed(t *testing.T) {
 		{`, from: "old.n * 2"`, "2h", "--breaks=refuse", exitRefused, "breaks readers of the feed"},
 	} {
 		var shown strings.Builder
-		code := run([]string{"schema", "check", schemaFile(t, fmt.Sprintf(doc, c.from, c.age)), "--against", old, c.flag}, strings.NewReader(""), &shown, &shown)
+		code := execute([]string{"schema", "check", schemaFile(t, fmt.Sprintf(doc, c.from, c.age)), "--against", old, c.flag}, strings.NewReader(""), &shown, &shown)
 		if code != c.code || !strings.Contains(shown.String(), c.text) {
 			t.Errorf("%+v: exit code %d\n%s", c, code, &shown)
 		}

@@ -32,9 +32,9 @@ invalid or NEW can't replace OLD.`,
 			r, err := a.reviewFiles(form, args[0], args[1])
 			switch {
 			case err != nil:
-				return &exitError{exitUsage, err}
+				return exit(exitUsage, err)
 			case r.Changed:
-				return &exitError{code: exitRefused}
+				return exit(exitRefused, nil)
 			}
 			return nil
 		}),
@@ -123,7 +123,7 @@ func reviewSchemas(oldName string, was []byte, newName string, is []byte) (*revi
 	}
 	old, problems := buildSchema(env, nil, was)
 	if len(problems) > 0 {
-		return nil, &exitError{exitUsage, problemsOf(oldName, problems)}
+		return nil, exit(exitUsage, problemsOf(oldName, problems))
 	}
 	r := &review{Changed: true, Changes: []reviewChange{}}
 	next, problems := buildSchema(env, old, is)

@@ -106,7 +106,7 @@ func (a *app) putConfirmed(ctx context.Context, cl *client.Client, group string,
 // warning of breaks.
 func (a *app) putCarefully(o client.SchemaOptions, put putFunc) (json.RawMessage, error) {
 	o.RefuseDrops = o.RefuseDrops || o.Language == 0
-	if !o.RefuseBreaks && isInteractive(a.in) && isInteractive(unescaped(a.err)) {
+	if !o.RefuseBreaks && isInteractive(a.in) && isInteractive(a.err) {
 		asking := o
 		asking.RefuseBreaks = true
 		answer, err := put(asking)

@@ -15,7 +15,7 @@ import (
 func wantShown(t *testing.T, code int, onError string, args ...string) string {
 	t.Helper()
 	var out, errs strings.Builder
-	if got := run(args, strings.NewReader(""), &out, &errs); got != code || !strings.Contains(errs.String(), onError) {
+	if got := execute(args, strings.NewReader(""), &out, &errs); got != code || !strings.Contains(errs.String(), onError) {
 		t.Fatalf("%v: exit code %d, want %d and %q in\n%s%s", args, got, code, onError, &out, &errs)
 	}
 	return out.String()
@@ -52,12 +52,12 @@ func TestARefusedSchemaChangeShowsItsPlanAndTheWayOn(t *testing.T) {
 		wantParts(t, wantShown(t, exitRefused, "drops_data", "schema", "check", "g", mixed, "--drops=refuse"),
 			"g: refused, nothing was changed\n", "  deletes  tables.t.expires", "  drops    tables.t.columns.note")
 		wantParts(t, wantShown(t, exitRefused, "drops_data", "schema", "check", "g", mixed, "--drops=refuse", "-o", "json"), `"lost":[`)
-		wantParts(t, wantShown(t, exitRefused, codeBreaks, "schema", "check", "g", schemaFile(t, renamed), "--breaks=refuse"),
+		wantParts(t, wantShown(t, exitRefused, "breaks_dependants", "schema", "check", "g", schemaFile(t, renamed), "--breaks=refuse"),
 			`  breaks   the pending delayed call "r"`, "  adds     procedures.notify")
 	})
 	t.Run("dev lists dependants", func(t *testing.T) {
 		var shown strings.Builder
-		(&app{err: &shown}).offerSchema(t.Context(), devSchema{info.Nodes[0].HTTP, "g", "new.yaml", []byte(renamed)}, false)
+		(&app{err: &shown}).offerSchema(t.Context(), devSchema{server: info.Nodes[0].HTTP, group: "g", file: "new.yaml", document: []byte(renamed)}, false)
 		wantParts(t, shown.String(), `  breaks   the pending delayed call "r" of remind will fail`)
 		if n := strings.Count(shown.String(), "it can no longer be called"); n != 1 {
 			t.Errorf("what the files reveal is listed %d times:\n%s", n, &shown)
@@ -83,7 +83,7 @@ func TestARefusedSchemaChangeShowsItsPlanAndTheWayOn(t *testing.T) {
 		wantShown(t, exitDone, "", "auth", "enable", "--out", token)
 		t.Setenv("LOCKSTEP_TOKEN_FILE", token)
 		var shown strings.Builder
-		(&app{in: strings.NewReader("y\n"), err: &shown}).offerSchema(t.Context(), devSchema{info.Nodes[0].HTTP, "old", "new.yaml", []byte(first)}, true)
+		(&app{in: strings.NewReader("y\n"), err: &shown}).offerSchema(t.Context(), devSchema{server: info.Nodes[0].HTTP, group: "old", file: "new.yaml", document: []byte(first)}, true)
 		wantParts(t, shown.String(), "old: applied")
 	})
 }
@@ -101,7 +101,7 @@ func TestReadingAcrossABreakOfOffsetsNamesTheFlag(t *testing.T) {
 	}))
 	defer server.Close()
 	var shown strings.Builder
-	code := run([]string{"topic", "read", "g", "q", "--offset", "4", "--follow", "--server", server.URL}, nil, &shown, &shown)
+	code := execute([]string{"topic", "read", "g", "q", "--offset", "4", "--follow", "--server", server.URL}, nil, &shown, &shown)
 	if text := shown.String(); code != exitRefused || !strings.HasPrefix(text, "4  ") || !strings.HasSuffix(text, "with --from=7\n") {
 		t.Errorf("exit code %d\n%s", code, text)
 	}
@@ -119,6 +119,10 @@ func TestARehearsalSaysWhatItComparedAndWhetherAllIsEqual(t *testing.T) {
 		if err := replayText(&shown, &replayed{Report: &replay.Report{Equal: true, Rehearsal: &c.rehearsal}}); err != nil {
 			t.Fatal(err)
 		}
-		wantParts(t, shown.String(), c.want...)
+		for _, part := range c.want {
+			if !strings.Contains(shown.String(), part) {
+				t.Errorf("%q is missing in\n%s", part, &shown)
+			}
+		}
 	}
 }

@@ -152,7 +152,7 @@ func (r *tableRun) batches(ctx context.Context) (last *client.OverProgress, err 
 			logged = time.Now()
 		}
 	}
-	return last, &exitError{exitUnavailable, errors.New("the run was interrupted")}
+	return last, exit(exitUnavailable, errors.New("the run was interrupted"))
 }
 
 func (r *tableRun) report(p *client.OverProgress) error {

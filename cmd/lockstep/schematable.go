@@ -48,10 +48,10 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 		fmt.Fprintf(w, "version %s, language %d\n\n", strings.Trim(s.ETag, `"`), doc.Derived.Language)
 	}
 	tables := newTable(w, "TABLE", "KEY", "COLUMNS")
-	for _, name := range sortedNames(doc.Tables) {
+	for _, name := range slices.Sorted(maps.Keys(doc.Tables)) {
 		t := doc.Tables[name]
 		var columns []string
-		for _, c := range sortedNames(t.Columns) {
+		for _, c := range slices.Sorted(maps.Keys(t.Columns)) {
 			text := c + " " + t.Columns[c].Type
 			if t.Columns[c].Optional {
 				text += "?"
@@ -69,7 +69,7 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 	fmt.Fprintln(w)
 	if len(doc.Derived.Topics) > 0 {
 		topics := newTable(w, "TOPIC", "VALUE")
-		for _, name := range sortedNames(doc.Derived.Topics) {
+		for _, name := range slices.Sorted(maps.Keys(doc.Derived.Topics)) {
 			topics.add(name, doc.Derived.Topics[name].Value)
 		}
 		if err := topics.write(w); err != nil {
@@ -79,7 +79,7 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 	}
 	if len(doc.Schedules) > 0 {
 		schedules := newTable(w, "SCHEDULE", "WHEN", "CALLS")
-		for _, name := range sortedNames(doc.Schedules) {
+		for _, name := range slices.Sorted(maps.Keys(doc.Schedules)) {
 			s := doc.Schedules[name]
 			when := "every " + s.Every
 			if s.Cron != "" {
@@ -93,10 +93,10 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 		fmt.Fprintln(w)
 	}
 	procedures := newTable(w, "PROCEDURE", "PARAMS", "RESULT", "WRITES")
-	for _, name := range sortedNames(doc.Derived.Procedures) {
+	for _, name := range slices.Sorted(maps.Keys(doc.Derived.Procedures)) {
 		p := doc.Derived.Procedures[name]
 		var params []string
-		for _, param := range sortedNames(p.Params) {
+		for _, param := range slices.Sorted(maps.Keys(p.Params)) {
 			params = append(params, param+" "+p.Params[param])
 		}
 		writes := "yes"
@@ -109,8 +109,4 @@ func schemaTable(w io.Writer, s *client.Schema) error {
 		return err
 	}
 	return dropsTable(w, doc.Derived.Dropped)
-}
-
-func sortedNames[V any](m map[string]V) []string {
-	return slices.Sorted(maps.Keys(m))
 }

@@ -162,7 +162,7 @@ func schemaTestError(r *schematest.Report, least float64) error {
 		return err
 	}
 	if covered := r.Percent(); covered < least {
-		return &exitError{exitRefused, fmt.Errorf("%.1f%% is covered, less than the %.1f%% of --min-coverage; --coverage shows what is not", covered, least)}
+		return exit(exitRefused, fmt.Errorf("%.1f%% is covered, less than the %.1f%% of --min-coverage; --coverage shows what is not", covered, least))
 	}
 	return nil
 }

@@ -159,7 +159,7 @@ func (a *app) typedSchemaOfFile(file string) ([]byte, error) {
 	}
 	compiled, problems := buildSchema(env, nil, src)
 	if len(problems) > 0 {
-		return nil, &exitError{exitRefused, problemsOf(file, problems)}
+		return nil, exit(exitRefused, problemsOf(file, problems))
 	}
 	doc := compiled.AppendDerived([]byte(`{"` + schema.Derived + `":`))
 	rest := compiled.Doc.Canonical()[len("{"):]

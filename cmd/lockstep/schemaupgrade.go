@@ -9,17 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
-
-// languages is the part of the cluster's format that concerns the language.
-type languages struct {
-	Language uint32 `json:"language"`
-	Old      []struct {
-		Group    string
-		Language uint32
-	} `json:"old_languages"`
-}
 
 // languageSwitch has the flags of schema upgrade.
 type languageSwitch struct {
@@ -65,7 +57,7 @@ func (a *app) upgradeGroups(cmd *cobra.Command, s *languageSwitch, groups []stri
 		return err
 	}
 	defer release()
-	var known languages
+	var known api.FormatStatus
 	if doc, err := cl.Format(ctx); err != nil {
 		return err
 	} else if err := decodeAnswer(doc, &known); err != nil {
@@ -75,7 +67,7 @@ func (a *app) upgradeGroups(cmd *cobra.Command, s *languageSwitch, groups []stri
 		return errors.New("this node runs an earlier version that reports no languages; name one group, and give --language")
 	}
 	s.option.Language = cmp.Or(s.option.Language, known.Language)
-	for _, g := range known.Old {
+	for _, g := range known.OldLanguages {
 		if s.all && g.Language < s.option.Language {
 			groups = append(groups, g.Group)
 		}
@@ -120,17 +112,4 @@ func (a *app) upgradeGroup(cmd *cobra.Command, s *languageSwitch, cl *client.Cli
 		_, err := fmt.Fprintf(w, "%s: %s language version %d\n", group, did, o.Language)
 		return err
 	})
-}
-
-// write lists the groups with an earlier language, if there are any.
-func (l *languages) write(w io.Writer) error {
-	if len(l.Old) == 0 {
-		return nil
-	}
-	fmt.Fprintf(w, "New groups get language version %d. To switch these: lockstep schema upgrade --all\n", l.Language)
-	t := newTable(w, "GROUP", "LANGUAGE")
-	for _, g := range l.Old {
-		t.add(g.Group, fmt.Sprint(g.Language))
-	}
-	return t.write(w)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"os"
 	"os/signal"
 	"runtime/debug"
@@ -94,13 +95,7 @@ overrides the file. Write durations as 10s or 30d, sizes as 512MiB or 1GB.`,
 	}
 	c.Flags().StringVar(&file, "config", "", "read settings from the YAML `FILE` (LOCKSTEP_CONFIG)")
 	c.Flags().BoolVar(&check, "check-config", false, "check the settings and their files and addresses, then exit")
-	all := settings()
-	for i := range all {
-		f := c.Flags().VarPF(&flagValue{one: &all[i], values: given}, all[i].name, "", all[i].help())
-		if all[i].kind == yesNo {
-			f.NoOptDefVal = "true"
-		}
-	}
+	addSettings(c, given)
 	c.Flags().SortFlags = false
 	return c
 }
@@ -206,10 +201,10 @@ func (a *app) serve(ctx context.Context, cfg serveConfig, read func() (serveConf
 // withFinalCode adds the exit code that stops the service manager from restarting a node in vain.
 func withFinalCode(err error) error {
 	if errors.As(err, new(config.Mistake)) {
-		return &exitError{code: exitUsage, err: err}
+		return exit(exitUsage, err)
 	}
 	if node.Final(err) {
-		return &exitError{code: exitFinal, err: err}
+		return exit(exitFinal, err)
 	}
 	return err
 }
@@ -258,4 +253,31 @@ func newLog(w io.Writer, cfg serveConfig, debug *debugServer) *slog.Logger {
 		return slog.New(loglimit.Handler(slog.NewJSONHandler(w, options)))
 	}
 	return slog.New(loglimit.Handler(slog.NewTextHandler(w, options)))
+}
+
+// forBackups reads only the settings backup.*, from the environment and an optional file.
+func forBackups(file string) (serveConfig, error) {
+	sources := []source{fromEnvironment(os.LookupEnv)}
+	if file != "" {
+		s, err := fromFile(file)
+		if err != nil {
+			return serveConfig{}, err
+		}
+		sources = append([]source{s}, sources...)
+	}
+	for _, s := range sources {
+		maps.DeleteFunc(s.values, func(name, _ string) bool { return !strings.HasPrefix(name, "backup-") })
+	}
+	return mergeSources(sources...)
+}
+
+// addSettings adds a flag for each setting. The flags put their text into given, for configure.
+func addSettings(c *cobra.Command, given map[string]string) {
+	all := settings()
+	for i := range all {
+		f := c.Flags().VarPF(&flagValue{one: &all[i], values: given}, all[i].name, "", all[i].help())
+		if all[i].kind == yesNo {
+			f.NoOptDefVal = "true"
+		}
+	}
 }

@@ -90,7 +90,7 @@ func checkSQLCommand(t *testing.T) {
 		{"|" + endlessSQL + "select count(*) from n|-ocsv|--timeout=200ms", "", exitUnavailable, "lockstep:"},
 	} {
 		var out bytes.Buffer
-		if code := run(strings.Split("sql|bank"+c.args, "|"), strings.NewReader(c.in), &out, &out); code != c.code || !strings.Contains(out.String(), c.want) {
+		if code := execute(strings.Split("sql|bank"+c.args, "|"), strings.NewReader(c.in), &out, &out); code != c.code || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%s %q: got exit code %d and %q, want %d and %q", c.args, c.in, code, &out, c.code, c.want)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -53,7 +55,7 @@ func (s *sqlRunner) dotCommand(ctx context.Context, text string) error {
 		return err
 	}
 	if len(names) == 0 {
-		names = sortedNames(s.tables)
+		names = slices.Sorted(maps.Keys(s.tables))
 	}
 	for _, name := range names {
 		t, ok := s.tables[name]
@@ -83,7 +85,7 @@ func (s *sqlRunner) loadTables(ctx context.Context) error {
 
 func (t sqlTable) definition() string {
 	var lines []string
-	for _, name := range sortedNames(t.Columns) {
+	for _, name := range slices.Sorted(maps.Keys(t.Columns)) {
 		line := name + " " + t.Columns[name].Type
 		if !t.Columns[name].Optional {
 			line += " not null"
@@ -91,7 +93,7 @@ func (t sqlTable) definition() string {
 		lines = append(lines, line)
 	}
 	lines = append(lines, "primary key ("+strings.Join(t.Key, ", ")+")")
-	for _, name := range sortedNames(t.Indexes) {
+	for _, name := range slices.Sorted(maps.Keys(t.Indexes)) {
 		line := fmt.Sprintf("index %s (%s)", name, strings.Join(t.Indexes[name].Columns, ", "))
 		if t.Indexes[name].Unique {
 			line = "unique " + line

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,9 +23,9 @@ func sqlCompletions(tables map[string]sqlTable, before, after string) (word stri
 	case isDotCommand(word):
 		names = []string{".help", ".quit", ".schema", ".tables"}
 	case sqlTableNext.MatchString(before):
-		names = sortedNames(tables)
+		names = slices.Sorted(maps.Keys(tables))
 	case qualifier == nil:
-		names = append(sortedNames(tables), columnsIn(tables, before+" "+after)...)
+		names = append(slices.Sorted(maps.Keys(tables)), columnsIn(tables, before+" "+after)...)
 	case tables[qualifier[1]].Columns != nil:
 		names = columnsIn(tables, qualifier[1])
 	default: // an alias
@@ -39,11 +40,11 @@ func sqlCompletions(tables map[string]sqlTable, before, after string) (word stri
 // columnsIn returns the columns of the tables that text names, or of all tables if it names none.
 func columnsIn(tables map[string]sqlTable, text string) (names []string) {
 	for _, word := range sqlWord.FindAllString(text, -1) {
-		names = append(names, sortedNames(tables[word].Columns)...)
+		names = append(names, slices.Sorted(maps.Keys(tables[word].Columns))...)
 	}
 	if len(names) == 0 {
 		for _, t := range tables {
-			names = append(names, sortedNames(t.Columns)...)
+			names = append(names, slices.Sorted(maps.Keys(t.Columns))...)
 		}
 	}
 	return append(names, "_revision")

@@ -13,11 +13,12 @@ import (
 )
 
 func sqlResultTable(w io.Writer, r *client.SQLResult) error {
-	var names []string
+	var names []any
 	for _, c := range r.Columns {
-		names = append(names, strings.Join(strings.Fields(c.Name), " "))
+		names = append(names, strings.ToUpper(plain(strings.Join(strings.Fields(c.Name), " "))))
 	}
-	t := &table{rows: [][]string{upper(names)}} // without colours: the values are not statuses
+	t := &table{} // without colours: the values are not statuses
+	t.add(names...)
 	for _, row := range r.Rows {
 		cells := make([]any, len(row))
 		for i, v := range row {
@@ -50,7 +51,7 @@ func sqlCSV(to io.Writer, rows *client.SQLRows, escape bool) error {
 	_ = writeWhole(w, "\"error: the result is incomplete\r\n")
 	err = errors.Join(rows.Err(), w.Flush())
 	if _, reported := errors.AsType[*client.Problem](err); !reported {
-		return &exitError{code: exitUnavailable, err: err}
+		return exit(exitUnavailable, err)
 	}
 	return err
 }

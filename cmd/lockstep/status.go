@@ -60,7 +60,7 @@ func statusTable(w io.Writer, s *client.Status) error {
 	}
 	if len(s.Groups) == 0 {
 		_, err := fmt.Fprintln(w, "\nNo groups yet: make one with lockstep group create.")
-		return errors.Join(err, writeTroubles(w, s))
+		return errors.Join(err, writeTroubles(w, s.Troubles))
 	}
 	fmt.Fprintln(w)
 	groups := newTable(w, "GROUP", "IS", "TOLERATES", "REVISION", "NODE", "ROLE", "STATUS", "AT", "LAG")
@@ -84,7 +84,7 @@ func statusTable(w io.Writer, s *client.Status) error {
 			}
 		}
 	}
-	return errors.Join(writeInDoubt(w, s), writeDivergences(w, s), writeTroubles(w, s))
+	return errors.Join(writeInDoubt(w, s), writeDivergences(w, s), writeTroubles(w, s.Troubles))
 }
 
 // tolerates formats how many members may fail. Older versions don't report it.
@@ -99,8 +99,8 @@ func tolerates(members *int) string {
 }
 
 // writeTroubles prints each problem with its impact and remedy.
-func writeTroubles(w io.Writer, s *client.Status) error {
-	for _, t := range s.Troubles {
+func writeTroubles(w io.Writer, troubles []client.Trouble) error {
+	for _, t := range troubles {
 		if _, err := fmt.Fprintf(w, "\n%s: %s.\n", strings.ToUpper(plain(t.Severity)), plain(t.What)); err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ func healthError(s *client.Status) error {
 		}
 	}
 	if len(refusing) > 0 {
-		return &exitError{exitUnavailable, fmt.Errorf("can't accept writes: %s", strings.Join(refusing, ", "))}
+		return exit(exitUnavailable, fmt.Errorf("can't accept writes: %s", strings.Join(refusing, ", ")))
 	}
 	warnings := 0
 	for _, t := range s.Troubles {
@@ -32,7 +32,7 @@ func healthError(s *client.Status) error {
 	case 0:
 		return nil
 	case 1:
-		return &exitError{exitRefused, fmt.Errorf("there is a warning: %s", s.Troubles[0].What)}
+		return exit(exitRefused, fmt.Errorf("there is a warning: %s", s.Troubles[0].What))
 	}
-	return &exitError{exitRefused, fmt.Errorf("there are %d warnings, the first: %s", warnings, s.Troubles[0].What)}
+	return exit(exitRefused, fmt.Errorf("there are %d warnings, the first: %s", warnings, s.Troubles[0].What))
 }

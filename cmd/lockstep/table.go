@@ -21,7 +21,7 @@ const (
 	colourBad  = "\x1b[31m"
 )
 
-// table aligns columns of text.
+// table aligns columns of text. The zero value has no headings and no colours.
 type table struct {
 	rows   [][]string
 	colour map[string]string // by exact cell text; nil: no colours
@@ -51,6 +51,9 @@ func (t *table) add(cells ...any) {
 	}
 	t.rows = append(t.rows, row)
 }
+
+// len returns the number of rows, including the headings.
+func (t *table) len() int { return len(t.rows) }
 
 // write prints the table; the last column is not padded.
 func (t *table) write(w io.Writer) error {

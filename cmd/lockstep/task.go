@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -141,7 +142,7 @@ func taskSheet(w io.Writer, t *client.Task) error {
 			head.add("detail", e.Detail)
 		}
 	}
-	for _, name := range sortedNames(t.Labels) {
+	for _, name := range slices.Sorted(maps.Keys(t.Labels)) {
 		head.add("label "+name, t.Labels[name])
 	}
 	if len(t.Payload) > 0 {
@@ -420,7 +421,7 @@ func (a *app) taskRelease() *cobra.Command {
 			for err == nil && wait && t.Status != "assigned" {
 				t, err = cl.AwaitTask(ctx, f.group, args[0], t.Epoch)
 				if err == nil && ctx.Err() != nil {
-					return &exitError{exitUnavailable, fmt.Errorf("the task was released, but nobody holds it yet: lockstep task get %s --group %s", args[0], t.Group)}
+					return exit(exitUnavailable, fmt.Errorf("the task was released, but nobody holds it yet: lockstep task get %s --group %s", args[0], t.Group))
 				}
 			}
 			if err != nil {

@@ -32,7 +32,7 @@ func awaitHolder(ctx context.Context, cl *client.Client, t *client.Task, done st
 			if t.Why != "" {
 				why = ": " + t.Why
 			}
-			return nil, &exitError{exitUnavailable, fmt.Errorf("%s, and nobody holds it yet%s (lockstep policy explain %s --group %s shows the reason for each node)", done, why, t.Task, t.Group)}
+			return nil, exit(exitUnavailable, fmt.Errorf("%s, and nobody holds it yet%s (lockstep policy explain %s --group %s shows the reason for each node)", done, why, t.Task, t.Group))
 		}
 	}
 	return t, nil
@@ -52,7 +52,7 @@ func awaitAccepted(ctx context.Context, cl *client.Client, t *client.Task) (*cli
 		if ok, err := accepted(t); ok {
 			return t, nil
 		} else if err != nil {
-			refusal = &exitError{exitRefused, err}
+			refusal = exit(exitRefused, err)
 		}
 		select {
 		case <-tick.C:

@@ -39,7 +39,7 @@ that case the run continues, and its result appears in lockstep task get.`,
 				return err
 			}
 			defer release()
-			run, err := a.runTask(ctx, cl, &f, args[0], wait)
+			run, err := a.runTask(ctx, cl, f.group, args[0], wait)
 			if err != nil {
 				return err
 			}
@@ -55,15 +55,15 @@ that case the run continues, and its result appears in lockstep task get.`,
 }
 
 // runTask starts a run and shows progress if it waits.
-func (a *app) runTask(ctx context.Context, cl *client.Client, f *taskFlags, name string, wait bool) (*client.TaskRun, error) {
+func (a *app) runTask(ctx context.Context, cl *client.Client, group, name string, wait bool) (*client.TaskRun, error) {
 	if !wait {
-		return cl.RunTask(ctx, f.group, name, false)
+		return cl.RunTask(ctx, group, name, false)
 	}
 	pollCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	progress := make(chan string, 1)
-	go pollRun(pollCtx, cl, f.group, name, progress)
-	text := name + " of " + f.group
+	go pollRun(pollCtx, cl, group, name, progress)
+	text := name + " of " + group
 	line := text
 	defer a.progress(func() string {
 		select {
@@ -73,7 +73,7 @@ func (a *app) runTask(ctx context.Context, cl *client.Client, f *taskFlags, name
 		}
 		return line
 	})()
-	return cl.RunTask(ctx, f.group, name, true)
+	return cl.RunTask(ctx, group, name, true)
 }
 
 // pollRun polls the progress of the latest run.
@@ -101,9 +101,9 @@ func pollRun(ctx context.Context, cl *client.Client, group, name string, progres
 func runError(r *client.TaskRun, wait bool) error {
 	switch {
 	case r.Status == "running" && wait:
-		return &exitError{exitUnavailable, fmt.Errorf("the run has not ended yet: lockstep task get %s --group %s", r.Task, r.Group)}
+		return exit(exitUnavailable, fmt.Errorf("the run has not ended yet: lockstep task get %s --group %s", r.Task, r.Group))
 	case r.Status == "failed" || r.Status == "interrupted":
-		return &exitError{exitRefused, fmt.Errorf("%s of %s: %s", r.Task, r.Group, r.Detail)}
+		return exit(exitRefused, fmt.Errorf("%s of %s: %s", r.Task, r.Group, r.Detail))
 	}
 	return nil
 }

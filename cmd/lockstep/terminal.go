@@ -35,6 +35,9 @@ func (e escaper) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
+// escaped returns a writer that escapes control characters.
+func escaped(w io.Writer) io.Writer { return escaper{w} }
+
 // escapedIfTerminal protects a terminal from everything that commands print. Files and pipes may
 // receive binary data.
 func escapedIfTerminal(w io.Writer) io.Writer {

@@ -52,7 +52,7 @@ func runTestFiles(runFile func(path string) error, files []string, bad []error) 
 		}
 	}
 	if bad != nil {
-		return &exitError{exitUsage, errors.Join(bad...)}
+		return exit(exitUsage, errors.Join(bad...))
 	}
 	return nil
 }
@@ -76,9 +76,9 @@ func writeJUnit(path string, report *testfile.Report) error {
 func failures(r *testfile.Report) error {
 	switch {
 	case r.Failed == 1:
-		return &exitError{exitRefused, errors.New("a test failed")}
+		return exit(exitRefused, errors.New("a test failed"))
 	case r.Failed > 0:
-		return &exitError{exitRefused, fmt.Errorf("%d tests failed", r.Failed)}
+		return exit(exitRefused, fmt.Errorf("%d tests failed", r.Failed))
 	}
 	return nil
 }

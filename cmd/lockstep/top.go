@@ -203,7 +203,7 @@ func (t *top) live(ctx context.Context, out io.Writer) error {
 			}
 		}
 		var text bytes.Buffer
-		fmt.Fprint(escaper{&text}, frameOf(&t.last, &now, width, height))
+		fmt.Fprint(escaped(&text), frameOf(&t.last, &now, width, height))
 		drawn := bytes.ReplaceAll(text.Bytes(), []byte("\n"), []byte(wipeLine+"\r\n"))
 		if _, err := fmt.Fprintf(out, "%s%s%s", screenHome, drawn, wipeBelow); err != nil {
 			return err

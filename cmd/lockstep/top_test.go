@@ -68,13 +68,12 @@ lockstep_transaction_seconds_count{group="bank"} 8
 	if c := counts["n1/bank"]; c.done != 8 || c.buckets[.01] != 5 || len(c.buckets) != 2 {
 		t.Errorf("%+v", counts)
 	}
-	if pause(cancelled(t), time.Hour) {
-		t.Error("a pause outlasts its context")
-	}
 }
 
-func cancelled(t *testing.T) context.Context {
+func TestAPauseEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	return ctx
+	if pause(ctx, time.Hour) {
+		t.Error("a pause outlasts its context")
+	}
 }

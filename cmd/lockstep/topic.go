@@ -83,7 +83,7 @@ a message.`,
 				switch {
 				case follow && ctx.Err() != nil:
 					return nil // Ctrl-C is the normal way to stop
-				case err != nil && shown > 0 && !client.HasCode(err, codeUnknownRevision): // no offset leads across a break
+				case err != nil && shown > 0 && !client.HasCode(err, "unknown_revision"): // no offset leads across a break
 					return fmt.Errorf("%w\ncontinue with --offset %d", err, offset)
 				case err != nil:
 					return err

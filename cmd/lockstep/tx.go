@@ -253,7 +253,7 @@ func (a *app) showAbort(f format, err error) error {
 	if e := a.show(f, p.Raw, nil); e != nil {
 		return e
 	}
-	return &exitError{code: exitCode(err)}
+	return exit(exitCode(err), nil)
 }
 
 // streamTotals counts the answers of a stream.
@@ -289,5 +289,5 @@ func (a *app) streamTx(ctx context.Context, cl *client.Client, f *txFlags, group
 	if err != nil {
 		return err
 	}
-	return &exitError{code: exitRefused}
+	return exit(exitRefused, nil)
 }

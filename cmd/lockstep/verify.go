@@ -50,13 +50,13 @@ Exit codes: 0 all equal, 1 digests differ, 3 a copy could not be checked.`,
 // that could not be checked.
 func verifyError(v *client.Verification) error {
 	if differ(v.Partitions) {
-		return &exitError{exitRefused, fmt.Errorf("the copies of %s differ at revision %d", v.Group, v.Revision)}
+		return exit(exitRefused, fmt.Errorf("the copies of %s differ at revision %d", v.Group, v.Revision))
 	}
 	if !v.Complete() {
-		return &exitError{exitUnavailable, fmt.Errorf("not every copy of %s could be checked", v.Group)}
+		return exit(exitUnavailable, fmt.Errorf("not every copy of %s could be checked", v.Group))
 	}
 	if !v.Equal {
-		return &exitError{exitRefused, fmt.Errorf("the copies of %s are not equal", v.Group)}
+		return exit(exitRefused, fmt.Errorf("the copies of %s are not equal", v.Group))
 	}
 	return nil
 }

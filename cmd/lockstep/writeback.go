@@ -114,7 +114,7 @@ func writeBackTable(w io.Writer, reports []*writeback.Report, dryRun bool) error
 			rows.add(r.Table, fmt.Sprintf("%s", row.Key), result)
 		}
 	}
-	if err := counts.write(w); err != nil || len(rows.rows) == 1 {
+	if err := counts.write(w); err != nil || rows.len() == 1 {
 		return err
 	}
 	fmt.Fprintln(w)

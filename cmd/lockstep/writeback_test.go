@@ -87,7 +87,7 @@ func (r *writeBackRig) wantUser(id, want string) {
 func (r *writeBackRig) want(args string, code int, texts ...string) {
 	r.Helper()
 	var out strings.Builder
-	got := run(strings.Fields("group write-back "+args+" --server "+r.server), nil, &out, &out)
+	got := execute(strings.Fields("group write-back "+args+" --server "+r.server), nil, &out, &out)
 	for _, text := range texts {
 		if got != code || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), text) {
 			r.Fatalf("%s: want exit code %d and %q, got %d:\n%s", args, code, text, got, &out)
