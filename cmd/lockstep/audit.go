@@ -19,7 +19,7 @@ type action struct {
 	Status                                            int
 }
 
-func (a *app) auditCommand() *cobra.Command {
+func auditCommand(a *app) *cobra.Command {
 	var (
 		last   int
 		export bool

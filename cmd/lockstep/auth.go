@@ -15,8 +15,8 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-func (a *app) authCommand() *cobra.Command {
-	c := a.parentCommand("auth", "Turn authentication on or off", a.authEnable(), a.authDisable(), a.authStatus())
+func authCommand(a *app) *cobra.Command {
+	c := a.parentCommand("auth", "Turn authentication on or off", authEnable(a), authDisable(a), authStatus(a))
 	c.Long = `While authentication is off, anyone who can reach the cluster may do everything. Once it
 is on, unknown callers are rejected, and the others may do what their roles allow.
 
@@ -36,7 +36,7 @@ type authState struct {
 	Pending []string      `json:"pending,omitempty"`
 }
 
-func (a *app) authEnable() *cobra.Command {
+func authEnable(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format
@@ -61,7 +61,7 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 		defer cancel()
 		made := ""
 		if token == "" {
-			if made, err = a.firstAdmin(ctx, &conn, name); err != nil {
+			if made, err = firstAdmin(ctx, &conn, name); err != nil {
 				return err
 			}
 			conn.token = made
@@ -76,7 +76,7 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 		defer cl.Close()
 		doc, err := cl.RequireCallers(ctx, true)
 		if err != nil {
-			return errors.Join(err, a.enableFailed(form, made))
+			return errors.Join(err, enableFailed(a, form, made))
 		}
 		var done authState
 		if err := decodeAnswer(doc, &done); err != nil {
@@ -91,7 +91,7 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 			if made != "" {
 				fmt.Fprintln(a.err, "Keep the token: it is not shown again. Use it with export LOCKSTEP_TOKEN=… or --token-file FILE.")
 			}
-			return a.pending(done.Pending)
+			return notePending(a, done.Pending)
 		})
 	})
 	conn.flags(c)
@@ -102,7 +102,7 @@ Later commands need the token: export LOCKSTEP_TOKEN=…`,
 
 // enableFailed shows the new token after enabling failed. Authentication may be on anyway, and then the
 // token is needed.
-func (a *app) enableFailed(form format, made string) error {
+func enableFailed(a *app, form format, made string) error {
 	if made == "" {
 		return nil
 	}
@@ -119,7 +119,7 @@ func (a *app) enableFailed(form format, made string) error {
 }
 
 // firstAdmin creates the token that turns authentication on.
-func (a *app) firstAdmin(ctx context.Context, conn *connection, name string) (string, error) {
+func firstAdmin(ctx context.Context, conn *connection, name string) (string, error) {
 	cl, err := conn.client()
 	if err != nil {
 		return "", err
@@ -136,29 +136,29 @@ func (a *app) firstAdmin(ctx context.Context, conn *connection, name string) (st
 	return s.Token, nil
 }
 
-func (a *app) authDisable() *cobra.Command {
+func authDisable(a *app) *cobra.Command {
 	c := &cobra.Command{Use: "disable", Short: "Turn authentication off: everybody may do everything", Args: cobra.NoArgs}
 	return a.requestCommand(c, request{
 		what: fixedText("turning authentication off"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.RequireCallers(ctx, false)
 		},
-		table: func(w io.Writer, doc json.RawMessage) error { return a.authTable(c, w, doc) },
+		table: func(w io.Writer, doc json.RawMessage) error { return authTable(a, c, w, doc) },
 	})
 }
 
-func (a *app) authStatus() *cobra.Command {
+func authStatus(a *app) *cobra.Command {
 	c := &cobra.Command{Use: "status", Short: "Show whether authentication is on, and who you are", Args: cobra.NoArgs}
 	return a.requestCommand(c, request{
 		what: fixedText("checking authentication"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
 			return cl.Authentication(ctx)
 		},
-		table: func(w io.Writer, doc json.RawMessage) error { return a.authTable(c, w, doc) },
+		table: func(w io.Writer, doc json.RawMessage) error { return authTable(a, c, w, doc) },
 	})
 }
 
-func (a *app) authTable(cmd *cobra.Command, w io.Writer, doc json.RawMessage) error {
+func authTable(a *app, cmd *cobra.Command, w io.Writer, doc json.RawMessage) error {
 	var e authState
 	if err := decodeAnswer(doc, &e); err != nil {
 		return err
@@ -177,5 +177,5 @@ func (a *app) authTable(cmd *cobra.Command, w io.Writer, doc json.RawMessage) er
 	default:
 		fmt.Fprintln(w, "You sent no token.")
 	}
-	return a.pending(e.Pending)
+	return notePending(a, e.Pending)
 }

@@ -17,11 +17,11 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-func (a *app) backupCommand() *cobra.Command {
-	return a.parentCommand("backup", "List and verify backups, and create an encryption key", a.backupList(), a.backupCut(), a.backupVerify(), a.backupKey())
+func backupCommand(a *app) *cobra.Command {
+	return a.parentCommand("backup", "List and verify backups, and create an encryption key", backupList(a), backupCut(a), backupVerify(a), backupKey(a))
 }
 
-func (a *app) backupList() *cobra.Command {
+func backupList(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "list [GROUP]",
 		Short: "List backups, including those of deleted groups",
@@ -86,7 +86,7 @@ func backupTable(w io.Writer, doc json.RawMessage) error {
 	return nil
 }
 
-func (a *app) backupVerify() *cobra.Command {
+func backupVerify(a *app) *cobra.Command {
 	var f replayFlags
 	quick := false
 	c := &cobra.Command{
@@ -100,9 +100,9 @@ Exit codes: 0 intact, 1 damaged, 2 wrong usage.`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			if !quick {
-				return a.replay(cmd, args[0], &f)
+				return replayFile(a, cmd, args[0], &f)
 			}
-			return a.verifyQuickly(cmd.Context(), &f, args[0])
+			return verifyQuickly(cmd.Context(), a, &f, args[0])
 		}),
 	}
 	f.form.flag(c)
@@ -112,25 +112,25 @@ Exit codes: 0 intact, 1 damaged, 2 wrong usage.`,
 	return c
 }
 
-func (a *app) verifyQuickly(ctx context.Context, f *replayFlags, name string) error {
+func verifyQuickly(ctx context.Context, a *app, f *replayFlags, name string) error {
 	files, err := f.from.find(ctx, name)
 	if err != nil {
 		return err
 	}
 	defer closeAll(files)
 	for _, file := range files {
-		s, err := a.checkRecording(file)
+		s, err := checkRecording(a, file)
 		if err != nil {
 			return err
 		}
-		if err := a.showExported(f.form, file.Name(), &s); err != nil {
+		if err := showRecording(a, f.form, file.Name(), &s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *app) backupKey() *cobra.Command {
+func backupKey(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "key",
 		Short: "Create a key for encrypted backups",

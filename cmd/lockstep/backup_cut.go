@@ -39,7 +39,7 @@ type cutPoint struct {
 	backups.Owner
 }
 
-func (a *app) backupCut() *cobra.Command {
+func backupCut(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format
@@ -62,7 +62,7 @@ FILE gets the revisions, for lockstep restore --cut. The data goes to backup.dir
 			if !cmd.Flags().Changed("timeout") {
 				conn.timeout = operationTimeout
 			}
-			return a.writeCut(cmd, &conn, form, slices.Compact(slices.Sorted(slices.Values(args))), out)
+			return writeCut(a, cmd, &conn, form, slices.Compact(slices.Sorted(slices.Values(args))), out)
 		}),
 	}
 	conn.flags(c)
@@ -71,7 +71,7 @@ FILE gets the revisions, for lockstep restore --cut. The data goes to backup.dir
 	return c
 }
 
-func (a *app) writeCut(cmd *cobra.Command, conn *connection, form format, groups []string, out string) error {
+func writeCut(a *app, cmd *cobra.Command, conn *connection, form format, groups []string, out string) error {
 	target, err := a.outFile(out, outfile.Create)
 	if err != nil {
 		return usagef("--out: %w", err)
@@ -83,7 +83,7 @@ func (a *app) writeCut(cmd *cobra.Command, conn *connection, form format, groups
 		return err
 	}
 	defer release()
-	c, err := a.backUpCut(ctx, cl, groups)
+	c, err := backUpCut(ctx, a, cl, groups)
 	if err != nil {
 		return err
 	}
@@ -108,20 +108,20 @@ func (a *app) writeCut(cmd *cobra.Command, conn *connection, form format, groups
 
 // backUpCut takes a cut between two backups of each group. The first has a state before the cut,
 // and the second has the log from there.
-func (a *app) backUpCut(ctx context.Context, cl *client.Client, groups []string) (c groupCut, err error) {
+func backUpCut(ctx context.Context, a *app, cl *client.Client, groups []string) (c groupCut, err error) {
 	before := make([]*client.TaskRun, len(groups))
 	for i, group := range groups {
-		if before[i], err = a.runBackup(ctx, cl, group); err != nil {
+		if before[i], err = runBackup(ctx, a, cl, group); err != nil {
 			return c, err
 		}
 	}
-	if c, err = a.awaitCut(ctx, cl, groups); err != nil {
+	if c, err = awaitCut(ctx, a, cl, groups); err != nil {
 		return c, err
 	}
 	for i := range c.Groups {
 		p := &c.Groups[i]
 		for reached := false; !reached; { // a run may have begun before the cut, or on a copy that lags
-			if _, err := a.runBackup(ctx, cl, p.Group); err != nil {
+			if _, err := runBackup(ctx, a, cl, p.Group); err != nil {
 				return c, err
 			}
 			task, err := cl.Task(ctx, p.Group, "backup")
@@ -139,9 +139,9 @@ func (a *app) backUpCut(ctx context.Context, cl *client.Client, groups []string)
 	return c, nil
 }
 
-func (a *app) runBackup(ctx context.Context, cl *client.Client, group string) (*client.TaskRun, error) {
+func runBackup(ctx context.Context, a *app, cl *client.Client, group string) (*client.TaskRun, error) {
 	for {
-		run, err := a.runTask(ctx, cl, group, "backup", true)
+		run, err := runTask(ctx, a, cl, group, "backup", true)
 		if err != nil {
 			return nil, err
 		}
@@ -152,7 +152,7 @@ func (a *app) runBackup(ctx context.Context, cl *client.Client, group string) (*
 }
 
 // awaitCut tries again while other transactions hold rows.
-func (a *app) awaitCut(ctx context.Context, cl *client.Client, groups []string) (groupCut, error) {
+func awaitCut(ctx context.Context, a *app, cl *client.Client, groups []string) (groupCut, error) {
 	defer a.waiting("waiting for the transactions across " + strings.Join(groups, ", "))()
 	ctx, cancel := context.WithTimeout(ctx, cutPatience)
 	defer cancel()

@@ -43,9 +43,9 @@ func (s *callerStatus) until() string {
 	return s.Expires.Format(time.RFC3339)
 }
 
-// pending lists the groups that don't have a change yet. It uses standard error, because standard
+// notePending lists the groups that don't have a change yet. It uses standard error, because standard
 // output may go to a token file.
-func (a *app) pending(groups []string) error {
+func notePending(a *app, groups []string) error {
 	if len(groups) == 0 {
 		return nil
 	}
@@ -53,8 +53,8 @@ func (a *app) pending(groups []string) error {
 	return err
 }
 
-func (a *app) tokenCommand() *cobra.Command {
-	c := a.parentCommand("token", "Manage client tokens", a.callerCreate(), a.callerList(), a.callerLimit(), a.callerRevoke())
+func tokenCommand(a *app) *cobra.Command {
+	c := a.parentCommand("token", "Manage client tokens", tokenCreate(a), tokenList(a), tokenLimit(a), tokenRevoke(a))
 	c.Long = `A token identifies a caller: lockstep --token TOKEN, or Authorization: Bearer TOKEN. Its
 roles define what it may do. The built-in roles are reader, writer, operator, admin and
 metrics (which only reads /metrics). To define others, see lockstep role.
@@ -63,7 +63,7 @@ For the tokens that nodes join with, see lockstep node token.`
 	return c
 }
 
-func (a *app) callerCreate() *cobra.Command {
+func tokenCreate(a *app) *cobra.Command {
 	var spec client.NewCaller
 	c := a.requestCommand(&cobra.Command{
 		Use:   "create NAME --role ROLE[@GROUP]...",
@@ -91,7 +91,7 @@ A name may have several tokens, so you can replace one without downtime.`,
 			if _, err := fmt.Fprintln(w, text); err != nil {
 				return err
 			}
-			return a.pending(s.Pending)
+			return notePending(a, s.Pending)
 		},
 	})
 	c.Flags().StringSliceVar(&spec.Roles, "role", nil, "grant `ROLE`, or ROLE@GROUP for one group; repeat for more")
@@ -108,7 +108,7 @@ func limitFlags(c *cobra.Command, l *client.Limits) {
 	c.Flags().IntVar(&l.Cost, "cost", 0, "maximum cost of transactions and queries per second and node (one transaction may cost 1,000,000); 0: unlimited")
 }
 
-func (a *app) callerLimit() *cobra.Command {
+func tokenLimit(a *app) *cobra.Command {
 	var l client.Limits
 	var cmd *cobra.Command
 	cmd = a.requestCommand(&cobra.Command{
@@ -136,7 +136,7 @@ node. Only the given limits change, and 0 removes a limit.`,
 			}
 			return cl.LimitCaller(ctx, args[0], change)
 		},
-		table: a.doneTable("limited"),
+		table: doneTable(a, "limited"),
 	})
 	limitFlags(cmd, &l)
 	return cmd
@@ -156,7 +156,7 @@ func (s *callerStatus) limits() string {
 	return strings.Join(all, ", ")
 }
 
-func (a *app) callerList() *cobra.Command {
+func tokenList(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{Use: "list", Short: "List the tokens, without their secrets", Args: cobra.NoArgs}, request{
 		what: fixedText("asking for the tokens"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
@@ -188,7 +188,7 @@ func (a *app) callerList() *cobra.Command {
 	})
 }
 
-func (a *app) callerRevoke() *cobra.Command {
+func tokenRevoke(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "revoke NAME|ID",
 		Short: "Revoke all tokens with a name, or one by its id",
@@ -203,12 +203,12 @@ executes their requests.`,
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.RevokeCaller(ctx, args[0])
 		},
-		table: a.doneTable("revoked"),
+		table: doneTable(a, "revoked"),
 	})
 }
 
 // doneTable prints a confirmation and the groups that don't have the change yet.
-func (a *app) doneTable(what string) func(io.Writer, json.RawMessage) error {
+func doneTable(a *app, what string) func(io.Writer, json.RawMessage) error {
 	return func(w io.Writer, doc json.RawMessage) error {
 		var s callerStatus
 		if err := decodeAnswer(doc, &s); err != nil {
@@ -217,15 +217,15 @@ func (a *app) doneTable(what string) func(io.Writer, json.RawMessage) error {
 		if _, err := fmt.Fprintln(w, what); err != nil {
 			return err
 		}
-		return a.pending(s.Pending)
+		return notePending(a, s.Pending)
 	}
 }
 
-func (a *app) roleCommand() *cobra.Command {
-	return a.parentCommand("role", "Manage roles, which grant access to procedures, tables and rows", a.roleList(), a.roleGet(), a.roleApply(), a.roleDelete())
+func roleCommand(a *app) *cobra.Command {
+	return a.parentCommand("role", "Manage roles, which grant access to procedures, tables and rows", roleList(a), roleGet(a), roleApply(a), roleDelete(a))
 }
 
-func (a *app) roleList() *cobra.Command {
+func roleList(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{Use: "list", Short: "List the roles, and where they are broken", Args: cobra.NoArgs}, request{
 		what: fixedText("asking for the roles"),
 		do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
@@ -253,7 +253,7 @@ func (a *app) roleList() *cobra.Command {
 	})
 }
 
-func (a *app) roleGet() *cobra.Command {
+func roleGet(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{Use: "get ROLE", Short: "Show a role's document, ready to edit and apply", Args: cobra.ExactArgs(1)}, request{
 		what: fixedText("asking for the role"),
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
@@ -263,7 +263,7 @@ func (a *app) roleGet() *cobra.Command {
 	})
 }
 
-func (a *app) roleDelete() *cobra.Command {
+func roleDelete(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{Use: "delete ROLE", Short: "Delete a role; its callers lose its permissions", Args: cobra.ExactArgs(1)}, request{
 		what: func(args []string) string { return "deleting the role " + args[0] },
 		destroys: func(ctx context.Context, cl *client.Client, args []string) *destruction {
@@ -276,11 +276,11 @@ func (a *app) roleDelete() *cobra.Command {
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
 			return cl.DeleteRole(ctx, args[0])
 		},
-		table: a.doneTable("deleted"),
+		table: doneTable(a, "deleted"),
 	})
 }
 
-func (a *app) roleApply() *cobra.Command {
+func roleApply(a *app) *cobra.Command {
 	var dryRun, rebind bool
 	c := a.requestCommand(&cobra.Command{
 		Use:   "apply FILE",
@@ -339,7 +339,7 @@ A request is refused unless one of the caller's roles allows it.`,
 			if r.Unchecked != nil {
 				fmt.Fprintf(w, "Not checked against these groups, because the answering node has no copy of them: %s\n", strings.Join(r.Unchecked, ", "))
 			}
-			return a.pending(r.Pending)
+			return notePending(a, r.Pending)
 		},
 	})
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check it, and change nothing")

@@ -46,9 +46,9 @@ func (m *certFlags) files(name string) (certFile, keyFile string) {
 	return filepath.Join(m.dir, name+".crt"), filepath.Join(m.dir, name+".key")
 }
 
-func (a *app) certCommand() *cobra.Command {
+func certCommand(a *app) *cobra.Command {
 	c := a.parentCommand("cert", "Create and revoke certificates for nodes and clients",
-		a.certAuthority(), a.certNode(), a.certClient(), a.certRevoke(), a.certShow())
+		certAuthority(a), certNode(a), certClient(a), certRevoke(a), certShow(a))
 	c.Long = `Create a certificate authority for a cluster, and sign certificates with it. Nodes
 reload replaced certificates without a restart. "lockstep status" warns 30 days before
 one expires.
@@ -62,7 +62,7 @@ Anyone with ca.key can join the cluster, so keep it away from the nodes.`
 	return c
 }
 
-func (a *app) certAuthority() *cobra.Command {
+func certAuthority(a *app) *cobra.Command {
 	var m certFlags
 	var name string
 	c := &cobra.Command{
@@ -81,7 +81,7 @@ func (a *app) certAuthority() *cobra.Command {
 			if err != nil {
 				return usagef("--name: %w", err)
 			}
-			if err := a.savePair(&m, authorityName, pair); err != nil {
+			if err := savePair(a, &m, authorityName, pair); err != nil {
 				return err
 			}
 			list, err := by.NewList(nil, nil) // so that nodes can use --crl from the start
@@ -96,7 +96,7 @@ func (a *app) certAuthority() *cobra.Command {
 	return c
 }
 
-func (a *app) certNode() *cobra.Command {
+func certNode(a *app) *cobra.Command {
 	var m certFlags
 	var hosts []string
 	c := &cobra.Command{
@@ -112,7 +112,7 @@ to; localhost is always included.`,
 					return usagef("--host: %w", err)
 				}
 			}
-			return a.issueCert(&m, args[0], func(by *cert.Authority, validity time.Duration) (cert.Pair, error) {
+			return issueCert(a, &m, args[0], func(by *cert.Authority, validity time.Duration) (cert.Pair, error) {
 				return by.Node(args[0], append(hosts, loopbackHosts[:]...), validity)
 			})
 		}),
@@ -122,14 +122,14 @@ to; localhost is always included.`,
 	return c
 }
 
-func (a *app) certClient() *cobra.Command {
+func certClient(a *app) *cobra.Command {
 	var m certFlags
 	c := &cobra.Command{
 		Use:   "client NAME",
 		Short: "Create a client's certificate: NAME.crt and NAME.key",
 		Args:  cobra.ExactArgs(1),
 		RunE: a.runs(func(_ *cobra.Command, args []string) error {
-			return a.issueCert(&m, args[0], func(by *cert.Authority, validity time.Duration) (cert.Pair, error) {
+			return issueCert(a, &m, args[0], func(by *cert.Authority, validity time.Duration) (cert.Pair, error) {
 				return by.Client(args[0], validity)
 			})
 		}),
@@ -153,7 +153,7 @@ func (m *certFlags) authority() (*cert.Authority, error) {
 	return cert.ReadAuthority(pair, time.Now())
 }
 
-func (a *app) certRevoke() *cobra.Command {
+func certRevoke(a *app) *cobra.Command {
 	var m certFlags
 	var numbers []string
 	c := &cobra.Command{
@@ -168,14 +168,14 @@ and close the connections that use a revoked certificate.`,
 		Example: `  lockstep cert revoke n3
   lockstep cert revoke /backup/alice.crt
   lockstep cert revoke --number 3f2a90c1`,
-		RunE: a.runs(func(_ *cobra.Command, args []string) error { return a.revoke(&m, args, numbers) }),
+		RunE: a.runs(func(_ *cobra.Command, args []string) error { return revokeCerts(a, &m, args, numbers) }),
 	}
 	c.Flags().StringVar(&m.dir, "dir", ".", "`FOLDER` of the authority: ca.crt, ca.key and ca.crl")
 	c.Flags().StringSliceVar(&numbers, "number", nil, "serial `NUMBER` of a lost certificate; repeat for more")
 	return c
 }
 
-func (a *app) revoke(m *certFlags, names, texts []string) error {
+func revokeCerts(a *app, m *certFlags, names, texts []string) error {
 	if len(names)+len(texts) == 0 {
 		return usagef("name the certificates to revoke, by their names, files or numbers (--number)")
 	}
@@ -226,7 +226,7 @@ func (a *app) revoke(m *certFlags, names, texts []string) error {
 }
 
 // issueCert signs a certificate with the authority in the folder and saves it.
-func (a *app) issueCert(m *certFlags, name string, sign func(*cert.Authority, time.Duration) (cert.Pair, error)) error {
+func issueCert(a *app, m *certFlags, name string, sign func(*cert.Authority, time.Duration) (cert.Pair, error)) error {
 	if name == authorityName || strings.ContainsAny(name, `/\`) || strings.HasPrefix(name, ".") {
 		return usagef("%q can't be the name of files beside ca.crt and ca.key", name)
 	}
@@ -242,10 +242,10 @@ func (a *app) issueCert(m *certFlags, name string, sign func(*cert.Authority, ti
 	if err != nil {
 		return err
 	}
-	return a.savePair(m, name, own)
+	return savePair(a, m, name, own)
 }
 
-func (a *app) savePair(m *certFlags, name string, pair cert.Pair) error {
+func savePair(a *app, m *certFlags, name string, pair cert.Pair) error {
 	if err := os.MkdirAll(m.dir, 0o755); err != nil {
 		return fmt.Errorf("--dir: %w", err)
 	}
@@ -265,7 +265,7 @@ func (a *app) savePair(m *certFlags, name string, pair cert.Pair) error {
 
 func certSubject(f cert.Facts) string { return strings.TrimSpace(f.Is + " " + f.Name) }
 
-func (a *app) certShow() *cobra.Command {
+func certShow(a *app) *cobra.Command {
 	var form format
 	c := &cobra.Command{
 		Use:   "show FILE...",

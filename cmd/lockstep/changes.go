@@ -14,7 +14,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) changesCommand() *cobra.Command {
+func changesCommand(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format

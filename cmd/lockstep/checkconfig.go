@@ -10,7 +10,7 @@ import (
 )
 
 // checkConfig reports mistakes in a node's configuration without starting it.
-func (a *app) checkConfig(ctx context.Context, cfg serveConfig) error {
+func checkConfig(ctx context.Context, a *app, cfg serveConfig) error {
 	cfg.node.Log = newLog(a.err, cfg, &debugServer{})
 	found := node.CheckConfig(ctx, &cfg.node)
 	if cfg.debug != "" {

@@ -15,11 +15,11 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) clusterCommand() *cobra.Command {
-	return a.parentCommand("cluster", "Manage the cluster as a whole", a.clusterFormat())
+func clusterCommand(a *app) *cobra.Command {
+	return a.parentCommand("cluster", "Manage the cluster as a whole", clusterFormat(a))
 }
 
-func (a *app) clusterFormat() *cobra.Command {
+func clusterFormat(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "format [VERSION]",
 		Short: "Show the format that the cluster writes, or raise it after an upgrade",

@@ -12,15 +12,15 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) consumerCommand() *cobra.Command {
+func consumerCommand(a *app) *cobra.Command {
 	return a.parentCommand("consumer", "Manage the consumers of topics, and handle their messages",
-		a.consumerListCommand(), a.consumerPutCommand(), a.consumerDeleteCommand(), a.consumerSeekCommand(),
-		a.consumerInfoCommand("get", "Show a consumer's settings and counts", (*client.Consumer).Info),
-		a.consumerInfoCommand("pause", "Stop a consumer's deliveries", (*client.Consumer).Pause),
-		a.consumerInfoCommand("resume", "Continue a consumer's deliveries", (*client.Consumer).Resume),
-		a.consumerReceiveCommand(), a.consumerAckCommand(), a.consumerRetryCommand(), a.consumerExtendCommand(),
-		a.consumerDeadCommand(), a.consumerRedriveCommand(), a.consumerDiscardCommand(), a.consumerWorkCommand(),
-		a.consumerGuardCommand())
+		consumerList(a), consumerPut(a), consumerDelete(a), consumerSeek(a),
+		consumerInfoCommand(a, "get", "Show a consumer's settings and counts", (*client.Consumer).Info),
+		consumerInfoCommand(a, "pause", "Stop a consumer's deliveries", (*client.Consumer).Pause),
+		consumerInfoCommand(a, "resume", "Continue a consumer's deliveries", (*client.Consumer).Resume),
+		consumerReceive(a), consumerAck(a), consumerRetry(a), consumerExtend(a),
+		consumerDead(a), consumerRedrive(a), consumerDiscard(a), consumerWork(a),
+		consumerGuard(a))
 }
 
 // consumerOf returns the consumer that the arguments GROUP TOPIC CONSUMER name.
@@ -37,7 +37,7 @@ func consumerUsage(verb, short string) *cobra.Command {
 }
 
 // consumerInfoCommand returns a command that shows the consumer after do.
-func (a *app) consumerInfoCommand(verb, short string, do func(*client.Consumer, context.Context) (client.ConsumerInfo, error)) *cobra.Command {
+func consumerInfoCommand(a *app, verb, short string, do func(*client.Consumer, context.Context) (client.ConsumerInfo, error)) *cobra.Command {
 	return a.requestCommand(consumerUsage(verb, short), request{
 		what: fixedText("waiting for the group"),
 		do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
@@ -47,7 +47,7 @@ func (a *app) consumerInfoCommand(verb, short string, do func(*client.Consumer, 
 	})
 }
 
-func (a *app) consumerListCommand() *cobra.Command {
+func consumerList(a *app) *cobra.Command {
 	var consumers []client.ConsumerInfo
 	return a.requestCommand(&cobra.Command{
 		Use:     "list GROUP [TOPIC]",
@@ -94,13 +94,13 @@ func (a *app) consumerListCommand() *cobra.Command {
 	})
 }
 
-func (a *app) consumerPutCommand() *cobra.Command {
+func consumerPut(a *app) *cobra.Command {
 	var (
 		cfg     client.ConsumerConfig
 		push    = client.Push{Headers: map[string]string{}}
 		headers []string
 	)
-	c := a.consumerInfoCommand("put", "Create a consumer or replace its settings", func(c *client.Consumer, ctx context.Context) (client.ConsumerInfo, error) {
+	c := consumerInfoCommand(a, "put", "Create a consumer or replace its settings", func(c *client.Consumer, ctx context.Context) (client.ConsumerInfo, error) {
 		return c.Put(ctx, cfg)
 	})
 	c.SuggestFor = []string{"create", "add", "apply", "update"}
@@ -137,7 +137,7 @@ defaults. An existing consumer keeps its position; seek moves it.`
 	return c
 }
 
-func (a *app) consumerDeleteCommand() *cobra.Command {
+func consumerDelete(a *app) *cobra.Command {
 	return a.requestCommand(consumerUsage("delete", "Delete a consumer"), request{
 		what:     fixedText("deleting the consumer"),
 		destroys: positionLost("deletes the consumer %s and its position"),
@@ -150,7 +150,7 @@ func (a *app) consumerDeleteCommand() *cobra.Command {
 	})
 }
 
-func (a *app) consumerSeekCommand() *cobra.Command {
+func consumerSeek(a *app) *cobra.Command {
 	var from client.Position
 	c := a.requestCommand(consumerUsage("seek", "Move a consumer, to repeat or skip messages"), request{
 		what:     fixedText("moving the consumer"),

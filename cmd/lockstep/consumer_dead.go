@@ -19,7 +19,7 @@ import (
 // discardStep is the most dead messages that one request lists or discards.
 const discardStep = 1000
 
-func (a *app) consumerDeadCommand() *cobra.Command {
+func consumerDead(a *app) *cobra.Command {
 	var (
 		offset uint64
 		limit  int
@@ -53,7 +53,7 @@ func (a *app) consumerDeadCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) consumerDiscardCommand() *cobra.Command {
+func consumerDiscard(a *app) *cobra.Command {
 	var (
 		conn    connection
 		form    format

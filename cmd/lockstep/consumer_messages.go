@@ -18,7 +18,7 @@ import (
 // redriveStep is the number of dead letters in one request.
 const redriveStep = 1000
 
-func (a *app) consumerReceiveCommand() *cobra.Command {
+func consumerReceive(a *app) *cobra.Command {
 	var (
 		o   client.ReceiveOptions
 		got client.Received
@@ -46,7 +46,7 @@ func (a *app) consumerReceiveCommand() *cobra.Command {
 }
 
 // receiptsCommand returns a command that calls do with the receipts in its arguments.
-func (a *app) receiptsCommand(verb, short string, do func(context.Context, *client.Consumer, []string) error) *cobra.Command {
+func receiptsCommand(a *app, verb, short string, do func(context.Context, *client.Consumer, []string) error) *cobra.Command {
 	c := consumerUsage(verb, short)
 	c.Use, c.Example, c.Args = c.Use+" RECEIPT…", c.Example+` "$receipt"`, cobra.MinimumNArgs(4)
 	return a.requestCommand(c, request{
@@ -61,18 +61,18 @@ func (a *app) receiptsCommand(verb, short string, do func(context.Context, *clie
 	})
 }
 
-func (a *app) consumerAckCommand() *cobra.Command {
-	return a.receiptsCommand("ack", "Acknowledge messages as done", func(ctx context.Context, c *client.Consumer, receipts []string) error {
+func consumerAck(a *app) *cobra.Command {
+	return receiptsCommand(a, "ack", "Acknowledge messages as done", func(ctx context.Context, c *client.Consumer, receipts []string) error {
 		return c.Ack(ctx, receipts...)
 	})
 }
 
-func (a *app) consumerRetryCommand() *cobra.Command {
+func consumerRetry(a *app) *cobra.Command {
 	var (
 		after  time.Duration
 		reason string
 	)
-	c := a.receiptsCommand("retry", "Give messages back for another attempt", func(ctx context.Context, c *client.Consumer, receipts []string) error {
+	c := receiptsCommand(a, "retry", "Give messages back for another attempt", func(ctx context.Context, c *client.Consumer, receipts []string) error {
 		return c.Retry(ctx, after, reason, receipts...)
 	})
 	c.Flags().DurationVar(&after, "after", 0, "the time before the next attempt")
@@ -80,16 +80,16 @@ func (a *app) consumerRetryCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) consumerExtendCommand() *cobra.Command {
+func consumerExtend(a *app) *cobra.Command {
 	var lease time.Duration
-	c := a.receiptsCommand("extend", "Renew the leases of messages", func(ctx context.Context, c *client.Consumer, receipts []string) error {
+	c := receiptsCommand(a, "extend", "Renew the leases of messages", func(ctx context.Context, c *client.Consumer, receipts []string) error {
 		return c.Extend(ctx, lease, receipts...)
 	})
 	c.Flags().DurationVar(&lease, "lease", 0, "the new lease, from now (default: the consumer's)")
 	return c
 }
 
-func (a *app) consumerRedriveCommand() *cobra.Command {
+func consumerRedrive(a *app) *cobra.Command {
 	var (
 		conn  connection
 		form  format
@@ -102,7 +102,7 @@ func (a *app) consumerRedriveCommand() *cobra.Command {
 			return err
 		}
 		defer cl.Close()
-		count, err := a.redrive(cmd.Context(), consumerOf(cl, args), int64(limit))
+		count, err := redrive(cmd.Context(), a, consumerOf(cl, args), int64(limit))
 		if err != nil {
 			return err
 		}
@@ -116,7 +116,7 @@ func (a *app) consumerRedriveCommand() *cobra.Command {
 }
 
 // redrive sends no more than are dead now, so it ends even if the messages keep failing.
-func (a *app) redrive(ctx context.Context, c *client.Consumer, limit int64) (int64, error) {
+func redrive(ctx context.Context, a *app, c *client.Consumer, limit int64) (int64, error) {
 	var sent atomic.Int64
 	defer a.progress(func() string { return fmt.Sprintf("%d dead letters sent", sent.Load()) })()
 	info, err := c.Info(ctx)

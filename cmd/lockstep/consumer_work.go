@@ -20,7 +20,7 @@ import (
 // maxHandlers limits --concurrency. Each handler needs a process and a connection.
 const maxHandlers = 4096
 
-func (a *app) consumerWorkCommand() *cobra.Command {
+func consumerWork(a *app) *cobra.Command {
 	var (
 		conn connection
 		o    client.WorkOptions
@@ -64,7 +64,7 @@ SIGTERM, and SIGKILL two seconds later. If a command succeeds, they keep running
 			defer stop()
 			context.AfterFunc(ctx, stop) // a second signal ends the program at once
 			o.OnError = func(err error) { fmt.Fprintln(a.err, "lockstep:", plain(err.Error())) }
-			return consumerOf(cl, args).Work(ctx, o, a.commandHandler(guard, args[3:]))
+			return consumerOf(cl, args).Work(ctx, o, commandHandler(a, guard, args[3:]))
 		}),
 	}
 	conn.flags(c)
@@ -73,7 +73,7 @@ SIGTERM, and SIGKILL two seconds later. If a command succeeds, they keep running
 	return c
 }
 
-func (a *app) commandHandler(guard *tasks.Guard, argv []string) client.Handler {
+func commandHandler(a *app, guard *tasks.Guard, argv []string) client.Handler {
 	return func(ctx context.Context, d *client.Delivery) error {
 		cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(string(d.Value)+"\n"), a.out, a.err
@@ -91,8 +91,8 @@ func startGuard() (*tasks.Guard, error) {
 	return tasks.StartGuard([]string{self, "consumer", "guard"})
 }
 
-// consumerGuardCommand is that process. Only workers run it.
-func (a *app) consumerGuardCommand() *cobra.Command {
+// consumerGuard is that process. Only workers run it.
+func consumerGuard(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use: "guard", Short: "End the commands of a worker that was killed", Hidden: true, Args: cobra.NoArgs,
 		RunE: a.runs(func(*cobra.Command, []string) error {

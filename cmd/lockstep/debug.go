@@ -15,11 +15,11 @@ import (
 // defaultDebug is the debug address in the packaged configuration.
 const defaultDebug = "127.0.0.1:7600"
 
-func (a *app) debugCommand() *cobra.Command {
-	return a.parentCommand("debug", "Change a node's log level, or collect diagnostics", a.levelCommand(), a.bundleCommand())
+func debugCommand(a *app) *cobra.Command {
+	return a.parentCommand("debug", "Change a node's log level, or collect diagnostics", debugLevel(a), debugBundle(a))
 }
 
-func (a *app) levelCommand() *cobra.Command {
+func debugLevel(a *app) *cobra.Command {
 	var address string
 	c := &cobra.Command{
 		Use:   "level [debug|info|warn|error]",

@@ -30,7 +30,7 @@ func startDebugServer(t *testing.T) (address string, log func(string), written *
 // executeDebug runs a command line of lockstep debug and returns its exit code.
 func executeDebug(args []string, out, errs io.Writer) int {
 	a, root := newApp(nil, out, errs), &cobra.Command{Use: "lockstep"}
-	root.AddCommand(a.debugCommand())
+	root.AddCommand(debugCommand(a))
 	return a.execute(root, args)
 }
 

@@ -43,7 +43,7 @@ func (b *bundle) write(name string, text []byte) error {
 	return err
 }
 
-func (a *app) bundleCommand() *cobra.Command {
+func debugBundle(a *app) *cobra.Command {
 	var (
 		conn    connection
 		address string

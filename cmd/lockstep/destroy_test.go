@@ -166,20 +166,20 @@ var localCommands = []string{"lockstep cert revoke"}
 
 func TestDestructiveCommandsAskFirst(t *testing.T) {
 	found := 0
-	var openBrowser func(c *cobra.Command)
-	openBrowser = func(c *cobra.Command) {
+	var visit func(c *cobra.Command)
+	visit = func(c *cobra.Command) {
 		for _, sub := range c.Commands() {
-			openBrowser(sub)
+			visit(sub)
 		}
 		if slices.Contains(localCommands, c.CommandPath()) || !slices.ContainsFunc(destructiveNames, func(name string) bool { return strings.HasPrefix(c.Use, name) }) {
 			return
 		}
 		found++
 		if c.Flag("yes") == nil {
-			t.Errorf("%s does not ask: see app.destroys", c.CommandPath())
+			t.Errorf("%s does not ask: see App.Destroys", c.CommandPath())
 		}
 	}
-	openBrowser((&app{}).root())
+	visit(newRoot(&app{}))
 	if found < 10 {
 		t.Errorf("only %d commands were found", found)
 	}

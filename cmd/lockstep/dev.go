@@ -17,7 +17,7 @@ import (
 	"lockstep/testdata/bank"
 )
 
-func (a *app) devCommand() *cobra.Command {
+func devCommand(a *app) *cobra.Command {
 	var (
 		o      dev.Options
 		schema string
@@ -42,8 +42,8 @@ lockstep dev restart NODE.`,
 			if err := devOptions(&o, cmd, schema); err != nil {
 				return err
 			}
-			o.Notice = a.notices()
-			return a.dev(cmd.Context(), o, schema, asJSON)
+			o.Notice = notices(a)
+			return runDev(cmd.Context(), a, o, schema, asJSON)
 		}),
 	}
 	f := c.Flags()
@@ -55,7 +55,7 @@ lockstep dev restart NODE.`,
 	f.StringVar(&schema, "schema", "", "schema `FILE` of the group (default: the bank example)")
 	f.BoolVar(&asJSON, "json", false, "print only one line of JSON, when the cluster is ready")
 	f.BoolVar(&o.Restart, "restart", false, "restart nodes that exit")
-	c.AddCommand(a.devRestart())
+	c.AddCommand(devRestart(a))
 	return c
 }
 
@@ -86,7 +86,7 @@ func devOptions(o *dev.Options, cmd *cobra.Command, schema string) (err error) {
 }
 
 // notices writes lines to standard error, one at a time.
-func (a *app) notices() func(string) {
+func notices(a *app) func(string) {
 	var mu sync.Mutex
 	return func(line string) {
 		mu.Lock()
@@ -95,7 +95,7 @@ func (a *app) notices() func(string) {
 	}
 }
 
-func (a *app) dev(ctx context.Context, o dev.Options, schemaFile string, asJSON bool) error {
+func runDev(ctx context.Context, a *app, o dev.Options, schemaFile string, asJSON bool) error {
 	ctx, cancel := untilSignal(ctx, syscall.SIGHUP) // otherwise the nodes would outlive a closed terminal
 	defer cancel()
 	began := time.Now()
@@ -117,12 +117,12 @@ func (a *app) dev(ctx context.Context, o dev.Options, schemaFile string, asJSON 
 	}
 	took := time.Since(began)
 	if info := c.Info(); schemaFile != "" && !c.Fresh() {
-		a.offerSchema(ctx, devSchema{server: info.Nodes[0].HTTP, group: info.Group, file: schemaFile, document: o.Schema}, !asJSON && a.canAsk())
+		offerSchema(ctx, a, devSchema{server: info.Nodes[0].HTTP, group: info.Group, file: schemaFile, document: o.Schema}, !asJSON && a.canAsk())
 		if ctx.Err() != nil {
 			return c.Stop()
 		}
 	}
-	if err := a.announce(c, asJSON, o, took); err != nil {
+	if err := announce(a, c, asJSON, o, took); err != nil {
 		return errors.Join(err, c.Stop())
 	}
 	<-ctx.Done()
@@ -132,7 +132,7 @@ func (a *app) dev(ctx context.Context, o dev.Options, schemaFile string, asJSON 
 	return c.Stop()
 }
 
-func (a *app) announce(c *dev.Cluster, asJSON bool, o dev.Options, took time.Duration) error {
+func announce(a *app, c *dev.Cluster, asJSON bool, o dev.Options, took time.Duration) error {
 	info := c.Info()
 	if !asJSON {
 		return printCluster(a.out, c, isBank(o.Schema), took)
@@ -142,7 +142,7 @@ func (a *app) announce(c *dev.Cluster, asJSON bool, o dev.Options, took time.Dur
 
 func isBank(schema []byte) bool { return string(schema) == bank.Schema }
 
-func (a *app) devRestart() *cobra.Command {
+func devRestart(a *app) *cobra.Command {
 	var (
 		data    string
 		asJSON  bool
@@ -168,7 +168,7 @@ func (a *app) devRestart() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printNode(n, asJSON)
+			return printNode(a, n, asJSON)
 		}),
 	}
 	c.Flags().StringVar(&data, "data", "", "the cluster's `DIR` (default: the one that dev uses by default)")
@@ -188,7 +188,7 @@ func devFolder(data string) (string, error) {
 	return dir, nil
 }
 
-func (a *app) printNode(n dev.Node, asJSON bool) error {
+func printNode(a *app, n dev.Node, asJSON bool) error {
 	if asJSON {
 		return a.showValue(formatJSON, n, nil)
 	}

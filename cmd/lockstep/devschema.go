@@ -18,8 +18,8 @@ type devSchema struct {
 
 // offerSchema compares the file with the group's schema. A failure is only reported, because the
 // cluster is needed to fix it.
-func (a *app) offerSchema(ctx context.Context, s devSchema, ask bool) {
-	if err := a.updateSchema(ctx, s, ask); err != nil && ctx.Err() == nil {
+func offerSchema(ctx context.Context, a *app, s devSchema, ask bool) {
+	if err := updateSchema(ctx, a, s, ask); err != nil && ctx.Err() == nil {
 		fmt.Fprintf(a.err, "lockstep dev: --schema: %v\n%s\n", err, s.advice())
 	}
 }
@@ -34,7 +34,7 @@ func devClient(server string) (*client.Client, error) {
 	return client.New(client.Config{Servers: []string{server}, Token: token, UserAgent: "lockstep-dev"})
 }
 
-func (a *app) updateSchema(ctx context.Context, s devSchema, ask bool) error {
+func updateSchema(ctx context.Context, a *app, s devSchema, ask bool) error {
 	cl, err := devClient(s.server)
 	if err != nil {
 		return err
@@ -54,10 +54,10 @@ func (a *app) updateSchema(ctx context.Context, s devSchema, ask bool) error {
 		return nil
 	}
 	fmt.Fprintf(a.err, "%s differs from the schema of the group %s:\n%s", s.file, s.group, r.lines())
-	if err := a.listDependants(ctx, cl, s); err != nil {
+	if err := listDependants(ctx, a, cl, s); err != nil {
 		return fmt.Errorf("the group %s keeps its schema: %w", s.group, err)
 	}
-	if !ask || !a.agrees(ctx, s.group, r.DropsData) {
+	if !ask || !agrees(ctx, a, s.group, r.DropsData) {
 		fmt.Fprintf(a.err, "The group keeps its schema. %s\n\n", s.advice())
 		return nil
 	}
@@ -72,7 +72,7 @@ func (a *app) updateSchema(ctx context.Context, s devSchema, ask bool) error {
 }
 
 // listDependants adds what only the group knows to the comparison of the files.
-func (a *app) listDependants(ctx context.Context, cl *client.Client, s devSchema) error {
+func listDependants(ctx context.Context, a *app, cl *client.Client, s devSchema) error {
 	stop := a.progress(changeProgress(ctx, cl, s.group, true))
 	answer, err := cl.PutSchema(ctx, s.group, s.document, client.SchemaOptions{DryRun: true})
 	if stop(); err != nil {
@@ -95,7 +95,7 @@ func (a *app) listDependants(ctx context.Context, cl *client.Client, s devSchema
 }
 
 // agrees asks whether to apply a schema. A drop needs the group's name, as in schema apply.
-func (a *app) agrees(ctx context.Context, group string, drops bool) bool {
+func agrees(ctx context.Context, a *app, group string, drops bool) bool {
 	if drops {
 		fmt.Fprintf(a.err, "This drops data. Type %s to apply it, or press Enter to skip: ", group)
 	} else {

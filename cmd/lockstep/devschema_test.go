@@ -35,7 +35,7 @@ func TestDevOffersADifferentSchema(t *testing.T) {
 			}))
 			var shown strings.Builder
 			a := &app{in: strings.NewReader(c.typed), err: &shown}
-			a.offerSchema(t.Context(), devSchema{server: server.URL, group: "g", file: "my schema.yaml", document: fmt.Appendf(nil, table, c.columns)}, c.typed != "")
+			offerSchema(t.Context(), a, devSchema{server: server.URL, group: "g", file: "my schema.yaml", document: fmt.Appendf(nil, table, c.columns)}, c.typed != "")
 			server.Close()
 			if put != c.put || !strings.Contains(shown.String(), c.shown) || c.shown == "" && shown.Len() > 0 {
 				t.Errorf("sent %q, want %q; printed:\n%s", put, c.put, &shown)

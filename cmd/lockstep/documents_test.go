@@ -133,7 +133,7 @@ func (d *document) check(b documents.Block) {
 		if args[0] != "lockstep" || strings.ContainsAny(command, "'\"|") {
 			continue
 		}
-		cmd, flags, err := (&app{}).root().Find(args[1:])
+		cmd, flags, err := newRoot(&app{}).Find(args[1:])
 		if err == nil {
 			err = cmd.ParseFlags(flags)
 		}

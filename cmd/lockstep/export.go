@@ -34,7 +34,7 @@ type tableExport struct {
 	warnings             []string
 }
 
-func (a *app) exportCommand() *cobra.Command {
+func exportCommand(a *app) *cobra.Command {
 	e := &tableExport{app: a}
 	c := &cobra.Command{
 		Use:   "export GROUP [TABLE]",

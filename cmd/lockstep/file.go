@@ -17,18 +17,18 @@ import (
 // filePageSize is the largest page that a node answers with.
 const filePageSize = 1000
 
-func (a *app) fileCommand() *cobra.Command {
-	return a.parentCommand("file", "Store and read a group's files", a.filePutCommand(), a.fileGetCommand(), a.fileListCommand(), a.fileRemoveCommand(),
-		a.fileUploadsCommand(), a.fileCancelCommand())
+func fileCommand(a *app) *cobra.Command {
+	return a.parentCommand("file", "Store and read a group's files", filePut(a), fileGet(a), fileList(a), fileRemove(a),
+		fileUploads(a), fileCancel(a))
 }
 
 // filesCommand adds the connection's flags to c, and makes it run do on the files of the group in
 // the first argument.
-func (a *app) filesCommand(c *cobra.Command, do func(cmd *cobra.Command, files *client.Files, args []string) error) *cobra.Command {
-	return a.filesCommandOn(new(connection), c, do)
+func filesCommand(a *app, c *cobra.Command, do func(cmd *cobra.Command, files *client.Files, args []string) error) *cobra.Command {
+	return filesCommandOn(a, new(connection), c, do)
 }
 
-func (a *app) filesCommandOn(conn *connection, c *cobra.Command, do func(cmd *cobra.Command, files *client.Files, args []string) error) *cobra.Command {
+func filesCommandOn(a *app, conn *connection, c *cobra.Command, do func(cmd *cobra.Command, files *client.Files, args []string) error) *cobra.Command {
 	conn.flags(c)
 	c.Flags().Lookup("timeout").Usage = "how long to wait without progress"
 	c.RunE = a.runs(func(cmd *cobra.Command, args []string) error {
@@ -53,9 +53,9 @@ func fileProblemCode(err error) string {
 	return ""
 }
 
-func (a *app) fileListCommand() *cobra.Command {
+func fileList(a *app) *cobra.Command {
 	var form format
-	c := a.filesCommand(&cobra.Command{
+	c := filesCommand(a, &cobra.Command{
 		Use:   "list GROUP [PREFIX]",
 		Short: "List files, and the space that they use",
 		Long: `List all files whose paths begin with PREFIX. The last line has the usage of the prefix's
@@ -73,7 +73,7 @@ folder, or else of the group. With -o json each file is one line, and there is n
 			if err != nil {
 				return err
 			}
-			if err := a.showFilePage(form, page, o.After == ""); err != nil || page.Next == "" {
+			if err := showFilePage(a, form, page, o.After == ""); err != nil || page.Next == "" {
 				return err
 			}
 			o.After = page.Next
@@ -84,10 +84,10 @@ folder, or else of the group. With -o json each file is one line, and there is n
 }
 
 // showFilePage prints one page at a time, because a group can have millions of files.
-func (a *app) showFilePage(form format, page *client.FilePage, first bool) error {
+func showFilePage(a *app, form format, page *client.FilePage, first bool) error {
 	if form != formatTable {
 		for _, f := range page.Files {
-			if err := a.showFileRecord(form, f, ""); err != nil {
+			if err := showFileRecord(a, form, f, ""); err != nil {
 				return err
 			}
 		}
@@ -124,7 +124,7 @@ func fileUsageText(u *client.FileUsage) string {
 }
 
 // showFileRecord prints one of several results. line is its form for people.
-func (a *app) showFileRecord(form format, record any, line string) error {
+func showFileRecord(a *app, form format, record any, line string) error {
 	if form == formatYAML {
 		fmt.Fprintln(a.out, "---") // each record is a document
 	}
@@ -134,10 +134,10 @@ func (a *app) showFileRecord(form format, record any, line string) error {
 	})
 }
 
-func (a *app) fileRemoveCommand() *cobra.Command {
+func fileRemove(a *app) *cobra.Command {
 	var form format
 	var conn connection
-	c := a.filesCommandOn(&conn, &cobra.Command{
+	c := filesCommandOn(a, &conn, &cobra.Command{
 		Use:     "remove GROUP PATH...",
 		Short:   "Remove files",
 		Long:    `Remove files one by one. A missing file is an error, but the others are still removed.`,
@@ -148,7 +148,7 @@ func (a *app) fileRemoveCommand() *cobra.Command {
 		for i, path := range args[1:] {
 			revision, err := files.Remove(cmd.Context(), path, client.RemoveFileOptions{})
 			if err == nil {
-				err = a.showFileRecord(form, map[string]any{"status": "removed", "path": path, "revision": revision}, "removed "+path)
+				err = showFileRecord(a, form, map[string]any{"status": "removed", "path": path, "revision": revision}, "removed "+path)
 			}
 			switch left := len(args) - 2 - i; {
 			case fileProblemCode(err) == "unknown_file":

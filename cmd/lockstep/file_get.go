@@ -17,8 +17,8 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-func (a *app) fileGetCommand() *cobra.Command {
-	return a.filesCommand(&cobra.Command{
+func fileGet(a *app) *cobra.Command {
+	return filesCommand(a, &cobra.Command{
 		Use:   "get GROUP PATH [FILE|-]",
 		Short: "Write a file to a local file, or to standard output",
 		Long: `Write PATH to FILE, or else to standard output. If a node fails, the download continues at
@@ -43,7 +43,7 @@ read it. A pipe gets the data at once, so check the exit code. A terminal gets o
 			ctx, release = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 			defer release()
 		}
-		switch err := a.downloadFile(ctx, files, path, to, isOutput(name) && isInteractive(a.out)); {
+		switch err := downloadFile(ctx, a, files, path, to, isOutput(name) && isInteractive(a.out)); {
 		case err == nil:
 			return to.Commit()
 		case ctx.Err() != nil:
@@ -59,7 +59,7 @@ read it. A pipe gets the data at once, so check the exit code. A terminal gets o
 	})
 }
 
-func (a *app) downloadFile(ctx context.Context, files *client.Files, path string, to io.Writer, terminal bool) error {
+func downloadFile(ctx context.Context, a *app, files *client.Files, path string, to io.Writer, terminal bool) error {
 	r, err := files.Get(ctx, path, client.GetFileOptions{})
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (a *app) downloadFile(ctx context.Context, files *client.Files, path string
 		return err
 	}
 	meter := newFileMeter(path, r.Info.Size)
-	defer a.showFileProgress(meter)()
+	defer showFileProgress(a, meter)()
 	_, err = io.Copy(io.MultiWriter(to, meter), r)
 	return err
 }

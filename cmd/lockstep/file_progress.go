@@ -49,6 +49,6 @@ func (m *fileMeter) text() string {
 }
 
 // showFileProgress redraws a line on a terminal, and otherwise prints one now and then.
-func (a *app) showFileProgress(m *fileMeter) (stop func()) {
+func showFileProgress(a *app, m *fileMeter) (stop func()) {
 	return a.loggedProgress(m.text, func(line string) { fmt.Fprintln(a.err, plain(line)) })
 }

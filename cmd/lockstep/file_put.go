@@ -22,12 +22,12 @@ import (
 // the size of a page.
 const leastTrustedSize = 1 << 20
 
-func (a *app) filePutCommand() *cobra.Command {
+func filePut(a *app) *cobra.Command {
 	var (
 		form format
 		o    client.PutFileOptions
 	)
-	c := a.filesCommand(&cobra.Command{
+	c := filesCommand(a, &cobra.Command{
 		Use:   "put GROUP PATH FILE|-",
 		Short: "Store a local file, or standard input, under a path",
 		Long: `Store FILE as PATH. The file appears or changes only when all of it has arrived and its
@@ -52,7 +52,7 @@ content is not stored.`,
 			return usagef("--size: give the number of bytes, or leave it out")
 		}
 		path, name := args[1], args[2]
-		in, size, err := a.openUpload(path, name)
+		in, size, err := openUpload(a, path, name)
 		if err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ content is not stored.`,
 		defer release()
 		meter := newFileMeter(path, size)
 		o.Progress = meter.set
-		stop := a.showFileProgress(meter)
+		stop := showFileProgress(a, meter)
 		info, err := files.Put(ctx, path, in, o)
 		if stop(); err != nil {
 			return uploadFailure(err, o.Key != "", cmd.Flags().Changed("size") || o.SHA256 != "", ctx.Err() != nil)
@@ -99,7 +99,7 @@ content is not stored.`,
 }
 
 // openUpload opens the content for a path. Its size is 0 if it is unknown.
-func (a *app) openUpload(path, name string) (in io.Reader, size int64, err error) {
+func openUpload(a *app, path, name string) (in io.Reader, size int64, err error) {
 	const order = "the order is GROUP PATH FILE"
 	switch {
 	case path == "-":

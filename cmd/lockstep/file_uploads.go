@@ -11,9 +11,9 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) fileUploadsCommand() *cobra.Command {
+func fileUploads(a *app) *cobra.Command {
 	var form format
-	c := a.filesCommand(&cobra.Command{
+	c := filesCommand(a, &cobra.Command{
 		Use:   "uploads GROUP [PREFIX]",
 		Short: "List unfinished uploads",
 		Long: `List the unfinished uploads to the paths that begin with PREFIX and that you may write.
@@ -36,7 +36,7 @@ They count against the quotas until they finish, expire or are cancelled.`,
 			}
 			count, bytes = count+1, bytes+u.Received
 			line := fmt.Sprintf(row, fileSize(u.Received), u.Expires.Format(time.RFC3339), cmp.Or(u.Owner, "-"), u.ID, u.Path)
-			if err := a.showFileRecord(form, u, line); err != nil {
+			if err := showFileRecord(a, form, u, line); err != nil {
 				return err
 			}
 		}
@@ -49,12 +49,12 @@ They count against the quotas until they finish, expire or are cancelled.`,
 	return c
 }
 
-func (a *app) fileCancelCommand() *cobra.Command {
+func fileCancel(a *app) *cobra.Command {
 	var (
 		form format
 		id   string
 	)
-	c := a.filesCommand(&cobra.Command{
+	c := filesCommand(a, &cobra.Command{
 		Use:   "cancel GROUP PATH",
 		Short: "Cancel the unfinished uploads to a path",
 		Long: `Delete the unfinished uploads of all callers to PATH, and free their room. An upload that is
@@ -65,7 +65,7 @@ still running fails. A file at PATH stays as it is.`,
 		if cmd.Flags().Changed("id") && id == "" {
 			return usagef("--id: give it a value, or leave it out")
 		}
-		return a.cancelUploads(cmd, form, files, args[0], args[1], id)
+		return cancelUploads(a, cmd, form, files, args[0], args[1], id)
 	})
 	form.flag(c)
 	c.Flags().StringVar(&id, "id", "", "only cancel the upload with this `ID`")
@@ -73,7 +73,7 @@ still running fails. A file at PATH stays as it is.`,
 }
 
 // cancelUploads goes on after a refusal, because an older format refuses only those of other callers.
-func (a *app) cancelUploads(cmd *cobra.Command, form format, files *client.Files, group, path, id string) error {
+func cancelUploads(a *app, cmd *cobra.Command, form format, files *client.Files, group, path, id string) error {
 	var refused error
 	none := true
 	for u, err := range files.Uploads(cmd.Context(), client.ListUploadsOptions{Prefix: path, PageSize: filePageSize}) {
@@ -95,7 +95,7 @@ func (a *app) cancelUploads(cmd *cobra.Command, form format, files *client.Files
 		if !found {
 			status, line = "absent", u.ID+" has ended already"
 		}
-		if err := a.showFileRecord(form, map[string]any{"status": status, "path": path, "id": u.ID, "owner": u.Owner}, line); err != nil {
+		if err := showFileRecord(a, form, map[string]any{"status": status, "path": path, "id": u.ID, "owner": u.Owner}, line); err != nil {
 			return err
 		}
 	}

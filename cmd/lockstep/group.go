@@ -16,11 +16,11 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) groupCommand() *cobra.Command {
-	return a.parentCommand("group", "Create, list, repair and delete redundancy groups", a.groupCreate(), a.groupList(), a.groupGet(), a.groupDelete(), a.groupTrust(), a.groupSkip(), a.groupRecover(), a.groupRepair(), a.groupHandover(), a.groupSettings())
+func groupCommand(a *app) *cobra.Command {
+	return a.parentCommand("group", "Create, list, repair and delete redundancy groups", groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a), groupRepair(a), groupHandover(a), groupSettings(a))
 }
 
-func (a *app) groupCreate() *cobra.Command {
+func groupCreate(a *app) *cobra.Command {
 	var (
 		conn   connection
 		form   format
@@ -45,7 +45,7 @@ func (a *app) groupCreate() *cobra.Command {
 			if group.Labels, err = parsePairs(labels); err != nil {
 				return usagef("--label: %w", err)
 			}
-			return a.createGroup(cmd, &conn, form, group)
+			return createGroup(a, cmd, &conn, form, group)
 		}),
 	}
 	conn.flags(c)
@@ -56,7 +56,7 @@ func (a *app) groupCreate() *cobra.Command {
 	return c
 }
 
-func (a *app) createGroup(cmd *cobra.Command, conn *connection, form format, g client.Group) error {
+func createGroup(a *app, cmd *cobra.Command, conn *connection, form format, g client.Group) error {
 	conn.needsMajority(cmd)
 	ctx, cl, release, err := conn.open(cmd)
 	if err != nil {
@@ -72,7 +72,7 @@ func (a *app) createGroup(cmd *cobra.Command, conn *connection, form format, g c
 	return a.show(form, doc, func(w io.Writer) error { return oneGroup(w, doc) })
 }
 
-func (a *app) groupTrust() *cobra.Command {
+func groupTrust(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "trust GROUP NODE",
 		Short: "Choose the correct copy if copies differ and no majority agrees",
@@ -88,7 +88,7 @@ NODE. Their old data is kept in the folder "checks" in each node's data folder.`
 	})
 }
 
-func (a *app) groupSkip() *cobra.Command {
+func groupSkip(a *app) *cobra.Command {
 	var reason string
 	c := a.requestCommand(&cobra.Command{
 		Use:   "skip GROUP@REVISION --reason TEXT",
@@ -118,7 +118,7 @@ transaction. It is recorded as aborted with the code "skipped".`,
 	return c
 }
 
-func (a *app) groupList() *cobra.Command {
+func groupList(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List the groups",
@@ -132,7 +132,7 @@ func (a *app) groupList() *cobra.Command {
 	})
 }
 
-func (a *app) groupGet() *cobra.Command {
+func groupGet(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "get GROUP",
 		Short: "Show one group and its copies",
@@ -146,7 +146,7 @@ func (a *app) groupGet() *cobra.Command {
 	})
 }
 
-func (a *app) groupDelete() *cobra.Command {
+func groupDelete(a *app) *cobra.Command {
 	return a.operationCommand(&cobra.Command{
 		Use:   "delete GROUP --yes",
 		Short: "Delete a group with all its data",

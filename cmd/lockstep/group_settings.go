@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func (a *app) groupSettings() *cobra.Command {
+func groupSettings(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format

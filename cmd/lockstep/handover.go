@@ -12,7 +12,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) groupHandover() *cobra.Command {
+func groupHandover(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format
@@ -47,7 +47,7 @@ Change the policy to keep the primary on NODE.`,
 			if err != nil {
 				return err
 			}
-			a.warnOfReversal(ctx, cl, h)
+			warnOfReversal(ctx, a, cl, h)
 			return a.show(form, h.Raw, func(w io.Writer) error { return handoverTable(w, h) })
 		}),
 	}
@@ -58,7 +58,7 @@ Change the policy to keep the primary on NODE.`,
 }
 
 // warnOfReversal warns if a policy will undo a handover.
-func (a *app) warnOfReversal(ctx context.Context, cl *client.Client, h *client.Handover) {
+func warnOfReversal(ctx context.Context, a *app, cl *client.Client, h *client.Handover) {
 	question, err := json.Marshal(map[string]string{"group": h.Group, "task": "primary"})
 	if err != nil {
 		return

@@ -14,10 +14,10 @@ import (
 )
 
 func holdCommand(a *app) *cobra.Command {
-	return a.parentCommand("hold", "List and abort the holds of all callers", holdListCommand(a), holdAbortCommand(a))
+	return a.parentCommand("hold", "List and abort the holds of all callers", holdList(a), holdAbort(a))
 }
 
-func holdListCommand(a *app) *cobra.Command {
+func holdList(a *app) *cobra.Command {
 	var holds []client.HeldTransaction
 	return a.requestCommand(&cobra.Command{
 		Use:   "list GROUP",
@@ -38,7 +38,7 @@ its rows, lockstep status names that coordinator.`,
 	})
 }
 
-func holdAbortCommand(a *app) *cobra.Command {
+func holdAbort(a *app) *cobra.Command {
 	var (
 		owner string
 		held  client.HeldTransaction

@@ -51,7 +51,7 @@ type importTable struct {
 	interrupt func() // unblocks the source; it may be nil
 }
 
-func (a *app) importCommand() *cobra.Command {
+func importCommand(a *app) *cobra.Command {
 	r := &importRun{app: a}
 	c := &cobra.Command{
 		Use:   "import GROUP TABLE [FILE|-]",

@@ -22,7 +22,7 @@ func keeperCommand(core uint64) []string {
 }
 
 // keepCommand supervises a task's command (see tasks.Keep). Only nodes run it.
-func (a *app) keepCommand() *cobra.Command {
+func keepCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:                "keep CORE LEASE COMMAND [ARGUMENT...]",
 		Short:              "Run a task's command for a node, and end with it",

@@ -18,9 +18,9 @@ import (
 // that they share log entries.
 const retriesAtOnce = 32
 
-func (a *app) laterCommand() *cobra.Command {
+func laterCommand(a *app) *cobra.Command {
 	return a.parentCommand("later", "Show, retry and forget delayed calls",
-		a.laterListCommand(), a.laterGetCommand(), a.laterRetryCommand(), a.laterForgetCommand())
+		laterList(a), laterGet(a), laterRetry(a), laterForget(a))
 }
 
 // groupAndID accepts the arguments GROUP ID.
@@ -31,7 +31,7 @@ func groupAndID(cmd *cobra.Command, args []string) error {
 	return cobra.ExactArgs(2)(cmd, args)
 }
 
-func (a *app) laterListCommand() *cobra.Command {
+func laterList(a *app) *cobra.Command {
 	var (
 		o    client.CallsOptions
 		page client.CallsPage
@@ -65,7 +65,7 @@ func (a *app) laterListCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) laterGetCommand() *cobra.Command {
+func laterGet(a *app) *cobra.Command {
 	var d client.DelayedCall
 	return a.requestCommand(&cobra.Command{
 		Use:     "get GROUP ID",
@@ -94,7 +94,7 @@ func (a *app) laterGetCommand() *cobra.Command {
 	})
 }
 
-func (a *app) laterForgetCommand() *cobra.Command {
+func laterForget(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:        "forget GROUP ID",
 		Short:      "Delete a delayed call, so that it never runs",
@@ -123,7 +123,7 @@ func (a *app) laterForgetCommand() *cobra.Command {
 	})
 }
 
-func (a *app) laterRetryCommand() *cobra.Command {
+func laterRetry(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format

@@ -36,7 +36,7 @@ func newApp(in io.Reader, out, errs io.Writer) *app {
 // execute runs a command line and returns its exit code.
 func execute(args []string, in io.Reader, out, errs io.Writer) int {
 	a := newApp(in, out, errs)
-	return a.execute(a.root(), args)
+	return a.execute(newRoot(a), args)
 }
 
 // execute runs a command line below root, prints its error and returns its exit code.
@@ -63,7 +63,7 @@ func (a *app) execute(root *cobra.Command, args []string) int {
 	return code
 }
 
-func (a *app) root() *cobra.Command {
+func newRoot(a *app) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lockstep",
 		Short: "A database that takes whole transactions and keeps identical copies",
@@ -90,10 +90,10 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 		runCommands(a), dataCommands(a), schemaCommands(a), transferCommands(a), servicesCommands(a),
 		backupCommands(a), placementCommands(a), accessCommands(a), clusterCommands(a),
 	)...)
-	root.AddCommand(a.manCommand())
+	root.AddCommand(manCommand(a))
 	for _, c := range root.Commands() {
 		if c.Name() == "group" { // these two belong to other subjects
-			c.AddCommand(a.groupFork(), a.groupWriteBack())
+			c.AddCommand(groupFork(a), groupWriteBack(a))
 		}
 	}
 	acceptUnits(root)

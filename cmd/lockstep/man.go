@@ -9,7 +9,7 @@ import (
 )
 
 // manCommand writes the manual pages of all commands, for packages.
-func (a *app) manCommand() *cobra.Command {
+func manCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:    "man DIR",
 		Short:  "Write manual pages of all commands into a folder",

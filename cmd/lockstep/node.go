@@ -13,12 +13,12 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) nodeCommand() *cobra.Command {
+func nodeCommand(a *app) *cobra.Command {
 	return a.parentCommand("node", "List, drain, remove and replace nodes; join tokens",
-		a.nodeList(), a.nodeGet(), a.nodeDrain(), a.nodeUndrain(), a.nodeRemove(), a.nodeReplace(), a.nodeSet(), a.nodeToken())
+		nodeList(a), nodeGet(a), nodeDrain(a), nodeUndrain(a), nodeRemove(a), nodeReplace(a), nodeSet(a), joinTokenCommand(a))
 }
 
-func (a *app) nodeList() *cobra.Command {
+func nodeList(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List the nodes of the cluster",
@@ -32,7 +32,7 @@ func (a *app) nodeList() *cobra.Command {
 	})
 }
 
-func (a *app) nodeGet() *cobra.Command {
+func nodeGet(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "get NODE",
 		Short: "Show one node",
@@ -125,7 +125,7 @@ func nodeProgress(ctx context.Context, cl *client.Client, args []string) string 
 	return drainProgress(ctx, cl, args[0])
 }
 
-func (a *app) nodeDrain() *cobra.Command {
+func nodeDrain(a *app) *cobra.Command {
 	var partitions bool
 	c := a.operationCommand(&cobra.Command{
 		Use:   "drain NODE",
@@ -145,7 +145,7 @@ move them with --partitions.`,
 	return c
 }
 
-func (a *app) nodeUndrain() *cobra.Command {
+func nodeUndrain(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "undrain NODE",
 		Short: "Return a node to service",
@@ -160,7 +160,7 @@ func (a *app) nodeUndrain() *cobra.Command {
 	})
 }
 
-func (a *app) nodeRemove() *cobra.Command {
+func nodeRemove(a *app) *cobra.Command {
 	var force bool
 	c := a.operationCommand(&cobra.Command{
 		Use:   "remove NODE",
@@ -197,7 +197,7 @@ func nodeLost(force *bool) previewFunc {
 	}
 }
 
-func (a *app) nodeReplace() *cobra.Command {
+func nodeReplace(a *app) *cobra.Command {
 	var with string
 	c := a.operationCommand(&cobra.Command{
 		Use:     "replace NODE --with NODE",
@@ -229,7 +229,7 @@ func (a *app) nodeReplace() *cobra.Command {
 	return c
 }
 
-func (a *app) nodeSet() *cobra.Command {
+func nodeSet(a *app) *cobra.Command {
 	var (
 		dedicated string
 		labels    []string

@@ -13,11 +13,11 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-func (a *app) nodeToken() *cobra.Command {
-	return a.parentCommand("token", "Manage the tokens that nodes join with", a.tokenCreate(), a.tokenList(), a.tokenDelete(), a.tokenRequire())
+func joinTokenCommand(a *app) *cobra.Command {
+	return a.parentCommand("token", "Manage the tokens that nodes join with", joinTokenCreate(a), joinTokenList(a), joinTokenDelete(a), joinTokenRequire(a))
 }
 
-func (a *app) tokenCreate() *cobra.Command {
+func joinTokenCreate(a *app) *cobra.Command {
 	var ttl time.Duration
 	c := a.requestCommand(&cobra.Command{
 		Use:   "create [--ttl DURATION]",
@@ -44,7 +44,7 @@ token, nodes need one to join.`,
 	return a.secret(c, outfile.Create)
 }
 
-func (a *app) tokenList() *cobra.Command {
+func joinTokenList(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List the join tokens by their ids",
@@ -95,7 +95,7 @@ func tokenTable(w io.Writer, doc json.RawMessage) error {
 	return err
 }
 
-func (a *app) tokenDelete() *cobra.Command {
+func joinTokenDelete(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "delete ID",
 		Short: "Delete a join token; nodes that joined with it stay",
@@ -111,7 +111,7 @@ func (a *app) tokenDelete() *cobra.Command {
 	})
 }
 
-func (a *app) tokenRequire() *cobra.Command {
+func joinTokenRequire(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:       "require yes|no",
 		Short:     "Set whether nodes need a token to join",

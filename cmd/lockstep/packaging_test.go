@@ -56,7 +56,7 @@ func TestPackagesStartNodes(t *testing.T) {
 // parsedServe returns the serve command with parsed flags.
 func parsedServe(t *testing.T, line []string) *cobra.Command {
 	t.Helper()
-	serve, args, err := (&app{}).root().Find(line)
+	serve, args, err := newRoot(&app{}).Find(line)
 	if err != nil || serve.Name() != "serve" {
 		t.Fatalf("%s: %v", line, err)
 	}

@@ -11,11 +11,11 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) partitionCommand() *cobra.Command {
-	return a.parentCommand("partition", "List, add, move and remove the copies of groups", a.partitionList(), a.partitionAdd(), a.partitionRemove(), a.partitionMove())
+func partitionCommand(a *app) *cobra.Command {
+	return a.parentCommand("partition", "List, add, move and remove the copies of groups", partitionList(a), partitionAdd(a), partitionRemove(a), partitionMove(a))
 }
 
-func (a *app) partitionList() *cobra.Command {
+func partitionList(a *app) *cobra.Command {
 	return a.requestCommand(&cobra.Command{
 		Use:   "list GROUP",
 		Short: "List a group's copies",
@@ -67,7 +67,7 @@ func replicaProgress(ctx context.Context, cl *client.Client, group, node string)
 	return p.Role
 }
 
-func (a *app) partitionAdd() *cobra.Command {
+func partitionAdd(a *app) *cobra.Command {
 	return a.operationCommand(&cobra.Command{
 		Use:   "add GROUP NODE",
 		Short: "Add a copy of a group to a node",
@@ -86,7 +86,7 @@ group's state and starts voting once it has caught up.`,
 	})
 }
 
-func (a *app) partitionRemove() *cobra.Command {
+func partitionRemove(a *app) *cobra.Command {
 	return a.operationCommand(&cobra.Command{
 		Use:   "remove GROUP NODE",
 		Short: "Remove a node's copy from its group and wipe it",
@@ -117,7 +117,7 @@ would lose its reachable majority or its last copy.`,
 	})
 }
 
-func (a *app) partitionMove() *cobra.Command {
+func partitionMove(a *app) *cobra.Command {
 	var node, from, to string
 	c := a.operationCommand(&cobra.Command{
 		Use:   "move GROUP (--from NODE --to NODE | TO_GROUP --node NODE)",

@@ -26,7 +26,7 @@ A backtest uses the recorded load. It can't know how a moved task would have cha
 
 Exit codes: 0 done, 2 a policy or the history is malformed.`
 
-func (a *app) policyBacktest() *cobra.Command {
+func policyBacktest(a *app) *cobra.Command {
 	var (
 		conn  connection
 		form  format
@@ -56,12 +56,12 @@ func (a *app) policyBacktest() *cobra.Command {
 					fmt.Fprintln(a.err, "lockstep: warning:", w)
 				}
 			}
-			in, err := a.recorded(cmd, &conn, group, since, from)
+			in, err := openHistory(a, cmd, &conn, group, since, from)
 			if err != nil {
 				return err
 			}
 			defer in.Close()
-			report, err := a.backtest(set, in, cmp.Or(from, "the recorded history of "+group), tasks)
+			report, err := backtest(set, in, cmp.Or(from, "the recorded history of "+group), tasks)
 			if err != nil {
 				return err
 			}
@@ -114,8 +114,8 @@ func readPolicies(files []string) (set *policy.Set, warnings []string, err error
 	return set, warnings, nil
 }
 
-// recorded opens a history: a file, standard input, or what the cluster recorded.
-func (a *app) recorded(cmd *cobra.Command, conn *connection, group string, since time.Duration, from string) (io.ReadCloser, error) {
+// openHistory opens a history: a file, standard input, or what the cluster recorded.
+func openHistory(a *app, cmd *cobra.Command, conn *connection, group string, since time.Duration, from string) (io.ReadCloser, error) {
 	switch {
 	case from == "-":
 		return io.NopCloser(a.in), nil
@@ -147,12 +147,12 @@ func (a *app) recorded(cmd *cobra.Command, conn *connection, group string, since
 	return io.NopCloser(bytes.NewReader(h.Lines)), nil
 }
 
-func (a *app) backtest(set *policy.Set, in io.Reader, from string, tasks []string) (*history.Report, error) {
-	recording, err := history.Read(in)
+func backtest(set *policy.Set, in io.Reader, from string, tasks []string) (*history.Report, error) {
+	past, err := history.Read(in)
 	if err != nil {
 		return nil, usagef("%s: %w", from, err)
 	}
-	report, err := history.Backtest(recording, set, tasks)
+	report, err := history.Backtest(past, set, tasks)
 	if err != nil {
 		return nil, usagef("%s: %w", from, err)
 	}

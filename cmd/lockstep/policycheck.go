@@ -11,7 +11,7 @@ import (
 	"lockstep/policy"
 )
 
-func (a *app) policyCheck() *cobra.Command {
+func policyCheck(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check FILE...",
 		Short: "Check policies, without a cluster",

@@ -14,7 +14,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) policyList() *cobra.Command {
+func policyList(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format
@@ -61,7 +61,7 @@ func policyTable(w io.Writer, list []client.Policy) error {
 	return t.write(w)
 }
 
-func (a *app) policyGet() *cobra.Command {
+func policyGet(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format
@@ -84,7 +84,7 @@ func (a *app) policyGet() *cobra.Command {
 	return c
 }
 
-func (a *app) policyDelete() *cobra.Command {
+func policyDelete(a *app) *cobra.Command {
 	var (
 		conn   connection
 		option client.PolicyOptions
@@ -125,7 +125,7 @@ whether it would move, and why.
 
 A policy that no node could ever satisfy is refused with the reason.`
 
-func (a *app) policyApply() *cobra.Command {
+func policyApply(a *app) *cobra.Command {
 	var (
 		conn   connection
 		form   format
@@ -144,12 +144,12 @@ func (a *app) policyApply() *cobra.Command {
 		if len(files) == 0 {
 			return usagef("give the policy's file (- is standard input)")
 		}
-		list, err := a.documentsOfPolicies(files)
+		list, err := documentsOfPolicies(a, files)
 		if err != nil {
 			return err
 		}
 		for i := range list {
-			if err := a.applyPolicy(ctx, cl, form, &list[i], option); err != nil {
+			if err := applyPolicy(ctx, a, cl, form, &list[i], option); err != nil {
 				return err
 			}
 		}
@@ -169,7 +169,7 @@ type policyFile struct {
 }
 
 // documentsOfPolicies reads all files before any of them is applied.
-func (a *app) documentsOfPolicies(files []string) (list []policyFile, err error) {
+func documentsOfPolicies(a *app, files []string) (list []policyFile, err error) {
 	compiler, err := policy.NewCompiler()
 	if err != nil {
 		return nil, err
@@ -193,7 +193,7 @@ func (a *app) documentsOfPolicies(files []string) (list []policyFile, err error)
 	return list, nil
 }
 
-func (a *app) applyPolicy(ctx context.Context, cl *client.Client, form format, f *policyFile, o client.PolicyOptions) error {
+func applyPolicy(ctx context.Context, a *app, cl *client.Client, form format, f *policyFile, o client.PolicyOptions) error {
 	done, err := cl.PutPolicy(ctx, f.name, f.doc, o)
 	if err != nil {
 		return err
@@ -201,7 +201,7 @@ func (a *app) applyPolicy(ctx context.Context, cl *client.Client, form format, f
 	var effects []policyEffect
 	raw := done.Raw
 	if o.DryRun {
-		if effects, err = a.effectsOf(ctx, cl, f.name, done.Document); err != nil {
+		if effects, err = effectsOf(ctx, a, cl, f.name, done.Document); err != nil {
 			return err
 		}
 		if raw, err = withEffects(done.Raw, effects); err != nil {
@@ -265,7 +265,7 @@ type policyEffect struct {
 
 // effectsOf compares each task's holder with and without a policy. It omits tasks that the policy
 // doesn't decide.
-func (a *app) effectsOf(ctx context.Context, cl *client.Client, name string, doc json.RawMessage) ([]policyEffect, error) {
+func effectsOf(ctx context.Context, a *app, cl *client.Client, name string, doc json.RawMessage) ([]policyEffect, error) {
 	list, _, err := cl.Tasks(ctx, "")
 	if err != nil {
 		return nil, err

@@ -23,7 +23,7 @@ override a node's status with --node, or try a policy with --policy.
 With --status no cluster is needed. The policies and the status come from files. The
 status has the same format as in policy tests (lockstep policy test --help).`
 
-func (a *app) policyExplain() *cobra.Command {
+func policyExplain(a *app) *cobra.Command {
 	var (
 		conn                connection
 		form                format
@@ -43,12 +43,12 @@ func (a *app) policyExplain() *cobra.Command {
 		case status != "" && (group != "" || file != ""):
 			return usagef("with --status no cluster is asked: leave --group and --policy out, and give the policies' files")
 		case status != "":
-			return a.runs(func(*cobra.Command, []string) error { return a.explainFiles(form, args, status, nodes) })(cmd, args)
+			return a.runs(func(*cobra.Command, []string) error { return explainFiles(a, form, args, status, nodes) })(cmd, args)
 		case group == "" || len(args) != 1:
 			return usagef("give TASK and --group to ask the cluster, or --status to use a file")
 		}
 		return a.withClient(&conn, "asking the group's primary", func(ctx context.Context, cl *client.Client, _ []string) error {
-			return a.explainInCluster(ctx, cl, form, group, args[0], file, nodes)
+			return explainInCluster(ctx, a, cl, form, group, args[0], file, nodes)
 		})(cmd, args)
 	}
 	conn.flags(c)
@@ -60,7 +60,7 @@ func (a *app) policyExplain() *cobra.Command {
 	return c
 }
 
-func (a *app) explainInCluster(ctx context.Context, cl *client.Client, form format, group, task, file string, nodes []string) error {
+func explainInCluster(ctx context.Context, a *app, cl *client.Client, form format, group, task, file string, nodes []string) error {
 	if _, err := overrides(nodes); err != nil {
 		return err
 	}
@@ -91,15 +91,15 @@ func (a *app) explainInCluster(ctx context.Context, cl *client.Client, form form
 }
 
 // explainFiles explains without a cluster.
-func (a *app) explainFiles(form format, files []string, status string, nodes []string) error {
-	e, err := a.explainOffline(files, status, nodes)
+func explainFiles(a *app, form format, files []string, status string, nodes []string) error {
+	e, err := explainOffline(a, files, status, nodes)
 	if err != nil {
 		return err
 	}
 	return a.showValue(form, e, func(w io.Writer) error { return explanationText(w, e) })
 }
 
-func (a *app) explainOffline(files []string, status string, nodes []string) (*policy.Explanation, error) {
+func explainOffline(a *app, files []string, status string, nodes []string) (*policy.Explanation, error) {
 	set, _, err := readPolicies(files)
 	if err != nil {
 		return nil, err

@@ -51,7 +51,7 @@ compared. An empty "expect:" is filled in by --update.
 
 Exit codes: 0 all passed, 1 a test failed, 2 a file or a policy is malformed.`
 
-func (a *app) policyTest() *cobra.Command {
+func policyTest(a *app) *cobra.Command {
 	var f testFlags
 	c := &cobra.Command{
 		Use:   "test [FILE|FOLDER]...",

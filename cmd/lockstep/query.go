@@ -9,7 +9,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) queryCommand() *cobra.Command {
+func queryCommand(a *app) *cobra.Command {
 	var (
 		conn  connection
 		form  format
@@ -39,11 +39,11 @@ what each step read, by which key or index, and what it cost.`,
   lockstep query bank --file report.json --explain`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
-			doc, err := a.transaction(args[1:], file)
+			doc, err := transactionOf(a, args[1:], file)
 			if err != nil {
 				return err
 			}
-			return a.query(cmd, &conn, form, args[0], doc, o)
+			return runQuery(a, cmd, &conn, form, args[0], doc, o)
 		}),
 	}
 	conn.flags(c)
@@ -59,7 +59,7 @@ what each step read, by which key or index, and what it cost.`,
 	return c
 }
 
-func (a *app) query(cmd *cobra.Command, conn *connection, form format, group string, doc []byte, o client.QueryOptions) error {
+func runQuery(a *app, cmd *cobra.Command, conn *connection, form format, group string, doc []byte, o client.QueryOptions) error {
 	if o.MaxLag < 0 || o.MaxLag%time.Millisecond != 0 {
 		return usagef("--max-lag: must be whole milliseconds, for example 500ms")
 	}
@@ -75,7 +75,7 @@ func (a *app) query(cmd *cobra.Command, conn *connection, form format, group str
 	r, err := cl.QueryWith(ctx, group, doc, o)
 	stop()
 	if err != nil {
-		return a.showAbort(form, err)
+		return showAbort(a, form, err)
 	}
 	return a.show(form, r.Raw, func(w io.Writer) error { return queryTable(w, r) })
 }

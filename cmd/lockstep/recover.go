@@ -11,7 +11,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) groupRecover() *cobra.Command {
+func groupRecover(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format

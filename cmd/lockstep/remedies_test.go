@@ -19,7 +19,7 @@ import (
 
 // Every command that a message suggests exists and accepts those flags and arguments.
 func TestRemediesNameCommandsThatExist(t *testing.T) {
-	root := (&app{}).root()
+	root := newRoot(&app{})
 	found := 0
 	for _, folder := range []string{"router", "policy", "engine", "txlog", "cmd/lockstep"} {
 		err := filepath.WalkDir(filepath.Join("..", "..", folder), func(path string, d fs.DirEntry, err error) error {
@@ -86,7 +86,7 @@ func TestRemediesNameFlagsInsteadOfParameters(t *testing.T) {
 	} {
 		var errs strings.Builder
 		a := newApp(nil, nil, &errs)
-		root := a.root()
+		root := newRoot(a)
 		cmd, _, err := root.Find(strings.Fields(c[0]))
 		if err != nil {
 			t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) groupRepair() *cobra.Command {
+func groupRepair(a *app) *cobra.Command {
 	var apply, discard bool
 	c := a.requestCommand(&cobra.Command{
 		Use:   "repair GROUP[@REVISION] [--apply | --discard]",
@@ -38,9 +38,9 @@ that aborts. No part is applied twice. --discard gives up one part.`,
 			case one && apply == discard:
 				return nil, usagef("give either --apply or --discard")
 			case one:
-				err = a.repairPart(ctx, cl, group, revision, discard)
+				err = repairPart(ctx, a, cl, group, revision, discard)
 			case apply:
-				err = a.repairAll(ctx, cl, group)
+				err = repairAll(ctx, a, cl, group)
 			default:
 				err = nil
 			}
@@ -56,7 +56,7 @@ that aborts. No part is applied twice. --discard gives up one part.`,
 	return c
 }
 
-func (a *app) repairAll(ctx context.Context, cl *client.Client, group string) error {
+func repairAll(ctx context.Context, a *app, cl *client.Client, group string) error {
 	for {
 		doc, err := cl.MissingParts(ctx, group)
 		if err != nil {
@@ -67,14 +67,14 @@ func (a *app) repairAll(ctx context.Context, cl *client.Client, group string) er
 			return err
 		}
 		for _, m := range list.Missing {
-			if err := a.repairPart(ctx, cl, group, m.Revision, false); err != nil {
+			if err := repairPart(ctx, a, cl, group, m.Revision, false); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func (a *app) repairPart(ctx context.Context, cl *client.Client, group string, revision uint64, discard bool) error {
+func repairPart(ctx context.Context, a *app, cl *client.Client, group string, revision uint64, discard bool) error {
 	doc, err := cl.Repair(ctx, group, revision, discard)
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ type replayFlags struct {
 	from     backupFlags
 }
 
-func (a *app) replayCommand() *cobra.Command {
+func replayCommand(a *app) *cobra.Command {
 	var f replayFlags
 	c := &cobra.Command{
 		Use:   "replay FILE",
@@ -49,7 +49,7 @@ Exit codes: 0 all equal, 1 something differs or the file is damaged, 2 wrong usa
   lockstep replay bank.lockstep --schema new.yaml`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
-			return a.replay(cmd, args[0], &f)
+			return replayFile(a, cmd, args[0], &f)
 		}),
 	}
 	f.form.flag(c)
@@ -59,7 +59,7 @@ Exit codes: 0 all equal, 1 something differs or the file is damaged, 2 wrong usa
 	c.Flags().DurationVar(&f.last, "last", 0, "with --schema: apply it this long before the end of the recording")
 	c.Flags().IntVar(&f.examples, "examples", replay.DefaultExamples, "with --schema: how many of each kind of difference to show")
 	c.Flags().StringVar(&f.dir, "dir", "", "`FOLDER` for temporary files, with room for twice the group's data (default: the system's)")
-	c.AddCommand(a.replayExport())
+	c.AddCommand(replayExport(a))
 	return c
 }
 
@@ -96,7 +96,7 @@ type replayed struct {
 	*replay.Report
 }
 
-func (a *app) replay(cmd *cobra.Command, name string, f *replayFlags) error {
+func replayFile(a *app, cmd *cobra.Command, name string, f *replayFlags) error {
 	opt, err := f.options(a)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (a *app) replay(cmd *cobra.Command, name string, f *replayFlags) error {
 	file := files[0]
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
 	defer stop()
-	whole, err := a.checkRecording(file)
+	whole, err := checkRecording(a, file)
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (a *app) replay(cmd *cobra.Command, name string, f *replayFlags) error {
 		return usagef("--dir: %w", err)
 	}
 	defer system.RemoveAll(opt.Dir)
-	r, err := a.runReplay(ctx, file, whole.Bytes, opt)
+	r, err := runReplay(ctx, a, file, whole.Bytes, opt)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -140,7 +140,7 @@ func (a *app) replay(cmd *cobra.Command, name string, f *replayFlags) error {
 
 // checkRecording reads the whole file before execution, to find damage early and to learn its
 // size.
-func (a *app) checkRecording(file *backups.File) (recording.Summary, error) {
+func checkRecording(a *app, file *backups.File) (recording.Summary, error) {
 	stop := a.waiting("checking " + file.Name())
 	s, err := recording.Summarize(file)
 	stop()
@@ -151,7 +151,7 @@ func (a *app) checkRecording(file *backups.File) (recording.Summary, error) {
 	return s, nil
 }
 
-func (a *app) runReplay(ctx context.Context, file io.Reader, size uint64, opt replay.Options) (*replayed, error) {
+func runReplay(ctx context.Context, a *app, file io.Reader, size uint64, opt replay.Options) (*replayed, error) {
 	opt.Progress = new(replay.Progress)
 	began := time.Now()
 	stop := a.progress(func() string {

@@ -18,7 +18,7 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-func (a *app) replayExport() *cobra.Command {
+func replayExport(a *app) *cobra.Command {
 	var (
 		conn               connection
 		form               format
@@ -57,7 +57,7 @@ and only its owner can read it. Pipes and devices are written directly.`,
 			if out == "" {
 				out = args[0] + ".lockstep"
 			}
-			return a.export(cmd, &conn, form, args[0], out, o)
+			return record(a, cmd, &conn, form, args[0], out, o)
 		}),
 	}
 	conn.flags(c)
@@ -69,8 +69,8 @@ and only its owner can read it. Pipes and devices are written directly.`,
 	return c
 }
 
-// exported summarizes a recording.
-type exported struct {
+// recordingSummary summarizes a recording.
+type recordingSummary struct {
 	File         string       `json:"file"`
 	Bytes        uint64       `json:"bytes"`
 	Group        string       `json:"group"`
@@ -85,7 +85,7 @@ type exported struct {
 	Digests      uint64       `json:"digests"`
 }
 
-func (a *app) export(cmd *cobra.Command, conn *connection, form format, group, out string, o client.ExportOptions) error {
+func record(a *app, cmd *cobra.Command, conn *connection, form format, group, out string, o client.ExportOptions) error {
 	cl, err := conn.client()
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (a *app) export(cmd *cobra.Command, conn *connection, form format, group, o
 	if target.InPlace() {
 		left = "the output is incomplete"
 	}
-	body, err := beginExport(ctx, cl, conn.timeout, group, o)
+	body, err := beginRecording(ctx, cl, conn.timeout, group, o)
 	if err != nil {
 		return err
 	}
@@ -132,11 +132,11 @@ func (a *app) export(cmd *cobra.Command, conn *connection, form format, group, o
 	if isOutput(out) {
 		return nil
 	}
-	return a.showExported(form, out, &s)
+	return showRecording(a, form, out, &s)
 }
 
-// beginExport applies --timeout only to the start of the response.
-func beginExport(ctx context.Context, cl *client.Client, timeout time.Duration, group string, o client.ExportOptions) (io.ReadCloser, error) {
+// beginRecording applies --timeout only to the start of the response.
+func beginRecording(ctx context.Context, cl *client.Client, timeout time.Duration, group string, o client.ExportOptions) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	limit := time.AfterFunc(timeout, cancel)
 	body, err := cl.Export(ctx, group, o)
@@ -174,8 +174,8 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func (a *app) showExported(form format, out string, s *recording.Summary) error {
-	e := exported{
+func showRecording(a *app, form format, out string, s *recording.Summary) error {
+	e := recordingSummary{
 		File: out, Bytes: s.Bytes, Group: s.Group, Node: s.Node, Snapshot: s.Snapshot,
 		From:    replay.Point{Index: s.From.Index, Revision: s.From.Revision, TimeMillis: s.From.TimeMillis},
 		To:      replay.Point{Index: s.To.Index, Revision: s.To.Revision, TimeMillis: s.To.TimeMillis},

@@ -46,7 +46,7 @@ func (f *restoreFlags) check() error {
 	return nil
 }
 
-func (a *app) restoreCommand() *cobra.Command {
+func restoreCommand(a *app) *cobra.Command {
 	var f restoreFlags
 	var group, cutFile, suffix string
 	c := &cobra.Command{
@@ -87,9 +87,9 @@ The pattern 'bank-*' means the backups of the group bank, not those of bank-noon
 				return err
 			}
 			if cutFile != "" {
-				return a.restoreCut(cmd, &f, args, cutFile, suffix)
+				return restoreCut(a, cmd, &f, args, cutFile, suffix)
 			}
-			return a.restore(cmd, &f, args, group)
+			return restoreGroup(a, cmd, &f, args, group)
 		}),
 	}
 	f.flags(c)
@@ -101,7 +101,7 @@ The pattern 'bank-*' means the backups of the group bank, not those of bank-noon
 	return c
 }
 
-func (a *app) restore(cmd *cobra.Command, f *restoreFlags, names []string, group string) error {
+func restoreGroup(a *app, cmd *cobra.Command, f *restoreFlags, names []string, group string) error {
 	all, err := f.from.find(cmd.Context(), names...)
 	if err != nil {
 		return err
@@ -117,16 +117,16 @@ func (a *app) restore(cmd *cobra.Command, f *restoreFlags, names []string, group
 	if files, err = filesToRestore(files, f.At); err != nil {
 		return err
 	}
-	return a.restoreFiles(cmd, f, files, group)
+	return restoreFiles(a, cmd, f, files, group)
 }
 
 // restoreFiles checks the files and sends them as one recording.
-func (a *app) restoreFiles(cmd *cobra.Command, f *restoreFlags, files []*backups.File, group string) error {
+func restoreFiles(a *app, cmd *cobra.Command, f *restoreFlags, files []*backups.File, group string) error {
 	var n atomic.Uint64
 	var size uint64
 	var parts []io.Reader
 	for _, file := range files {
-		s, err := a.checkRecording(file)
+		s, err := checkRecording(a, file)
 		if err != nil {
 			return err
 		}
@@ -140,7 +140,7 @@ func (a *app) restoreFiles(cmd *cobra.Command, f *restoreFlags, files []*backups
 		go func() { in.CloseWithError(recording.Join(in, parts...)) }()
 		body = out
 	}
-	return a.makeGroup(cmd, f, group, body, func() string {
+	return makeGroup(a, cmd, f, group, body, func() string {
 		if n.Load() >= size {
 			return "opening the group " + group
 		}
@@ -181,7 +181,7 @@ func filesToRestore(all []*backups.File, at string) (files []*backups.File, err 
 	return files, nil
 }
 
-func (a *app) groupFork() *cobra.Command {
+func groupFork(a *app) *cobra.Command {
 	var f restoreFlags
 	c := &cobra.Command{
 		Use:   "fork GROUP[@REVISION] NAME",
@@ -202,7 +202,7 @@ messages are paused in the new group. The command says how to resume them. Rows 
 			if err := f.check(); err != nil {
 				return err
 			}
-			return a.makeGroup(cmd, &f, args[1], nil, func() string { return "forking " + args[0] })
+			return makeGroup(a, cmd, &f, args[1], nil, func() string { return "forking " + args[0] })
 		}),
 	}
 	f.flags(c)
@@ -210,7 +210,7 @@ messages are paused in the new group. The command says how to resume them. Rows 
 }
 
 // makeGroup restores a group, or forks one if body is nil.
-func (a *app) makeGroup(cmd *cobra.Command, f *restoreFlags, group string, body io.Reader, progress func() string) error {
+func makeGroup(a *app, cmd *cobra.Command, f *restoreFlags, group string, body io.Reader, progress func() string) error {
 	cl, err := f.conn.client()
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 )
 
 // restoreCut restores every group of a cut. It checks all names and files before it creates one.
-func (a *app) restoreCut(cmd *cobra.Command, f *restoreFlags, names []string, file, suffix string) error {
+func restoreCut(a *app, cmd *cobra.Command, f *restoreFlags, names []string, file, suffix string) error {
 	c, err := readCut(file)
 	if err != nil {
 		return usagef("--cut: %w", err)
@@ -42,7 +42,7 @@ func (a *app) restoreCut(cmd *cobra.Command, f *restoreFlags, names []string, fi
 	var made []string
 	for i, p := range c.Groups {
 		f.At = strconv.FormatUint(p.Revision, 10)
-		if err := a.restoreFiles(cmd, f, files[i], p.Group+suffix); err != nil {
+		if err := restoreFiles(a, cmd, f, files[i], p.Group+suffix); err != nil {
 			if len(made) > 0 {
 				err = fmt.Errorf("%w; the cut is incomplete: delete %s before you repeat the command", err, strings.Join(made, " and "))
 			}

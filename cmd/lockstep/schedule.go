@@ -10,16 +10,16 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) scheduleCommand() *cobra.Command {
+func scheduleCommand(a *app) *cobra.Command {
 	c := a.parentCommand("schedule", "Show, pause and resume a group's schedules and other timers",
-		a.scheduleListCommand(), a.scheduleGetCommand(), a.schedulePauseCommand(), a.scheduleResumeCommand(), a.scheduleRetryCommand())
+		scheduleList(a), scheduleGet(a), schedulePause(a), scheduleResume(a), scheduleRetry(a))
 	c.SuggestFor = []string{"timer", "timers", "cron"}
 	return c
 }
 
 // timersCommand returns a command with the arguments GROUP [NAME]. It calls one if there is a name,
 // and otherwise all. Then it shows their answer.
-func (a *app) timersCommand(c *cobra.Command,
+func timersCommand(a *app, c *cobra.Command,
 	all func(*client.Timers, context.Context) (client.TimersInfo, error),
 	one func(*client.Timers, context.Context, string) (client.ScheduleInfo, error),
 ) *cobra.Command {
@@ -43,8 +43,8 @@ func (a *app) timersCommand(c *cobra.Command,
 	})
 }
 
-func (a *app) scheduleListCommand() *cobra.Command {
-	return a.timersCommand(&cobra.Command{
+func scheduleList(a *app) *cobra.Command {
+	return timersCommand(a, &cobra.Command{
 		Use:     "list GROUP",
 		Short:   "List schedules with their last and next runs, and count the other timers",
 		Example: `  lockstep schedule list shop`,
@@ -52,8 +52,8 @@ func (a *app) scheduleListCommand() *cobra.Command {
 	}, (*client.Timers).Info, nil)
 }
 
-func (a *app) scheduleGetCommand() *cobra.Command {
-	return a.timersCommand(&cobra.Command{
+func scheduleGet(a *app) *cobra.Command {
+	return timersCommand(a, &cobra.Command{
 		Use:     "get GROUP NAME",
 		Short:   "Show a schedule and its last runs",
 		Example: `  lockstep schedule get bank interest`,
@@ -61,8 +61,8 @@ func (a *app) scheduleGetCommand() *cobra.Command {
 	}, nil, (*client.Timers).Schedule)
 }
 
-func (a *app) schedulePauseCommand() *cobra.Command {
-	return a.timersCommand(&cobra.Command{
+func schedulePause(a *app) *cobra.Command {
+	return timersCommand(a, &cobra.Command{
 		Use:   "pause GROUP [NAME]",
 		Short: "Stop a schedule, or all schedules and delayed calls",
 		Long: `Stop a schedule. Without a name, stop all schedules and delayed calls of the group,
@@ -73,9 +73,9 @@ and the removal of its expired files and messages. Rows still expire.`,
 	}, (*client.Timers).Pause, (*client.Timers).PauseSchedule)
 }
 
-func (a *app) scheduleResumeCommand() *cobra.Command {
+func scheduleResume(a *app) *cobra.Command {
 	var skip bool
-	c := a.timersCommand(&cobra.Command{
+	c := timersCommand(a, &cobra.Command{
 		Use:   "resume GROUP [NAME]",
 		Short: "Continue a schedule, or all schedules and delayed calls",
 		Long: `End the pause of a schedule. Without a name, end the pause of all schedules and delayed
@@ -96,8 +96,8 @@ Delayed calls that are overdue always run at once, and expired files and message
 	return c
 }
 
-func (a *app) scheduleRetryCommand() *cobra.Command {
-	return a.timersCommand(&cobra.Command{
+func scheduleRetry(a *app) *cobra.Command {
+	return timersCommand(a, &cobra.Command{
 		Use:     "retry GROUP NAME",
 		Short:   "Try the last run of a schedule again, if it has failed",
 		Example: `  lockstep schedule retry bank interest`,

@@ -16,12 +16,12 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) schemaCommand() *cobra.Command {
+func schemaCommand(a *app) *cobra.Command {
 	return a.parentCommand("schema", "Show, check, test and apply a group's schema",
-		a.schemaGet(), a.schemaApply(), a.schemaRestore(), a.schemaPurge(), a.schemaUpgrade(), a.schemaCheck(), a.schemaDiff(), a.schemaTest(), a.schemaRun(), a.schemaTypes())
+		schemaGet(a), schemaApply(a), schemaRestore(a), schemaPurge(a), schemaUpgrade(a), schemaCheck(a), schemaDiff(a), schemaTest(a), schemaRun(a), schemaTypes(a))
 }
 
-func (a *app) schemaGet() *cobra.Command {
+func schemaGet(a *app) *cobra.Command {
 	var (
 		conn  connection
 		form  format
@@ -63,7 +63,7 @@ The default output and "derived" also list the drops that "schema restore" can u
 	return c
 }
 
-func (a *app) schemaApply() *cobra.Command {
+func schemaApply(a *app) *cobra.Command {
 	var (
 		conn   connection
 		form   format
@@ -87,7 +87,7 @@ the old schema. The change continues after --timeout; repeat the command to wait
 		Example: "  lockstep schema apply bank schema.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
-			return a.putSchema(cmd, &conn, form, args[0], args[1], option, yes)
+			return putSchema(a, cmd, &conn, form, args[0], args[1], option, yes)
 		}),
 	}
 	conn.flags(c)
@@ -100,7 +100,7 @@ the old schema. The change continues after --timeout; repeat the command to wait
 	return c
 }
 
-func (a *app) schemaCheck() *cobra.Command {
+func schemaCheck(a *app) *cobra.Command {
 	var (
 		conn   connection
 		form   format
@@ -124,15 +124,15 @@ With --against, compare it with another file instead, without a cluster. The exi
 		Args: cobra.RangeArgs(1, 2),
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("against") || cmd.Flags().Changed("allow") {
-				return a.checkAgainst(form, base, option, args)
+				return checkAgainst(a, form, base, option, args)
 			}
 			if len(args) == 1 {
 				if option.RefuseDrops || option.RefuseBreaks {
 					return usagef("--drops and --breaks need a group or --against to compare with")
 				}
-				return a.checkSchema(args[0])
+				return checkSchema(a, args[0])
 			}
-			return a.putSchema(cmd, &conn, form, args[0], args[1], option, true)
+			return putSchema(a, cmd, &conn, form, args[0], args[1], option, true)
 		}),
 	}
 	base.flags(c)
@@ -142,7 +142,7 @@ With --against, compare it with another file instead, without a cluster. The exi
 	return c
 }
 
-func (a *app) putSchema(cmd *cobra.Command, conn *connection, form format, group, file string, o client.SchemaOptions, yes bool) error {
+func putSchema(a *app, cmd *cobra.Command, conn *connection, form format, group, file string, o client.SchemaOptions, yes bool) error {
 	doc, err := a.document("", file)
 	if err != nil {
 		return err
@@ -159,14 +159,14 @@ func (a *app) putSchema(cmd *cobra.Command, conn *connection, form format, group
 		defer a.progress(changeProgress(ctx, cl, group, o.DryRun))()
 		return cl.PutSchema(ctx, group, doc, o)
 	}
-	answer, refusal := a.putConfirmed(cmd.Context(), cl, group, o, yes, put)
+	answer, refusal := putConfirmed(cmd.Context(), a, cl, group, o, yes, put)
 	if p, ok := errors.AsType[*client.Problem](refusal); ok && o.DryRun && (p.Code == codeDrops || p.Code == codeBreaks) {
 		answer = p.Raw // it has the plan, which a check is for
 	} else if refusal != nil {
 		return refusal
 	}
 	if o.DryRun {
-		a.warnOfSchema(file, doc)
+		warnOfSchema(a, file, doc)
 	}
 	return errors.Join(refusal, a.show(form, answer, func(w io.Writer) error {
 		return schemaText(w, group, answer, o.DryRun)
@@ -296,7 +296,7 @@ func isExpiry(place string) bool {
 }
 
 // checkSchema compiles a document locally.
-func (a *app) checkSchema(file string) error {
+func checkSchema(a *app, file string) error {
 	src, err := a.document("", file)
 	if err != nil {
 		return err
@@ -306,7 +306,7 @@ func (a *app) checkSchema(file string) error {
 		return err
 	}
 	if len(problems) == 0 {
-		a.warnOfSchema(file, src)
+		warnOfSchema(a, file, src)
 		_, err := fmt.Fprintf(a.out, "%s: correct\n", file)
 		return err
 	}
@@ -314,7 +314,7 @@ func (a *app) checkSchema(file string) error {
 }
 
 // warnOfSchema prints the probable mistakes of a document that was found valid.
-func (a *app) warnOfSchema(file string, src []byte) {
+func warnOfSchema(a *app, file string, src []byte) {
 	if doc, problems := schema.Parse(src); len(problems) == 0 {
 		for _, w := range schematest.Warnings(doc) {
 			fmt.Fprintf(a.err, "%s:%d: warning: %s: %s\n", file, w.Line, w.Pointer, w.Detail)

@@ -56,7 +56,7 @@ func refusalFlags(c *cobra.Command, o *client.SchemaOptions) {
 
 // warnOfBreaks prints what a change breaks to standard error, which a script's log has whatever
 // becomes of the output. It takes the result of the request.
-func (a *app) warnOfBreaks(group string, answer json.RawMessage, err error) {
+func warnOfBreaks(a *app, group string, answer json.RawMessage, err error) {
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == codeBreaks {
 		answer = p.Raw
 	}

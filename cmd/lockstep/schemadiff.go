@@ -16,7 +16,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) schemaDiff() *cobra.Command {
+func schemaDiff(a *app) *cobra.Command {
 	var form format
 	c := &cobra.Command{
 		Use:   "diff OLD NEW",
@@ -29,7 +29,7 @@ invalid or NEW can't replace OLD.`,
 		Example: "  git show main:schema.yaml | lockstep schema diff - schema.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: a.runs(func(_ *cobra.Command, args []string) error {
-			r, err := a.reviewFiles(form, args[0], args[1])
+			r, err := reviewFiles(a, form, args[0], args[1])
 			switch {
 			case err != nil:
 				return exit(exitUsage, err)
@@ -55,7 +55,7 @@ func (b *baseline) flags(c *cobra.Command) {
 }
 
 // checkAgainst fails if a change is invalid, or is dangerous and was not allowed.
-func (a *app) checkAgainst(form format, b baseline, o client.SchemaOptions, args []string) error {
+func checkAgainst(a *app, form format, b baseline, o client.SchemaOptions, args []string) error {
 	switch {
 	case b.file == "":
 		return usagef("--against: give the file with the old schema")
@@ -69,7 +69,7 @@ func (a *app) checkAgainst(form format, b baseline, o client.SchemaOptions, args
 			return usagef("--allow: %q is unknown; use drops, breaks or both", kind)
 		}
 	}
-	r, err := a.reviewFiles(form, b.file, args[0])
+	r, err := reviewFiles(a, form, b.file, args[0])
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (a *app) checkAgainst(form format, b baseline, o client.SchemaOptions, args
 }
 
 // reviewFiles compares two schema files and prints the result.
-func (a *app) reviewFiles(form format, oldFile, newFile string) (*review, error) {
+func reviewFiles(a *app, form format, oldFile, newFile string) (*review, error) {
 	if oldFile == "-" && newFile == "-" {
 		return nil, usagef("only one of the two schemas can come from standard input")
 	}
@@ -105,11 +105,11 @@ func (a *app) reviewFiles(form format, oldFile, newFile string) (*review, error)
 		return nil, invalid
 	}
 	return r, errors.Join(invalid, a.showValue(form, r, func(w io.Writer) error {
-		verdict := "is the same schema as"
+		relation := "is the same schema as"
 		if r.Changed {
-			verdict = "differs from"
+			relation = "differs from"
 		}
-		_, err := fmt.Fprintf(w, "%s %s %s\n%s", newFile, verdict, oldFile, r.lines())
+		_, err := fmt.Fprintf(w, "%s %s %s\n%s", newFile, relation, oldFile, r.lines())
 		return err
 	}))
 }

@@ -68,18 +68,18 @@ type putFunc func(client.SchemaOptions) (json.RawMessage, error)
 // putConfirmed makes a change after confirming its plan, unless yes is set. The change is conditional
 // on the schema version that was checked, so only the confirmed data is dropped. If that version has
 // changed, it starts over.
-func (a *app) putConfirmed(ctx context.Context, cl *client.Client, group string, o client.SchemaOptions, yes bool, put putFunc) (answer json.RawMessage, err error) {
+func putConfirmed(ctx context.Context, a *app, cl *client.Client, group string, o client.SchemaOptions, yes bool, put putFunc) (answer json.RawMessage, err error) {
 	if yes || o.DryRun {
 		if answer, err = put(o); !o.DryRun { // a check has them in its output
-			a.warnOfBreaks(group, answer, err)
+			warnOfBreaks(a, group, answer, err)
 		}
 		return answer, err
 	}
 	for {
-		answer, err = a.putCarefully(o, put)
+		answer, err = putCarefully(a, o, put)
 		p, refused := errors.AsType[*client.Problem](err)
 		if !refused || (p.Code != codeDrops || o.RefuseDrops) && (p.Code != codeBreaks || o.RefuseBreaks) {
-			a.warnOfBreaks(group, answer, err)
+			warnOfBreaks(a, group, answer, err)
 			return answer, err
 		}
 		var r dropsRefused
@@ -94,7 +94,7 @@ func (a *app) putConfirmed(ctx context.Context, cl *client.Client, group string,
 		agreed := o
 		agreed.IfMatch = strconv.Quote(strconv.FormatUint(r.Dropping.Schema, 10))
 		if answer, err = put(agreed); err == nil && len(r.Plan.Lost) > 0 {
-			a.noteLastRevision(&r, answer)
+			noteLastRevision(a, &r, answer)
 		}
 		if o.IfMatch != "" || !client.HasCode(err, "changed") {
 			return answer, err
@@ -104,7 +104,7 @@ func (a *app) putConfirmed(ctx context.Context, cl *client.Client, group string,
 
 // putCarefully sends a change so that it is refused if it needs a confirmation. A script only gets a
 // warning of breaks.
-func (a *app) putCarefully(o client.SchemaOptions, put putFunc) (json.RawMessage, error) {
+func putCarefully(a *app, o client.SchemaOptions, put putFunc) (json.RawMessage, error) {
 	o.RefuseDrops = o.RefuseDrops || o.Language == 0
 	if !o.RefuseBreaks && isInteractive(a.in) && isInteractive(a.err) {
 		asking := o
@@ -140,7 +140,7 @@ func (r *dropsRefused) destruction(ctx context.Context, cl *client.Client, group
 
 // noteLastRevision prints the last revision with the dropped data, if the group advanced during the
 // confirmation.
-func (a *app) noteLastRevision(r *dropsRefused, answer json.RawMessage) {
+func noteLastRevision(a *app, r *dropsRefused, answer json.RawMessage) {
 	var done struct{ Version uint64 }
 	if json.Unmarshal(answer, &done) == nil && !r.Dropping.Kept && r.Dropping.LogFromStart && done.Version > r.Dropping.Revision+1 {
 		fmt.Fprintf(a.err, "The last revision with this data is now %d.\n", done.Version-1)

@@ -11,7 +11,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) schemaPurge() *cobra.Command {
+func schemaPurge(a *app) *cobra.Command {
 	var revision uint64
 	var purged string
 	c := a.requestCommand(&cobra.Command{

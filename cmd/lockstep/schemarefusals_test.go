@@ -57,7 +57,7 @@ func TestARefusedSchemaChangeShowsItsPlanAndTheWayOn(t *testing.T) {
 	})
 	t.Run("dev lists dependants", func(t *testing.T) {
 		var shown strings.Builder
-		(&app{err: &shown}).offerSchema(t.Context(), devSchema{server: info.Nodes[0].HTTP, group: "g", file: "new.yaml", document: []byte(renamed)}, false)
+		offerSchema(t.Context(), &app{err: &shown}, devSchema{server: info.Nodes[0].HTTP, group: "g", file: "new.yaml", document: []byte(renamed)}, false)
 		wantParts(t, shown.String(), `  breaks   the pending delayed call "r" of remind will fail`)
 		if n := strings.Count(shown.String(), "it can no longer be called"); n != 1 {
 			t.Errorf("what the files reveal is listed %d times:\n%s", n, &shown)
@@ -83,7 +83,7 @@ func TestARefusedSchemaChangeShowsItsPlanAndTheWayOn(t *testing.T) {
 		wantShown(t, exitDone, "", "auth", "enable", "--out", token)
 		t.Setenv("LOCKSTEP_TOKEN_FILE", token)
 		var shown strings.Builder
-		(&app{in: strings.NewReader("y\n"), err: &shown}).offerSchema(t.Context(), devSchema{server: info.Nodes[0].HTTP, group: "old", file: "new.yaml", document: []byte(first)}, true)
+		offerSchema(t.Context(), &app{in: strings.NewReader("y\n"), err: &shown}, devSchema{server: info.Nodes[0].HTTP, group: "old", file: "new.yaml", document: []byte(first)}, true)
 		wantParts(t, shown.String(), "old: applied")
 	})
 }

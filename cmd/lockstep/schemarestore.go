@@ -16,7 +16,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) schemaRestore() *cobra.Command {
+func schemaRestore(a *app) *cobra.Command {
 	var (
 		conn   connection
 		form   format
@@ -53,7 +53,7 @@ default becomes optional.`,
 				asked.RefuseBreaks, asked.IfMatch = o.RefuseBreaks, o.IfMatch
 				return cl.RestoreDrop(ctx, args[0], args[1], asked)
 			}
-			answer, err := a.putConfirmed(cmd.Context(), cl, args[0], client.SchemaOptions{RefuseBreaks: option.RefuseBreaks}, yes, restore)
+			answer, err := putConfirmed(cmd.Context(), a, cl, args[0], client.SchemaOptions{RefuseBreaks: option.RefuseBreaks}, yes, restore)
 			if err != nil {
 				return err
 			}

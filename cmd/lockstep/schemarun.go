@@ -29,7 +29,7 @@ type tableRun struct {
 	group string
 }
 
-func (a *app) schemaRun() *cobra.Command {
+func schemaRun(a *app) *cobra.Command {
 	r := &tableRun{app: a}
 	c := &cobra.Command{
 		Use:   "run GROUP PROCEDURE --over TABLE [NAME=TEXT | NAME:=JSON]…",

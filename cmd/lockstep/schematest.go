@@ -71,7 +71,7 @@ Coverage counts all steps of the schema's procedures, and both branches of each 
 Exit codes: 0 all passed, 1 a test failed or coverage is too low, 2 a file or its
 schema is malformed.`
 
-func (a *app) schemaTest() *cobra.Command {
+func schemaTest(a *app) *cobra.Command {
 	var (
 		f     testFlags
 		least float64
@@ -99,7 +99,7 @@ func (a *app) schemaTest() *cobra.Command {
 			if err := writeJUnit(f.junit, &report.Report); err != nil {
 				return err
 			}
-			if err := a.showReport(f.form, report, f.verbose, steps); err != nil {
+			if err := showReport(a, f.form, report, f.verbose, steps); err != nil {
 				return err
 			}
 			return schemaTestError(report, least)
@@ -126,7 +126,7 @@ func testSchemas(option schematest.Options, files []string) (*schematest.Report,
 	return report, nil
 }
 
-func (a *app) showReport(form format, report *schematest.Report, names, steps bool) error {
+func showReport(a *app, form format, report *schematest.Report, names, steps bool) error {
 	return a.showValue(form, report, func(w io.Writer) error {
 		report.Text(w, names)
 		for _, c := range report.Coverage {

@@ -27,7 +27,7 @@ type typesOptions struct {
 	check                    bool
 }
 
-func (a *app) schemaTypes() *cobra.Command {
+func schemaTypes(a *app) *cobra.Command {
 	var o typesOptions
 	c := &cobra.Command{
 		Use:   "types {GROUP | --file FILE} --lang ts|python|go",
@@ -50,12 +50,12 @@ contain the group's name, so it serves all groups that have the schema.
 			if o.language == "go" && !cmd.Flags().Changed("package") {
 				o.pkg = packageOfFile(o.out)
 			}
-			code, err := a.generateTypes(cmd, args, &o)
+			code, err := generateTypes(a, cmd, args, &o)
 			switch {
 			case err != nil:
 				return err
 			case o.check:
-				return a.checkTypes(o.out, code, typesCommandLine(cmd, args))
+				return checkTypes(a, o.out, code, typesCommandLine(cmd, args))
 			case o.out == "" || isOutput(o.out):
 				_, err = a.out.Write(code)
 				return err
@@ -107,12 +107,12 @@ func (o *typesOptions) validate(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-func (a *app) generateTypes(cmd *cobra.Command, args []string, o *typesOptions) (code []byte, err error) {
+func generateTypes(a *app, cmd *cobra.Command, args []string, o *typesOptions) (code []byte, err error) {
 	var doc []byte
 	if o.file != "" {
-		doc, err = a.typedSchemaOfFile(o.file)
+		doc, err = typedSchemaOfFile(a, o.file)
 	} else {
-		doc, err = a.typedSchemaOfGroup(cmd, &o.conn, args[0])
+		doc, err = typedSchemaOfGroup(a, cmd, &o.conn, args[0])
 	}
 	if err != nil {
 		return nil, err
@@ -133,7 +133,7 @@ func (a *app) generateTypes(cmd *cobra.Command, args []string, o *typesOptions) 
 	return s.Go(o.pkg)
 }
 
-func (a *app) typedSchemaOfGroup(cmd *cobra.Command, conn *connection, group string) ([]byte, error) {
+func typedSchemaOfGroup(a *app, cmd *cobra.Command, conn *connection, group string) ([]byte, error) {
 	ctx, cl, release, err := conn.open(cmd)
 	if err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func (a *app) typedSchemaOfGroup(cmd *cobra.Command, conn *connection, group str
 }
 
 // typedSchemaOfFile returns the document that a new group with this schema would send.
-func (a *app) typedSchemaOfFile(file string) ([]byte, error) {
+func typedSchemaOfFile(a *app, file string) ([]byte, error) {
 	src, err := a.document("", file)
 	if err != nil {
 		return nil, err
@@ -170,7 +170,7 @@ func (a *app) typedSchemaOfFile(file string) ([]byte, error) {
 }
 
 // checkTypes ignores the line ends, because Git may change them in a checkout.
-func (a *app) checkTypes(name string, code []byte, remedy string) error {
+func checkTypes(a *app, name string, code []byte, remedy string) error {
 	present, err := os.ReadFile(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

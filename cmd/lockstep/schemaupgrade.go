@@ -21,7 +21,7 @@ type languageSwitch struct {
 	all, yes bool
 }
 
-func (a *app) schemaUpgrade() *cobra.Command {
+func schemaUpgrade(a *app) *cobra.Command {
 	var s languageSwitch
 	c := &cobra.Command{
 		Use:   "upgrade GROUP | --all",
@@ -37,7 +37,7 @@ always has the type of its expression, and a scan with count counts all rows.`,
 			if s.all == (len(args) == 1) {
 				return usagef("give either a group or --all")
 			}
-			return a.upgradeGroups(cmd, &s, args)
+			return upgradeGroups(a, cmd, &s, args)
 		}),
 	}
 	s.conn.flags(c)
@@ -50,7 +50,7 @@ always has the type of its expression, and a scan with count counts all rows.`,
 }
 
 // upgradeGroups goes on after a failure, so that one group doesn't hold back the others.
-func (a *app) upgradeGroups(cmd *cobra.Command, s *languageSwitch, groups []string) error {
+func upgradeGroups(a *app, cmd *cobra.Command, s *languageSwitch, groups []string) error {
 	s.conn.needsMajority(cmd)
 	ctx, cl, release, err := s.conn.open(cmd)
 	if err != nil {
@@ -77,14 +77,14 @@ func (a *app) upgradeGroups(cmd *cobra.Command, s *languageSwitch, groups []stri
 	}
 	var failed []error
 	for _, group := range groups {
-		if err := a.upgradeGroup(cmd, s, cl, group); err != nil {
+		if err := upgradeGroup(a, cmd, s, cl, group); err != nil {
 			failed = append(failed, fmt.Errorf("%s: %w", group, err))
 		}
 	}
 	return errors.Join(failed...)
 }
 
-func (a *app) upgradeGroup(cmd *cobra.Command, s *languageSwitch, cl *client.Client, group string) error {
+func upgradeGroup(a *app, cmd *cobra.Command, s *languageSwitch, cl *client.Client, group string) error {
 	ctx, cancel := s.conn.context(cmd)
 	current, err := cl.TypedSchema(ctx, group)
 	if cancel(); err != nil {
@@ -96,7 +96,7 @@ func (a *app) upgradeGroup(cmd *cobra.Command, s *languageSwitch, cl *client.Cli
 	}
 	o := s.option
 	o.IfMatch, o.Language = current.ETag, max(o.Language, doc.Derived.Language) // an upgrade never goes back
-	answer, err := a.putConfirmed(cmd.Context(), cl, group, o, s.yes, func(o client.SchemaOptions) (json.RawMessage, error) {
+	answer, err := putConfirmed(cmd.Context(), a, cl, group, o, s.yes, func(o client.SchemaOptions) (json.RawMessage, error) {
 		ctx, cancel := s.conn.context(cmd)
 		defer cancel()
 		return cl.PutSchema(ctx, group, current.Document, o)

@@ -51,7 +51,7 @@ func (f *flagValue) Set(text string) error {
 	return nil
 }
 
-func (a *app) serveCommand() *cobra.Command {
+func serveCommand(a *app) *cobra.Command {
 	given := map[string]string{}
 	var (
 		file  string
@@ -88,9 +88,9 @@ overrides the file. Write durations as 10s or 30d, sizes as 512MiB or 1GB.`,
 				return err
 			}
 			if check {
-				return a.checkConfig(cmd.Context(), cfg)
+				return checkConfig(cmd.Context(), a, cfg)
 			}
-			return a.serve(cmd.Context(), cfg, read)
+			return serve(cmd.Context(), a, cfg, read)
 		}),
 	}
 	c.Flags().StringVar(&file, "config", "", "read settings from the YAML `FILE` (LOCKSTEP_CONFIG)")
@@ -153,7 +153,7 @@ func limitMemory() {
 }
 
 // serve runs a node until a signal. read reads its configuration again.
-func (a *app) serve(ctx context.Context, cfg serveConfig, read func() (serveConfig, error)) error {
+func serve(ctx context.Context, a *app, cfg serveConfig, read func() (serveConfig, error)) error {
 	limitMemory()
 	reloads := make(chan os.Signal, 1) // from the start: SIGHUP would end a node that is still joining
 	signal.Notify(reloads, syscall.SIGHUP)

@@ -28,7 +28,7 @@ type sqlRunner struct {
 	tables  map[string]sqlTable
 }
 
-func (a *app) sqlCommand() *cobra.Command {
+func sqlCommand(a *app) *cobra.Command {
 	var (
 		conn          connection
 		file, history string
@@ -155,7 +155,7 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 	took := time.Since(began)
 	stop()
 	if err != nil {
-		return s.showAbort(format(s.form), err)
+		return showAbort(s.app, format(s.form), err)
 	}
 	return s.show(format(s.form), r.Raw, func(w io.Writer) error {
 		err := sqlResultTable(w, r)

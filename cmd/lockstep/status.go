@@ -12,7 +12,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) statusCommand() *cobra.Command {
+func statusCommand(a *app) *cobra.Command {
 	var (
 		conn  connection
 		form  format

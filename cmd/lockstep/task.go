@@ -18,9 +18,9 @@ import (
 // watchTime limits one long poll for the next assignment.
 const watchTime = 20 * time.Second
 
-func (a *app) taskCommand() *cobra.Command {
+func taskCommand(a *app) *cobra.Command {
 	return a.parentCommand("task", "Define tasks and show their holders",
-		a.taskList(), a.taskGet(), a.taskApply(), a.taskDelete(), a.taskWatch(), a.taskRelease(), a.taskRun(), a.taskLogs())
+		taskList(a), taskGet(a), taskApply(a), taskDelete(a), taskWatch(a), taskRelease(a), taskRun(a), taskLogs(a))
 }
 
 // taskFlags are shared by the task commands.
@@ -38,7 +38,7 @@ func (f *taskFlags) add(cmd *cobra.Command, group string) {
 
 const groupUsage = "the `GROUP`, for a push task or one that every group has (primary, verify, backup)"
 
-func (a *app) taskList() *cobra.Command {
+func taskList(a *app) *cobra.Command {
 	var f taskFlags
 	c := &cobra.Command{
 		Use:   "list",
@@ -114,7 +114,7 @@ func ago(d time.Duration) string {
 	return fmt.Sprintf("%d days", int(d.Hours()/24))
 }
 
-func (a *app) showTask(form format, t *client.Task) error {
+func showTask(a *app, form format, t *client.Task) error {
 	return a.show(form, t.Raw, func(w io.Writer) error { return taskSheet(w, t) })
 }
 
@@ -211,7 +211,7 @@ func taskDoes(t *client.Task) string {
 	return "nothing: the application watches"
 }
 
-func (a *app) taskApply() *cobra.Command {
+func taskApply(a *app) *cobra.Command {
 	var (
 		f       taskFlags
 		given   taskDocument
@@ -230,7 +230,7 @@ tasks.commands. A task with neither is for an application that watches it
 		Args: cobra.MinimumNArgs(1),
 	}
 	c.RunE = a.withClient(&f.conn, "defining the task", func(ctx context.Context, cl *client.Client, args []string) error {
-		doc, err := a.taskDocument(c, &f, &given, args)
+		doc, err := readTaskDocument(a, c, &f, &given, args)
 		if err != nil {
 			return err
 		}
@@ -244,7 +244,7 @@ tasks.commands. A task with neither is for an application that watches it
 		if err != nil {
 			return err
 		}
-		return a.showTask(f.form, t)
+		return showTask(a, f.form, t)
 	})
 	f.add(c, "the task's `GROUP`, if no file is given")
 	c.Flags().StringSliceVar(&given.labels, "label", nil, "a label, `NAME=VALUE`; repeat for more")
@@ -261,8 +261,8 @@ type taskDocument struct {
 	payload, webhook string
 }
 
-// taskDocument reads the document of a task from a file, or builds it from flags.
-func (a *app) taskDocument(cmd *cobra.Command, f *taskFlags, given *taskDocument, args []string) ([]byte, error) {
+// readTaskDocument reads the document of a task from a file, or builds it from flags.
+func readTaskDocument(a *app, cmd *cobra.Command, f *taskFlags, given *taskDocument, args []string) ([]byte, error) {
 	var words, file []string
 	if at := cmd.ArgsLenAtDash(); at == 0 {
 		return nil, usagef("give the task's name before --")
@@ -306,7 +306,7 @@ func (a *app) taskDocument(cmd *cobra.Command, f *taskFlags, given *taskDocument
 	return json.Marshal(doc)
 }
 
-func (a *app) taskDelete() *cobra.Command {
+func taskDelete(a *app) *cobra.Command {
 	var (
 		conn    connection
 		ifMatch string
@@ -339,7 +339,7 @@ func (a *app) taskDelete() *cobra.Command {
 	return c
 }
 
-func (a *app) taskWatch() *cobra.Command {
+func taskWatch(a *app) *cobra.Command {
 	var f taskFlags
 	c := &cobra.Command{
 		Use:   "watch TASK",
@@ -353,14 +353,14 @@ func (a *app) taskWatch() *cobra.Command {
 			defer cl.Close()
 			ctx, cancel := untilSignal(cmd.Context())
 			defer cancel()
-			return a.watchTask(ctx, cl, &f, args[0])
+			return watchTask(ctx, a, cl, &f, args[0])
 		}),
 	}
 	f.add(c, groupUsage)
 	return c
 }
 
-func (a *app) watchTask(ctx context.Context, cl *client.Client, f *taskFlags, name string) error {
+func watchTask(ctx context.Context, a *app, cl *client.Client, f *taskFlags, name string) error {
 	t, err := cl.Task(ctx, f.group, name)
 	lastEpoch := uint64(0)
 	for {
@@ -378,7 +378,7 @@ func (a *app) watchTask(ctx context.Context, cl *client.Client, f *taskFlags, na
 				continue
 			}
 			lastEpoch = h.Epoch
-			if err := a.showAssignment(f.form, h); err != nil {
+			if err := showAssignment(a, f.form, h); err != nil {
 				return err
 			}
 		}
@@ -388,7 +388,7 @@ func (a *app) watchTask(ctx context.Context, cl *client.Client, f *taskFlags, na
 	}
 }
 
-func (a *app) showAssignment(form format, h client.TaskAssignment) error {
+func showAssignment(a *app, form format, h client.TaskAssignment) error {
 	return a.showValue(form, h, func(w io.Writer) error {
 		holder := orNobody(h.Holder)
 		_, err := fmt.Fprintf(w, "%s  epoch %d  %s  %s  %s\n", h.Since.UTC().Format(time.RFC3339), h.Epoch, plain(holder), h.Reason, plain(h.Why))
@@ -396,7 +396,7 @@ func (a *app) showAssignment(form format, h client.TaskAssignment) error {
 	})
 }
 
-func (a *app) taskRelease() *cobra.Command {
+func taskRelease(a *app) *cobra.Command {
 	var (
 		f     taskFlags
 		epoch uint64
@@ -413,7 +413,7 @@ func (a *app) taskRelease() *cobra.Command {
 					return err
 				}
 				if t.Holder == "" {
-					return a.showTask(f.form, t)
+					return showTask(a, f.form, t)
 				}
 				epoch = t.Epoch
 			}
@@ -427,7 +427,7 @@ func (a *app) taskRelease() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.showTask(f.form, t)
+			return showTask(a, f.form, t)
 		}),
 	}
 	f.add(c, groupUsage)
@@ -436,7 +436,7 @@ func (a *app) taskRelease() *cobra.Command {
 	return c
 }
 
-func (a *app) taskLogs() *cobra.Command {
+func taskLogs(a *app) *cobra.Command {
 	var f taskFlags
 	c := &cobra.Command{
 		Use:   "logs TASK",

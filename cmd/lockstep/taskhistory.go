@@ -16,7 +16,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) taskGet() *cobra.Command {
+func taskGet(a *app) *cobra.Command {
 	var (
 		f     taskFlags
 		all   bool
@@ -33,12 +33,12 @@ MiB per group: weeks in a quiet cluster, days in a busy one.`,
 		RunE: a.withClient(&f.conn, "asking who holds the task", func(ctx context.Context, cl *client.Client, args []string) error {
 			t, err := cl.Task(ctx, f.group, args[0])
 			if err == nil && (all || since > 0) {
-				err = a.addHistory(ctx, cl, t, since)
+				err = addHistory(ctx, a, cl, t, since)
 			}
 			if err != nil {
 				return err
 			}
-			return a.showTask(f.form, t)
+			return showTask(a, f.form, t)
 		}),
 	}
 	f.add(c, groupUsage)
@@ -48,7 +48,7 @@ MiB per group: weeks in a quiet cluster, days in a busy one.`,
 }
 
 // addHistory adds older recorded assignments to a task. since limits their age; 0 means no limit.
-func (a *app) addHistory(ctx context.Context, cl *client.Client, t *client.Task, since time.Duration) error {
+func addHistory(ctx context.Context, a *app, cl *client.Client, t *client.Task, since time.Duration) error {
 	var from time.Time
 	if since > 0 {
 		from = time.Now().Add(-since)

@@ -13,7 +13,7 @@ import (
 
 const runPollInterval = time.Second
 
-func (a *app) taskRun() *cobra.Command {
+func taskRun(a *app) *cobra.Command {
 	var (
 		f    taskFlags
 		wait bool
@@ -39,7 +39,7 @@ that case the run continues, and its result appears in lockstep task get.`,
 				return err
 			}
 			defer release()
-			run, err := a.runTask(ctx, cl, f.group, args[0], wait)
+			run, err := runTask(ctx, a, cl, f.group, args[0], wait)
 			if err != nil {
 				return err
 			}
@@ -55,7 +55,7 @@ that case the run continues, and its result appears in lockstep task get.`,
 }
 
 // runTask starts a run and shows progress if it waits.
-func (a *app) runTask(ctx context.Context, cl *client.Client, group, name string, wait bool) (*client.TaskRun, error) {
+func runTask(ctx context.Context, a *app, cl *client.Client, group, name string, wait bool) (*client.TaskRun, error) {
 	if !wait {
 		return cl.RunTask(ctx, group, name, false)
 	}

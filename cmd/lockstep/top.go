@@ -17,7 +17,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) topCommand() *cobra.Command {
+func topCommand(a *app) *cobra.Command {
 	var (
 		conn  connection
 		every time.Duration

@@ -15,11 +15,11 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) topicCommand() *cobra.Command {
-	return a.parentCommand("topic", "Append and read messages", a.topicListCommand(), a.topicAppendCommand(), a.topicReadCommand())
+func topicCommand(a *app) *cobra.Command {
+	return a.parentCommand("topic", "Append and read messages", topicList(a), topicAppend(a), topicRead(a))
 }
 
-func (a *app) topicListCommand() *cobra.Command {
+func topicList(a *app) *cobra.Command {
 	var list client.TopicList
 	return a.requestCommand(&cobra.Command{
 		Use:     "list GROUP",
@@ -49,7 +49,7 @@ func messageAge(appended time.Time) string {
 	return max(time.Since(appended), 0).Round(time.Second).String()
 }
 
-func (a *app) topicReadCommand() *cobra.Command {
+func topicRead(a *app) *cobra.Command {
 	var (
 		conn          connection
 		form          format

@@ -25,7 +25,7 @@ const (
 // lineFormat is the hint for a file of bare values, an array, or indented JSON.
 const lineFormat = `write one message per line, such as {"value": {"total": 30}, "key": "alice"}`
 
-func (a *app) topicAppendCommand() *cobra.Command {
+func topicAppend(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format
@@ -62,10 +62,10 @@ send the whole file again.`,
 			defer cl.Close()
 			var doc json.RawMessage
 			if topic := cl.Topic(args[0], args[1]); file != "" {
-				doc, err = a.appendFile(cmd.Context(), topic, file)
+				doc, err = appendFile(cmd.Context(), a, topic, file)
 			} else {
 				m.Value = json.RawMessage(args[2])
-				doc, err = a.appendOne(cmd.Context(), topic, m)
+				doc, err = appendOne(cmd.Context(), a, topic, m)
 			}
 			if err != nil {
 				return err
@@ -88,13 +88,13 @@ send the whole file again.`,
 	return c
 }
 
-func (a *app) appendOne(ctx context.Context, topic *client.Topic, m client.NewMessage) (json.RawMessage, error) {
+func appendOne(ctx context.Context, a *app, topic *client.Topic, m client.NewMessage) (json.RawMessage, error) {
 	defer a.waiting("appending")()
 	result, err := topic.Append(ctx, m)
 	return result.Raw, err
 }
 
-func (a *app) appendFile(ctx context.Context, topic *client.Topic, file string) (json.RawMessage, error) {
+func appendFile(ctx context.Context, a *app, topic *client.Topic, file string) (json.RawMessage, error) {
 	in, err := a.openFile(file)
 	if err != nil {
 		return nil, err

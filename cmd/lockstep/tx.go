@@ -34,7 +34,7 @@ type txFlags struct {
 	quiet   bool
 }
 
-func (a *app) txCommand() *cobra.Command {
+func txCommand(a *app) *cobra.Command {
 	f := &txFlags{}
 	c := &cobra.Command{
 		Use:   "tx GROUP [DOCUMENT | PROCEDURE [NAME=TEXT | NAME:=JSON]…]",
@@ -70,9 +70,9 @@ Exit codes: 0 done as asked, 1 aborted or refused, 3 unavailable or unknown.`,
 		},
 		RunE: a.runs(func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return a.tx(cmd, f, "", nil)
+				return runTx(a, cmd, f, "", nil)
 			}
-			return a.tx(cmd, f, args[0], args[1:])
+			return runTx(a, cmd, f, args[0], args[1:])
 		}),
 	}
 	f.connection.flags(c)
@@ -90,7 +90,7 @@ Exit codes: 0 done as asked, 1 aborted or refused, 3 unavailable or unknown.`,
 	return c
 }
 
-func (a *app) tx(cmd *cobra.Command, f *txFlags, group string, args []string) error {
+func runTx(a *app, cmd *cobra.Command, f *txFlags, group string, args []string) error {
 	sends := len(args) > 0 || f.file != "" || f.stream
 	switch {
 	case len(slices.DeleteFunc([]string{f.across, f.commit, f.abort, f.outcome}, func(s string) bool { return s == "" })) > 1:
@@ -114,7 +114,7 @@ func (a *app) tx(cmd *cobra.Command, f *txFlags, group string, args []string) er
 	}
 	defer cl.Close()
 	if f.stream {
-		return a.streamTx(cmd.Context(), cl, f, group)
+		return streamTx(cmd.Context(), a, cl, f, group)
 	}
 	ctx, cancel := f.context(cmd)
 	defer cancel()
@@ -123,23 +123,23 @@ func (a *app) tx(cmd *cobra.Command, f *txFlags, group string, args []string) er
 		if err != nil {
 			return err
 		}
-		return a.showOutcome(f.format, o)
+		return showOutcome(a, f.format, o)
 	}
-	o, err := a.sendTx(ctx, cl, f, group, args)
+	o, err := sendTx(ctx, a, cl, f, group, args)
 	if err != nil {
-		return a.showAbort(f.format, err)
+		return showAbort(a, f.format, err)
 	}
-	return a.showOutcome(f.format, o)
+	return showOutcome(a, f.format, o)
 }
 
 // sendTx sends a transaction, or the decision about one.
-func (a *app) sendTx(ctx context.Context, cl *client.Client, f *txFlags, group string, args []string) (_ *client.Outcome, err error) {
+func sendTx(ctx context.Context, a *app, cl *client.Client, f *txFlags, group string, args []string) (_ *client.Outcome, err error) {
 	var doc []byte
 	var first string
 	if f.across != "" {
-		doc, first, err = a.acrossDocument(f)
+		doc, first, err = acrossDocument(a, f)
 	} else if f.commit+f.abort == "" {
-		doc, err = a.transaction(args, f.file)
+		doc, err = transactionOf(a, args, f.file)
 	}
 	if err != nil {
 		return nil, err
@@ -154,17 +154,17 @@ func (a *app) sendTx(ctx context.Context, cl *client.Client, f *txFlags, group s
 	return cl.Transact(ctx, cmp.Or(group, first), doc, f.id)
 }
 
-// transaction builds the document from an argument, a file, or a procedure name and params.
-func (a *app) transaction(args []string, file string) ([]byte, error) {
+// transactionOf builds the document from an argument, a file, or a procedure name and params.
+func transactionOf(a *app, args []string, file string) ([]byte, error) {
 	if len(args) == 0 {
-		return a.txDocument("", file)
+		return txDocument(a, "", file)
 	}
 	first := strings.TrimSpace(args[0])
 	if first == "-" || strings.HasPrefix(first, "{") {
 		if len(args) > 1 {
 			return nil, usagef("put the params in the document, or give a procedure's name instead")
 		}
-		return a.txDocument(first, file)
+		return txDocument(a, first, file)
 	}
 	if file != "" {
 		return nil, usagef("give a procedure or --file, not both")
@@ -181,7 +181,7 @@ func (a *app) transaction(args []string, file string) ([]byte, error) {
 }
 
 // txDocument reads a transaction. Windows programs may save it with a byte order mark, or as UTF-16.
-func (a *app) txDocument(given, file string) ([]byte, error) {
+func txDocument(a *app, given, file string) ([]byte, error) {
 	doc, err := a.document(given, file)
 	if err != nil {
 		return nil, err
@@ -213,7 +213,7 @@ func parseParams(args []string) (map[string]any, error) {
 	return params, nil
 }
 
-func (a *app) showOutcome(f format, o *client.Outcome) error {
+func showOutcome(a *app, f format, o *client.Outcome) error {
 	return a.show(f, o.Raw, func(w io.Writer) error {
 		t := newTable(w)
 		t.add("status", o.Status)
@@ -245,7 +245,7 @@ func (a *app) showOutcome(f format, o *client.Outcome) error {
 }
 
 // showAbort prints a refusal as JSON or YAML if that was requested, and keeps its exit code.
-func (a *app) showAbort(f format, err error) error {
+func showAbort(a *app, f format, err error) error {
 	var p *client.Problem
 	if f == formatTable || !errors.As(err, &p) || len(p.Raw) == 0 {
 		return err
@@ -266,7 +266,7 @@ func (t streamTotals) String() string {
 }
 
 // streamTx sends lines while it shows answers.
-func (a *app) streamTx(ctx context.Context, cl *client.Client, f *txFlags, group string) error {
+func streamTx(ctx context.Context, a *app, cl *client.Client, f *txFlags, group string) error {
 	if f.file == "" {
 		f.file = "-"
 	}

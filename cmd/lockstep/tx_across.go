@@ -14,8 +14,8 @@ import (
 )
 
 // acrossDocument reads the file of --across and adds --hold. It also returns the first part's group.
-func (a *app) acrossDocument(f *txFlags) (doc []byte, first string, err error) {
-	if doc, err = a.txDocument("", f.across); err != nil {
+func acrossDocument(a *app, f *txFlags) (doc []byte, first string, err error) {
+	if doc, err = txDocument(a, "", f.across); err != nil {
 		return nil, "", err
 	}
 	name := f.across

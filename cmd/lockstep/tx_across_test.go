@@ -10,7 +10,7 @@ func TestAcrossReadsFilesFromWindows(t *testing.T) {
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(want, ""), "\x00") + "\x00"
 	for _, file := range []string{want, "\ufeff" + want, utf16} {
 		a := &app{in: strings.NewReader(file)}
-		doc, first, err := a.acrossDocument(&txFlags{across: "-"})
+		doc, first, err := acrossDocument(a, &txFlags{across: "-"})
 		if err != nil || first != "eu" || string(doc) != want {
 			t.Errorf("%q: got %q, %q, %v", file, doc, first, err)
 		}
@@ -25,7 +25,7 @@ func TestAcrossExplainsABadFile(t *testing.T) {
 		`{"part": []}`:           "standard input needs a list of parts",
 	} {
 		a := &app{in: strings.NewReader(file)}
-		if _, _, err := a.acrossDocument(&txFlags{across: "-"}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := acrossDocument(a, &txFlags{across: "-"}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", file, err, want)
 		}
 	}

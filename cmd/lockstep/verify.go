@@ -9,7 +9,7 @@ import (
 	"lockstep/router/client"
 )
 
-func (a *app) verifyCommand() *cobra.Command {
+func verifyCommand(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format

@@ -16,7 +16,7 @@ import (
 	"lockstep/cmd/lockstep/writeback"
 )
 
-func (a *app) groupWriteBack() *cobra.Command {
+func groupWriteBack(a *app) *cobra.Command {
 	var (
 		conn connection
 		form format
@@ -58,7 +58,7 @@ A dry run only compares rows, so it doesn't predict that.`,
 			defer cl.Close()
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
 			defer stop()
-			return a.writeBack(ctx, cl, form, o)
+			return writeBack(ctx, a, cl, form, o)
 		}),
 	}
 	conn.flags(c)
@@ -72,7 +72,7 @@ A dry run only compares rows, so it doesn't predict that.`,
 	return c
 }
 
-func (a *app) writeBack(ctx context.Context, cl writeback.Client, form format, o writeback.Options) error {
+func writeBack(ctx context.Context, a *app, cl writeback.Client, form format, o writeback.Options) error {
 	var state atomic.Value
 	state.Store("comparing")
 	o.Progress = func(table string, rows int) { state.Store(table + ": " + strconv.Itoa(rows) + " rows done") }
