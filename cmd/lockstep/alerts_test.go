@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/testkit/alerts"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/testkit/wait"
@@ -48,7 +49,7 @@ func TestAlertsFire(t *testing.T) {
 		t.Helper()
 		wait.Until(t, "lockstep "+strings.Join(args, " "), func() (string, bool) {
 			code, out, errs := c.as("admin", args...)
-			if code != 0 && code != exitUnavailable {
+			if code != 0 && code != cli.ExitUnavailable {
 				t.Fatalf("%v: %d %s", args, code, errs)
 			}
 			return out + errs, code == 0
@@ -70,7 +71,7 @@ func TestAlertsFire(t *testing.T) {
 	for _, task := range []string{"broken", "unwanted"} {
 		do("task", "apply", task, c.file("task.yaml"))
 	}
-	if code, _, errs := c.as("admin", "task", "run", "backup", "--group", "bank"); code != exitRefused || !strings.Contains(errs, "not a directory") {
+	if code, _, errs := c.as("admin", "task", "run", "backup", "--group", "bank"); code != cli.ExitRefused || !strings.Contains(errs, "not a directory") {
 		t.Errorf("a backup below a file ends with %d: %s", code, errs)
 	}
 	turn := 0

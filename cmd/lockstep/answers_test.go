@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"lockstep/cmd/lockstep/cli"
 )
 
 // answers runs a command against the handler f and returns its exit code and standard error.
@@ -47,7 +49,7 @@ func TestTimeoutReportsTheReason(t *testing.T) {
 		untilDeadline(r)
 		refusal(w, 504, "outcome_unknown", "n4 is to leave, and no majority of g2 lets it go")
 	}, "partition", "remove", "g2", "n4", "--timeout", "1s")
-	if code != exitUnavailable || !strings.Contains(errs, "no majority of g2") || strings.Contains(errs, "is a node running there") {
+	if code != cli.ExitUnavailable || !strings.Contains(errs, "no majority of g2") || strings.Contains(errs, "is a node running there") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 	const task = `{"task": "sweep", "group": "bank", "status": "unassigned", "why": "no node may hold it: n1: zone"}`
@@ -57,7 +59,7 @@ func TestTimeoutReportsTheReason(t *testing.T) {
 		}
 		fmt.Fprint(w, task)
 	}, "task", "apply", "sweep", "--group", "bank", "--wait", "--timeout", "1s")
-	if code != exitUnavailable || !strings.Contains(errs, "the task is defined, and nobody holds it yet: no node may hold it: n1: zone") {
+	if code != cli.ExitUnavailable || !strings.Contains(errs, "the task is defined, and nobody holds it yet: no node may hold it: n1: zone") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }
@@ -86,7 +88,7 @@ func TestATaskHasItsWholeHistory(t *testing.T) {
 9 n3 2026-01-01T08:00:00Z normal
 6 n2 (sweep#2) 2026-01-01T07:00:00Z recovery
 4 n1 2026-01-01T06:00:01Z normal best of 3`
-	if code != exitDone || got != want || !strings.Contains(errs.String(), "n3 did not answer") {
+	if code != cli.ExitDone || got != want || !strings.Contains(errs.String(), "n3 did not answer") {
 		t.Errorf("exit code %d: %s\n%s", code, &errs, got)
 	}
 }
@@ -101,11 +103,28 @@ func TestDeletingTwiceSucceeds(t *testing.T) {
 		refusal(w, 404, "not_found", "there is none")
 	}
 	for _, args := range []string{"task delete sweep", "policy delete near", "node remove n2", "node replace n2 --with n6"} {
-		if code, errs := answers(t, none, strings.Fields(args)...); code != exitDone || !strings.Contains(errs, "nothing to do") {
+		if code, errs := answers(t, none, strings.Fields(args)...); code != cli.ExitDone || !strings.Contains(errs, "nothing to do") {
 			t.Errorf("%s: exit code %d: %s", args, code, errs)
 		}
 	}
-	if code, errs := answers(t, none, "node", "replace", "n2", "--with", "n7"); code != exitRefused {
+	if code, errs := answers(t, none, "node", "replace", "n2", "--with", "n7"); code != cli.ExitRefused {
 		t.Errorf("replacing with an unknown node: exit code %d: %s", code, errs)
 	}
+}
+
+func TestErrorsHaveNoControlCharacters(t *testing.T) {
+	_, errs := answers(t, func(w http.ResponseWriter, _ *http.Request) {
+		refusal(w, http.StatusConflict, "refused", "a\rb\u009b2J")
+	}, "tx", "bank", "open")
+	if !strings.Contains(errs, `a\u000db\u009b2J`) {
+		t.Errorf("got %q", errs)
+	}
+}
+
+func lines(text string) string {
+	var out []string
+	for _, line := range strings.Split(strings.TrimSpace(text), "\n") {
+		out = append(out, strings.Join(strings.Fields(line), " "))
+	}
+	return strings.Join(out, "\n")
 }

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/testkit/s3store"
 )
 
@@ -129,7 +130,7 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 	if out := must(t, "backup", "verify", "--quick", "s3://vault/bank/bank-*", "--identity", key); strings.Count(out, "s3://vault/bank/bank-") != 3 {
 		t.Errorf("the bucket has\n%s", out)
 	}
-	if code, _, errs := outcome(t, "backup", "verify", "--quick", "s3://vault/bank/bank-*"); code != exitRefused || !strings.Contains(errs, "--identity") {
+	if code, _, errs := outcome(t, "backup", "verify", "--quick", "s3://vault/bank/bank-*"); code != cli.ExitRefused || !strings.Contains(errs, "--identity") {
 		t.Errorf("without the key: %d %s", code, errs)
 	}
 	run("restore", "s3://vault/bank/bank-*", "--identity", key, "--group", "then", "--at", "4")
@@ -142,17 +143,5 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 	said, err := os.ReadFile(filepath.Join(data, "n1.log"))
 	if err != nil || bytes.Contains(said, []byte(s3store.Secret)) {
 		t.Errorf("the node's log contains the password or can't be read: %v", err)
-	}
-}
-
-// If clusters share a folder, the list says which backups belong to this one.
-func TestBackupListMarksOtherClusters(t *testing.T) {
-	var out strings.Builder
-	if err := backupTable(&out, []byte(`{"cluster": "aa", "backups": [
-		{"group": "bank", "name": "bank-1-caa-s2.lockstep", "cluster": "aa"}, {"group": "bank", "name": "bank-1-cbb-s2.lockstep", "cluster": "bb"}]}`)); err != nil {
-		t.Fatal(err)
-	}
-	if want := "Files of other clusters: 1. This cluster's have -caa- in their names.\n"; !strings.HasSuffix(out.String(), want) {
-		t.Errorf("the list is\n%s", &out)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/router/client"
 	"lockstep/txlog/testkit/ports"
@@ -228,7 +229,7 @@ func TestDevLifecycle(t *testing.T) {
 		t.Fatal(err)
 	}
 	must(t, "tx", "bank", "transfer", "from=alice", "to=bob", "amount:=30", "--id", "t1", "--server", all)
-	if code, out, _ := outcome(t, "verify", "bank", "--server", all, "--timeout", "1s", "-o", "json"); code != exitUnavailable || !strings.Contains(out, `"error"`) {
+	if code, out, _ := outcome(t, "verify", "bank", "--server", all, "--timeout", "1s", "-o", "json"); code != cli.ExitUnavailable || !strings.Contains(out, `"error"`) {
 		t.Errorf("with a node down verify ends with %d: %s", code, out)
 	}
 	var again dev.Node
@@ -318,22 +319,22 @@ func TestDevRefusesUsedFoldersAndPorts(t *testing.T) {
 	port := freePort(t, 1)
 	_, info := startDev(t, "--data", dir, "--port", fmt.Sprint(port), "--nodes", "1")
 	code, _, errs := outcome(t, "dev", "--data", dir)
-	if code != exitRefused || !strings.Contains(errs, "is in use by another lockstep dev (process ") {
+	if code != cli.ExitRefused || !strings.Contains(errs, "is in use by another lockstep dev (process ") {
 		t.Errorf("a second dev on the folder ended with %d: %s", code, errs)
 	}
 	code, _, errs = outcome(t, "dev", "--data", t.TempDir(), "--port", fmt.Sprint(port))
-	if code != exitRefused || !strings.Contains(errs, fmt.Sprintf("port %d is in use, and node n1 needs it", port)) {
+	if code != cli.ExitRefused || !strings.Contains(errs, fmt.Sprintf("port %d is in use, and node n1 needs it", port)) {
 		t.Errorf("a second dev on the port ended with %d: %s", code, errs)
 	}
 	free := freePort(t, 1)
 	code, _, errs = outcome(t, "serve", "--name", "n1", "--data", filepath.Join(dir, "n1"), "--bootstrap",
 		"--http", fmt.Sprintf("127.0.0.1:%d", free), "--raft", fmt.Sprintf("127.0.0.1:%d", free+100))
-	if code != exitRefused || !strings.Contains(errs, "the data folder is in use") {
+	if code != cli.ExitRefused || !strings.Contains(errs, "the data folder is in use") {
 		t.Errorf("a second node on the data ended with %d: %s", code, errs)
 	}
 	code, _, errs = outcome(t, "serve", "--name", "n1", "--data", t.TempDir(), "--bootstrap",
 		"--http", info.Nodes[0].HTTP, "--raft", fmt.Sprintf("127.0.0.1:%d", free+100))
-	if code != exitRefused || !strings.Contains(errs, "address already in use") || !strings.Contains(errs, "--http") {
+	if code != cli.ExitRefused || !strings.Contains(errs, "address already in use") || !strings.Contains(errs, "--http") {
 		t.Errorf("a node on a port in use ended with %d: %s", code, errs)
 	}
 }
@@ -379,7 +380,7 @@ func TestServeStopsGracefully(t *testing.T) {
 	}
 	// Another node's folder is refused, and the error names its owner.
 	code, _, errs := outcome(t, "serve", "--name", "n3", "--data", filepath.Join(dir, "data"), "--http", http, "--raft", raft)
-	if code != exitFinal || !strings.Contains(errs, "belongs to node n1, not n3") {
+	if code != cli.ExitFinal || !strings.Contains(errs, "belongs to node n1, not n3") {
 		t.Errorf("another node's folder: %d, %s", code, errs)
 	}
 }

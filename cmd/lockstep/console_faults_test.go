@@ -6,12 +6,10 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-	"testing"
 
 	"github.com/chromedp/chromedp"
 
 	"lockstep/cmd/lockstep/dev"
-	"lockstep/policy"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -164,16 +162,4 @@ func (v *viewer) consoleRestart() {
 		Date.now = realNow;
 		return JSON.stringify({rates: [...rates], events: recent.happened()});
 	})()`, `{"rates":[100],"events":[]}`)
-}
-
-func TestHandoverPredictsAReversal(t *testing.T) {
-	e := policy.Explanation{Best: "best", Hold: "5s", Margin: 2, Candidates: []policy.CandidateExplanation{
-		{Node: "best", Eligible: true, Score: 9}, {Node: "close", Eligible: true, Score: 8},
-		{Node: "worse", Eligible: true, Score: 7}, {Node: "excluded", Score: 9},
-	}}
-	for node, want := range map[string]string{"best": "", "close": "", "worse": "after its hold time of 5s", "excluded": "within seconds"} {
-		if got := reversal(&e, node); got != want {
-			t.Errorf("%s: got %q, want %q", node, got, want)
-		}
-	}
 }

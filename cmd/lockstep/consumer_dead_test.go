@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"lockstep/cmd/lockstep/cli"
 )
 
 func TestCommandsForDeadMessages(t *testing.T) {
@@ -36,16 +38,16 @@ func TestCommandsForDeadMessages(t *testing.T) {
 		code          int
 		shown, posted string
 	}{
-		{"dead g t c", "", exitDone, `4 +old +- +- +- +1\n7 +new +k +3 +limit=100&offset=0 +2\n$`, ""},
-		{"dead g t c --offset 3 --limit 2", "", exitDone, `limit=2&offset=3 +2\n.*continue with --offset 8`, ""},
-		{"discard g t c 7 4 7", "c", exitDone, `(?s)at the offsets 4, 7; nothing is deleted unless all of them are dead\n.*count +2`, `{"offsets":[4,7]}`},
-		{"discard g t c 7", "no", exitUsage, "(?s)the one at offset 7, if it is dead\n.*nothing was done", ""},
-		{"discard g t c --all", "c", exitDone, `(?s)all 2.*count +2`, `{"offsets":[4,7]}`},
-		{"discard g t none 7", "no", exitRefused, "unknown_consumer", ""},
-		{"discard g t none --all", "no", exitRefused, "unknown_consumer", ""},
-		{"discard g t c 7 --all", "c", exitUsage, "either offsets or --all", ""},
-		{"discard g t c", "c", exitUsage, "either offsets or --all", ""},
-		{"discard g t c old", "c", exitUsage, `"old" is no offset`, ""},
+		{"dead g t c", "", cli.ExitDone, `4 +old +- +- +- +1\n7 +new +k +3 +limit=100&offset=0 +2\n$`, ""},
+		{"dead g t c --offset 3 --limit 2", "", cli.ExitDone, `limit=2&offset=3 +2\n.*continue with --offset 8`, ""},
+		{"discard g t c 7 4 7", "c", cli.ExitDone, `(?s)at the offsets 4, 7; nothing is deleted unless all of them are dead\n.*count +2`, `{"offsets":[4,7]}`},
+		{"discard g t c 7", "no", cli.ExitUsage, "(?s)the one at offset 7, if it is dead\n.*nothing was done", ""},
+		{"discard g t c --all", "c", cli.ExitDone, `(?s)all 2.*count +2`, `{"offsets":[4,7]}`},
+		{"discard g t none 7", "no", cli.ExitRefused, "unknown_consumer", ""},
+		{"discard g t none --all", "no", cli.ExitRefused, "unknown_consumer", ""},
+		{"discard g t c 7 --all", "c", cli.ExitUsage, "either offsets or --all", ""},
+		{"discard g t c", "c", cli.ExitUsage, "either offsets or --all", ""},
+		{"discard g t c old", "c", cli.ExitUsage, `"old" is no offset`, ""},
 	} {
 		posted = ""
 		code, shown := typed(t, c.answer, strings.Fields("consumer "+c.line+" --server "+s.URL)...)
@@ -62,7 +64,7 @@ func TestDiscardingAllSparesMessagesThatDieMeanwhile(t *testing.T) {
 	shop := shopAt(t, info)
 	lines := strings.NewReader(strings.Repeat(`{"value": 1}`+"\n", counted+2))
 	var said bytes.Buffer
-	if execute([]string{"topic", "append", "shop", "orders", "--file", "-", "--server", addresses(info)}, lines, &said, &said) != exitDone {
+	if execute([]string{"topic", "append", "shop", "orders", "--file", "-", "--server", addresses(info)}, lines, &said, &said) != cli.ExitDone {
 		t.Fatal(&said)
 	}
 	for name, flag := range map[string]string{"asked": "--yes=false", "unasked": "--yes"} {
@@ -95,7 +97,7 @@ func TestDiscardingAllSparesMessagesThatDieMeanwhile(t *testing.T) {
 		code := execute([]string{"consumer", "discard", "shop", "orders", name, "--all", flag, "-o", "json", "--server", server.URL}, strings.NewReader(""), &said, &said)
 		server.Close()
 		asked := strings.Contains(said.String(), fmt.Sprint("all ", counted))
-		if code != exitDone || asked != (name == "asked") || !strings.Contains(said.String(), fmt.Sprintf(`{"count":%d}`, counted-1)) {
+		if code != cli.ExitDone || asked != (name == "asked") || !strings.Contains(said.String(), fmt.Sprintf(`{"count":%d}`, counted-1)) {
 			t.Errorf("%s: exit code %d: %s", name, code, &said)
 		}
 		left := regexp.MustCompile(`"offset":\d+`).FindAllString(shop("GET", path+"/dead", ""), -1)

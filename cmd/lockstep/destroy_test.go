@@ -14,6 +14,8 @@ import (
 
 	"github.com/creack/pty"
 	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
 )
 
 // typed runs a command on a terminal, types line at the prompt, and returns the output.
@@ -113,19 +115,19 @@ To get it back, as long as the log reaches back to the group's beginning: lockst
 	}
 
 	c := newDropping(t)
-	if code, shown := typed(t, "no", apply(c)...); code != exitUsage || !strings.HasPrefix(shown, listed+"Type g to continue: no\n") || !strings.Contains(shown, "nothing was done") {
+	if code, shown := typed(t, "no", apply(c)...); code != cli.ExitUsage || !strings.HasPrefix(shown, listed+"Type g to continue: no\n") || !strings.Contains(shown, "nothing was done") {
 		t.Errorf("another word was typed: exit code %d\n%s", code, shown)
 	}
 	puts(c, "refuse")
 
 	c = newDropping(t)
-	if code, shown := typed(t, "g", apply(c)...); code != exitDone || !strings.Contains(shown, "The last revision with this data is now 42.\ng: applied\n") {
+	if code, shown := typed(t, "g", apply(c)...); code != cli.ExitDone || !strings.Contains(shown, "The last revision with this data is now 42.\ng: applied\n") {
 		t.Errorf("the name was typed: exit code %d\n%s", code, shown)
 	}
 	puts(c, "refuse", `"12"`)
 
 	c = newDropping(t)
-	if code, shown := typed(t, "", apply(c, "--yes")...); code != exitDone || shown != "g: applied\n" {
+	if code, shown := typed(t, "", apply(c, "--yes")...); code != cli.ExitDone || shown != "g: applied\n" {
 		t.Errorf("with --yes: exit code %d\n%s", code, shown)
 	}
 	puts(c, "")
@@ -139,7 +141,7 @@ To get it back, as long as the log reaches back to the group's beginning: lockst
 	}
 	defer null.Close()
 	var out, errs bytes.Buffer
-	if code := execute(apply(c), null, &out, &errs); code != exitDone || out.String() != "g: applied\n" || strings.Count(errs.String(), listed) != 2 {
+	if code := execute(apply(c), null, &out, &errs); code != cli.ExitDone || out.String() != "g: applied\n" || strings.Count(errs.String(), listed) != 2 {
 		t.Errorf("in a script: exit code %d\n%s\n%s", code, &out, &errs)
 	}
 	puts(c, "refuse", `"12"`, "refuse", `"13"`)
@@ -152,7 +154,7 @@ To get it back, as long as the log reaches back to the group's beginning: lockst
 		c := newDropping(t)
 		c.fromLog, c.backups = false, backups
 		errs.Reset()
-		if code := execute(apply(c), null, &out, &errs); code != exitDone || !strings.Contains(errs.String(), "The log no longer reaches back") || !strings.Contains(errs.String(), want) {
+		if code := execute(apply(c), null, &out, &errs); code != cli.ExitDone || !strings.Contains(errs.String(), "The log no longer reaches back") || !strings.Contains(errs.String(), want) {
 			t.Errorf("%s: exit code %d\n%s", backups, code, &errs)
 		}
 	}
@@ -179,7 +181,7 @@ func TestDestructiveCommandsAskFirst(t *testing.T) {
 			t.Errorf("%s does not ask: see App.Destroys", c.CommandPath())
 		}
 	}
-	visit(newRoot(&app{}))
+	visit(newRoot(&cli.App{}))
 	if found < 10 {
 		t.Errorf("only %d commands were found", found)
 	}
@@ -207,17 +209,17 @@ func TestDestructiveCommandsAskFirst(t *testing.T) {
 	} {
 		args := append(strings.Fields(line), "--server", s.URL)
 		gone = false
-		if code, shown := typed(t, "no", args...); code != exitUsage || !strings.Contains(shown, want) || gone {
+		if code, shown := typed(t, "no", args...); code != cli.ExitUsage || !strings.Contains(shown, want) || gone {
 			t.Errorf("%s: exit code %d, gone: %t\n%s", line, code, gone, shown)
 		}
 		var out, errs bytes.Buffer
 		if line == "group delete g" { // the only one that needs --yes in scripts
-			if code := execute(args, strings.NewReader(""), &out, &errs); code != exitUsage || !strings.Contains(errs.String(), "give --yes") || gone {
+			if code := execute(args, strings.NewReader(""), &out, &errs); code != cli.ExitUsage || !strings.Contains(errs.String(), "give --yes") || gone {
 				t.Errorf("%s in a script: exit code %d, gone: %t, %s", line, code, gone, &errs)
 			}
 			args = append(args, "--yes")
 		}
-		if code := execute(args, strings.NewReader(""), &out, &errs); code != exitDone || !gone {
+		if code := execute(args, strings.NewReader(""), &out, &errs); code != cli.ExitDone || !gone {
 			t.Errorf("%s in a script: exit code %d, gone: %t, %s", line, code, gone, &errs)
 		}
 	}

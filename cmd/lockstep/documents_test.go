@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/documents"
 )
 
@@ -133,7 +134,7 @@ func (d *document) check(b documents.Block) {
 		if args[0] != "lockstep" || strings.ContainsAny(command, "'\"|") {
 			continue
 		}
-		cmd, flags, err := newRoot(&app{}).Find(args[1:])
+		cmd, flags, err := newRoot(&cli.App{}).Find(args[1:])
 		if err == nil {
 			err = cmd.ParseFlags(flags)
 		}

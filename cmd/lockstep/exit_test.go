@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/txlog/testkit/ports"
 )
 
@@ -35,14 +36,14 @@ func TestServeExitCodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	stays := regexp.MustCompile(`(?m)^RestartPreventExitStatus=(.*)$`).FindSubmatch(unit)
-	if stays == nil || string(stays[1]) != fmt.Sprintf("%d %d", exitUsage, exitFinal) {
+	if stays == nil || string(stays[1]) != fmt.Sprintf("%d %d", cli.ExitUsage, cli.ExitFinal) {
 		t.Errorf("the service is not started again after %s", stays)
 	}
 
 	data := t.TempDir()
 	node := begin(t, serveNode(t, "n1", data)...)
 	node.errs.await(t, "serving")
-	if code, _, errs := outcome(t, serveNode(t, "n1", data)...); code != exitRefused || !strings.Contains(errs, "in use") {
+	if code, _, errs := outcome(t, serveNode(t, "n1", data)...); code != cli.ExitRefused || !strings.Contains(errs, "in use") {
 		t.Errorf("a folder in use, which may be temporary: exit code %d\n%s", code, errs)
 	}
 	// A runtime error behaves like a panic in any goroutine.
@@ -56,7 +57,7 @@ func TestServeExitCodes(t *testing.T) {
 		t.Errorf("a crash shows no stack:\n%s", errs)
 	}
 
-	if code, _, errs := outcome(t, serveNode(t, "n2", data)...); code != exitFinal || !strings.Contains(errs, "belongs to node n1") {
+	if code, _, errs := outcome(t, serveNode(t, "n2", data)...); code != cli.ExitFinal || !strings.Contains(errs, "belongs to node n1") {
 		t.Errorf("the folder of another node: exit code %d\n%s", code, errs)
 	}
 	identity := filepath.Join(data, "node.json")
@@ -75,10 +76,10 @@ func TestServeExitCodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code, _, errs := outcome(t, serveNode(t, "n1", data)...); code != exitFinal || !strings.Contains(errs, "version that wrote it") {
+	if code, _, errs := outcome(t, serveNode(t, "n1", data)...); code != cli.ExitFinal || !strings.Contains(errs, "version that wrote it") {
 		t.Errorf("the folder of a newer version: exit code %d\n%s", code, errs)
 	}
-	if code, _, errs := outcome(t, serveNode(t, "n1", data, "--raft-profile", "moon")...); code != exitUsage {
+	if code, _, errs := outcome(t, serveNode(t, "n1", data, "--raft-profile", "moon")...); code != cli.ExitUsage {
 		t.Errorf("a wrong configuration: exit code %d\n%s", code, errs)
 	}
 }
@@ -93,7 +94,7 @@ func TestNodesThatCanNeverStart(t *testing.T) {
 	withoutBootstrap := func(name, data string, more ...string) []string {
 		return slices.DeleteFunc(serveNode(t, name, data, more...), func(arg string) bool { return arg == "--bootstrap" })
 	}
-	expect(exitUsage, "is new", withoutBootstrap("n1", t.TempDir()))
+	expect(cli.ExitUsage, "is new", withoutBootstrap("n1", t.TempDir()))
 	missing := filepath.Join(t.TempDir(), "missing.pem")
 	// Certificates may still arrive, so this one is restarted.
 	expect(1, "missing.pem", serveNode(t, "n1", t.TempDir(), "--cacert", missing, "--cert", missing, "--key", missing))
@@ -101,17 +102,17 @@ func TestNodesThatCanNeverStart(t *testing.T) {
 	line := serveNode(t, "n1", t.TempDir())
 	member := line[len(line)-1]
 	begin(t, line...).errs.await(t, "serving")
-	expect(exitFinal, "refused this node", withoutBootstrap("n1", t.TempDir(), "--join", member))
+	expect(cli.ExitFinal, "refused this node", withoutBootstrap("n1", t.TempDir(), "--join", member))
 
 	data := t.TempDir()
 	other := begin(t, serveNode(t, "n2", data)...)
 	other.errs.await(t, "serving")
 	other.end(syscall.SIGTERM)
-	expect(exitFinal, "belongs to cluster", withoutBootstrap("n2", data, "--join", member))
+	expect(cli.ExitFinal, "belongs to cluster", withoutBootstrap("n2", data, "--join", member))
 	if err := os.RemoveAll(filepath.Join(data, "raft")); err != nil {
 		t.Fatal(err)
 	}
-	expect(exitFinal, "has no raft", serveNode(t, "n2", data))
+	expect(cli.ExitFinal, "has no raft", serveNode(t, "n2", data))
 }
 
 func TestCheckConfigAcceptsAnAddressWithoutHost(t *testing.T) {

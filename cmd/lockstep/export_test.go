@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 )
 
@@ -121,7 +122,7 @@ func TestExportThenImport(t *testing.T) {
 		}
 	}
 	run("schema", "apply", "g", filepath.Join(folder, "schema.yaml"))
-	if code, _, errs := outcome(t, "export", "g", "--all", "--out", folder, "--server", server); code != exitUsage || !strings.Contains(errs, "in use") {
+	if code, _, errs := outcome(t, "export", "g", "--all", "--out", folder, "--server", server); code != cli.ExitUsage || !strings.Contains(errs, "in use") {
 		t.Errorf("an export to the same folder: %d %s", code, errs)
 	}
 }
@@ -137,7 +138,7 @@ func TestExportUsage(t *testing.T) {
 		"--all --out all.csv":           "name a folder",
 	} {
 		var errs strings.Builder
-		if code := execute(strings.Fields("export g --server , "+args), nil, io.Discard, &errs); code != exitUsage || !strings.Contains(errs.String(), want) {
+		if code := execute(strings.Fields("export g --server , "+args), nil, io.Discard, &errs); code != cli.ExitUsage || !strings.Contains(errs.String(), want) {
 			t.Errorf("%s: %d %s", args, code, &errs)
 		}
 	}

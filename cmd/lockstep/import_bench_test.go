@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 	"lockstep/txlog/testkit/wait"
 )
@@ -33,7 +34,7 @@ func BenchmarkImport(b *testing.B) {
 		var largest uint64
 		var watching sync.WaitGroup
 		watching.Go(func() {
-			for pause(ctx, 50*time.Millisecond) {
+			for cli.Pause(ctx, 50*time.Millisecond) {
 				largest = max(largest, largestLag(b, cl, group))
 			}
 		})

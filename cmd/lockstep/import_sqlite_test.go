@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/ncruces/go-sqlite3"
+
+	"lockstep/cmd/lockstep/cli"
 )
 
 func TestImportSQLite(t *testing.T) {
@@ -42,9 +44,9 @@ func TestImportSQLite(t *testing.T) {
 		CREATE TABLE log(n INT); INSERT INTO log VALUES (1), ('two'), (3);
 		CREATE TABLE notes(item REFERENCES Items)`)
 
-	expect("shop", exitRefused, "lockstep group create shop")
-	expect("bank --raw", exitUsage, "--raw doesn't apply")
-	expect("bank nothing", exitRefused, "Items, log, notes")
+	expect("shop", cli.ExitRefused, "lockstep group create shop")
+	expect("bank --raw", cli.ExitUsage, "--raw doesn't apply")
+	expect("bank nothing", cli.ExitRefused, "Items, log, notes")
 	expect("bank --print-schema", 0, "accounts:", "procedures:", "items:")
 	expect("bank --dry-run", 0, "items (dry run): 2 inserted", `{"rowid":2,"n":"two"}`)
 	expect("bank", 0, "key: [item_id]", "notes: foreign key", "items: 2 inserted", "log: 3 inserted")
@@ -53,7 +55,7 @@ func TestImportSQLite(t *testing.T) {
 	if want := `[[1,false,null,null,1e+300],["9007199254740993",true,"2026-03-04T05:06:07Z","/w==",0.1]]`; !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	expect("bank", exitRefused, "--upsert")
+	expect("bank", cli.ExitRefused, "--upsert")
 	expect("bank --skip-existing", 0, "3 skipped")
 	expect("bank Items --skip-existing", 0, `"E-mail" as e_mail`)
 	expect("bank Items --upsert --ignore E-mail", 0, "2 updated")
@@ -66,10 +68,10 @@ func TestImportSQLite(t *testing.T) {
 		t.Fatal(err)
 	}
 	must(t, "schema", "apply", "shop", "schema.yaml")
-	id := strings.Fields(expect("shop --skip-existing", exitRefused, `table log: line 2, column n, value "two"`))[1]
+	id := strings.Fields(expect("shop --skip-existing", cli.ExitRefused, `table log: line 2, column n, value "two"`))[1]
 	resume := "shop --skip-existing --rejects bad.jsonl --resume " + id
 	change("UPDATE log SET n = 7 WHERE rowid = 1")
-	expect(resume, exitRefused, "differ")
+	expect(resume, cli.ExitRefused, "differ")
 	change("UPDATE log SET n = 1 WHERE rowid = 1")
 	expect(resume, 0, "log: 2 inserted, 0 updated, 0 skipped, 1 rejected", "notes: 0 inserted")
 	if got, err := os.ReadFile("bad.log.jsonl"); string(got) != `{"rowid":2,"n":"two"}`+"\n" {

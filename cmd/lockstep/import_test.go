@@ -12,6 +12,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/router/client"
 	"lockstep/txlog/testkit/wait"
@@ -20,7 +21,7 @@ import (
 // startImportCluster starts three nodes with the bank.
 func startImportCluster(t testing.TB) (dev.Info, *client.Client) {
 	_, info := startDev(t, "--port", strconv.Itoa(freePort(t, 3)), "--data", t.TempDir())
-	cl, err := client.New(client.Config{Servers: splitList(addresses(info))})
+	cl, err := client.New(client.Config{Servers: cli.SplitList(addresses(info))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,17 +89,17 @@ func killAndResumeImport(t *testing.T, info dev.Info, cl *client.Client) {
 	args = append(args, "--resume", id)
 
 	p, _ = start(20001, 20001)
-	if code := p.end(syscall.SIGINT); code != exitUnavailable || !strings.Contains(p.errs.String(), "--resume "+id) {
+	if code := p.end(syscall.SIGINT); code != cli.ExitUnavailable || !strings.Contains(p.errs.String(), "--resume "+id) {
 		t.Fatalf("exit code %d after Ctrl-C:\n%s", code, &p.errs)
 	}
 
 	p, in := start(25000, 20002)
-	if err := syscall.Kill(primaryOf(info).PID, syscall.SIGKILL); err != nil {
+	if err := syscall.Kill(dev.PrimaryOf(info).PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	io.WriteString(in, strings.Join(lines[25001:], ""))
 	in.Close()
-	if code := p.end(0); code != exitDone || !strings.Contains(p.errs.String(), "29940 inserted, 0 updated, 0 skipped, 60 rejected") {
+	if code := p.end(0); code != cli.ExitDone || !strings.Contains(p.errs.String(), "29940 inserted, 0 updated, 0 skipped, 60 rejected") {
 		t.Fatalf("exit code %d:\n%s", code, &p.errs)
 	}
 	if got, err := os.ReadFile(rejects); string(got) != rejected {

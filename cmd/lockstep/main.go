@@ -1,69 +1,40 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
-	"runtime"
+	"runtime/debug"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/cobra/doc"
 
-	"lockstep/router/version"
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/commands/access"
+	"lockstep/cmd/lockstep/commands/backup"
+	"lockstep/cmd/lockstep/commands/cluster"
+	"lockstep/cmd/lockstep/commands/data"
+	"lockstep/cmd/lockstep/commands/placement"
+	"lockstep/cmd/lockstep/commands/run"
+	"lockstep/cmd/lockstep/commands/schema"
+	"lockstep/cmd/lockstep/commands/services"
+	"lockstep/cmd/lockstep/commands/transfer"
 )
 
 func main() {
 	crashByAbort()
-	prepareConsole()
+	cli.PrepareConsole()
 	os.Exit(execute(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
-}
-
-// app holds the streams that all commands use.
-type app struct {
-	in      io.Reader
-	out     io.Writer
-	err     io.Writer
-	started bool // the command line was parsed, so errors are no longer usage errors
-}
-
-// newApp returns an app that protects terminals from the control characters in its output.
-func newApp(in io.Reader, out, errs io.Writer) *app {
-	return &app{in: in, out: escapedIfTerminal(out), err: escapedIfTerminal(errs)}
 }
 
 // execute runs a command line and returns its exit code.
 func execute(args []string, in io.Reader, out, errs io.Writer) int {
-	a := newApp(in, out, errs)
-	return a.execute(newRoot(a), args)
+	a := cli.New(in, out, errs)
+	return a.Execute(newRoot(a), args)
 }
 
-// execute runs a command line below root, prints its error and returns its exit code.
-func (a *app) execute(root *cobra.Command, args []string) int {
-	root.SilenceErrors, root.SilenceUsage = true, true
-	root.SetIn(a.in)
-	root.SetOut(a.out)
-	root.SetErr(a.err)
-	root.SetArgs(args)
-	cmd, err := root.ExecuteContextC(context.Background())
-	if err == nil {
-		return exitDone
-	}
-	code := exitCode(err)
-	if !a.started {
-		code = exitUsage
-	}
-	if text := errorText(cmd, err); text != "" {
-		fmt.Fprintln(escaper{unescaped(a.err)}, "lockstep:", text)
-	}
-	if code == exitUsage {
-		fmt.Fprintf(a.err, "Run '%s --help' for usage.\n", cmd.CommandPath())
-	}
-	return code
-}
-
-func newRoot(a *app) *cobra.Command {
+func newRoot(a *cli.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lockstep",
 		Short: "A database that takes whole transactions and keeps identical copies",
@@ -76,81 +47,51 @@ Then:     lockstep status
 
 Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try again),
 4 the node can't start without an operator's help.`,
-		Version: versionText(),
-		Args:    onlySubcommands,
+		Version: cli.Version(),
+		Args:    cli.OnlySubcommands,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetVersionTemplate("lockstep {{.Version}}\n")
 	root.AddGroup(
-		&cobra.Group{ID: sectionRun, Title: "Running nodes:"},
-		&cobra.Group{ID: sectionUse, Title: "Using a cluster:"},
-		&cobra.Group{ID: sectionOperate, Title: "Operating a cluster:"},
+		&cobra.Group{ID: cli.SectionRun, Title: "Running nodes:"},
+		&cobra.Group{ID: cli.SectionUse, Title: "Using a cluster:"},
+		&cobra.Group{ID: cli.SectionOperate, Title: "Operating a cluster:"},
 	)
 	root.AddCommand(slices.Concat(
-		runCommands(a), dataCommands(a), schemaCommands(a), transferCommands(a), servicesCommands(a),
-		backupCommands(a), placementCommands(a), accessCommands(a), clusterCommands(a),
+		run.Commands(a), data.Commands(a), schema.Commands(a), transfer.Commands(a), services.Commands(a),
+		backup.Commands(a), placement.Commands(a), access.Commands(a), cluster.Commands(a),
 	)...)
 	root.AddCommand(manCommand(a))
 	for _, c := range root.Commands() {
 		if c.Name() == "group" { // these two belong to other subjects
-			c.AddCommand(groupFork(a), groupWriteBack(a))
+			c.AddCommand(backup.GroupFork(a), transfer.GroupWriteBack(a))
 		}
 	}
 	acceptUnits(root)
 	return root
 }
 
-// runs marks the start of a command's own code. Earlier failures, such as an unknown flag, are
-// usage errors.
-func (a *app) runs(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		a.started = true
-		return f(cmd, args)
-	}
-}
-
-// parentCommand returns a command that only has subcommands.
-func (a *app) parentCommand(use, short string, members ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{
-		Use:   use,
-		Short: short,
-		Args:  onlySubcommands,
-		RunE: a.runs(func(cmd *cobra.Command, _ []string) error {
-			return usagef("%s needs a subcommand", cmd.CommandPath())
+// manCommand writes the manual pages of all commands, for packages.
+func manCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:    "man DIR",
+		Short:  "Write manual pages of all commands into a folder",
+		Hidden: true,
+		Args:   cobra.ExactArgs(1),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			if err := os.MkdirAll(args[0], 0o755); err != nil {
+				return cli.Usagef("%w", err)
+			}
+			root := cmd.Root()
+			root.DisableAutoGenTag = true // keeps the pages reproducible
+			if err := doc.GenManTree(root, &doc.GenManHeader{Title: "LOCKSTEP", Section: "1", Source: "Lockstep", Manual: "Lockstep"}, args[0]); err != nil {
+				return fmt.Errorf("writing manual pages: %w", err)
+			}
+			return nil
 		}),
 	}
-	c.AddCommand(members...)
-	return c
 }
 
-// onlySubcommands rejects unknown subcommands and suggests similar ones.
-func onlySubcommands(cmd *cobra.Command, args []string) error {
-	err := cobra.NoArgs(cmd, args)
-	if err == nil {
-		return nil
-	}
-	cmd.SuggestionsMinimumDistance = 2 // letters
-	if alike := cmd.SuggestionsFor(args[0]); len(alike) > 0 {
-		return fmt.Errorf("%w: did you mean %s?", err, strings.Join(alike, " or "))
-	}
-	return err
-}
-
-func versionText() string {
-	return fmt.Sprintf("%s (%s, %s/%s)", version.String(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
-}
-
-// The sections of lockstep --help.
-const (
-	sectionRun     = "run"
-	sectionUse     = "use"
-	sectionOperate = "operate"
-)
-
-// inSection puts commands into a section of lockstep --help, and returns them.
-func inSection(section string, commands ...*cobra.Command) []*cobra.Command {
-	for _, c := range commands {
-		c.GroupID = section
-	}
-	return commands
-}
+// crashByAbort makes panics in any goroutine, and runtime errors, end the process with SIGABRT.
+// Go would exit with 2, our code for wrong usage, and systemd would not restart the node.
+func crashByAbort() { debug.SetTraceback("crash") }

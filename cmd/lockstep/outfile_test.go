@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"lockstep/cmd/lockstep/cli"
 )
 
 // tokenHandler simulates a cluster in which one group has no primary.
@@ -41,7 +43,7 @@ func TestOnlyTheSecretIsPrinted(t *testing.T) {
 	} {
 		args := append(strings.Fields(line), "--server", s.URL)
 		var out, errs bytes.Buffer
-		if code := execute(args, strings.NewReader(""), &out, &errs); code != exitDone || out.String() != want {
+		if code := execute(args, strings.NewReader(""), &out, &errs); code != cli.ExitDone || out.String() != want {
 			t.Errorf("%s: exit code %d, %q, %s", line, code, &out, &errs)
 		}
 		if strings.HasPrefix(want, "lockstep_") && !strings.Contains(errs.String(), "orders") {
@@ -54,7 +56,7 @@ func TestOnlyTheSecretIsPrinted(t *testing.T) {
 		out.Reset()
 		code := execute(append(args, "--out", file), strings.NewReader(""), &out, &errs)
 		text, err := os.ReadFile(file)
-		if code != exitDone || err != nil || string(text) != want || out.Len() > 0 {
+		if code != cli.ExitDone || err != nil || string(text) != want || out.Len() > 0 {
 			t.Errorf("%s --out: exit code %d, %q %v, %q, %s", line, code, text, err, &out, &errs)
 		}
 		ownersOnly(t, file)
@@ -71,7 +73,7 @@ func ownersOnly(t *testing.T, file string) {
 func TestBackupKeyNeverOverwrites(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup.key")
 	var out, errs bytes.Buffer
-	if code := execute([]string{"backup", "key", "--out", file}, nil, &out, &errs); code != exitDone || out.Len() > 0 {
+	if code := execute([]string{"backup", "key", "--out", file}, nil, &out, &errs); code != cli.ExitDone || out.Len() > 0 {
 		t.Errorf("exit code %d: %s%s", code, &out, &errs)
 	}
 	ownersOnly(t, file)
@@ -80,7 +82,7 @@ func TestBackupKeyNeverOverwrites(t *testing.T) {
 		t.Errorf("the file holds %d bytes, %v", len(first), err)
 	}
 	code := execute([]string{"backup", "key", "--out", file}, nil, &out, &errs)
-	if second, err := os.ReadFile(file); code != exitUsage || err != nil || !bytes.Equal(first, second) {
+	if second, err := os.ReadFile(file); code != cli.ExitUsage || err != nil || !bytes.Equal(first, second) {
 		t.Errorf("second run: exit code %d, %v: %s", code, err, &errs)
 	}
 }
@@ -94,7 +96,7 @@ func TestReadableSecretFileWarns(t *testing.T) {
 		}
 		defer f.Close()
 		var errs bytes.Buffer
-		if code := execute([]string{"backup", "key"}, nil, f, &errs); code != exitDone || strings.Contains(errs.String(), "other users can read") != warns {
+		if code := execute([]string{"backup", "key"}, nil, f, &errs); code != cli.ExitDone || strings.Contains(errs.String(), "other users can read") != warns {
 			t.Errorf("%v: exit code %d: %q", mode, code, &errs)
 		}
 	}

@@ -15,6 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/settings"
 )
 
 // The program accepts the configuration and command lines in its packages.
@@ -23,13 +26,13 @@ func TestPackagesStartNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg, err := configure("../packaging/lockstep.yaml", nil, func(name string) (string, bool) {
+	cfg, err := settings.Load("../packaging/lockstep.yaml", nil, func(name string) (string, bool) {
 		_, rest, ok := strings.Cut(string(unit), "\nEnvironment="+name+"=")
 		value, _, _ := strings.Cut(rest, "\n")
 		return value, ok
 	})
-	if err != nil || cfg.node.ShutdownDelay != 5*time.Second {
-		t.Errorf("the example for systemd has a shutdown delay of %v: %v", cfg.node.ShutdownDelay, err)
+	if err != nil || cfg.Node.ShutdownDelay != 5*time.Second {
+		t.Errorf("the example for systemd has a shutdown delay of %v: %v", cfg.Node.ShutdownDelay, err)
 	}
 	started := regexp.MustCompile(`(?m)^ExecStart=/usr/bin/lockstep (.*)$`).FindSubmatch(unit)
 	if started == nil {
@@ -56,7 +59,7 @@ func TestPackagesStartNodes(t *testing.T) {
 // parsedServe returns the serve command with parsed flags.
 func parsedServe(t *testing.T, line []string) *cobra.Command {
 	t.Helper()
-	serve, args, err := newRoot(&app{}).Find(line)
+	serve, args, err := newRoot(&cli.App{}).Find(line)
 	if err != nil || serve.Name() != "serve" {
 		t.Fatalf("%s: %v", line, err)
 	}
@@ -84,11 +87,11 @@ func TestPodsConfigureThemselves(t *testing.T) {
 		if out, err := sh.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		cfg, err := configure(file, nil, func(name string) (string, bool) { return "/data", name == "LOCKSTEP_DATA" })
+		cfg, err := settings.Load(file, nil, func(name string) (string, bool) { return "/data", name == "LOCKSTEP_DATA" })
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := cfg.node; n.Name != name || n.Bootstrap != begins || len(n.Join) != 3 || slices.Contains(n.Join, n.Raft) != begins {
+		if n := cfg.Node; n.Name != name || n.Bootstrap != begins || len(n.Join) != 3 || slices.Contains(n.Join, n.Raft) != begins {
 			t.Errorf("name %s, raft %s, bootstrap %v, join %s", n.Name, n.Raft, n.Bootstrap, n.Join)
 		} else if n.Replace != (name == "lockstep-3") {
 			t.Errorf("%s has replace = %v", name, n.Replace)
@@ -138,7 +141,7 @@ func manifests(t *testing.T) (script string, pod podSpec) {
 
 func TestManualPages(t *testing.T) {
 	dir := t.TempDir()
-	if code := execute([]string{"man", dir}, nil, os.Stdout, os.Stderr); code != exitDone {
+	if code := execute([]string{"man", dir}, nil, os.Stdout, os.Stderr); code != cli.ExitDone {
 		t.Fatalf("exit code %d", code)
 	}
 	for _, page := range []string{"lockstep.1", "lockstep-serve.1", "lockstep-debug-bundle.1"} {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 	"lockstep/testdata/bank"
 )
@@ -51,7 +52,7 @@ func TestAGroupIsRecoveredWhileItsLastCopyIsKilled(t *testing.T) {
 	})
 	k.kill("n2")
 	k.kill("n3")
-	if code, _, errs := outcome(t, "group", "recover", "orders", "--server", k.all); code != exitUsage || !strings.Contains(errs, "warning: n2, n3 can't be reached, which does not mean that they are lost") {
+	if code, _, errs := outcome(t, "group", "recover", "orders", "--server", k.all); code != cli.ExitUsage || !strings.Contains(errs, "warning: n2, n3 can't be reached, which does not mean that they are lost") {
 		t.Errorf("without --yes it ends with %d and shows\n%s", code, errs)
 	}
 	for i := 0; ; i++ {

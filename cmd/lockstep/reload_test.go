@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"lockstep/cmd/lockstep/cli"
 )
 
 // SIGHUP reads certificates and the log level again, and says what else has changed.
@@ -47,7 +49,7 @@ func TestSighupReloads(t *testing.T) {
 	if strings.Contains(node.errs.String(), " repeated=") {
 		t.Errorf("the answer to a reload was held back:\n%s", &node.errs)
 	}
-	if code := node.end(syscall.SIGTERM); code != exitDone {
+	if code := node.end(syscall.SIGTERM); code != cli.ExitDone {
 		t.Errorf("exit code %d after it was reloaded", code)
 	}
 }

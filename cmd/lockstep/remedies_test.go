@@ -14,12 +14,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 )
 
 // Every command that a message suggests exists and accepts those flags and arguments.
 func TestRemediesNameCommandsThatExist(t *testing.T) {
-	root := newRoot(&app{})
+	root := newRoot(&cli.App{})
 	found := 0
 	for _, folder := range []string{"router", "policy", "engine", "txlog", "cmd/lockstep"} {
 		err := filepath.WalkDir(filepath.Join("..", "..", folder), func(path string, d fs.DirEntry, err error) error {
@@ -85,15 +86,15 @@ func TestRemediesNameFlagsInsteadOfParameters(t *testing.T) {
 		{"query", "invalid", "(limit=)", "(limit=)"},
 	} {
 		var errs strings.Builder
-		a := newApp(nil, nil, &errs)
+		a := cli.New(nil, nil, &errs)
 		root := newRoot(a)
 		cmd, _, err := root.Find(strings.Fields(c[0]))
 		if err != nil {
 			t.Fatal(err)
 		}
 		cmd.Args = nil
-		cmd.RunE = a.runs(func(*cobra.Command, []string) error { return &client.Problem{Code: c[1], Detail: c[2]} })
-		a.execute(root, strings.Fields(c[0]))
+		cmd.RunE = a.Runs(func(*cobra.Command, []string) error { return &client.Problem{Code: c[1], Detail: c[2]} })
+		a.Execute(root, strings.Fields(c[0]))
 		if got := errs.String(); got != "lockstep: "+c[1]+": "+c[3]+"\n" {
 			t.Errorf("%s: %q; want %q", c[0], got, c[3])
 		}

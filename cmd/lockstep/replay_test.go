@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/engine/recording"
 	"lockstep/txlog/testkit/wait"
@@ -104,7 +105,7 @@ func TestALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 	for i, n := range info.Nodes {
 		file := path(n.Name + ".lockstep")
 		must(t, "replay", "export", "ledger", "--from-start", "--out", file, "--server", n.HTTP)
-		r := replayedJSON(t, exitDone, file)
+		r := replayedJSON(t, cli.ExitDone, file)
 		if !r.Equal || r.Transactions != 13 || r.Compared.Equal == 0 {
 			t.Errorf("node %d: %+v", i, r)
 		}
@@ -127,12 +128,12 @@ func TestALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 	if s, err := summarized(pipe); err != nil || s.Transactions != 13 {
 		t.Errorf("got %d transactions through a pipe, %v", s.Transactions, err)
 	}
-	if _, err := io.ReadAll(p.out); err != nil || p.end(syscall.SIGCONT) != exitDone {
+	if _, err := io.ReadAll(p.out); err != nil || p.end(syscall.SIGCONT) != cli.ExitDone {
 		t.Errorf("into a pipe: %v, %s", err, p.errs.String())
 	}
 
 	tamper(t, recorded, path("tampered.lockstep"), "carol", "carla")
-	if r := replayedJSON(t, exitRefused, path("tampered.lockstep")); r.Equal || r.Compared.First == nil {
+	if r := replayedJSON(t, cli.ExitRefused, path("tampered.lockstep")); r.Equal || r.Compared.First == nil {
 		t.Errorf("a tampered file: %+v", r)
 	}
 	whole, err := os.ReadFile(recorded)
@@ -142,21 +143,21 @@ func TestALogIsRecordedReplayedAndRehearsed(t *testing.T) {
 	if err := os.WriteFile(path("cut.lockstep"), whole[:len(whole)-7], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errs := outcome(t, "replay", path("cut.lockstep")); code != exitRefused || out != "" || !strings.Contains(errs, "it was cut: it ends after") {
+	if code, out, errs := outcome(t, "replay", path("cut.lockstep")); code != cli.ExitRefused || out != "" || !strings.Contains(errs, "it was cut: it ends after") {
 		t.Errorf("a cut file: exit code %d\n%s%s", code, out, errs)
 	}
 
-	if r := replayedJSON(t, exitDone, recorded, "--schema", path("ledger.yaml")); !r.Rehearsal.Equal {
+	if r := replayedJSON(t, cli.ExitDone, recorded, "--schema", path("ledger.yaml")); !r.Rehearsal.Equal {
 		t.Errorf("the same schema: %+v", r.Rehearsal)
 	}
-	r := replayedJSON(t, exitRefused, recorded, "--schema", path("guarded.yaml")).Rehearsal
+	r := replayedJSON(t, cli.ExitRefused, recorded, "--schema", path("guarded.yaml")).Rehearsal
 	if r.Equal || r.Different != 2 || r.Untyped != 0 || len(r.Outcomes) != 1 || r.Tables[0].Changed != 2 {
 		t.Fatalf("another guard: %+v", r)
 	}
 	if o := r.Outcomes[0]; o.Procedure != "transfer" || o.Kind != "committed → aborted: over_limit" || o.Examples[0].Params.Amount != 9 || o.Examples[1].Params.Amount != 10 {
 		t.Errorf("another guard: %+v", o)
 	}
-	if code, out, _ := outcome(t, "replay", recorded, "--schema", path("guarded.yaml"), "--examples", "1"); code != exitRefused || !strings.Contains(out, "  and 1 more\n") || !strings.Contains(out, `~ accounts ["alice"] balance 45 → 64`) {
+	if code, out, _ := outcome(t, "replay", recorded, "--schema", path("guarded.yaml"), "--examples", "1"); code != cli.ExitRefused || !strings.Contains(out, "  and 1 more\n") || !strings.Contains(out, `~ accounts ["alice"] balance 45 → 64`) {
 		t.Errorf("table output, with exit code %d:\n%s", code, out)
 	}
 	checkFollowingExport(t, info, path("followed.lockstep"))
@@ -182,7 +183,7 @@ func checkInterruptedExport(t *testing.T, n dev.Node, file string) {
 	if _, err := io.ReadAll(p.out); err != nil {
 		t.Fatal(err)
 	}
-	if code := p.end(syscall.SIGCONT); code != exitUnavailable || !strings.Contains(p.errs.String(), "the recording broke off, nothing was written") {
+	if code := p.end(syscall.SIGCONT); code != cli.ExitUnavailable || !strings.Contains(p.errs.String(), "the recording broke off, nothing was written") {
 		t.Errorf("exit code %d: %s", code, p.errs.String())
 	}
 	if left, err := filepath.Glob(file + "*"); err != nil || len(left) > 0 {
@@ -221,7 +222,7 @@ func checkFollowingExport(t *testing.T, info dev.Info, file string) {
 	if err := json.Unmarshal(out, &e); err != nil || !e.Snapshot {
 		t.Fatalf("%v: %s%s", err, out, p.errs.String())
 	}
-	r := replayedJSON(t, exitDone, file)
+	r := replayedJSON(t, cli.ExitDone, file)
 	if !r.Equal || r.Transactions != e.To.Revision-e.From.Revision || e.To.Revision != 17 {
 		t.Errorf("recorded %+v, replayed %+v", e, r)
 	}

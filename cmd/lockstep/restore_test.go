@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/txlog/testkit/wait"
 )
 
@@ -41,7 +42,7 @@ func TestBackupCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"backup", "verify", "--quick", damaged}, append([]string{"restore", damaged, "--group", "copy"}, at...)} {
-		if code, _, errs := outcome(t, args...); code != exitRefused || !strings.Contains(errs, "begins at byte") {
+		if code, _, errs := outcome(t, args...); code != cli.ExitRefused || !strings.Contains(errs, "begins at byte") {
 			t.Errorf("%v: %d %s", args, code, errs)
 		}
 	}

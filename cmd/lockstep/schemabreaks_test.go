@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/engine/lang"
 )
 
@@ -40,35 +41,35 @@ func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
 	const calls = `procedures: {bill: {steps: [{insert: {table: t, row: {id: 1}}}, {later: {id: "'r'", in: 1h, call: %s}}]}, %[1]s: {return: "1"}}`
 	plain := fmt.Sprintf(table, "")
 	old, renamed := schemaFile(t, plain+fmt.Sprintf(calls, "remind")), schemaFile(t, plain+fmt.Sprintf(calls, "notify"))
-	script(exitDone, "", "group", "create", "g", "--copies", "1")
-	script(exitDone, "applied", "schema", "apply", "g", old)
-	script(exitDone, "", "tx", "g", "bill")
+	script(cli.ExitDone, "", "group", "create", "g", "--copies", "1")
+	script(cli.ExitDone, "applied", "schema", "apply", "g", old)
+	script(cli.ExitDone, "", "tx", "g", "bill")
 
-	script(exitDone, "delayed call", "schema", "check", "g", renamed)
-	script(exitRefused, "delayed call", "schema", "check", "g", renamed, "--breaks=refuse")
-	script(exitRefused, "breaks=refuse", "schema", "apply", "g", renamed, "--breaks=refuse", "--yes")
-	script(exitUsage, "write refuse", "schema", "apply", "g", renamed, "--breaks=no")
-	person("no", exitUsage, "delayed call", "schema", "apply", "g", renamed)
-	script(exitDone, "g: warning: procedures.remind: it can no longer be called", "schema", "apply", "g", renamed)
-	person("g", exitDone, "g: applied", "schema", "apply", "g", old)
+	script(cli.ExitDone, "delayed call", "schema", "check", "g", renamed)
+	script(cli.ExitRefused, "delayed call", "schema", "check", "g", renamed, "--breaks=refuse")
+	script(cli.ExitRefused, "breaks=refuse", "schema", "apply", "g", renamed, "--breaks=refuse", "--yes")
+	script(cli.ExitUsage, "write refuse", "schema", "apply", "g", renamed, "--breaks=no")
+	person("no", cli.ExitUsage, "delayed call", "schema", "apply", "g", renamed)
+	script(cli.ExitDone, "g: warning: procedures.remind: it can no longer be called", "schema", "apply", "g", renamed)
+	person("g", cli.ExitDone, "g: applied", "schema", "apply", "g", old)
 
 	expiring := schemaFile(t, fmt.Sprintf(table, ", expires: at"))
-	script(exitRefused, "drops_data", "schema", "apply", "g", expiring, "--drops=refuse")
-	person("no", exitUsage, "has passed: 1 row at once, and 0 later", "schema", "apply", "g", expiring)
+	script(cli.ExitRefused, "drops_data", "schema", "apply", "g", expiring, "--drops=refuse")
+	person("no", cli.ExitUsage, "has passed: 1 row at once, and 0 later", "schema", "apply", "g", expiring)
 
-	script(exitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"))
-	script(exitUsage, "--yes", "schema", "purge", "g", "t")
-	script(exitDone, "g: purged t", "schema", "purge", "g", "t", "--yes")
-	script(exitRefused, "not_found", "schema", "restore", "g", "t")
+	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"))
+	script(cli.ExitUsage, "--yes", "schema", "purge", "g", "t")
+	script(cli.ExitDone, "g: purged t", "schema", "purge", "g", "t", "--yes")
+	script(cli.ExitRefused, "not_found", "schema", "restore", "g", "t")
 
-	script(exitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--language", "1")
-	script(exitDone, "earlier one: g (1)", "status", "--check")
-	script(exitDone, "LANGUAGE\ng ", "cluster", "format")
-	script(exitRefused, "has 1. Switch it with its current schema: lockstep schema upgrade", "schema", "apply", "g", schemaFile(t, "topics: {q: {}}"))
-	script(exitUsage, "either", "schema", "upgrade")
-	script(exitDone, fmt.Sprint("g: switched from 1 to language version ", lang.NewestVersion), "schema", "upgrade", "--all")
-	script(exitDone, "No group", "schema", "upgrade", "--all")
-	script(exitDone, fmt.Sprint("g: has language version ", lang.NewestVersion), "schema", "upgrade", "g", "--language", "2")
+	script(cli.ExitDone, "applied", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--language", "1")
+	script(cli.ExitDone, "earlier one: g (1)", "status", "--check")
+	script(cli.ExitDone, "LANGUAGE\ng ", "cluster", "format")
+	script(cli.ExitRefused, "has 1. Switch it with its current schema: lockstep schema upgrade", "schema", "apply", "g", schemaFile(t, "topics: {q: {}}"))
+	script(cli.ExitUsage, "either", "schema", "upgrade")
+	script(cli.ExitDone, fmt.Sprint("g: switched from 1 to language version ", lang.NewestVersion), "schema", "upgrade", "--all")
+	script(cli.ExitDone, "No group", "schema", "upgrade", "--all")
+	script(cli.ExitDone, fmt.Sprint("g: has language version ", lang.NewestVersion), "schema", "upgrade", "g", "--language", "2")
 }
 
 func TestFilesRevealDeletionsAndBreaksOfTheFeed(t *testing.T) {
@@ -79,9 +80,9 @@ func TestFilesRevealDeletionsAndBreaksOfTheFeed(t *testing.T) {
 		code            int
 		text            string
 	}{
-		{"", "1h", "--output=table", exitDone, "warns    topics.q.retain, readers lose the messages older than 1h"},
-		{`, from: "old.n * 2"`, "2h", "--output=table", exitDone, "warns    tables.t.columns.n, readers of the feed"},
-		{`, from: "old.n * 2"`, "2h", "--breaks=refuse", exitRefused, "breaks readers of the feed"},
+		{"", "1h", "--output=table", cli.ExitDone, "warns    topics.q.retain, readers lose the messages older than 1h"},
+		{`, from: "old.n * 2"`, "2h", "--output=table", cli.ExitDone, "warns    tables.t.columns.n, readers of the feed"},
+		{`, from: "old.n * 2"`, "2h", "--breaks=refuse", cli.ExitRefused, "breaks readers of the feed"},
 	} {
 		var shown strings.Builder
 		code := execute([]string{"schema", "check", schemaFile(t, fmt.Sprintf(doc, c.from, c.age)), "--against", old, c.flag}, strings.NewReader(""), &shown, &shown)
@@ -102,7 +103,7 @@ func TestAPersonCanApplyASchemaAtAnEarlierVersion(t *testing.T) {
 		fmt.Fprint(w, `{"group": "g", "version": 2, "changed": true}`)
 	}))
 	defer earlier.Close()
-	if code, shown := typed(t, "", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--server", earlier.URL); code != exitDone {
+	if code, shown := typed(t, "", "schema", "apply", "g", schemaFile(t, "tables: {}"), "--server", earlier.URL); code != cli.ExitDone {
 		t.Errorf("exit code %d\n%s", code, shown)
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/engine/replay"
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/schemachange"
 )
 
 // wantShown runs a command as a script would, and returns its standard output.
@@ -40,24 +41,24 @@ func TestARefusedSchemaChangeShowsItsPlanAndTheWayOn(t *testing.T) {
 	kept := fmt.Sprintf(table, ", note: {type: string, optional: true}", "")
 	first, renamed := kept+fmt.Sprintf(calls, "remind"), kept+fmt.Sprintf(calls, "notify")
 	mixed := schemaFile(t, fmt.Sprintf(table, "", ", expires: at")+fmt.Sprintf(calls, "remind"))
-	wantShown(t, exitDone, "", "group", "create", "g", "--copies", "1")
-	wantShown(t, exitDone, "", "schema", "apply", "g", schemaFile(t, first))
-	wantShown(t, exitDone, "", "tx", "g", "bill")
+	wantShown(t, cli.ExitDone, "", "group", "create", "g", "--copies", "1")
+	wantShown(t, cli.ExitDone, "", "schema", "apply", "g", schemaFile(t, first))
+	wantShown(t, cli.ExitDone, "", "tx", "g", "bill")
 
 	t.Run("errors name flags", func(t *testing.T) {
-		wantShown(t, exitRefused, `without --drops=refuse, and with schema apply --if-match '"`, "schema", "apply", "g", mixed, "--drops=refuse")
-		wantShown(t, exitRefused, "leave out --breaks=refuse", "schema", "check", "g", schemaFile(t, renamed), "--breaks=refuse")
+		wantShown(t, cli.ExitRefused, `without --drops=refuse, and with schema apply --if-match '"`, "schema", "apply", "g", mixed, "--drops=refuse")
+		wantShown(t, cli.ExitRefused, "leave out --breaks=refuse", "schema", "check", "g", schemaFile(t, renamed), "--breaks=refuse")
 	})
 	t.Run("check prints the plan", func(t *testing.T) {
-		wantParts(t, wantShown(t, exitRefused, "drops_data", "schema", "check", "g", mixed, "--drops=refuse"),
+		wantParts(t, wantShown(t, cli.ExitRefused, "drops_data", "schema", "check", "g", mixed, "--drops=refuse"),
 			"g: refused, nothing was changed\n", "  deletes  tables.t.expires", "  drops    tables.t.columns.note")
-		wantParts(t, wantShown(t, exitRefused, "drops_data", "schema", "check", "g", mixed, "--drops=refuse", "-o", "json"), `"lost":[`)
-		wantParts(t, wantShown(t, exitRefused, "breaks_dependants", "schema", "check", "g", schemaFile(t, renamed), "--breaks=refuse"),
+		wantParts(t, wantShown(t, cli.ExitRefused, "drops_data", "schema", "check", "g", mixed, "--drops=refuse", "-o", "json"), `"lost":[`)
+		wantParts(t, wantShown(t, cli.ExitRefused, "breaks_dependants", "schema", "check", "g", schemaFile(t, renamed), "--breaks=refuse"),
 			`  breaks   the pending delayed call "r"`, "  adds     procedures.notify")
 	})
 	t.Run("dev lists dependants", func(t *testing.T) {
 		var shown strings.Builder
-		offerSchema(t.Context(), &app{err: &shown}, devSchema{server: info.Nodes[0].HTTP, group: "g", file: "new.yaml", document: []byte(renamed)}, false)
+		schemachange.MakeOffer(t.Context(), &cli.App{Err: &shown}, schemachange.Offer{Server: info.Nodes[0].HTTP, Group: "g", File: "new.yaml", Document: []byte(renamed)}, false)
 		wantParts(t, shown.String(), `  breaks   the pending delayed call "r" of remind will fail`)
 		if n := strings.Count(shown.String(), "it can no longer be called"); n != 1 {
 			t.Errorf("what the files reveal is listed %d times:\n%s", n, &shown)
@@ -66,24 +67,24 @@ func TestARefusedSchemaChangeShowsItsPlanAndTheWayOn(t *testing.T) {
 	t.Run("each loss has its way back", func(t *testing.T) {
 		_, shown := typed(t, "g", "schema", "apply", "g", mixed)
 		wantParts(t, shown, "To get t.note back within a day: lockstep schema restore g t.note\nThe rest is not kept.", "lockstep group fork g@", "g: applied")
-		wantShown(t, exitDone, "", "schema", "restore", "g", "t.note")
+		wantShown(t, cli.ExitDone, "", "schema", "restore", "g", "t.note")
 	})
 	t.Run("upgrade is refused for a dependant", func(t *testing.T) {
 		// Early languages take this result for a list of ints.
 		file := schemaFile(t, `procedures: {pick: {params: {more: json}, return: "[1] + params.more"}}`)
-		wantShown(t, exitDone, "", "group", "create", "old", "--copies", "1")
-		wantShown(t, exitDone, "", "schema", "apply", "old", file)
-		wantShown(t, exitDone, "", "schema", "apply", "old", file, "--language", "1")
+		wantShown(t, cli.ExitDone, "", "group", "create", "old", "--copies", "1")
+		wantShown(t, cli.ExitDone, "", "schema", "apply", "old", file)
+		wantShown(t, cli.ExitDone, "", "schema", "apply", "old", file, "--language", "1")
 		const broken = "procedures.pick: the result changes"
-		wantShown(t, exitRefused, "old: breaks_dependants: "+broken, "schema", "upgrade", "old", "--breaks=refuse")
-		wantParts(t, wantShown(t, exitDone, "old: warning: "+broken, "schema", "upgrade", "old"), "switched from 1")
+		wantShown(t, cli.ExitRefused, "old: breaks_dependants: "+broken, "schema", "upgrade", "old", "--breaks=refuse")
+		wantParts(t, wantShown(t, cli.ExitDone, "old: warning: "+broken, "schema", "upgrade", "old"), "switched from 1")
 	})
 	t.Run("dev reads the token file", func(t *testing.T) {
 		token := filepath.Join(t.TempDir(), "admin.token")
-		wantShown(t, exitDone, "", "auth", "enable", "--out", token)
+		wantShown(t, cli.ExitDone, "", "auth", "enable", "--out", token)
 		t.Setenv("LOCKSTEP_TOKEN_FILE", token)
 		var shown strings.Builder
-		offerSchema(t.Context(), &app{in: strings.NewReader("y\n"), err: &shown}, devSchema{server: info.Nodes[0].HTTP, group: "old", file: "new.yaml", document: []byte(first)}, true)
+		schemachange.MakeOffer(t.Context(), &cli.App{In: strings.NewReader("y\n"), Err: &shown}, schemachange.Offer{Server: info.Nodes[0].HTTP, Group: "old", File: "new.yaml", Document: []byte(first)}, true)
 		wantParts(t, shown.String(), "old: applied")
 	})
 }
@@ -102,27 +103,7 @@ func TestReadingAcrossABreakOfOffsetsNamesTheFlag(t *testing.T) {
 	defer server.Close()
 	var shown strings.Builder
 	code := execute([]string{"topic", "read", "g", "q", "--offset", "4", "--follow", "--server", server.URL}, nil, &shown, &shown)
-	if text := shown.String(); code != exitRefused || !strings.HasPrefix(text, "4  ") || !strings.HasSuffix(text, "with --from=7\n") {
+	if text := shown.String(); code != cli.ExitRefused || !strings.HasPrefix(text, "4  ") || !strings.HasSuffix(text, "with --from=7\n") {
 		t.Errorf("exit code %d\n%s", code, text)
-	}
-}
-
-func TestARehearsalSaysWhatItComparedAndWhetherAllIsEqual(t *testing.T) {
-	for _, c := range []struct {
-		rehearsal replay.Rehearsal
-		want      []string
-	}{
-		{replay.Rehearsal{Equal: true}, []string{"equal     yes\n", "All messages in topics, delayed calls and files are the same.\n"}},
-		{replay.Rehearsal{Others: []replay.OtherDiff{{What: "files", Changed: 1}}}, []string{"equal     no: the new schema", "\nfiles  0", "All other messages"}},
-	} {
-		var shown strings.Builder
-		if err := replayText(&shown, &replayed{Report: &replay.Report{Equal: true, Rehearsal: &c.rehearsal}}); err != nil {
-			t.Fatal(err)
-		}
-		for _, part := range c.want {
-			if !strings.Contains(shown.String(), part) {
-				t.Errorf("%q is missing in\n%s", part, &shown)
-			}
-		}
 	}
 }

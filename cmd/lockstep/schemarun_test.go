@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/router/client"
 	"lockstep/txlog/testkit/wait"
@@ -55,22 +56,22 @@ func killAndContinueRun(t *testing.T, info dev.Info, cl *client.Client) {
 		}
 		t.Log(&p.errs)
 	}
-	ends(start(), exitRefused, `t has no column "by"`)
+	ends(start(), cli.ExitRefused, `t has no column "by"`)
 	p := start("by:=1", "--batch=1")
 	wait.Until(t, "the first rows", func() (string, bool) {
 		got, err := cl.RunOver(t.Context(), "runs", &client.OverBatch{Table: "t", Procedure: "add", Params: map[string]any{"by": 1}})
 		return fmt.Sprint(got, err), err == nil && got.Called > 0
 	})
 	p.end(syscall.SIGKILL)
-	ends(start("by:=1", "--status"), exitDone, "run 1 is unfinished")
-	ends(start("by:=2"), exitRefused, "other params")
+	ends(start("by:=1", "--status"), cli.ExitDone, "run 1 is unfinished")
+	ends(start("by:=2"), cli.ExitRefused, "other params")
 	for _, p := range []*process{start("by:=1", "--batch=50"), start("by:=1", "--batch=50", "--again")} {
-		ends(p, exitRefused, "stopped at row [2990]")
+		ends(p, cli.ExitRefused, "stopped at row [2990]")
 	}
-	ends(start("by:=1", "--skip-failed"), exitDone, "skipped row [2990]")
-	ends(start("by:=1"), exitDone, "Nothing was changed")
-	ends(start("by:=10", "--again"), exitRefused, "run 2 is unfinished: 2990 called")
-	ends(start("by:=100", "--restart", "--skip-failed"), exitDone, "2999 called, 1 skipped")
+	ends(start("by:=1", "--skip-failed"), cli.ExitDone, "skipped row [2990]")
+	ends(start("by:=1"), cli.ExitDone, "Nothing was changed")
+	ends(start("by:=10", "--again"), cli.ExitRefused, "run 2 is unfinished: 2990 called")
+	ends(start("by:=100", "--restart", "--skip-failed"), cli.ExitDone, "2999 called, 1 skipped")
 	if got := must(t, "sql", "runs", server, "select count(*) from t where v = iif(id < 2990, 111, 101)"); !strings.Contains(got, "2999") {
 		t.Errorf("rows that each run changed once: %s", got)
 	}

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"lockstep/cmd/lockstep/cli"
 )
 
 // The script turns authentication on, so it needs its own cluster.
@@ -13,7 +15,7 @@ func TestTopicsInSchemasAndRoles(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Files: []string{"testdata/schematopics.txtar"}, RequireExplicitExec: true,
 		Setup: func(e *testscript.Env) error {
-			e.Setenv("LOCKSTEP_SERVER", splitList(addresses(info))[0])
+			e.Setenv("LOCKSTEP_SERVER", cli.SplitList(addresses(info))[0])
 			return nil
 		},
 	})

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 	"lockstep/testdata/bank"
 	"lockstep/txlog/cert"
@@ -190,10 +191,10 @@ func TestASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) 
 	progress("after a restart")
 
 	// Clients from another authority, or without TLS.
-	if code, _, errs := c.as("alice", "status", "--timeout", "5s"); code != exitUnavailable || !strings.Contains(errs, "lockstep cert client makes one") {
+	if code, _, errs := c.as("alice", "status", "--timeout", "5s"); code != cli.ExitUnavailable || !strings.Contains(errs, "lockstep cert client makes one") {
 		t.Errorf("a client of the old authority: %d %s", code, errs)
 	}
-	if code, _, errs := outcome(t, "status", "--server", c.http["n1"]); code != exitRefused || !strings.Contains(errs, "only accepts HTTPS") {
+	if code, _, errs := outcome(t, "status", "--server", c.http["n1"]); code != cli.ExitRefused || !strings.Contains(errs, "only accepts HTTPS") {
 		t.Errorf("a client without TLS: %d %s", code, errs)
 	}
 	// Nodes without a valid certificate.

@@ -15,53 +15,12 @@ import (
 
 	"github.com/creack/pty"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 	"lockstep/txlog/testkit/wait"
 )
 
 const endlessSQL = "with recursive n(i) as (select 1 union all select i + 1 from n) "
-
-func TestSQLSplitting(t *testing.T) {
-	for input, want := range map[string]string{
-		"a; b\nc;;":                     "a;|b c;",
-		"a ';''\n;' \";\" [;] `;`;":     "a ';''\n;' \";\" [;] `;`;",
-		"a -- it's;\n/* ;\n; */ b; -- ": "a b;",
-		"-- note\n.tables\na\n.b;":      ".tables|a .b;",
-		"/*\n.quit\n*/ a;":              "a;",
-	} {
-		var split sqlSplitter
-		var got []string
-		for line := range strings.SplitSeq(input, "\n") {
-			statements, _ := split.add(line)
-			for _, s := range statements {
-				got = append(got, oneLine(s))
-			}
-		}
-		if strings.Join(got, "|") != want || !split.empty() {
-			t.Errorf("%q: got %q and the rest %q, want %q", input, got, split.pending.String(), want)
-		}
-	}
-}
-
-func TestSQLCompletion(t *testing.T) {
-	var tables map[string]sqlTable
-	if err := decodeAnswer([]byte(`{"orders": {"columns": {"owner": {}}}, "shops": {"columns": {"opened": {}}}}`), &tables); err != nil {
-		t.Fatal(err)
-	}
-	for input, want := range map[string]string{
-		"select O|":                          "opened orders owner",
-		"select o| from shops":               "opened orders",
-		"select * from\n|":                   "orders shops",
-		"select shops.|":                     "_revision opened",
-		"select a.o| from orders a, shops b": "owner",
-		"\n.s|":                              ".schema",
-	} {
-		before, after, _ := strings.Cut(input, "|")
-		if _, got := sqlCompletions(tables, before, after); strings.Join(got, " ") != want {
-			t.Errorf("%q: got %q, want %q", input, got, want)
-		}
-	}
-}
 
 func TestSQLWithANode(t *testing.T) {
 	_, info := startDev(t, "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)), "--nodes", "1")
@@ -84,10 +43,10 @@ func checkSQLCommand(t *testing.T) {
 		{"|select * from accounts where owner = 'x'|--explain", "", 0, "by index by_owner"},
 		{"|.schema customers", "", 0, "primary key (name),\n  unique index by_id (id)"},
 		{"", "select 1\nas a; select 2 as b", 0, "A\n1\nB\n2\n"},
-		{"", "select 1;\nselect nothing_;\nselect 3;", exitRefused, "1\nlockstep: the statement that ends in line 2"},
+		{"", "select 1;\nselect nothing_;\nselect 3;", cli.ExitRefused, "1\nlockstep: the statement that ends in line 2"},
 		{"|-f-|a=x", "select :a;\n.quit\nwrong;", 0, "x\n"},
-		{"|select 1|-oyaml", "", exitUsage, "table, json or csv"},
-		{"|" + endlessSQL + "select count(*) from n|-ocsv|--timeout=200ms", "", exitUnavailable, "lockstep:"},
+		{"|select 1|-oyaml", "", cli.ExitUsage, "table, json or csv"},
+		{"|" + endlessSQL + "select count(*) from n|-ocsv|--timeout=200ms", "", cli.ExitUnavailable, "lockstep:"},
 	} {
 		var out bytes.Buffer
 		if code := execute(strings.Split("sql|bank"+c.args, "|"), strings.NewReader(c.in), &out, &out); code != c.code || !strings.Contains(out.String(), c.want) {
@@ -110,7 +69,7 @@ func checkSQLCSV(t *testing.T, server string) {
 		t.Errorf("got %q, but the server writes %q (%v)", got, want, err)
 	}
 	code, out, errs := outcome(t, "sql", "bank", endlessSQL+"select iif(i > 20000, 1e999, i) from n", "-ocsv")
-	if _, err := csv.NewReader(strings.NewReader(out)).ReadAll(); err == nil || code != exitRefused || !strings.Contains(errs, " rows: evaluation_error") {
+	if _, err := csv.NewReader(strings.NewReader(out)).ReadAll(); err == nil || code != cli.ExitRefused || !strings.Contains(errs, " rows: evaluation_error") {
 		t.Errorf("a failed stream: exit code %d, %q; a CSV reader says %v", code, errs, err)
 	}
 }

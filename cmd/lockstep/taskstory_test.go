@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/router/client"
 	"lockstep/txlog/testkit/wait"
 )
@@ -135,7 +136,7 @@ func TestATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 		return w
 	}
 	// A command that no node allows is not run, and the user gets an error.
-	if code, _, errs := outcome(t, "task", "apply", "other", "--group", "bank", "--wait", "--", "shutdown"); code != exitRefused || !strings.Contains(errs, "tasks.commands") {
+	if code, _, errs := outcome(t, "task", "apply", "other", "--group", "bank", "--wait", "--", "shutdown"); code != cli.ExitRefused || !strings.Contains(errs, "tasks.commands") {
 		t.Errorf("a command that is not allowed: %d %s", code, errs)
 	}
 	must(t, "task", "delete", "other")
@@ -169,7 +170,7 @@ func TestATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 		}
 		last = w.Epoch
 	}
-	if code, _, errs := outcome(t, "tx", "bank", fmt.Sprintf(`{"steps": [{"expect_task": {"task": "write", "epoch": %d}}]}`, w.Epoch-1)); code != exitRefused || !strings.Contains(errs, "fenced") {
+	if code, _, errs := outcome(t, "tx", "bank", fmt.Sprintf(`{"steps": [{"expect_task": {"task": "write", "epoch": %d}}]}`, w.Epoch-1)); code != cli.ExitRefused || !strings.Contains(errs, "fenced") {
 		t.Errorf("an old epoch: %d %s", code, errs)
 	}
 	must(t, "task", "delete", "write")

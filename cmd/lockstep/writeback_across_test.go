@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/writeback"
 	"lockstep/router/client"
 )
@@ -39,7 +40,7 @@ func TestWriteBackKeepsWhatWasCommittedLater(t *testing.T) {
 	}
 
 	const args = "old --to live --tables users --overwrite-until "
-	r.want(fmt.Sprint(args, mistake), exitDone, "users 298 0 1 1 0", "[1] kept")
+	r.want(fmt.Sprint(args, mistake), cli.ExitDone, "users 298 0 1 1 0", "[1] kept")
 	r.wantUser("1", `"paid"`)
-	r.want(fmt.Sprint(args, r.tx(fmt.Sprintf(rename, 2, "2"))), exitDone, "users 299 0 1 0 0")
+	r.want(fmt.Sprint(args, r.tx(fmt.Sprintf(rename, 2, "2"))), cli.ExitDone, "users 299 0 1 0 0")
 }

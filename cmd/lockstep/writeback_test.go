@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/writeback"
 	"lockstep/router/client"
 )
@@ -121,18 +122,18 @@ func TestWriteBack(t *testing.T) {
 	r.name(1000, "7")
 
 	// None of these writes anything, as the counts after them show.
-	r.want("old --to old", exitUsage, "--to")
-	r.want("old --to live --tables=", exitUsage, "can't be empty")
-	r.want("old --to live --tables users,user", exitRefused, `no table "user"`)
-	r.want("old --to bank", exitRefused, "doesn't exist in bank")
-	r.want("live --to old", exitRefused, "no column age")
-	r.want("old --to live --where row.d>0.0", exitRefused, "table tags: --where")
-	r.want("old --to live --overwrite-until 99999", exitRefused, "future writes")
-	r.want("old --to live --dry-run", exitDone, "users 8 290 0 2 0", "and 280 more")
+	r.want("old --to old", cli.ExitUsage, "--to")
+	r.want("old --to live --tables=", cli.ExitUsage, "can't be empty")
+	r.want("old --to live --tables users,user", cli.ExitRefused, `no table "user"`)
+	r.want("old --to bank", cli.ExitRefused, "doesn't exist in bank")
+	r.want("live --to old", cli.ExitRefused, "no column age")
+	r.want("old --to live --where row.d>0.0", cli.ExitRefused, "table tags: --where")
+	r.want("old --to live --overwrite-until 99999", cli.ExitRefused, "future writes")
+	r.want("old --to live --dry-run", cli.ExitDone, "users 8 290 0 2 0", "and 280 more")
 
-	r.want("old --to live --tables users --where row.id==260", exitDone, "REFUSED users 0 1 0 0 0")
-	r.want("old --to live", exitRefused, "kinds 0 3 0 0 0 tags 0 1 0 0 0 users 9 288 0 2 1", "[7] refused: unique_violation", "[299] kept: differs in name")
-	r.want(fmt.Sprint("old --to live --overwrite-until ", mistake), exitRefused, "kinds 3 0 0 0 0 tags 1 0 0 0 0 users 297 0 1 1 1")
+	r.want("old --to live --tables users --where row.id==260", cli.ExitDone, "REFUSED users 0 1 0 0 0")
+	r.want("old --to live", cli.ExitRefused, "kinds 0 3 0 0 0 tags 0 1 0 0 0 users 9 288 0 2 1", "[7] refused: unique_violation", "[299] kept: differs in name")
+	r.want(fmt.Sprint("old --to live --overwrite-until ", mistake), cli.ExitRefused, "kinds 3 0 0 0 0 tags 1 0 0 0 0 users 297 0 1 1 1")
 	r.wantUser("0", `"age":1,"id":0,"name":"0"`)
 	r.wantUser("298", `"age":5,"id":298,"name":"298"`)
 	r.wantUser("299", `"newer"`)

@@ -1,0 +1,105 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"runtime"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/router/version"
+)
+
+// App holds the streams that all commands use.
+type App struct {
+	In      io.Reader
+	Out     io.Writer
+	Err     io.Writer
+	started bool // the command line was parsed, so errors are no longer usage errors
+}
+
+// New returns an app that protects terminals from the control characters in its output.
+func New(in io.Reader, out, errs io.Writer) *App {
+	return &App{In: in, Out: escapedIfTerminal(out), Err: escapedIfTerminal(errs)}
+}
+
+// Execute runs a command line below root, prints its error and returns its exit code.
+func (a *App) Execute(root *cobra.Command, args []string) int {
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.SetIn(a.In)
+	root.SetOut(a.Out)
+	root.SetErr(a.Err)
+	root.SetArgs(args)
+	cmd, err := root.ExecuteContextC(context.Background())
+	if err == nil {
+		return ExitDone
+	}
+	code := ExitCode(err)
+	if !a.started {
+		code = ExitUsage
+	}
+	if text := errorText(cmd, err); text != "" {
+		fmt.Fprintln(escaper{Unescaped(a.Err)}, "lockstep:", text)
+	}
+	if code == ExitUsage {
+		fmt.Fprintf(a.Err, "Run '%s --help' for usage.\n", cmd.CommandPath())
+	}
+	return code
+}
+
+// Runs marks the start of a command's own code. Earlier failures, such as an unknown flag, are
+// usage errors.
+func (a *App) Runs(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		a.started = true
+		return f(cmd, args)
+	}
+}
+
+// ParentCommand returns a command that only has subcommands.
+func (a *App) ParentCommand(use, short string, members ...*cobra.Command) *cobra.Command {
+	c := &cobra.Command{
+		Use:   use,
+		Short: short,
+		Args:  OnlySubcommands,
+		RunE: a.Runs(func(cmd *cobra.Command, _ []string) error {
+			return Usagef("%s needs a subcommand", cmd.CommandPath())
+		}),
+	}
+	c.AddCommand(members...)
+	return c
+}
+
+// OnlySubcommands rejects unknown subcommands and suggests similar ones.
+func OnlySubcommands(cmd *cobra.Command, args []string) error {
+	err := cobra.NoArgs(cmd, args)
+	if err == nil {
+		return nil
+	}
+	cmd.SuggestionsMinimumDistance = 2 // letters
+	if alike := cmd.SuggestionsFor(args[0]); len(alike) > 0 {
+		return fmt.Errorf("%w: did you mean %s?", err, strings.Join(alike, " or "))
+	}
+	return err
+}
+
+// The sections of lockstep --help.
+const (
+	SectionRun     = "run"
+	SectionUse     = "use"
+	SectionOperate = "operate"
+)
+
+// InSection puts commands into a section of lockstep --help, and returns them.
+func InSection(section string, commands ...*cobra.Command) []*cobra.Command {
+	for _, c := range commands {
+		c.GroupID = section
+	}
+	return commands
+}
+
+func Version() string {
+	return fmt.Sprintf("%s (%s, %s/%s)", version.String(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}

@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/router/client"
+)
+
+// OperationTimeout is the default --timeout of commands that move data.
+const OperationTimeout = time.Hour
+
+// Request describes a command that gets one document from the cluster and shows it.
+type Request struct {
+	// What returns the text of the progress line.
+	What func(args []string) string
+	Do   func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error)
+	// Table formats the document. If it is nil, names and values are listed.
+	Table func(w io.Writer, doc json.RawMessage) error
+	// Written is true if do writes the output itself. It may be nil.
+	Written *bool
+	// Destroys is set if the command needs confirmation.
+	Destroys Preview
+}
+
+// RequestCommand adds the common flags to c and makes it run q.
+func (a *App) RequestCommand(c *cobra.Command, q Request) *cobra.Command {
+	var (
+		conn Connection
+		form Format
+	)
+	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+		conn.NeedsMajority(cmd)
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		stop := a.Waiting(q.What(args))
+		doc, err := q.Do(ctx, cl, args)
+		stop()
+		if err != nil || q.Written != nil && *q.Written {
+			return err
+		}
+		return a.Show(form, doc, q.tableOf(doc))
+	})
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	if q.Destroys != nil {
+		a.Destroys(c, &conn, q.Destroys)
+	}
+	return c
+}
+
+func (q *Request) tableOf(doc json.RawMessage) func(w io.Writer) error {
+	return func(w io.Writer) error {
+		if q.Table != nil {
+			return q.Table(w, doc)
+		}
+		return JSONTable(w, doc)
+	}
+}
+
+// Operation describes a slow command that changes the cluster. It is safe to repeat, shows
+// progress, and waits by default.
+type Operation struct {
+	Request
+	Work func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error)
+	// Progress is polled for the progress line. It may be nil.
+	Progress func(ctx context.Context, cl *client.Client, args []string) string
+	// Before validates the command line. It may be nil.
+	Before func(args []string) error
+	// Gone lists the error codes that mean there is nothing left to do.
+	Gone []string
+}
+
+// OperationCommand adds the common flags to c and makes it run w.
+func (a *App) OperationCommand(c *cobra.Command, w Operation) *cobra.Command {
+	var (
+		conn Connection
+		form Format
+		wait bool
+	)
+	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+		if w.Before != nil {
+			if err := w.Before(args); err != nil {
+				return err
+			}
+		}
+		if wait && !cmd.Flags().Changed("timeout") {
+			conn.Timeout = OperationTimeout
+		}
+		conn.NeedsMajority(cmd)
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		doc, err := a.follow(ctx, cl, args, w, wait)
+		for _, code := range w.Gone {
+			if client.HasCode(err, code) {
+				return a.NothingToDo(err)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		return a.Show(form, doc, w.tableOf(doc))
+	})
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	c.Flags().BoolVar(&wait, "wait", true, "wait until it is done; with --wait=false it continues in the background")
+	if w.Destroys != nil {
+		a.Destroys(c, &conn, w.Destroys)
+	}
+	return c
+}
+
+// NothingToDo prints a note instead of failing, so that commands can be repeated.
+func (a *App) NothingToDo(why error) error {
+	_, err := io.WriteString(a.Err, "lockstep: nothing to do: "+why.Error()+"\n")
+	return err
+}
+
+// follow runs the operation and shows progress. It repeats the request if the operation outlasts
+// it.
+func (a *App) follow(ctx context.Context, cl *client.Client, args []string, w Operation, wait bool) (json.RawMessage, error) {
+	what := w.What(args)
+	progress := newPolledProgress(what)
+	pollCtx, end := context.WithCancel(ctx)
+	defer end()
+	if w.Progress != nil && wait {
+		go progress.poll(pollCtx, func(ctx context.Context) string { return w.Progress(ctx, cl, args) })
+	}
+	stop := a.Progress(progress.text)
+	defer stop()
+	var lastErr error // the server's last reason for not being done
+	for {
+		doc, err := w.Work(ctx, cl, args, wait)
+		if lastErr != nil && errors.Is(err, context.DeadlineExceeded) {
+			return nil, lastErr // more useful than the timeout
+		}
+		if !wait || !client.HasCode(err, "outcome_unknown") || ctx.Err() != nil {
+			return doc, err
+		}
+		lastErr = err
+	}
+}
+
+// WithClient runs f with a client, a progress line and the --timeout.
+func (a *App) WithClient(conn *Connection, doing string, f func(ctx context.Context, cl *client.Client, args []string) error) func(*cobra.Command, []string) error {
+	return a.Runs(func(cmd *cobra.Command, args []string) error {
+		conn.NeedsMajority(cmd)
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		stop := a.Waiting(doing)
+		defer stop()
+		return f(ctx, cl, args)
+	})
+}
+
+// FixedText is a progress text that ignores the arguments.
+func FixedText(text string) func([]string) string {
+	return func([]string) string { return text }
+}

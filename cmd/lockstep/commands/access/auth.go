@@ -1,0 +1,182 @@
+package access
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+	"lockstep/txlog/outfile"
+)
+
+func authCommand(a *cli.App) *cobra.Command {
+	c := a.ParentCommand("auth", "Turn authentication on or off", authEnable(a), authDisable(a), authStatus(a))
+	c.Long = `While authentication is off, anyone who can reach the cluster may do everything. Once it
+is on, unknown callers are rejected, and the others may do what their roles allow.
+
+If the last admin's token is lost, use the file recovery.token in a node's data folder.
+Only its owner can read it, and that node accepts it as an admin token. On its machine:
+
+  lockstep token create admin --role admin --token-file DATA/recovery.token`
+	return c
+}
+
+// authState is the server's report on authentication.
+type authState struct {
+	Token   string        `json:"token,omitempty"` // set if this command created it
+	Enabled bool          `json:"enabled"`
+	Caller  *callerStatus `json:"caller,omitempty"`
+	Admins  []string      `json:"admins,omitempty"`
+	Pending []string      `json:"pending,omitempty"`
+}
+
+func authEnable(a *cli.App) *cobra.Command {
+	var (
+		conn cli.Connection
+		form cli.Format
+		name string
+	)
+	c := &cobra.Command{
+		Use:   "enable [--name NAME]",
+		Short: "Turn authentication on and create the first admin token",
+		Long: `Turn authentication on. The command first creates and prints an admin token, so you are
+not locked out even if the last response is lost. With --token or --token-file it
+creates no token.
+
+Later commands need the token: export LOCKSTEP_TOKEN=…`,
+		Args: cobra.NoArgs,
+	}
+	c.RunE = a.Runs(func(cmd *cobra.Command, _ []string) error {
+		token, err := conn.FindToken()
+		if err != nil {
+			return err
+		}
+		ctx, cancel := conn.Context(cmd)
+		defer cancel()
+		made := ""
+		if token == "" {
+			if made, err = firstAdmin(ctx, &conn, name); err != nil {
+				return err
+			}
+			conn.Token = made
+			if form == cli.FormatTable { // before anything else can go wrong
+				fmt.Fprintln(a.Out, made)
+			}
+		}
+		cl, err := conn.Client()
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		doc, err := cl.RequireCallers(ctx, true)
+		if err != nil {
+			return errors.Join(err, enableFailed(a, form, made))
+		}
+		var done authState
+		if err := cli.DecodeAnswer(doc, &done); err != nil {
+			return err
+		}
+		done.Token = made
+		if doc, err = json.Marshal(done); err != nil {
+			return err
+		}
+		return a.Show(form, doc, func(w io.Writer) error {
+			fmt.Fprintf(a.Err, "Authentication is on. Admins: %s\n", strings.Join(done.Admins, ", "))
+			if made != "" {
+				fmt.Fprintln(a.Err, "Keep the token: it is not shown again. Use it with export LOCKSTEP_TOKEN=… or --token-file FILE.")
+			}
+			return notePending(a, done.Pending)
+		})
+	})
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	c.Flags().StringVar(&name, "name", "admin", "name of the admin")
+	return a.Secret(c, outfile.Create)
+}
+
+// enableFailed shows the new token after enabling failed. Authentication may be on anyway, and then the
+// token is needed.
+func enableFailed(a *cli.App, form cli.Format, made string) error {
+	if made == "" {
+		return nil
+	}
+	if form != cli.FormatTable { // otherwise it was already printed
+		doc, err := json.Marshal(map[string]string{"token": made})
+		if err == nil {
+			err = a.Show(form, doc, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return errors.New("the new token is valid, but authentication may still be off: check with lockstep auth status")
+}
+
+// firstAdmin creates the token that turns authentication on.
+func firstAdmin(ctx context.Context, conn *cli.Connection, name string) (string, error) {
+	cl, err := conn.Client()
+	if err != nil {
+		return "", err
+	}
+	defer cl.Close()
+	doc, err := cl.AddCaller(ctx, client.NewCaller{Name: name, Roles: []string{"admin"}})
+	if err != nil {
+		return "", err
+	}
+	var s callerStatus
+	if err := json.Unmarshal(doc, &s); err != nil || s.Token == "" {
+		return "", fmt.Errorf("the answer has no token: %w", err)
+	}
+	return s.Token, nil
+}
+
+func authDisable(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "disable", Short: "Turn authentication off: everybody may do everything", Args: cobra.NoArgs}
+	return a.RequestCommand(c, cli.Request{
+		What: cli.FixedText("turning authentication off"),
+		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
+			return cl.RequireCallers(ctx, false)
+		},
+		Table: func(w io.Writer, doc json.RawMessage) error { return authTable(a, c, w, doc) },
+	})
+}
+
+func authStatus(a *cli.App) *cobra.Command {
+	c := &cobra.Command{Use: "status", Short: "Show whether authentication is on, and who you are", Args: cobra.NoArgs}
+	return a.RequestCommand(c, cli.Request{
+		What: cli.FixedText("checking authentication"),
+		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
+			return cl.Authentication(ctx)
+		},
+		Table: func(w io.Writer, doc json.RawMessage) error { return authTable(a, c, w, doc) },
+	})
+}
+
+func authTable(a *cli.App, cmd *cobra.Command, w io.Writer, doc json.RawMessage) error {
+	var e authState
+	if err := cli.DecodeAnswer(doc, &e); err != nil {
+		return err
+	}
+	text := "Authentication is off: everybody may do everything."
+	if e.Enabled {
+		text = "Authentication is on."
+	}
+	fmt.Fprintln(w, text)
+	switch {
+	case e.Caller != nil:
+		fmt.Fprintf(w, "You are %s (%s).\n", e.Caller.Name, strings.Join(e.Caller.Roles, ", "))
+	case cmd.Flag("token").Value.String() != "", cmd.Flag("token-file").Value.String() != "",
+		os.Getenv("LOCKSTEP_TOKEN") != "", os.Getenv("LOCKSTEP_TOKEN_FILE") != "":
+		fmt.Fprintln(w, "Your token is not known.")
+	default:
+		fmt.Fprintln(w, "You sent no token.")
+	}
+	return notePending(a, e.Pending)
+}

@@ -1,0 +1,12 @@
+package access
+
+import (
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+)
+
+// Commands returns the commands of this package.
+func Commands(a *cli.App) []*cobra.Command {
+	return cli.InSection(cli.SectionOperate, authCommand(a), tokenCommand(a), roleCommand(a), auditCommand(a))
+}

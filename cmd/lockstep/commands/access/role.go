@@ -1,0 +1,142 @@
+package access
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/engine/access"
+	"lockstep/router/client"
+)
+
+func roleCommand(a *cli.App) *cobra.Command {
+	return a.ParentCommand("role", "Manage roles, which grant access to procedures, tables and rows", roleList(a), roleGet(a), roleApply(a), roleDelete(a))
+}
+
+func roleList(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{Use: "list", Short: "List the roles, and where they are broken", Args: cobra.NoArgs}, cli.Request{
+		What: cli.FixedText("asking for the roles"),
+		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
+			return cl.Roles(ctx)
+		},
+		Table: func(w io.Writer, doc json.RawMessage) error {
+			var list struct {
+				Builtin  []string
+				Roles    []struct{ Role, Group string }
+				Broken   map[string][]string
+				Troubles []client.Trouble
+			}
+			if err := cli.DecodeAnswer(doc, &list); err != nil {
+				return err
+			}
+			t := cli.NewTable(w, "ROLE", "GROUP", "BROKEN IN")
+			for _, name := range list.Builtin {
+				t.Add(name, "(built in)", "")
+			}
+			for _, r := range list.Roles {
+				t.Add(r.Role, r.Group, strings.Join(list.Broken[r.Role], ", "))
+			}
+			return errors.Join(t.Write(w), cli.WriteTroubles(a.Err, list.Troubles)) // scripts may read the table
+		},
+	})
+}
+
+func roleGet(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{Use: "get ROLE", Short: "Show a role's document, ready to edit and apply", Args: cobra.ExactArgs(1)}, cli.Request{
+		What: cli.FixedText("asking for the role"),
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			return cl.Role(ctx, args[0])
+		},
+		Table: func(w io.Writer, doc json.RawMessage) error { return cli.WriteYAML(w, doc) },
+	})
+}
+
+func roleDelete(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{Use: "delete ROLE", Short: "Delete a role; its callers lose its permissions", Args: cobra.ExactArgs(1)}, cli.Request{
+		What: func(args []string) string { return "deleting the role " + args[0] },
+		Destroys: func(ctx context.Context, cl *client.Client, args []string) *cli.Destruction {
+			doc, err := cl.Role(ctx, args[0])
+			if err != nil {
+				return nil
+			}
+			return cli.DocumentLost("role", args[0], doc, "lockstep role apply -")
+		},
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			return cl.DeleteRole(ctx, args[0])
+		},
+		Table: doneTable(a, "deleted"),
+	})
+}
+
+func roleApply(a *cli.App) *cobra.Command {
+	var dryRun, rebind bool
+	c := a.RequestCommand(&cobra.Command{
+		Use:   "apply FILE",
+		Short: "Store a role, or check it",
+		Long: `Store a role (YAML or JSON; - is standard input):
+
+  role: teller
+  group: bank                      # or a pattern such as orders-*; default: all groups
+  call:
+    - transfer
+    - {procedure: deposit, when: "params.amount <= 1000"}
+  read:
+    - {table: accounts, when: "row.owner == caller.name"}
+    - {topic: rates}
+  write: []                        # tables
+  emit: []                         # topics, declared or not
+  append: [payments]               # declared topics
+  consume: [refunds, {topic: payments, consumer: billing}]
+
+A request is refused unless one of the caller's roles allows it.`,
+		Args: cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "applying " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			src, err := a.Document("", args[0])
+			if err != nil {
+				return nil, err
+			}
+			r, problems := access.Parse(src)
+			if problems != nil {
+				return nil, cli.Exit(cli.ExitRefused, cli.ProblemsOf(args[0], problems))
+			}
+			if rebind {
+				return cl.RebindRole(ctx, r.Name, src, dryRun)
+			}
+			return cl.PutRole(ctx, r.Name, src, dryRun)
+		},
+		Table: func(w io.Writer, doc json.RawMessage) error {
+			var r struct {
+				Role             string
+				Created, Changed bool
+				DryRun           bool `json:"dry_run"`
+				Unchecked        []string
+				Pending          []string
+			}
+			if err := cli.DecodeAnswer(doc, &r); err != nil {
+				return err
+			}
+			done := map[bool]string{true: "was created", false: "was changed"}[r.Created]
+			if !r.Changed {
+				done = "is as it was"
+			} else if r.DryRun {
+				done = "is right, and was not applied"
+			}
+			fmt.Fprintf(w, "role %s %s\n", r.Role, done)
+			if r.Unchecked != nil {
+				fmt.Fprintf(w, "Not checked against these groups, because the answering node has no copy of them: %s\n", strings.Join(r.Unchecked, ", "))
+			}
+			return notePending(a, r.Pending)
+		},
+	})
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "check it, and change nothing")
+	c.Flags().BoolVar(&rebind, "rebind", false, "let the role cover what has taken the name of something renamed")
+	return c
+}

@@ -1,0 +1,222 @@
+package access
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+	"lockstep/txlog/outfile"
+)
+
+// callerStatus is the server's description of a token.
+type callerStatus struct {
+	Token       string
+	ID, Name    string
+	Roles       []string
+	Certificate bool
+	Rate        int
+	Concurrency int
+	MaxBytes    int `json:"max_bytes"`
+	Cost        int
+	Made        time.Time
+	Expires     *time.Time
+	Expired     bool
+	Pending     []string
+}
+
+// until formats the token's expiry.
+func (s *callerStatus) until() string {
+	switch {
+	case s.Expires == nil:
+		return "never"
+	case s.Expired:
+		return s.Expires.Format(time.RFC3339) + " (over)"
+	}
+	return s.Expires.Format(time.RFC3339)
+}
+
+// notePending lists the groups that don't have a change yet. It uses standard error, because standard
+// output may go to a token file.
+func notePending(a *cli.App, groups []string) error {
+	if len(groups) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintf(a.Err, "These groups will get the change when they have a primary: %s\n", strings.Join(groups, ", "))
+	return err
+}
+
+func tokenCommand(a *cli.App) *cobra.Command {
+	c := a.ParentCommand("token", "Manage client tokens", tokenCreate(a), tokenList(a), tokenLimit(a), tokenRevoke(a))
+	c.Long = `A token identifies a caller: lockstep --token TOKEN, or Authorization: Bearer TOKEN. Its
+roles define what it may do. The built-in roles are reader, writer, operator, admin and
+metrics (which only reads /metrics). To define others, see lockstep role.
+
+For the tokens that nodes join with, see lockstep node token.`
+	return c
+}
+
+func tokenCreate(a *cli.App) *cobra.Command {
+	var spec client.NewCaller
+	c := a.RequestCommand(&cobra.Command{
+		Use:   "create NAME --role ROLE[@GROUP]...",
+		Short: "Create a token and print it",
+		Long: `Create a token and print it. The cluster stores only its hash, so it is shown only once.
+A name may have several tokens, so you can replace one without downtime.`,
+		Example: `  lockstep token create till-7 --role writer@bank --expires 90d
+  lockstep token create ops --role operator --role reader --out ops.token`,
+		Args: cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "creating a token for " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			spec.Name = args[0]
+			return cl.AddCaller(ctx, spec)
+		},
+		Table: func(w io.Writer, doc json.RawMessage) error {
+			var s callerStatus
+			if err := cli.DecodeAnswer(doc, &s); err != nil {
+				return err
+			}
+			text := s.Token
+			if s.Certificate {
+				w, text = a.Err, "certificates of "+s.Name+" are known"
+			}
+			if _, err := fmt.Fprintln(w, text); err != nil {
+				return err
+			}
+			return notePending(a, s.Pending)
+		},
+	})
+	c.Flags().StringSliceVar(&spec.Roles, "role", nil, "grant `ROLE`, or ROLE@GROUP for one group; repeat for more")
+	c.Flags().StringVar(&spec.Expires, "expires", "", "how long it is valid, such as `90d` or 12h (default: forever)")
+	c.Flags().BoolVar(&spec.Certificate, "certificate", false, "accept client certificates with this name instead of creating a token")
+	limitFlags(c, &spec.Limits)
+	return a.Secret(c, outfile.Create)
+}
+
+func limitFlags(c *cobra.Command, l *client.Limits) {
+	c.Flags().IntVar(&l.Rate, "rate", 0, "maximum requests and stream lines per second and node; 0: unlimited")
+	c.Flags().IntVar(&l.Concurrency, "concurrency", 0, "maximum concurrent requests per node, and pending lines per stream; 0: unlimited")
+	c.Flags().IntVar(&l.MaxBytes, "max-bytes", 0, "maximum size of a request or stream line; 0: the general limit")
+	c.Flags().IntVar(&l.Cost, "cost", 0, "maximum cost of transactions and queries per second and node (one transaction may cost 1,000,000); 0: unlimited")
+}
+
+func tokenLimit(a *cli.App) *cobra.Command {
+	var l client.Limits
+	var cmd *cobra.Command
+	cmd = a.RequestCommand(&cobra.Command{
+		Use:   "limit NAME|ID",
+		Short: "Change a caller's limits",
+		Long: `Change the limits of all tokens with a name, or of one token by its id. Limits apply per
+node. Only the given limits change, and 0 removes a limit.`,
+		Example: `  lockstep token limit till-7 --rate 100 --concurrency 8
+  lockstep token limit reports --cost 5000000`,
+		Args: cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "limiting " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			change := map[string]int{}
+			for flag, f := range map[string]struct {
+				name string
+				is   int
+			}{"rate": {"rate", l.Rate}, "concurrency": {"concurrency", l.Concurrency}, "max-bytes": {"max_bytes", l.MaxBytes}, "cost": {"cost", l.Cost}} {
+				if cmd.Flags().Changed(flag) {
+					change[f.name] = f.is
+				}
+			}
+			if len(change) == 0 {
+				return nil, cli.Exit(cli.ExitUsage, errors.New("name what to change: --rate, --concurrency, --max-bytes or --cost"))
+			}
+			return cl.LimitCaller(ctx, args[0], change)
+		},
+		Table: doneTable(a, "limited"),
+	})
+	limitFlags(cmd, &l)
+	return cmd
+}
+
+// limits formats the token's limits for one column.
+func (s *callerStatus) limits() string {
+	var all []string
+	for _, l := range [...]struct {
+		is   int
+		form string
+	}{{s.Rate, "%d/s"}, {s.Concurrency, "%d at once"}, {s.MaxBytes, "%d bytes"}, {s.Cost, "%d units/s"}} {
+		if l.is > 0 {
+			all = append(all, fmt.Sprintf(l.form, l.is))
+		}
+	}
+	return strings.Join(all, ", ")
+}
+
+func tokenList(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{Use: "list", Short: "List the tokens, without their secrets", Args: cobra.NoArgs}, cli.Request{
+		What: cli.FixedText("asking for the tokens"),
+		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
+			return cl.CallerTokens(ctx)
+		},
+		Table: func(w io.Writer, doc json.RawMessage) error {
+			var list struct {
+				Enabled bool
+				Tokens  []callerStatus
+			}
+			if err := cli.DecodeAnswer(doc, &list); err != nil {
+				return err
+			}
+			t := cli.NewTable(w, "NAME", "ID", "ROLES", "LIMITS", "MADE", "EXPIRES")
+			for i := range list.Tokens {
+				s := &list.Tokens[i]
+				id := s.ID
+				if s.Certificate {
+					id += " (certificate)"
+				}
+				t.Add(s.Name, id, strings.Join(s.Roles, " "), s.limits(), s.Made.Format(time.RFC3339), s.until())
+			}
+			if err := t.Write(w); err != nil || list.Enabled {
+				return err
+			}
+			_, err := fmt.Fprintln(w, "Authentication is off: everybody may do everything.")
+			return err
+		},
+	})
+}
+
+func tokenRevoke(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{
+		Use:   "revoke NAME|ID",
+		Short: "Revoke all tokens with a name, or one by its id",
+		Long: `Revoke all tokens with a name, or one by its id. After the command returns, no copy
+executes their requests.`,
+		Args: cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "revoking " + args[0] },
+		Destroys: func(_ context.Context, _ *client.Client, args []string) *cli.Destruction {
+			return &cli.Destruction{Does: "revokes the tokens of " + args[0], Name: args[0], Back: "To create new ones: lockstep token create"}
+		},
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			return cl.RevokeCaller(ctx, args[0])
+		},
+		Table: doneTable(a, "revoked"),
+	})
+}
+
+// doneTable prints a confirmation and the groups that don't have the change yet.
+func doneTable(a *cli.App, what string) func(io.Writer, json.RawMessage) error {
+	return func(w io.Writer, doc json.RawMessage) error {
+		var s callerStatus
+		if err := cli.DecodeAnswer(doc, &s); err != nil {
+			return err
+		}
+		if _, err := fmt.Fprintln(w, what); err != nil {
+			return err
+		}
+		return notePending(a, s.Pending)
+	}
+}

@@ -1,0 +1,18 @@
+package backup
+
+import (
+	"strings"
+	"testing"
+)
+
+// If clusters share a folder, the list says which backups belong to this one.
+func TestBackupListMarksOtherClusters(t *testing.T) {
+	var out strings.Builder
+	if err := backupTable(&out, []byte(`{"cluster": "aa", "backups": [
+		{"group": "bank", "name": "bank-1-caa-s2.lockstep", "cluster": "aa"}, {"group": "bank", "name": "bank-1-cbb-s2.lockstep", "cluster": "bb"}]}`)); err != nil {
+		t.Fatal(err)
+	}
+	if want := "Files of other clusters: 1. This cluster's have -caa- in their names.\n"; !strings.HasSuffix(out.String(), want) {
+		t.Errorf("the list is\n%s", &out)
+	}
+}

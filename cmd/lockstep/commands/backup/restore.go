@@ -1,0 +1,279 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/engine/recording"
+	"lockstep/router/backups"
+	"lockstep/router/client"
+)
+
+// restoreFlags are shared by restore and fork.
+type restoreFlags struct {
+	conn cli.Connection
+	form cli.Format
+	client.RestoreOptions
+	from backupFlags
+}
+
+func (f *restoreFlags) flags(c *cobra.Command) {
+	f.conn.AddFlags(c)
+	f.form.AddFlag(c)
+	c.Flags().StringSliceVar(&f.Nodes, "nodes", nil, "the `NODES` that hold its copies")
+	c.Flags().IntVar(&f.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses; default 3, or as many as there are nodes")
+}
+
+func (f *restoreFlags) check() error {
+	switch {
+	case len(f.Nodes) > 0 && f.Copies != 0:
+		return cli.Usagef("give --nodes or --copies, not both")
+	case f.Copies < 0:
+		return cli.Usagef("--copies: must be at least 1")
+	}
+	f.By, f.Wait = cli.WhoAmI(), f.conn.Timeout
+	return nil
+}
+
+func restoreCommand(a *cli.App) *cobra.Command {
+	var f restoreFlags
+	var group, cutFile, suffix string
+	c := &cobra.Command{
+		Use:   "restore FILE… (--group NAME | --cut FILE)",
+		Short: "Create a new group from a backup",
+		Long: `Create a new group from a backup or any recording (lockstep replay export), in any
+cluster. The file is checked first. Then a node executes it and compares its digests.
+Outcomes are restored too, so a transaction that is resent with its id doesn't run
+twice.
+
+--at restores the state at a revision or time within the recording. If you give several
+files, such as full backups and the logs between them, the command picks those it needs.
+The new group's revisions jump by a million, so that no old revision is reused. An
+existing group is never changed, and an interrupted restore leaves nothing behind.
+
+Schedules, delayed calls, push consumers and the removal of expired files and messages
+are paused in the new group. The command says how to resume them. Rows still expire.
+
+The pattern 'bank-*' means the backups of the group bank, not those of bank-noon.
+
+--cut restores several groups at one consistent point (lockstep backup cut).`,
+		Example: `  lockstep restore bank.lockstep --group bank
+  lockstep restore bank.lockstep --group bank-noon --at 2026-01-31T12:00:00Z
+  lockstep restore 'backups/bank-*' --group bank-noon --at 2026-01-31T12:00:00Z
+  lockstep restore 's3://backups/bank-*' --group bank --identity backup.key
+  lockstep restore 'backups/*' --cut friday.json --suffix -friday`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			switch {
+			case cutFile != "" && (group != "" || f.At != ""):
+				return cli.Usagef("--cut names the groups and revisions: leave out --group and --at")
+			case cutFile == "" && suffix != "":
+				return cli.Usagef("--suffix needs --cut")
+			case cutFile == "" && group == "":
+				return cli.Usagef("name the new group with --group NAME")
+			}
+			if err := f.check(); err != nil {
+				return err
+			}
+			if cutFile != "" {
+				return restoreCut(a, cmd, &f, args, cutFile, suffix)
+			}
+			return restoreGroup(a, cmd, &f, args, group)
+		}),
+	}
+	f.flags(c)
+	f.from.flags(c)
+	c.Flags().StringVar(&group, "group", "", "the `NAME` of the new group")
+	c.Flags().StringVar(&cutFile, "cut", "", "restore all groups of the cut in this `FILE`")
+	c.Flags().StringVar(&suffix, "suffix", "", "with --cut: append `TEXT` to the names of the groups")
+	c.Flags().StringVar(&f.At, "at", "", "the last `REVISION` to restore, or a TIME such as 2026-01-31T12:00:00Z")
+	return c
+}
+
+func restoreGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, names []string, group string) error {
+	all, err := f.from.find(cmd.Context(), names...)
+	if err != nil {
+		return err
+	}
+	defer closeAll(all)
+	files, skipped, err := backups.OfOneGroup(all, group)
+	if err != nil {
+		return err
+	}
+	if len(skipped) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Skipping the backups of other groups: %s.\n", cli.Plain(strings.Join(skipped, ", ")))
+	}
+	if files, err = filesToRestore(files, f.At); err != nil {
+		return err
+	}
+	return restoreFiles(a, cmd, f, files, group)
+}
+
+// restoreFiles checks the files and sends them as one recording.
+func restoreFiles(a *cli.App, cmd *cobra.Command, f *restoreFlags, files []*backups.File, group string) error {
+	var n atomic.Uint64
+	var size uint64
+	var parts []io.Reader
+	for _, file := range files {
+		s, err := checkRecording(a, file)
+		if err != nil {
+			return err
+		}
+		size += s.Bytes
+		parts = append(parts, io.TeeReader(file, &countingWriter{w: io.Discard, n: &n}))
+	}
+	body := parts[0]
+	if len(parts) > 1 {
+		out, in := io.Pipe()
+		defer out.Close()
+		go func() { in.CloseWithError(recording.Join(in, parts...)) }()
+		body = out
+	}
+	return makeGroup(a, cmd, f, group, body, func() string {
+		if n.Load() >= size {
+			return "opening the group " + group
+		}
+		return fmt.Sprintf("restoring %s: %d%% of %s", group, 100*n.Load()/max(size, 1), sizeText(size))
+	})
+}
+
+// filesToRestore selects the files needed to reach a revision or time.
+func filesToRestore(all []*backups.File, at string) (files []*backups.File, err error) {
+	var sources []recording.Source
+	for _, file := range all {
+		r, err := recording.NewReader(file)
+		file.Rewind()
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file.Name(), err)
+		}
+		of := backups.OwnerOf(filepath.Base(file.Name()))
+		sources = append(sources, recording.Source{Begin: r.Begin(), Cluster: of.Cluster, Shard: of.Shard})
+	}
+	if len(all) == 1 {
+		return all, nil
+	}
+	revision, _ := strconv.ParseUint(at, 10, 64)
+	millis := int64(0)
+	if t, err := time.Parse(time.RFC3339, at); err == nil {
+		millis = t.UnixMilli()
+	}
+	chosen, err := recording.Lead(sources, revision, millis)
+	if err != nil {
+		return nil, err
+	}
+	for _, i := range chosen {
+		files = append(files, all[i])
+	}
+	if len(files) == 0 {
+		return nil, errors.New("none of the files has a state from before that point: add an older backup")
+	}
+	return files, nil
+}
+
+func GroupFork(a *cli.App) *cobra.Command {
+	var f restoreFlags
+	c := &cobra.Command{
+		Use:   "fork GROUP[@REVISION] NAME",
+		Short: "Create a new group from the current or past state of another",
+		Long: `Create a new group from the current or past state of another, to investigate a problem
+or to experiment. A past state is rebuilt from the log if that reaches back to the
+group's creation, otherwise from a backup on the answering node. The source group keeps
+working. Schedules, delayed calls, push consumers and the removal of expired files and
+messages are paused in the new group. The command says how to resume them. Rows still expire.`,
+		Example: `  lockstep group fork bank bank-trial
+  lockstep group fork bank@1042 bank-debug`,
+		Args: cobra.ExactArgs(2),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			var past bool
+			if f.From, f.At, past = strings.Cut(args[0], "@"); f.From == "" || past && f.At == "" {
+				return cli.Usagef("%q names no group: write GROUP, or GROUP@REVISION", args[0])
+			}
+			if err := f.check(); err != nil {
+				return err
+			}
+			return makeGroup(a, cmd, &f, args[1], nil, func() string { return "forking " + args[0] })
+		}),
+	}
+	f.flags(c)
+	return c
+}
+
+// makeGroup restores a group, or forks one if body is nil.
+func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, body io.Reader, progress func() string) error {
+	cl, err := f.conn.Client()
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
+	defer stop()
+	done := a.Progress(progress)
+	doc, err := cl.Restore(ctx, group, f.RestoreOptions, body)
+	done()
+	if err != nil {
+		if ctx.Err() != nil {
+			return errors.New("interrupted; to see whether the group was created: lockstep group list")
+		}
+		return err
+	}
+	if err := a.Show(f.form, doc, func(w io.Writer) error { return restoredTable(w, doc) }); err != nil {
+		return err
+	}
+	listPauses(ctx, a.Err, cl, group)
+	return nil
+}
+
+func restoredTable(w io.Writer, doc json.RawMessage) error {
+	var r struct {
+		client.GroupStatus
+		Recording    string    `json:"recording"`
+		Restored     uint64    `json:"restored_revision"`
+		Time         time.Time `json:"restored_time"`
+		Transactions uint64    `json:"transactions"`
+		Digests      uint64    `json:"digests"`
+	}
+	if err := cli.DecodeAnswer(doc, &r); err != nil {
+		return err
+	}
+	t := cli.NewTable(w)
+	t.Add("group", fmt.Sprintf("%s, as %s was at revision %d, %s", r.Name, r.Recording, r.Restored, timeText(r.Time.UnixMilli())))
+	t.Add("checked", fmt.Sprintf("%s executed again, %s equal", cli.Counted(r.Transactions, "transaction"), cli.Counted(r.Digests, "digest")))
+	t.Add("goes on", fmt.Sprintf("at revision %d, primary %s", r.Revision, r.Primary))
+	return t.Write(w)
+}
+
+// listPauses says what a new group doesn't do by itself, and how to resume that. The group exists
+// already, so a failure here must not fail the command. Older nodes have neither timers nor topics.
+func listPauses(ctx context.Context, w io.Writer, cl *client.Client, group string) {
+	name := cli.Plain(group)
+	switch timers, err := cl.Timers(group).Info(ctx); {
+	case err == nil && timers.Paused:
+		fmt.Fprintln(w, cli.TimersPaused(group))
+	case err != nil && !client.HasCode(err, "not_found"):
+		fmt.Fprintf(w, "Its timers may be paused; see lockstep schedule list %s. They can't be read now: %v\n", name, err)
+	}
+	list, err := cl.Topics(ctx, group)
+	if err != nil && !client.HasCode(err, "not_found") {
+		fmt.Fprintf(w, "Its push delivery may be paused; see lockstep topic list %s. The topics can't be read now: %v\n", name, err)
+	}
+	for _, t := range list.Topics {
+		for _, c := range t.Consumers {
+			if c.Push != nil && c.Paused {
+				fmt.Fprintf(w, "Push delivery is paused. Check the consumer's URL, then: lockstep consumer resume %s %s %s\n", name, cli.Plain(t.Name), cli.Plain(c.Name))
+			}
+		}
+	}
+}

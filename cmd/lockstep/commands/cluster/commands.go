@@ -1,0 +1,12 @@
+package cluster
+
+import (
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+)
+
+// Commands returns the commands of this package.
+func Commands(a *cli.App) []*cobra.Command {
+	return cli.InSection(cli.SectionOperate, groupCommand(a), partitionCommand(a), nodeCommand(a), clusterCommand(a), statusCommand(a), topCommand(a), holdCommand(a))
+}

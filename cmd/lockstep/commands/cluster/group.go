@@ -1,0 +1,286 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+)
+
+func groupCommand(a *cli.App) *cobra.Command {
+	return a.ParentCommand("group", "Create, list, repair and delete redundancy groups", groupCreate(a), groupList(a), groupGet(a), groupDelete(a), groupTrust(a), groupSkip(a), groupRecover(a), groupRepair(a), groupHandover(a), groupSettings(a))
+}
+
+func groupCreate(a *cli.App) *cobra.Command {
+	var (
+		conn   cli.Connection
+		form   cli.Format
+		group  client.Group
+		labels []string
+	)
+	c := &cobra.Command{
+		Use:   "create NAME (--nodes NODE,… | --copies N)",
+		Short: "Create a group and wait until its copies are in place",
+		Example: `  lockstep group create orders --nodes n1,n2,n3
+  lockstep group create orders --copies 3`,
+		Args: cobra.ExactArgs(1),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			group.Name = args[0]
+			if (len(group.Nodes) == 0) == (group.Copies == 0) {
+				return cli.Usagef("give either --nodes or --copies")
+			}
+			if group.Copies < 0 {
+				return cli.Usagef("--copies: must be at least 1")
+			}
+			var err error
+			if group.Labels, err = cli.ParsePairs(labels); err != nil {
+				return cli.Usagef("--label: %w", err)
+			}
+			return createGroup(a, cmd, &conn, form, group)
+		}),
+	}
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	c.Flags().StringSliceVar(&group.Nodes, "nodes", nil, "the `NODES` that hold its copies")
+	c.Flags().IntVar(&group.Copies, "copies", 0, "number of copies, on nodes that Lockstep chooses")
+	c.Flags().StringSliceVar(&labels, "label", nil, "a label, `NAME=VALUE`; repeat for more")
+	return c
+}
+
+func createGroup(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Format, g client.Group) error {
+	conn.NeedsMajority(cmd)
+	ctx, cl, release, err := conn.Open(cmd)
+	if err != nil {
+		return err
+	}
+	defer release()
+	stop := a.Waiting("creating the group " + g.Name)
+	doc, err := cl.CreateGroup(ctx, g)
+	stop()
+	if err != nil {
+		return err
+	}
+	return a.Show(form, doc, func(w io.Writer) error { return oneGroup(w, doc) })
+}
+
+func groupList(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{
+		Use:   "list",
+		Short: "List the groups",
+		Args:  cobra.NoArgs,
+	}, cli.Request{
+		What: cli.FixedText("asking for the groups"),
+		Do: func(ctx context.Context, cl *client.Client, _ []string) (json.RawMessage, error) {
+			return cl.Groups(ctx)
+		},
+		Table: groupTable,
+	})
+}
+
+func groupGet(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{
+		Use:   "get GROUP",
+		Short: "Show one group and its copies",
+		Args:  cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "asking for the group " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			return cl.Group(ctx, args[0])
+		},
+		Table: oneGroup,
+	})
+}
+
+func groupDelete(a *cli.App) *cobra.Command {
+	return a.OperationCommand(&cobra.Command{
+		Use:   "delete GROUP --yes",
+		Short: "Delete a group with all its data",
+		Long: `Delete a group and permanently wipe all its copies. Nodes that are down wipe theirs when
+they return. The group's tasks are deleted, and its backups are kept. The name can be
+reused.
+
+On a terminal it asks for the group's name; in a script give --yes.`,
+		Args: cobra.ExactArgs(1),
+	}, cli.Operation{
+		Request: cli.Request{
+			What: func(args []string) string { return "deleting the group " + args[0] },
+			Destroys: func(_ context.Context, _ *client.Client, args []string) *cli.Destruction {
+				return &cli.Destruction{Does: "deletes all data of " + args[0], Name: args[0], NeedsYes: true}
+			},
+		},
+		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
+			return cl.DeleteGroup(ctx, args[0], wait)
+		},
+		Gone: []string{"unknown_group"},
+	})
+}
+
+// oneGroup shows a group and its replicas.
+func oneGroup(w io.Writer, doc json.RawMessage) error {
+	var g struct {
+		client.GroupStatus
+		Durability string            `json:"durability"`
+		Labels     map[string]string `json:"labels"`
+		Recoveries []struct {
+			Time      time.Time              `json:"time"`
+			By        string                 `json:"by"`
+			Node      string                 `json:"node"`
+			Revision  uint64                 `json:"revision"`
+			Backup    string                 `json:"backup"`
+			MayBeLost []client.LostRevisions `json:"may_be_lost"`
+		} `json:"recoveries"`
+	}
+	if err := cli.DecodeAnswer(doc, &g); err != nil {
+		return err
+	}
+	t := cli.NewTable(w, "GROUP", "PRIMARY", "REVISION", "COPIES", "TOLERATES", "DURABILITY", "LABELS")
+	t.Add(g.Name, g.Primary, g.Revision, dataReplicas(g.Partitions), tolerates(g.Tolerates), g.Durability, joinPairs(g.Labels))
+	if err := t.Write(w); err != nil || len(g.Partitions) == 0 {
+		return err
+	}
+	fmt.Fprintln(w)
+	if err := partitionTable(w, doc); err != nil || len(g.Recoveries) == 0 {
+		return err
+	}
+	fmt.Fprintln(w)
+	t = cli.NewTable(w, "RECOVERED", "BY", "FROM THE COPY ON", "AT REVISION", "MAY BE LOST")
+	for _, r := range g.Recoveries {
+		var lost []string
+		for _, l := range r.MayBeLost {
+			lost = append(lost, fmt.Sprintf("%d to %d of %s", l.From, l.To, l.Node))
+		}
+		from := r.Node
+		if r.Backup != "" {
+			from = r.Backup + " by " + r.Node
+		}
+		t.Add(r.Time.Format(time.RFC3339), r.By, from, r.Revision, strings.Join(lost, ", "))
+	}
+	return t.Write(w)
+}
+
+// dataReplicas counts the replicas that have data, which excludes witnesses.
+func dataReplicas(list []client.PartitionStatus) (replicas int) {
+	for _, p := range list {
+		if p.Kind != "witness" {
+			replicas++
+		}
+	}
+	return replicas
+}
+
+// joinPairs writes what parsePairs reads.
+func joinPairs(pairs map[string]string) string {
+	var list []string
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		list = append(list, name+"="+pairs[name])
+	}
+	return strings.Join(list, ",")
+}
+
+func groupTable(w io.Writer, doc json.RawMessage) error {
+	var list struct {
+		Groups []client.GroupStatus `json:"groups"`
+	}
+	if err := cli.DecodeAnswer(doc, &list); err != nil {
+		return err
+	}
+	t := cli.NewTable(w, "GROUP", "PRIMARY", "REVISION", "COPIES")
+	for _, g := range list.Groups {
+		var replicas []string
+		for _, p := range g.Partitions {
+			name := p.Node
+			if p.Kind == "witness" {
+				name += " (witness)"
+			}
+			replicas = append(replicas, name)
+		}
+		t.Add(g.Name, g.Primary, g.Revision, strings.Join(replicas, ", "))
+	}
+	return t.Write(w)
+}
+
+func groupSettings(a *cli.App) *cobra.Command {
+	var (
+		conn cli.Connection
+		form cli.Format
+	)
+	c := &cobra.Command{
+		Use:   "settings GROUP [KEY=VALUE]...",
+		Short: "Show a group's settings, or change some of them",
+		Long: `Show all settings of a group, or change those that are given and leave the rest. An
+empty value resets a setting to its default. A value that is JSON (a number, a
+list) is taken as it is, anything else as text.
+
+  heartbeat, heartbeat_timeout   a node is suspect after one timeout of silence,
+  heartbeat_retries              and unavailable after this many timeouts
+  last_copy, replace_after       serve: witnesses replace copies that stay down
+  key_retention                  how long clients' keys are kept
+  timers_per_second              the most delayed calls and runs of schedules
+  file_quota, file_folders       the space for files; quota and retention by folder
+  update_windows                 when updates or heavy queries are refused`,
+		Example: `  lockstep group settings bank
+  lockstep group settings bank heartbeat=50ms heartbeat_retries=5 key_retention=7d
+  lockstep group settings bank file_quota=10GiB 'file_folders={"logs": {"quota": "1GiB", "retain": "30d"}}'
+  lockstep group settings bank 'update_windows=[{"deny": "updates", "days": "sun", "from": "02:00", "to": "04:00"}]'`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			change, err := settingsOf(args[1:])
+			if err != nil {
+				return err
+			}
+			conn.NeedsMajority(cmd)
+			ctx, cl, release, err := conn.Open(cmd)
+			if err != nil {
+				return err
+			}
+			defer release()
+			stop := a.Waiting("asking " + cl.Servers()[0])
+			var doc json.RawMessage
+			if change == nil {
+				doc, err = cl.GroupSettings(ctx, args[0])
+			} else {
+				doc, err = cl.PutGroupSettings(ctx, args[0], change)
+			}
+			stop()
+			if err != nil {
+				return err
+			}
+			return a.Show(form, doc, func(w io.Writer) error { return cli.JSONTable(w, doc) })
+		}),
+	}
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	return c
+}
+
+// settingsOf converts arguments to a change of settings, or nil if there are none.
+func settingsOf(args []string) (json.RawMessage, error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
+	change := map[string]any{}
+	for _, arg := range args {
+		key, value, ok := strings.Cut(arg, "=")
+		if !ok || key == "" {
+			return nil, cli.Usagef("%q: write KEY=VALUE", arg)
+		}
+		switch {
+		case value == "":
+			change[key] = nil
+		case json.Valid([]byte(value)):
+			change[key] = json.RawMessage(value)
+		default:
+			change[key] = value
+		}
+	}
+	return json.Marshal(change)
+}

@@ -1,0 +1,261 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
+	"lockstep/router/client"
+)
+
+func groupRecover(a *cli.App) *cobra.Command {
+	var (
+		conn cli.Connection
+		form cli.Format
+		yes  bool
+		plan bool
+	)
+	c := &cobra.Command{
+		Use:   "recover GROUP",
+		Short: "Rebuild a group that lost its majority from the best copy that is left",
+		Long: `Rebuild a group that has permanently lost its majority. The command shows the remaining
+copies, the best one, and what may be lost. Then it asks for confirmation.
+
+An unreachable node may not be lost, so first check whether the nodes run. If they run
+but can't find each other, the network is down or their addresses have changed. Restart
+one node with --join and the raft addresses of the others ("lockstep serve --help"), and
+nothing is lost.
+
+The group continues as a new incarnation. Its revisions jump by a million and its tasks
+are reassigned. Returning copies join as new ones, and their old data is set aside. Data
+that only the lost copies had is gone. If you can bring one of them back, do that
+instead.
+
+The group "system" is the cluster's catalog of nodes, groups, settings and policies. If
+it has lost its majority too, recover it first: lockstep group recover system.
+
+On a terminal it asks for the group's name; in a script give --yes.`,
+		Args: cobra.ExactArgs(1),
+	}
+	c.RunE = a.Runs(func(cmd *cobra.Command, args []string) error {
+		ctx, cl, release, err := conn.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer release()
+		stop := a.Waiting("looking for what is left of " + args[0])
+		p, err := cl.RecoveryPlan(ctx, args[0])
+		stop()
+		if err != nil {
+			return err
+		}
+		if plan {
+			return a.Show(form, p.Raw, func(w io.Writer) error { return recoveryTable(w, p) })
+		}
+		if err := recoveryTable(a.Err, p); err != nil {
+			return err
+		}
+		if !yes {
+			if err := a.Confirm(&cli.Destruction{Does: "gives up what only the lost copies of " + args[0] + " had", Name: args[0], NeedsYes: true}); err != nil {
+				return err
+			}
+		}
+		ctx, cancel := conn.Context(cmd) // the time at the prompt doesn't count against --timeout
+		defer cancel()
+		stop = a.Waiting("rebuilding " + args[0])
+		doc, err := cl.Recover(ctx, args[0], p.Token, cli.WhoAmI())
+		stop()
+		if err != nil {
+			return err
+		}
+		return a.Show(form, doc, func(w io.Writer) error { return cli.JSONTable(w, doc) })
+	})
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	c.Flags().BoolVar(&plan, "plan", false, "show what would be done, and do nothing")
+	return c
+}
+
+func recoveryTable(w io.Writer, p *client.RecoveryPlan) error {
+	t := cli.NewTable(w, "NODE", "STATUS", "REVISION", "LAST ENTRY", "LAST HEARD", "NOTE")
+	for _, c := range p.Copies {
+		last, heard, note := "", "", ""
+		if c.LastIndex > 0 {
+			last = fmt.Sprintf("term %d, index %d", c.LastTerm, c.LastIndex)
+		}
+		if c.LastHeard != nil {
+			heard = c.LastHeard.Format("2006-01-02 15:04:05Z")
+		}
+		switch {
+		case c.Node == p.Node:
+			note = "the group is rebuilt from this one"
+		case c.Kind == "witness":
+			note = "a witness, without data"
+		}
+		t.Add(c.Node, c.Status, c.Revision, last, heard, note)
+	}
+	if err := t.Write(w); err != nil {
+		return err
+	}
+	for _, l := range p.MayBeLost {
+		fmt.Fprintf(w, "would be lost: revisions %d to %d, which the copy on %s has\n", l.From, l.To, l.Node)
+	}
+	if p.Unapplied > 0 {
+		fmt.Fprintf(w, "the log of the copy on %s has %s more, applied first\n", p.Node, cli.Counted(p.Unapplied, "entry"))
+	}
+	for _, s := range p.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", s)
+	}
+	return nil
+}
+
+func groupRepair(a *cli.App) *cobra.Command {
+	var apply, discard bool
+	c := a.RequestCommand(&cobra.Command{
+		Use:   "repair GROUP[@REVISION] [--apply | --discard]",
+		Short: "List or apply the parts that a group lost in a recovery",
+		Long: `A recovered group may lack its part of a transaction that other groups have committed.
+This command lists such parts. --apply executes them again, oldest first, with their
+original parameters, on the present data and with you as the caller. It stops at a part
+that aborts. No part is applied twice. --discard gives up one part.`,
+		Example: `  lockstep group repair us
+  lockstep group repair us --apply
+  lockstep group repair us@1043 --discard`,
+		Args: cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "repairing " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			group, text, one := strings.Cut(args[0], "@")
+			revision, err := strconv.ParseUint(text, 10, 64)
+			switch {
+			case one && err != nil, discard && !one:
+				return nil, cli.Usagef("%q names no part: write GROUP@REVISION, as lockstep group repair GROUP lists it", args[0])
+			case one && apply == discard:
+				return nil, cli.Usagef("give either --apply or --discard")
+			case one:
+				err = repairPart(ctx, a, cl, group, revision, discard)
+			case apply:
+				err = repairAll(ctx, a, cl, group)
+			default:
+				err = nil
+			}
+			if err != nil {
+				return nil, err
+			}
+			return cl.MissingParts(ctx, group)
+		},
+		Table: missingTable,
+	})
+	c.Flags().BoolVar(&apply, "apply", false, "execute the missing parts, or the one with REVISION")
+	c.Flags().BoolVar(&discard, "discard", false, "take the part with REVISION off the list without executing it")
+	return c
+}
+
+func repairAll(ctx context.Context, a *cli.App, cl *client.Client, group string) error {
+	for {
+		doc, err := cl.MissingParts(ctx, group)
+		if err != nil {
+			return err
+		}
+		var list api.MissingParts
+		if err := cli.DecodeAnswer(doc, &list); err != nil || len(list.Missing) == 0 {
+			return err
+		}
+		for _, m := range list.Missing {
+			if err := repairPart(ctx, a, cl, group, m.Revision, false); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func repairPart(ctx context.Context, a *cli.App, cl *client.Client, group string, revision uint64, discard bool) error {
+	doc, err := cl.Repair(ctx, group, revision, discard)
+	if err != nil {
+		return err
+	}
+	var r api.Repaired
+	if err := cli.DecodeAnswer(doc, &r); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(a.Err, cli.Plain(fmt.Sprintf("The part of %s was %s at revision %d.", r.ID, r.Status, r.Revision)))
+	return err
+}
+
+func missingTable(w io.Writer, doc json.RawMessage) error {
+	var list api.MissingParts
+	if err := cli.DecodeAnswer(doc, &list); err != nil {
+		return err
+	}
+	if list.Searching {
+		fmt.Fprintln(w, "The list may grow, because some groups have not answered yet.")
+	}
+	if len(list.Missing) == 0 {
+		_, err := fmt.Fprintln(w, "No part is known to be missing.")
+		return err
+	}
+	if list.More > 0 {
+		fmt.Fprintf(w, "These are the oldest of %d.\n", len(list.Missing)+list.More)
+	}
+	t := cli.NewTable(w, "REVISION", "ID", "COORDINATOR", "CALLER", "PART")
+	for _, m := range list.Missing {
+		for _, d := range m.Documents {
+			t.Add(m.Revision, m.ID, m.Coordinator, m.Caller, string(d))
+		}
+	}
+	return t.Write(w)
+}
+
+func groupTrust(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{
+		Use:   "trust GROUP NODE",
+		Short: "Choose the correct copy if copies differ and no majority agrees",
+		Long: `If a group's copies differ, the majority decides. Without a majority the group refuses
+changes until you choose the correct copy. The others are then rebuilt from the one on
+NODE. Their old data is kept in the folder "checks" in each node's data folder.`,
+		Args: cobra.ExactArgs(2),
+	}, cli.Request{
+		What: func(args []string) string { return "comparing the copies of " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			return cl.Trust(ctx, args[0], args[1])
+		},
+	})
+}
+
+func groupSkip(a *cli.App) *cobra.Command {
+	var reason string
+	c := a.RequestCommand(&cobra.Command{
+		Use:   "skip GROUP@REVISION --reason TEXT",
+		Short: "Skip a transaction that the copies can't execute",
+		Long: `If a transaction hits a bug in Lockstep, its group stops: reads continue, updates are
+refused (503 held), and lockstep status names it. The group resumes after an upgrade to
+a fixed version. If there is none yet, this command makes all copies skip that
+transaction. It is recorded as aborted with the code "skipped".`,
+		Example: `  lockstep group skip bank@1043 --reason "divides by zero, fixed in the next version"`,
+		Args:    cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "skipping " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			group, text, _ := strings.Cut(args[0], "@")
+			revision, err := strconv.ParseUint(text, 10, 64)
+			if err != nil || group == "" {
+				return nil, cli.Usagef("%q names no transaction: write GROUP@REVISION, as lockstep status shows it", args[0])
+			}
+			if reason == "" {
+				return nil, cli.Usagef("say why with --reason: it is kept with the transaction's outcome")
+			}
+			return cl.Skip(ctx, group, revision, reason)
+		},
+		Table: oneGroup,
+	})
+	c.Flags().StringVar(&reason, "reason", "", "the reason, recorded with the outcome")
+	return c
+}

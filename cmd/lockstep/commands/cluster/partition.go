@@ -1,0 +1,158 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+)
+
+func partitionCommand(a *cli.App) *cobra.Command {
+	return a.ParentCommand("partition", "List, add, move and remove the copies of groups", partitionList(a), partitionAdd(a), partitionRemove(a), partitionMove(a))
+}
+
+func partitionList(a *cli.App) *cobra.Command {
+	return a.RequestCommand(&cobra.Command{
+		Use:   "list GROUP",
+		Short: "List a group's copies",
+		Args:  cobra.ExactArgs(1),
+	}, cli.Request{
+		What: func(args []string) string { return "asking for the copies of " + args[0] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			return cl.Partitions(ctx, args[0])
+		},
+		Table: partitionTable,
+	})
+}
+
+func partitionTable(w io.Writer, doc json.RawMessage) error {
+	var list struct {
+		Partitions []client.PartitionStatus `json:"partitions"`
+	}
+	if err := cli.DecodeAnswer(doc, &list); err != nil {
+		return err
+	}
+	t := cli.NewTable(w, "NODE", "ROLE", "STATUS", "REVISION", "LAG", "NOTE")
+	for _, p := range list.Partitions {
+		t.Add(p.Node, p.Role, p.Status, p.Revision, p.Lag, partitionNote(&p))
+	}
+	return t.Write(w)
+}
+
+func partitionNote(p *client.PartitionStatus) string {
+	switch {
+	case p.Leaving:
+		return "is being removed"
+	case p.Replaces != "":
+		return "takes the place of the one on " + p.Replaces
+	}
+	return p.Reason
+}
+
+// replicaProgress describes the progress of a replica that joins or leaves.
+func replicaProgress(ctx context.Context, cl *client.Client, group, node string) string {
+	p, err := cl.Partition(ctx, group, node)
+	switch {
+	case err != nil:
+		return ""
+	case p.Progress != nil && p.Progress.Of > 0:
+		return fmt.Sprintf("revision %d of %d (%d%%)", p.Progress.Revision, p.Progress.Of, 100*p.Progress.Revision/p.Progress.Of)
+	case p.Leaving:
+		return "leaving the group"
+	}
+	return p.Role
+}
+
+func partitionAdd(a *cli.App) *cobra.Command {
+	return a.OperationCommand(&cobra.Command{
+		Use:   "add GROUP NODE",
+		Short: "Add a copy of a group to a node",
+		Long: `Add a copy of a group to a node while the group keeps working. The copy receives the
+group's state and starts voting once it has caught up.`,
+		Example: "  lockstep partition add orders n4",
+		Args:    cobra.ExactArgs(2),
+	}, cli.Operation{
+		Request: cli.Request{What: func(args []string) string { return "adding a copy of " + args[0] + " on " + args[1] }},
+		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
+			return cl.AddPartition(ctx, args[0], client.Partition{Node: args[1]}, wait)
+		},
+		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
+			return replicaProgress(ctx, cl, args[0], args[1])
+		},
+	})
+}
+
+func partitionRemove(a *cli.App) *cobra.Command {
+	return a.OperationCommand(&cobra.Command{
+		Use:   "remove GROUP NODE",
+		Short: "Remove a node's copy from its group and wipe it",
+		Long: `Remove a node's copy from its group and wipe its data. The command refuses if the group
+would lose its reachable majority or its last copy.`,
+		Example: "  lockstep partition remove orders n2",
+		Args:    cobra.ExactArgs(2),
+	}, cli.Operation{
+		Request: cli.Request{
+			What: func(args []string) string { return "removing the copy of " + args[0] + " on " + args[1] },
+			Destroys: func(ctx context.Context, cl *client.Client, args []string) *cli.Destruction {
+				if _, err := cl.Partition(ctx, args[0], args[1]); err != nil {
+					return nil
+				}
+				return &cli.Destruction{
+					Does: fmt.Sprintf("wipes the copy of %s on %s", args[0], args[1]), Name: args[0],
+					Back: fmt.Sprintf("To get it back: lockstep partition add %s %s", args[0], args[1]),
+				}
+			},
+		},
+		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
+			return cl.RemovePartition(ctx, args[0], args[1], wait)
+		},
+		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
+			return replicaProgress(ctx, cl, args[0], args[1])
+		},
+		Gone: []string{"not_found"},
+	})
+}
+
+func partitionMove(a *cli.App) *cobra.Command {
+	var node, from, to string
+	c := a.OperationCommand(&cobra.Command{
+		Use:   "move GROUP (--from NODE --to NODE | TO_GROUP --node NODE)",
+		Short: "Move a copy to another node, or a node from one group to another",
+		Long: `Move a group's copy to another node. The new copy is added first. Once it votes, the old
+one is removed and wiped.
+
+With two groups, move a node from the first to the second. Its copy of the first is
+wiped.`,
+		Example: `  lockstep partition move orders --from n1 --to n4
+  lockstep partition move orders invoices --node n3`,
+		Args: cobra.RangeArgs(1, 2),
+	}, cli.Operation{
+		Request: cli.Request{What: func(args []string) string { return "moving a copy of " + args[0] }},
+		Work: func(ctx context.Context, cl *client.Client, args []string, wait bool) (json.RawMessage, error) {
+			switch {
+			case len(args) == 1 && (from == "" || to == "" || node != ""):
+				return nil, cli.Usagef("give --from and --to, or a second group and --node")
+			case len(args) == 2 && (from != "" || to != "" || node == ""):
+				return nil, cli.Usagef("with two groups give --node, and neither --from nor --to")
+			case len(args) == 2:
+				return cl.AddPartition(ctx, args[1], client.Partition{Node: node, From: args[0]}, wait)
+			}
+			return cl.AddPartition(ctx, args[0], client.Partition{Node: to, Replaces: from}, wait)
+		},
+		Progress: func(ctx context.Context, cl *client.Client, args []string) string {
+			if len(args) == 2 {
+				return replicaProgress(ctx, cl, args[1], node)
+			}
+			return replicaProgress(ctx, cl, args[0], to)
+		},
+	})
+	c.Flags().StringVar(&from, "from", "", "the `NODE` that the copy is on")
+	c.Flags().StringVar(&to, "to", "", "the `NODE` that it goes to")
+	c.Flags().StringVar(&node, "node", "", "the `NODE` that leaves the first group and joins the second")
+	return c
+}

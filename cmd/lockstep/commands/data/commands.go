@@ -1,0 +1,12 @@
+package data
+
+import (
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+)
+
+// Commands returns the commands of this package.
+func Commands(a *cli.App) []*cobra.Command {
+	return cli.InSection(cli.SectionUse, txCommand(a), queryCommand(a), sqlCommand(a), changesCommand(a))
+}

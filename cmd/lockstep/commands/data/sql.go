@@ -1,0 +1,245 @@
+package data
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+	"lockstep/router/csvfield"
+)
+
+// sqlRunner runs statements on one group and prints their results.
+type sqlRunner struct {
+	*cli.App
+	client  *client.Client
+	group   string
+	form    string
+	raw     bool
+	params  client.Statement // without SQL
+	options client.SQLOptions
+	timeout time.Duration // of each statement; 0: the client's default, or none for a stream
+	footer  bool          // print the number of rows below a table
+	tables  map[string]sqlTable
+}
+
+func sqlCommand(a *cli.App) *cobra.Command {
+	var (
+		conn          cli.Connection
+		file, history string
+		s             = &sqlRunner{App: a}
+	)
+	c := &cobra.Command{
+		Use:   "sql GROUP [STATEMENT] [NAME=TEXT | NAME:=JSON]…",
+		Short: "Read with SQL, or start an SQL shell",
+		Long: `Run a SELECT statement in SQLite's dialect at one revision of a group.
+NAME=TEXT and NAME:=JSON set the parameter :NAME. Use the names 1, 2, … for ? and $1.
+
+Without a statement, start a shell with history and completion; .help lists its
+commands. With --file or piped input, run the statements, which are separated by
+semicolons, until one fails. Each statement reads its own revision.
+
+-o csv streams a result of any length, and has no deadline unless you give --timeout.
+If the stream fails, the exit code is not 0 and the last line is not valid CSV.
+--consistency works as for lockstep query.`,
+		Example: `  lockstep sql bank "select owner, sum(balance) from accounts group by owner"
+  lockstep sql bank "select * from accounts where balance > :least" least:=100
+  lockstep sql bank "select * from accounts" -o csv > accounts.csv
+  lockstep sql bank`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) (err error) {
+			if !slices.Contains([]string{"table", "json", "csv"}, s.form) {
+				return cli.Usagef("--output: must be table, json or csv")
+			}
+			if s.raw && s.form != "csv" {
+				return cli.Usagef("--raw is for -o csv")
+			}
+			if strings.ContainsAny(args[0], " \t\n") {
+				return cli.Usagef("name the group before the statement: lockstep sql GROUP STATEMENT")
+			}
+			if lag := s.options.MaxLag; lag < 0 || lag%time.Millisecond != 0 {
+				return cli.Usagef("--max-lag: must be whole milliseconds, for example 500ms")
+			}
+			if cmd.Flags().Changed("timeout") {
+				s.timeout = conn.Timeout
+			}
+			if s.client, err = conn.Client(); err != nil {
+				return err
+			}
+			defer s.client.Close()
+			s.group = args[0]
+			if len(args) == 1 && file == "" && cli.IsInteractive(a.In) {
+				return s.shell(cmd.Context(), history)
+			}
+			return s.batch(cmd.Context(), args[1:], file)
+		}),
+	}
+	conn.AddFlags(c)
+	c.Flags().StringVarP(&s.form, "output", "o", "table", "output format: `table|json|csv`")
+	c.Flags().BoolVar(&s.raw, "raw", false, "with -o csv: don't put ' before text that a spreadsheet would run as a formula")
+	c.Flags().StringVarP(&file, "file", "f", "", "read statements from `FILE`; - is standard input")
+	c.Flags().StringVar(&history, "history", "~/.lockstep_sql_history", "the shell's history `FILE`; empty saves none")
+	c.Flags().StringVar(&s.options.Consistency, "consistency", "", "linearizable, session, bounded or local")
+	c.Flags().Var((*cli.RevisionFlag)(&s.options.AtRevision), "at-revision", "read the state at this `REVISION`")
+	c.Flags().Uint64Var(&s.options.MinRevision, "min-revision", 0, "with session: the `REVISION` to wait for")
+	c.Flags().DurationVar(&s.options.MaxLag, "max-lag", 0, "with bounded: how old the answer may be")
+	c.Flags().BoolVar(&s.options.Explain, "explain", false, "show the plan instead of running the statement")
+	return c
+}
+
+// batch runs the statement in args, or else those in a file or on standard input.
+func (s *sqlRunner) batch(ctx context.Context, args []string, file string) (err error) {
+	text := "-"
+	if file == "" {
+		file = "-"
+		if len(args) > 0 {
+			text, args = args[0], args[1:]
+		}
+	}
+	if s.params, err = sqlParams(args); err != nil {
+		return err
+	}
+	if text != "-" {
+		return s.run(ctx, text)
+	}
+	in, err := s.OpenFile(file)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	return s.script(ctx, in)
+}
+
+// sqlParams reads parameters. They are positional if their names are 1, 2 and so on.
+func sqlParams(args []string) (s client.Statement, err error) {
+	named, err := cli.ParseParams(args)
+	for i := range len(named) {
+		v, ok := named[strconv.Itoa(i+1)]
+		if !ok {
+			return client.Statement{Named: named}, nil
+		}
+		s.Params = append(s.Params, v)
+	}
+	return s, err
+}
+
+// run executes a statement or a dot command.
+func (s *sqlRunner) run(ctx context.Context, text string) error {
+	if s.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.timeout)
+		defer cancel()
+	}
+	if isDotCommand(text) {
+		return s.dotCommand(ctx, text)
+	}
+	statement := s.params
+	statement.SQL = text
+	stop := s.Waiting("waiting for the answer")
+	if s.form == "csv" {
+		rows, err := s.client.StreamSQL(ctx, s.group, statement, s.options)
+		stop()
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		return sqlCSV(s.Out, rows, !s.raw)
+	}
+	began := time.Now()
+	r, err := s.client.SQL(ctx, s.group, statement, s.options)
+	took := time.Since(began)
+	stop()
+	if err != nil {
+		return showAbort(s.App, cli.Format(s.form), err)
+	}
+	return s.Show(cli.Format(s.form), r.Raw, func(w io.Writer) error {
+		err := sqlResultTable(w, r)
+		if err == nil && s.footer {
+			_, err = fmt.Fprintf(w, "(%s at revision %d, %d ms)\n", cli.Counted(uint64(len(r.Rows)), "row"), r.Revision, took.Milliseconds())
+		}
+		return err
+	})
+}
+
+func sqlResultTable(w io.Writer, r *client.SQLResult) error {
+	var names []any
+	for _, c := range r.Columns {
+		names = append(names, strings.ToUpper(cli.Plain(strings.Join(strings.Fields(c.Name), " "))))
+	}
+	t := &cli.Table{} // without colours: the values are not statuses
+	t.Add(names...)
+	for _, row := range r.Rows {
+		cells := make([]any, len(row))
+		for i, v := range row {
+			cells[i] = cli.Cell(v)
+		}
+		t.Add(cells...)
+	}
+	return t.Write(w)
+}
+
+// sqlCSV writes the same CSV as the server. It converts a stream of JSON rows, because only that
+// has the code of a late error. encoding/csv can't write null and empty text differently.
+func sqlCSV(to io.Writer, rows *client.SQLRows, escape bool) error {
+	w := bufio.NewWriterSize(to, 64<<10)
+	fields := make([]string, len(rows.Columns))
+	for i, c := range rows.Columns {
+		fields[i] = csvText(c.Name, escape)
+	}
+	err := writeWhole(w, strings.Join(fields, ",")+"\r\n")
+	for err == nil && rows.Next() {
+		for i, v := range rows.Values() {
+			fields[i] = csvValue(v, rows.Columns[i].Type, escape)
+		}
+		err = writeWhole(w, strings.Join(fields, ",")+"\r\n")
+	}
+	if rows.Err() == nil {
+		return w.Flush() // it repeats the error of a failed write
+	}
+	// The unclosed quote stops a reader in a pipeline, which doesn't see the exit code.
+	_ = writeWhole(w, "\"error: the result is incomplete\r\n")
+	err = errors.Join(rows.Err(), w.Flush())
+	if _, reported := errors.AsType[*client.Problem](err); !reported {
+		return cli.Exit(cli.ExitUnavailable, err)
+	}
+	return err
+}
+
+// writeWhole never splits a line, because an escaper looks at each write separately.
+func writeWhole(w *bufio.Writer, line string) error {
+	if len(line) > w.Available() {
+		_ = w.Flush() // Write repeats its error
+	}
+	_, err := w.Write([]byte(line))
+	return err
+}
+
+func csvValue(v json.RawMessage, columnType string, escape bool) string {
+	text := string(v)
+	if text == "null" {
+		return ""
+	}
+	if v[0] == '"' && columnType != "json" {
+		_ = json.Unmarshal(v, &text) // the client has checked it
+	}
+	isText := columnType == "string" || columnType == "bytes" || columnType == "any" && !negativeNumber.MatchString(text)
+	return csvText(text, escape && isText)
+}
+
+// negativeNumber also matches the large integers and durations that JSON has as strings.
+var negativeNumber = regexp.MustCompile(`^-[0-9.]+(e[-+][0-9]+|s)?$`)
+
+func csvText(text string, escape bool) string {
+	return string(csvfield.Finish([]byte(text), 0, escape))
+}

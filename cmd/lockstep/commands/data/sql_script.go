@@ -1,0 +1,194 @@
+package data
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/cmd/lockstep/cli"
+)
+
+// maxStatementBytes limits unfinished input. It is above the server's limit for a statement.
+const maxStatementBytes = 1 << 20
+
+// sqlToken matches quoted text, comments, semicolons and white space. Quotes and comments may
+// still be open.
+var sqlToken = regexp.MustCompile(`'[^']*'?|"[^"]*"?|\x60[^\x60]*\x60?|\[[^\]]*\]?|--.*|(?s:/\*.*?(?:\*/|$))|;|\s+`)
+
+// oneLine removes comments and line breaks, except in quotes. It keeps an open comment.
+func oneLine(text string) string {
+	squeeze := func(token string) string {
+		if strings.TrimSpace(token) == "" || token[0] == '-' || token[0] == '/' && strings.HasSuffix(token[2:], "*/") {
+			return " "
+		}
+		return token
+	}
+	// The second pass joins the spaces around a comment.
+	return strings.TrimSpace(sqlToken.ReplaceAllStringFunc(sqlToken.ReplaceAllStringFunc(text, squeeze), squeeze))
+}
+
+// sqlSplitter collects lines until they form statements.
+type sqlSplitter struct{ pending strings.Builder }
+
+// add returns the statements or the dot command that a line completes.
+func (p *sqlSplitter) add(line string) (complete []string, err error) {
+	if isDotCommand(line) && p.empty() {
+		p.pending.Reset()
+		return []string{strings.TrimSpace(line)}, nil
+	}
+	if p.pending.Len()+len(line) > maxStatementBytes {
+		p.pending.Reset()
+		return nil, fmt.Errorf("a statement is longer than %d bytes: check its quotes and its semicolon", maxStatementBytes)
+	}
+	p.pending.WriteString(line + "\n")
+	if !strings.Contains(line, ";") {
+		return nil, nil
+	}
+	text, start := p.pending.String(), 0
+	for _, at := range sqlToken.FindAllStringIndex(text, -1) {
+		if text[at[0]] != ';' {
+			continue
+		}
+		if oneLine(text[start:at[0]]) != "" {
+			complete = append(complete, strings.TrimSpace(text[start:at[1]]))
+		}
+		start = at[1]
+	}
+	p.pending.Reset()
+	p.pending.WriteString(text[start:])
+	return complete, nil
+}
+
+func (p *sqlSplitter) empty() bool { return oneLine(p.pending.String()) == "" }
+
+// script runs statements until one fails. The last one needs no semicolon.
+func (s *sqlRunner) script(ctx context.Context, in io.Reader) error {
+	var split sqlSplitter
+	lines, number := bufio.NewScanner(in), 0
+	lines.Buffer(nil, maxStatementBytes)
+	located := func(err error) error {
+		if err == nil || err.Error() == "" { // without text, it was already reported
+			return err
+		}
+		return fmt.Errorf("the statement that ends in line %d: %w", number, err)
+	}
+	for lines.Scan() {
+		number++
+		statements, err := split.add(lines.Text())
+		for i := 0; err == nil && i < len(statements); i++ {
+			err = s.run(ctx, statements[i])
+		}
+		if errors.Is(err, errQuit) {
+			return nil
+		}
+		if err != nil {
+			return located(err)
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return fmt.Errorf("reading line %d: %w", number+1, err)
+	}
+	if split.empty() {
+		return nil
+	}
+	return located(s.run(ctx, strings.TrimSpace(split.pending.String())))
+}
+
+const sqlHelp = `End a statement with a semicolon. It may have several lines.
+
+.tables            list the tables
+.schema [TABLE]…   show columns, keys and indexes
+.help              show this text
+.quit              leave the shell (or press Ctrl-D)
+
+Tab completes names. Up and Down recall earlier statements. Ctrl-C cancels a statement.
+`
+
+// errQuit ends a shell or a script without a failure.
+var errQuit = errors.New(".quit works only in the shell and in scripts")
+
+// sqlTable is a table of the schema document.
+type sqlTable struct {
+	Columns map[string]struct {
+		Type     string
+		Optional bool
+	}
+	Key     []string
+	Indexes map[string]struct {
+		Columns []string
+		Unique  bool
+	}
+}
+
+// isDotCommand includes psql's commands, so that they get an answer instead of starting a statement.
+func isDotCommand(text string) bool { return strings.IndexAny(strings.TrimSpace(text), `.\`) == 0 }
+
+func (s *sqlRunner) dotCommand(ctx context.Context, text string) error {
+	words := strings.Fields(strings.TrimSuffix(strings.TrimSpace(text), ";"))
+	command, names := strings.Join(words, " "), words[1:]
+	switch {
+	case command == ".quit" || command == ".exit" || command == `\q`:
+		return errQuit
+	case command == ".help":
+		_, err := io.WriteString(s.Out, sqlHelp)
+		return err
+	case command != ".tables" && words[0] != ".schema":
+		return fmt.Errorf("unknown command %q: .help lists the commands", command)
+	}
+	if err := s.loadTables(ctx); err != nil {
+		return err
+	}
+	if len(names) == 0 {
+		names = slices.Sorted(maps.Keys(s.tables))
+	}
+	for _, name := range names {
+		t, ok := s.tables[name]
+		if !ok {
+			return fmt.Errorf("the schema has no table %q: .tables lists the tables", name)
+		}
+		if command != ".tables" {
+			name += t.definition()
+		}
+		if _, err := fmt.Fprintln(s.Out, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *sqlRunner) loadTables(ctx context.Context) error {
+	schema, err := s.client.ReadableSchema(ctx, s.group, "", 0)
+	if err != nil {
+		return err
+	}
+	var doc struct{ Tables map[string]sqlTable }
+	err = cli.DecodeAnswer(schema.Document, &doc)
+	s.tables = doc.Tables
+	return err
+}
+
+func (t sqlTable) definition() string {
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(t.Columns)) {
+		line := name + " " + t.Columns[name].Type
+		if !t.Columns[name].Optional {
+			line += " not null"
+		}
+		lines = append(lines, line)
+	}
+	lines = append(lines, "primary key ("+strings.Join(t.Key, ", ")+")")
+	for _, name := range slices.Sorted(maps.Keys(t.Indexes)) {
+		line := fmt.Sprintf("index %s (%s)", name, strings.Join(t.Indexes[name].Columns, ", "))
+		if t.Indexes[name].Unique {
+			line = "unique " + line
+		}
+		lines = append(lines, line)
+	}
+	return " (\n  " + strings.Join(lines, ",\n  ") + "\n)"
+}

@@ -1,0 +1,17 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+)
+
+// Commands returns the commands of this package.
+func Commands(a *cli.App) []*cobra.Command {
+	return slices.Concat(
+		cli.InSection(cli.SectionUse, taskCommand(a)),
+		cli.InSection(cli.SectionOperate, policyCommand(a)),
+	)
+}

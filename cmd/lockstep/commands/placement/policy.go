@@ -1,0 +1,124 @@
+package placement
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+)
+
+func policyCommand(a *cli.App) *cobra.Command {
+	c := a.ParentCommand("policy", "Manage the policies that place tasks on nodes",
+		policyList(a), policyGet(a), policyApply(a), policyDelete(a), policyExplain(a), policyCheck(a), policyTest(a), policyBacktest(a))
+	c.Long = `A policy chooses the node that holds a task. It has requirements, weighted preferences,
+and limits on how readily the task moves. policy/POLICIES.md describes the document and
+the values that expressions can use.`
+	return c
+}
+
+func policyList(a *cli.App) *cobra.Command {
+	var (
+		conn cli.Connection
+		form cli.Format
+	)
+	c := &cobra.Command{
+		Use:   "list",
+		Short: "List the policies in order of precedence",
+		Args:  cobra.NoArgs,
+		RunE: a.WithClient(&conn, "asking for the policies", func(ctx context.Context, cl *client.Client, _ []string) error {
+			list, raw, err := cl.Policies(ctx)
+			if err != nil {
+				return err
+			}
+			return a.Show(form, raw, func(w io.Writer) error { return policyTable(w, list) })
+		}),
+	}
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	return c
+}
+
+func policyTable(w io.Writer, list []client.Policy) error {
+	if len(list) == 0 {
+		_, err := fmt.Fprintln(w, "no policies: a task stays where it is until its node fails or is drained")
+		return err
+	}
+	t := cli.NewTable(w, "POLICY", "TASK", "GROUPS", "PRIORITY", "REQUIRES", "PREFERS", "HOLD", "MARGIN", "COUNT", "VERSION", "STATE")
+	for i := range list {
+		p := &list[i]
+		groups, state := p.Groups, "enabled"
+		if groups == "" {
+			groups = "all"
+		}
+		switch {
+		case p.Problem != "":
+			state = "left out: " + p.Problem
+		case !p.Enabled:
+			state = "disabled"
+		case len(p.Warnings) > 0:
+			state = "enabled, with a warning"
+		}
+		t.Add(p.Policy, p.Task, groups, p.Priority, len(p.Require), len(p.Prefer), p.Hold, p.Margin, p.Count, p.Version, state)
+	}
+	return t.Write(w)
+}
+
+func policyGet(a *cli.App) *cobra.Command {
+	var (
+		conn cli.Connection
+		form cli.Format
+	)
+	c := &cobra.Command{
+		Use:     "get POLICY",
+		Short:   "Show a policy's document, ready to edit and apply",
+		Example: "  lockstep policy get near-users > near-users.yaml",
+		Args:    cobra.ExactArgs(1),
+		RunE: a.WithClient(&conn, "asking for the policy", func(ctx context.Context, cl *client.Client, args []string) error {
+			p, err := cl.Policy(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.Show(form, p.Document, func(w io.Writer) error { return cli.WriteYAML(w, p.Document) })
+		}),
+	}
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	return c
+}
+
+func policyDelete(a *cli.App) *cobra.Command {
+	var (
+		conn   cli.Connection
+		option client.PolicyOptions
+	)
+	c := &cobra.Command{
+		Use:   "delete POLICY",
+		Short: "Delete a policy; the next matching one takes over",
+		Args:  cobra.ExactArgs(1),
+		RunE: a.WithClient(&conn, "deleting the policy", func(ctx context.Context, cl *client.Client, args []string) error {
+			err := cl.DeletePolicy(ctx, args[0], option)
+			if client.HasCode(err, "not_found") {
+				return a.NothingToDo(err)
+			}
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(a.Out, "policy %s was deleted\n", cli.Plain(args[0]))
+			return err
+		}),
+	}
+	conn.AddFlags(c)
+	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if its current version has this `ETAG`")
+	a.Destroys(c, &conn, func(ctx context.Context, cl *client.Client, args []string) *cli.Destruction {
+		p, err := cl.Policy(ctx, args[0])
+		if err != nil {
+			return nil
+		}
+		return cli.DocumentLost("policy", args[0], p.Document, "lockstep policy apply -")
+	})
+	return c
+}

@@ -1,0 +1,205 @@
+package placement
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+)
+
+func taskTable(w io.Writer, list []client.Task, now time.Time) error {
+	t := cli.NewTable(w, "TASK", "GROUP", "HOLDER", "EPOCH", "SINCE", "REASON", "STATE")
+	for i := range list {
+		task := &list[i]
+		holders := []string{task.Holder}
+		if len(task.Holders) > 0 {
+			holders = nil
+			for _, h := range task.Holders {
+				if h.Holder != "" {
+					holders = append(holders, h.Holder)
+				}
+			}
+		}
+		since := ""
+		if !task.Since.IsZero() {
+			since = ago(now.Sub(task.Since))
+		}
+		t.Add(task.Task, task.Group, strings.Join(holders, ", "), task.Epoch, since, task.Reason, taskState(task))
+	}
+	return t.Write(w)
+}
+
+// taskState is a task's state in a few words.
+func taskState(t *client.Task) string {
+	state := t.Status
+	if e := t.Execution; e != nil && e.Phase != "watched" {
+		state = e.Phase
+		switch {
+		case e.Health == "unhealthy":
+			state += ", unhealthy"
+		case (e.Phase == "waiting" || e.Phase == "finished") && e.Exit != "":
+			state += ", " + e.Exit
+		case (e.Phase == "waiting" || e.Phase == "refused") && e.Detail != "": // a push has no exit
+			state += ": " + e.Detail
+		}
+	}
+	if t.Status == "unassigned" && t.Why != "" {
+		state += ": " + t.Why
+	}
+	if t.Stale {
+		state += " (as last known: no majority answers)"
+	}
+	return state
+}
+
+// ago formats a duration in its largest unit.
+func ago(d time.Duration) string {
+	switch {
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", max(int(d.Seconds()), 0))
+	case d < time.Hour:
+		return fmt.Sprintf("%d min", int(d.Minutes()))
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h", int(d.Hours()))
+	}
+	return fmt.Sprintf("%d days", int(d.Hours()/24))
+}
+
+func showTask(a *cli.App, form cli.Format, t *client.Task) error {
+	return a.Show(form, t.Raw, func(w io.Writer) error { return taskSheet(w, t) })
+}
+
+// taskSheet prints the details of a task.
+func taskSheet(w io.Writer, t *client.Task) error {
+	head := &cli.Table{}
+	head.Add("task", t.Task)
+	head.Add("group", t.Group)
+	if t.Kind == "application" {
+		head.Add("does", taskDoes(t))
+	}
+	head.Add("state", taskState(t))
+	addHolders(head, t)
+	if e := t.Execution; e != nil {
+		if e.PID != 0 {
+			head.Add("process", e.PID)
+		}
+		if e.Restarts > 0 {
+			head.Add("restarts", e.Restarts)
+		}
+		if e.Exit != "" {
+			head.Add("last end", e.Exit)
+		}
+		if !strings.Contains(taskState(t), e.Detail) {
+			head.Add("detail", e.Detail)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.Labels)) {
+		head.Add("label "+name, t.Labels[name])
+	}
+	if len(t.Payload) > 0 {
+		head.Add("payload", cli.Cell(t.Payload))
+	}
+	if t.Kind == "verify" || t.Kind == "backup" {
+		schedule := t.Schedule
+		if schedule == "" {
+			schedule = "on request"
+		}
+		head.Add("schedule", schedule)
+	}
+	if err := head.Write(w); err != nil {
+		return err
+	}
+	if err := runTable(w, t.Runs); err != nil {
+		return err
+	}
+	if slices.Contains(t.Truncated, "runs") {
+		fmt.Fprintln(w, "\nearlier runs are not kept")
+	}
+	if len(t.History) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	history := cli.NewTable(w, "EPOCH", "HOLDER", "SINCE", "REASON", "WHY")
+	for i := len(t.History) - 1; i >= 0; i-- {
+		h := t.History[i]
+		holder := orNobody(h.Holder)
+		if h.Slot != "" {
+			holder += " (" + h.Slot + ")"
+		}
+		history.Add(h.Epoch, holder, h.Since.UTC().Format(time.RFC3339), h.Reason, h.Why)
+	}
+	if err := history.Write(w); err != nil || !slices.Contains(t.Truncated, "history") {
+		return err
+	}
+	_, err := fmt.Fprintln(w, "\nthere may be earlier ones: --history shows all that were recorded")
+	return err
+}
+
+// addHolders adds a line for each holder.
+func addHolders(head *cli.Table, t *client.Task) {
+	if len(t.Holders) == 0 && t.Holder != "" {
+		head.Add("holder", fmt.Sprintf("%s, epoch %d", t.Holder, t.Epoch))
+	}
+	for _, h := range t.Holders {
+		switch {
+		case h.Holder == "":
+			head.Add("holder", "nobody ("+h.Slot+")")
+		case h.Execution != nil:
+			head.Add("holder", fmt.Sprintf("%s, epoch %d (%s), %s", h.Holder, h.Epoch, h.Slot, h.Execution.Phase))
+		default:
+			head.Add("holder", fmt.Sprintf("%s, epoch %d (%s)", h.Holder, h.Epoch, h.Slot))
+		}
+	}
+}
+
+func taskDoes(t *client.Task) string {
+	switch {
+	case len(t.Run) > 0:
+		return "runs " + strings.Join(t.Run, " ")
+	case t.Webhook != "":
+		return "calls " + t.Webhook
+	}
+	return "nothing: the application watches"
+}
+
+func runSheet(w io.Writer, r *client.TaskRun) error {
+	t := &cli.Table{}
+	t.Add("task", r.Task)
+	t.Add("group", r.Group)
+	t.Add("node", r.Node)
+	t.Add("status", r.Status)
+	t.Add("started", r.Started.UTC().Format(time.RFC3339))
+	if !r.Ended.IsZero() {
+		t.Add("took", r.Ended.Sub(r.Started).Round(time.Millisecond))
+	}
+	if r.Detail != "" {
+		t.Add("detail", r.Detail)
+	}
+	names, values := cli.Members(r.Result)
+	for i, name := range names {
+		t.Add(name, cli.Cell(values[i]))
+	}
+	return t.Write(w)
+}
+
+// runTable shows the last runs, the newest first.
+func runTable(w io.Writer, runs []client.TaskRun) error {
+	if len(runs) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	t := cli.NewTable(w, "RUN", "NODE", "BY", "STARTED", "TOOK", "STATUS", "DETAIL")
+	for _, r := range runs {
+		took := ""
+		if !r.Ended.IsZero() {
+			took = r.Ended.Sub(r.Started).Round(time.Millisecond).String()
+		}
+		t.Add(r.ID, r.Node, r.By, r.Started.UTC().Format(time.RFC3339), took, r.Status, r.Detail)
+	}
+	return t.Write(w)
+}

@@ -1,0 +1,18 @@
+package run
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+)
+
+// Commands returns the commands of this package.
+func Commands(a *cli.App) []*cobra.Command {
+	return slices.Concat(
+		cli.InSection(cli.SectionRun, devCommand(a), serveCommand(a), certCommand(a)),
+		cli.InSection(cli.SectionOperate, debugCommand(a)),
+		[]*cobra.Command{keepCommand(a)},
+	)
+}

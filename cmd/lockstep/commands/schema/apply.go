@@ -1,0 +1,183 @@
+package schema
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/schemachange"
+	"lockstep/router/client"
+)
+
+func schemaApply(a *cli.App) *cobra.Command {
+	var (
+		conn   cli.Connection
+		form   cli.Format
+		option client.SchemaOptions
+		yes    bool
+	)
+	c := &cobra.Command{
+		Use:   "apply GROUP FILE",
+		Short: "Replace a group's schema and wait until it is in effect",
+		Long: `Replace a group's schema with the YAML or JSON document in FILE (- is standard input),
+and wait until it is in effect. Tables and columns that the document lacks are dropped
+with their data; "schema restore" can undo that for a day. To rename one, use
+renamed_from.
+
+On a terminal the command lists what the change drops, deletes or breaks, and asks for the
+group's name. In a script it lists that on standard error and continues, unless
+--drops=refuse or --breaks=refuse is given.
+
+New indexes and checks scan their table in batches, while the group keeps working with
+the old schema. The change continues after --timeout; repeat the command to wait for it.`,
+		Example: "  lockstep schema apply bank schema.yaml",
+		Args:    cobra.ExactArgs(2),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			return putSchema(a, cmd, &conn, form, args[0], args[1], option, yes)
+		}),
+	}
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	c.Flags().BoolVar(&yes, "yes", false, "drop and break without asking")
+	refusalFlags(c, &option)
+	c.Flags().BoolVar(&option.DryRun, "dry-run", false, "check against the current schema and change nothing")
+	c.Flags().StringVar(&option.IfMatch, "if-match", "", "only if the current schema has this `ETAG`")
+	c.Flags().Uint32Var(&option.Language, "language", 0, "switch the unchanged schema to this language `VERSION`, which every copy must support")
+	return c
+}
+
+func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Format, group, file string, o client.SchemaOptions, yes bool) error {
+	doc, err := a.Document("", file)
+	if err != nil {
+		return err
+	}
+	conn.NeedsMajority(cmd)
+	cl, err := conn.Client()
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	put := func(o client.SchemaOptions) (json.RawMessage, error) {
+		ctx, cancel := conn.Context(cmd)
+		defer cancel()
+		defer a.Progress(schemachange.Progress(ctx, cl, group, o.DryRun))()
+		return cl.PutSchema(ctx, group, doc, o)
+	}
+	answer, refusal := putConfirmed(cmd.Context(), a, cl, group, o, yes, put)
+	if p, ok := errors.AsType[*client.Problem](refusal); ok && o.DryRun && (p.Code == codeDrops || p.Code == codeBreaks) {
+		answer = p.Raw // it has the plan, which a check is for
+	} else if refusal != nil {
+		return refusal
+	}
+	if o.DryRun {
+		warnOfSchema(a, file, doc)
+	}
+	return errors.Join(refusal, a.Show(form, answer, func(w io.Writer) error {
+		return schemaText(w, group, answer, o.DryRun)
+	}))
+}
+
+type schemaAnswer struct {
+	Code    string `json:"code"` // of a refusal
+	Changed bool   `json:"changed"`
+	Plan    struct {
+		Adds    []string `json:"adds"`
+		Changes []string `json:"changes"`
+		Drops   []string `json:"drops"`
+		Lost    []lost   `json:"lost"`
+		Passes  []struct {
+			Table string   `json:"table"`
+			For   []string `json:"for"`
+			Rows  uint64   `json:"rows"`
+			All   bool     `json:"all"`
+		} `json:"passes"`
+
+		Warnings []string `json:"warnings"`
+
+		Renames, Retires []struct{ Place, From string }
+		dependants
+	} `json:"plan"`
+}
+
+// schemaText prints what a document changed or would change.
+func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) error {
+	var result schemaAnswer
+	if err := cli.DecodeAnswer(answer, &result); err != nil {
+		return err
+	}
+	done := "applied"
+	switch {
+	case result.Code != "":
+		done = "refused, nothing was changed"
+	case dry && len(result.Plan.Dependants) > 0:
+		done = "correct, nothing was changed; applying it would break something"
+	case dry && result.Changed:
+		done = "correct, nothing was changed"
+	case !result.Changed:
+		done = "this is the schema that the group has"
+	}
+	lines := []string{group + ": " + done}
+	for _, l := range result.Plan.Lost {
+		if l.Deletes != "" {
+			lines = append(lines, fmt.Sprintf("  deletes  %s, %s", l.Place, l.extent()))
+		}
+	}
+	for _, part := range []struct {
+		what, after string
+		names       []string
+	}{
+		{"drops", ", with all its data", result.Plan.Drops}, // first: it matters most
+		{"changes", "", result.Plan.Changes},
+		{"adds", "", result.Plan.Adds},
+	} {
+		for _, name := range part.names {
+			after := part.after
+			if strings.Contains(name, ".indexes.") || strings.Contains(name, ".checks[") || strings.HasPrefix(name, "procedures.") || strings.HasPrefix(name, "schedules.") || isExpiry(name) {
+				after = ""
+			}
+			if part.what == "changes" && strings.Contains(name, ".columns.") {
+				after = ": from replaces its value in every row"
+			}
+			for _, l := range result.Plan.Lost {
+				if l.Place == name && l.Deletes == "" {
+					after += ", " + l.extent()
+				}
+			}
+			lines = append(lines, fmt.Sprintf("  %-8s %s%s", part.what, name, after))
+		}
+	}
+	if dry { // otherwise they were warnings
+		for _, sentence := range result.Plan.sentences() {
+			lines = append(lines, "  breaks   "+sentence)
+		}
+	}
+	for _, text := range result.Plan.Warnings {
+		lines = append(lines, "  warns    "+text)
+	}
+	for _, r := range result.Plan.Renames {
+		lines = append(lines, fmt.Sprintf("  renames  %s to %s; both names work", r.From, r.Place))
+	}
+	for _, r := range result.Plan.Retires {
+		lines = append(lines, fmt.Sprintf("  retires  %s, the old name of %s", r.From, r.Place))
+	}
+	for _, p := range result.Plan.Passes {
+		rows := fmt.Sprintf("the %d rows", p.Rows)
+		if !p.All {
+			rows = fmt.Sprintf("more than %d rows", p.Rows)
+		}
+		lines = append(lines, fmt.Sprintf("  %-8s %s of tables.%s, for %s", "looks at", rows, p.Table, strings.Join(p.For, ", ")))
+	}
+	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
+	return err
+}
+
+// isExpiry reports whether a place of a plan is the field expires of a table.
+func isExpiry(place string) bool {
+	parts := strings.Split(place, ".")
+	return len(parts) == 3 && parts[0] == "tables" && parts[2] == "expires"
+}

@@ -1,0 +1,197 @@
+package schema
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/schemachange"
+	"lockstep/cmd/lockstep/schematest"
+	"lockstep/engine/lang"
+	"lockstep/engine/schema"
+	"lockstep/router/client"
+)
+
+func schemaCheck(a *cli.App) *cobra.Command {
+	var (
+		conn   cli.Connection
+		form   cli.Format
+		base   baseline
+		option = client.SchemaOptions{DryRun: true}
+	)
+	c := &cobra.Command{
+		Use:   "check [GROUP] FILE",
+		Short: "Check a schema and change nothing",
+		Long: `Compile and type-check a schema document. This needs no server.
+
+With a group, also compare the document with the current schema and test new indexes and
+checks on the rows. The command lists additions, changes, drops and offending rows. It
+warns of the callers, roles, delayed calls, consumers and feeds that the change breaks.
+
+With --against, compare it with another file instead, without a cluster. The exit code is
+1 if the change is invalid, drops data or breaks callers; --allow accepts the last two.`,
+		Example: `  lockstep schema check schema.yaml
+  lockstep schema check bank schema.yaml
+  lockstep schema check schema.yaml --against deployed.yaml`,
+		Args: cobra.RangeArgs(1, 2),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("against") || cmd.Flags().Changed("allow") {
+				return checkAgainst(a, form, base, option, args)
+			}
+			if len(args) == 1 {
+				if option.RefuseDrops || option.RefuseBreaks {
+					return cli.Usagef("--drops and --breaks need a group or --against to compare with")
+				}
+				return checkSchema(a, args[0])
+			}
+			return putSchema(a, cmd, &conn, form, args[0], args[1], option, true)
+		}),
+	}
+	base.flags(c)
+	refusalFlags(c, &option)
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	return c
+}
+
+// checkSchema compiles a document locally.
+func checkSchema(a *cli.App, file string) error {
+	src, err := a.Document("", file)
+	if err != nil {
+		return err
+	}
+	problems, err := compileSchema(src)
+	if err != nil {
+		return err
+	}
+	if len(problems) == 0 {
+		warnOfSchema(a, file, src)
+		_, err := fmt.Fprintf(a.Out, "%s: correct\n", file)
+		return err
+	}
+	return cli.Exit(cli.ExitRefused, cli.ProblemsOf(file, problems))
+}
+
+// warnOfSchema prints the probable mistakes of a document that was found valid.
+func warnOfSchema(a *cli.App, file string, src []byte) {
+	if doc, problems := schema.Parse(src); len(problems) == 0 {
+		for _, w := range schematest.Warnings(doc) {
+			fmt.Fprintf(a.Err, "%s:%d: warning: %s: %s\n", file, w.Line, w.Pointer, w.Detail)
+		}
+	}
+}
+
+func compileSchema(src []byte) ([]schema.Problem, error) {
+	doc, problems := schema.Parse(src)
+	if len(problems) > 0 {
+		return problems, nil
+	}
+	env, err := lang.NewEnv()
+	if err != nil {
+		return nil, fmt.Errorf("making the language's environment: %w", err)
+	}
+	// The document may be meant for a newer language version.
+	return schematest.Compile(env, doc), nil
+}
+
+func schemaDiff(a *cli.App) *cobra.Command {
+	var form cli.Format
+	c := &cobra.Command{
+		Use:   "diff OLD NEW",
+		Short: "Compare two schema files, without a cluster",
+		Long: `List what the schema in NEW drops, renames, converts, changes and adds, and what breaks
+existing callers. One of the files may be - for standard input.
+
+The exit code is 0 if the schemas are the same, 1 if they differ, and 2 if a file is
+invalid or NEW can't replace OLD.`,
+		Example: "  git show main:schema.yaml | lockstep schema diff - schema.yaml",
+		Args:    cobra.ExactArgs(2),
+		RunE: a.Runs(func(_ *cobra.Command, args []string) error {
+			r, err := reviewFiles(a, form, args[0], args[1])
+			switch {
+			case err != nil:
+				return cli.Exit(cli.ExitUsage, err)
+			case r.Changed:
+				return cli.Exit(cli.ExitRefused, nil)
+			}
+			return nil
+		}),
+	}
+	form.AddFlag(c)
+	return c
+}
+
+// baseline holds the flags of schema check that compare two files.
+type baseline struct {
+	file  string
+	allow []string
+}
+
+func (b *baseline) flags(c *cobra.Command) {
+	c.Flags().StringVar(&b.file, "against", "", "compare with the schema in `FILE`; fail if the change drops data or breaks callers")
+	c.Flags().StringSliceVar(&b.allow, "allow", nil, "with --against: accept these `KINDS` of changes: drops, breaks")
+}
+
+// checkAgainst fails if a change is invalid, or is dangerous and was not allowed.
+func checkAgainst(a *cli.App, form cli.Format, b baseline, o client.SchemaOptions, args []string) error {
+	switch {
+	case b.file == "":
+		return cli.Usagef("--against: give the file with the old schema")
+	case len(args) > 1:
+		return cli.Usagef("give a group or --against, not both")
+	case o.RefuseDrops && slices.Contains(b.allow, "drops"), o.RefuseBreaks && slices.Contains(b.allow, "breaks"):
+		return cli.Usagef("--allow accepts what another flag refuses; give only one of them")
+	}
+	for _, kind := range b.allow {
+		if kind != "drops" && kind != "breaks" {
+			return cli.Usagef("--allow: %q is unknown; use drops, breaks or both", kind)
+		}
+	}
+	r, err := reviewFiles(a, form, b.file, args[0])
+	if err != nil {
+		return err
+	}
+	drops, breaks := r.DropsData && !slices.Contains(b.allow, "drops"), r.BreaksCallers && !slices.Contains(b.allow, "breaks")
+	switch {
+	case drops && breaks:
+		return errors.New("the change drops data and breaks callers; to rename something, use renamed_from; to accept the change, add --allow drops,breaks")
+	case drops:
+		return errors.New("the change drops data; to rename something, use renamed_from; to accept the change, add --allow drops")
+	case breaks:
+		return errors.New("the change breaks callers; to accept it, add --allow breaks")
+	case o.RefuseBreaks && r.BreaksFeed:
+		return errors.New("the change breaks readers of the feed; to accept it, leave out --breaks=refuse")
+	}
+	return nil
+}
+
+// reviewFiles compares two schema files and prints the result.
+func reviewFiles(a *cli.App, form cli.Format, oldFile, newFile string) (*schemachange.Review, error) {
+	if oldFile == "-" && newFile == "-" {
+		return nil, cli.Usagef("only one of the two schemas can come from standard input")
+	}
+	was, err := a.Document("", oldFile)
+	if err != nil {
+		return nil, err
+	}
+	is, err := a.Document("", newFile)
+	if err != nil {
+		return nil, err
+	}
+	r, invalid := schemachange.Compare(oldFile, was, newFile, is)
+	if r == nil || invalid != nil && form == cli.FormatTable {
+		return nil, invalid
+	}
+	return r, errors.Join(invalid, a.ShowValue(form, r, func(w io.Writer) error {
+		relation := "is the same schema as"
+		if r.Changed {
+			relation = "differs from"
+		}
+		_, err := fmt.Fprintf(w, "%s %s %s\n%s", newFile, relation, oldFile, r.Lines())
+		return err
+	}))
+}

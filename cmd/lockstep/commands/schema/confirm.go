@@ -1,0 +1,280 @@
+package schema
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+)
+
+// lost is a table, a column or a topic that loses data in a schema change.
+type lost struct {
+	Place   string `json:"place"`
+	Rows    uint64 `json:"rows"`
+	All     bool   `json:"all"`
+	Deletes string `json:"deletes"` // which rows; empty for a drop
+	Expired uint64 `json:"expired"`
+}
+
+func (l *lost) isTopic() bool { return strings.HasPrefix(l.Place, "topics.") }
+
+// isTableOrColumn reports whether the loss is a drop that can be restored or renamed instead.
+func (l *lost) isTableOrColumn() bool { return !l.isTopic() && l.Deletes == "" }
+
+// extent formats the number of affected rows or messages.
+func (l *lost) extent() string {
+	switch {
+	case l.Deletes != "" && !l.All:
+		return fmt.Sprintf("%s: at least %s at once, and others when their time comes", l.Deletes, cli.Counted(l.Expired, "row"))
+	case l.Deletes != "":
+		return fmt.Sprintf("%s: %s at once, and %d later", l.Deletes, cli.Counted(l.Expired, "row"), l.Rows-l.Expired)
+	case l.isTopic():
+		return cli.Counted(l.Rows, "message") + " and all consumers"
+	}
+	rows := cli.Counted(l.Rows, "row")
+	if !l.All {
+		rows = "more than " + rows
+	}
+	if strings.Contains(l.Place, ".columns.") {
+		return "in " + rows
+	}
+	return rows
+}
+
+// dropsRefused is the server's refusal to drop data or to break dependants.
+type dropsRefused struct {
+	Plan struct {
+		Adds []string `json:"adds"`
+		Lost []lost   `json:"lost"`
+		dependants
+	} `json:"plan"`
+	Dropping struct {
+		Schema       uint64 `json:"schema"`
+		Revision     uint64 `json:"revision"`
+		LogFromStart bool   `json:"log_from_start"`
+		Kept         bool   `json:"kept"`
+	} `json:"dropping"`
+}
+
+// putFunc sends a schema change.
+type putFunc func(client.SchemaOptions) (json.RawMessage, error)
+
+// putConfirmed makes a change after confirming its plan, unless yes is set. The change is conditional
+// on the schema version that was checked, so only the confirmed data is dropped. If that version has
+// changed, it starts over.
+func putConfirmed(ctx context.Context, a *cli.App, cl *client.Client, group string, o client.SchemaOptions, yes bool, put putFunc) (answer json.RawMessage, err error) {
+	if yes || o.DryRun {
+		if answer, err = put(o); !o.DryRun { // a check has them in its output
+			warnOfBreaks(a, group, answer, err)
+		}
+		return answer, err
+	}
+	for {
+		answer, err = putCarefully(a, o, put)
+		p, refused := errors.AsType[*client.Problem](err)
+		if !refused || (p.Code != codeDrops || o.RefuseDrops) && (p.Code != codeBreaks || o.RefuseBreaks) {
+			warnOfBreaks(a, group, answer, err)
+			return answer, err
+		}
+		var r dropsRefused
+		if err := cli.DecodeAnswer(p.Raw, &r); err != nil {
+			return nil, err
+		}
+		if !o.RefuseDrops || len(r.Plan.Lost) == 0 { // otherwise the next request is refused
+			if err := a.Confirm(r.destruction(ctx, cl, group)); err != nil {
+				return nil, err
+			}
+		}
+		agreed := o
+		agreed.IfMatch = strconv.Quote(strconv.FormatUint(r.Dropping.Schema, 10))
+		if answer, err = put(agreed); err == nil && len(r.Plan.Lost) > 0 {
+			noteLastRevision(a, &r, answer)
+		}
+		if o.IfMatch != "" || !client.HasCode(err, "changed") {
+			return answer, err
+		}
+	}
+}
+
+// putCarefully sends a change so that it is refused if it needs a confirmation. A script only gets a
+// warning of breaks.
+func putCarefully(a *cli.App, o client.SchemaOptions, put putFunc) (json.RawMessage, error) {
+	o.RefuseDrops = o.RefuseDrops || o.Language == 0
+	if !o.RefuseBreaks && cli.IsInteractive(a.In) && cli.IsInteractive(a.Err) {
+		asking := o
+		asking.RefuseBreaks = true
+		answer, err := put(asking)
+		// An earlier version doesn't know the parameter.
+		if p, ok := errors.AsType[*client.Problem](err); !ok || !strings.HasPrefix(p.Detail, `"breaks" is not a parameter`) {
+			return answer, err
+		}
+	}
+	return put(o)
+}
+
+// destruction describes the refused plan for the question.
+func (r *dropsRefused) destruction(ctx context.Context, cl *client.Client, group string) *cli.Destruction {
+	if len(r.Plan.Lost) == 0 {
+		return &cli.Destruction{Does: "breaks what depends on the schema of " + group, Name: group, Parts: r.Plan.sentences(), Back: "--yes skips this question."}
+	}
+	d := &cli.Destruction{Does: "drops data of " + group, Name: group, Back: restoreHint(ctx, cl, group, r)}
+	renamable := false
+	for _, l := range r.Plan.Lost {
+		renamable = renamable || l.isTableOrColumn()
+		d.Parts = append(d.Parts, l.Place+", "+l.extent())
+	}
+	if renamable && len(r.Plan.Adds) > 0 {
+		d.Back += "\nTo rename instead, add renamed_from: OLD_NAME under the new name."
+	}
+	for _, line := range r.Plan.sentences() {
+		d.Parts = append(d.Parts, "warning: "+line)
+	}
+	return d
+}
+
+// noteLastRevision prints the last revision with the dropped data, if the group advanced during the
+// confirmation.
+func noteLastRevision(a *cli.App, r *dropsRefused, answer json.RawMessage) {
+	var done struct{ Version uint64 }
+	if json.Unmarshal(answer, &done) == nil && !r.Dropping.Kept && r.Dropping.LogFromStart && done.Version > r.Dropping.Revision+1 {
+		fmt.Fprintf(a.Err, "The last revision with this data is now %d.\n", done.Version-1)
+	}
+}
+
+// restoreHint explains how to get dropped data back.
+func restoreHint(ctx context.Context, cl *client.Client, group string, r *dropsRefused) string {
+	drops := slices.DeleteFunc(slices.Clone(r.Plan.Lost), func(l lost) bool { return !l.isTableOrColumn() })
+	name, what := "TABLE[.COLUMN]", "a dropped table or column"
+	if len(drops) == 1 {
+		name = strings.Replace(strings.TrimPrefix(drops[0].Place, "tables."), ".columns.", ".", 1)
+		what = name
+	}
+	const restore = "To get %s back within a day: lockstep schema restore %s %s"
+	switch {
+	case r.Dropping.Kept:
+		return fmt.Sprintf(restore, "it", group, name)
+	case len(drops) > 0 && len(drops) < len(r.Plan.Lost): // every format with topics or expiry keeps drops
+		return fmt.Sprintf(restore, what, group, name) + "\nThe rest is not kept. " + historyHint(ctx, cl, group, r)
+	}
+	return historyHint(ctx, cl, group, r)
+}
+
+// historyHint explains how to get data back that the group doesn't keep.
+func historyHint(ctx context.Context, cl *client.Client, group string, r *dropsRefused) string {
+	if r.Dropping.LogFromStart {
+		return fmt.Sprintf("To get it back, as long as the log reaches back to the group's beginning: lockstep group fork %s@%d %s-before", group, r.Dropping.Revision, group)
+	}
+	const compacted = "The log no longer reaches back to the group's beginning"
+	ctx, cancel := context.WithTimeout(ctx, listBackupsTimeout)
+	defer cancel()
+	doc, err := cl.Backups(ctx, group)
+	var list struct {
+		Backups []struct {
+			Name, Place, Node string
+			Time              time.Time
+			Log               bool
+		}
+		Places []struct {
+			Place    string
+			Encrypts bool
+		}
+	}
+	if err == nil {
+		err = json.Unmarshal(doc, &list)
+	}
+	if err != nil {
+		return compacted + ", and its backups could not be listed: " + err.Error()
+	}
+	for _, b := range list.Backups { // the newest first
+		if b.Log {
+			continue
+		}
+		at, key := ", on node "+b.Node, ""
+		if strings.HasPrefix(b.Place, "s3://") {
+			at = ""
+		}
+		for _, p := range list.Places {
+			if p.Place == b.Place && p.Encrypts {
+				key = " --identity KEY"
+			}
+		}
+		return fmt.Sprintf("%s. To restore it from the last backup, at %s%s: lockstep restore '%s/%s' --group %s-before%s", compacted, b.Time.Format(time.RFC3339), at, b.Place, b.Name, group, key)
+	}
+	return fmt.Sprintf("%s, and there is no backup: the data can't be restored. To keep a copy, do this first: lockstep group fork %s %s-before", compacted, group, group)
+}
+
+const listBackupsTimeout = 10 * time.Second
+
+// dependants is the part of a plan that lists what a change breaks.
+type dependants struct {
+	Dependants []struct{ Kind, Name, Detail string } `json:"dependants"`
+	More       int                                   `json:"more_dependants"`
+}
+
+func (d *dependants) sentences() (lines []string) {
+	for _, one := range d.Dependants {
+		lines = append(lines, one.Detail)
+	}
+	if d.More > 0 {
+		lines = append(lines, fmt.Sprintf("%d more", d.More))
+	}
+	return lines
+}
+
+// refuseFlag is --drops or --breaks. Like the API's parameter, it has one value.
+type refuseFlag struct{ set *bool }
+
+func (f refuseFlag) Type() string { return "refuse" }
+
+func (f refuseFlag) String() string {
+	if f.set != nil && *f.set {
+		return "refuse"
+	}
+	return ""
+}
+
+func (f refuseFlag) Set(text string) error {
+	if *f.set = text == "refuse"; !*f.set {
+		return errors.New("write refuse")
+	}
+	return nil
+}
+
+func breaksFlag(c *cobra.Command, refuse *bool) {
+	c.Flags().Var(refuseFlag{refuse}, "breaks", "fail if the change breaks callers, roles, delayed calls, consumers or readers of the feed")
+}
+
+func refusalFlags(c *cobra.Command, o *client.SchemaOptions) {
+	c.Flags().Var(refuseFlag{&o.RefuseDrops}, "drops", "fail if the change drops or deletes data")
+	breaksFlag(c, &o.RefuseBreaks)
+}
+
+// warnOfBreaks prints what a change breaks to standard error, which a script's log has whatever
+// becomes of the output. It takes the result of the request.
+func warnOfBreaks(a *cli.App, group string, answer json.RawMessage, err error) {
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == codeBreaks {
+		answer = p.Raw
+	}
+	var result struct{ Plan dependants }
+	if json.Unmarshal(answer, &result) != nil {
+		return
+	}
+	for _, line := range result.Plan.sentences() {
+		fmt.Fprintf(a.Err, "%s: warning: %s\n", group, cli.Plain(line))
+	}
+}
+
+// The codes of refusals that have a plan.
+const (
+	codeDrops  = "drops_data"
+	codeBreaks = "breaks_dependants"
+)

@@ -1,0 +1,139 @@
+package schema
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+)
+
+func schemaRestore(a *cli.App) *cobra.Command {
+	var (
+		conn   cli.Connection
+		form   cli.Format
+		option client.RestoreDropOptions
+		yes    bool
+	)
+	c := &cobra.Command{
+		Use:   "restore GROUP TABLE[.COLUMN]",
+		Short: "Bring back a dropped table or column",
+		Long: `Bring back a dropped table or column with its data. Drops are kept for at least a day;
+"lockstep schema show" lists them.
+
+A table gets its indexes and checks back. Rows that were inserted after the drop of a
+column get its default, or null. If there are such rows, a required column without a
+default becomes optional.`,
+		Example: `  lockstep schema restore shop orders
+  lockstep schema restore shop customers.city --as old_city`,
+		Args: cobra.ExactArgs(2),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			conn.NeedsMajority(cmd)
+			ctx, cl, release, err := conn.Open(cmd)
+			if err != nil {
+				return err
+			}
+			defer release()
+			drops, err := cl.Drops(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			restore := func(o client.SchemaOptions) (json.RawMessage, error) {
+				ctx, cancel := conn.Context(cmd)
+				defer cancel()
+				asked := option
+				asked.RefuseBreaks, asked.IfMatch = o.RefuseBreaks, o.IfMatch
+				return cl.RestoreDrop(ctx, args[0], args[1], asked)
+			}
+			answer, err := putConfirmed(cmd.Context(), a, cl, args[0], client.SchemaOptions{RefuseBreaks: option.RefuseBreaks}, yes, restore)
+			if err != nil {
+				return err
+			}
+			return a.Show(form, answer, func(w io.Writer) error {
+				ctx, cancel := conn.Context(cmd)
+				defer cancel()
+				return restoredDropText(w, args[0], args[1], option, cameBackOptional(ctx, cl, args[0], args[1], option, drops))
+			})
+		}),
+	}
+	conn.AddFlags(c)
+	form.AddFlag(c)
+	c.Flags().StringVar(&option.As, "as", "", "give the table or column this `NAME`")
+	c.Flags().Uint64Var(&option.Revision, "revision", 0, "the `REVISION` of the drop, if the name was dropped more than once")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	breaksFlag(c, &option.RefuseBreaks)
+	return c
+}
+
+// cameBackOptional reports whether a required column was restored as an optional one. The list of
+// drops only says that it may.
+func cameBackOptional(ctx context.Context, cl *client.Client, group, name string, o client.RestoreDropOptions, drops []client.Drop) bool {
+	may := slices.ContainsFunc(drops, func(d client.Drop) bool {
+		return d.BecomesOptional && d.Name == name && (o.Revision == 0 || o.Revision == d.Revision)
+	})
+	if !may {
+		return false
+	}
+	var doc struct {
+		Tables map[string]struct {
+			Columns map[string]struct{ Optional bool }
+		}
+	}
+	s, err := cl.Schema(ctx, group)
+	if err != nil || json.Unmarshal(s.Document, &doc) != nil {
+		return true
+	}
+	table, column, _ := strings.Cut(name, ".")
+	return doc.Tables[table].Columns[cmp.Or(o.As, column)].Optional
+}
+
+func restoredDropText(w io.Writer, group, name string, o client.RestoreDropOptions, optional bool) error {
+	text := group + ": restored " + name
+	if o.As != "" {
+		text += " as " + o.As
+	}
+	if optional {
+		text += "\nThe column is now optional, because it has no default for rows inserted after the drop." +
+			"\nIn your file, mark it optional, or make it required again with from: \"old." + cmp.Or(o.As, name[strings.LastIndex(name, ".")+1:]) + "\"."
+	}
+	_, err := fmt.Fprintf(w, "%s\nAdd it to your schema file, or the next apply drops it again. For its definition: lockstep schema show %s --output=yaml\n", text, group)
+	return err
+}
+
+func schemaPurge(a *cli.App) *cobra.Command {
+	var revision uint64
+	var purged string
+	c := a.RequestCommand(&cobra.Command{
+		Use:   "purge GROUP TABLE[.COLUMN]",
+		Short: "Give up a dropped table or column before its day is over",
+		Long: `Give up a dropped table or column for good, so that "schema restore" can't bring it back.
+"lockstep schema show" lists the drops that are kept.
+
+A table's rows leave the disk when no earlier revision needs them. A column's values leave it
+when their rows are next written. Backups that were made before still have the data.`,
+		Example: "  lockstep schema purge shop customers.city",
+		Args:    cobra.ExactArgs(2),
+	}, cli.Request{
+		What: func(args []string) string { return "purging " + args[1] },
+		Do: func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error) {
+			purged = args[0] + ": purged " + args[1]
+			return cl.PurgeDrop(ctx, args[0], args[1], revision)
+		},
+		Table: func(w io.Writer, _ json.RawMessage) error {
+			_, err := fmt.Fprintln(w, purged)
+			return err
+		},
+		Destroys: func(_ context.Context, _ *client.Client, args []string) *cli.Destruction {
+			return &cli.Destruction{Does: "deletes the dropped " + cli.Plain(args[1]) + " of " + cli.Plain(args[0]), Name: args[1], NeedsYes: true}
+		},
+	})
+	c.Flags().Uint64Var(&revision, "revision", 0, "the `REVISION` of the drop, if the name was dropped more than once")
+	return c
+}

@@ -1,0 +1,172 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
+)
+
+// runLogEvery is the time between progress lines if standard error is no terminal.
+const runLogEvery = 10 * time.Second
+
+// tableRun is one use of lockstep schema run.
+type tableRun struct {
+	*cli.App
+	conn                   cli.Connection
+	form                   cli.Format
+	batch                  client.OverBatch
+	rows                   int
+	again, restart, status bool
+
+	cl    *client.Client
+	group string
+}
+
+func schemaRun(a *cli.App) *cobra.Command {
+	r := &tableRun{App: a}
+	c := &cobra.Command{
+		Use:   "run GROUP PROCEDURE --over TABLE [NAME=TEXT | NAME:=JSON]…",
+		Short: "Call a procedure once for every row of a table",
+		Long: `Call a procedure exactly once for every row of a table, in small transactions. Each
+param gets the row's column of the same name, unless you give it a value.
+
+The group records the progress. Repeat the command to continue an interrupted run.
+After a finished run, the command changes nothing unless you add --again.
+
+If a call aborts, the run stops at that row and names it.`,
+		Example: `  lockstep schema run shop move_address --over customers
+  lockstep schema run shop raise_price --over products percent:=3 --again`,
+		Args: cobra.MinimumNArgs(2),
+		RunE: a.Runs(r.command),
+	}
+	r.conn.AddFlags(c)
+	r.form.AddFlag(c)
+	f := c.Flags()
+	f.StringVar(&r.batch.Table, "over", "", "call the procedure for the rows of `TABLE`")
+	f.IntVar(&r.rows, "batch", 500, "at most `N` rows in one transaction")
+	f.BoolVar(&r.batch.SkipFailed, "skip-failed", false, "skip rows whose call aborts, and list them on standard error")
+	f.BoolVar(&r.again, "again", false, "start a new run if the last one has finished")
+	f.BoolVar(&r.restart, "restart", false, "start at the first row even if the last run is unfinished")
+	f.BoolVar(&r.status, "status", false, "only check the params and show the progress")
+	return c
+}
+
+func (r *tableRun) command(cmd *cobra.Command, args []string) (err error) {
+	switch {
+	case r.batch.Table == "":
+		return cli.Usagef("name the table with --over TABLE")
+	case r.rows < 1 || r.rows > client.MaxOverRows:
+		return cli.Usagef("--batch is a number from 1 to %d", client.MaxOverRows)
+	case r.status && (r.again || r.restart || r.batch.SkipFailed):
+		return cli.Usagef("--status runs nothing: leave out --again, --restart and --skip-failed")
+	}
+	r.group, r.batch.Procedure = args[0], args[1]
+	if r.batch.Params, err = cli.ParseParams(args[2:]); err != nil {
+		return err
+	}
+	if r.cl, err = r.conn.Client(); err != nil {
+		return err
+	}
+	defer r.cl.Close()
+	p, err := r.send(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if r.status {
+		return r.report(p)
+	}
+	r.batch.Run, r.batch.Rows = p.Run, r.rows
+	fresh := p.Run == 0 || r.restart || p.Done && r.again
+	if fresh {
+		r.batch.Run++
+	}
+	// A finished run gets a batch too, because the group then compares the params.
+	last, err := r.batches(cmd.Context())
+	switch {
+	case client.HasCode(err, "conflict") && p.Done && !fresh:
+		fmt.Fprintln(r.Err, "The last run has finished. Add --again to start a new one.")
+	case client.HasCode(err, "conflict"):
+		fmt.Fprintln(r.Err, "Continue the latest run with its params, or abandon it with --restart.")
+	case err != nil && r.restart:
+		fmt.Fprintf(r.Err, "If --status shows run %d, repeat the command without --restart to continue.\n", r.batch.Run)
+	case err != nil && r.again:
+		fmt.Fprintf(r.Err, "Repeat the command to continue, unless --status shows that run %d has finished.\n", r.batch.Run)
+	case err != nil:
+		fmt.Fprintln(r.Err, "Repeat the command to continue.")
+	case !fresh && p.Done:
+		fmt.Fprintln(r.Err, "Nothing was changed: the run had already finished. Add --again to start a new one.")
+	case !fresh:
+		fmt.Fprintf(r.Err, "Continued after %d rows.\n", p.Called+p.Skipped)
+	}
+	if last != nil {
+		if failed := r.report(last); err == nil {
+			err = failed
+		}
+	}
+	return err
+}
+
+func (r *tableRun) send(ctx context.Context) (*client.OverProgress, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.conn.Timeout)
+	defer cancel()
+	return r.cl.RunOver(ctx, r.group, &r.batch)
+}
+
+// batches sends batches until the run ends. It returns the last known progress, also with an error.
+func (r *tableRun) batches(ctx context.Context) (last *client.OverProgress, err error) {
+	var rows atomic.Int64
+	text := func() string {
+		return fmt.Sprintf("%s over %s: %d rows", r.batch.Procedure, r.batch.Table, rows.Load())
+	}
+	stop := r.Progress(text)
+	defer func() { stop() }()
+	for logged := time.Now(); ctx.Err() == nil; {
+		// Ctrl-C waits for the answer, which may list skipped rows.
+		p, err := r.send(context.WithoutCancel(ctx))
+		if err != nil {
+			return last, err
+		}
+		last = p
+		rows.Store(p.Called + p.Skipped)
+		for _, f := range p.Failed {
+			what := fmt.Sprintf("row %s of %s: %s at %s: %s", f.Key, r.batch.Table, f.Code, f.Step, f.Message)
+			if !r.batch.SkipFailed {
+				return p, fmt.Errorf("stopped at %s; fix the row or the procedure, or add --skip-failed", what)
+			}
+			stop()
+			fmt.Fprintln(r.Err, "skipped", cli.Plain(what))
+			stop = r.Progress(text)
+		}
+		if p.Failed = nil; p.Done {
+			return p, nil
+		}
+		if !cli.IsTerminal(r.Err) && time.Since(logged) > runLogEvery {
+			fmt.Fprintln(r.Err, text())
+			logged = time.Now()
+		}
+	}
+	return last, cli.Exit(cli.ExitUnavailable, errors.New("the run was interrupted"))
+}
+
+func (r *tableRun) report(p *client.OverProgress) error {
+	return r.ShowValue(r.form, p, func(w io.Writer) error {
+		state := "is unfinished"
+		if p.Done {
+			state = "finished at " + p.Time.Format(time.RFC3339)
+		}
+		state = fmt.Sprintf("run %d %s: %d called, %d skipped", p.Run, state, p.Called, p.Skipped)
+		if p.Run == 0 {
+			state = "not started"
+		}
+		_, err := fmt.Fprintf(w, "%s over %s: %s\n", r.batch.Procedure, r.batch.Table, state)
+		return err
+	})
+}

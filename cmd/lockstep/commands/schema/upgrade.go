@@ -1,0 +1,116 @@
+package schema
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
+	"lockstep/router/client"
+)
+
+// languageSwitch has the flags of schema upgrade.
+type languageSwitch struct {
+	conn     cli.Connection
+	form     cli.Format
+	option   client.SchemaOptions
+	all, yes bool
+}
+
+func schemaUpgrade(a *cli.App) *cobra.Command {
+	var s languageSwitch
+	c := &cobra.Command{
+		Use:   "upgrade GROUP | --all",
+		Short: "Switch a group to a newer language, with its current schema",
+		Long: `Switch a group to the language version that new groups get. Its schema stays the same.
+"lockstep cluster format" lists the groups with an earlier version, and --all switches them.
+
+A group whose schema is invalid in the new version stays as it is. From version 3 on, a value
+always has the type of its expression, and a scan with count counts all rows.`,
+		Example: "  lockstep schema upgrade --all",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: a.Runs(func(cmd *cobra.Command, args []string) error {
+			if s.all == (len(args) == 1) {
+				return cli.Usagef("give either a group or --all")
+			}
+			return upgradeGroups(a, cmd, &s, args)
+		}),
+	}
+	s.conn.AddFlags(c)
+	s.form.AddFlag(c)
+	c.Flags().BoolVar(&s.all, "all", false, "switch all groups that have an earlier version")
+	c.Flags().BoolVar(&s.yes, "yes", false, "do not ask for confirmation")
+	c.Flags().Uint32Var(&s.option.Language, "language", 0, "switch to this `VERSION` instead; programs without it can then no longer run the group")
+	breaksFlag(c, &s.option.RefuseBreaks)
+	return c
+}
+
+// upgradeGroups goes on after a failure, so that one group doesn't hold back the others.
+func upgradeGroups(a *cli.App, cmd *cobra.Command, s *languageSwitch, groups []string) error {
+	s.conn.NeedsMajority(cmd)
+	ctx, cl, release, err := s.conn.Open(cmd)
+	if err != nil {
+		return err
+	}
+	defer release()
+	var known api.FormatStatus
+	if doc, err := cl.Format(ctx); err != nil {
+		return err
+	} else if err := cli.DecodeAnswer(doc, &known); err != nil {
+		return err
+	}
+	if known.Language == 0 && (s.all || s.option.Language == 0) {
+		return errors.New("this node runs an earlier version that reports no languages; name one group, and give --language")
+	}
+	s.option.Language = cmp.Or(s.option.Language, known.Language)
+	for _, g := range known.OldLanguages {
+		if s.all && g.Language < s.option.Language {
+			groups = append(groups, g.Group)
+		}
+	}
+	if len(groups) == 0 {
+		fmt.Fprintf(a.Err, "No group has a language version below %d. Later versions come with lockstep cluster format.\n", s.option.Language)
+	}
+	var failed []error
+	for _, group := range groups {
+		if err := upgradeGroup(a, cmd, s, cl, group); err != nil {
+			failed = append(failed, fmt.Errorf("%s: %w", group, err))
+		}
+	}
+	return errors.Join(failed...)
+}
+
+func upgradeGroup(a *cli.App, cmd *cobra.Command, s *languageSwitch, cl *client.Client, group string) error {
+	ctx, cancel := s.conn.Context(cmd)
+	current, err := cl.TypedSchema(ctx, group)
+	if cancel(); err != nil {
+		return err
+	}
+	var doc struct{ Derived struct{ Language uint32 } }
+	if err := cli.DecodeAnswer(current.Document, &doc); err != nil {
+		return err
+	}
+	o := s.option
+	o.IfMatch, o.Language = current.ETag, max(o.Language, doc.Derived.Language) // an upgrade never goes back
+	answer, err := putConfirmed(cmd.Context(), a, cl, group, o, s.yes, func(o client.SchemaOptions) (json.RawMessage, error) {
+		ctx, cancel := s.conn.Context(cmd)
+		defer cancel()
+		return cl.PutSchema(ctx, group, current.Document, o)
+	})
+	if err != nil {
+		return err
+	}
+	return a.Show(s.form, answer, func(w io.Writer) error {
+		did := "has"
+		if o.Language > doc.Derived.Language {
+			did = fmt.Sprintf("switched from %d to", doc.Derived.Language)
+		}
+		_, err := fmt.Fprintf(w, "%s: %s language version %d\n", group, did, o.Language)
+		return err
+	})
+}

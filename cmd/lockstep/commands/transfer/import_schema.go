@@ -1,0 +1,117 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/importer"
+	"lockstep/router/client"
+)
+
+// growingSchema is a group's schema, and the tables that an import adds to it.
+type growingSchema struct {
+	run      *importRun
+	etag     string // of the group's schema; empty if it has none
+	document []byte // the group's schema with the added tables
+	added    []byte // YAML; nil if the group lacks no table
+	known    map[string]bool
+	partial  bool // the document has only the tables that the caller may read
+}
+
+func (r *importRun) readSchema(ctx context.Context) (*growingSchema, error) {
+	current, err := r.cl.Schema(ctx, r.group)
+	partial := client.HasCode(err, "forbidden") && !r.printSchema
+	if partial {
+		current, err = r.cl.ReadableSchema(ctx, r.group, "", 0)
+	}
+	switch {
+	case client.HasCode(err, "not_found"):
+		current = &client.Schema{Document: []byte("{}")}
+	case client.HasCode(err, "unknown_group"):
+		return nil, fmt.Errorf("%w\nCreate it with: lockstep group create %s", err, r.group)
+	case err != nil:
+		return nil, err
+	}
+	known, err := tableNames(current.Document)
+	return &growingSchema{run: r, etag: current.ETag, document: current.Document, known: known, partial: partial}, err
+}
+
+// tableNames returns the names and the old names of a schema's tables.
+func tableNames(document []byte) (map[string]bool, error) {
+	var doc struct {
+		Tables map[string]struct {
+			RenamedFrom string `json:"renamed_from"`
+		}
+	}
+	err := cli.DecodeAnswer(document, &doc)
+	known := map[string]bool{}
+	for name, t := range doc.Tables {
+		known[name], known[t.RenamedFrom] = true, true
+	}
+	return known, err
+}
+
+// lacks reports whether a table is new. It fails if this run can't create it.
+func (s *growingSchema) lacks(table string) (bool, error) {
+	switch r := s.run; {
+	case s.known[table]:
+		return false, nil
+	case s.partial:
+		return true, &client.Problem{Status: http.StatusForbidden, Code: "forbidden", Detail: fmt.Sprintf(
+			"the caller may not write to %s, or that table is new: it needs a role with write: [%[1]s], or the role admin to create the table", table)}
+	case r.resume != "":
+		return true, fmt.Errorf("%s has no table %s, so import %s didn't include it: name a table that it has, or leave out --resume", r.group, table, r.resume)
+	}
+	return true, nil
+}
+
+// add takes the new tables as YAML.
+func (s *growingSchema) add(tables []byte) (err error) {
+	s.added = tables
+	s.document, err = importer.Extend(s.document, tables)
+	return err
+}
+
+// show prints the additions, or with --print-schema a document that can be applied.
+func (s *growingSchema) show() (err error) {
+	switch r := s.run; {
+	case r.printSchema && r.form == cli.FormatJSON:
+		err = r.Show(r.form, s.document, nil)
+	case r.printSchema && s.etag != "":
+		// Applying only the new tables would drop the others.
+		err = cli.WriteYAML(r.Out, s.document)
+	case r.printSchema:
+		_, err = r.Out.Write(s.added)
+	case s.added != nil:
+		w := r.Out
+		if r.form != cli.FormatTable {
+			w = r.Err
+		}
+		_, err = fmt.Fprintf(w, "Additions to the schema of %s:\n%s", r.group, s.added)
+	}
+	return err
+}
+
+// apply adds the tables to the group.
+func (s *growingSchema) apply(ctx context.Context) error {
+	if s.added == nil {
+		return nil
+	}
+	return s.put(ctx, s.document, s.run.dryRun)
+}
+
+// put replaces the schema, unless it was changed since it was read.
+func (s *growingSchema) put(ctx context.Context, document []byte, dry bool) error {
+	r := s.run
+	ctx, cancel := context.WithTimeout(ctx, r.conn.Timeout)
+	defer cancel()
+	_, err := r.cl.PutSchema(ctx, r.group, document, client.SchemaOptions{DryRun: dry, IfMatch: s.etag, IfAbsent: s.etag == "", RefuseDrops: true})
+	if client.HasCode(err, "changed") {
+		return fmt.Errorf("%w\nThe schema was changed meanwhile: repeat the command", err)
+	} else if err != nil {
+		return fmt.Errorf("adding to the schema: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,294 @@
+package transfer
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/importer"
+	"lockstep/cmd/lockstep/sqlitefile"
+)
+
+// sqliteImport is lockstep import --sqlite.
+type sqliteImport struct {
+	*importRun
+	path string
+
+	oneTable bool // the command names a table
+	tables   []*sqlitefile.Table
+	added    []*sqlitefile.Table // the ones that the group lacks
+	omitted  []string
+	schema   *growingSchema
+}
+
+// addSQLite adds --sqlite to the import command.
+func (r *importRun) addSQLite(c *cobra.Command) {
+	s := &sqliteImport{importRun: r}
+	c.Flags().StringVar(&s.path, "sqlite", "", "create and fill the tables of the SQLite database `FILE`; TABLE is optional")
+	c.Example += "\n  lockstep import shop --sqlite app.db"
+	fileArgs, fromFile := c.Args, c.RunE
+	chosen := func() bool { return c.Flags().Changed("sqlite") }
+	c.Args = func(cmd *cobra.Command, args []string) error {
+		if chosen() {
+			return nil // checkUsage explains them
+		}
+		return fileArgs(cmd, args)
+	}
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if chosen() {
+			return r.Runs(s.run)(cmd, args)
+		}
+		return fromFile(cmd, args)
+	}
+}
+
+func (s *sqliteImport) checkUsage(cmd *cobra.Command, args []string) error {
+	if s.path == "" || s.path == "-" || len(args) < 1 || len(args) > 2 {
+		return cli.Usagef("write lockstep import GROUP [TABLE] --sqlite FILE")
+	}
+	mode, others := "sqlite", append([]string{"list", "all"}, readingFlagNames...)
+	if s.printSchema {
+		mode, others = "print-schema", append(others, "map", "ignore", "upsert", "skip-existing", "rejects", "resume")
+	}
+	return refuseFlags(cmd, mode, others...)
+}
+
+func (s *sqliteImport) run(cmd *cobra.Command, args []string) error {
+	if err := s.checkUsage(cmd, args); err != nil {
+		return err
+	}
+	s.dryRun = s.dryRun || s.printSchema
+	return s.session(cmd, args[0], func(ctx context.Context) error {
+		db, err := sqlitefile.Open(ctx, s.path)
+		if err != nil {
+			return cli.Usagef("%w", err)
+		}
+		defer db.Close()
+		if err := s.chooseTables(db, args[1:]); err != nil {
+			return err
+		}
+		if err := s.propose(ctx); err != nil {
+			return err
+		}
+		if err := s.showProposal(); err != nil || s.printSchema {
+			return err
+		}
+		return s.copyTables(ctx)
+	})
+}
+
+func (s *sqliteImport) chooseTables(db *sqlitefile.Database, names []string) error {
+	if len(db.Tables) == 0 {
+		return fmt.Errorf("%s has no ordinary tables to import", s.path)
+	}
+	if s.oneTable = len(names) > 0; !s.oneTable {
+		s.tables, s.omitted = db.Tables, db.Omitted
+		return nil
+	}
+	t, err := db.Table(names[0])
+	s.tables = []*sqlitefile.Table{t}
+	return err
+}
+
+// propose inspects the tables, and adds those that the group lacks to a copy of its schema.
+func (s *sqliteImport) propose(ctx context.Context) (err error) {
+	if s.schema, err = s.readSchema(ctx); err != nil {
+		return err
+	}
+	for _, t := range s.tables {
+		isNew, err := s.schema.lacks(t.Name)
+		if err != nil {
+			return err
+		}
+		if len(s.mapped)+len(s.ignored) > 0 && (isNew || !s.oneTable) {
+			return cli.Usagef("--map and --ignore need a TABLE that the group has; to create it, edit and apply the output of --print-schema")
+		}
+		stop := s.Waiting("inspecting " + t.Name)
+		err = t.Inspect()
+		if stop(); err != nil {
+			return fmt.Errorf("%s: %w", s.path, err)
+		}
+		if isNew {
+			s.added = append(s.added, t)
+			for _, text := range t.Omitted {
+				s.omitted = append(s.omitted, t.Name+": "+text)
+			}
+		}
+	}
+	if len(s.added) == 0 {
+		return nil
+	}
+	return s.schema.add(sqlitefile.Schema(s.added))
+}
+
+func (s *sqliteImport) showProposal() error {
+	err := s.schema.show()
+	if len(s.omitted) > 0 {
+		s.say("Not carried over:")
+	}
+	for _, text := range s.omitted {
+		s.say("  " + text)
+	}
+	return err
+}
+
+func (s *sqliteImport) copyTables(ctx context.Context) error {
+	// All columns must match before anything is changed.
+	var sources []*sqliteSource
+	for _, t := range s.tables {
+		source, err := s.matchColumns(t)
+		if err != nil {
+			return err
+		}
+		sources = append(sources, source)
+	}
+	if err := s.schema.apply(ctx); err != nil {
+		return err
+	}
+	for _, source := range sources {
+		if err := s.copyRows(ctx, source); err != nil {
+			return fmt.Errorf("table %s: %w", source.table.Name, err)
+		}
+	}
+	return nil
+}
+
+func (s *sqliteImport) copyRows(ctx context.Context, source *sqliteSource) (err error) {
+	if source.rows, err = source.table.Rows(); err != nil {
+		return err
+	}
+	defer source.rows.Close()
+	t := importTable{name: source.table.Name, source: source, matcher: source.matcher, rejects: s.rejects}
+	if !s.oneTable {
+		t.rejects = rejectsFor(s.rejects, t.name)
+	}
+	if s.dryRun && slices.Contains(s.added, source.table) {
+		return s.preview(source)
+	}
+	return s.table(ctx, t)
+}
+
+// sqliteSource is the importer.Source for a SQLite table. A record's line is the number of its row.
+type sqliteSource struct {
+	table   *sqlitefile.Table
+	matcher *importer.Matcher
+	rows    *sqlitefile.Rows
+	columns []sqliteColumn
+	scratch []byte
+}
+
+// sqliteColumn is a column that is imported.
+type sqliteColumn struct {
+	importer.Match
+	index int // in the SQLite table
+}
+
+func (s *sqliteImport) matchColumns(t *sqlitefile.Table) (*sqliteSource, error) {
+	matcher, err := importer.NewMatcher(s.schema.document, t.Name, s.mapped, s.ignored)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, c := range t.Columns {
+		// Flags may use a column's original name or its proposed one.
+		mapped := slices.ContainsFunc(s.mapped, func(m string) bool { return strings.HasPrefix(m, c.Source+"=") })
+		if mapped || slices.Contains(s.ignored, c.Source) {
+			names = append(names, c.Source)
+		} else {
+			names = append(names, c.Name)
+		}
+	}
+	if t.Columns[0].Added {
+		own, err := matcher.Match(names[:1])
+		if _, clash := matcher.Match(names); err != nil || clash != nil && own[0].Column != names[0] {
+			names[0] = "" // the group's table has another key
+		}
+	}
+	matches, err := matcher.Match(names)
+	if err != nil {
+		return nil, err
+	}
+	source := &sqliteSource{table: t, matcher: matcher}
+	var unmapped []importer.Match // under their original names
+	for i, m := range matches {
+		if m.Column != "" {
+			source.columns = append(source.columns, sqliteColumn{m, i})
+		}
+		if c := t.Columns[i]; m.Column == c.Name && !c.Added {
+			unmapped = append(unmapped, importer.Match{Name: c.Source, Column: m.Column})
+		}
+	}
+	if s.schema.known[t.Name] {
+		matcher.NoteDerived(unmapped, s.note)
+	}
+	return source, matcher.Check(names, source.Columns(), s.upsert || s.skip)
+}
+
+// Columns implements importer.Source.
+func (s *sqliteSource) Columns() (names []string) {
+	for _, c := range s.columns {
+		names = append(names, c.Column)
+	}
+	return names
+}
+
+// Next implements importer.Source.
+func (s *sqliteSource) Next() (r importer.Record, err error) {
+	if err := s.rows.Next(); err != nil {
+		return r, err
+	}
+	r.Line, r.Share = s.rows.Number, float64(s.rows.Number)/float64(s.table.Count)
+	s.scratch = append(s.scratch[:0], '[')
+	for i, c := range s.columns {
+		if i > 0 {
+			s.scratch = append(s.scratch, ',')
+		}
+		if s.scratch, err = s.rows.AppendJSON(s.scratch, c.index, c.Type); err != nil {
+			r.Text = s.object()
+			r.Rejected = &importer.Rejection{Column: c.Column, Value: fmt.Sprintf("%.80s", s.value(c)), Code: "invalid", Reason: err.Error()}
+			return r, nil
+		}
+	}
+	r.Row = bytes.Clone(append(s.scratch, ']'))
+	return r, nil
+}
+
+// value returns a value of the current row as JSON, even if the column rejects it.
+func (s *sqliteSource) value(c sqliteColumn) []byte {
+	v, err := s.rows.AppendJSON(nil, c.index, c.Type)
+	if err != nil {
+		v, _ = s.rows.AppendJSON(nil, c.index, s.table.Columns[c.index].Type) // the proposed type holds every value
+	}
+	return v
+}
+
+// object returns the current row as a JSON object.
+func (s *sqliteSource) object() []byte {
+	var members []string
+	for _, c := range s.columns {
+		members = append(members, fmt.Sprintf("%q:%s", c.Column, s.value(c)))
+	}
+	return []byte("{" + strings.Join(members, ",") + "}")
+}
+
+// preview is the dry run for a proposed table. The server can't check its rows, because the table
+// doesn't exist yet, but the proposal was made to fit them.
+func (s *sqliteImport) preview(source *sqliteSource) error {
+	const shownRows = 3
+	t := source.table
+	report := &importer.Report{Table: t.Name, DryRun: true, Done: true, Records: t.Count}
+	report.Inserted = t.Count
+	for range min(t.Count, shownRows) {
+		if err := source.rows.Next(); err != nil {
+			return err
+		}
+		report.Rows = append(report.Rows, source.object())
+	}
+	s.reports = append(s.reports, importReport{Report: report})
+	return nil
+}

@@ -1,0 +1,139 @@
+package schemachange
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"lockstep/cmd/lockstep/cli"
+	"lockstep/cmd/lockstep/dev"
+	"lockstep/engine/schema"
+	"lockstep/router/client"
+)
+
+// Offer is the file that dev --schema names, and the existing group that it is meant for.
+type Offer struct {
+	Server, Group, File string
+	Document            []byte
+}
+
+// MakeOffer compares the file with the group's schema. A failure is only reported, because the
+// cluster is needed to fix it.
+func MakeOffer(ctx context.Context, a *cli.App, s Offer, ask bool) {
+	if err := updateSchema(ctx, a, s, ask); err != nil && ctx.Err() == nil {
+		fmt.Fprintf(a.Err, "lockstep dev: --schema: %v\n%s\n", err, s.advice())
+	}
+}
+
+func updateSchema(ctx context.Context, a *cli.App, s Offer, ask bool) error {
+	cl, err := dev.NewClient(s.Server)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	read, cancel := context.WithTimeout(ctx, client.DefaultTimeout)
+	defer cancel()
+	current, err := cl.Schema(read, s.Group)
+	if err != nil {
+		return fmt.Errorf("reading the schema of %s: %w", s.Group, err)
+	}
+	r, err := Compare("the schema of "+s.Group, current.Document, s.File, s.Document)
+	if err != nil {
+		return fmt.Errorf("the group %s keeps its schema: %w", s.Group, err)
+	}
+	if !r.Changed {
+		return nil
+	}
+	fmt.Fprintf(a.Err, "%s differs from the schema of the group %s:\n%s", s.File, s.Group, r.Lines())
+	if err := listDependants(ctx, a, cl, s); err != nil {
+		return fmt.Errorf("the group %s keeps its schema: %w", s.Group, err)
+	}
+	if !ask || !agrees(ctx, a, s.Group, r.DropsData) {
+		fmt.Fprintf(a.Err, "The group keeps its schema. %s\n\n", s.advice())
+		return nil
+	}
+	// The user agreed to this difference only.
+	stop := a.Progress(Progress(ctx, cl, s.Group, false))
+	_, err = cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{IfMatch: current.ETag, RefuseDrops: !r.DropsData})
+	stop()
+	if err == nil {
+		fmt.Fprintf(a.Err, "%s: applied\n\n", s.Group)
+	}
+	return err
+}
+
+// listDependants adds what only the group knows to the comparison of the files.
+func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer) error {
+	stop := a.Progress(Progress(ctx, cl, s.Group, true))
+	answer, err := cl.PutSchema(ctx, s.Group, s.Document, client.SchemaOptions{DryRun: true})
+	if stop(); err != nil {
+		return err
+	}
+	var result struct {
+		Plan struct {
+			Dependants []struct{ Kind, Detail string }
+		}
+	}
+	if err := cli.DecodeAnswer(answer, &result); err != nil {
+		return err
+	}
+	for _, d := range result.Plan.Dependants {
+		if kind := schema.DependantKind(d.Kind); kind != schema.OnCallers && kind != schema.OnFeed {
+			fmt.Fprintf(a.Err, "  breaks   %s\n", cli.Plain(d.Detail))
+		}
+	}
+	return nil
+}
+
+// agrees asks whether to apply a schema. A drop needs the group's name, as in schema apply.
+func agrees(ctx context.Context, a *cli.App, group string, drops bool) bool {
+	if drops {
+		fmt.Fprintf(a.Err, "This drops data. Type %s to apply it, or press Enter to skip: ", group)
+	} else {
+		fmt.Fprint(a.Err, "Apply it? [y/N] ")
+	}
+	// dev handles Ctrl-C itself, so the signal does not end the read.
+	answer := make(chan string, 1)
+	go func() {
+		var word string
+		if _, err := fmt.Fscanln(a.In, &word); err != nil {
+			word = ""
+		}
+		answer <- word
+	}()
+	select {
+	case <-ctx.Done():
+		return false
+	case word := <-answer:
+		if drops {
+			return word == group
+		}
+		return strings.EqualFold(word, "y") || strings.EqualFold(word, "yes")
+	}
+}
+
+func (s Offer) advice() string {
+	return "To apply the file: " + cli.CommandLine("lockstep", "schema", "apply", s.Group, s.File) + " --server " + s.Server
+}
+
+// Progress describes the progress of a schema change.
+func Progress(ctx context.Context, cl *client.Client, group string, dry bool) func() string {
+	if dry {
+		return func() string { return "checking the rows" }
+	}
+	return func() string {
+		const what = "applying the schema"
+		ctx, cancel := context.WithTimeout(ctx, cli.ProgressEvery)
+		defer cancel()
+		s, err := cl.Status(ctx)
+		if err != nil {
+			return what
+		}
+		for _, g := range s.Groups {
+			if g.Name == group && g.SchemaChange != nil {
+				return what + ": " + g.SchemaChange.String()
+			}
+		}
+		return what
+	}
+}

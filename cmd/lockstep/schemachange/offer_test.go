@@ -1,0 +1,47 @@
+package schemachange
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"lockstep/cmd/lockstep/cli"
+)
+
+func TestDevOffersADifferentSchema(t *testing.T) {
+	const (
+		table   = `{"tables": {"t": {"key": ["id"], "columns": {"id": {"type": "int"}%s}}}}`
+		same    = `, "a": {"type": "int"}`
+		more    = same + `, "b": {"type": "int", "optional": true}`
+		command = "lockstep schema apply g 'my schema.yaml' --server "
+	)
+	for _, c := range []struct{ name, columns, typed, shown, put string }{
+		{"same", same, "y\n", "", ""},
+		{"script", more, "", command, ""},
+		{"declined", more, "\n", command, ""},
+		{"accepted", more, "y\n", "adds     tables.t.columns.b", `"7" refuse`},
+		{"yes does not drop", "", "y\n", "tables.t.columns.a, with all its data", ""},
+		{"confirmed drop", "", "g\n", "g: applied", `"7" `},
+		{"invalid", `, "a": {"type": "bool"}`, "y\n", "keeps its schema", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			put := ""
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Method == http.MethodPut && !r.URL.Query().Has("dry_run") {
+					put = r.Header.Get("If-Match") + " " + r.URL.Query().Get("drops")
+				}
+				w.Header().Set("ETag", `"7"`)
+				fmt.Fprintf(w, table, same)
+			}))
+			var shown strings.Builder
+			a := &cli.App{In: strings.NewReader(c.typed), Err: &shown}
+			MakeOffer(t.Context(), a, Offer{Server: server.URL, Group: "g", File: "my schema.yaml", Document: fmt.Appendf(nil, table, c.columns)}, c.typed != "")
+			server.Close()
+			if put != c.put || !strings.Contains(shown.String(), c.shown) || c.shown == "" && shown.Len() > 0 {
+				t.Errorf("sent %q, want %q; printed:\n%s", put, c.put, &shown)
+			}
+		})
+	}
+}
