@@ -2,20 +2,25 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/client"
 	"lockstep/router/testkit/s3store"
+	"lockstep/txlog/testkit/wait"
 )
 
 // s3 serves a store. Each upload of a part waits for the channel from held. Each download is cut
@@ -143,5 +148,140 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 	said, err := os.ReadFile(filepath.Join(data, "n1.log"))
 	if err != nil || bytes.Contains(said, []byte(s3store.Secret)) {
 		t.Errorf("the node's log contains the password or can't be read: %v", err)
+	}
+}
+
+// A cut that is taken during transfers restores all of each transfer or nothing.
+func TestACutKeepsTheTotal(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("LOCKSTEP_BACKUP_DIR", filepath.Join(dir, "backup"))
+	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", filepath.Join(dir, "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
+	t.Setenv("LOCKSTEP_SERVER", info.Nodes[0].HTTP)
+	const each = 1_000_000
+	must(t, "tx", "bank", "open", "id=a", "owner=A", fmt.Sprint("balance:=", each))
+	must(t, "group", "fork", "bank", "us")
+	cl, err := client.New(client.Config{Servers: []string{info.Nodes[0].HTTP}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	add := func(group string, amount int) client.Part {
+		return client.Part{Group: group, Steps: json.RawMessage(fmt.Sprintf(`[{"update": {"table": "accounts", "key": ["'a'"], "set": {"balance": "row.balance + %d"}}}]`, amount))}
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var load sync.WaitGroup
+	defer load.Wait()
+	defer stop()
+	var sent atomic.Int64
+	load.Go(func() {
+		for ctx.Err() == nil {
+			if _, err := cl.TransactAcross(ctx, "us", client.Across{Parts: []client.Part{add("bank", -1), add("us", 1)}}); err == nil {
+				sent.Add(1)
+			}
+		}
+	})
+	wait.Until(t, "transfers commit", func() (int64, bool) { return sent.Load(), sent.Load() > 3 })
+	file := filepath.Join(dir, "cut.json")
+	must(t, "backup", "cut", "bank", "us", "--out", file)
+	stop()
+
+	all := filepath.Join(dir, "backup", "*")
+	for want, args := range map[string][]string{
+		"there is a group bank":   {all},
+		"its backups are missing": {filepath.Join(dir, "backup", "bank-*"), "--suffix", "-cut"},
+		"but the cut is at":       {filepath.Join(dir, "backup", "*[0-9].lockstep"), "--suffix", "-cut"},
+	} {
+		if code, _, errs := outcome(t, append([]string{"restore", "--cut", file}, args...)...); code == 0 || !strings.Contains(errs, want) {
+			t.Errorf("%v: got %d %s, want %q", args, code, errs, want)
+		}
+	}
+	must(t, "restore", all, "--cut", file, "--suffix", "-cut")
+	if out := must(t, "group", "repair", "us-cut", "--apply"); out != "No part is known to be missing.\n" {
+		t.Errorf("a restored group needs repair: %s", out)
+	}
+	// The barriers are gone, or this would be held.
+	if _, err := cl.TransactAcross(t.Context(), "us-cut", client.Across{Parts: []client.Part{add("bank-cut", -1), add("us-cut", 1)}}); err != nil {
+		t.Fatal(err)
+	}
+	balance := func(group string) (n int) {
+		r, err := cl.Query(t.Context(), group, []byte(`{"steps": [{"get": {"table": "accounts", "key": ["'a'"], "as": "a"}}], "return": "a.balance"}`), client.ReadOptions{})
+		if err == nil {
+			err = json.Unmarshal(r.Result, &n)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	if from, to := balance("bank-cut"), balance("us-cut"); from+to != 2*each || to <= each+4 {
+		t.Errorf("the restored balances are %d and %d", from, to)
+	}
+}
+
+// Restore, fork and backup verify work from the command line. A killed restore leaves nothing
+// behind.
+func TestBackupCommands(t *testing.T) {
+	dir := t.TempDir()
+	data := filepath.Join(dir, "cluster")
+	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", data, "--port", fmt.Sprint(freePort(t, 1)))
+	at := []string{"--server", info.Nodes[0].HTTP}
+	run := func(args ...string) string { return must(t, append(args, at...)...) }
+	for _, owner := range []string{"alice", "bob"} {
+		run("tx", "bank", "open", "id="+owner, "owner="+owner, "balance:=100")
+	}
+	run("tx", "bank", "transfer", "from=alice", "to=bob", "amount:=30")
+	backup := filepath.Join(dir, "bank.lockstep")
+	run("replay", "export", "bank", "--out", backup)
+	run("tx", "bank", "transfer", "from=alice", "to=bob", "amount:=30")
+	if out := must(t, "backup", "verify", backup); !strings.Contains(out, "equal") {
+		t.Errorf("verified:\n%s", out)
+	}
+	raw, err := os.ReadFile(backup)
+	if err != nil {
+		t.Fatal(err)
+	}
+	damaged := filepath.Join(dir, "damaged.lockstep")
+	if err := os.WriteFile(damaged, append(bytes.Clone(raw[:len(raw)/2]), raw[len(raw)/2+1:]...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{{"backup", "verify", "--quick", damaged}, append([]string{"restore", damaged, "--group", "copy"}, at...)} {
+		if code, _, errs := outcome(t, args...); code != cli.ExitRefused || !strings.Contains(errs, "begins at byte") {
+			t.Errorf("%v: %d %s", args, code, errs)
+		}
+	}
+
+	// Kill the node after half of the upload.
+	more, rest := io.Pipe()
+	defer rest.Close()
+	ended := make(chan error, 1)
+	go func() {
+		rs, err := http.Post("http://"+info.Nodes[0].HTTP+"/v1/groups/copy/restore", "", io.MultiReader(bytes.NewReader(raw[:len(raw)/2]), more))
+		if err == nil {
+			rs.Body.Close()
+			err = fmt.Errorf("answered with %s", rs.Status)
+		}
+		ended <- err
+	}()
+	left := func() []string {
+		found, _ := filepath.Glob(filepath.Join(data, "*", "restores", "*"))
+		return found
+	}
+	wait.Until(t, "a restore is under way", func() ([]string, bool) { now := left(); return now, len(now) == 1 })
+	if err := syscall.Kill(info.Nodes[0].PID, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	rest.Close()
+	<-ended
+	must(t, "dev", "restart", "n1", "--data", data)
+	wait.Until(t, "the temporary files are gone", func() ([]string, bool) { now := left(); return now, len(now) == 0 })
+
+	if out := run("restore", backup, "--group", "copy"); !strings.Contains(out, "copy, as bank was at revision") {
+		t.Errorf("restored:\n%s", out)
+	}
+	run("group", "fork", "bank", "trial")
+	for group, balance := range map[string]string{"bank": "40", "copy": "70", "trial": "40"} {
+		if out := run("query", group, `{"steps": [{"get": {"table": "accounts", "key": ["'alice'"], "as": "a"}}], "return": "a.balance"}`); !strings.Contains(out, balance) {
+			t.Errorf("in %s alice has %s, not %s", group, out, balance)
+		}
 	}
 }

@@ -2,6 +2,9 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strconv"
 	"testing"
@@ -40,4 +43,22 @@ func changeSQLite(ts *testscript.TestScript, _ bool, args []string) {
 	db, err := sqlite3.Open(ts.MkAbs(args[0]))
 	ts.Check(err)
 	ts.Check(errors.Join(db.Exec(args[1]), db.Close()))
+}
+
+func TestARoleIsReboundOnlyOnRequest(t *testing.T) {
+	asked := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			asked <- r.URL.Query().Get("rebind")
+		}
+		fmt.Fprint(w, "{}")
+	}))
+	defer server.Close()
+	role := schemaFile(t, "{role: reading, read: [accounts]}")
+	for flag, want := range map[string]string{"--rebind=false": "", "--rebind": "true"} {
+		must(t, "role", "apply", role, flag, "--server", server.URL)
+		if got := <-asked; got != want {
+			t.Errorf("%s sends rebind=%s", flag, got)
+		}
+	}
 }

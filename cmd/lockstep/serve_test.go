@@ -3,6 +3,8 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,6 +15,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/txlog/testkit/ports"
+	"lockstep/txlog/testkit/wait"
 )
 
 // serveNode returns the command line of a single-node cluster.
@@ -119,5 +122,103 @@ func TestCheckConfigAcceptsAnAddressWithoutHost(t *testing.T) {
 	port := freePort(t, 1)
 	if code, out, errs := outcome(t, serveNode(t, "n1", t.TempDir(), "--check-config", "--insecure", "--http-listen", fmt.Sprint(":", port))...); code != 0 {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
+	}
+}
+
+// A node listens at other addresses than it advertises, and keeps serving during its shutdown delay.
+func TestANodeServesAfterItBecameUnready(t *testing.T) {
+	var listen [2]string
+	for i := range listen {
+		var err error
+		if listen[i], err = ports.TakeAddress(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	node := begin(t, serveNode(t, "n1", t.TempDir(), "--http-listen", listen[0], "--raft-listen", listen[1], "--shutdown-delay", "10m")...)
+	probe := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+	readiness := func(status int) {
+		t.Helper()
+		wait.Until(t, "/readyz answers "+http.StatusText(status), func() (string, bool) {
+			resp, err := probe.Get("http://" + listen[0] + "/readyz")
+			if err != nil {
+				return err.Error(), false
+			}
+			defer resp.Body.Close()
+			return resp.Status, resp.StatusCode == status
+		})
+	}
+	ask := func(args ...string) string {
+		t.Helper()
+		return must(t, append(args, "--server", listen[0])...)
+	}
+	readiness(http.StatusOK)
+	conn, err := net.Dial("tcp", listen[1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.Close()
+	if out := ask("status", "-o", "json", "--timeout", "1 min"); strings.Contains(out, listen[0]) || strings.Contains(out, listen[1]) {
+		t.Errorf("the node advertises its listen address: %s", out)
+	}
+	resp, err := probe.Post("http://"+listen[0]+"/v1/groups", "application/json", strings.NewReader(`{"name": "bank", "copies": 1, "settings": {"key_retention": "7d"}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Body.Close()
+	ask("schema", "apply", "bank", "../../testdata/bank/schema.yaml")
+
+	if err := node.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	readiness(http.StatusServiceUnavailable)
+	ask("tx", "bank", "open", "id=alice", "owner=Alice", "balance:=1")
+	if out := ask("group", "settings", "bank"); !strings.Contains(out, "168h") {
+		t.Errorf("7d is not stored as 168h: %s", out)
+	}
+	if code := node.end(syscall.SIGTERM); code != 128+int(syscall.SIGTERM) {
+		t.Errorf("exit code %d after the second signal", code)
+	}
+}
+
+// SIGHUP reads certificates and the log level again, and says what else has changed.
+func TestSighupReloads(t *testing.T) {
+	dir := t.TempDir()
+	file := func(name string) string { return filepath.Join(dir, name) }
+	write := func(name, text string) {
+		t.Helper()
+		if err := os.WriteFile(file(name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(t, "cert", "ca", "--dir", dir)
+	must(t, "cert", "node", "n1", "--dir", dir)
+	config := fmt.Sprintf("cacert: %s\ncert: %s\nkey: %s\n", file("ca.crt"), file("n1.crt"), file("n1.key"))
+	write("node.yaml", config)
+	node := begin(t, serveNode(t, "n1", file("data"), "--config", file("node.yaml"))...)
+	node.errs.await(t, "serving")
+	reload := func(lines ...string) {
+		t.Helper()
+		if err := node.cmd.Process.Signal(syscall.SIGHUP); err != nil {
+			t.Fatal(err)
+		}
+		for _, line := range lines {
+			node.errs.await(t, line)
+		}
+	}
+
+	write("node.yaml", config+"log_level: debug\ncheck_every: 5s\n")
+	reload("the certificates are the same", "the log level changes", "from=info to=debug", "settings have changed that need a restart", "check_every")
+	write("node.yaml", config+"log_level: loud\n")
+	write("n1.crt", "nothing")
+	reload("the certificates can't be used", "must be debug, info, warn or error")
+	for i := range 4 { // more than the log would repeat
+		write("node.yaml", fmt.Sprintf("%swrong_%d: 1\n", config, i))
+		reload(fmt.Sprint("wrong_", i))
+	}
+	if strings.Contains(node.errs.String(), " repeated=") {
+		t.Errorf("the answer to a reload was held back:\n%s", &node.errs)
+	}
+	if code := node.end(syscall.SIGTERM); code != cli.ExitDone {
+		t.Errorf("exit code %d after it was reloaded", code)
 	}
 }
