@@ -7,14 +7,22 @@
 //
 // # How data flows
 //
-// main.go builds the command tree, and exit.go maps errors to exit codes.
+// main.go joins the commands into one tree. A command is a function in the package of its subject:
 //
-// serve merges flags, environment variables and the configuration file (config.go defines all
-// settings) and passes the result to router/node. dev starts several serve processes.
+//	commands/run        serve, dev, cert, debug
+//	commands/data       tx, query, sql, changes
+//	commands/schema     schema
+//	commands/transfer   import, export, group write-back
+//	commands/services   topic, consumer, schedule, later, file
+//	commands/backup     backup, restore, replay, verify, group fork
+//	commands/placement  policy, task
+//	commands/access     auth, token, role, audit
+//	commands/cluster    group, node, partition, cluster, status, top, hold
 //
-// Most other commands send a request through router/client. request.go adds the common flags,
-// the timeout and a progress line. destroy.go asks for confirmation. output.go prints the answer
-// as a table, or as the server's own document in JSON or YAML.
+// These packages don't import each other. Package cli has what all of them use. The other folders
+// have the work of single commands, or what two subjects share.
+//
+// The tests in this folder run the whole program, most of them with real nodes.
 //
 // # What it never does
 //

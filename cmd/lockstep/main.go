@@ -37,6 +37,7 @@ func execute(args []string, in io.Reader, out, errs io.Writer) int {
 	return a.Execute(newRoot(a), args)
 }
 
+// newRoot returns the tree of all commands.
 func newRoot(a *cli.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lockstep",
@@ -66,7 +67,7 @@ Exit codes: 0 done, 1 refused or aborted, 2 wrong usage, 3 unavailable (try agai
 	)...)
 	root.AddCommand(manCommand(a))
 	for _, c := range root.Commands() {
-		if c.Name() == "group" { // these two belong to other subjects
+		if c.Name() == "group" { // the code of these two belongs to other subjects
 			c.AddCommand(backup.GroupFork(a), transfer.GroupWriteBack(a))
 		}
 	}

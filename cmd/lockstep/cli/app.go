@@ -100,6 +100,7 @@ func InSection(section string, commands ...*cobra.Command) []*cobra.Command {
 	return commands
 }
 
+// Version returns the version of the program, with that of Go and the platform.
 func Version() string {
 	return fmt.Sprintf("%s (%s, %s/%s)", version.String(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

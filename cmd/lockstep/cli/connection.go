@@ -25,6 +25,7 @@ type Connection struct {
 	Token, tokenFile string
 }
 
+// AddFlags adds --server, --timeout and the flags for certificates and tokens to a command.
 func (c *Connection) AddFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.servers, "server", "", "nodes to ask, `ADDR[,ADDR...]`, tried in turn (LOCKSTEP_SERVER; default "+defaultServer+")")
 	cmd.Flags().StringVar(&c.Files.CA, "cacert", "", "use HTTPS and trust the authority in `FILE` (LOCKSTEP_CACERT)")

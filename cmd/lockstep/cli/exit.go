@@ -63,7 +63,7 @@ func ExitCode(err error) int {
 	return ExitRefused
 }
 
-// problemCode maps temporary problems to exitUnavailable and all others to exitRefused.
+// problemCode maps temporary problems to ExitUnavailable and all others to ExitRefused.
 func problemCode(p *client.Problem) int {
 	switch p.Status {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable,

@@ -42,6 +42,7 @@ func (a *App) Document(given, file string) ([]byte, error) {
 	return doc, nil
 }
 
+// OpenFile opens a file that the user named; "-" is standard input.
 func (a *App) OpenFile(file string) (io.ReadCloser, error) {
 	if file == "-" {
 		return io.NopCloser(a.In), nil

@@ -13,8 +13,8 @@ import (
 	"lockstep/txlog/outfile"
 )
 
-// destination receives a command's data.
-type destination interface {
+// Destination receives a command's data.
+type Destination interface {
 	io.Writer
 	// Commit puts the data in place. Discard drops uncommitted data and is safe after Commit.
 	Commit() error
@@ -24,7 +24,7 @@ type destination interface {
 }
 
 // OutFile opens standard output, or a file that only its owner can read.
-func (a *App) OutFile(name string, create func(string, fs.FileMode) (*outfile.File, error)) (destination, error) {
+func (a *App) OutFile(name string, create func(string, fs.FileMode) (*outfile.File, error)) (Destination, error) {
 	if IsOutput(name) {
 		return standardOutput{a.Out}, nil
 	}

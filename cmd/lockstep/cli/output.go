@@ -36,12 +36,13 @@ func (f *Format) Set(text string) error {
 	return nil
 }
 
+// AddFlag adds -o to a command.
 func (f *Format) AddFlag(cmd *cobra.Command) {
 	*f = FormatTable
 	cmd.Flags().VarP(f, "output", "o", "output format")
 }
 
-// Show prints a document in format f. It calls table for formatTable.
+// Show prints a document in format f. It calls table for FormatTable.
 func (a *App) Show(f Format, doc json.RawMessage, table func(w io.Writer) error) error {
 	switch f {
 	case FormatJSON:
@@ -76,6 +77,7 @@ func (a *App) ShowValue(f Format, v any, table func(w io.Writer) error) error {
 	return a.Show(f, doc, table)
 }
 
+// DecodeAnswer parses a document that the server sent.
 func DecodeAnswer(doc []byte, into any) error {
 	if err := json.Unmarshal(doc, into); err != nil {
 		return fmt.Errorf("the server's answer can't be read: %w", err)

@@ -29,6 +29,7 @@ func UntilSignal(ctx context.Context, more ...os.Signal) (context.Context, conte
 	return ctx, cancel
 }
 
+// Pause waits for d. It returns false if ctx ends first.
 func Pause(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -32,7 +32,7 @@ func (a *App) Progress(text func() string) (stop func()) {
 	})
 }
 
-// LoggedProgress is progress for long transfers. If standard error is not a terminal, it passes a line
+// LoggedProgress is Progress for long transfers. If standard error is not a terminal, it passes a line
 // to log now and then.
 func (a *App) LoggedProgress(text func() string, log func(line string)) (stop func()) {
 	if IsTerminal(a.Err) {

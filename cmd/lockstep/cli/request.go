@@ -22,7 +22,7 @@ type Request struct {
 	Do   func(ctx context.Context, cl *client.Client, args []string) (json.RawMessage, error)
 	// Table formats the document. If it is nil, names and values are listed.
 	Table func(w io.Writer, doc json.RawMessage) error
-	// Written is true if do writes the output itself. It may be nil.
+	// Written is true if Do writes the output itself. It may be nil.
 	Written *bool
 	// Destroys is set if the command needs confirmation.
 	Destroys Preview

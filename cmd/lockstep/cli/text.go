@@ -39,7 +39,7 @@ func shellWord(word, goos string) string {
 }
 
 // Counted formats a number with its noun in singular or plural.
-func Counted(n uint64, noun string) string {
+func Counted[N int | int64 | uint64](n N, noun string) string {
 	switch {
 	case n == 1:
 		return "1 " + noun

@@ -21,6 +21,7 @@ func NewClient(server string) (*client.Client, error) {
 // primaryLookupTimeout limits the lookup of the primary. Without an answer, the first node is used.
 const primaryLookupTimeout = time.Second
 
+// PrimaryOf returns the node that is the primary of the cluster's group.
 func PrimaryOf(info Info) Node {
 	first := info.Nodes[0]
 	cl, err := NewClient(first.HTTP)

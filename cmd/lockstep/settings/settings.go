@@ -66,17 +66,19 @@ type Config struct {
 	Node       node.Config
 	LogLevel   slog.Level
 	LogFormat  string
-	Debug      string            // loopback address for the log and profiles; empty: off
-	given      map[string]string // the text of each setting that has one, by name
-	places     map[string]string // where that text is, by the setting's key
-	Overridden []string          // values that have no effect, because a stronger source has another
+	Debug      string   // loopback address for the log and profiles; empty: off
+	Overridden []string // values that have no effect, because a stronger source has another
+
+	given  map[string]string // the text of each setting that has one, by name
+	places map[string]string // where that text is, by the setting's key
 }
 
+// Defaults returns the configuration without any source.
 func Defaults() Config {
 	return Config{Node: node.Defaults(), LogLevel: slog.LevelInfo, LogFormat: "text"}
 }
 
-// definitions defines all settings, in the order of --help.
+// definitions returns all settings, in the order of --help.
 func definitions() []setting {
 	return []setting{
 		{"name", "NAME", oneValue, "the node's name, unique in the cluster, for example n1",

@@ -13,7 +13,7 @@ import (
 	"lockstep/router/node"
 )
 
-// Load merges and validates the configuration.
+// Load merges the file, the environment and the flags, and validates the result.
 func Load(file string, flags map[string]string, lookup func(string) (string, bool)) (Config, error) {
 	if file == "" {
 		file, _ = lookup("LOCKSTEP_CONFIG")
@@ -171,7 +171,7 @@ func (f *flagValue) Set(text string) error {
 	return nil
 }
 
-// AddFlags adds a flag for each setting. The flags put their text into given, for configure.
+// AddFlags adds a flag for each setting. The flags put their text into given, for Load.
 func AddFlags(c *cobra.Command, given map[string]string) {
 	all := definitions()
 	for i := range all {

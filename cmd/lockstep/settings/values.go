@@ -53,6 +53,7 @@ func setInRange[T int | int64 | uint64](field *T, v int64) error {
 	return nil
 }
 
+// SetLevel parses the name of a log level.
 func SetLevel(field *slog.Level, text string) error {
 	levels := map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "warning": slog.LevelWarn, "error": slog.LevelError}
 	v, ok := levels[keyword(text)]
@@ -72,7 +73,7 @@ func setFormat(field *string, text string) error {
 	return nil
 }
 
-// setSecrets replaces the error of parsePairs, which quotes its input.
+// setSecrets replaces the error of ParsePairs, which quotes its input.
 func setSecrets(c *Config, text string) (err error) {
 	if c.Node.Secrets, err = cli.ParsePairs(cli.SplitList(text)); err != nil {
 		return errors.New("write NAME=VALUE, with each name once and no comma in a value")
@@ -89,6 +90,7 @@ func CheckDebugAddress(text string) error {
 	return nil
 }
 
+// IsLoopback reports whether a host is this machine, without looking it up.
 func IsLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()

@@ -16,16 +16,17 @@ import (
 // Flags are shared by "schema test" and "policy test".
 type Flags struct {
 	Form            cli.Format
-	pattern, Junit  string
 	Update, Verbose bool
+	pattern, junit  string
 }
 
+// Add adds the flags to a command.
 func (f *Flags) Add(c *cobra.Command) {
 	f.Form.AddFlag(c)
 	c.Flags().StringVar(&f.pattern, "run", "", "only tests whose name matches this `REGEX`")
 	c.Flags().BoolVar(&f.Update, "update", false, "replace the expectations in the files with the actual results")
 	c.Flags().BoolVarP(&f.Verbose, "verbose", "v", false, "also list passing tests")
-	c.Flags().StringVar(&f.Junit, "junit", "", "also write the report to this `FILE` in JUnit format")
+	c.Flags().StringVar(&f.junit, "junit", "", "also write the report to this `FILE` in JUnit format")
 }
 
 // Filter compiles --run. It returns nil if the flag is not set.
@@ -40,8 +41,8 @@ func (f *Flags) Filter() (*regexp.Regexp, error) {
 	return re, nil
 }
 
-// Files continues after unreadable and malformed files, so that one run reports all of
-// them. bad has the errors from finding the files.
+// Files calls runFile for each file. It continues after unreadable and malformed ones, so that one
+// run reports all of them. bad has the errors from finding the files.
 func Files(runFile func(path string) error, files []string, bad []error) error {
 	for _, path := range files {
 		var malformed *testfile.BadFile
@@ -58,19 +59,20 @@ func Files(runFile func(path string) error, files []string, bad []error) error {
 	return nil
 }
 
-func WriteJUnit(path string, report *testfile.Report) error {
-	if path == "" {
+// WriteJUnit writes the file of --junit, if there is one.
+func (f *Flags) WriteJUnit(report *testfile.Report) error {
+	if f.junit == "" {
 		return nil
 	}
-	f, err := outfile.Create(path, outfile.Public)
+	out, err := outfile.Create(f.junit, outfile.Public)
 	if err != nil {
 		return err
 	}
-	defer f.Discard()
-	if err := report.JUnit(f); err != nil {
+	defer out.Discard()
+	if err := report.JUnit(out); err != nil {
 		return err
 	}
-	return f.Commit()
+	return out.Commit()
 }
 
 // Failures returns an error if a test failed.

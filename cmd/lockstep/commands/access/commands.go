@@ -6,7 +6,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 )
 
-// Commands returns the commands of this package.
+// Commands returns the commands auth, token, role and audit.
 func Commands(a *cli.App) []*cobra.Command {
 	return cli.InSection(cli.SectionOperate, authCommand(a), tokenCommand(a), roleCommand(a), auditCommand(a))
 }

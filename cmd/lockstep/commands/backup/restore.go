@@ -183,6 +183,7 @@ func filesToRestore(all []*backups.File, at string) (files []*backups.File, err 
 	return files, nil
 }
 
+// GroupFork returns the subcommand fork of lockstep group.
 func GroupFork(a *cli.App) *cobra.Command {
 	var f restoreFlags
 	c := &cobra.Command{

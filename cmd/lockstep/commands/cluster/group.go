@@ -177,7 +177,7 @@ func dataReplicas(list []client.PartitionStatus) (replicas int) {
 	return replicas
 }
 
-// joinPairs writes what parsePairs reads.
+// joinPairs writes what cli.ParsePairs reads.
 func joinPairs(pairs map[string]string) string {
 	var list []string
 	for _, name := range slices.Sorted(maps.Keys(pairs)) {

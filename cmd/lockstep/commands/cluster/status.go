@@ -141,8 +141,8 @@ func writeDivergences(w io.Writer, s *client.Status) error {
 	return nil
 }
 
-// healthError turns a status into an exit code: exitUnavailable if a group can't accept
-// writes, exitRefused if something else is wrong. Notices are no reason to wake anybody.
+// healthError turns a status into an exit code: cli.ExitUnavailable if a group can't accept
+// writes, cli.ExitRefused if something else is wrong. Notices are no reason to wake anybody.
 func healthError(s *client.Status) error {
 	var refusing []string
 	if s.Catalog.Status == "no_quorum" {

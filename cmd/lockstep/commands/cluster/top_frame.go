@@ -27,7 +27,7 @@ func frameOf(last, now *sample, width, height int) string {
 		return cutFrame(lines, width, height)
 	}
 	s := now.status
-	lines[0] = fmt.Sprintf("Lockstep  %s  %s, %s, %s wrong", now.at.Format(time.TimeOnly), cli.Counted(uint64(len(s.Nodes)), "node"), cli.Counted(uint64(len(s.Groups)), "group"), orNothing(len(s.Troubles)))
+	lines[0] = fmt.Sprintf("Lockstep  %s  %s, %s, %s wrong", now.at.Format(time.TimeOnly), cli.Counted(len(s.Nodes), "node"), cli.Counted(len(s.Groups), "group"), orNothing(len(s.Troubles)))
 	add("")
 	add("%-14s %-11s %5s %6s %6s  %s", "NODE", "STATUS", "CPU", "MEM", "DISK", "PRIMARY OF")
 	for _, n := range s.Nodes {
@@ -60,7 +60,7 @@ func orNothing(n int) string {
 	if n == 0 {
 		return "nothing"
 	}
-	return cli.Counted(uint64(n), "thing")
+	return cli.Counted(n, "thing")
 }
 
 // percentUsed formats a free share as percent used, so that all columns grow with the load.

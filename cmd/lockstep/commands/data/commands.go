@@ -6,7 +6,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 )
 
-// Commands returns the commands of this package.
+// Commands returns the commands tx, query, sql and changes.
 func Commands(a *cli.App) []*cobra.Command {
 	return cli.InSection(cli.SectionUse, txCommand(a), queryCommand(a), sqlCommand(a), changesCommand(a))
 }

@@ -166,7 +166,7 @@ func (s *sqlRunner) run(ctx context.Context, text string) error {
 	return s.Show(cli.Format(s.form), r.Raw, func(w io.Writer) error {
 		err := sqlResultTable(w, r)
 		if err == nil && s.footer {
-			_, err = fmt.Fprintf(w, "(%s at revision %d, %d ms)\n", cli.Counted(uint64(len(r.Rows)), "row"), r.Revision, took.Milliseconds())
+			_, err = fmt.Fprintf(w, "(%s at revision %d, %d ms)\n", cli.Counted(len(r.Rows), "row"), r.Revision, took.Milliseconds())
 		}
 		return err
 	})

@@ -8,7 +8,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 )
 
-// Commands returns the commands of this package.
+// Commands returns the commands task and policy.
 func Commands(a *cli.App) []*cobra.Command {
 	return slices.Concat(
 		cli.InSection(cli.SectionUse, taskCommand(a)),

@@ -111,7 +111,7 @@ func policyTest(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := testrun.WriteJUnit(f.Junit, report); err != nil {
+			if err := f.WriteJUnit(report); err != nil {
 				return err
 			}
 			err = a.ShowValue(f.Form, report, func(w io.Writer) error {

@@ -8,7 +8,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 )
 
-// Commands returns the commands of this package.
+// Commands returns the commands dev, serve, cert, debug and keep.
 func Commands(a *cli.App) []*cobra.Command {
 	return slices.Concat(
 		cli.InSection(cli.SectionRun, devCommand(a), serveCommand(a), certCommand(a)),

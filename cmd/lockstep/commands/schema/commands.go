@@ -6,7 +6,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 )
 
-// Commands returns the commands of this package.
+// Commands returns the command schema.
 func Commands(a *cli.App) []*cobra.Command {
 	return cli.InSection(cli.SectionUse, schemaCommand(a))
 }

@@ -98,7 +98,7 @@ func schemaTest(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := testrun.WriteJUnit(f.Junit, &report.Report); err != nil {
+			if err := f.WriteJUnit(&report.Report); err != nil {
 				return err
 			}
 			if err := showReport(a, f.Form, report, f.Verbose, steps); err != nil {

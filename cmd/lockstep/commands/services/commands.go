@@ -6,7 +6,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 )
 
-// Commands returns the commands of this package.
+// Commands returns the commands topic, consumer, file, schedule and later.
 func Commands(a *cli.App) []*cobra.Command {
 	return cli.InSection(cli.SectionUse, topicCommand(a), consumerCommand(a), fileCommand(a), scheduleCommand(a), laterCommand(a))
 }

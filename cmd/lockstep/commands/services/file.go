@@ -114,9 +114,9 @@ func showFilePage(a *cli.App, form cli.Format, page *client.FilePage, first bool
 }
 
 func fileUsageText(u *client.FileUsage) string {
-	text := fmt.Sprintf("%s has %s with %s", cmp.Or(u.Folder, "the group"), cli.Counted(uint64(u.Files), "file"), fileSize(u.Bytes))
+	text := fmt.Sprintf("%s has %s with %s", cmp.Or(u.Folder, "the group"), cli.Counted(u.Files, "file"), fileSize(u.Bytes))
 	if u.Uploads > 0 {
-		text += fmt.Sprintf(", and %s with %s", cli.Counted(uint64(u.Uploads), "unfinished upload"), fileSize(u.UploadBytes))
+		text += fmt.Sprintf(", and %s with %s", cli.Counted(u.Uploads, "unfinished upload"), fileSize(u.UploadBytes))
 	}
 	if u.Quota > 0 {
 		text += "; its quota is " + fileSize(u.Quota)
@@ -156,7 +156,7 @@ func fileRemove(a *cli.App) *cobra.Command {
 				fmt.Fprintf(a.Err, "lockstep: %s: %v\n", cli.Plain(path), err)
 				missing = cli.Exit(cli.ExitRefused, nil)
 			case err != nil && left > 0:
-				return fmt.Errorf("%s: %w\nnot tried: the %s after it", path, err, cli.Counted(uint64(left), "path"))
+				return fmt.Errorf("%s: %w\nnot tried: the %s after it", path, err, cli.Counted(left, "path"))
 			case err != nil:
 				return fmt.Errorf("%s: %w", path, err)
 			}
@@ -185,5 +185,5 @@ func filesLost(ctx context.Context, cl *client.Client, args []string) *cli.Destr
 	if parts == nil {
 		return nil
 	}
-	return &cli.Destruction{Does: "removes " + cli.Counted(uint64(len(parts)), "file") + " of " + args[0], Parts: parts, Name: args[0]}
+	return &cli.Destruction{Does: "removes " + cli.Counted(len(parts), "file") + " of " + args[0], Parts: parts, Name: args[0]}
 }

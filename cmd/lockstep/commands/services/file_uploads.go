@@ -42,7 +42,7 @@ They count against the quotas until they finish, expire or are cancelled.`,
 			}
 		}
 		if form == cli.FormatTable {
-			fmt.Fprintf(a.Out, "%s with %s\n", cli.Counted(uint64(count), "unfinished upload"), fileSize(bytes))
+			fmt.Fprintf(a.Out, "%s with %s\n", cli.Counted(count, "unfinished upload"), fileSize(bytes))
 		}
 		return nil
 	})

@@ -160,7 +160,7 @@ func laterRetry(a *cli.App) *cobra.Command {
 			retried.Add(1)
 		}
 		if stop(); err != nil && retried.Load() > 0 {
-			return fmt.Errorf("after %s: %w", cli.Counted(uint64(retried.Load()), "call"), err)
+			return fmt.Errorf("after %s: %w", cli.Counted(retried.Load(), "call"), err)
 		} else if err != nil {
 			return err
 		}

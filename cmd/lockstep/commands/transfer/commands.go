@@ -6,7 +6,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 )
 
-// Commands returns the commands of this package.
+// Commands returns the commands import and export.
 func Commands(a *cli.App) []*cobra.Command {
 	return cli.InSection(cli.SectionUse, importCommand(a), exportCommand(a))
 }

@@ -187,7 +187,7 @@ func (m *importMeter) text() string {
 	rate := m.rate()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	text := m.table + ": " + cli.Counted(uint64(m.now.Records), "row")
+	text := m.table + ": " + cli.Counted(m.now.Records, "row")
 	if m.now.Comparing {
 		return text + " compared with the earlier run"
 	}

@@ -17,6 +17,7 @@ import (
 	"lockstep/cmd/lockstep/writeback"
 )
 
+// GroupWriteBack returns the subcommand write-back of lockstep group.
 func GroupWriteBack(a *cli.App) *cobra.Command {
 	var (
 		conn cli.Connection
