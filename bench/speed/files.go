@@ -123,7 +123,7 @@ type fileRun struct {
 }
 
 func (cfg *FilesConfig) begin(ctx context.Context, c *cluster.Cluster, size int64) (r *fileRun, err error) {
-	r = &fileRun{FilesConfig: cfg, cluster: c, content: load.Noise{load.Mix(cfg.Seed), size}}
+	r = &fileRun{FilesConfig: cfg, cluster: c, content: load.Noise{Seed: load.Mix(cfg.Seed), Size: size}}
 	r.Progress("hashing the content")
 	if r.sum, err = load.SHA256(r.content.Reader()); err != nil {
 		return nil, err
