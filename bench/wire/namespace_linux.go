@@ -11,6 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+const (
+	// blocks is the number of blocks of 256 addresses in 198.18.0.0/15.
+	blocks = 512
+	// deviceQueue is the number of packets that a device queues until this process reads them:
+	// enough for the windows of a few connections while this process isn't scheduled.
+	deviceQueue = 10_000
+	// mtu of the devices is Ethernet's, so that a rate of lost packets has the usual effect.
+	mtu = 1500
+)
+
 // namespace is a network namespace. The open file keeps it alive.
 type namespace struct{ file *os.File }
 
