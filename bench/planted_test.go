@@ -62,8 +62,8 @@ func plants() []plant {
 	}
 }
 
-// sown returns the compiler's overlay file, which replaces the sources by copies with all bugs.
-func sown(t *testing.T) string {
+// plantAll returns the compiler's overlay file, which replaces the sources by copies with all bugs.
+func plantAll(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	root, err := filepath.Abs("..")
@@ -116,7 +116,7 @@ func sown(t *testing.T) string {
 // runs them all. Without the flag, the test only shows that the bugs still fit the sources and
 // compile.
 func TestEachCheckFindsItsBug(t *testing.T) {
-	list := sown(t)
+	list := plantAll(t)
 	if !*plantedRuns {
 		return
 	}

@@ -16,17 +16,17 @@ import (
 // show that figure and the text want. If a check failed, it must not show the figure.
 func CheckPage(t *testing.T, want string, results func(check.Results, record.Run) []report.Result) {
 	t.Helper()
-	var kept record.Run
+	var run record.Run
 	synctest.Test(t, func(t *testing.T) {
-		kept.Course = record.NewCourse()
+		run.Course = record.NewCourse()
 		var done int64
-		stop := kept.Course.Follow(t.Context(), func() int64 { done += 10; return done })
+		stop := run.Course.Follow(t.Context(), func() int64 { done += 10; return done })
 		defer stop()
-		kept.Course.Note(report.Event{What: "trouble", Fault: true}, time.Now().Add(time.Second), time.Now().Add(2*time.Second))
+		run.Course.Note(report.Event{What: "trouble", Fault: true}, time.Now().Add(time.Second), time.Now().Add(2*time.Second))
 		await.Sleep(t.Context(), 3*time.Second)
 	})
 	for _, ok := range []bool{true, false} {
-		page, err := report.Page(results(check.Results{{Name: "lockstep_money", OK: ok}, {Name: "till_money", OK: ok}}, kept)...)
+		page, err := report.Page(results(check.Results{{Name: "lockstep_money", OK: ok}, {Name: "till_money", OK: ok}}, run)...)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -75,6 +75,7 @@ type Finding struct {
 	first []string
 }
 
+// Add notes an anomaly.
 func (f *Finding) Add(format string, args ...any) {
 	if f.Count++; f.Count <= MaxReported {
 		f.first = append(f.first, fmt.Sprintf(format, args...))

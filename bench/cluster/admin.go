@@ -127,6 +127,7 @@ func PartitionsPath(group string, node ...string) string {
 	return strings.Join(append([]string{"/v1/groups", url.PathEscape(group), "partitions"}, node...), "/")
 }
 
+// NodePath is the path of a node, or of an action on it.
 func NodePath(node string, action ...string) string {
 	return strings.Join(append([]string{"/v1/nodes", url.PathEscape(node)}, action...), "/")
 }

@@ -41,6 +41,7 @@ func (c *Cluster) Clients() (all []*client.Client, err error) {
 	return all, nil
 }
 
+// CloseClients closes what Clients has returned.
 func CloseClients(all []*client.Client) {
 	for _, one := range all {
 		one.Close()

@@ -16,7 +16,7 @@ import (
 
 // If a node ends by itself, the error contains the end of its log, and the cluster is stopped
 // without leaving anything.
-func TestANodeThatCannotRunIsTold(t *testing.T) {
+func TestANodeThatCannotRunIsReported(t *testing.T) {
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "broken")
 	if err := os.WriteFile(binary, []byte("#!/bin/sh\necho this node is broken\nexit 7\n"), 0o700); err != nil {
@@ -73,7 +73,7 @@ func TestAProgramIsFoundByARelativePath(t *testing.T) {
 	}
 }
 
-// makePrimary requests a planned handover. If the cluster doesn't support it, the error names the
+// MakePrimary requests a planned handover. If the cluster doesn't support it, the error names the
 // fault.
 func TestHandoverIsRefusedWhereItIsUnknown(t *testing.T) {
 	known := true

@@ -29,8 +29,8 @@ func (c *Cluster) FreeDisk(n *Node) error {
 }
 
 // DamageFile flips a bit in one of a stopped node's files that match, or truncates it. what describes
-// the damage, and is empty if there is no such file. mend repairs a damaged table.
-func (c *Cluster) DamageFile(n *Node, patterns []string, random *rand.Rand) (what string, mend func() error, err error) {
+// the damage, and is empty if there is no such file. repair restores a damaged table.
+func (c *Cluster) DamageFile(n *Node, patterns []string, random *rand.Rand) (what string, repair func() error, err error) {
 	var undo func() error
 	err = c.launcher.start(func() (err error) { // only its thread sees a small disk
 		what, undo, err = alter(n.dir, patterns, random)
@@ -47,13 +47,13 @@ type dataFile struct {
 }
 
 // alter flips a bit of a file or truncates it. Half of the time it takes the file written last,
-// because the next start reads that one. mend repairs a damaged table. It does nothing for other
+// because the next start reads that one. repair restores a damaged table. It does nothing for other
 // files: a start reads them completely, and the node then continues to write them.
-func alter(dir string, patterns []string, random *rand.Rand) (what string, mend func() error, err error) {
-	mend = func() error { return nil }
+func alter(dir string, patterns []string, random *rand.Rand) (what string, repair func() error, err error) {
+	repair = func() error { return nil }
 	all, err := dataFiles(dir, patterns)
 	if err != nil || len(all) == 0 {
-		return "", mend, err
+		return "", repair, err
 	}
 	f := all[0]
 	if random.IntN(2) == 0 {
@@ -63,15 +63,15 @@ func alter(dir string, patterns []string, random *rand.Rand) (what string, mend 
 	name := strings.TrimPrefix(f.path, dir+string(filepath.Separator))
 	before, err := os.ReadFile(f.path)
 	if err != nil {
-		return "", mend, fmt.Errorf("reading a file to damage: %w", err)
+		return "", repair, fmt.Errorf("reading a file to damage: %w", err)
 	}
 	if filepath.Ext(f.path) == ".sst" {
-		mend = func() error { return putBack(f.path, before[at:], at) }
+		repair = func() error { return putBack(f.path, before[at:], at) }
 	}
 	if random.IntN(3) == 0 {
-		return fmt.Sprintf("%s truncated at %d of %d bytes", name, at, f.size), mend, os.Truncate(f.path, at)
+		return fmt.Sprintf("%s truncated at %d of %d bytes", name, at, f.size), repair, os.Truncate(f.path, at)
 	}
-	return fmt.Sprintf("a bit flipped in %s at %d of %d bytes", name, at, f.size), mend,
+	return fmt.Sprintf("a bit flipped in %s at %d of %d bytes", name, at, f.size), repair,
 		putBack(f.path, []byte{before[at] ^ byte(1)<<random.IntN(8)}, at)
 }
 

@@ -13,7 +13,7 @@ import (
 
 // Repairing a damaged table restores its contents. It doesn't create a table that the node has
 // deleted.
-func TestATableIsMended(t *testing.T) {
+func TestADamagedTableIsRepaired(t *testing.T) {
 	whole := bytes.Repeat([]byte("lockstep"), 100)
 	for seed := range uint64(40) {
 		dir := t.TempDir()
@@ -21,7 +21,7 @@ func TestATableIsMended(t *testing.T) {
 		if err := os.WriteFile(path, whole, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		what, mend, err := alter(dir, []string{"*.sst"}, rand.New(rand.NewPCG(seed, 0)))
+		what, repair, err := alter(dir, []string{"*.sst"}, rand.New(rand.NewPCG(seed, 0)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -33,7 +33,7 @@ func TestATableIsMended(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := mend(); err != nil {
+		if err := repair(); err != nil {
 			t.Fatal(err)
 		}
 		now, err := os.ReadFile(path)

@@ -64,6 +64,7 @@ const probe = `{"steps": [{"let": {"x": "1"}}], "return": "x"}`
 // write through any node then commits.
 func (c *Cluster) WaitReady(ctx context.Context) error { return c.WaitGroupReady(ctx, c.Group) }
 
+// WaitGroupReady is WaitReady for any group.
 func (c *Cluster) WaitGroupReady(ctx context.Context, group string) error {
 	for _, server := range c.Servers() {
 		one, err := c.ClientOf(server)

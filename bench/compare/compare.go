@@ -60,7 +60,7 @@ func (c *Config) Validate() error {
 	return errors.Join(load.ValidTime(c.Warmup, c.Duration), load.ValidWork(c.Connections, c.Accounts))
 }
 
-// Result is the result of RunCompare. It has no figures if a check failed.
+// Result is the result of Run. It has no figures if a check failed.
 type Result struct {
 	Connections int            `json:"connections"`
 	Accounts    int            `json:"accounts"`
@@ -74,7 +74,7 @@ type Result struct {
 	Brokers     []BrokerLine   `json:"brokers,omitempty"`
 	Checks      check.Results  `json:"checks"`
 
-	kept record.Run
+	record record.Run
 }
 
 // Line has the medians of one database over its turns. It has no rates if only the failover was
@@ -95,7 +95,7 @@ type Line struct {
 }
 
 // Run starts Lockstep and its peers, measures them in turn, and checks each. An error of
-// type *ChecksError comes with the result.
+// type *check.Error comes with the result.
 func Run(ctx context.Context, cfg Config) (result *Result, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ func Run(ctx context.Context, cfg Config) (result *Result, err error) {
 	result = &Result{
 		Connections: cfg.Connections, Accounts: cfg.Accounts, Repeat: cfg.Repeat, Seconds: cfg.Duration.Seconds(),
 		Machine: fmt.Sprintf("%d processors, %s/%s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH),
-		kept:    cfg.record(record.NewCourse()),
+		record:  cfg.record(record.NewCourse()),
 	}
 	if err := result.measure(ctx, &cfg, own, all); err != nil {
 		return nil, err
@@ -196,7 +196,7 @@ func (c *Config) record(of *record.Course) record.Run {
 // Reports returns a result for each database, Lockstep's first. If a check failed, it returns one
 // result without figures.
 func (r *Result) Reports(ctx context.Context) []report.Result {
-	common := r.kept.Report(ctx, "the same transfers", r.Checks)
+	common := r.record.Report(ctx, "the same transfers", r.Checks)
 	common.Notes = r.Notes
 	common.Machine = append(common.Machine, record.YardstickFacts(r.Yardstick, r.Sync)...)
 	if len(r.Peers) == 0 {

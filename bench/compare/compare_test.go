@@ -133,7 +133,7 @@ func TestAComparisonHasAPage(t *testing.T) {
 		return Line{Name: name, Work: work, Version: "1", PerSecond: figure, P50: 1, P99: 2, turns: []stats.Figures{turn}}
 	}
 	peers := []Line{peer("lockstep", "by hand"), peer("till", "by hand"), peer("till", "no transfer: a put")}
-	benchtest.CheckPage(t, "till 1, a put", func(checks check.Results, kept record.Run) []report.Result {
-		return (&Result{Peers: peers, Checks: checks, kept: kept}).Reports(t.Context())
+	benchtest.CheckPage(t, "till 1, a put", func(checks check.Results, run record.Run) []report.Result {
+		return (&Result{Peers: peers, Checks: checks, record: run}).Reports(t.Context())
 	})
 }

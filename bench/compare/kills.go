@@ -59,10 +59,10 @@ func (r *Result) killPrimary(ctx context.Context, cfg *Config, s *competitor) er
 		own.pool.FollowPrimary(false)
 	}
 	m := load.NewGapMeter()
-	err := s.meanwhile(ctx, m, func(ctx context.Context) error {
+	err := s.transferWhile(ctx, m, func(ctx context.Context) error {
 		for i := range cfg.Kills {
 			cfg.Progress(fmt.Sprintf("killing the primary, %d of %d: %s", i+1, cfg.Kills, name))
-			if err := s.loseOne(ctx, p, m); err != nil {
+			if err := s.killOnce(ctx, p, m); err != nil {
 				return fmt.Errorf("kill %d of the primary: %w", i+1, err)
 			}
 		}
@@ -82,8 +82,8 @@ func (r *Result) killPrimary(ctx context.Context, cfg *Config, s *competitor) er
 	return nil
 }
 
-// loseOne kills the primary once.
-func (s *competitor) loseOne(ctx context.Context, p Survivor, m *load.GapMeter) error {
+// killOnce kills the primary once.
+func (s *competitor) killOnce(ctx context.Context, p Survivor, m *load.GapMeter) error {
 	if err := m.AwaitCommit(ctx, load.SettleTime); err != nil {
 		return fmt.Errorf("before it: %w", err)
 	}
@@ -101,9 +101,9 @@ func (s *competitor) loseOne(ctx context.Context, p Survivor, m *load.GapMeter) 
 	return revive(ctx)
 }
 
-// meanwhile makes transfers with all clients as long as f runs. It tries a failed transfer again,
+// transferWhile makes transfers with all clients as long as f runs. It tries a failed transfer again,
 // although its outcome is unknown: a peer's user can't do more.
-func (s *competitor) meanwhile(ctx context.Context, m *load.GapMeter, f func(context.Context) error) error {
+func (s *competitor) transferWhile(ctx context.Context, m *load.GapMeter, f func(context.Context) error) error {
 	_, own := s.peer.(*ownPeer) // its clients retry until the outcome is known
 	over := make(chan struct{})
 	last := make([]error, len(s.tellers))

@@ -40,6 +40,7 @@ type Gap struct {
 	Asked int64
 }
 
+// NewGapMeter returns a meter whose origin is now.
 func NewGapMeter() *GapMeter { return &GapMeter{origin: time.Now()} }
 
 // Now returns the current time in nanoseconds since origin.

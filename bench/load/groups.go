@@ -83,8 +83,8 @@ func (g *Group) audit(ctx context.Context) (check.Results, error) {
 
 // Fill creates the groups and loads their data, one after another. Close and Tidy clean up even if it
 // fails.
-func (f *Groups) Fill(ctx context.Context, c *cluster.Cluster, w Workload, o Options) error {
-	f.batch, f.progress = o.Batch, o.Progress
+func (gs *Groups) Fill(ctx context.Context, c *cluster.Cluster, w Workload, o Options) error {
+	gs.batch, gs.progress = o.Batch, o.Progress
 	for i := range o.Groups {
 		share := o
 		share.Connections = (o.Connections + o.Groups - 1 - i) / o.Groups
@@ -92,19 +92,20 @@ func (f *Groups) Fill(ctx context.Context, c *cluster.Cluster, w Workload, o Opt
 		if o.Groups > 1 {
 			g.Name = fmt.Sprintf("%s-%d", g.Name, i+1)
 		}
-		f.All = append(f.All, g)
+		gs.All = append(gs.All, g)
 		if err := g.prepare(ctx, share.Connections, !w.Shared, o.Seed); err != nil {
 			return err
 		}
 	}
 	if w.Across {
-		formRing(f.All)
+		formRing(gs.All)
 	}
 	return nil
 }
 
-func (f *Groups) Close() {
-	for _, g := range f.All {
+// Close closes the connections.
+func (gs *Groups) Close() {
+	for _, g := range gs.All {
 		if g.servers != nil {
 			g.servers.close()
 		}
@@ -114,28 +115,27 @@ func (f *Groups) Close() {
 // Work runs the workers of all groups until `to`, and returns what was measured since `from`. rate is
 // the transactions and reads to begin per second; 0: a closed loop. behind is the number of requests
 // that were due but never sent.
-func (f *Groups) Work(ctx context.Context, rate float64, from, to time.Time) (all *stats.Meter, behind int, err error) {
+func (gs *Groups) Work(ctx context.Context, rate float64, from, to time.Time) (all *stats.Meter, behind int, err error) {
 	work, ctx := errgroup.WithContext(ctx)
 	watched, stop := context.WithCancel(ctx)
 	defer stop()
-	go f.watch(watched, from, to)
+	go gs.watch(watched, from, to)
 	var p *pace
 	if rate > 0 {
-		p = newPace(rate, f.batch)
+		p = newPace(rate, gs.batch)
 		work.Go(func() error { p.run(ctx, to); return nil })
 	}
 	var meters []*stats.Meter
-	for _, g := range f.All {
+	for _, g := range gs.All {
 		for _, one := range g.Pool.workers[:g.Pool.used] {
-			// Workers that yield share one meter per group: thousands of meters would fill the
-			// memory.
+			// Workers that yield record in their Refusals: thousands of meters would fill the memory.
 			if one.meter, one.pace = nil, p; one.yields == nil {
 				one.meter = stats.NewMeter(from, to)
 				meters = append(meters, one.meter)
 			}
 		}
 		work.Go(func() error {
-			return g.Pool.Run(ctx, f.batch, func(most int) int {
+			return g.Pool.Run(ctx, gs.batch, func(most int) int {
 				if p == nil && time.Now().After(to) {
 					return 0
 				}
@@ -154,8 +154,8 @@ func (f *Groups) Work(ctx context.Context, rate float64, from, to time.Time) (al
 }
 
 // Done returns the number of committed transactions and answered reads.
-func (f *Groups) Done() (count int64) {
-	for _, g := range f.All {
+func (gs *Groups) Done() (count int64) {
+	for _, g := range gs.All {
 		count += g.Pool.tally.committed.Load()
 		if g.Pool.fresh != nil {
 			count += g.Pool.fresh.reads.Load()
@@ -165,23 +165,23 @@ func (f *Groups) Done() (count int64) {
 }
 
 // watch reports the progress once a second.
-func (f *Groups) watch(ctx context.Context, from, to time.Time) {
+func (gs *Groups) watch(ctx context.Context, from, to time.Time) {
 	var before int64
 	for await.Sleep(ctx, time.Second) {
-		count := f.Done()
+		count := gs.Done()
 		what := "measuring"
 		if time.Now().Before(from) {
 			what = "warming up"
 		}
-		f.progress(fmt.Sprintf("%s: %d in the last second, %d s to go", what, count-before, int(time.Until(to).Seconds())))
+		gs.progress(fmt.Sprintf("%s: %d in the last second, %d s to go", what, count-before, int(time.Until(to).Seconds())))
 		before = count
 	}
 }
 
 // Audit runs all checks of all groups, and merges those of the same name.
-func (f *Groups) Audit(ctx context.Context) (check.Results, error) {
+func (gs *Groups) Audit(ctx context.Context) (check.Results, error) {
 	var all check.Results
-	for i, g := range f.All {
+	for i, g := range gs.All {
 		checks, err := g.audit(ctx)
 		if err != nil {
 			return nil, err
@@ -198,9 +198,9 @@ func (f *Groups) Audit(ctx context.Context) (check.Results, error) {
 }
 
 // Tidy deletes the groups that the run created on a running cluster.
-func (f *Groups) Tidy(ctx context.Context) error {
+func (gs *Groups) Tidy(ctx context.Context) error {
 	var failed error
-	for _, g := range f.All {
+	for _, g := range gs.All {
 		if !g.created || g.cluster.Own() {
 			continue
 		}
@@ -212,10 +212,10 @@ func (f *Groups) Tidy(ctx context.Context) error {
 }
 
 // Observe runs the history clients of all groups. Together they work at the rate of one group's.
-func (f *Groups) Observe(ctx context.Context, stop <-chan struct{}) error {
+func (gs *Groups) Observe(ctx context.Context, stop <-chan struct{}) error {
 	all, ctx := errgroup.WithContext(ctx)
-	for _, g := range f.All {
-		g.recorder.pause = historyPause * time.Duration(len(f.All))
+	for _, g := range gs.All {
+		g.recorder.pause = historyPause * time.Duration(len(gs.All))
 		all.Go(func() error { return g.recorder.Work(ctx, stop) })
 	}
 	return all.Wait()

@@ -19,46 +19,6 @@ import (
 	"lockstep/router/client"
 )
 
-// The transactions of a measured workload can't be checked for linearizability: there are many
-// accounts, and each is rarely touched. So a few more clients work on registers in the same group,
-// through the same nodes, and their history must be linearizable. They pause most of the time: all
-// together do about thirty operations a second.
-
-// CellForm is how a table stores registers. write and swap are documents without id and params.
-type CellForm struct {
-	Table       string
-	Write, Swap string
-}
-
-// AccountCells stores registers in accounts. The bank's schema has them, and withAccounts adds them
-// to every other one.
-func AccountCells() CellForm {
-	return CellForm{
-		Table: "accounts",
-		Write: `"steps":[{"upsert":{"table":"accounts","row":{"id":"params.id","owner":"'bench'","balance":"params.value"}}}]`,
-		Swap: `"steps":[{"get":{"table":"accounts","key":["params.id"],"as":"cell"}},` +
-			`{"require":{"expr":"cell.balance == params.old","code":"mismatch"}},` +
-			`{"update":{"table":"accounts","key":["params.id"],"set":{"balance":"params.new"}}}]`,
-	}
-}
-
-// withAccounts adds the accounts table to a schema if it has none.
-func withAccounts(schema string) string {
-	const tables, accounts = "\ntables:\n", "  accounts:\n"
-	if strings.Contains(schema, "\n"+accounts) {
-		return schema
-	}
-	return strings.Replace(schema, tables, tables+accounts+
-		"    columns: {id: {type: string}, owner: {type: string}, balance: {type: int}}\n    key: [id]\n", 1)
-}
-
-// newHistory returns a recorder for a group.
-func newHistory(c *cluster.Cluster, group string, s *servers, seed uint64, cells CellForm) *History {
-	return &History{
-		cluster: c, group: group, servers: s, cells: cells, run: NewRun(), seed: seed, origin: time.Now(), pause: historyPause,
-	}
-}
-
 const (
 	// historyClients work on historyCells registers: enough concurrency for different orders, few
 	// enough for a fast check.
@@ -133,6 +93,11 @@ func checkHistory(history []porcupine.Operation) check.Result {
 }
 
 // History runs clients that work on registers, and records what they see.
+//
+// The transactions of a measured workload can't be checked for linearizability: there are many
+// accounts, and each is rarely touched. So a few more clients work on registers in the same group,
+// through the same nodes, and their history must be linearizable. They pause most of the time: all
+// together do about thirty operations a second.
 type History struct {
 	cluster *cluster.Cluster
 	group   string
@@ -145,6 +110,13 @@ type History struct {
 
 	mu      sync.Mutex
 	history []porcupine.Operation
+}
+
+// newHistory returns a recorder for a group.
+func newHistory(c *cluster.Cluster, group string, s *servers, seed uint64, cells CellForm) *History {
+	return &History{
+		cluster: c, group: group, servers: s, cells: cells, run: NewRun(), seed: seed, origin: time.Now(), pause: historyPause,
+	}
 }
 
 // prepare sets all registers to 0.
@@ -293,4 +265,32 @@ func (c *registerClient) appendDocument(dst []byte, worker, number int) []byte {
 		return fmt.Appendf(dst, `",%s,"params":{"id":%q,"value":%d}}`, c.cells.Write, c.cell(op.cell), op.new)
 	}
 	return fmt.Appendf(dst, `",%s,"params":{"id":%q,"old":%d,"new":%d}}`, c.cells.Swap, c.cell(op.cell), op.old, op.new)
+}
+
+// CellForm is how a table stores registers. Write and Swap are documents without id and params.
+type CellForm struct {
+	Table       string
+	Write, Swap string
+}
+
+// AccountCells stores registers in accounts. The bank's schema has them, and withAccounts adds them
+// to every other one.
+func AccountCells() CellForm {
+	return CellForm{
+		Table: "accounts",
+		Write: `"steps":[{"upsert":{"table":"accounts","row":{"id":"params.id","owner":"'bench'","balance":"params.value"}}}]`,
+		Swap: `"steps":[{"get":{"table":"accounts","key":["params.id"],"as":"cell"}},` +
+			`{"require":{"expr":"cell.balance == params.old","code":"mismatch"}},` +
+			`{"update":{"table":"accounts","key":["params.id"],"set":{"balance":"params.new"}}}]`,
+	}
+}
+
+// withAccounts adds the accounts table to a schema if it has none.
+func withAccounts(schema string) string {
+	const tables, accounts = "\ntables:\n", "  accounts:\n"
+	if strings.Contains(schema, "\n"+accounts) {
+		return schema
+	}
+	return strings.Replace(schema, tables, tables+accounts+
+		"    columns: {id: {type: string}, owner: {type: string}, balance: {type: int}}\n    key: [id]\n", 1)
 }

@@ -96,6 +96,7 @@ func (r *Refusals) took(sent time.Time, committed bool) {
 	_ = h.RecordValue(max(1, now.Sub(sent).Microseconds())) // the only error is a value above an hour, but attempts end after seconds
 }
 
+// NewRefusals records the answers of a period.
 func NewRefusals(from, to time.Time) *Refusals {
 	return &Refusals{from: from, to: to, Refused: stats.NewHistogram(), Commits: stats.NewHistogram()}
 }

@@ -70,22 +70,22 @@ func (p *Pool) book() book {
 	return b
 }
 
-// budget hands out a number of transactions.
-type budget struct {
+// Budget hands out a number of transactions.
+type Budget struct {
 	left  atomic.Int64
 	extra func() bool
 }
 
 // NewBudget returns a budget of count transactions. It goes on beyond them while extra returns
 // true; nil: never.
-func NewBudget(count int, extra func() bool) *budget {
-	b := &budget{extra: extra}
+func NewBudget(count int, extra func() bool) *Budget {
+	b := &Budget{extra: extra}
 	b.left.Store(int64(count))
 	return b
 }
 
 // Take hands out up to `most` transactions; 0 when the budget is spent.
-func (b *budget) Take(most int) int {
+func (b *Budget) Take(most int) int {
 	for {
 		left := b.left.Load()
 		if left <= 0 {

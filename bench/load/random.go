@@ -83,8 +83,10 @@ func (n Noise) ReadAt(p []byte, offset int64) (int, error) {
 	return len(p), nil
 }
 
+// Reader returns the content from its beginning.
 func (n Noise) Reader() io.Reader { return io.NewSectionReader(n, 0, n.Size) }
 
+// SHA256 reads to the end and returns the hash in hexadecimal.
 func SHA256(r io.Reader) (string, error) {
 	h := sha256.New()
 	_, err := io.Copy(h, r)

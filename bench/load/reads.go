@@ -98,7 +98,7 @@ func (w *worker) read(ctx context.Context, began time.Time) error {
 		if time.Since(first) > cluster.Patience {
 			return fmt.Errorf("no answer to a read within %v: %w", cluster.Patience, err)
 		}
-		if err := w.elsewhere(ctx, &r); err != nil {
+		if err := w.nextNode(ctx, &r); err != nil {
 			return err
 		}
 	}

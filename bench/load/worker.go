@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// toldPause is the shortest pause that a response about overload asks for (Retry-After).
-	toldPause = time.Second
-	// FirstPause and longestPause limit the pause between rounds of attempts. They are short,
+	// retryAfter is the shortest pause that a response about overload asks for (Retry-After).
+	retryAfter = time.Second
+	// FirstPause and LongestPause limit the pause between rounds of attempts. They are short,
 	// because they are part of the gap that a client sees.
 	FirstPause   = time.Millisecond
 	LongestPause = 20 * time.Millisecond
@@ -132,7 +132,7 @@ func (w *worker) settle(ctx context.Context, began time.Time, lines bool) error 
 		if direct {
 			continue // the usual node wasn't asked yet
 		}
-		if err := w.elsewhere(ctx, &r); err != nil {
+		if err := w.nextNode(ctx, &r); err != nil {
 			return err
 		}
 	}
@@ -151,10 +151,10 @@ type rounds struct {
 
 func newRounds() rounds { return rounds{pause: FirstPause} }
 
-// elsewhere selects the next node, and pauses if all nodes have failed.
-func (w *worker) elsewhere(ctx context.Context, r *rounds) error {
+// nextNode selects the next node, and pauses if all nodes have failed.
+func (w *worker) nextNode(ctx context.Context, r *rounds) error {
 	w.node = (w.node + 1) % len(w.servers.hosts)
-	if w.yields != nil && !await.Sleep(ctx, toldPause) {
+	if w.yields != nil && !await.Sleep(ctx, retryAfter) {
 		return context.Cause(ctx)
 	}
 	if r.failed++; r.failed%len(w.servers.hosts) == 0 {

@@ -87,7 +87,7 @@ func (p *Pool) send(t *testing.T, transactions, batch int) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	var b budget
+	var b Budget
 	b.left.Store(int64(transactions))
 	return p.Run(ctx, batch, b.Take)
 }
@@ -297,7 +297,7 @@ func TestGaps(t *testing.T) {
 // A budget hands out its number of transactions, and more only as long as extra returns true.
 func TestBudget(t *testing.T) {
 	more := true
-	b := budget{extra: func() bool { return more }}
+	b := Budget{extra: func() bool { return more }}
 	b.left.Store(5)
 	if got := []int{b.Take(3), b.Take(3), b.Take(3)}; fmt.Sprint(got) != "[3 2 3]" {
 		t.Errorf("got %v", got)

@@ -35,9 +35,8 @@ type Workload struct {
 	Skew float64 // default
 	// Groups is the default number of groups.
 	Groups int
-	// Shared: the workload doesn't touch other data, so it can use an existing group.
-	Shared bool
-	Reads  bool
+	Shared bool // it doesn't touch other data, so it can use an existing group
+	Reads  bool // some of its requests are reads
 	Across bool // each transaction has parts in two groups
 	make   func(cfg *Options) workload
 }
@@ -76,6 +75,7 @@ func Workloads() []Workload {
 	return append(all, exampleWorkloads()...)
 }
 
+// FindWorkload returns the workload of a name, or an error that lists the names.
 func FindWorkload(name string) (Workload, error) {
 	all := Workloads()
 	names := []string{}

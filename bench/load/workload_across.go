@@ -18,7 +18,7 @@ const debitProcedure = `
     return: "account.balance"
 `
 
-// maxResendAcross replaces maxResend for transactions across groups, which need a request each.
+// maxResendAcross replaces MaxResend for transactions across groups, which need a request each.
 const maxResendAcross = 2000
 
 // acrossTransfers is one group's share of the workload across. The groups form a ring: each

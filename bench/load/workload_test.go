@@ -143,7 +143,7 @@ func TestNoiseIsIncompressibleAndCanBeContinued(t *testing.T) {
 	}
 }
 
-// syncLatency measures the disk and removes its file.
+// SyncLatency measures the disk and removes its file.
 func TestTheDiskIsMeasured(t *testing.T) {
 	dir := t.TempDir()
 	h, err := SyncLatency(dir)

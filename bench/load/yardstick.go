@@ -37,7 +37,7 @@ func Yardstick(ctx context.Context, connections int, d time.Duration) (float64, 
 		return 0, err
 	}
 	defer s.close()
-	total, took, err := hammer(ctx, newTransfers(1, 1000), s, connections, min(d, yardstickTime))
+	total, took, err := sendFor(ctx, newTransfers(1, 1000), s, connections, min(d, yardstickTime))
 	s.close()
 	if failed := l.Close(); err == nil && failed != nil {
 		err = failed
@@ -51,8 +51,8 @@ func Yardstick(ctx context.Context, connections int, d time.Duration) (float64, 
 	return float64(total) / took.Seconds(), nil
 }
 
-// hammer sends transfers, one in each request, for a time.
-func hammer(ctx context.Context, t *transfers, s *servers, connections int, d time.Duration) (int64, time.Duration, error) {
+// sendFor sends transfers, one in each request, for a time.
+func sendFor(ctx context.Context, t *transfers, s *servers, connections int, d time.Duration) (int64, time.Duration, error) {
 	began := time.Now()
 	counts := make([]int64, connections)
 	g, ctx := errgroup.WithContext(ctx)

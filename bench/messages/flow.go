@@ -29,7 +29,7 @@ func Value(number int) json.RawMessage {
 	return append(b, '}')
 }
 
-// Number is the inverse of messageValue. It returns -1 for any other value.
+// Number is the inverse of Value. It returns -1 for any other value.
 func Number(value []byte) int {
 	digits, _, _ := bytes.Cut(bytes.TrimPrefix(value, []byte(`{"n":`)), []byte(","))
 	number, err := strconv.Atoi(string(digits))

@@ -10,6 +10,7 @@ import (
 	"lockstep/router/client"
 )
 
+// Schema declares the topic for the numbered messages.
 const Schema = `topics: {messages: {value: {"n": int, order: string, total: int}}}`
 
 // Topic is one topic of Lockstep with one shared consumer, used through the Go client.
@@ -18,6 +19,7 @@ type Topic struct {
 	clients []*client.Client // one for each node
 }
 
+// OpenTopic creates the group if it doesn't exist, and the consumer.
 func OpenTopic(ctx context.Context, c *cluster.Cluster, group string, lease time.Duration) (_ *Topic, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
 	defer cancel()
@@ -33,24 +35,26 @@ func OpenTopic(ctx context.Context, c *cluster.Cluster, group string, lease time
 }
 
 // Close leaves the cluster running.
-func (b *Topic) Close() error {
-	cluster.CloseClients(b.clients)
+func (t *Topic) Close() error {
+	cluster.CloseClients(t.clients)
 	return nil
 }
 
-func (b *Topic) Queue(i int) TopicQueue { return NewTopicQueue(b.clients[i%len(b.clients)], b.group) }
+// Queue returns the i-th queue. The queues are spread over the nodes.
+func (t *Topic) Queue(i int) TopicQueue { return NewTopicQueue(t.clients[i%len(t.clients)], t.group) }
 
-func (b *Topic) Flow(connections int) *Flow {
+// Flow returns a flow with the given number of queues.
+func (t *Topic) Flow(connections int) *Flow {
 	f := &Flow{}
 	for i := range connections {
-		f.Queues = append(f.Queues, b.Queue(i))
+		f.Queues = append(f.Queues, t.Queue(i))
 	}
 	return f
 }
 
 // CheckWaiting checks the consumer's own count of its messages.
-func (b *Topic) CheckWaiting(ctx context.Context, want int) (check.Result, error) {
-	info, err := b.Queue(0).Consumer.Info(ctx)
+func (t *Topic) CheckWaiting(ctx context.Context, want int) (check.Result, error) {
+	info, err := t.Queue(0).Consumer.Info(ctx)
 	var f check.Finding
 	if info.Waiting != int64(want) || info.Leased != 0 || info.Dead != 0 {
 		f.Add("the consumer is %s", info.Raw)
@@ -58,11 +62,13 @@ func (b *Topic) CheckWaiting(ctx context.Context, want int) (check.Result, error
 	return f.Result("consumer_count", "%d messages wait", want), err
 }
 
+// TopicQueue is a Queue of Lockstep.
 type TopicQueue struct {
 	Topic    *client.Topic
 	Consumer *client.Consumer
 }
 
+// NewTopicQueue returns a queue for a group that has Schema.
 func NewTopicQueue(c *client.Client, group string) TopicQueue {
 	topic := c.Topic(group, "messages")
 	return TopicQueue{topic, topic.Consumer("workers")}
@@ -90,6 +96,7 @@ func (q TopicQueue) Consume(ctx context.Context, limit int) (values [][]byte, er
 
 func (q TopicQueue) Close() error { return nil }
 
+// Receipts returns what acknowledges the messages.
 func Receipts(got *client.Received) []string {
 	receipts := make([]string, len(got.Messages))
 	for i := range receipts {

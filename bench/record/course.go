@@ -33,6 +33,7 @@ type sample struct {
 	done int64
 }
 
+// NewCourse returns a course that begins now.
 func NewCourse() *Course { return &Course{Began: time.Now()} }
 
 // at returns a moment in seconds since the beginning.

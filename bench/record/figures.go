@@ -55,7 +55,7 @@ func Figures(middle *stats.Figures, runs []stats.Figures) (all []report.Figure) 
 	return all
 }
 
-// CurveOfRuns does the same for the turns of a comparison.
+// CurveOfRuns returns the latency distribution of several runs together.
 func CurveOfRuns(turns []stats.Figures) []report.Percentile {
 	h := stats.NewHistogram()
 	for _, t := range turns {
@@ -64,6 +64,7 @@ func CurveOfRuns(turns []stats.Figures) []report.Percentile {
 	return Curve(h)
 }
 
+// Curve returns a latency distribution, with more detail in the tail.
 func Curve(h *hdrhistogram.Histogram) (all []report.Percentile) {
 	for _, b := range h.CumulativeDistributionWithTicks(5) {
 		all = append(all, report.Percentile{Percent: b.Quantile, Millis: stats.MicrosToMillis(b.ValueAt)})

@@ -18,7 +18,7 @@ import (
 	"lockstep/bench/stats"
 )
 
-// Run is the part of a run that only the report shows; the result itself is short.
+// Run has what only the report shows of a run. The result that the command prints is shorter.
 type Run struct {
 	Settings []report.Fact
 	Course   *Course
@@ -55,6 +55,7 @@ func Facts(all ...string) (list []report.Fact) {
 	return list
 }
 
+// Accounts describes the data of a run with n accounts.
 func Accounts(n int) string { return fmt.Sprintf("%d accounts", n) }
 
 // ClusterFacts describes the cluster, without addresses, because reports are given to others.

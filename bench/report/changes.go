@@ -30,24 +30,24 @@ type Row struct {
 
 // Cell is the figure of one result. Value is empty if the result doesn't have it.
 type Cell struct {
-	Value   string
-	Range   string // of the single runs
-	Change  string // relative to the first result
-	Verdict Verdict
-	Why     string
-	Share   float64 // relative to the largest value in the row, for a bar
+	Value      string
+	Range      string // of the single runs
+	Change     string // relative to the first result
+	Conclusion Conclusion
+	Why        string
+	Share      float64 // relative to the largest value in the row, for a bar
 }
 
-// Verdict is the conclusion about a change.
-type Verdict string
+// Conclusion says what the runs show about a change.
+type Conclusion string
 
-// The verdicts.
+// The conclusions.
 const (
-	Better  Verdict = "better"
-	Worse   Verdict = "worse"
-	Chance  Verdict = "no difference shown"
-	TooFew  Verdict = "too few runs to tell"
-	Nothing Verdict = ""
+	Better         Conclusion = "better"
+	Worse          Conclusion = "worse"
+	NotSignificant Conclusion = "no difference shown"
+	TooFew         Conclusion = "too few runs to tell"
+	Nothing        Conclusion = ""
 )
 
 // fewest is the least number of runs of each result with which the test can find a difference, at
@@ -59,7 +59,7 @@ func Compare(results ...Result) Comparison {
 	var c Comparison
 	all := make([]Result, len(results))
 	for i, r := range results {
-		all[i] = r.proven()
+		all[i] = r.checked()
 		c.Names = append(c.Names, all[i].name())
 		if !r.OK() {
 			c.Failed = append(c.Failed, all[i].name()+": "+r.failure())
@@ -135,7 +135,7 @@ func (c *Cell) judge(old, now Figure) {
 		return // it is one value for all runs, such as a maximum
 	}
 	if min(a, b) < fewest {
-		c.Verdict, c.Why = TooFew, fmt.Sprintf("%d and %d, at least %d needed", a, b, fewest)
+		c.Conclusion, c.Why = TooFew, fmt.Sprintf("%d and %d, at least %d needed", a, b, fewest)
 		return
 	}
 	level := benchmath.DefaultThresholds
@@ -144,11 +144,11 @@ func (c *Cell) judge(old, now Figure) {
 	c.Why = fmt.Sprintf("p=%.3f, %d and %d runs", test.P, a, b)
 	switch {
 	case test.P >= test.Alpha || old.Value == now.Value:
-		c.Verdict = Chance
+		c.Conclusion = NotSignificant
 	case (now.Value > old.Value) == now.More:
-		c.Verdict = Better
+		c.Conclusion = Better
 	default:
-		c.Verdict = Worse
+		c.Conclusion = Worse
 	}
 }
 
@@ -198,7 +198,7 @@ func (c *Comparison) Write(w io.Writer) error {
 			}
 			fmt.Fprint(tw, "\t", cell.Value)
 			if i > 0 {
-				fmt.Fprint(tw, "\t", cell.Change, "\t", cell.verdict())
+				fmt.Fprint(tw, "\t", cell.Change, "\t", cell.conclusion())
 			}
 		}
 		fmt.Fprintln(tw)
@@ -220,11 +220,11 @@ func (c *Comparison) Write(w io.Writer) error {
 	return nil
 }
 
-func (c Cell) verdict() string {
-	if c.Verdict == Nothing {
+func (c Cell) conclusion() string {
+	if c.Conclusion == Nothing {
 		return ""
 	}
-	return fmt.Sprintf("%s (%s)", c.Verdict, c.Why)
+	return fmt.Sprintf("%s (%s)", c.Conclusion, c.Why)
 }
 
 // number formats a figure with at least three digits and thousands separators.

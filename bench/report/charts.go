@@ -36,7 +36,7 @@ func (p paint) of(share float64) color.Color {
 	return color.NRGBA{G: uint8(p)<<4 + 8, A: uint8(math.Round(255 * share))}
 }
 
-func standIn() *regexp.Regexp { return regexp.MustCompile(`#00([0-9A-F])[0-9A-F]00`) }
+func placeholders() *regexp.Regexp { return regexp.MustCompile(`#00([0-9A-F])[0-9A-F]00`) }
 
 // Size of a plot in points. The page scales it to its width.
 const (
@@ -76,7 +76,7 @@ func svg(p *plot.Plot, height vg.Length) template.HTML {
 	drawn := text.Bytes()
 	drawn = drawn[bytes.Index(drawn, []byte("<svg")):]
 	// The plot package escapes all texts.
-	return template.HTML(standIn().ReplaceAll(drawn, []byte("var(--paint-$1)")))
+	return template.HTML(placeholders().ReplaceAll(drawn, []byte("var(--paint-$1)")))
 }
 
 // timelineChart shows the throughput over time, and the events.

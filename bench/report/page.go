@@ -47,7 +47,7 @@ func Page(results ...Result) ([]byte, error) {
 	all := make([]Result, len(results))
 	p := page{Title: titleOf(results)}
 	for i, r := range results {
-		all[i] = r.proven()
+		all[i] = r.checked()
 		s := section{Result: all[i], Name: r.name(), Colour: int(seriesPaint(i))}
 		if !r.Began.IsZero() {
 			s.When = r.Began.UTC().Format("2 January 2006, 15:04 UTC")
@@ -62,7 +62,7 @@ func Page(results ...Result) ([]byte, error) {
 		return nil, err
 	}
 	t, err := template.New("page").Funcs(template.FuncMap{
-		"number": number, "words": words, "counts": counts, "spread": rangeOf, "cell": cellOf, "isNumber": func(v any) bool { _, ok := v.(float64); return ok }, "css": func(s Verdict) string { return strings.Fields(string(s) + " none")[0] },
+		"number": number, "words": words, "counts": counts, "spread": rangeOf, "cell": cellOf, "isNumber": func(v any) bool { _, ok := v.(float64); return ok }, "css": func(s Conclusion) string { return strings.Fields(string(s) + " none")[0] },
 	}).Parse(pageText)
 	if err != nil {
 		return nil, fmt.Errorf("the report's page: %w", err)

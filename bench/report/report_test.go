@@ -45,7 +45,7 @@ func TestAPageStandsAlone(t *testing.T) {
 		if n := strings.Count(text, "<svg"); n != one.charts {
 			t.Errorf("the page of %v has %d plots, want %d", one.names, n, one.charts)
 		}
-		if standIn().MatchString(text) {
+		if placeholders().MatchString(text) {
 			t.Errorf("the page of %v has a colour that isn't in its style", one.names)
 		}
 		for _, part := range one.says {
@@ -85,19 +85,19 @@ not the same:
 	}
 }
 
-// For latencies, lower values are better. With too few runs there is no verdict, however large the
+// For latencies, lower values are better. With too few runs there is no conclusion, however large the
 // difference is.
-func TestVerdicts(t *testing.T) {
+func TestConclusions(t *testing.T) {
 	low, high := []float64{1, 1.1, 1.2, 1.3}, []float64{9, 9.1, 9.2, 9.3}
 	for _, one := range []struct {
 		old, now []float64
 		more     bool
-		want     Verdict
+		want     Conclusion
 	}{
 		{low, high, true, Better},
 		{low, high, false, Worse},
 		{high, low, false, Better},
-		{low, low, true, Chance},
+		{low, low, true, NotSignificant},
 		{low[:3], high[:3], true, TooFew},
 		{nil, nil, true, Nothing},
 	} {
@@ -109,7 +109,7 @@ func TestVerdicts(t *testing.T) {
 			return Result{Figures: []Figure{f}, Checks: []Check{{Name: "all", OK: true}}}
 		}
 		c := Compare(figure(one.old), figure(one.now))
-		if got := c.Rows[0].Cells[1].Verdict; got != one.want {
+		if got := c.Rows[0].Cells[1].Conclusion; got != one.want {
 			t.Errorf("%v and %v: got %s, want %s", one.old, one.now, got, one.want)
 		}
 	}
@@ -148,7 +148,7 @@ func TestAFailedRunHasNoFigures(t *testing.T) {
 			t.Errorf("the %s lacks a figure of the successful run", name)
 		}
 	}
-	if none := (&Result{Figures: results[0].Figures}).proven(); none.Figures != nil {
+	if none := (&Result{Figures: results[0].Figures}).checked(); none.Figures != nil {
 		t.Error("a run without checks has figures")
 	}
 }

@@ -64,8 +64,8 @@ type Moment struct {
 
 // Event is something that happened during the run.
 type Event struct {
-	At    float64 `json:"seconds"`                 // end of the recovery
-	Until float64 `json:"until_seconds,omitempty"` // all was well again
+	At    float64 `json:"seconds"`
+	Until float64 `json:"until_seconds,omitempty"` // end of the recovery
 	What  string  `json:"what"`
 	Fault bool    `json:"fault,omitempty"` // an injected fault
 }
@@ -109,8 +109,8 @@ func (r *Result) OK() bool {
 	return len(r.Checks) > 0
 }
 
-// proven returns the result, without figures if a check failed.
-func (r Result) proven() Result {
+// checked returns the result, without figures if a check failed.
+func (r Result) checked() Result {
 	if !r.OK() {
 		r.Figures, r.Timeline, r.Latency, r.Events, r.Tables = nil, nil, nil, nil, nil
 	}
@@ -150,11 +150,11 @@ type document struct {
 
 // Save writes results and their page to a folder, which it creates.
 func Save(folder string, results ...Result) error {
-	proven := make([]Result, len(results))
+	checked := make([]Result, len(results))
 	for i, r := range results {
-		proven[i] = r.proven()
+		checked[i] = r.checked()
 	}
-	text, err := json.MarshalIndent(document{Format: format, Results: proven}, "", " ")
+	text, err := json.MarshalIndent(document{Format: format, Results: checked}, "", " ")
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", ResultFile, err)
 	}

@@ -90,10 +90,10 @@ type Certify struct {
 	Checks    check.Results `json:"checks"`
 	Yardstick *float64      `json:"yardstick_per_second,omitempty"`
 
-	kept record.Run
+	record record.Run
 }
 
-// RunCertify opens the cluster, measures and checks. An error of type *ChecksError comes with the
+// RunCertify opens the cluster, measures and checks. An error of type *check.Error comes with the
 // result; the folder of a cluster that bench started is then kept.
 func RunCertify(ctx context.Context, cfg CertifyConfig) (*Certify, error) {
 	cfg.Cluster.Schema = bank.Schema
@@ -128,7 +128,7 @@ func (cfg *CertifyConfig) measure(ctx context.Context, c *cluster.Cluster) (*Cer
 	stop()
 	course.Note(report.Event{What: "warm-up"}, course.Began, run.from)
 	result := run.result(course)
-	if result.kept.Version, err = c.Version(ctx); err != nil {
+	if result.record.Version, err = c.Version(ctx); err != nil {
 		return nil, err
 	}
 	if result.Checks, err = run.audit(ctx); err != nil {
@@ -285,7 +285,7 @@ func (c *certifyClient) count(began time.Time, attempts, conflicts int, committe
 func (r *certifyRun) result(course *record.Course) *Certify {
 	result := &Certify{
 		Workload: "certify", Connections: r.cfg.Connections, Rows: r.cfg.Rows,
-		Backoff: r.cfg.Backoff, Consistency: r.cfg.Consistency, kept: r.cfg.record(course),
+		Backoff: r.cfg.Backoff, Consistency: r.cfg.Consistency, record: r.cfg.record(course),
 	}
 	latency, attempts := newCertifyClient(r, -1).latency, newCertifyClient(r, -1).attempts
 	var successes []int64
@@ -308,7 +308,7 @@ func (r *certifyRun) result(course *record.Course) *Certify {
 	p50, p99 := stats.MicrosToMillis(latency.ValueAtPercentile(50)), stats.MicrosToMillis(latency.ValueAtPercentile(99))
 	each := (total + float64(result.Conflicts)) / max(total, 1)
 	result.PerSecond, result.P50, result.P99, result.AttemptsPerSuccess = &rate, &p50, &p99, &each
-	result.kept.Latency = record.Curve(latency)
+	result.record.Latency = record.Curve(latency)
 	result.P99Attempts, result.MaxAttempts = attempts.ValueAtPercentile(99), attempts.Max()
 	return result
 }
@@ -372,10 +372,9 @@ func (cfg *CertifyConfig) record(of *record.Course) record.Run {
 		"measured", cfg.Duration.String(), "warm-up", cfg.Warmup.String())
 }
 
-// Report returns the result for the report page and for comparisons. It examines this machine, as
-// do all methods that follow.
+// Report returns the result for the report page and for comparisons. It examines this machine.
 func (r *Certify) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "contention (certify)", r.Checks)
+	all := r.record.Report(ctx, "contention (certify)", r.Checks)
 	all.Figures = slices.Concat(
 		record.Single("throughput", "transactions per second", true, r.PerSecond), record.Single("p50 latency", "ms, until it commits", false, r.P50),
 		record.Single("p99 latency", "ms, until it commits", false, r.P99), record.Single("attempts", "for each that commits", false, r.AttemptsPerSuccess))

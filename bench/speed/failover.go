@@ -59,10 +59,10 @@ type Failover struct {
 	Faults      []FaultGap       `json:"faults,omitempty"`
 	Checks      check.Results    `json:"checks"`
 
-	kept record.Run
+	record record.Run
 }
 
-// RunFailover opens the cluster, measures and checks. An error of type *ChecksError comes with the
+// RunFailover opens the cluster, measures and checks. An error of type *check.Error comes with the
 // result; the folder of a cluster that bench started is then kept.
 func RunFailover(ctx context.Context, cfg FailoverConfig) (*Failover, error) {
 	cfg.Cluster.Schema = bank.Schema
@@ -114,8 +114,8 @@ func (cfg *FailoverConfig) measure(ctx context.Context, c *cluster.Cluster, f fa
 	if err != nil {
 		return nil, err
 	}
-	result := &Failover{Fault: cfg.Fault, Connections: cfg.Connections, Errors: pool.Counts().Errors, kept: cfg.record(course)}
-	if result.kept.Version, err = c.Version(ctx); err != nil {
+	result := &Failover{Fault: cfg.Fault, Connections: cfg.Connections, Errors: pool.Counts().Errors, record: cfg.record(course)}
+	if result.record.Version, err = c.Version(ctx); err != nil {
 		return nil, err
 	}
 	if result.Checks, err = pool.Audit(ctx); err != nil {
@@ -129,17 +129,17 @@ func (cfg *FailoverConfig) measure(ctx context.Context, c *cluster.Cluster, f fa
 
 // sum computes the figures of all faults.
 func (r *Failover) sum(c *cluster.Cluster, m *load.GapMeter, all []measuredFault) error {
-	var turns []turn
+	var changes []leaderChange
 	if c.Own() {
 		var err error
-		if turns, err = leaderChanges(c, m); err != nil {
+		if changes, err = allLeaderChanges(c, m); err != nil {
 			return err
 		}
 	}
 	for _, one := range all {
 		s := FaultGap{Gap: millisOf(one.gap.Until - one.gap.From), Primary: one.fault.victim}
 		if c.Own() {
-			p, next := split(one.gap, m.Since(one.fault.at), one.fault.victim, turns)
+			p, next := split(one.gap, m.Since(one.fault.at), one.fault.victim, changes)
 			s.Parts, s.Next = &p, next
 		}
 		r.Gaps, r.Faults = append(r.Gaps, s.Gap), append(r.Faults, s)
@@ -202,7 +202,7 @@ func (cfg *FailoverConfig) record(of *record.Course) record.Run {
 
 // Report returns the result for the report page and for comparisons. It examines this machine.
 func (r *Failover) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "failover ("+r.Fault+")", r.Checks)
+	all := r.record.Report(ctx, "failover ("+r.Fault+")", r.Checks)
 	all.Errors = r.Errors
 	if r.Median != nil && r.Max != nil {
 		all.Figures = []report.Figure{

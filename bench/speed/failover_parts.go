@@ -41,8 +41,8 @@ type Parts struct {
 	Other float64 `json:"other_ms"`
 }
 
-// turn is a log message of a node about the group's leader.
-type turn struct {
+// leaderChange is a log message of a node about the group's leader.
+type leaderChange struct {
 	at     int64 // on the gap meter's clock
 	node   string
 	leader string // empty: none
@@ -53,12 +53,12 @@ func overlap(g load.Gap, from, until int64) int64 {
 	return max(0, min(until, g.Until)-max(from, g.From))
 }
 
-// split divides the gap at a fault, and returns the elected node. The turns are in the order of
+// split divides the gap at a fault, and returns the elected node. The changes are in the order of
 // time.
-func split(g load.Gap, fault int64, victim string, turns []turn) (p Parts, next string) {
+func split(g load.Gap, fault int64, victim string, changes []leaderChange) (p Parts, next string) {
 	var elected, noticed int64
 	alone := map[string]int64{} // nodes that know no leader, and since when
-	for _, t := range turns {
+	for _, t := range changes {
 		if t.at < fault || t.node == victim && t.leader == "" {
 			continue // the affected node doesn't know when the others noticed
 		}
@@ -118,22 +118,22 @@ func (r *Failover) partFigures() (all []report.Figure) {
 
 func millisOf(nanoseconds int64) float64 { return stats.Millis(time.Duration(nanoseconds)) }
 
-// leaderChanges reads from the logs of the nodes when the group's leader changed.
-func leaderChanges(c *cluster.Cluster, m *load.GapMeter) (all []turn, err error) {
+// allLeaderChanges reads from the logs of the nodes when the group's leader changed.
+func allLeaderChanges(c *cluster.Cluster, m *load.GapMeter) (all []leaderChange, err error) {
 	for _, n := range c.Nodes() {
 		log, err := n.LogSince(0)
 		if err != nil {
 			return nil, err
 		}
-		all = readTurns(all, log, c.Group, m)
+		all = readLeaderChanges(all, log, c.Group, m)
 	}
-	slices.SortStableFunc(all, func(a, b turn) int { return cmp.Compare(a.at, b.at) })
+	slices.SortStableFunc(all, func(a, b leaderChange) int { return cmp.Compare(a.at, b.at) })
 	return all, nil
 }
 
-// readTurns appends the leader changes in one log. It ignores lines that aren't JSON: a crashing
+// readLeaderChanges appends the leader changes in one log. It ignores lines that aren't JSON: a crashing
 // program writes such lines.
-func readTurns(all []turn, log, group string, m *load.GapMeter) []turn {
+func readLeaderChanges(all []leaderChange, log, group string, m *load.GapMeter) []leaderChange {
 	const says = "the leader of a group has changed"
 	for line := range strings.Lines(log) {
 		var l struct {
@@ -141,7 +141,7 @@ func readTurns(all []turn, log, group string, m *load.GapMeter) []turn {
 			Msg, Node, Group, Leader string
 		}
 		if strings.Contains(line, says) && json.Unmarshal([]byte(line), &l) == nil && l.Msg == says && l.Group == group {
-			all = append(all, turn{m.Since(l.Time), l.Node, l.Leader})
+			all = append(all, leaderChange{m.Since(l.Time), l.Node, l.Leader})
 		}
 	}
 	return all

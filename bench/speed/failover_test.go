@@ -43,19 +43,19 @@ func TestAGapIsSplit(t *testing.T) {
 	at := func(from, until, asked int64) load.Gap {
 		return load.Gap{From: from * ms, Until: until * ms, Asked: asked * ms}
 	}
-	elected := []turn{
+	elected := []leaderChange{
 		{2 * ms, "n3", ""}, {3 * ms, "n3", "n1"}, // before the fault
 		{12 * ms, "n1", ""}, // from the affected node: ignored
 		{18 * ms, "n2", ""}, {19 * ms, "n3", ""}, {25 * ms, "n2", "n2"}, {26 * ms, "n3", "n2"},
 	}
 	again := append(elected[:len(elected):len(elected)],
-		turn{40 * ms, "n3", ""}, turn{41 * ms, "n3", "n2"}, // it was wrong
-		turn{60 * ms, "n3", ""}, turn{70 * ms, "n3", "n3"})
+		leaderChange{40 * ms, "n3", ""}, leaderChange{41 * ms, "n3", "n2"}, // it was wrong
+		leaderChange{60 * ms, "n3", ""}, leaderChange{70 * ms, "n3", "n3"})
 	for name, one := range map[string]struct {
-		gap   load.Gap
-		turns []turn
-		want  Parts
-		next  string
+		gap     load.Gap
+		changes []leaderChange
+		want    Parts
+		next    string
 	}{
 		"the request waited at a node": {at(8, 32, 15), elected, Parts{8, 7, 0, 7, 2}, "n2"},
 		"the client asked again later": {at(8, 32, 28), elected, Parts{8, 7, 3, 4, 2}, "n2"},
@@ -66,7 +66,7 @@ func TestAGapIsSplit(t *testing.T) {
 		"a stall before it":            {at(8, 13, 7), elected, Parts{0, 0, 0, 0, 5}, "n2"},
 		"no election":                  {at(8, 32, 15), nil, Parts{0, 0, 0, 0, 24}, ""},
 	} {
-		p, next := split(one.gap, 10*ms, "n1", one.turns)
+		p, next := split(one.gap, 10*ms, "n1", one.changes)
 		if p != one.want || next != one.next {
 			t.Errorf("%s: got %+v, elected %q", name, p, next)
 		}
@@ -77,14 +77,14 @@ func TestAGapIsSplit(t *testing.T) {
 }
 
 // Times in logs are read with more precision than milliseconds. The output of a crash is ignored.
-func TestTurnsAreReadFromLogs(t *testing.T) {
+func TestLeaderChangesAreReadFromLogs(t *testing.T) {
 	m := load.NewGapMeter()
 	at := time.Unix(0, 0).Add(time.Duration(1234567 - m.Since(time.Unix(0, 0)))).Format(time.RFC3339Nano)
 	line := func(group string) string {
 		return `{"time":"` + at + `","level":"INFO","msg":"the leader of a group has changed","node":"n2","group":"` + group + `","leader":"n3","term":4}` + "\n"
 	}
-	got := readTurns(nil, "panic: the leader of a group has changed\n"+line("system")+line("bench")+`{"time":`, "bench", m)
-	if len(got) != 1 || got[0] != (turn{1234567, "n2", "n3"}) {
+	got := readLeaderChanges(nil, "panic: the leader of a group has changed\n"+line("system")+line("bench")+`{"time":`, "bench", m)
+	if len(got) != 1 || got[0] != (leaderChange{1234567, "n2", "n3"}) {
 		t.Errorf("read %+v", got)
 	}
 

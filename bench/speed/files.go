@@ -71,7 +71,7 @@ func (c *FilesConfig) Validate() error {
 	return errors.Join(load.ValidTime(0, c.Duration), load.ValidWork(c.Connections, 2))
 }
 
-// RunFiles measures and checks. An error of type *ChecksError comes with the result.
+// RunFiles measures and checks. An error of type *check.Error comes with the result.
 func RunFiles(ctx context.Context, cfg FilesConfig) (*Files, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -230,7 +230,7 @@ func (r *fileRun) audit(ctx context.Context) (check.Results, error) {
 		return nil, err
 	}
 	r.Progress("comparing the copies")
-	v, err := r.cluster.Client().Verify(ctx, r.cluster.Group, copyTime) // auditCopies doesn't wait for gigabytes
+	v, err := r.cluster.Client().Verify(ctx, r.cluster.Group, copyTime) // CheckCopies doesn't wait for gigabytes
 	if err != nil {
 		return nil, fmt.Errorf("comparing the copies of %s: %w", r.cluster.Group, err)
 	}

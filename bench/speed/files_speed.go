@@ -106,7 +106,7 @@ func (r *fileRun) measureFile(ctx context.Context, s *FileSpeed) error {
 			return err
 		})
 	}
-	var after []taken
+	var after []reading
 	err = await.Beside(ctx, sample, func(ctx context.Context) (err error) {
 		began := time.Now()
 		if err := r.put(ctx, checkedPath, r.content, r.showSent); err != nil {
@@ -153,7 +153,7 @@ func (r *fileRun) download(ctx context.Context) (float64, error) {
 }
 
 // settle waits until the nodes write almost nothing for a time, and returns their usage then.
-func (r *fileRun) settle(ctx context.Context, s *FileSpeed, quiet time.Duration) ([]taken, error) {
+func (r *fileRun) settle(ctx context.Context, s *FileSpeed, quiet time.Duration) ([]reading, error) {
 	r.Progress("waiting until the compactions have settled")
 	now, err := r.nodeUsage(ctx)
 	for end := time.Now().Add(copyTime); err == nil; {
@@ -173,17 +173,17 @@ func (r *fileRun) settle(ctx context.Context, s *FileSpeed, quiet time.Duration)
 }
 
 // nodeUsage reads the usage of all nodes, in their order.
-func (r *fileRun) nodeUsage(ctx context.Context) ([]taken, error) {
-	var m usageMeter
+func (r *fileRun) nodeUsage(ctx context.Context) ([]reading, error) {
+	var m usageSnapshot
 	for _, n := range r.cluster.Nodes() {
 		if err := m.process(ctx, n.Name, n.PID()); err != nil {
 			return nil, err
 		}
 	}
-	return m.taken, nil
+	return m.processes, nil
 }
 
-func writtenBetween(before, after []taken) (bytes float64) {
+func writtenBetween(before, after []reading) (bytes float64) {
 	for i := range after {
 		bytes += after[i].written - before[i].written
 	}

@@ -124,7 +124,7 @@ func (cfg *IdleConfig) eachGroup(ctx context.Context, do func(ctx context.Contex
 // measure leaves the cluster alone and returns what its average node used meanwhile.
 func (cfg *IdleConfig) measure(ctx context.Context, c *cluster.Cluster, of string) (cost IdleCost, err error) {
 	cfg.Progress("measuring " + of)
-	var read [2]*usageMeter
+	var read [2]*usageSnapshot
 	for i, pause := range []time.Duration{cfg.Warmup, cfg.Duration} {
 		if !await.Sleep(ctx, pause) {
 			return cost, context.Cause(ctx)

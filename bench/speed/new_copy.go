@@ -69,10 +69,10 @@ type NewCopy struct {
 	Errors      map[string]int64 `json:"errors"` // answers that were no outcome, by code
 	Checks      check.Results    `json:"checks"`
 
-	kept record.Run
+	record record.Run
 }
 
-// RunNewCopy starts the cluster, measures and checks. An error of type *ChecksError comes with the
+// RunNewCopy starts the cluster, measures and checks. An error of type *check.Error comes with the
 // result; the cluster's folder is then kept.
 func RunNewCopy(ctx context.Context, cfg NewCopyConfig) (*NewCopy, error) {
 	cfg.Progress = load.OrDiscard(cfg.Progress)
@@ -100,7 +100,7 @@ func (cfg *NewCopyConfig) measure(ctx context.Context, c *cluster.Cluster, usual
 	stop := f.course.Follow(ctx, f.Done)
 	defer stop()
 	g := f.All[0]
-	result := &NewCopy{Records: cfg.Records, Connections: cfg.Connections, kept: usual.record(f.course)}
+	result := &NewCopy{Records: cfg.Records, Connections: cfg.Connections, record: usual.record(f.course)}
 	var before, during window
 	err := await.Beside(ctx, f.Observe, func(ctx context.Context) error {
 		return g.Pool.During(ctx, c, func(ctx context.Context) error {
@@ -121,7 +121,7 @@ func (cfg *NewCopyConfig) measure(ctx context.Context, c *cluster.Cluster, usual
 		return nil, err
 	}
 	stop()
-	if result.kept.Version, err = c.Version(ctx); err != nil {
+	if result.record.Version, err = c.Version(ctx); err != nil {
 		return nil, err
 	}
 	result.Errors = g.Pool.Counts().Errors
@@ -163,7 +163,7 @@ func (cfg *NewCopyConfig) add(ctx context.Context, c *cluster.Cluster, group str
 
 // Report shows the effect of adding the copy.
 func (r *NewCopy) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "a new copy under load", r.Checks)
+	all := r.record.Report(ctx, "a new copy under load", r.Checks)
 	all.Settings = append(all.Settings, record.Facts("the new copy needs", strconv.Itoa(r.Records)+" records of 1 kB")...)
 	all.Errors = r.Errors
 	all.Figures = slices.Concat(

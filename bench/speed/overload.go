@@ -74,10 +74,10 @@ type Overload struct {
 	Notes     []string         `json:"notes,omitempty"`
 	Processes []Usage          `json:"processes,omitempty"`
 
-	kept record.Run
+	record record.Run
 }
 
-// RunOverload opens the cluster, measures and checks. An error of type *ChecksError comes with the
+// RunOverload opens the cluster, measures and checks. An error of type *check.Error comes with the
 // result; the folder of a cluster that bench started is then kept.
 func RunOverload(ctx context.Context, cfg OverloadConfig) (*Overload, error) {
 	if err := cfg.Validate(); err != nil {
@@ -121,12 +121,12 @@ func (cfg *OverloadConfig) measure(ctx context.Context, c *cluster.Cluster) (*Ov
 		return nil, err
 	}
 	stop()
-	r := &Overload{Workload: cfg.Workload, Connections: cfg.Connections, Factor: cfg.Factor, Errors: f.All[0].Pool.Counts().Errors, kept: usual.record(f.course)}
-	r.kept.Settings = append(r.kept.Settings, record.Facts("overload", fmt.Sprintf("%v times what %d connections can do", cfg.Factor, cfg.Peak))...)
+	r := &Overload{Workload: cfg.Workload, Connections: cfg.Connections, Factor: cfg.Factor, Errors: f.All[0].Pool.Counts().Errors, record: usual.record(f.course)}
+	r.record.Settings = append(r.record.Settings, record.Facts("overload", fmt.Sprintf("%v times what %d connections can do", cfg.Factor, cfg.Peak))...)
 	if r.Checks, err = f.Audit(ctx); err != nil {
 		return nil, err
 	}
-	if r.kept.Version, err = c.Version(ctx); err != nil {
+	if r.record.Version, err = c.Version(ctx); err != nil {
 		return nil, err
 	}
 	if err := r.Checks.Failure(); err != nil {
@@ -170,12 +170,12 @@ func (r *Overload) figures(peak, over *measurement, answers *load.Refusals) {
 	if over.behind > 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("for %d transactions per second, no connection was free", int(float64(over.behind)/seconds)))
 	}
-	r.kept.Latency = record.Curve(answers.Commits)
+	r.record.Latency = record.Curve(answers.Commits)
 }
 
 // Report shows the rate of commits, and how fast the other transactions were rejected.
 func (r *Overload) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "overload", r.Checks)
+	all := r.record.Report(ctx, "overload", r.Checks)
 	all.Errors = r.Errors
 	if r.Peak > 0 {
 		all.Figures = slices.Concat(

@@ -32,7 +32,7 @@ func TestOverloadIsAccountedFor(t *testing.T) {
 	}
 }
 
-func TestOverloadNeedsMoreThanCanBeDone(t *testing.T) {
+func TestOverloadRefusals(t *testing.T) {
 	for want, change := range map[string]func(*OverloadConfig){
 		"factor 1: must be above 1 and at most 100":                                  func(c *OverloadConfig) { c.Factor = 1 },
 		"peak connections 32: must be 1 to 16, the connections of the overload":      func(c *OverloadConfig) { c.Peak = 32 },

@@ -24,7 +24,7 @@ func TestAResultIsReported(t *testing.T) {
 		_ = w.Latency.RecordValue(int64(1000 * (i + 1)))
 	}
 	r.Figures = stats.Medians(r.Runs)
-	r.kept.Latency = latencyCurve([]*measurement{w, w})
+	r.record.Latency = latencyCurve([]*measurement{w, w})
 	all := r.Report(context.Background())
 	if !all.OK() || len(all.Figures) != 1 || all.Figures[0].Value != 5 || len(all.Figures[0].Runs) != 3 {
 		t.Errorf("%+v", all)
@@ -36,11 +36,11 @@ func TestAResultIsReported(t *testing.T) {
 
 func TestEveryRunHasAPage(t *testing.T) {
 	figure := 1234.0
-	benchtest.CheckPage(t, "no conflict", func(checks check.Results, kept record.Run) []report.Result {
-		return []report.Result{(&Certify{PerSecond: &figure, Errors: 7, Checks: checks, kept: kept}).Report(t.Context())}
+	benchtest.CheckPage(t, "no conflict", func(checks check.Results, run record.Run) []report.Result {
+		return []report.Result{(&Certify{PerSecond: &figure, Errors: 7, Checks: checks, record: run}).Report(t.Context())}
 	})
-	benchtest.CheckPage(t, "held after", func(checks check.Results, kept record.Run) []report.Result {
-		return []report.Result{(&SchemaChange{Seconds: &figure, Checks: checks, kept: kept}).Report(t.Context())}
+	benchtest.CheckPage(t, "held after", func(checks check.Results, run record.Run) []report.Result {
+		return []report.Result{(&SchemaChange{Seconds: &figure, Checks: checks, record: run}).Report(t.Context())}
 	})
 }
 

@@ -35,7 +35,7 @@ type Scaling struct {
 	Runs        []ScalingPoint `json:"runs"`
 	Checks      check.Results  `json:"checks"`
 
-	kept record.Run
+	record record.Run
 }
 
 // ScalingPoint is one run. All other parameters are those of the run called usual.
@@ -95,7 +95,7 @@ func RunScaling(ctx context.Context, cfg ScalingConfig) (*Scaling, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	result := &Scaling{Connections: cfg.Connections, kept: record.New(record.NewCourse(), &cfg.Cluster, cfg.Connections, cfg.Seed,
+	result := &Scaling{Connections: cfg.Connections, record: record.New(record.NewCourse(), &cfg.Cluster, cfg.Connections, cfg.Seed,
 		"usual", "transfers among 10,000 accounts, one a request, three copies", "measured", cfg.Duration.String()+" each")}
 	for _, v := range variations() {
 		for _, n := range v.values {
@@ -137,7 +137,7 @@ func valueOf(f *float64) float64 {
 
 // Report returns the result for the report page and for comparisons. It examines this machine.
 func (r *Scaling) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "scaling", r.Checks)
+	all := r.record.Report(ctx, "scaling", r.Checks)
 	for _, p := range r.Runs {
 		name := p.Varied
 		if name != "usual" {

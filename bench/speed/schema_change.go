@@ -66,7 +66,7 @@ type SchemaChange struct {
 	Errors      map[string]int64 `json:"errors"` // answers that were no outcome, by code
 	Checks      check.Results    `json:"checks"`
 
-	kept record.Run
+	record record.Run
 }
 
 // changedSchema returns the bank's schema with the additions.
@@ -85,7 +85,7 @@ func (c *SchemaChangeConfig) changedSchema() []byte {
 	return []byte(strings.Replace(text, check, check+fmt.Sprintf("      - {expr: %q, code: unlikely}\n", expr), 1))
 }
 
-// RunSchemaChange opens the cluster, measures and checks. An error of type *ChecksError comes with
+// RunSchemaChange opens the cluster, measures and checks. An error of type *check.Error comes with
 // the result; the folder of a cluster that bench started is then kept.
 func RunSchemaChange(ctx context.Context, cfg SchemaChangeConfig) (*SchemaChange, error) {
 	cfg.Cluster.Schema = bank.Schema
@@ -108,7 +108,7 @@ func (cfg *SchemaChangeConfig) measure(ctx context.Context, c *cluster.Cluster) 
 	course := record.NewCourse()
 	stop := course.Follow(ctx, pool.Commits)
 	defer stop()
-	result := &SchemaChange{Rows: cfg.Rows, Connections: cfg.Connections, kept: cfg.record(course)}
+	result := &SchemaChange{Rows: cfg.Rows, Connections: cfg.Connections, record: cfg.record(course)}
 	var before, during window
 	err = pool.During(ctx, c, func(ctx context.Context) error {
 		if err := pool.Gaps.AwaitCommit(ctx, 0); err != nil {
@@ -133,7 +133,7 @@ func (cfg *SchemaChangeConfig) measure(ctx context.Context, c *cluster.Cluster) 
 		return nil, err
 	}
 	stop()
-	if result.kept.Version, err = c.Version(ctx); err != nil {
+	if result.record.Version, err = c.Version(ctx); err != nil {
 		return nil, err
 	}
 	result.Errors = pool.Counts().Errors
@@ -204,7 +204,7 @@ func (cfg *SchemaChangeConfig) follow(ctx context.Context, c *cluster.Cluster, r
 			return err
 		case <-time.After(await.PollEvery):
 		}
-		g, err := underWay(ctx, c)
+		g, err := groupStatus(ctx, c)
 		if err != nil || g.SchemaChange == nil {
 			continue // the change hasn't begun or has ended, or a node is down
 		}
@@ -220,8 +220,8 @@ func (cfg *SchemaChangeConfig) follow(ctx context.Context, c *cluster.Cluster, r
 	}
 }
 
-// underWay returns the group's status from a node that names its primary.
-func underWay(ctx context.Context, c *cluster.Cluster) (client.GroupStatus, error) {
+// groupStatus returns the group's status from a node that names its primary.
+func groupStatus(ctx context.Context, c *cluster.Cluster) (client.GroupStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, await.ProbeTime)
 	defer cancel()
 	s, err := c.Client().Status(ctx)
@@ -335,7 +335,7 @@ func (c *SchemaChangeConfig) record(of *record.Course) record.Run {
 
 // Report shows the gap and the rate before and during the change.
 func (r *SchemaChange) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "a schema change under load", r.Checks)
+	all := r.record.Report(ctx, "a schema change under load", r.Checks)
 	all.Errors = r.Errors
 	all.Figures = slices.Concat(
 		record.Single("the change held after", "s", false, r.Seconds), record.Single("longest gap meanwhile", "ms", false, r.Gap),

@@ -116,7 +116,7 @@ func (cfg *ThroughputConfig) validate() error {
 	return nil
 }
 
-// RunThroughput opens the cluster, measures and checks. An error of type *ChecksError comes with
+// RunThroughput opens the cluster, measures and checks. An error of type *check.Error comes with
 // the result; the folder of a cluster that bench started is then kept.
 func RunThroughput(ctx context.Context, cfg ThroughputConfig) (*Throughput, error) {
 	if err := cfg.complete(); err != nil {
@@ -154,7 +154,7 @@ func (cfg *ThroughputConfig) measure(ctx context.Context, c *cluster.Cluster) (*
 		result.Yardstick, result.Sync = &empty, stats.LatencyOf(disk)
 		result.Machine = fmt.Sprintf("%d processors, %s/%s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH)
 		result.Version, err = c.Version(ctx)
-		result.kept.Version = result.Version
+		result.record.Version = result.Version
 	}
 	if err == nil || ctx.Err() != nil {
 		err = errors.Join(err, f.Tidy(context.WithoutCancel(ctx)))
@@ -187,7 +187,7 @@ func (cfg *ThroughputConfig) run(ctx context.Context, f *workloadRun) (*Throughp
 		return result, err
 	}
 	result.figures(windows, cfg.kind.Reads)
-	result.kept.Latency = latencyCurve(windows)
+	result.record.Latency = latencyCurve(windows)
 	return result, nil
 }
 
@@ -230,7 +230,7 @@ func (cfg *ThroughputConfig) fill(ctx context.Context, f *workloadRun) error {
 // measurement is one measured period.
 type measurement struct {
 	*stats.Meter
-	before, after *usageMeter
+	before, after *usageSnapshot
 	behind        int // requests of an open loop that were due but never sent
 }
 

@@ -38,7 +38,7 @@ type Throughput struct {
 	Runs      []stats.Figures  `json:"runs,omitempty"`      // if there are several
 	Processes []Usage          `json:"processes,omitempty"` // of the last run
 
-	kept record.Run
+	record record.Run
 }
 
 // result returns the result without figures: the configuration and the errors.
@@ -46,7 +46,7 @@ func (c *ThroughputConfig) result(f *workloadRun) *Throughput {
 	r := &Throughput{
 		Workload: c.Workload, Connections: c.Connections, Batch: c.Batch, Rate: c.Rate,
 		Size: c.Size, Unit: c.kind.Unit, Skew: *c.Skew, Aborted: map[string]int64{},
-		kept: c.record(f.course),
+		record: c.record(f.course),
 	}
 	if c.kind.Reads {
 		r.Consistency = c.Consistency
@@ -61,7 +61,7 @@ func (c *ThroughputConfig) result(f *workloadRun) *Throughput {
 		}
 		for code, n := range counts.Errors {
 			r.Errors += n
-			r.kept.Errors[code] += n
+			r.record.Errors[code] += n
 		}
 	}
 	return r
@@ -126,8 +126,8 @@ func latencyCurve(windows []*measurement) (all []report.Percentile) {
 
 // Report returns the result for the report page and for comparisons. It examines this machine.
 func (r *Throughput) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "throughput ("+r.Workload+")", r.Checks)
-	all.Errors, all.Aborted, all.Notes = r.kept.Errors, r.Aborted, r.Notes
+	all := r.record.Report(ctx, "throughput ("+r.Workload+")", r.Checks)
+	all.Errors, all.Aborted, all.Notes = r.record.Errors, r.Aborted, r.Notes
 	runs := r.Runs
 	if len(runs) == 0 {
 		runs = []stats.Figures{r.Figures}

@@ -68,7 +68,7 @@ func (c *TimersConfig) Validate() error {
 	return errors.Join(load.ValidTime(0, c.Duration), load.ValidWork(c.Connections, 2))
 }
 
-// RunTimers measures and checks. An error of type *ChecksError comes with the result.
+// RunTimers measures and checks. An error of type *check.Error comes with the result.
 func RunTimers(ctx context.Context, cfg TimersConfig) (*Timers, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 	"lockstep/router/client"
 )
 
-// The revision is part of the key, so that a repeated run would leave a second row.
+// scheduleSchema has the revision in its key, so that a repeated run would leave a second row.
 const scheduleSchema = `
 tables:
   runs:

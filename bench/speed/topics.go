@@ -76,7 +76,7 @@ func (c *TopicsConfig) Validate() error {
 	return errors.Join(load.ValidTime(0, c.Duration), load.ValidWork(c.Connections, 2))
 }
 
-// RunTopics measures and checks. An error of type *ChecksError comes with the result.
+// RunTopics measures and checks. An error of type *check.Error comes with the result.
 func RunTopics(ctx context.Context, cfg TopicsConfig) (*Topics, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -207,7 +207,7 @@ func backlogCost(ctx context.Context, c *cluster.Cluster) (cost BacklogCost, err
 		return cost, err
 	}
 	nodes := float64(len(c.Nodes()))
-	for _, t := range used.taken {
+	for _, t := range used.processes {
 		if t.name != generator {
 			cost.Memory += t.memory / nodes
 		}

@@ -34,16 +34,16 @@ type Usage struct {
 // generator is the name of the load generator's process.
 const generator = "bench"
 
-// usageMeter is a reading of what the nodes and bench have used so far.
-type usageMeter struct {
-	taken []taken // the nodes' first
-	notes []string
-	began time.Time
-	busy  float64 // time used on all of this machine's processors since it started, in seconds
+// usageSnapshot has what the nodes and bench have used so far.
+type usageSnapshot struct {
+	processes []reading // the nodes' first
+	notes     []string
+	began     time.Time
+	busy      float64 // time used on all of this machine's processors since it started, in seconds
 }
 
-// taken is what one process has used so far.
-type taken struct {
+// reading is what one process has used so far.
+type reading struct {
 	name       string
 	at         time.Time
 	seconds    float64 // CPU time
@@ -55,8 +55,8 @@ type taken struct {
 
 // readUsage reads the usage of all processes. Nodes that bench did not start report theirs as metrics.
 // If one doesn't, there is a note about it.
-func readUsage(ctx context.Context, c *cluster.Cluster) (*usageMeter, error) {
-	m := &usageMeter{}
+func readUsage(ctx context.Context, c *cluster.Cluster) (*usageSnapshot, error) {
+	m := &usageSnapshot{}
 	for _, n := range c.Nodes() {
 		if pid := n.PID(); pid != 0 { // the checks report a node that has ended
 			if err := m.process(ctx, n.Name, pid); err != nil {
@@ -66,7 +66,7 @@ func readUsage(ctx context.Context, c *cluster.Cluster) (*usageMeter, error) {
 	}
 	if !c.Own() {
 		for i, server := range c.Servers() {
-			one, err := ownFigures(ctx, c, server)
+			one, err := readRemote(ctx, c, server)
 			if err != nil {
 				m.notes = append(m.notes, fmt.Sprintf("the resource usage of node %d of %d is unknown: %v", i+1, len(c.Servers()), err))
 				continue
@@ -74,7 +74,7 @@ func readUsage(ctx context.Context, c *cluster.Cluster) (*usageMeter, error) {
 			if one.name == "" { // reports contain no addresses
 				one.name = fmt.Sprintf("node %d", i+1)
 			}
-			m.taken = append(m.taken, one)
+			m.processes = append(m.processes, one)
 		}
 	}
 	if err := m.process(ctx, generator, os.Getpid()); err != nil {
@@ -91,7 +91,7 @@ func readUsage(ctx context.Context, c *cluster.Cluster) (*usageMeter, error) {
 }
 
 // process reads the usage of a process on this machine.
-func (m *usageMeter) process(ctx context.Context, name string, pid int) error {
+func (m *usageSnapshot) process(ctx context.Context, name string, pid int) error {
 	p, err := process.NewProcessWithContext(ctx, int32(pid))
 	if err != nil {
 		return fmt.Errorf("reading the usage of %s's process: %w", name, err)
@@ -101,21 +101,21 @@ func (m *usageMeter) process(ctx context.Context, name string, pid int) error {
 	if err := errors.Join(err, failed); err != nil {
 		return fmt.Errorf("reading the usage of %s's process: %w", name, err)
 	}
-	now := taken{
+	now := reading{
 		name: name, at: time.Now(), seconds: times.User + times.System, memory: float64(memory.RSS) / (1 << 20), processors: float64(runtime.NumCPU()),
 	}
 	if counters, err := p.IOCountersWithContext(ctx); err == nil { // not every system has them
 		now.written = float64(counters.DiskWriteBytes)
 	}
-	m.taken = append(m.taken, now)
+	m.processes = append(m.processes, now)
 	return nil
 }
 
 // since returns the usage since an earlier reading, the nodes' first, and notes about the figures.
-func (m *usageMeter) since(before *usageMeter) (all []Usage, notes []string) {
+func (m *usageSnapshot) since(before *usageSnapshot) (all []Usage, notes []string) {
 	capacity := m.began.Sub(before.began).Seconds() * float64(runtime.NumCPU())
 	known, own := 0.0, 0.0
-	for _, now := range m.taken {
+	for _, now := range m.processes {
 		was, ok := before.earlier(now)
 		if !ok {
 			continue
@@ -138,10 +138,10 @@ type Cost struct {
 }
 
 // costSince divides the nodes' usage since an earlier reading by the transactions of that time.
-func (m *usageMeter) costSince(before *usageMeter, transactions float64) Cost {
+func (m *usageSnapshot) costSince(before *usageSnapshot, transactions float64) Cost {
 	var sum Cost
 	shares := 0.0
-	for _, now := range m.taken {
+	for _, now := range m.processes {
 		if was, ok := before.earlier(now); ok && now.name != generator {
 			sum.CPU += (now.seconds - was.seconds) * 1e6
 			sum.Written += now.written - was.written
@@ -155,13 +155,13 @@ func (m *usageMeter) costSince(before *usageMeter, transactions float64) Cost {
 }
 
 // earlier finds this reading of a process, unless the process was started afterwards.
-func (m *usageMeter) earlier(now taken) (taken, bool) {
-	for _, t := range m.taken {
+func (m *usageSnapshot) earlier(now reading) (reading, bool) {
+	for _, t := range m.processes {
 		if t.name == now.name {
 			return t, t.seconds <= now.seconds
 		}
 	}
-	return taken{}, false
+	return reading{}, false
 }
 
 const (
@@ -181,41 +181,41 @@ func remarks(own, known, busy float64) (notes []string) {
 	return notes
 }
 
-// ownFigures reads the resource usage of a node that bench did not start from its metrics.
-func ownFigures(ctx context.Context, c *cluster.Cluster, server string) (taken, error) {
+// readRemote reads the resource usage of a node that bench did not start from its metrics.
+func readRemote(ctx context.Context, c *cluster.Cluster, server string) (reading, error) {
 	ctx, cancel := context.WithTimeout(ctx, await.ProbeTime)
 	defer cancel()
 	text, err := c.RequestTo(ctx, server, http.MethodGet, "/metrics", nil)
 	if err != nil {
-		return taken{}, err
+		return reading{}, err
 	}
-	t, err := readFigures(text)
+	t, err := parseMetrics(text)
 	if err != nil {
-		return taken{}, err
+		return reading{}, err
 	}
 	t.elsewhere = !onThisMachine(server)
 	return t, nil
 }
 
-// readFigures finds the standard process metrics.
-func readFigures(text []byte) (taken, error) {
+// parseMetrics finds the standard process metrics.
+func parseMetrics(text []byte) (reading, error) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
 	if err != nil {
-		return taken{}, fmt.Errorf("reading the metrics: %w", err)
+		return reading{}, fmt.Errorf("reading the metrics: %w", err)
 	}
-	t := taken{at: time.Now()}
+	t := reading{at: time.Now()}
 	for name, value := range map[string]*float64{
 		"process_cpu_seconds_total": &t.seconds, "process_resident_memory_bytes": &t.memory, "go_sched_gomaxprocs_threads": &t.processors,
 	} {
 		all := families[name].GetMetric()
 		if len(all) != 1 {
-			return taken{}, fmt.Errorf("its metrics have no %s", name)
+			return reading{}, fmt.Errorf("its metrics have no %s", name)
 		}
 		*value = all[0].GetCounter().GetValue() + all[0].GetGauge().GetValue() + all[0].GetUntyped().GetValue() // only one of the three is set
 	}
 	if t.memory /= 1 << 20; t.processors < 1 {
-		return taken{}, errors.New("its metrics say that it has no processors")
+		return reading{}, errors.New("its metrics say that it has no processors")
 	}
 	for _, info := range families["lockstep_node_info"].GetMetric() {
 		for _, label := range info.GetLabel() {

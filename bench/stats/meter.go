@@ -14,6 +14,7 @@ type Meter struct {
 	Reads     int64
 }
 
+// NewMeter returns a meter for a period.
 func NewMeter(from, to time.Time) *Meter { return &Meter{From: from, To: to, Latency: NewHistogram()} }
 
 // Record adds a request with transactions, some of which committed.

@@ -38,6 +38,7 @@ type Latency struct {
 	P99 float64 `json:"p99"`
 }
 
+// LatencyOf summarizes a histogram; nil gives nil.
 func LatencyOf(h *hdrhistogram.Histogram) *Latency {
 	if h == nil {
 		return nil
@@ -45,6 +46,7 @@ func LatencyOf(h *hdrhistogram.Histogram) *Latency {
 	return &Latency{P50: MicrosToMillis(h.ValueAtPercentile(50)), P99: MicrosToMillis(h.ValueAtPercentile(99))}
 }
 
+// MicrosToMillis converts a histogram's value to milliseconds.
 func MicrosToMillis(micros int64) float64 { return float64(micros) / 1000 }
 
 // Millis converts a duration to milliseconds, with whole microseconds.

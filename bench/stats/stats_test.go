@@ -17,7 +17,7 @@ func TestMedianAndPercentile(t *testing.T) {
 	}
 }
 
-// medians returns the median of each figure.
+// Medians returns the median of each figure.
 func TestMedians(t *testing.T) {
 	var runs []Figures
 	p99 := 7.5

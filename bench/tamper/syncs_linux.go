@@ -30,7 +30,7 @@ type Syncs struct {
 	failed atomic.Int64
 }
 
-// notification and verdict are the kernel's seccomp_notif and seccomp_notif_resp.
+// notification and response are the kernel's seccomp_notif and seccomp_notif_resp.
 type notification struct {
 	id           uint64
 	task, flags  uint32
@@ -40,7 +40,7 @@ type notification struct {
 	arguments    [6]uint64
 }
 
-type verdict struct {
+type response struct {
 	id    uint64
 	value int64
 	errno int32
@@ -125,7 +125,7 @@ func (s *Syncs) answer() {
 // judge answers one question, immediately or after the delay.
 func (s *Syncs) judge(n *notification) {
 	how := s.of(int(n.task))
-	v := verdict{id: n.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+	v := response{id: n.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 	if how.Fail {
 		v.flags, v.errno = 0, -int32(unix.EIO)
 		s.failed.Add(1)
@@ -137,7 +137,7 @@ func (s *Syncs) judge(n *notification) {
 	time.AfterFunc(how.Late, func() { s.send(&v) })
 }
 
-func (s *Syncs) send(v *verdict) {
+func (s *Syncs) send(v *response) {
 	conn, err := s.questions.SyscallConn()
 	if err != nil {
 		return // closed: no process waits

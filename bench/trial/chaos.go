@@ -80,12 +80,12 @@ type Chaos struct {
 	Seconds    float64          `json:"seconds"` // duration of the transfers
 	Checks     check.Results    `json:"checks"`
 
-	kept record.Run
-	gaps []float64
+	record record.Run
+	gaps   []float64
 }
 
 // RunChaos starts a cluster, kills its processes under load and checks the data. An error of type
-// *ChecksError comes with the result; the cluster's folder is then kept.
+// *check.Error comes with the result; the cluster's folder is then kept.
 func RunChaos(ctx context.Context, cfg ChaosConfig) (*Chaos, error) {
 	cfg.Cluster.Schema = trialSchema
 	cfg.Progress = load.OrDiscard(cfg.Progress)
@@ -124,8 +124,8 @@ func (cfg *ChaosConfig) run(ctx context.Context, c *cluster.Cluster) (*Chaos, er
 		return nil, fmt.Errorf("after the last strike: %w", err)
 	}
 	result := r.sum()
-	result.kept = cfg.record(r.striker.course)
-	if result.kept.Version, err = c.Version(ctx); err != nil {
+	result.record = cfg.record(r.striker.course)
+	if result.record.Version, err = c.Version(ctx); err != nil {
 		return nil, err
 	}
 	if result.Checks, err = r.check(ctx, math.MaxInt); err != nil {
@@ -190,7 +190,7 @@ func (c *ChaosConfig) record(of *record.Course) record.Run {
 
 // Report shows the gap of each strike.
 func (r *Chaos) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "chaos", r.Checks)
+	all := r.record.Report(ctx, "chaos", r.Checks)
 	all.Errors = r.Errors
 	all.Figures = append(record.GapFigures(r.gaps), transfersFigure(r.Transfers),
 		report.Figure{Name: "processes killed", Unit: "and started again", More: true, Value: float64(r.Kills)},

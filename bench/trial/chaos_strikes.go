@@ -60,7 +60,7 @@ func (s *striker) run(ctx context.Context, scripted func()) error {
 		if err := s.strike(ctx, kind); err != nil {
 			return err
 		}
-		if err := s.overcome(ctx); err != nil {
+		if err := s.awaitRecovery(ctx); err != nil {
 			return err
 		}
 	}
@@ -155,8 +155,8 @@ func (s *striker) victims(ctx context.Context, kind Strike) ([]*cluster.Node, er
 	return nil, fmt.Errorf("strike %q: there are %s, %s, %s and %s", kind, StrikePrimary, StrikeOne, StrikeTwo, StrikeAll)
 }
 
-// overcome waits until every node is ready again and transactions commit.
-func (s *striker) overcome(ctx context.Context) error {
+// awaitRecovery waits until every node is ready again and transactions commit.
+func (s *striker) awaitRecovery(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
 	defer cancel()
 	if err := s.cluster.WaitReady(ctx); err != nil {

@@ -36,9 +36,9 @@ type DayConfig struct {
 	events []dayEvent
 	nodes  int
 
-	// Progress receives messages about the progress, Told each event when it is over; nil: none.
+	// Progress receives messages about the progress, OnEvent each event when it is over; nil: none.
 	Progress func(string)
-	Told     func(DayEvent)
+	OnEvent  func(DayEvent)
 }
 
 // Validate returns an error that names the first invalid field and the valid values.
@@ -76,7 +76,7 @@ type Day struct {
 	Events      []DayEvent    `json:"events,omitempty"`
 	Checks      check.Results `json:"checks"`
 
-	kept record.Run
+	record record.Run
 }
 
 // day is the state of one run.
@@ -90,7 +90,7 @@ type day struct {
 }
 
 // RunDay starts five nodes with a group of three copies, makes the events happen one after another,
-// and checks the data. An error of type *ChecksError comes with the result; the cluster's folder is
+// and checks the data. An error of type *check.Error comes with the result; the cluster's folder is
 // then kept.
 func RunDay(ctx context.Context, cfg DayConfig) (*Day, error) {
 	cfg.events, cfg.nodes = dayEvents(), dayNodes
@@ -101,8 +101,8 @@ func RunDay(ctx context.Context, cfg DayConfig) (*Day, error) {
 func (cfg *DayConfig) start(ctx context.Context) (*Day, error) {
 	cfg.Cluster.Schema, cfg.Cluster.Nodes, cfg.Cluster.Copies = trialSchema, cfg.nodes, min(cfg.nodes, cluster.DefaultNodes)
 	cfg.Progress = load.OrDiscard(cfg.Progress)
-	if cfg.Told == nil {
-		cfg.Told = func(DayEvent) {}
+	if cfg.OnEvent == nil {
+		cfg.OnEvent = func(DayEvent) {}
 	}
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -138,9 +138,9 @@ func (cfg *DayConfig) run(ctx context.Context, c *cluster.Cluster) (*Day, error)
 	result := &Day{
 		Nodes: cfg.nodes, Copies: cluster.DefaultNodes, Connections: cfg.Connections, Transfers: t.pool.Acknowledged(),
 		Unknown: n.Unknown, Resolved: n.Resolved, Operations: t.operations(), Events: d.events,
-		kept: cfg.record(d.course),
+		record: cfg.record(d.course),
 	}
-	if result.kept.Version, err = c.Version(ctx); err != nil {
+	if result.record.Version, err = c.Version(ctx); err != nil {
 		return nil, err
 	}
 	if result.Checks, err = t.check(ctx, load.MaxResend); err != nil {
@@ -163,7 +163,7 @@ func (d *day) happen(ctx context.Context, e dayEvent) error {
 	if err != nil {
 		return err
 	}
-	if err := d.well(ctx); err != nil {
+	if err := d.awaitHealthy(ctx); err != nil {
 		return err
 	}
 	await.Sleep(ctx, time.Until(m.Began.Add(d.Pace)))
@@ -173,12 +173,12 @@ func (d *day) happen(ctx context.Context, e dayEvent) error {
 		return err
 	}
 	d.events = append(d.events, reported)
-	d.Told(reported)
+	d.OnEvent(reported)
 	return nil
 }
 
-// well waits until all nodes that should run are ready and transactions commit.
-func (d *day) well(ctx context.Context) error {
+// awaitHealthy waits until all nodes that should run are ready and transactions commit.
+func (d *day) awaitHealthy(ctx context.Context) error {
 	if len(d.away) == 0 {
 		ready, cancel := context.WithTimeout(ctx, cluster.StartTime)
 		defer cancel()
@@ -245,7 +245,7 @@ func (c *DayConfig) record(of *record.Course) record.Run {
 
 // Report shows what clients saw during each event.
 func (r *Day) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "a day of operations", r.Checks)
+	all := r.record.Report(ctx, "a day of operations", r.Checks)
 	all.Errors = map[string]int64{}
 	table := report.Table{
 		Title:   "The events, one after the other",

@@ -34,10 +34,10 @@ func (d *day) copies(ctx context.Context, group string) (nodes []string, err err
 	return nodes, nil
 }
 
-// elsewhere returns a node that has neither a copy nor a witness of the clients' group. It chooses
+// nodeWithoutCopy returns a node that has neither a copy nor a witness of the clients' group. It chooses
 // from the given nodes, or from all. The cluster adds and removes witnesses by itself when nodes
-// fail and return, so elsewhere waits until they are gone.
-func (d *day) elsewhere(ctx context.Context, some ...string) (name string, err error) {
+// fail and return, so it waits until they are gone.
+func (d *day) nodeWithoutCopy(ctx context.Context, some ...string) (name string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, load.RecoveryTime)
 	defer cancel()
 	err = await.Until(ctx, "a node has no copy of group "+d.cluster.Group, func(ctx context.Context) error {
@@ -75,7 +75,7 @@ func moveCopy(ctx context.Context, d *day) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	to, err := d.elsewhere(ctx)
+	to, err := d.nodeWithoutCopy(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -93,7 +93,7 @@ func rededicate(ctx context.Context, d *day) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	node, err := d.elsewhere(ctx, second...)
+	node, err := d.nodeWithoutCopy(ctx, second...)
 	if err != nil {
 		return "", err
 	}

@@ -33,7 +33,7 @@ func DayEvents() []string {
 
 func dayEvents() []dayEvent {
 	return []dayEvent{
-		{"quiet", quietHour},
+		{"quiet", doNothing},
 		{"create", createSecond},
 		{"load", loadSecond},
 		{"handover", handOverPrimary},
@@ -41,23 +41,23 @@ func dayEvents() []dayEvent {
 		{"task", moveTask},
 		{"drain", drainNode},
 		{"kill", killThePrimary},
-		{"return", returnFromDeath},
+		{"return", restartKilled},
 		{"move", moveCopy},
 		{"rededicate", rededicate},
 		{"remove", removeCopy},
 		{"replace", replaceNode},
 		{"upgrade", upgradeAll},
 		{"delete", deleteSecond},
-		{"night", downToTheLastCopy},
-		{"morning", wholeAgain},
+		{"night", killAllButOne},
+		{"morning", restoreCopies},
 	}
 }
 
 // secondGroup is created on the last nodes, beside the clients' group.
 const secondGroup = "evening"
 
-// quietHour does nothing: the other events are compared with it.
-func quietHour(context.Context, *day) (string, error) { return "nothing happens", nil }
+// doNothing does nothing: the other events are compared with it.
+func doNothing(context.Context, *day) (string, error) { return "nothing happens", nil }
 
 func createSecond(ctx context.Context, d *day) (string, error) {
 	group := client.Group{Name: secondGroup}
@@ -122,9 +122,9 @@ func killThePrimary(ctx context.Context, d *day) (string, error) {
 	return fmt.Sprintf("%s killed (kill -9), %s is the primary", n.Name, next), nil
 }
 
-// returnFromDeath restarts the killed nodes. The new primary brings them up to date, which the
+// restartKilled restarts the killed nodes. The new primary brings them up to date, which the
 // comparison of the copies then proves.
-func returnFromDeath(ctx context.Context, d *day) (string, error) {
+func restartKilled(ctx context.Context, d *day) (string, error) {
 	var names []string
 	for _, n := range d.away {
 		names = append(names, n.Name)
@@ -134,7 +134,7 @@ func returnFromDeath(ctx context.Context, d *day) (string, error) {
 	}
 	d.away = nil
 	began := time.Now()
-	if err := d.well(ctx); err != nil {
+	if err := d.awaitHealthy(ctx); err != nil {
 		return "", err
 	}
 	took := time.Since(began)
@@ -156,7 +156,7 @@ func upgradeAll(ctx context.Context, d *day) (string, error) {
 		if err := d.cluster.Start(n); err != nil {
 			return "", err
 		}
-		if err := d.well(ctx); err != nil {
+		if err := d.awaitHealthy(ctx); err != nil {
 			return "", fmt.Errorf("restarting %s: %w", n.Name, err)
 		}
 	}
@@ -209,9 +209,9 @@ func (d *day) settle(ctx context.Context, data, witnesses int, whole bool) error
 	})
 }
 
-// spared waits until the status reports that the group survives the failure of any one member. The
+// awaitTolerance waits until the status reports that the group survives the failure of any one member. The
 // state of the members isn't enough: a witness that is present may be about to be removed.
-func (d *day) spared(ctx context.Context) error {
+func (d *day) awaitTolerance(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
 	defer cancel()
 	return await.Until(ctx, "the group tolerates a failure", func(ctx context.Context) error {
@@ -228,12 +228,12 @@ func (d *day) spared(ctx context.Context) error {
 	})
 }
 
-// downToTheLastCopy kills one primary after another until one copy is left. Before each kill, a
+// killAllButOne kills one primary after another until one copy is left. Before each kill, a
 // witness has replaced the copy killed before. Transactions must continue to commit.
-func downToTheLastCopy(ctx context.Context, d *day) (string, error) {
+func killAllButOne(ctx context.Context, d *day) (string, error) {
 	var names []string
 	for killed := 1; killed < cluster.DefaultNodes; killed++ {
-		if err := d.spared(ctx); err != nil {
+		if err := d.awaitTolerance(ctx); err != nil {
 			return "", err
 		}
 		n, err := d.cluster.PrimaryNode(ctx)
@@ -254,9 +254,9 @@ func downToTheLastCopy(ctx context.Context, d *day) (string, error) {
 	return fmt.Sprintf("%s killed one after the other, witnesses in their places; %s has the last copy", strings.Join(names, ", "), last), err
 }
 
-// wholeAgain restarts the killed nodes. The witnesses are then removed.
-func wholeAgain(ctx context.Context, d *day) (string, error) {
-	what, err := returnFromDeath(ctx, d)
+// restoreCopies restarts the killed nodes. The witnesses are then removed.
+func restoreCopies(ctx context.Context, d *day) (string, error) {
+	what, err := restartKilled(ctx, d)
 	if err != nil {
 		return "", err
 	}

@@ -27,7 +27,7 @@ func (d *day) prefer(ctx context.Context, policy, task string, nodes ...string) 
 	return err
 }
 
-func (d *day) unprefer(ctx context.Context, policy string) error {
+func (d *day) deletePolicy(ctx context.Context, policy string) error {
 	_, err := d.cluster.Request(ctx, "DELETE", "/v1/policies/"+policy, nil)
 	return err
 }
@@ -65,7 +65,7 @@ func changePolicy(ctx context.Context, d *day) (string, error) {
 		return "", err
 	}
 	took := time.Since(began)
-	return fmt.Sprintf("a policy wants the primary on %s: moved from %s after %.1f s", wanted, before, took.Seconds()), d.unprefer(ctx, policy)
+	return fmt.Sprintf("a policy wants the primary on %s: moved from %s after %.1f s", wanted, before, took.Seconds()), d.deletePolicy(ctx, policy)
 }
 
 // heldTask is the state of a task.
@@ -124,7 +124,7 @@ func moveTask(ctx context.Context, d *day) (string, error) {
 		return "", fmt.Errorf("task %s moved from %s to %s, but its epoch changed from %d to %d", dayTask, first.Holder, wanted, first.Epoch, next.Epoch)
 	}
 	what := fmt.Sprintf("task %s moved from %s (epoch %d) to %s (epoch %d), reason %s", dayTask, first.Holder, first.Epoch, next.Holder, next.Epoch, next.Reason)
-	if err := d.unprefer(ctx, policy); err != nil {
+	if err := d.deletePolicy(ctx, policy); err != nil {
 		return "", err
 	}
 	_, err = d.cluster.Request(ctx, "DELETE", "/v1/tasks/"+dayTask, nil)

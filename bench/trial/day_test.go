@@ -23,7 +23,7 @@ func TestADay(t *testing.T) {
 	result, err := RunDay(ctx, DayConfig{
 		Cluster:     cluster.Config{Binary: benchtest.Program(t), Dir: dir, Group: "day"},
 		Connections: 5, Accounts: 100, Rows: 2000, ReplaceAfter: 2 * time.Second, Seed: 1,
-		Told: func(e DayEvent) { told = append(told, e.Event) },
+		OnEvent: func(e DayEvent) { told = append(told, e.Event) },
 	})
 	if err != nil {
 		t.Fatal(err)

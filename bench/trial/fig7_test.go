@@ -84,7 +84,7 @@ func fig7(ctx context.Context, t *testing.T, trial *trial) error {
 	}
 
 	// A fourth node joins, and follows too.
-	fourth, err := group.elsewhere(ctx)
+	fourth, err := group.nodeWithoutCopy(ctx)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func fig7(ctx context.Context, t *testing.T, trial *trial) error {
 	}
 
 	// The failed node returns, is brought up to date, and follows like the others.
-	what, err := returnFromDeath(ctx, group)
+	what, err := restartKilled(ctx, group)
 	if err != nil {
 		return err
 	}

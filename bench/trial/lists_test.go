@@ -10,7 +10,7 @@ import (
 
 // outcomeOf decides whether a transaction is part of the history. It is left out only if it was
 // certainly not executed.
-func TestWhatAnErrorSaysOfATransaction(t *testing.T) {
+func TestAnErrorImpliesAnOutcome(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want serial.Outcome

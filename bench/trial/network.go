@@ -76,7 +76,7 @@ type Network struct {
 	Sightings   []Sighting      `json:"status,omitempty"`
 	Checks      check.Results   `json:"checks"`
 
-	kept record.Run
+	record record.Run
 }
 
 // NetworkEffect is the effect of one fault.
@@ -111,7 +111,7 @@ type Sighting struct {
 
 // RunNetwork starts a cluster whose nodes have a network namespace each, injects faults into the
 // links between them under load, and checks the data. It returns wire.ErrUnavailable if the system
-// has no such namespaces. An error of type *ChecksError comes with the result; the cluster's folder
+// has no such namespaces. An error of type *check.Error comes with the result; the cluster's folder
 // is then kept.
 func RunNetwork(ctx context.Context, cfg NetworkConfig) (*Network, error) {
 	cfg.Cluster.Schema, cfg.Cluster.Apart, cfg.Cluster.WireSeed = trialSchema, true, cfg.Seed
@@ -135,8 +135,8 @@ func (cfg *NetworkConfig) run(ctx context.Context, c *cluster.Cluster) (*Network
 	if result.Profile == "" {
 		result.Profile = "lan"
 	}
-	result.kept = cfg.record(record.NewCourse())
-	stop := result.kept.Course.Follow(ctx, t.pool.Commits)
+	result.record = cfg.record(record.NewCourse())
+	stop := result.record.Course.Follow(ctx, t.pool.Commits)
 	defer stop()
 	err = t.during(ctx, func(ctx context.Context) error {
 		before, err := t.quiet(ctx)
@@ -161,7 +161,7 @@ func (cfg *NetworkConfig) run(ctx context.Context, c *cluster.Cluster) (*Network
 		return nil, err
 	}
 	stop()
-	if result.kept.Version, err = c.Version(ctx); err != nil {
+	if result.record.Version, err = c.Version(ctx); err != nil {
 		return nil, err
 	}
 	n := t.pool.Counts()
@@ -205,7 +205,7 @@ func (cfg *NetworkConfig) injectFault(ctx context.Context, t *trial, f networkFa
 	m := t.pool.Span()
 	stop := f.impose(w, primary, cfg)
 	if await.Sleep(ctx, time.Duration(float64(cfg.Time)*sightAfter)) {
-		result.Sightings = append(result.Sightings, sight(ctx, c, f.name, name)...)
+		result.Sightings = append(result.Sightings, askAll(ctx, c, f.name, name)...)
 		await.Sleep(ctx, time.Until(m.Began.Add(cfg.Time)))
 	}
 	if stop != nil {
@@ -214,7 +214,7 @@ func (cfg *NetworkConfig) injectFault(ctx context.Context, t *trial, f networkFa
 	e.Span, e.Missing = *m.End(), e.Missing+wire.Missing(w)
 	err = cfg.heal(ctx, t, e)
 	whole := m.Began.Add(time.Duration(e.Seconds*1e9 + e.Ready*1e6))
-	result.kept.Course.Note(report.Event{What: f.name, Fault: true}, m.Began, whole)
+	result.record.Course.Note(report.Event{What: f.name, Fault: true}, m.Began, whole)
 	return e, err
 }
 
@@ -255,8 +255,8 @@ func (t *trial) quiet(ctx context.Context) (float64, error) {
 	return m.End().PerSecond, nil
 }
 
-// sight reads the cluster's status from every node.
-func sight(ctx context.Context, c *cluster.Cluster, fault, primary string) (all []Sighting) {
+// askAll reads the cluster's status from every node.
+func askAll(ctx context.Context, c *cluster.Cluster, fault, primary string) (all []Sighting) {
 	for _, n := range c.Nodes() {
 		s := Sighting{Fault: fault, Asked: n.Name, Side: "other"}
 		if n.Name == primary {
@@ -316,7 +316,7 @@ func (c *NetworkConfig) record(of *record.Course) record.Run {
 
 // Report shows the effect of each fault.
 func (r *Network) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "network faults ("+r.Profile+")", r.Checks)
+	all := r.record.Report(ctx, "network faults ("+r.Profile+")", r.Checks)
 	all.Errors = map[string]int64{}
 	table := report.Table{
 		Title:   "The faults, one after the other",

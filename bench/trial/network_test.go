@@ -89,8 +89,8 @@ func TestNetworkRefusals(t *testing.T) {
 	}
 }
 
-// spoilt returns the conditions that a fault sets on the links between three hosts.
-func spoilt(t *testing.T, name string) (pairs []string) {
+// linksOf returns the conditions that a fault sets on the links between three hosts.
+func linksOf(t *testing.T, name string) (pairs []string) {
 	t.Helper()
 	f, err := findNetworkFault(name)
 	if err != nil {
@@ -119,7 +119,7 @@ func (n *recordedNet) Hosts() int                         { return n.hosts }
 func (n *recordedNet) Set(from, to int, c wire.Condition) { n.now[[2]int{from, to}] = c }
 
 // Each fault affects only the links that its name suggests, and none to the clients.
-func TestFaultsSpoilTheirLinks(t *testing.T) {
+func TestFaultsAffectOnlyTheirLinks(t *testing.T) {
 	for name, want := range map[string]string{
 		"partition":    "12 21 23 32",
 		"one-way-in":   "12 32",
@@ -130,7 +130,7 @@ func TestFaultsSpoilTheirLinks(t *testing.T) {
 		"delay":        "12 13 21 23 31 32",
 		"slow-primary": "12 21 23 32",
 	} {
-		if got := strings.Join(spoilt(t, name), " "); got != want {
+		if got := strings.Join(linksOf(t, name), " "); got != want {
 			t.Errorf("fault %s affects %s, want %s", name, got, want)
 		}
 	}

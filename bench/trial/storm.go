@@ -40,10 +40,10 @@ type StormConfig struct {
 	Least       float64 // average operations per second below which the run proves nothing
 	Seed        uint64
 
-	// Progress receives messages about the progress. Told receives each stroke as a line; the lines
+	// Progress receives messages about the progress. OnStroke receives each stroke as a line; the lines
 	// together form a list that repeats the storm. nil: none.
 	Progress func(string)
-	Told     func(string)
+	OnStroke func(string)
 }
 
 // Validate returns an error that names the first invalid field and the valid values.
@@ -86,7 +86,7 @@ type Storm struct {
 	Recovery   float64          `json:"recovery_seconds"`
 	Checks     check.Results    `json:"checks"`
 
-	kept record.Run
+	record record.Run
 }
 
 // stormTask is the task that the storm's holders compete for.
@@ -97,7 +97,7 @@ type storm struct {
 	*StormConfig
 	*trial
 	day      *day // for the operators' actions
-	rivals   *contenders
+	counters *contenders
 	holders  *taskHolders
 	across   *acrossTrial
 	features *featureTrial
@@ -114,13 +114,13 @@ type storm struct {
 }
 
 // RunStorm starts a cluster, injects waves of faults, and checks that the cluster recovers and that
-// the data is correct. An error of type *ChecksError comes with the result; the cluster's folder is
+// the data is correct. An error of type *check.Error comes with the result; the cluster's folder is
 // then kept.
 func RunStorm(ctx context.Context, cfg StormConfig) (*Storm, error) {
 	cfg.Cluster.Schema, cfg.Cluster.Nodes, cfg.Cluster.Copies = trialSchema, stormNodes, cluster.DefaultNodes
 	cfg.Cluster.WireSeed = cfg.Seed
 	cfg.Progress = load.OrDiscard(cfg.Progress)
-	cfg.Told = load.OrDiscard(cfg.Told)
+	cfg.OnStroke = load.OrDiscard(cfg.OnStroke)
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -191,16 +191,16 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 		return fmt.Errorf("%w here: %s", cluster.ErrFault, strings.Join(cfg.Faults, ", "))
 	}
 	s.day = &day{DayConfig: &DayConfig{Progress: cfg.Progress, Seed: cfg.Seed}, trial: t, course: s.course}
-	result.kept = cfg.record(s.course)
+	result.record = cfg.record(s.course)
 	stop := s.course.Follow(ctx, t.pool.Commits)
 	defer stop()
-	s.rivals = &contenders{cluster: c, run: load.NewRun(), seed: cfg.Seed}
+	s.counters = &contenders{cluster: c, run: load.NewRun(), seed: cfg.Seed}
 	s.holders = &taskHolders{cluster: c, task: stormTask, seed: cfg.Seed}
-	if err := errors.Join(s.rivals.prepare(ctx), s.holders.prepare(ctx)); err != nil {
+	if err := errors.Join(s.counters.prepare(ctx), s.holders.prepare(ctx)); err != nil {
 		return err
 	}
 	err = t.during(ctx, func(ctx context.Context) error {
-		return await.Beside(ctx, s.rivals.work, func(ctx context.Context) error {
+		return await.Beside(ctx, s.counters.work, func(ctx context.Context) error {
 			return await.Beside(ctx, s.holders.work, func(ctx context.Context) error {
 				return await.Beside(ctx, across.work, func(ctx context.Context) error {
 					return await.Beside(ctx, features.work, func(ctx context.Context) error { return await.Beside(ctx, uploads.work, s.injectAndRecover) })
@@ -213,7 +213,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err != nil {
 		return err
 	}
-	if result.kept.Version, err = c.Version(ctx); err != nil {
+	if result.record.Version, err = c.Version(ctx); err != nil {
 		return err
 	}
 	// This comes first: ending a transaction in doubt takes a revision, and the trial expects quiet.
@@ -225,7 +225,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if result.Checks, err = t.check(ctx, load.MaxResend); err != nil {
 		return err
 	}
-	rivals, err := s.rivals.check(ctx)
+	counters, err := s.counters.check(ctx)
 	if err != nil {
 		return err
 	}
@@ -238,7 +238,7 @@ func (cfg *StormConfig) run(ctx context.Context, c *cluster.Cluster, result *Sto
 	if err != nil {
 		return err
 	}
-	result.Checks = append(slices.Concat(result.Checks, rivals, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
+	result.Checks = append(slices.Concat(result.Checks, counters, spanning, mixed), ended, checkHolders(s.holders.writes, s.holders.fenced), s.checkBusy())
 	return result.Checks.Failure()
 }
 
@@ -280,11 +280,11 @@ func (s *storm) recover(ctx context.Context) error {
 	if net := s.cluster.Wire(); net != nil {
 		net.Heal()
 	}
-	return s.whole(ctx)
+	return s.awaitEqualCopies(ctx)
 }
 
-// whole waits until every node is ready and all copies are equal.
-func (s *storm) whole(ctx context.Context) error {
+// awaitEqualCopies waits until every node is ready and all copies are equal.
+func (s *storm) awaitEqualCopies(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
 	defer cancel()
 	if err := s.cluster.WaitReady(ctx); err != nil {
@@ -333,7 +333,7 @@ func (c *StormConfig) record(of *record.Course) record.Run {
 
 // Report shows how often each fault was injected.
 func (r *Storm) Report(ctx context.Context) report.Result {
-	all := r.kept.Report(ctx, "a storm", r.Checks)
+	all := r.record.Report(ctx, "a storm", r.Checks)
 	all.Errors, all.Notes = r.Errors, r.LeftOut
 	table := report.Table{Title: "What was done to it", Columns: []string{"fault", "times"}}
 	for _, counts := range []map[string]int{r.Faults, r.Damage} {

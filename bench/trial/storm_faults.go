@@ -73,7 +73,7 @@ func StormFaults() []string {
 }
 
 func stormFaults() []stormFault {
-	spoilt := func(name string, c wire.Condition) stormFault {
+	onAllLinks := func(name string, c wire.Condition) stormFault {
 		return stormFault{name, network, 0, true, linkFault(func(net wire.Links, _ []int) { wire.SetAll(net, c) })}
 	}
 	return []stormFault{
@@ -94,11 +94,11 @@ func stormFaults() []stormFault {
 		{"mute", network, 1, true, linkFault(func(net wire.Links, n []int) { wire.SetAround(net, n[0], wire.Condition{Cut: true}, false, true) })},
 		{"halves", network, 2, true, linkFault(halve)},
 		{"bridge", network, 1, true, linkFault(bridge)},
-		spoilt("loss", wire.Condition{Loss: 0.1}),
-		spoilt("delay", wire.Condition{Delay: 100 * time.Millisecond}),
-		spoilt("twice", wire.Condition{Twice: 0.3}),
-		spoilt("overtaken", wire.Condition{Late: 0.1}),
-		spoilt("slow", wire.Condition{Rate: 200_000}),
+		onAllLinks("loss", wire.Condition{Loss: 0.1}),
+		onAllLinks("delay", wire.Condition{Delay: 100 * time.Millisecond}),
+		onAllLinks("twice", wire.Condition{Twice: 0.3}),
+		onAllLinks("overtaken", wire.Condition{Late: 0.1}),
+		onAllLinks("slow", wire.Condition{Rate: 200_000}),
 		{"schema", operators, 0, false, changeSchemaOnce},
 		{"move", operators, 0, false, operate(moveCopy)},
 		{"handover", operators, 0, false, operate(handOverPrimary)},
@@ -158,7 +158,7 @@ func fillOne(_ context.Context, s *storm, k Stroke) (func() error, string, error
 		if err := s.cluster.FreeDisk(n); err != nil {
 			return err
 		}
-		return s.again(n)
+		return s.restart(n)
 	}, "", nil
 }
 

@@ -85,7 +85,7 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 			return nil, err
 		}
 	}
-	dead, err := t.bury(ctx, cl, 0)
+	dead, err := t.makeDead(ctx, cl, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -254,8 +254,8 @@ func (t *featureTrial) doomed(cl *client.Client) *client.Consumer {
 	return messages.NewTopicQueue(cl, t.group).Topic.Consumer("doomed")
 }
 
-// bury lets the waiting messages die, and lists the dead ones from an offset on.
-func (t *featureTrial) bury(ctx context.Context, cl *client.Client, from uint64) (dead []client.DeadMessage, err error) {
+// makeDead lets the waiting messages die, and lists the dead ones from an offset on.
+func (t *featureTrial) makeDead(ctx context.Context, cl *client.Client, from uint64) (dead []client.DeadMessage, err error) {
 	_, err = t.doomed(cl).Receive(ctx, client.ReceiveOptions{})
 	for page := (client.DeadPage{More: true}); page.More && err == nil; {
 		page, err = t.doomed(cl).Dead(ctx, from, 0)
@@ -268,7 +268,7 @@ func (t *featureTrial) bury(ctx context.Context, cl *client.Client, from uint64)
 
 // discard discards every other new dead message.
 func (t *featureTrial) discard(ctx context.Context, cl *client.Client) error {
-	dead, err := t.bury(ctx, cl, t.sent.nextDead)
+	dead, err := t.makeDead(ctx, cl, t.sent.nextDead)
 	if err != nil {
 		return unlessTemporary(err)
 	}

@@ -23,8 +23,6 @@ const (
 	littleMemory = "24MiB"
 )
 
-// Faults of a node's machine: slow or failing disk syncs, a jumping clock, too little memory.
-
 // drawOf returns the random numbers for a stroke. The same line of the list gives the same numbers.
 func drawOf(k Stroke) *rand.Rand { return rand.New(rand.NewPCG(uint64(k.Wave), uint64(k.After))) }
 
@@ -81,7 +79,7 @@ func failSyncs(ctx context.Context, s *storm, k Stroke) (func() error, string, e
 			return fmt.Errorf("%s ended without reporting that its disk fails:\n%s", n.Name, said[:min(len(said), shownLogBytes)])
 		}
 		s.damaged(k.Fault, "the node ended and said why")
-		return s.again(n)
+		return s.restart(n)
 	}, "", nil
 }
 
@@ -136,7 +134,7 @@ func leaveNoMemory(_ context.Context, s *storm, k Stroke) (func() error, string,
 	return func() error {
 		if n.PID() == 0 {
 			s.damaged(k.Fault, "the node ended")
-			return s.again(n)
+			return s.restart(n)
 		}
 		s.damaged(k.Fault, "the node went on")
 		return free()
@@ -150,12 +148,12 @@ func leaveNoMemory(_ context.Context, s *storm, k Stroke) (func() error, string,
 // notice it only when it reads that part, maybe hours later and during another fault.
 func damage(patterns ...string) func(context.Context, *storm, Stroke) (func() error, string, error) {
 	return func(ctx context.Context, s *storm, k Stroke) (func() error, string, error) {
-		if err := s.whole(ctx); err != nil { // a node that loses its data needs all others
+		if err := s.awaitEqualCopies(ctx); err != nil { // a node that loses its data needs all others
 			return nil, "", err
 		}
 		n := s.nodes(k)[0]
 		s.cluster.Kill(n)
-		what, mend, err := s.cluster.DamageFile(n, patterns, drawOf(k))
+		what, repair, err := s.cluster.DamageFile(n, patterns, drawOf(k))
 		if err != nil || what == "" {
 			return nil, leftOut + "there is no such file yet", errors.Join(err, s.cluster.Start(n))
 		}
@@ -173,7 +171,7 @@ func damage(patterns ...string) func(context.Context, *storm, Stroke) (func() er
 			return nil, "", fmt.Errorf("%s: %w", what, err)
 		}
 		if how == unaffected {
-			if err := mend(); err != nil {
+			if err := repair(); err != nil {
 				return nil, "", fmt.Errorf("repairing: %s: %w", what, err)
 			}
 		}
@@ -199,15 +197,15 @@ func (s *storm) survive(ctx context.Context, n *cluster.Node, from int64) (how s
 		return "", err
 	}
 	defer one.Close()
-	var mute error
+	var silent error
 	err = await.Until(ctx, n.Name+" is whole again", func(ctx context.Context) error {
 		if n.PID() == 0 {
 			said, err := n.LogSince(from)
 			if err != nil {
 				return err
 			}
-			if !mentionsDamage(said) && mute == nil {
-				mute = fmt.Errorf("%s ended without reporting that its data is damaged:\n%s", n.Name, said[:min(len(said), shownLogBytes)])
+			if !mentionsDamage(said) && silent == nil {
+				silent = fmt.Errorf("%s ended without reporting that its data is damaged:\n%s", n.Name, said[:min(len(said), shownLogBytes)])
 			}
 			how = "the node refused it and was replaced"
 			if from, err = n.LogSize(); err != nil {
@@ -220,7 +218,7 @@ func (s *storm) survive(ctx context.Context, n *cluster.Node, from int64) (how s
 		}
 		return s.equal(ctx)
 	})
-	if err := errors.Join(err, mute); err != nil {
+	if err := errors.Join(err, silent); err != nil {
 		return "", err
 	}
 	status, err := s.cluster.Client().Status(ctx)

@@ -48,7 +48,7 @@ func TestAStormLosesNothing(t *testing.T) {
 	result, err := RunStorm(ctx, StormConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: dir, Group: "storm"}, Time: time.Minute, Longest: 5 * time.Second,
 		Script: script, Connections: 6, Accounts: 100, Least: 1, Seed: 1,
-		Told: func(line string) { told = append(told, line) },
+		OnStroke: func(line string) { told = append(told, line) },
 	})
 	t.Log(strings.Join(told, "\n"))
 	if err != nil {
@@ -74,7 +74,7 @@ func TestAStormLosesNothing(t *testing.T) {
 
 // A seed always gives the same storm, and its list can be parsed. All kinds of faults occur. Faults
 // that destroy a node's data are alone in their wave.
-func TestASeedIsAStorm(t *testing.T) {
+func TestASeedAlwaysGivesTheSameStorm(t *testing.T) {
 	came := map[string]bool{}
 	for wave := 1; wave <= 500; wave++ {
 		strokes := drawWave(7, wave, stormFaults(), 30*time.Second)
@@ -102,7 +102,7 @@ func TestASeedIsAStorm(t *testing.T) {
 }
 
 // ParseStorm rejects invalid lists, and names the line.
-func TestListsOfStormsThatCannotBe(t *testing.T) {
+func TestInvalidListsOfStrokesAreRejected(t *testing.T) {
 	for list, want := range map[string]string{
 		"1 0s 1s kill":                   "line 1 of the list: 4 words",
 		"\n# nothing\n1 0s 1s flood 1":   `line 3 of the list: fault "flood": there are kill`,

@@ -13,11 +13,11 @@ import (
 	"lockstep/bench/report"
 )
 
-// tendEvery is how often a storm looks for nodes that have ended by themselves.
-const tendEvery = 500 * time.Millisecond
+// suspectsEvery is how often a storm looks for nodes that have ended by themselves.
+const suspectsEvery = 500 * time.Millisecond
 
-// again restarts a node that has ended by itself. It may do so once more before the wave ends.
-func (s *storm) again(n *cluster.Node) error {
+// restart restarts a node that has ended by itself. It may do so once more before the wave ends.
+func (s *storm) restart(n *cluster.Node) error {
 	err := s.cluster.Start(n)
 	n.MayEnd(true)
 	return err
@@ -30,8 +30,8 @@ func (s *storm) suspect(n *cluster.Node) {
 	s.suspects = append(s.suspects, n)
 }
 
-// strike counts a stroke that begins (1) or ends (-1) at its nodes.
-func (s *storm) strike(k Stroke, change int) {
+// countStroke counts a stroke that begins (1) or ends (-1) at its nodes.
+func (s *storm) countStroke(k Stroke, change int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, n := range s.nodes(k) {
@@ -39,10 +39,10 @@ func (s *storm) strike(k Stroke, change int) {
 	}
 }
 
-// tendSuspects restarts nodes that end after their fault, as a service manager would, until stop
+// watchSuspects restarts nodes that end after their fault, as a service manager would, until stop
 // is closed. Another stroke of the wave may need them: a drain waits for the node that takes the copies.
-func (s *storm) tendSuspects(_ context.Context, stop <-chan struct{}) error {
-	tick := time.NewTicker(tendEvery)
+func (s *storm) watchSuspects(_ context.Context, stop <-chan struct{}) error {
+	tick := time.NewTicker(suspectsEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -61,7 +61,7 @@ func (s *storm) restartSuspects() error {
 	defer s.mu.Unlock()
 	for _, n := range s.suspects {
 		if s.struck[n] == 0 && n.PID() == 0 {
-			if err := s.again(n); err != nil {
+			if err := s.restart(n); err != nil {
 				return err
 			}
 		}
@@ -99,7 +99,7 @@ func (s *storm) makeWaves(ctx context.Context) error {
 func (s *storm) wave(ctx context.Context, strokes []Stroke) error {
 	began := time.Now()
 	s.suspects, s.struck = nil, map[*cluster.Node]int{}
-	if err := await.Beside(ctx, s.tendSuspects, func(ctx context.Context) error { return s.overlap(ctx, strokes) }); err != nil {
+	if err := await.Beside(ctx, s.watchSuspects, func(ctx context.Context) error { return s.overlap(ctx, strokes) }); err != nil {
 		return err
 	}
 	for _, n := range s.suspects {
@@ -123,8 +123,8 @@ func (s *storm) overlap(ctx context.Context, strokes []Stroke) error {
 	for _, k := range strokes {
 		g.Go(func() error {
 			await.Sleep(ctx, k.After)
-			s.strike(k, 1)
-			defer s.strike(k, -1)
+			s.countStroke(k, 1)
+			defer s.countStroke(k, -1)
 			if err := s.stroke(ctx, k); err != nil {
 				return fmt.Errorf("%s: %w", k, err)
 			}
@@ -158,7 +158,7 @@ func (s *storm) stroke(ctx context.Context, k Stroke) error {
 	if err != nil {
 		what = "failed: " + err.Error()
 	}
-	s.Told(strings.ReplaceAll(fmt.Sprintf("%s  # %.1f to %.1f s  %s", k, at, time.Since(s.began).Seconds(), what), "\n", " | "))
+	s.OnStroke(strings.ReplaceAll(fmt.Sprintf("%s  # %.1f to %.1f s  %s", k, at, time.Since(s.began).Seconds(), what), "\n", " | "))
 	return err
 }
 

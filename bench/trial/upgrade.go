@@ -29,12 +29,12 @@ func RunUpgrade(ctx context.Context, cfg DayConfig) (*Day, error) {
 	}
 	raise := func(ctx context.Context, d *day) (string, error) { return raiseFormat(ctx, d, least) }
 	cfg.nodes = cluster.DefaultNodes
-	cfg.events = []dayEvent{{"quiet", quietHour}, {"upgrade", upgradeAll}, {"back", backAll}, {"again", upgradeAll}, {"format", raise}}
+	cfg.events = []dayEvent{{"quiet", doNothing}, {"upgrade", upgradeAll}, {"back", rollBackAll}, {"again", upgradeAll}, {"format", raise}}
 	return cfg.start(ctx)
 }
 
-// backAll restarts the nodes one by one with the earlier version.
-func backAll(ctx context.Context, d *day) (string, error) {
+// rollBackAll restarts the nodes one by one with the earlier version.
+func rollBackAll(ctx context.Context, d *day) (string, error) {
 	later := d.Upgrade
 	defer func() { d.Upgrade = later }()
 	d.Upgrade = d.Cluster.Binary
@@ -71,7 +71,7 @@ func raiseFormat(ctx context.Context, d *day, least uint32) (string, error) {
 	if f.Version < least {
 		return "", fmt.Errorf("the cluster ends in format %d instead of %d; if %s is not of bench's version, name it as the later program", f.Version, least, d.Upgrade)
 	}
-	return fmt.Sprintf("the cluster writes format %d", f.Version), d.well(ctx)
+	return fmt.Sprintf("the cluster writes format %d", f.Version), d.awaitHealthy(ctx)
 }
 
 // RunMixed starts two nodes and, under load, lets a node of another program join them, such as the
@@ -84,7 +84,7 @@ func RunMixed(ctx context.Context, cfg DayConfig, other string) (*Day, error) {
 	g := &guest{program: other}
 	cfg.nodes = cluster.DefaultNodes - 1
 	cfg.events = []dayEvent{
-		{"quiet", quietHour}, {"join", g.join}, {"primary", g.lead}, {"kill", killThePrimary}, {"return", returnFromDeath},
+		{"quiet", doNothing}, {"join", g.join}, {"primary", g.lead}, {"kill", killThePrimary}, {"return", restartKilled},
 		{"again", g.lead}, {"send", g.send}, {"stop", g.restart},
 	}
 	return cfg.start(ctx)

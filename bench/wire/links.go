@@ -1,6 +1,6 @@
 package wire
 
-// Links are the links between nodes, which are numbered from 1. wire.Net implements it.
+// Links are the links between nodes, which are numbered from 1. Net implements it.
 type Links interface {
 	Hosts() int
 	Set(from, to int, c Condition)

@@ -32,10 +32,7 @@ throughput and the longest time between two successive commits seen by any clien
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.executeWithLines(&c, cfg.Validate, func(p *progress) error {
-				cfg.Progress = p.set
-				cfg.Told = func(e trial.DayEvent) {
-					p.keep(fmt.Sprintf("%-10s  gap %5.0f ms  %6.0f tx/s  %s", e.Event, e.Gap, e.PerSecond, e.What))
-				}
+				cfg.Progress, cfg.OnEvent = p.set, p.keepEvent
 				result, err := trial.RunDay(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
@@ -71,7 +68,7 @@ make upgrade builds the older version from a commit.`,
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			cfg.Cluster.Binary, _ = cmd.Flags().GetString("from")
 			return a.executeWithLines(&c, cfg.Validate, func(p *progress) error {
-				cfg.Progress, cfg.Told = p.set, p.keepEvent
+				cfg.Progress, cfg.OnEvent = p.set, p.keepEvent
 				result, err := trial.RunUpgrade(cmd.Context(), cfg)
 				return finish(cmd.Context(), a, &c, result, err)
 			})
@@ -106,7 +103,7 @@ exactly once. make windows does this with the Windows program under Wine.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg.Cluster, cfg.Seed = c.cluster, c.seed
 			return a.executeWithLines(&c, cfg.Validate, func(p *progress) error {
-				cfg.Progress, cfg.Told = p.set, p.keepEvent
+				cfg.Progress, cfg.OnEvent = p.set, p.keepEvent
 				result, err := trial.RunMixed(cmd.Context(), cfg, other)
 				return finish(cmd.Context(), a, &c, result, err)
 			})

@@ -4,10 +4,12 @@
 //	bench overload     throughput under overload
 //	bench scaling      throughput by replicas, groups, data, batches and clients
 //	bench idle         the cost of an idle group
-//	bench compare      the same transfers on etcd, Redis and PostgreSQL
+//	bench compare      the same transfers and messages on other systems
 //	bench failover     the gap that clients see during a fault
 //	bench schema       a schema change under load
 //	bench copy         a new replica under load
+//	bench topics       topics, and deliveries while nodes are killed
+//	bench timers       a schedule through failovers, delayed calls and expiring rows
 //	bench files        uploads and downloads, and an upload while nodes are killed
 //	bench chaos        checked transfers while processes are killed
 //	bench network      the same while links between nodes are cut, lossy or slow
@@ -17,7 +19,7 @@
 //	bench mixed        the same while a node of another program joins, leads and is killed
 //	bench report       results saved with --out, side by side
 //
-// Each command turns its flags into options for package bench and prints the result. Without
+// Each command turns its flags into the configuration of a run, and prints the result. Without
 // --server it starts lockstep processes in a temporary folder, which it removes afterwards. It
 // finds the program next to itself or on PATH, and needs no source tree.
 //

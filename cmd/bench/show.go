@@ -179,11 +179,11 @@ func checksTable(w io.Writer, doc json.RawMessage) error {
 		if err := json.Unmarshal(all[name], &one); err != nil {
 			return fmt.Errorf("reading the check %s: %w", name, err)
 		}
-		verdict := "ok"
+		status := "ok"
 		if !one.OK {
-			verdict = "FAILED"
+			status = "FAILED"
 		}
-		fmt.Fprintf(w, "%s\t%s: %s\n", strings.ReplaceAll(name, "_", " "), verdict, one.Detail)
+		fmt.Fprintf(w, "%s\t%s: %s\n", strings.ReplaceAll(name, "_", " "), status, one.Detail)
 	}
 	return nil
 }

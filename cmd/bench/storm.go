@@ -56,14 +56,14 @@ Unavailable faults are skipped, and the result says so.`,
 				}
 			}
 			return a.executeWithLines(&c, cfg.Validate, func(p *progress) (err error) {
-				cfg.Progress, cfg.Told = p.set, p.keep
+				cfg.Progress, cfg.OnStroke = p.set, p.keep
 				if list != "" {
 					f, err := os.Create(list)
 					if err != nil {
 						return fmt.Errorf("--list: %w", err)
 					}
 					defer func() { err = errors.Join(err, f.Close()) }()
-					cfg.Told = func(line string) {
+					cfg.OnStroke = func(line string) {
 						p.keep(line)
 						fmt.Fprintln(f, line) // Close reports a full disk
 					}
