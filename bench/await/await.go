@@ -36,7 +36,7 @@ var ErrFinal = errors.New("waiting won't help")
 func Until(ctx context.Context, goal string, look func(context.Context) error) error {
 	tick := time.NewTicker(PollEvery)
 	defer tick.Stop()
-	last := errors.New("there was no time")
+	last := errors.New("the first attempt did not end")
 	for {
 		one, cancel := context.WithTimeout(ctx, ProbeTime)
 		err := look(one)

@@ -85,7 +85,7 @@ func (r *Result) killPrimary(ctx context.Context, cfg *Config, s *competitor) er
 // killOnce kills the primary once.
 func (s *competitor) killOnce(ctx context.Context, p Survivor, m *load.GapMeter) error {
 	if err := m.AwaitCommit(ctx, load.SettleTime); err != nil {
-		return fmt.Errorf("before it: %w", err)
+		return fmt.Errorf("before the kill: %w", err)
 	}
 	m.Reset()
 	revive, err := p.KillPrimary(ctx)

@@ -179,7 +179,7 @@ func checkFound(first, again book) check.Result {
 		}
 	})
 	if looked == 0 && first.size() > 0 {
-		f.Add("none was sent again")
+		f.Add("no transaction was sent again")
 	}
 	return f.Result("acknowledged_found", "%d of %d ids sent again", looked, first.size())
 }

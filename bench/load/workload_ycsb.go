@@ -229,7 +229,7 @@ func (y *ycsb) check(ctx context.Context, g *Group, b book) (check.Results, erro
 		}
 		for field, by := range want[key] {
 			if value := bytes.Trim(row["field"+strconv.Itoa(field)], `"`); !bytes.Equal(value, appendField(nil, by.worker, by.number, field)) {
-				f.Add("field %d of %s does not have the value that transaction %d of connection %d, the last to write it, wrote", field, key, by.number, by.worker)
+				f.Add("field %d of %s lacks the value of its last write, transaction %d of connection %d", field, key, by.number, by.worker)
 			}
 		}
 		delete(want, key)
@@ -237,5 +237,5 @@ func (y *ycsb) check(ctx context.Context, g *Group, b book) (check.Results, erro
 	if len(want) > 0 {
 		f.Add("%d records are missing", len(want))
 	}
-	return check.Results{f.Result("records_as_acknowledged", "%d records, by %d transactions in the order of their revisions", records, b.size())}, err
+	return check.Results{f.Result("records_as_acknowledged", "%d records, written by %d transactions in the order of their revisions", records, b.size())}, err
 }

@@ -36,7 +36,7 @@ func Figures(middle *stats.Figures, runs []stats.Figures) (all []report.Figure) 
 		of         func(*stats.Figures) *float64
 	}{
 		{"throughput", "transactions per second", true, func(f *stats.Figures) *float64 { return f.PerSecond }},
-		{"reads", "of these, per second", true, func(f *stats.Figures) *float64 { return f.Reads }},
+		{"reads", "per second, part of the throughput", true, func(f *stats.Figures) *float64 { return f.Reads }},
 		{"p50 latency", "ms", false, func(f *stats.Figures) *float64 { return f.P50 }},
 		{"p99 latency", "ms", false, func(f *stats.Figures) *float64 { return f.P99 }},
 		{"p99.9 latency", "ms", false, func(f *stats.Figures) *float64 { return f.P999 }},

@@ -45,7 +45,7 @@ type Conclusion string
 const (
 	Better         Conclusion = "better"
 	Worse          Conclusion = "worse"
-	NotSignificant Conclusion = "no difference shown"
+	NotSignificant Conclusion = "no significant difference"
 	TooFew         Conclusion = "too few runs to tell"
 	Nothing        Conclusion = ""
 )
@@ -59,7 +59,7 @@ func Compare(results ...Result) Comparison {
 	var c Comparison
 	all := make([]Result, len(results))
 	for i, r := range results {
-		all[i] = r.checked()
+		all[i] = r.shown()
 		c.Names = append(c.Names, all[i].name())
 		if !r.OK() {
 			c.Failed = append(c.Failed, all[i].name()+": "+r.failure())
@@ -135,7 +135,7 @@ func (c *Cell) judge(old, now Figure) {
 		return // it is one value for all runs, such as a maximum
 	}
 	if min(a, b) < fewest {
-		c.Conclusion, c.Why = TooFew, fmt.Sprintf("%d and %d, at least %d needed", a, b, fewest)
+		c.Conclusion, c.Why = TooFew, fmt.Sprintf("%d and %d runs, at least %d needed", a, b, fewest)
 		return
 	}
 	level := benchmath.DefaultThresholds
@@ -191,7 +191,10 @@ func (c *Comparison) Write(w io.Writer) error {
 	}
 	fmt.Fprintln(tw)
 	for _, row := range c.Rows {
-		fmt.Fprint(tw, strings.TrimSpace(row.Name+" "+row.Unit))
+		fmt.Fprint(tw, row.Name)
+		if row.Unit != "" {
+			fmt.Fprintf(tw, " (%s)", row.Unit)
+		}
 		for i, cell := range row.Cells {
 			if cell.Value == "" {
 				cell.Value = "-"
@@ -209,7 +212,7 @@ func (c *Comparison) Write(w io.Writer) error {
 	for _, list := range []struct {
 		title string
 		lines []string
-	}{{"no figures, for their checks do not hold", c.Failed}, {"to know of the figures", c.Notes}, {"not the same", c.Differs}} {
+	}{{"no figures, because checks failed", c.Failed}, {"notes", c.Notes}, {"differences in the setup", c.Differs}} {
 		if len(list.lines) == 0 {
 			continue
 		}

@@ -81,7 +81,7 @@ func svg(p *plot.Plot, height vg.Length) template.HTML {
 
 // timelineChart shows the throughput over time, and the events.
 func timelineChart(r *Result, seconds, most float64, colour paint) (template.HTML, error) {
-	p := blank("seconds", "per second")
+	p := blank("seconds", "transactions per second")
 	levels, lines := namesApart(r.Events, seconds)
 	p.X.Min, p.X.Max, p.Y.Min, p.Y.Max = 0, seconds, 0, most*(1.02+nameShare*float64(lines))
 	p.X.Tick.Marker, p.Y.Tick.Marker = evenTicks(seconds, 10), evenTicks(most*1.02, 5)
@@ -166,7 +166,7 @@ func logMillis(ms float64) float64 { return math.Log10(max(ms, leastMillis)) }
 // latencyChart shows the latency by percentile. At each step of the axis there remain a tenth of
 // the requests.
 func latencyChart(all []Result) (template.HTML, error) {
-	p := blank("of 100 requests, so many took at most", "ms")
+	p := blank("percentile", "latency in ms")
 	low, high, far := math.Inf(1), math.Inf(-1), 1.0
 	for i, r := range all {
 		var points plotter.XYs
@@ -203,7 +203,7 @@ func latencyChart(all []Result) (template.HTML, error) {
 
 // gapChart shows a row of dots for each result, one dot for each gap, with a line at the median.
 func gapChart(all []Result) (template.HTML, error) {
-	p := blank("ms, a dot for each fault, a line at the median", "")
+	p := blank("gap in ms (a dot for each fault, a line at the median)", "")
 	low, high := math.Inf(1), math.Inf(-1)
 	names := plot.ConstantTicks{}
 	for i, r := range all {

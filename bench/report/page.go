@@ -47,7 +47,7 @@ func Page(results ...Result) ([]byte, error) {
 	all := make([]Result, len(results))
 	p := page{Title: titleOf(results)}
 	for i, r := range results {
-		all[i] = r.checked()
+		all[i] = r.shown()
 		s := section{Result: all[i], Name: r.name(), Colour: int(seriesPaint(i))}
 		if !r.Began.IsZero() {
 			s.When = r.Began.UTC().Format("2 January 2006, 15:04 UTC")
@@ -55,7 +55,7 @@ func Page(results ...Result) ([]byte, error) {
 		p.Results = append(p.Results, s)
 	}
 	if len(all) > 1 {
-		c := Compare(all...)
+		c := Compare(results...)
 		p.Compared = &c
 	}
 	if err := p.draw(all); err != nil {
@@ -126,7 +126,7 @@ func words(name string) string { return strings.ReplaceAll(name, "_", " ") }
 func counts(of map[string]int64) string {
 	var text []string
 	for _, name := range slices.Sorted(maps.Keys(of)) {
-		text = append(text, fmt.Sprintf("%s %s", name, number(float64(of[name]))))
+		text = append(text, fmt.Sprintf("%s %s", labels.Replace(name), number(float64(of[name]))))
 	}
 	if len(text) == 0 {
 		return "none"

@@ -30,9 +30,9 @@ func TestAPageStandsAlone(t *testing.T) {
 		charts int
 		says   []string
 	}{
-		{[]string{"failover"}, 2, []string{">kill</text>", "all 7 checks hold", "gap at a fault", "connection_broken 33"}},
-		{[]string{"before"}, 2, []string{">warm-up</text>", ">99.9</text>", "other programs had 80%", "an empty HTTP handler"}},
-		{[]string{"before", "after"}, 3, []string{"Side by side", "transactions a request: 1 | 20", `class="better">better`}},
+		{[]string{"failover"}, 2, []string{">kill</text>", "all 7 checks passed", "gap at a fault", "connection_broken 33"}},
+		{[]string{"before"}, 2, []string{">warm-up</text>", ">99.9</text>", "other programs had 80%", "empty HTTP handler"}},
+		{[]string{"before", "after"}, 3, []string{"Side by side", "transactions per request: 1 | 20", `class="better">better`}},
 	} {
 		page, err := Page(loaded(t, one.names...)...)
 		if err != nil {
@@ -64,21 +64,21 @@ func TestComparison(t *testing.T) {
 	if err := c.Write(&text); err != nil {
 		t.Fatal(err)
 	}
-	const want = `figure                              before  after   change
-throughput transactions per second  780     14,820  +1798.8%  better (p=0.008, 5 and 5 runs)
-p50 latency ms                      37.2    38.1    +2.6%     no difference shown (p=0.310, 5 and 5 runs)
-p99 latency ms                      93.1    134     +44.3%    no difference shown (p=0.222, 5 and 5 runs)
-p99.9 latency ms                    122     143     +17.0%    no difference shown (p=0.222, 5 and 5 runs)
-longest latency ms                  122     151     +23.9%    no difference shown (p=0.095, 5 and 5 runs)
+	const want = `figure                                before  after   change
+throughput (transactions per second)  780     14,820  +1798.8%  better (p=0.008, 5 and 5 runs)
+p50 latency (ms)                      37.2    38.1    +2.6%     no significant difference (p=0.310, 5 and 5 runs)
+p99 latency (ms)                      93.1    134     +44.3%    no significant difference (p=0.222, 5 and 5 runs)
+p99.9 latency (ms)                    122     143     +17.0%    no significant difference (p=0.222, 5 and 5 runs)
+longest latency (ms)                  122     151     +23.9%    no significant difference (p=0.095, 5 and 5 runs)
 
-to know of the figures:
+notes:
   before: other programs had 80% of this machine
   after: other programs had 49% of this machine
 
-not the same:
-  transactions a request: 1 | 20
-  an empty HTTP handler: 18127 requests a second | 11395 requests a second
-  to keep 4 kB on the disk: p50 1.64 ms, p99 11.22 ms | p50 2.02 ms, p99 14.25 ms
+differences in the setup:
+  transactions per request: 1 | 20
+  empty HTTP handler: 18127 requests per second | 11395 requests per second
+  disk sync of 4 kB: p50 1.64 ms, p99 11.22 ms | p50 2.02 ms, p99 14.25 ms
 `
 	if got := regexp.MustCompile(` +\n`).ReplaceAllString(text.String(), "\n"); got != want {
 		t.Errorf("the comparison is\n%s", got)
@@ -176,5 +176,18 @@ func TestNamesOfEventsStandApart(t *testing.T) {
 	line, lines := namesApart(events, 100)
 	if want := []int{0, 1, 2, 0, 1, 2, 3, 4, -1}; !slices.Equal(line, want) || lines != 5 {
 		t.Errorf("got the lines %v of %d, want %v", line, lines, want)
+	}
+}
+
+// A saved result keeps the names by which older ones are matched. Only reports show the labels.
+func TestLabelsAreNotSaved(t *testing.T) {
+	folder := t.TempDir()
+	if err := Save(folder, loaded(t, "before")...); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{ResultFile: "to keep 4 kB on the disk", PageFile: "disk sync of 4 kB"} {
+		if text, err := os.ReadFile(filepath.Join(folder, name)); err != nil || !bytes.Contains(text, []byte(want)) {
+			t.Errorf("%s lacks %q: %v", name, want, err)
+		}
 	}
 }

@@ -377,7 +377,7 @@ func (r *Certify) Report(ctx context.Context) report.Result {
 	all := r.record.Report(ctx, "contention (certify)", r.Checks)
 	all.Figures = slices.Concat(
 		record.Single("throughput", "transactions per second", true, r.PerSecond), record.Single("p50 latency", "ms, until it commits", false, r.P50),
-		record.Single("p99 latency", "ms, until it commits", false, r.P99), record.Single("attempts", "for each that commits", false, r.AttemptsPerSuccess))
+		record.Single("p99 latency", "ms, until it commits", false, r.P99), record.Single("attempts", "per commit", false, r.AttemptsPerSuccess))
 	if r.Errors > 0 {
 		all.Errors = map[string]int64{"no conflict": r.Errors}
 	}

@@ -180,7 +180,7 @@ func (r *Overload) Report(ctx context.Context) report.Result {
 	if r.Peak > 0 {
 		all.Figures = slices.Concat(
 			record.Single("peak", "transactions per second", true, &r.Peak), record.Single("throughput in overload", "transactions per second", true, &r.PerSecond),
-			record.Single("p99 latency", "ms", false, &r.P99), record.Single("refused", "a second", false, &r.Refused), record.Single("p99 until refused", "ms", false, &r.RefusedP99))
+			record.Single("p99 latency", "ms", false, &r.P99), record.Single("refused", "per second", false, &r.Refused), record.Single("p99 until refused", "ms", false, &r.RefusedP99))
 	}
 	return all
 }

@@ -36,10 +36,10 @@ func TestAResultIsReported(t *testing.T) {
 
 func TestEveryRunHasAPage(t *testing.T) {
 	figure := 1234.0
-	benchtest.CheckPage(t, "no conflict", func(checks check.Results, run record.Run) []report.Result {
+	benchtest.CheckPage(t, "other than conflicts", func(checks check.Results, run record.Run) []report.Result {
 		return []report.Result{(&Certify{PerSecond: &figure, Errors: 7, Checks: checks, record: run}).Report(t.Context())}
 	})
-	benchtest.CheckPage(t, "held after", func(checks check.Results, run record.Run) []report.Result {
+	benchtest.CheckPage(t, "time until the change took effect", func(checks check.Results, run record.Run) []report.Result {
 		return []report.Result{(&SchemaChange{Seconds: &figure, Checks: checks, record: run}).Report(t.Context())}
 	})
 }

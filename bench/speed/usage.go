@@ -176,7 +176,7 @@ func remarks(own, known, busy float64) (notes []string) {
 		notes = append(notes, fmt.Sprintf("the load generator was the bottleneck: it used %.0f%% of a busy machine", own))
 	}
 	if other := busy - known; other >= otherPercent {
-		notes = append(notes, fmt.Sprintf("other programs had %.0f%% of this machine", other))
+		notes = append(notes, fmt.Sprintf("other programs used %.0f%% of this machine", other))
 	}
 	return notes
 }

@@ -15,7 +15,7 @@ func TestNotesSayWhatLimitedTheRun(t *testing.T) {
 		{20, 80, 85, ""},
 		{45, 80, 82, ""}, // there was capacity left
 		{60, 95, 98, "the load generator was the bottleneck: it used 60%"},
-		{20, 60, 98, "other programs had 38%"},
+		{20, 60, 98, "other programs used 38%"},
 		{95, 95, 99, "the load generator was the bottleneck"}, // the nodes are on other machines
 	} {
 		notes := strings.Join(remarks(one.own, one.known, one.busy), "; ")

@@ -194,6 +194,6 @@ func (r *Chaos) Report(ctx context.Context) report.Result {
 	all.Errors = r.Errors
 	all.Figures = append(record.GapFigures(r.gaps), transfersFigure(r.Transfers),
 		report.Figure{Name: "processes killed", Unit: "and started again", More: true, Value: float64(r.Kills)},
-		report.Figure{Name: "in doubt", Unit: "transfers, settled by their ids", Value: float64(r.Resolved)})
+		report.Figure{Name: "in doubt", Unit: "transfers, resolved by sending them again", Value: float64(r.Resolved)})
 	return all
 }

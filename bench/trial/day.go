@@ -248,8 +248,8 @@ func (r *Day) Report(ctx context.Context) report.Result {
 	all := r.record.Report(ctx, "a day of operations", r.Checks)
 	all.Errors = map[string]int64{}
 	table := report.Table{
-		Title:   "The events, one after the other",
-		Columns: []string{"event", "s", "tx/s", "gap ms", "slowest ms", "what happened"},
+		Title:   "Events",
+		Columns: []string{"event", "seconds", "tx/s", "gap ms", "slowest ms", "what happened"},
 	}
 	var gaps, rates []float64
 	for _, e := range r.Events {

@@ -145,7 +145,7 @@ func drainNode(ctx context.Context, d *day) (string, error) {
 	if _, err := d.cluster.Request(ctx, "POST", cluster.NodePath(node, "undrain"), map[string]any{}); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s, the primary, drained: %s took over; undrained", node, next), nil
+	return fmt.Sprintf("%s, the primary, was drained and undrained; %s took over", node, next), nil
 }
 
 // replaceNode replaces a node that has a copy with a new one, and stops the old one.

@@ -82,7 +82,7 @@ func loadSecond(ctx context.Context, d *day) (string, error) {
 		return "", err
 	}
 	defer second.Close()
-	return fmt.Sprintf("%d rows into group %s, %.0f a second", d.Rows, secondGroup, float64(d.Rows)/time.Since(began).Seconds()), nil
+	return fmt.Sprintf("%d rows loaded into group %s, %.0f per second", d.Rows, secondGroup, float64(d.Rows)/time.Since(began).Seconds()), nil
 }
 
 func handOverPrimary(ctx context.Context, d *day) (string, error) {
@@ -203,7 +203,7 @@ func (d *day) settle(ctx context.Context, data, witnesses int, whole bool) error
 		}
 		r := rolesOf(s, d.cluster.Group)
 		if r.data != data || r.witnesses != witnesses || whole && len(r.unsettled) > 0 {
-			return fmt.Errorf("there are %d and %d; others: %s", r.data, r.witnesses, strings.Join(r.unsettled, ", "))
+			return fmt.Errorf("there are %d copies and %d witnesses; others: %s", r.data, r.witnesses, strings.Join(r.unsettled, ", "))
 		}
 		return nil
 	})
@@ -221,7 +221,7 @@ func (d *day) awaitTolerance(ctx context.Context) error {
 		}
 		for _, g := range s.Groups {
 			if g.Name == d.cluster.Group && g.Tolerates != nil && *g.Tolerates < 1 {
-				return fmt.Errorf("it tolerates %d, with %+v", *g.Tolerates, g.Partitions)
+				return fmt.Errorf("it tolerates %d failures, with the copies %+v", *g.Tolerates, g.Partitions)
 			}
 		}
 		return nil
@@ -251,7 +251,7 @@ func killAllButOne(ctx context.Context, d *day) (string, error) {
 		}
 	}
 	last, err := d.cluster.Primary(ctx)
-	return fmt.Sprintf("%s killed one after the other, witnesses in their places; %s has the last copy", strings.Join(names, ", "), last), err
+	return fmt.Sprintf("%s killed in turn and replaced by witnesses; %s has the last copy", strings.Join(names, ", "), last), err
 }
 
 // restoreCopies restarts the killed nodes. The witnesses are then removed.

@@ -65,7 +65,7 @@ func changePolicy(ctx context.Context, d *day) (string, error) {
 		return "", err
 	}
 	took := time.Since(began)
-	return fmt.Sprintf("a policy wants the primary on %s: moved from %s after %.1f s", wanted, before, took.Seconds()), d.deletePolicy(ctx, policy)
+	return fmt.Sprintf("a policy prefers %s as the primary; it took over from %s after %.1f s", wanted, before, took.Seconds()), d.deletePolicy(ctx, policy)
 }
 
 // heldTask is the state of a task.

@@ -145,7 +145,7 @@ func follow(ctx context.Context, c *cluster.Cluster, primary, away string) error
 			if away != "" && g.Name == c.Group && !slices.ContainsFunc(g.Partitions, func(p client.PartitionStatus) bool {
 				return p.Node == away && p.Status == "unavailable"
 			}) {
-				amiss = append(amiss, away+" is not told to be away")
+				amiss = append(amiss, away+" is not reported as unavailable")
 			}
 		}
 		if len(amiss) > 0 {

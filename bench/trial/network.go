@@ -231,12 +231,12 @@ func (cfg *NetworkConfig) heal(ctx context.Context, t *trial, e *NetworkEffect) 
 	}
 	e.Ready = stats.Millis(time.Since(m.Began))
 	if err := t.pool.Gaps.AwaitCommit(ctx, 0); err != nil {
-		return fmt.Errorf("after it: %w", err)
+		return fmt.Errorf("after the fault: %w", err)
 	}
 	e.HealGap = m.End().Gap
 	var err error
 	if e.After, err = t.quiet(ctx); err != nil {
-		return fmt.Errorf("after it: %w", err)
+		return fmt.Errorf("after the fault: %w", err)
 	}
 	e.Next, err = t.cluster.Primary(ctx)
 	return err
@@ -319,8 +319,8 @@ func (r *Network) Report(ctx context.Context) report.Result {
 	all := r.record.Report(ctx, "network faults ("+r.Profile+")", r.Checks)
 	all.Errors = map[string]int64{}
 	table := report.Table{
-		Title:   "The faults, one after the other",
-		Columns: []string{"fault", "tx/s before", "tx/s meanwhile", "gap ms", "slowest ms", "gap ms when healed", "all ready after ms", "primary", "packets missing"},
+		Title:   "Faults",
+		Columns: []string{"fault", "tx/s before", "tx/s meanwhile", "gap ms", "slowest ms", "gap ms after healing", "ms until all are ready", "primary", "packets lost"},
 	}
 	var gaps []float64
 	for _, f := range r.Faults {

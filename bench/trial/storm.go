@@ -335,7 +335,7 @@ func (c *StormConfig) record(of *record.Course) record.Run {
 func (r *Storm) Report(ctx context.Context) report.Result {
 	all := r.record.Report(ctx, "a storm", r.Checks)
 	all.Errors, all.Notes = r.Errors, r.LeftOut
-	table := report.Table{Title: "What was done to it", Columns: []string{"fault", "times"}}
+	table := report.Table{Title: "Injected faults and their effects", Columns: []string{"fault", "times"}}
 	for _, counts := range []map[string]int{r.Faults, r.Damage} {
 		for _, name := range slices.Sorted(maps.Keys(counts)) {
 			table.Rows = append(table.Rows, []any{name, float64(counts[name])})
@@ -345,7 +345,7 @@ func (r *Storm) Report(ctx context.Context) report.Result {
 	all.Figures = []report.Figure{
 		transfersFigure(r.Transfers),
 		{Name: "whole again", Unit: "s after the last fault", Value: r.Recovery},
-		{Name: "in doubt", Unit: "transfers, settled by their ids", Value: float64(r.Resolved)},
+		{Name: "in doubt", Unit: "transfers, resolved by sending them again", Value: float64(r.Resolved)},
 	}
 	return all
 }

@@ -121,7 +121,7 @@ func (s *session) read(ctx context.Context, node *client.Client, row int) error 
 	s.reads.Add(1)
 	if now.Value < s.values[row] {
 		s.mu.Lock()
-		s.stale.Add("client %d read %d of counter %d at revision %d, and had seen %d before, at revision %d at the latest", s.number, now.Value, row, revision, s.values[row], s.seen)
+		s.stale.Add("client %d read %d of counter %d at revision %d, but had already seen %d by revision %d", s.number, now.Value, row, revision, s.values[row], s.seen)
 		s.mu.Unlock()
 	}
 	s.seen, s.values[row] = max(s.seen, revision), max(s.values[row], now.Value)

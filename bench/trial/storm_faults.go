@@ -207,7 +207,7 @@ func operate(event func(context.Context, *day) (string, error)) func(context.Con
 func changeSchemaOnce(ctx context.Context, s *storm, _ Stroke) (func() error, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, operationTime)
 	defer cancel()
-	schema, what := trialSchema, "index taken away"
+	schema, what := trialSchema, "index removed"
 	if s.indexed = !s.indexed; s.indexed {
 		const checks = "    checks:\n"
 		schema, what = strings.Replace(schema, checks, "    indexes:\n      by_balance: {columns: [balance, id]}\n"+checks, 1), "index added"
@@ -243,7 +243,7 @@ func renewOne(ctx context.Context, s *storm, k Stroke) (func() error, string, er
 	defer one.Close()
 	ctx, cancel := context.WithTimeout(ctx, cluster.StartTime)
 	defer cancel()
-	err = await.Until(ctx, n.Name+", new, is ready", func(ctx context.Context) error { return one.Ready(ctx, n.HTTP) })
+	err = await.Until(ctx, "the new "+n.Name+" is ready", func(ctx context.Context) error { return one.Ready(ctx, n.HTTP) })
 	return nil, fmt.Sprintf("%s removed, and a new %s joined", n.Name, n.Name), err
 }
 

@@ -72,7 +72,7 @@ func (t *featureTrial) read(ctx context.Context) (*featureState, error) {
 		case len(brief.Files) > 0:
 			return fmt.Errorf("the expired file %s is still there", brief.Files[0].Path)
 		case now.Calls.Pending > 0 || int(now.Expiry.Removed) < t.sent.handled || now.Schedules[0].Committed == before.Schedules[0].Committed:
-			return fmt.Errorf("they are at %s", now.Raw)
+			return fmt.Errorf("their state is %s", now.Raw)
 		}
 		return nil
 	})

@@ -38,7 +38,7 @@ func slowSyncs(_ context.Context, s *storm, k Stroke) (func() error, string, err
 		}
 	}
 	set(tamper.How{Late: late})
-	return func() error { set(tamper.How{}); return nil }, fmt.Sprintf("each by %v", late), nil
+	return func() error { set(tamper.How{}); return nil }, fmt.Sprintf("each sync delayed by %v", late), nil
 }
 
 // failingTime is how long a node may keep running after a sync has failed.
@@ -198,7 +198,7 @@ func (s *storm) survive(ctx context.Context, n *cluster.Node, from int64) (how s
 	}
 	defer one.Close()
 	var silent error
-	err = await.Until(ctx, n.Name+" is whole again", func(ctx context.Context) error {
+	err = await.Until(ctx, n.Name+" has recovered", func(ctx context.Context) error {
 		if n.PID() == 0 {
 			said, err := n.LogSince(from)
 			if err != nil {
@@ -248,5 +248,5 @@ func (s *storm) replace(n *cluster.Node) error {
 		return err
 	}
 	n.MayEnd(true)
-	return fmt.Errorf("%s has just got an empty folder", n.Name)
+	return fmt.Errorf("%s was just restarted with an empty folder", n.Name)
 }

@@ -144,5 +144,5 @@ func persistOnce(ctx context.Context, request func() error) error {
 
 // transfersFigure returns the number of transfers with an outcome.
 func transfersFigure(n int64) report.Figure {
-	return report.Figure{Name: "transfers", Unit: "each with its one outcome", More: true, Value: float64(n)}
+	return report.Figure{Name: "transfers", Unit: "acknowledged", More: true, Value: float64(n)}
 }

@@ -112,7 +112,7 @@ func (g *guest) lead(ctx context.Context, d *day) (string, error) {
 	return g.Name + " is the primary", await.Until(ctx, g.Name+" is the primary", func(ctx context.Context) error {
 		name, err := d.cluster.Primary(ctx)
 		if err == nil && name != g.Name {
-			err = fmt.Errorf("%s is", name)
+			err = fmt.Errorf("the primary is %s", name)
 		}
 		return err
 	})
@@ -132,7 +132,7 @@ func (g *guest) restart(_ context.Context, d *day) (string, error) {
 	if err := g.Interrupt(); err != nil {
 		return "", err
 	}
-	return g.Name + " stopped in order and started again", d.cluster.Start(g.Node)
+	return g.Name + " stopped cleanly and started again", d.cluster.Start(g.Node)
 }
 
 // addCopy gives a node a copy of the clients' group.

@@ -95,7 +95,7 @@ func (a *app) mixedCommand() *cobra.Command {
 		Use:   "mixed --with FILE",
 		Short: "Test a node of another program in a cluster under load",
 		Long: `Start two nodes. While transfers run, a node of another program joins them, gets a copy,
-becomes the primary, is killed and returns. Then it fills a new copy, and stops in order.
+becomes the primary, is killed and returns. Then it fills a new copy, and stops cleanly.
 Compare the copies after each event. At the end, check that every acknowledged id committed
 exactly once. make windows does this with the Windows program under Wine.`,
 		Example: `  bench mixed --with ./lockstep-under-wine`,

@@ -116,8 +116,8 @@ func (a *app) filesCommand() *cobra.Command {
 
 --size       A file is uploaded and downloaded. Then transfers run with and without an
              upload beside them. The goals: 2.5% of the disk's sequential write rate, at
-             most 15 bytes written per byte of the file, and 0.7 of the transfers. Missing
-             a goal is no error.
+             most 15 bytes written per byte of the file, and 70% of the transfer rate.
+             Missing a goal is no error.
 --kill-size  A file replaces another. The receiving node is killed (kill -9) after a third,
              and the primary after two thirds. Until the end the path must show the whole
              old content.
