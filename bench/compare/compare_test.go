@@ -72,14 +72,18 @@ func (t tillTeller) Close() error { return nil }
 
 // If a peer is faster, the table says so. If a peer loses money, there are no figures for any
 // database.
-func TestAComparisonNamesTheWinner(t *testing.T) {
+func TestSlowAComparisonNamesTheWinner(t *testing.T) {
 	ctx := benchtest.Context(t)
 	for _, loses := range []int64{0, 1} {
 		dir := benchtest.Folder(t)
 		p, tuned := &till{loses: loses}, &till{}
+		duration := 600 * time.Millisecond
+		if loses > 0 {
+			duration = 100 * time.Millisecond // one transfer is enough to lose money
+		}
 		result, err := Run(ctx, Config{
 			Cluster:     cluster.Config{Binary: benchtest.Program(t), Dir: dir, Group: "bench"},
-			Connections: 4, Accounts: 100, Duration: 600 * time.Millisecond, Repeat: 2, Seed: 1, Kills: 1, Messages: 250,
+			Connections: 4, Accounts: 100, Duration: duration, Repeat: 2, Seed: 1, Kills: 1, Messages: 250,
 			Peers: []func(context.Context) (Peer, error){func(context.Context) (Peer, error) { return p, nil }},
 			Tuned: []func(context.Context) (Peer, error){func(context.Context) (Peer, error) { return tuned, nil }},
 		})

@@ -98,7 +98,7 @@ func TestSettingsKeepWhatWasAcknowledged(t *testing.T) {
 
 // Each installed peer does transfers correctly and leaves no files. If a peer isn't installed, the
 // test says that it proves nothing.
-func TestPeersMoveMoney(t *testing.T) {
+func TestSlowPeersMoveMoney(t *testing.T) {
 	for _, name := range Names() {
 		dir, err := os.MkdirTemp("", "lockstep-peers-")
 		if err != nil {

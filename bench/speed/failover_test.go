@@ -12,7 +12,7 @@ import (
 )
 
 // The gap after a real kill -9 of the primary is measured and divided into its parts.
-func TestAFailoverIsMeasured(t *testing.T) {
+func TestSlowAFailoverIsMeasured(t *testing.T) {
 	ctx := benchtest.Context(t)
 	result, err := RunFailover(ctx, FailoverConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"},

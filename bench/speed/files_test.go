@@ -8,7 +8,7 @@ import (
 	"lockstep/bench/cluster"
 )
 
-func TestFilesAreMeasuredAndSurviveKills(t *testing.T) {
+func TestSlowFilesAreMeasuredAndSurviveKills(t *testing.T) {
 	r, err := RunFiles(benchtest.Context(t), FilesConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"}, Connections: 4,
 		Size: 2 << 20, Quiet: 50 * time.Millisecond, Repeat: 1, Duration: 150 * time.Millisecond,

@@ -9,7 +9,7 @@ import (
 )
 
 // CPU time and memory depend on the machine, but every group has goroutines and files of its own.
-func TestIdleGroupsAreMeasured(t *testing.T) {
+func TestSlowIdleGroupsAreMeasured(t *testing.T) {
 	result, err := RunIdle(benchtest.Context(t), IdleConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "idle"}, Groups: 4, Duration: 200 * time.Millisecond,
 	})

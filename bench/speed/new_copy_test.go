@@ -12,9 +12,9 @@ import (
 	"lockstep/bench/load"
 )
 
-// This is a short form of "bench new-copy": the new copy becomes complete, the load continues, and
+// This is a short form of "bench copy": the new copy becomes complete, the load continues, and
 // the copies are equal.
-func TestANewCopyBesideWork(t *testing.T) {
+func TestSlowANewCopyBesideWork(t *testing.T) {
 	ctx := benchtest.Context(t)
 	result, err := RunNewCopy(ctx, NewCopyConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"},

@@ -11,7 +11,7 @@ import (
 
 // In an overload, the rest of the transactions is rejected with status 429, and each of them is
 // counted. The amount depends on the machine, so the test doesn't check it.
-func TestOverloadIsAccountedFor(t *testing.T) {
+func TestSlowOverloadIsAccountedFor(t *testing.T) {
 	ctx := benchtest.Context(t)
 	result, err := RunOverload(ctx, OverloadConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t)}, Workload: "transfer", Size: 2000,

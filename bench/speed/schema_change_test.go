@@ -10,7 +10,7 @@ import (
 
 // The primary is killed when a schema change has read some of the rows, but not all. The next
 // primary must complete the change, the new index must find the rows, and the copies must be equal.
-func TestAChangeOutlivesItsPrimary(t *testing.T) {
+func TestSlowAChangeOutlivesItsPrimary(t *testing.T) {
 	ctx := benchtest.Context(t)
 	// The check is slow, so that each step reads few rows.
 	const all = "[1, 2, 3, 4, 5, 6, 7, 8].all("

@@ -27,7 +27,7 @@ import (
 
 // Each workload runs for a moment on a real cluster and passes its checks. After a change to one of
 // its tables, the checks must fail.
-func TestEveryWorkload(t *testing.T) {
+func TestSlowEveryWorkload(t *testing.T) {
 	ctx := benchtest.Context(t)
 	c, err := cluster.Open(ctx, cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "certify", Schema: bank.Schema, TLS: true, Auth: true})
 	if err != nil {

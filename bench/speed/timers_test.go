@@ -10,7 +10,7 @@ import (
 	"lockstep/router/client"
 )
 
-func TestTimersRunOnce(t *testing.T) {
+func TestSlowTimersRunOnce(t *testing.T) {
 	r, err := RunTimers(benchtest.Context(t), TimersConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"}, Connections: 4,
 		Failovers: 2, Jump: 10 * time.Second, Calls: 510, Rows: 2100, Duration: 100 * time.Millisecond, Loaded: time.Second,

@@ -8,7 +8,7 @@ import (
 	"lockstep/bench/cluster"
 )
 
-func TestMessagesSurviveKills(t *testing.T) {
+func TestSlowMessagesSurviveKills(t *testing.T) {
 	r, err := RunTopics(benchtest.Context(t), TopicsConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "bench"}, Connections: 4,
 		Messages: 4000, Kills: 2, Lease: time.Second, Repeat: 1, Duration: 200 * time.Millisecond, Backlog: 1050,

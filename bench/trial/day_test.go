@@ -16,7 +16,7 @@ import (
 
 // This is a short form of "make day": operators' actions and failures on five real processes with a
 // client running all the time.
-func TestADay(t *testing.T) {
+func TestSlowADay(t *testing.T) {
 	ctx := benchtest.Context(t)
 	dir := benchtest.Folder(t)
 	var told []string

@@ -18,7 +18,7 @@ import (
 // node takes over its duty. The failed node is repaired, rejoins and is brought up to date, but
 // doesn't take the duty back. Meanwhile a fourth node joins. The wan profile has longer timeouts,
 // which prevent unwanted elections on a busy machine.
-func TestFIG7(t *testing.T) {
+func TestSlowFIG7(t *testing.T) {
 	ctx := benchtest.Context(t)
 	c, err := cluster.Open(ctx, cluster.Config{
 		Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "fig7", Schema: trialSchema, Nodes: 4, Copies: 3, Profile: "wan",

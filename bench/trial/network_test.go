@@ -16,7 +16,7 @@ import (
 // This is a short form of "bench network": a partition of the primary and a loss in one direction.
 // Clients reach both sides all the time. No transaction may be lost or executed twice, and a node
 // without a majority may not answer linearizable reads, which the history would show.
-func TestNetworkFaultsLoseNothing(t *testing.T) {
+func TestSlowNetworkFaultsLoseNothing(t *testing.T) {
 	ctx := benchtest.Context(t)
 	result, err := RunNetwork(ctx, NetworkConfig{
 		Cluster: cluster.Config{Binary: benchtest.Program(t), Dir: benchtest.Folder(t), Group: "chaos"},

@@ -37,7 +37,7 @@ const shortStorm = `
 // This is a short form of "make chaos", with real processes. No acknowledged transaction may be
 // lost, none may be executed twice, no node may serve damaged data, and the cluster must recover
 // after the faults.
-func TestAStormLosesNothing(t *testing.T) {
+func TestSlowAStormLosesNothing(t *testing.T) {
 	ctx := benchtest.Context(t)
 	script, err := ParseStorm(strings.NewReader(shortStorm))
 	if err != nil {
