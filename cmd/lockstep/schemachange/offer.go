@@ -8,6 +8,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/dev"
 	"lockstep/engine/schema"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -69,16 +70,12 @@ func listDependants(ctx context.Context, a *cli.App, cl *client.Client, s Offer)
 	if stop(); err != nil {
 		return err
 	}
-	var result struct {
-		Plan struct {
-			Dependants []struct{ Kind, Detail string }
-		}
-	}
+	var result struct{ Plan api.SchemaPlan }
 	if err := cli.DecodeAnswer(answer, &result); err != nil {
 		return err
 	}
 	for _, d := range result.Plan.Dependants {
-		if kind := schema.DependantKind(d.Kind); kind != schema.OnCallers && kind != schema.OnFeed {
+		if d.Kind != schema.OnCallers && d.Kind != schema.OnFeed {
 			fmt.Fprintf(a.Err, "  breaks   %s\n", cli.Plain(d.Detail))
 		}
 	}

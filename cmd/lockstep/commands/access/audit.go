@@ -10,15 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
-
-// action is a record of the audit log.
-type action struct {
-	Time                                              time.Time
-	Caller, From, Node, Action, Group, Target, Detail string
-	Status                                            int
-}
 
 func auditCommand(a *cli.App) *cobra.Command {
 	var (
@@ -64,7 +58,7 @@ recorded before it runs. The last 10,000 are kept. Denied requests are only coun
 
 func auditTable(w io.Writer, doc json.RawMessage) error {
 	var list struct {
-		Actions   []action
+		Actions   []api.Action
 		Truncated []string
 	}
 	if err := cli.DecodeAnswer(doc, &list); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/engine/access"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -113,13 +114,7 @@ A request is refused unless one of the caller's roles allows it.`,
 			return cl.PutRole(ctx, r.Name, src, dryRun)
 		},
 		Table: func(w io.Writer, doc json.RawMessage) error {
-			var r struct {
-				Role             string
-				Created, Changed bool
-				DryRun           bool `json:"dry_run"`
-				Unchecked        []string
-				Pending          []string
-			}
+			var r api.RoleResult
 			if err := cli.DecodeAnswer(doc, &r); err != nil {
 				return err
 			}

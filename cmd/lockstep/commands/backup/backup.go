@@ -14,6 +14,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/settings"
+	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
@@ -38,17 +39,7 @@ func backupList(a *cli.App) *cobra.Command {
 }
 
 func backupTable(w io.Writer, doc json.RawMessage) error {
-	var list struct {
-		Cluster string
-		Backups []struct {
-			Name, Group, Place, Node, Cluster string
-			Time                              time.Time
-			Bytes                             uint64
-			Log                               bool
-		}
-		Places  []struct{ Place, Error string }
-		Missing []string
-	}
+	var list api.BackupList
 	if err := cli.DecodeAnswer(doc, &list); err != nil {
 		return err
 	}
@@ -66,7 +57,7 @@ func backupTable(w io.Writer, doc json.RawMessage) error {
 		default:
 			others++
 		}
-		t.Add(b.Group, b.Time.Format(time.RFC3339), sizeText(b.Bytes), is, b.Node, b.Place+"/"+b.Name)
+		t.Add(b.Group, b.Time.Format(time.RFC3339), sizeText(uint64(b.Bytes)), is, b.Node, b.Place+"/"+b.Name)
 	}
 	if err := t.Write(w); err != nil {
 		return err

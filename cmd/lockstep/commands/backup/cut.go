@@ -18,6 +18,7 @@ import (
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/taskrun"
 	"lockstep/engine/recording"
+	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
@@ -230,7 +231,7 @@ func (p *cutPoint) checkBase(ctx context.Context, cl *client.Client, before *cli
 	if err != nil {
 		return err
 	}
-	var list struct{ Backups []struct{ Name string } }
+	var list api.BackupList
 	if err := cli.DecodeAnswer(doc, &list); err != nil {
 		return err
 	}

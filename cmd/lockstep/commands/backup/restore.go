@@ -18,6 +18,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/engine/recording"
+	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/client"
 )
@@ -238,14 +239,7 @@ func makeGroup(a *cli.App, cmd *cobra.Command, f *restoreFlags, group string, bo
 }
 
 func restoredTable(w io.Writer, doc json.RawMessage) error {
-	var r struct {
-		client.GroupStatus
-		Recording    string    `json:"recording"`
-		Restored     uint64    `json:"restored_revision"`
-		Time         time.Time `json:"restored_time"`
-		Transactions uint64    `json:"transactions"`
-		Digests      uint64    `json:"digests"`
-	}
+	var r api.Restored
 	if err := cli.DecodeAnswer(doc, &r); err != nil {
 		return err
 	}

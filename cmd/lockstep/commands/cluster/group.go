@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -127,17 +128,9 @@ On a terminal it asks for the group's name; in a script give --yes.`,
 // oneGroup shows a group and its replicas.
 func oneGroup(w io.Writer, doc json.RawMessage) error {
 	var g struct {
-		client.GroupStatus
-		Durability string            `json:"durability"`
-		Labels     map[string]string `json:"labels"`
-		Recoveries []struct {
-			Time      time.Time              `json:"time"`
-			By        string                 `json:"by"`
-			Node      string                 `json:"node"`
-			Revision  uint64                 `json:"revision"`
-			Backup    string                 `json:"backup"`
-			MayBeLost []client.LostRevisions `json:"may_be_lost"`
-		} `json:"recoveries"`
+		client.GroupStatus                   // unlike api.GroupStatus, it knows that older nodes omit tolerates
+		Labels             map[string]string `json:"labels"`
+		Recoveries         []api.Recovered   `json:"recoveries"`
 	}
 	if err := cli.DecodeAnswer(doc, &g); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
 	"lockstep/router/client"
 	"lockstep/txlog/outfile"
 )
@@ -33,7 +34,7 @@ token, nodes need one to join.`,
 			return cl.CreateToken(ctx, ttl)
 		},
 		Table: func(w io.Writer, doc json.RawMessage) error {
-			var t struct{ Token string }
+			var t api.Token
 			if err := cli.DecodeAnswer(doc, &t); err != nil {
 				return err
 			}
@@ -60,15 +61,7 @@ func joinTokenList(a *cli.App) *cobra.Command {
 }
 
 func tokenTable(w io.Writer, doc json.RawMessage) error {
-	var list struct {
-		Required bool
-		Tokens   []struct {
-			ID      string
-			Made    time.Time
-			Expires *time.Time
-			Expired bool
-		}
-	}
+	var list api.TokenList
 	if err := cli.DecodeAnswer(doc, &list); err != nil {
 		return err
 	}

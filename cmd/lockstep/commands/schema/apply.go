@@ -11,6 +11,7 @@ import (
 
 	"lockstep/cmd/lockstep/cli"
 	"lockstep/cmd/lockstep/schemachange"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
@@ -82,26 +83,11 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Fo
 	}))
 }
 
+// schemaAnswer is the answer to a schema change, or a refusal that has a plan.
 type schemaAnswer struct {
-	Code    string `json:"code"` // of a refusal
-	Changed bool   `json:"changed"`
-	Plan    struct {
-		Adds    []string `json:"adds"`
-		Changes []string `json:"changes"`
-		Drops   []string `json:"drops"`
-		Lost    []lost   `json:"lost"`
-		Passes  []struct {
-			Table string   `json:"table"`
-			For   []string `json:"for"`
-			Rows  uint64   `json:"rows"`
-			All   bool     `json:"all"`
-		} `json:"passes"`
-
-		Warnings []string `json:"warnings"`
-
-		Renames, Retires []struct{ Place, From string }
-		dependants
-	} `json:"plan"`
+	Code    string         `json:"code"` // of a refusal
+	Changed bool           `json:"changed"`
+	Plan    api.SchemaPlan `json:"plan"`
 }
 
 // schemaText prints what a document changed or would change.
@@ -124,7 +110,7 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 	lines := []string{group + ": " + done}
 	for _, l := range result.Plan.Lost {
 		if l.Deletes != "" {
-			lines = append(lines, fmt.Sprintf("  deletes  %s, %s", l.Place, l.extent()))
+			lines = append(lines, fmt.Sprintf("  deletes  %s, %s", l.Place, extent(l)))
 		}
 	}
 	for _, part := range []struct {
@@ -145,14 +131,14 @@ func schemaText(w io.Writer, group string, answer json.RawMessage, dry bool) err
 			}
 			for _, l := range result.Plan.Lost {
 				if l.Place == name && l.Deletes == "" {
-					after += ", " + l.extent()
+					after += ", " + extent(l)
 				}
 			}
 			lines = append(lines, fmt.Sprintf("  %-8s %s%s", part.what, name, after))
 		}
 	}
 	if dry { // otherwise they were warnings
-		for _, sentence := range result.Plan.sentences() {
+		for _, sentence := range breakages(&result.Plan) {
 			lines = append(lines, "  breaks   "+sentence)
 		}
 	}

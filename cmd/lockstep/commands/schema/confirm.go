@@ -13,31 +13,23 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/cmd/lockstep/cli"
+	"lockstep/router/api"
 	"lockstep/router/client"
 )
 
-// lost is a table, a column or a topic that loses data in a schema change.
-type lost struct {
-	Place   string `json:"place"`
-	Rows    uint64 `json:"rows"`
-	All     bool   `json:"all"`
-	Deletes string `json:"deletes"` // which rows; empty for a drop
-	Expired uint64 `json:"expired"`
-}
-
-func (l *lost) isTopic() bool { return strings.HasPrefix(l.Place, "topics.") }
+func isTopic(l api.SchemaLoss) bool { return strings.HasPrefix(l.Place, "topics.") }
 
 // isTableOrColumn reports whether the loss is a drop that can be restored or renamed instead.
-func (l *lost) isTableOrColumn() bool { return !l.isTopic() && l.Deletes == "" }
+func isTableOrColumn(l api.SchemaLoss) bool { return !isTopic(l) && l.Deletes == "" }
 
-// extent formats the number of affected rows or messages.
-func (l *lost) extent() string {
+// extent formats the number of rows or messages that are lost.
+func extent(l api.SchemaLoss) string {
 	switch {
 	case l.Deletes != "" && !l.All:
 		return fmt.Sprintf("%s: at least %s at once, and others when their time comes", l.Deletes, cli.Counted(l.Expired, "row"))
 	case l.Deletes != "":
 		return fmt.Sprintf("%s: %s at once, and %d later", l.Deletes, cli.Counted(l.Expired, "row"), l.Rows-l.Expired)
-	case l.isTopic():
+	case isTopic(l):
 		return cli.Counted(l.Rows, "message") + " and all consumers"
 	}
 	rows := cli.Counted(l.Rows, "row")
@@ -52,17 +44,8 @@ func (l *lost) extent() string {
 
 // dropsRefused is the server's refusal to drop data or to break dependants.
 type dropsRefused struct {
-	Plan struct {
-		Adds []string `json:"adds"`
-		Lost []lost   `json:"lost"`
-		dependants
-	} `json:"plan"`
-	Dropping struct {
-		Schema       uint64 `json:"schema"`
-		Revision     uint64 `json:"revision"`
-		LogFromStart bool   `json:"log_from_start"`
-		Kept         bool   `json:"kept"`
-	} `json:"dropping"`
+	Plan     api.SchemaPlan `json:"plan"`
+	Dropping api.Dropping   `json:"dropping"`
 }
 
 // putFunc sends a schema change.
@@ -124,18 +107,18 @@ func putCarefully(a *cli.App, o client.SchemaOptions, put putFunc) (json.RawMess
 // destruction describes the refused plan for the question.
 func (r *dropsRefused) destruction(ctx context.Context, cl *client.Client, group string) *cli.Destruction {
 	if len(r.Plan.Lost) == 0 {
-		return &cli.Destruction{Does: "breaks what depends on the schema of " + group, Name: group, Parts: r.Plan.sentences(), Back: "--yes skips this question."}
+		return &cli.Destruction{Does: "breaks what depends on the schema of " + group, Name: group, Parts: breakages(&r.Plan), Back: "--yes skips this question."}
 	}
 	d := &cli.Destruction{Does: "drops data of " + group, Name: group, Back: restoreHint(ctx, cl, group, r)}
 	renamable := false
 	for _, l := range r.Plan.Lost {
-		renamable = renamable || l.isTableOrColumn()
-		d.Parts = append(d.Parts, l.Place+", "+l.extent())
+		renamable = renamable || isTableOrColumn(l)
+		d.Parts = append(d.Parts, l.Place+", "+extent(l))
 	}
 	if renamable && len(r.Plan.Adds) > 0 {
 		d.Back += "\nTo rename instead, add renamed_from: OLD_NAME under the new name."
 	}
-	for _, line := range r.Plan.sentences() {
+	for _, line := range breakages(&r.Plan) {
 		d.Parts = append(d.Parts, "warning: "+line)
 	}
 	return d
@@ -152,7 +135,7 @@ func noteLastRevision(a *cli.App, r *dropsRefused, answer json.RawMessage) {
 
 // restoreHint explains how to get dropped data back.
 func restoreHint(ctx context.Context, cl *client.Client, group string, r *dropsRefused) string {
-	drops := slices.DeleteFunc(slices.Clone(r.Plan.Lost), func(l lost) bool { return !l.isTableOrColumn() })
+	drops := slices.DeleteFunc(slices.Clone(r.Plan.Lost), func(l api.SchemaLoss) bool { return !isTableOrColumn(l) })
 	name, what := "TABLE[.COLUMN]", "a dropped table or column"
 	if len(drops) == 1 {
 		name = strings.Replace(strings.TrimPrefix(drops[0].Place, "tables."), ".columns.", ".", 1)
@@ -177,17 +160,7 @@ func historyHint(ctx context.Context, cl *client.Client, group string, r *dropsR
 	ctx, cancel := context.WithTimeout(ctx, listBackupsTimeout)
 	defer cancel()
 	doc, err := cl.Backups(ctx, group)
-	var list struct {
-		Backups []struct {
-			Name, Place, Node string
-			Time              time.Time
-			Log               bool
-		}
-		Places []struct {
-			Place    string
-			Encrypts bool
-		}
-	}
+	var list api.BackupList
 	if err == nil {
 		err = json.Unmarshal(doc, &list)
 	}
@@ -214,18 +187,13 @@ func historyHint(ctx context.Context, cl *client.Client, group string, r *dropsR
 
 const listBackupsTimeout = 10 * time.Second
 
-// dependants is the part of a plan that lists what a change breaks.
-type dependants struct {
-	Dependants []struct{ Kind, Name, Detail string } `json:"dependants"`
-	More       int                                   `json:"more_dependants"`
-}
-
-func (d *dependants) sentences() (lines []string) {
-	for _, one := range d.Dependants {
+// breakages describes what a plan breaks, in a line for each dependant.
+func breakages(p *api.SchemaPlan) (lines []string) {
+	for _, one := range p.Dependants {
 		lines = append(lines, one.Detail)
 	}
-	if d.More > 0 {
-		lines = append(lines, fmt.Sprintf("%d more", d.More))
+	if p.MoreDependants > 0 {
+		lines = append(lines, fmt.Sprintf("%d more", p.MoreDependants))
 	}
 	return lines
 }
@@ -264,11 +232,11 @@ func warnOfBreaks(a *cli.App, group string, answer json.RawMessage, err error) {
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == codeBreaks {
 		answer = p.Raw
 	}
-	var result struct{ Plan dependants }
+	var result schemaAnswer
 	if json.Unmarshal(answer, &result) != nil {
 		return
 	}
-	for _, line := range result.Plan.sentences() {
+	for _, line := range breakages(&result.Plan) {
 		fmt.Fprintf(a.Err, "%s: warning: %s\n", group, cli.Plain(line))
 	}
 }
