@@ -183,7 +183,7 @@ func checkInterruptedExport(t *testing.T, n dev.Node, file string) {
 	if _, err := io.ReadAll(p.out); err != nil {
 		t.Fatal(err)
 	}
-	if code := p.end(syscall.SIGCONT); code != cli.ExitUnavailable || !strings.Contains(p.errs.String(), "the recording broke off, nothing was written") {
+	if code := p.end(syscall.SIGCONT); code != cli.ExitUnavailable || !strings.Contains(p.errs.String(), "the recording ended early; nothing was written") {
 		t.Errorf("exit code %d: %s", code, p.errs.String())
 	}
 	if left, err := filepath.Glob(file + "*"); err != nil || len(left) > 0 {

@@ -120,9 +120,9 @@ A request is refused unless one of the caller's roles allows it.`,
 			}
 			done := map[bool]string{true: "was created", false: "was changed"}[r.Created]
 			if !r.Changed {
-				done = "is as it was"
+				done = "is unchanged"
 			} else if r.DryRun {
-				done = "is right, and was not applied"
+				done = "is valid; nothing was changed"
 			}
 			fmt.Fprintf(w, "role %s %s\n", r.Role, done)
 			if r.Unchecked != nil {

@@ -126,7 +126,7 @@ func record(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Forma
 	case sink.failed != nil:
 		return fmt.Errorf("writing %s: %w", out, sink.failed)
 	default:
-		return cli.Exit(cli.ExitUnavailable, fmt.Errorf("the recording broke off, %s: %w", left, err))
+		return cli.Exit(cli.ExitUnavailable, fmt.Errorf("the recording ended early; %s: %w", left, err))
 	}
 	if err := target.Commit(); err != nil {
 		return fmt.Errorf("writing %s: %w", out, err)
@@ -192,11 +192,11 @@ func showRecording(a *cli.App, form cli.Format, out string, s *recording.Summary
 		t.Add("group", fmt.Sprintf("%s, recorded by %s", e.Group, e.Node))
 		t.Add("from", fromText(e.Snapshot, e.From))
 		t.Add("to", fmt.Sprintf("revision %d, %s", e.To.Revision, timeText(e.To.TimeMillis)))
-		held := cli.Counted(e.Entries, "entry") + ", " + cli.Counted(e.Transactions, "transaction")
+		entries := cli.Counted(e.Entries, "entry") + ", " + cli.Counted(e.Transactions, "transaction")
 		if e.Transactions > 0 {
-			held += fmt.Sprintf(", from %s to %s", timeText(e.FirstMillis), timeText(e.LastMillis))
+			entries += fmt.Sprintf(", from %s to %s", timeText(e.FirstMillis), timeText(e.LastMillis))
 		}
-		t.Add("holds", held)
+		t.Add("log", entries)
 		t.Add("file", fmt.Sprintf("%s, %s", e.File, sizeText(e.Bytes)))
 		return t.Write(w)
 	})

@@ -86,7 +86,7 @@ func (f *replayFlags) options(a *cli.App) (opt replay.Options, err error) {
 	return opt, nil
 }
 
-// replayed is a report with the file's name and size and the speed.
+// replayed is the engine's report, with the file's name and size, and the speed.
 type replayed struct {
 	File      string  `json:"file"`
 	Bytes     uint64  `json:"bytes"`
@@ -142,7 +142,7 @@ func runReplay(ctx context.Context, a *cli.App, file io.Reader, size uint64, opt
 	began := time.Now()
 	stop := a.Progress(func() string {
 		n := opt.Progress.Transactions.Load()
-		return fmt.Sprintf("%d%%, revision %d, %.0f transactions a second", 100*opt.Progress.Bytes.Load()/max(size, 1),
+		return fmt.Sprintf("%d%%, revision %d, %.0f transactions per second", 100*opt.Progress.Bytes.Load()/max(size, 1),
 			opt.Progress.Revision.Load(), float64(n)/time.Since(began).Seconds())
 	})
 	report, err := replay.Run(ctx, file, opt)
@@ -173,7 +173,7 @@ func encodeJSON(doc any) (json.RawMessage, error) {
 func replayError(r *replayed) error {
 	switch {
 	case !r.Equal:
-		return cli.Exit(cli.ExitRefused, errors.New("the replay differs from the recording: the file was altered, the copy that wrote it differs, or this version executes it differently"))
+		return cli.Exit(cli.ExitRefused, errors.New("the replay differs from the recording: the file was altered, the copy that wrote it had diverged, or this version executes it differently"))
 	case r.Rehearsal != nil && !r.Rehearsal.Equal:
 		return cli.Exit(cli.ExitRefused, nil)
 	}

@@ -19,9 +19,12 @@ func replayText(w io.Writer, r *replayed) error {
 	t.Add("group", fmt.Sprintf("%s, recorded by %s (%s)", r.Group, r.Node, r.Program))
 	t.Add("from", fromText(r.Snapshot, r.From))
 	t.Add("to", fmt.Sprintf("revision %d, %s", r.To.Revision, timeText(r.To.TimeMillis)))
-	t.Add("executed", fmt.Sprintf("%s in %s: %d committed, %d aborted, %d passed over; %s", cli.Counted(r.Transactions, "transaction"),
-		cli.Counted(r.Entries, "entry"), r.Committed, r.Aborted, r.PassedOver, cli.Counted(r.SchemaChanges, "schema change")))
-	t.Add("speed", fmt.Sprintf("%.1f s, %.0f transactions a second", r.Seconds, r.PerSecond))
+	t.Add("executed", fmt.Sprintf("%s in %s: %d committed, %d aborted; %s", cli.Counted(r.Transactions, "transaction"),
+		cli.Counted(r.Entries, "entry"), r.Committed, r.Aborted, cli.Counted(r.SchemaChanges, "schema change")))
+	if r.PassedOver > 0 {
+		t.Add("ignored", cli.Counted(r.PassedOver, "transaction")+": duplicate, deferred, or checked against an older schema")
+	}
+	t.Add("speed", fmt.Sprintf("%.1f s, %.0f transactions per second", r.Seconds, r.PerSecond))
 	t.Add("compared", comparedText(&r.Compared))
 	t.Add("digest", r.Digest)
 	t.Add("equal", equalText(r.Report))
@@ -29,7 +32,7 @@ func replayText(w io.Writer, r *replayed) error {
 		return err
 	}
 	if d := r.Compared.First; d != nil {
-		fmt.Fprintf(w, "\nThe first difference arose after revision %d and by revision %d, in the %s:\n  recorded  %s\n  replayed  %s\n",
+		fmt.Fprintf(w, "\nThe first difference is between revisions %d and %d, in the %s:\n  recorded  %s\n  replayed  %s\n",
 			d.After, d.By, d.What, d.Recorded, d.Replayed)
 	}
 	if r.Rehearsal == nil {
@@ -44,7 +47,7 @@ func equalText(r *replay.Report) string {
 	case !r.Equal:
 		return "no"
 	case r.Rehearsal != nil && !r.Rehearsal.Equal:
-		return "no: the new schema makes a difference; the recording itself is confirmed"
+		return "no: the new schema gives different results; without it, the replay matches the recording"
 	}
 	return "yes"
 }
@@ -61,23 +64,25 @@ func timeText(millis int64) string {
 }
 
 func comparedText(c *replay.Compared) string {
-	text := cli.Counted(c.Equal, "point") + " equal"
+	text := cli.Counted(c.Equal, "digest") + " equal"
 	if c.Different > 0 {
 		text += fmt.Sprintf(", %d different", c.Different)
 	}
 	if c.Verdicts > 0 {
-		text += fmt.Sprintf("; at %d a majority of the copies had agreed", c.Verdicts)
+		text += fmt.Sprintf("; a majority of the copies had confirmed %d of them", c.Verdicts)
 	}
 	if c.Undecided > 0 {
-		text += fmt.Sprintf("; at %d there had been no majority", c.Undecided)
+		text += "; " + cli.Counted(c.Undecided, "comparison") + " of the copies had found no majority"
 	}
 	return text
 }
 
 // rehearsalText prints the differences under the new schema.
 func rehearsalText(w io.Writer, r *replay.Rehearsal) error {
-	fmt.Fprintf(w, "\nUnder the new schema, after revision %d: %s, %s", r.From, cli.Counted(r.Transactions, "transaction"), cli.Counted(r.Different, "outcome"))
-	fmt.Fprintf(w, " otherwise, %d that can't be typed.\n", r.Untyped)
+	fmt.Fprintf(w, "\nUnder the new schema, after revision %d, the outcome differs for %d of %s.\n", r.From, r.Different, cli.Counted(r.Transactions, "transaction"))
+	if r.Untyped > 0 {
+		fmt.Fprintf(w, "The new schema also refuses %s before execution.\n", cli.Counted(r.Untyped, "transaction"))
+	}
 	for i := range r.Outcomes {
 		outcomeText(w, &r.Outcomes[i])
 	}
@@ -179,15 +184,15 @@ func tableNote(d *replay.TableDiff) string {
 	var notes []string
 	switch d.Only {
 	case "before":
-		notes = append(notes, "the new schema has no such table")
+		notes = append(notes, "dropped table")
 	case "after":
-		notes = append(notes, "new")
+		notes = append(notes, "new table")
 	}
 	if len(d.ColumnsBefore) > 0 {
-		notes = append(notes, "without "+strings.Join(d.ColumnsBefore, ", "))
+		notes = append(notes, "dropped columns: "+strings.Join(d.ColumnsBefore, ", "))
 	}
 	if len(d.ColumnsAfter) > 0 {
-		notes = append(notes, "with "+strings.Join(d.ColumnsAfter, ", "))
+		notes = append(notes, "new columns: "+strings.Join(d.ColumnsAfter, ", "))
 	}
 	return strings.Join(notes, "; ")
 }

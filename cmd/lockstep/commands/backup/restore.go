@@ -246,7 +246,7 @@ func restoredTable(w io.Writer, doc json.RawMessage) error {
 	t := cli.NewTable(w)
 	t.Add("group", fmt.Sprintf("%s, as %s was at revision %d, %s", r.Name, r.Recording, r.Restored, timeText(r.Time.UnixMilli())))
 	t.Add("checked", fmt.Sprintf("%s executed again, %s equal", cli.Counted(r.Transactions, "transaction"), cli.Counted(r.Digests, "digest")))
-	t.Add("goes on", fmt.Sprintf("at revision %d, primary %s", r.Revision, r.Primary))
+	t.Add("now", fmt.Sprintf("at revision %d, primary %s", r.Revision, r.Primary))
 	return t.Write(w)
 }
 

@@ -84,7 +84,7 @@ func verifyTable(w io.Writer, v *client.Verification) error {
 	case v.Equal:
 		equal = "yes"
 	case !differ(v.Partitions):
-		equal = "as far as could be looked at"
+		equal = "unknown: the copies that could be checked agree"
 	}
 	head := cli.NewTable(w)
 	head.Add("group", v.Group)

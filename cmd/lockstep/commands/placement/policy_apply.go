@@ -128,7 +128,7 @@ func withEffects(raw json.RawMessage, effects []policyEffect) (json.RawMessage, 
 }
 
 func appliedText(p *client.PolicyApplied) string {
-	verb := "is as it was"
+	verb := "is unchanged"
 	switch {
 	case p.Created && p.DryRun:
 		verb = "would be created"

@@ -71,7 +71,7 @@ func putSchema(a *cli.App, cmd *cobra.Command, conn *cli.Connection, form cli.Fo
 	}
 	answer, refusal := putConfirmed(cmd.Context(), a, cl, group, o, yes, put)
 	if p, ok := errors.AsType[*client.Problem](refusal); ok && o.DryRun && (p.Code == codeDrops || p.Code == codeBreaks) {
-		answer = p.Raw // it has the plan, which a check is for
+		answer = p.Raw // a check must show the plan
 	} else if refusal != nil {
 		return refusal
 	}

@@ -226,8 +226,8 @@ func refusalFlags(c *cobra.Command, o *client.SchemaOptions) {
 	breaksFlag(c, &o.RefuseBreaks)
 }
 
-// warnOfBreaks prints what a change breaks to standard error, which a script's log has whatever
-// becomes of the output. It takes the result of the request.
+// warnOfBreaks prints what a change breaks to standard error, so that a script's log has it even if
+// the output is discarded. answer and err are the result of the request.
 func warnOfBreaks(a *cli.App, group string, answer json.RawMessage, err error) {
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == codeBreaks {
 		answer = p.Raw

@@ -50,7 +50,7 @@ always has the type of its expression, and a scan with count counts all rows.`,
 	return c
 }
 
-// upgradeGroups goes on after a failure, so that one group doesn't hold back the others.
+// upgradeGroups continues after a failure, so that one group doesn't hold back the others.
 func upgradeGroups(a *cli.App, cmd *cobra.Command, s *languageSwitch, groups []string) error {
 	s.conn.NeedsMajority(cmd)
 	ctx, cl, release, err := s.conn.Open(cmd)

@@ -73,7 +73,7 @@ still running fails. A file at PATH stays as it is.`,
 	return c
 }
 
-// cancelUploads goes on after a refusal, because an older format refuses only those of other callers.
+// cancelUploads continues after a refusal, because an older format refuses only those of other callers.
 func cancelUploads(a *cli.App, cmd *cobra.Command, form cli.Format, files *client.Files, group, path, id string) error {
 	var refused error
 	none := true
