@@ -41,8 +41,8 @@ func TestRestoredGroupUsesItsClustersAuthentication(t *testing.T) {
 	// A group restored by an older version still has the other catalog's state.
 	closed := access.Table{On: true}
 	for _, rq := range []*order.Request{
-		{Access: &entry.Access{Version: 9_000_000, Table: closed.Append(nil)}},
-		{Settings: &entry.Settings{Version: 9_000_000, KeyRetentionMillis: 60_000}},
+		{Command: &entry.Access{Version: 9_000_000, Table: closed.Append(nil)}},
+		{Command: &entry.Settings{Version: 9_000_000, KeyRetentionMillis: 60_000}},
 	} {
 		if err := now.Order("bank", rq); err != nil {
 			t.Fatal(err)

@@ -41,7 +41,7 @@ func TestTableStreamsOutlastTheFeed(t *testing.T) {
 		var entries sync.WaitGroup
 		for range 250 {
 			entries.Go(func() {
-				wait.Works(t, func() error { return nodes[0].Order("g", &order.Request{Feed: &entry.Feed{}}) })
+				wait.Works(t, func() error { return nodes[0].Order("g", &order.Request{Command: &entry.Feed{}}) })
 			})
 		}
 		entries.Wait()

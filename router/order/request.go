@@ -24,23 +24,12 @@ type Request struct {
 	// SchemaVersion is the schema version that Item was checked against.
 	SchemaVersion uint64
 
-	// If one of these fields is set, it is ordered instead of Item. The primary fills in its Origin
-	// and TimeMillis. It is safe to propose them twice: the second time they have no effect, and
-	// Schema with IfMatch and Assign are refused. So a refusal of those two is reported only if no
-	// earlier attempt is in doubt, because that attempt may have succeeded.
-	Schema     *entry.Schema
-	Backfill   *entry.Backfill // Backfill and Finish are steps of a schema change
-	Finish     *entry.Finish
-	Language   *entry.Language
-	Settings   *entry.Settings
-	Access     *entry.Access
-	Assign     *entry.Assign
-	Feed       *entry.Feed
-	Format     *entry.Format
-	Begin      *entry.Begin
-	Checkpoint *entry.Checkpoint
-	Verdict    *entry.Verdict
-	Skip       *entry.Skip // accepted even while the group is held
+	// Command, if set, is ordered instead of Item. The primary fills in its Origin and TimeMillis.
+	// It is safe to propose a command twice: the second time it has no effect, and a Schema with
+	// IfMatch and an Assign are refused. So a refusal of those two is reported only if no earlier
+	// attempt is in doubt, because that attempt may have succeeded. A Skip is accepted even while
+	// the group is held.
+	Command entry.Command
 
 	// Deadline is when the request must be answered.
 	Deadline time.Time
@@ -121,66 +110,22 @@ func (r ref) current() bool { return r.p.inFlight && r.p.attempt == r.attempt }
 
 // conditional reports whether a refusal of r may be the effect of an earlier attempt.
 func conditional(r *Request) bool {
-	return r.Schema != nil && r.Schema.IfMatch != 0 || r.Assign != nil
+	switch c := r.Command.(type) {
+	case *entry.Schema:
+		return c.IfMatch != 0
+	case *entry.Assign:
+		return true
+	}
+	return false
 }
 
 // rawForm returns the encoded form of an entry that isn't a transaction.
 func rawForm(r *Request) (entry.Kind, []byte) {
-	switch {
-	case r.Schema != nil:
-		s := *r.Schema
-		s.Origin, s.TimeMillis = entry.Origin{}, 0
-		return entry.KindSchema, entry.AppendSchema(nil, &s)
-	case r.Checkpoint != nil:
-		c := *r.Checkpoint
-		c.Origin, c.TimeMillis = entry.Origin{}, 0
-		return entry.KindCheckpoint, entry.AppendCheckpoint(nil, &c)
-	case r.Verdict != nil:
-		v := *r.Verdict
-		v.Origin, v.TimeMillis = entry.Origin{}, 0
-		return entry.KindVerdict, entry.AppendVerdict(nil, &v)
-	case r.Backfill != nil:
-		b := *r.Backfill
-		b.Origin, b.TimeMillis = entry.Origin{}, 0
-		return entry.KindBackfill, entry.AppendBackfill(nil, &b)
-	case r.Finish != nil:
-		f := *r.Finish
-		f.Origin, f.TimeMillis = entry.Origin{}, 0
-		return entry.KindFinish, entry.AppendFinish(nil, &f)
-	case r.Language != nil:
-		l := *r.Language
-		l.Origin, l.TimeMillis = entry.Origin{}, 0
-		return entry.KindLanguage, entry.AppendLanguage(nil, &l)
-	case r.Settings != nil:
-		s := *r.Settings
-		s.Origin, s.TimeMillis = entry.Origin{}, 0
-		return entry.KindSettings, entry.AppendSettings(nil, &s)
-	case r.Access != nil:
-		a := *r.Access
-		a.Origin, a.TimeMillis = entry.Origin{}, 0
-		return entry.KindAccess, entry.AppendAccess(nil, &a)
-	case r.Feed != nil:
-		f := *r.Feed
-		f.Origin, f.TimeMillis = entry.Origin{}, 0
-		return entry.KindFeed, entry.AppendFeed(nil, &f)
-	case r.Format != nil:
-		f := *r.Format
-		f.Origin, f.TimeMillis = entry.Origin{}, 0
-		return entry.KindFormat, entry.AppendFormat(nil, &f)
-	case r.Begin != nil:
-		b := *r.Begin
-		b.Origin, b.TimeMillis = entry.Origin{}, 0
-		return entry.KindBegin, entry.AppendBegin(nil, &b)
-	case r.Skip != nil:
-		s := *r.Skip
-		s.Origin, s.TimeMillis = entry.Origin{}, 0
-		return entry.KindSkip, entry.AppendSkip(nil, &s)
-	case r.Assign != nil:
-		a := *r.Assign
-		a.Origin, a.TimeMillis = entry.Origin{}, 0
-		return entry.KindAssign, entry.AppendAssign(nil, &a)
+	if r.Command == nil {
+		return entry.KindBatch, nil
 	}
-	return entry.KindBatch, nil
+	raw := r.Command.Append(nil)
+	return entry.KindOf(raw), raw
 }
 
 // called reports whether a transaction names its caller.

@@ -151,11 +151,13 @@ func (st *story) submit(t *testing.T, d *datadriven.TestData, change *entry.Sche
 	st.count++
 	name := fmt.Sprintf("r%d", st.count)
 	r := &Request{
-		SchemaVersion: uint64(arg(t, d, "schema", int(st.s.engine.schema))), Schema: change,
-		Patience: time.Duration(arg(t, d, "patience", 0)) * time.Millisecond,
-		Deadline: st.s.now.Add(time.Duration(arg(t, d, "timeout", 30_000)) * time.Millisecond),
+		SchemaVersion: uint64(arg(t, d, "schema", int(st.s.engine.schema))),
+		Patience:      time.Duration(arg(t, d, "patience", 0)) * time.Millisecond,
+		Deadline:      st.s.now.Add(time.Duration(arg(t, d, "timeout", 30_000)) * time.Millisecond),
 	}
-	if change == nil {
+	if change != nil {
+		r.Command = change
+	} else {
 		document := byte(arg(t, d, "document", 1))
 		r.Item = entry.Item{Fingerprint: entry.Fingerprint{document}, Params: []byte{document}}
 		if d.HasArg("key") {

@@ -41,9 +41,9 @@ func FuzzRequests(f *testing.F) {
 	for _, r := range []*Request{
 		{Item: entry.Item{Proc: 3, Params: []byte("p")}},
 		{Item: entry.Item{ID: entry.ID{Key: "k"}, Proc: -1, Source: []byte("s")}},
-		{Schema: &entry.Schema{Document: []byte("{}"), IfMatch: 1}},
-		{Checkpoint: &entry.Checkpoint{ID: 4}},
-		{Verdict: &entry.Verdict{Checkpoint: 4, Revision: 9, Agreed: []uint64{1, 2}, Differed: []uint64{3}}},
+		{Command: &entry.Schema{Document: []byte("{}"), IfMatch: 1}},
+		{Command: &entry.Checkpoint{ID: 4}},
+		{Command: &entry.Verdict{Checkpoint: 4, Revision: 9, Agreed: []uint64{1, 2}, Differed: []uint64{3}}},
 	} {
 		r.Deadline, r.Done = s.now.Add(time.Minute), func(Answer) {}
 		o.Submit(r)

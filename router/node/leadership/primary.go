@@ -22,13 +22,13 @@ import (
 func (ld *Leadership) FirstEntry(c *replica.Replica, term uint64) *order.Request {
 	if b := ld.Replicas.PendingBegin(c); b != nil { // epochs also start after the Begin entry
 		return &order.Request{
-			Begin: b, Deadline: time.Now().Add(timing.AssignWait),
+			Command: b, Deadline: time.Now().Add(timing.AssignWait),
 			Done: func(order.Answer) { ld.Self.Go(func() { ld.recordPrimary(c) }) },
 		}
 	}
 	a := ld.primaryEntry(c, term)
 	return &order.Request{
-		Assign: &a, Deadline: time.Now().Add(timing.AssignWait),
+		Command: &a, Deadline: time.Now().Add(timing.AssignWait),
 		// The entry fails if an earlier one took the epoch or another node leads by now.
 		// RecordPrimaries then corrects the record.
 		Done: func(order.Answer) {},
@@ -116,7 +116,7 @@ func (ld *Leadership) recordPrimary(c *replica.Replica) {
 	ctx, cancel := context.WithTimeout(ld.Self.Ctx, timing.AssignWait)
 	defer cancel()
 	a := ld.primaryEntry(c, term)
-	v, err := c.Order(ctx, &order.Request{Assign: &a})
+	v, err := c.Order(ctx, &order.Request{Command: &a})
 	if err != nil && ld.Self.Ctx.Err() == nil {
 		ld.Self.Log.Info("the primary is not recorded yet", "group", c.Group, "error", err)
 	}

@@ -62,11 +62,10 @@ func (rs *Set) sleep(c *Replica, pause time.Duration, moved <-chan struct{}) boo
 func (rs *Set) changeStep(c *Replica, change *engine.ChangeStatus) time.Duration {
 	ctx, cancel := context.WithTimeout(rs.Self.Ctx, changeStepWait)
 	defer cancel()
-	r := &order.Request{}
-	if change.Phase == engine.PhaseBuilding {
-		r.Backfill = &entry.Backfill{Change: change.ID, Step: change.Step}
-	} else {
-		r.Finish = &entry.Finish{Change: change.ID}
+	building := change.Phase == engine.PhaseBuilding
+	r := &order.Request{Command: &entry.Finish{Change: change.ID}}
+	if building {
+		r.Command = &entry.Backfill{Change: change.ID, Step: change.Step}
 	}
 	began := time.Now()
 	v, err := c.Order(ctx, r)
@@ -76,7 +75,7 @@ func (rs *Set) changeStep(c *Replica, change *engine.ChangeStatus) time.Duration
 		}
 		return changeRetry
 	}
-	if r.Finish != nil && v.Outcome.Committed {
+	if !building && v.Outcome.Committed {
 		rs.logEnd(c, change)
 	}
 	return min(max(time.Since(began), minChangePause), maxChangePause)

@@ -22,7 +22,7 @@ const (
 
 // purgeDrop gives up a kept drop. Its entry has no revision, so this waits for the log's index.
 func (c *Replica) purgeDrop(ctx context.Context, drop entry.Restore, version uint64) (api.SchemaResult, error) {
-	v, err := c.Order(ctx, &order.Request{Schema: &entry.Schema{Restore: drop, IfMatch: version}})
+	v, err := c.Order(ctx, &order.Request{Command: &entry.Schema{Restore: drop, IfMatch: version}})
 	switch {
 	case err != nil:
 		return api.SchemaResult{}, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/router/api"
 	"lockstep/router/order"
@@ -24,6 +25,7 @@ const (
 // It waits for the transactions across groups that hold what it needs.
 func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Verdict, error) {
 	began, deadline := time.Now(), DeadlineOf(ctx)
+	_, assigns := r.Command.(*entry.Assign)
 	for {
 		v, err := c.orderOnce(ctx, r)
 		if err != nil || v.Kind != outcome.Held {
@@ -31,7 +33,7 @@ func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Ve
 		}
 		held := &api.Problem{Code: outcome.CodeHeld, Group: c.Group, Detail: v.Outcome.Message}
 		for {
-			if time.Until(deadline) < heldMargin || r.Assign != nil && time.Since(began) > heldAssignWait {
+			if time.Until(deadline) < heldMargin || assigns && time.Since(began) > heldAssignWait {
 				return v, held
 			}
 			select {
@@ -49,5 +51,9 @@ func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Ve
 
 // changesSetup reports whether a request changes the schema or a task. Its claim never gets too old.
 func changesSetup(r *order.Request) bool {
-	return r.Schema != nil || r.Language != nil || r.Assign != nil
+	switch r.Command.(type) {
+	case *entry.Schema, *entry.Language, *entry.Assign:
+		return true
+	}
+	return false
 }

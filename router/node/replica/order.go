@@ -61,7 +61,7 @@ func (c *Replica) Execute(ctx context.Context, doc []byte) (outcome.Outcome, err
 // first.
 func (c *Replica) Assign(ctx context.Context, last uint64, a entry.Assign) (committed bool, err error) {
 	a.Epoch = last + 1
-	v, err := c.Order(ctx, &order.Request{Assign: &a})
+	v, err := c.Order(ctx, &order.Request{Command: &a})
 	if err != nil {
 		return false, err
 	}
@@ -83,7 +83,7 @@ func (c *Replica) Assign(ctx context.Context, last uint64, a entry.Assign) (comm
 // EnableFeed makes the change feed include rows from now on. After a failure, it is called again
 // later.
 func (c *Replica) EnableFeed(ctx context.Context) {
-	_, _ = c.Order(ctx, &order.Request{Feed: &entry.Feed{}})
+	_, _ = c.Order(ctx, &order.Request{Command: &entry.Feed{}})
 }
 
 // RaiseFormat raises the group's format, if that is older.
@@ -91,7 +91,7 @@ func (c *Replica) RaiseFormat(ctx context.Context, version uint32) error {
 	if c.State.Position().Format >= version {
 		return nil
 	}
-	if _, err := c.Order(ctx, &order.Request{Format: &entry.Format{Version: version}}); err != nil {
+	if _, err := c.Order(ctx, &order.Request{Command: &entry.Format{Version: version}}); err != nil {
 		return fmt.Errorf("raise group %s to format %d: %w", c.Group, version, err)
 	}
 	return nil
@@ -102,7 +102,7 @@ func (c *Replica) RaiseFormat(ctx context.Context, version uint32) error {
 // removed members for their votes.
 func (c *Replica) Seal(ctx context.Context) error {
 	at := c.State.Position()
-	_, err := c.Order(ctx, &order.Request{Settings: &entry.Settings{Version: max(at.Settings, 1), KeyRetentionMillis: at.KeyRetentionMillis}})
+	_, err := c.Order(ctx, &order.Request{Command: &entry.Settings{Version: max(at.Settings, 1), KeyRetentionMillis: at.KeyRetentionMillis}})
 	if err != nil {
 		return fmt.Errorf("order an entry after a change of members: %w", err)
 	}
@@ -127,7 +127,7 @@ func (rs *Set) BeginGroup(ctx context.Context, c *Replica) error {
 	if b == nil {
 		return nil
 	}
-	if _, err := c.Order(ctx, &order.Request{Begin: b}); err != nil {
+	if _, err := c.Order(ctx, &order.Request{Command: b}); err != nil {
 		return fmt.Errorf("start group %s after the earlier groups of its name: %w", c.Group, err)
 	}
 	return nil

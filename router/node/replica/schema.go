@@ -62,7 +62,7 @@ func (c *Replica) PutSchema(ctx context.Context, put api.SchemaPut) (api.SchemaR
 				return api.SchemaResult{}, err
 			}
 		}
-		v, err := c.Order(ctx, &order.Request{Schema: &entry.Schema{Document: doc.canonical, IfMatch: precondition(doc.base), IfBegun: doc.begun + 1}})
+		v, err := c.Order(ctx, &order.Request{Command: &entry.Schema{Document: doc.canonical, IfMatch: precondition(doc.base), IfBegun: doc.begun + 1}})
 		again := attempt < schemaAttempts && ctx.Err() == nil
 		switch {
 		case errors.Is(err, order.ErrOutcomeUnknown) && again:
@@ -297,7 +297,7 @@ func (c *Replica) switchLanguage(ctx context.Context, put api.SchemaPut) (api.Sc
 		return none, err
 	}
 	for {
-		v, err := c.Order(ctx, &order.Request{Language: &entry.Language{Version: put.Language, IfMatch: present.Version}})
+		v, err := c.Order(ctx, &order.Request{Command: &entry.Language{Version: put.Language, IfMatch: present.Version}})
 		switch {
 		case errors.Is(err, order.ErrOutcomeUnknown) && ctx.Err() == nil:
 			continue // the switch is idempotent

@@ -40,7 +40,7 @@ func (c *Replica) restoreDrop(ctx context.Context, put api.SchemaPut) (api.Schem
 	if err != nil {
 		return none, err
 	}
-	v, err := c.Order(ctx, &order.Request{Schema: &entry.Schema{Restore: put.Restore, IfMatch: version}})
+	v, err := c.Order(ctx, &order.Request{Command: &entry.Schema{Restore: put.Restore, IfMatch: version}})
 	if err != nil {
 		return none, err
 	}

@@ -190,7 +190,7 @@ func (sup *Supervisor) orderAssignments(c *replica.Replica, epoch uint64, list [
 			a.Holder = uint64(row.ID)
 		}
 		ctx, cancel := context.WithTimeout(sup.Self.Ctx, timing.AssignWait)
-		v, err := c.Order(ctx, &order.Request{Assign: &a})
+		v, err := c.Order(ctx, &order.Request{Command: &a})
 		cancel()
 		if err != nil || !v.Outcome.Committed {
 			if sup.Self.Ctx.Err() == nil {

@@ -45,7 +45,7 @@ func (sup *Supervisor) propagateSettings(c *replica.Replica) {
 		if kept, ok = keyRetention(cat, c); !ok || has.KeyRetentionMillis == kept {
 			return
 		}
-		_, err := c.Order(ctx, &order.Request{Settings: &entry.Settings{Version: version, KeyRetentionMillis: kept}})
+		_, err := c.Order(ctx, &order.Request{Command: &entry.Settings{Version: version, KeyRetentionMillis: kept}})
 		if err != nil && sup.Self.Ctx.Err() == nil {
 			sup.Self.Log.Debug("the group's settings are not in its log yet; retrying", "group", c.Group, "reason", err)
 		}
@@ -82,7 +82,7 @@ func (sup *Supervisor) propagateAccess(c *replica.Replica) {
 		if len(raw) > access.MaxTableBytes {
 			sup.Self.Log.Error("the group has too many callers and roles for its log; the previous ones stay in effect", "group", c.Group, "bytes", len(raw))
 		}
-		if _, err := c.Order(ctx, &order.Request{Access: &entry.Access{Version: version, Table: raw}}); err != nil && sup.Self.Ctx.Err() == nil {
+		if _, err := c.Order(ctx, &order.Request{Command: &entry.Access{Version: version, Table: raw}}); err != nil && sup.Self.Ctx.Err() == nil {
 			sup.Self.Log.Debug("the group's access table is not in its log yet; retrying", "group", c.Group, "reason", err)
 		}
 	})

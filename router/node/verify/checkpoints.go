@@ -141,7 +141,7 @@ func contentsName(c entry.Contents) string {
 func (ver *Verifier) orderVerdict(ctx context.Context, c *replica.Replica, v *entry.Verdict) error {
 	ctx, cancel := context.WithTimeout(ctx, timing.CatalogWait)
 	defer cancel()
-	if _, err := c.Order(ctx, &order.Request{Verdict: v}); err != nil {
+	if _, err := c.Order(ctx, &order.Request{Command: v}); err != nil {
 		return fmt.Errorf("order the verdict: %w", err)
 	}
 	result := "agreed"
@@ -190,7 +190,7 @@ func (ver *Verifier) poll(ctx context.Context, c *replica.Replica, contents entr
 			p.voters = append(p.voters, m)
 		}
 	}
-	if _, err := c.Order(ordering, &order.Request{Checkpoint: &entry.Checkpoint{ID: p.checkpoint, Contents: contents}}); err != nil {
+	if _, err := c.Order(ordering, &order.Request{Command: &entry.Checkpoint{ID: p.checkpoint, Contents: contents}}); err != nil {
 		return nil, fmt.Errorf("order a checkpoint: %w", err)
 	}
 	asking, stop := context.WithTimeout(ctx, scrubLimit)

@@ -50,7 +50,7 @@ func (ver *Verifier) Verify(ctx context.Context, group string) (api.VerifyReport
 		return api.VerifyReport{}, &api.Problem{Code: "unknown_group", Group: group, Detail: fmt.Sprintf("there is no group %q", group)}
 	}
 	id := checkpointID()
-	v, err := c.Order(ctx, &order.Request{Checkpoint: &entry.Checkpoint{ID: id, Contents: entry.ContentsAsked}})
+	v, err := c.Order(ctx, &order.Request{Command: &entry.Checkpoint{ID: id, Contents: entry.ContentsAsked}})
 	if err != nil {
 		return api.VerifyReport{}, err
 	}

@@ -63,7 +63,7 @@ func (ver *Verifier) Skip(ctx context.Context, group string, revision uint64, re
 			Detail: fmt.Sprintf("only %d of %d copies are known to be stalled there, which is not a majority: others may have executed the transaction; bring back the nodes that are away", len(s.Stalled), s.All)}
 	}
 	loglimit.Exempt(ver.Self.Log).Warn("an operator skips a transaction", "group", group, "revision", revision, "transaction", f.ID, "reason", reason)
-	if _, err := c.Order(ctx, &order.Request{Skip: &entry.Skip{Index: f.Index, Item: f.Item, Reason: reason}}); err != nil {
+	if _, err := c.Order(ctx, &order.Request{Command: &entry.Skip{Index: f.Index, Item: f.Item, Reason: reason}}); err != nil {
 		return api.GroupStatus{}, err
 	}
 	return ver.Monitor.GroupStatus(ver.Catalog.Current(), g), nil
