@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"lockstep/engine/across/coordinator"
@@ -25,31 +24,20 @@ const (
 )
 
 // survey holds a replica's last known doubts.
-type survey struct {
-	mu      sync.Mutex
-	running bool
-	ended   time.Time
-	doubts  api.Doubts
-}
+type survey struct{ replica.Survey[api.Doubts] }
 
-// InDoubt returns what was recently in doubt. It reads in the background, because heartbeats must
-// not wait for the disk.
+// InDoubt returns what was recently in doubt.
 func InDoubt(self *process.Process, c *replica.Replica) api.Doubts {
 	at, s := c.State.Position(), replica.Local[survey](c)
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	if at.Prepared+at.Coordinated == 0 {
-		s.doubts = api.Doubts{}
-	} else if !s.running && time.Since(s.ended) >= surveyEvery {
-		s.running = true
-		self.GoUnlessStopping(func() {
-			found, _ := readDoubts(c, self.Clock.Now()) // an unreadable replica is reported by itself
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.running, s.ended, s.doubts = false, time.Now(), found
-		})
+		s.Forget()
+		return api.Doubts{}
 	}
-	return s.doubts
+	s.Refresh(self, surveyEvery, func() api.Doubts {
+		found, _ := readDoubts(c, self.Clock.Now()) // an unreadable replica is reported by itself
+		return found
+	})
+	return s.Last()
 }
 
 func readDoubts(c *replica.Replica, now time.Time) (found api.Doubts, err error) {

@@ -70,7 +70,7 @@ func (m *collector) Collect(ch chan<- prometheus.Metric) {
 			case <-ctx.Done():
 			}
 		}
-		if f := replica.Local[survey](c).last(); f != nil {
+		if f := replica.Local[survey](c).Last(); f != nil {
 			m.send(ch, c.Group, f, groupMillis(m.self, c))
 		}
 	}

@@ -2,7 +2,6 @@ package timers
 
 import (
 	"cmp"
-	"sync"
 	"time"
 
 	"lockstep/engine/timer"
@@ -71,36 +70,16 @@ func find(c *replica.Replica) (*findings, error) {
 	return f, nil
 }
 
-// survey holds a replica's last findings. They are read in the background, because neither a
-// heartbeat nor a scrape may wait for a replica that hangs.
-type survey struct {
-	mu      sync.Mutex
-	running chan struct{} // closed at the end of the reading; nil: there is none
-	ended   time.Time
-	found   *findings
-}
+// survey holds a replica's last findings, or nil.
+type survey struct{ replica.Survey[*findings] }
 
-// refresh begins a reading if the last one is older than maxAge. It returns a channel that is closed
-// at the end of the reading, or nil if there is none.
+// refresh is [replica.Survey.Refresh] for a group that may have timers.
 func (s *survey) refresh(self *process.Process, c *replica.Replica, maxAge time.Duration) <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.running == nil && time.Since(s.ended) >= maxAge && mayHaveTimers(c) {
-		s.running = make(chan struct{})
-		self.GoUnlessStopping(func() {
-			found, _ := find(c) // an unreadable replica is reported by itself
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			close(s.running)
-			s.running, s.ended, s.found = nil, time.Now(), found
-		})
+	if !mayHaveTimers(c) {
+		return nil
 	}
-	return s.running
-}
-
-// last returns the last findings, or nil.
-func (s *survey) last() *findings {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.found
+	return s.Refresh(self, maxAge, func() *findings {
+		found, _ := find(c) // an unreadable replica is reported by itself
+		return found
+	})
 }

@@ -2,7 +2,6 @@ package topics
 
 import (
 	"fmt"
-	"sync"
 	"time"
 
 	"lockstep/engine/topic"
@@ -23,33 +22,19 @@ const (
 )
 
 // survey holds a replica's last known troubles.
-type survey struct {
-	mu       sync.Mutex
-	running  bool
-	ended    time.Time
-	troubles []api.Trouble
-}
+type survey struct{ replica.Survey[[]api.Trouble] }
 
-// Troubles returns what was recently wrong with a group's topics. It reads them in the background,
-// because heartbeats must not wait for the disk.
+// Troubles returns what was recently wrong with a group's topics.
 func Troubles(self *process.Process, c *replica.Replica) []api.Trouble {
 	if !hasTopics(c) {
 		return nil
 	}
 	s := replica.Local[survey](c)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.running && time.Since(s.ended) >= surveyEvery {
-		s.running = true
-		self.GoUnlessStopping(func() {
-			all, _ := list(c) // an unreadable replica is reported by itself
-			found := diagnose(c.Group, all, self.Clock.Now())
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.running, s.ended, s.troubles = false, time.Now(), found
-		})
-	}
-	return s.troubles
+	s.Refresh(self, surveyEvery, func() []api.Trouble {
+		all, _ := list(c) // an unreadable replica is reported by itself
+		return diagnose(c.Group, all, self.Clock.Now())
+	})
+	return s.Last()
 }
 
 // diagnose lists full topics first, so that the limit cuts off lesser troubles.
