@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 )
 
 // Sender returns a caller with its present rights for procedures. A delayed call keeps that, and runs
@@ -24,7 +25,7 @@ func (j *Judge) Sender(who Who) string {
 			own.Roles = append(own.Roles, Stamp(string(calls), r.appliedMillis))
 		}
 	}
-	return string(own.Append(appendText(appendText(nil, who.Name), who.Token)))
+	return string(own.Append(record.AppendTexts(nil, who.Name, who.Token)))
 }
 
 // Senders judges the senders of delayed calls. Many share a role, so it keeps the compiled ones, which
@@ -36,12 +37,12 @@ type Senders struct {
 
 // Judge reverses Judge.Sender. The rights don't expire: judge them at the time 0.
 func (s *Senders) Judge(stored string, c *program.Compiled) (Who, *Judge, error) {
-	d := decoder{src: []byte(stored)}
-	who := Who{Name: d.text(len(stored)), Token: d.text(len(stored))}
-	if d.bad {
+	d := record.NewStrictDecoder([]byte(stored))
+	who := Who{Name: d.Text(), Token: d.Text()}
+	if d.Failed() {
 		return who, nil, fmt.Errorf("%w: the sender of a delayed call", ErrCorrupt)
 	}
-	t, err := Decode(d.src)
+	t, err := Decode(d.Rest())
 	if err != nil {
 		return who, nil, err
 	}
@@ -60,11 +61,11 @@ func (s *Senders) Judge(stored string, c *program.Compiled) (Who, *Judge, error)
 
 // SentBy reports whether a stored sender is a caller, in the same role if that has a session.
 func SentBy(stored string, who Who) bool {
-	d := decoder{src: []byte(stored)}
-	name, token := d.text(len(stored)), d.text(len(stored))
+	d := record.NewStrictDecoder([]byte(stored))
+	name, token := d.Text(), d.Text()
 	_, then := SplitTokenID(token)
 	_, now := SplitTokenID(who.Token)
-	return !d.bad && name == who.Name && then.Role == now.Role
+	return !d.Failed() && name == who.Name && then.Role == now.Role
 }
 
 // Sheds returns a refusal if a later step in a caller's own steps would get around its rights. That

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+
+	"lockstep/engine/record"
 )
 
 // Table is the access table of a group: the part of the catalog that says who may do what
@@ -47,22 +49,14 @@ func (t *Table) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, tableVersion, on), uint64(len(t.Callers)))
 	for i := range t.Callers {
 		c := &t.Callers[i]
-		dst = appendText(appendText(dst, c.ID), c.Name)
-		dst = appendTexts(binary.AppendUvarint(dst, uint64(c.ExpiresMillis)), c.Roles)
+		dst = record.AppendTexts(dst, c.ID, c.Name)
+		dst = appendList(binary.AppendUvarint(dst, uint64(c.ExpiresMillis)), c.Roles)
 	}
-	return appendTexts(dst, t.Roles)
+	return appendList(dst, t.Roles)
 }
 
-func appendText(dst []byte, s string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
-}
-
-func appendTexts(dst []byte, list []string) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(list)))
-	for _, s := range list {
-		dst = appendText(dst, s)
-	}
-	return dst
+func appendList(dst []byte, list []string) []byte {
+	return record.AppendTexts(binary.AppendUvarint(dst, uint64(len(list))), list...)
 }
 
 // Decode decodes a table, which does not refer to src.
@@ -76,59 +70,27 @@ func Decode(src []byte) (*Table, error) {
 	if len(src) < 2 || src[0] != tableVersion || src[1] > 1 {
 		return nil, fmt.Errorf("%w: its head", ErrCorrupt)
 	}
-	d := decoder{src: src[2:]}
+	d := record.NewStrictDecoder(src[2:])
 	t := &Table{On: src[1] == 1}
-	for n := d.count(MaxCallers); n > 0 && !d.bad; n-- {
-		c := Caller{ID: d.text(MaxNameBytes), Name: d.text(MaxNameBytes)}
-		c.ExpiresMillis = int64(d.number(math.MaxInt64))
-		c.Roles = d.texts(MaxCallerRoles, MaxNameBytes)
+	for n := d.UpTo(MaxCallers); n > 0 && !d.Failed(); n-- {
+		c := Caller{ID: d.TextUpTo(MaxNameBytes), Name: d.TextUpTo(MaxNameBytes)}
+		c.ExpiresMillis = int64(d.UpTo(math.MaxInt64))
+		c.Roles = decodeList(&d, MaxCallerRoles, MaxNameBytes)
 		if len(t.Callers) > 0 && t.Callers[len(t.Callers)-1].ID >= c.ID {
-			d.bad = true // callers must be strictly ascending, because find uses a binary search
+			d.Fail() // callers must be strictly ascending, because find uses a binary search
 		}
 		t.Callers = append(t.Callers, c)
 	}
-	t.Roles = d.texts(MaxRoles, MaxTableBytes)
-	if d.bad || len(d.src) > 0 {
+	t.Roles = decodeList(&d, MaxRoles, MaxTableBytes)
+	if !d.Done() {
 		return nil, fmt.Errorf("%w: a field is wrong, or bytes are left over", ErrCorrupt)
 	}
 	return t, nil
 }
 
-// decoder decodes fields. After an error it returns zeros.
-type decoder struct {
-	src []byte
-	bad bool
-}
-
-func (d *decoder) number(most uint64) uint64 {
-	v, n := binary.Uvarint(d.src)
-	if d.bad || n <= 0 || n > 1 && d.src[n-1] == 0 || v > most {
-		d.bad = true
-		return 0
-	}
-	d.src = d.src[n:]
-	return v
-}
-
-// count reads the length of a list whose elements take at least a byte each.
-func (d *decoder) count(most int) int {
-	return int(d.number(uint64(min(most, len(d.src)))))
-}
-
-func (d *decoder) text(most int) string {
-	n := d.count(most)
-	if d.bad || n > len(d.src) {
-		d.bad = true
-		return ""
-	}
-	text := string(d.src[:n])
-	d.src = d.src[n:]
-	return text
-}
-
-func (d *decoder) texts(most, longest int) (list []string) {
-	for n := d.count(most); n > 0 && !d.bad; n-- {
-		list = append(list, d.text(longest))
+func decodeList(d *record.Decoder, most uint64, longest int) (list []string) {
+	for n := d.UpTo(most); n > 0 && !d.Failed(); n-- {
+		list = append(list, d.TextUpTo(longest))
 	}
 	return list
 }

@@ -4,20 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-)
 
-// Source reads an ordered key-value store.
-type Source interface {
-	// Get returns a record, or nil.
-	Get(key []byte) ([]byte, error)
-	// Scan visits the records with a prefix, from a key on, until visit returns false.
-	Scan(prefix, from []byte, visit func(key, record []byte) bool) error
-}
+	"lockstep/engine/record"
+)
 
 // Reader reads the files of a group. It keeps the first error of its Source: after that it finds
 // nothing, and Err returns the error.
 type Reader struct {
-	Source Source
+	Source record.Source
 	err    error
 	cost   uint64
 }
@@ -31,21 +25,21 @@ func (r *Reader) get(key []byte, fields any) (text string, found bool) {
 		return "", false
 	}
 	r.cost += recordCost
-	record, err := r.Source.Get(key)
-	if r.err = err; record == nil || err != nil {
+	raw, err := r.Source.Get(key)
+	if r.err = err; raw == nil || err != nil {
 		return "", false
 	}
-	return r.decode(key, record, fields)
+	return r.decode(key, raw, fields)
 }
 
-func (r *Reader) decode(key, record []byte, fields any) (text string, ok bool) {
-	if text, ok = decode(record, fields); !ok {
+func (r *Reader) decode(key, raw []byte, fields any) (text string, ok bool) {
+	if text, ok = decode(raw, fields); !ok {
 		r.err = fmt.Errorf("a record of a file is damaged: key %x", key)
 	}
 	return text, ok
 }
 
-func (r *Reader) scan(prefix, from []byte, visit func(key, record []byte) bool) {
+func (r *Reader) scan(prefix, from []byte, visit func(key, raw []byte) bool) {
 	if r.err == nil {
 		err := r.Source.Scan(prefix, from, visit)
 		r.err = cmp.Or(r.err, err)
@@ -71,12 +65,12 @@ func (r *Reader) List(prefix, after string, limit int) (files []File, more bool)
 	if !bytes.HasPrefix(key(keyFile, from), all) {
 		return nil, false
 	}
-	r.scan(all, key(keyFile, from), func(key, record []byte) (ok bool) {
+	r.scan(all, key(keyFile, from), func(key, raw []byte) (ok bool) {
 		if more = len(files) == limit; more {
 			return false
 		}
 		f := File{Path: string(key[2:])}
-		f.Type, ok = r.decode(key, record, &f.Stat)
+		f.Type, ok = r.decode(key, raw, &f.Stat)
 		files = append(files, f)
 		return ok
 	})
@@ -108,10 +102,10 @@ func (r *Reader) Folder(name string) (u Usage) {
 
 // Piece returns the record of the piece that has an offset, for OpenPiece. It is nil if the content
 // was deleted.
-func (r *Reader) Piece(content uint64, offset int64) (record []byte) {
+func (r *Reader) Piece(content uint64, offset int64) (raw []byte) {
 	r.scan(ContentPrefix(content), pieceKey(content, offset+1), func(_, found []byte) bool {
-		record = bytes.Clone(found)
+		raw = bytes.Clone(found)
 		return false
 	})
-	return record
+	return raw
 }

@@ -5,16 +5,15 @@ import (
 	"fmt"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
 // Host is the group that runs an operation.
 type Host interface {
-	Source
-	// Set keeps a record without copying it. A nil record deletes the key. An abort undoes this.
-	Set(key, record []byte)
+	record.Store // an abort undoes Set
 	// SetPiece is like Set, and DropPieces deletes all keys with a prefix. Neither can be undone.
-	SetPiece(key, record []byte)
+	SetPiece(key, raw []byte)
 	DropPieces(prefix []byte)
 	// Emit adds a message to the change feed.
 	Emit(topic string, v value.Value) error
@@ -81,9 +80,9 @@ func abort(code, format string, args ...any) error {
 	return &program.Abort{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-func (w *writer) set(key, record []byte) {
+func (w *writer) set(key, raw []byte) {
 	w.cost += recordCost
-	w.host.Set(key, record)
+	w.host.Set(key, raw)
 }
 
 // count adds to the usage of the group and of a path's folder.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
@@ -71,27 +72,27 @@ func (o *Outcome) Append(dst []byte) []byte {
 
 // Decode decodes the outcome at the start of src. Result refers to src.
 func Decode(src []byte, id entry.ID) (o Outcome, rest []byte, err error) {
-	d := decoder{src: src}
-	head := d.fixed(2)
-	if d.bad || (head[0] != version && head[0] != versionSender) || (head[1] != statusCommitted && head[1] != statusAborted) {
+	d := record.NewDecoder(src)
+	head := d.Fixed(2)
+	if d.Failed() || (head[0] != version && head[0] != versionSender) || (head[1] != statusCommitted && head[1] != statusAborted) {
 		return Outcome{}, nil, fmt.Errorf("%w: version or status", ErrCorrupt)
 	}
 	o.ID, o.Committed = id, head[1] == statusCommitted
 	if head[0] == versionSender {
-		o.Sender = Sender{Known: true, Role: string(d.bytes())}
+		o.Sender = Sender{Known: true, Role: d.Text()}
 	}
-	o.Revision = d.uvarint()
-	o.TimeMillis = int64(d.uvarint())
-	copy(o.Fingerprint[:], d.fixed(16))
+	o.Revision = d.Number()
+	o.TimeMillis = int64(d.Number())
+	copy(o.Fingerprint[:], d.Fixed(16))
 	if o.Committed {
-		o.Result = d.bytes()
+		o.Result = d.Bytes()
 	} else {
-		o.Code, o.Step, o.Message = string(d.bytes()), string(d.bytes()), string(d.bytes())
+		o.Code, o.Step, o.Message = d.Text(), d.Text(), d.Text()
 	}
-	if d.bad || o.TimeMillis < 0 {
+	if d.Failed() || o.TimeMillis < 0 {
 		return Outcome{}, nil, fmt.Errorf("%w: a field runs past the end", ErrCorrupt)
 	}
-	return o, d.src, nil
+	return o, d.Rest(), nil
 }
 
 // AppendJSON appends the outcome as users see it.
@@ -140,38 +141,4 @@ func appendID(dst []byte, id entry.ID) []byte {
 func AppendTime(dst []byte, millis int64) []byte {
 	at, _ := value.TimestampOfMillis(millis)
 	return value.AppendTimestamp(dst, at)
-}
-
-type decoder struct {
-	src []byte
-	bad bool
-}
-
-func (d *decoder) fixed(n int) []byte {
-	if d.bad || len(d.src) < n {
-		d.bad = true
-		return nil
-	}
-	b := d.src[:n:n]
-	d.src = d.src[n:]
-	return b
-}
-
-func (d *decoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.src)
-	if d.bad || n <= 0 {
-		d.bad = true
-		return 0
-	}
-	d.src = d.src[n:]
-	return v
-}
-
-func (d *decoder) bytes() []byte {
-	n := d.uvarint()
-	if d.bad || n > uint64(len(d.src)) {
-		d.bad = true
-		return nil
-	}
-	return d.fixed(int(n))
 }

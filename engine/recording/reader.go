@@ -9,6 +9,8 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/zstd"
+
+	"lockstep/engine/record"
 )
 
 // Reader reads a recording without trusting it. It returns errors of the underlying
@@ -147,9 +149,9 @@ func (r *Reader) understand(kind Kind, body []byte) (rec Record, err error) {
 	rec.Kind = kind
 	switch kind {
 	case KindEntry:
-		f := fields{src: body}
-		rec.Index = f.uvarint("index")
-		if rec.Cmd = f.src; f.bad != "" || rec.Index <= r.index {
+		d := record.NewStrictDecoder(body)
+		rec.Index = d.Number()
+		if rec.Cmd = d.Rest(); d.Failed() || rec.Index <= r.index {
 			return Record{}, r.damaged(fmt.Sprintf("entry %d comes after entry %d", rec.Index, r.index))
 		}
 		r.index = rec.Index
@@ -162,7 +164,7 @@ func (r *Reader) understand(kind Kind, body []byte) (rec Record, err error) {
 		}
 		r.index = rec.Digest.Index
 	case KindEnd:
-		f := fields{src: body}
+		f := newFields(body)
 		rec.TakenMillis = f.millis("taken")
 		if err := f.end("its end"); err != nil {
 			return Record{}, r.placed(err)

@@ -4,6 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
+
+	"lockstep/engine/record"
 )
 
 // Kind is the kind of a record.
@@ -123,70 +126,40 @@ func appendTime(dst []byte, millis int64) []byte {
 	return binary.AppendUvarint(dst, uint64(max(millis, 0)))
 }
 
-// fields decodes the fields of a record and remembers the first error.
+// fields decodes the fields of a record and remembers the name of the first wrong one.
 type fields struct {
-	src []byte
+	d   record.Decoder
 	bad string
 }
 
-func (f *fields) fail(field string) {
-	if f.bad == "" {
-		f.bad, f.src = field, nil
+func newFields(src []byte) fields { return fields{d: record.NewStrictDecoder(src)} }
+
+// check blames a field if the decoder has just failed.
+func (f *fields) check(field string) {
+	if f.bad == "" && f.d.Failed() {
+		f.bad = field
 	}
 }
 
-func (f *fields) uvarint(field string) uint64 {
-	if f.bad != "" {
-		return 0
-	}
-	v, n := binary.Uvarint(f.src)
-	if n <= 0 || n > 1 && f.src[n-1] == 0 {
-		f.fail(field)
-		return 0
-	}
-	f.src = f.src[n:]
+func (f *fields) upTo(most uint64, field string) uint64 {
+	v := f.d.UpTo(most)
+	f.check(field)
 	return v
 }
 
-func (f *fields) millis(field string) int64 {
-	v := f.uvarint(field)
-	if v > 1<<62 {
-		f.fail(field)
-		return 0
-	}
-	return int64(v)
-}
+func (f *fields) number(field string) uint64 { return f.upTo(math.MaxUint64, field) }
+func (f *fields) millis(field string) int64  { return int64(f.upTo(1<<62, field)) }
 
-func (f *fields) fixed(n int, field string) []byte {
-	if f.bad == "" && len(f.src) < n {
-		f.fail(field)
-	}
-	if f.bad != "" {
-		return nil
-	}
-	b := f.src[:n:n]
-	f.src = f.src[n:]
-	return b
-}
-
-func (f *fields) flags(known byte, field string) byte {
-	b := f.fixed(1, field)
-	if b == nil {
-		return 0
-	}
-	if b[0]&^known != 0 {
-		f.fail(field)
-	}
-	return b[0]
+func (f *fields) hash(field string) (h [32]byte) {
+	copy(h[:], f.d.Fixed(len(h)))
+	f.check(field)
+	return h
 }
 
 func (f *fields) text(field string) string {
-	n := f.uvarint(field)
-	if n > maxTextBytes {
-		f.fail(field)
-		return ""
-	}
-	return string(f.fixed(int(n), field))
+	text := f.d.TextUpTo(maxTextBytes)
+	f.check(field)
+	return text
 }
 
 // end returns an error if the record was not valid.
@@ -194,35 +167,35 @@ func (f *fields) end(what string) error {
 	if f.bad != "" {
 		return fmt.Errorf("%w: the field %s of %s is wrong", ErrDamaged, f.bad, what)
 	}
-	if len(f.src) > 0 {
-		return fmt.Errorf("%w: %d bytes are left over in %s", ErrDamaged, len(f.src), what)
+	if left := len(f.d.Rest()); left > 0 {
+		return fmt.Errorf("%w: %d bytes are left over in %s", ErrDamaged, left, what)
 	}
 	return nil
 }
 
 func decodeBegin(src []byte) (b Begin, err error) {
-	f := fields{src: src}
-	flags := f.flags(flagSnapshot|flagGoesOn, "flags")
+	f := newFields(src)
+	flags := f.upTo(flagSnapshot|flagGoesOn, "flags")
 	b.Snapshot, b.GoesOn = flags&flagSnapshot != 0, flags&flagGoesOn != 0
 	b.TakenMillis = f.millis("taken")
 	b.Group, b.Node, b.Program = f.text("group"), f.text("node"), f.text("program")
-	b.Language = f.uvarint("language")
-	b.From.Index, b.From.Revision = f.uvarint("index"), f.uvarint("revision")
-	b.From.TimeMillis, b.From.Schema = f.millis("time"), f.uvarint("schema")
-	copy(b.From.Running[:], f.fixed(32, "running"))
+	b.Language = f.number("language")
+	b.From.Index, b.From.Revision = f.number("index"), f.number("revision")
+	b.From.TimeMillis, b.From.Schema = f.millis("time"), f.number("schema")
+	b.From.Running = f.hash("running")
 	if f.bad == "" && (!b.Snapshot && !b.GoesOn && b.From != (Position{}) || b.Snapshot && b.GoesOn) {
-		f.fail("position")
+		f.bad = "position"
 	}
 	return b, f.end("its beginning")
 }
 
 func decodeDigest(src []byte) (d Digest, err error) {
-	f := fields{src: src}
-	d.Index, d.Revision, d.TimeMillis = f.uvarint("index"), f.uvarint("revision"), f.millis("time")
-	d.HasContent = f.flags(flagContent, "flags")&flagContent != 0
-	copy(d.Running[:], f.fixed(32, "running"))
+	f := newFields(src)
+	d.Index, d.Revision, d.TimeMillis = f.number("index"), f.number("revision"), f.millis("time")
+	d.HasContent = f.upTo(flagContent, "flags")&flagContent != 0
+	d.Running = f.hash("running")
 	if d.HasContent {
-		copy(d.Content[:], f.fixed(32, "content"))
+		d.Content = f.hash("content")
 	}
 	return d, f.end("a digest")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/record"
 	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
@@ -118,16 +119,16 @@ func setField(n *tree.Node, key string, v *tree.Node) {
 // AppendBinary appends the stored form: column, definition, inserted value, relaxed, and
 // a layout with one table.
 func (d *Dropped) AppendBinary(dst []byte) []byte {
-	dst = appendName(appendName(dst, d.Column), d.definition)
+	dst = record.AppendTexts(dst, d.Column, d.definition)
 	dst = value.AppendBinary(value.AppendBinary(dst, d.Inserted), value.OfBool(d.Relaxed))
 	return (&Layout{Tables: []TableLayout{d.Table}}).AppendBinary(dst)
 }
 
 // DecodeDropped decodes the stored form, which must use all of src.
 func DecodeDropped(src []byte) (Dropped, error) {
-	r := layoutDecoder{rest: src}
-	d := Dropped{Column: r.name(), definition: r.name(), Inserted: r.value(), Relaxed: value.Same(r.value(), value.OfBool(true))}
-	l, err := DecodeLayout(r.rest)
+	r := layoutDecoder{record.NewDecoder(src)}
+	d := Dropped{Column: r.Text(), definition: r.Text(), Inserted: r.value(), Relaxed: value.Same(r.value(), value.OfBool(true))}
+	l, err := DecodeLayout(r.Rest())
 	if err != nil || len(l.Tables) != 1 || len(l.Tables[0].Columns) == 0 {
 		return Dropped{}, cmp.Or(err, errLayout)
 	}

@@ -1,12 +1,12 @@
 package schema
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
@@ -87,34 +87,34 @@ var errLayout = errors.New("schema: the stored layout is damaged")
 // in the binary form of package value.
 func (l *Layout) AppendBinary(dst []byte) []byte {
 	dst = append(dst, layoutFormat)
-	dst = appendNumbers(dst, l.Language, l.NextTable, l.NextIndex, uint32(len(l.Tables)))
+	dst = record.AppendNumbers(dst, l.Language, l.NextTable, l.NextIndex, uint32(len(l.Tables)))
 	for _, t := range l.Tables {
-		dst = appendName(dst, t.Name)
-		dst = appendNumbers(dst, t.ID, t.NextColumn, uint32(len(t.Columns)))
+		dst = record.AppendTexts(dst, t.Name)
+		dst = record.AppendNumbers(dst, t.ID, t.NextColumn, uint32(len(t.Columns)))
 		for _, c := range t.Columns {
-			dst = appendNumbers(appendName(dst, c.Name), c.ID)
+			dst = record.AppendNumbers(record.AppendTexts(dst, c.Name), c.ID)
 			dst = value.AppendBinary(dst, c.Fill)
 		}
-		dst = appendNumbers(dst, uint32(len(t.Indexes)))
+		dst = record.AppendNumbers(dst, uint32(len(t.Indexes)))
 		for _, x := range t.Indexes {
-			dst = appendNumbers(appendName(dst, x.Name), x.ID)
+			dst = record.AppendNumbers(record.AppendTexts(dst, x.Name), x.ID)
 		}
 	}
 	guards := l.hasGuards()
 	if l.LastTopic > 0 || guards {
-		dst = appendNumbers(dst, l.LastTopic, uint32(len(l.Topics)))
+		dst = record.AppendNumbers(dst, l.LastTopic, uint32(len(l.Topics)))
 		for _, t := range l.Topics {
-			dst = appendNumbers(appendName(dst, t.Name), t.ID)
+			dst = record.AppendNumbers(record.AppendTexts(dst, t.Name), t.ID)
 		}
 	}
 	if guards {
-		dst = appendNumbers(dst, uint32(len(l.Retired)))
+		dst = record.AppendNumbers(dst, uint32(len(l.Retired)))
 		for _, r := range l.Retired {
-			dst = appendName(appendName(appendNumbers(dst, uint32(r.Kind), r.Table), r.Name), r.Now)
-			dst = binary.AppendUvarint(binary.AppendUvarint(dst, r.Revision), uint64(r.AtMillis))
+			dst = record.AppendTexts(record.AppendNumbers(dst, uint32(r.Kind), r.Table), r.Name, r.Now)
+			dst = record.AppendNumbers(dst, r.Revision, uint64(r.AtMillis))
 		}
 		for _, t := range l.Tables {
-			dst = binary.AppendUvarint(dst, t.Revised)
+			dst = record.AppendNumbers(dst, t.Revised)
 		}
 	}
 	return dst
@@ -125,116 +125,64 @@ func (l *Layout) hasGuards() bool {
 	return len(l.Retired) > 0 || slices.ContainsFunc(l.Tables, func(t TableLayout) bool { return t.Revised != 0 })
 }
 
-func appendNumbers(dst []byte, numbers ...uint32) []byte {
-	for _, n := range numbers {
-		dst = binary.AppendUvarint(dst, uint64(n))
-	}
-	return dst
-}
-
-func appendName(dst []byte, name string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(name))), name...)
-}
-
 // DecodeLayout decodes a layout, which must use all of src.
 func DecodeLayout(src []byte) (Layout, error) {
 	if len(src) == 0 || src[0] != layoutFormat {
 		return Layout{}, fmt.Errorf("%w: unknown format", errLayout)
 	}
-	d := layoutDecoder{rest: src[1:]}
+	d := layoutDecoder{record.NewDecoder(src[1:])}
 	l := Layout{Language: d.number(), NextTable: d.number(), NextIndex: d.number()}
-	for range d.count() {
-		t := TableLayout{Name: d.name(), ID: d.number(), NextColumn: d.number()}
-		for range d.count() {
-			t.Columns = append(t.Columns, ColumnLayout{Name: d.name(), ID: d.number(), Fill: d.value()})
+	for range d.Count() {
+		t := TableLayout{Name: d.Text(), ID: d.number(), NextColumn: d.number()}
+		for range d.Count() {
+			t.Columns = append(t.Columns, ColumnLayout{Name: d.Text(), ID: d.number(), Fill: d.value()})
 		}
-		for range d.count() {
-			t.Indexes = append(t.Indexes, IndexLayout{Name: d.name(), ID: d.number()})
+		for range d.Count() {
+			t.Indexes = append(t.Indexes, IndexLayout{Name: d.Text(), ID: d.number()})
 		}
 		l.Tables = append(l.Tables, t)
 	}
-	if len(d.rest) > 0 {
+	if len(d.Rest()) > 0 {
 		l.LastTopic = d.number()
-		for range d.count() {
-			l.Topics = append(l.Topics, TopicLayout{Name: d.name(), ID: d.number()})
+		for range d.Count() {
+			l.Topics = append(l.Topics, TopicLayout{Name: d.Text(), ID: d.number()})
 		}
-		if l.LastTopic == 0 && len(d.rest) == 0 {
-			d.fail()
+		if l.LastTopic == 0 && len(d.Rest()) == 0 {
+			d.Fail()
 		}
 	}
-	if len(d.rest) > 0 {
-		for range d.count() {
-			ref := Reference{Kind: NameKind(d.number()), Table: d.number(), Name: d.name()}
-			l.Retired = append(l.Retired, Retired{Reference: ref, Now: d.name(), Revision: d.upTo(math.MaxUint64), AtMillis: int64(d.upTo(math.MaxInt64))})
+	if len(d.Rest()) > 0 {
+		for range d.Count() {
+			ref := Reference{Kind: NameKind(d.number()), Table: d.number(), Name: d.Text()}
+			l.Retired = append(l.Retired, Retired{Reference: ref, Now: d.Text(), Revision: d.Number(), AtMillis: int64(d.UpTo(math.MaxInt64))})
 		}
 		for i := range l.Tables {
-			l.Tables[i].Revised = d.upTo(math.MaxUint64)
+			l.Tables[i].Revised = d.Number()
 		}
 		if !l.hasGuards() {
-			d.fail()
+			d.Fail()
 		}
 	}
-	if d.err == nil && len(d.rest) > 0 {
-		d.err = fmt.Errorf("%w: %d bytes follow it", errLayout, len(d.rest))
+	if d.Failed() {
+		return Layout{}, errLayout
 	}
-	if d.err != nil {
-		return Layout{}, d.err
+	if len(d.Rest()) > 0 {
+		return Layout{}, fmt.Errorf("%w: %d bytes follow it", errLayout, len(d.Rest()))
 	}
 	return l, nil
 }
 
-// layoutDecoder decodes a layout. After an error it returns zeros.
-type layoutDecoder struct {
-	rest []byte
-	err  error
-}
+// layoutDecoder adds the kinds of fields that only layouts have.
+type layoutDecoder struct{ record.Decoder }
 
-func (d *layoutDecoder) fail() {
-	d.rest = nil
-	if d.err == nil {
-		d.err = errLayout
-	}
-}
-
-func (d *layoutDecoder) number() uint32 { return uint32(d.upTo(math.MaxUint32)) }
-
-func (d *layoutDecoder) upTo(most uint64) uint64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 || n > most {
-		d.fail()
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-// count reads the length of a list whose elements take at least two bytes each.
-func (d *layoutDecoder) count() int {
-	n := int(d.number())
-	if n > len(d.rest)/2 {
-		d.fail()
-		return 0
-	}
-	return n
-}
-
-func (d *layoutDecoder) name() string {
-	n := int(d.number())
-	if n > len(d.rest) {
-		d.fail()
-		return ""
-	}
-	name := string(d.rest[:n])
-	d.rest = d.rest[n:]
-	return name
-}
+func (d *layoutDecoder) number() uint32 { return uint32(d.UpTo(math.MaxUint32)) }
 
 func (d *layoutDecoder) value() value.Value {
-	v, rest, err := value.DecodeBinary(d.rest)
+	v, rest, err := value.DecodeBinary(d.Rest())
 	if err != nil {
-		d.fail()
+		d.Fail()
 		return value.Value{}
 	}
-	d.rest = rest
+	d.Fixed(len(d.Rest()) - len(rest))
 	return v
 }

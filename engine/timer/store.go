@@ -7,23 +7,12 @@ import (
 	"fmt"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
-// Source reads an ordered key-value store.
-type Source interface {
-	// Get returns a record, or nil.
-	Get(key []byte) ([]byte, error)
-	// Scan visits the records with a prefix, from a key on, until visit returns false.
-	Scan(prefix, from []byte, visit func(key, record []byte) bool) error
-}
-
-// Store is a Source that a transaction can change.
-type Store interface {
-	Source
-	// Set keeps a record without copying it. A nil record deletes the key.
-	Set(key, record []byte)
-}
+// Source is the name under which package engine still knows record.Source.
+type Source = record.Source
 
 // Space is the first byte of this package's keys. One of the other bytes follows it. They are part
 // of the format on disk.
@@ -59,7 +48,7 @@ var errDamaged = errors.New("a record of a timer is damaged")
 // Reader reads the timers of a group. It keeps the first error of its Source: after that it finds
 // nothing, and Err returns the error.
 type Reader struct {
-	Source Source
+	Source record.Source
 	Schema *program.Compiled // nil before the first
 	// KeepsClocks is passed on to Schedule.KeepsClock.
 	KeepsClocks bool
@@ -70,7 +59,7 @@ type Reader struct {
 func (r *Reader) Err() error { return r.err }
 
 // get decodes a record and returns its size, 0 if there is none.
-func (r *Reader) get(key []byte, into record) int {
+func (r *Reader) get(key []byte, into storable) int {
 	if r.err != nil {
 		return 0
 	}
@@ -92,8 +81,8 @@ func (r *Reader) keys(kind byte, from []byte, visit func(key []byte) bool) {
 	}
 }
 
-// record is anything that is stored. One method lists its fields for both directions.
-type record interface{ fields(*codec) }
+// storable is anything that is stored. One method lists its fields for both directions.
+type storable interface{ fields(*codec) }
 
 // codec appends fields to buf in the binary form of package value, or reads them from it.
 type codec struct {
@@ -101,13 +90,13 @@ type codec struct {
 	reading, damaged bool
 }
 
-func encode(r record) []byte {
+func encode(r storable) []byte {
 	c := codec{buf: make([]byte, 0, 64)}
 	r.fields(&c)
 	return c.buf
 }
 
-func decode(raw []byte, r record) bool {
+func decode(raw []byte, r storable) bool {
 	c := codec{buf: raw, reading: true}
 	r.fields(&c)
 	return !c.damaged && len(c.buf) == 0

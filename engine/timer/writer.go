@@ -7,12 +7,13 @@ import (
 	"strings"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 )
 
 // Writer changes the timers of a group within one transaction.
 type Writer struct {
 	Reader
-	store     Store
+	store     record.Store
 	nowMillis int64
 	revision  uint64
 	summary   *Summary // nil: it is unchanged
@@ -21,7 +22,7 @@ type Writer struct {
 
 // Update runs f and stores the counters that it has changed. It prefers an error of the store to
 // that of f, which may only be its consequence.
-func Update(s Store, schema *program.Compiled, nowMillis int64, revision uint64, f func(*Writer) error) error {
+func Update(s record.Store, schema *program.Compiled, nowMillis int64, revision uint64, f func(*Writer) error) error {
 	w := Writer{Reader: Reader{Source: s, Schema: schema}, store: s, nowMillis: nowMillis, revision: revision}
 	err := f(&w)
 	if w.summary != nil {
@@ -63,9 +64,9 @@ func (w *Writer) CheckRoom() error {
 }
 
 func (w *Writer) insert(d *Delayed) {
-	record := encode(d)
-	d.bytes = len(record)
-	w.store.Set(key(keyCall, d.ID), record)
+	raw := encode(d)
+	d.bytes = len(raw)
+	w.store.Set(key(keyCall, d.ID), raw)
 	w.list(d, listed, 1)
 }
 
@@ -75,16 +76,16 @@ func (w *Writer) remove(d *Delayed) {
 }
 
 // list adds a call to the queue or the failed ones, or takes it from there.
-func (w *Writer) list(d *Delayed, record []byte, count int64) {
+func (w *Writer) list(d *Delayed, raw []byte, count int64) {
 	s := w.counters()
 	s.Bytes += count * int64(d.bytes+2*len(d.ID))
 	if d.Failed() {
 		s.Failed += count
-		w.store.Set(key(keyFailed, d.ID), record)
+		w.store.Set(key(keyFailed, d.ID), raw)
 	} else {
 		s.Pending += count
 		place := queueKey(d.AtMillis, d.ID)
-		if w.store.Set(place, record); record == nil {
+		if w.store.Set(place, raw); raw == nil {
 			s.dequeued++
 		} else if string(place) < s.floor {
 			s.floor = string(place)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
 
@@ -40,13 +41,13 @@ type progress struct {
 	pending, ready, leased, delayed queue
 }
 
-func (c *consumer) fields(to *codec) {
+func (c *consumer) fields(to *record.Codec) {
 	c.Config.fields(to)
-	numbers(to, &c.created, &c.acknowledged, &c.redelivered, &c.deadArea, &c.area, &c.cursor, &c.lastReceive)
-	numbers(to, &c.deadBytes)
-	numbers(to, &c.origin.Revision, &c.sought.Revision)
-	flags(to, &c.paused, &c.origin.End, &c.sought.End, &c.staleFilter, &c.staleLetters)
-	texts(to, &c.lastError)
+	record.Numbers(to, &c.created, &c.acknowledged, &c.redelivered, &c.deadArea, &c.area, &c.cursor, &c.lastReceive)
+	record.Numbers(to, &c.deadBytes)
+	record.Numbers(to, &c.origin.Revision, &c.sought.Revision)
+	record.Flags(to, &c.paused, &c.origin.End, &c.sought.End, &c.staleFilter, &c.staleLetters)
+	record.Texts(to, &c.lastError)
 	for _, q := range []*queue{&c.pending, &c.ready, &c.leased, &c.delayed, &c.dead} {
 		q.fields(to)
 	}
@@ -209,7 +210,7 @@ func (c *consumer) remove() {
 }
 
 // PausePush pauses all push consumers, so that a fork or a restored group calls no webhooks.
-func PausePush(s Store, env Env) error {
+func PausePush(s record.Store, env Env) error {
 	_, err := update(s, env, func(tx *txn) error {
 		for _, c := range tx.pushed() {
 			c.paused = true

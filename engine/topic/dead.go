@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 )
 
 // deadCopy is a consumer's copy of a dead message.
@@ -18,14 +19,14 @@ type deadCopy struct {
 	reason   string
 }
 
-func (d *deadCopy) fields(c *codec) {
+func (d *deadCopy) fields(c *record.Codec) {
 	d.message.fields(c)
-	numbers(c, &d.letterTopic)
-	numbers(c, &d.letterOffset)
-	if d.reason != "" || c.reading && len(c.buf) > 0 { // other records end here
-		numbers(c, &d.revision)
-		numbers(c, &d.attempts)
-		texts(c, &d.reason)
+	record.Numbers(c, &d.letterTopic)
+	record.Numbers(c, &d.letterOffset)
+	if d.reason != "" || c.More() { // other records end here
+		record.Numbers(c, &d.revision)
+		record.Numbers(c, &d.attempts)
+		record.Texts(c, &d.reason)
 	}
 }
 

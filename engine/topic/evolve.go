@@ -12,12 +12,13 @@ import (
 
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
 
 // Adapt is called when the present schema has replaced old, which is nil at first. It notes in the
 // consumers what the change has broken, because later schemas don't show that.
-func Adapt(s Store, env Env, old *program.Compiled) error {
+func Adapt(s record.Store, env Env, old *program.Compiled) error {
 	if !env.Guards || old == nil {
 		return nil
 	}

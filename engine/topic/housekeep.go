@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"math"
+
+	"lockstep/engine/record"
 )
 
 // never is the time until work that is not due at all.
@@ -132,7 +134,7 @@ func (l *log) forgetIDs() {
 // bookmark is the key from which on an area still has records.
 type bookmark struct{ key []byte }
 
-func (b *bookmark) fields(c *codec) { texts(c, &b.key) }
+func (b *bookmark) fields(c *record.Codec) { record.Texts(c, &b.key) }
 
 // discard leaves an area to housekeeping, because it may have millions of records. It has none
 // if its main queue is empty.

@@ -1,5 +1,7 @@
 package topic
 
+import "lockstep/engine/record"
+
 // line has the pending messages of one key in a shared consumer. They are linked by their
 // successors, and all but the first are blocked.
 type line struct {
@@ -9,10 +11,10 @@ type line struct {
 	searched uint64 // where the last search for the place of a redriven message ended
 }
 
-func (l *line) fields(c *codec) {
-	numbers(c, &l.tail)
-	if l.head != 0 || c.reading && len(c.buf) > 0 { // other records end here
-		numbers(c, &l.head, &l.searched)
+func (l *line) fields(c *record.Codec) {
+	record.Numbers(c, &l.tail)
+	if l.head != 0 || c.More() { // other records end here
+		record.Numbers(c, &l.head, &l.searched)
 	}
 }
 

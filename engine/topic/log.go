@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strconv"
 
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
 
@@ -30,14 +31,14 @@ type log struct {
 	barredMillis, barredAtMillis int64
 }
 
-func (l *log) fields(c *codec) {
-	numbers(c, &l.first, &l.next, &l.trimmedRevision, &l.areas)
-	numbers(c, &l.bytes, &l.deadBytes, &l.sweepAtMillis)
+func (l *log) fields(c *record.Codec) {
+	record.Numbers(c, &l.first, &l.next, &l.trimmedRevision, &l.areas)
+	record.Numbers(c, &l.bytes, &l.deadBytes, &l.sweepAtMillis)
 	l.ids.fields(c)
 	l.garbage.fields(c)
-	if len(l.jumps) > 0 || l.barredAtMillis != 0 || c.reading && len(c.buf) > 0 { // other records end here
-		list(c, &l.jumps, (*jump).fields)
-		numbers(c, &l.barredMillis, &l.barredAtMillis)
+	if len(l.jumps) > 0 || l.barredAtMillis != 0 || c.More() { // other records end here
+		record.List(c, &l.jumps, (*jump).fields)
+		record.Numbers(c, &l.barredMillis, &l.barredAtMillis)
 	}
 }
 
@@ -50,10 +51,10 @@ type segment struct {
 	bytes           int64 // as stored, with its key
 }
 
-func (s *segment) fields(c *codec) {
-	numbers(c, &s.first, &s.revision)
-	numbers(c, &s.timeMillis)
-	list(c, &s.messages, (*Message).content)
+func (s *segment) fields(c *record.Codec) {
+	record.Numbers(c, &s.first, &s.revision)
+	record.Numbers(c, &s.timeMillis)
+	record.List(c, &s.messages, (*Message).content)
 }
 
 func (s *segment) end() uint64 { return s.first + uint64(len(s.messages)) }

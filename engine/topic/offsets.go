@@ -1,6 +1,10 @@
 package topic
 
-import "slices"
+import (
+	"slices"
+
+	"lockstep/engine/record"
+)
 
 // A restore or a recovery can lose the last messages of a topic, and a new topic or group can take
 // the name of an old one. Readers may still have offsets from before such a break, so the first
@@ -15,7 +19,9 @@ type jump struct {
 	revision, incarnation uint64 // of the group, when it jumped
 }
 
-func (j *jump) fields(c *codec) { numbers(c, &j.stored, &j.shown, &j.revision, &j.incarnation) }
+func (j *jump) fields(c *record.Codec) {
+	record.Numbers(c, &j.stored, &j.shown, &j.revision, &j.incarnation)
+}
 
 const (
 	// offsetsPerRevision is more than one transaction can append to a topic.

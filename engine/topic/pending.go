@@ -1,6 +1,10 @@
 package topic
 
-import "cmp"
+import (
+	"cmp"
+
+	"lockstep/engine/record"
+)
 
 // state is the state of a pending message. The numbers are stored.
 type state int
@@ -38,13 +42,13 @@ type delivery struct {
 	reason                string // why, if the message is about to be dead
 }
 
-func (p *pending) fields(c *codec) {
-	numbers(c, &p.state)
-	numbers(c, &p.dueMillis)
-	numbers(c, &p.successor, &p.revision, &p.incarnation)
-	numbers(c, &p.attempts, &p.failures, &p.size)
-	flags(c, &p.copied, &p.failed, &p.returned, &p.acknowledged)
-	texts(c, &p.key, &p.reason)
+func (p *pending) fields(c *record.Codec) {
+	record.Numbers(c, &p.state)
+	record.Numbers(c, &p.dueMillis)
+	record.Numbers(c, &p.successor, &p.revision, &p.incarnation)
+	record.Numbers(c, &p.attempts, &p.failures, &p.size)
+	record.Flags(c, &p.copied, &p.failed, &p.returned, &p.acknowledged)
+	record.Texts(c, &p.key, &p.reason)
 }
 
 func (c *consumer) find(offset uint64) (*pending, bool) {

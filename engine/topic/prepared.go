@@ -2,6 +2,7 @@ package topic
 
 import (
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
@@ -80,14 +81,14 @@ func (r *Reader) Renewal(receipts []string) (op program.Typed, due bool, err err
 }
 
 // EmitPrepared appends a message that had room when it was prepared, even if the topic is full now.
-func EmitPrepared(s Store, env Env, topic string, d Draft) (cost uint64, err error) {
+func EmitPrepared(s record.Store, env Env, topic string, d Draft) (cost uint64, err error) {
 	env.overfill = true
 	return EmitStep(s, env, topic, d)
 }
 
 // AckPrepared acknowledges messages whose receipts were valid when they were prepared, whoever
 // has them now. It passes over those that the consumer has finished or forgotten since.
-func AckPrepared(s Store, env Env, receipts []string) (cost uint64, err error) {
+func AckPrepared(s record.Store, env Env, receipts []string) (cost uint64, err error) {
 	if len(receipts) == 0 {
 		return 0, nil
 	}
@@ -139,7 +140,7 @@ func (l *log) leaseClock() int64 { return l.tx.ClockMillis - l.barredMillis }
 
 // NoteBarrier is called whenever a barrier begins or ends. barred says whether the group had one
 // until now.
-func NoteBarrier(s Store, env Env, barred bool) (cost uint64, err error) {
+func NoteBarrier(s record.Store, env Env, barred bool) (cost uint64, err error) {
 	if !env.Guards {
 		return 0, nil
 	}

@@ -3,6 +3,8 @@ package topic
 import (
 	"encoding/binary"
 	"iter"
+
+	"lockstep/engine/record"
 )
 
 // place orders the records of a queue. Queues by offset leave millis zero.
@@ -25,10 +27,10 @@ type queue struct {
 	stale  bool // the first record was removed, so head is only a lower bound
 }
 
-func (q *queue) fields(c *codec) {
+func (q *queue) fields(c *record.Codec) {
 	q.first()
-	numbers(c, &q.count, &q.head.offset)
-	numbers(c, &q.head.millis)
+	record.Numbers(c, &q.count, &q.head.offset)
+	record.Numbers(c, &q.head.millis)
 }
 
 func (q *queue) bind(tx *txn, prefix []byte, kind byte) {
@@ -38,7 +40,7 @@ func (q *queue) bind(tx *txn, prefix []byte, kind byte) {
 func (q *queue) key(p place) []byte { return numbered(q.prefix, uint64(p.millis), p.offset) }
 
 // add stores a record at a free place.
-func (q *queue) add(p place, r record) {
+func (q *queue) add(p place, r storable) {
 	if q.count == 0 || p.before(q.head) {
 		q.head, q.stale = p, false
 	}

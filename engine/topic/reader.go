@@ -5,17 +5,18 @@ import (
 	"slices"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
 
 // Reader reads the topics of a snapshot. An error that the caller has caused is a *program.Abort.
 type Reader struct {
-	source Source
+	source record.Source
 	env    Env
 }
 
 // NewReader returns a reader of a snapshot.
-func NewReader(s Source, env Env) *Reader { return &Reader{s, env} }
+func NewReader(s record.Source, env Env) *Reader { return &Reader{s, env} }
 
 func (r *Reader) begin() *txn { return &txn{Env: r.env, source: r.source} }
 

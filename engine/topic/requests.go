@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
@@ -34,19 +35,19 @@ func (d Draft) Check() error {
 // drafts is the param of an append.
 type drafts []Draft
 
-func (all *drafts) fields(c *codec) {
-	list(c, (*[]Draft)(all), func(d *Draft, c *codec) {
-		texts(c, &d.ID, &d.Key)
-		texts(c, &d.Value)
-		numbers(c, &d.DelayMillis)
+func (all *drafts) fields(c *record.Codec) {
+	record.List(c, (*[]Draft)(all), func(d *Draft, c *record.Codec) {
+		record.Texts(c, &d.ID, &d.Key)
+		record.Texts(c, &d.Value)
+		record.Numbers(c, &d.DelayMillis)
 	})
 }
 
 // offsets is the param of a discard.
 type offsets []uint64
 
-func (all *offsets) fields(c *codec) {
-	list(c, (*[]uint64)(all), func(offset *uint64, c *codec) { numbers(c, offset) })
+func (all *offsets) fields(c *record.Codec) {
+	record.List(c, (*[]uint64)(all), func(offset *uint64, c *record.Codec) { record.Numbers(c, offset) })
 }
 
 // The operations, which package program declares.
@@ -133,7 +134,7 @@ func (r Ref) operation(name string, params ...value.Value) program.Typed {
 	return program.NewOperation(name, []string{r.Topic, r.Consumer}, params...)
 }
 
-func recordValue(r record) value.Value { return value.OfBytes(string(encode(r))) }
+func recordValue(r storable) value.Value { return value.OfBytes(string(encode(r))) }
 
 func textValue(text string) value.Value { return value.OfString(strings.ToValidUTF8(text, "\uFFFD")) }
 

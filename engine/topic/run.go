@@ -5,12 +5,13 @@ import (
 	"fmt"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
 // Run executes an operation. As with the steps, an error that is a *program.Abort is its outcome,
 // and any other means that the store has failed.
-func Run(s Store, env Env, op *program.Operation, params value.Value) (result value.Value, cost uint64, err error) {
+func Run(s record.Store, env Env, op *program.Operation, params value.Value) (result value.Value, cost uint64, err error) {
 	var answer any
 	cost, err = update(s, env, func(tx *txn) (err error) {
 		answer, err = tx.run(op, arguments{params})
@@ -28,7 +29,7 @@ func Run(s Store, env Env, op *program.Operation, params value.Value) (result va
 }
 
 // EmitStep appends a message within a transaction, or aborts.
-func EmitStep(s Store, env Env, topic string, d Draft) (cost uint64, err error) {
+func EmitStep(s record.Store, env Env, topic string, d Draft) (cost uint64, err error) {
 	return update(s, env, func(tx *txn) error {
 		l, err := tx.log(topic)
 		if err != nil {
@@ -113,7 +114,7 @@ func (a arguments) get(name string) value.Value {
 	return a.object.Field(i)
 }
 
-func (a arguments) decode(name string, r record) error {
+func (a arguments) decode(name string, r storable) error {
 	if !decode([]byte(a.get(name).Str()), r) {
 		return invalid("the param %s is damaged", name)
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"lockstep/engine/record"
 )
 
 // receipt identifies a delivery. A group never uses a revision twice, so a receipt can't match
@@ -140,7 +142,7 @@ func (c *consumer) extendable(p *pending) bool {
 
 // AckStep acknowledges a message within a transaction, or aborts. Empty fields of ref are taken
 // from the receipt.
-func AckStep(s Store, env Env, ref Ref, text string) (cost uint64, err error) {
+func AckStep(s record.Store, env Env, ref Ref, text string) (cost uint64, err error) {
 	return update(s, env, func(tx *txn) error {
 		r, ok := parseReceipt(text)
 		if !ok {

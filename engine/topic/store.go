@@ -8,24 +8,12 @@ import (
 	"strings"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
 
-// Source reads an ordered key-value store. No record is empty.
-type Source interface {
-	// Get returns a record, or nil. The record stays valid and must not be changed.
-	Get(key []byte) ([]byte, error)
-	// Scan visits the records with a prefix, from a key on, until visit returns false. visit
-	// must neither write nor keep its arguments.
-	Scan(prefix, from []byte, visit func(key, record []byte) bool) error
-}
-
-// Store is a Source that a transaction can change.
-type Store interface {
-	Source
-	// Set keeps a record without copying it. A nil record deletes the key.
-	Set(key, record []byte)
-}
+// Source is the name under which package engine still knows record.Source.
+type Source = record.Source
 
 // Env is what this package needs to know of the group.
 type Env struct {
@@ -90,15 +78,15 @@ var errDamaged = errors.New("a record of a topic is damaged or missing")
 // store: after that, reads find nothing, the budget is spent, and end returns the error.
 type txn struct {
 	Env
-	source Source
-	store  Store // nil in a Reader
+	source record.Source
+	store  record.Store // nil in a Reader
 	cost   uint64
 	err    error
 	logs   []*log // that were opened
 }
 
 // update runs f and then stores the topics and consumers that it has changed.
-func update(s Store, env Env, f func(*txn) error) (cost uint64, err error) {
+func update(s record.Store, env Env, f func(*txn) error) (cost uint64, err error) {
 	tx := &txn{Env: env, source: s, store: s}
 	if err = f(tx); err == nil {
 		for _, l := range tx.logs {
@@ -131,7 +119,7 @@ func (tx *txn) charge(fixed uint64, key, raw []byte) {
 }
 
 // load reads a record and returns its stored form, nil if there is none.
-func (tx *txn) load(key []byte, r record) (raw []byte) {
+func (tx *txn) load(key []byte, r storable) (raw []byte) {
 	if tx.err == nil {
 		raw, tx.err = tx.source.Get(key)
 	}
@@ -141,16 +129,16 @@ func (tx *txn) load(key []byte, r record) (raw []byte) {
 	return raw
 }
 
-func (tx *txn) get(key []byte, r record) bool { return tx.load(key, r) != nil }
+func (tx *txn) get(key []byte, r storable) bool { return tx.load(key, r) != nil }
 
 func (tx *txn) set(key, raw []byte) {
 	tx.charge(setCost, key, raw)
 	tx.store.Set(key, raw)
 }
 
-func (tx *txn) put(key []byte, r record) { tx.set(key, encode(r)) }
+func (tx *txn) put(key []byte, r storable) { tx.set(key, encode(r)) }
 
-func (tx *txn) putIfChanged(key []byte, r record, before []byte) {
+func (tx *txn) putIfChanged(key []byte, r storable, before []byte) {
 	if raw := encode(r); !bytes.Equal(raw, before) {
 		tx.set(key, raw)
 	}

@@ -10,14 +10,14 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
 // Host is the group that a Coordinator changes.
 type Host interface {
-	Store
-	// Set deletes the key if the record is nil.
-	Set(key, record []byte)
+	State
+	record.Store
 	// Retain stores an outcome at the present revision.
 	Retain(o outcome.Outcome)
 	// Decide applies or discards the group's own parts.
@@ -182,7 +182,7 @@ func (c *Coordinator) forbid(r *Record) error {
 		return refuse(CodeStale)
 	}
 	c.fence = max(c.fence, r.Revision+1)
-	c.host.Set([]byte{c.reader.Space, keyFence}, appendNumbers(nil, c.fence))
+	c.host.Set([]byte{c.reader.Space, keyFence}, record.AppendNumbers(nil, c.fence))
 	r.Status = Aborted
 	return c.decideOwn(r)
 }
@@ -231,14 +231,14 @@ func (r *Record) Decision() participant.Decide {
 // finish skips attempts that somebody else has finished.
 func (c *Coordinator) finish(list []byte) {
 	var room [MaxParts]uint64
-	for d := (decoder{src: list}); len(d.src) > 0; {
-		id, attempt := entry.ID{Key: d.text(), Caller: d.text()}, d.text()
-		revisions := room[:d.upTo(MaxParts)]
+	for d := record.NewDecoder(list); len(d.Rest()) > 0; {
+		id, attempt := entry.ID{Key: d.Text(), Caller: d.Text()}, d.Text()
+		revisions := room[:d.UpTo(MaxParts)]
 		for i := range revisions {
-			revisions[i] = d.number()
+			revisions[i] = d.Number()
 		}
 		r := c.open[id]
-		if d.bad || r == nil || r.Attempt != attempt || !r.Status.Decided() || len(r.Parts) != len(revisions) {
+		if d.Failed() || r == nil || r.Attempt != attempt || !r.Status.Decided() || len(r.Parts) != len(revisions) {
 			continue
 		}
 		r = r.Clone()

@@ -12,6 +12,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
@@ -86,7 +87,7 @@ func (m *memory) step(t *testing.T, step string) string {
 	case "detach":
 		c.Detach()
 	case "finish":
-		c.finish(appendNumbers(appendTexts(nil, r.ID.Key, r.ID.Caller, r.Attempt), 2, 9, 12))
+		c.finish(record.AppendNumbers(record.AppendTexts(nil, r.ID.Key, r.ID.Caller, r.Attempt), uint64(2), 9, 12))
 	default:
 		shape := value.NewShape("params", []string{"hold", "incarnation", "record"})
 		params := []value.Value{value.OfInt(2 * PrepareMillis), value.OfUint(incarnation), value.OfBytes(string(r.Encode()))}

@@ -1,8 +1,9 @@
 package coordinator
 
 import (
-	"encoding/binary"
 	"errors"
+
+	"lockstep/engine/record"
 )
 
 // ErrCorrupt reports that bytes are not a record.
@@ -25,92 +26,48 @@ func (r *Record) Encode() []byte {
 		head |= flagFailure
 	}
 	b := append(make([]byte, 0, r.Size()), head)
-	b = appendTexts(b, r.ID.Key, r.ID.Caller, r.Attempt, r.Coordinator.Name)
-	b = appendTexts(b, r.Fingerprint[:])
-	b = appendNumbers(b, r.Coordinator.Shard, r.Revision, r.Incarnation, uint64(r.SinceMillis), uint64(r.DeadlineMillis), uint64(len(r.Parts)))
+	b = record.AppendTexts(b, r.ID.Key, r.ID.Caller, r.Attempt, r.Coordinator.Name)
+	b = record.AppendTexts(b, r.Fingerprint[:])
+	b = record.AppendNumbers(b, r.Coordinator.Shard, r.Revision, r.Incarnation, uint64(r.SinceMillis), uint64(r.DeadlineMillis), uint64(len(r.Parts)))
 	for i := range r.Parts {
 		p := &r.Parts[i]
-		b = appendTexts(appendTexts(b, p.Group.Name, p.As), p.Document, p.Result)
-		b = appendNumbers(b, p.Group.Shard, p.PreparedAt, p.Revision)
+		b = record.AppendTexts(record.AppendTexts(b, p.Group.Name, p.As), p.Document, p.Result)
+		b = record.AppendNumbers(b, p.Group.Shard, p.PreparedAt, p.Revision)
 	}
 	if f := r.Failure; f != nil {
-		b = appendTexts(appendNumbers(b, uint64(f.Part+1)), f.Code, f.Step, f.Message)
+		b = record.AppendTexts(record.AppendNumbers(b, uint64(f.Part+1)), f.Code, f.Step, f.Message)
 	}
 	return b
 }
 
 // Decode reads a record. Its documents and results refer to src.
 func Decode(src []byte) (*Record, error) {
-	d := decoder{src: src}
-	head := d.upTo(statusMask | flagFinished | flagFailure)
+	d := record.NewDecoder(src)
+	head := d.UpTo(statusMask | flagFinished | flagFailure)
 	r := &Record{Status: Status(head & statusMask), Finished: head&flagFinished != 0}
-	r.ID.Key, r.ID.Caller, r.Attempt, r.Coordinator.Name = d.text(), d.text(), d.text(), d.text()
-	copy(r.Fingerprint[:], d.bytes())
-	r.Coordinator.Shard, r.Revision, r.Incarnation = d.number(), d.number(), d.number()
-	r.SinceMillis, r.DeadlineMillis = int64(d.number()), int64(d.number())
-	r.Parts = make([]Part, d.upTo(MaxParts))
+	r.ID.Key, r.ID.Caller, r.Attempt, r.Coordinator.Name = d.Text(), d.Text(), d.Text(), d.Text()
+	copy(r.Fingerprint[:], d.Bytes())
+	r.Coordinator.Shard, r.Revision, r.Incarnation = d.Number(), d.Number(), d.Number()
+	r.SinceMillis, r.DeadlineMillis = int64(d.Number()), int64(d.Number())
+	r.Parts = make([]Part, d.UpTo(MaxParts))
 	for i := range r.Parts {
 		p := &r.Parts[i]
-		p.Group.Name, p.As, p.Document, p.Result = d.text(), d.text(), d.bytes(), d.bytes()
-		p.Group.Shard, p.PreparedAt, p.Revision = d.number(), d.number(), d.number()
+		p.Group.Name, p.As, p.Document, p.Result = d.Text(), d.Text(), nilIfEmpty(d.Bytes()), nilIfEmpty(d.Bytes())
+		p.Group.Shard, p.PreparedAt, p.Revision = d.Number(), d.Number(), d.Number()
 	}
 	if head&flagFailure != 0 {
-		r.Failure = &Failure{Part: d.upTo(len(r.Parts)) - 1, Code: d.text(), Step: d.text(), Message: d.text()}
+		r.Failure = &Failure{Part: int(d.UpTo(uint64(len(r.Parts)))) - 1, Code: d.Text(), Step: d.Text(), Message: d.Text()}
 	}
-	if d.bad || len(d.src) > 0 || r.ID.Key == "" {
+	if !d.Done() || r.ID.Key == "" {
 		return nil, ErrCorrupt
 	}
 	return r, nil
 }
 
-func appendTexts[T string | []byte](dst []byte, texts ...T) []byte {
-	for _, t := range texts {
-		dst = append(binary.AppendUvarint(dst, uint64(len(t))), t...)
-	}
-	return dst
-}
-
-func appendNumbers(dst []byte, numbers ...uint64) []byte {
-	for _, n := range numbers {
-		dst = binary.AppendUvarint(dst, n)
-	}
-	return dst
-}
-
-// decoder returns zeros after an error.
-type decoder struct {
-	src []byte
-	bad bool
-}
-
-func (d *decoder) fail() { d.src, d.bad = nil, true }
-
-func (d *decoder) number() uint64 {
-	v, n := binary.Uvarint(d.src)
-	if n <= 0 {
-		d.fail()
-		return 0
-	}
-	d.src = d.src[n:]
-	return v
-}
-
-func (d *decoder) upTo(limit int) int {
-	n := d.number()
-	if n > uint64(limit) {
-		d.fail()
-		return 0
-	}
-	return int(n)
-}
-
-func (d *decoder) bytes() (b []byte) {
-	if n := d.number(); n > uint64(len(d.src)) {
-		d.fail()
-	} else if n > 0 {
-		b, d.src = d.src[:n:n], d.src[n:]
+// nilIfEmpty keeps a missing document or result nil, as it was before it was stored.
+func nilIfEmpty(b []byte) []byte {
+	if len(b) == 0 {
+		return nil
 	}
 	return b
 }
-
-func (d *decoder) text() string { return string(d.bytes()) }

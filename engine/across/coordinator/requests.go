@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
@@ -62,9 +63,9 @@ func Adopt(manifest *Record, incarnation uint64) program.Typed {
 func Finish(records []*Record) program.Typed {
 	var b []byte
 	for _, r := range records {
-		b = appendNumbers(appendTexts(b, r.ID.Key, r.ID.Caller, r.Attempt), uint64(len(r.Parts)))
+		b = record.AppendNumbers(record.AppendTexts(b, r.ID.Key, r.ID.Caller, r.Attempt), uint64(len(r.Parts)))
 		for i := range r.Parts {
-			b = appendNumbers(b, r.Parts[i].Revision)
+			b = record.AppendNumbers(b, r.Parts[i].Revision)
 		}
 	}
 	return program.NewOperation(opFinish, nil, value.OfBytes(string(b))).Own()

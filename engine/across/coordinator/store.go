@@ -5,6 +5,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
+	"lockstep/engine/record"
 )
 
 // The second byte of a key. The first is the engine's key space for this package.
@@ -13,23 +14,21 @@ const (
 	keyFence  = 'f'
 )
 
-// Store reads a group's state.
-type Store interface {
-	// Get returns nil if there is no such key.
-	Get(key []byte) ([]byte, error)
-	Scan(prefix, from []byte, visit func(key, record []byte) bool) error
+// State reads the records and outcomes of a group.
+type State interface {
+	record.Source
 	Outcome(id entry.ID) (outcome.Outcome, bool, error)
 }
 
-// Reader finds records in a Store.
+// Reader finds records in a State.
 type Reader struct {
-	Store Store
+	Store State
 	Space byte
 }
 
 func (rd Reader) key(id entry.ID) []byte {
 	key := append(make([]byte, 0, 8+len(id.Key)+len(id.Caller)), rd.Space, keyRecord)
-	return appendTexts(key, id.Key, id.Caller)
+	return record.AppendTexts(key, id.Key, id.Caller)
 }
 
 // detailsID names the outcome that has a finished record. It is retained exactly as long as the

@@ -3,6 +3,7 @@ package participant
 import (
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 )
 
 // The operations that follow a recovery.
@@ -44,20 +45,20 @@ type Repair struct {
 // Operation returns the request in the form for the log.
 func (r Repair) Operation() program.Typed { return operation(OpRepair, &r) }
 
-func (l *Loss) fields(c *codec) {
-	numbers(c, &l.Revision)
+func (l *Loss) fields(c *record.Codec) {
+	record.Numbers(c, &l.Revision)
 	idFields(&l.ID, c)
-	texts(c, &l.Coordinator)
-	numbers(c, &l.SinceMillis)
-	list(c, &l.Documents, func(d *[]byte, c *codec) { texts(c, d) })
+	record.Texts(c, &l.Coordinator)
+	record.Numbers(c, &l.SinceMillis)
+	record.List(c, &l.Documents, func(d *[]byte, c *record.Codec) { record.Texts(c, d) })
 }
 
-func (r *Report) fields(c *codec) {
-	list(c, &r.Losses, (*Loss).fields)
-	numbers(c, &r.Searched)
+func (r *Report) fields(c *record.Codec) {
+	record.List(c, &r.Losses, (*Loss).fields)
+	record.Numbers(c, &r.Searched)
 }
 
-func (r *Repair) fields(c *codec) {
-	numbers(c, &r.Revision)
-	texts(c, &r.Attempt)
+func (r *Repair) fields(c *record.Codec) {
+	record.Numbers(c, &r.Revision)
+	record.Texts(c, &r.Attempt)
 }

@@ -1,6 +1,9 @@
 package participant
 
-import "lockstep/engine/entry"
+import (
+	"lockstep/engine/entry"
+	"lockstep/engine/record"
+)
 
 // Prepared has all parts that one attempt has prepared in a group.
 type Prepared struct {
@@ -43,75 +46,75 @@ type Receipt struct {
 	Manifest []byte
 }
 
-func (p *Prepared) fields(c *codec) {
-	texts(c, &p.Attempt)
+func (p *Prepared) fields(c *record.Codec) {
+	record.Texts(c, &p.Attempt)
 	idFields(&p.ID, c)
-	texts(c, &p.Note)
-	numbers(c, &p.SinceMillis)
-	numbers(c, &p.Revision)
-	list(c, &p.Parts, func(n *int, c *codec) { numbers(c, n) })
-	list(c, &p.Marks, (*Mark).fields)
-	list(c, &p.Rows, (*Write).fields)
-	list(c, &p.Entries, (*Write).fields)
-	list(c, &p.Messages, (*Message).fields)
-	list(c, &p.Acks, func(s *string, c *codec) { texts(c, s) })
-	numbers(c, &p.Emitted)
-	texts(c, &p.Feed)
-	if len(p.Timers) > 0 || c.reading && len(c.buf) > 0 { // records from before timers end here
-		list(c, &p.Timers, (*Write).fields)
+	record.Texts(c, &p.Note)
+	record.Numbers(c, &p.SinceMillis)
+	record.Numbers(c, &p.Revision)
+	record.List(c, &p.Parts, func(n *int, c *record.Codec) { record.Numbers(c, n) })
+	record.List(c, &p.Marks, (*Mark).fields)
+	record.List(c, &p.Rows, (*Write).fields)
+	record.List(c, &p.Entries, (*Write).fields)
+	record.List(c, &p.Messages, (*Message).fields)
+	record.List(c, &p.Acks, func(s *string, c *record.Codec) { record.Texts(c, s) })
+	record.Numbers(c, &p.Emitted)
+	record.Texts(c, &p.Feed)
+	if len(p.Timers) > 0 || c.More() { // records from before timers end here
+		record.List(c, &p.Timers, (*Write).fields)
 	}
 }
 
-func (w *Write) fields(c *codec) {
-	texts(c, &w.Key)
+func (w *Write) fields(c *record.Codec) {
+	record.Texts(c, &w.Key)
 	present := w.Value != nil
-	if c.flag(&present); present {
-		texts(c, &w.Value)
+	if flag(c, &present); present {
+		record.Texts(c, &w.Value)
 	}
 }
 
-func (m *Message) fields(c *codec) {
-	texts(c, &m.Topic, &m.Key)
-	texts(c, &m.Value)
-	numbers(c, &m.DelayMillis)
+func (m *Message) fields(c *record.Codec) {
+	record.Texts(c, &m.Topic, &m.Key)
+	record.Texts(c, &m.Value)
+	record.Numbers(c, &m.DelayMillis)
 }
 
-func (m *Mark) fields(c *codec) {
-	numbers(c, &m.Kind)
-	numbers(c, &m.Mode)
-	texts(c, &m.Key)
+func (m *Mark) fields(c *record.Codec) {
+	record.Numbers(c, &m.Kind)
+	record.Numbers(c, &m.Mode)
+	record.Texts(c, &m.Key)
 }
 
-func (r *Receipt) fields(c *codec) {
-	texts(c, &r.Attempt, (*string)(&r.Status))
-	numbers(c, &r.Revision)
-	numbers(c, &r.Parts)
-	texts(c, &r.Manifest)
+func (r *Receipt) fields(c *record.Codec) {
+	record.Texts(c, &r.Attempt, (*string)(&r.Status))
+	record.Numbers(c, &r.Revision)
+	record.Numbers(c, &r.Parts)
+	record.Texts(c, &r.Manifest)
 }
 
-func (p *Prepare) fields(c *codec) {
-	texts(c, &p.Attempt, &p.Token)
+func (p *Prepare) fields(c *record.Codec) {
+	record.Texts(c, &p.Attempt, &p.Token)
 	idFields(&p.ID, c)
-	c.flag(&p.Waits)
-	numbers(c, &p.Index, &p.Program.Proc)
-	texts(c, &p.Note, &p.Program.Source, &p.Program.Params)
+	flag(c, &p.Waits)
+	record.Numbers(c, &p.Index, &p.Program.Proc)
+	record.Texts(c, &p.Note, &p.Program.Source, &p.Program.Params)
 }
 
-func (d *Decide) fields(c *codec) {
-	texts(c, &d.Attempt)
-	c.flag(&d.Commit)
-	texts(c, &d.Manifest)
+func (d *Decide) fields(c *record.Codec) {
+	record.Texts(c, &d.Attempt)
+	flag(c, &d.Commit)
+	record.Texts(c, &d.Manifest)
 }
 
-func (cs *Claims) fields(c *codec) {
-	list(c, &cs.list, func(x *claim, c *codec) {
+func (cs *Claims) fields(c *record.Codec) {
+	record.List(c, &cs.list, func(x *claim, c *record.Codec) {
 		x.Mark.fields(c)
-		c.flag(&x.byPart)
-		numbers(c, &x.untilMillis)
+		flag(c, &x.byPart)
+		record.Numbers(c, &x.untilMillis)
 	})
 }
 
-func idFields(id *entry.ID, c *codec) {
-	numbers(c, &id.Session, &id.Counter)
-	texts(c, &id.Key, &id.Caller)
+func idFields(id *entry.ID, c *record.Codec) {
+	record.Numbers(c, &id.Session, &id.Counter)
+	record.Texts(c, &id.Key, &id.Caller)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/engine/record"
 	"lockstep/policy/supervision"
 	"lockstep/router/node/clock"
 )
@@ -49,14 +50,14 @@ func appendFrame(dst []byte, b *supervision.Beat, s payload) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, b.Boot)
 	dst = binary.AppendUvarint(dst, b.Sequence)
 	dst = appendSpan(dst, b.Stalled)
-	dst = appendText(dst, b.From)
+	dst = record.AppendTexts(dst, b.From)
 	dst = binary.AppendUvarint(dst, uint64(len(b.Hears)))
 	for _, h := range b.Hears {
 		var flags byte
 		if h.HearsYou {
 			flags = flagHearsYou
 		}
-		dst = appendSpan(appendText(append(dst, flags), h.Node), h.Age)
+		dst = appendSpan(record.AppendTexts(append(dst, flags), h.Node), h.Age)
 	}
 	if !s.clock.Wall.IsZero() {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(s.clock.Wall.UnixNano()))
@@ -66,10 +67,6 @@ func appendFrame(dst []byte, b *supervision.Beat, s payload) []byte {
 	return append(dst, s.report...)
 }
 
-func appendText(dst []byte, s string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
-}
-
 func appendSpan(dst []byte, d time.Duration) []byte {
 	return binary.AppendUvarint(dst, uint64(max(d, 0)/time.Microsecond))
 }
@@ -77,87 +74,45 @@ func appendSpan(dst []byte, d time.Duration) []byte {
 // decodeFrame reads a heartbeat. The report refers to the bytes of src. It allocates no more than
 // in proportion to src.
 func decodeFrame(src []byte, b *supervision.Beat) (s payload, err error) {
-	d := decoder{src: src}
-	version, flags := d.byte(), d.byte()
-	*b = supervision.Beat{Boot: d.fixed(), Sequence: d.number(), Stalled: d.span(), From: d.text()}
-	count := d.number()
-	if version != wireVersion || flags&^(flagReport|flagClock) != 0 || count > maxHears || count > uint64(len(d.src)) {
+	d := decoder{record.NewDecoder(src)}
+	version, flags := d.Byte(), d.Byte()
+	*b = supervision.Beat{Boot: d.fixed(), Sequence: d.Number(), Stalled: d.span(), From: d.TextUpTo(maxName)}
+	count := d.Number()
+	if version != wireVersion || flags&^(flagReport|flagClock) != 0 || count > maxHears || count > uint64(len(d.Rest())) {
 		return payload{}, fmt.Errorf("%w: its head", ErrFrame)
 	}
 	for range count {
-		flags := d.byte()
-		b.Hears = append(b.Hears, supervision.Hearing{Node: d.text(), Age: d.span(), HearsYou: flags&flagHearsYou != 0})
-		d.bad = d.bad || flags&^flagHearsYou != 0
+		flags := d.Byte()
+		b.Hears = append(b.Hears, supervision.Hearing{Node: d.TextUpTo(maxName), Age: d.span(), HearsYou: flags&flagHearsYou != 0})
+		if flags&^flagHearsYou != 0 {
+			d.Fail()
+		}
 	}
 	if flags&flagClock != 0 {
-		s.clock = clock.Reading{Wall: time.Unix(0, int64(d.fixed())), Agreed: time.Unix(0, int64(d.fixed())), Known: d.count()}
+		s.clock = clock.Reading{Wall: time.Unix(0, int64(d.fixed())), Agreed: time.Unix(0, int64(d.fixed())), Known: int(d.UpTo(maxHears + 1))}
 	}
 	switch {
-	case d.bad || b.From == "" || b.Boot == 0:
+	case d.Failed() || b.From == "" || b.Boot == 0:
 		return payload{}, fmt.Errorf("%w: its fields", ErrFrame)
-	case flags&flagReport == 0 && len(d.src) > 0, len(d.src) > maxReport:
-		return payload{}, fmt.Errorf("%w: %d bytes after it", ErrFrame, len(d.src))
+	case flags&flagReport == 0 && len(d.Rest()) > 0, len(d.Rest()) > maxReport:
+		return payload{}, fmt.Errorf("%w: %d bytes after it", ErrFrame, len(d.Rest()))
 	case flags&flagReport == 0:
 		return s, nil
 	}
-	s.report = d.src[:len(d.src):len(d.src)]
+	s.report = d.Fixed(len(d.Rest()))
 	return s, nil
 }
 
-// decoder reads fields. After an error it returns zeros.
-type decoder struct {
-	src []byte
-	bad bool
-}
+// decoder adds the kinds of fields that only heartbeats have.
+type decoder struct{ record.Decoder }
 
-func (d *decoder) take(n int) []byte {
-	if d.bad || n > len(d.src) {
-		d.src, d.bad = nil, true
-		return make([]byte, min(n, 8))
-	}
-	b := d.src[:n]
-	d.src = d.src[n:]
-	return b
-}
-
-func (d *decoder) byte() byte    { return d.take(1)[0] }
-func (d *decoder) fixed() uint64 { return binary.LittleEndian.Uint64(d.take(8)) }
-
-func (d *decoder) number() uint64 {
-	v, n := binary.Uvarint(d.src)
-	if d.bad || n <= 0 {
-		d.src, d.bad = nil, true
-		return 0
-	}
-	d.src = d.src[n:]
-	return v
-}
-
-// count reads a number of nodes.
-func (d *decoder) count() int {
-	n := d.number()
-	if n > maxHears+1 {
-		d.bad = true
-		return 0
-	}
-	return int(n)
+func (d *decoder) fixed() uint64 {
+	var b [8]byte
+	copy(b[:], d.Fixed(len(b)))
+	return binary.LittleEndian.Uint64(b[:])
 }
 
 // span reads a duration of at most a year.
 func (d *decoder) span() time.Duration {
-	us := d.number()
-	if us > uint64(366*24*time.Hour/time.Microsecond) {
-		d.bad = true
-		return 0
-	}
-	return time.Duration(us) * time.Microsecond
-}
-
-func (d *decoder) text() string {
-	n := d.number()
-	if n > maxName || n > uint64(len(d.src)) {
-		d.src, d.bad = nil, true
-		return ""
-	}
-	return string(d.take(int(n)))
+	return time.Duration(d.UpTo(uint64(366*24*time.Hour/time.Microsecond))) * time.Microsecond
 }
