@@ -4,7 +4,7 @@
 //
 // The encoding of a column is never a prefix of another encoding of the same column. So a
 // tuple can simply be the concatenation of its columns, and the tuples with given first
-// columns are exactly those with the corresponding prefix (PrefixEnd returns its end).
+// columns are exactly those with the corresponding prefix.
 //
 // # The encoding
 //

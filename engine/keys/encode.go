@@ -68,22 +68,6 @@ func AppendTuple(dst []byte, vals []value.Value) []byte {
 	return dst
 }
 
-// PrefixEnd appends the first byte string after all those that begin with prefix, as the
-// end of a range. If there is none, because the prefix is empty or only has bytes ff, it
-// appends nothing. The encoding of a column always has an end.
-func PrefixEnd(dst, prefix []byte) []byte {
-	end := len(prefix)
-	for end > 0 && prefix[end-1] == 0xff {
-		end--
-	}
-	if end == 0 {
-		return dst
-	}
-	dst = append(dst, prefix[:end]...)
-	dst[len(dst)-1]++
-	return dst
-}
-
 func appendInt(dst []byte, i int64) []byte {
 	switch {
 	case i >= minShortInt && i <= maxShortInt:

@@ -136,26 +136,6 @@ func TestNoEncodingBeginsAnother(t *testing.T) {
 	})
 }
 
-func TestPrefixEndBoundsThePrefix(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		k, a, b := tuples(t)
-		n := rapid.IntRange(1, len(k)).Draw(t, "length of the prefix")
-		prefix := keys.AppendTuple(nil, a[:n])
-		end := keys.PrefixEnd([]byte("x"), prefix)[1:]
-		key := keys.AppendTuple(nil, b)
-		within := bytes.Compare(key, prefix) >= 0 && bytes.Compare(key, end) < 0
-		if want := bytes.HasPrefix(key, prefix); within != want || len(end) == 0 {
-			t.Fatalf("%x is between %x and %x: %v, want %v", key, prefix, end, within, want)
-		}
-	})
-	if end := keys.PrefixEnd(nil, []byte{1, 0xff, 0xff}); !bytes.Equal(end, []byte{2}) {
-		t.Errorf("the end is %x", end)
-	}
-	if end := keys.PrefixEnd(nil, []byte{0xff}); len(end) != 0 {
-		t.Errorf("the end is %x", end)
-	}
-}
-
 // A key has only one encoding. Otherwise the same row could be stored twice.
 func TestDecodeRefuses(t *testing.T) {
 	for _, c := range []struct {

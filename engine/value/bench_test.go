@@ -74,10 +74,11 @@ func BenchmarkAppendBinary(b *testing.B) {
 func BenchmarkDecodeObject(b *testing.B) {
 	b.ReportAllocs()
 	v := account()
-	bin := value.AppendBinary(nil, v)
+	bin, form := value.AppendBinary(nil, v), &value.Form{Shape: v.Shape()}
 	b.SetBytes(int64(len(bin)))
 	for b.Loop() {
-		if _, err := value.DecodeObject(bin, v.Shape()); err != nil {
+		d := value.NewDecoder(bin)
+		if _, err := d.Next(form); err != nil {
 			b.Fatal(err)
 		}
 	}

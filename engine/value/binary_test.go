@@ -52,17 +52,12 @@ func TestBinaryRoundTripOfObjects(t *testing.T) {
 	})
 }
 
-// MeasureBinary agrees with Size, without creating the value.
-func TestMeasureBinary(t *testing.T) {
+func TestValuesThatAreCutShortAreRefused(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := anyValue(3).Draw(t, "value")
 		b := value.AppendBinary(nil, v)
-		nodes, text, err := value.MeasureBinary(b)
-		if want := v.Size(); err != nil || nodes != want.Nodes || text != want.Bytes {
-			t.Fatalf("measured %d values with %d bytes, size %v, error %v", nodes, text, want, err)
-		}
 		cut := rapid.IntRange(0, len(b)-1).Draw(t, "cut")
-		if _, _, err := value.MeasureBinary(b[:cut]); !errors.Is(err, value.ErrTruncated) {
+		if _, err := value.SkipBinary(b[:cut]); !errors.Is(err, value.ErrTruncated) {
 			t.Fatalf("cut short at %d: error %v", cut, err)
 		}
 		if _, _, err := value.DecodeBinary(b[:cut]); !errors.Is(err, value.ErrTruncated) {
@@ -74,11 +69,12 @@ func TestMeasureBinary(t *testing.T) {
 func TestDecodeObject(t *testing.T) {
 	v := value.OfObject(lineShape, []value.Value{value.OfInt(3), value.OfString("tea")})
 	b := value.AppendBinary(nil, v)
-	got, err := value.DecodeObject(b, lineShape)
+	form := &value.Form{Shape: lineShape}
+	got, _, err := value.DecodeForm(b, form)
 	if err != nil || !value.Equal(got, v) {
 		t.Fatalf("read back %s, error %v", value.AppendJSON(nil, got), err)
 	}
-	if null, err := value.DecodeObject(value.AppendBinary(nil, value.Value{}), lineShape); err != nil || !null.IsNull() {
+	if null, _, err := value.DecodeForm(value.AppendBinary(nil, value.Value{}), form); err != nil || !null.IsNull() {
 		t.Errorf("null in an object's place: %v, error %v", null, err)
 	}
 	for _, c := range []struct {
@@ -88,11 +84,10 @@ func TestDecodeObject(t *testing.T) {
 	}{
 		{"another shape", value.AppendBinary(nil, value.OfObject(value.NewShape("x", []string{"a"}), make([]value.Value, 1))), value.ErrShape},
 		{"a scalar", value.AppendBinary(nil, value.OfInt(1)), value.ErrShape},
-		{"a tail", append(bytes.Clone(b), 0), value.ErrTrailing},
 		{"cut short", b[:len(b)-1], value.ErrTruncated},
 		{"nothing", nil, value.ErrTruncated},
 	} {
-		if _, err := value.DecodeObject(c.b, lineShape); !errors.Is(err, c.want) {
+		if _, _, err := value.DecodeForm(c.b, form); !errors.Is(err, c.want) {
 			t.Errorf("%s: error %v, want %v", c.name, err, c.want)
 		}
 	}

@@ -38,41 +38,11 @@ func DecodeForm(src []byte, form *Form) (v Value, rest []byte, err error) {
 	return v, src[d.at:], err
 }
 
-// DecodeObject decodes src, which must be exactly one object or null. The object's
-// strings share one copy of src.
-func DecodeObject(src []byte, shape *Shape) (Value, error) {
-	d := NewDecoder(src)
-	form := Form{Shape: shape}
-	v, err := d.Next(&form)
-	if err == nil && !d.Done() {
-		err = ErrTrailing
-	}
-	return v, err
-}
-
 // SkipBinary returns the bytes after the value at the start of src, without decoding it.
 func SkipBinary(src []byte) (rest []byte, err error) {
 	d := Decoder{src: view(src), budget: len(src)}
 	err = d.Skip()
 	return src[d.at:], err
-}
-
-// MeasureBinary returns the number of values (including map keys) and the bytes of text
-// and binary data in the value at the start of src, without creating it. So values from
-// outside that would be TooLarge can be rejected cheaply. Field names, which Size
-// includes, are not part of encoded objects.
-func MeasureBinary(src []byte) (nodes, bytes int, err error) {
-	d := Decoder{src: view(src), budget: len(src)}
-	for pending := 1; pending > 0; pending-- {
-		parts, text, err := d.skipOne()
-		if err != nil {
-			return 0, 0, err
-		}
-		pending += parts
-		nodes++
-		bytes += text
-	}
-	return nodes, bytes, nil
 }
 
 // Decoder decodes consecutive values, such as the columns of a row. All their strings
@@ -345,7 +315,7 @@ func (d *Decoder) Skip() error {
 	// pending is the number of values that remain to be skipped. Without recursion, deep
 	// nesting can't exhaust the stack.
 	for pending := 1; pending > 0; pending-- {
-		parts, _, err := d.skipOne()
+		parts, err := d.skipOne()
 		if err != nil {
 			return err
 		}
@@ -354,47 +324,44 @@ func (d *Decoder) Skip() error {
 	return nil
 }
 
-// skipOne skips a tag and its content. It returns how many values follow as its parts,
-// and the length of its text.
-func (d *Decoder) skipOne() (parts, text int, err error) {
+// skipOne skips a tag and its content. It returns how many values follow as its parts.
+func (d *Decoder) skipOne() (parts int, err error) {
 	if d.at >= len(d.src) {
-		return 0, 0, ErrTruncated
+		return 0, ErrTruncated
 	}
 	tag := d.src[d.at]
 	d.at++
 	switch {
 	case tag >= tagShortString:
-		n := int(tag &^ tagShortString)
-		return 0, n, d.advance(uint64(n))
+		return 0, d.advance(uint64(tag &^ tagShortString))
 	case tag >= tagSmallInt || tag <= tagTrue:
-		return 0, 0, nil
+		return 0, nil
 	}
 	switch tag {
 	case tagDouble:
-		return 0, 0, d.advance(8)
+		return 0, d.advance(8)
 	case tagString, tagBytes:
 		n, err := d.Uvarint()
 		if err != nil {
-			return 0, 0, err
+			return 0, err
 		}
-		return 0, int(n), d.advance(n)
+		return 0, d.advance(n)
 	case tagTimestamp:
 		if _, err := d.Uvarint(); err != nil {
-			return 0, 0, err
+			return 0, err
 		}
 		_, err = d.Uvarint()
-		return 0, 0, err
+		return 0, err
 	case tagList, tagObject:
-		parts, err = d.count(1)
-		return parts, 0, err
+		return d.count(1)
 	case tagMap:
 		entries, err := d.count(2)
-		return 2 * entries, 0, err
+		return 2 * entries, err
 	case tagInt, tagJSONInt, tagUint, tagDuration:
 		_, err = d.Uvarint()
-		return 0, 0, err
+		return 0, err
 	}
-	return 0, 0, ErrEncoding
+	return 0, ErrEncoding
 }
 
 // advance skips n bytes.

@@ -25,6 +25,4 @@ var (
 	// ErrShape: there is an object where none is expected, or the other way round, or it
 	// has the wrong number of fields.
 	ErrShape = errors.New("value: object does not have the shape expected")
-	// ErrTrailing: there are more bytes after the value.
-	ErrTrailing = errors.New("value: bytes left over after the encoding")
 )
