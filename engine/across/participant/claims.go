@@ -2,6 +2,16 @@ package participant
 
 import "slices"
 
+// These limits are part of the meaning of the log.
+const (
+	// claimMillis is how long a claim lasts unless its request is sent again.
+	claimMillis = 250
+	maxClaims   = 64
+	// briefMillis is the age up to which a part is expected to end soon. A transaction that
+	// meets an older one leaves no claim, because that would stop others in vain.
+	briefMillis = 1000
+)
+
 // claim is a use that a held request waits for. It has no owner: any request of the same
 // sort with that use redeems it.
 type claim struct {

@@ -49,6 +49,15 @@ func Distinct(marks []Mark) []Mark {
 	return slices.Compact(marks)
 }
 
+// These limits are part of the meaning of the log.
+const (
+	// MaxBytes limits the record of one attempt in one group.
+	MaxBytes = 32 << 20
+	// maxAttempts and maxTotalBytes limit all records together, because they stay in memory.
+	maxAttempts   = 10_000
+	maxTotalBytes = 256 << 20
+)
+
 // Set has the prepared attempts of a group. The zero value is empty. No answer depends on the
 // order in which they were added.
 type Set struct {
