@@ -125,9 +125,9 @@ func (c *Coordinator) begin(r *Record, now int64) error {
 
 // checkID refuses a record whose id is in use.
 func (c *Coordinator) checkID(r *Record) error {
-	fingerprint, used, err := c.user(r.ID)
+	fingerprint, used, err := c.fingerprintOf(r.ID)
 	if !used && err == nil && r.ID.Caller != "" { // it may have been sent before the group knew callers
-		fingerprint, used, err = c.user(entry.ID{Key: r.ID.Key})
+		fingerprint, used, err = c.fingerprintOf(entry.ID{Key: r.ID.Key})
 		used = used && fingerprint == r.Fingerprint
 	}
 	switch {
@@ -139,8 +139,8 @@ func (c *Coordinator) checkID(r *Record) error {
 	return refuse(CodeReused)
 }
 
-// user returns the fingerprint of the document that uses an id.
-func (c *Coordinator) user(id entry.ID) (entry.Fingerprint, bool, error) {
+// fingerprintOf returns the fingerprint of the document that uses an id.
+func (c *Coordinator) fingerprintOf(id entry.ID) (entry.Fingerprint, bool, error) {
 	if r := c.open[id]; r != nil {
 		return r.Fingerprint, true, nil
 	}

@@ -1,9 +1,12 @@
 // Package participant has what a group keeps when it takes part in a transaction across groups.
-// Package engine executes its two operations.
+// Package engine executes its operations. Package coordinator is the other side of the protocol.
 //
 // A [Prepare] runs a part, sets its changes aside in a [Prepared] record, and marks what it
 // used. A [Decide] applies or discards these changes and leaves a [Receipt]. It can't fail,
 // because the marks have kept everything as the part saw it.
+//
+// A recovery may lose parts that were committed. A [Report] lists each such [Loss], and a
+// [Repair] takes it off the list.
 //
 // # Marks
 //

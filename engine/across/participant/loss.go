@@ -36,7 +36,7 @@ type Report struct {
 // Operation returns the request in the form for the log.
 func (r Report) Operation() program.Typed { return operation(OpReport, &r) }
 
-// Repair takes a loss off the list and commits its replacement in one step, so that happens once.
+// Repair takes a loss off the list and commits its replacement in one step, so it can't happen twice.
 type Repair struct {
 	Revision uint64
 	Attempt  string // which has prepared the documents again; empty if they are discarded

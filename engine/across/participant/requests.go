@@ -25,7 +25,7 @@ type Prepare struct {
 	Index   int      // of the part; ascending within a group
 	ID      entry.ID // of the whole transaction, with its caller
 	Token   string   // the id of the caller's token
-	Note    []byte   // the coordinator's own; that of the first part is kept
+	Note    []byte   // opaque, from the coordinator; that of the first part is kept
 	// Waits lets a held prepare leave a claim. Only a sender that visits the groups in a
 	// fixed order may set it, or claims in different groups would wait for each other.
 	Waits   bool
@@ -53,7 +53,7 @@ func (p *Prepare) Item() *entry.Item {
 type Decide struct {
 	Attempt  string
 	Commit   bool
-	Manifest []byte // the coordinator's own, for the receipt
+	Manifest []byte // opaque, from the coordinator; the receipt keeps it
 }
 
 // Operation returns the request in the form for the log.
@@ -63,7 +63,7 @@ func operation(name string, request Record) program.Typed {
 	return program.NewOperation(name, nil, value.OfBytes(string(Encode(request)))).Own()
 }
 
-// DecodeRequest reads a Prepare or a Decide from the params of its operation.
+// DecodeRequest reads a request, such as a Prepare, from the params of its operation.
 func DecodeRequest(params value.Value, request Record) error {
 	return Decode([]byte(params.Field(0).Str()), request)
 }
