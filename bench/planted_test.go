@@ -18,7 +18,7 @@ import (
 	"lockstep/bench/trial"
 )
 
-// plantedRuns makes the test not only add the bugs to the sources, but also run them.
+// plantedRuns turns TestEachCheckFindsItsBug on.
 var plantedRuns = flag.Bool("planted", false, "run a program with a planted bug for each check: minutes")
 
 // plant is a bug: a text in the program's sources and its replacement, which only the compiler
@@ -37,22 +37,24 @@ func plants() []plant {
 	// Queries don't return the newest row.
 	const missing = "\tif planted == \"newest\" && t.Name == \"elements\" {\n\t\tvar held []value.Value\n\t\tall := visit\n" +
 		"\t\tvisit = func(row value.Value) bool {\n\t\t\theld = append(held, row)\n\t\t\treturn len(held) < 2 || all(held[len(held)-2])\n\t\t}\n\t}\n"
+		// A transfer adds money to an account. Columns are in the order of their names, so the balance is first.
+	const credit = `t.Name == "accounts" && !old.IsNull() && row.Field(0).Int() > old.Field(0).Int()`
 	some := func(bug, which string) string {
 		return put + "\tif planted == \"" + bug + "\" && strings.HasSuffix(e.tx.ID, \"7\") && " + which + " {\n\t\treturn nil, nil\n\t}\n"
 	}
-	const deliver, oneKill = "router/coordinator/deliver.go", "1 0s 5s kill 4\n"
+	const deliver, oneKill = "router/across/driver/deliver.go", "1 0s 5s kill 4\n"
 	const decide, clone, mark = "\top := decision.Operation()\n", "\tr = r.Clone()\n", "\t\ts.holders[mark] = append(s.holders[mark], p)\n"
 	// The other groups presume that some committed attempts have aborted.
-	const lost = "\tif planted == \"decision\" && r.Attempt < \"C\" {\n\t\top = part.Decide{Attempt: r.Attempt}.Operation()\n\t}\n"
+	const lost = "\tif planted == \"decision\" && r.Attempt < \"C\" {\n\t\top = participant.Decide{Attempt: r.Attempt}.Operation()\n\t}\n"
 	// The answer doesn't wait until the other groups have applied the decision.
-	const early = "\tif planted == \"early\" {\n\t\tgo func(ctx context.Context, r *across.Record) {\n" +
+	const early = "\tif planted == \"early\" {\n\t\tgo func(ctx context.Context, r *coordinator.Record) {\n" +
 		"\t\t\tif pause(ctx, 10) && d.deliver(ctx, r) == nil {\n\t\t\t\td.finishLater(r)\n\t\t\t}\n\t\t}(context.Background(), r.Clone())\n\t\treturn r, nil\n\t}\n"
 	const unmarked = "\t\tif planted == \"mark\" && (mark.Kind == OnTable || mark.Kind == OnRow) {\n\t\t\tcontinue\n\t\t}\n"
 	return []plant{
 		{"decision", deliver, decide, decide + lost, oneKill, []string{"across_atomic", "across_total"}},
 		{"early", deliver, clone, clone + early, oneKill, []string{"across_visible"}},
-		{"mark", "engine/part/marks.go", mark, unmarked + mark, oneKill, []string{"across_total"}},
-		{"money", "engine/state.go", put, some("money", `t.Name == "accounts" && len(e.rows.journal) == 1`), "", []string{"money_conserved"}},
+		{"mark", "engine/across/participant/marks.go", mark, unmarked + mark, oneKill, []string{"across_total"}},
+		{"money", "engine/state.go", put, some("money", credit), "", []string{"money_conserved"}},
 		{"newest", "engine/scan.go", scan, scan + missing, "", []string{"serialisable"}},
 		{"copy", "engine/state.go", put, some("copy", `t.Name == "ledger" && slices.Contains(os.Args, "n2")`), "", []string{"digests_equal"}},
 		{"twice", "engine/apply.go", "\tcase ok:\n\t\treturn true, outcome.Verdict{Kind: outcome.Duplicate", "\tcase ok && planted != \"twice\":\n\t\treturn true, outcome.Verdict{Kind: outcome.Duplicate", "", []string{"committed_once"}},
@@ -80,11 +82,14 @@ func plantAll(t *testing.T) string {
 			texts[p.file] = string(raw)
 		}
 		if strings.Count(texts[p.file], p.was) != 1 {
-			t.Fatalf("%s: the bug %s no longer fits: the file must contain %q exactly once", p.file, p.name, p.was)
+			t.Errorf("%s: the bug %s no longer fits: the file must contain %q exactly once", p.file, p.name, p.was)
 		}
 		texts[p.file] = strings.Replace(texts[p.file], p.was, p.is, 1)
 		folder := filepath.Dir(p.file)
 		texts[folder+"/planted.go"] = "package " + filepath.Base(folder) + "\n\nimport \"os\"\n\nvar planted = os.Getenv(\"PLANTED\")\n"
+	}
+	if t.Failed() {
+		t.FailNow()
 	}
 	overlay := map[string]map[string]string{"Replace": {}}
 	for file, text := range texts {
@@ -112,18 +117,34 @@ func plantAll(t *testing.T) string {
 	return list
 }
 
+// buildPlanted runs go build on the sources with all bugs.
+func buildPlanted(t *testing.T, args ...string) {
+	t.Helper()
+	if out, err := exec.Command("go", append([]string{"build", "-overlay", plantAll(t)}, args...)...).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+// Whoever moves or changes the code of a bug learns it here, and needn't wait for "make planted".
+func TestTheBugsFitTheSources(t *testing.T) { plantAll(t) }
+
+// The bugs use names of the code around them, so a renaming can break them too.
+func TestSlowTheBugsCompile(t *testing.T) {
+	var packages []string
+	for _, p := range plants() {
+		packages = append(packages, "lockstep/"+filepath.Dir(p.file))
+	}
+	buildPlanted(t, packages...)
+}
+
 // For each check there is a bug in the program itself that only this check finds. "make planted"
-// runs them all. Without the flag, the test only shows that the bugs still fit the sources and
-// compile.
+// runs them all.
 func TestEachCheckFindsItsBug(t *testing.T) {
-	list := plantAll(t)
 	if !*plantedRuns {
 		return
 	}
 	binary := filepath.Join(t.TempDir(), "lockstep")
-	if out, err := exec.Command("go", "build", "-overlay", list, "-o", binary, "lockstep/cmd/lockstep").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	buildPlanted(t, "-o", binary, "lockstep/cmd/lockstep")
 	for _, p := range append(plants(), plant{name: "none", script: "1 0s 2s deaf 2\n"}, plant{name: "nothing"}) {
 		t.Run(p.name, func(t *testing.T) {
 			t.Setenv("PLANTED", p.name)
