@@ -288,15 +288,16 @@ func (m *Machine) record(o *outcome.Outcome) {
 	d := append(m.probe[:0], m.digest[:]...)
 	d = appendPart(d, id)
 	d = appendPart(d, val)
-	for i := range m.rows.journal {
-		s := m.rows.journal[i].at
+	changes := m.rows.Changes(Mark{})
+	for i := range changes {
+		s := changes[i].at
 		d = appendPart(d, []byte(s.key))
 		d = appendPart(d, s.enc)
 	}
 	if feed != nil {
 		d = appendPart(d, feed)
 	}
-	d = m.rows.appendRecords(d)
+	d = m.appendRecords(d)
 	m.digest = sha256.Sum256(d)
 	m.probe = d
 }

@@ -89,14 +89,6 @@ func (w *watch) unconverted(c *schema.Conversion, old value.Value, why string) *
 	return w.violation("columns."+c.Column.Name+".from", keyText(w.present.KeyOf(nil, old)), "can't be converted: %s", why)
 }
 
-// rewrite replaces the stored form of a row outside of a transaction. The present schema
-// must show the same row.
-func (o *overlay) rewrite(key, stored []byte) {
-	o.release()
-	o.update(o.locate(key), key, stored)
-	o.sorted.addRow(string(key), stored)
-}
-
 // reserveColumns keeps later columns from showing the values of an abandoned change.
 func (m *Machine) reserveColumns(c *change) {
 	if !c.what.Converts() {

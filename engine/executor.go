@@ -7,7 +7,6 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
-	"lockstep/engine/topic"
 	"lockstep/engine/value"
 )
 
@@ -20,7 +19,6 @@ type executor struct {
 	dropped  *drops
 	revision uint64 // of the last item
 	trace    func(*program.Trace)
-	topicEnv func() topic.Env // nil in speculation
 	parts    partState
 	asker    asker // of the present program, if it uses timers
 	senders  access.Senders
@@ -46,7 +44,7 @@ type executor struct {
 
 func (e *executor) init(held *tasks, who *callers, dropped *drops, trace func(*program.Trace)) {
 	e.held, e.callers, e.dropped, e.trace = held, who, dropped, trace
-	e.frame.Meter, e.frame.Tx, e.frame.Arena = &e.meter, &e.tx, &e.rows.values
+	e.frame.Meter, e.frame.Tx, e.frame.Arena = &e.meter, &e.tx, e.rows.Values()
 }
 
 // attempt executes an item at e.revision. Its changes are in e.rows; an aborted item has

@@ -33,12 +33,9 @@ func (e *executor) expired(t *schema.Table, row value.Value) bool { return t.Exp
 
 // removeExpired deletes the expired row of a slot.
 func (e *executor) removeExpired(t *schema.Table, s *slot) {
-	first := s.changed != e.rows.item
 	e.written += len(s.key) + len(s.enc)
-	e.remove(t, s, t.KeyOf(nil, s.row), s.row)
-	if first {
-		s.before = 0 // for the item, there was no row
-	}
+	e.removeIndexes(t, t.KeyOf(nil, s.row), s.row)
+	e.rows.DeleteExpired(s)
 }
 
 // freeUnique removes the row that holds a unique value if it has expired.
@@ -48,7 +45,7 @@ func (e *executor) freeUnique(t *schema.Table, holder []byte) (freed bool, err e
 	}
 	key := append(prefixKey(spaceRows, t.ID), holder...)
 	e.parts.read(participant.OnRow, key)
-	s, err := e.slotAt(t, key)
+	s, err := e.rows.Row(t, key)
 	if freed = err == nil && e.expired(t, s.row); freed {
 		e.removeExpired(t, s)
 	}
@@ -162,12 +159,11 @@ func (e *executor) sweep(t *schema.Table, limit int) (removed int, err error) {
 		return 0, err
 	}
 	slices.SortFunc(due, bytes.Compare)
-	ahead := &lookAhead{Reader: e.rows.rows, prefix: prefix}
-	e.rows.rows = ahead
-	defer func() { e.rows.rows = ahead.close() }()
+	e.rows.ReadAhead(prefix)
+	defer e.rows.EndReadAhead()
 	size := 0
 	for _, key := range due {
-		s, err := e.slotAt(t, key)
+		s, err := e.rows.Row(t, key)
 		if err != nil {
 			return 0, err
 		}
@@ -199,8 +195,9 @@ func (m *Machine) countExpiring(byTimer bool) {
 	if m.format < FormatTimers || byTimer {
 		return
 	}
-	for i := range m.rows.journal {
-		if u := &m.rows.journal[i]; u.rev == 0 && m.compiled.TableByID(keyTable(u.at.key)).Expiry != nil {
+	changes := m.rows.Changes(Mark{})
+	for i := range changes {
+		if u := &changes[i]; u.rev == 0 && m.compiled.TableByID(keyTable(u.at.key)).Expiry != nil {
 			m.arrivals.Rows++
 		}
 	}

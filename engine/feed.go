@@ -160,10 +160,11 @@ func (m *Machine) recordChanges(o *outcome.Outcome, id []byte) {
 	r = appendPart(r, id)
 	count, n := len(r), uint64(0)
 	r = append(r, 0)
-	for i := range m.rows.journal {
+	changes := m.rows.Changes(Mark{})
+	for i := range changes {
 		// Several writes of one row by an item are one change.
-		u := &m.rows.journal[i]
-		if u.changed == m.rows.item || u.row.IsNull() && u.at.row.IsNull() {
+		u := &changes[i]
+		if !u.first || u.row.IsNull() && u.at.row.IsNull() {
 			continue
 		}
 		t := m.compiled.TableByID(keyTable(u.at.key))

@@ -90,22 +90,20 @@ type walk struct {
 	it        Iterator
 	desc      bool
 	low, high string
-	gaps      *gaps // nil: gaps are neither used nor recorded
+	gaps      *gaps
 	skipped   int
 	ok        bool
 }
 
 // newWalk starts at the first key of a range, or at the last if desc is set. Close its
 // iterator.
-func newWalk(r Reader, b *bounds, desc bool, g *gaps) *walk {
-	w := &walk{desc: desc, low: string(b.low), high: string(b.high), gaps: g}
-	if g != nil {
-		if x, in := g.at(w.low); in {
-			w.low = min(x.high, w.high)
-		}
-		if x, in := g.before(w.high); in {
-			w.high = max(x.low, w.low)
-		}
+func newWalk(r Reader, low, high []byte, desc bool, g *gaps) *walk {
+	w := &walk{desc: desc, low: string(low), high: string(high), gaps: g}
+	if x, in := g.at(w.low); in {
+		w.low = min(x.high, w.high)
+	}
+	if x, in := g.before(w.high); in {
+		w.high = max(x.low, w.low)
 	}
 	w.it = r.NewIter([]byte(w.low), []byte(w.high))
 	if w.low >= w.high {
@@ -124,9 +122,6 @@ func newWalk(r Reader, b *bounds, desc bool, g *gaps) *walk {
 // note records a gap between a key and the present one if the iterator passed over many
 // deleted keys to get here.
 func (w *walk) note(from string) {
-	if w.gaps == nil {
-		return
-	}
 	skipped := w.it.Skipped()
 	passed := skipped - w.skipped
 	w.skipped = skipped
@@ -146,14 +141,6 @@ func (w *walk) note(from string) {
 }
 
 func (w *walk) next() {
-	if w.gaps == nil {
-		if w.desc {
-			w.ok = w.it.Prev()
-		} else {
-			w.ok = w.it.Next()
-		}
-		return
-	}
 	if w.desc {
 		from := string(w.it.Key())
 		if x, in := w.gaps.before(from); in {
@@ -174,3 +161,9 @@ func (w *walk) next() {
 	}
 	w.note(from)
 }
+
+// SetGapSteps sets from how many deleted keys on a scan remembers a gap. Tests lower it to get many gaps.
+func (o *overlay) SetGapSteps(n int) { o.gaps.steps = n }
+
+// Remembered returns the number of cached rows and of known gaps.
+func (o *overlay) Remembered() (rows, gaps int) { return o.count, len(o.gaps.list) }

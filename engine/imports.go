@@ -24,9 +24,8 @@ func importsOf(t *schema.Table, caller string) []byte {
 // runImport runs a batch of an import on the rows that its caller may write.
 func (e *executor) runImport(prog *program.Program, rows program.State, caller string) (value.Value, *program.Abort, error) {
 	t := prog.ImportsInto()
-	ahead := &lookAhead{Reader: e.rows.rows, prefix: prefixKey(spaceRows, t.ID)}
-	e.rows.rows = ahead
-	defer func() { e.rows.rows = ahead.close() }()
+	e.rows.ReadAhead(prefixKey(spaceRows, t.ID))
+	defer e.rows.EndReadAhead()
 	return prog.RunImport(&e.frame, rows, &e.limits, &ledger{&e.rows, importsOf(t, caller)}, e.callers.guards())
 }
 
@@ -62,17 +61,10 @@ func (l *ledger) Record(p program.Progress) error {
 // makeRoom forgets one import if the group has too many: the oldest complete one, or else
 // the one that was idle for longest.
 func (l *ledger) makeRoom() error {
-	b := &bounds{low: importsPrefix(), high: prefixEnd(importsPrefix())}
 	var oldest program.Progress
 	var oldestKey []byte
 	count := 0
-	l.rows.order()
-	err := merge(l.rows.store, b, false, nil, l.rows.entriesBetween(b, false), func(over *indexSlot, key, raw []byte) (bool, error) {
-		if over != nil {
-			if key, raw = []byte(over.key), over.value; raw == nil {
-				return true, nil
-			}
-		}
+	err := l.rows.ScanEntries(importsPrefix(), prefixEnd(importsPrefix()), false, func(key, raw []byte) (bool, error) {
 		p, err := decodeImport(raw)
 		if count++; count == 1 || p.Done && !oldest.Done || p.Done == oldest.Done && compareImports(p, oldest) < 0 {
 			oldest, oldestKey = p, append(oldestKey[:0], key...)

@@ -39,10 +39,31 @@ func (l *lookAhead) Get(key, dst []byte) ([]byte, bool, error) {
 	return append(dst[:0], l.it.Value()...), true, nil
 }
 
-// close returns the reader that it wrapped.
-func (l *lookAhead) close() Reader {
+// ReadAhead prepares for reads of rows with a prefix, mostly in key order, until EndReadAhead.
+func (o *overlay) ReadAhead(prefix []byte) { o.rows = &lookAhead{Reader: o.rows, prefix: prefix} }
+
+// EndReadAhead frees what ReadAhead has opened.
+func (o *overlay) EndReadAhead() {
+	l := o.rows.(*lookAhead)
 	if l.it != nil {
 		_ = l.it.Close() // Get has returned its error
 	}
-	return l.Reader
+	o.rows = l.Reader
+}
+
+// TakeMisses returns how many rows were read from the store since the last call.
+func (o *overlay) TakeMisses() int {
+	n := o.misses
+	o.misses = 0
+	return n
+}
+
+// Cached reports whether the cache knows a row, or knows that there is none.
+func (o *overlay) Cached(key []byte) bool { return o.locate(key) != 0 }
+
+// Preload caches a row that the caller has read from the store, or an empty one if there is none.
+// The key must not be cached.
+func (o *overlay) Preload(key, row []byte) {
+	o.insert(key, row)
+	o.misses++
 }

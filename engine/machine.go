@@ -118,6 +118,8 @@ type Machine struct {
 	drops       drops
 	filesDue    int64 // see Position
 
+	topics topicState
+
 	judged Judged
 
 	change *change     // the schema change in progress, nil if there is none
@@ -199,7 +201,6 @@ func Open(store Store, opt Options) (*Machine, error) {
 	}
 	m.rows.init(m.store, store, opt.memory())
 	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
-	m.initTopics()
 	m.machine, m.subjects = m, subjects()
 	m.parts.retention = &m.retention
 	m.speculation.init(opt.Cores, m)
@@ -361,7 +362,7 @@ func closeWith(it Iterator, err error) error {
 // MustCommit reports whether a Commit is due before the next entry: there are many bytes
 // to write, many changes for scans to merge, or too many cached rows.
 func (m *Machine) MustCommit() bool {
-	return m.changed(mustCommitBytes, mustCommitRows) || m.rows.bytes > 2*m.rows.limit()
+	return m.changed(mustCommitBytes, mustCommitRows) || m.rows.Overfull()
 }
 
 // ShouldCommit reports whether a Commit is worthwhile when clients wait for small entries
@@ -371,7 +372,7 @@ func (m *Machine) MustCommit() bool {
 func (m *Machine) ShouldCommit() bool { return m.changed(shouldCommitBytes, shouldCommitRows) }
 
 func (m *Machine) changed(bytes, rows int) bool {
-	return m.written > bytes || len(m.rows.dirty)+len(m.rows.indexDirty) > rows
+	return m.written > bytes || m.rows.Pending() > rows
 }
 
 // Answers returns the verdicts for the local router. They may be sent before Commit,

@@ -59,7 +59,6 @@ func (e *executor) runOver(in *entry.Batch, it *entry.Item, o *program.Over, now
 // run starts or continues the run that the batch names.
 func (b *overBatch) run() (*program.Abort, error) {
 	p, constants := &b.progress, string(value.AppendJSON(nil, b.Constants))
-	b.e.rows.order()
 	switch {
 	case b.Run == p.number+1:
 		*p = runProgress{number: b.Run, marks: cmp.Or(p.marks, b.e.Revision()), constants: constants, time: b.e.tx.Now}
@@ -170,7 +169,7 @@ func (b *overBatch) call(row value.Value, tuple string) (*program.Abort, error) 
 		return abort, err
 	}
 	p.called++
-	for _, u := range e.rows.journal[before.rows:] {
+	for _, u := range e.rows.Changes(before.rows) {
 		if at := u.at.key[prefixBytes:]; u.rev == 0 && keyTable(u.at.key) == b.Table.ID && tuple < at && at < p.end {
 			e.rows.writeIndex(p.markKey(at), p.mark())
 		}

@@ -69,14 +69,9 @@ func (p *runProgress) save(rows *overlay, o *program.Over) {
 
 // finish deletes some of the marks. The run is done when none is left.
 func (p *runProgress) finish(rows *overlay) error {
-	b := &bounds{low: p.markKey(""), high: prefixEnd(p.markKey(""))}
 	var marks []string
-	err := merge(rows.store, b, false, &rows.gaps, rows.entriesBetween(b, false), func(over *indexSlot, key, _ []byte) (bool, error) {
-		if over == nil {
-			marks = append(marks, string(key))
-		} else if over.value != nil {
-			marks = append(marks, over.key)
-		}
+	err := rows.ScanEntries(p.markKey(""), prefixEnd(p.markKey("")), false, func(key, _ []byte) (bool, error) {
+		marks = append(marks, string(key))
 		return len(marks) < program.MaxOverRows, nil
 	})
 	for _, key := range marks {

@@ -23,7 +23,11 @@ type footprint struct {
 	lookups     []string // keys of index entries that were looked up
 	rowWrites   []rowWrite
 	entryWrites []entryWrite
+	decoded     int
 }
+
+// Bytes estimates the memory of the large rows that the footprint keeps.
+func (t *footprint) Bytes() int { return t.decoded }
 
 // rowWrite is a write of a row, with the row's state at the end of the item.
 type rowWrite struct {
@@ -43,6 +47,23 @@ type entryWrite struct {
 // cleared.
 const forkEntries = 64
 
+// InitFork makes the overlay a fork of another one. store and rows are as for Init.
+func (o *overlay) InitFork(base *overlay, store, rows Reader) {
+	o.init(store, rows, func() int { return 0 })
+	o.fork, o.hold = &fork{base: base}, true
+}
+
+// Hold keeps the slots of all items until EndHold, so that forks can refer to them. The overlay
+// must not change while a fork executes an item.
+func (o *overlay) Hold() { o.hold, o.heldAt = true, o.item }
+
+// EndHold ends the hold, if there is one, and releases all slots. Call it before ReleaseFork,
+// because the overlay may have slots of its forks.
+func (o *overlay) EndHold() {
+	o.hold = false
+	o.release()
+}
+
 // beginForked begins an item with an empty read set and write set.
 func (o *overlay) beginForked() {
 	if len(o.indexes) > forkEntries {
@@ -50,7 +71,7 @@ func (o *overlay) beginForked() {
 	}
 	clear(o.indexes)
 	o.hideSlots()
-	o.indexDirty, o.fork.lookups = o.indexDirty[:0], nil
+	o.indexDirty, o.fork.lookups, o.fork.decoded = o.indexDirty[:0], nil, 0
 }
 
 // shared returns the overlay that has the cache.
@@ -81,7 +102,7 @@ func (o *overlay) takeFootprint() footprint {
 	}
 	o.rollback()
 	a.reads = append(a.reads, o.open...)
-	return footprint{rows: a.reads[len(a.reads)-len(o.open):], lookups: a.lookups, rowWrites: a.rowWrites[changes:], entryWrites: a.entryWrites[entries:]}
+	return footprint{rows: a.reads[len(a.reads)-len(o.open):], lookups: a.lookups, rowWrites: a.rowWrites[changes:], entryWrites: a.entryWrites[entries:], decoded: a.decoded}
 }
 
 // releaseFork ends an entry. No footprint may be used afterwards.
@@ -96,9 +117,9 @@ func (o *overlay) releaseFork() {
 }
 
 // readsAreCurrent reports whether everything in the read set is unchanged, that is,
-// whether no item after the given one has written it. Rows that the item read from the
+// whether no item since Hold has written it. Rows that the item read from the
 // store are cached from here on in either case.
-func (o *overlay) readsAreCurrent(t *footprint, since uint64) bool {
+func (o *overlay) readsAreCurrent(t *footprint) bool {
 	same := true
 	for _, s := range t.rows {
 		at := o.find(keyBytesOf(s.key))
@@ -107,10 +128,10 @@ func (o *overlay) readsAreCurrent(t *footprint, since uint64) bool {
 			continue
 		}
 		s.base = at
-		same = same && at.changed <= since
+		same = same && at.changed <= o.heldAt
 	}
 	for _, key := range t.lookups {
-		if s := o.indexes[key]; s != nil && s.changed > since {
+		if s := o.indexes[key]; s != nil && s.changed > o.heldAt {
 			return false
 		}
 	}

@@ -9,12 +9,14 @@ import (
 	"lockstep/engine/value"
 )
 
-// slot is a decoded row that the present item uses. Its memory is reused for the next item.
+// slot is a decoded row that the present item uses. Only the overlay may change it, and it
+// reuses the memory for the next item.
 type slot struct {
-	key     string // in the store
-	row     value.Value
-	rev     uint64   // revision that last wrote the row; 0: it does not exist
-	enc     []byte   // the row as it is stored; empty: it does not exist
+	key string      // in the store
+	row value.Value // null: it does not exist
+	rev uint64      // revision that last wrote the row; 0: it does not exist
+	enc []byte      // the row as it is stored; empty: it does not exist
+
 	place   rowPlace // in the cache; 0: the row was read from the store
 	dirty   bool     // written since it was read
 	changed uint64   // number of the item that last changed it, for undo
@@ -96,6 +98,17 @@ func (w *workingSet) freeSlots() {
 	w.pool, w.encoded = w.pool[:0], w.encoded[:0]
 	w.values.Reset()
 }
+
+// Row returns the slot of a row by its key in the store. It reads the row if necessary.
+func (o *overlay) Row(t *schema.Table, key []byte) (*slot, error) {
+	if s := o.find(key); s != nil {
+		return s, nil
+	}
+	return o.load(t, key)
+}
+
+// Values returns the memory of decoded rows, which is valid as long as slots are.
+func (o *overlay) Values() *value.Arena { return &o.values }
 
 // load makes the slot of a key, from the cache or the store.
 func (o *overlay) load(t *schema.Table, key []byte) (*slot, error) {

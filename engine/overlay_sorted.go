@@ -1,10 +1,45 @@
 package engine
 
 import (
+	"bytes"
+	"errors"
 	"iter"
 
 	"github.com/tidwall/btree"
+
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
 )
+
+// errFork aborts an item that scans in a fork. A footprint has no ranges, so the item must wait for its turn.
+var errFork = errors.New("can't be executed ahead of its turn")
+
+// ScanRows visits the rows of a table with keys in [low, high), as the present item sees them.
+func (o *overlay) ScanRows(t *schema.Table, low, high []byte, desc bool, visit func(value.Value) bool) error {
+	if o.fork != nil {
+		return errFork
+	}
+	o.order()
+	changes := between(&o.sorted.rows, low, high, desc, func(changedRow) bool { return true })
+	return merge(o, low, high, desc, changes, func(key, stored []byte) (bool, error) {
+		if s := o.find(key); s != nil {
+			return visit(s.row), nil
+		}
+		row, _, err := o.decode(t, key, stored)
+		return err == nil && visit(row), err
+	})
+}
+
+// ScanEntries visits the entries with keys in [low, high), as the present item sees them. Key and
+// value are valid during the call, and must not be changed.
+func (o *overlay) ScanEntries(low, high []byte, desc bool, visit func(key, value []byte) (more bool, err error)) error {
+	if o.fork != nil {
+		return errFork
+	}
+	o.order()
+	changes := between(&o.sorted.entries, low, high, desc, func(s *indexSlot) bool { return s.known })
+	return merge(o, low, high, desc, changes, visit)
+}
 
 // sortedOverlay has the changes of an overlay in key order, for scans. It is built at the
 // first scan after a commit and updated from then on. Groups without scans don't pay for
@@ -15,7 +50,7 @@ type sortedOverlay struct {
 	entries btree.Map[string, *indexSlot]
 }
 
-// changedRow names a row that the overlay has.
+// changedRow names a row that the overlay has. If its change was undone, it is the same as in the store.
 type changedRow struct {
 	key     string
 	deleted bool
@@ -53,20 +88,8 @@ func (o *overlay) order() {
 	}
 }
 
-// rowsBetween returns the changed rows within bounds. That includes rows whose changes
-// were undone, which are the same as in the store.
-func (o *overlay) rowsBetween(b *bounds, desc bool) iter.Seq[changedRow] {
-	return between(&o.sorted.rows, b, desc, func(changedRow) bool { return true })
-}
-
-// entriesBetween returns the changed index entries within bounds, without those whose
-// changes were undone.
-func (o *overlay) entriesBetween(b *bounds, desc bool) iter.Seq[*indexSlot] {
-	return between(&o.sorted.entries, b, desc, func(s *indexSlot) bool { return s.known })
-}
-
-func between[T any](tree *btree.Map[string, T], b *bounds, desc bool, counts func(T) bool) iter.Seq[T] {
-	low, high := string(b.low), string(b.high)
+func between[T any](tree *btree.Map[string, T], from, to []byte, desc bool, counts func(T) bool) iter.Seq[T] {
+	low, high := string(from), string(to)
 	return func(yield func(T) bool) {
 		if desc {
 			tree.Descend(high, func(key string, v T) bool {
@@ -78,4 +101,71 @@ func between[T any](tree *btree.Map[string, T], b *bounds, desc bool, counts fun
 			return key < high && (!counts(v) || yield(v))
 		})
 	}
+}
+
+// changed is a row or an entry that hides the store's.
+type changed interface {
+	storeKey() string
+	current(o *overlay) (value []byte, exists bool)
+}
+
+func (r changedRow) storeKey() string { return r.key }
+func (s *indexSlot) storeKey() string { return s.key }
+
+// current may be out of date for a row that has a slot.
+func (r changedRow) current(o *overlay) ([]byte, bool) {
+	if r.deleted {
+		return nil, false
+	}
+	if p := o.locate(keyBytesOf(r.key)); p != 0 {
+		return o.record(p).row(), true
+	}
+	return nil, true
+}
+
+func (s *indexSlot) current(*overlay) ([]byte, bool) { return s.value, s.value != nil }
+
+// merge iterates over the store and a sequence of changes in the same order. It yields each key
+// that exists once: with the changed value if there is one, otherwise with the store's.
+func merge[T changed](o *overlay, low, high []byte, desc bool, changes iter.Seq[T], yield func(key, value []byte) (bool, error)) error {
+	if bytes.Compare(low, high) >= 0 {
+		return nil
+	}
+	w := newWalk(o.store, low, high, desc, &o.gaps)
+	before := func(key string) bool { // reports whether the store's present key comes before
+		c := bytes.Compare(w.it.Key(), []byte(key))
+		return desc && c > 0 || !desc && c < 0
+	}
+	var failed error
+	more := true
+	store := func() {
+		more, failed = yield(w.it.Key(), w.it.Value())
+		if more && failed == nil {
+			w.next()
+		}
+	}
+	for c := range changes {
+		key := c.storeKey()
+		for w.ok && more && failed == nil && before(key) {
+			store()
+		}
+		if !more || failed != nil {
+			break
+		}
+		if value, exists := c.current(o); exists {
+			if more, failed = yield(keyBytesOf(key), value); !more || failed != nil {
+				break
+			}
+		}
+		if w.ok && string(w.it.Key()) == key {
+			w.next()
+		}
+	}
+	for w.ok && more && failed == nil {
+		store()
+	}
+	if failed != nil {
+		return closeWith(w.it, failed)
+	}
+	return closeWith(w.it, w.it.Err())
 }

@@ -82,7 +82,7 @@ func (e *executor) preparePart(b *entry.Batch, request *participant.Prepare, now
 		return result, abort, err
 	}
 	it := request.Item()
-	prog, params, ok := bind(e.topicEnv().Schema, it)
+	prog, params, ok := bind(e.machine.compiled, it)
 	if !ok || prog.Operation != nil || prog.Over != nil || prog.ImportsInto() != nil {
 		return result, partAbort(program.CodeInvalid, "a part must be a procedure or steps that fit the group's schema"), nil
 	}
@@ -121,15 +121,16 @@ func (e *executor) resumeAttempt(request *participant.Prepare, nowMillis int64) 
 func (e *executor) setAside(p *participant.Prepared) (*program.Abort, error) {
 	e.useWrites(savepoint{})
 	p.Marks = slices.Clone(participant.Distinct(slices.Concat(p.Marks, e.parts.uses)))
-	for i := range e.rows.journal {
-		if u := &e.rows.journal[i]; u.changed != e.rows.item {
+	changes := e.rows.Changes(Mark{})
+	for i := range changes {
+		if u := &changes[i]; u.first {
 			p.Rows = append(p.Rows, participant.Write{Key: []byte(u.at.key), Value: bytes.Clone(u.at.enc)})
 		}
 	}
-	for _, u := range e.rows.indexUndo {
+	for _, u := range e.rows.EntryChanges(Mark{}) {
 		// The records of topics and timers are made again, because others change their counters meanwhile.
-		if u.at.key[0] == spaceIndexes {
-			p.Entries = append(p.Entries, participant.Write{Key: []byte(u.at.key), Value: u.at.value})
+		if u.Key()[0] == spaceIndexes {
+			p.Entries = append(p.Entries, participant.Write{Key: []byte(u.Key()), Value: u.Value()})
 		}
 	}
 	p.Emitted, p.Feed = e.emitted.count, bytes.Clone(e.emitted.bytes)
@@ -193,14 +194,14 @@ func (e *executor) release(p *participant.Prepared) error {
 
 // noteBarrier tells the topics that a barrier begins or ends.
 func (e *executor) noteBarrier() error {
-	cost, err := topic.NoteBarrier(overlayRecords{e}, e.topicEnv(), e.parts.Barred())
+	cost, err := topic.NoteBarrier(overlayRecords{e}, e.machine.topicEnv(), e.parts.Barred())
 	e.meter.Used += cost
 	return err
 }
 
 // applyChanges makes prepared changes those of the present item.
 func (e *executor) applyChanges(c *participant.Changes) error {
-	env := e.topicEnv()
+	env := e.machine.topicEnv()
 	for _, w := range c.Rows {
 		if err := e.applyRow(env.Schema, w); err != nil {
 			return fmt.Errorf("apply a prepared row: %w", err)
@@ -228,7 +229,7 @@ func (e *executor) applyChanges(c *participant.Changes) error {
 // applyRow writes a row that keeps the revision of its prepare, but appears only now.
 func (e *executor) applyRow(c *program.Compiled, w participant.Write) error {
 	t := c.TableByID(keyTable(string(w.Key)))
-	s, err := e.slotAt(t, w.Key)
+	s, err := e.rows.Row(t, w.Key)
 	if err != nil {
 		return err
 	}
@@ -241,7 +242,7 @@ func (e *executor) applyRow(c *program.Compiled, w participant.Write) error {
 	if err != nil {
 		return err
 	}
-	row, revision, err := decodeRowIn(&e.rows.values, stored, t)
+	row, revision, err := decodeRowIn(e.rows.Values(), stored, t)
 	if err != nil {
 		return err
 	}

@@ -49,8 +49,9 @@ func (e *executor) prolonged() (keys [][]byte) {
 		return nil
 	}
 	c := e.machine.compiled
-	for i := range e.rows.journal {
-		if u := &e.rows.journal[i]; u.changed != e.rows.item && prolongs(c.TableByID(keyTable(u.at.key)), u.row, u.at.row, e.tx.Now) {
+	changes := e.rows.Changes(Mark{})
+	for i := range changes {
+		if u := &changes[i]; u.first && prolongs(c.TableByID(keyTable(u.at.key)), u.row, u.at.row, e.tx.Now) {
 			keys = append(keys, []byte(u.at.key))
 		}
 	}
@@ -81,7 +82,7 @@ func (m *Machine) spareEarlier() error {
 			if t.Expiry == nil || w.Value == nil {
 				continue
 			}
-			s, err := m.slotAt(t, w.Key)
+			s, err := m.rows.Row(t, w.Key)
 			if err != nil {
 				return err
 			}
@@ -115,7 +116,7 @@ func (e *executor) stopSparing(p *participant.Prepared) error {
 		if since == nil {
 			continue
 		}
-		s, err := e.slotAt(t, w.Key)
+		s, err := e.rows.Row(t, w.Key)
 		if err != nil {
 			return err
 		}

@@ -103,20 +103,17 @@ func (e *executor) heldSince(from savepoint) bool {
 
 // useWrites notes the changes of the present item since a savepoint.
 func (e *executor) useWrites(from savepoint) {
-	if len(e.rows.journal) > from.rows || e.emitted.count > from.emitted.count {
+	changes := e.rows.Changes(from.rows)
+	if len(changes) > 0 || e.emitted.count > from.emitted.count {
 		e.parts.use(participant.OnGroup, participant.WritesWithin, "")
 	}
-	for i := from.rows; i < len(e.rows.journal); i++ {
-		key := e.rows.journal[i].at.key
+	for i := range changes {
+		key := changes[i].at.key
 		e.parts.use(participant.OnTable, participant.WritesWithin, key[:prefixBytes])
 		e.parts.use(participant.OnRow, participant.Writes, key)
 	}
-	if len(e.rows.indexUndo) == from.entries {
-		return
-	}
-	c := e.topicEnv().Schema
-	for _, u := range e.rows.indexUndo[from.entries:] {
-		if key := u.at.key; key[0] == spaceIndexes && tableOfUnique(c, key) != nil {
+	for _, c := range e.rows.EntryChanges(from.rows) {
+		if key := c.Key(); key[0] == spaceIndexes && tableOfUnique(e.machine.compiled, key) != nil {
 			e.parts.use(participant.OnUnique, participant.Writes, key)
 		}
 	}
@@ -140,12 +137,12 @@ func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string
 	if o.Committed && p.prepared != nil && !p.Fits(p.prepared) {
 		held = "the group has too many prepared parts; commit or abort some transactions across groups, or try again"
 	} else if prog.Operation == nil || p.request != nil || p.checked {
-		if p.request == nil && len(e.rows.indexUndo) > 0 && e.guardsHolds() {
+		if p.request == nil && len(e.rows.EntryChanges(Mark{})) > 0 && e.guardsHolds() {
 			p.use(participant.OnGroup, participant.WritesWithin, "") // an import or a run may write only its progress
 		}
 		e.useWrites(savepoint{})
 		if use, ok := p.Admit(participant.Distinct(p.uses), p.request, o.TimeMillis); !ok {
-			held = heldMessage(e.topicEnv().Schema, use)
+			held = heldMessage(e.machine.compiled, use)
 		}
 	}
 	switch {

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"strings"
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/keys"
@@ -64,16 +63,6 @@ func (p *partState) fill(b Batch) {
 	if p.Claims.Changed {
 		p.Claims.Changed = false
 		put(b, claimsKey(), participant.Encode(&p.Claims), !p.Claims.Empty())
-	}
-}
-
-// dropRecords deletes the records with a prefix at the next commit, also those not committed yet.
-func (o *overlay) dropRecords(b Batch, prefix []byte) {
-	b.DeleteRange(prefix, prefixEnd(prefix))
-	for _, s := range o.indexDirty {
-		if strings.HasPrefix(s.key, string(prefix)) {
-			s.value = nil
-		}
 	}
 }
 

@@ -26,8 +26,7 @@ const (
 // previous entry missed the cache often. It reads them in key order, which is faster. A
 // commit in the background doesn't matter, because all of its rows are cached.
 func (m *Machine) prefetch(b *entry.Batch) {
-	missed := m.rows.misses
-	m.rows.misses = 0
+	missed := m.rows.TakeMisses()
 	if missed < max(prefetchFrom, len(m.items)/8) || b.SchemaVersion != m.schema || m.compiled == nil {
 		return
 	}
@@ -49,9 +48,8 @@ func (m *Machine) prefetch(b *entry.Batch) {
 	others.Wait()
 	for i, rows := range found {
 		for j, row := range rows {
-			m.rows.insert(parts[i][j], row)
+			m.rows.Preload(parts[i][j], row)
 		}
-		m.rows.misses += len(rows)
 	}
 }
 
@@ -74,7 +72,7 @@ func (m *Machine) uncachedKeys() [][]byte {
 			for _, param := range read.Params {
 				m.probe = keys.Append(m.probe, params.Field(param))
 			}
-			if len(m.probe) <= maxRowKey && m.rows.locate(m.probe) == 0 {
+			if len(m.probe) <= maxRowKey && !m.rows.Cached(m.probe) {
 				wanted = append(wanted, bytes.Clone(m.probe))
 				size += len(m.probe)
 			}

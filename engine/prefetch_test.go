@@ -42,7 +42,7 @@ func TestPrefetchedRowsAreCurrent(t *testing.T) {
 		s, closeStore := newWithSchema(t, notesSchema)
 		t.Cleanup(closeStore)
 		st, opt := &failingPrefetch{benchStore: s.store.Store.(benchStore)}, s.opt
-		opt.Cores, opt.Memory = Cores{Many: cores, Always: true}, func() int { return 4 * cacheChunk }
+		opt.Cores, opt.Memory = Cores{Many: cores, Always: true}, func() int { return 128 << 10 }
 		var err error
 		if s.Machine, err = Open(st, opt); err != nil {
 			t.Fatal(err)

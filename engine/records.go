@@ -12,25 +12,15 @@ func (r overlayRecords) Set(key, record []byte) {
 }
 
 func (r overlayRecords) Scan(prefix, from []byte, visit func(key, record []byte) bool) error {
-	o, b := &r.e.rows, &bounds{low: from, high: prefixEnd(prefix)}
-	if o.fork != nil {
-		return errNeedsOrder
-	}
-	o.order()
-	return merge(o.store, b, false, &o.gaps, o.entriesBetween(b, false), func(over *indexSlot, key, record []byte) (bool, error) {
-		if over != nil {
-			return over.value == nil || visit(keyBytesOf(over.key), over.value), nil
-		}
-		return visit(key, record), nil
-	})
+	return r.e.rows.ScanEntries(from, prefixEnd(prefix), false, func(key, record []byte) (bool, error) { return visit(key, record), nil })
 }
 
 // appendRecords appends what the present item wrote to overlayRecords, for the digest. Index
 // entries are left out, because they follow from the rows.
-func (o *overlay) appendRecords(dst []byte) []byte {
-	for i := range o.indexUndo {
-		if s := o.indexUndo[i].at; s.key[0] > spacePacked {
-			dst = appendPart(appendPart(dst, keyBytesOf(s.key)), s.value)
+func (e *executor) appendRecords(dst []byte) []byte {
+	for _, c := range e.rows.EntryChanges(Mark{}) {
+		if key := c.Key(); key[0] > spacePacked {
+			dst = appendPart(appendPart(dst, []byte(key)), c.Value())
 		}
 	}
 	return dst

@@ -2,15 +2,15 @@ package engine
 
 // savepoint is a point within an item to which its changes can be undone.
 type savepoint struct {
-	rows, entries int
-	emitted       feedBuffer
+	rows    Mark
+	emitted feedBuffer
 }
 
 func (e *executor) savepoint() savepoint {
-	return savepoint{len(e.rows.journal), len(e.rows.indexUndo), e.emitted}
+	return savepoint{e.rows.Mark(), e.emitted}
 }
 
 func (e *executor) rollbackTo(p savepoint) {
-	e.rows.rollbackTo(p.rows, p.entries)
+	e.rows.rollbackTo(p.rows)
 	e.emitted = p.emitted
 }

@@ -3,7 +3,6 @@ package engine
 import (
 	"bytes"
 	"fmt"
-	"iter"
 	"slices"
 
 	"lockstep/engine/keys"
@@ -72,11 +71,7 @@ func (b *bounds) within(x *schema.Index, t *schema.Table, row value.Value) bool 
 
 // Scan visits the rows of a span as the present item sees them.
 func (e *executor) Scan(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
-	if e.rows.fork != nil {
-		return errNeedsOrder
-	}
 	b := spanBounds(t, span)
-	e.rows.order()
 	expired := func(row value.Value) (bool, error) { return e.expired(t, row), nil }
 	return scanLive(t, expired, &e.meter, visit, func(visit func(value.Value) bool) error {
 		if span.Index == nil {
@@ -86,40 +81,18 @@ func (e *executor) Scan(t *schema.Table, span *program.Span, visit func(value.Va
 	})
 }
 
-// scanRows merges the rows of the store with changed rows.
 func (e *executor) scanRows(t *schema.Table, b *bounds, desc bool, visit func(value.Value) bool) error {
 	e.parts.scan(t)
-	return merge(e.rows.store, b, desc, &e.rows.gaps, e.rows.rowsBetween(b, desc), func(over changedRow, key, raw []byte) (bool, error) {
-		if over.deleted {
-			return true, nil
-		}
-		if over.key != "" {
-			key = keyBytesOf(over.key)
-		}
-		if s := e.rows.find(key); s != nil {
-			return visit(s.row), nil
-		}
-		if over.key != "" {
-			raw = e.rows.record(e.rows.locate(key)).row()
-		}
-		row, _, err := e.rows.decode(t, key, raw)
-		return err == nil && visit(row), err
-	})
+	return e.rows.ScanRows(t, b.low, b.high, desc, visit)
 }
 
-// scanIndex merges the entries of an index with changed ones and reads the row of each.
+// scanIndex reads the row of each entry of an index.
 func (e *executor) scanIndex(t *schema.Table, b *bounds, span *program.Span, visit func(value.Value) bool) error {
 	e.parts.scan(t)
 	var rowKey []byte
-	return merge(e.rows.store, b, span.Desc, &e.rows.gaps, e.rows.entriesBetween(b, span.Desc), func(over *indexSlot, _, tuple []byte) (bool, error) {
-		if over != nil {
-			if over.value == nil {
-				return true, nil
-			}
-			tuple = over.value
-		}
+	return e.rows.ScanEntries(b.low, b.high, span.Desc, func(_, tuple []byte) (bool, error) {
 		rowKey = append(appendPrefix(rowKey[:0], spaceRows, t.ID), tuple...)
-		s, err := e.slotAt(t, rowKey)
+		s, err := e.rows.Row(t, rowKey)
 		if err != nil {
 			return false, err
 		}
@@ -138,74 +111,39 @@ func (v *View) Scan(t *schema.Table, span *program.Span, visit func(value.Value)
 
 func (v *View) scanStored(t *schema.Table, span *program.Span, visit func(value.Value) bool) error {
 	b := spanBounds(t, span)
-	nothing := func(func(changedRow) bool) {}
-	return merge(v.reader, &b, span.Desc, nil, nothing, func(_ changedRow, _, raw []byte) (bool, error) {
-		if span.Index == nil {
-			row, _, err := decodeRow(raw, t)
-			if err != nil {
-				return false, fmt.Errorf("row of table %s is damaged: %w", t.Name, err)
-			}
-			return visit(row), nil
-		}
-		v.key = append(appendPrefix(v.key[:0], spaceRows, t.ID), raw...)
-		row, _, err := readRow(v.reader, t, v.key, &v.buf)
-		if err == nil && row.IsNull() {
-			err = fmt.Errorf("%w: an entry of an index of table %s leads to no row", errState, t.Name)
-		}
-		if err != nil {
-			return false, err
-		}
-		return !b.within(span.Index, t, row) || visit(row), nil
-	})
-}
-
-// keyed has a key in the store's order.
-type keyed interface{ storeKey() string }
-
-func (r changedRow) storeKey() string { return r.key }
-func (s *indexSlot) storeKey() string { return s.key }
-
-// merge iterates over the store and a sequence of changes in the same order. It yields
-// each key once: with the change if there is one, otherwise with the store's value. A
-// deletion is a change as well.
-func merge[T keyed](r Reader, b *bounds, desc bool, g *gaps, over iter.Seq[T], yield func(over T, key, raw []byte) (bool, error)) error {
 	if bytes.Compare(b.low, b.high) >= 0 {
 		return nil
 	}
-	w := newWalk(r, b, desc, g)
-	before := func(key string) bool { // reports whether the store's present key comes before
-		c := bytes.Compare(w.it.Key(), []byte(key))
-		return desc && c > 0 || !desc && c < 0
+	it := v.reader.NewIter(b.low, b.high)
+	start, next := Iterator.First, Iterator.Next
+	if span.Desc {
+		start, next = Iterator.Last, Iterator.Prev
 	}
-	var none T
-	var failed error
-	more := true
-	store := func() {
-		more, failed = yield(none, w.it.Key(), w.it.Value())
-		if more && failed == nil {
-			w.next()
+	for ok := start(it); ok; ok = next(it) {
+		row, err := v.scannedRow(t, span.Index, it.Value())
+		if err != nil {
+			return closeWith(it, err)
 		}
-	}
-	for o := range over {
-		key := o.storeKey()
-		for w.ok && more && failed == nil && before(key) {
-			store()
-		}
-		if !more || failed != nil {
+		if b.within(span.Index, t, row) && !visit(row) {
 			break
 		}
-		if more, failed = yield(o, nil, nil); !more || failed != nil {
-			break
+	}
+	return closeWith(it, it.Err())
+}
+
+// scannedRow decodes a stored row or, with an index, reads the row that an entry leads to.
+func (v *View) scannedRow(t *schema.Table, x *schema.Index, raw []byte) (value.Value, error) {
+	if x == nil {
+		row, _, err := decodeRow(raw, t)
+		if err != nil {
+			return row, fmt.Errorf("row of table %s is damaged: %w", t.Name, err)
 		}
-		if w.ok && string(w.it.Key()) == key {
-			w.next()
-		}
+		return row, nil
 	}
-	for w.ok && more && failed == nil {
-		store()
+	v.key = append(appendPrefix(v.key[:0], spaceRows, t.ID), raw...)
+	row, _, err := readRow(v.reader, t, v.key, &v.buf)
+	if err == nil && row.IsNull() {
+		err = fmt.Errorf("%w: an entry of an index of table %s leads to no row", errState, t.Name)
 	}
-	if failed != nil {
-		return closeWith(w.it, failed)
-	}
-	return closeWith(w.it, w.it.Err())
+	return row, err
 }

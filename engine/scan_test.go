@@ -104,7 +104,7 @@ func TestScansGiveWhatIsThere(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, end := newScanned(t)
 		defer end()
-		s.rows.gaps.steps = rapid.SampledFrom([]int{0, 1, 3}).Draw(t, "steps")
+		s.rows.SetGapSteps(rapid.SampledFrom([]int{0, 1, 3}).Draw(t, "steps"))
 		var rows []int
 		id := rapid.IntRange(0, 40)
 		for range rapid.IntRange(5, 60).Draw(t, "actions") {
@@ -203,13 +203,13 @@ func TestScansOfMuchThatIsNotWanted(t *testing.T) {
 	} {
 		quick(fmt.Sprintf(many, fmt.Sprintf(scan, ""), fmt.Sprintf(scan, `, "as": "n"`)))
 	}
-	if cached := s.rows.count; cached > 10 {
+	if cached, _ := s.rows.Remembered(); cached > 10 {
 		t.Errorf("%d rows were read for empty scans", cached)
 	}
 	each("clear")
 	scan := `{"scan": {"table": "items", "count": true%s}}`
 	quick(fmt.Sprintf(many, fmt.Sprintf(scan, ""), fmt.Sprintf(scan, `, "as": "n"`)))
-	if len(s.rows.gaps.list) == 0 {
+	if _, gaps := s.rows.Remembered(); gaps == 0 {
 		t.Error("each scan passes over the deleted rows again")
 	}
 }

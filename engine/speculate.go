@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -31,7 +30,6 @@ type speculation struct {
 	base    *overlay
 	workers []*executor // one for each core; the first runs on the goroutine that calls Apply
 	guesses []guess     // parallel to the items of the entry; empty if nothing was speculated
-	since   uint64      // number of the last item before the entry
 
 	next  atomic.Int64 // the next item to take
 	cost  atomic.Uint64
@@ -47,18 +45,15 @@ type speculation struct {
 
 // guess is the result of an item that was executed speculatively.
 type guess struct {
-	revision uint64 // the revision that the item is expected to get; 0: it is not expected to be executed
-	done     bool   // the fields below are complete; rows are in the footprint
-	outcome  outcome.Outcome
-	cost     uint64
-	written  int
-	messages int
-	emitted  []byte
-	footprint
+	revision  uint64 // the revision that the item is expected to get; 0: it is not expected to be executed
+	done      bool   // the fields below are complete; rows are in the footprint
+	outcome   outcome.Outcome
+	cost      uint64
+	written   int
+	messages  int
+	emitted   []byte
+	footprint footprint
 }
-
-// errNeedsOrder aborts the speculation of a program that can only run in its turn.
-var errNeedsOrder = errors.New("can't be executed ahead of its turn")
 
 // init creates an executor for each core.
 func (a *speculation) init(c Cores, m *Machine) {
@@ -71,8 +66,7 @@ func (a *speculation) init(c Cores, m *Machine) {
 	}
 	for range c.Many {
 		e := &executor{}
-		e.rows.init(m.store, m.store.Store, func() int { return 0 })
-		e.rows.fork, e.rows.hold = &fork{base: &m.rows}, true
+		e.rows.InitFork(&m.rows, m.store, m.store.Store)
 		e.init(&m.tasks, &m.access, &m.drops, nil)
 		a.workers = append(a.workers, e)
 	}
@@ -97,7 +91,7 @@ func (m *Machine) speculate(b *entry.Batch, wanted bool) error {
 	if err := m.assignRevisions(); err != nil {
 		return err
 	}
-	a.since, m.rows.hold = m.rows.item, true
+	m.rows.Hold()
 	a.next.Store(0)
 	a.cost.Store(0)
 	a.bytes.Store(0)
@@ -140,10 +134,9 @@ func (m *Machine) speculateItems(e *executor, b *entry.Batch, wanted bool) {
 			return
 		}
 		if g := &a.guesses[i]; g.revision > 0 {
-			e.rows.fork.decoded = 0
 			e.guess(g, m.compiled, b, &m.items[i], m.nowMillis, wanted)
 			a.cost.Add(g.cost + sourceCost*uint64(len(m.items[i].Source)))
-			a.bytes.Add(int64(g.written + len(g.outcome.Result) + e.rows.fork.decoded))
+			a.bytes.Add(int64(g.written + len(g.outcome.Result) + g.footprint.Bytes()))
 		}
 	}
 }
@@ -175,7 +168,7 @@ func (m *Machine) adoptGuess(g *guess) (o outcome.Outcome, done bool) {
 		return o, false
 	}
 	m.speculation.tried++
-	if same := m.rows.readsAreCurrent(&g.footprint, m.speculation.since); !same || !g.done || g.revision != m.revision+1 {
+	if same := m.rows.readsAreCurrent(&g.footprint); !same || !g.done || g.revision != m.revision+1 {
 		return o, false
 	}
 	m.speculation.taken++
@@ -198,8 +191,7 @@ func (a *speculation) of(item int) *guess {
 
 // end discards the guesses and decides whether the next entries are worth speculating on.
 func (a *speculation) end() {
-	a.base.hold = false
-	a.base.release() // first, because it may have slots of the forks
+	a.base.EndHold()
 	if len(a.guesses) == 0 {
 		return
 	}

@@ -30,7 +30,7 @@ func (e *executor) Get(t *schema.Table, key []value.Value) (value.Value, error) 
 // was no row.
 func (e *executor) LastWriter(t *schema.Table, key []value.Value) (int64, error) {
 	s, err := e.slot(t, key)
-	if err != nil || s == nil || s.changed != e.rows.item && e.expired(t, s.row) {
+	if err != nil || s == nil || !e.rows.Wrote(s) && e.expired(t, s.row) {
 		return 0, err
 	}
 	return t.RowRevision(e.rows.lastWriter(s)), nil
@@ -43,15 +43,7 @@ func (e *executor) slot(t *schema.Table, key []value.Value) (*slot, error) {
 		return nil, nil
 	}
 	e.parts.read(participant.OnRow, e.probe)
-	return e.slotAt(t, e.probe)
-}
-
-// slotAt finds or reads a row by its key in the store.
-func (e *executor) slotAt(t *schema.Table, key []byte) (*slot, error) {
-	if s := e.rows.find(key); s != nil {
-		return s, nil
-	}
-	return e.rows.load(t, key)
+	return e.rows.Row(t, e.probe)
 }
 
 // Put writes a row. old is the previous row, null if there was none.
@@ -94,15 +86,15 @@ func (e *executor) Delete(t *schema.Table, key []value.Value, old value.Value) e
 	if err != nil || s == nil {
 		return err
 	}
-	e.remove(t, s, key, old)
+	e.removeIndexes(t, key, old)
+	e.rows.write(s, value.Value{}, 0, nil)
 	return nil
 }
 
-func (e *executor) remove(t *schema.Table, s *slot, key []value.Value, old value.Value) {
+func (e *executor) removeIndexes(t *schema.Table, key []value.Value, old value.Value) {
 	for _, x := range t.Indexes {
 		e.rows.writeIndex(appendIndexKey(nil, x, key, old), nil)
 	}
-	e.rows.write(s, value.Value{}, 0, nil)
 }
 
 // putIndexes replaces the index entries of the old row by those of the new one.

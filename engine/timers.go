@@ -66,8 +66,7 @@ type timerHost struct {
 func (h timerHost) Timers(change func(*timer.Writer) error) error { return h.updateTimers(change) }
 
 func (e *executor) updateTimers(change func(*timer.Writer) error) error {
-	env := e.topicEnv()
-	return timer.Update(overlayRecords{e}, env.Schema, env.NowMillis, e.revision, change)
+	return timer.Update(overlayRecords{e}, e.machine.compiled, e.machine.nowMillis, e.revision, change)
 }
 
 func (h timerHost) CallOf(s *program.Schedule, dueMillis int64) (program.Call, *program.Abort) {
@@ -80,7 +79,7 @@ func (h timerHost) CallOf(s *program.Schedule, dueMillis int64) (program.Call, *
 // Make gives the call the limits of a whole transaction.
 func (h timerHost) Make(c *program.Call) (end timer.Attempt, err error) {
 	e, before, spent := h.executor, h.savepoint(), h.meter.Used
-	prog, params, abort := e.topicEnv().Schema.Bind(c)
+	prog, params, abort := e.machine.compiled.Bind(c)
 	if end.Abort = abort; abort == nil {
 		e.prepare(h.entry, h.item, prog, params, h.nowMillis)
 		e.tx.Due, _ = value.TimestampOfMillis(c.DueMillis)
@@ -110,7 +109,7 @@ func (h timerHost) runCall(sender string, prog *program.Program) (*program.Abort
 		_, abort, err := h.executor.run(h.item, prog, h.executor)
 		return abort, err
 	}
-	by, err := askerOfCall(&h.senders, sender, h.topicEnv().Schema)
+	by, err := askerOfCall(&h.senders, sender, h.machine.compiled)
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +126,7 @@ func (e *executor) mayDelay(c *program.Call) *program.Abort {
 	if by.judge == nil || by.judge.Free(by.Who, by.nowMillis) {
 		return nil
 	}
-	prog, params, abort := e.topicEnv().Schema.Bind(c)
+	prog, params, abort := e.machine.compiled.Bind(c)
 	if abort != nil {
 		return &program.Abort{Code: access.Code, Message: "the delayed call with this id no longer fits the schema; an operator can forget it"}
 	}

@@ -27,6 +27,10 @@ func topicSubject() subject {
 			}
 			return m.endOperation(topic.Run(overlayRecords{&m.executor}, m.topicEnv(), c.Operation, c.params))
 		},
+		load: func(m *Machine) error {
+			m.topics.paused = pausedIn(overlayRecords{&m.executor})
+			return nil
+		},
 		newSchema: func(m *Machine, old *program.Compiled) error {
 			return topic.Adapt(overlayRecords{&m.executor}, m.topicEnv(), old)
 		},
@@ -64,19 +68,22 @@ func topicEnvAt(pos Position, r *retention, c *program.Compiled, groupStart uint
 	}
 }
 
-// initTopics lets the machine's own executor use topics. Speculation never does.
-func (m *Machine) initTopics() {
-	filters, paused := new(topic.Filters), pausedIn(overlayRecords{&m.executor})
-	m.topicEnv = func() topic.Env {
-		env := topicEnvAt(m.Position(), &m.retention, m.compiled, m.log.groupStart)
-		if env.Filters = filters; env.Guards && m.parts.Len() > 0 {
-			env.Parts = &m.parts
-		}
-		if env.Guards {
-			env.Paused = paused
-		}
-		return env
+// topicState is what a Machine keeps for package topic between items. None of it is replicated.
+type topicState struct {
+	filters topic.Filters
+	paused  func() (bool, error)
+}
+
+// topicEnv describes the machine's present state to package topic.
+func (m *Machine) topicEnv() topic.Env {
+	env := topicEnvAt(m.Position(), &m.retention, m.compiled, m.log.groupStart)
+	if env.Filters = &m.topics.filters; env.Guards && m.parts.Len() > 0 {
+		env.Parts = &m.parts
 	}
+	if env.Guards {
+		env.Paused = m.topics.paused
+	}
+	return env
 }
 
 // Topics reads the topics and consumers of the view. It checks no rights.
@@ -91,7 +98,7 @@ func (e *executor) Append(t *schema.Topic, key string, delayMillis int64, v valu
 	e.scratch = value.AppendJSON(e.scratch[:0], v)
 	draft := topic.Draft{Key: key, Value: e.scratch, DelayMillis: delayMillis}
 	e.parts.emit(t, draft)
-	return e.chargeStep(topic.EmitStep(overlayRecords{e}, e.topicEnv(), t.Name, draft))
+	return e.chargeStep(topic.EmitStep(overlayRecords{e}, e.machine.topicEnv(), t.Name, draft))
 }
 
 // Ack acknowledges the message of an ack step.
@@ -101,7 +108,7 @@ func (e *executor) Ack(t *schema.Topic, consumer, receipt string) (*program.Abor
 		ref.Topic = t.Name
 	}
 	e.markAck(receipt)
-	return e.chargeStep(topic.AckStep(overlayRecords{e}, e.topicEnv(), ref, receipt))
+	return e.chargeStep(topic.AckStep(overlayRecords{e}, e.machine.topicEnv(), ref, receipt))
 }
 
 // chargeStep adds the cost of a step to the transaction, and separates aborts from errors.

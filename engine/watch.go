@@ -95,10 +95,11 @@ func (m *Machine) watchItem() error {
 	}
 	limit, converting := uint64(program.CostLimit), uint64(0)
 	for pass := range 2 {
-		for i := range m.rows.journal {
-			u := &m.rows.journal[i]
+		changes := m.rows.Changes(Mark{})
+		for i := range changes {
+			u := &changes[i]
 			w := c.watches[keyTable(u.at.key)]
-			if w == nil || u.changed == m.rows.item {
+			if w == nil || !u.first {
 				continue // the change does not concern this table, or the item changed the row earlier
 			}
 			w.meter, w.entries, w.cost = lang.Meter{Limit: limit}, 0, 0
@@ -179,7 +180,7 @@ func (m *Machine) watchAfter(c *change, w *watch, s *slot) error {
 	}
 	if next.stored != nil {
 		m.written += len(next.stored) - len(s.enc)
-		s.enc = m.rows.keepEncoded(next.stored)
+		m.rows.Restate(s, next.stored)
 	}
 	v, err := m.checkAndIndex(w, next)
 	if v != nil {
