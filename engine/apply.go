@@ -3,7 +3,6 @@ package engine
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
@@ -286,16 +286,16 @@ func (m *Machine) record(o *outcome.Outcome) {
 	// topics. It does not include the key under which the outcome is stored, because that
 	// depends on retention.
 	d := append(m.probe[:0], m.digest[:]...)
-	d = appendPart(d, id)
-	d = appendPart(d, val)
+	d = record.AppendTexts(d, id)
+	d = record.AppendTexts(d, val)
 	changes := m.rows.Changes(Mark{})
 	for i := range changes {
 		s := changes[i].at
-		d = appendPart(d, []byte(s.key))
-		d = appendPart(d, s.enc)
+		d = record.AppendTexts(d, s.key)
+		d = record.AppendTexts(d, s.enc)
 	}
 	if feed != nil {
-		d = appendPart(d, feed)
+		d = record.AppendTexts(d, feed)
 	}
 	d = m.appendRecords(d)
 	m.digest = sha256.Sum256(d)
@@ -305,12 +305,6 @@ func (m *Machine) record(o *outcome.Outcome) {
 // prefixBytes is the length of a key's prefix: its space and the number of the table,
 // index or bucket.
 const prefixBytes = 5
-
-// appendPart appends a part with its length, so that different sequences of parts never
-// have the same encoding.
-func appendPart(dst, part []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(part))), part...)
-}
 
 // known reports whether an item was executed before or never may be, and with which
 // verdict.
@@ -382,11 +376,19 @@ func (m *Machine) applyCheckpoint() error {
 	return nil
 }
 
-// acknowledge answers the local router's entry if the entry executes no transaction.
-func (m *Machine) acknowledge(o entry.Origin) {
-	if m.awaited(o) {
-		m.applied = append(m.applied, Applied{Sequence: o.Sequence, Verdicts: []outcome.Verdict{{
-			Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true, Revision: m.revision, TimeMillis: m.nowMillis},
-		}}})
+// answer gives the proposer of an entry without transactions its verdict.
+func (m *Machine) answer(to entry.Origin, o outcome.Outcome) {
+	if !m.awaited(to) {
+		return
 	}
+	v := outcome.Verdict{Kind: outcome.Executed, Outcome: o}
+	if o.Code == outcome.CodeHeld {
+		v.Kind = outcome.Held
+	}
+	m.applied = append(m.applied, Applied{Sequence: to.Sequence, Verdicts: []outcome.Verdict{v}})
+}
+
+// acknowledge answers an entry that can't fail.
+func (m *Machine) acknowledge(to entry.Origin) {
+	m.answer(to, outcome.Outcome{Committed: true, Revision: m.revision, TimeMillis: m.nowMillis})
 }

@@ -21,14 +21,11 @@ func (m *Machine) applyBegin() error {
 		m.retention.beginAt(m.revision + 1)
 		m.log.on, m.log.since, m.log.groupStart, m.log.changed = true, m.revision, m.revision, true
 		m.restartHistory()
-		m.probe = appendPart(append(m.probe[:0], m.digest[:]...), fmt.Appendf(nil, "begin %d %d", b.Revision, b.Epoch))
-		m.digest = sum(m.probe)
+		m.chain(fmt.Appendf(nil, "begin %d %d", b.Revision, b.Epoch))
 		o.Committed, o.Revision = true, m.revision
 	}
 	m.advance(b.TimeMillis)
 	o.TimeMillis = m.nowMillis
-	if m.awaited(b.Origin) {
-		m.applied = append(m.applied, Applied{Sequence: b.Sequence, Verdicts: []outcome.Verdict{{Kind: outcome.Executed, Outcome: o}}})
-	}
+	m.answer(b.Origin, o)
 	return nil
 }

@@ -46,9 +46,7 @@ func (m *Machine) applyAccess() error {
 		m.batch.Set(accessKey(), record)
 		o.Committed = true
 	}
-	if m.awaited(a.Origin) {
-		m.applied = append(m.applied, Applied{Sequence: a.Sequence, Verdicts: []outcome.Verdict{{Kind: outcome.Executed, Outcome: o}}})
-	}
+	m.answer(a.Origin, o)
 	return nil
 }
 

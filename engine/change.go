@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"crypto/sha256"
 	"slices"
 
 	"lockstep/engine/across/participant"
@@ -168,14 +169,11 @@ const CodeStaleStep = "stale_step"
 
 // answerStep gives the proposer of a step its verdict.
 func (m *Machine) answerStep(o entry.Origin, done bool) {
-	if !m.awaited(o) {
-		return
-	}
 	v := outcome.Outcome{Committed: done, Revision: m.revision, TimeMillis: m.nowMillis}
 	if !done {
 		v.Code = CodeStaleStep
 	}
-	m.applied = append(m.applied, Applied{Sequence: o.Sequence, Verdicts: []outcome.Verdict{{Kind: outcome.Executed, Outcome: v}}})
+	m.answer(o, v)
 }
 
 // applyFinish ends the change in progress: it activates the new schema, or discards it if
@@ -228,7 +226,7 @@ func (m *Machine) dropIndexes(c *change) {
 
 // endChange removes the change and records its result.
 func (m *Machine) endChange(c *change) {
-	end := ChangeEnd{ID: c.id, Base: c.base, Rows: c.rows, Broken: c.broken, First: c.first, Hash: sum(c.next.Doc.Canonical())}
+	end := ChangeEnd{ID: c.id, Base: c.base, Rows: c.rows, Broken: c.broken, First: c.first, Hash: sha256.Sum256(c.next.Doc.Canonical())}
 	if c.phase == PhaseBuilt {
 		end.Version = m.schema
 	}

@@ -1,13 +1,13 @@
 package engine
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"unicode/utf8"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 )
 
 // changeFormat is the first byte of the records of schema changes.
@@ -17,18 +17,14 @@ const changeFormat = 1
 // varints; text and lists are preceded by their length.
 func (p *progress) append(dst []byte) []byte {
 	dst = append(dst, changeFormat, byte(p.phase))
-	for _, n := range [...]uint64{p.id, p.base, p.step, uint64(p.look), p.rows, uint64(p.began), p.broken} {
-		dst = binary.AppendUvarint(dst, n)
-	}
-	return appendViolations(appendPart(dst, p.cursor), p.first)
+	dst = record.AppendNumbers(dst, p.id, p.base, p.step, uint64(p.look), p.rows, uint64(p.began), p.broken)
+	return appendViolations(record.AppendTexts(dst, p.cursor), p.first)
 }
 
 func appendViolations(dst []byte, list []Violation) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(list)))
 	for _, v := range list {
-		for _, s := range [...]string{v.Place, v.Key, v.Detail} {
-			dst = appendPart(dst, []byte(s))
-		}
+		dst = record.AppendTexts(dst, v.Place, v.Key, v.Detail)
 	}
 	return dst
 }
@@ -38,68 +34,31 @@ func appendEnds(dst []byte, begun uint64, ends []ChangeEnd) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(ends)))
 	for i := range ends {
 		e := &ends[i]
-		for _, n := range [...]uint64{e.ID, e.Base, e.Version, e.Rows, e.Broken} {
-			dst = binary.AppendUvarint(dst, n)
-		}
+		dst = record.AppendNumbers(dst, e.ID, e.Base, e.Version, e.Rows, e.Broken)
 		dst = appendViolations(append(dst, e.Hash[:]...), e.First)
 	}
 	return dst
 }
 
-// changeDecoder reads these records. After an error it returns zeros.
-type changeDecoder struct {
-	rest []byte
-	bad  bool
-}
-
-func newChangeDecoder(src []byte) *changeDecoder {
-	d := &changeDecoder{rest: src}
-	d.bad = d.byte() != changeFormat
-	return d
-}
-
-func (d *changeDecoder) fixed(n int) []byte {
-	if d.bad || len(d.rest) < n {
-		d.bad = true
-		return make([]byte, min(n, sha256.Size))
-	}
-	b := d.rest[:n]
-	d.rest = d.rest[n:]
-	return b
-}
-
-func (d *changeDecoder) byte() byte { return d.fixed(1)[0] }
-
-func (d *changeDecoder) number() uint64 {
-	n, size := binary.Uvarint(d.rest)
-	if d.bad || size <= 0 {
-		d.bad = true
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-func (d *changeDecoder) text() string {
-	n := d.number()
-	if n > uint64(len(d.rest)) {
-		d.bad = true
-		return ""
-	}
-	return string(d.fixed(int(n)))
-}
-
-func (d *changeDecoder) violations() []Violation {
-	var list []Violation
-	for n := d.number(); n > 0 && !d.bad; n-- {
-		list = append(list, Violation{Place: d.text(), Key: d.text(), Detail: d.text()})
+func decodeViolations(d *record.Decoder) (list []Violation) {
+	for range d.Count() {
+		list = append(list, Violation{Place: d.Text(), Key: d.Text(), Detail: d.Text()})
 	}
 	return list
 }
 
-// done returns an error if the record was not valid.
-func (d *changeDecoder) done(what string) error {
-	if d.bad || len(d.rest) > 0 {
+// openRecord returns a decoder for the rest of a record that must begin with a format.
+func openRecord(raw []byte, format byte) record.Decoder {
+	d := record.NewDecoder(raw)
+	if d.Byte() != format {
+		d.Fail()
+	}
+	return d
+}
+
+// endRecord returns an error unless a whole record was read. what names the record.
+func endRecord(d *record.Decoder, what string) error {
+	if !d.Done() {
 		return fmt.Errorf("%w: %s", errState, what)
 	}
 	return nil
@@ -111,12 +70,12 @@ func loadProgress(r Reader) (p progress, ok bool, err error) {
 	if err != nil || !ok {
 		return progress{}, false, err
 	}
-	d := newChangeDecoder(raw)
-	p.phase = Phase(d.byte())
-	p.id, p.base, p.step, p.look = d.number(), d.number(), d.number(), int(d.number())
-	p.rows, p.began, p.broken = d.number(), int64(d.number()), d.number()
-	p.cursor, p.first = []byte(d.text()), d.violations()
-	return p, true, d.done("progress of a schema change")
+	d := openRecord(raw, changeFormat)
+	p.phase = Phase(d.Byte())
+	p.id, p.base, p.step, p.look = d.Number(), d.Number(), d.Number(), int(d.Number())
+	p.rows, p.began, p.broken = d.Number(), int64(d.Number()), d.Number()
+	p.cursor, p.first = []byte(d.Text()), decodeViolations(&d)
+	return p, true, endRecord(&d, "progress of a schema change")
 }
 
 // loadEnds reads how many changes were begun and the results of the last ones.
@@ -125,15 +84,15 @@ func loadEnds(r Reader) (begun uint64, ends []ChangeEnd, err error) {
 	if err != nil || !ok {
 		return 0, nil, err
 	}
-	d := newChangeDecoder(raw)
-	begun = d.number()
-	for n := d.number(); n > 0 && !d.bad; n-- {
-		e := ChangeEnd{ID: d.number(), Base: d.number(), Version: d.number(), Rows: d.number(), Broken: d.number()}
-		copy(e.Hash[:], d.fixed(len(e.Hash)))
-		e.First = d.violations()
+	d := openRecord(raw, changeFormat)
+	begun = d.Number()
+	for range d.Count() {
+		e := ChangeEnd{ID: d.Number(), Base: d.Number(), Version: d.Number(), Rows: d.Number(), Broken: d.Number()}
+		copy(e.Hash[:], d.Fixed(len(e.Hash)))
+		e.First = decodeViolations(&d)
 		ends = append(ends, e)
 	}
-	return begun, ends, d.done("ends of schema changes")
+	return begun, ends, endRecord(&d, "ends of schema changes")
 }
 
 // loadChange restores the change in progress.
@@ -167,8 +126,6 @@ func (m *Machine) loadChange() error {
 	}
 	return nil
 }
-
-func sum(b []byte) [32]byte { return sha256.Sum256(b) }
 
 // clipBytes cuts text to at most n bytes, between two characters.
 func clipBytes(s string, n int) string {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"lockstep/engine/file"
+	"lockstep/engine/record"
 )
 
 // ErrStopped reports that the work was cancelled because the replica is closing.
@@ -61,4 +62,10 @@ func PacedDigest(r Reader, pace func(bytes int) error) ([32]byte, error) {
 		return [32]byte{}, err
 	}
 	return [32]byte(h.Sum(nil)), nil
+}
+
+// chain extends the running digest by an event that is no transaction.
+func (m *Machine) chain(parts ...[]byte) {
+	m.probe = record.AppendTexts(append(m.probe[:0], m.digest[:]...), parts...)
+	m.digest = sha256.Sum256(m.probe)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
 
@@ -67,10 +68,7 @@ func (m *Machine) keepDrops(old *schema.Schema) {
 		if len(list) > 0 {
 			d.number = list[len(list)-1].number + 1
 		}
-		var raw []byte
-		for _, n := range [...]uint64{d.number, d.revision, uint64(d.millis), uint64(d.clock)} {
-			raw = binary.AppendUvarint(raw, n)
-		}
+		raw := record.AppendNumbers(nil, d.number, d.revision, uint64(d.millis), uint64(d.clock))
 		raw = d.AppendBinary(raw)
 		m.batch.Set(d.key(), raw)
 		if d.Relaxed && m.format >= FormatGuards {
@@ -174,10 +172,10 @@ func loadDrops(r Reader) (drops, error) {
 	var list []*drop
 	it := r.NewIter(dropsPrefix(), prefixEnd(dropsPrefix()))
 	for ok := it.First(); ok; ok = it.Next() {
-		s := stateReader{src: slices.Clone(it.Value())}
-		d := &drop{number: uint64(s.number()), revision: uint64(s.number()), millis: s.number(), clock: s.number(), bytes: len(it.Value())}
+		s := record.NewDecoder(slices.Clone(it.Value()))
+		d := &drop{number: s.UpTo(maxCounter), revision: s.UpTo(maxCounter), millis: int64(s.UpTo(maxCounter)), clock: int64(s.UpTo(maxCounter)), bytes: len(it.Value())}
 		var err error
-		if d.Dropped, err = schema.DecodeDropped(s.src); err != nil {
+		if d.Dropped, err = schema.DecodeDropped(s.Rest()); err != nil {
 			return drops{}, closeWith(it, err)
 		}
 		list = append(list, d)

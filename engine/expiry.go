@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/keys"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
@@ -96,7 +97,7 @@ func (e *executor) lowerFloor(t *schema.Table, row value.Value) error {
 }
 
 // expiries visits the entries of a table's index of expiries in order, without the nulls.
-func expiries(records timer.Source, t *schema.Table, visit func(at value.Value, entry, key []byte) bool) error {
+func expiries(records record.Source, t *schema.Table, visit func(at value.Value, entry, key []byte) bool) error {
 	prefix := prefixKey(spaceIndexes, t.Expiry.ID)
 	floor, err := records.Get(floorKey(t.Expiry.ID))
 	if err != nil {
@@ -118,7 +119,7 @@ func expiries(records timer.Source, t *schema.Table, visit func(at value.Value, 
 }
 
 // firstExpiries returns when the next row of each table expires.
-func firstExpiries(records timer.Source, c *program.Compiled) (first []timer.Expiry, err error) {
+func firstExpiries(records record.Source, c *program.Compiled) (first []timer.Expiry, err error) {
 	for _, t := range c.Tables {
 		if t.Expiry == nil || err != nil {
 			continue

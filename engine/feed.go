@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/engine/outcome"
+	"lockstep/engine/record"
 	"lockstep/engine/rows"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -42,9 +43,9 @@ func (f *feedBuffer) reset() { f.count, f.bytes = 0, f.bytes[:0] }
 func (e *executor) Emit(topic string, v value.Value) error {
 	f := &e.emitted
 	f.count++
-	f.bytes = appendPart(f.bytes, []byte(topic))
+	f.bytes = record.AppendTexts(f.bytes, topic)
 	f.text = value.AppendJSON(f.text[:0], v)
-	f.bytes = appendPart(f.bytes, f.text)
+	f.bytes = record.AppendTexts(f.bytes, f.text)
 	return nil
 }
 
@@ -157,7 +158,7 @@ func (m *Machine) recordChanges(o *outcome.Outcome, id []byte) {
 	m.recordRevision()
 	r := binary.AppendUvarint(l.record, o.Revision-l.previous)
 	l.previous = o.Revision
-	r = appendPart(r, id)
+	r = record.AppendTexts(r, id)
 	count, n := len(r), uint64(0)
 	r = append(r, 0)
 	changes := m.rows.Changes(Mark{})
@@ -204,10 +205,10 @@ func (l *feedLog) change(r []byte, t *schema.Table, u *undo, store Reader) []byt
 		original, ok, err := store.Get([]byte(u.at.key), nil)
 		l.err = cmp.Or(l.err, err, missing(ok, "old row of a change"))
 		r[kind] |= withOriginal
-		r = appendPart(r, original)
+		r = record.AppendTexts(r, original)
 	case rows.Late(u.enc):
 		r[kind] |= withOriginal
-		r = appendPart(r, u.enc)
+		r = record.AppendTexts(r, u.enc)
 	case r[kind] == changeUpdate:
 		r[kind] |= withAge
 		r = binary.AppendUvarint(r, l.last-u.rev)
@@ -219,14 +220,14 @@ func (l *feedLog) change(r []byte, t *schema.Table, u *undo, store Reader) []byt
 func (l *feedLog) appendFields(r []byte, t *schema.Table, u *undo) []byte {
 	switch {
 	case u.row.IsNull():
-		return appendPart(append(r, changeInsert), u.at.enc)
+		return record.AppendTexts(append(r, changeInsert), u.at.enc)
 	case u.at.row.IsNull():
 		r = append(r, changeDelete)
 		at := len(r)
 		r = appendRow(r, t, u.rev, u.row)
 		return slices.Insert(r, at, binary.AppendUvarint(nil, uint64(len(r)-at))...)
 	}
-	r = appendPart(append(r, changeUpdate), u.at.enc)
+	r = record.AppendTexts(append(r, changeUpdate), u.at.enc)
 	count, n := len(r), uint64(0)
 	r = append(r, 0)
 	for i := range t.Columns {
@@ -261,9 +262,9 @@ func counted(r []byte, at int, n uint64) []byte {
 }
 
 func appendFeedTable(r []byte, t *schema.Table) []byte {
-	r = binary.AppendUvarint(appendPart(r, []byte(t.Name)), uint64(len(t.Columns)))
+	r = binary.AppendUvarint(record.AppendTexts(r, t.Name), uint64(len(t.Columns)))
 	for i := range t.Columns {
-		r = appendPart(binary.AppendUvarint(r, uint64(t.Columns[i].ID)), []byte(t.Columns[i].Name))
+		r = record.AppendTexts(binary.AppendUvarint(r, uint64(t.Columns[i].ID)), t.Columns[i].Name)
 	}
 	r = binary.AppendUvarint(r, uint64(len(t.Key)))
 	for _, at := range t.Key {

@@ -1,6 +1,10 @@
 package engine
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"lockstep/engine/record"
+)
 
 // feedRetention decides which records of the change feed are retained: those of the last
 // hour by the retention clock, and at most 1 GiB. It drops whole segments.
@@ -42,20 +46,20 @@ func (r *feedRetention) trim(clock int64) (before uint64) {
 	return before
 }
 
+// append appends the stored form.
 func (r *feedRetention) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(r.segments)))
 	for _, s := range r.segments {
-		dst = binary.AppendUvarint(dst, s.first)
-		dst = binary.AppendUvarint(dst, uint64(s.start))
-		dst = binary.AppendUvarint(dst, uint64(s.bytes))
+		dst = record.AppendNumbers(dst, s.first, uint64(s.start), uint64(s.bytes))
 	}
 	return dst
 }
 
-func decodeFeedRetention(src []byte) (r feedRetention, rest []byte, err error) {
-	d := stateReader{src: src}
-	for range d.count() {
-		r.segments = append(r.segments, feedSegment{first: uint64(d.number()), start: d.number(), bytes: d.number()})
+// decodeFeedRetention reads what append has written.
+func decodeFeedRetention(d *record.Decoder) (r feedRetention) {
+	number := func() int64 { return int64(d.UpTo(maxCounter)) }
+	for range d.Count() {
+		r.segments = append(r.segments, feedSegment{first: uint64(number()), start: number(), bytes: number()})
 	}
-	return r, d.src, d.err
+	return r
 }

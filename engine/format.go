@@ -83,8 +83,7 @@ func (m *Machine) applyFormat() error {
 			}
 			m.language = language
 		}
-		m.probe = appendPart(append(m.probe[:0], m.digest[:]...), fmt.Appendf(nil, "format %d", f.Version))
-		m.digest = sum(m.probe)
+		m.chain(fmt.Appendf(nil, "format %d", f.Version))
 	}
 	m.advance(f.TimeMillis)
 	m.startHistory()

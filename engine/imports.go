@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -80,7 +81,7 @@ func (l *ledger) makeRoom() error {
 // compareImports compares the times of the last batches.
 func compareImports(a, b program.Progress) int {
 	millis := func(t value.Value) int64 { return t.Seconds()*1000 + int64(t.Nanos())/1e6 }
-	return compare(millis(a.Time), millis(b.Time))
+	return cmp.Compare(millis(a.Time), millis(b.Time))
 }
 
 func encodeImport(p *program.Progress) []byte {

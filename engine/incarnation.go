@@ -36,12 +36,9 @@ func (m *Machine) applyIncarnation() error {
 			m.epoch++
 			m.tasks.assign(t.Name, Assignment{Epoch: m.epoch, SinceMillis: m.nowMillis, Reason: entry.ReasonRecovery, Text: "the group was recovered from one of its copies"})
 		}
-		m.probe = appendPart(append(m.probe[:0], m.digest[:]...), fmt.Appendf(nil, "incarnation %d", i.Number))
-		m.digest = sum(m.probe)
+		m.chain(fmt.Appendf(nil, "incarnation %d", i.Number))
 		o.Committed, o.Revision = true, m.revision
 	}
-	if m.awaited(i.Origin) {
-		m.applied = append(m.applied, Applied{Sequence: i.Sequence, Verdicts: []outcome.Verdict{{Kind: outcome.Executed, Outcome: o}}})
-	}
+	m.answer(i.Origin, o)
 	return nil
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/file"
@@ -180,3 +181,9 @@ func prefixEnd(prefix []byte) []byte {
 	}
 	return nil
 }
+
+// errState reports that a record in the store can't be decoded, or contradicts another one.
+var errState = errors.New("state record of the copy is corrupt")
+
+// maxCounter is the highest revision, time or size that a valid record has.
+const maxCounter = 1 << 62

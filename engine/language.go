@@ -24,10 +24,8 @@ func (m *Machine) applyLanguage() error {
 	if err != nil {
 		return err
 	}
-	if m.awaited(l.Origin) {
-		o.TimeMillis = m.nowMillis
-		m.applied = append(m.applied, Applied{Sequence: l.Sequence, Verdicts: entryVerdicts(o)})
-	}
+	o.TimeMillis = m.nowMillis
+	m.answer(l.Origin, o)
 	return nil
 }
 
@@ -58,8 +56,7 @@ func (m *Machine) switchLanguage(version uint32, ifMatch uint64) (outcome.Outcom
 		m.activate(next, what)
 	}
 	m.language, m.env = version, env
-	m.probe = appendPart(append(m.probe[:0], m.digest[:]...), fmt.Appendf(nil, "language %d", version))
-	m.digest = sum(m.probe)
+	m.chain(fmt.Appendf(nil, "language %d", version))
 	return outcome.Outcome{Committed: true, Revision: m.revision}, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 )
 
 // Reader reads a store or a snapshot of one.
@@ -263,11 +264,7 @@ func (m *Machine) load() error {
 
 func (m *Machine) encodeState(dst []byte) []byte {
 	dst = append(dst, byte(m.format))
-	dst = binary.AppendUvarint(dst, uint64(m.language))
-	dst = binary.AppendUvarint(dst, m.revision)
-	dst = binary.AppendUvarint(dst, uint64(m.nowMillis))
-	dst = binary.AppendUvarint(dst, m.schema)
-	dst = binary.AppendUvarint(dst, m.epoch)
+	dst = record.AppendNumbers(dst, uint64(m.language), m.revision, uint64(m.nowMillis), m.schema, m.epoch)
 	dst = append(dst, m.digest[:]...)
 	dst = m.feedKept.append(m.retention.append(dst))
 	// Fields that most groups lack are stored last, and only if they are set.
@@ -275,7 +272,7 @@ func (m *Machine) encodeState(dst []byte) []byte {
 		dst = binary.AppendUvarint(dst, m.incarnation)
 	}
 	if m.settings > 0 {
-		dst = binary.AppendUvarint(binary.AppendUvarint(dst, m.settings), uint64(m.retention.configured))
+		dst = record.AppendNumbers(dst, m.settings, uint64(m.retention.configured))
 	}
 	return dst
 }
@@ -290,46 +287,22 @@ func (m *Machine) decodeState(src []byte) error {
 		return err
 	}
 	m.setFormat(uint32(src[0]))
-	src = src[1:]
-	var fields [5]uint64
-	for i := range fields {
-		v, n := binary.Uvarint(src)
-		if n <= 0 {
-			return errState
+	d := record.NewDecoder(src[1:])
+	m.language = uint32(d.UpTo(math.MaxUint32))
+	m.revision, m.nowMillis, m.schema, m.epoch = d.Number(), int64(d.Number()), d.Number(), d.Number()
+	copy(m.digest[:], d.Fixed(len(m.digest)))
+	m.retention = decodeRetention(&d)
+	m.feedKept = decodeFeedRetention(&d)
+	if len(d.Rest()) > 0 {
+		if m.incarnation = d.UpTo(maxCounter); len(d.Rest()) > 0 {
+			m.settings = d.UpTo(maxCounter)
+			m.retention.configured = int64(d.UpTo(maxCounter))
 		}
-		fields[i], src = v, src[n:]
+		if m.incarnation == 0 && m.settings == 0 {
+			d.Fail()
+		}
 	}
-	if fields[0] > math.MaxUint32 {
-		return errState
-	}
-	m.language = uint32(fields[0])
-	m.revision, m.nowMillis, m.schema, m.epoch = fields[1], int64(fields[2]), fields[3], fields[4]
-	if len(src) < len(m.digest) {
-		return errState
-	}
-	src = src[copy(m.digest[:], src):]
-	var err error
-	if m.retention, src, err = decodeRetention(src); err != nil {
-		return err
-	}
-	if m.feedKept, src, err = decodeFeedRetention(src); err != nil {
-		return errState
-	}
-	return m.decodeRest(src)
-}
-
-// decodeRest reads the fields that only some groups have.
-func (m *Machine) decodeRest(src []byte) error {
-	m.incarnation, m.settings = 0, 0
-	if len(src) == 0 {
-		return nil
-	}
-	d := stateReader{src: src}
-	m.incarnation = uint64(d.number())
-	if len(d.src) > 0 {
-		m.settings, m.retention.configured = uint64(d.number()), d.number()
-	}
-	if d.err != nil || len(d.src) > 0 || m.incarnation == 0 && m.settings == 0 {
+	if !d.Done() {
 		return errState
 	}
 	return nil

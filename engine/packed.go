@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+
+	"lockstep/engine/record"
 )
 
 // From formatPacked on, outcomes are packed into records in the order of their execution.
@@ -74,11 +76,9 @@ func (s *packedState) loose(all []bucket, revision uint64) ([]bucket, uint64) {
 }
 
 func (s *packedState) append(dst []byte) []byte {
-	for _, v := range [...]uint64{uint64(s.open), uint64(s.records), uint64(s.looseBucket), s.looseRevision, uint64(len(s.buckets))} {
-		dst = binary.AppendUvarint(dst, v)
-	}
+	dst = record.AppendNumbers(dst, uint64(s.open), uint64(s.records), uint64(s.looseBucket), s.looseRevision, uint64(len(s.buckets)))
 	for _, b := range s.buckets {
-		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(b.id)), uint64(b.firstSlice))
+		dst = record.AppendNumbers(dst, b.id, b.firstSlice)
 	}
 	return dst
 }
@@ -88,16 +88,16 @@ func loadPackedState(r Reader) (s packedState, err error) {
 	if err != nil || !ok {
 		return s, err
 	}
-	d := stateReader{src: raw}
-	s.open, s.records = uint32(d.number()), uint32(d.number())
-	s.looseBucket, s.looseRevision = uint32(d.number()), uint64(d.number())
-	for range d.count() {
-		s.buckets = append(s.buckets, packedBucket{uint32(d.number()), uint32(d.number())})
+	d := record.NewDecoder(raw)
+	s.open, s.records = uint32(d.UpTo(maxCounter)), uint32(d.UpTo(maxCounter))
+	s.looseBucket, s.looseRevision = uint32(d.UpTo(maxCounter)), d.UpTo(maxCounter)
+	for range d.Count() {
+		s.buckets = append(s.buckets, packedBucket{uint32(d.UpTo(maxCounter)), uint32(d.UpTo(maxCounter))})
 	}
-	if len(d.src) > 0 || s.oldest() == 0 {
+	if !d.Done() || s.oldest() == 0 {
 		return s, errState
 	}
-	return s, d.err
+	return s, nil
 }
 
 // packer writes and finds the packed outcomes of a Machine.
@@ -152,7 +152,7 @@ func (p *packer) add(b Batch, bucket uint32, id, encoded []byte) {
 	if first {
 		p.buckets = append(p.buckets, packedBucket{bucket, p.open})
 	}
-	p.record = appendPart(appendPart(p.record, id), encoded)
+	p.record = record.AppendTexts(p.record, id, encoded)
 	p.note(p.records, id, encoded)
 	if len(p.record) >= packedRecordBytes {
 		p.closeRecord(b)

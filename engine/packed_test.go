@@ -9,14 +9,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 	"lockstep/engine/store"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // packedReplica is a machine whose transactions return a text.
@@ -289,9 +290,9 @@ func TestPackedFilterAfterARestart(t *testing.T) {
 }
 
 func TestPackedRecordThatIsCutShortIsAnError(t *testing.T) {
-	record := appendPart(appendPart(nil, []byte("id")), make([]byte, 200))
-	for n := range len(record) {
-		if err := unpack(record[:n], func(_, _ []byte) {}); !errors.Is(err, errPacked) {
+	whole := record.AppendTexts(nil, []byte("id"), make([]byte, 200))
+	for n := range len(whole) {
+		if err := unpack(whole[:n], func(_, _ []byte) {}); !errors.Is(err, errPacked) {
 			t.Errorf("the first %d bytes give %v", n, err)
 		}
 	}

@@ -171,14 +171,6 @@ func heldEntry(what string) outcome.Outcome {
 	return outcome.Outcome{Code: outcome.CodeHeld, Message: what + " can't change while a transaction across groups uses it" + heldAdvice}
 }
 
-// entryVerdicts returns the verdict on an entry without transactions.
-func entryVerdicts(o outcome.Outcome) []outcome.Verdict {
-	if o.Code == outcome.CodeHeld {
-		return []outcome.Verdict{{Kind: outcome.Held, Outcome: o}}
-	}
-	return []outcome.Verdict{{Kind: outcome.Executed, Outcome: o}}
-}
-
 const heldAdvice = "; try again, or see lockstep status for transactions in doubt"
 
 // heldMessage names no keys, because the caller may lack the right to see them.

@@ -8,7 +8,7 @@ import (
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/keys"
-	"lockstep/engine/topic"
+	"lockstep/engine/record"
 )
 
 func claimsKey() []byte                 { return []byte{spaceParts, 'c'} }
@@ -20,7 +20,7 @@ func receiptKey(bucket uint32, attempt string) []byte {
 	return append(binary.BigEndian.AppendUint32(receiptsPrefix(), bucket), attempt...)
 }
 
-func findReceipt(records topic.Source, kept *retention, attempt string) (r participant.Receipt, found bool, err error) {
+func findReceipt(records record.Source, kept *retention, attempt string) (r participant.Receipt, found bool, err error) {
 	for _, b := range slices.Backward(kept.buckets) {
 		raw, err := records.Get(receiptKey(b.id, attempt))
 		if err != nil {

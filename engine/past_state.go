@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
 
@@ -140,23 +141,15 @@ func (m *Machine) trimHistory(earliest uint64) {
 }
 
 func (h *history) append(dst []byte) []byte {
-	put := func(numbers ...uint64) {
-		for _, n := range numbers {
-			dst = binary.AppendUvarint(dst, n)
-		}
-	}
-	put(h.start, uint64(h.startMillis), h.earliest, uint64(len(h.skips)))
+	dst = record.AppendNumbers(dst, h.start, uint64(h.startMillis), h.earliest, uint64(len(h.skips)))
 	for _, s := range h.skips {
-		put(s.after, s.before)
+		dst = record.AppendNumbers(dst, s.after, s.before)
 	}
-	put(uint64(len(h.schemas)))
+	dst = binary.AppendUvarint(dst, uint64(len(h.schemas)))
 	for _, s := range h.schemas {
-		put(s.version, s.until)
+		dst = record.AppendNumbers(dst, s.version, s.until)
 		for _, ids := range [][]uint32{s.tables, s.indexes, s.narrowed} {
-			put(uint64(len(ids)))
-			for _, id := range ids {
-				put(uint64(id))
-			}
+			dst = record.AppendNumbers(binary.AppendUvarint(dst, uint64(len(ids))), ids...)
 		}
 	}
 	return dst
@@ -167,20 +160,23 @@ func loadHistory(r Reader) (history, error) {
 	if err != nil || !ok {
 		return history{}, err
 	}
-	d := stateReader{src: raw}
-	revision := func() uint64 { return uint64(d.number()) }
+	d := record.NewDecoder(raw)
+	revision := func() uint64 { return d.UpTo(maxCounter) }
 	ids := func() (list []uint32) {
-		for range d.count() {
-			list = append(list, uint32(d.number()))
+		for range d.Count() {
+			list = append(list, uint32(d.UpTo(maxCounter)))
 		}
 		return list
 	}
-	h := history{on: true, start: revision(), startMillis: d.number(), earliest: revision()}
-	for range d.count() {
+	h := history{on: true, start: revision(), startMillis: int64(d.UpTo(maxCounter)), earliest: revision()}
+	for range d.Count() {
 		h.skips = append(h.skips, skippedRevisions{revision(), revision()})
 	}
-	for range d.count() {
+	for range d.Count() {
 		h.schemas = append(h.schemas, pastSchema{revision(), revision(), ids(), ids(), ids()})
 	}
-	return h, d.err
+	if d.Failed() {
+		return h, errState
+	}
+	return h, nil
 }

@@ -1,5 +1,7 @@
 package engine
 
+import "lockstep/engine/record"
+
 // overlayRecords is the store of operations. The overlay treats its records like index entries,
 // so they are committed and undone together with the rows.
 type overlayRecords struct{ e *executor }
@@ -20,7 +22,7 @@ func (r overlayRecords) Scan(prefix, from []byte, visit func(key, record []byte)
 func (e *executor) appendRecords(dst []byte) []byte {
 	for _, c := range e.rows.EntryChanges(Mark{}) {
 		if key := c.Key(); key[0] > spacePacked {
-			dst = appendPart(appendPart(dst, []byte(key)), c.Value())
+			dst = record.AppendTexts(record.AppendTexts(dst, key), c.Value())
 		}
 	}
 	return dst

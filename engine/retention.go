@@ -1,9 +1,6 @@
 package engine
 
-import (
-	"encoding/binary"
-	"errors"
-)
+import "lockstep/engine/record"
 
 // bucket is a period of the retention clock whose outcomes are dropped together.
 type bucket struct {
@@ -111,52 +108,21 @@ func (r *retention) windowMillis() int64 {
 	return min(r.span(), r.clock-r.keptSince)
 }
 
+// append appends the stored form. It lacks the configured period, which belongs to the settings.
 func (r *retention) append(dst []byte) []byte {
-	for _, v := range [...]int64{r.clock, r.lastStamp, r.keptSince, int64(len(r.buckets))} {
-		dst = binary.AppendUvarint(dst, uint64(v))
-	}
+	dst = record.AppendNumbers(dst, uint64(r.clock), uint64(r.lastStamp), uint64(r.keptSince), uint64(len(r.buckets)))
 	for _, b := range r.buckets {
-		dst = binary.AppendUvarint(dst, uint64(b.id))
-		dst = binary.AppendUvarint(dst, uint64(b.start))
-		dst = binary.AppendUvarint(dst, uint64(b.bytes))
-		dst = binary.AppendUvarint(dst, b.first)
+		dst = record.AppendNumbers(dst, uint64(b.id), uint64(b.start), uint64(b.bytes), b.first)
 	}
 	return dst
 }
 
-var errState = errors.New("state record of the copy is corrupt")
-
-func decodeRetention(src []byte) (r retention, rest []byte, err error) {
-	d := stateReader{src: src}
-	r.clock, r.lastStamp, r.keptSince = d.number(), d.number(), d.number()
-	for range d.count() {
-		r.buckets = append(r.buckets, bucket{id: uint32(d.number()), start: d.number(), bytes: d.number(), first: uint64(d.number())})
+// decodeRetention reads what append has written.
+func decodeRetention(d *record.Decoder) (r retention) {
+	number := func() int64 { return int64(d.UpTo(maxCounter)) }
+	r.clock, r.lastStamp, r.keptSince = number(), number(), number()
+	for range d.Count() {
+		r.buckets = append(r.buckets, bucket{id: uint32(number()), start: number(), bytes: number(), first: uint64(number())})
 	}
-	return r, d.src, d.err
-}
-
-// stateReader reads numbers of the state record. After an error it returns zeros.
-type stateReader struct {
-	src []byte
-	err error
-}
-
-func (d *stateReader) number() int64 {
-	v, n := binary.Uvarint(d.src)
-	if n <= 0 || v > 1<<62 {
-		d.src, d.err = nil, errState
-		return 0
-	}
-	d.src = d.src[n:]
-	return int64(v)
-}
-
-// count reads the length of a list whose elements take at least a byte each.
-func (d *stateReader) count() int64 {
-	n := d.number()
-	if n > int64(len(d.src)) {
-		d.src, d.err = nil, errState
-		return 0
-	}
-	return n
+	return r
 }

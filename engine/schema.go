@@ -37,10 +37,8 @@ func (m *Machine) applySchema() error {
 	if err != nil {
 		return err
 	}
-	if m.awaited(e.Origin) {
-		o.TimeMillis = m.nowMillis
-		m.applied = append(m.applied, Applied{Sequence: e.Sequence, Verdicts: entryVerdicts(o)})
-	}
+	o.TimeMillis = m.nowMillis
+	m.answer(e.Origin, o)
 	return nil
 }
 
@@ -131,19 +129,12 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	m.storeSchema(next)
 	m.rows.drop()
 	m.adaptSubjects(old)
-	m.chainSchema(next.Doc)
+	m.chain([]byte("schema"), next.Doc.Canonical())
 }
 
 // instant returns a timestamp of Unix milliseconds.
 func instant(millis int64) value.Value {
 	return value.OfTimestamp(millis/1000, int32(millis%1000)*1e6)
-}
-
-func (m *Machine) chainSchema(doc *schema.Document) {
-	m.probe = append(m.probe[:0], m.digest[:]...)
-	m.probe = appendPart(m.probe, []byte("schema"))
-	m.probe = appendPart(m.probe, doc.Canonical())
-	m.digest = sum(m.probe)
 }
 
 // Sentence describes the state of a change, for people.

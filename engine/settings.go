@@ -18,8 +18,6 @@ func (m *Machine) applySettings() error {
 		m.settings, m.retention.configured = s.Version, s.KeyRetentionMillis
 		o.Committed = true
 	}
-	if m.awaited(s.Origin) {
-		m.applied = append(m.applied, Applied{Sequence: s.Sequence, Verdicts: []outcome.Verdict{{Kind: outcome.Executed, Outcome: o}}})
-	}
+	m.answer(s.Origin, o)
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 )
 
 // Assignment is one assignment of a task in the group's log.
@@ -124,9 +125,7 @@ func (m *Machine) applyAssign() error {
 		m.epoch = a.Epoch
 		o.Committed = true
 	}
-	if m.awaited(a.Origin) {
-		m.applied = append(m.applied, Applied{Sequence: a.Sequence, Verdicts: entryVerdicts(o)})
-	}
+	m.answer(a.Origin, o)
 	return nil
 }
 
@@ -195,21 +194,19 @@ func (t *Task) append(dst []byte) []byte {
 }
 
 func (a *Assignment) append(dst []byte) []byte {
-	dst = binary.AppendUvarint(binary.AppendUvarint(dst, a.Epoch), a.Holder)
-	dst = binary.AppendUvarint(dst, uint64(a.SinceMillis))
-	return appendPart(append(dst, byte(a.Reason)), []byte(a.Text))
+	dst = record.AppendNumbers(dst, a.Epoch, a.Holder, uint64(a.SinceMillis))
+	return record.AppendTexts(append(dst, byte(a.Reason)), a.Text)
 }
 
 func decodeTask(name string, raw []byte) (Task, error) {
-	d := &changeDecoder{rest: raw}
-	d.bad = d.byte() != tasksFormat
+	d := openRecord(raw, tasksFormat)
 	t := Task{Name: name}
-	for n := d.number(); n > 0 && !d.bad; n-- {
+	for range d.Count() {
 		t.History = append(t.History, Assignment{
-			Epoch: d.number(), Holder: d.number(), SinceMillis: int64(d.number()), Reason: entry.Reason(d.byte()), Text: d.text(),
+			Epoch: d.Number(), Holder: d.Number(), SinceMillis: int64(d.Number()), Reason: entry.Reason(d.Byte()), Text: d.Text(),
 		})
 	}
-	if err := d.done("task " + name); err != nil || len(t.History) == 0 {
+	if err := endRecord(&d, "task "+name); err != nil || len(t.History) == 0 {
 		return Task{}, errors.Join(err, missing(len(t.History) > 0, "assignment of task "+name))
 	}
 	t.Assignment = t.History[0]

@@ -6,6 +6,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/program"
+	"lockstep/engine/record"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
@@ -47,7 +48,7 @@ func timerSubject() subject {
 }
 
 // pausedIn returns a function that reports whether timers are paused. Old files and messages then stay.
-func pausedIn(records timer.Source) func() (bool, error) {
+func pausedIn(records record.Source) func() (bool, error) {
 	return func() (bool, error) {
 		r := timer.Reader{Source: records}
 		paused := r.Summary().Paused

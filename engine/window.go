@@ -1,12 +1,14 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"math/bits"
 	"slices"
 
 	"lockstep/engine/outcome"
+	"lockstep/engine/record"
 )
 
 const windowWords = outcome.WindowSize / 64
@@ -115,16 +117,8 @@ var errWindow = errors.New("window of a router session is corrupt")
 
 func decodeWindow(session uint64, src []byte) (*window, error) {
 	w := &window{session: session}
-	read := func() uint64 {
-		v, n := binary.Uvarint(src)
-		if n <= 0 {
-			src = nil
-			return 0
-		}
-		src = src[n:]
-		return v
-	}
-	high, lastSeen := read(), read()
+	d := record.NewDecoder(src)
+	high, lastSeen := d.Number(), d.Number()
 	w.high, w.lastSeen = high, int64(lastSeen)
 	if high == 0 || w.lastSeen < 0 {
 		return nil, errWindow
@@ -133,8 +127,8 @@ func decodeWindow(session uint64, src []byte) (*window, error) {
 		w.bits[i] = ^uint64(0)
 	}
 	at := w.floor()
-	for len(src) > 0 {
-		gap, run := read(), read()
+	for len(d.Rest()) > 0 {
+		gap, run := d.Number(), d.Number()
 		if run == 0 || gap > outcome.WindowSize || run > outcome.WindowSize || at+gap+run > high+1 {
 			return nil, errWindow
 		}
@@ -190,9 +184,9 @@ func (s *sessions) expired(before int64, limit int) []uint64 {
 	// Sort by age and id, so that the result does not depend on the order of the map.
 	slices.SortFunc(all, func(a, b *window) int {
 		if a.lastSeen != b.lastSeen {
-			return compare(a.lastSeen, b.lastSeen)
+			return cmp.Compare(a.lastSeen, b.lastSeen)
 		}
-		return compare(a.session, b.session)
+		return cmp.Compare(a.session, b.session)
 	})
 	var out []uint64
 	for i, w := range all {
@@ -202,14 +196,4 @@ func (s *sessions) expired(before int64, limit int) []uint64 {
 	}
 	slices.Sort(out)
 	return out
-}
-
-func compare[T int64 | uint64](a, b T) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }
