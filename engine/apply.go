@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -13,6 +12,23 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/record"
 	"lockstep/engine/value"
+)
+
+// These limits are part of the meaning of the log: all replicas must use the same.
+const (
+	// entryCost and entryBytes limit the items of one entry together: in cost units of
+	// the language, and in bytes of outcomes, rows and index entries. The remaining items
+	// are deferred. The proposer can't foresee these amounts, but they must be limited: a
+	// replica that is behind can't be elected, so execution time delays failovers, and an
+	// entry that is too large for the store would stop every replica for good. The first
+	// item is always executed.
+	entryCost  = 2_500_000
+	entryBytes = 32 << 20
+	// sourceCost is the cost per byte of an inline transaction's source, which some
+	// replica may have to compile: about a microsecond.
+	sourceCost = 100
+	// idleCost is the cost of an item that is not executed.
+	idleCost = 50
 )
 
 // ErrInternal reports that an entry could not be executed because of a bug in this
@@ -34,7 +50,7 @@ func (m *Machine) Apply(raw entry.Raw) (err error) {
 	if len(raw.Cmd) == 0 {
 		return nil
 	}
-	if err := errors.Join(m.applyCommand(raw.Cmd), m.store.failed(), m.log.err); err != nil {
+	if err := errors.Join(m.applyCommand(raw.Cmd), m.store.failed(), m.err); err != nil {
 		return fmt.Errorf("apply entry %d: %w", raw.Index, err)
 	}
 	return nil
@@ -133,7 +149,7 @@ func (m *Machine) applyBatch() error {
 		}
 	}
 	m.closeRecord()
-	m.packed.closeRecord(m.batch)
+	m.outcomes.EndEntry(m.batch)
 	if local {
 		m.applied = append(m.applied, Applied{Sequence: b.Sequence, Verdicts: verdicts})
 	}
@@ -152,26 +168,18 @@ func (m *Machine) advance(stamp int64) {
 	m.retention.advance(stamp)
 	m.expireDrops()
 	m.parts.Claims.Expire(m.nowMillis)
-	if before := m.feedKept.trim(m.retention.clock); before > 0 {
+	if before := m.feedKept.trim(m.retention.Clock()); before > 0 {
 		m.trimFeed(before)
 	}
 	dropped, rolled := m.retention.roll(m.revision + 1)
-	for _, b := range dropped {
-		start := prefixKey(spaceOutcomes, b.id)
-		m.batch.DeleteRange(start, prefixEnd(start))
-		m.filters.drop(b.id)
-		m.dropPending(start)
-		m.packed.drop(m.batch, b.id)
+	for _, bucket := range dropped {
+		m.outcomes.Drop(m.batch, bucket)
 		if m.format >= FormatServices {
-			m.rows.dropRecords(m.batch, receiptKey(b.id, ""))
+			m.rows.dropRecords(m.batch, receiptKey(bucket, ""))
 		}
 	}
-	if !rolled {
-		return
-	}
-	for _, session := range m.sessions.expired(m.retention.clock-max(m.retention.span(), keyRetentionMillis), maxSessions) {
-		m.sessions.forget(session)
-		m.batch.Delete(sessionKey(session))
+	if rolled {
+		m.sessions.Expire(m.batch, &m.retention)
 	}
 }
 
@@ -258,7 +266,6 @@ func bind(c *program.Compiled, it *entry.Item) (*program.Program, value.Value, b
 // record stores an outcome, marks the id in the window of its router session, and extends
 // the digest.
 func (m *Machine) record(o *outcome.Outcome) {
-	bucket := m.retention.current()
 	m.probe = o.Append(m.probe[:0])
 	val := m.arena.keep(m.probe)
 	m.probe = appendID(m.probe[:0], o.ID)
@@ -266,19 +273,13 @@ func (m *Machine) record(o *outcome.Outcome) {
 	if o.ID.Key != "" {
 		o.ID.Key = strings.Clone(o.ID.Key)
 	} else {
-		m.sessions.touch(o.ID.Session, m.retention.clock).mark(o.ID.Counter)
+		m.sessions.Mark(o.ID, m.retention.Clock())
 	}
 	if m.format < formatPacked {
-		m.recordLoose(bucket.id, o, id, val)
+		m.written += m.outcomes.AddLoose(o, id, val)
 	} else {
-		if m.packed.open == 0 {
-			m.packed.begin(m.retention.buckets, o.Revision)
-		}
-		m.packed.add(m.batch, bucket.id, id, val)
+		m.written += m.outcomes.AddPacked(m.batch, o.Revision, id, val)
 	}
-	size := looseKeyBytes + len(id) + len(val) // about the same if packed, with its index entry
-	bucket.bytes += int64(size)
-	m.written += size
 	feed := m.recordFeed(o, m.parts.feedID(id))
 
 	// The digest is a hash chain over every executed transaction: the previous digest,
@@ -310,11 +311,7 @@ const prefixBytes = 5
 // verdict.
 func (m *Machine) known(it *entry.Item) (bool, outcome.Verdict, error) {
 	if it.ID.Key == "" {
-		w := m.sessions.get(it.ID.Session)
-		if w == nil {
-			return false, outcome.Verdict{}, nil
-		}
-		switch w.state(it.ID.Counter) {
+		switch m.sessions.State(it.ID) {
 		case windowNew:
 			return false, outcome.Verdict{}, nil
 		case windowBelow:
@@ -323,13 +320,13 @@ func (m *Machine) known(it *entry.Item) (bool, outcome.Verdict, error) {
 	} else if m.coordinator.Has(it.ID) {
 		return true, outcome.Verdict{Kind: outcome.KeyReused}, nil
 	}
-	o, ok, err := m.recorded(it.ID)
+	o, ok, err := m.outcomes.Find(it.ID, m.revision)
 	if !ok && err == nil && it.ID.Caller != "" {
 		// The client may have sent the transaction before the group knew callers, and now
 		// again: it is the same transaction.
 		before := it.ID
 		before.Caller = ""
-		o, ok, err = m.recorded(before)
+		o, ok, err = m.outcomes.Find(before, m.revision)
 		ok = ok && o.Fingerprint == it.Fingerprint && o.Code != access.Code // an outcome of access.Code was aborted only because there was no caller
 	}
 	switch {
@@ -343,26 +340,6 @@ func (m *Machine) known(it *entry.Item) (bool, outcome.Verdict, error) {
 		return true, outcome.Verdict{Kind: outcome.Expired}, nil
 	}
 	return false, outcome.Verdict{}, nil
-}
-
-// recorded finds an outcome, committed or not.
-func (m *Machine) recorded(id entry.ID) (outcome.Outcome, bool, error) {
-	m.probe = appendID(m.probe[:0], id)
-	encoded, err := m.packed.find(m.probe)
-	if err != nil {
-		return outcome.Outcome{}, false, err
-	}
-	if encoded != nil {
-		return decodeOutcome(encoded, id)
-	}
-	return m.recordedLoose(id)
-}
-
-// decodeOutcome returns an outcome that refers neither to its encoding nor to the id's key.
-func decodeOutcome(encoded []byte, id entry.ID) (outcome.Outcome, bool, error) {
-	id.Key = strings.Clone(id.Key)
-	o, _, err := outcome.Decode(bytes.Clone(encoded), id)
-	return o, err == nil, err
 }
 
 func (m *Machine) applyCheckpoint() error {

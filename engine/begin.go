@@ -19,7 +19,7 @@ func (m *Machine) applyBegin() error {
 	if m.revision == 0 && b.Revision > 0 {
 		m.revision, m.epoch = b.Revision, max(m.epoch, b.Epoch)
 		m.retention.beginAt(m.revision + 1)
-		m.log.on, m.log.since, m.log.groupStart, m.log.changed = true, m.revision, m.revision, true
+		m.feed.BeginGroup(m.revision)
 		m.restartHistory()
 		m.chain(fmt.Appendf(nil, "begin %d %d", b.Revision, b.Epoch))
 		o.Committed, o.Revision = true, m.revision

@@ -12,6 +12,18 @@ import (
 	"lockstep/engine/schema"
 )
 
+// These limits are part of the meaning of the log: all replicas must use the same.
+const (
+	// violationsKept is the number of rows that violate a schema change and are recorded
+	// with their keys: enough to see what is wrong.
+	violationsKept = 20
+	// endsKept is the number of schema changes whose results are retained, for clients
+	// that wait for one at a replica that is behind.
+	endsKept = 4
+	// maxKeyText is the maximum length of a row's key in a violation, in bytes.
+	maxKeyText = 256
+)
+
 // Phase is the state of a schema change in progress.
 type Phase byte
 
@@ -133,7 +145,7 @@ func (m *Machine) beginChange(next *program.Compiled) {
 	m.change.dirty = true
 	for _, w := range m.change.watches {
 		for i := range w.filters {
-			w.filters[i].complete = true // the new indexes are empty
+			w.filters[i].StartEmpty() // the new indexes are empty
 		}
 	}
 	m.batch.Set(changeDocKey(), next.Doc.Canonical())

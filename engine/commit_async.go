@@ -2,6 +2,17 @@ package engine
 
 import "fmt"
 
+// mustCommitBytes and mustCommitRows limit the changes that accumulate before they are
+// committed, in bytes and in rows and index entries. They keep a commit below about 10
+// ms, and limit what a scan has to merge with the store. When commits happen changes no
+// result. The lower limits apply if small entries arrive one by one (ShouldCommit).
+const (
+	mustCommitBytes   = 4 << 20
+	mustCommitRows    = 8_000
+	shouldCommitBytes = 1 << 20
+	shouldCommitRows  = 1_500
+)
+
 // asyncStore commits a batch while the next entries are executed. Reads wait for the
 // batch, so that none of them misses its contents. Only single rows are read without
 // waiting: rows in the batch stay cached until it is committed.

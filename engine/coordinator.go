@@ -37,24 +37,24 @@ func (h coordinatorHost) Scan(prefix, from []byte, visit func(key, record []byte
 	return viewRecords{h.m.store}.Scan(prefix, from, visit)
 }
 
-func (h coordinatorHost) Outcome(id entry.ID) (outcome.Outcome, bool, error) { return h.m.recorded(id) }
+func (h coordinatorHost) Outcome(id entry.ID) (outcome.Outcome, bool, error) {
+	return h.m.outcomes.Find(id, h.m.revision)
+}
 
 func (h coordinatorHost) Decide(d participant.Decide) (participant.Decided, error) {
 	return h.m.decide(d)
 }
 
-func (h coordinatorHost) Now() (int64, uint64) { return h.m.retention.lastStamp, h.m.incarnation }
+func (h coordinatorHost) Now() (int64, uint64) { return h.m.retention.LastStamp(), h.m.incarnation }
 
 // Retain relies on an open slice of packed outcomes, which exists since the attempt's begin.
 func (h coordinatorHost) Retain(o outcome.Outcome) {
-	m, bucket := h.m, h.m.retention.current()
+	m := h.m
 	o.Revision, o.TimeMillis = m.revision, m.nowMillis
 	m.probe = appendID(m.probe[:0], o.ID)
 	n := len(m.probe)
 	m.probe = o.Append(m.probe)
-	m.packed.add(m.batch, bucket.id, m.probe[:n], m.probe[n:])
-	bucket.bytes += int64(looseKeyBytes + len(m.probe))
-	m.written += looseKeyBytes + len(m.probe)
+	m.written += m.outcomes.AddPacked(m.batch, m.revision, m.probe[:n], m.probe[n:])
 }
 
 // Coordinated returns the open records of the transactions that this group coordinates.

@@ -64,7 +64,7 @@ func newDrops(list []*drop) drops {
 func (m *Machine) keepDrops(old *schema.Schema) {
 	list := m.drops.list
 	for _, dropped := range schema.Drops(old, m.compiled.Schema, m.changeTx(m.revision)) {
-		d := &drop{Dropped: dropped, revision: m.revision, millis: m.nowMillis, clock: m.retention.clock}
+		d := &drop{Dropped: dropped, revision: m.revision, millis: m.nowMillis, clock: m.retention.Clock()}
 		if len(list) > 0 {
 			d.number = list[len(list)-1].number + 1
 		}
@@ -85,7 +85,7 @@ func (m *Machine) expireDrops() {
 	list, bytes := m.drops.list, m.drops.bytes
 	for ; len(list) > 0; list = list[1:] {
 		d := list[0]
-		if len(list) <= maxDrops && bytes <= maxDropBytes && d.leftMillis(m.nowMillis, m.retention.clock) > 0 {
+		if len(list) <= maxDrops && bytes <= maxDropBytes && d.leftMillis(m.nowMillis, m.retention.Clock()) > 0 {
 			break
 		}
 		bytes -= d.bytes
@@ -137,7 +137,7 @@ func (m *Machine) deleteUnused(tables, indexes []uint32) {
 			usedIndexes[x.ID] = true
 		}
 	}
-	for _, past := range m.log.history.schemas {
+	for _, past := range m.history.schemas {
 		for _, id := range past.tables {
 			usedTables[id] = true
 		}

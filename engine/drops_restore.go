@@ -31,7 +31,7 @@ func (v *View) Drops() ([]Drop, error) {
 	ds, err := loadDrops(v.reader)
 	var list []Drop
 	for _, d := range ds.list {
-		one := Drop{Name: ds.name(d, v.compiled), Revision: d.revision, TimeMillis: d.millis, LeftMillis: d.leftMillis(v.pos.NowMillis, v.retention.clock)}
+		one := Drop{Name: ds.name(d, v.compiled), Revision: d.revision, TimeMillis: d.millis, LeftMillis: d.leftMillis(v.pos.NowMillis, v.retention.Clock())}
 		if v.pos.Format >= FormatGuards {
 			one.EndMillis = d.millis + dropMillis
 		}

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 
 	"lockstep/engine/entry"
@@ -50,10 +49,7 @@ func (m *Machine) ReviseAs(other *program.Compiled) {
 }
 
 // LastEmitted returns the messages of the transaction that ExecuteAt has just committed.
-func (m *Machine) LastEmitted() []Message {
-	d := feedReader{src: append(binary.AppendUvarint(nil, uint64(m.emitted.count)), m.emitted.bytes...)}
-	return d.messages()
-}
+func (m *Machine) LastEmitted() []Message { return m.emitted.Messages() }
 
 // FormatOfLanguage returns the first format whose new groups have a language, or a later one.
 func FormatOfLanguage(version uint32) uint32 {

@@ -37,6 +37,8 @@ type executor struct {
 	scratch []byte
 	probe   []byte
 	emitted feedBuffer
+	// silent leaves the present item out of the feed. A large file would add thousands of empty events.
+	silent  bool
 	arena   arena // valid until the next commit
 	results arena // referenced by verdicts; released by the garbage collector
 	written int   // bytes of outcomes, rows and index entries since the last commit

@@ -2,11 +2,9 @@ package engine
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"slices"
 
-	"lockstep/engine/outcome"
 	"lockstep/engine/record"
 	"lockstep/engine/rows"
 	"lockstep/engine/schema"
@@ -28,28 +26,52 @@ const (
 // because readers load whole records.
 const feedRecordBytes = 1 << 20
 
-// feedBuffer has the encoded messages of the present item.
+// feedBuffer has the encoded messages of one transaction.
 type feedBuffer struct {
 	count int
 	bytes []byte
 	text  []byte // scratch buffer
-	// silent leaves the item out of the feed. A large file would add thousands of empty events.
-	silent bool
 }
 
+// reset removes all messages.
 func (f *feedBuffer) reset() { f.count, f.bytes = 0, f.bytes[:0] }
 
-// Emit adds a message of the present item.
-func (e *executor) Emit(topic string, v value.Value) error {
-	f := &e.emitted
+// Add appends a message.
+func (f *feedBuffer) Add(topic string, v value.Value) {
 	f.count++
 	f.bytes = record.AppendTexts(f.bytes, topic)
 	f.text = value.AppendJSON(f.text[:0], v)
 	f.bytes = record.AppendTexts(f.bytes, f.text)
-	return nil
 }
 
-// feedLog builds the record of the present entry. A record describes its tables, so that
+// Len returns the number of messages.
+func (f *feedBuffer) Len() int { return f.count }
+
+// Encoded returns the messages for AddEncoded. The bytes are valid until the next change.
+func (f *feedBuffer) Encoded() []byte { return f.bytes }
+
+// AddEncoded appends the messages of another buffer.
+func (f *feedBuffer) AddEncoded(count int, encoded []byte) {
+	f.count, f.bytes = f.count+count, append(f.bytes, encoded...)
+}
+
+// Record returns the messages as a record of version 1; nil if there are none. It is valid until
+// the next change.
+func (f *feedBuffer) Record() []byte {
+	if f.count == 0 {
+		return nil
+	}
+	f.text = append(binary.AppendUvarint(append(f.text[:0], feedMessages), uint64(f.count)), f.bytes...)
+	return f.text
+}
+
+// Messages decodes the messages.
+func (f *feedBuffer) Messages() []Message {
+	d := feedReader{src: append(binary.AppendUvarint(nil, uint64(f.count)), f.bytes...)}
+	return d.messages()
+}
+
+// feedLog writes a replica's feed. It builds one record at a time. A record describes its tables, so that
 // it can be read after later schema changes:
 //
 //	2, time in Unix milliseconds, then for each transaction:
@@ -63,22 +85,128 @@ func (e *executor) Emit(topic string, v value.Value) error {
 //	  delete:  the old row as stored
 //	table:     name, columns with their numbers, positions of the key's columns
 //
-// While the history is on, the records cover all revisions, also those without a committed
+// While the group keeps earlier revisions, the records cover all revisions, also those without a committed
 // transaction, and the kind of a change has flags for further fields.
 type feedLog struct {
-	on         bool   // the feed has row changes, since an entry.Feed
-	since      uint64 // the feed has everything after this revision
-	groupStart uint64 // the group started after this revision: see applyBegin
-	changed    bool   // since must be written to the store
+	extent  Extent
+	changed bool // extent must be written to the store
 
-	history history
-	err     error // of a read from the store; it stops the replica
+	arena   *arena
+	kept    *feedRetention
+	pending []feedEntry
 
 	record      []byte
 	first, last uint64 // revisions of the record
 	previous    uint64 // revision of its last committed transaction
+	countAt     int    // where the record has the number of the present transaction's changes
+	count       uint64
 	tables      []uint32
 	scratch     []byte
+}
+
+// Load prepares for the feed of a store. kept must be that store's. Records that are not committed
+// yet are kept in the arena.
+func (l *feedLog) Load(store Reader, a *arena, kept *feedRetention) (err error) {
+	*l = feedLog{arena: a, kept: kept}
+	l.extent, err = LoadExtent(store)
+	return err
+}
+
+// Extent returns which revisions the feed has.
+func (l *feedLog) Extent() Extent { return l.extent }
+
+// Enable lets the feed have row changes after a revision, unless it has them already.
+func (l *feedLog) Enable(revision uint64) {
+	if !l.extent.On {
+		l.extent.On, l.extent.Since, l.changed = true, revision, true
+	}
+}
+
+// BeginGroup notes that the group starts after a revision, and enables the feed from there.
+func (l *feedLog) BeginGroup(revision uint64) {
+	l.extent, l.changed = Extent{On: true, Since: revision, GroupStart: revision}, true
+}
+
+// Cut hides the events up to a revision from readers.
+func (l *feedLog) Cut(revision uint64) {
+	l.extent.Since, l.changed = max(l.extent.Since, revision), true
+}
+
+// Trim deletes the records before the revision from, also those that are not committed yet. Readers
+// lose the events before the revision before, which may be later.
+func (l *feedLog) Trim(b Batch, from, before uint64) {
+	end := binary.BigEndian.AppendUint64([]byte{spaceFeed}, from)
+	b.DeleteRange([]byte{spaceFeed}, end)
+	l.pending = slices.DeleteFunc(l.pending, func(e feedEntry) bool { return bytes.Compare(e.key, end) < 0 })
+	if l.extent.On && before-1 > l.extent.Since {
+		l.Cut(before - 1)
+	}
+}
+
+// AddMessages stores what Buffer.Record has returned, for a feed without row changes. It returns
+// the bytes that it adds to the next commit. clock is the retention clock.
+func (l *feedLog) AddMessages(revision uint64, clock int64, messages []byte) (size int) {
+	return l.keep(revision, revision, clock, messages)
+}
+
+// Cover extends the open record to a revision. If there is none, it opens one with the given time.
+func (l *feedLog) Cover(revision uint64, nowMillis int64) {
+	if len(l.record) == 0 {
+		l.record = binary.AppendUvarint(append(l.record, feedChanges), uint64(nowMillis))
+		l.first, l.previous, l.tables = revision, 0, l.tables[:0]
+	}
+	l.last = revision
+}
+
+// Begin starts a committed transaction. id has the form of keyspace.AppendID.
+func (l *feedLog) Begin(revision uint64, nowMillis int64, id []byte) {
+	l.Cover(revision, nowMillis)
+	r := record.AppendTexts(binary.AppendUvarint(l.record, revision-l.previous), id)
+	l.previous, l.countAt, l.count = revision, len(r), 0
+	l.record = append(r, 0)
+}
+
+// End completes the transaction with its messages. It reports whether the record must be closed.
+func (l *feedLog) End(messages *feedBuffer) (full bool) {
+	r := binary.AppendUvarint(counted(l.record, l.countAt, l.count), uint64(messages.count))
+	l.record = append(r, messages.bytes...)
+	return len(l.record) >= feedRecordBytes
+}
+
+// Close completes the open record, if there is one. It returns the bytes that it adds to the next
+// commit. clock is the retention clock.
+func (l *feedLog) Close(clock int64) (size int) {
+	if len(l.record) == 0 {
+		return 0
+	}
+	size = l.keep(l.first, l.last, clock, l.record)
+	l.record = l.record[:0]
+	return size
+}
+
+// keep copies a record for the next commit.
+func (l *feedLog) keep(first, last uint64, clock int64, encoded []byte) (size int) {
+	l.scratch = binary.BigEndian.AppendUint64(append(l.scratch[:0], spaceFeed), last)
+	l.pending = append(l.pending, feedEntry{l.arena.keep(l.scratch), l.arena.keep(encoded)})
+	size = len(l.scratch) + len(encoded)
+	l.kept.add(first, clock, size)
+	return size
+}
+
+// Fill adds the closed records to a batch that is about to be committed.
+func (l *feedLog) Fill(b Batch) {
+	for _, e := range l.pending {
+		b.Set(e.key, e.value)
+	}
+	l.pending = l.pending[:0]
+}
+
+// FillExtent adds the extent to such a batch, if it has changed.
+func (l *feedLog) FillExtent(b Batch) {
+	if l.changed {
+		l.changed = false
+		b.Set(feedKey(), l.extent.append(nil))
+	}
 }
 
 // The stored kinds of a change.
@@ -94,100 +222,11 @@ const (
 	withOriginal = 0x20
 )
 
-// applyFeed adds row changes to the feed from this entry on.
-func (m *Machine) applyFeed() error {
-	f, err := m.reader.Feed()
-	if err != nil {
-		return err
-	}
-	m.advance(f.TimeMillis)
-	if !m.log.on {
-		m.log.on, m.log.since, m.log.changed = true, m.revision, true
-	}
-	m.startHistory()
-	m.acknowledge(f.Origin)
-	return nil
-}
-
-// recordFeed adds the item's messages and changes to the feed. It returns the encoded
-// messages for the digest, which has the row changes anyway.
-func (m *Machine) recordFeed(o *outcome.Outcome, id []byte) []byte {
-	var messages []byte
-	if f := &m.emitted; f.count > 0 {
-		// These bytes may not be in the free part of the arena: closing a record below
-		// would overwrite them.
-		f.text = append(binary.AppendUvarint(append(f.text[:0], feedMessages), uint64(f.count)), f.bytes...)
-		messages = f.text
-	}
-	hidden := !o.Committed || m.emitted.silent
-	m.emitted.silent = false
-	switch {
-	case hidden && m.log.history.on:
-		m.recordRevision()
-	case hidden:
-	case m.log.on:
-		m.recordChanges(o, id)
-	case messages != nil:
-		m.keepFeed(m.revision, m.revision, m.arena.keep(messages))
-	}
-	return messages
-}
-
-// keepFeed adds a record, which is in the arena, to the next commit.
-func (m *Machine) keepFeed(first, last uint64, record []byte) {
-	m.probe = binary.BigEndian.AppendUint64(append(m.probe[:0], spaceFeed), last)
-	key := m.arena.keep(m.probe)
-	m.feed = append(m.feed, feedEntry{key, record})
-	m.feedKept.add(first, m.retention.clock, len(key)+len(record))
-	m.written += len(key) + len(record)
-}
-
-// recordRevision extends the record of the present entry to the present revision.
-func (m *Machine) recordRevision() {
-	l := &m.log
-	if len(l.record) == 0 {
-		l.record = binary.AppendUvarint(append(l.record, feedChanges), uint64(m.nowMillis))
-		l.first, l.previous, l.tables = m.revision, 0, l.tables[:0]
-	}
-	l.last = m.revision
-}
-
-// recordChanges adds a committed transaction to the record of its entry.
-func (m *Machine) recordChanges(o *outcome.Outcome, id []byte) {
-	l := &m.log
-	m.recordRevision()
-	r := binary.AppendUvarint(l.record, o.Revision-l.previous)
-	l.previous = o.Revision
-	r = record.AppendTexts(r, id)
-	count, n := len(r), uint64(0)
-	r = append(r, 0)
-	changes := m.rows.Changes(Mark{})
-	for i := range changes {
-		// Several writes of one row by an item are one change.
-		u := &changes[i]
-		if !u.first || u.row.IsNull() && u.at.row.IsNull() {
-			continue
-		}
-		t := m.compiled.TableByID(keyTable(u.at.key))
-		if !u.at.row.IsNull() && m.hadEnded(t, u) {
-			// The new row is not an update of one that had ended.
-			ended := *u
-			ended.at = &slot{key: u.at.key}
-			r, u = l.change(r, t, &ended, m.rows.rows), &undo{at: u.at}
-			n++
-		}
-		r = l.change(r, t, u, m.rows.rows)
-		n++
-	}
-	r = binary.AppendUvarint(counted(r, count, n), uint64(m.emitted.count))
-	l.record = append(r, m.emitted.bytes...)
-	if len(l.record) >= feedRecordBytes {
-		m.closeRecord()
-	}
-}
-
-// change appends the change of a row.
-func (l *feedLog) change(r []byte, t *schema.Table, u *undo, store Reader) []byte {
+// Add adds the net change of a row to the transaction. With history, the record also gets what reads
+// of earlier revisions need. original is the old row as the store has it, if that has more columns
+// than t; otherwise it is nil.
+func (l *feedLog) Add(t *schema.Table, u *undo, history bool, original []byte) {
+	r := l.record
 	number := slices.Index(l.tables, t.ID)
 	if number < 0 {
 		number = len(l.tables)
@@ -199,11 +238,8 @@ func (l *feedLog) change(r []byte, t *schema.Table, u *undo, store Reader) []byt
 	kind := len(r)
 	r = l.appendFields(r, t, u)
 	switch {
-	case !l.history.on || u.row.IsNull():
-	case l.history.narrowedAfter(t.ID, u.rev):
-		// The store has this row, because a commit precedes every schema change.
-		original, ok, err := store.Get([]byte(u.at.key), nil)
-		l.err = cmp.Or(l.err, err, missing(ok, "old row of a change"))
+	case !history || u.row.IsNull():
+	case original != nil:
 		r[kind] |= withOriginal
 		r = record.AppendTexts(r, original)
 	case rows.Late(u.enc):
@@ -213,7 +249,8 @@ func (l *feedLog) change(r []byte, t *schema.Table, u *undo, store Reader) []byt
 		r[kind] |= withAge
 		r = binary.AppendUvarint(r, l.last-u.rev)
 	}
-	return r
+	l.record = r
+	l.count++
 }
 
 // appendFields appends the kind of a change and the fields of that kind.
@@ -271,31 +308,6 @@ func appendFeedTable(r []byte, t *schema.Table) []byte {
 		r = binary.AppendUvarint(r, uint64(at))
 	}
 	return r
-}
-
-// closeRecord completes the record of the present entry, if there is one.
-func (m *Machine) closeRecord() {
-	l := &m.log
-	if len(l.record) == 0 {
-		return
-	}
-	m.keepFeed(l.first, l.last, m.arena.keep(l.record))
-	l.record = l.record[:0]
-}
-
-// trimFeed deletes records before a revision, both committed and pending ones.
-func (m *Machine) trimFeed(before uint64) {
-	kept := before
-	if m.log.history.on {
-		kept-- // this record has the time of the earliest revision
-		m.trimHistory(kept)
-	}
-	end := binary.BigEndian.AppendUint64([]byte{spaceFeed}, kept)
-	m.batch.DeleteRange([]byte{spaceFeed}, end)
-	m.feed = slices.DeleteFunc(m.feed, func(e feedEntry) bool { return bytes.Compare(e.key, end) < 0 })
-	if m.log.on && before-1 > m.log.since {
-		m.log.since, m.log.changed = before-1, true
-	}
 }
 
 // feedEntry is a record that is not committed yet.

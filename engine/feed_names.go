@@ -6,15 +6,17 @@ import (
 	"slices"
 
 	"lockstep/engine/lang"
+	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
-// feedNames tells a reader of the feed what the names in a record meant. Records have the names of
-// their time, and the layouts of the replaced schemas have the numbers, which are never reused.
+// feedNames reads the feed of a snapshot, and gives tables and columns their present names. Records
+// have the names of their time, and the layouts of the replaced schemas have the numbers, which are never reused.
 type feedNames struct {
-	view    *View
-	past    []pastSchema
+	store   Reader
+	present *program.Compiled // nil: tables keep their recorded names
+	past    []ReplacedSchema
 	layouts map[int]*schema.Layout // by position in past
 	err     error
 }
@@ -22,43 +24,53 @@ type feedNames struct {
 // maxFeedLayouts limits the decoded layouts that a reader keeps.
 const maxFeedLayouts = 64
 
-// feedNames returns nil if the group has no schema.
-func (v *View) feedNames() (*feedNames, error) {
-	if v.compiled == nil {
-		return nil, nil
+// ReplacedSchema names a schema whose document and layout the store still has.
+type ReplacedSchema struct {
+	Version uint64
+	Until   uint64 // the revision that replaced it
+}
+
+// NewFeedReader returns a reader for a snapshot with its present schema and the replaced ones, oldest
+// first. Without a schema, events have the names of their time.
+func NewFeedReader(store Reader, present *program.Compiled, past []ReplacedSchema) *feedNames {
+	return &feedNames{store: store, present: present, past: past}
+}
+
+// ifNamed returns the reader if it can tell the present names, and otherwise nil.
+func (n *feedNames) ifNamed() *feedNames {
+	if n.present == nil {
+		return nil
 	}
-	h, err := loadHistory(v.reader)
-	past := slices.DeleteFunc(h.schemas, func(s pastSchema) bool { return s.version == 0 })
-	return &feedNames{view: v, past: past}, err
+	return n
 }
 
 // index returns the position of the schema that held at a revision; len(n.past) is the present one.
 func (n *feedNames) index(revision uint64) int {
-	at, _ := slices.BinarySearchFunc(n.past, revision+1, func(s pastSchema, r uint64) int { return cmp.Compare(s.until, r) })
+	at, _ := slices.BinarySearchFunc(n.past, revision+1, func(s ReplacedSchema, r uint64) int { return cmp.Compare(s.Until, r) })
 	return at
 }
 
 func (n *feedNames) layout(at int) *schema.Layout {
 	if at == len(n.past) {
-		return &n.view.compiled.Layout
+		return &n.present.Layout
 	}
 	if n.layouts[at] == nil {
 		if n.layouts == nil || len(n.layouts) >= maxFeedLayouts {
 			n.layouts = map[int]*schema.Layout{}
 		}
-		raw, _, readErr := n.view.reader.Get(pastKey(layoutKey(), n.past[at].version), nil)
+		raw, _, readErr := n.store.Get(pastKey(layoutKey(), n.past[at].Version), nil)
 		layout, err := schema.DecodeLayout(raw)
 		n.layouts[at], n.err = &layout, errors.Join(n.err, cmp.Or(readErr, err))
 	}
 	return n.layouts[at]
 }
 
-// known reports whether the schema of a revision is kept. It isn't before FormatHistory.
+// known reports whether the schema of a revision is kept. It isn't in a group without earlier revisions.
 func (n *feedNames) known(revision uint64) bool {
 	if len(n.past) > 0 {
-		return revision >= n.past[0].version
+		return revision >= n.past[0].Version
 	}
-	return revision >= n.view.compiled.Version
+	return revision >= n.present.Version
 }
 
 // identify finds the number of a record's table. Unless the table was dropped, it also gives
@@ -66,11 +78,11 @@ func (n *feedNames) known(revision uint64) bool {
 func (n *feedNames) identify(t *feedTable, revision uint64) error {
 	then := n.index(revision)
 	t.number = n.layout(then).TableNumber(t.name)
-	present := n.view.compiled.TableByID(t.number)
+	present := n.present.TableByID(t.number)
 	if present == nil {
 		return n.err
 	}
-	if !n.known(revision) && !t.couldBe(present, n.view.compiled.Schema) {
+	if !n.known(revision) && !t.couldBe(present, n.present.Schema) {
 		t.number = 0
 		return n.err
 	}
@@ -102,7 +114,7 @@ func (n *feedNames) identify(t *feedTable, revision uint64) error {
 
 // continues reports whether a present column is the converted form of a column of an earlier schema.
 func (n *feedNames) continues(table uint32, c schema.ColumnLayout, then int, present *schema.Column) bool {
-	if n.view.compiled.Language < lang.EvolutionVersion {
+	if n.present.Language < lang.EvolutionVersion {
 		return false
 	}
 	for at := then; at <= len(n.past); at++ {
@@ -161,15 +173,13 @@ func (t *feedTable) is(other *schema.Table) bool {
 	return t.name == other.Name
 }
 
-// cutFeedAtNamesakes is called before the replaced schemas are forgotten. Without them, a reader can't
-// tell a namesake's events from those of what has the name today. So the feed begins after these.
-func (m *Machine) cutFeedAtNamesakes() error {
-	names := feedNames{view: &View{reader: m.store, compiled: m.compiled}, past: m.log.history.schemas}
-	for at, s := range slices.Backward(names.past) {
-		if s.version != 0 && names.layout(at).HasNamesakeIn(&m.compiled.Layout) {
-			m.log.since, m.log.changed = max(m.log.since, s.until), true
-			break
+// LastNamesake returns the revision that replaced the last schema in which a present name meant
+// something else; 0 if there is none.
+func (n *feedNames) LastNamesake() (until uint64, err error) {
+	for at, s := range slices.Backward(n.past) {
+		if n.layout(at).HasNamesakeIn(&n.present.Layout) {
+			return s.Until, n.err
 		}
 	}
-	return names.err
+	return 0, n.err
 }

@@ -14,14 +14,13 @@ import (
 )
 
 // Follow is Events, with one more event for each schema change that has notices. The feed doesn't
-// store these: they come from the replaced schemas. A group without FormatHistory keeps none, so a
-// reader passes the last schema that it has seen, or nil.
-func (v *View) Follow(after uint64, seen *program.Compiled, yield func(*Event) bool) error {
-	names, err := v.feedNames()
-	if err != nil || names == nil {
-		return cmp.Or(err, v.Events(after, yield))
+// store these: they come from the replaced schemas, or else from seen, which may be nil. revision
+// and nowMillis are those of the snapshot.
+func (n *feedNames) Follow(after, revision uint64, nowMillis int64, seen *program.Compiled, yield func(*Event) bool) error {
+	if n.present == nil {
+		return n.Events(after, yield)
 	}
-	changes := schemaChanges{names: names, seen: seen, after: after}
+	changes := schemaChanges{names: n, seen: seen, after: after, nowMillis: nowMillis}
 	more, failed := true, error(nil)
 	upTo := func(revision uint64) bool {
 		for more && failed == nil {
@@ -33,40 +32,41 @@ func (v *View) Follow(after uint64, seen *program.Compiled, yield func(*Event) b
 		}
 		return more && failed == nil
 	}
-	err = v.events(after, names, func(e *Event) bool {
+	err := n.Events(after, func(e *Event) bool {
 		more = upTo(e.Revision) && yield(e)
 		return more
 	})
 	if err == nil {
-		upTo(v.pos.Revision)
+		upTo(revision)
 	}
 	return cmp.Or(err, failed)
 }
 
 // schemaChanges lists the schema changes after a revision.
 type schemaChanges struct {
-	names *feedNames
-	seen  *program.Compiled
-	after uint64
+	names     *feedNames
+	seen      *program.Compiled
+	after     uint64
+	nowMillis int64
 }
 
 // next returns the event of the next change, or nil if there is none up to a revision.
 func (c *schemaChanges) next(upTo uint64) (e *Event, err error) {
-	n, present := c.names, c.names.view.compiled
+	n, present := c.names, c.names.present
 	at := n.index(c.after)
 	switch {
-	case at < len(n.past) && n.past[at].until <= upTo:
-		c.after = n.past[at].until
+	case at < len(n.past) && n.past[at].Until <= upTo:
+		c.after = n.past[at].Until
 		e = schemaEvent(c.after, 0)
 		if e.Notices, err = n.notices(at); err == nil && len(e.Notices) > 0 {
-			e.TimeMillis, err = n.view.timeOf(e.Revision)
+			e.TimeMillis, err = TimeOf(n.store, e.Revision)
 		}
 		if err != nil {
 			return nil, err
 		}
 	case len(n.past) == 0 && c.seen != nil && c.after < present.Version && present.Version <= upTo:
 		c.after = present.Version
-		e = schemaEvent(c.after, n.view.pos.NowMillis)
+		e = schemaEvent(c.after, c.nowMillis)
 		e.Notices = schema.Notices(&c.seen.Layout, &present.Layout, present.Doc)
 	}
 	return e, nil
@@ -79,10 +79,10 @@ func schemaEvent(revision uint64, millis int64) *Event {
 
 // notices compares a replaced schema with its successor.
 func (n *feedNames) notices(at int) ([]schema.Notice, error) {
-	present := n.view.compiled
+	present := n.present
 	doc := present.Doc
 	if at+1 < len(n.past) {
-		raw, _, err := n.view.reader.Get(pastKey(schemaKey(), n.past[at+1].version), nil)
+		raw, _, err := n.store.Get(pastKey(schemaKey(), n.past[at+1].Version), nil)
 		if err == nil {
 			doc, err = schema.Reparse(raw)
 		}

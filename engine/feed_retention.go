@@ -2,8 +2,18 @@ package engine
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"lockstep/engine/record"
+)
+
+// These limits are part of the meaning of the log: all replicas must use the same.
+const (
+	// feedMillis and feedBytes limit the age and size of the change feed, by the
+	// retention clock. It is dropped in feedSegments pieces.
+	feedMillis   = 60 * 60 * 1000
+	feedBytes    = 1 << 30
+	feedSegments = 16
 )
 
 // feedRetention decides which records of the change feed are retained: those of the last
@@ -16,6 +26,7 @@ type feedSegment struct {
 	bytes int64
 }
 
+// earliest returns the first revision whose record is retained; 0 if there is none.
 func (r *feedRetention) earliest() uint64 {
 	if len(r.segments) == 0 {
 		return 0
@@ -62,4 +73,36 @@ func decodeFeedRetention(d *record.Decoder) (r feedRetention) {
 		r.segments = append(r.segments, feedSegment{first: uint64(number()), start: number(), bytes: number()})
 	}
 	return r
+}
+
+// Extent says which revisions a feed has.
+type Extent struct {
+	On    bool   // it has row changes; before that it has only messages
+	Since uint64 // it has everything after this revision
+	// GroupStart is the revision after which the group started. It is 0 unless the group reuses the
+	// name of a deleted one.
+	GroupStart uint64
+}
+
+// LoadExtent reads the extent of a store's feed.
+func LoadExtent(r Reader) (e Extent, err error) {
+	raw, ok, err := r.Get(feedKey(), nil)
+	switch {
+	case err != nil || !ok:
+		return e, err
+	case len(raw) == 16:
+		e.GroupStart = binary.BigEndian.Uint64(raw[8:])
+	case len(raw) != 8:
+		return e, fmt.Errorf("%w: since when the feed tells of rows", errState)
+	}
+	e.On, e.Since = true, binary.BigEndian.Uint64(raw)
+	return e, nil
+}
+
+func (e *Extent) append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint64(dst, e.Since)
+	if e.GroupStart > 0 {
+		dst = binary.BigEndian.AppendUint64(dst, e.GroupStart)
+	}
+	return dst
 }

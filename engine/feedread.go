@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/schema"
@@ -56,103 +55,12 @@ func (c *RowChange) Op() string {
 	return "update"
 }
 
-// ErrNoFeed reports that the group's feed has no row changes yet: they are enabled once
-// every replica runs a program that supports them.
-var ErrNoFeed = errors.New("the group's change feed does not tell of rows yet: a node with a copy runs an older program")
-
-// ErrNeverHad reports that this group never had the requested revision. A client that has
-// it followed transactions that were lost when the group was restored or recreated.
-var ErrNeverHad = errors.New("the group never had this revision")
-
-// CompactedError reports that the feed no longer has the requested revisions.
-type CompactedError struct {
-	Earliest uint64 // the feed has everything after this revision
-}
-
-func (e *CompactedError) Error() string {
-	return fmt.Sprintf("the change feed reaches back to what came after revision %d", e.Earliest)
-}
-
 var errFeed = errors.New("entry of the change feed is corrupt")
 
-func (m *Machine) loadFeed() (err error) {
-	m.log.since, m.log.groupStart, m.log.on, err = feedSince(m.store)
-	if err == nil {
-		m.log.history, err = loadHistory(m.store)
-	}
-	return err
-}
-
-// feedSince returns the revision after which the feed is complete, and the revision after
-// which the group started. Only a group that reuses the name of a deleted one has the
-// second number.
-func feedSince(r Reader) (since, first uint64, on bool, err error) {
-	raw, ok, err := r.Get(feedKey(), nil)
-	switch {
-	case err != nil || !ok:
-		return 0, 0, false, err
-	case len(raw) == 16:
-		first = binary.BigEndian.Uint64(raw[8:])
-	case len(raw) != 8:
-		return 0, 0, false, fmt.Errorf("%w: since when the feed tells of rows", errState)
-	}
-	return binary.BigEndian.Uint64(raw), first, true, nil
-}
-
-func (l *feedLog) appendSince(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint64(dst, l.since)
-	if l.groupStart > 0 {
-		dst = binary.BigEndian.AppendUint64(dst, l.groupStart)
-	}
-	return dst
-}
-
-// Events calls yield for every committed transaction after a revision, in order, until
-// yield returns false. 0 means from the start of the group. Errors are ErrNoFeed,
-// ErrNeverHad, *CompactedError and those of the store.
-func (v *View) Events(after uint64, yield func(*Event) bool) error {
-	names, err := v.feedNames()
-	if err != nil {
-		return err
-	}
-	return v.events(after, names, yield)
-}
-
-func (v *View) events(after uint64, names *feedNames, yield func(*Event) bool) error {
-	if after == 0 {
-		after = v.groupStart
-	}
-	switch {
-	case !v.pos.Feed:
-		return ErrNoFeed
-	case v.retention.leapt(after):
-		return ErrNeverHad
-	case after < v.since:
-		return &CompactedError{Earliest: v.since}
-	}
-	return v.feedRecords(after, names, yield)
-}
-
-// Emitted has the messages of one committed transaction, in the order of its steps.
-type Emitted struct {
-	Revision uint64
-	Messages []Message
-}
-
-// Emitted reads the messages of up to limit transactions after a revision. earliest is
-// the first retained revision of the feed: earlier messages may be missing.
-func (v *View) Emitted(after uint64, limit int) (list []Emitted, earliest uint64, err error) {
-	err = v.feedRecords(after, nil, func(e *Event) bool {
-		if len(e.Messages) > 0 {
-			list = append(list, Emitted{e.Revision, e.Messages})
-		}
-		return len(list) < limit
-	})
-	return list, v.feed.earliest(), err
-}
-
-func (v *View) feedRecords(after uint64, names *feedNames, yield func(*Event) bool) error {
-	return v.eachRecord(after, func(key, record []byte) (bool, error) {
+// Events calls yield for the retained transactions after a revision, in order, until it returns false.
+func (n *feedNames) Events(after uint64, yield func(*Event) bool) error {
+	names := n.ifNamed()
+	return eachRecord(n.store, after, func(key, record []byte) (bool, error) {
 		more := true
 		err := decodeFeed(key, record, names, func(e *Event) bool {
 			if e.Revision > after {
@@ -165,9 +73,9 @@ func (v *View) feedRecords(after uint64, names *feedNames, yield func(*Event) bo
 }
 
 // eachRecord visits the records that end after a revision. All reads of the feed use it.
-func (v *View) eachRecord(after uint64, visit func(key, record []byte) (more bool, err error)) error {
+func eachRecord(store Reader, after uint64, visit func(key, record []byte) (more bool, err error)) error {
 	from := binary.BigEndian.AppendUint64([]byte{spaceFeed}, after+1)
-	it := v.reader.NewIter(from, []byte{spaceFeed + 1})
+	it := store.NewIter(from, []byte{spaceFeed + 1})
 	for ok := it.First(); ok; ok = it.Next() {
 		more, err := visit(it.Key(), it.Value())
 		if err != nil || !more {
@@ -310,21 +218,11 @@ func (d *feedReader) value() value.Value {
 }
 
 func (d *feedReader) id() entry.ID {
-	const router = 1 + 8 + 8
-	p := d.part()
-	switch {
-	case len(p) > 0 && p[0] == idClient:
-		key, caller, _ := strings.Cut(string(p[1:]), "\x00")
-		return entry.ID{Key: key, Caller: caller}
-	case len(p) == router || len(p) > router && p[router] == 0:
-		id := entry.ID{Session: binary.BigEndian.Uint64(p[1:]), Counter: binary.BigEndian.Uint64(p[9:])}
-		if len(p) > router {
-			id.Caller = string(p[router+1:])
-		}
-		return id
+	id, ok := parseID(d.part())
+	if !ok {
+		d.fail(errors.New("an id"))
 	}
-	d.fail(errors.New("an id"))
-	return entry.ID{}
+	return id
 }
 
 func (d *feedReader) table() *feedTable {
@@ -371,7 +269,7 @@ func (d *feedReader) table() *feedTable {
 func (e *Event) AppendJSON(dst []byte) []byte {
 	dst = strconv.AppendUint(append(dst, `{"revision":`...), e.Revision, 10)
 	dst = value.AppendJSONString(append(dst, `,"id":`...), e.ID.String())
-	dst = value.AppendTimestamp(append(dst, `,"time":"`...), instant(e.TimeMillis))
+	dst = value.AppendTimestamp(append(dst, `,"time":"`...), value.OfTimestamp(e.TimeMillis/1000, int32(e.TimeMillis%1000)*1e6))
 	dst = append(dst, `","changes":[`...)
 	for i := range e.Changes {
 		dst = e.Changes[i].appendJSON(comma(dst, i))

@@ -62,7 +62,7 @@ func (m *Machine) runFile(c *opCall) (value.Value, uint64, error) {
 	if err != nil {
 		return result, cost, err
 	}
-	m.emitted.silent = m.emitted.count == 0
+	m.silent = m.emitted.Len() == 0
 	return result, cost, m.loadFiles()
 }
 

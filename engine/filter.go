@@ -1,14 +1,14 @@
 package engine
 
-// keyFilter answers for most new client keys, without reading the store, that they are
-// not in a bucket. Nearly every key is new. It is a Bloom filter in blocks of one cache
+// keyFilter tells for most new keys, without reading the store, that they are not in a set, such as
+// a bucket or a unique index. The zero value must be filled by Warm. It is a Bloom filter in blocks of one cache
 // line (Putze, Sanders, Singler: Cache-, Hash- and Space-Efficient Bloom Filters, 2007)
 // that grows by layers. It is not part of the state: it affects only how often the store
 // is read.
 type keyFilter struct {
 	layers   []filterLayer
-	complete bool   // it has every key of the bucket
-	cursor   []byte // of an incomplete one: the first key of the bucket that was not read yet
+	complete bool   // it has every key of the set
+	cursor   []byte // of an incomplete one: the first key of the set that was not read yet
 }
 
 type filterLayer struct {
@@ -28,6 +28,12 @@ const (
 	// all are: about 2 ms of work.
 	filterWarmKeys = 4096
 )
+
+// StartEmpty tells a new filter that its set is empty, so that it needs no Warm.
+func (f *keyFilter) StartEmpty() { f.complete = true }
+
+// Complete reports whether the filter has all keys. Until then it may have any key.
+func (f *keyFilter) Complete() bool { return f.complete }
 
 // hashKey is FNV-1a with a final mix that spreads the hash over all bits.
 func hashKey(key string) uint64 {
@@ -59,7 +65,7 @@ func (f *keyFilter) add(hash uint64) {
 	}
 }
 
-// mayHave reports whether the bucket may have the key.
+// mayHave reports whether the set may have the key.
 func (f *keyFilter) mayHave(hash uint64) bool {
 	if !f.complete {
 		return true
@@ -140,15 +146,16 @@ func (k *keyFilters) warm(r Reader) error {
 		return nil
 	}
 	start := clientKeys(id)
-	err := f.read(r, start, func(key []byte) uint64 { return hashKey(string(key[len(start)+sliceBytes:])) })
+	err := f.Warm(r, start, len(start)+sliceBytes)
 	if f.complete {
 		k.cold = k.cold[1:]
 	}
 	return err
 }
 
-// read adds more of the keys with a prefix to an incomplete filter.
-func (f *keyFilter) read(r Reader, prefix []byte, hash func(key []byte) uint64) error {
+// Warm adds more of the stored keys with a prefix to an incomplete filter. It hashes them without
+// their first skip bytes.
+func (f *keyFilter) Warm(r Reader, prefix []byte, skip int) error {
 	if f.cursor == nil {
 		f.cursor = prefix
 	}
@@ -159,7 +166,7 @@ func (f *keyFilter) read(r Reader, prefix []byte, hash func(key []byte) uint64) 
 			f.cursor = append([]byte(nil), it.Key()...)
 			return closeWith(it, it.Err())
 		}
-		f.add(hash(it.Key()))
+		f.add(hashKey(string(it.Key()[skip:])))
 	}
 	if err := closeWith(it, it.Err()); err != nil {
 		return err

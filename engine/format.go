@@ -49,6 +49,9 @@ const (
 	NewestFormat = 7
 )
 
+// firstLanguage is the language version of new groups in the first format.
+const firstLanguage = 1
+
 // formatLanguage is the language version of a new group, by the format that it has before
 // its first schema.
 var formatLanguage = [NewestFormat + 1]uint32{FirstFormat: firstLanguage, 2: lang.TypedVersion, 3: lang.EvolutionVersion, 4: lang.ServicesVersion, 5: lang.TimersVersion, 6: lang.TimersVersion, 7: lang.NewestVersion}
@@ -116,7 +119,7 @@ const maxTickMillis = 10 * 60 * 1000
 // timestamps until they catch up, so that leases still expire. In the first format it
 // stood still.
 func (m *Machine) tick(stamp int64) {
-	last := m.retention.lastStamp
+	last := m.retention.LastStamp()
 	switch {
 	case stamp >= m.nowMillis:
 		m.nowMillis = stamp

@@ -5,6 +5,13 @@ import (
 	"strings"
 )
 
+// gapSteps is the number of deleted keys from which on a scan remembers a gap, about 50
+// µs of work. maxGaps is the number of gaps that are remembered.
+const (
+	gapSteps = 256
+	maxGaps  = 64
+)
+
 // gaps remembers key ranges of the store in which a scan found only deleted keys. Until
 // the store has compacted them, each scan would have to pass over them again. That takes
 // time, and because it differs between replicas, it can't be added to the cost of a

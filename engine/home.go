@@ -35,7 +35,8 @@ func (m *Machine) MoveTo(h Home) error {
 		}
 		m.batch.Set(accessKey(), record)
 	}
-	m.settings, m.retention.configured = h.Catalog, h.KeyRetentionMillis
+	m.settings = h.Catalog
+	m.retention.Configure(h.KeyRetentionMillis)
 	// The verdicts concern replicas of the former group.
 	m.judged = Judged{}
 	for _, as := range []byte{asLast, asContent, asHeld} {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"strings"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/file"
@@ -162,6 +163,23 @@ func appendID(dst []byte, id entry.ID) []byte {
 	}
 	dst = binary.BigEndian.AppendUint64(append(dst, idRouter), id.Session)
 	return appendCaller(binary.BigEndian.AppendUint64(dst, id.Counter), id)
+}
+
+// parseID reads what appendID has written.
+func parseID(p []byte) (id entry.ID, ok bool) {
+	const router = 1 + 8 + 8
+	switch {
+	case len(p) > 0 && p[0] == idClient:
+		id.Key, id.Caller, _ = strings.Cut(string(p[1:]), "\x00")
+		return id, true
+	case len(p) == router || len(p) > router && p[router] == 0:
+		id.Session, id.Counter = binary.BigEndian.Uint64(p[1:]), binary.BigEndian.Uint64(p[9:])
+		if len(p) > router {
+			id.Caller = string(p[router+1:])
+		}
+		return id, true
+	}
+	return id, false
 }
 
 // prefixKey returns the first key of a bucket, table or index.

@@ -20,55 +20,81 @@ type pendingOutcome struct {
 	id         []byte // in the arena, in the form of appendID
 }
 
-// recordLoose adds an outcome to the next commit. id and encoded are in the arena.
-func (m *Machine) recordLoose(bucket uint32, o *outcome.Outcome, id, encoded []byte) {
-	m.probe = appendOutcomeKey(m.probe[:0], bucket, sliceOf(o.Revision), o.ID)
-	m.pending = append(m.pending, pendingOutcome{key: m.arena.keep(m.probe), value: encoded, id: id})
+// looseOutcomes is what a replica keeps in memory about loose outcomes.
+type looseOutcomes struct {
+	filters keyFilters // tell which keys need no look-up
+	pending []pendingOutcome
+	byID    map[string]int // id → index in pending, for the first indexed ones
+	indexed int
+}
+
+// AddLoose is AddPacked for the formats that don't pack. id and encoded must be in the arena.
+func (x *Outcomes) AddLoose(o *outcome.Outcome, id, encoded []byte) (size int) {
+	l, bucket := &x.loose, x.kept.Bucket()
+	x.probe = appendOutcomeKey(x.probe[:0], bucket, sliceOf(o.Revision), o.ID)
+	l.pending = append(l.pending, pendingOutcome{key: x.arena.keep(x.probe), value: encoded, id: id})
 	if o.ID.Key != "" {
-		m.filters.of(bucket).add(hashKey(clientKeyText(o.ID)))
+		l.filters.of(bucket).add(hashKey(clientKeyText(o.ID)))
 	}
+	return x.charge(id, encoded)
 }
 
-// dropPending drops outcomes that are not committed yet. So what is retained does not
+// FillLoose adds the loose outcomes to a batch that is about to be committed.
+func (x *Outcomes) FillLoose(b Batch) {
+	l := &x.loose
+	for i := range l.pending {
+		b.Set(l.pending[i].key, l.pending[i].value)
+	}
+	l.setPending(l.pending[:0])
+}
+
+// drop deletes a bucket, also its outcomes that are not committed yet. So what is retained does not
 // depend on when commits happen.
-func (m *Machine) dropPending(prefix []byte) {
-	m.pending = slices.DeleteFunc(m.pending, func(p pendingOutcome) bool { return bytes.HasPrefix(p.key, prefix) })
-	clear(m.byID)
-	m.indexed = 0
+func (l *looseOutcomes) drop(b Batch, bucket uint32) {
+	prefix := prefixKey(spaceOutcomes, bucket)
+	b.DeleteRange(prefix, prefixEnd(prefix))
+	l.filters.drop(bucket)
+	l.setPending(slices.DeleteFunc(l.pending, func(p pendingOutcome) bool { return bytes.HasPrefix(p.key, prefix) }))
 }
 
-// recordedLoose finds an outcome, first among those that are not committed yet.
-func (m *Machine) recordedLoose(id entry.ID) (outcome.Outcome, bool, error) {
-	buckets, last := m.packed.loose(m.retention.buckets, m.revision)
-	if len(buckets) == 0 || id.Key != "" && !m.mayHaveKey(buckets, clientKeyText(id)) {
+func (l *looseOutcomes) setPending(pending []pendingOutcome) {
+	l.pending, l.indexed = pending, 0
+	clear(l.byID)
+}
+
+// findLoose finds an outcome, first among those that are not committed yet.
+func (x *Outcomes) findLoose(id entry.ID, revision uint64) (outcome.Outcome, bool, error) {
+	l := &x.loose
+	buckets, last := x.packed.loose(x.kept.buckets, revision)
+	if len(buckets) == 0 || id.Key != "" && !l.mayHaveKey(buckets, clientKeyText(id)) {
 		return outcome.Outcome{}, false, nil
 	}
-	m.probe = appendID(m.probe[:0], id)
+	x.probe = appendID(x.probe[:0], id)
 	// Pending outcomes are looked up only for repeated ids and for clients' keys, so
 	// their index is built on demand.
-	for ; m.indexed < len(m.pending); m.indexed++ {
-		m.byID[string(m.pending[m.indexed].id)] = m.indexed
+	for ; l.indexed < len(l.pending); l.indexed++ {
+		l.byID[string(l.pending[l.indexed].id)] = l.indexed
 	}
-	if i, ok := m.byID[string(m.probe)]; ok {
-		return decodeOutcome(m.pending[i].value, id)
+	if i, ok := l.byID[string(x.probe)]; ok {
+		return decodeOutcome(l.pending[i].value, id)
 	}
-	return findLoose(m.store, buckets, last, id, &m.probe)
+	return searchLoose(x.store, buckets, last, id, &x.probe)
 }
 
 // mayHaveKey reports whether any bucket may have a client's key.
-func (m *Machine) mayHaveKey(buckets []bucket, key string) bool {
+func (l *looseOutcomes) mayHaveKey(buckets []bucket, key string) bool {
 	hash := hashKey(key)
 	for i := len(buckets) - 1; i >= 0; i-- {
-		if m.filters.of(buckets[i].id).mayHave(hash) {
+		if l.filters.of(buckets[i].id).mayHave(hash) {
 			return true
 		}
 	}
 	return false
 }
 
-// findLoose looks an outcome up in the slices of the buckets, newest first. last is the
+// searchLoose looks an outcome up in the slices of the buckets, newest first. last is the
 // highest revision that it can have.
-func findLoose(r Reader, buckets []bucket, last uint64, id entry.ID, scratch *[]byte) (outcome.Outcome, bool, error) {
+func searchLoose(r Reader, buckets []bucket, last uint64, id entry.ID, scratch *[]byte) (outcome.Outcome, bool, error) {
 	for i := len(buckets) - 1; i >= 0; i-- {
 		b := &buckets[i]
 		if b.bytes == 0 { // nothing was recorded, and the bucket may span a million revisions (see leap)

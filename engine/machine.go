@@ -13,6 +13,10 @@ import (
 	"lockstep/engine/record"
 )
 
+// rowCacheBytes is the memory for cached rows of one replica if Options.Memory
+// is not set.
+const rowCacheBytes = 64 << 20
+
 // Reader reads a store or a snapshot of one.
 type Reader interface {
 	// Get returns the value of a key. It uses the storage of dst if that is large enough.
@@ -109,11 +113,14 @@ type Machine struct {
 	format      uint32 // of log and state
 	digest      [32]byte
 	retention   retention
+	feed        feedLog
 	feedKept    feedRetention
+	history     history
 	epoch       uint64 // of the last assignment of a task
 	incarnation uint64 // counts recoveries and restores; 0: there was none
 	settings    uint64 // version of the group's settings; 0: there were none
 	sessions    sessions
+	outcomes    Outcomes
 	tasks       tasks
 	access      callers // who may do what
 	drops       drops
@@ -128,16 +135,9 @@ type Machine struct {
 	ends   []ChangeEnd // results of the last ones, oldest first
 
 	fault *Fault // nil: the replica has not halted
-
-	packed  packer
-	filters keyFilters // tell which keys need no look-up among loose outcomes
+	err   error  // of a read that had no way to return it; Apply does, and the replica stops
 
 	// Not committed yet.
-	pending []pendingOutcome
-	byID    map[string]int // id → index in pending, for the first indexed ones
-	indexed int
-	feed    []feedEntry
-	log     feedLog
 	applied []Applied
 	dirty   bool // there is something to commit
 
@@ -197,8 +197,6 @@ func (o *Options) memory() func() int {
 func Open(store Store, opt Options) (*Machine, error) {
 	m := &Machine{
 		opt: opt, store: &asyncStore{Store: store}, batch: store.NewBatch(),
-		byID:     map[string]int{},
-		sessions: sessions{byID: map[uint64]*window{}},
 	}
 	m.rows.init(m.store, store, opt.memory())
 	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
@@ -214,10 +212,10 @@ func Open(store Store, opt Options) (*Machine, error) {
 // Position returns the present position, including entries that are not committed yet.
 func (m *Machine) Position() Position {
 	return Position{
-		Index: m.index, Revision: m.revision, NowMillis: m.nowMillis, StampMillis: m.retention.lastStamp, Schema: m.schema, Language: m.language,
+		Index: m.index, Revision: m.revision, NowMillis: m.nowMillis, StampMillis: m.retention.LastStamp(), Schema: m.schema, Language: m.language,
 		Digest: m.digest, KeyWindowMillis: m.retention.windowMillis(), Incarnation: m.incarnation,
 		Settings: m.settings, KeyRetentionMillis: m.retention.span(),
-		Access: m.access.version, AccessPrint: m.access.print, Feed: m.log.on, Format: m.format,
+		Access: m.access.version, AccessPrint: m.access.print, Feed: m.feed.Extent().On, Format: m.format,
 		Prepared: m.parts.Len(), Coordinated: m.coordinator.Len(), FilesDueMillis: m.filesDue,
 	}
 }
@@ -236,24 +234,26 @@ func (m *Machine) load() error {
 		}
 		m.index = binary.BigEndian.Uint64(raw)
 	}
-	if err := errors.Join(m.loadJudged(), m.loadFault(), m.packed.load(m.store, &m.arena)); err != nil {
+	if err := errors.Join(m.loadJudged(), m.loadFault()); err != nil {
 		return err
 	}
-	raw, ok, err = m.store.Get(stateKey(), nil)
-	if err == nil && ok {
-		err = m.decodeState(raw)
-	}
-	m.filters.init(m.retention.buckets)
-	if err == nil {
-		if !ok {
-			m.language, m.format = firstLanguage, FirstFormat
+	switch raw, ok, err = m.store.Get(stateKey(), nil); {
+	case err != nil:
+		return err
+	case ok:
+		if err := m.decodeState(raw); err != nil {
+			return err
 		}
-		m.env, err = m.opt.Env.At(m.language)
+	default:
+		m.language, m.format = firstLanguage, FirstFormat
 	}
-	if err != nil || !ok {
+	if m.env, err = m.opt.Env.At(m.language); err != nil {
 		return err
 	}
-	if err := errors.Join(m.loadSessions(), m.loadTasks(), m.loadAccess(), m.loadFeed(), m.loadDrops()); err != nil {
+	if err := m.outcomes.Load(m.store, &m.arena, &m.retention); err != nil {
+		return err
+	}
+	if err := errors.Join(m.sessions.Load(m.store), m.loadTasks(), m.loadAccess(), m.loadFeed(), m.loadDrops()); err != nil {
 		return err
 	}
 	if m.compiled, err = loadSchema(m.store, m.schema, m.opt.Env); err != nil {
@@ -272,7 +272,7 @@ func (m *Machine) encodeState(dst []byte) []byte {
 		dst = binary.AppendUvarint(dst, m.incarnation)
 	}
 	if m.settings > 0 {
-		dst = record.AppendNumbers(dst, m.settings, uint64(m.retention.configured))
+		dst = record.AppendNumbers(dst, m.settings, uint64(m.retention.Configured()))
 	}
 	return dst
 }
@@ -296,7 +296,7 @@ func (m *Machine) decodeState(src []byte) error {
 	if len(d.Rest()) > 0 {
 		if m.incarnation = d.UpTo(maxCounter); len(d.Rest()) > 0 {
 			m.settings = d.UpTo(maxCounter)
-			m.retention.configured = int64(d.UpTo(maxCounter))
+			m.retention.Configure(int64(d.UpTo(maxCounter)))
 		}
 		if m.incarnation == 0 && m.settings == 0 {
 			d.Fail()
@@ -306,22 +306,6 @@ func (m *Machine) decodeState(src []byte) error {
 		return errState
 	}
 	return nil
-}
-
-func (m *Machine) loadSessions() error {
-	it := m.store.NewIter([]byte{spaceSessions}, []byte{spaceSessions + 1})
-	for ok := it.First(); ok; ok = it.Next() {
-		if len(it.Key()) != 9 {
-			return closeWith(it, errWindow)
-		}
-		session := binary.BigEndian.Uint64(it.Key()[1:])
-		w, err := decodeWindow(session, it.Value())
-		if err != nil {
-			return closeWith(it, err)
-		}
-		m.sessions.byID[session] = w
-	}
-	return closeWith(it, it.Err())
 }
 
 // closeWith closes the iterator and returns the first error.
@@ -358,7 +342,7 @@ func (m *Machine) Answers() []Applied {
 
 // Warm reads more existing keys into the filters.
 func (m *Machine) Warm() error {
-	if err := errors.Join(m.filters.warm(m.store), m.packed.filter.warm(m.store, m.packed.oldest())); err != nil {
+	if err := m.outcomes.Warm(); err != nil {
 		return fmt.Errorf("read the keys of before: %w", err)
 	}
 	return nil
@@ -417,9 +401,6 @@ func (m *Machine) Wait() error {
 // settle resets the pending changes once all of them are in a batch.
 func (m *Machine) settle() {
 	m.rows.settle()
-	m.pending, m.feed = m.pending[:0], m.feed[:0]
-	clear(m.byID)
-	m.indexed = 0
 	m.arena.reset()
 	m.speculation.reset()
 	m.dirty, m.written = false, 0
@@ -427,29 +408,17 @@ func (m *Machine) settle() {
 
 func (m *Machine) fill() {
 	m.rows.flush(m.batch)
-	for i := range m.pending {
-		m.batch.Set(m.pending[i].key, m.pending[i].value)
-	}
-	for _, e := range m.feed {
-		m.batch.Set(e.key, e.value)
-	}
-	m.packed.fill(m.batch)
+	m.outcomes.FillLoose(m.batch)
+	m.feed.Fill(m.batch)
+	m.outcomes.FillPacked(m.batch)
 	m.fillTasks()
 	m.parts.fill(m.batch)
-	for _, w := range m.sessions.dirty {
-		w.dirty = false
-		m.scratch = w.append(m.scratch[:0])
-		m.batch.Set(sessionKey(w.session), m.scratch)
-	}
-	m.sessions.dirty = m.sessions.dirty[:0]
+	m.sessions.Fill(m.batch)
 	if m.change != nil && m.change.dirty {
 		m.change.dirty = false
 		m.batch.Set(changeKey(), m.change.append(nil))
 	}
-	if m.log.changed {
-		m.log.changed = false
-		m.batch.Set(feedKey(), m.log.appendSince(nil))
-	}
+	m.feed.FillExtent(m.batch)
 	m.scratch = m.encodeState(m.scratch[:0])
 	m.batch.Set(stateKey(), m.scratch)
 	m.scratch = binary.BigEndian.AppendUint64(m.scratch[:0], m.index)

@@ -50,13 +50,6 @@ type OutcomeIndex struct {
 	blocks  [][]byte // only appended to; nil while the slice is empty
 }
 
-// OutcomeIndex returns the index for View.UseIndex.
-func (m *Machine) OutcomeIndex() *OutcomeIndex { return m.packed.index }
-
-// UseIndex speeds up Outcome with the index of the Machine that wrote the view's state.
-// Without it, each look-up reads all of the latest outcomes.
-func (v *View) UseIndex(x *OutcomeIndex) { v.index = x }
-
 func (x *OutcomeIndex) add(h idHash, record uint32) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -88,17 +88,18 @@ func (s *packedState) scanOpen(r Reader, visit func(record uint32, id, encoded [
 	return closeWith(it, it.Err())
 }
 
-// findPacked returns the encoded outcome of an id, nil if there is none.
-func (v *View) findPacked(s *packedState, id []byte) (found []byte, err error) {
+// findStored returns the encoded outcome of an id, nil if there is none.
+func (s *packedState) findStored(r Reader, index *OutcomeIndex, id []byte) (found []byte, err error) {
+	var buf []byte
 	get := packedGetter(func(slice uint32, kind byte, number uint32) ([]byte, error) {
-		return getInto(v.reader, packedKey(slice, kind, number), &v.buf)
+		return getInto(r, packedKey(slice, kind, number), &buf)
 	})
 	h := hashID(id)
-	if block, ok := v.index.blockAt(s, h); ok {
+	if block, ok := index.blockAt(s, h); ok {
 		records := slices.DeleteFunc(recordsOf(block, h), func(n uint32) bool { return n >= s.records })
 		found, err = get.inRecords(s.open, records, id)
 	} else {
-		err = s.scanOpen(v.reader, func(_ uint32, other, encoded []byte) {
+		err = s.scanOpen(r, func(_ uint32, other, encoded []byte) {
 			if bytes.Equal(other, id) {
 				found = bytes.Clone(encoded)
 			}

@@ -262,27 +262,27 @@ func TestPackedFilterAfterARestart(t *testing.T) {
 	id := func(i int) []byte { return appendID(nil, entry.ID{Key: fmt.Sprint(i / 2), Caller: fmt.Sprint(i % 2)}) }
 	check := func(from, stride int) {
 		for i := from; i < keys; i += stride {
-			if got, err := r.packed.find(id(i)); err != nil || !bytes.Equal(got, id(i)) {
+			if got, err := r.outcomes.packed.find(id(i)); err != nil || !bytes.Equal(got, id(i)) {
 				t.Fatalf("key %d has %q, %v", i, got, err)
 			}
 		}
 	}
-	r.packed.begin(nil, 0)
+	r.outcomes.packed.begin(nil, 0)
 	for i := range keys {
-		r.packed.add(r.batch, 1, id(i), id(i))
+		r.outcomes.packed.add(r.batch, 1, id(i), id(i))
 	}
 	check(0, 3)
 	r.apply(nil)
 	r.commit()
 	r.restart()
-	for i := 0; r.packed.filter.warmFrom > 1; i++ {
+	for i := 0; r.outcomes.packed.filter.warmFrom > 1; i++ {
 		check(i, 100)
 		r.must(r.Warm())
 	}
 	check(0, 1)
 	var reads []uint32
 	for i := range keys {
-		reads = r.packed.filter.appendCandidates(reads, hashID(id(keys+i)), 1, r.packed.open)
+		reads = r.outcomes.packed.filter.appendCandidates(reads, hashID(id(keys+i)), 1, r.outcomes.packed.open)
 	}
 	if len(reads) > keys/100 {
 		t.Errorf("%d new keys read %d blocks", keys, len(reads))

@@ -133,7 +133,7 @@ func (e *executor) setAside(p *participant.Prepared) (*program.Abort, error) {
 			p.Entries = append(p.Entries, participant.Write{Key: []byte(u.Key()), Value: u.Value()})
 		}
 	}
-	p.Emitted, p.Feed = e.emitted.count, bytes.Clone(e.emitted.bytes)
+	p.Emitted, p.Feed = e.emitted.Len(), bytes.Clone(e.emitted.Encoded())
 	prolonged := e.prolonged()
 	e.rows.rollback()
 	e.emitted.reset()
@@ -174,11 +174,10 @@ func (e *executor) decide(request participant.Decide) (participant.Decided, erro
 		records.Set(preparedKey(p.Attempt), nil)
 		e.parts.decided = append(e.parts.decided, p.Attempt)
 	}
-	bucket := e.parts.retention.current()
-	key := receiptKey(bucket.id, request.Attempt)
+	key := receiptKey(e.parts.retention.Bucket(), request.Attempt)
 	receipt := participant.Encode(&participant.Receipt{Attempt: request.Attempt, Decided: d, Manifest: request.Manifest})
 	records.Set(key, receipt)
-	bucket.bytes += int64(len(key) + len(receipt))
+	e.parts.retention.Charge(len(key) + len(receipt))
 	return d, nil
 }
 
@@ -210,8 +209,7 @@ func (e *executor) applyChanges(c *participant.Changes) error {
 	for _, w := range c.Entries {
 		overlayRecords{e}.Set(w.Key, w.Value)
 	}
-	e.emitted.count += c.Emitted
-	e.emitted.bytes = append(e.emitted.bytes, c.Feed...)
+	e.emitted.AddEncoded(c.Emitted, c.Feed)
 	e.meter.Used += uint64(len(c.Rows)*rowPutCost + len(c.Entries)*entryPutCost)
 	for _, m := range c.Messages {
 		cost, err := topic.EmitPrepared(overlayRecords{e}, env, m.Topic, topic.Draft{Key: m.Key, Value: m.Value, DelayMillis: m.DelayMillis})

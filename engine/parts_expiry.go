@@ -130,7 +130,7 @@ func (e *executor) stopSparing(p *participant.Prepared) error {
 	if kept == 0 {
 		return nil
 	}
-	return forgetSparedUntil(records, m.log.history.earliest, kept+forgetSpared)
+	return forgetSparedUntil(records, m.history.earliest, kept+forgetSpared)
 }
 
 // forgetSparedUntil deletes some of the records that only revisions before earliest need.

@@ -104,7 +104,7 @@ func (e *executor) heldSince(from savepoint) bool {
 // useWrites notes the changes of the present item since a savepoint.
 func (e *executor) useWrites(from savepoint) {
 	changes := e.rows.Changes(from.rows)
-	if len(changes) > 0 || e.emitted.count > from.emitted.count {
+	if len(changes) > 0 || e.emitted.Len() > from.emitted.Len() {
 		e.parts.use(participant.OnGroup, participant.WritesWithin, "")
 	}
 	for i := range changes {

@@ -21,8 +21,8 @@ func receiptKey(bucket uint32, attempt string) []byte {
 }
 
 func findReceipt(records record.Source, kept *retention, attempt string) (r participant.Receipt, found bool, err error) {
-	for _, b := range slices.Backward(kept.buckets) {
-		raw, err := records.Get(receiptKey(b.id, attempt))
+	for bucket := range kept.Buckets() {
+		raw, err := records.Get(receiptKey(bucket, attempt))
 		if err != nil {
 			return r, false, err
 		}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -47,7 +48,7 @@ func (v *View) At(revision uint64, past Past, env *lang.Env) (*View, error) {
 		return nil, ErrNeverHad
 	case !h.on && revision == v.pos.Revision:
 		return v.Clone(), nil
-	case !h.on && v.pos.Format < FormatHistory && revision >= v.groupStart:
+	case !h.on && v.pos.Format < FormatHistory && revision >= v.feed.GroupStart:
 		return nil, ErrNoHistory
 	case !h.on:
 		return nil, &CompactedError{Earliest: v.pos.Revision}
@@ -57,7 +58,7 @@ func (v *View) At(revision uint64, past Past, env *lang.Env) (*View, error) {
 	then := v.Clone()
 	then.pos.Revision, then.pos.NowMillis = revision, h.startMillis
 	if revision > h.start {
-		if then.pos.NowMillis, err = v.timeOf(revision); err != nil {
+		if then.pos.NowMillis, err = TimeOf(v.reader, revision); err != nil {
 			return nil, err
 		}
 	}
@@ -73,108 +74,21 @@ func (v *View) At(revision uint64, past Past, env *lang.Env) (*View, error) {
 	return then, err
 }
 
-// timeOf returns tx.now of the entry that made a revision.
-func (v *View) timeOf(revision uint64) (millis int64, err error) {
-	found := false
-	err = v.eachRecord(revision-1, func(_, record []byte) (bool, error) {
-		d := openChanges(record)
-		millis, found = d.millis, true
-		return false, d.err
-	})
-	if err != nil {
-		return 0, err
-	}
-	return millis, missing(found, "time of a revision")
-}
-
 // CollectReplaced finds the rows that a table had at a revision, and that transactions
 // after another one have replaced. It passes them and their index entries to put, as the
 // store would have them. It reads about a megabyte of the feed, and returns the revision
 // after which to continue. t is from the schema of a view that v.At returned.
 func (v *View) CollectReplaced(t *schema.Table, revision, after uint64, put func(key, value []byte)) (reached uint64, err error) {
-	names, err := v.feedNames()
+	r, err := v.feedReader()
 	if err != nil {
 		return 0, err
 	}
-	reached, size := v.pos.Revision, 0
-	err = v.eachRecord(after, func(_, record []byte) (bool, error) {
-		d := openChanges(record)
-		d.names = names
-		for d.nextTransaction() {
-			d.part() // the id
-			for range d.count() {
-				// A later table of the same name has no rows that are old enough.
-				c := d.storedChange()
-				if d.err != nil || d.revision <= after || c.kind == changeInsert || !c.table.is(t) {
-					continue
-				}
-				if row := d.rowBefore(&c, revision); row != nil {
-					if err := putWithEntries(t, row, put); err != nil {
-						return false, err
-					}
-				}
-			}
-			d.messages()
-		}
-		if size += len(record); size >= feedRecordBytes && d.revision > after {
-			reached = d.revision
-			return false, d.err
-		}
-		return true, d.err
-	})
-	return reached, err
-}
-
-// rowBefore returns the row that an update or delete replaced, in its stored form; nil if
-// that row was written after a revision.
-func (d *feedReader) rowBefore(c *storedChange, revision uint64) []byte {
-	row := c.original
-	if row == nil && c.kind == changeDelete {
-		row = c.row
-	}
-	if row != nil {
-		old, err := writtenBy(row, revision)
-		if err != nil {
-			d.fail(err)
-		}
-		if !old {
-			return nil
-		}
-		return row
-	}
-	if c.age == 0 {
-		d.fail(errors.New("an update without the old revision"))
-	}
-	if d.revision-c.age > revision {
-		return nil
-	}
-	fields := d.fields(c.table, c.row)
-	if d.err != nil {
-		return nil
-	}
-	before := c.before(fields)
-	for i, at := range c.table.at {
-		fields[i] = before[at]
-	}
-	return rows.Append(nil, d.revision-c.age, c.table.ids, fields)
+	stopped, err := r.CollectReplaced(t, revision, after, put)
+	return cmp.Or(stopped, v.pos.Revision), err
 }
 
 // writtenBy reports whether a stored row was written at a revision or before.
 func writtenBy(row []byte, revision uint64) (bool, error) {
 	written, err := rows.Appeared(row)
 	return err == nil && written <= revision, err
-}
-
-func putWithEntries(t *schema.Table, stored []byte, put func(key, value []byte)) error {
-	row, _, err := decodeRow(stored, t)
-	if err != nil {
-		return errors.Join(errFeed, err)
-	}
-	tuple := t.KeyOf(nil, row)
-	key := appendRowKey(nil, t, tuple)
-	put(key, stored)
-	for _, x := range t.Indexes {
-		put(appendIndexKey(nil, x, tuple, row), key[prefixBytes:])
-	}
-	return nil
 }

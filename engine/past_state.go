@@ -43,14 +43,14 @@ func pastKey(key []byte, version uint64) []byte { return binary.BigEndian.Append
 
 // startHistory turns the history on as soon as that is possible.
 func (m *Machine) startHistory() {
-	if !m.log.history.on {
+	if !m.history.on {
 		m.restartHistory()
 	}
 }
 
 // restartHistory makes the present revision the earliest one.
 func (m *Machine) restartHistory() {
-	if h := &m.log.history; m.log.on && m.format >= FormatHistory {
+	if h := &m.history; m.feed.Extent().On && m.format >= FormatHistory {
 		h.on, h.start, h.startMillis = true, m.revision, m.nowMillis
 		m.trimHistory(m.revision)
 	}
@@ -58,15 +58,15 @@ func (m *Machine) restartHistory() {
 
 // recordTime gives the feed the time of a revision that is no transaction.
 func (m *Machine) recordTime() {
-	if m.log.history.on {
-		m.recordRevision()
+	if m.history.on {
+		m.feed.Cover(m.revision, m.nowMillis)
 		m.closeRecord()
 	}
 }
 
 // recordSkip notes that the group went from a revision straight to the present one.
 func (m *Machine) recordSkip(from uint64) {
-	h := &m.log.history
+	h := &m.history
 	if !h.on {
 		return
 	}
@@ -82,7 +82,7 @@ func (m *Machine) recordSkip(from uint64) {
 
 // retireSchema is called when the present schema has replaced old, which is nil at first.
 func (m *Machine) retireSchema(old *program.Compiled, change *schema.Change) {
-	h := &m.log.history
+	h := &m.history
 	past := pastSchema{until: m.revision, tables: change.DroppedTables, indexes: change.DroppedIndexes}
 	if !h.on {
 		m.deleteUnused(past.tables, past.indexes)
@@ -125,7 +125,7 @@ func (h *history) narrowedAfter(table uint32, revision uint64) bool {
 
 // trimHistory deletes what only revisions before earliest need, and stores the history.
 func (m *Machine) trimHistory(earliest uint64) {
-	h := &m.log.history
+	h := &m.history
 	h.earliest = max(h.earliest, earliest)
 	for ; len(h.skips) > 0 && h.skips[0].after < h.earliest; h.skips = h.skips[1:] {
 		h.earliest = max(h.earliest, h.skips[0].before)
@@ -179,4 +179,14 @@ func loadHistory(r Reader) (history, error) {
 		return h, errState
 	}
 	return h, nil
+}
+
+// replacedSchemas lists the kept schemas for a reader of the feed.
+func (h *history) replacedSchemas() (list []ReplacedSchema) {
+	for _, s := range h.schemas {
+		if s.version != 0 {
+			list = append(list, ReplacedSchema{Version: s.version, Until: s.until})
+		}
+	}
+	return list
 }

@@ -1,6 +1,26 @@
 package engine
 
-import "lockstep/engine/record"
+import (
+	"iter"
+	"slices"
+
+	"lockstep/engine/record"
+)
+
+// These limits are part of the meaning of the log: all replicas must use the same.
+const (
+	// keyRetentionMillis is how long a client's key is retained by the retention clock,
+	// unless the group's settings say otherwise: one day.
+	keyRetentionMillis = 24 * 60 * 60 * 1000
+	// keyBytes is the disk space for outcomes. If they need more, the oldest are dropped.
+	keyBytes = 4 << 30
+	// bucketsKept is the number of buckets in the retention period. With more buckets,
+	// the retained period varies less, but each new client key costs more look-ups.
+	bucketsKept = 8
+	// maxClockStepMillis limits how far one entry advances the retention clock, so that a
+	// wrong timestamp can't drop anything early.
+	maxClockStepMillis = 1000
+)
 
 // bucket is a period of the retention clock whose outcomes are dropped together.
 type bucket struct {
@@ -21,6 +41,18 @@ type retention struct {
 	configured int64 // milliseconds, from the group's settings; 0: keyRetentionMillis
 }
 
+// Clock returns the retention clock in milliseconds.
+func (r *retention) Clock() int64 { return r.clock }
+
+// LastStamp returns the timestamp of the last entry that moved the clock; 0 if there was none.
+func (r *retention) LastStamp() int64 { return r.lastStamp }
+
+// Configure sets how long clients' keys are retained, in milliseconds; 0 means a day.
+func (r *retention) Configure(millis int64) { r.configured = millis }
+
+// Configured returns what Configure has set.
+func (r *retention) Configured() int64 { return r.configured }
+
 // span returns how long a client's key is retained, in milliseconds.
 func (r *retention) span() int64 {
 	if r.configured == 0 {
@@ -40,10 +72,27 @@ func (r *retention) advance(stamp int64) {
 // current returns the bucket for new outcomes.
 func (r *retention) current() *bucket { return &r.buckets[len(r.buckets)-1] }
 
+// Bucket returns the number of the bucket for new outcomes. Other records can expire with it.
+func (r *retention) Bucket() uint32 { return r.current().id }
+
+// Charge counts the bytes of a record that expires with the present bucket.
+func (r *retention) Charge(bytes int) { r.current().bytes += int64(bytes) }
+
+// Buckets returns the numbers of the retained buckets, newest first.
+func (r *retention) Buckets() iter.Seq[uint32] {
+	return func(yield func(uint32) bool) {
+		for _, b := range slices.Backward(r.buckets) {
+			if !yield(b.id) {
+				return
+			}
+		}
+	}
+}
+
 // roll opens a new bucket, which begins with the revision next, if the present one is
 // full or old enough. It returns the buckets to drop, oldest first, and whether it opened
 // one.
-func (r *retention) roll(next uint64) (dropped []bucket, rolled bool) {
+func (r *retention) roll(next uint64) (dropped []uint32, rolled bool) {
 	if len(r.buckets) == 0 {
 		r.buckets = append(r.buckets, bucket{id: 1, start: r.clock, first: next})
 	}
@@ -63,7 +112,7 @@ func (r *retention) roll(next uint64) (dropped []bucket, rolled bool) {
 		}
 		total -= oldest.bytes
 		r.keptSince = end
-		dropped = append(dropped, oldest)
+		dropped = append(dropped, oldest.id)
 		r.buckets = r.buckets[1:]
 	}
 	return dropped, true

@@ -15,7 +15,8 @@ func (m *Machine) applySettings() error {
 	m.advance(s.TimeMillis)
 	o := outcome.Outcome{Revision: m.revision, TimeMillis: m.nowMillis}
 	if s.Version > m.settings {
-		m.settings, m.retention.configured = s.Version, s.KeyRetentionMillis
+		m.settings = s.Version
+		m.retention.Configure(s.KeyRetentionMillis)
 		o.Committed = true
 	}
 	m.answer(s.Origin, o)

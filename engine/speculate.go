@@ -9,6 +9,14 @@ import (
 	"lockstep/engine/program"
 )
 
+// speculationItems is the number of items from which on it pays to wake other cores,
+// about 40 µs of work. speculationPause limits how many entries are executed without
+// speculation after it was mostly useless.
+const (
+	speculationItems = 16
+	speculationPause = 63
+)
+
 // Cores configures the execution of one entry on several cores.
 type Cores struct {
 	Many int // cores for one entry; 0 means 1
@@ -158,7 +166,7 @@ func (e *executor) guess(g *guess, c *program.Compiled, b *entry.Batch, it *entr
 	if !wanted {
 		o.Result = e.arena.keep(o.Result)
 	}
-	g.outcome, g.messages, g.emitted = o, e.emitted.count, e.arena.keep(e.emitted.bytes)
+	g.outcome, g.messages, g.emitted = o, e.emitted.Len(), e.arena.keep(e.emitted.Encoded())
 	g.done = true
 }
 
@@ -175,7 +183,8 @@ func (m *Machine) adoptGuess(g *guess) (o outcome.Outcome, done bool) {
 	m.revision++
 	m.rows.begin()
 	m.rows.reapply(&g.footprint)
-	m.emitted.count, m.emitted.bytes = g.messages, append(m.emitted.bytes[:0], g.emitted...)
+	m.emitted.reset()
+	m.emitted.AddEncoded(g.messages, g.emitted)
 	m.meter.Used = g.cost
 	m.written += g.written
 	return g.outcome, true

@@ -112,12 +112,12 @@ func (m *Machine) eachSubject(hook func(*subject) func(*Machine) error) error {
 // adaptSubjects is called when the present schema has replaced old, which is nil at first.
 func (m *Machine) adaptSubjects(old *program.Compiled) {
 	m.rows.begin()
-	if old != nil && m.format >= FormatGuards && m.log.err == nil {
-		m.log.err = m.moveRuns(old)
+	if old != nil && m.format >= FormatGuards && m.err == nil {
+		m.err = m.moveRuns(old)
 	}
 	for _, s := range m.subjects {
-		if s.newSchema != nil && m.log.err == nil {
-			m.log.err = s.newSchema(m, old)
+		if s.newSchema != nil && m.err == nil {
+			m.err = s.newSchema(m, old)
 		}
 	}
 }

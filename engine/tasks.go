@@ -14,6 +14,16 @@ import (
 	"lockstep/engine/record"
 )
 
+// These limits are part of the meaning of the log: all replicas must use the same.
+const (
+	// maxTasks is the number of tasks of a group that are remembered, all in memory. If
+	// there are more, the task that was unassigned for longest is dropped.
+	// AssignmentsKept is the number of assignments remembered for each task, which take
+	// at most 14 KB.
+	maxTasks        = 1024
+	AssignmentsKept = 32
+)
+
 // Assignment is one assignment of a task in the group's log.
 type Assignment struct {
 	Holder      uint64 // the node; 0: nobody

@@ -64,7 +64,7 @@ func topicEnvAt(pos Position, r *retention, c *program.Compiled, groupStart uint
 		Schema: c, MessageSpace: spaceMessages, StateSpace: spaceTopics,
 		Guards: pos.Format >= FormatGuards, Recreated: groupStart > 0,
 		Revision: pos.Revision, Incarnation: pos.Incarnation,
-		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.clock, KeepIDsMillis: r.span(),
+		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.Clock(), KeepIDsMillis: r.span(),
 	}
 }
 
@@ -76,7 +76,7 @@ type topicState struct {
 
 // topicEnv describes the machine's present state to package topic.
 func (m *Machine) topicEnv() topic.Env {
-	env := topicEnvAt(m.Position(), &m.retention, m.compiled, m.log.groupStart)
+	env := topicEnvAt(m.Position(), &m.retention, m.compiled, m.feed.Extent().GroupStart)
 	if env.Filters = &m.topics.filters; env.Guards && m.parts.Len() > 0 {
 		env.Parts = &m.parts
 	}
@@ -88,7 +88,7 @@ func (m *Machine) topicEnv() topic.Env {
 
 // Topics reads the topics and consumers of the view. It checks no rights.
 func (v *View) Topics() *topic.Reader {
-	env := topicEnvAt(v.pos, &v.retention, v.compiled, v.groupStart)
+	env := topicEnvAt(v.pos, &v.retention, v.compiled, v.feed.GroupStart)
 	env.Paused = pausedIn(viewRecords{v.reader}) // in older formats too, so that no housekeeping is due
 	return topic.NewReader(viewRecords{v.reader}, env)
 }

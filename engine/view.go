@@ -16,19 +16,18 @@ import (
 // View reads a replica's state at one revision. It sees no uncommitted and no partial
 // changes. It is not safe for concurrent use.
 type View struct {
-	reader     Reader
-	pos        Position
-	retention  retention
-	feed       feedRetention
-	since      uint64 // the feed has everything after this revision, if pos.Feed
-	groupStart uint64 // the group started after this revision
-	compiled   *program.Compiled
-	index      *OutcomeIndex // may be nil
-	buf        []byte
-	key        []byte
-	guard      func(program.State) program.State // nil: no rows are hidden
-	meter      *lang.Meter                       // of the running query, or nil
-	spared     map[string]bool                   // from loadSpared; nil until a read meets an expired row
+	reader    Reader
+	pos       Position
+	retention retention
+	feed      Extent
+	feedKept  feedRetention
+	compiled  *program.Compiled
+	index     *OutcomeIndex // may be nil
+	buf       []byte
+	key       []byte
+	guard     func(program.State) program.State // nil: no rows are hidden
+	meter     *lang.Meter                       // of the running query, or nil
+	spared    map[string]bool                   // from loadSpared; nil until a read meets an expired row
 }
 
 // Limits of a page of rows.
@@ -50,10 +49,11 @@ func OpenView(r Reader, present *program.Compiled, env *lang.Env) (*View, error)
 	if err != nil {
 		return nil, fmt.Errorf("open a view: %w", err)
 	}
-	v := &View{reader: r, pos: m.Position(), retention: m.retention, feed: m.feedKept}
-	if v.since, v.groupStart, v.pos.Feed, err = feedSince(r); err != nil {
+	v := &View{reader: r, pos: m.Position(), retention: m.retention, feedKept: m.feedKept}
+	if v.feed, err = LoadExtent(r); err != nil {
 		return nil, fmt.Errorf("open a view: %w", err)
 	}
+	v.pos.Feed = v.feed.On
 	if present != nil && present.Version == v.pos.Schema {
 		v.compiled = present
 		return v, nil
@@ -134,35 +134,12 @@ func (v *View) Compiled() *program.Compiled { return v.compiled }
 
 // Outcome finds the recorded outcome of a transaction.
 func (v *View) Outcome(id entry.ID) (outcome.Outcome, bool, error) {
-	s, err := loadPackedState(v.reader)
-	if err != nil {
-		return outcome.Outcome{}, false, err
-	}
-	v.key = appendID(v.key[:0], id)
-	encoded, err := v.findPacked(&s, v.key)
-	if err != nil {
-		return outcome.Outcome{}, false, err
-	}
-	if encoded != nil {
-		return decodeOutcome(encoded, id)
-	}
-	buckets, last := s.loose(v.retention.buckets, v.pos.Revision)
-	return findLoose(v.reader, buckets, last, id, &v.key)
+	return FindStored(v.reader, &v.retention, v.pos.Revision, v.index, id)
 }
 
 // Given reports whether a router has certainly used an id: its session has executed a
 // transaction with this counter or a later one.
-func (v *View) Given(id entry.ID) (bool, error) {
-	raw, ok, err := v.reader.Get(sessionKey(id.Session), nil)
-	if err != nil || !ok {
-		return false, err
-	}
-	w, err := decodeWindow(id.Session, raw)
-	if err != nil {
-		return false, err
-	}
-	return id.Counter <= w.high, nil
-}
+func (v *View) Given(id entry.ID) (bool, error) { return Given(v.reader, id) }
 
 // ErrNoTable reports that the schema has no such table.
 var ErrNoTable = errors.New("the schema has no such table")
@@ -292,3 +269,10 @@ func clip(s string) string {
 	}
 	return s
 }
+
+// OutcomeIndex returns the index for View.UseIndex.
+func (m *Machine) OutcomeIndex() *OutcomeIndex { return m.outcomes.Index() }
+
+// UseIndex speeds up Outcome with the index of the Machine that wrote the view's state.
+// Without it, each look-up reads all of the latest outcomes.
+func (v *View) UseIndex(x *OutcomeIndex) { v.index = x }

@@ -11,6 +11,26 @@ import (
 	"lockstep/engine/value"
 )
 
+// These limits are part of the meaning of the log: all replicas must use the same.
+const (
+	// backfillRows, backfillBytes and backfillCost limit one backfill of a schema change:
+	// rows, bytes of rows read and index entries written, and cost units of the language.
+	// Each limit stands for about 4 ms, because other transactions wait and failovers
+	// take longer meanwhile.
+	backfillRows  = 2000
+	backfillBytes = 1 << 20
+	backfillCost  = 400_000
+	// rowLookCost, entryPutCost and entryGetCost are the cost of a row, of an index entry
+	// and of a look-up in a unique index during a backfill; a unit is about 10 ns.
+	// entryReadCost replaces entryGetCost once the table has more than filteredRows rows:
+	// the filter that avoids most look-ups, some 30 MiB, is then no longer used.
+	rowLookCost   = 100
+	entryPutCost  = 150
+	entryGetCost  = 100
+	entryReadCost = 3000
+	filteredRows  = 20_000_000
+)
+
 // watch applies a schema change in progress to the rows of one table.
 type watch struct {
 	look    *schema.Look
@@ -252,11 +272,10 @@ func (c *change) warmFilters(r Reader) error {
 		w := c.watches[look.Table.ID]
 		for i, x := range look.Indexes {
 			f := &w.filters[i]
-			if !x.Unique || f.complete {
+			if !x.Unique || f.Complete() {
 				continue
 			}
-			start := prefixKey(spaceIndexes, x.ID)
-			return f.read(r, start, func(key []byte) uint64 { return hashKey(string(key)) })
+			return f.Warm(r, prefixKey(spaceIndexes, x.ID), 0)
 		}
 	}
 	return nil

@@ -7,9 +7,16 @@ import (
 	"math/bits"
 	"slices"
 
+	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/record"
 )
+
+// maxSessions is the number of router sessions that are remembered; a window takes 8
+// KiB of memory. A session is also dropped if it was idle for the retention period of
+// keys, and at least for a day.
+// It is part of the meaning of the log.
+const maxSessions = 1024
 
 const windowWords = outcome.WindowSize / 64
 
@@ -23,12 +30,14 @@ type window struct {
 	bits     [windowWords]uint64 // ring buffer: counter c has bit c mod WindowSize
 }
 
+// windowState says what a session's window knows about an id.
 type windowState int
 
+// The states of an id.
 const (
-	windowNew windowState = iota // not executed yet
-	windowDone
-	windowBelow // below the bitmap
+	windowNew   windowState = iota // not executed yet
+	windowDone                     // executed
+	windowBelow                    // below the bitmap: it may never be executed
 )
 
 func (w *window) state(counter uint64) windowState {
@@ -140,13 +149,73 @@ func decodeWindow(session uint64, src []byte) (*window, error) {
 	return w, nil
 }
 
-// sessions are the windows by session.
+// sessions tells from memory whether an id that a router has made is new.
 type sessions struct {
 	byID  map[uint64]*window
 	dirty []*window // in the order in which they were first changed since the last commit
+	buf   []byte
 }
 
-func (s *sessions) get(session uint64) *window { return s.byID[session] }
+// Load reads the windows of a store.
+func (s *sessions) Load(r Reader) error {
+	s.byID = map[uint64]*window{}
+	it := r.NewIter([]byte{spaceSessions}, []byte{spaceSessions + 1})
+	for ok := it.First(); ok; ok = it.Next() {
+		if len(it.Key()) != 9 {
+			return closeWith(it, errWindow)
+		}
+		session := binary.BigEndian.Uint64(it.Key()[1:])
+		w, err := decodeWindow(session, it.Value())
+		if err != nil {
+			return closeWith(it, err)
+		}
+		s.byID[session] = w
+	}
+	return closeWith(it, it.Err())
+}
+
+// State returns what is known about a router's id.
+func (s *sessions) State(id entry.ID) windowState {
+	w := s.byID[id.Session]
+	if w == nil {
+		return windowNew
+	}
+	return w.state(id.Counter)
+}
+
+// Mark records that a router's id was executed, at a time of the retention clock.
+func (s *sessions) Mark(id entry.ID, clock int64) { s.touch(id.Session, clock).mark(id.Counter) }
+
+// Expire forgets the sessions that were idle for too long, or are too many.
+func (s *sessions) Expire(b Batch, kept *retention) {
+	for _, session := range s.expired(kept.clock-max(kept.span(), keyRetentionMillis), maxSessions) {
+		s.forget(session)
+		b.Delete(sessionKey(session))
+	}
+}
+
+// Fill adds the changed windows to a batch that is about to be committed.
+func (s *sessions) Fill(b Batch) {
+	for _, w := range s.dirty {
+		w.dirty = false
+		s.buf = w.append(s.buf[:0])
+		b.Set(sessionKey(w.session), s.buf)
+	}
+	s.dirty = s.dirty[:0]
+}
+
+// Given reports whether the session of an id has executed its counter or a later one, in a snapshot.
+func Given(r Reader, id entry.ID) (bool, error) {
+	raw, ok, err := r.Get(sessionKey(id.Session), nil)
+	if err != nil || !ok {
+		return false, err
+	}
+	w, err := decodeWindow(id.Session, raw)
+	if err != nil {
+		return false, err
+	}
+	return id.Counter <= w.high, nil
+}
 
 // touch returns the window of a session and marks it as changed. It creates the window if
 // necessary.
