@@ -17,7 +17,7 @@ type coordinatorHost struct {
 
 func coordinatorSubject() subject {
 	return subject{
-		name: "coordinator", since: FormatServices, guarded: true, passesMarks: endsBarriers,
+		name: "coordinator", since: FormatServices, spaces: []byte{spaceAcross}, guarded: true, passesMarks: endsBarriers,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			result, err := m.coordinator.Run(c.Name, c.params)
 			return m.endOperation(result, 0, err)

@@ -4,9 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
-	"fmt"
 
-	"lockstep/engine/file"
 	"lockstep/engine/record"
 )
 
@@ -32,6 +30,10 @@ func ContentDigest(stop <-chan struct{}, r Reader) ([32]byte, error) {
 // read since the last call. pace may wait to limit the load, or return an error to end
 // the work.
 func PacedDigest(r Reader, pace func(bytes int) error) ([32]byte, error) {
+	var bulk [256]*bulkSpace
+	for _, b := range bulkSpaces() {
+		bulk[b.space] = b
+	}
 	h := sha256.New()
 	it := r.NewIter([]byte{spaceMeta}, []byte{spaceEnd})
 	var head []byte
@@ -43,13 +45,14 @@ func PacedDigest(r Reader, pace func(bytes int) error) ([32]byte, error) {
 		head = binary.AppendUvarint(head, uint64(len(val)))
 		h.Write(head)
 		h.Write(key)
-		if key[0] != spacePieces {
-			h.Write(val)
-		} else if piece, err := file.OpenPiece(val); err == nil {
-			h.Write(val[:len(val)-len(piece.Data)]) // this has the hash of the rest
-		} else {
-			return [32]byte{}, closeWith(it, fmt.Errorf("a file, at key %x: %w", key, err))
+		digested := val
+		if b := bulk[key[0]]; b != nil {
+			var err error
+			if digested, err = b.digested(key, val); err != nil {
+				return [32]byte{}, closeWith(it, err)
+			}
 		}
+		h.Write(digested)
 		if read += len(key) + len(val); read < paceBytes {
 			continue
 		}

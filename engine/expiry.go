@@ -79,7 +79,7 @@ func scanLive(t *schema.Table, expired func(value.Value) (bool, error), meter *l
 // floorKey is where an index of expiries has its floor: an entry before which it has only nulls.
 // Without that, every reader would pass over the deleted entries of all earlier sweeps.
 func floorKey(index uint32) []byte {
-	return binary.BigEndian.AppendUint32([]byte{spaceTimers, timer.KeyExpiryFloor}, index)
+	return binary.BigEndian.AppendUint32([]byte{timer.Space, timer.KeyExpiryFloor}, index)
 }
 
 // lowerFloor is called for each row that is written. Only one that has expired already can be below

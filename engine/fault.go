@@ -143,13 +143,12 @@ func (m *Machine) mustSkip() bool {
 	return m.fault != nil && slices.Contains(m.fault.Passed, uint64(m.item))
 }
 
-// skip records the outcome of a transaction that an operator had skipped. A timer's call would
-// come again at once, so it pauses the timers.
+// skip records the outcome of a transaction that an operator had skipped.
 func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Verdict, error) {
 	m.rows.begin()
 	m.emitted.reset()
-	if prog.Operation != nil && prog.Operation.Subject() == "timer" {
-		if err := m.pauseTimers(); err != nil {
+	if s := m.subjectOf(prog); s != nil && s.skipped != nil {
+		if err := s.skipped(m); err != nil {
 			return outcome.Verdict{}, err
 		}
 	}

@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"errors"
+	"fmt"
 
 	"lockstep/engine/file"
 	"lockstep/engine/program"
@@ -12,10 +13,12 @@ import (
 
 func fileSubject() subject {
 	return subject{
-		name: "file", since: FormatFiles, guarded: true,
-		run:    func(m *Machine, c *opCall) (value.Value, *program.Abort, error) { return m.endOperation(m.runFile(c)) },
-		load:   (*Machine).loadFiles,
-		forked: (*Machine).keepExpiredFiles,
+		name: "file", since: FormatFiles, spaces: []byte{file.Space, file.PieceSpace}, guarded: true,
+		run:       func(m *Machine, c *opCall) (value.Value, *program.Abort, error) { return m.endOperation(m.runFile(c)) },
+		load:      (*Machine).loadFiles,
+		forked:    (*Machine).keepExpiredFiles,
+		newFormat: (*Machine).loadFiles,
+		bulk:      &bulkSpace{space: file.PieceSpace, tableEnd: pieceTableEnd, digested: pieceHead},
 	}
 }
 
@@ -97,4 +100,13 @@ func pieceTableEnd(first []byte) []byte {
 		return prefixEnd(first[:prefix])
 	}
 	return nil
+}
+
+// pieceHead checks a piece and returns what precedes its data. That has the hash of the data.
+func pieceHead(key, stored []byte) ([]byte, error) {
+	piece, err := file.OpenPiece(stored)
+	if err != nil {
+		return nil, fmt.Errorf("a file, at key %x: %w", key, err)
+	}
+	return stored[:len(stored)-len(piece.Data)], nil
 }

@@ -91,7 +91,7 @@ func (m *Machine) applyFormat() error {
 	m.advance(f.TimeMillis)
 	m.startHistory()
 	m.acknowledge(f.Origin)
-	return m.loadFiles()
+	return m.eachSubject(func(s *subject) func(*Machine) error { return s.newFormat })
 }
 
 // ExpectFormat gives a view without a schema the format and language that the group will have once

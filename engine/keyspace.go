@@ -7,32 +7,29 @@ import (
 	"strings"
 
 	"lockstep/engine/entry"
-	"lockstep/engine/file"
 	"lockstep/engine/program"
-	"lockstep/engine/timer"
 )
 
 // The first byte of a key in the store says what is stored under it. These bytes are part
 // of the format on disk.
 const (
-	spaceApplied  = 0x00            // the applied position, verdicts, faults and postponed entries: everything outside of the content digest
-	spaceMeta     = 0x01            // counters, schema, layout
-	spaceSessions = 0x02            // windows of router sessions
-	spaceOutcomes = 0x03            // loose outcomes by time bucket, then id
-	spaceRows     = 0x04            // rows by table, then key
-	spaceIndexes  = 0x05            // index entries by index, then columns
-	spaceFeed     = 0x06            // the change feed by revision
-	spaceTasks    = 0x07            // tasks by name, with their last assignments
-	spaceChange   = 0x08            // the schema change in progress, and the results of the last ones
-	spacePacked   = 0x09            // packed outcomes by slice
-	spaceMessages = 0x0a            // messages by topic, then offset (package topic)
-	spaceTopics   = 0x0b            // counters, ids and consumers by topic
-	spaceParts    = 0x0c            // prepared parts of transactions across groups, and their receipts
-	spaceAcross   = 0x0d            // transactions across groups that this group coordinates
-	spaceTimers   = timer.Space     // delayed calls and the state of schedules
-	spaceFiles    = file.Space      // files, unfinished uploads and their usage
-	spacePieces   = file.PieceSpace // the content of files, by upload
-	spaceEnd      = spacePieces + 1
+	spaceApplied  = 0x00 // the applied position, verdicts, faults and postponed entries: everything outside of the content digest
+	spaceMeta     = 0x01 // counters, schema, layout
+	spaceSessions = 0x02 // windows of router sessions
+	spaceOutcomes = 0x03 // loose outcomes by time bucket, then id
+	spaceRows     = 0x04 // rows by table, then key
+	spaceIndexes  = 0x05 // index entries by index, then columns
+	spaceFeed     = 0x06 // the change feed by revision
+	spaceTasks    = 0x07 // tasks by name, with their last assignments
+	spaceChange   = 0x08 // the schema change in progress, and the results of the last ones
+	spacePacked   = 0x09 // packed outcomes by slice
+	spaceMessages = 0x0a // messages by topic, then offset (package topic)
+	spaceTopics   = 0x0b // counters, ids and consumers by topic
+	spaceParts    = 0x0c // prepared parts of transactions across groups, and their receipts
+	spaceAcross   = 0x0d // transactions across groups that this group coordinates
+	// Later subjects declare their spaces in their own packages, from 0x0e on.
+
+	spaceEnd = 0xff // comes after every space
 )
 
 // TableEnd returns where an SSTable that begins with a key must end (store.Options).
@@ -56,10 +53,16 @@ func TableEnd(first []byte) []byte {
 		return []byte{spacePacked}
 	case space < spaceTopics: // packed outcomes, or messages
 		return []byte{space + 1}
-	case space <= spaceFiles:
-		return []byte{spacePieces}
 	}
-	return pieceTableEnd(first)
+	for _, b := range bulkSpaces() {
+		switch {
+		case first[0] < b.space:
+			return []byte{b.space}
+		case first[0] == b.space:
+			return b.tableEnd(first)
+		}
+	}
+	return nil
 }
 
 // TableEndIn is like TableEnd, but also gives SSTables of their own to the expiring tables of a
@@ -85,7 +88,13 @@ func TableEndIn(c *program.Compiled, first []byte) []byte {
 }
 
 // AppendOnly returns the prefixes of keys that are written in order (store.Options).
-func AppendOnly() [][]byte { return [][]byte{{spaceFeed}, {spacePacked}, {spacePieces}} }
+func AppendOnly() [][]byte {
+	prefixes := [][]byte{{spaceFeed}, {spacePacked}}
+	for _, b := range bulkSpaces() {
+		prefixes = append(prefixes, []byte{b.space})
+	}
+	return prefixes
+}
 
 const (
 	idRouter = 0x00 // followed by slice, session and counter

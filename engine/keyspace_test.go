@@ -5,8 +5,10 @@ import (
 	"testing"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/file"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/timer"
 )
 
 // TableEnd gives the append-only parts of the store SSTables of their own.
@@ -20,9 +22,10 @@ func TestTablesHoldWhatGrowsOrWhatChanges(t *testing.T) {
 		{prefixKey(spaceRows, 1), prefixKey(spaceRows, 2), prefixKey(spaceIndexes, 1)},
 		{{spaceFeed, 0, 0, 0, 0, 0, 0, 0, 1}, {spaceFeed, 0xff}},
 		{{spaceTasks, 'a'}, changeKey()},
-		{packedKey(1, packedRecord, 0), packedKey(1, packedBlock, 0), packedKey(2, packedRecord, 0)},
+		{append(prefixKey(spacePacked, 1), 0, 0, 0, 0, 0), append(prefixKey(spacePacked, 1), 1, 0, 0, 0, 0), append(prefixKey(spacePacked, 2), 0, 0, 0, 0, 0)},
 		{prefixKey(spaceMessages, 1), prefixKey(spaceMessages, 2)},
-		{prefixKey(spaceTopics, 1), prefixKey(spaceTopics, 2)},
+		{prefixKey(spaceTopics, 1), prefixKey(spaceTopics, 2), {timer.Space}, {file.Space, 0xff}},
+		{file.ContentPrefix(1), file.ContentPrefix(2)},
 	}
 	for i, part := range parts {
 		for j, first := range part {

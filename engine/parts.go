@@ -37,7 +37,7 @@ type partItem struct {
 
 func partSubject() subject {
 	return subject{
-		name: "part", since: FormatServices, passesMarks: endsBarriers,
+		name: "part", since: FormatServices, spaces: []byte{spaceParts}, passesMarks: endsBarriers,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			return m.runPart(c.entry, c.Operation, c.nowMillis, c.judgedAt)
 		},

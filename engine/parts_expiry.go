@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/schema"
+	"lockstep/engine/timer"
 	"lockstep/engine/value"
 )
 
@@ -18,7 +19,7 @@ import (
 // way, the record stays after the decision, for reads of earlier revisions.
 
 const (
-	// keySpared follows spaceTimers in the keys of these records, which outlast a fork.
+	// keySpared follows timer.Space in the keys of these records, which outlast a fork.
 	keySpared = 'y'
 	// undecided stands for the revision of a decision that is still to come.
 	undecided = math.MaxUint64
@@ -28,7 +29,7 @@ const (
 	forgetSpared = 100
 )
 
-func sparedPrefix() []byte { return []byte{spaceTimers, keySpared} }
+func sparedPrefix() []byte { return []byte{timer.Space, keySpared} }
 
 func sparedKey(decided uint64, row []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(sparedPrefix(), decided), row...)

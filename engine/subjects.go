@@ -16,6 +16,7 @@ import (
 type subject struct {
 	name    string // "topic", as in "topic.append"
 	since   uint32 // the first format with its operations
+	spaces  []byte // first bytes of the keys that only this subject has
 	guarded bool   // runFor checks the caller first
 	run     func(*Machine, *opCall) (value.Value, *program.Abort, error)
 	// passesMarks selects the operations that no barrier holds; nil: none.
@@ -25,14 +26,36 @@ type subject struct {
 	load      func(*Machine) error
 	newSchema func(m *Machine, old *program.Compiled) error // old is nil at first
 	forked    func(*Machine) error                          // the state becomes that of another group
+	newFormat func(*Machine) error                          // an entry has raised or repeated the format
+	skipped   func(*Machine) error                          // an operator had one of its operations skipped
 	// dependants returns what a successor of the view's schema would destroy or break.
 	dependants func(v *View, next *program.Compiled, stop <-chan struct{}) ([]schema.Dependant, error)
+	bulk       *bulkSpace
+}
+
+// bulkSpace is a key space with large values that are written in key order, such as the content of files.
+type bulkSpace struct {
+	space byte
+	// tableEnd is TableEnd for a key of the space.
+	tableEnd func(first []byte) []byte
+	// digested checks a value and returns the part that stands for all of it in the content digest.
+	digested func(key, value []byte) ([]byte, error)
+}
+
+// bulkSpaces returns those of all subjects, in key order.
+func bulkSpaces() (all []*bulkSpace) {
+	for _, s := range subjects() {
+		if s.bulk != nil {
+			all = append(all, s.bulk)
+		}
+	}
+	return all
 }
 
 // endsBarriers is passesMarks for the subjects that prepare and decide parts.
 func endsBarriers(string) bool { return true }
 
-// subjects returns all subjects. The digest depends on the order of their writes.
+// subjects returns all subjects. The digest depends on the order of their writes, so a new one goes last.
 func subjects() []subject {
 	return []subject{partSubject(), lossSubject(), coordinatorSubject(), topicSubject(), timerSubject(), fileSubject()}
 }

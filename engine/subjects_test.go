@@ -19,3 +19,23 @@ func TestEveryDeclaredOperationHasASubject(t *testing.T) {
 		}
 	}
 }
+
+// The running digest takes only records above spacePacked, and bulkSpaces relies on the order.
+func TestSubjectsHaveKeySpacesOfTheirOwn(t *testing.T) {
+	owners, lastBulk := map[byte]string{}, byte(spaceTopics)
+	for _, s := range subjects() {
+		for _, space := range s.spaces {
+			if space <= spacePacked || space >= spaceEnd || owners[space] != "" {
+				t.Errorf("%s has the key space %#x, which is not free", s.name, space)
+			}
+			owners[space] = s.name
+		}
+		if s.bulk == nil {
+			continue
+		}
+		if owners[s.bulk.space] != s.name || s.bulk.space <= lastBulk {
+			t.Errorf("the bulk space of %s must be one of its spaces, and above %#x", s.name, lastBulk)
+		}
+		lastBulk = s.bulk.space
+	}
+}

@@ -20,7 +20,7 @@ func senderCost(stored string) uint64 { return uint64(len(stored)) / 4 }
 
 func timerSubject() subject {
 	return subject{
-		name: "timer", since: FormatTimers,
+		name: "timer", since: FormatTimers, spaces: []byte{timer.Space},
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			if c.Name == "timer.retry" || c.Name == "timer.forget" {
 				m.parts.timer(c.params.Field(0).Str())
@@ -43,6 +43,7 @@ func timerSubject() subject {
 			}
 			return m.pauseTimers()
 		},
+		skipped:    (*Machine).pauseTimers, // the call would come again at once
 		dependants: callDependants,
 	}
 }

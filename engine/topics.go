@@ -16,7 +16,7 @@ const readingMillis = 60 * 60 * 1000
 
 func topicSubject() subject {
 	return subject{
-		name: "topic", since: FormatServices, guarded: true,
+		name: "topic", since: FormatServices, spaces: []byte{spaceMessages, spaceTopics}, guarded: true,
 		// A worker gives up if it can't extend its lease, and a longer lease changes nothing that a cut needs.
 		passesMarks: func(operation string) bool { return operation == "topic.extend" },
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
