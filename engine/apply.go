@@ -7,8 +7,11 @@ import (
 	"strings"
 
 	"lockstep/engine/access"
+	"lockstep/engine/dedup"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
 	"lockstep/engine/value"
@@ -165,17 +168,17 @@ func deferred(rest []outcome.Verdict) {
 // advance moves the clocks to an entry's timestamp and drops what has expired.
 func (m *Machine) advance(stamp int64) {
 	m.tick(stamp)
-	m.retention.advance(stamp)
+	m.retention.Advance(stamp)
 	m.expireDrops()
 	m.parts.Claims.Expire(m.nowMillis)
-	if before := m.feedKept.trim(m.retention.Clock()); before > 0 {
+	if before := m.feedKept.Trim(m.retention.Clock()); before > 0 {
 		m.trimFeed(before)
 	}
-	dropped, rolled := m.retention.roll(m.revision + 1)
+	dropped, rolled := m.retention.Roll(m.revision + 1)
 	for _, bucket := range dropped {
 		m.outcomes.Drop(m.batch, bucket)
 		if m.format >= FormatServices {
-			m.rows.dropRecords(m.batch, receiptKey(bucket, ""))
+			m.rows.DropEntries(m.batch, receiptKey(bucket, ""))
 		}
 	}
 	if rolled {
@@ -267,9 +270,9 @@ func bind(c *program.Compiled, it *entry.Item) (*program.Program, value.Value, b
 // the digest.
 func (m *Machine) record(o *outcome.Outcome) {
 	m.probe = o.Append(m.probe[:0])
-	val := m.arena.keep(m.probe)
-	m.probe = appendID(m.probe[:0], o.ID)
-	id := m.arena.keep(m.probe)
+	val := m.arena.Keep(m.probe)
+	m.probe = keyspace.AppendID(m.probe[:0], o.ID)
+	id := m.arena.Keep(m.probe)
 	if o.ID.Key != "" {
 		o.ID.Key = strings.Clone(o.ID.Key)
 	} else {
@@ -289,11 +292,11 @@ func (m *Machine) record(o *outcome.Outcome) {
 	d := append(m.probe[:0], m.digest[:]...)
 	d = record.AppendTexts(d, id)
 	d = record.AppendTexts(d, val)
-	changes := m.rows.Changes(Mark{})
+	changes := m.rows.Changes(overlay.Mark{})
 	for i := range changes {
-		s := changes[i].at
-		d = record.AppendTexts(d, s.key)
-		d = record.AppendTexts(d, s.enc)
+		s := changes[i].Slot
+		d = record.AppendTexts(d, s.Key)
+		d = record.AppendTexts(d, s.Stored)
 	}
 	if feed != nil {
 		d = record.AppendTexts(d, feed)
@@ -303,18 +306,14 @@ func (m *Machine) record(o *outcome.Outcome) {
 	m.probe = d
 }
 
-// prefixBytes is the length of a key's prefix: its space and the number of the table,
-// index or bucket.
-const prefixBytes = 5
-
 // known reports whether an item was executed before or never may be, and with which
 // verdict.
 func (m *Machine) known(it *entry.Item) (bool, outcome.Verdict, error) {
 	if it.ID.Key == "" {
 		switch m.sessions.State(it.ID) {
-		case windowNew:
+		case dedup.New:
 			return false, outcome.Verdict{}, nil
-		case windowBelow:
+		case dedup.TooOld:
 			return true, outcome.Verdict{Kind: outcome.Expired}, nil
 		}
 	} else if m.coordinator.Has(it.ID) {

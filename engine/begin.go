@@ -18,7 +18,7 @@ func (m *Machine) applyBegin() error {
 	o := outcome.Outcome{Revision: m.revision}
 	if m.revision == 0 && b.Revision > 0 {
 		m.revision, m.epoch = b.Revision, max(m.epoch, b.Epoch)
-		m.retention.beginAt(m.revision + 1)
+		m.retention.BeginAt(m.revision + 1)
 		m.feed.BeginGroup(m.revision)
 		m.restartHistory()
 		m.chain(fmt.Appendf(nil, "begin %d %d", b.Revision, b.Epoch))

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -27,8 +28,8 @@ var manyRows = flag.Int("rows", 1_000_000, "rows of the large table of Benchmark
 // benchStore adapts a store on a real disk to the machine.
 type benchStore struct{ *store.Store }
 
-func (s benchStore) NewIter(lo, hi []byte) Iterator { return s.Store.NewIter(lo, hi) }
-func (s benchStore) NewBatch() Batch                { return s.Store.NewBatch() }
+func (s benchStore) NewIter(lo, hi []byte) keyspace.Iterator { return s.Store.NewIter(lo, hi) }
+func (s benchStore) NewBatch() keyspace.Batch                { return s.Store.NewBatch() }
 
 // benchBank is a machine with the bank's schema and accounts acc0, acc1, …
 type benchBank struct {
@@ -83,12 +84,12 @@ func (p *benchBank) load() {
 	t := p.compiled.Table("accounts")
 	var k, v []byte
 	p.loadEach(t, func(key []value.Value, row value.Value) {
-		k, v = appendRowKey(k[:0], t, key), appendRow(v[:0], t, 1, row)
+		k, v = keyspace.AppendRowKey(k[:0], t, key), keyspace.AppendRow(v[:0], t, 1, row)
 		p.batch.Set(k, v)
 	})
 	for _, x := range t.Indexes {
 		p.loadEach(t, func(key []value.Value, row value.Value) {
-			k, v = appendIndexKey(k[:0], x, key, row), appendTuple(v[:0], key)
+			k, v = keyspace.AppendIndexKey(k[:0], x, key, row), keyspace.AppendTuple(v[:0], key)
 			p.batch.Set(k, v)
 		})
 	}
@@ -259,8 +260,8 @@ func (p *benchBank) transferNatively(it *entry.Item) outcome.Verdict {
 	}
 	amount, from, to := params.Field(0).Int(), params.Field(1), params.Field(2)
 	m.revision++
-	m.rows.begin()
-	m.emitted.reset()
+	m.rows.Begin()
+	m.emitted.Reset()
 	t := m.compiled.Table("accounts")
 	balance, _ := t.Column("balance")
 	src, dst := p.find(t, from), p.find(t, to)
@@ -273,7 +274,7 @@ func (p *benchBank) transferNatively(it *entry.Item) outcome.Verdict {
 	result := append(m.scratch[:0], `{"from":`...)
 	result = appendInt(result, src.Field(balance).Int()-amount)
 	result = appendInt(append(result, `,"to":`...), dst.Field(balance).Int()+amount)
-	o.Result = m.results.keep(append(result, '}'))
+	o.Result = m.results.Keep(append(result, '}'))
 	m.record(&o)
 	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}
 }

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -43,7 +44,7 @@ func (m *Machine) applyAccess() error {
 			// again.
 			return errors.Join(entry.ErrCorrupt, err)
 		}
-		m.batch.Set(accessKey(), record)
+		m.batch.Set(keyspace.AccessKey(), record)
 		o.Committed = true
 	}
 	m.answer(a.Origin, o)
@@ -54,7 +55,7 @@ func (m *Machine) applyAccess() error {
 // record is invalid.
 func (c *callers) decode(record []byte) error {
 	if len(record) < 8 {
-		return errState
+		return keyspace.ErrCorrupt
 	}
 	table, err := access.Decode(record[8:])
 	if err != nil {
@@ -71,7 +72,7 @@ func AccessPrint(table []byte) uint64 {
 }
 
 func (m *Machine) loadAccess() error {
-	record, ok, err := m.store.Get(accessKey(), nil)
+	record, ok, err := m.store.Get(keyspace.AccessKey(), nil)
 	if err == nil && ok {
 		err = m.access.decode(record)
 	}

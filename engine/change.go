@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -156,10 +157,10 @@ func (m *Machine) beginChange(next *program.Compiled) {
 // noRows reports whether all tables that must be checked are empty.
 func (m *Machine) noRows(what *schema.Change) (bool, error) {
 	for i := range what.Look {
-		start := prefixKey(spaceRows, what.Look[i].Table.ID)
-		it := m.store.NewIter(start, prefixEnd(start))
+		start := keyspace.Prefix(keyspace.Rows, what.Look[i].Table.ID)
+		it := m.store.NewIter(start, keyspace.PrefixEnd(start))
 		some := it.First()
-		if err := closeWith(it, it.Err()); err != nil || some {
+		if err := keyspace.Close(it, it.Err()); err != nil || some {
 			return false, err
 		}
 	}
@@ -230,8 +231,8 @@ func (m *Machine) applyFinish() error {
 func (m *Machine) dropIndexes(c *change) {
 	for i := range c.what.Look {
 		for _, x := range c.what.Look[i].Indexes {
-			start := prefixKey(spaceIndexes, x.ID)
-			m.batch.DeleteRange(start, prefixEnd(start))
+			start := keyspace.Prefix(keyspace.Indexes, x.ID)
+			m.batch.DeleteRange(start, keyspace.PrefixEnd(start))
 		}
 	}
 }

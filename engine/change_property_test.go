@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -34,8 +35,8 @@ type shelf struct {
 
 type machineStore struct{ *store.Store }
 
-func (s machineStore) NewIter(lo, hi []byte) Iterator { return s.Store.NewIter(lo, hi) }
-func (s machineStore) NewBatch() Batch                { return s.Store.NewBatch() }
+func (s machineStore) NewIter(lo, hi []byte) keyspace.Iterator { return s.Store.NewIter(lo, hi) }
+func (s machineStore) NewBatch() keyspace.Batch                { return s.Store.NewBatch() }
 
 func (s *shelf) open() {
 	m, err := Open(machineStore{s.store}, Options{Local: 1, Env: s.env})
@@ -103,11 +104,11 @@ func (s *shelf) broken() bool {
 // entries returns all entries of all indexes.
 func (s *shelf) entries() map[string]string {
 	found := map[string]string{}
-	it := s.store.NewIter([]byte{spaceIndexes}, []byte{spaceIndexes + 1})
+	it := s.store.NewIter([]byte{keyspace.Indexes}, []byte{keyspace.Indexes + 1})
 	for ok := it.First(); ok; ok = it.Next() {
 		found[string(it.Key())] = string(it.Value())
 	}
-	if err := closeWith(it, it.Err()); err != nil {
+	if err := keyspace.Close(it, it.Err()); err != nil {
 		s.t.Fatal(err)
 	}
 	return found
@@ -124,7 +125,7 @@ func (s *shelf) expected() map[string]string {
 		}
 		tuple := t.KeyOf(nil, row)
 		for _, x := range t.Indexes {
-			want[string(appendIndexKey(nil, x, tuple, row))] = string(appendTuple(nil, tuple))
+			want[string(keyspace.AppendIndexKey(nil, x, tuple, row))] = string(keyspace.AppendTuple(nil, tuple))
 		}
 	}
 	return want

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
 )
@@ -59,13 +60,13 @@ func openRecord(raw []byte, format byte) record.Decoder {
 // endRecord returns an error unless a whole record was read. what names the record.
 func endRecord(d *record.Decoder, what string) error {
 	if !d.Done() {
-		return fmt.Errorf("%w: %s", errState, what)
+		return fmt.Errorf("%w: %s", keyspace.ErrCorrupt, what)
 	}
 	return nil
 }
 
 // loadProgress reads the change in progress. ok is false if there is none.
-func loadProgress(r Reader) (p progress, ok bool, err error) {
+func loadProgress(r keyspace.Reader) (p progress, ok bool, err error) {
 	raw, ok, err := r.Get(changeKey(), nil)
 	if err != nil || !ok {
 		return progress{}, false, err
@@ -79,7 +80,7 @@ func loadProgress(r Reader) (p progress, ok bool, err error) {
 }
 
 // loadEnds reads how many changes were begun and the results of the last ones.
-func loadEnds(r Reader) (begun uint64, ends []ChangeEnd, err error) {
+func loadEnds(r keyspace.Reader) (begun uint64, ends []ChangeEnd, err error) {
 	raw, ok, err := r.Get(changeEndsKey(), nil)
 	if err != nil || !ok {
 		return 0, nil, err
@@ -111,18 +112,18 @@ func (m *Machine) loadChange() error {
 	}
 	layout, okLayout, err := m.store.Get(changeLayoutKey(), nil)
 	if err != nil || !okDoc || !okLayout {
-		return errors.Join(err, missing(okDoc && okLayout, "schema of a change under way"))
+		return errors.Join(err, keyspace.Missing(okDoc && okLayout, "schema of a change under way"))
 	}
 	next, err := program.Load(doc, layout, m.opt.Env)
 	if err != nil {
 		return err
 	}
 	if m.compiled == nil {
-		return missing(false, "schema that a change under way replaces")
+		return keyspace.Missing(false, "schema that a change under way replaces")
 	}
 	m.change = newChange(p, m.compiled, next)
 	if p.look > len(m.change.what.Look) {
-		return fmt.Errorf("%w: progress of a schema change", errState)
+		return fmt.Errorf("%w: progress of a schema change", keyspace.ErrCorrupt)
 	}
 	return nil
 }
@@ -134,3 +135,13 @@ func clipBytes(s string, n int) string {
 	}
 	return s[:n] + "…"
 }
+
+// The schema change in progress has a record each for its progress, document and layout.
+// changeEndsKey has the number of changes so far and the results of the last ones.
+func changeKey() []byte { return []byte{keyspace.Change, 'c'} }
+
+func changeDocKey() []byte { return []byte{keyspace.Change, 'd'} }
+
+func changeLayoutKey() []byte { return []byte{keyspace.Change, 'l'} }
+
+func changeEndsKey() []byte { return []byte{keyspace.Change, 'e'} }

@@ -1,6 +1,10 @@
 package engine
 
-import "fmt"
+import (
+	"fmt"
+
+	"lockstep/engine/keyspace"
+)
 
 // mustCommitBytes and mustCommitRows limit the changes that accumulate before they are
 // committed, in bytes and in rows and index entries. They keep a commit below about 10
@@ -17,15 +21,15 @@ const (
 // batch, so that none of them misses its contents. Only single rows are read without
 // waiting: rows in the batch stay cached until it is committed.
 type asyncStore struct {
-	Store
-	batch Batch         // the batch that is being committed, or was; never the machine's present one
-	done  chan struct{} // closed when the batch is committed; nil if there is none
+	keyspace.Store
+	batch keyspace.Batch // the batch that is being committed, or was; never the machine's present one
+	done  chan struct{}  // closed when the batch is committed; nil if there is none
 	err   error
 }
 
 // commitAsync commits a batch in the background and returns an empty one for the next
 // entries.
-func (c *asyncStore) commitAsync(b Batch) Batch {
+func (c *asyncStore) commitAsync(b keyspace.Batch) keyspace.Batch {
 	next := c.batch
 	if next == nil {
 		next = c.Store.NewBatch()
@@ -82,7 +86,7 @@ func (c *asyncStore) Get(key, dst []byte) ([]byte, bool, error) {
 }
 
 // NewIter waits for the batch.
-func (c *asyncStore) NewIter(lower, upper []byte) Iterator {
+func (c *asyncStore) NewIter(lower, upper []byte) keyspace.Iterator {
 	c.wait()
 	return c.Store.NewIter(lower, upper)
 }

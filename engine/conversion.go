@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/rows"
@@ -49,7 +50,7 @@ func (w *watch) carried(stored []byte) (n nextRow, err error) {
 		stored = n.stored
 	}
 	if err == nil && n.failed == nil {
-		n.row, _, err = decodeRow(stored, w.look.Table)
+		n.row, _, err = keyspace.DecodeRow(stored, w.look.Table)
 	}
 	if err != nil {
 		return n, fmt.Errorf("row of table %s is damaged: %w", w.look.Table.Name, err)
@@ -59,7 +60,7 @@ func (w *watch) carried(stored []byte) (n nextRow, err error) {
 
 // convert adds the computed columns to a stored row.
 func (w *watch) convert(stored []byte) ([]byte, *Violation, error) {
-	old, _, err := decodeRow(stored, w.present)
+	old, _, err := keyspace.DecodeRow(stored, w.present)
 	if err != nil {
 		return nil, nil, err
 	}

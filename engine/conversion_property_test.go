@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -197,7 +198,7 @@ func (c *converting) compareView(v *View) {
 
 // replacedRows is a Past for reads of single rows.
 type replacedRows struct {
-	Reader
+	keyspace.Reader
 	view     *View
 	revision uint64
 	rows     map[string]string
@@ -206,7 +207,7 @@ type replacedRows struct {
 func (*replacedRows) Schema(uint64) *program.Compiled { return nil }
 func (*replacedRows) Poll() error                     { return nil }
 
-func (p *replacedRows) Replaced(t *schema.Table) (Reader, error) {
+func (p *replacedRows) Replaced(t *schema.Table) (keyspace.Reader, error) {
 	p.rows = map[string]string{}
 	_, err := p.view.CollectReplaced(t, p.revision, p.revision, func(key, row []byte) { p.rows[string(key)] = string(row) })
 	return p, err
@@ -220,11 +221,11 @@ func (p *replacedRows) Get(key, _ []byte) ([]byte, bool, error) {
 // stored returns the keys with a prefix and their values.
 func (c *converting) stored(st *store.Store, prefix []byte) map[string]string {
 	found := map[string]string{}
-	it := st.NewIter(prefix, prefixEnd(prefix))
+	it := st.NewIter(prefix, keyspace.PrefixEnd(prefix))
 	for ok := it.First(); ok; ok = it.Next() {
 		found[string(it.Key())] = string(it.Value())
 	}
-	c.must(closeWith(it, it.Err()))
+	c.must(keyspace.Close(it, it.Err()))
 	return found
 }
 
@@ -248,12 +249,12 @@ func TestConversionsAreAtomic(t *testing.T) {
 			c.write()
 			results[c.convert(round+1)]++
 			c.compare()
-			index := prefixKey(spaceIndexes, c.compiled.Table("shelf").Index("by_n").ID)
+			index := keyspace.Prefix(keyspace.Indexes, c.compiled.Table("shelf").Index("by_n").ID)
 			if got, want := c.stored(c.twinStore, index), c.expected(); !maps.Equal(got, want) {
 				t.Fatalf("the index has %q, want %q", got, want)
 			}
 		}
-		if !maps.Equal(c.stored(c.store, []byte{spaceRows}), c.stored(c.twinStore, []byte{spaceRows})) {
+		if !maps.Equal(c.stored(c.store, []byte{keyspace.Rows}), c.stored(c.twinStore, []byte{keyspace.Rows})) {
 			t.Fatal("the replicas store different rows")
 		}
 		c.write()

@@ -4,6 +4,7 @@ import (
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
@@ -17,13 +18,13 @@ type coordinatorHost struct {
 
 func coordinatorSubject() subject {
 	return subject{
-		name: "coordinator", since: FormatServices, spaces: []byte{spaceAcross}, guarded: true, passesMarks: endsBarriers,
+		name: "coordinator", since: FormatServices, spaces: []byte{keyspace.Across}, guarded: true, passesMarks: endsBarriers,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			result, err := m.coordinator.Run(c.Name, c.params)
 			return m.endOperation(result, 0, err)
 		},
 		load: func(m *Machine) error {
-			return m.coordinator.Load(coordinatorHost{overlayRecords{&m.executor}, m}, spaceAcross)
+			return m.coordinator.Load(coordinatorHost{overlayRecords{&m.executor}, m}, keyspace.Across)
 		},
 		forked: func(m *Machine) error {
 			m.coordinator.Detach()
@@ -51,7 +52,7 @@ func (h coordinatorHost) Now() (int64, uint64) { return h.m.retention.LastStamp(
 func (h coordinatorHost) Retain(o outcome.Outcome) {
 	m := h.m
 	o.Revision, o.TimeMillis = m.revision, m.nowMillis
-	m.probe = appendID(m.probe[:0], o.ID)
+	m.probe = keyspace.AppendID(m.probe[:0], o.ID)
 	n := len(m.probe)
 	m.probe = o.Append(m.probe)
 	m.written += m.outcomes.AddPacked(m.batch, m.revision, m.probe[:n], m.probe[n:])
@@ -69,7 +70,7 @@ type coordinatorView struct {
 func (c coordinatorView) Outcome(id entry.ID) (outcome.Outcome, bool, error) { return c.v.Outcome(id) }
 
 func (v *View) acrossReader() coordinator.Reader {
-	return coordinator.Reader{Store: coordinatorView{viewRecords{v.reader}, v}, Space: spaceAcross}
+	return coordinator.Reader{Store: coordinatorView{viewRecords{v.reader}, v}, Space: keyspace.Across}
 }
 
 // Coordinated returns the open records of the transactions that this group coordinates.

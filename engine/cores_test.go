@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -32,7 +33,7 @@ func (s spoiledStore) Get(key, dst []byte) ([]byte, bool, error) {
 
 // failingBatch can't be committed.
 type failingBatch struct {
-	engine.Batch
+	keyspace.Batch
 	err error
 }
 
@@ -43,7 +44,7 @@ type failingStore struct {
 	err error
 }
 
-func (s failingStore) NewBatch() engine.Batch { return failingBatch{s.testStore.NewBatch(), s.err} }
+func (s failingStore) NewBatch() keyspace.Batch { return failingBatch{s.testStore.NewBatch(), s.err} }
 
 // coresCopy is a replica on four cores, with a table of counters.
 type coresCopy struct {
@@ -53,7 +54,7 @@ type coresCopy struct {
 	last    []byte // last entry
 }
 
-func openCores(t *testing.T, wrap func(testStore) engine.Store) *coresCopy {
+func openCores(t *testing.T, wrap func(testStore) keyspace.Store) *coresCopy {
 	env, err := lang.NewEnv()
 	if err != nil {
 		t.Fatal(err)
@@ -109,7 +110,7 @@ func numbered(n int) (ids []string) {
 // one row, only the guess of the first one is right, and the others are executed again in
 // order.
 func TestItemsApartAreExecutedOnce(t *testing.T) {
-	m := openCores(t, func(s testStore) engine.Store { return s })
+	m := openCores(t, func(s testStore) keyspace.Store { return s })
 	if err := m.count(numbered(100)...); err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +141,7 @@ func TestWhatGoesWrongOnAnotherCoreIsTold(t *testing.T) {
 		"panic": {func() error { panic("a defect") }, engine.ErrInternal},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := openCores(t, func(s testStore) engine.Store { return spoiledStore{s, []byte("row77"), c.read} })
+			m := openCores(t, func(s testStore) keyspace.Store { return spoiledStore{s, []byte("row77"), c.read} })
 			if err := m.count(numbered(77)...); err != nil {
 				t.Fatal(err)
 			}
@@ -164,7 +165,7 @@ func TestCommitBehindThatFailsIsTold(t *testing.T) {
 		"by an id known": (*coresCopy).again,
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := openCores(t, func(s testStore) engine.Store { return failingStore{s, broken} })
+			c := openCores(t, func(s testStore) keyspace.Store { return failingStore{s, broken} })
 			if err := c.count(numbered(20)...); err != nil {
 				t.Fatal(err)
 			}

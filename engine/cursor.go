@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/engine/keys"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/rows"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -26,7 +27,7 @@ type Range struct {
 // Cursor reads ranges of one table at a view's revision. It decodes only the columns that it is
 // asked for. With an index, it reads a row only for a column that the index's entry lacks.
 type Cursor struct {
-	reader  Reader
+	reader  keyspace.Reader
 	table   *schema.Table
 	index   *schema.Index // nil: the key
 	visible RowFilter     // nil: all rows
@@ -34,8 +35,8 @@ type Cursor struct {
 	view    *View
 	now     value.Value // rows expire by it
 
-	it       Iterator // stays open for the next range
-	single   bool     // the range is one key, which is read without it
+	it       keyspace.Iterator // stays open for the next range
+	single   bool              // the range is one key, which is read without it
 	desc     bool
 	valid    bool
 	key, buf []byte
@@ -80,9 +81,9 @@ func (c *Cursor) Start(r *Range, desc bool) error {
 	if c.valid, c.single = false, c.index == nil && len(r.Equal) == len(c.table.Key); c.single {
 		return c.find(r.Equal)
 	}
-	head := prefixKey(spaceRows, c.table.ID)
+	head := keyspace.Prefix(keyspace.Rows, c.table.ID)
 	if c.index != nil {
-		head = prefixKey(spaceIndexes, c.index.ID)
+		head = keyspace.Prefix(keyspace.Indexes, c.index.ID)
 	}
 	head = slices.Clip(keys.AppendTuple(head, r.Equal))
 	low, high := head, head
@@ -92,7 +93,7 @@ func (c *Cursor) Start(r *Range, desc bool) error {
 	if !r.To.IsNull() {
 		high = keys.Append(head, r.To)
 	}
-	high = prefixEnd(high)
+	high = keyspace.PrefixEnd(high)
 	if it, ok := c.it.(reusable); !ok || bytes.Compare(low, high) >= 0 || !it.SetBounds(low, high) {
 		if err := c.Close(); err != nil {
 			return err
@@ -109,7 +110,7 @@ func (c *Cursor) Start(r *Range, desc bool) error {
 // find reads one row by its key, which is cheaper than opening an iterator.
 func (c *Cursor) find(key []value.Value) (err error) {
 	// A join often asks for one row several times in succession.
-	if c.wanted = appendRowKey(c.wanted[:0], c.table, key); !c.hasRaw || !bytes.Equal(c.wanted, c.key) {
+	if c.wanted = keyspace.AppendRowKey(c.wanted[:0], c.table, key); !c.hasRaw || !bytes.Equal(c.wanted, c.key) {
 		c.key, c.wanted, c.hasColumns = c.wanted, c.key, false
 		if err := c.get(); err != nil || !c.hasRaw {
 			return err
@@ -121,7 +122,7 @@ func (c *Cursor) find(key []value.Value) (err error) {
 
 // finder is an Iterator that finds a key faster than Reader.Get, but takes longer to open.
 type finder interface {
-	Iterator
+	keyspace.Iterator
 	Find(key []byte) bool
 }
 
@@ -129,8 +130,8 @@ const getsBeforeFinder = 4
 
 func (c *Cursor) get() (err error) {
 	if c.gets++; c.gets == getsBeforeFinder {
-		start := prefixKey(spaceRows, c.table.ID)
-		it := c.reader.NewIter(start, prefixEnd(start))
+		start := keyspace.Prefix(keyspace.Rows, c.table.ID)
+		it := c.reader.NewIter(start, keyspace.PrefixEnd(start))
 		if c.finder, _ = it.(finder); c.finder == nil {
 			if err := it.Close(); err != nil {
 				return err
@@ -198,7 +199,7 @@ func (c *Cursor) admit() (visible bool, err error) {
 	if err := c.load(); err != nil {
 		return false, err
 	}
-	if c.row, _, err = decodeRow(c.raw, c.table); err != nil {
+	if c.row, _, err = keyspace.DecodeRow(c.raw, c.table); err != nil {
 		return false, c.damaged(err)
 	}
 	return c.visible(c.row)
@@ -213,11 +214,11 @@ func (c *Cursor) load() error {
 		c.raw, c.hasRaw = c.it.Value(), true
 		return nil
 	}
-	c.key = append(appendPrefix(c.key[:0], spaceRows, c.table.ID), c.it.Value()...)
+	c.key = append(keyspace.AppendPrefix(c.key[:0], keyspace.Rows, c.table.ID), c.it.Value()...)
 	if err := c.get(); err != nil || c.hasRaw {
 		return err
 	}
-	return fmt.Errorf("%w: an entry of an index of table %s leads to no row", errState, c.table.Name)
+	return fmt.Errorf("%w: an entry of an index of table %s leads to no row", keyspace.ErrCorrupt, c.table.Name)
 }
 
 // Valid reports whether the cursor is at a row.
@@ -287,7 +288,7 @@ func (c *Cursor) storedValue(column int) (value.Value, error) {
 func (c *Cursor) entryValue(at int) (v value.Value, err error) {
 	if !c.hasEntry {
 		own := len(c.index.Columns)
-		if c.entry, _, err = keys.Decode(c.it.Key()[prefixBytes:], c.entryKinds[:own], c.entry[:0]); err == nil {
+		if c.entry, _, err = keys.Decode(c.it.Key()[keyspace.PrefixBytes:], c.entryKinds[:own], c.entry[:0]); err == nil {
 			c.entry, _, err = keys.Decode(c.it.Value(), c.entryKinds[own:], c.entry)
 		}
 		if err != nil {
@@ -308,7 +309,7 @@ func (c *Cursor) Close() (err error) {
 		err = c.finder.Close()
 	}
 	if c.it != nil {
-		err = closeWith(c.it, err)
+		err = keyspace.Close(c.it, err)
 	}
 	c.it, c.finder, c.gets, c.valid = nil, nil, 0, false
 	return err

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"lockstep/engine/keyspace"
 	"lockstep/engine/record"
 )
 
@@ -15,7 +16,7 @@ var ErrStopped = errors.New("stopped")
 // position and what else is stored beside it (see spaceApplied). Replicas that reached
 // the same revision through the same log have the same digest, regardless of batches,
 // flushes, crashes and snapshots. It checks the content of files, and fails with file.ErrDamaged.
-func ContentDigest(stop <-chan struct{}, r Reader) ([32]byte, error) {
+func ContentDigest(stop <-chan struct{}, r keyspace.Reader) ([32]byte, error) {
 	return PacedDigest(r, func(int) error {
 		select {
 		case <-stop:
@@ -29,13 +30,13 @@ func ContentDigest(stop <-chan struct{}, r Reader) ([32]byte, error) {
 // PacedDigest is like ContentDigest, but regularly calls pace with the number of bytes
 // read since the last call. pace may wait to limit the load, or return an error to end
 // the work.
-func PacedDigest(r Reader, pace func(bytes int) error) ([32]byte, error) {
+func PacedDigest(r keyspace.Reader, pace func(bytes int) error) ([32]byte, error) {
 	var bulk [256]*bulkSpace
 	for _, b := range bulkSpaces() {
 		bulk[b.space] = b
 	}
 	h := sha256.New()
-	it := r.NewIter([]byte{spaceMeta}, []byte{spaceEnd})
+	it := r.NewIter([]byte{keyspace.Meta}, []byte{keyspace.End})
 	var head []byte
 	const paceBytes = 64 << 10
 	read := 0
@@ -49,7 +50,7 @@ func PacedDigest(r Reader, pace func(bytes int) error) ([32]byte, error) {
 		if b := bulk[key[0]]; b != nil {
 			var err error
 			if digested, err = b.digested(key, val); err != nil {
-				return [32]byte{}, closeWith(it, err)
+				return [32]byte{}, keyspace.Close(it, err)
 			}
 		}
 		h.Write(digested)
@@ -57,11 +58,11 @@ func PacedDigest(r Reader, pace func(bytes int) error) ([32]byte, error) {
 			continue
 		}
 		if err := pace(read); err != nil {
-			return [32]byte{}, closeWith(it, err)
+			return [32]byte{}, keyspace.Close(it, err)
 		}
 		read = 0
 	}
-	if err := closeWith(it, it.Err()); err != nil {
+	if err := keyspace.Close(it, it.Err()); err != nil {
 		return [32]byte{}, err
 	}
 	return [32]byte(h.Sum(nil)), nil

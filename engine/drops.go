@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"lockstep/engine/keyspace"
 	"lockstep/engine/record"
 	"lockstep/engine/schema"
 )
@@ -36,9 +37,7 @@ type drops struct {
 	bytes   int
 }
 
-func dropsPrefix() []byte { return []byte{spaceMeta, 'k'} }
-
-func (d *drop) key() []byte { return binary.BigEndian.AppendUint64(dropsPrefix(), d.number) }
+func (d *drop) key() []byte { return binary.BigEndian.AppendUint64(keyspace.DropsPrefix(), d.number) }
 
 // leftMillis returns how long the drop is still kept. A day must pass on both clocks: tx.now
 // can jump ahead, and the retention clock gains if timestamps go back and forth. The retention
@@ -145,8 +144,8 @@ func (m *Machine) deleteUnused(tables, indexes []uint32) {
 			usedIndexes[id] = true
 		}
 	}
-	m.deletePrefixes(spaceRows, tables, usedTables)
-	m.deletePrefixes(spaceIndexes, indexes, usedIndexes)
+	m.deletePrefixes(keyspace.Rows, tables, usedTables)
+	m.deletePrefixes(keyspace.Indexes, indexes, usedIndexes)
 	for _, id := range indexes {
 		if !usedIndexes[id] && m.format >= FormatTimers {
 			m.batch.Delete(floorKey(id))
@@ -157,8 +156,8 @@ func (m *Machine) deleteUnused(tables, indexes []uint32) {
 func (m *Machine) deletePrefixes(space byte, ids []uint32, except map[uint32]bool) {
 	for _, id := range ids {
 		if !except[id] {
-			start := prefixKey(space, id)
-			m.batch.DeleteRange(start, prefixEnd(start))
+			start := keyspace.Prefix(space, id)
+			m.batch.DeleteRange(start, keyspace.PrefixEnd(start))
 		}
 	}
 }
@@ -168,17 +167,17 @@ func (m *Machine) loadDrops() (err error) {
 	return err
 }
 
-func loadDrops(r Reader) (drops, error) {
+func loadDrops(r keyspace.Reader) (drops, error) {
 	var list []*drop
-	it := r.NewIter(dropsPrefix(), prefixEnd(dropsPrefix()))
+	it := r.NewIter(keyspace.DropsPrefix(), keyspace.PrefixEnd(keyspace.DropsPrefix()))
 	for ok := it.First(); ok; ok = it.Next() {
 		s := record.NewDecoder(slices.Clone(it.Value()))
-		d := &drop{number: s.UpTo(maxCounter), revision: s.UpTo(maxCounter), millis: int64(s.UpTo(maxCounter)), clock: int64(s.UpTo(maxCounter)), bytes: len(it.Value())}
+		d := &drop{number: s.UpTo(keyspace.MaxCounter), revision: s.UpTo(keyspace.MaxCounter), millis: int64(s.UpTo(keyspace.MaxCounter)), clock: int64(s.UpTo(keyspace.MaxCounter)), bytes: len(it.Value())}
 		var err error
 		if d.Dropped, err = schema.DecodeDropped(s.Rest()); err != nil {
-			return drops{}, closeWith(it, err)
+			return drops{}, keyspace.Close(it, err)
 		}
 		list = append(list, d)
 	}
-	return newDrops(list), closeWith(it, it.Err())
+	return newDrops(list), keyspace.Close(it, it.Err())
 }

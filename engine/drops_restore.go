@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -95,7 +96,7 @@ func (ds *drops) find(r entry.Restore, ifMatch uint64, present *program.Compiled
 
 // restored returns the schema that has a drop again. A refusal is for the user, and an error is
 // the store's.
-func (d *drop) restored(r Reader, present *program.Compiled, as string, format uint32, env *lang.Env) (next *program.Compiled, refusal, err error) {
+func (d *drop) restored(r keyspace.Reader, present *program.Compiled, as string, format uint32, env *lang.Env) (next *program.Compiled, refusal, err error) {
 	load := func(relaxed bool) (*program.Compiled, error) {
 		back := d.Dropped
 		back.Relaxed = relaxed

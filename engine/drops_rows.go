@@ -3,6 +3,7 @@ package engine
 import (
 	"encoding/binary"
 
+	"lockstep/engine/keyspace"
 	"lockstep/engine/rows"
 	"lockstep/engine/value"
 )
@@ -27,7 +28,7 @@ func carryDropped(row, previous []byte, columns []*drop) ([]byte, error) {
 // completeKey has a record as long as no row was inserted after the drop of a required column. It
 // is an entry of the index 0, which no schema has, so that prepared parts carry its deletion.
 func (d *drop) completeKey() []byte {
-	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(prefixKey(spaceIndexes, 0), d.Table.ID), d.Table.Columns[0].ID)
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(keyspace.Prefix(keyspace.Indexes, 0), d.Table.ID), d.Table.Columns[0].ID)
 }
 
 // keepDropped is carryDropped for a row that the present item writes.
@@ -37,12 +38,12 @@ func (e *executor) keepDropped(row, previous []byte, columns []*drop) ([]byte, e
 			continue
 		}
 		key := d.completeKey()
-		record, err := e.rows.lookupIndex(key)
+		record, err := e.rows.Entry(key)
 		if err != nil {
 			return nil, err
 		}
 		if record != nil {
-			e.rows.writeIndex(key, nil)
+			e.rows.SetEntry(key, nil)
 		}
 	}
 	return carryDropped(row, previous, columns)
@@ -57,20 +58,20 @@ const (
 
 // complete reports whether every row is known to have a value for a dropped column. After inserts
 // it searches, because their rows may be gone again.
-func (d *drop) complete(r Reader) (bool, error) {
+func (d *drop) complete(r keyspace.Reader) (bool, error) {
 	if _, ok, err := r.Get(d.completeKey(), nil); ok || err != nil {
 		return ok, err
 	}
 	c := &d.Table.Columns[0]
 	ids, fills, values := []rows.ColumnID{c.ID}, []value.Value{c.Fill}, make([]value.Value, 1)
-	start := prefixKey(spaceRows, d.Table.ID)
-	it := r.NewIter(start, prefixEnd(start))
+	start := keyspace.Prefix(keyspace.Rows, d.Table.ID)
+	it := r.NewIter(start, keyspace.PrefixEnd(start))
 	n, size := 0, 0
 	for ok := it.First(); ok; ok = it.Next() {
 		n, size = n+1, size+len(it.Value())
 		if _, err := rows.Decode(it.Value(), ids, fills, values); err != nil || values[0].IsNull() || n > searchedRows || size > searchedBytes {
-			return false, closeWith(it, err)
+			return false, keyspace.Close(it, err)
 		}
 	}
-	return true, closeWith(it, it.Err())
+	return true, keyspace.Close(it, it.Err())
 }

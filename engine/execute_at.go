@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 )
@@ -43,13 +44,13 @@ func (m *Machine) ReviseAs(other *program.Compiled) {
 	for _, t := range m.compiled.Tables {
 		if same := cmp.Or(other.Table(t.Name), other.Table(t.RenamedFrom)); same != nil && same.Revised != t.Revised {
 			m.compiled.SetRevised(t, same.Revised)
-			m.rows.drop()
+			m.rows.Drop()
 		}
 	}
 }
 
 // LastEmitted returns the messages of the transaction that ExecuteAt has just committed.
-func (m *Machine) LastEmitted() []Message { return m.emitted.Messages() }
+func (m *Machine) LastEmitted() []feed.Message { return m.emitted.Messages() }
 
 // FormatOfLanguage returns the first format whose new groups have a language, or a later one.
 func FormatOfLanguage(version uint32) uint32 {

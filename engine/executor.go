@@ -4,8 +4,11 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -13,7 +16,7 @@ import (
 // executor runs the programs of items, one at a time, and keeps their buffers for reuse.
 // It implements program.State for the programs that it runs.
 type executor struct {
-	rows     overlay
+	rows     overlay.Overlay
 	held     *tasks
 	callers  *callers
 	dropped  *drops
@@ -36,12 +39,12 @@ type executor struct {
 	limits  program.Limits
 	scratch []byte
 	probe   []byte
-	emitted feedBuffer
+	emitted feed.Buffer
 	// silent leaves the present item out of the feed. A large file would add thousands of empty events.
 	silent  bool
-	arena   arena // valid until the next commit
-	results arena // referenced by verdicts; released by the garbage collector
-	written int   // bytes of outcomes, rows and index entries since the last commit
+	arena   keyspace.Arena // valid until the next commit
+	results keyspace.Arena // referenced by verdicts; released by the garbage collector
+	written int            // bytes of outcomes, rows and index entries since the last commit
 }
 
 func (e *executor) init(held *tasks, who *callers, dropped *drops, trace func(*program.Trace)) {
@@ -52,8 +55,8 @@ func (e *executor) init(held *tasks, who *callers, dropped *drops, trace func(*p
 // attempt executes an item at e.revision. Its changes are in e.rows; an aborted item has
 // none. If wanted is false, the outcome's result is valid only until the next use of e.
 func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program, params value.Value, nowMillis int64, wanted bool) (outcome.Outcome, error) {
-	e.rows.begin()
-	e.emitted.reset()
+	e.rows.Begin()
+	e.emitted.Reset()
 	e.prepare(b, it, prog, params, nowMillis)
 	judged := nowMillis
 	if e.callers.format >= formatAgreedTime { // tokens expire by the timestamps of entries: see tick
@@ -81,15 +84,15 @@ func (e *executor) attempt(b *entry.Batch, it *entry.Item, prog *program.Program
 		TimeMillis: nowMillis, Committed: abort == nil,
 	}
 	if abort != nil {
-		e.rows.rollback()
-		e.emitted.reset()
+		e.rows.Rollback()
+		e.emitted.Reset()
 		o.Code, o.Step, o.Message = abort.Code, abort.Step, abort.Message
 		return o, nil
 	}
 	e.scratch = e.appendResult(e.scratch[:0], result)
 	o.Result = e.scratch
 	if wanted {
-		o.Result = e.results.keep(e.scratch)
+		o.Result = e.results.Keep(e.scratch)
 	}
 	return o, nil
 }

@@ -9,7 +9,9 @@ import (
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/keys"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
 	"lockstep/engine/schema"
@@ -33,9 +35,9 @@ const (
 func (e *executor) expired(t *schema.Table, row value.Value) bool { return t.Expired(row, e.tx.Now) }
 
 // removeExpired deletes the expired row of a slot.
-func (e *executor) removeExpired(t *schema.Table, s *slot) {
-	e.written += len(s.key) + len(s.enc)
-	e.removeIndexes(t, t.KeyOf(nil, s.row), s.row)
+func (e *executor) removeExpired(t *schema.Table, s *overlay.Slot) {
+	e.written += len(s.Key) + len(s.Stored)
+	e.removeIndexes(t, t.KeyOf(nil, s.Row), s.Row)
 	e.rows.DeleteExpired(s)
 }
 
@@ -44,10 +46,10 @@ func (e *executor) freeUnique(t *schema.Table, holder []byte) (freed bool, err e
 	if t.Expiry == nil {
 		return false, nil
 	}
-	key := append(prefixKey(spaceRows, t.ID), holder...)
+	key := append(keyspace.Prefix(keyspace.Rows, t.ID), holder...)
 	e.parts.read(participant.OnRow, key)
 	s, err := e.rows.Row(t, key)
-	if freed = err == nil && e.expired(t, s.row); freed {
+	if freed = err == nil && e.expired(t, s.Row); freed {
 		e.removeExpired(t, s)
 	}
 	return freed, err
@@ -88,28 +90,28 @@ func (e *executor) lowerFloor(t *schema.Table, row value.Value) error {
 	if !e.expired(t, row) {
 		return nil
 	}
-	entry := appendIndexKey(nil, t.Expiry, t.KeyOf(nil, row), row)
-	floor, err := e.rows.lookupIndex(floorKey(t.Expiry.ID))
+	entry := keyspace.AppendIndexKey(nil, t.Expiry, t.KeyOf(nil, row), row)
+	floor, err := e.rows.Entry(floorKey(t.Expiry.ID))
 	if bytes.Compare(entry, floor) < 0 {
-		e.rows.writeIndex(floorKey(t.Expiry.ID), entry)
+		e.rows.SetEntry(floorKey(t.Expiry.ID), entry)
 	}
 	return err
 }
 
 // expiries visits the entries of a table's index of expiries in order, without the nulls.
 func expiries(records record.Source, t *schema.Table, visit func(at value.Value, entry, key []byte) bool) error {
-	prefix := prefixKey(spaceIndexes, t.Expiry.ID)
+	prefix := keyspace.Prefix(keyspace.Indexes, t.Expiry.ID)
 	floor, err := records.Get(floorKey(t.Expiry.ID))
 	if err != nil {
 		return err
 	}
 	if floor == nil {
-		floor = prefixEnd(keys.Append(slices.Clip(prefix), value.Value{}))
+		floor = keyspace.PrefixEnd(keys.Append(slices.Clip(prefix), value.Value{}))
 	}
 	var damaged error
 	err = records.Scan(prefix, floor, func(entry, key []byte) bool {
 		var at value.Value
-		at, _, damaged = keys.DecodeOne(entry[prefixBytes:], value.Timestamp)
+		at, _, damaged = keys.DecodeOne(entry[keyspace.PrefixBytes:], value.Timestamp)
 		return damaged == nil && visit(at, entry, key)
 	})
 	if damaged != nil {
@@ -143,7 +145,7 @@ func (v *View) Expiries() ([]timer.Expiry, error) {
 
 // sweep removes the rows that expired first. It leaves those that prepared parts hold.
 func (e *executor) sweep(t *schema.Table, limit int) (removed int, err error) {
-	prefix := prefixKey(spaceRows, t.ID)
+	prefix := keyspace.Prefix(keyspace.Rows, t.ID)
 	var due [][]byte
 	var first, last []byte // entries
 	err = expiries(overlayRecords{e}, t, func(at value.Value, entry, key []byte) bool {
@@ -168,11 +170,11 @@ func (e *executor) sweep(t *schema.Table, limit int) (removed int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if !e.expired(t, s.row) {
-			return 0, fmt.Errorf("%w: an expiry of table %s leads to no expired row", errState, t.Name)
+		if !e.expired(t, s.Row) {
+			return 0, fmt.Errorf("%w: an expiry of table %s leads to no expired row", keyspace.ErrCorrupt, t.Name)
 		}
 		before := e.savepoint()
-		size += s.row.Size().Bytes + 8*s.row.Size().Nodes
+		size += s.Row.Size().Bytes + 8*s.Row.Size().Nodes
 		e.meter.Used += expiredRowCost + uint64(len(t.Indexes))*entryPutCost
 		if e.removeExpired(t, s); e.heldSince(before) {
 			e.rollbackTo(before)
@@ -187,7 +189,7 @@ func (e *executor) sweep(t *schema.Table, limit int) (removed int, err error) {
 	if removed < len(due) {
 		floor = first
 	}
-	e.rows.writeIndex(floorKey(t.Expiry.ID), floor)
+	e.rows.SetEntry(floorKey(t.Expiry.ID), floor)
 	return removed, nil
 }
 
@@ -196,9 +198,9 @@ func (m *Machine) countExpiring(byTimer bool) {
 	if m.format < FormatTimers || byTimer {
 		return
 	}
-	changes := m.rows.Changes(Mark{})
+	changes := m.rows.Changes(overlay.Mark{})
 	for i := range changes {
-		if u := &changes[i]; u.rev == 0 && m.compiled.TableByID(keyTable(u.at.key)).Expiry != nil {
+		if u := &changes[i]; u.OldRevision == 0 && m.compiled.TableByID(keyspace.NumberOf(u.Slot.Key)).Expiry != nil {
 			m.arrivals.Rows++
 		}
 	}

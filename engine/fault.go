@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 )
@@ -47,10 +48,10 @@ const codeSkipped = "skipped"
 const maxFaultReason = 500
 
 // Postponed entries are stored in the order of the log.
-func faultKey() []byte { return []byte{spaceApplied, 'x'} }
+func faultKey() []byte { return []byte{keyspace.Applied, 'x'} }
 
 func postponedKey(index uint64) []byte {
-	return binary.BigEndian.AppendUint64([]byte{spaceApplied, 'y'}, index)
+	return binary.BigEndian.AppendUint64([]byte{keyspace.Applied, 'y'}, index)
 }
 
 // faultOf makes a FaultError of a panic.
@@ -111,12 +112,12 @@ func (m *Machine) AcceptSkip(raw entry.Raw) bool {
 // Resume executes the first postponed entry, if there is one. Commit the result before
 // calling it again. Like Apply, it may return a FaultError.
 func (m *Machine) Resume() (did bool, err error) {
-	it := m.store.NewIter(postponedKey(0), []byte{spaceApplied, 'y' + 1})
+	it := m.store.NewIter(postponedKey(0), []byte{keyspace.Applied, 'y' + 1})
 	if !it.First() {
-		return false, closeWith(it, it.Err())
+		return false, keyspace.Close(it, it.Err())
 	}
 	raw := entry.Raw{Index: binary.BigEndian.Uint64(it.Key()[2:]), Cmd: slices.Clone(it.Value())}
-	if err := closeWith(it, it.Err()); err != nil {
+	if err := keyspace.Close(it, it.Err()); err != nil {
 		return false, err
 	}
 	defer func() {
@@ -145,8 +146,8 @@ func (m *Machine) mustSkip() bool {
 
 // skip records the outcome of a transaction that an operator had skipped.
 func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Verdict, error) {
-	m.rows.begin()
-	m.emitted.reset()
+	m.rows.Begin()
+	m.emitted.Reset()
 	if s := m.subjectOf(prog); s != nil && s.skipped != nil {
 		if err := s.skipped(m); err != nil {
 			return outcome.Verdict{}, err
@@ -178,7 +179,7 @@ func (m *Machine) loadFault() error {
 	}
 	m.fault = &Fault{}
 	if err := json.Unmarshal(raw, m.fault); err != nil {
-		return fmt.Errorf("%w: where it stands still: %w", errState, err)
+		return fmt.Errorf("%w: where it stands still: %w", keyspace.ErrCorrupt, err)
 	}
 	return nil
 }

@@ -6,13 +6,14 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/program"
 )
 
 // follow lists the feed without ids and times, as a reader with limited rights gets it.
 func (s dropScene) follow(after uint64, seen *program.Compiled) (lines []string) {
 	s.t.Helper()
-	err := s.view().Follow(after, seen, func(e *engine.Event) bool {
+	err := s.view().Follow(after, seen, func(e *feed.Event) bool {
 		for i := range e.Changes {
 			e.Changes[i].HideReplaced()
 		}
@@ -62,7 +63,7 @@ func TestAGroupWithoutHistoryTellsWhatItCan(t *testing.T) {
 	for _, format := range []uint32{engine.FormatHistory - 1, engine.FormatGuards} {
 		s.apply(entry.AppendFormat(nil, &entry.Format{TimeMillis: s.millis, Version: format}))
 		var numbers []uint32
-		err := s.view().Events(1, func(e *engine.Event) bool {
+		err := s.view().Events(1, func(e *feed.Event) bool {
 			for _, c := range e.Changes {
 				numbers = append(numbers, c.Number)
 			}

@@ -5,8 +5,8 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 )
 
 // feed adds row changes to the feed from here on.
@@ -27,7 +27,7 @@ func (s *scene) events(d *datadriven.TestData) string {
 	var after uint64
 	d.ScanArgs(s.t, "since", &after)
 	var out strings.Builder
-	err := s.view().Events(after, func(e *engine.Event) bool {
+	err := s.view().Events(after, func(e *feed.Event) bool {
 		out.Write(append(e.AppendJSON(nil), '\n'))
 		return true
 	})

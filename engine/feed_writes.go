@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"lockstep/engine/feed"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -57,20 +60,20 @@ func (m *Machine) recordFeed(o *outcome.Outcome, id []byte) []byte {
 // recordChanges adds the present item, which has committed, to the record of its entry.
 func (m *Machine) recordChanges(id []byte) {
 	m.feed.Begin(m.revision, m.nowMillis, id)
-	changes := m.rows.Changes(Mark{})
+	changes := m.rows.Changes(overlay.Mark{})
 	for i := range changes {
 		// Several writes of one row by an item are one change.
 		u := &changes[i]
-		if !u.first || u.row.IsNull() && u.at.row.IsNull() {
+		if !u.First || u.Old.IsNull() && u.Slot.Row.IsNull() {
 			continue
 		}
-		t := m.compiled.TableByID(keyTable(u.at.key))
-		if !u.at.row.IsNull() && m.hadEnded(t, u) {
+		t := m.compiled.TableByID(keyspace.NumberOf(u.Slot.Key))
+		if !u.Slot.Row.IsNull() && m.hadEnded(t, u) {
 			// The new row is not an update of one that had ended.
 			ended := *u
-			ended.at = &slot{key: u.at.key}
+			ended.Slot = &overlay.Slot{Key: u.Slot.Key}
 			m.recordChange(t, &ended)
-			u = &undo{at: u.at}
+			u = &overlay.Change{Slot: u.Slot}
 		}
 		m.recordChange(t, u)
 	}
@@ -79,12 +82,12 @@ func (m *Machine) recordChanges(id []byte) {
 	}
 }
 
-func (m *Machine) recordChange(t *schema.Table, u *undo) {
+func (m *Machine) recordChange(t *schema.Table, u *overlay.Change) {
 	var original []byte
-	if m.history.on && !u.row.IsNull() && m.history.narrowedAfter(t.ID, u.rev) {
+	if m.history.on && !u.Old.IsNull() && m.history.narrowedAfter(t.ID, u.OldRevision) {
 		// The store has this row, because a commit precedes every schema change.
-		stored, ok, err := m.store.Store.Get([]byte(u.at.key), nil)
-		original, m.err = stored, cmp.Or(m.err, err, missing(ok, "old row of a change"))
+		stored, ok, err := m.store.Store.Get([]byte(u.Slot.Key), nil)
+		original, m.err = stored, cmp.Or(m.err, err, keyspace.Missing(ok, "old row of a change"))
 	}
 	m.feed.Add(t, u, m.history.on, original)
 }
@@ -105,7 +108,7 @@ func (m *Machine) trimFeed(before uint64) {
 // cutFeedAtNamesakes is called before the replaced schemas are forgotten. Without them, a reader can't
 // tell a namesake's events from those of what has the name today. So the feed begins after these.
 func (m *Machine) cutFeedAtNamesakes() error {
-	until, err := NewFeedReader(m.store, m.compiled, m.history.replacedSchemas()).LastNamesake()
+	until, err := feed.NewReader(m.store, m.compiled, m.history.replacedSchemas()).LastNamesake()
 	if until != 0 {
 		m.feed.Cut(until)
 	}
@@ -115,7 +118,7 @@ func (m *Machine) cutFeedAtNamesakes() error {
 // Events calls yield for every committed transaction after a revision, in order, until
 // yield returns false. 0 means from the start of the group. Errors are ErrNoFeed,
 // ErrNeverHad, *CompactedError and those of the store.
-func (v *View) Events(after uint64, yield func(*Event) bool) error {
+func (v *View) Events(after uint64, yield func(*feed.Event) bool) error {
 	r, after, err := v.feedAfter(after)
 	if err != nil {
 		return err
@@ -125,7 +128,7 @@ func (v *View) Events(after uint64, yield func(*Event) bool) error {
 
 // Follow is Events, with one more event for each schema change that has notices. A group without
 // FormatHistory keeps no replaced schemas, so a reader passes the last one that it has seen, or nil.
-func (v *View) Follow(after uint64, seen *program.Compiled, yield func(*Event) bool) error {
+func (v *View) Follow(after uint64, seen *program.Compiled, yield func(*feed.Event) bool) error {
 	r, after, err := v.feedAfter(after)
 	if err != nil {
 		return err
@@ -134,12 +137,12 @@ func (v *View) Follow(after uint64, seen *program.Compiled, yield func(*Event) b
 }
 
 // feedAfter checks that the feed has everything after a revision, and replaces 0 by the group's start.
-func (v *View) feedAfter(after uint64) (*feedNames, uint64, error) {
+func (v *View) feedAfter(after uint64) (*feed.Reader, uint64, error) {
 	after = cmp.Or(after, v.feed.GroupStart)
 	switch {
 	case !v.feed.On:
 		return nil, 0, ErrNoFeed
-	case v.retention.leapt(after):
+	case v.retention.Leapt(after):
 		return nil, 0, ErrNeverHad
 	case after < v.feed.Since:
 		return nil, 0, &CompactedError{Earliest: v.feed.Since}
@@ -148,9 +151,9 @@ func (v *View) feedAfter(after uint64) (*feedNames, uint64, error) {
 	return r, after, err
 }
 
-func (v *View) feedReader() (*feedNames, error) {
+func (v *View) feedReader() (*feed.Reader, error) {
 	h, err := loadHistory(v.reader)
-	return NewFeedReader(v.reader, v.compiled, h.replacedSchemas()), err
+	return feed.NewReader(v.reader, v.compiled, h.replacedSchemas()), err
 }
 
 // ErrNoFeed reports that the group's feed has no row changes yet: they are enabled once
@@ -173,17 +176,17 @@ func (e *CompactedError) Error() string {
 // Emitted has the messages of one committed transaction, in the order of its steps.
 type Emitted struct {
 	Revision uint64
-	Messages []Message
+	Messages []feed.Message
 }
 
 // Emitted reads the messages of up to limit transactions after a revision. earliest is
 // the first retained revision of the feed: earlier messages may be missing.
 func (v *View) Emitted(after uint64, limit int) (list []Emitted, earliest uint64, err error) {
-	err = NewFeedReader(v.reader, nil, nil).Events(after, func(e *Event) bool {
+	err = feed.NewReader(v.reader, nil, nil).Events(after, func(e *feed.Event) bool {
 		if len(e.Messages) > 0 {
 			list = append(list, Emitted{e.Revision, e.Messages})
 		}
 		return len(list) < limit
 	})
-	return list, v.feedKept.earliest(), err
+	return list, v.feedKept.Earliest(), err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"lockstep/engine/file"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
@@ -44,10 +45,12 @@ type fileHost struct {
 
 func (h fileHost) SetPiece(key, record []byte) {
 	h.m.written += len(key) + len(record)
-	put(h.m.batch, key, record, record != nil)
+	keyspace.Put(h.m.batch, key, record, record != nil)
 }
 
-func (h fileHost) DropPieces(prefix []byte) { h.m.batch.DeleteRange(prefix, prefixEnd(prefix)) }
+func (h fileHost) DropPieces(prefix []byte) {
+	h.m.batch.DeleteRange(prefix, keyspace.PrefixEnd(prefix))
+}
 
 func (h fileHost) Emit(topic string, v value.Value) error { return h.m.Emit(topic, v) }
 
@@ -97,7 +100,7 @@ func (v *View) Files() *file.Reader { return &file.Reader{Source: viewRecords{v.
 func pieceTableEnd(first []byte) []byte {
 	prefix := len(file.ContentPrefix(0))
 	if len(first) > prefix && bytes.Compare(first[prefix:], []byte{0, 0, 0, 0, 0, 0x10, 0, 0}) > 0 {
-		return prefixEnd(first[:prefix])
+		return keyspace.PrefixEnd(first[:prefix])
 	}
 	return nil
 }

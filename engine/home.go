@@ -1,6 +1,10 @@
 package engine
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"lockstep/engine/keyspace"
+)
 
 // Home has what a group's log takes from the catalog of its cluster. A state that is
 // restored into another cluster or group takes these values from there, because revisions
@@ -27,13 +31,13 @@ type Home struct {
 func (m *Machine) MoveTo(h Home) error {
 	m.dirty = true
 	m.access = callers{format: m.format}
-	m.batch.Delete(accessKey())
+	m.batch.Delete(keyspace.AccessKey())
 	if h.Access != nil {
 		record := append(binary.BigEndian.AppendUint64(nil, h.Catalog), h.Access...)
 		if err := m.access.decode(record); err != nil {
 			return err
 		}
-		m.batch.Set(accessKey(), record)
+		m.batch.Set(keyspace.AccessKey(), record)
 	}
 	m.settings = h.Catalog
 	m.retention.Configure(h.KeyRetentionMillis)
@@ -47,14 +51,14 @@ func (m *Machine) MoveTo(h Home) error {
 			m.tasks.markDirty(m.tasks.list[i].Name)
 		}
 		m.tasks.list = nil
-		m.rows.begin()
+		m.rows.Begin()
 		if err := m.eachSubject(func(s *subject) func(*Machine) error { return s.forked }); err != nil {
 			return err
 		}
 	}
 	m.epoch = max(m.epoch, h.Epoch)
 	if h.Revision > m.revision {
-		m.retention.leap(m.revision+1, h.Revision+1)
+		m.retention.Leap(m.revision+1, h.Revision+1)
 		from := m.revision
 		m.revision = h.Revision
 		m.recordSkip(from)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/keyspace"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -15,17 +17,15 @@ import (
 // meaning of the log.
 const maxImports = 1000
 
-func importsPrefix() []byte { return []byte{spaceMeta, 'i'} }
-
 // importsOf returns the prefix of one caller's imports into a table. The id follows it.
 func importsOf(t *schema.Table, caller string) []byte {
-	return append(append(binary.BigEndian.AppendUint32(importsPrefix(), t.ID), caller...), 0)
+	return append(append(binary.BigEndian.AppendUint32(keyspace.ImportsPrefix(), t.ID), caller...), 0)
 }
 
 // runImport runs a batch of an import on the rows that its caller may write.
 func (e *executor) runImport(prog *program.Program, rows program.State, caller string) (value.Value, *program.Abort, error) {
 	t := prog.ImportsInto()
-	e.rows.ReadAhead(prefixKey(spaceRows, t.ID))
+	e.rows.ReadAhead(keyspace.Prefix(keyspace.Rows, t.ID))
 	defer e.rows.EndReadAhead()
 	return prog.RunImport(&e.frame, rows, &e.limits, &ledger{&e.rows, importsOf(t, caller)}, e.callers.guards())
 }
@@ -33,16 +33,16 @@ func (e *executor) runImport(prog *program.Program, rows program.State, caller s
 // ledger implements program.Ledger. The overlay treats its records like index entries, so
 // they are committed and undone together with the rows.
 type ledger struct {
-	rows   *overlay
+	rows   *overlay.Overlay
 	prefix []byte
 }
 
 func (l *ledger) key(id string) []byte { return append(slices.Clip(l.prefix), id...) }
 
-func (l *ledger) Discard() { l.rows.rollback() }
+func (l *ledger) Discard() { l.rows.Rollback() }
 
 func (l *ledger) Progress(id string) (program.Progress, error) {
-	raw, err := l.rows.lookupIndex(l.key(id))
+	raw, err := l.rows.Entry(l.key(id))
 	if raw == nil {
 		return program.Progress{}, err
 	}
@@ -51,11 +51,11 @@ func (l *ledger) Progress(id string) (program.Progress, error) {
 
 func (l *ledger) Record(p program.Progress) error {
 	key := l.key(p.ID)
-	before, err := l.rows.lookupIndex(key)
+	before, err := l.rows.Entry(key)
 	if before == nil && err == nil {
 		err = l.makeRoom()
 	}
-	l.rows.writeIndex(key, encodeImport(&p))
+	l.rows.SetEntry(key, encodeImport(&p))
 	return err
 }
 
@@ -65,7 +65,7 @@ func (l *ledger) makeRoom() error {
 	var oldest program.Progress
 	var oldestKey []byte
 	count := 0
-	err := l.rows.ScanEntries(importsPrefix(), prefixEnd(importsPrefix()), false, func(key, raw []byte) (bool, error) {
+	err := l.rows.ScanEntries(keyspace.ImportsPrefix(), keyspace.PrefixEnd(keyspace.ImportsPrefix()), false, func(key, raw []byte) (bool, error) {
 		p, err := decodeImport(raw)
 		if count++; count == 1 || p.Done && !oldest.Done || p.Done == oldest.Done && compareImports(p, oldest) < 0 {
 			oldest, oldestKey = p, append(oldestKey[:0], key...)
@@ -73,7 +73,7 @@ func (l *ledger) makeRoom() error {
 		return true, err
 	})
 	if count >= maxImports {
-		l.rows.writeIndex(oldestKey, nil)
+		l.rows.SetEntry(oldestKey, nil)
 	}
 	return err
 }
@@ -95,7 +95,7 @@ func decodeImport(raw []byte) (program.Progress, error) {
 	v, _, err := value.DecodeBinary(raw)
 	f := v.Elems()
 	if err != nil || len(f) != 8 {
-		return program.Progress{}, fmt.Errorf("%w: progress of an import", errState)
+		return program.Progress{}, fmt.Errorf("%w: progress of an import", keyspace.ErrCorrupt)
 	}
 	return program.Progress{
 		ID: f[0].Str(), Position: f[1].Int(), Inserted: f[2].Int(), Updated: f[3].Int(), Skipped: f[4].Int(),
@@ -111,14 +111,14 @@ func (v *View) Imports(table, caller string) ([]program.Progress, error) {
 	}
 	var list []program.Progress
 	prefix := importsOf(t, caller)
-	it := v.reader.NewIter(prefix, prefixEnd(prefix))
+	it := v.reader.NewIter(prefix, keyspace.PrefixEnd(prefix))
 	for ok := it.First(); ok; ok = it.Next() {
 		p, err := decodeImport(it.Value())
 		if err != nil {
-			return nil, closeWith(it, err)
+			return nil, keyspace.Close(it, err)
 		}
 		list = append(list, p)
 	}
 	slices.SortStableFunc(list, func(a, b program.Progress) int { return compareImports(b, a) })
-	return list, closeWith(it, it.Err())
+	return list, keyspace.Close(it, it.Err())
 }

@@ -24,7 +24,7 @@ func (m *Machine) applyIncarnation() error {
 	if i.Number > m.incarnation {
 		m.incarnation = i.Number
 		if m.format >= FormatBegin {
-			m.retention.leap(m.revision+1, m.revision+incarnationSkips+1)
+			m.retention.Leap(m.revision+1, m.revision+incarnationSkips+1)
 		}
 		m.revision += incarnationSkips
 		m.recordSkip(m.revision - incarnationSkips)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 )
 
 // Judged has the last verdicts on the digests of the replicas. The verdicts are stored
@@ -65,13 +66,16 @@ func (m *Machine) loadJudged() error {
 		}
 		var r entry.Reader
 		if kind, err := r.Reset(raw); err != nil || kind != entry.KindVerdict {
-			return fmt.Errorf("%w: a verdict", errState)
+			return fmt.Errorf("%w: a verdict", keyspace.ErrCorrupt)
 		}
 		v, err := r.Verdict()
 		if err != nil {
-			return fmt.Errorf("%w: a verdict: %w", errState, err)
+			return fmt.Errorf("%w: a verdict: %w", keyspace.ErrCorrupt, err)
 		}
 		*k.to = &v
 	}
 	return nil
 }
+
+// verdictKey returns the key of a stored verdict.
+func verdictKey(as byte) []byte { return []byte{keyspace.Applied, as} }

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"lockstep/engine/across/participant"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -19,14 +20,14 @@ func lossSubject() subject {
 	}
 }
 
-func lossesPrefix() []byte { return []byte{spaceParts, 'l'} }
-func searchedKey() []byte  { return []byte{spaceParts, 's'} }
+func lossesPrefix() []byte { return []byte{keyspace.Parts, 'l'} }
+func searchedKey() []byte  { return []byte{keyspace.Parts, 's'} }
 
 func lossKey(revision uint64) []byte { return binary.BigEndian.AppendUint64(lossesPrefix(), revision) }
 
 // reportedKey outlives the repair, because another group may report the same loss later.
 func reportedKey(revision uint64) []byte {
-	return binary.BigEndian.AppendUint64([]byte{spaceParts, 'k'}, revision)
+	return binary.BigEndian.AppendUint64([]byte{keyspace.Parts, 'k'}, revision)
 }
 
 // runLoss executes the operations that follow a recovery. The error may be a *program.Abort.

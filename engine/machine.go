@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"math"
 
+	"lockstep/engine/dedup"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -16,49 +19,6 @@ import (
 // rowCacheBytes is the memory for cached rows of one replica if Options.Memory
 // is not set.
 const rowCacheBytes = 64 << 20
-
-// Reader reads a store or a snapshot of one.
-type Reader interface {
-	// Get returns the value of a key. It uses the storage of dst if that is large enough.
-	Get(key, dst []byte) (value []byte, ok bool, err error)
-	// NewIter iterates over the keys in [lower, upper). Errors are returned by the
-	// iterator's Err.
-	NewIter(lower, upper []byte) Iterator
-}
-
-// Iterator iterates over keys in order. Key and Value are valid until the next move.
-type Iterator interface {
-	First() bool
-	Last() bool
-	SeekGE(key []byte) bool
-	SeekLT(key []byte) bool
-	Next() bool
-	Prev() bool
-	// Skipped returns roughly how many deleted keys and old values the iterator has
-	// passed over so far.
-	Skipped() int
-	Key() []byte
-	Value() []byte
-	Err() error
-	Close() error
-}
-
-// Store is where a Machine keeps its state.
-type Store interface {
-	Reader
-	NewBatch() Batch
-}
-
-// Batch collects writes, which Commit makes visible atomically without waiting for the
-// disk. It copies its arguments. Errors of single writes are returned by Commit. Reset
-// empties the batch for reuse.
-type Batch interface {
-	Set(key, value []byte)
-	Delete(key []byte)
-	DeleteRange(start, end []byte)
-	Commit() error
-	Reset()
-}
 
 // Options configures a Machine.
 type Options struct {
@@ -101,7 +61,7 @@ type Machine struct {
 
 	opt      Options
 	store    *asyncStore
-	batch    Batch
+	batch    keyspace.Batch
 	compiled *program.Compiled // nil before the first schema
 	env      *lang.Env         // for the group's language version
 
@@ -112,15 +72,15 @@ type Machine struct {
 	language    uint32 // version of the language
 	format      uint32 // of log and state
 	digest      [32]byte
-	retention   retention
-	feed        feedLog
-	feedKept    feedRetention
+	retention   dedup.Retention
+	feed        feed.Log
+	feedKept    feed.Retention
 	history     history
 	epoch       uint64 // of the last assignment of a task
 	incarnation uint64 // counts recoveries and restores; 0: there was none
 	settings    uint64 // version of the group's settings; 0: there were none
-	sessions    sessions
-	outcomes    Outcomes
+	sessions    dedup.Sessions
+	outcomes    dedup.Outcomes
 	tasks       tasks
 	access      callers // who may do what
 	drops       drops
@@ -194,11 +154,11 @@ func (o *Options) memory() func() int {
 }
 
 // Open loads the state from a store, which may be empty.
-func Open(store Store, opt Options) (*Machine, error) {
+func Open(store keyspace.Store, opt Options) (*Machine, error) {
 	m := &Machine{
 		opt: opt, store: &asyncStore{Store: store}, batch: store.NewBatch(),
 	}
-	m.rows.init(m.store, store, opt.memory())
+	m.rows.Init(m.store, store, opt.memory())
 	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
 	m.machine, m.subjects = m, subjects()
 	m.parts.retention = &m.retention
@@ -213,8 +173,8 @@ func Open(store Store, opt Options) (*Machine, error) {
 func (m *Machine) Position() Position {
 	return Position{
 		Index: m.index, Revision: m.revision, NowMillis: m.nowMillis, StampMillis: m.retention.LastStamp(), Schema: m.schema, Language: m.language,
-		Digest: m.digest, KeyWindowMillis: m.retention.windowMillis(), Incarnation: m.incarnation,
-		Settings: m.settings, KeyRetentionMillis: m.retention.span(),
+		Digest: m.digest, KeyWindowMillis: m.retention.WindowMillis(), Incarnation: m.incarnation,
+		Settings: m.settings, KeyRetentionMillis: m.retention.Span(),
 		Access: m.access.version, AccessPrint: m.access.print, Feed: m.feed.Extent().On, Format: m.format,
 		Prepared: m.parts.Len(), Coordinated: m.coordinator.Len(), FilesDueMillis: m.filesDue,
 	}
@@ -224,20 +184,20 @@ func (m *Machine) Position() Position {
 func (m *Machine) Compiled() *program.Compiled { return m.compiled }
 
 func (m *Machine) load() error {
-	raw, ok, err := m.store.Get(appliedKey(), nil)
+	raw, ok, err := m.store.Get(keyspace.AppliedKey(), nil)
 	if err != nil {
 		return err
 	}
 	if ok {
 		if len(raw) != 8 {
-			return fmt.Errorf("%w: applied position", errState)
+			return fmt.Errorf("%w: applied position", keyspace.ErrCorrupt)
 		}
 		m.index = binary.BigEndian.Uint64(raw)
 	}
 	if err := errors.Join(m.loadJudged(), m.loadFault()); err != nil {
 		return err
 	}
-	switch raw, ok, err = m.store.Get(stateKey(), nil); {
+	switch raw, ok, err = m.store.Get(keyspace.StateKey(), nil); {
 	case err != nil:
 		return err
 	case ok:
@@ -266,7 +226,7 @@ func (m *Machine) encodeState(dst []byte) []byte {
 	dst = append(dst, byte(m.format))
 	dst = record.AppendNumbers(dst, uint64(m.language), m.revision, uint64(m.nowMillis), m.schema, m.epoch)
 	dst = append(dst, m.digest[:]...)
-	dst = m.feedKept.append(m.retention.append(dst))
+	dst = m.feedKept.Append(m.retention.Append(dst))
 	// Fields that most groups lack are stored last, and only if they are set.
 	if m.incarnation > 0 || m.settings > 0 {
 		dst = binary.AppendUvarint(dst, m.incarnation)
@@ -279,7 +239,7 @@ func (m *Machine) encodeState(dst []byte) []byte {
 
 func (m *Machine) decodeState(src []byte) error {
 	if len(src) == 0 || src[0] < FirstFormat {
-		return errState
+		return keyspace.ErrCorrupt
 	}
 	// A program that does not know the format must stop here, because it would execute
 	// the next entries differently.
@@ -291,29 +251,21 @@ func (m *Machine) decodeState(src []byte) error {
 	m.language = uint32(d.UpTo(math.MaxUint32))
 	m.revision, m.nowMillis, m.schema, m.epoch = d.Number(), int64(d.Number()), d.Number(), d.Number()
 	copy(m.digest[:], d.Fixed(len(m.digest)))
-	m.retention = decodeRetention(&d)
-	m.feedKept = decodeFeedRetention(&d)
+	m.retention = dedup.DecodeRetention(&d)
+	m.feedKept = feed.DecodeRetention(&d)
 	if len(d.Rest()) > 0 {
-		if m.incarnation = d.UpTo(maxCounter); len(d.Rest()) > 0 {
-			m.settings = d.UpTo(maxCounter)
-			m.retention.Configure(int64(d.UpTo(maxCounter)))
+		if m.incarnation = d.UpTo(keyspace.MaxCounter); len(d.Rest()) > 0 {
+			m.settings = d.UpTo(keyspace.MaxCounter)
+			m.retention.Configure(int64(d.UpTo(keyspace.MaxCounter)))
 		}
 		if m.incarnation == 0 && m.settings == 0 {
 			d.Fail()
 		}
 	}
 	if !d.Done() {
-		return errState
+		return keyspace.ErrCorrupt
 	}
 	return nil
-}
-
-// closeWith closes the iterator and returns the first error.
-func closeWith(it Iterator, err error) error {
-	if closeErr := it.Close(); err == nil {
-		err = closeErr
-	}
-	return err
 }
 
 // MustCommit reports whether a Commit is due before the next entry: there are many bytes
@@ -369,7 +321,7 @@ func (m *Machine) Commit() ([]Applied, error) {
 		}
 	}
 	m.settle()
-	m.rows.evict()
+	m.rows.Evict()
 	return m.Answers(), nil
 }
 
@@ -383,7 +335,7 @@ func (m *Machine) CommitAsync() (bool, error) {
 	if err := m.Wait(); err != nil {
 		return false, err
 	}
-	m.rows.evict() // the rows of the previous commit may be evicted now
+	m.rows.Evict() // the rows of the previous commit may be evicted now
 	m.fill()
 	m.batch = m.store.commitAsync(m.batch)
 	m.settle()
@@ -400,14 +352,14 @@ func (m *Machine) Wait() error {
 
 // settle resets the pending changes once all of them are in a batch.
 func (m *Machine) settle() {
-	m.rows.settle()
-	m.arena.reset()
+	m.rows.Settle()
+	m.arena.Reset()
 	m.speculation.reset()
 	m.dirty, m.written = false, 0
 }
 
 func (m *Machine) fill() {
-	m.rows.flush(m.batch)
+	m.rows.Flush(m.batch)
 	m.outcomes.FillLoose(m.batch)
 	m.feed.Fill(m.batch)
 	m.outcomes.FillPacked(m.batch)
@@ -420,7 +372,7 @@ func (m *Machine) fill() {
 	}
 	m.feed.FillExtent(m.batch)
 	m.scratch = m.encodeState(m.scratch[:0])
-	m.batch.Set(stateKey(), m.scratch)
+	m.batch.Set(keyspace.StateKey(), m.scratch)
 	m.scratch = binary.BigEndian.AppendUint64(m.scratch[:0], m.index)
-	m.batch.Set(appliedKey(), m.scratch)
+	m.batch.Set(keyspace.AppliedKey(), m.scratch)
 }

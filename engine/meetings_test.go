@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/timer"
 	"lockstep/engine/topic"
 )
@@ -63,7 +64,7 @@ func TestTheFeedOfARestoredGroupBeginsAfterNamesakes(t *testing.T) {
 		l.mustChange(between)
 		l.mustChange(notes)
 		l.restore(l.backup(), true)
-		err := l.view().Events(0, func(*engine.Event) bool { return true })
+		err := l.view().Events(0, func(*feed.Event) bool { return true })
 		if _, compacted := errors.AsType[*engine.CompactedError](err); compacted != cut {
 			t.Errorf("after %s: %v", between, err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"lockstep/engine"
+	"lockstep/engine/feed"
 	"lockstep/engine/file"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -488,7 +489,7 @@ func (m *mix) drain() {
 		m.t.Fatal(err)
 	}
 	for _, e := range emitted {
-		if slices.ContainsFunc(e.Messages, func(x engine.Message) bool { return x.Topic == program.FilesTopic && string(x.Value) == `"forged"` }) {
+		if slices.ContainsFunc(e.Messages, func(x feed.Message) bool { return x.Topic == program.FilesTopic && string(x.Value) == `"forged"` }) {
 			m.fail(ruleRights, "ann has forged a message about a file")
 		}
 	}

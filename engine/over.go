@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 )
@@ -89,14 +90,14 @@ func runConflict(format string, args ...any) *program.Abort {
 func (b *overBatch) findEnd() error {
 	all := spanBounds(b.Table, &program.Span{})
 	return b.e.scanRows(b.Table, &all, true, func(row value.Value) bool {
-		b.progress.end = string(appendTuple(nil, b.Table.KeyOf(nil, row))) + "\x00"
+		b.progress.end = string(keyspace.AppendTuple(nil, b.Table.KeyOf(nil, row))) + "\x00"
 		return false
 	})
 }
 
 // nextKeys returns the keys of the batch, and whether more may follow.
 func (b *overBatch) nextKeys() (keys [][]value.Value, more bool, err error) {
-	at := func(tuple string) []byte { return append(prefixKey(spaceRows, b.Table.ID), tuple...) }
+	at := func(tuple string) []byte { return append(keyspace.Prefix(keyspace.Rows, b.Table.ID), tuple...) }
 	size := 0
 	err = b.e.scanRows(b.Table, &bounds{low: at(b.progress.next), high: at(b.progress.end)}, false, func(row value.Value) bool {
 		keys, size = append(keys, b.Table.KeyOf(nil, row)), size+row.Size().Bytes+8*row.Size().Nodes
@@ -117,7 +118,7 @@ func (b *overBatch) visit() (*program.Abort, error) {
 		if b.calls > 0 && b.cost > overCost || len(b.failed) == overFailed {
 			return nil, nil
 		}
-		tuple := string(appendTuple(nil, key))
+		tuple := string(keyspace.AppendTuple(nil, key))
 		switch abort, err := b.row(key, tuple); {
 		case err != nil:
 			return nil, err
@@ -147,7 +148,7 @@ func (b *overBatch) row(key []value.Value, tuple string) (*program.Abort, error)
 	if err != nil || row.IsNull() {
 		return nil, err
 	}
-	mark, err := b.e.rows.lookupIndex(b.progress.markKey(tuple))
+	mark, err := b.e.rows.Entry(b.progress.markKey(tuple))
 	if err != nil || bytes.Equal(mark, b.progress.mark()) {
 		return nil, err
 	}
@@ -170,8 +171,8 @@ func (b *overBatch) call(row value.Value, tuple string) (*program.Abort, error) 
 	}
 	p.called++
 	for _, u := range e.rows.Changes(before.rows) {
-		if at := u.at.key[prefixBytes:]; u.rev == 0 && keyTable(u.at.key) == b.Table.ID && tuple < at && at < p.end {
-			e.rows.writeIndex(p.markKey(at), p.mark())
+		if at := u.Slot.Key[keyspace.PrefixBytes:]; u.OldRevision == 0 && keyspace.NumberOf(u.Slot.Key) == b.Table.ID && tuple < at && at < p.end {
+			e.rows.SetEntry(p.markKey(at), p.mark())
 		}
 	}
 	return nil, nil

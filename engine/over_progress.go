@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/keyspace"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -26,21 +28,21 @@ type runProgress struct {
 }
 
 func runKey(table uint32, procedure string) []byte {
-	return append(binary.BigEndian.AppendUint32([]byte{spaceMeta, 'O', 'p'}, table), procedure...)
+	return append(binary.BigEndian.AppendUint32([]byte{keyspace.Meta, 'O', 'p'}, table), procedure...)
 }
 
 // markKey is where a run notes that its procedure has inserted a row ahead of the cursor.
 func (p *runProgress) markKey(tuple string) []byte {
-	return append(binary.BigEndian.AppendUint64([]byte{spaceMeta, 'O', 'm'}, uint64(p.marks)), tuple...)
+	return append(binary.BigEndian.AppendUint64([]byte{keyspace.Meta, 'O', 'm'}, uint64(p.marks)), tuple...)
 }
 
 // mark distinguishes this run's marks from those of an abandoned run.
 func (p *runProgress) mark() []byte { return binary.AppendVarint(nil, p.number) }
 
 // loadRun returns the zero value if there was no run.
-func loadRun(rows *overlay, o *program.Over) (runProgress, error) {
+func loadRun(rows *overlay.Overlay, o *program.Over) (runProgress, error) {
 	for _, name := range o.Names {
-		raw, err := rows.lookupIndex(runKey(o.Table.ID, name))
+		raw, err := rows.Entry(runKey(o.Table.ID, name))
 		if err != nil {
 			return runProgress{}, err
 		}
@@ -50,32 +52,32 @@ func loadRun(rows *overlay, o *program.Over) (runProgress, error) {
 		v, _, err := value.DecodeBinary(raw)
 		f := v.Elems()
 		if err != nil || len(f) != 9 {
-			return runProgress{}, fmt.Errorf("%w: progress of a run over %s", errState, o.Table.Name)
+			return runProgress{}, fmt.Errorf("%w: progress of a run over %s", keyspace.ErrCorrupt, o.Table.Name)
 		}
 		return runProgress{f[0].Int(), f[1].Int(), f[2].Str(), f[3].Str(), f[4].Str(), f[5].Int(), f[6].Int(), f[7].Bool(), f[8]}, nil
 	}
 	return runProgress{}, nil
 }
 
-func (p *runProgress) save(rows *overlay, o *program.Over) {
+func (p *runProgress) save(rows *overlay.Overlay, o *program.Over) {
 	for _, name := range o.Names {
-		rows.writeIndex(runKey(o.Table.ID, name), nil)
+		rows.SetEntry(runKey(o.Table.ID, name), nil)
 	}
-	rows.writeIndex(runKey(o.Table.ID, o.Procedure.Name), value.AppendBinary(nil, value.OfList([]value.Value{
+	rows.SetEntry(runKey(o.Table.ID, o.Procedure.Name), value.AppendBinary(nil, value.OfList([]value.Value{
 		value.OfInt(p.number), value.OfInt(p.marks), value.OfBytes(p.next), value.OfBytes(p.end), value.OfString(p.constants),
 		value.OfInt(p.called), value.OfInt(p.skipped), value.OfBool(p.done), p.time,
 	})))
 }
 
 // finish deletes some of the marks. The run is done when none is left.
-func (p *runProgress) finish(rows *overlay) error {
+func (p *runProgress) finish(rows *overlay.Overlay) error {
 	var marks []string
-	err := rows.ScanEntries(p.markKey(""), prefixEnd(p.markKey("")), false, func(key, _ []byte) (bool, error) {
+	err := rows.ScanEntries(p.markKey(""), keyspace.PrefixEnd(p.markKey("")), false, func(key, _ []byte) (bool, error) {
 		marks = append(marks, string(key))
 		return len(marks) < program.MaxOverRows, nil
 	})
 	for _, key := range marks {
-		rows.writeIndex([]byte(key), nil)
+		rows.SetEntry([]byte(key), nil)
 	}
 	p.done = len(marks) < program.MaxOverRows
 	return err
@@ -115,19 +117,19 @@ func (m *Machine) moveRuns(old *program.Compiled) error {
 		for _, t := range m.compiled.Tables {
 			var record []byte
 			for _, key := range append(former, name) {
-				found, err := m.rows.lookupIndex(runKey(t.ID, key))
+				found, err := m.rows.Entry(runKey(t.ID, key))
 				if err != nil {
 					return err
 				}
 				if found != nil {
-					m.rows.writeIndex(runKey(t.ID, key), nil)
+					m.rows.SetEntry(runKey(t.ID, key), nil)
 				}
 				if record == nil && slices.Contains(former, key) {
 					record = bytes.Clone(found)
 				}
 			}
 			if record != nil {
-				m.rows.writeIndex(runKey(t.ID, name), record)
+				m.rows.SetEntry(runKey(t.ID, name), record)
 			}
 		}
 	}

@@ -6,7 +6,10 @@ import (
 	"slices"
 
 	"lockstep/engine/across/participant"
+	"lockstep/engine/dedup"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/rows"
 	"lockstep/engine/topic"
@@ -17,7 +20,7 @@ import (
 // speculating executor stays empty.
 type partState struct {
 	participant.Set
-	retention *retention
+	retention *dedup.Retention
 	uses      []participant.Mark // of the present item, if it is tracked
 	partItem
 }
@@ -37,7 +40,7 @@ type partItem struct {
 
 func partSubject() subject {
 	return subject{
-		name: "part", since: FormatServices, spaces: []byte{spaceParts}, passesMarks: endsBarriers,
+		name: "part", since: FormatServices, spaces: []byte{keyspace.Parts}, passesMarks: endsBarriers,
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
 			return m.runPart(c.entry, c.Operation, c.nowMillis, c.judgedAt)
 		},
@@ -121,22 +124,22 @@ func (e *executor) resumeAttempt(request *participant.Prepare, nowMillis int64) 
 func (e *executor) setAside(p *participant.Prepared) (*program.Abort, error) {
 	e.useWrites(savepoint{})
 	p.Marks = slices.Clone(participant.Distinct(slices.Concat(p.Marks, e.parts.uses)))
-	changes := e.rows.Changes(Mark{})
+	changes := e.rows.Changes(overlay.Mark{})
 	for i := range changes {
-		if u := &changes[i]; u.first {
-			p.Rows = append(p.Rows, participant.Write{Key: []byte(u.at.key), Value: bytes.Clone(u.at.enc)})
+		if u := &changes[i]; u.First {
+			p.Rows = append(p.Rows, participant.Write{Key: []byte(u.Slot.Key), Value: bytes.Clone(u.Slot.Stored)})
 		}
 	}
-	for _, u := range e.rows.EntryChanges(Mark{}) {
+	for _, u := range e.rows.EntryChanges(overlay.Mark{}) {
 		// The records of topics and timers are made again, because others change their counters meanwhile.
-		if u.Key()[0] == spaceIndexes {
+		if u.Key()[0] == keyspace.Indexes {
 			p.Entries = append(p.Entries, participant.Write{Key: []byte(u.Key()), Value: u.Value()})
 		}
 	}
 	p.Emitted, p.Feed = e.emitted.Len(), bytes.Clone(e.emitted.Encoded())
 	prolonged := e.prolonged()
-	e.rows.rollback()
-	e.emitted.reset()
+	e.rows.Rollback()
+	e.emitted.Reset()
 	record := participant.Encode(p)
 	if p.Bytes = len(record); p.Bytes > participant.MaxBytes {
 		return partAbort(program.CodeLimitExceeded, "the parts in one group may keep at most %d bytes of changes and marks; use fewer rows at once", participant.MaxBytes), nil
@@ -226,25 +229,25 @@ func (e *executor) applyChanges(c *participant.Changes) error {
 
 // applyRow writes a row that keeps the revision of its prepare, but appears only now.
 func (e *executor) applyRow(c *program.Compiled, w participant.Write) error {
-	t := c.TableByID(keyTable(string(w.Key)))
+	t := c.TableByID(keyspace.NumberOf(string(w.Key)))
 	s, err := e.rows.Row(t, w.Key)
 	if err != nil {
 		return err
 	}
 	e.written += len(w.Key) + len(w.Value)
 	if w.Value == nil {
-		e.rows.write(s, value.Value{}, 0, nil)
+		e.rows.Write(s, value.Value{}, 0, nil)
 		return nil
 	}
 	stored, err := rows.AppearingAt(w.Value, e.revision)
 	if err != nil {
 		return err
 	}
-	row, revision, err := decodeRowIn(e.rows.Values(), stored, t)
+	row, revision, err := keyspace.DecodeRowIn(e.rows.Values(), stored, t)
 	if err != nil {
 		return err
 	}
-	e.rows.write(s, row, revision, stored)
+	e.rows.Write(s, row, revision, stored)
 	return e.lowerFloor(t, row)
 }
 
@@ -254,5 +257,5 @@ func (p *partState) feedID(item []byte) []byte {
 	if p.committed == nil {
 		return item
 	}
-	return appendID(nil, p.committed.ID)
+	return keyspace.AppendID(nil, p.committed.ID)
 }

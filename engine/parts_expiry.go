@@ -6,6 +6,8 @@ import (
 	"math"
 
 	"lockstep/engine/across/participant"
+	"lockstep/engine/keyspace"
+	"lockstep/engine/overlay"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
@@ -50,10 +52,10 @@ func (e *executor) prolonged() (keys [][]byte) {
 		return nil
 	}
 	c := e.machine.compiled
-	changes := e.rows.Changes(Mark{})
+	changes := e.rows.Changes(overlay.Mark{})
 	for i := range changes {
-		if u := &changes[i]; u.first && prolongs(c.TableByID(keyTable(u.at.key)), u.row, u.at.row, e.tx.Now) {
-			keys = append(keys, []byte(u.at.key))
+		if u := &changes[i]; u.First && prolongs(c.TableByID(keyspace.NumberOf(u.Slot.Key)), u.Old, u.Slot.Row, e.tx.Now) {
+			keys = append(keys, []byte(u.Slot.Key))
 		}
 	}
 	return keys
@@ -76,10 +78,10 @@ func (e *executor) spare(keys [][]byte) error {
 
 // spareEarlier is called when the group gets the format with these records.
 func (m *Machine) spareEarlier() error {
-	m.rows.begin()
+	m.rows.Begin()
 	for _, p := range m.parts.All() {
 		for _, w := range p.Rows {
-			t := m.compiled.TableByID(keyTable(string(w.Key)))
+			t := m.compiled.TableByID(keyspace.NumberOf(string(w.Key)))
 			if t.Expiry == nil || w.Value == nil {
 				continue
 			}
@@ -87,8 +89,8 @@ func (m *Machine) spareEarlier() error {
 			if err != nil {
 				return err
 			}
-			row, _, err := decodeRow(w.Value, t)
-			if err == nil && prolongs(t, s.row, row, instant(p.SinceMillis)) {
+			row, _, err := keyspace.DecodeRow(w.Value, t)
+			if err == nil && prolongs(t, s.Row, row, instant(p.SinceMillis)) {
 				err = m.spare([][]byte{w.Key})
 			}
 			if err != nil {
@@ -106,7 +108,7 @@ func (e *executor) stopSparing(p *participant.Prepared) error {
 	}
 	m, records, kept := e.machine, overlayRecords{e}, 0
 	for _, w := range p.Rows {
-		t := m.compiled.TableByID(keyTable(string(w.Key)))
+		t := m.compiled.TableByID(keyspace.NumberOf(string(w.Key)))
 		if t.Expiry == nil {
 			continue
 		}
@@ -121,9 +123,9 @@ func (e *executor) stopSparing(p *participant.Prepared) error {
 		if err != nil {
 			return err
 		}
-		if t.Expired(s.row, instant(m.nowMillis)) {
+		if t.Expired(s.Row, instant(m.nowMillis)) {
 			records.Set(sparedKey(e.revision, w.Key), bytes.Clone(since))
-			e.parts.noteSpared(s.key)
+			e.parts.noteSpared(s.Key)
 			kept++
 		}
 		records.Set(sparedKey(undecided, w.Key), nil)
@@ -159,8 +161,8 @@ func (p *partItem) noteSpared(key string) {
 }
 
 // hadEnded reports whether readers saw the old row of a change as expired.
-func (m *Machine) hadEnded(t *schema.Table, u *undo) bool {
-	return t.Expired(u.row, instant(m.nowMillis)) && !m.parts.spared[u.at.key]
+func (m *Machine) hadEnded(t *schema.Table, u *overlay.Change) bool {
+	return t.Expired(u.Old, instant(m.nowMillis)) && !m.parts.spared[u.Slot.Key]
 }
 
 // expired reports whether a row is absent for the view's readers.
@@ -179,7 +181,7 @@ func (v *View) spares(t *schema.Table, row value.Value) (spared bool, err error)
 			return false, err
 		}
 	}
-	key := appendRowKey(nil, t, t.KeyOf(nil, row))
+	key := keyspace.AppendRowKey(nil, t, t.KeyOf(nil, row))
 	if v.spared[string(key)] || v.pos.Format < FormatGuards {
 		return v.spared[string(key)], nil
 	}
@@ -208,7 +210,7 @@ func (v *View) loadSpared() (map[string]bool, error) {
 			keys[string(it.Key()[sparedHead:])] = true
 		}
 	}
-	return keys, closeWith(it, it.Err())
+	return keys, keyspace.Close(it, it.Err())
 }
 
 // sparedWithoutRecords serves older formats. It knows only the parts that are still prepared, and
@@ -222,15 +224,15 @@ func (v *View) sparedWithoutRecords() (map[string]bool, error) {
 	var buf []byte
 	for _, p := range all {
 		for _, w := range p.Rows {
-			t := v.compiled.TableByID(keyTable(string(w.Key)))
+			t := v.compiled.TableByID(keyspace.NumberOf(string(w.Key)))
 			if p.Revision > v.pos.Revision || t.Expiry == nil || w.Value == nil {
 				continue
 			}
-			old, _, err := readRow(v.reader, t, w.Key, &buf)
+			old, _, err := keyspace.ReadRow(v.reader, t, w.Key, &buf)
 			if err != nil {
 				return nil, err
 			}
-			row, _, err := decodeRow(w.Value, t)
+			row, _, err := keyspace.DecodeRow(w.Value, t)
 			if err != nil {
 				return nil, err
 			}
@@ -245,7 +247,7 @@ func (c *Cursor) spared(v *View) (bool, error) {
 	if err := c.load(); err != nil {
 		return false, err
 	}
-	row, _, err := decodeRow(c.raw, c.table)
+	row, _, err := keyspace.DecodeRow(c.raw, c.table)
 	if err != nil {
 		return false, c.damaged(err)
 	}

@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"lockstep/engine/across/participant"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
@@ -30,7 +32,7 @@ func (p *partState) read(kind participant.Kind, key []byte) {
 
 func (p *partState) scan(t *schema.Table) {
 	if p.tracked {
-		p.read(participant.OnTable, prefixKey(spaceRows, t.ID))
+		p.read(participant.OnTable, keyspace.Prefix(keyspace.Rows, t.ID))
 	}
 }
 
@@ -108,12 +110,12 @@ func (e *executor) useWrites(from savepoint) {
 		e.parts.use(participant.OnGroup, participant.WritesWithin, "")
 	}
 	for i := range changes {
-		key := changes[i].at.key
-		e.parts.use(participant.OnTable, participant.WritesWithin, key[:prefixBytes])
+		key := changes[i].Slot.Key
+		e.parts.use(participant.OnTable, participant.WritesWithin, key[:keyspace.PrefixBytes])
 		e.parts.use(participant.OnRow, participant.Writes, key)
 	}
 	for _, c := range e.rows.EntryChanges(from.rows) {
-		if key := c.Key(); key[0] == spaceIndexes && tableOfUnique(e.machine.compiled, key) != nil {
+		if key := c.Key(); key[0] == keyspace.Indexes && tableOfUnique(e.machine.compiled, key) != nil {
 			e.parts.use(participant.OnUnique, participant.Writes, key)
 		}
 	}
@@ -121,7 +123,7 @@ func (e *executor) useWrites(from savepoint) {
 
 // tableOfUnique returns the table of an index entry; nil unless the index is unique.
 func tableOfUnique(c *program.Compiled, key string) *schema.Table {
-	id := keyTable(key)
+	id := keyspace.NumberOf(key)
 	for _, t := range c.Tables {
 		if slices.ContainsFunc(t.Indexes, func(x *schema.Index) bool { return x.ID == id && x.Unique }) {
 			return t
@@ -137,7 +139,7 @@ func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string
 	if o.Committed && p.prepared != nil && !p.Fits(p.prepared) {
 		held = "the group has too many prepared parts; commit or abort some transactions across groups, or try again"
 	} else if prog.Operation == nil || p.request != nil || p.checked {
-		if p.request == nil && len(e.rows.EntryChanges(Mark{})) > 0 && e.guardsHolds() {
+		if p.request == nil && len(e.rows.EntryChanges(overlay.Mark{})) > 0 && e.guardsHolds() {
 			p.use(participant.OnGroup, participant.WritesWithin, "") // an import or a run may write only its progress
 		}
 		e.useWrites(savepoint{})
@@ -147,8 +149,8 @@ func (e *executor) admit(prog *program.Program, o *outcome.Outcome) (held string
 	}
 	switch {
 	case held != "":
-		e.rows.rollback()
-		e.emitted.reset()
+		e.rows.Rollback()
+		e.emitted.Reset()
 		e.revision--
 	case o.Committed && p.prepared != nil:
 		p.Put(p.prepared)
@@ -180,9 +182,9 @@ func heldMessage(c *program.Compiled, use participant.Mark) string {
 	case participant.OnSchema:
 		return "a schema change is waiting for earlier transactions across groups" + heldAdvice
 	case participant.OnTable:
-		what = "rows of " + c.TableByID(keyTable(use.Key)).Name
+		what = "rows of " + c.TableByID(keyspace.NumberOf(use.Key)).Name
 	case participant.OnRow:
-		what = "a row of " + c.TableByID(keyTable(use.Key)).Name
+		what = "a row of " + c.TableByID(keyspace.NumberOf(use.Key)).Name
 	case participant.OnUnique:
 		what = "a unique value of " + tableOfUnique(c, use.Key).Name
 	case participant.OnTask:

@@ -7,20 +7,22 @@ import (
 	"slices"
 
 	"lockstep/engine/across/participant"
+	"lockstep/engine/dedup"
 	"lockstep/engine/keys"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/record"
 )
 
-func claimsKey() []byte                 { return []byte{spaceParts, 'c'} }
-func preparedKey(attempt string) []byte { return append([]byte{spaceParts, 'p'}, attempt...) }
-func receiptsPrefix() []byte            { return []byte{spaceParts, 'r'} }
+func claimsKey() []byte                 { return []byte{keyspace.Parts, 'c'} }
+func preparedKey(attempt string) []byte { return append([]byte{keyspace.Parts, 'p'}, attempt...) }
+func receiptsPrefix() []byte            { return []byte{keyspace.Parts, 'r'} }
 
 // receiptKey puts a receipt into a bucket of outcomes, with which it is dropped.
 func receiptKey(bucket uint32, attempt string) []byte {
 	return append(binary.BigEndian.AppendUint32(receiptsPrefix(), bucket), attempt...)
 }
 
-func findReceipt(records record.Source, kept *retention, attempt string) (r participant.Receipt, found bool, err error) {
+func findReceipt(records record.Source, kept *dedup.Retention, attempt string) (r participant.Receipt, found bool, err error) {
 	for bucket := range kept.Buckets() {
 		raw, err := records.Get(receiptKey(bucket, attempt))
 		if err != nil {
@@ -34,7 +36,7 @@ func findReceipt(records record.Source, kept *retention, attempt string) (r part
 	return r, false, nil
 }
 
-func loadPrepared(r Reader) (all []*participant.Prepared, err error) {
+func loadPrepared(r keyspace.Reader) (all []*participant.Prepared, err error) {
 	scanErr := viewRecords{r}.Scan(preparedKey(""), preparedKey(""), func(_, record []byte) bool {
 		p := &participant.Prepared{Bytes: len(record)}
 		all, err = append(all, p), participant.Decode(bytes.Clone(record), p)
@@ -43,7 +45,7 @@ func loadPrepared(r Reader) (all []*participant.Prepared, err error) {
 	return all, errors.Join(err, scanErr)
 }
 
-func (p *partState) load(r Reader) error {
+func (p *partState) load(r keyspace.Reader) error {
 	all, err := loadPrepared(r)
 	if err != nil {
 		return err
@@ -59,10 +61,10 @@ func (p *partState) load(r Reader) error {
 }
 
 // fill adds the claims to a commit. The other records are in the overlay.
-func (p *partState) fill(b Batch) {
+func (p *partState) fill(b keyspace.Batch) {
 	if p.Claims.Changed {
 		p.Claims.Changed = false
-		put(b, claimsKey(), participant.Encode(&p.Claims), !p.Claims.Empty())
+		keyspace.Put(b, claimsKey(), participant.Encode(&p.Claims), !p.Claims.Empty())
 	}
 }
 
@@ -74,7 +76,7 @@ func (m *Machine) discardParts() error {
 		}
 	}
 	m.parts.Set = participant.Set{}
-	m.rows.dropRecords(m.batch, []byte{spaceParts})
+	m.rows.DropEntries(m.batch, []byte{keyspace.Parts})
 	return nil
 }
 
@@ -103,11 +105,11 @@ func (v *View) Marked(p *participant.Prepared) (tables, rows []string) {
 		if mark.Kind != participant.OnTable && mark.Kind != participant.OnRow {
 			continue
 		}
-		t := v.compiled.TableByID(keyTable(mark.Key))
+		t := v.compiled.TableByID(keyspace.NumberOf(mark.Key))
 		if tables = append(tables, t.Name); mark.Kind == participant.OnTable {
 			continue
 		}
-		if tuple, _, err := keys.Decode([]byte(mark.Key[prefixBytes:]), t.KeyKinds(), nil); err == nil {
+		if tuple, _, err := keys.Decode([]byte(mark.Key[keyspace.PrefixBytes:]), t.KeyKinds(), nil); err == nil {
 			rows = append(rows, t.Name+keyText(tuple))
 		}
 	}

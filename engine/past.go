@@ -5,9 +5,10 @@ import (
 	"errors"
 	"slices"
 
+	"lockstep/engine/feed"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
-	"lockstep/engine/rows"
 	"lockstep/engine/schema"
 )
 
@@ -31,7 +32,7 @@ type Past interface {
 	Schema(version uint64) *program.Compiled
 	// Replaced returns what View.CollectReplaced finds for a table, at least up to the
 	// snapshot's revision. It may return nil if that is nothing.
-	Replaced(t *schema.Table) (Reader, error)
+	Replaced(t *schema.Table) (keyspace.Reader, error)
 	// Poll is called while many newer rows are passed over. An error ends the read.
 	Poll() error
 }
@@ -58,14 +59,14 @@ func (v *View) At(revision uint64, past Past, env *lang.Env) (*View, error) {
 	then := v.Clone()
 	then.pos.Revision, then.pos.NowMillis = revision, h.startMillis
 	if revision > h.start {
-		if then.pos.NowMillis, err = TimeOf(v.reader, revision); err != nil {
+		if then.pos.NowMillis, err = feed.TimeOf(v.reader, revision); err != nil {
 			return nil, err
 		}
 	}
 	if i := slices.IndexFunc(h.schemas, func(s pastSchema) bool { return revision < s.until }); i >= 0 {
 		version := h.schemas[i].version
 		if then.pos.Schema, then.compiled = version, past.Schema(version); then.compiled == nil {
-			then.compiled, err = loadSchemaFrom(v.reader, pastKey(schemaKey(), version), pastKey(layoutKey(), version), version, env)
+			then.compiled, err = loadSchemaFrom(v.reader, keyspace.PastKey(keyspace.SchemaKey(), version), keyspace.PastKey(keyspace.LayoutKey(), version), version, env)
 		}
 	}
 	if revision < v.pos.Revision && then.compiled != nil {
@@ -85,10 +86,4 @@ func (v *View) CollectReplaced(t *schema.Table, revision, after uint64, put func
 	}
 	stopped, err := r.CollectReplaced(t, revision, after, put)
 	return cmp.Or(stopped, v.pos.Revision), err
-}
-
-// writtenBy reports whether a stored row was written at a revision or before.
-func writtenBy(row []byte, revision uint64) (bool, error) {
-	written, err := rows.Appeared(row)
-	return err == nil && written <= revision, err
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 
+	"lockstep/engine/keyspace"
 	"lockstep/engine/schema"
 )
 
@@ -16,7 +17,7 @@ const pollSkipped = 1024
 // pastReader shows the rows and index entries of an earlier revision. A range of them must
 // lie within one table or index.
 type pastReader struct {
-	present  Reader
+	present  keyspace.Reader
 	past     Past
 	revision uint64
 	schema   *schema.Schema
@@ -24,13 +25,13 @@ type pastReader struct {
 
 // tableOf returns the table of a row or an index entry; nil for other keys.
 func (r *pastReader) tableOf(key []byte) *schema.Table {
-	if len(key) < prefixBytes {
+	if len(key) < keyspace.PrefixBytes {
 		return nil
 	}
 	switch id := binary.BigEndian.Uint32(key[1:]); key[0] {
-	case spaceRows:
+	case keyspace.Rows:
 		return r.schema.TableByID(id)
-	case spaceIndexes:
+	case keyspace.Indexes:
 		for _, t := range r.schema.Tables {
 			if slices.ContainsFunc(t.Indexes, func(x *schema.Index) bool { return x.ID == id }) {
 				return t
@@ -43,12 +44,12 @@ func (r *pastReader) tableOf(key []byte) *schema.Table {
 // unchanged reports whether a present row, or the row of a present index entry, is as it
 // was. Entries of a dropped index may have outlived their rows.
 func (r *pastReader) unchanged(t *schema.Table, key, stored []byte) (ok bool, err error) {
-	if key[0] == spaceIndexes {
-		if stored, ok, err = r.present.Get(append(prefixKey(spaceRows, t.ID), stored...), nil); !ok {
+	if key[0] == keyspace.Indexes {
+		if stored, ok, err = r.present.Get(append(keyspace.Prefix(keyspace.Rows, t.ID), stored...), nil); !ok {
 			return false, err
 		}
 	}
-	return writtenBy(stored, r.revision)
+	return keyspace.WrittenBy(stored, r.revision)
 }
 
 func (r *pastReader) Get(key, dst []byte) ([]byte, bool, error) {
@@ -67,7 +68,7 @@ func (r *pastReader) Get(key, dst []byte) ([]byte, bool, error) {
 	return replaced.Get(key, dst)
 }
 
-func (r *pastReader) NewIter(lower, upper []byte) Iterator {
+func (r *pastReader) NewIter(lower, upper []byte) keyspace.Iterator {
 	present, t := r.present.NewIter(lower, upper), r.tableOf(lower)
 	if t == nil {
 		return present
@@ -85,26 +86,26 @@ type pastIter struct {
 	reader *pastReader
 	table  *schema.Table
 
-	present, replaced       Iterator // replaced may be nil
+	present, replaced       keyspace.Iterator // replaced may be nil
 	hasPresent, hasReplaced bool
-	at                      Iterator // the one with the current key; nil at the end
+	at                      keyspace.Iterator // the one with the current key; nil at the end
 	desc                    bool
 	skipped                 int
 	err                     error
 }
 
-func (it *pastIter) First() bool { return it.seek(false, Iterator.First) }
-func (it *pastIter) Last() bool  { return it.seek(true, Iterator.Last) }
+func (it *pastIter) First() bool { return it.seek(false, keyspace.Iterator.First) }
+func (it *pastIter) Last() bool  { return it.seek(true, keyspace.Iterator.Last) }
 
 func (it *pastIter) SeekGE(key []byte) bool {
-	return it.seek(false, func(i Iterator) bool { return i.SeekGE(key) })
+	return it.seek(false, func(i keyspace.Iterator) bool { return i.SeekGE(key) })
 }
 
 func (it *pastIter) SeekLT(key []byte) bool {
-	return it.seek(true, func(i Iterator) bool { return i.SeekLT(key) })
+	return it.seek(true, func(i keyspace.Iterator) bool { return i.SeekLT(key) })
 }
 
-func (it *pastIter) seek(desc bool, move func(Iterator) bool) bool {
+func (it *pastIter) seek(desc bool, move func(keyspace.Iterator) bool) bool {
 	it.desc, it.hasPresent, it.hasReplaced = desc, move(it.present), it.replaced != nil && move(it.replaced)
 	return it.settle()
 }
@@ -135,7 +136,7 @@ func (it *pastIter) advance() bool {
 	return it.settle()
 }
 
-func (it *pastIter) step(i Iterator) bool {
+func (it *pastIter) step(i keyspace.Iterator) bool {
 	if it.desc {
 		return i.Prev()
 	}

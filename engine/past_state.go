@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"lockstep/engine/feed"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
 	"lockstep/engine/schema"
@@ -35,11 +37,6 @@ type pastSchema struct {
 	tables, indexes []uint32 // were dropped then; their data is kept at least as long as this schema
 	narrowed        []uint32 // tables whose stored rows have more than later schemas decode
 }
-
-func historyKey() []byte { return []byte{spaceMeta, 'h'} }
-
-// pastKey returns where a replaced schema keeps what it had under schemaKey or layoutKey.
-func pastKey(key []byte, version uint64) []byte { return binary.BigEndian.AppendUint64(key, version) }
 
 // startHistory turns the history on as soon as that is possible.
 func (m *Machine) startHistory() {
@@ -90,8 +87,8 @@ func (m *Machine) retireSchema(old *program.Compiled, change *schema.Change) {
 	}
 	if old != nil {
 		past.version, past.narrowed = old.Version, narrowedTables(old.Schema, m.compiled.Schema)
-		m.batch.Set(pastKey(schemaKey(), old.Version), old.Doc.Canonical())
-		m.batch.Set(pastKey(layoutKey(), old.Version), old.Layout.AppendBinary(nil))
+		m.batch.Set(keyspace.PastKey(keyspace.SchemaKey(), old.Version), old.Doc.Canonical())
+		m.batch.Set(keyspace.PastKey(keyspace.LayoutKey(), old.Version), old.Layout.AppendBinary(nil))
 	}
 	m.recordTime()
 	if h.schemas = append(h.schemas, past); len(h.schemas) > maxPastSchemas {
@@ -134,10 +131,10 @@ func (m *Machine) trimHistory(earliest uint64) {
 		past := &h.schemas[0]
 		h.schemas = h.schemas[1:]
 		m.deleteUnused(past.tables, past.indexes)
-		m.batch.Delete(pastKey(schemaKey(), past.version))
-		m.batch.Delete(pastKey(layoutKey(), past.version))
+		m.batch.Delete(keyspace.PastKey(keyspace.SchemaKey(), past.version))
+		m.batch.Delete(keyspace.PastKey(keyspace.LayoutKey(), past.version))
 	}
-	m.batch.Set(historyKey(), h.append(nil))
+	m.batch.Set(keyspace.HistoryKey(), h.append(nil))
 }
 
 func (h *history) append(dst []byte) []byte {
@@ -155,20 +152,20 @@ func (h *history) append(dst []byte) []byte {
 	return dst
 }
 
-func loadHistory(r Reader) (history, error) {
-	raw, ok, err := r.Get(historyKey(), nil)
+func loadHistory(r keyspace.Reader) (history, error) {
+	raw, ok, err := r.Get(keyspace.HistoryKey(), nil)
 	if err != nil || !ok {
 		return history{}, err
 	}
 	d := record.NewDecoder(raw)
-	revision := func() uint64 { return d.UpTo(maxCounter) }
+	revision := func() uint64 { return d.UpTo(keyspace.MaxCounter) }
 	ids := func() (list []uint32) {
 		for range d.Count() {
-			list = append(list, uint32(d.UpTo(maxCounter)))
+			list = append(list, uint32(d.UpTo(keyspace.MaxCounter)))
 		}
 		return list
 	}
-	h := history{on: true, start: revision(), startMillis: int64(d.UpTo(maxCounter)), earliest: revision()}
+	h := history{on: true, start: revision(), startMillis: int64(d.UpTo(keyspace.MaxCounter)), earliest: revision()}
 	for range d.Count() {
 		h.skips = append(h.skips, skippedRevisions{revision(), revision()})
 	}
@@ -176,16 +173,16 @@ func loadHistory(r Reader) (history, error) {
 		h.schemas = append(h.schemas, pastSchema{revision(), revision(), ids(), ids(), ids()})
 	}
 	if d.Failed() {
-		return h, errState
+		return h, keyspace.ErrCorrupt
 	}
 	return h, nil
 }
 
 // replacedSchemas lists the kept schemas for a reader of the feed.
-func (h *history) replacedSchemas() (list []ReplacedSchema) {
+func (h *history) replacedSchemas() (list []feed.ReplacedSchema) {
 	for _, s := range h.schemas {
 		if s.version != 0 {
-			list = append(list, ReplacedSchema{Version: s.version, Until: s.until})
+			list = append(list, feed.ReplacedSchema{Version: s.version, Until: s.until})
 		}
 	}
 	return list

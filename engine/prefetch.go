@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/keys"
+	"lockstep/engine/keyspace"
 )
 
 // sortedReader is a Store that reads many ascending keys faster than one by one.
@@ -68,11 +69,11 @@ func (m *Machine) uncachedKeys() [][]byte {
 			continue
 		}
 		for _, read := range prog.KnownReads {
-			m.probe = appendPrefix(m.probe[:0], spaceRows, read.Table.ID)
+			m.probe = keyspace.AppendPrefix(m.probe[:0], keyspace.Rows, read.Table.ID)
 			for _, param := range read.Params {
 				m.probe = keys.Append(m.probe, params.Field(param))
 			}
-			if len(m.probe) <= maxRowKey && !m.rows.Cached(m.probe) {
+			if len(m.probe) <= keyspace.MaxRowKey && !m.rows.Cached(m.probe) {
 				wanted = append(wanted, bytes.Clone(m.probe))
 				size += len(m.probe)
 			}

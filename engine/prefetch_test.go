@@ -18,6 +18,9 @@ const notesSchema = `{"tables": {"notes": {"columns": {"id": {"type": "int"}, "t
 	"get": {"params": {"id": "int"}, "steps": [{"get": {"table": "notes", "key": ["params.id"], "as": "n"}}], "return": "n.text"},
 	"remove": {"params": {"id": "int"}, "steps": [{"delete": {"table": "notes", "key": ["params.id"], "as": "n"}}], "return": "n.text"}}}`
 
+// largeBytes is the size from which on the overlay keeps a row decoded.
+const largeBytes = 512
+
 // failingPrefetch fails at every hundredth row that is prefetched.
 type failingPrefetch struct {
 	benchStore
@@ -73,7 +76,7 @@ func (s *scanned) useNotes(rng *rand.Rand, notes map[int]string) {
 		result, more := notes[id], ""
 		switch proc {
 		case "put":
-			notes[id] = fmt.Sprintf(`"%d%s"`, s.counter, strings.Repeat("x", rng.IntN(2*largeRow)))
+			notes[id] = fmt.Sprintf(`"%d%s"`, s.counter, strings.Repeat("x", rng.IntN(2*largeBytes)))
 			result, more = "null", `, "text": `+notes[id]
 		case "remove":
 			delete(notes, id)

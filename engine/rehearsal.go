@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"lockstep/engine/dedup"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/rows"
@@ -170,24 +172,24 @@ func (v *View) losses(lost []schema.Lost, stop <-chan struct{}) (losses []Loss, 
 // count counts a table's rows, up to lossRows.
 func (v *View) count(t *schema.Table, stop <-chan struct{}) (n uint64, all bool, err error) {
 	const checkEvery = 4096
-	start := prefixKey(spaceRows, t.ID)
-	it := v.reader.NewIter(start, prefixEnd(start))
+	start := keyspace.Prefix(keyspace.Rows, t.ID)
+	it := v.reader.NewIter(start, keyspace.PrefixEnd(start))
 	for ok := it.First(); ok; ok = it.Next() {
 		if n == lossRows {
-			return n, false, closeWith(it, nil)
+			return n, false, keyspace.Close(it, nil)
 		}
 		if n++; n%checkEvery == 0 && stopped(stop) {
-			return n, false, closeWith(it, ErrStopped)
+			return n, false, keyspace.Close(it, ErrStopped)
 		}
 	}
-	return n, true, closeWith(it, it.Err())
+	return n, true, keyspace.Close(it, it.Err())
 }
 
 // scan checks the rows of a snapshot against a change. It finds duplicates in unique
 // indexes with limited memory: first by hashes, in as many passes over the table as
 // necessary, then exactly.
 type scan struct {
-	reader Reader
+	reader keyspace.Reader
 	old    *schema.Schema
 	now    value.Value
 	out    *Rehearsal
@@ -270,29 +272,29 @@ func (s *scan) each(w *watch, visit func(nextRow)) (all bool, err error) {
 	t := w.look.Table
 	// A change in progress may have stored values under the numbers of the new columns.
 	added, _ := slices.BinarySearch(t.StoredIDs, s.old.NextColumn(t.ID))
-	start := prefixKey(spaceRows, t.ID)
-	it := s.reader.NewIter(start, prefixEnd(start))
+	start := keyspace.Prefix(keyspace.Rows, t.ID)
+	it := s.reader.NewIter(start, keyspace.PrefixEnd(start))
 	n := uint64(0)
 	for ok := it.First(); ok; ok = it.Next() {
 		if s.rows > 0 && n == s.rows {
-			return false, closeWith(it, nil)
+			return false, keyspace.Close(it, nil)
 		}
 		if n++; n%checkEvery == 0 && stopped(s.stop) {
-			return false, closeWith(it, ErrStopped)
+			return false, keyspace.Close(it, ErrStopped)
 		}
 		stored := it.Value()
 		if added < len(t.StoredIDs) {
 			if stored, err = rows.With(nil, stored, t.StoredIDs[added:], t.Fills[added:]); err != nil {
-				return false, closeWith(it, fmt.Errorf("row of table %s is damaged: %w", t.Name, err))
+				return false, keyspace.Close(it, fmt.Errorf("row of table %s is damaged: %w", t.Name, err))
 			}
 		}
 		next, err := w.carried(stored)
 		if err != nil {
-			return false, closeWith(it, err)
+			return false, keyspace.Close(it, err)
 		}
 		visit(next)
 	}
-	return true, closeWith(it, it.Err())
+	return true, keyspace.Close(it, it.Err())
 }
 
 func stopped(stop <-chan struct{}) bool {
@@ -310,7 +312,7 @@ func (s *scan) judge(w *watch, row value.Value) {
 	tuple := w.look.Table.KeyOf(nil, row)
 	v := w.check(tuple, row)
 	for i := 0; v == nil && i < len(w.look.Indexes); i++ {
-		v = w.tooLong(w.look.Indexes[i], tuple, appendIndexKey(nil, w.look.Indexes[i], tuple, row))
+		v = w.tooLong(w.look.Indexes[i], tuple, keyspace.AppendIndexKey(nil, w.look.Indexes[i], tuple, row))
 	}
 	if v != nil {
 		s.broken(v)
@@ -344,7 +346,7 @@ func (s *scan) reportDuplicates(w *watch, u *duplicates) error {
 		if !ok {
 			return
 		}
-		if _, candidate := u.candidates[hashKey(k)]; !candidate {
+		if _, candidate := u.candidates[dedup.Hash(k)]; !candidate {
 			return
 		}
 		own := keyText(t.KeyOf(nil, row))
@@ -376,10 +378,10 @@ type duplicates struct {
 // key returns a row's values in the index. ok is false if a null exempts the row, or
 // if it could not be converted.
 func (u *duplicates) key(t *schema.Table, row value.Value) (string, bool) {
-	if row.IsNull() || hasNull(u.index, row) {
+	if row.IsNull() || keyspace.HasNull(u.index, row) {
 		return "", false
 	}
-	u.scratch = appendIndexKey(u.scratch[:0], u.index, nil, row)
+	u.scratch = keyspace.AppendIndexKey(u.scratch[:0], u.index, nil, row)
 	return string(u.scratch), true
 }
 
@@ -388,7 +390,7 @@ func (u *duplicates) add(t *schema.Table, row value.Value) {
 	if !ok {
 		return
 	}
-	h := hashKey(k)
+	h := dedup.Hash(k)
 	if h%u.parts != u.part {
 		return
 	}

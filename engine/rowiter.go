@@ -6,23 +6,24 @@ import (
 	"errors"
 	"fmt"
 
+	"lockstep/engine/keyspace"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
 
 // PositionOf returns the position that a store or a snapshot reflects.
-func PositionOf(r Reader) (Position, error) {
+func PositionOf(r keyspace.Reader) (Position, error) {
 	m := Machine{store: &asyncStore{Store: readOnlyStore{r}}}
-	raw, ok, err := r.Get(appliedKey(), nil)
+	raw, ok, err := r.Get(keyspace.AppliedKey(), nil)
 	switch {
 	case err != nil:
 	case ok && len(raw) == 8:
 		m.index = binary.BigEndian.Uint64(raw)
 	case ok:
-		err = fmt.Errorf("%w: applied position", errState)
+		err = fmt.Errorf("%w: applied position", keyspace.ErrCorrupt)
 	}
 	if err == nil {
-		if raw, ok, err = r.Get(stateKey(), nil); err == nil && ok {
+		if raw, ok, err = r.Get(keyspace.StateKey(), nil); err == nil && ok {
 			err = errors.Join(m.decodeState(raw), m.loadFeed())
 		}
 	}
@@ -36,15 +37,15 @@ func PositionOf(r Reader) (Position, error) {
 type RowIter struct {
 	table *schema.Table
 	view  *View
-	it    Iterator
+	it    keyspace.Iterator
 	begun bool
 	err   error
 }
 
 // Rows iterates over the rows of a table of the view's schema, without the expired ones.
 func (v *View) Rows(t *schema.Table) *RowIter {
-	start := prefixKey(spaceRows, t.ID)
-	return &RowIter{table: t, view: v, it: v.reader.NewIter(start, prefixEnd(start))}
+	start := keyspace.Prefix(keyspace.Rows, t.ID)
+	return &RowIter{table: t, view: v, it: v.reader.NewIter(start, keyspace.PrefixEnd(start))}
 }
 
 // Next moves to the next row, at first to the first. It returns false at the end or after
@@ -75,11 +76,11 @@ func (r *RowIter) move() bool {
 
 // Key returns the encoded key, which sorts like the rows. It is valid until the next
 // move.
-func (r *RowIter) Key() []byte { return r.it.Key()[prefixBytes:] }
+func (r *RowIter) Key() []byte { return r.it.Key()[keyspace.PrefixBytes:] }
 
 // Row decodes the row. After an error, which Close returns, it is null.
 func (r *RowIter) Row() value.Value {
-	row, _, err := decodeRow(r.it.Value(), r.table)
+	row, _, err := keyspace.DecodeRow(r.it.Value(), r.table)
 	if err != nil {
 		r.err = fmt.Errorf("row of table %s is damaged: %w", r.table.Name, err)
 		return value.Value{}
@@ -92,5 +93,5 @@ func (r *RowIter) Close() error {
 	if r.err == nil {
 		r.err = r.it.Err()
 	}
-	return closeWith(r.it, r.err)
+	return keyspace.Close(r.it, r.err)
 }

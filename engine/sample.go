@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"lockstep/engine/keyspace"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -31,7 +32,7 @@ type keyRange struct {
 }
 
 type sampler struct {
-	it    Iterator
+	it    keyspace.Iterator
 	steps int
 	dice  uint64 // the state of a fixed sequence, so that equal tables give equal samples
 }
@@ -40,26 +41,26 @@ type sampler struct {
 // It calls visit for up to a thousand rows, which come in numbered runs of neighbours. A row stands
 // for weight rows. Sample ignores the caller's rights.
 func (v *View) Sample(t *schema.Table, visit func(run int, weight float64, row value.Value)) (rows float64, err error) {
-	start := prefixKey(spaceRows, t.ID)
-	s := sampler{it: v.reader.NewIter(start, prefixEnd(start))}
+	start := keyspace.Prefix(keyspace.Rows, t.ID)
+	s := sampler{it: v.reader.NewIter(start, keyspace.PrefixEnd(start))}
 	runs, rows := s.findRuns()
 	s.steps = 0
 	for number, r := range s.thin(runs, sampleRuns) {
 		for ok := s.step(s.it.SeekGE(r.first)); ok && s.steps < sampleSteps; ok = s.stepWithin(r) {
-			row, _, err := decodeRow(s.it.Value(), t)
+			row, _, err := keyspace.DecodeRow(s.it.Value(), t)
 			if err != nil {
-				return 0, closeWith(s.it, err)
+				return 0, keyspace.Close(s.it, err)
 			}
 			expired, err := v.expired(t, row)
 			if err != nil {
-				return 0, closeWith(s.it, err)
+				return 0, keyspace.Close(s.it, err)
 			}
 			if !expired {
 				visit(number, r.weight, row)
 			}
 		}
 	}
-	return rows, closeWith(s.it, s.it.Err())
+	return rows, keyspace.Close(s.it, s.it.Err())
 }
 
 func (s *sampler) step(ok bool) bool {

@@ -1,9 +1,14 @@
 package engine
 
+import (
+	"lockstep/engine/feed"
+	"lockstep/engine/overlay"
+)
+
 // savepoint is a point within an item to which its changes can be undone.
 type savepoint struct {
-	rows    Mark
-	emitted feedBuffer
+	rows    overlay.Mark
+	emitted feed.Buffer
 }
 
 func (e *executor) savepoint() savepoint {
@@ -11,6 +16,6 @@ func (e *executor) savepoint() savepoint {
 }
 
 func (e *executor) rollbackTo(p savepoint) {
-	e.rows.rollbackTo(p.rows)
+	e.rows.RollbackTo(p.rows)
 	e.emitted = p.emitted
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/engine/keys"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -21,9 +22,9 @@ type bounds struct {
 }
 
 func spanBounds(t *schema.Table, span *program.Span) bounds {
-	head, columns := prefixKey(spaceRows, t.ID), len(t.Key)
+	head, columns := keyspace.Prefix(keyspace.Rows, t.ID), len(t.Key)
 	if span.Index != nil {
-		head, columns = prefixKey(spaceIndexes, span.Index.ID), len(span.Index.Columns)
+		head, columns = keyspace.Prefix(keyspace.Indexes, span.Index.ID), len(span.Index.Columns)
 	}
 	end := func(tail []value.Value) []byte {
 		return keys.AppendTuple(keys.AppendTuple(bytes.Clone(head), span.Prefix), tail)
@@ -32,7 +33,7 @@ func spanBounds(t *schema.Table, span *program.Span) bounds {
 	if span.To != nil {
 		b.high = end(span.To)
 	} else {
-		b.high = prefixEnd(end(nil))
+		b.high = keyspace.PrefixEnd(end(nil))
 	}
 	n := len(span.Prefix)
 	if span.Index == nil || !span.Index.Unique || n+max(len(span.From), len(span.To)) <= columns {
@@ -51,7 +52,7 @@ func spanBounds(t *schema.Table, span *program.Span) bounds {
 	b.low, _ = cut(span.From)
 	high, shorter := cut(span.To)
 	if b.high = high; shorter || span.To == nil {
-		b.high = prefixEnd(high)
+		b.high = keyspace.PrefixEnd(high)
 	}
 	return b
 }
@@ -61,11 +62,11 @@ func (b *bounds) within(x *schema.Index, t *schema.Table, row value.Value) bool 
 	if b.from == nil {
 		return true
 	}
-	full := prefixKey(spaceIndexes, x.ID)
+	full := keyspace.Prefix(keyspace.Indexes, x.ID)
 	for _, c := range x.Columns {
 		full = keys.Append(full, row.Field(c))
 	}
-	full = appendTuple(full, t.KeyOf(nil, row))
+	full = keyspace.AppendTuple(full, t.KeyOf(nil, row))
 	return bytes.Compare(full, b.from) >= 0 && bytes.Compare(full, b.to) < 0
 }
 
@@ -91,15 +92,15 @@ func (e *executor) scanIndex(t *schema.Table, b *bounds, span *program.Span, vis
 	e.parts.scan(t)
 	var rowKey []byte
 	return e.rows.ScanEntries(b.low, b.high, span.Desc, func(_, tuple []byte) (bool, error) {
-		rowKey = append(appendPrefix(rowKey[:0], spaceRows, t.ID), tuple...)
+		rowKey = append(keyspace.AppendPrefix(rowKey[:0], keyspace.Rows, t.ID), tuple...)
 		s, err := e.rows.Row(t, rowKey)
 		if err != nil {
 			return false, err
 		}
-		if s.row.IsNull() {
-			return false, fmt.Errorf("%w: an entry of an index of table %s leads to no row", errState, t.Name)
+		if s.Row.IsNull() {
+			return false, fmt.Errorf("%w: an entry of an index of table %s leads to no row", keyspace.ErrCorrupt, t.Name)
 		}
-		return !b.within(span.Index, t, s.row) || visit(s.row), nil
+		return !b.within(span.Index, t, s.Row) || visit(s.Row), nil
 	})
 }
 
@@ -115,35 +116,35 @@ func (v *View) scanStored(t *schema.Table, span *program.Span, visit func(value.
 		return nil
 	}
 	it := v.reader.NewIter(b.low, b.high)
-	start, next := Iterator.First, Iterator.Next
+	start, next := keyspace.Iterator.First, keyspace.Iterator.Next
 	if span.Desc {
-		start, next = Iterator.Last, Iterator.Prev
+		start, next = keyspace.Iterator.Last, keyspace.Iterator.Prev
 	}
 	for ok := start(it); ok; ok = next(it) {
 		row, err := v.scannedRow(t, span.Index, it.Value())
 		if err != nil {
-			return closeWith(it, err)
+			return keyspace.Close(it, err)
 		}
 		if b.within(span.Index, t, row) && !visit(row) {
 			break
 		}
 	}
-	return closeWith(it, it.Err())
+	return keyspace.Close(it, it.Err())
 }
 
 // scannedRow decodes a stored row or, with an index, reads the row that an entry leads to.
 func (v *View) scannedRow(t *schema.Table, x *schema.Index, raw []byte) (value.Value, error) {
 	if x == nil {
-		row, _, err := decodeRow(raw, t)
+		row, _, err := keyspace.DecodeRow(raw, t)
 		if err != nil {
 			return row, fmt.Errorf("row of table %s is damaged: %w", t.Name, err)
 		}
 		return row, nil
 	}
-	v.key = append(appendPrefix(v.key[:0], spaceRows, t.ID), raw...)
-	row, _, err := readRow(v.reader, t, v.key, &v.buf)
+	v.key = append(keyspace.AppendPrefix(v.key[:0], keyspace.Rows, t.ID), raw...)
+	row, _, err := keyspace.ReadRow(v.reader, t, v.key, &v.buf)
 	if err == nil && row.IsNull() {
-		err = fmt.Errorf("%w: an entry of an index of table %s leads to no row", errState, t.Name)
+		err = fmt.Errorf("%w: an entry of an index of table %s leads to no row", keyspace.ErrCorrupt, t.Name)
 	}
 	return row, err
 }

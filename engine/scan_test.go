@@ -183,7 +183,7 @@ func TestScansOfMuchThatIsNotWanted(t *testing.T) {
 	began := time.Now()
 	each("fill")
 	filled := time.Since(began)
-	s.rows.drop() // empty the cache, as after a restart
+	s.rows.Drop() // empty the cache, as after a restart
 	quick := func(doc string) {
 		t.Helper()
 		start := time.Now()

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -127,7 +128,7 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	deleteTopics(m.batch, what.DroppedTopics)
 	m.expireDrops()
 	m.storeSchema(next)
-	m.rows.drop()
+	m.rows.Drop()
 	m.adaptSubjects(old)
 	m.chain([]byte("schema"), next.Doc.Canonical())
 }
@@ -151,26 +152,26 @@ func (s *ChangeStatus) Sentence() string {
 
 // storeSchema writes the document and its layout.
 func (m *Machine) storeSchema(next *program.Compiled) {
-	m.batch.Set(schemaKey(), next.Doc.Canonical())
-	m.batch.Set(layoutKey(), next.Layout.AppendBinary(nil))
+	m.batch.Set(keyspace.SchemaKey(), next.Doc.Canonical())
+	m.batch.Set(keyspace.LayoutKey(), next.Layout.AppendBinary(nil))
 }
 
 // loadSchema compiles the schema of a store or snapshot; nil if version is 0.
-func loadSchema(r Reader, version uint64, env *lang.Env) (*program.Compiled, error) {
-	return loadSchemaFrom(r, schemaKey(), layoutKey(), version, env)
+func loadSchema(r keyspace.Reader, version uint64, env *lang.Env) (*program.Compiled, error) {
+	return loadSchemaFrom(r, keyspace.SchemaKey(), keyspace.LayoutKey(), version, env)
 }
 
-func loadSchemaFrom(r Reader, docAt, layoutAt []byte, version uint64, env *lang.Env) (*program.Compiled, error) {
+func loadSchemaFrom(r keyspace.Reader, docAt, layoutAt []byte, version uint64, env *lang.Env) (*program.Compiled, error) {
 	if version == 0 {
 		return nil, nil
 	}
 	doc, ok, err := r.Get(docAt, nil)
 	if err != nil || !ok {
-		return nil, errors.Join(err, missing(ok, "schema document"))
+		return nil, errors.Join(err, keyspace.Missing(ok, "schema document"))
 	}
 	layout, ok, err := r.Get(layoutAt, nil)
 	if err != nil || !ok {
-		return nil, errors.Join(err, missing(ok, "schema layout"))
+		return nil, errors.Join(err, keyspace.Missing(ok, "schema layout"))
 	}
 	c, err := program.Load(doc, layout, env)
 	if err != nil {
@@ -178,13 +179,6 @@ func loadSchemaFrom(r Reader, docAt, layoutAt []byte, version uint64, env *lang.
 	}
 	c.Version = version
 	return c, nil
-}
-
-func missing(ok bool, what string) error {
-	if ok {
-		return nil
-	}
-	return fmt.Errorf("%w: the %s is missing", errState, what)
 }
 
 func joinProblems(problems []schema.Problem) string {

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 )
 
@@ -35,7 +36,7 @@ type Cores struct {
 // again. So neither the number of cores nor their timing affects any result.
 type speculation struct {
 	Cores
-	base    *overlay
+	base    *overlay.Overlay
 	workers []*executor // one for each core; the first runs on the goroutine that calls Apply
 	guesses []guess     // parallel to the items of the entry; empty if nothing was speculated
 
@@ -60,7 +61,7 @@ type guess struct {
 	written   int
 	messages  int
 	emitted   []byte
-	footprint footprint
+	footprint overlay.Footprint
 }
 
 // init creates an executor for each core.
@@ -83,7 +84,7 @@ func (a *speculation) init(c Cores, m *Machine) {
 // speculate reads the entry's rows and executes its items before their turn, as far as
 // that is worthwhile.
 func (m *Machine) speculate(b *entry.Batch, wanted bool) error {
-	m.rows.release()
+	m.rows.Release()
 	m.prefetch(b)
 	a := &m.speculation
 	if len(a.workers) == 0 || len(m.items) < a.From || b.SchemaVersion != m.schema || m.compiled == nil || m.trace != nil || m.fault != nil {
@@ -155,18 +156,18 @@ func (e *executor) guess(g *guess, c *program.Compiled, b *entry.Batch, it *entr
 	if !ok || prog.Scans || prog.ImportsInto() != nil || prog.Operation != nil || prog.UsesTopics() || prog.UsesTimers {
 		return
 	}
-	e.rows.beginForked()
+	e.rows.BeginForked()
 	e.revision, e.written = g.revision, 0
 	o, err := e.attempt(b, it, prog, params, nowMillis, wanted)
-	g.footprint = e.rows.takeFootprint()
+	g.footprint = e.rows.TakeFootprint()
 	g.cost, g.written = e.meter.Used, e.written
 	if err != nil {
 		return // the error recurs in the item's turn, and is reported there
 	}
 	if !wanted {
-		o.Result = e.arena.keep(o.Result)
+		o.Result = e.arena.Keep(o.Result)
 	}
-	g.outcome, g.messages, g.emitted = o, e.emitted.Len(), e.arena.keep(e.emitted.Encoded())
+	g.outcome, g.messages, g.emitted = o, e.emitted.Len(), e.arena.Keep(e.emitted.Encoded())
 	g.done = true
 }
 
@@ -176,14 +177,14 @@ func (m *Machine) adoptGuess(g *guess) (o outcome.Outcome, done bool) {
 		return o, false
 	}
 	m.speculation.tried++
-	if same := m.rows.readsAreCurrent(&g.footprint); !same || !g.done || g.revision != m.revision+1 {
+	if same := m.rows.ReadsAreCurrent(&g.footprint); !same || !g.done || g.revision != m.revision+1 {
 		return o, false
 	}
 	m.speculation.taken++
 	m.revision++
-	m.rows.begin()
-	m.rows.reapply(&g.footprint)
-	m.emitted.reset()
+	m.rows.Begin()
+	m.rows.Reapply(&g.footprint)
+	m.emitted.Reset()
 	m.emitted.AddEncoded(g.messages, g.emitted)
 	m.meter.Used = g.cost
 	m.written += g.written
@@ -207,7 +208,7 @@ func (a *speculation) end() {
 	clear(a.guesses)
 	a.guesses = a.guesses[:0]
 	for _, e := range a.workers {
-		e.rows.releaseFork()
+		e.rows.ReleaseFork()
 	}
 	if tried, taken := a.tried-a.last[0], a.taken-a.last[1]; 2*taken < tried {
 		a.pause = min(2*a.pause+1, speculationPause)
@@ -224,6 +225,6 @@ func (m *Machine) Speculated() (tried, taken uint64) { return m.speculation.trie
 // reset is called at a commit, when nothing refers to the guesses' memory any more.
 func (a *speculation) reset() {
 	for _, e := range a.workers {
-		e.arena.reset()
+		e.arena.Reset()
 	}
 }

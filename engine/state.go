@@ -2,12 +2,12 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/keys"
+	"lockstep/engine/keyspace"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
-	"lockstep/engine/rows"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -20,26 +20,26 @@ func (e *executor) Revision() int64 { return int64(e.revision) }
 // Get returns a row as the present item sees it, null if there is none.
 func (e *executor) Get(t *schema.Table, key []value.Value) (value.Value, error) {
 	s, err := e.slot(t, key)
-	if err != nil || s == nil || e.expired(t, s.row) {
+	if err != nil || s == nil || e.expired(t, s.Row) {
 		return value.Value{}, err
 	}
-	return s.row, nil
+	return s.Row, nil
 }
 
 // LastWriter returns the revision that wrote the row before the present item; 0 if there
 // was no row.
 func (e *executor) LastWriter(t *schema.Table, key []value.Value) (int64, error) {
 	s, err := e.slot(t, key)
-	if err != nil || s == nil || !e.rows.Wrote(s) && e.expired(t, s.row) {
+	if err != nil || s == nil || !e.rows.Wrote(s) && e.expired(t, s.Row) {
 		return 0, err
 	}
-	return t.RowRevision(e.rows.lastWriter(s)), nil
+	return t.RowRevision(e.rows.LastWriter(s)), nil
 }
 
 // slot finds or reads a row. It returns nil if the key is longer than any stored one.
-func (e *executor) slot(t *schema.Table, key []value.Value) (*slot, error) {
-	e.probe = appendRowKey(e.probe[:0], t, key)
-	if len(e.probe) > maxRowKey {
+func (e *executor) slot(t *schema.Table, key []value.Value) (*overlay.Slot, error) {
+	e.probe = keyspace.AppendRowKey(e.probe[:0], t, key)
+	if len(e.probe) > keyspace.MaxRowKey {
 		return nil, nil
 	}
 	e.parts.read(participant.OnRow, e.probe)
@@ -57,7 +57,7 @@ func (e *executor) Put(t *schema.Table, key []value.Value, row, old value.Value)
 	}
 	if len(t.Indexes) > 0 {
 		before := e.savepoint()
-		if e.expired(t, s.row) {
+		if e.expired(t, s.Row) {
 			e.removeExpired(t, s)
 		}
 		if abort, err := e.putIndexes(t, key, row, old); abort != nil || err != nil {
@@ -68,15 +68,15 @@ func (e *executor) Put(t *schema.Table, key []value.Value, row, old value.Value)
 			return nil, err
 		}
 	}
-	e.scratch = appendRow(e.scratch[:0], t, e.revision, row)
+	e.scratch = keyspace.AppendRow(e.scratch[:0], t, e.revision, row)
 	stored := e.scratch
 	if columns := e.dropped.columns[t.ID]; len(columns) > 0 {
-		if stored, err = e.keepDropped(stored, s.enc, columns); err != nil {
+		if stored, err = e.keepDropped(stored, s.Stored, columns); err != nil {
 			return nil, fmt.Errorf("row of table %s is damaged: %w", t.Name, err)
 		}
 	}
-	e.written += len(s.key) + len(stored)
-	e.rows.write(s, row, e.revision, e.rows.keepEncoded(stored))
+	e.written += len(s.Key) + len(stored)
+	e.rows.Write(s, row, e.revision, e.rows.Keep(stored))
 	return nil, nil
 }
 
@@ -87,13 +87,13 @@ func (e *executor) Delete(t *schema.Table, key []value.Value, old value.Value) e
 		return err
 	}
 	e.removeIndexes(t, key, old)
-	e.rows.write(s, value.Value{}, 0, nil)
+	e.rows.Write(s, value.Value{}, 0, nil)
 	return nil
 }
 
 func (e *executor) removeIndexes(t *schema.Table, key []value.Value, old value.Value) {
 	for _, x := range t.Indexes {
-		e.rows.writeIndex(appendIndexKey(nil, x, key, old), nil)
+		e.rows.SetEntry(keyspace.AppendIndexKey(nil, x, key, old), nil)
 	}
 }
 
@@ -103,13 +103,13 @@ func (e *executor) putIndexes(t *schema.Table, key []value.Value, row, old value
 		if !old.IsNull() && sameColumns(x, row, old) {
 			continue
 		}
-		to := appendIndexKey(nil, x, key, row)
-		if len(to) > maxIndexKey {
+		to := keyspace.AppendIndexKey(nil, x, key, row)
+		if len(to) > keyspace.MaxIndexKey {
 			return &program.Abort{Code: "cost_exceeded", Message: fmt.Sprintf("an entry of index %s.%s is longer than %d bytes", t.Name, x.Name, keys.MaxKey), Columns: t.Names(x.Columns)}, nil
 		}
-		if x.Unique && !hasNull(x, row) {
+		if x.Unique && !keyspace.HasNull(x, row) {
 			e.parts.read(participant.OnUnique, to)
-			holder, err := e.rows.lookupIndex(to)
+			holder, err := e.rows.Entry(to)
 			free := holder == nil
 			if err == nil && !free {
 				free, err = e.freeUnique(t, holder)
@@ -122,44 +122,12 @@ func (e *executor) putIndexes(t *schema.Table, key []value.Value, row, old value
 			}
 		}
 		if !old.IsNull() {
-			e.rows.writeIndex(appendIndexKey(nil, x, key, old), nil)
+			e.rows.SetEntry(keyspace.AppendIndexKey(nil, x, key, old), nil)
 		}
-		e.rows.writeIndex(to, appendTuple([]byte{}, key))
+		e.rows.SetEntry(to, keyspace.AppendTuple([]byte{}, key))
 		e.written += 2 * len(to)
 	}
 	return nil, nil
-}
-
-// The longest keys in the store: for rows, and for index entries, which have the columns
-// and the row's key. Each includes its prefix.
-const (
-	maxRowKey   = prefixBytes + keys.MaxKey
-	maxIndexKey = prefixBytes + 2*keys.MaxKey
-)
-
-// appendRowKey appends the key of a row in the store.
-func appendRowKey(dst []byte, t *schema.Table, key []value.Value) []byte {
-	return appendTuple(appendPrefix(dst, spaceRows, t.ID), key)
-}
-
-// appendIndexKey appends the key of a row's index entry. It has the index's columns, and
-// the row's key unless the columns must be unique.
-func appendIndexKey(dst []byte, x *schema.Index, key []value.Value, row value.Value) []byte {
-	dst = appendPrefix(dst, spaceIndexes, x.ID)
-	for _, c := range x.Columns {
-		dst = keys.Append(dst, row.Field(c))
-	}
-	if x.Unique && !hasNull(x, row) {
-		return dst
-	}
-	return appendTuple(dst, key)
-}
-
-func appendTuple(dst []byte, key []value.Value) []byte {
-	for i := range key {
-		dst = keys.Append(dst, key[i])
-	}
-	return dst
 }
 
 func sameColumns(x *schema.Index, a, b value.Value) bool {
@@ -170,64 +138,4 @@ func sameColumns(x *schema.Index, a, b value.Value) bool {
 		}
 	}
 	return true
-}
-
-func hasNull(x *schema.Index, row value.Value) bool {
-	for _, c := range x.Columns {
-		if row.Field(c).IsNull() {
-			return true
-		}
-	}
-	return false
-}
-
-// appendRow appends a row as it is stored.
-func appendRow(dst []byte, t *schema.Table, revision uint64, row value.Value) []byte {
-	var few [16]value.Value
-	vals := few[:0]
-	for _, c := range t.Stored {
-		vals = append(vals, row.Field(c))
-	}
-	return rows.Append(dst, revision, t.StoredIDs, vals)
-}
-
-// decodeRow reads a stored row. It also returns the revision that wrote it, which the feed needs, and
-// which may be earlier than its _revision.
-func decodeRow(raw []byte, t *schema.Table) (value.Value, uint64, error) {
-	return decodeRowIn(nil, raw, t)
-}
-
-func decodeRowIn(memory *value.Arena, raw []byte, t *schema.Table) (value.Value, uint64, error) {
-	var few [16]value.Value
-	vals := slices.Grow(few[:0], len(t.Stored))[:len(t.Stored)]
-	rev, err := rows.Decode(raw, t.StoredIDs, t.Fills, vals)
-	if err != nil {
-		return value.Value{}, 0, err
-	}
-	var room [16]value.Value
-	fields := slices.Grow(room[:0], len(t.Columns)+1)[:len(t.Columns)+1]
-	for i, c := range t.Stored {
-		fields[c] = vals[i]
-	}
-	for _, c := range t.Ints {
-		if fields[c].Kind() == value.Int {
-			fields[c] = value.OfInt(fields[c].Int())
-		}
-	}
-	fields[t.RevisionIndex()] = value.OfInt(t.RowRevision(rev))
-	return memory.Object(t.RowType.Shape, fields), rev, nil
-}
-
-// readRow reads a row by its key in the store, null if there is none.
-func readRow(r Reader, t *schema.Table, key []byte, buf *[]byte) (value.Value, uint64, error) {
-	raw, ok, err := r.Get(key, (*buf)[:0])
-	if err != nil || !ok {
-		return value.Value{}, 0, err
-	}
-	*buf = raw
-	row, rev, err := decodeRow(raw, t)
-	if err != nil {
-		return value.Value{}, 0, fmt.Errorf("row of table %s is damaged: %w", t.Name, err)
-	}
-	return row, rev, nil
 }

@@ -134,7 +134,7 @@ func (m *Machine) eachSubject(hook func(*subject) func(*Machine) error) error {
 
 // adaptSubjects is called when the present schema has replaced old, which is nil at first.
 func (m *Machine) adaptSubjects(old *program.Compiled) {
-	m.rows.begin()
+	m.rows.Begin()
 	if old != nil && m.format >= FormatGuards && m.err == nil {
 		m.err = m.moveRuns(old)
 	}

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"lockstep/engine/keyspace"
 )
 
 func TestEveryDeclaredOperationHasASubject(t *testing.T) {
@@ -22,10 +24,10 @@ func TestEveryDeclaredOperationHasASubject(t *testing.T) {
 
 // The running digest takes only records above spacePacked, and bulkSpaces relies on the order.
 func TestSubjectsHaveKeySpacesOfTheirOwn(t *testing.T) {
-	owners, lastBulk := map[byte]string{}, byte(spaceTopics)
+	owners, lastBulk := map[byte]string{}, byte(keyspace.Topics)
 	for _, s := range subjects() {
 		for _, space := range s.spaces {
-			if space <= spacePacked || space >= spaceEnd || owners[space] != "" {
+			if space <= keyspace.Packed || space >= keyspace.End || owners[space] != "" {
 				t.Errorf("%s has the key space %#x, which is not free", s.name, space)
 			}
 			owners[space] = s.name

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/record"
@@ -110,7 +111,7 @@ func longestUnassigned(list []Task) int {
 	return at
 }
 
-func taskKey(name string) []byte { return append([]byte{spaceTasks}, name...) }
+func taskKey(name string) []byte { return append([]byte{keyspace.Tasks}, name...) }
 
 // applyAssign assigns a task, or revokes it from its holder. The assignment must have the
 // group's next epoch. So if two supervisors decide concurrently, only the first succeeds.
@@ -178,15 +179,15 @@ func (m *Machine) fillTasks() {
 }
 
 func (m *Machine) loadTasks() error {
-	it := m.store.NewIter([]byte{spaceTasks}, []byte{spaceTasks + 1})
+	it := m.store.NewIter([]byte{keyspace.Tasks}, []byte{keyspace.Tasks + 1})
 	for ok := it.First(); ok; ok = it.Next() {
 		t, err := decodeTask(string(it.Key()[1:]), it.Value())
 		if err != nil {
-			return closeWith(it, err)
+			return keyspace.Close(it, err)
 		}
 		m.tasks.list = append(m.tasks.list, t)
 	}
-	return closeWith(it, it.Err())
+	return keyspace.Close(it, it.Err())
 }
 
 // tasksFormat is the first byte of a task's record.
@@ -217,7 +218,7 @@ func decodeTask(name string, raw []byte) (Task, error) {
 		})
 	}
 	if err := endRecord(&d, "task "+name); err != nil || len(t.History) == 0 {
-		return Task{}, errors.Join(err, missing(len(t.History) > 0, "assignment of task "+name))
+		return Task{}, errors.Join(err, keyspace.Missing(len(t.History) > 0, "assignment of task "+name))
 	}
 	t.Assignment = t.History[0]
 	t.History = t.History[1:]

@@ -3,6 +3,8 @@ package engine
 import (
 	"errors"
 
+	"lockstep/engine/dedup"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
@@ -16,7 +18,7 @@ const readingMillis = 60 * 60 * 1000
 
 func topicSubject() subject {
 	return subject{
-		name: "topic", since: FormatServices, spaces: []byte{spaceMessages, spaceTopics}, guarded: true,
+		name: "topic", since: FormatServices, spaces: []byte{keyspace.Messages, keyspace.Topics}, guarded: true,
 		// A worker gives up if it can't extend its lease, and a longer lease changes nothing that a cut needs.
 		passesMarks: func(operation string) bool { return operation == "topic.extend" },
 		run: func(m *Machine, c *opCall) (value.Value, *program.Abort, error) {
@@ -59,12 +61,12 @@ func topicSubject() subject {
 }
 
 // topicEnvAt describes the group's state to package topic.
-func topicEnvAt(pos Position, r *retention, c *program.Compiled, groupStart uint64) topic.Env {
+func topicEnvAt(pos Position, r *dedup.Retention, c *program.Compiled, groupStart uint64) topic.Env {
 	return topic.Env{
-		Schema: c, MessageSpace: spaceMessages, StateSpace: spaceTopics,
+		Schema: c, MessageSpace: keyspace.Messages, StateSpace: keyspace.Topics,
 		Guards: pos.Format >= FormatGuards, Recreated: groupStart > 0,
 		Revision: pos.Revision, Incarnation: pos.Incarnation,
-		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.Clock(), KeepIDsMillis: r.span(),
+		NowMillis: pos.NowMillis, StampMillis: pos.StampMillis, ClockMillis: r.Clock(), KeepIDsMillis: r.Span(),
 	}
 }
 
@@ -125,11 +127,11 @@ func (e *executor) chargeStep(cost uint64, err error) (*program.Abort, error) {
 
 // deleteTopics deletes the messages and consumers of dropped topics. The overlay has none of
 // them, because a commit precedes every schema change.
-func deleteTopics(b Batch, ids []uint32) {
+func deleteTopics(b keyspace.Batch, ids []uint32) {
 	for _, id := range ids {
-		for _, space := range []byte{spaceMessages, spaceTopics} {
-			start := prefixKey(space, id)
-			b.DeleteRange(start, prefixEnd(start))
+		for _, space := range []byte{keyspace.Messages, keyspace.Topics} {
+			start := keyspace.Prefix(space, id)
+			b.DeleteRange(start, keyspace.PrefixEnd(start))
 		}
 	}
 }

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 
+	"lockstep/engine/dedup"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/keys"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -16,13 +19,13 @@ import (
 // View reads a replica's state at one revision. It sees no uncommitted and no partial
 // changes. It is not safe for concurrent use.
 type View struct {
-	reader    Reader
+	reader    keyspace.Reader
 	pos       Position
-	retention retention
-	feed      Extent
-	feedKept  feedRetention
+	retention dedup.Retention
+	feed      feed.Extent
+	feedKept  feed.Retention
 	compiled  *program.Compiled
-	index     *OutcomeIndex // may be nil
+	index     *dedup.Index // may be nil
 	buf       []byte
 	key       []byte
 	guard     func(program.State) program.State // nil: no rows are hidden
@@ -40,9 +43,9 @@ const (
 
 // OpenView opens a snapshot. It uses the present schema if the snapshot has the same
 // version, and otherwise compiles the snapshot's own.
-func OpenView(r Reader, present *program.Compiled, env *lang.Env) (*View, error) {
+func OpenView(r keyspace.Reader, present *program.Compiled, env *lang.Env) (*View, error) {
 	m := Machine{store: &asyncStore{Store: readOnlyStore{r}}}
-	raw, ok, err := r.Get(stateKey(), nil)
+	raw, ok, err := r.Get(keyspace.StateKey(), nil)
 	if err == nil && ok {
 		err = m.decodeState(raw)
 	}
@@ -50,7 +53,7 @@ func OpenView(r Reader, present *program.Compiled, env *lang.Env) (*View, error)
 		return nil, fmt.Errorf("open a view: %w", err)
 	}
 	v := &View{reader: r, pos: m.Position(), retention: m.retention, feedKept: m.feedKept}
-	if v.feed, err = LoadExtent(r); err != nil {
+	if v.feed, err = feed.LoadExtent(r); err != nil {
 		return nil, fmt.Errorf("open a view: %w", err)
 	}
 	v.pos.Feed = v.feed.On
@@ -73,9 +76,9 @@ func (v *View) Clone() *View {
 }
 
 // readOnlyStore lets a Machine decode the state of a Reader.
-type readOnlyStore struct{ Reader }
+type readOnlyStore struct{ keyspace.Reader }
 
-func (readOnlyStore) NewBatch() Batch { return nil }
+func (readOnlyStore) NewBatch() keyspace.Batch { return nil }
 
 // Change returns the schema change in progress with its document; nil if there is none.
 func (v *View) Change() (*ChangeStatus, []byte, error) {
@@ -85,7 +88,7 @@ func (v *View) Change() (*ChangeStatus, []byte, error) {
 	}
 	doc, ok, err := v.reader.Get(changeDocKey(), nil)
 	if err != nil || !ok {
-		return nil, nil, errors.Join(err, missing(ok, "document of a schema change under way"))
+		return nil, nil, errors.Join(err, keyspace.Missing(ok, "document of a schema change under way"))
 	}
 	s := p.status()
 	return &s, doc, nil
@@ -96,18 +99,18 @@ func (v *View) Change() (*ChangeStatus, []byte, error) {
 func (v *View) ChangeEnds() (begun uint64, ends []ChangeEnd, err error) { return loadEnds(v.reader) }
 
 // CountRows counts the rows of the tables with these numbers.
-func CountRows(r Reader, tables []uint32, stop <-chan struct{}) (uint64, error) {
+func CountRows(r keyspace.Reader, tables []uint32, stop <-chan struct{}) (uint64, error) {
 	n := uint64(0)
 	const checkEvery = 1024
 	for _, id := range tables {
-		start := prefixKey(spaceRows, id)
-		it := r.NewIter(start, prefixEnd(start))
+		start := keyspace.Prefix(keyspace.Rows, id)
+		it := r.NewIter(start, keyspace.PrefixEnd(start))
 		for ok := it.First(); ok; ok = it.Next() {
 			if n++; n%checkEvery == 0 && stopped(stop) {
-				return n, closeWith(it, ErrStopped)
+				return n, keyspace.Close(it, ErrStopped)
 			}
 		}
-		if err := closeWith(it, it.Err()); err != nil {
+		if err := keyspace.Close(it, it.Err()); err != nil {
 			return n, err
 		}
 	}
@@ -134,12 +137,12 @@ func (v *View) Compiled() *program.Compiled { return v.compiled }
 
 // Outcome finds the recorded outcome of a transaction.
 func (v *View) Outcome(id entry.ID) (outcome.Outcome, bool, error) {
-	return FindStored(v.reader, &v.retention, v.pos.Revision, v.index, id)
+	return dedup.FindStored(v.reader, &v.retention, v.pos.Revision, v.index, id)
 }
 
 // Given reports whether a router has certainly used an id: its session has executed a
 // transaction with this counter or a later one.
-func (v *View) Given(id entry.ID) (bool, error) { return Given(v.reader, id) }
+func (v *View) Given(id entry.ID) (bool, error) { return dedup.Given(v.reader, id) }
 
 // ErrNoTable reports that the schema has no such table.
 var ErrNoTable = errors.New("the schema has no such table")
@@ -180,11 +183,11 @@ func (v *View) table(name string) (*schema.Table, error) {
 
 // View implements program.State for queries.
 func (v *View) Get(t *schema.Table, key []value.Value) (value.Value, error) {
-	v.key = appendRowKey(v.key[:0], t, key)
-	if len(v.key) > maxRowKey {
+	v.key = keyspace.AppendRowKey(v.key[:0], t, key)
+	if len(v.key) > keyspace.MaxRowKey {
 		return value.Value{}, nil
 	}
-	row, _, err := readRow(v.reader, t, v.key, &v.buf)
+	row, _, err := keyspace.ReadRow(v.reader, t, v.key, &v.buf)
 	if expired, err := v.expired(t, row); expired {
 		return value.Value{}, err
 	}
@@ -271,8 +274,8 @@ func clip(s string) string {
 }
 
 // OutcomeIndex returns the index for View.UseIndex.
-func (m *Machine) OutcomeIndex() *OutcomeIndex { return m.outcomes.Index() }
+func (m *Machine) OutcomeIndex() *dedup.Index { return m.outcomes.Index() }
 
 // UseIndex speeds up Outcome with the index of the Machine that wrote the view's state.
 // Without it, each look-up reads all of the latest outcomes.
-func (v *View) UseIndex(x *OutcomeIndex) { v.index = x }
+func (v *View) UseIndex(x *dedup.Index) { v.index = x }

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/engine/dedup"
 	"lockstep/engine/keys"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
+	"lockstep/engine/overlay"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
@@ -36,15 +39,15 @@ type watch struct {
 	look    *schema.Look
 	present *schema.Table
 	frame   lang.Frame
-	meter   lang.Meter  // for checks
-	entries uint64      // cost of index entries, which is not in meter
-	filters []keyFilter // parallel to the new indexes; they avoid most look-ups in unique ones
+	meter   lang.Meter     // for checks
+	entries uint64         // cost of index entries, which is not in meter
+	filters []dedup.Filter // parallel to the new indexes; they avoid most look-ups in unique ones
 	converter
 }
 
 func newWatch(look *schema.Look, present *schema.Table) *watch {
 	w := &watch{look: look, present: present}
-	w.filters = make([]keyFilter, len(look.Indexes))
+	w.filters = make([]dedup.Filter, len(look.Indexes))
 	w.frame = lang.Frame{Slots: make([]value.Value, schema.FirstSlot), Meter: &w.meter, Tx: &lang.Tx{}}
 	return w
 }
@@ -56,7 +59,7 @@ func (w *watch) sameValues(x *schema.Index, key, holder string) *Violation {
 
 // tooLong is the violation by an index entry that is too long; nil if it is not.
 func (w *watch) tooLong(x *schema.Index, tuple []value.Value, entry []byte) *Violation {
-	if len(entry) <= maxIndexKey {
+	if len(entry) <= keyspace.MaxIndexKey {
 		return nil
 	}
 	return w.violation("indexes."+x.Name, keyText(tuple), "has an entry of more than %d bytes", keys.MaxKey)
@@ -115,11 +118,11 @@ func (m *Machine) watchItem() error {
 	}
 	limit, converting := uint64(program.CostLimit), uint64(0)
 	for pass := range 2 {
-		changes := m.rows.Changes(Mark{})
+		changes := m.rows.Changes(overlay.Mark{})
 		for i := range changes {
 			u := &changes[i]
-			w := c.watches[keyTable(u.at.key)]
-			if w == nil || !u.first {
+			w := c.watches[keyspace.NumberOf(u.Slot.Key)]
+			if w == nil || !u.First {
 				continue // the change does not concern this table, or the item changed the row earlier
 			}
 			w.meter, w.entries, w.cost = lang.Meter{Limit: limit}, 0, 0
@@ -127,7 +130,7 @@ func (m *Machine) watchItem() error {
 			if pass == 0 {
 				err = m.watchBefore(w, u)
 			} else {
-				err = m.watchAfter(c, w, u.at)
+				err = m.watchAfter(c, w, u.Slot)
 			}
 			if err != nil || c.phase == PhaseFailed {
 				return err
@@ -148,29 +151,29 @@ func (m *Machine) watchItem() error {
 
 // watchBefore removes the index entries of the old row. This happens for all rows before
 // any entry is added, because two rows may exchange their values.
-func (m *Machine) watchBefore(w *watch, u *undo) error {
-	if u.row.IsNull() || len(w.look.Indexes) == 0 {
+func (m *Machine) watchBefore(w *watch, u *overlay.Change) error {
+	if u.Old.IsNull() || len(w.look.Indexes) == 0 {
 		return nil
 	}
-	before, err := w.carried(u.enc)
+	before, err := w.carried(u.OldStored)
 	if err != nil || before.failed != nil {
 		return err // a row that can't be converted has no entries
 	}
 	var after nextRow
-	if !u.at.row.IsNull() {
-		if after, err = w.carried(u.at.enc); err != nil {
+	if !u.Slot.Row.IsNull() {
+		if after, err = w.carried(u.Slot.Stored); err != nil {
 			return err
 		}
 	}
 	row := before.row
 	tuple := w.look.Table.KeyOf(nil, row)
-	own := appendTuple(nil, tuple)
+	own := keyspace.AppendTuple(nil, tuple)
 	for i, x := range w.look.Indexes {
 		if !after.row.IsNull() && sameColumns(x, row, after.row) {
 			continue
 		}
-		k := appendIndexKey(nil, x, tuple, row)
-		if x.Unique && !hasNull(x, row) {
+		k := keyspace.AppendIndexKey(nil, x, tuple, row)
+		if x.Unique && !keyspace.HasNull(x, row) {
 			// The entry may belong to another row, because this one may not be in the
 			// index yet.
 			holder, err := m.holder(w, i, k)
@@ -181,8 +184,8 @@ func (m *Machine) watchBefore(w *watch, u *undo) error {
 				continue
 			}
 		}
-		if len(k) <= maxIndexKey {
-			m.rows.writeIndex(k, nil)
+		if len(k) <= keyspace.MaxIndexKey {
+			m.rows.SetEntry(k, nil)
 			m.written += len(k)
 		}
 	}
@@ -190,21 +193,21 @@ func (m *Machine) watchBefore(w *watch, u *undo) error {
 }
 
 // watchAfter converts and checks the new row and adds its index entries.
-func (m *Machine) watchAfter(c *change, w *watch, s *slot) error {
-	if s.row.IsNull() {
+func (m *Machine) watchAfter(c *change, w *watch, s *overlay.Slot) error {
+	if s.Row.IsNull() {
 		return nil
 	}
-	next, err := w.carried(s.enc)
+	next, err := w.carried(s.Stored)
 	if err != nil {
 		return err
 	}
 	if next.stored != nil {
-		m.written += len(next.stored) - len(s.enc)
+		m.written += len(next.stored) - len(s.Stored)
 		m.rows.Restate(s, next.stored)
 	}
 	v, err := m.checkAndIndex(w, next)
 	if v != nil {
-		v.Detail += fmt.Sprintf("; revision %d wrote it", s.rev)
+		v.Detail += fmt.Sprintf("; revision %d wrote it", s.Revision)
 		c.addViolation(*v)
 		c.phase = PhaseFailed
 	}
@@ -222,14 +225,14 @@ func (m *Machine) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 	if v := w.check(tuple, row); v != nil {
 		return v, nil
 	}
-	own := appendTuple([]byte{}, tuple)
+	own := keyspace.AppendTuple([]byte{}, tuple)
 	for i, x := range w.look.Indexes {
-		k := appendIndexKey(nil, x, tuple, row)
+		k := keyspace.AppendIndexKey(nil, x, tuple, row)
 		if v := w.tooLong(x, tuple, k); v != nil {
 			return v, nil
 		}
 		w.entries += entryPutCost
-		if x.Unique && !hasNull(x, row) {
+		if x.Unique && !keyspace.HasNull(x, row) {
 			w.entries += m.change.lookupCost()
 			holder, err := m.holder(w, i, k)
 			if err != nil {
@@ -239,10 +242,10 @@ func (m *Machine) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 				return w.sameValues(x, keyText(tuple), w.holderText(holder)), nil
 			}
 		}
-		m.rows.writeIndex(k, own)
+		m.rows.SetEntry(k, own)
 		m.written += len(k) + len(own)
 		if x.Unique && m.change.rows < filteredRows {
-			w.filters[i].addOnce(hashKey(string(k)))
+			w.filters[i].AddOnce(dedup.Hash(string(k)))
 		}
 	}
 	return nil, nil
@@ -251,10 +254,10 @@ func (m *Machine) checkAndIndex(w *watch, next nextRow) (*Violation, error) {
 // holder returns the key of the row that has an entry in a new unique index, nil if there
 // is none.
 func (m *Machine) holder(w *watch, index int, k []byte) ([]byte, error) {
-	if m.change.rows < filteredRows && !w.filters[index].mayHave(hashKey(string(k))) {
+	if m.change.rows < filteredRows && !w.filters[index].MayHave(dedup.Hash(string(k))) {
 		return nil, nil
 	}
-	return m.rows.lookupIndex(k)
+	return m.rows.Entry(k)
 }
 
 // lookupCost returns the cost of a look-up in a new unique index. While there is a
@@ -267,7 +270,7 @@ func (c *change) lookupCost() uint64 {
 }
 
 // warmFilters reads index entries that were built before the replica was opened.
-func (c *change) warmFilters(r Reader) error {
+func (c *change) warmFilters(r keyspace.Reader) error {
 	for _, look := range c.what.Look {
 		w := c.watches[look.Table.ID]
 		for i, x := range look.Indexes {
@@ -275,7 +278,7 @@ func (c *change) warmFilters(r Reader) error {
 			if !x.Unique || f.Complete() {
 				continue
 			}
-			return f.Warm(r, prefixKey(spaceIndexes, x.ID), 0)
+			return f.Warm(r, keyspace.Prefix(keyspace.Indexes, x.ID), 0)
 		}
 	}
 	return nil
@@ -322,34 +325,34 @@ func (b *budget) some() bool { return b.rows > 0 && b.bytes > 0 && b.cost > 0 }
 // backfillTable continues in the present table and moves to the next one at its end.
 func (m *Machine) backfillTable(c *change, left *budget) error {
 	w := c.watches[c.what.Look[c.look].Table.ID]
-	start := prefixKey(spaceRows, w.look.Table.ID)
+	start := keyspace.Prefix(keyspace.Rows, w.look.Table.ID)
 	from := start
 	if len(c.cursor) > 0 {
 		from = append(slices.Concat(start, c.cursor), 0)
 	}
-	it := m.store.NewIter(from, prefixEnd(start))
+	it := m.store.NewIter(from, keyspace.PrefixEnd(start))
 	ok := it.First()
 	for ; ok && left.some(); ok = it.Next() {
 		before := m.written
 		w.meter, w.entries, w.cost = lang.Meter{Limit: program.CostLimit}, 0, 0
 		next, err := w.carried(it.Value())
 		if err != nil {
-			return closeWith(it, err)
+			return keyspace.Close(it, err)
 		}
 		if next.stored != nil {
-			m.rows.rewrite(it.Key(), next.stored)
+			m.rows.Rewrite(it.Key(), next.stored)
 			m.written += len(it.Key()) + len(next.stored)
 			left.cost -= rowPutCost
 		}
 		v, err := m.checkAndIndex(w, next)
 		if err != nil {
-			return closeWith(it, err)
+			return keyspace.Close(it, err)
 		}
 		if v != nil {
 			c.addViolation(*v)
 		}
 		c.rows++
-		c.cursor = append(c.cursor[:0], it.Key()[prefixBytes:]...)
+		c.cursor = append(c.cursor[:0], it.Key()[keyspace.PrefixBytes:]...)
 		left.rows--
 		left.bytes -= len(it.Value()) + m.written - before
 		left.cost -= rowLookCost + int(w.meter.Used+w.entries+w.cost)
@@ -358,5 +361,5 @@ func (m *Machine) backfillTable(c *change, left *budget) error {
 		c.look++
 		c.cursor = c.cursor[:0]
 	}
-	return closeWith(it, it.Err())
+	return keyspace.Close(it, it.Err())
 }

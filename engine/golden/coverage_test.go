@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"lockstep/engine"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -133,8 +134,8 @@ func TestTheKitchenUsesEveryStepAndType(t *testing.T) {
 // machineStore adapts a store to a machine without a partition.
 type machineStore struct{ *store.Store }
 
-func (s machineStore) NewIter(lo, hi []byte) engine.Iterator { return s.Store.NewIter(lo, hi) }
-func (s machineStore) NewBatch() engine.Batch                { return s.Store.NewBatch() }
+func (s machineStore) NewIter(lo, hi []byte) keyspace.Iterator { return s.Store.NewIter(lo, hi) }
+func (s machineStore) NewBatch() keyspace.Batch                { return s.Store.NewBatch() }
 
 // stepsThatRan counts the executed steps of a log by kind.
 func stepsThatRan(t *testing.T, log []logged) map[string]int {

@@ -7,6 +7,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/file"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
@@ -144,7 +145,7 @@ func TestTheFeedShowsASparedRowAsUpdated(t *testing.T) {
 	p.must(err)
 	defer v.Close()
 	ops := ""
-	p.must(v.Events(during, func(e *engine.Event) bool {
+	p.must(v.Events(during, func(e *feed.Event) bool {
 		for _, c := range e.Changes {
 			ops += c.Op()
 		}

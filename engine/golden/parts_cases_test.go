@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	rehearse "lockstep/engine/replay"
@@ -73,8 +74,8 @@ func TestPartsAppearAtTheirFirstDecide(t *testing.T) {
 	v, err := p.View()
 	p.must(err)
 	defer v.Close()
-	var first engine.Event
-	p.must(v.Events(prepared, func(e *engine.Event) bool { first = *e; return false }))
+	var first feed.Event
+	p.must(v.Events(prepared, func(e *feed.Event) bool { first = *e; return false }))
 	if first.Revision != d.Revision || first.ID.Key != "tx-a" || len(first.Changes) != 1 || len(first.Messages) != 1 {
 		t.Errorf("the feed has %+v", first)
 	}

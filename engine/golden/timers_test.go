@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/timer"
@@ -158,7 +159,7 @@ func (p *partGroup) mirror() (rows map[int64]int64) {
 	p.must(err)
 	defer v.Close()
 	rows = map[int64]int64{}
-	p.must(v.Events(0, func(e *engine.Event) bool {
+	p.must(v.Events(0, func(e *feed.Event) bool {
 		for _, c := range e.Changes {
 			id := c.Key[0].Int()
 			if n, known := rows[id]; known == c.Old.IsNull() || known && n != c.Old.Field(1).Int() {

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/model"
 	"lockstep/engine/outcome"
@@ -22,8 +23,8 @@ import (
 // testStore adapts a store on an in-memory disk to the machine.
 type testStore struct{ *store.Store }
 
-func (s testStore) NewIter(lo, hi []byte) engine.Iterator { return s.Store.NewIter(lo, hi) }
-func (s testStore) NewBatch() engine.Batch                { return s.Store.NewBatch() }
+func (s testStore) NewIter(lo, hi []byte) keyspace.Iterator { return s.Store.NewIter(lo, hi) }
+func (s testStore) NewBatch() keyspace.Batch                { return s.Store.NewBatch() }
 
 const session = 0x5e55
 

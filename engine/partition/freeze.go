@@ -5,6 +5,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/store"
@@ -66,7 +67,7 @@ func (p *Partition) ExecuteAt(b entry.Batch, it *entry.Item, revision uint64, no
 }
 
 // LastEmitted returns the messages of the last ExecuteAt (engine.Machine.LastEmitted).
-func (p *Partition) LastEmitted() []engine.Message {
+func (p *Partition) LastEmitted() []feed.Message {
 	p.working.Lock()
 	defer p.working.Unlock()
 	return p.machine.LastEmitted()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockstep/engine"
+	"lockstep/engine/dedup"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
@@ -100,7 +101,7 @@ type Partition struct {
 // published is the part of the machine's state that readers need.
 type published struct {
 	engine.Position
-	outcomes *engine.OutcomeIndex
+	outcomes *dedup.Index
 	compiled *program.Compiled
 	judged   engine.Judged
 	fault    *engine.Fault        // nil: the replica has not halted

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/engine"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/store"
@@ -12,7 +13,7 @@ import (
 // Rewind turns a new view into one of an earlier revision. Reads call poll during long work,
 // and end with its error. Errors are ErrPastBusy and those of engine.View.At.
 func (v *View) Rewind(revision uint64, poll func() error) error {
-	past := &pastView{of: v.of, present: v.View, poll: poll, ready: map[uint32]engine.Reader{}}
+	past := &pastView{of: v.of, present: v.View, poll: poll, ready: map[uint32]keyspace.Reader{}}
 	then, err := v.At(revision, past, v.env)
 	if err != nil {
 		return err
@@ -32,14 +33,14 @@ type pastView struct {
 	present *engine.View
 	layer   *layer
 	poll    func() error
-	ready   map[uint32]engine.Reader // results of Replaced, by table
+	ready   map[uint32]keyspace.Reader // results of Replaced, by table
 }
 
 func (p *pastView) Poll() error { return p.poll() }
 
 func (p *pastView) Schema(version uint64) *program.Compiled { return p.of.layers.schema(version) }
 
-func (p *pastView) Replaced(t *schema.Table) (engine.Reader, error) {
+func (p *pastView) Replaced(t *schema.Table) (keyspace.Reader, error) {
 	for {
 		if r, ok := p.ready[t.ID]; ok {
 			return r, nil
@@ -104,7 +105,7 @@ func (r layerReader) Get(key, dst []byte) ([]byte, bool, error) {
 	return r.temp.Get(slices.Concat(r.prefix, key), dst)
 }
 
-func (r layerReader) NewIter(lower, upper []byte) engine.Iterator {
+func (r layerReader) NewIter(lower, upper []byte) keyspace.Iterator {
 	return &layerIter{r.temp.NewIter(slices.Concat(r.prefix, lower), slices.Concat(r.prefix, upper)), r.prefix}
 }
 

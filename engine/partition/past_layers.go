@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/engine"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
 	"lockstep/engine/store"
 )
@@ -37,8 +37,8 @@ type layer struct {
 }
 
 type layerTable struct {
-	reached uint64        // the feed was read up to this revision
-	reader  engine.Reader // nil: no row was replaced
+	reached uint64          // the feed was read up to this revision
+	reader  keyspace.Reader // nil: no row was replaced
 }
 
 // layers keeps the layers of recently read revisions in one temporary store, so that the next

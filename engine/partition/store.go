@@ -1,23 +1,23 @@
 package partition
 
 import (
-	"lockstep/engine"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/store"
 )
 
 // machineStore adapts a store to the machine.
 type machineStore struct{ *store.Store }
 
-func (s machineStore) NewIter(lower, upper []byte) engine.Iterator {
+func (s machineStore) NewIter(lower, upper []byte) keyspace.Iterator {
 	return s.Store.NewIter(lower, upper)
 }
 
-func (s machineStore) NewBatch() engine.Batch { return s.Store.NewBatch() }
+func (s machineStore) NewBatch() keyspace.Batch { return s.Store.NewBatch() }
 
 // snapshotReader adapts a snapshot to views.
 type snapshotReader struct{ *store.Snapshot }
 
-func (s snapshotReader) NewIter(lower, upper []byte) engine.Iterator {
+func (s snapshotReader) NewIter(lower, upper []byte) keyspace.Iterator {
 	return s.Snapshot.NewIter(lower, upper)
 }
 

@@ -10,7 +10,7 @@ import (
 	"math"
 	"slices"
 
-	"lockstep/engine"
+	"lockstep/engine/feed"
 	"lockstep/engine/outcome"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
@@ -184,25 +184,25 @@ func listFiles(v *partition.View, failed *error) iter.Seq[listed] {
 
 // emittedSince returns the messages of the recorded transactions after a revision. They are compared
 // at once, because topics don't keep them all until the end.
-func (h *rehearsal) emittedSince(revision uint64) (map[uint64][]engine.Message, error) {
+func (h *rehearsal) emittedSince(revision uint64) (map[uint64][]feed.Message, error) {
 	v, err := h.run.recorded.View()
 	if err != nil {
 		return nil, err
 	}
 	defer v.Close()
 	list, _, err := v.Emitted(revision, math.MaxInt)
-	messages := map[uint64][]engine.Message{}
+	messages := map[uint64][]feed.Message{}
 	for _, e := range list {
 		messages[e.Revision] = e.Messages
 	}
 	return messages, err
 }
 
-func sameMessages(a, b []engine.Message) bool {
-	return slices.EqualFunc(a, b, func(a, b engine.Message) bool { return a.Topic == b.Topic && bytes.Equal(a.Value, b.Value) })
+func sameMessages(a, b []feed.Message) bool {
+	return slices.EqualFunc(a, b, func(a, b feed.Message) bool { return a.Topic == b.Topic && bytes.Equal(a.Value, b.Value) })
 }
 
-func shownMessages(list []engine.Message) json.RawMessage {
+func shownMessages(list []feed.Message) json.RawMessage {
 	all := []map[string]any{}
 	for _, m := range list {
 		all = append(all, map[string]any{"topic": m.Topic, "value": json.RawMessage(m.Value)})

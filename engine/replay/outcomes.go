@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"slices"
 
-	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
@@ -62,7 +62,7 @@ type pair struct {
 	after    *outcome.Outcome // unless there is a refusal
 	refusal  *program.Refusal // why it can't be typed against the new schema
 
-	emittedBefore, emittedAfter []engine.Message
+	emittedBefore, emittedAfter []feed.Message
 }
 
 // kind describes how the outcomes differ; empty if they are equal.

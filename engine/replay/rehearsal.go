@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/feed"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -283,7 +284,7 @@ func (h *rehearsal) items(cmd []byte) (entry.Batch, []entry.Item) {
 
 // item makes the replica execute a transaction that the recorded one has executed, and
 // compares the outcomes.
-func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *program.Compiled, emitted []engine.Message) error {
+func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *program.Compiled, emitted []feed.Message) error {
 	typed, refusal := *it, (*program.Refusal)(nil)
 	if h.holds {
 		typed, refusal = h.typer.retype(c, it)

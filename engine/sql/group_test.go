@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
@@ -21,8 +22,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 type testStore struct{ *store.Store }
 
-func (s testStore) NewIter(lo, hi []byte) engine.Iterator { return s.Store.NewIter(lo, hi) }
-func (s testStore) NewBatch() engine.Batch                { return s.Store.NewBatch() }
+func (s testStore) NewIter(lo, hi []byte) keyspace.Iterator { return s.Store.NewIter(lo, hi) }
+func (s testStore) NewBatch() keyspace.Batch                { return s.Store.NewBatch() }
 
 // group is one replica without a log.
 type group struct {

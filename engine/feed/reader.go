@@ -1,0 +1,186 @@
+package feed
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"lockstep/engine/keyspace"
+	"lockstep/engine/lang"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// Reader reads the feed of a snapshot, and gives tables and columns their present names. Records
+// have the names of their time, and the layouts of the replaced schemas have the numbers, which are never reused.
+type Reader struct {
+	store   keyspace.Reader
+	present *program.Compiled // nil: tables keep their recorded names
+	past    []ReplacedSchema
+	layouts map[int]*schema.Layout // by position in past
+	err     error
+}
+
+// maxLayouts limits the decoded layouts that a reader keeps.
+const maxLayouts = 64
+
+// ReplacedSchema names a schema whose document and layout the store still has.
+type ReplacedSchema struct {
+	Version uint64
+	Until   uint64 // the revision that replaced it
+}
+
+// NewReader returns a reader for a snapshot with its present schema and the replaced ones, oldest
+// first. Without a schema, events have the names of their time.
+func NewReader(store keyspace.Reader, present *program.Compiled, past []ReplacedSchema) *Reader {
+	return &Reader{store: store, present: present, past: past}
+}
+
+// ifNamed returns the reader if it can tell the present names, and otherwise nil.
+func (n *Reader) ifNamed() *Reader {
+	if n.present == nil {
+		return nil
+	}
+	return n
+}
+
+// index returns the position of the schema that held at a revision; len(n.past) is the present one.
+func (n *Reader) index(revision uint64) int {
+	at, _ := slices.BinarySearchFunc(n.past, revision+1, func(s ReplacedSchema, r uint64) int { return cmp.Compare(s.Until, r) })
+	return at
+}
+
+func (n *Reader) layout(at int) *schema.Layout {
+	if at == len(n.past) {
+		return &n.present.Layout
+	}
+	if n.layouts[at] == nil {
+		if n.layouts == nil || len(n.layouts) >= maxLayouts {
+			n.layouts = map[int]*schema.Layout{}
+		}
+		raw, _, readErr := n.store.Get(keyspace.PastKey(keyspace.LayoutKey(), n.past[at].Version), nil)
+		layout, err := schema.DecodeLayout(raw)
+		n.layouts[at], n.err = &layout, errors.Join(n.err, cmp.Or(readErr, err))
+	}
+	return n.layouts[at]
+}
+
+// known reports whether the schema of a revision is kept. It isn't in a group without earlier revisions.
+func (n *Reader) known(revision uint64) bool {
+	if len(n.past) > 0 {
+		return revision >= n.past[0].Version
+	}
+	return revision >= n.present.Version
+}
+
+// identify finds the number of a record's table. Unless the table was dropped, it also gives
+// it its present name, and adds the present names of its columns.
+func (n *Reader) identify(t *table, revision uint64) error {
+	then := n.index(revision)
+	t.number = n.layout(then).TableNumber(t.name)
+	present := n.present.TableByID(t.number)
+	if present == nil {
+		return n.err
+	}
+	if !n.known(revision) && !t.couldBe(present, n.present.Schema) {
+		t.number = 0
+		return n.err
+	}
+	t.name, t.renamedFrom = present.Name, present.RenamedFrom
+	var aliases []value.Alias
+	for i, field := range t.at {
+		at, ok := present.ColumnByID(t.ids[i])
+		if !ok { // a converted column has a new number
+			at, ok = present.Column(t.shape.Fields[field])
+			if ok && !n.continues(t.number, schema.ColumnLayout{Name: t.shape.Fields[field], ID: t.ids[i]}, then, &present.Columns[at]) {
+				t.replaced, ok = append(t.replaced, field), false
+			}
+		}
+		if !ok {
+			continue
+		}
+		for _, name := range [...]string{present.Columns[at].Name, present.Columns[at].RenamedFrom} {
+			_, taken := t.shape.Index(name)
+			if name != "" && !taken && !slices.ContainsFunc(aliases, func(a value.Alias) bool { return a.Name == name }) {
+				aliases = append(aliases, value.Alias{Name: name, Field: field})
+			}
+		}
+	}
+	if aliases != nil {
+		t.shape = value.NewShape(t.name, t.shape.Fields, aliases...)
+	}
+	return n.err
+}
+
+// continues reports whether a present column is the converted form of a column of an earlier schema.
+func (n *Reader) continues(table uint32, c schema.ColumnLayout, then int, present *schema.Column) bool {
+	if n.present.Language < lang.EvolutionVersion {
+		return false
+	}
+	for at := then; at <= len(n.past); at++ {
+		t := n.layout(at).TableByID(table)
+		if t == nil {
+			continue // the table is restored later
+		}
+		next := t.Successor(&c)
+		if next == nil { // dropped, or renamed and converted at once
+			c.Name = cmp.Or(renamedTo(present, c.Name), c.Name)
+			if next = t.Successor(&c); next == nil {
+				return false
+			}
+		}
+		c = *next
+	}
+	return c.ID == present.ID
+}
+
+// renamedTo returns the name of a column if it has an old name, and otherwise "".
+func renamedTo(c *schema.Column, old string) string {
+	if c.RenamedFrom == old {
+		return c.Name
+	}
+	return ""
+}
+
+// couldBe reports whether a record of an unknown schema may describe a present table. The numbers of
+// a table's columns stay, so a namesake with other columns is recognized.
+func (t *table) couldBe(present *schema.Table, s *schema.Schema) bool {
+	for i, field := range t.at {
+		at, kept := present.ColumnByID(t.ids[i])
+		switch {
+		case t.ids[i] >= s.NextColumn(present.ID), slices.Contains(t.key, field) != (kept && present.IsKey(at)):
+			return false
+		case kept && s.Language < lang.EvolutionVersion && present.Columns[at].Name != t.shape.Fields[field]:
+			return false
+		}
+	}
+	return true
+}
+
+// identifyTopics finds the numbers of the topics that were declared when the messages were emitted.
+func (n *Reader) identifyTopics(e *Event) error {
+	for i := range e.Messages {
+		e.Messages[i].Number = n.layout(n.index(e.Revision)).TopicNumber(e.Messages[i].Topic)
+	}
+	return n.err
+}
+
+// is reports whether a record's table is a table of any version of the schema.
+func (t *table) is(other *schema.Table) bool {
+	if t.number != 0 {
+		return t.number == other.ID
+	}
+	return t.name == other.Name
+}
+
+// LastNamesake returns the revision that replaced the last schema in which a present name meant
+// something else; 0 if there is none.
+func (n *Reader) LastNamesake() (until uint64, err error) {
+	for at, s := range slices.Backward(n.past) {
+		if n.layout(at).HasNamesakeIn(&n.present.Layout) {
+			return s.Until, n.err
+		}
+	}
+	return 0, n.err
+}

@@ -1,0 +1,70 @@
+package keyspace
+
+import "encoding/binary"
+
+// The first byte of a key in the store says what is stored under it. These bytes are part
+// of the format on disk.
+const (
+	Applied  = 0x00 // the applied position, verdicts, faults and postponed entries: everything outside of the content digest
+	Meta     = 0x01 // counters, schema, layout
+	Sessions = 0x02 // windows of router sessions
+	Outcomes = 0x03 // loose outcomes by time bucket, then id
+	Rows     = 0x04 // rows by table, then key
+	Indexes  = 0x05 // index entries by index, then columns
+	Feed     = 0x06 // the change feed by revision
+	Tasks    = 0x07 // tasks by name, with their last assignments
+	Change   = 0x08 // the schema change in progress, and the results of the last ones
+	Packed   = 0x09 // packed outcomes by slice
+	Messages = 0x0a // messages by topic, then offset (package topic)
+	Topics   = 0x0b // counters, ids and consumers by topic
+	Parts    = 0x0c // prepared parts of transactions across groups, and their receipts
+	Across   = 0x0d // transactions across groups that this group coordinates
+	// Later subjects declare their spaces in their own packages, from 0x0e on.
+
+	End = 0xff // comes after every space
+)
+
+func AppliedKey() []byte { return []byte{Applied} }
+
+func StateKey() []byte  { return []byte{Meta, 's'} }
+func SchemaKey() []byte { return []byte{Meta, 'd'} }
+func AccessKey() []byte { return []byte{Meta, 'a'} }
+func FeedKey() []byte   { return []byte{Meta, 'f'} }
+func LayoutKey() []byte { return []byte{Meta, 'l'} }
+
+func PackedStateKey() []byte { return []byte{Meta, 'o'} }
+
+// Prefix returns the first key of a bucket, table or index.
+func Prefix(space byte, id uint32) []byte { return AppendPrefix(nil, space, id) }
+
+func AppendPrefix(dst []byte, space byte, id uint32) []byte {
+	return append(dst, space, byte(id>>24), byte(id>>16), byte(id>>8), byte(id))
+}
+
+// PrefixEnd returns the first key after all keys with a prefix.
+func PrefixEnd(prefix []byte) []byte {
+	end := append([]byte(nil), prefix...)
+	for i := len(end) - 1; i >= 0; i-- {
+		if end[i]++; end[i] != 0 {
+			return end[:i+1]
+		}
+	}
+	return nil
+}
+
+func HistoryKey() []byte { return []byte{Meta, 'h'} }
+
+// PastKey returns where a replaced schema keeps what it had under schemaKey or layoutKey.
+func PastKey(key []byte, version uint64) []byte { return binary.BigEndian.AppendUint64(key, version) }
+
+func DropsPrefix() []byte { return []byte{Meta, 'k'} }
+
+func ImportsPrefix() []byte { return []byte{Meta, 'i'} }
+
+// PrefixBytes is the length of a key's prefix: its space and the number of the table,
+// index or bucket.
+const PrefixBytes = 5
+
+func NumberOf(key string) uint32 {
+	return uint32(key[1])<<24 | uint32(key[2])<<16 | uint32(key[3])<<8 | uint32(key[4])
+}
