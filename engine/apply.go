@@ -1,19 +1,14 @@
 package engine
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"strings"
 
 	"lockstep/engine/access"
 	"lockstep/engine/dedup"
 	"lockstep/engine/entry"
-	"lockstep/engine/keyspace"
 	"lockstep/engine/outcome"
-	"lockstep/engine/overlay"
 	"lockstep/engine/program"
-	"lockstep/engine/record"
 	"lockstep/engine/value"
 )
 
@@ -165,27 +160,6 @@ func deferred(rest []outcome.Verdict) {
 	}
 }
 
-// advance moves the clocks to an entry's timestamp and drops what has expired.
-func (m *Machine) advance(stamp int64) {
-	m.tick(stamp)
-	m.retention.Advance(stamp)
-	m.expireDrops()
-	m.parts.Claims.Expire(m.nowMillis)
-	if before := m.feedKept.Trim(m.retention.Clock()); before > 0 {
-		m.trimFeed(before)
-	}
-	dropped, rolled := m.retention.Roll(m.revision + 1)
-	for _, bucket := range dropped {
-		m.outcomes.Drop(m.batch, bucket)
-		if m.format >= FormatServices {
-			m.rows.DropEntries(m.batch, receiptKey(bucket, ""))
-		}
-	}
-	if rolled {
-		m.sessions.Expire(m.batch, &m.retention)
-	}
-}
-
 // execute runs one item, unless it was executed before or never may be. The verdict is
 // complete only if wanted is set.
 func (m *Machine) execute(b *entry.Batch, it *entry.Item, g *guess, wanted bool) (outcome.Verdict, error) {
@@ -266,46 +240,6 @@ func bind(c *program.Compiled, it *entry.Item) (*program.Program, value.Value, b
 	return prog, params, err == nil
 }
 
-// record stores an outcome, marks the id in the window of its router session, and extends
-// the digest.
-func (m *Machine) record(o *outcome.Outcome) {
-	m.probe = o.Append(m.probe[:0])
-	val := m.arena.Keep(m.probe)
-	m.probe = keyspace.AppendID(m.probe[:0], o.ID)
-	id := m.arena.Keep(m.probe)
-	if o.ID.Key != "" {
-		o.ID.Key = strings.Clone(o.ID.Key)
-	} else {
-		m.sessions.Mark(o.ID, m.retention.Clock())
-	}
-	if m.format < formatPacked {
-		m.written += m.outcomes.AddLoose(o, id, val)
-	} else {
-		m.written += m.outcomes.AddPacked(m.batch, o.Revision, id, val)
-	}
-	feed := m.recordFeed(o, m.parts.feedID(id))
-
-	// The digest is a hash chain over every executed transaction: the previous digest,
-	// the id, the outcome, each write in order, the emitted messages, and the records of
-	// topics. It does not include the key under which the outcome is stored, because that
-	// depends on retention.
-	d := append(m.probe[:0], m.digest[:]...)
-	d = record.AppendTexts(d, id)
-	d = record.AppendTexts(d, val)
-	changes := m.rows.Changes(overlay.Mark{})
-	for i := range changes {
-		s := changes[i].Slot
-		d = record.AppendTexts(d, s.Key)
-		d = record.AppendTexts(d, s.Stored)
-	}
-	if feed != nil {
-		d = record.AppendTexts(d, feed)
-	}
-	d = m.appendRecords(d)
-	m.digest = sha256.Sum256(d)
-	m.probe = d
-}
-
 // known reports whether an item was executed before or never may be, and with which
 // verdict.
 func (m *Machine) known(it *entry.Item) (bool, outcome.Verdict, error) {
@@ -367,4 +301,23 @@ func (m *Machine) answer(to entry.Origin, o outcome.Outcome) {
 // acknowledge answers an entry that can't fail.
 func (m *Machine) acknowledge(to entry.Origin) {
 	m.answer(to, outcome.Outcome{Committed: true, Revision: m.revision, TimeMillis: m.nowMillis})
+}
+
+// applySettings replaces the group's settings by newer ones from the catalog. Two
+// primaries may copy them into the log at about the same time, so older settings are
+// ignored.
+func (m *Machine) applySettings() error {
+	s, err := m.reader.Settings()
+	if err != nil {
+		return err
+	}
+	m.advance(s.TimeMillis)
+	o := outcome.Outcome{Revision: m.revision, TimeMillis: m.nowMillis}
+	if s.Version > m.settings {
+		m.settings = s.Version
+		m.retention.Configure(s.KeyRetentionMillis)
+		o.Committed = true
+	}
+	m.answer(s.Origin, o)
+	return nil
 }

@@ -155,3 +155,12 @@ func (e *executor) runAs(by asker, it *entry.Item, prog *program.Program) (value
 	}
 	return result, abort, err
 }
+
+// senderOf returns what an outcome records about the sender of an item.
+func (m *Machine) senderOf(it *entry.Item) outcome.Sender {
+	if m.format < FormatGuards || it.ID.Caller == "" {
+		return outcome.Sender{}
+	}
+	_, session := access.SplitTokenID(it.Token)
+	return outcome.Sender{Known: true, Role: strings.Clone(session.Role)}
+}

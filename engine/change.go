@@ -2,6 +2,7 @@ package engine
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"slices"
 
 	"lockstep/engine/across/participant"
@@ -255,4 +256,16 @@ func (m *Machine) endChange(c *change) {
 // changeTx returns the tx in which defaults of new columns are evaluated.
 func (m *Machine) changeTx(revision uint64) *lang.Tx {
 	return &lang.Tx{Revision: int64(revision), Now: instant(m.nowMillis)}
+}
+
+// Sentence describes the state of a change, for people.
+func (s *ChangeStatus) Sentence() string {
+	state := fmt.Sprintf("%d rows have been looked at so far", s.Rows)
+	switch s.Phase {
+	case PhaseBuilt:
+		state = fmt.Sprintf("all %d rows have been looked at, and it is about to hold", s.Rows)
+	case PhaseFailed:
+		state = "a row breaks it, and it is about to be given up"
+	}
+	return fmt.Sprintf("another change of schema version %d is under way: %s; wait for its end, or ask for the same document to wait with it", s.Base, state)
 }

@@ -4,8 +4,11 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"strings"
 
 	"lockstep/engine/keyspace"
+	"lockstep/engine/outcome"
+	"lockstep/engine/overlay"
 	"lockstep/engine/record"
 )
 
@@ -72,4 +75,53 @@ func PacedDigest(r keyspace.Reader, pace func(bytes int) error) ([32]byte, error
 func (m *Machine) chain(parts ...[]byte) {
 	m.probe = record.AppendTexts(append(m.probe[:0], m.digest[:]...), parts...)
 	m.digest = sha256.Sum256(m.probe)
+}
+
+func stopped(stop <-chan struct{}) bool {
+	select {
+	case <-stop:
+		return true
+	default:
+		return false
+	}
+}
+
+// record stores an outcome, marks the id in the window of its router session, and extends
+// the digest.
+func (m *Machine) record(o *outcome.Outcome) {
+	m.probe = o.Append(m.probe[:0])
+	val := m.arena.Keep(m.probe)
+	m.probe = keyspace.AppendID(m.probe[:0], o.ID)
+	id := m.arena.Keep(m.probe)
+	if o.ID.Key != "" {
+		o.ID.Key = strings.Clone(o.ID.Key)
+	} else {
+		m.sessions.Mark(o.ID, m.retention.Clock())
+	}
+	if m.format < formatPacked {
+		m.written += m.outcomes.AddLoose(o, id, val)
+	} else {
+		m.written += m.outcomes.AddPacked(m.batch, o.Revision, id, val)
+	}
+	feed := m.recordFeed(o, m.parts.feedID(id))
+
+	// The digest is a hash chain over every executed transaction: the previous digest,
+	// the id, the outcome, each write in order, the emitted messages, and the records of
+	// topics. It does not include the key under which the outcome is stored, because that
+	// depends on retention.
+	d := append(m.probe[:0], m.digest[:]...)
+	d = record.AppendTexts(d, id)
+	d = record.AppendTexts(d, val)
+	changes := m.rows.Changes(overlay.Mark{})
+	for i := range changes {
+		s := changes[i].Slot
+		d = record.AppendTexts(d, s.Key)
+		d = record.AppendTexts(d, s.Stored)
+	}
+	if feed != nil {
+		d = record.AppendTexts(d, feed)
+	}
+	d = m.appendRecords(d)
+	m.digest = sha256.Sum256(d)
+	m.probe = d
 }

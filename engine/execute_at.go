@@ -51,12 +51,3 @@ func (m *Machine) ReviseAs(other *program.Compiled) {
 
 // LastEmitted returns the messages of the transaction that ExecuteAt has just committed.
 func (m *Machine) LastEmitted() []feed.Message { return m.emitted.Messages() }
-
-// FormatOfLanguage returns the first format whose new groups have a language, or a later one.
-func FormatOfLanguage(version uint32) uint32 {
-	format := uint32(FirstFormat)
-	for format < NewestFormat && formatLanguage[format] < version {
-		format++
-	}
-	return format
-}

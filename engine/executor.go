@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"errors"
+
 	"lockstep/engine/access"
 	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
@@ -133,4 +135,40 @@ func (e *executor) run(it *entry.Item, prog *program.Program, rows program.State
 	result, abort, err := prog.RunWith(&e.frame, rows, &e.limits, program.Extras{Trace: &t})
 	e.trace(&t)
 	return result, abort, err
+}
+
+// savepoint is a point within an item to which its changes can be undone.
+type savepoint struct {
+	rows    overlay.Mark
+	emitted feed.Buffer
+}
+
+func (e *executor) savepoint() savepoint {
+	return savepoint{e.rows.Mark(), e.emitted}
+}
+
+func (e *executor) rollbackTo(p savepoint) {
+	e.rows.RollbackTo(p.rows)
+	e.emitted = p.emitted
+}
+
+// appendResult appends the result of the present item. That of a part keeps its doubles apart from
+// its ints, because later parts compute with it.
+func (e *executor) appendResult(dst []byte, result value.Value) []byte {
+	if e.parts.request != nil && e.machine.format >= FormatGuards {
+		return value.AppendPointedJSON(dst, result)
+	}
+	return value.AppendJSON(dst, result)
+}
+
+// chargeStep adds the cost of a step to the transaction, and separates aborts from errors.
+func (e *executor) chargeStep(cost uint64, err error) (*program.Abort, error) {
+	var abort *program.Abort
+	if err != nil && !errors.As(err, &abort) {
+		return nil, err
+	}
+	if fault := e.meter.Charge(cost); fault != nil && abort == nil {
+		abort = &program.Abort{Code: fault.Code(), Message: fault.Message(), Fault: fault}
+	}
+	return abort, nil
 }

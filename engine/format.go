@@ -3,8 +3,13 @@ package engine
 import (
 	"fmt"
 
+	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
+	"lockstep/engine/outcome"
+	"lockstep/engine/program"
+	"lockstep/engine/schema"
+	"lockstep/engine/schema/tree"
 )
 
 // The formats of a group's log and state. A group keeps its format until an entry raises
@@ -106,26 +111,83 @@ func (m *Machine) setFormat(f uint32) {
 	m.format, m.access.format, m.access.judge = f, f, nil
 }
 
-// While tx.now is ahead of real time it runs slower, by one part in catchUpShare.
-const catchUpShare = 8
-
-// maxTickMillis limits how far one entry moves tx.now while it is ahead. If the previous
-// entry had a wrong timestamp in the past, the time between the two entries only seems
-// long.
-const maxTickMillis = 10 * 60 * 1000
-
-// tick moves tx.now to an entry's timestamp; it never goes back. If an earlier entry had
-// a wrong timestamp in the future, tx.now is ahead. It then runs a little slower than the
-// timestamps until they catch up, so that leases still expire. In the first format it
-// stood still.
-func (m *Machine) tick(stamp int64) {
-	last := m.retention.LastStamp()
-	switch {
-	case stamp >= m.nowMillis:
-		m.nowMillis = stamp
-	case m.format >= formatAgreedTime && last != 0 && stamp > last:
-		// Subtracting whole parts prevents short steps from being rounded to nothing.
-		passed := (stamp - last) - (stamp/catchUpShare - last/catchUpShare)
-		m.nowMillis = min(m.nowMillis+min(passed, maxTickMillis), entry.MaxTimeMillis)
+// applyLanguage switches the group to another version of the language. The schema is
+// compiled again for that version and becomes a new schema version, because documents
+// must be typed again as well. If the schema does not compile, nothing changes.
+//
+// A program that does not support the version can't execute the following entries: its
+// replica stops and says which version of the program is needed.
+func (m *Machine) applyLanguage() error {
+	l, err := m.reader.Language()
+	if err != nil {
+		return err
 	}
+	m.advance(l.TimeMillis)
+	o, err := m.switchLanguage(l.Version, l.IfMatch)
+	if err != nil {
+		return err
+	}
+	o.TimeMillis = m.nowMillis
+	m.answer(l.Origin, o)
+	return nil
 }
+
+func (m *Machine) switchLanguage(version uint32, ifMatch uint64) (outcome.Outcome, error) {
+	env, err := m.opt.Env.At(version)
+	switch {
+	case err != nil:
+		return outcome.Outcome{}, fmt.Errorf("the group switches to another language version: %w", err)
+	case version == m.language:
+		return outcome.Outcome{Committed: true, Revision: m.schema}, nil
+	case ifMatch != 0 && ifMatch != m.schema:
+		return refusedChange(CodeChanged, fmt.Sprintf("the schema is at version %d, which is another than the switch was made for; read it and try again", m.schema), m.schema), nil
+	case m.change != nil:
+		status := m.change.status()
+		return refusedChange(CodeInProgress, status.Sentence(), m.schema), nil
+	}
+	if m.compiled == nil {
+		m.revision++
+		m.recordTime()
+	} else {
+		next, what, problems := program.BuildAt(m.compiled, m.compiled.Doc, env, m.changeTx(m.revision+1))
+		if problems != nil {
+			return refusedChange(CodeInvalid, joinProblems(problems), m.schema), nil
+		}
+		if m.parts.holds(participant.OnSchema, "", m.nowMillis) {
+			return heldEntry("the schema"), nil
+		}
+		m.activate(next, what)
+	}
+	m.language, m.env = version, env
+	m.chain(fmt.Appendf(nil, "language %d", version))
+	return outcome.Outcome{Committed: true, Revision: m.revision}, nil
+}
+
+// LanguageOf returns the language version of new groups in a format.
+func LanguageOf(format uint32) uint32 { return formatLanguage[min(format, NewestFormat)] }
+
+// FormatOfLanguage returns the first format whose new groups have a language, or a later one.
+func FormatOfLanguage(version uint32) uint32 {
+	format := uint32(FirstFormat)
+	for format < NewestFormat && formatLanguage[format] < version {
+		format++
+	}
+	return format
+}
+
+// formatProblems rejects conversions and topics in a format that can't store them.
+func formatProblems(next *program.Compiled, what *schema.Change, format uint32) []schema.Problem {
+	if format < FormatTimers && (next.MakesCalls() || next.ExpiresRows()) {
+		return []schema.Problem{{Fault: tree.Invalid, Detail: `schedules, delayed calls and expiring rows need format 5; run "lockstep cluster format 5"`}}
+	}
+	if format < FormatServices && what.AddsTopics {
+		return []schema.Problem{{Fault: tree.Invalid, Pointer: "topics", JSONPointer: "/topics", Detail: `topics need format 4; run "lockstep cluster format 4"`}}
+	}
+	if format >= formatConversions || !what.Converts() {
+		return nil
+	}
+	return []schema.Problem{{Fault: tree.Invalid, Pointer: "tables", JSONPointer: "/tables", Detail: `converting a column with from needs format 3; run "lockstep cluster format 3"`}}
+}
+
+// formatConversions is the first format whose rows can have columns of a later schema.
+const formatConversions = 3

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"fmt"
 	"strconv"
 
 	"lockstep/engine/keys"
@@ -179,4 +180,61 @@ func (p place) read(of []byte, token string) (given int, at []value.Value, ok bo
 	}
 	at, rest, err := keys.Decode(raw[1+width:], p.kinds(), nil)
 	return int(n), at, err == nil && len(rest) == 0
+}
+
+// SpanOf returns the rows whose leading columns have a prefix, given as text. They are in the order
+// of an index, or of the key if index is empty. Its errors are of type *InputError.
+func SpanOf(t *schema.Table, index string, prefix []string) (span program.Span, err error) {
+	if index != "" {
+		if span.Index = t.Index(index); span.Index == nil {
+			return span, &InputError{"index", "the table " + t.Name + " has no index " + strconv.Quote(clip(index))}
+		}
+	}
+	span.Prefix, err = place{t, span.Index}.parse("prefix", prefix)
+	return span, err
+}
+
+// Limits of a page of rows.
+const (
+	DefaultPageRows = 100
+	MaxPageRows     = 1000
+	// MaxPageBytes ends a page early, by the estimated size of its rows.
+	MaxPageBytes = 4 << 20
+)
+
+// parseTuple parses values for the leading columns of a table's key, in the form that
+// URLs use (value.ParseText).
+func parseTuple(t *schema.Table, field string, texts []string) ([]value.Value, error) {
+	return parseColumns(t, "the key of "+t.Name+" has", t.Key, t.KeyKinds(), field, texts)
+}
+
+// parseColumns parses values for the first of some columns. whose is the beginning of the
+// error message about their number.
+func parseColumns(t *schema.Table, whose string, columns []int, kinds []value.Kind, field string, texts []string) ([]value.Value, error) {
+	if len(texts) > len(columns) {
+		return nil, &InputError{field, fmt.Sprintf("%s %d columns and %d were given", whose, len(columns), len(texts))}
+	}
+	tuple := make([]value.Value, len(texts))
+	size := 0
+	for i, text := range texts {
+		column := &t.Columns[columns[i]]
+		v, err := value.ParseText(kinds[i], text)
+		if err != nil {
+			return nil, &InputError{field, fmt.Sprintf("%q is no %s, which column %s is", clip(text), column.Type.String(), column.Name)}
+		}
+		tuple[i] = v
+		size += len(text)
+	}
+	if size > keys.MaxKey {
+		return nil, &InputError{field, fmt.Sprintf("it is longer than any key: %d bytes", keys.MaxKey)}
+	}
+	return tuple, nil
+}
+
+func clip(s string) string {
+	const most = 64
+	if len(s) > most {
+		return s[:most] + "…"
+	}
+	return s
 }

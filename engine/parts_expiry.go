@@ -241,15 +241,3 @@ func (v *View) sparedWithoutRecords() (map[string]bool, error) {
 	}
 	return keys, nil
 }
-
-// spared reports whether a part keeps the cursor's row alive, whose expiry has come.
-func (c *Cursor) spared(v *View) (bool, error) {
-	if err := c.load(); err != nil {
-		return false, err
-	}
-	row, _, err := keyspace.DecodeRow(c.raw, c.table)
-	if err != nil {
-		return false, c.damaged(err)
-	}
-	return v.spares(c.table, row)
-}

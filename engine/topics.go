@@ -113,18 +113,6 @@ func (e *executor) Ack(t *schema.Topic, consumer, receipt string) (*program.Abor
 	return e.chargeStep(topic.AckStep(overlayRecords{e}, e.machine.topicEnv(), ref, receipt))
 }
 
-// chargeStep adds the cost of a step to the transaction, and separates aborts from errors.
-func (e *executor) chargeStep(cost uint64, err error) (*program.Abort, error) {
-	var abort *program.Abort
-	if err != nil && !errors.As(err, &abort) {
-		return nil, err
-	}
-	if fault := e.meter.Charge(cost); fault != nil && abort == nil {
-		abort = &program.Abort{Code: fault.Code(), Message: fault.Message(), Fault: fault}
-	}
-	return abort, nil
-}
-
 // deleteTopics deletes the messages and consumers of dropped topics. The overlay has none of
 // them, because a commit precedes every schema change.
 func deleteTopics(b keyspace.Batch, ids []uint32) {

@@ -7,11 +7,11 @@ import (
 	"lockstep/engine/dedup"
 	"lockstep/engine/entry"
 	"lockstep/engine/feed"
-	"lockstep/engine/keys"
 	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
+	"lockstep/engine/rows"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
 )
@@ -32,14 +32,6 @@ type View struct {
 	meter     *lang.Meter                       // of the running query, or nil
 	spared    map[string]bool                   // from loadSpared; nil until a read meets an expired row
 }
-
-// Limits of a page of rows.
-const (
-	DefaultPageRows = 100
-	MaxPageRows     = 1000
-	// MaxPageBytes ends a page early, by the estimated size of its rows.
-	MaxPageBytes = 4 << 20
-)
 
 // OpenView opens a snapshot. It uses the present schema if the snapshot has the same
 // version, and otherwise compiles the snapshot's own.
@@ -73,48 +65,6 @@ func (v *View) Clone() *View {
 	other := *v
 	other.buf, other.key, other.spared = nil, nil, nil
 	return &other
-}
-
-// readOnlyStore lets a Machine decode the state of a Reader.
-type readOnlyStore struct{ keyspace.Reader }
-
-func (readOnlyStore) NewBatch() keyspace.Batch { return nil }
-
-// Change returns the schema change in progress with its document; nil if there is none.
-func (v *View) Change() (*ChangeStatus, []byte, error) {
-	p, ok, err := loadProgress(v.reader)
-	if err != nil || !ok {
-		return nil, nil, err
-	}
-	doc, ok, err := v.reader.Get(changeDocKey(), nil)
-	if err != nil || !ok {
-		return nil, nil, errors.Join(err, keyspace.Missing(ok, "document of a schema change under way"))
-	}
-	s := p.status()
-	return &s, doc, nil
-}
-
-// ChangeEnds returns how many changes of several steps were begun, and the results of the
-// last ones, oldest first.
-func (v *View) ChangeEnds() (begun uint64, ends []ChangeEnd, err error) { return loadEnds(v.reader) }
-
-// CountRows counts the rows of the tables with these numbers.
-func CountRows(r keyspace.Reader, tables []uint32, stop <-chan struct{}) (uint64, error) {
-	n := uint64(0)
-	const checkEvery = 1024
-	for _, id := range tables {
-		start := keyspace.Prefix(keyspace.Rows, id)
-		it := r.NewIter(start, keyspace.PrefixEnd(start))
-		for ok := it.First(); ok; ok = it.Next() {
-			if n++; n%checkEvery == 0 && stopped(stop) {
-				return n, keyspace.Close(it, ErrStopped)
-			}
-		}
-		if err := keyspace.Close(it, it.Err()); err != nil {
-			return n, err
-		}
-	}
-	return n, nil
 }
 
 // Guard makes all following reads pass through another state, which hides what the caller
@@ -236,46 +186,36 @@ func (v *View) LastWriter(t *schema.Table, key []value.Value) (int64, error) {
 	return row.Field(t.RevisionIndex()).Int(), nil
 }
 
-// parseTuple parses values for the leading columns of a table's key, in the form that
-// URLs use (value.ParseText).
-func parseTuple(t *schema.Table, field string, texts []string) ([]value.Value, error) {
-	return parseColumns(t, "the key of "+t.Name+" has", t.Key, t.KeyKinds(), field, texts)
-}
-
-// parseColumns parses values for the first of some columns. whose is the beginning of the
-// error message about their number.
-func parseColumns(t *schema.Table, whose string, columns []int, kinds []value.Kind, field string, texts []string) ([]value.Value, error) {
-	if len(texts) > len(columns) {
-		return nil, &InputError{field, fmt.Sprintf("%s %d columns and %d were given", whose, len(columns), len(texts))}
-	}
-	tuple := make([]value.Value, len(texts))
-	size := 0
-	for i, text := range texts {
-		column := &t.Columns[columns[i]]
-		v, err := value.ParseText(kinds[i], text)
-		if err != nil {
-			return nil, &InputError{field, fmt.Sprintf("%q is no %s, which column %s is", clip(text), column.Type.String(), column.Name)}
-		}
-		tuple[i] = v
-		size += len(text)
-	}
-	if size > keys.MaxKey {
-		return nil, &InputError{field, fmt.Sprintf("it is longer than any key: %d bytes", keys.MaxKey)}
-	}
-	return tuple, nil
-}
-
-func clip(s string) string {
-	const most = 64
-	if len(s) > most {
-		return s[:most] + "…"
-	}
-	return s
-}
-
 // OutcomeIndex returns the index for View.UseIndex.
 func (m *Machine) OutcomeIndex() *dedup.Index { return m.outcomes.Index() }
 
 // UseIndex speeds up Outcome with the index of the Machine that wrote the view's state.
 // Without it, each look-up reads all of the latest outcomes.
 func (v *View) UseIndex(x *dedup.Index) { v.index = x }
+
+// ShowCommitRevisions makes all following reads show in _revision when a row was committed. For a
+// transaction across groups, that is later than the prepare that wrote the row. expect needs the
+// revision of the prepare.
+func (v *View) ShowCommitRevisions() { v.reader = committedReader{v.reader} }
+
+type committedReader struct{ keyspace.Reader }
+
+func (r committedReader) Get(key, dst []byte) ([]byte, bool, error) {
+	stored, ok, err := r.Reader.Get(key, dst)
+	return committed(key, stored), ok, err
+}
+
+func (r committedReader) NewIter(lower, upper []byte) keyspace.Iterator {
+	return committedIter{r.Reader.NewIter(lower, upper)}
+}
+
+type committedIter struct{ keyspace.Iterator }
+
+func (it committedIter) Value() []byte { return committed(it.Key(), it.Iterator.Value()) }
+
+func committed(key, stored []byte) []byte {
+	if key[0] != keyspace.Rows {
+		return stored
+	}
+	return rows.WrittenOnAppearing(stored)
+}

@@ -9,7 +9,6 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/rows"
 	"lockstep/engine/schema"
-	"lockstep/engine/schema/tree"
 	"lockstep/engine/value"
 )
 
@@ -107,20 +106,3 @@ func (m *Machine) reviseRows(old *schema.Schema) {
 		return slices.ContainsFunc(m.drops.list, func(d *drop) bool { return d.Column == "" && d.Table.Name == table })
 	})
 }
-
-// formatProblems rejects conversions and topics in a format that can't store them.
-func formatProblems(next *program.Compiled, what *schema.Change, format uint32) []schema.Problem {
-	if format < FormatTimers && (next.MakesCalls() || next.ExpiresRows()) {
-		return []schema.Problem{{Fault: tree.Invalid, Detail: `schedules, delayed calls and expiring rows need format 5; run "lockstep cluster format 5"`}}
-	}
-	if format < FormatServices && what.AddsTopics {
-		return []schema.Problem{{Fault: tree.Invalid, Pointer: "topics", JSONPointer: "/topics", Detail: `topics need format 4; run "lockstep cluster format 4"`}}
-	}
-	if format >= formatConversions || !what.Converts() {
-		return nil
-	}
-	return []schema.Problem{{Fault: tree.Invalid, Pointer: "tables", JSONPointer: "/tables", Detail: `converting a column with from needs format 3; run "lockstep cluster format 3"`}}
-}
-
-// formatConversions is the first format whose rows can have columns of a later schema.
-const formatConversions = 3

@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"slices"
+	"unicode/utf8"
 
 	"lockstep/engine/dedup"
 	"lockstep/engine/keys"
@@ -12,26 +13,6 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/value"
-)
-
-// These limits are part of the meaning of the log: all replicas must use the same.
-const (
-	// backfillRows, backfillBytes and backfillCost limit one backfill of a schema change:
-	// rows, bytes of rows read and index entries written, and cost units of the language.
-	// Each limit stands for about 4 ms, because other transactions wait and failovers
-	// take longer meanwhile.
-	backfillRows  = 2000
-	backfillBytes = 1 << 20
-	backfillCost  = 400_000
-	// rowLookCost, entryPutCost and entryGetCost are the cost of a row, of an index entry
-	// and of a look-up in a unique index during a backfill; a unit is about 10 ns.
-	// entryReadCost replaces entryGetCost once the table has more than filteredRows rows:
-	// the filter that avoids most look-ups, some 30 MiB, is then no longer used.
-	rowLookCost   = 100
-	entryPutCost  = 150
-	entryGetCost  = 100
-	entryReadCost = 3000
-	filteredRows  = 20_000_000
 )
 
 // watch applies a schema change in progress to the rows of one table.
@@ -284,82 +265,10 @@ func (c *change) warmFilters(r keyspace.Reader) error {
 	return nil
 }
 
-// applyBackfill converts, checks and indexes more rows that are older than the change. It is
-// applied on its own, after all earlier entries have been committed.
-func (m *Machine) applyBackfill() error {
-	e, err := m.reader.Backfill()
-	if err != nil {
-		return err
+// clipBytes cuts text to at most n bytes, between two characters.
+func clipBytes(s string, n int) string {
+	for n > 0 && !utf8.RuneStart(s[n]) {
+		n--
 	}
-	c := m.change
-	if c == nil || c.id != e.Change || c.step != e.Step || c.phase != PhaseBuilding {
-		m.answerStep(e.Origin, false)
-		return nil
-	}
-	left := budget{rows: backfillRows, bytes: backfillBytes, cost: backfillCost}
-	if e.Rows > 0 && e.Rows < backfillRows {
-		left.rows = int(e.Rows)
-	}
-	for c.look < len(c.what.Look) && left.some() {
-		if err := m.backfillTable(c, &left); err != nil {
-			return err
-		}
-	}
-	switch {
-	case c.broken > 0:
-		c.phase = PhaseFailed
-	case c.look == len(c.what.Look):
-		c.phase = PhaseBuilt
-	}
-	c.step++
-	c.dirty = true
-	m.answerStep(e.Origin, true)
-	return nil
-}
-
-// budget is the rest of a backfill's limits.
-type budget struct{ rows, bytes, cost int }
-
-func (b *budget) some() bool { return b.rows > 0 && b.bytes > 0 && b.cost > 0 }
-
-// backfillTable continues in the present table and moves to the next one at its end.
-func (m *Machine) backfillTable(c *change, left *budget) error {
-	w := c.watches[c.what.Look[c.look].Table.ID]
-	start := keyspace.Prefix(keyspace.Rows, w.look.Table.ID)
-	from := start
-	if len(c.cursor) > 0 {
-		from = append(slices.Concat(start, c.cursor), 0)
-	}
-	it := m.store.NewIter(from, keyspace.PrefixEnd(start))
-	ok := it.First()
-	for ; ok && left.some(); ok = it.Next() {
-		before := m.written
-		w.meter, w.entries, w.cost = lang.Meter{Limit: program.CostLimit}, 0, 0
-		next, err := w.carried(it.Value())
-		if err != nil {
-			return keyspace.Close(it, err)
-		}
-		if next.stored != nil {
-			m.rows.Rewrite(it.Key(), next.stored)
-			m.written += len(it.Key()) + len(next.stored)
-			left.cost -= rowPutCost
-		}
-		v, err := m.checkAndIndex(w, next)
-		if err != nil {
-			return keyspace.Close(it, err)
-		}
-		if v != nil {
-			c.addViolation(*v)
-		}
-		c.rows++
-		c.cursor = append(c.cursor[:0], it.Key()[keyspace.PrefixBytes:]...)
-		left.rows--
-		left.bytes -= len(it.Value()) + m.written - before
-		left.cost -= rowLookCost + int(w.meter.Used+w.entries+w.cost)
-	}
-	if !ok && it.Err() == nil {
-		c.look++
-		c.cursor = c.cursor[:0]
-	}
-	return keyspace.Close(it, it.Err())
+	return s[:n] + "…"
 }

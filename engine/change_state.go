@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"unicode/utf8"
 
 	"lockstep/engine/keyspace"
 	"lockstep/engine/program"
@@ -46,23 +45,6 @@ func decodeViolations(d *record.Decoder) (list []Violation) {
 		list = append(list, Violation{Place: d.Text(), Key: d.Text(), Detail: d.Text()})
 	}
 	return list
-}
-
-// openRecord returns a decoder for the rest of a record that must begin with a format.
-func openRecord(raw []byte, format byte) record.Decoder {
-	d := record.NewDecoder(raw)
-	if d.Byte() != format {
-		d.Fail()
-	}
-	return d
-}
-
-// endRecord returns an error unless a whole record was read. what names the record.
-func endRecord(d *record.Decoder, what string) error {
-	if !d.Done() {
-		return fmt.Errorf("%w: %s", keyspace.ErrCorrupt, what)
-	}
-	return nil
 }
 
 // loadProgress reads the change in progress. ok is false if there is none.
@@ -128,14 +110,6 @@ func (m *Machine) loadChange() error {
 	return nil
 }
 
-// clipBytes cuts text to at most n bytes, between two characters.
-func clipBytes(s string, n int) string {
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n] + "…"
-}
-
 // The schema change in progress has a record each for its progress, document and layout.
 // changeEndsKey has the number of changes so far and the results of the last ones.
 func changeKey() []byte { return []byte{keyspace.Change, 'c'} }
@@ -145,3 +119,40 @@ func changeDocKey() []byte { return []byte{keyspace.Change, 'd'} }
 func changeLayoutKey() []byte { return []byte{keyspace.Change, 'l'} }
 
 func changeEndsKey() []byte { return []byte{keyspace.Change, 'e'} }
+
+// Change returns the schema change in progress with its document; nil if there is none.
+func (v *View) Change() (*ChangeStatus, []byte, error) {
+	p, ok, err := loadProgress(v.reader)
+	if err != nil || !ok {
+		return nil, nil, err
+	}
+	doc, ok, err := v.reader.Get(changeDocKey(), nil)
+	if err != nil || !ok {
+		return nil, nil, errors.Join(err, keyspace.Missing(ok, "document of a schema change under way"))
+	}
+	s := p.status()
+	return &s, doc, nil
+}
+
+// ChangeEnds returns how many changes of several steps were begun, and the results of the
+// last ones, oldest first.
+func (v *View) ChangeEnds() (begun uint64, ends []ChangeEnd, err error) { return loadEnds(v.reader) }
+
+// CountRows counts the rows of the tables with these numbers.
+func CountRows(r keyspace.Reader, tables []uint32, stop <-chan struct{}) (uint64, error) {
+	n := uint64(0)
+	const checkEvery = 1024
+	for _, id := range tables {
+		start := keyspace.Prefix(keyspace.Rows, id)
+		it := r.NewIter(start, keyspace.PrefixEnd(start))
+		for ok := it.First(); ok; ok = it.Next() {
+			if n++; n%checkEvery == 0 && stopped(stop) {
+				return n, keyspace.Close(it, ErrStopped)
+			}
+		}
+		if err := keyspace.Close(it, it.Err()); err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}

@@ -1,18 +1,14 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 
 	"lockstep/engine/across/participant"
 	"lockstep/engine/entry"
-	"lockstep/engine/keyspace"
-	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
-	"lockstep/engine/value"
 )
 
 // Codes of a rejected schema change, in the verdict for its proposer. A rejected change
@@ -131,54 +127,6 @@ func (m *Machine) activate(next *program.Compiled, what schema.Change) {
 	m.rows.Drop()
 	m.adaptSubjects(old)
 	m.chain([]byte("schema"), next.Doc.Canonical())
-}
-
-// instant returns a timestamp of Unix milliseconds.
-func instant(millis int64) value.Value {
-	return value.OfTimestamp(millis/1000, int32(millis%1000)*1e6)
-}
-
-// Sentence describes the state of a change, for people.
-func (s *ChangeStatus) Sentence() string {
-	state := fmt.Sprintf("%d rows have been looked at so far", s.Rows)
-	switch s.Phase {
-	case PhaseBuilt:
-		state = fmt.Sprintf("all %d rows have been looked at, and it is about to hold", s.Rows)
-	case PhaseFailed:
-		state = "a row breaks it, and it is about to be given up"
-	}
-	return fmt.Sprintf("another change of schema version %d is under way: %s; wait for its end, or ask for the same document to wait with it", s.Base, state)
-}
-
-// storeSchema writes the document and its layout.
-func (m *Machine) storeSchema(next *program.Compiled) {
-	m.batch.Set(keyspace.SchemaKey(), next.Doc.Canonical())
-	m.batch.Set(keyspace.LayoutKey(), next.Layout.AppendBinary(nil))
-}
-
-// loadSchema compiles the schema of a store or snapshot; nil if version is 0.
-func loadSchema(r keyspace.Reader, version uint64, env *lang.Env) (*program.Compiled, error) {
-	return loadSchemaFrom(r, keyspace.SchemaKey(), keyspace.LayoutKey(), version, env)
-}
-
-func loadSchemaFrom(r keyspace.Reader, docAt, layoutAt []byte, version uint64, env *lang.Env) (*program.Compiled, error) {
-	if version == 0 {
-		return nil, nil
-	}
-	doc, ok, err := r.Get(docAt, nil)
-	if err != nil || !ok {
-		return nil, errors.Join(err, keyspace.Missing(ok, "schema document"))
-	}
-	layout, ok, err := r.Get(layoutAt, nil)
-	if err != nil || !ok {
-		return nil, errors.Join(err, keyspace.Missing(ok, "schema layout"))
-	}
-	c, err := program.Load(doc, layout, env)
-	if err != nil {
-		return nil, err
-	}
-	c.Version = version
-	return c, nil
 }
 
 func joinProblems(problems []schema.Problem) string {
