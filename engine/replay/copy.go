@@ -11,6 +11,10 @@ import (
 	"lockstep/engine/store"
 )
 
+// memTableBytes is the size of a store's write buffer. A large one results in fewer
+// files.
+const memTableBytes = 32 << 20
+
 // replica executes a recording.
 type replica struct {
 	*partition.Partition

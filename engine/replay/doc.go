@@ -40,5 +40,5 @@
 // # What it never does
 //
 // It reads no clock and needs no other node: the result depends only on the recording, the
-// schema and this program. Its memory is limited by caches, the largest entry, and limits.go.
+// schema and this program. Its memory is limited by caches, the largest entry, and the size of a report.
 package replay

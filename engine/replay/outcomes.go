@@ -13,6 +13,14 @@ import (
 	"lockstep/engine/value"
 )
 
+const (
+	// maxKinds limits the kinds of differences that are listed. Others are counted
+	// together.
+	maxKinds = 500
+	// maxShownBytes limits the length of a shown value: a result, params, or a row.
+	maxShownBytes = 16 << 10
+)
+
 // Rehearsal lists the differences that another schema would have made.
 type Rehearsal struct {
 	From         uint64 `json:"from_revision"` // the last revision before the new schema was active

@@ -16,6 +16,14 @@ import (
 	"lockstep/engine/schema"
 )
 
+// Limits of the examples in a report.
+const (
+	// DefaultExamples is the default number of examples for each kind of difference.
+	DefaultExamples = 3
+	// MaxExamples is the maximum that can be requested.
+	MaxExamples = 1000
+)
+
 // ErrRefused reports that the schema to be rehearsed was rejected. The wrapped error has
 // the reason.
 var ErrRefused = errors.New("the schema is refused")

@@ -14,6 +14,10 @@ import (
 	"lockstep/engine/store"
 )
 
+// leastItemBytes is the minimum size of a transaction in an entry, that of its
+// fingerprint. It limits how many revisions pending entries can have.
+const leastItemBytes = 16
+
 // ErrOutOfReach reports that a recording does not include the requested point. The
 // wrapping error says what it has.
 var ErrOutOfReach = errors.New("the recording does not reach there")

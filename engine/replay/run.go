@@ -16,6 +16,15 @@ import (
 	"lockstep/engine/store"
 )
 
+// Limits of a replay, which runs next to other programs on somebody's machine.
+const (
+	// cacheBytes is the size of a replay's block cache, including memtables.
+	cacheBytes = 256 << 20
+	// applyBytes and applyEntries limit the entries between two commits.
+	applyBytes   = 1 << 20
+	applyEntries = 256
+)
+
 // Options configures a replay.
 type Options struct {
 	// Dir is an empty directory for the stores. The caller removes it.

@@ -9,6 +9,11 @@ import (
 	"lockstep/engine/partition"
 )
 
+// checkpointsKept is the number of checkpoints whose digests are remembered until
+// their verdicts arrive, usually a few checkpoints later. A replica remembers the
+// same number (package partition).
+const checkpointsKept = 64
+
 // checkpoints are the digests at the last checkpoints, until their verdicts arrive.
 type checkpoints struct {
 	byID  map[uint64]digests

@@ -19,6 +19,18 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/engine/value"
+)
+
+// Limits of one statement.
+const (
+	maxTextBytes = 256 << 10
+	maxParams    = 10_000
+	// maxValueBytes also limits a row in a sort. It is above the size of a stored value, because
+	// the JSON text of one is longer.
+	maxValueBytes = 2 * value.MaxBytes
+	// heapBytes is SQLite's own memory.
+	heapBytes = 32 << 20
 )
 
 // conn is a connection to an empty SQLite database, with virtual tables for one schema.

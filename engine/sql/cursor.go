@@ -16,6 +16,9 @@ import (
 	"lockstep/engine/value"
 )
 
+// maxRanges limits the ranges for lists of values. Beyond it, fewer and wider ones are read.
+const maxRanges = 20_000
+
 // cursor gives SQLite the rows of a plan's ranges, one range after the other.
 type cursor struct {
 	table  *table

@@ -12,6 +12,9 @@ import (
 	"lockstep/engine/value"
 )
 
+// hashBytes is for rows that a join keeps in memory. Beyond it, they are read from the store.
+const hashBytes = 32 << 20
+
 // A join looks up rows of its inner table once for each outer row. Two kinds of plans answer from
 // a hash table in memory instead:
 //

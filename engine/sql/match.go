@@ -7,6 +7,8 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
+const maxPatternBytes = 4096 // of LIKE and GLOB
+
 // patternItem matches one character, or with many any number of them.
 type patternItem struct {
 	many   bool

@@ -3,9 +3,23 @@ package sql
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"lockstep/engine"
 	"lockstep/engine/program"
+)
+
+// Limits of a Pool.
+const (
+	maxIdle = 8
+	// A connection is closed once it has this many statements or plans, or this age. That
+	// limits its memory and renews its estimates of table sizes.
+	maxStatements = 64
+	maxKeptBytes  = 32 << 10 // of their texts
+	maxPlans      = 4096
+	maxAge        = time.Minute
+	// maxReuseCost closes a connection after a statement that spilled or copied many bytes, because its memory never shrinks.
+	maxReuseCost = 100_000
 )
 
 // Pool runs statements and keeps idle connections. It is safe for concurrent use, also for

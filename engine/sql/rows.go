@@ -11,6 +11,8 @@ import (
 	"lockstep/engine/value"
 )
 
+const maxRowBytes = 16 << 20 // of the result
+
 // Column describes a column of a result.
 type Column struct {
 	Name string `json:"name"`

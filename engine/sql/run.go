@@ -8,6 +8,26 @@ import (
 	"lockstep/engine/schema"
 )
 
+// DefaultMaxRows is the default limit on the rows that one statement reads.
+const DefaultMaxRows = 100_000_000
+
+// spillBytes is the memory of one statement for sorts, temporary tables and joins.
+const spillBytes = 128 << 20
+
+// Costs are in the units of queries, so that the same limits apply to both.
+const (
+	rowCost  = 10
+	seekCost = 100
+	// progressCost is for the 1,000 instructions between two calls of SQLite's progress handler.
+	progressCost = 1000
+	// bytesPerCost makes a statement heavy if it uses much memory.
+	bytesPerCost = 4
+	// copiedPerCost is the number of bytes of a value that cost one unit to copy.
+	copiedPerCost = 64
+	// pollEvery is the cost between two calls of Options.Poll.
+	pollEvery = 2000
+)
+
 // Options say where one statement runs, and limit it.
 type Options struct {
 	// Group is the name that may stand before a table, as in bank.accounts.
