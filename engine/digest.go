@@ -16,7 +16,7 @@ import (
 var ErrStopped = errors.New("stopped")
 
 // ContentDigest hashes the whole replicated state: all keys and values except the applied
-// position and what else is stored beside it (see spaceApplied). Replicas that reached
+// position and what else is stored beside it (see keyspace.Applied). Replicas that reached
 // the same revision through the same log have the same digest, regardless of batches,
 // flushes, crashes and snapshots. It checks the content of files, and fails with file.ErrDamaged.
 func ContentDigest(stop <-chan struct{}, r keyspace.Reader) ([32]byte, error) {

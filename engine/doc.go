@@ -8,33 +8,32 @@
 //	                                recorded outcomes  an undo journal outcomes and writes
 //	Commit: rows, index entries, outcomes, windows, counters → one batch of the store
 //
-// A Machine applies entries in memory (apply.go) and writes the results of one or more
-// entries, with their position in the log, in one batch. The store needs no write-ahead
-// log of its own: after a crash, the entries since the last flush are executed again.
+// A Machine applies entries in memory (apply.go). It writes the results of one or more
+// entries, with their position in the log, in one batch (commit.go). The store needs no
+// write-ahead log of its own: after a crash, the entries since the last flush are executed again.
+//
+// Four packages hold what the Machine works on:
+//
+//	keyspace  the layout of the store, and the interfaces to it
+//	overlay   changed and cached rows, and the journal of the present item
+//	dedup     sessions and outcomes, so that no id is executed twice
+//	feed      the change feed
 //
 // Queries run over a View (view.go), which is a snapshot of the store. They never wait for
 // the Machine. A view of an earlier revision adds old rows from the change feed (past.go).
 //
-// Outcomes (packed.go) and the change feed (feed.go) are appended in the order of
-// execution, many to a record, so that the store doesn't have to sort or merge them.
+// # Subjects
 //
-// An operation is a transaction with a Go function instead of steps (subjects.go). Topics
-// and consumers change through operations (package topic).
+// An operation is a transaction with a Go function instead of steps. Its subject is a kind of
+// replicated state with one row in subjects.go. The row names the subject's key spaces, and says
+// what it does when the replica is opened, the schema or the format changes, or the group is forked.
 //
-// Schedules and delayed calls run as operations too (timers.go, package timer). Expired rows are
-// hidden from all reads, and removed by operations (expiry.go).
-//
-// Files are uploaded in pieces, one operation each (files.go, package file).
-//
-// A part of a transaction across groups is prepared and decided by two operations (parts.go,
-// package participant). In between, items that meet its marks are undone and get the verdict Held.
-//
-// # Rows in memory
-//
-// Changed and recently used rows are cached in their stored form (rowcache.go). An item
-// decodes its rows into memory that the next item reuses (overlay_slots.go), so nothing may
-// keep a row or a result of an item without encoding it. If many rows are missing, those
-// that an entry names in its params are read ahead in key order (prefetch.go).
+//	part, loss   prepared parts of transactions across groups (parts.go, losses.go). Items that
+//	             meet their marks are undone and get the verdict Held
+//	coordinator  the transactions across groups that this group decides (coordinator.go)
+//	topic        messages and consumers (topics.go)
+//	timer        schedules and delayed calls (timers.go), and the removal of expired rows (expiry.go)
+//	file         files, which are uploaded in pieces (files.go)
 //
 // # Several cores
 //
@@ -48,7 +47,7 @@
 // # Schema changes
 //
 // A change that has to check existing rows takes several entries, so that none of them
-// blocks transactions for more than a few milliseconds:
+// blocks transactions for more than a few milliseconds (change*.go):
 //
 //	begin     stores the new schema next to the present one. From here on, each write is
 //	          checked against the new schema and added to its new indexes
@@ -64,14 +63,14 @@
 // # Replicated state
 //
 // The state consists of rows, index entries, outcomes, session windows, the change feed,
-// topics, timers, files, tasks, prepared parts, the schema and its change, the access table, and counters
-// (keyspace.go). Snapshots and the content digest cover all of it. Formats of log and state
+// tasks, the records of subjects, the schema and its change, the access table, and counters.
+// Snapshots and the content digest cover all of it. Formats of log and state
 // change only at an entry that raises the group's format (format.go), so old logs always
 // replay to the same bytes.
 //
 // # What it never does
 //
 // It does not read clocks, random numbers or the environment, and no result depends on the
-// order of a Go map. It does not access the network or the disk: Store is an interface. An
+// order of a Go map. It does not access the network or the disk: the store is an interface. An
 // error of the store is never an outcome; Apply returns it, and the replica stops.
 package engine

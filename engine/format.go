@@ -38,7 +38,7 @@ const (
 	FormatImports = 3
 	// FormatHistory is the first format whose earlier revisions can be read.
 	FormatHistory = 3
-	// formatPacked is the first format that packs outcomes into records (packed.go).
+	// formatPacked is the first format that packs outcomes into records (package dedup).
 	formatPacked = 3
 	// FormatServices is the first format with topics.
 	FormatServices = 4

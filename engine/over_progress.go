@@ -28,12 +28,12 @@ type runProgress struct {
 }
 
 func runKey(table uint32, procedure string) []byte {
-	return append(binary.BigEndian.AppendUint32([]byte{keyspace.Meta, 'O', 'p'}, table), procedure...)
+	return append(binary.BigEndian.AppendUint32(keyspace.RunsPrefix(), table), procedure...)
 }
 
 // markKey is where a run notes that its procedure has inserted a row ahead of the cursor.
 func (p *runProgress) markKey(tuple string) []byte {
-	return append(binary.BigEndian.AppendUint64([]byte{keyspace.Meta, 'O', 'm'}, uint64(p.marks)), tuple...)
+	return append(binary.BigEndian.AppendUint64(keyspace.RunMarksPrefix(), uint64(p.marks)), tuple...)
 }
 
 // mark distinguishes this run's marks from those of an abandoned run.

@@ -22,7 +22,7 @@ func TestEveryDeclaredOperationHasASubject(t *testing.T) {
 	}
 }
 
-// The running digest takes only records above spacePacked, and bulkSpaces relies on the order.
+// The running digest takes only records above keyspace.Packed, and bulkSpaces relies on the order.
 func TestSubjectsHaveKeySpacesOfTheirOwn(t *testing.T) {
 	owners, lastBulk := map[byte]string{}, byte(keyspace.Topics)
 	for _, s := range subjects() {

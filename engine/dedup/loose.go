@@ -9,7 +9,7 @@ import (
 	"lockstep/engine/outcome"
 )
 
-// Before formatPacked, outcomes are loose: each has its own key (appendOutcomeKey). After
+// Before format 3, outcomes are loose: each has its own key (keyspace.AppendOutcomeKey). After
 // the format is raised, they stay where they are until they expire.
 
 // looseKeyBytes is the length of an outcome's key without its id.
@@ -18,7 +18,7 @@ const looseKeyBytes = keyspace.PrefixBytes + sliceBytes
 // pendingOutcome is an outcome that is not in the store yet.
 type pendingOutcome struct {
 	key, value []byte // in the arena
-	id         []byte // in the arena, in the form of appendID
+	id         []byte // in the arena, in the form of keyspace.AppendID
 }
 
 // looseOutcomes is what a replica keeps in memory about loose outcomes.
@@ -98,7 +98,7 @@ func (l *looseOutcomes) mayHaveKey(buckets []bucket, key string) bool {
 func searchLoose(r keyspace.Reader, buckets []bucket, last uint64, id entry.ID, scratch *[]byte) (outcome.Outcome, bool, error) {
 	for i := len(buckets) - 1; i >= 0; i-- {
 		b := &buckets[i]
-		if b.bytes == 0 { // nothing was recorded, and the bucket may span a million revisions (see leap)
+		if b.bytes == 0 { // nothing was recorded, and the bucket may span a million revisions (Retention.Leap)
 			last = b.first
 			continue
 		}

@@ -30,7 +30,7 @@ func (x *Outcomes) Load(store keyspace.Reader, a *keyspace.Arena, kept *Retentio
 }
 
 // AddPacked records an outcome in the present bucket and returns the bytes that it counts for. id has
-// the form of appendID, and encoded that of Outcome.Append.
+// the form of keyspace.AppendID, and encoded that of Outcome.Append.
 func (x *Outcomes) AddPacked(b keyspace.Batch, revision uint64, id, encoded []byte) (size int) {
 	if x.packed.open == 0 {
 		x.packed.begin(x.kept.buckets, revision)

@@ -9,7 +9,7 @@ import (
 	"lockstep/engine/record"
 )
 
-// From formatPacked on, outcomes are packed into records in the order of their execution.
+// From format 3 on, outcomes are packed into records in the order of their execution.
 // Each new key is higher than all others, whatever ids clients choose. So the store never
 // has to merge outcomes.
 //
@@ -17,8 +17,8 @@ import (
 // (OutcomeIndex). If it is full or its bucket has ended, it is sealed: the index is stored
 // after its records.
 //
-//	spacePacked, slice, packedRecord, number → id and outcome, each with its length; repeated
-//	spacePacked, slice, packedBlock, number  → a block of the index
+//	Packed, slice, packedRecord, number → id and outcome, each with its length; repeated
+//	Packed, slice, packedBlock, number  → a block of the index
 const (
 	packedRecord = 0
 	packedBlock  = 1
@@ -101,7 +101,7 @@ func loadPackedState(r keyspace.Reader) (s packedState, err error) {
 	return s, nil
 }
 
-// packer writes and finds the packed outcomes of a Machine.
+// packer writes and finds the packed outcomes of a replica.
 type packer struct {
 	packedState
 	changed bool // packedState must be written to the store
@@ -144,7 +144,7 @@ func (p *packer) begin(buckets []bucket, revision uint64) {
 	p.nextSlice()
 }
 
-// add appends an outcome. id has the form of appendID.
+// add appends an outcome. id has the form of keyspace.AppendID.
 func (p *packer) add(b keyspace.Batch, bucket uint32, id, encoded []byte) {
 	first := len(p.buckets) == 0 || p.buckets[len(p.buckets)-1].id != bucket
 	if first && p.count > 0 || p.count >= packing.sliceOutcomes || p.bytes >= packedSliceBytes {

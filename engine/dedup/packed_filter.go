@@ -20,7 +20,7 @@ const (
 )
 
 // sliceFilter tells which slices of packed outcomes may have a client's key. Like
-// keyFilter, it affects only how often the store is read.
+// Filter, it affects only how often the store is read.
 type sliceFilter struct {
 	recent  sliceLayers // for the slice that was open at the start, and later ones
 	earlier sliceLayers // filled by warm, newest slice first

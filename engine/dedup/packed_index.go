@@ -25,7 +25,7 @@ const (
 // key. Different ids may have the same hash: only the record decides.
 type idHash uint64
 
-// hashID hashes an id in the form of appendID. With a weaker function, a client could
+// hashID hashes an id in the form of keyspace.AppendID. With a weaker function, a client could
 // choose many keys that collide, and slow down every replica.
 func hashID(id []byte) idHash {
 	sum := sha256.Sum256(id)
@@ -46,10 +46,10 @@ func recordsOf(block []byte, h idHash) (records []uint32) {
 	return records
 }
 
-// Index locates a Machine's latest outcomes, whose index is not stored yet. It has
-// at most 2 MiB of entries. Views may use it while the Machine runs.
+// Index locates a replica's latest outcomes, whose index is not stored yet. It has
+// at most 2 MiB of entries. Views may use it while the replica runs.
 type Index struct {
-	mu      sync.Mutex // the Machine is the only writer, and reads without it
+	mu      sync.Mutex // the replica is the only writer, and reads without it
 	slice   uint32
 	records uint32
 	blocks  [][]byte // only appended to; nil while the slice is empty

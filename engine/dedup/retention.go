@@ -137,7 +137,7 @@ func (r *Retention) Leap(from, to uint64) {
 }
 
 // Leapt reports whether the group skipped a revision, as far as that is still known. A
-// leap leaves an empty bucket that covers no time.
+// Leap leaves an empty bucket that covers no time.
 func (r *Retention) Leapt(revision uint64) bool {
 	for i, b := range r.buckets {
 		if i+1 == len(r.buckets) || b.bytes > 0 || b.start != r.buckets[i+1].start {
@@ -167,7 +167,7 @@ func (r *Retention) Append(dst []byte) []byte {
 	return dst
 }
 
-// DecodeRetention reads what append has written.
+// DecodeRetention reads what Append has written.
 func DecodeRetention(d *record.Decoder) (r Retention) {
 	number := func() int64 { return int64(d.UpTo(keyspace.MaxCounter)) }
 	r.clock, r.lastStamp, r.keptSince = number(), number(), number()

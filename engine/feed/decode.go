@@ -14,34 +14,6 @@ import (
 
 var errCorrupt = errors.New("entry of the change feed is corrupt")
 
-// Events calls yield for the retained transactions after a revision, in order, until it returns false.
-func (n *Reader) Events(after uint64, yield func(*Event) bool) error {
-	names := n.ifNamed()
-	return eachRecord(n.store, after, func(key, record []byte) (bool, error) {
-		more := true
-		err := decode(key, record, names, func(e *Event) bool {
-			if e.Revision > after {
-				more = yield(e)
-			}
-			return more
-		})
-		return more, err
-	})
-}
-
-// eachRecord visits the records that end after a revision. All reads of the feed use it.
-func eachRecord(store keyspace.Reader, after uint64, visit func(key, record []byte) (more bool, err error)) error {
-	from := binary.BigEndian.AppendUint64([]byte{keyspace.Feed}, after+1)
-	it := store.NewIter(from, []byte{keyspace.Feed + 1})
-	for ok := it.First(); ok; ok = it.Next() {
-		more, err := visit(it.Key(), it.Value())
-		if err != nil || !more {
-			return keyspace.Close(it, err)
-		}
-	}
-	return keyspace.Close(it, it.Err())
-}
-
 // decoder reads a record. After an error it returns zeros.
 type decoder struct {
 	src    []byte
@@ -54,7 +26,7 @@ type decoder struct {
 	old      []oldValue // buffer for storedChange
 }
 
-// openChanges begins to read a record of the version feedChanges.
+// openChanges begins to read a record of version 2.
 func openChanges(record []byte) decoder {
 	if len(record) == 0 || record[0] != versionChanges {
 		return decoder{err: fmt.Errorf("%w: unknown version", errCorrupt)}
@@ -82,7 +54,7 @@ type table struct {
 	key   []int // positions in the shape
 	none  []value.Value
 
-	// These are set by feedNames.
+	// These are set by Reader.identify.
 	number      uint32
 	renamedFrom string
 	replaced    []int // positions in the shape of the dropped columns that have a namesake today

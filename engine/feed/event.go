@@ -25,7 +25,7 @@ type Event struct {
 	Changes    []RowChange // in the order in which the rows were first written
 	Messages   []Message   // in the order of the steps
 
-	Notices []schema.Notice // only in the event of a schema change: see View.Follow
+	Notices []schema.Notice // only in the event of a schema change: see Reader.Follow
 }
 
 // AppendJSON appends the event as JSON, as the HTTP interface shows it.
@@ -49,14 +49,6 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 		dst = e.Notices[i].AppendJSON(comma(dst, i))
 	}
 	return append(dst, "]}"...)
-}
-
-// HideReplaced removes the values of columns that were dropped and have a namesake today.
-func (c *RowChange) HideReplaced() {
-	if c.replaced == nil {
-		return
-	}
-	c.Old, c.New = withoutFields(c.Old, c.replaced), withoutFields(c.New, c.replaced)
 }
 
 // RowChange is the net change of a row by a transaction, which may have written it
@@ -97,6 +89,14 @@ func (c *RowChange) appendJSON(dst []byte) []byte {
 		dst = value.AppendJSON(append(dst, `,"new":`...), c.New)
 	}
 	return append(dst, '}')
+}
+
+// HideReplaced removes the values of columns that were dropped and have a namesake today.
+func (c *RowChange) HideReplaced() {
+	if c.replaced == nil {
+		return
+	}
+	c.Old, c.New = withoutFields(c.Old, c.replaced), withoutFields(c.New, c.replaced)
 }
 
 // withoutFields returns an object, which may be null, without some fields and their aliases.

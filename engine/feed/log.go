@@ -18,7 +18,7 @@ import (
 //
 //	1  the messages that one transaction emitted: their number, then the topic and the
 //	   JSON value of each. Groups start with this version.
-//	2  the changes of some or all committed transactions of an entry (feedLog)
+//	2  the changes of some or all committed transactions of an entry (Log)
 const (
 	versionMessages = 1
 	versionChanges  = 2
@@ -89,14 +89,14 @@ func (l *Log) Cut(revision uint64) {
 	l.extent.Since, l.changed = max(l.extent.Since, revision), true
 }
 
-// Trim deletes the records before the revision from, also those that are not committed yet. Readers
-// lose the events before the revision before, which may be later.
-func (l *Log) Trim(b keyspace.Batch, from, before uint64) {
-	end := binary.BigEndian.AppendUint64([]byte{keyspace.Feed}, from)
+// Trim deletes the records that end before firstRecord, also those that are not committed yet. Readers
+// get the events from firstEvent on, which may be later.
+func (l *Log) Trim(b keyspace.Batch, firstRecord, firstEvent uint64) {
+	end := binary.BigEndian.AppendUint64([]byte{keyspace.Feed}, firstRecord)
 	b.DeleteRange([]byte{keyspace.Feed}, end)
 	l.pending = slices.DeleteFunc(l.pending, func(e pendingRecord) bool { return bytes.Compare(e.key, end) < 0 })
-	if l.extent.On && before-1 > l.extent.Since {
-		l.Cut(before - 1)
+	if l.extent.On && firstEvent-1 > l.extent.Since {
+		l.Cut(firstEvent - 1)
 	}
 }
 

@@ -15,11 +15,11 @@ import (
 // Follow is Events, with one more event for each schema change that has notices. The feed doesn't
 // store these: they come from the replaced schemas, or else from seen, which may be nil. revision
 // and nowMillis are those of the snapshot.
-func (n *Reader) Follow(after, revision uint64, nowMillis int64, seen *program.Compiled, yield func(*Event) bool) error {
-	if n.present == nil {
-		return n.Events(after, yield)
+func (r *Reader) Follow(after, revision uint64, nowMillis int64, seen *program.Compiled, yield func(*Event) bool) error {
+	if r.present == nil {
+		return r.Events(after, yield)
 	}
-	changes := schemaChanges{names: n, seen: seen, after: after, nowMillis: nowMillis}
+	changes := schemaChanges{names: r, seen: seen, after: after, nowMillis: nowMillis}
 	more, failed := true, error(nil)
 	upTo := func(revision uint64) bool {
 		for more && failed == nil {
@@ -31,7 +31,7 @@ func (n *Reader) Follow(after, revision uint64, nowMillis int64, seen *program.C
 		}
 		return more && failed == nil
 	}
-	err := n.Events(after, func(e *Event) bool {
+	err := r.Events(after, func(e *Event) bool {
 		more = upTo(e.Revision) && yield(e)
 		return more
 	})
@@ -77,11 +77,11 @@ func schemaEvent(revision uint64, millis int64) *Event {
 }
 
 // notices compares a replaced schema with its successor.
-func (n *Reader) notices(at int) ([]schema.Notice, error) {
-	present := n.present
+func (r *Reader) notices(at int) ([]schema.Notice, error) {
+	present := r.present
 	doc := present.Doc
-	if at+1 < len(n.past) {
-		raw, _, err := n.store.Get(keyspace.PastKey(keyspace.SchemaKey(), n.past[at+1].Version), nil)
+	if at+1 < len(r.past) {
+		raw, _, err := r.store.Get(keyspace.PastKey(keyspace.SchemaKey(), r.past[at+1].Version), nil)
 		if err == nil {
 			doc, err = schema.Reparse(raw)
 		}
@@ -89,12 +89,12 @@ func (n *Reader) notices(at int) ([]schema.Notice, error) {
 			return nil, errors.Join(keyspace.ErrCorrupt, fmt.Errorf("reading a replaced schema: %w", err))
 		}
 	}
-	list := schema.Notices(n.layout(at), n.layout(at+1), doc)
-	for _, t := range n.layout(at + 1).Tables {
+	list := schema.Notices(r.layout(at), r.layout(at+1), doc)
+	for _, t := range r.layout(at + 1).Tables {
 		// A table that is renamed to a used name brings its rows, like a restored one.
-		was := n.layout(at).TableByID(t.ID)
+		was := r.layout(at).TableByID(t.ID)
 		for earlier := at; was != nil && was.Name != t.Name && earlier >= 0; earlier-- {
-			if id := n.layout(earlier).TableNumber(t.Name); id != 0 && id != t.ID {
+			if id := r.layout(earlier).TableNumber(t.Name); id != 0 && id != t.ID {
 				list = append(list, schema.Notice{Op: schema.NoticeRestored, Table: t.Name, Number: t.ID})
 				break
 			}
@@ -103,12 +103,12 @@ func (n *Reader) notices(at int) ([]schema.Notice, error) {
 	for i := range list {
 		notice := &list[i]
 		for earlier := at; notice.Op == schema.NoticeCreated && earlier >= 0 && !notice.Again; earlier-- {
-			l := n.layout(earlier)
+			l := r.layout(earlier)
 			notice.Again = l.TableNumber(notice.Table) != 0 || l.TopicNumber(notice.Topic) != 0
 		}
 		if t := present.TableByID(notice.Number); t != nil && notice.Table != "" && (notice.Op != schema.NoticeDropped || notice.Column != "") {
 			notice.Table = t.Name // as in the changes of its rows
 		}
 	}
-	return list, n.err
+	return list, r.err
 }

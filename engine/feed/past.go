@@ -25,9 +25,9 @@ func TimeOf(store keyspace.Reader, revision uint64) (millis int64, err error) {
 // CollectReplaced finds the rows that a table had at a revision, and that transactions after another
 // one have replaced. It passes them and their index entries to put, as the store would have them.
 // It stops after about a megabyte, and returns the last revision that it has read; 0 at the feed's end.
-func (n *Reader) CollectReplaced(t *schema.Table, revision, after uint64, put func(key, value []byte)) (stopped uint64, err error) {
-	names, size := n.ifNamed(), 0
-	err = eachRecord(n.store, after, func(_, record []byte) (bool, error) {
+func (r *Reader) CollectReplaced(t *schema.Table, revision, after uint64, put func(key, value []byte)) (stopped uint64, err error) {
+	names, size := r.ifNamed(), 0
+	err = eachRecord(r.store, after, func(_, record []byte) (bool, error) {
 		d := openChanges(record)
 		d.names = names
 		for d.nextTransaction() {

@@ -2,6 +2,7 @@ package feed
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"slices"
 
@@ -38,54 +39,54 @@ func NewReader(store keyspace.Reader, present *program.Compiled, past []Replaced
 }
 
 // ifNamed returns the reader if it can tell the present names, and otherwise nil.
-func (n *Reader) ifNamed() *Reader {
-	if n.present == nil {
+func (r *Reader) ifNamed() *Reader {
+	if r.present == nil {
 		return nil
 	}
-	return n
+	return r
 }
 
-// index returns the position of the schema that held at a revision; len(n.past) is the present one.
-func (n *Reader) index(revision uint64) int {
-	at, _ := slices.BinarySearchFunc(n.past, revision+1, func(s ReplacedSchema, r uint64) int { return cmp.Compare(s.Until, r) })
+// index returns the position of the schema that held at a revision; len(r.past) is the present one.
+func (r *Reader) index(revision uint64) int {
+	at, _ := slices.BinarySearchFunc(r.past, revision+1, func(s ReplacedSchema, to uint64) int { return cmp.Compare(s.Until, to) })
 	return at
 }
 
-func (n *Reader) layout(at int) *schema.Layout {
-	if at == len(n.past) {
-		return &n.present.Layout
+func (r *Reader) layout(at int) *schema.Layout {
+	if at == len(r.past) {
+		return &r.present.Layout
 	}
-	if n.layouts[at] == nil {
-		if n.layouts == nil || len(n.layouts) >= maxLayouts {
-			n.layouts = map[int]*schema.Layout{}
+	if r.layouts[at] == nil {
+		if r.layouts == nil || len(r.layouts) >= maxLayouts {
+			r.layouts = map[int]*schema.Layout{}
 		}
-		raw, _, readErr := n.store.Get(keyspace.PastKey(keyspace.LayoutKey(), n.past[at].Version), nil)
+		raw, _, readErr := r.store.Get(keyspace.PastKey(keyspace.LayoutKey(), r.past[at].Version), nil)
 		layout, err := schema.DecodeLayout(raw)
-		n.layouts[at], n.err = &layout, errors.Join(n.err, cmp.Or(readErr, err))
+		r.layouts[at], r.err = &layout, errors.Join(r.err, cmp.Or(readErr, err))
 	}
-	return n.layouts[at]
+	return r.layouts[at]
 }
 
 // known reports whether the schema of a revision is kept. It isn't in a group without earlier revisions.
-func (n *Reader) known(revision uint64) bool {
-	if len(n.past) > 0 {
-		return revision >= n.past[0].Version
+func (r *Reader) known(revision uint64) bool {
+	if len(r.past) > 0 {
+		return revision >= r.past[0].Version
 	}
-	return revision >= n.present.Version
+	return revision >= r.present.Version
 }
 
 // identify finds the number of a record's table. Unless the table was dropped, it also gives
 // it its present name, and adds the present names of its columns.
-func (n *Reader) identify(t *table, revision uint64) error {
-	then := n.index(revision)
-	t.number = n.layout(then).TableNumber(t.name)
-	present := n.present.TableByID(t.number)
+func (r *Reader) identify(t *table, revision uint64) error {
+	then := r.index(revision)
+	t.number = r.layout(then).TableNumber(t.name)
+	present := r.present.TableByID(t.number)
 	if present == nil {
-		return n.err
+		return r.err
 	}
-	if !n.known(revision) && !t.couldBe(present, n.present.Schema) {
+	if !r.known(revision) && !t.couldBe(present, r.present.Schema) {
 		t.number = 0
-		return n.err
+		return r.err
 	}
 	t.name, t.renamedFrom = present.Name, present.RenamedFrom
 	var aliases []value.Alias
@@ -93,7 +94,7 @@ func (n *Reader) identify(t *table, revision uint64) error {
 		at, ok := present.ColumnByID(t.ids[i])
 		if !ok { // a converted column has a new number
 			at, ok = present.Column(t.shape.Fields[field])
-			if ok && !n.continues(t.number, schema.ColumnLayout{Name: t.shape.Fields[field], ID: t.ids[i]}, then, &present.Columns[at]) {
+			if ok && !r.continues(t.number, schema.ColumnLayout{Name: t.shape.Fields[field], ID: t.ids[i]}, then, &present.Columns[at]) {
 				t.replaced, ok = append(t.replaced, field), false
 			}
 		}
@@ -110,16 +111,16 @@ func (n *Reader) identify(t *table, revision uint64) error {
 	if aliases != nil {
 		t.shape = value.NewShape(t.name, t.shape.Fields, aliases...)
 	}
-	return n.err
+	return r.err
 }
 
 // continues reports whether a present column is the converted form of a column of an earlier schema.
-func (n *Reader) continues(table uint32, c schema.ColumnLayout, then int, present *schema.Column) bool {
-	if n.present.Language < lang.EvolutionVersion {
+func (r *Reader) continues(table uint32, c schema.ColumnLayout, then int, present *schema.Column) bool {
+	if r.present.Language < lang.EvolutionVersion {
 		return false
 	}
-	for at := then; at <= len(n.past); at++ {
-		t := n.layout(at).TableByID(table)
+	for at := then; at <= len(r.past); at++ {
+		t := r.layout(at).TableByID(table)
 		if t == nil {
 			continue // the table is restored later
 		}
@@ -159,11 +160,11 @@ func (t *table) couldBe(present *schema.Table, s *schema.Schema) bool {
 }
 
 // identifyTopics finds the numbers of the topics that were declared when the messages were emitted.
-func (n *Reader) identifyTopics(e *Event) error {
+func (r *Reader) identifyTopics(e *Event) error {
 	for i := range e.Messages {
-		e.Messages[i].Number = n.layout(n.index(e.Revision)).TopicNumber(e.Messages[i].Topic)
+		e.Messages[i].Number = r.layout(r.index(e.Revision)).TopicNumber(e.Messages[i].Topic)
 	}
-	return n.err
+	return r.err
 }
 
 // is reports whether a record's table is a table of any version of the schema.
@@ -176,11 +177,39 @@ func (t *table) is(other *schema.Table) bool {
 
 // LastNamesake returns the revision that replaced the last schema in which a present name meant
 // something else; 0 if there is none.
-func (n *Reader) LastNamesake() (until uint64, err error) {
-	for at, s := range slices.Backward(n.past) {
-		if n.layout(at).HasNamesakeIn(&n.present.Layout) {
-			return s.Until, n.err
+func (r *Reader) LastNamesake() (until uint64, err error) {
+	for at, s := range slices.Backward(r.past) {
+		if r.layout(at).HasNamesakeIn(&r.present.Layout) {
+			return s.Until, r.err
 		}
 	}
-	return 0, n.err
+	return 0, r.err
+}
+
+// Events calls yield for the retained transactions after a revision, in order, until it returns false.
+func (r *Reader) Events(after uint64, yield func(*Event) bool) error {
+	names := r.ifNamed()
+	return eachRecord(r.store, after, func(key, record []byte) (bool, error) {
+		more := true
+		err := decode(key, record, names, func(e *Event) bool {
+			if e.Revision > after {
+				more = yield(e)
+			}
+			return more
+		})
+		return more, err
+	})
+}
+
+// eachRecord visits the records that end after a revision. All reads of the feed use it.
+func eachRecord(store keyspace.Reader, after uint64, visit func(key, record []byte) (more bool, err error)) error {
+	from := binary.BigEndian.AppendUint64([]byte{keyspace.Feed}, after+1)
+	it := store.NewIter(from, []byte{keyspace.Feed + 1})
+	for ok := it.First(); ok; ok = it.Next() {
+		more, err := visit(it.Key(), it.Value())
+		if err != nil || !more {
+			return keyspace.Close(it, err)
+		}
+	}
+	return keyspace.Close(it, it.Err())
 }

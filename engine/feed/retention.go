@@ -10,8 +10,8 @@ import (
 
 // These limits are part of the meaning of the log: all replicas must use the same.
 const (
-	// keptMillis and feedBytes limit the age and size of the change feed, by the
-	// retention clock. It is dropped in feedSegments pieces.
+	// keptMillis and keptBytes limit the age and size of the change feed, by the
+	// retention clock. It is dropped in keptSegments pieces.
 	keptMillis   = 60 * 60 * 1000
 	keptBytes    = 1 << 30
 	keptSegments = 16
@@ -67,7 +67,7 @@ func (r *Retention) Append(dst []byte) []byte {
 	return dst
 }
 
-// DecodeRetention reads what append has written.
+// DecodeRetention reads what Append has written.
 func DecodeRetention(d *record.Decoder) (r Retention) {
 	number := func() int64 { return int64(d.UpTo(keyspace.MaxCounter)) }
 	for range d.Count() {

@@ -7,6 +7,7 @@ import (
 	"lockstep/engine/entry"
 )
 
+// The kinds of ids, in the keys of outcomes and in AppendID.
 const (
 	RouterID = 0x00 // followed by slice, session and counter
 	ClientID = 0x01 // followed by slice and the client's key
@@ -22,7 +23,7 @@ func AppendID(dst []byte, id entry.ID) []byte {
 	return appendCaller(binary.BigEndian.AppendUint64(dst, id.Counter), id)
 }
 
-// ParseID reads what appendID has written.
+// ParseID reads what AppendID has written.
 func ParseID(p []byte) (id entry.ID, ok bool) {
 	const router = 1 + 8 + 8
 	switch {
@@ -48,6 +49,7 @@ func appendCaller(dst []byte, id entry.ID) []byte {
 	return append(append(dst, 0), id.Caller...)
 }
 
+// SessionKey returns the key of the window of a router session.
 func SessionKey(session uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{Sessions}, session)
 }

@@ -24,19 +24,30 @@ const (
 	End = 0xff // comes after every space
 )
 
+// AppliedKey has the index of the last applied entry.
 func AppliedKey() []byte { return []byte{Applied} }
 
-func StateKey() []byte  { return []byte{Meta, 's'} }
-func SchemaKey() []byte { return []byte{Meta, 'd'} }
-func AccessKey() []byte { return []byte{Meta, 'a'} }
-func FeedKey() []byte   { return []byte{Meta, 'f'} }
-func LayoutKey() []byte { return []byte{Meta, 'l'} }
+// The keys and prefixes in Meta.
 
-func PackedStateKey() []byte { return []byte{Meta, 'o'} }
+func AccessKey() []byte      { return []byte{Meta, 'a'} }      // the access table
+func SchemaKey() []byte      { return []byte{Meta, 'd'} }      // the schema's document
+func FeedKey() []byte        { return []byte{Meta, 'f'} }      // which revisions the change feed has
+func HistoryKey() []byte     { return []byte{Meta, 'h'} }      // which earlier revisions can be read
+func ImportsPrefix() []byte  { return []byte{Meta, 'i'} }      // the progress of imports
+func DropsPrefix() []byte    { return []byte{Meta, 'k'} }      // dropped tables and columns
+func LayoutKey() []byte      { return []byte{Meta, 'l'} }      // the schema's layout
+func PackedStateKey() []byte { return []byte{Meta, 'o'} }      // where the packed outcomes are
+func StateKey() []byte       { return []byte{Meta, 's'} }      // counters, clocks and the running digest
+func RunsPrefix() []byte     { return []byte{Meta, 'O', 'p'} } // the progress of runs over a table
+func RunMarksPrefix() []byte { return []byte{Meta, 'O', 'm'} } // the rows that such runs have inserted
+
+// PastKey returns where a replaced schema keeps what it had under SchemaKey or LayoutKey.
+func PastKey(key []byte, version uint64) []byte { return binary.BigEndian.AppendUint64(key, version) }
 
 // Prefix returns the first key of a bucket, table or index.
 func Prefix(space byte, id uint32) []byte { return AppendPrefix(nil, space, id) }
 
+// AppendPrefix appends what Prefix returns.
 func AppendPrefix(dst []byte, space byte, id uint32) []byte {
 	return append(dst, space, byte(id>>24), byte(id>>16), byte(id>>8), byte(id))
 }
@@ -52,19 +63,11 @@ func PrefixEnd(prefix []byte) []byte {
 	return nil
 }
 
-func HistoryKey() []byte { return []byte{Meta, 'h'} }
-
-// PastKey returns where a replaced schema keeps what it had under schemaKey or layoutKey.
-func PastKey(key []byte, version uint64) []byte { return binary.BigEndian.AppendUint64(key, version) }
-
-func DropsPrefix() []byte { return []byte{Meta, 'k'} }
-
-func ImportsPrefix() []byte { return []byte{Meta, 'i'} }
-
 // PrefixBytes is the length of a key's prefix: its space and the number of the table,
 // index or bucket.
 const PrefixBytes = 5
 
+// NumberOf returns the number of the table, index or bucket in the prefix of a key.
 func NumberOf(key string) uint32 {
 	return uint32(key[1])<<24 | uint32(key[2])<<16 | uint32(key[3])<<8 | uint32(key[4])
 }

@@ -35,6 +35,7 @@ func AppendIndexKey(dst []byte, x *schema.Index, key []value.Value, row value.Va
 	return AppendTuple(dst, key)
 }
 
+// AppendTuple appends a row's key without a prefix. That is also the value of an index entry.
 func AppendTuple(dst []byte, key []value.Value) []byte {
 	for i := range key {
 		dst = keys.Append(dst, key[i])
@@ -42,6 +43,7 @@ func AppendTuple(dst []byte, key []value.Value) []byte {
 	return dst
 }
 
+// HasNull reports whether a row has null in a column of an index, which exempts it from uniqueness.
 func HasNull(x *schema.Index, row value.Value) bool {
 	for _, c := range x.Columns {
 		if row.Field(c).IsNull() {
@@ -67,6 +69,7 @@ func DecodeRow(raw []byte, t *schema.Table) (value.Value, uint64, error) {
 	return DecodeRowIn(nil, raw, t)
 }
 
+// DecodeRowIn is like DecodeRow, but allocates the row in memory, which may be nil.
 func DecodeRowIn(memory *value.Arena, raw []byte, t *schema.Table) (value.Value, uint64, error) {
 	var few [16]value.Value
 	vals := slices.Grow(few[:0], len(t.Stored))[:len(t.Stored)]

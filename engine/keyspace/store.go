@@ -5,29 +5,6 @@ import (
 	"fmt"
 )
 
-// Arena allocates memory that is used until the next commit, in few large chunks.
-type Arena struct{ chunk []byte }
-
-const arenaChunk = 256 << 10
-
-// grow returns an empty slice with room for n bytes.
-func (a *Arena) grow(n int) []byte {
-	if cap(a.chunk)-len(a.chunk) < n {
-		a.chunk = make([]byte, 0, max(arenaChunk, n))
-	}
-	return a.chunk[len(a.chunk) : len(a.chunk) : len(a.chunk)+n]
-}
-
-// Keep copies b into the arena.
-func (a *Arena) Keep(b []byte) []byte {
-	kept := append(a.grow(len(b)), b...)
-	a.chunk = a.chunk[:len(a.chunk)+len(b)]
-	return kept
-}
-
-// Reset reuses the last chunk: nothing in it may be referenced any more.
-func (a *Arena) Reset() { a.chunk = a.chunk[:0] }
-
 // Reader reads a store or a snapshot of one.
 type Reader interface {
 	// Get returns the value of a key. It uses the storage of dst if that is large enough.
@@ -54,7 +31,7 @@ type Iterator interface {
 	Close() error
 }
 
-// Store is where a Machine keeps its state.
+// Store is where a replica keeps its state.
 type Store interface {
 	Reader
 	NewBatch() Batch
@@ -79,6 +56,7 @@ func Close(it Iterator, err error) error {
 	return err
 }
 
+// Put sets a key if present is true, and otherwise deletes it.
 func Put(b Batch, key, v []byte, present bool) {
 	if present {
 		b.Set(key, v)
@@ -90,6 +68,7 @@ func Put(b Batch, key, v []byte, present bool) {
 // ErrCorrupt reports that a record in the store can't be decoded, or contradicts another one.
 var ErrCorrupt = errors.New("state record of the copy is corrupt")
 
+// Missing returns an ErrCorrupt that names a record, unless ok is true.
 func Missing(ok bool, what string) error {
 	if ok {
 		return nil
@@ -99,3 +78,26 @@ func Missing(ok bool, what string) error {
 
 // MaxCounter is the highest revision, time or size that a valid record has.
 const MaxCounter = 1 << 62
+
+// Arena allocates memory that is used until the next commit, in few large chunks.
+type Arena struct{ chunk []byte }
+
+const arenaChunk = 256 << 10
+
+// grow returns an empty slice with room for n bytes.
+func (a *Arena) grow(n int) []byte {
+	if cap(a.chunk)-len(a.chunk) < n {
+		a.chunk = make([]byte, 0, max(arenaChunk, n))
+	}
+	return a.chunk[len(a.chunk) : len(a.chunk) : len(a.chunk)+n]
+}
+
+// Keep copies b into the arena.
+func (a *Arena) Keep(b []byte) []byte {
+	kept := append(a.grow(len(b)), b...)
+	a.chunk = a.chunk[:len(a.chunk)+len(b)]
+	return kept
+}
+
+// Reset reuses the last chunk: nothing in it may be referenced any more.
+func (a *Arena) Reset() { a.chunk = a.chunk[:0] }

@@ -7,7 +7,7 @@ import (
 
 // fork makes an overlay a private layer over another overlay: it reads through to the
 // base and never changes it. An item can be executed in it speculatively, before its
-// turn. One fork serves the items of one entry, one after the other.
+// turn. One fork serves the items of one log entry, one after the other.
 type fork struct {
 	base        *Overlay
 	reads       []*Slot
@@ -16,14 +16,14 @@ type fork struct {
 	entryWrites []entryWrite
 
 	// decoded is the memory of the large rows that the present item has decoded. Each item
-	// keeps its own copies until the entry ends, and its cost doesn't always include them.
+	// keeps its own copies until the log entry ends, and its cost doesn't always include them.
 	decoded int
 }
 
 // Footprint is the read set and the write set of an item.
 type Footprint struct {
 	rows        []*Slot  // as they were when they were read
-	lookups     []string // keys of index entries that were looked up
+	lookups     []string // keys of entries that were looked up
 	rowWrites   []rowWrite
 	entryWrites []entryWrite
 	decoded     int
@@ -40,13 +40,13 @@ type rowWrite struct {
 	enc []byte // nil: deleted
 }
 
-// entryWrite is a write of an index entry.
+// entryWrite is a write of an entry.
 type entryWrite struct {
 	at    *entrySlot
 	value []byte // nil: deleted
 }
 
-// forkEntries is the number of index entries above which their map is replaced instead of
+// forkEntries is the number of entries above which their map is replaced instead of
 // cleared.
 const forkEntries = 64
 
@@ -85,7 +85,7 @@ func (o *Overlay) shared() *Overlay {
 	return o
 }
 
-// lookupInBase looks an index entry up in the base and records the lookup.
+// lookupInBase looks an entry up in the base and records the lookup.
 func (o *Overlay) lookupInBase(key []byte) ([]byte, error) {
 	o.fork.lookups = append(o.fork.lookups, string(key))
 	return o.fork.base.Entry(key)
@@ -108,7 +108,7 @@ func (o *Overlay) TakeFootprint() Footprint {
 	return Footprint{rows: a.reads[len(a.reads)-len(o.open):], lookups: a.lookups, rowWrites: a.rowWrites[changes:], entryWrites: a.entryWrites[entries:], decoded: a.decoded}
 }
 
-// ReleaseFork ends an entry. No footprint may be used afterwards.
+// ReleaseFork ends a log entry. No footprint may be used afterwards.
 func (o *Overlay) ReleaseFork() {
 	a := o.fork
 	clear(a.reads)

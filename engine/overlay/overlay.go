@@ -21,8 +21,8 @@ type Change struct {
 	changed, before uint64
 }
 
-// entrySlot is an index entry. Index entries are kept apart from rows, because they are
-// small and not cached.
+// entrySlot is an entry of an index, or the record of an operation. Entries are kept apart from
+// rows, because they are small and not cached.
 type entrySlot struct {
 	key   string
 	value []byte // nil: deleted
@@ -48,13 +48,13 @@ func (u *EntryChange) Value() []byte { return u.at.value }
 // decoded rows in slots. They return to the cache when the next item begins.
 type Overlay struct {
 	store keyspace.Reader
-	rows  keyspace.Reader // the same store, for reads of rows that are not in memory; does not wait for a commit (asyncStore)
+	rows  keyspace.Reader // the same store, for reads of rows that are not in memory; does not wait for a commit
 	fork  *fork           // nil: this overlay lies directly on the store
 	limit func() int      // bytes that the cache may use at present
 
 	rowCache
 	large  largeRows
-	misses int // rows read from the store since the entry began
+	misses int // rows read from the store since TakeMisses
 
 	workingSet
 	hold   bool   // slots stay until the log entry ends, because forks refer to them
@@ -164,7 +164,7 @@ func (o *Overlay) RollbackTo(m Mark) {
 	o.entryJournal = o.entryJournal[:m.entries]
 }
 
-// Entry returns the value of an index entry, nil if there is none.
+// Entry returns the value of an entry, nil if there is none.
 func (o *Overlay) Entry(key []byte) ([]byte, error) {
 	if s := o.entries[string(key)]; s != nil && s.known {
 		return s.value, nil
@@ -182,7 +182,7 @@ func (o *Overlay) Entry(key []byte) ([]byte, error) {
 	return v, nil
 }
 
-// SetEntry sets an index entry, or deletes it if v is nil.
+// SetEntry sets an entry, or deletes it if v is nil.
 func (o *Overlay) SetEntry(key []byte, v []byte) {
 	s := o.entries[string(key)]
 	if s == nil {
@@ -260,5 +260,5 @@ func (o *Overlay) Evict() {
 }
 
 // Drop removes every row after a schema change, because rows were decoded by the old
-// schema. Call it right after settle.
+// schema. Call it right after Settle.
 func (o *Overlay) Drop() { o.Init(o.store, o.rows, o.limit) }

@@ -148,7 +148,7 @@ func (o *Overlay) decode(t *schema.Table, key, enc []byte) (value.Value, uint64,
 			rev, err := rows.Revision(enc)
 			return row, rev, err
 		}
-		memory = nil // release may keep the row
+		memory = nil // Release may keep the row
 	}
 	row, rev, err := keyspace.DecodeRowIn(memory, enc, t)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // BenchmarkBackfill measures one backfill for three schema changes. It should take a few
-// milliseconds (engine, limits.go), because other transactions wait.
+// milliseconds (engine, change_backfill.go), because other transactions wait.
 func BenchmarkBackfill(b *testing.B) {
 	const rows = 200_000
 	for _, c := range []struct{ name, from, to string }{
