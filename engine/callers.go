@@ -77,7 +77,7 @@ func (m *Machine) loadAccess() error {
 		err = m.access.decode(record)
 	}
 	if err != nil {
-		return fmt.Errorf("who may do what: %w", err)
+		return fmt.Errorf("read the access table: %w", err)
 	}
 	return nil
 }

@@ -179,7 +179,7 @@ func (m *Machine) loadFault() error {
 	}
 	m.fault = &Fault{}
 	if err := json.Unmarshal(raw, m.fault); err != nil {
-		return fmt.Errorf("%w: where it stands still: %w", keyspace.ErrCorrupt, err)
+		return fmt.Errorf("%w: the fault at which it has halted: %w", keyspace.ErrCorrupt, err)
 	}
 	return nil
 }

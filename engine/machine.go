@@ -174,7 +174,7 @@ func (m *Machine) Answers() []Applied {
 // Warm reads more existing keys into the filters.
 func (m *Machine) Warm() error {
 	if err := m.outcomes.Warm(); err != nil {
-		return fmt.Errorf("read the keys of before: %w", err)
+		return fmt.Errorf("read the stored ids into the filters: %w", err)
 	}
 	return nil
 }

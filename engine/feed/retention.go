@@ -94,7 +94,7 @@ func LoadExtent(r keyspace.Reader) (e Extent, err error) {
 	case len(raw) == 16:
 		e.GroupStart = binary.BigEndian.Uint64(raw[8:])
 	case len(raw) != 8:
-		return e, fmt.Errorf("%w: since when the feed tells of rows", keyspace.ErrCorrupt)
+		return e, fmt.Errorf("%w: extent of the change feed", keyspace.ErrCorrupt)
 	}
 	e.On, e.Since = true, binary.BigEndian.Uint64(raw)
 	return e, nil
