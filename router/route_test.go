@@ -1,0 +1,160 @@
+package router
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+	"github.com/valyala/fasthttp"
+	"github.com/valyala/fasthttp/fasthttputil"
+	"go.opentelemetry.io/otel/trace/noop"
+
+	"lockstep/router/callers"
+)
+
+// silentForwarder loses every answer.
+type silentForwarder struct{}
+
+func (silentForwarder) Forward(context.Context, string, func() ([]byte, error)) ([]byte, bool, error) {
+	return nil, false, errors.New("connection reset")
+}
+
+// TestRoutes shows what the checks do with each path. "routes" describes each method, and "paths"
+// shows where unusual paths lead.
+func TestRoutes(t *testing.T) {
+	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t), "elsewhere": nil}}, func(c *Config) {
+		c.Forwarder, c.Callers = silentForwarder{}, fakeCallers{directory: callers.NewDirectory(false, nil, nil)}
+		c.Tasks, c.Policies, c.Settings = struct{ Tasks }{}, struct{ Policies }{}, struct{ Settings }{}
+	})
+	datadriven.RunTest(t, "testdata/routes", func(t *testing.T, d *datadriven.TestData) string {
+		var out strings.Builder
+		for _, path := range strings.Fields(d.Input) {
+			rq := requestFor(s, "TRACE", path)
+			name := routeTable[rq.route].name
+			status, header, body := probe(t, ln, "TRACE", path, 0)
+			if d.Cmd == "paths" {
+				if status == http.StatusMethodNotAllowed {
+					name += fmt.Sprintf(" %q %q", rq.arg, rq.consumer)
+				}
+				fmt.Fprintln(&out, strings.TrimSpace(fmt.Sprint(path, " => ", status, " ", name, " ", field(`"group":("[^"]*")`, body))))
+				continue
+			}
+			fmt.Fprintf(&out, "%s: %s\n", name, header.Get("Allow"))
+			for verb := range strings.SplitSeq(strings.Replace(header.Get("Allow"), ", HEAD", "", 1), ", ") {
+				fmt.Fprintln(&out, " ", verb, strings.Join(append(checksOf(s, verb, path), servingOf(t, ln, verb, path)...), " "))
+			}
+		}
+		return out.String()
+	})
+}
+
+func requestFor(s *Server, verb, uri string, headers ...string) *request {
+	ctx := postOf(uri, "")
+	ctx.Request.Header.SetMethod(verb)
+	for _, name := range headers {
+		ctx.Request.Header.Set(name, `"1"`)
+	}
+	path, _, _ := strings.Cut(uri, "?")
+	return &request{ctx: ctx, target: locate([]byte(path))}
+}
+
+// checksOf lists a method's right, traits and parameters.
+func checksOf(s *Server, verb, path string) (words []string) {
+	add := func(word string, is bool) {
+		if is {
+			words = append(words, word)
+		}
+	}
+	with := func(headers ...string) *request { return requestFor(s, verb, path, headers...) }
+	rq := with()
+	method := methodOf(&rq.ctx.Request.Header)
+	switch right := needs(rq.route, method); {
+	case rq.route.public():
+		add("public", true)
+	case right == needsNothing:
+		add("guest", true)
+	case right == needsCaller:
+		add("caller", true)
+	default:
+		add(right.String(), true)
+	}
+	audits := func(on bool) bool {
+		return (&Server{cfg: Config{Audit: stuckAudit{}, Callers: fakeCallers{directory: callers.NewDirectory(on, nil, nil)}}}).audited(rq)
+	}
+	add("audited", audits(true) && !audits(false))
+	add("always-audited", audits(false))
+	(&Server{cfg: Config{Tracer: noop.Tracer{}}}).trace(rq)
+	add("untraced", rq.traced == nil)
+	add("compressed", rq.route.compressible())
+	add("query", rq.route.isQuery())
+	add("if-match", !method.reads() && with(fasthttp.HeaderIfMatch).conditions() == nil)
+	add("takes-key", method == post && with("Idempotency-Key").conditions() == nil)
+	add("strangers", rq.mayBeRetry())
+	add("strangers-with-key", !rq.mayBeRetry() && with("Idempotency-Key").mayBeRetry())
+	add("token-in-url", credentialsOf(requestFor(s, verb, path+"?access_token=x")).inAddress != "")
+	add("embeddable", method == get && (&Server{origins: origins{all: true, listed: map[string]bool{"*": true}}}).mayEmbed(rq))
+	rq.caller = &callers.Token{}
+	rq.caller.Session.ExpiresMillis = 1
+	add("no-session", rq.checkSession(method) != nil)
+	if p := requestFor(s, verb, path+"?zzzzzzzz").parameters(); p == nil {
+		add("?*", true)
+	} else {
+		names := strings.NewReplacer(", ", "&", " and ", "&").Replace(field(`which takes (.*) and timeout`, p.Detail))
+		add("?"+names, names != "")
+	}
+	return words
+}
+
+// servingOf finds out by requests where a method is served, and how large its body may be.
+func servingOf(t *testing.T, ln *fasthttputil.InmemoryListener, verb, path string) (words []string) {
+	if strings.HasSuffix(path, "/bank/restore") {
+		return nil // it would wait for the whole body
+	}
+	if _, _, body := probe(t, ln, verb, path, 1<<40); strings.Contains(body, "too_large") {
+		words = append(words, "body="+field(`limit (?:of|is) (\d+(?: GiB)?)`, body))
+	}
+	if !strings.Contains(path, "/bank") {
+		return words
+	}
+	if _, _, body := probe(t, ln, verb, strings.Replace(path, "bank", "none", 1), 0); strings.Contains(body, "unknown_group") {
+		words = append(words, "group")
+	}
+	switch _, _, body := probe(t, ln, verb, strings.Replace(path, "bank", "elsewhere", 1)+"?timeout=0.2", 0); {
+	case strings.Contains(body, "no_primary"):
+		words = append(words, "forwarded")
+	case strings.Contains(body, "outcome_unknown") && strings.Contains(body, `"id"`):
+		words = append(words, "forwarded-write-with-id")
+	case strings.Contains(body, "outcome_unknown"):
+		words = append(words, "forwarded-write")
+	}
+	return words
+}
+
+// probe sends a path as it is. If length isn't 0, it sends the start of a body that long.
+func probe(t *testing.T, ln *fasthttputil.InmemoryListener, verb, path string, length int) (int, http.Header, string) {
+	conn := dial(t, ln)
+	defer conn.Close()
+	fmt.Fprintf(conn, "%s %s HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%*s", verb, path, length, min(length, prefetchedBytes), "")
+	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		t.Fatal(verb, path, err)
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(resp.Body)
+	return resp.StatusCode, resp.Header, string(body)
+}
+
+// field returns what the pattern's first group matches in text.
+func field(pattern, text string) string {
+	if m := regexp.MustCompile(pattern).FindStringSubmatch(text); m != nil {
+		return m[1]
+	}
+	return ""
+}
