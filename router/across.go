@@ -31,26 +31,26 @@ type Covers interface {
 
 // acrossRequest is a request about a transaction that a local group coordinates.
 type acrossRequest struct {
-	*request
+	*Request
 	srv   *Server
 	local *localGroup
 	id    entry.ID
 }
 
 // callersID returns the id that a key has for the request's caller.
-func (rq *request) callersID(key string) entry.ID {
-	return entry.ID{Key: key, Caller: rq.caller.Who().Name}
+func (rq *Request) callersID(key string) entry.ID {
+	return entry.ID{Key: key, Caller: rq.Caller.Who().Name}
 }
 
 // serveAcross calls one of acrossRequest's handlers.
-func (s *Server) serveAcross(rq *request, f *localGroup, id entry.ID, handle func(*acrossRequest, context.Context) *api.Problem) *api.Problem {
+func (s *Server) serveAcross(rq *Request, f *localGroup, id entry.ID, handle func(*acrossRequest, context.Context) *api.Problem) *api.Problem {
 	if s.cfg.Across == nil {
 		return &api.Problem{Code: "not_implemented", Detail: "this node runs no transactions across groups"}
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
 	s.keyWindow(rq, f)
-	a := &acrossRequest{request: rq, srv: s, local: f, id: id}
+	a := &acrossRequest{Request: rq, srv: s, local: f, id: id}
 	p := handle(a, ctx)
 	if p != nil {
 		p.ID = a.id.Key
@@ -71,7 +71,7 @@ func (a *acrossRequest) run(ctx context.Context) *api.Problem {
 	if p := a.missingRight(doc); p != nil {
 		return a.refuseUnlessRecorded(ctx, doc, fingerprint, p)
 	}
-	t := &driver.Transaction{Coordinator: a.group, ID: a.id, Fingerprint: fingerprint, Who: a.caller.Who(), Hold: doc.Hold}
+	t := &driver.Transaction{Coordinator: a.Group, ID: a.id, Fingerprint: fingerprint, Who: a.Caller.Who(), Hold: doc.Hold}
 	for _, part := range doc.Parts {
 		t.Parts = append(t.Parts, driver.Part{Group: part.Group, As: part.As, Needs: part.Needs, Barrier: part.Barrier, Document: part.Document})
 	}
@@ -123,7 +123,7 @@ func (a *acrossRequest) cover(ctx context.Context, doc *document.Document, r *co
 				return CoversNothing, nil
 			}
 		}
-		cover, err := a.srv.cfg.Covers.Cover(ctx, r.Parts[i].Group, a.caller.Who(), document)
+		cover, err := a.srv.cfg.Covers.Cover(ctx, r.Parts[i].Group, a.Caller.Who(), document)
 		if err != nil && !errors.Is(err, driver.ErrGone) {
 			return CoversNothing, err
 		}
@@ -134,7 +134,7 @@ func (a *acrossRequest) cover(ctx context.Context, doc *document.Document, r *co
 
 // identify sets the id by the same rules as for any transaction.
 func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *api.Problem) {
-	c := a.srv.getCall(a.local, a.body.b, a.deadline)
+	c := a.srv.getCall(a.local, a.body.b, a.Deadline)
 	defer a.srv.putCall(c)
 	c.key, c.spare = a.id.Key, a.srv.idPrefix+"-"+randomHex(8)
 	id, p := c.identify(inDocument)
@@ -148,9 +148,9 @@ func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *api.Pro
 // refuseUnlessRecorded refuses a document, unless it was sent while the caller had the right, or
 // before authentication.
 func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.Document, fingerprint entry.Fingerprint, refusal *api.Problem) *api.Problem {
-	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
+	r, err := a.srv.cfg.Across.Status(ctx, a.Group, a.id)
 	if r == nil && err == nil {
-		r, err = a.srv.cfg.Across.Status(ctx, a.group, entry.ID{Key: a.id.Key})
+		r, err = a.srv.cfg.Across.Status(ctx, a.Group, entry.ID{Key: a.id.Key})
 	}
 	switch {
 	case err != nil:
@@ -158,7 +158,7 @@ func (a *acrossRequest) refuseUnlessRecorded(ctx context.Context, doc *document.
 	case r == nil || r.Fingerprint != fingerprint:
 		return refusal
 	case r.Status == coordinator.Preparing:
-		return problemOf(order.ErrOutcomeUnknown)
+		return ProblemOf(order.ErrOutcomeUnknown)
 	}
 	return a.answerSent(ctx, doc, r)
 }
@@ -171,15 +171,15 @@ func (a *acrossRequest) missingRight(doc *document.Document) (p *api.Problem) {
 	if !v.restricted() {
 		return nil
 	}
-	if v.strangerIn(a.group) {
-		return &api.Problem{Code: "forbidden", Detail: a.caller.Name + " has no role in the group " + a.group + ": send the transaction to the group of one of its parts"}
+	if v.strangerIn(a.Group) {
+		return &api.Problem{Code: "forbidden", Detail: a.Caller.Name + " has no role in the group " + a.Group + ": send the transaction to the group of one of its parts"}
 	}
 	for i, part := range doc.Parts {
 		switch {
-		case doc.Hold > 0 && !a.directory.MayChange(a.caller, part.Group):
-			p = &api.Problem{Code: "forbidden", Detail: a.caller.Name + " may not hold rows in the group " + part.Group + ": a hold needs a role that writes or calls procedures there"}
+		case doc.Hold > 0 && !a.Directory.MayChange(a.Caller, part.Group):
+			p = &api.Problem{Code: "forbidden", Detail: a.Caller.Name + " may not hold rows in the group " + part.Group + ": a hold needs a role that writes or calls procedures there"}
 		case part.Barrier:
-			p = permitted(a.caller, callers.Administer, part.Group)
+			p = permitted(a.Caller, callers.Administer, part.Group)
 		case v.strangerIn(part.Group):
 			p = v.noRole(part.Group)
 		}
@@ -210,14 +210,14 @@ func (a *acrossRequest) decide(ctx context.Context) *api.Problem {
 	commit := a.route == routeCommit
 	decision := driver.ByCaller(commit)
 	decision.Only = a.sees
-	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, decision)
+	r, err := a.srv.cfg.Across.Decide(ctx, a.Group, a.id, decision)
 	if errors.Is(err, driver.ErrUnknown) && a.id.Caller != "" { // it may predate authentication
-		r, err = a.srv.cfg.Across.Decide(ctx, a.group, entry.ID{Key: a.id.Key}, decision)
+		r, err = a.srv.cfg.Across.Decide(ctx, a.Group, entry.ID{Key: a.id.Key}, decision)
 	}
 	if err != nil {
 		p := acrossProblem(err)
 		if errors.Is(err, driver.ErrUnknown) && !commit && a.checkOperator() == nil {
-			p.Detail += "; to end another caller's hold, run lockstep hold abort " + a.group + " ID --owner NAME"
+			p.Detail += "; to end another caller's hold, run lockstep hold abort " + a.Group + " ID --owner NAME"
 		}
 		return p
 	}
@@ -237,7 +237,7 @@ func alreadyCommitted() *api.Problem {
 
 // status reports how far the transaction is.
 func (a *acrossRequest) status(ctx context.Context) *api.Problem {
-	r, err := a.srv.cfg.Across.Status(ctx, a.group, a.id)
+	r, err := a.srv.cfg.Across.Status(ctx, a.Group, a.id)
 	if err == nil && (r == nil || !a.sees(r)) { // the attempt has just ended without an outcome
 		err = driver.ErrUnknown
 	}
@@ -248,7 +248,7 @@ func (a *acrossRequest) status(ctx context.Context) *api.Problem {
 }
 
 func (a *acrossRequest) observe(r *coordinator.Record) {
-	a.srv.metrics.across.WithLabelValues(r.Status.String()).Observe(time.Since(a.start).Seconds())
+	a.srv.metrics.across.WithLabelValues(r.Status.String()).Observe(time.Since(a.Start).Seconds())
 }
 
 // acrossView is a View that knows the transactions that its group coordinates.
@@ -292,7 +292,7 @@ func acrossProblem(err error) (p *api.Problem) {
 	case errors.Is(err, driver.ErrNotPrepared):
 		return &api.Problem{Code: "change_in_progress", Detail: "the transaction is still preparing: commit it when it is prepared"}
 	}
-	return problemOf(err)
+	return ProblemOf(err)
 }
 
 // locateInParts makes the pointers in a part's problem refer to what the client sent.

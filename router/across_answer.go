@@ -33,14 +33,14 @@ type partOutcome struct {
 
 // answer responds with a record.
 func (a *acrossRequest) answer(r *coordinator.Record) *api.Problem {
-	o, status := acrossOutcome{ID: a.id.Key, Group: a.group, Status: r.Status.String()}, fasthttp.StatusOK
+	o, status := acrossOutcome{ID: a.id.Key, Group: a.Group, Status: r.Status.String()}, fasthttp.StatusOK
 	for _, part := range r.Parts {
 		shown := partOutcome{Group: part.Group.Name, As: part.As}
 		if r.Status != coordinator.Aborted {
 			shown.Revision, shown.Result = part.Revision, part.Result
 		}
-		if shown.Group == a.group && shown.Revision != 0 {
-			a.srv.stamp(a.request, shown.Revision)
+		if shown.Group == a.Group && shown.Revision != 0 {
+			a.srv.stamp(a.Request, shown.Revision)
 		}
 		o.Parts = append(o.Parts, shown)
 	}
@@ -54,13 +54,13 @@ func (a *acrossRequest) answer(r *coordinator.Record) *api.Problem {
 		p := failureOf(r)
 		o.Code, o.Message, o.Part, o.Step = p.Code, p.Detail, p.Part, p.Step
 	}
-	a.srv.stampPrimary(a.request, a.local)
-	a.ctx.SetStatusCode(status)
-	a.ctx.SetContentTypeBytes(typeJSON)
-	enc := json.NewEncoder(a.ctx)
+	a.srv.stampPrimary(a.Request, a.local)
+	a.HTTP.SetStatusCode(status)
+	a.HTTP.SetContentTypeBytes(typeJSON)
+	enc := json.NewEncoder(a.HTTP)
 	enc.SetEscapeHTML(false) // results read as in any other outcome
 	if err := enc.Encode(o); err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return nil
 }

@@ -24,10 +24,10 @@ type Audit interface {
 
 // audited reports whether a request goes into the audit log. Changes to access rights always do;
 // other administrative changes do if the caller is known.
-func (s *Server) audited(rq *request) bool {
-	method := methodOf(&rq.ctx.Request.Header)
+func (s *Server) audited(rq *Request) bool {
+	method := methodOf(&rq.HTTP.Request.Header)
 	data := needs(rq.route, method) == needsCaller && !rq.route.managesConsumer()
-	if s.cfg.Audit == nil || s.cfg.Callers == nil || method.reads() || rq.forwarded || data || rq.route == routeExplain {
+	if s.cfg.Audit == nil || s.cfg.Callers == nil || method.reads() || rq.Forwarded || data || rq.route == routeExplain {
 		return false
 	}
 	switch rq.route {
@@ -39,17 +39,17 @@ func (s *Server) audited(rq *request) bool {
 
 // record records a request, executes it, and records the result. If the catalog has no majority,
 // the request still runs and is recorded later.
-func (s *Server) record(rq *request, do func(*request) *api.Problem) *api.Problem {
+func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Problem {
 	if !s.audited(rq) {
 		return do(rq)
 	}
-	who := rq.caller.Who()
+	who := rq.Caller.Who()
 	a := api.Action{
-		Time: rq.start.UTC(), Caller: who.Name, Token: who.Token, From: rq.ctx.RemoteIP().String(),
-		Action: strings.ToLower(string(rq.ctx.Method())) + " " + routeTable[rq.route].name, Group: rq.group, Target: rq.arg,
-		Request: string(rq.ctx.Response.Header.Peek(headerRequestID)),
+		Time: rq.Start.UTC(), Caller: who.Name, Token: who.Token, From: rq.HTTP.RemoteIP().String(),
+		Action: strings.ToLower(string(rq.HTTP.Method())) + " " + routeTable[rq.route].name, Group: rq.Group, Target: rq.Arg,
+		Request: string(rq.HTTP.Response.Header.Peek(headerRequestID)),
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, earlier(rq.deadline, time.Now().Add(auditWait)))
+	ctx, cancel := context.WithDeadline(s.ctx, earlier(rq.Deadline, time.Now().Add(auditWait)))
 	number, err := s.cfg.Audit.Begin(ctx, &a)
 	cancel()
 	if err != nil {
@@ -57,11 +57,11 @@ func (s *Server) record(rq *request, do func(*request) *api.Problem) *api.Proble
 	}
 	a.Number = number
 	p := do(rq)
-	if a.Status = rq.ctx.Response.StatusCode(); p != nil {
+	if a.Status = rq.HTTP.Response.StatusCode(); p != nil {
 		a.Status, a.Detail = p.Rule().Status, truncateDetail(p.Detail)
 	}
-	if rq.about != "" {
-		a.Target = rq.about
+	if rq.About != "" {
+		a.Target = rq.About
 	}
 	s.cfg.Audit.End(a)
 	return p
@@ -76,16 +76,16 @@ func truncateDetail(text string) string {
 }
 
 // audit responds with the last actions, or with all of them as JSON lines.
-func (s *Server) audit(rq *request) *api.Problem {
+func (s *Server) audit(rq *Request) *api.Problem {
 	if s.cfg.Audit == nil {
 		return &api.Problem{Code: "not_implemented", Detail: "this node has no audit log"}
 	}
-	lines := strings.Contains(string(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept)), string(typeLines))
+	lines := strings.Contains(string(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept)), string(typeLines))
 	last := 0 // all
-	if !lines || rq.ctx.QueryArgs().Has("limit") {
-		last = pageLimit(rq.ctx.QueryArgs())
+	if !lines || rq.HTTP.QueryArgs().Has("limit") {
+		last = pageLimit(rq.HTTP.QueryArgs())
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
 	ask := last
 	if last > 0 {
@@ -93,7 +93,7 @@ func (s *Server) audit(rq *request) *api.Problem {
 	}
 	list, err := s.cfg.Audit.Actions(ctx, ask)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	more := last > 0 && len(list) > last
 	if more {
@@ -114,7 +114,7 @@ func (s *Server) audit(rq *request) *api.Problem {
 		}
 		out = append(append(out, line...), '\n')
 	}
-	rq.ctx.SetContentTypeBytes(typeLines)
-	rq.ctx.SetBody(out)
+	rq.HTTP.SetContentTypeBytes(typeLines)
+	rq.HTTP.SetBody(out)
 	return nil
 }

@@ -26,11 +26,11 @@ func TestTheLogHasEachRequestThatIsNotAuditedYet(t *testing.T) {
 	var out strings.Builder
 	s := &Server{ctx: t.Context(), log: slog.New(loglimit.Handler(slog.NewTextHandler(&out, nil)))}
 	s.cfg.Audit, s.cfg.Callers = stuckAudit{}, struct{ Callers }{}
-	rq := &request{ctx: &fasthttp.RequestCtx{}}
+	rq := &Request{HTTP: &fasthttp.RequestCtx{}}
 	rq.route = routeRole
-	rq.ctx.Request.Header.SetMethod(fasthttp.MethodPut)
+	rq.HTTP.Request.Header.SetMethod(fasthttp.MethodPut)
 	for range 10 {
-		s.record(rq, func(*request) *api.Problem { return nil })
+		s.record(rq, func(*Request) *api.Problem { return nil })
 	}
 	if n := strings.Count(out.String(), `action="put role"`); n != 10 {
 		t.Errorf("the log has %d of 10 requests:\n%s", n, &out)

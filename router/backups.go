@@ -18,22 +18,22 @@ type Backups interface {
 }
 
 // backups lists backups or verifies one.
-func (s *Server) backups(rq *request) *api.Problem {
+func (s *Server) backups(rq *Request) *api.Problem {
 	if s.cfg.Backups == nil {
 		return &api.Problem{Code: "not_implemented", Detail: "this node does not serve backups"}
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline.Add(-min(time.Until(rq.Deadline)/10, answerGrace)))
 	defer cancel()
 	go s.cancelOnStop(ctx, cancel)
 	var answer any
 	var err error
 	if rq.route == routeBackups {
-		answer, err = s.cfg.Backups.Backups(ctx, string(rq.ctx.QueryArgs().Peek("group")))
+		answer, err = s.cfg.Backups.Backups(ctx, string(rq.HTTP.QueryArgs().Peek("group")))
 	} else {
-		answer, err = s.cfg.Backups.CheckBackup(ctx, rq.arg)
+		answer, err = s.cfg.Backups.CheckBackup(ctx, rq.Arg)
 	}
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, answer)
 }
@@ -43,7 +43,7 @@ func locateBackups(rest string) target {
 		return target{route: routeBackups}
 	}
 	if segments, n, ok := split([]byte(rest)[1:]); ok && rest[0] == '/' && n == 2 && segments[1] == "verify" {
-		return target{route: routeBackupVerify, arg: segments[0]}
+		return target{route: routeBackupVerify, Arg: segments[0]}
 	}
 	return target{}
 }

@@ -7,12 +7,12 @@ import (
 
 // bodyStream returns the request's body as it arrives, or nil if it is not streamed. It fails with
 // io.ErrUnexpectedEOF if the client closes the connection before the end.
-func (rq *request) bodyStream() io.Reader {
-	stream := rq.ctx.RequestBodyStream()
+func (rq *Request) bodyStream() io.Reader {
+	stream := rq.HTTP.RequestBodyStream()
 	if stream == nil || !rq.longBody() {
 		return stream
 	}
-	return &wholeBody{stream: stream, length: int64(rq.ctx.Request.Header.ContentLength())}
+	return &wholeBody{stream: stream, length: int64(rq.HTTP.Request.Header.ContentLength())}
 }
 
 // wholeBody tells the end of a body from the end of its connection. fasthttp returns io.EOF for

@@ -29,7 +29,7 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 		p = &api.Problem{Code: "deadline_exceeded", Detail: "the request did not arrive in time"}
 	}
 	setLinger(ctx.Conn(), !isTimeout(err)) // a slow client has had its time
-	rq := &request{ctx: ctx, start: ctx.Time()}
+	rq := &Request{HTTP: ctx, Start: ctx.Time()}
 	s.refuse(rq, p)
 	s.complete(rq)
 	s.metrics.observe(routeUnknown, ctx.Response.StatusCode(), 0)

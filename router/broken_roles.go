@@ -10,14 +10,14 @@ import (
 )
 
 // hidesRoles reports whether the caller may not read roles.
-func (rq *request) hidesRoles() bool {
-	return rq.directory != nil && rq.directory.On && !rq.caller.May(callers.Administer, "")
+func (rq *Request) hidesRoles() bool {
+	return rq.Directory != nil && rq.Directory.On && !rq.Caller.May(callers.Administer, "")
 }
 
 // brokenRoles returns the groups in which each role is broken, and one trouble for each such role.
 // They are notices, because a rule may be obsolete, and monitoring that passes today must still pass.
-func brokenRoles(rq *request, groups []api.GroupStatus) (where map[string][]string, troubles []api.Trouble) {
-	if rq.directory == nil || rq.hidesRoles() {
+func brokenRoles(rq *Request, groups []api.GroupStatus) (where map[string][]string, troubles []api.Trouble) {
+	if rq.Directory == nil || rq.hidesRoles() {
 		return nil, nil
 	}
 	where = map[string][]string{}
@@ -26,7 +26,7 @@ func brokenRoles(rq *request, groups []api.GroupStatus) (where map[string][]stri
 	for i := range groups {
 		g := &groups[i]
 		for _, b := range g.BrokenRoles.Listed {
-			if r, ok := rq.directory.Role(b.Role); !ok || r.Version > b.Version {
+			if r, ok := rq.Directory.Role(b.Role); !ok || r.Version > b.Version {
 				continue // the report is older than its correction
 			}
 			if where[b.Role] = append(where[b.Role], g.Name); len(where[b.Role]) == 1 {

@@ -14,18 +14,18 @@ import (
 
 // enter admits a request unless its caller has reached a limit. A forwarded request was counted by
 // the first node, so only its cost counts here.
-func (s *Server) enter(rq *request) *api.Problem {
+func (s *Server) enter(rq *Request) *api.Problem {
 	var over callers.Over
-	if rq.forwarded {
-		over = s.usage.Owes(rq.caller, rq.start)
+	if rq.Forwarded {
+		over = s.usage.Owes(rq.Caller, rq.Start)
 	} else {
-		over = s.usage.Enter(rq.caller, rq.start)
+		over = s.usage.Enter(rq.Caller, rq.Start)
 		rq.entered = over.Limit == ""
 	}
 	if over.Limit == "" {
 		return nil
 	}
-	t, why := rq.caller, ""
+	t, why := rq.Caller, ""
 	switch over.Limit {
 	case callers.LimitRate:
 		why = fmt.Sprintf("%s may send each node %d requests a second, and has exceeded that: send several transactions in one stream, or slow down", t.Name, t.Rate)
@@ -43,10 +43,10 @@ func (s *Server) enter(rq *request) *api.Problem {
 func (s *Server) Spent(t *callers.Token, cost uint64) { s.usage.Spend(t, cost, time.Now()) }
 
 // leave releases an admitted request. It is idempotent.
-func (s *Server) leave(rq *request) {
+func (s *Server) leave(rq *Request) {
 	if rq.entered {
 		rq.entered = false
-		s.usage.Leave(rq.caller)
+		s.usage.Leave(rq.Caller)
 	}
 }
 
@@ -57,17 +57,17 @@ func (s *Server) limitReached(t *callers.Token, limit, code, why string) *api.Pr
 }
 
 // sizeLimit returns the size limit of a body or line: limit, or the caller's own if that is lower.
-func (rq *request) sizeLimit(limit int) int {
-	if rq.caller != nil && rq.caller.MaxBytes > 0 && !rq.forwarded {
-		return min(limit, rq.caller.MaxBytes)
+func (rq *Request) sizeLimit(limit int) int {
+	if rq.Caller != nil && rq.Caller.MaxBytes > 0 && !rq.Forwarded {
+		return min(limit, rq.Caller.MaxBytes)
 	}
 	return limit
 }
 
 // tooLarge returns the problem for input that exceeds rq.sizeLimit(limit).
-func (s *Server) tooLarge(rq *request, what string, limit int) *api.Problem {
+func (s *Server) tooLarge(rq *Request, what string, limit int) *api.Problem {
 	if most := rq.sizeLimit(limit); most < limit {
-		return s.limitReached(rq.caller, callers.LimitBytes, "too_large", fmt.Sprintf("%s is over the %d bytes that %s may send at once: send less with each request", what, most, rq.caller.Name))
+		return s.limitReached(rq.Caller, callers.LimitBytes, "too_large", fmt.Sprintf("%s is over the %d bytes that %s may send at once: send less with each request", what, most, rq.Caller.Name))
 	}
 	return &api.Problem{Code: "too_large", Detail: what + " is over the limit of " + strconv.Itoa(limit) + " bytes"}
 }
@@ -75,10 +75,10 @@ func (s *Server) tooLarge(rq *request, what string, limit int) *api.Problem {
 // pace charges lines to the caller's rate limit and waits if necessary. Streams are slowed down,
 // not refused.
 func (st *stream) pace(lines int) {
-	if st.rq.forwarded {
+	if st.rq.Forwarded {
 		return
 	}
-	wait := st.srv.usage.Pace(st.rq.caller, lines, time.Now())
+	wait := st.srv.usage.Pace(st.rq.Caller, lines, time.Now())
 	if wait == 0 {
 		return
 	}
@@ -93,7 +93,7 @@ func (st *stream) pace(lines int) {
 
 // lineLimit returns how many lines the caller may have in flight, up to most.
 func (st *stream) lineLimit(most int) int {
-	if t := st.rq.caller; t != nil && t.Concurrency > 0 {
+	if t := st.rq.Caller; t != nil && t.Concurrency > 0 {
 		return min(most, t.Concurrency)
 	}
 	return most

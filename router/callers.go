@@ -45,17 +45,17 @@ const headerCaller = "Lockstep-Caller"
 
 // awaitDirectory waits until this node knows whether authentication is on. Otherwise a node that has just
 // joined would let everyone in.
-func (s *Server) awaitDirectory(rq *request) *api.Problem {
+func (s *Server) awaitDirectory(rq *Request) *api.Problem {
 	if s.cfg.Callers == nil || rq.route.public() {
 		return nil
 	}
-	if rq.directory = s.cfg.Callers.Directory(); rq.directory != nil {
+	if rq.Directory = s.cfg.Callers.Directory(); rq.Directory != nil {
 		return nil
 	}
 	if err := s.syncCatalog(rq); err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	if rq.directory = s.cfg.Callers.Directory(); rq.directory == nil {
+	if rq.Directory = s.cfg.Callers.Directory(); rq.Directory == nil {
 		return &api.Problem{Code: "unavailable", Detail: "this node has just started and has not loaded the access rights yet"}
 	}
 	return nil
@@ -67,21 +67,21 @@ func (r route) public() bool {
 }
 
 // identify authenticates the caller. An unknown token is accepted while authentication is off.
-func (s *Server) identify(rq *request) *api.Problem {
+func (s *Server) identify(rq *Request) *api.Problem {
 	if s.cfg.Callers == nil || rq.route.public() {
 		return nil
 	}
 	var err error
 	c := credentialsOf(rq)
-	rq.caller, err = s.authenticate(c, rq.directory)
-	if errors.Is(err, callers.ErrSessionKey) && rq.directory.On { // another node may have added the key just now
+	rq.Caller, err = s.authenticate(c, rq.Directory)
+	if errors.Is(err, callers.ErrSessionKey) && rq.Directory.On { // another node may have added the key just now
 		if err := s.syncCatalog(rq); err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
-		rq.directory = s.cfg.Callers.Directory()
-		rq.caller, err = s.authenticate(c, rq.directory)
+		rq.Directory = s.cfg.Callers.Directory()
+		rq.Caller, err = s.authenticate(c, rq.Directory)
 	}
-	if err == nil || !rq.directory.On {
+	if err == nil || !rq.Directory.On {
 		return nil
 	}
 	return api.Unauthenticated(err.Error())
@@ -96,9 +96,9 @@ type credentials struct {
 	caller        *access.Who // set if another node authenticated the caller
 }
 
-func credentialsOf(rq *request) (c credentials) {
-	h := &rq.ctx.Request.Header
-	if rq.forwarded {
+func credentialsOf(rq *Request) (c credentials) {
+	h := &rq.HTTP.Request.Header
+	if rq.Forwarded {
 		if name, token, ok := strings.Cut(string(h.Peek(headerCaller)), " "); ok {
 			c.caller = &access.Who{Name: name, Token: token}
 		}
@@ -107,12 +107,12 @@ func credentialsOf(rq *request) (c credentials) {
 	if c.authorization = string(h.Peek(fasthttp.HeaderAuthorization)); c.authorization != "" {
 		return c
 	}
-	if rq.route == routeChanges || rq.route == routeFile && methodOf(h) == get {
-		if c.inAddress = string(rq.ctx.QueryArgs().Peek(paramAccessToken)); c.inAddress != "" {
+	if rq.route == routeChanges || rq.route == routeFile && methodOf(h) == GET {
+		if c.inAddress = string(rq.HTTP.QueryArgs().Peek(paramAccessToken)); c.inAddress != "" {
 			return c
 		}
 	}
-	if tls := rq.ctx.TLSConnectionState(); tls != nil && len(tls.VerifiedChains) > 0 {
+	if tls := rq.HTTP.TLSConnectionState(); tls != nil && len(tls.VerifiedChains) > 0 {
 		if subject := tls.PeerCertificates[0].Subject; !slices.Contains(subject.OrganizationalUnit, nodeUnit) {
 			c.certificate, c.ends = subject.CommonName, tls.PeerCertificates[0].NotAfter
 		}
@@ -160,11 +160,11 @@ const (
 )
 
 // needs returns the right that a request requires.
-func needs(r route, m methods) callers.Right {
+func needs(r route, m Verb) callers.Right {
 	if r.public() {
 		return needsNothing
 	}
-	if r.isTopic() || r.isTimer() && m == get {
+	if r.isTopic() || r.isTimer() && m == GET {
 		return needsCaller
 	}
 	switch r {
@@ -180,62 +180,62 @@ func needs(r route, m methods) callers.Right {
 	case routeExplain:
 		return callers.View
 	case routeAuth:
-		if m == get {
+		if m == GET {
 			return needsNothing
 		}
 		return callers.Administer
 	case routeFormat:
-		if m != get {
+		if m != GET {
 			return callers.Administer
 		}
 	case routeTokens, routeToken, routeCallers, routeCaller, routeRoles, routeRole, routeAudit, routeExport, routeTrust, routeSkip, routeRepair, routeRecover, routeRestore:
 		return callers.Administer
 	case routeSchema, routeRestoreDrop, routePurgeDrop:
-		if m != get {
+		if m != GET {
 			return callers.Administer
 		}
 	case routeGroup:
-		if m == del {
+		if m == DELETE {
 			return callers.Administer
 		}
 	}
-	if m == get {
+	if m == GET {
 		return callers.View
 	}
 	return callers.Operate
 }
 
 // authorize checks the caller's rights. If authentication is on, it denies by default.
-func (s *Server) authorize(rq *request) *api.Problem {
-	if s.cfg.Callers == nil || rq.route.public() || !rq.directory.On {
+func (s *Server) authorize(rq *Request) *api.Problem {
+	if s.cfg.Callers == nil || rq.route.public() || !rq.Directory.On {
 		return nil
 	}
-	method := methodOf(&rq.ctx.Request.Header)
-	if p := permitted(rq.caller, needs(rq.route, method), rq.group); p != nil {
+	method := methodOf(&rq.HTTP.Request.Header)
+	if p := permitted(rq.Caller, needs(rq.route, method), rq.Group); p != nil {
 		return p
 	}
-	if v := rq.viewer(); rq.group != "" && v.strangerIn(rq.group) && !rq.mayBeRetry() {
-		return v.noRole(rq.group)
+	if v := rq.viewer(); rq.Group != "" && v.strangerIn(rq.Group) && !rq.mayBeRetry() {
+		return v.noRole(rq.Group)
 	}
 	return rq.checkSession(method)
 }
 
 // mayBeRetry reports whether a request may be about something that its caller sent while it had a
 // role. Its handler tells a caller without one nothing else.
-func (rq *request) mayBeRetry() bool {
+func (rq *Request) mayBeRetry() bool {
 	switch rq.route {
 	case routeTransactions, routeProcedure, routeTransaction, routeCommit, routeAbort:
 		return true
 	}
-	return rq.isOperation() && rq.route != routeReceive && rq.ctx.Request.Header.Peek("Idempotency-Key") != nil
+	return rq.isOperation() && rq.route != routeReceive && rq.HTTP.Request.Header.Peek("Idempotency-Key") != nil
 }
 
 // checkOperator refuses a caller that may not operate the group.
-func (rq *request) checkOperator() *api.Problem {
-	if rq.directory == nil || !rq.directory.On {
+func (rq *Request) checkOperator() *api.Problem {
+	if rq.Directory == nil || !rq.Directory.On {
 		return nil
 	}
-	return permitted(rq.caller, callers.Operate, rq.group)
+	return permitted(rq.Caller, callers.Operate, rq.Group)
 }
 
 // permitted refuses a caller that lacks a right in a group. It assumes that authentication is on.
@@ -262,7 +262,7 @@ func permitted(who *callers.Token, right callers.Right, group string) *api.Probl
 }
 
 // visibleStatus returns what the caller may see of the cluster's status.
-func (s *Server) visibleStatus(rq *request) api.ClusterStatus {
+func (s *Server) visibleStatus(rq *Request) api.ClusterStatus {
 	status := s.cfg.Cluster.Status()
 	status.Groups = s.visibleGroups(rq, status.Groups)
 	status.InDoubt = listInDoubt(rq, status.Groups)
@@ -273,13 +273,13 @@ func (s *Server) visibleStatus(rq *request) api.ClusterStatus {
 }
 
 // visibleGroups removes the groups in which the caller has no role.
-func (s *Server) visibleGroups(rq *request, groups []api.GroupStatus) []api.GroupStatus {
+func (s *Server) visibleGroups(rq *Request, groups []api.GroupStatus) []api.GroupStatus {
 	if s.cfg.Callers == nil || !s.cfg.Callers.Directory().On {
 		return groups
 	}
 	seen := []api.GroupStatus{}
 	for _, g := range groups {
-		if rq.caller.May(callers.View, g.Name) {
+		if rq.Caller.May(callers.View, g.Name) {
 			seen = append(seen, g)
 		}
 	}

@@ -156,9 +156,9 @@ func (startingCluster) Status() api.ClusterStatus {
 
 // A node that has just started may not have read its catalog yet.
 func TestEmptyListsAreNotNull(t *testing.T) {
-	s, rq := &Server{cfg: Config{Cluster: startingCluster{}}}, &request{ctx: &fasthttp.RequestCtx{}}
+	s, rq := &Server{cfg: Config{Cluster: startingCluster{}}}, &Request{HTTP: &fasthttp.RequestCtx{}}
 	p := s.answerDocument(rq, fasthttp.StatusOK, s.visibleStatus(rq))
-	if body := string(rq.ctx.Response.Body()); p != nil || !strings.Contains(body, `"nodes":[]`) || !strings.Contains(body, `"partitions":[]`) {
+	if body := string(rq.HTTP.Response.Body()); p != nil || !strings.Contains(body, `"nodes":[]`) || !strings.Contains(body, `"partitions":[]`) {
 		t.Error(body, p)
 	}
 }

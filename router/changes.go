@@ -15,7 +15,7 @@ var typeEvents = []byte("text/event-stream")
 
 // changes serves a group's change feed as Server-Sent Events, or as JSON lines if the client asks
 // for them.
-func (s *Server) changes(rq *request) *api.Problem {
+func (s *Server) changes(rq *Request) *api.Problem {
 	o, p := changesOptions(rq)
 	if p != nil {
 		return p
@@ -24,37 +24,37 @@ func (s *Server) changes(rq *request) *api.Problem {
 }
 
 // serveFeed streams changes or a topic's messages.
-func (s *Server) serveFeed(rq *request, o api.ChangesOptions) *api.Problem {
+func (s *Server) serveFeed(rq *Request, o api.ChangesOptions) *api.Problem {
 	// Like recordings, feeds are relayed by the node and never forwarded.
-	if rq.forwarded {
+	if rq.Forwarded {
 		return &api.Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
-	begin, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	begin, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	feed, err := s.cfg.Cluster.Changes(begin, rq.group, o)
+	feed, err := s.cfg.Cluster.Changes(begin, rq.Group, o)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	h := &rq.ctx.Response.Header
+	h := &rq.HTTP.Response.Header
 	h.Set(fasthttp.HeaderCacheControl, "no-store")
-	h.Set("X-Accel-Buffering", "no")                // a buffering proxy would delay events
-	rq.ctx.Response.ImmediateHeaderFlush = o.Follow // the first event may take long
-	rq.ctx.SetContentTypeBytes(typeLines)
+	h.Set("X-Accel-Buffering", "no")                 // a buffering proxy would delay events
+	rq.HTTP.Response.ImmediateHeaderFlush = o.Follow // the first event may take long
+	rq.HTTP.SetContentTypeBytes(typeLines)
 	if o.Events {
-		rq.ctx.SetContentTypeBytes(typeEvents)
+		rq.HTTP.SetContentTypeBytes(typeEvents)
 	}
-	s.write(rq, feed, o.Follow, &pacedWriter{conn: rq.ctx.Conn(), patience: feedPatience})
+	s.write(rq, feed, o.Follow, &pacedWriter{conn: rq.HTTP.Conn(), patience: feedPatience})
 	return nil
 }
 
 // changesOptions parses the feed's options. A reconnecting client's Last-Event-ID overrides the
 // URL.
-func changesOptions(rq *request) (o api.ChangesOptions, p *api.Problem) {
-	args, h := rq.ctx.QueryArgs(), &rq.ctx.Request.Header
+func changesOptions(rq *Request) (o api.ChangesOptions, p *api.Problem) {
+	args, h := rq.HTTP.QueryArgs(), &rq.HTTP.Request.Header
 	o.Events = !bytes.Contains(h.Peek(fasthttp.HeaderAccept), typeLines)
 	o.Where = string(args.Peek("where"))
 	o.Tables, o.Topics = names(args.Peek("tables")), names(args.Peek("topics"))
-	o.Who = rq.caller.Who()
+	o.Who = rq.Caller.Who()
 	field, from := "Last-Event-ID", string(h.Peek("Last-Event-ID"))
 	if from == "" {
 		field, from = "from", string(args.Peek("from"))

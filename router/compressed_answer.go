@@ -29,15 +29,15 @@ func (r route) compressible() bool {
 //
 // ETags stay as they are. A document's ETag names its version for If-Match in any form, and no cache
 // may store it. The console's files, which are cached, have weak ones.
-func (s *Server) compressAnswer(rq *request) {
-	answer := &rq.ctx.Response
+func (s *Server) compressAnswer(rq *Request) {
+	answer := &rq.HTTP.Response
 	if answer.IsBodyStream() {
 		if stream, ok := answer.BodyStream().(*answerStream); ok {
 			stream.negotiate()
 		}
 		return
 	}
-	if len(answer.Body()) < minCompressedBytes || rq.forwarded || !rq.route.compressible() {
+	if len(answer.Body()) < minCompressedBytes || rq.Forwarded || !rq.route.compressible() {
 		return
 	}
 	encoding := rq.acceptedEncoding()
@@ -54,9 +54,9 @@ func (s *Server) compressAnswer(rq *request) {
 }
 
 // acceptedEncoding returns the client's choice, and notes that the answer depends on it.
-func (rq *request) acceptedEncoding() compress.Encoding {
-	rq.ctx.Response.Header.Add(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
-	return compress.Negotiate(string(bytes.Join(rq.ctx.Request.Header.PeekAll(fasthttp.HeaderAcceptEncoding), []byte{','})))
+func (rq *Request) acceptedEncoding() compress.Encoding {
+	rq.HTTP.Response.Header.Add(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
+	return compress.Negotiate(string(bytes.Join(rq.HTTP.Request.Header.PeekAll(fasthttp.HeaderAcceptEncoding), []byte{','})))
 }
 
 // streamedBody is an answer that is written after its handler has returned. Each write is sent at
@@ -67,23 +67,23 @@ type streamedBody interface {
 }
 
 // streamAnswer makes body the answer. follows means that it may be idle for long.
-func (s *Server) streamAnswer(rq *request, body streamedBody, follows bool) {
+func (s *Server) streamAnswer(rq *Request, body streamedBody, follows bool) {
 	rq.stream = true
-	if !rq.forwarded && rq.route.compressible() {
+	if !rq.Forwarded && rq.route.compressible() {
 		slots := s.compressedStreams
 		if follows {
 			slots = s.compressedFeeds
 		}
 		body = &answerStream{streamedBody: body, srv: s, rq: rq, slots: slots}
 	}
-	rq.ctx.SetBodyStream(body, -1)
+	rq.HTTP.SetBodyStream(body, -1)
 }
 
 // answerStream is a streamed answer that may be compressed.
 type answerStream struct {
 	streamedBody
 	srv      *Server
-	rq       *request
+	rq       *Request
 	slots    chan struct{}     // has an element for each compressed stream
 	encoding compress.Encoding // Identity unless it holds a slot
 }
@@ -97,7 +97,7 @@ func (a *answerStream) negotiate() {
 	select {
 	case a.slots <- struct{}{}:
 		a.encoding = encoding
-		a.rq.ctx.Response.Header.SetContentEncoding(encoding.String())
+		a.rq.HTTP.Response.Header.SetContentEncoding(encoding.String())
 	default:
 	}
 }
@@ -115,7 +115,7 @@ func (a *answerStream) WriteTo(w io.Writer) (int64, error) {
 		return sent.n, err
 	}
 	// The deadline of the last write may have passed long ago.
-	err := errors.Join(a.rq.ctx.Conn().SetWriteDeadline(time.Now().Add(a.srv.cfg.WriteTimeout)), out.Finish())
+	err := errors.Join(a.rq.HTTP.Conn().SetWriteDeadline(time.Now().Add(a.srv.cfg.WriteTimeout)), out.Finish())
 	return sent.n, err
 }
 

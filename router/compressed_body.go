@@ -14,14 +14,14 @@ import (
 var headerContentEncoding = []byte(fasthttp.HeaderContentEncoding)
 
 // checkEncoding finds the encoding of the body, and refuses an unknown one (RFC 7694).
-func (rq *request) checkEncoding() *api.Problem {
-	h := &rq.ctx.Request.Header
+func (rq *Request) checkEncoding() *api.Problem {
+	h := &rq.HTTP.Request.Header
 	if h.PeekCanonical(headerContentEncoding) == nil {
 		return nil
 	}
 	encoding, ok := compress.Parse(string(bytes.Join(h.PeekAll(fasthttp.HeaderContentEncoding), []byte{','})))
 	if !ok {
-		rq.ctx.Response.Header.Set(fasthttp.HeaderAcceptEncoding, compress.Supported)
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderAcceptEncoding, compress.Supported)
 		return &api.Problem{Code: "unsupported_encoding", Detail: "Content-Encoding: compress the body once, with gzip or zstd, or send it plain without this header"}
 	}
 	if length := h.ContentLength(); length > 0 || length == -1 { // some clients set the header without a body
@@ -31,12 +31,12 @@ func (rq *request) checkEncoding() *api.Problem {
 }
 
 // readCompressed is readBody for a compressed body. The limit applies to the plain data.
-func (s *Server) readCompressed(rq *request, all int) *api.Problem {
+func (s *Server) readCompressed(rq *Request, all int) *api.Problem {
 	from := rq.bodyStream()
 	if from == nil { // a node of an earlier version forwards a body as it came
-		from = bytes.NewReader(rq.ctx.Request.Body())
+		from = bytes.NewReader(rq.HTTP.Request.Body())
 	} else if rq.longBody() {
-		_ = rq.ctx.SetReadDeadline(earlier(rq.deadline, rq.start.Add(s.cfg.ReadTimeout)))
+		_ = rq.HTTP.SetReadDeadline(earlier(rq.Deadline, rq.Start.Add(s.cfg.ReadTimeout)))
 	}
 	plain := s.coders.NewReader(rq.encoding, from)
 	defer plain.Release()
@@ -45,7 +45,7 @@ func (s *Server) readCompressed(rq *request, all int) *api.Problem {
 	case err == nil:
 		return nil
 	case errors.Is(err, errOverLimit):
-		rq.ctx.SetConnectionClose()
+		rq.HTTP.SetConnectionClose()
 		return s.tooLarge(rq, "the decompressed body", all)
 	}
 	return brokenBody(rq, err)
@@ -57,7 +57,7 @@ func (s *Server) readCompressed(rq *request, all int) *api.Problem {
 func (st *stream) decompress(body io.Reader) (io.Reader, *api.Problem) {
 	rq := st.rq
 	st.decoder = st.srv.coders.NewReader(rq.encoding, body)
-	if rq.ctx.Request.Header.ContentLength() < 0 {
+	if rq.HTTP.Request.Header.ContentLength() < 0 {
 		return st.decoder, nil
 	}
 	from := &idleTimeoutReader{body: st.decoder, conn: st.conn, idle: st.srv.cfg.StreamIdle}

@@ -47,7 +47,7 @@ func TestCompressedBodies(t *testing.T) {
 			{one[:len(one)-1], "json", e.String(), 400, 0, "is truncated"},
 			{lines[:len(lines)-1], "x-ndjson", e.String(), 400, 0, "is truncated"},
 			{smallTransfer, "json", e.String(), 400, 0, "is corrupt"},
-			{packed(e, smallTransfer+strings.Repeat(" ", maxDocumentBytes)), "json", e.String(), 413, 0, "decompressed"},
+			{packed(e, smallTransfer+strings.Repeat(" ", MaxDocumentBytes)), "json", e.String(), 413, 0, "decompressed"},
 			{packed(e, strings.Repeat(" ", maxStreamBytes+9)+"\n"+smallTransfer), "x-ndjson", e.String(), 200, 1, "too_large"},
 			{one, "json", "br", 415, 0, `"code":"unsupported_encoding","outcome":"not_applied"`},
 			{one, "json", "gzip, zstd", 415, 0, "unsupported_encoding"},

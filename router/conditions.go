@@ -17,7 +17,7 @@ import (
 const maxListedVersions = 32
 
 // conditional lists the methods that change versioned documents.
-var conditional = [routeCount]methods{routeSchema: put, routeRestoreDrop: post, routePurgeDrop: post, routeTask: put | del, routePolicy: put | del, routeRole: put | del}
+var conditional = [routeCount]Verb{routeSchema: PUT, routeRestoreDrop: POST, routePurgeDrop: POST, routeTask: PUT | DELETE, routePolicy: PUT | DELETE, routeRole: PUT | DELETE}
 
 // Headers that only some write requests support.
 var (
@@ -32,13 +32,13 @@ var (
 
 // conditions parses a write request's preconditions. Unsupported ones are refused, because the
 // client doesn't want an unconditional change.
-func (rq *request) conditions() *api.Problem {
-	h := &rq.ctx.Request.Header
+func (rq *Request) conditions() *api.Problem {
+	h := &rq.HTTP.Request.Header
 	method := methodOf(h)
 	if method.reads() || rq.route == routeFile { // files have other ETags: see fileCondition
 		return nil
 	}
-	if rq.forwarded {
+	if rq.Forwarded {
 		rq.unguard()
 	}
 	takes := conditional[rq.route]&method != 0
@@ -51,7 +51,7 @@ func (rq *request) conditions() *api.Problem {
 			return refuse(name, "write requests don't support it; if GET returns an ETag, send that as If-Match")
 		}
 	}
-	if rq.route != routeTransactions && rq.route != routeProcedure && !rq.isOperation() && !rq.route.isQuery() && rq.route != routeExplain && method == post && h.PeekCanonical(headerIdempotencyKey) != nil {
+	if rq.route != routeTransactions && rq.route != routeProcedure && !rq.isOperation() && !rq.route.isQuery() && rq.route != routeExplain && method == POST && h.PeekCanonical(headerIdempotencyKey) != nil {
 		return refuse(headerIdempotencyKey, "it is for transactions; other requests have no recorded outcome")
 	}
 	match, none := h.PeekCanonical(headerIfMatch), h.PeekCanonical(headerIfNoneMatch)
@@ -65,8 +65,8 @@ func (rq *request) conditions() *api.Problem {
 	case match != nil && none != nil:
 		return refuse(headerIfNoneMatch, "give it or If-Match, not both")
 	case none != nil:
-		rq.precondition.None = strings.TrimSpace(string(none)) == "*" && method == put
-		if !rq.precondition.None {
+		rq.Precondition.None = strings.TrimSpace(string(none)) == "*" && method == PUT
+		if !rq.Precondition.None {
 			return refuse(headerIfNoneMatch, "only * is supported, and only with PUT: it creates a resource that doesn't exist yet")
 		}
 		return nil
@@ -90,9 +90,9 @@ func entityTags(h *fasthttp.RequestHeader, name []byte) (tags []string) {
 }
 
 // ifMatch takes over the tags of If-Match. Weak ones and those of other resources never match.
-func (rq *request) ifMatch(tags []string) *api.Problem {
+func (rq *Request) ifMatch(tags []string) *api.Problem {
 	if slices.Equal(tags, []string{"*"}) {
-		rq.precondition.Any = true
+		rq.Precondition.Any = true
 		return nil
 	}
 	var versions []uint64
@@ -107,7 +107,7 @@ func (rq *request) ifMatch(tags []string) *api.Problem {
 	case len(versions) > maxListedVersions:
 		return badHeader(fasthttp.HeaderIfMatch, fmt.Sprintf("list at most %d ETags", maxListedVersions))
 	}
-	rq.precondition.Version, rq.precondition.Others = versions[0], append([]uint64(nil), versions[1:]...)
+	rq.Precondition.Version, rq.Precondition.Others = versions[0], append([]uint64(nil), versions[1:]...)
 	return nil
 }
 
@@ -117,7 +117,7 @@ const headerPassedMatch = "Lockstep-If-Match"
 
 // guard keeps an older version from replacing a schema by mistake. That version ignores
 // If-None-Match and the drops parameter, but refuses the impossible If-Match that is set here.
-func (rq *request) guard(h *fasthttp.RequestHeader) {
+func (rq *Request) guard(h *fasthttp.RequestHeader) {
 	h.Del(headerPassedMatch) // clients must not set it
 	if rq.guarded() {
 		h.Set(headerPassedMatch, strings.Join(entityTags(h, headerIfMatch), ", "))
@@ -126,13 +126,13 @@ func (rq *request) guard(h *fasthttp.RequestHeader) {
 	}
 }
 
-func (rq *request) guarded() bool {
-	return rq.route == routeSchema && methodOf(&rq.ctx.Request.Header) == put && (rq.precondition.None || rq.ctx.QueryArgs().Has("drops") || rq.ctx.QueryArgs().Has("breaks"))
+func (rq *Request) guarded() bool {
+	return rq.route == routeSchema && methodOf(&rq.HTTP.Request.Header) == PUT && (rq.Precondition.None || rq.HTTP.QueryArgs().Has("drops") || rq.HTTP.QueryArgs().Has("breaks"))
 }
 
 // unguarded returns the problem to report if an older version refused a guarded request, or nil.
 // The client's own If-Match can't be the cause, because this node has validated it.
-func (rq *request) unguarded(answer *fasthttp.Response) *api.Problem {
+func (rq *Request) unguarded(answer *fasthttp.Response) *api.Problem {
 	if !rq.guarded() || !bytes.Contains(answer.Body(), []byte("If-Match is no ETag of a schema")) {
 		return nil
 	}
@@ -142,8 +142,8 @@ func (rq *request) unguarded(answer *fasthttp.Response) *api.Problem {
 }
 
 // unguard restores the client's If-Match in a forwarded request.
-func (rq *request) unguard() {
-	h := &rq.ctx.Request.Header
+func (rq *Request) unguard() {
+	h := &rq.HTTP.Request.Header
 	if was := h.Peek(headerPassedMatch); was != nil {
 		match := string(was)
 		h.Del(fasthttp.HeaderIfMatch)

@@ -42,7 +42,7 @@ func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 		path = strings.NewReplacer("{", "", "}", "").Replace(path)
 		for method := range item.Operations() {
 			for _, header := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "If-Modified-Since", "Content-Range"} {
-				is := map[string]methods{"POST": post, "PUT": put, "DELETE": del, "PATCH": patch}[method]
+				is := map[string]Verb{"POST": POST, "PUT": PUT, "DELETE": DELETE, "PATCH": PATCH}[method]
 				route := locate([]byte(path)).route // a file has other preconditions: see TestFileConditions
 				if is == 0 || route == routeFile || header == "If-Match" && conditional[route]&is != 0 {
 					continue

@@ -16,25 +16,25 @@ const consolePath = "/console/"
 func locateConsole(path string) (target, bool) {
 	switch path {
 	case "/", "/console":
-		return target{route: routeConsole, arg: consolePath}, true
+		return target{route: routeConsole, Arg: consolePath}, true
 	}
 	name, ok := strings.CutPrefix(path, consolePath)
-	return target{route: routeConsole, arg: name}, ok
+	return target{route: routeConsole, Arg: name}, ok
 }
 
 // consoleFile serves a file of the console. The files are the same for everyone and need no token.
 // The page asks for one if the API requires it.
-func (s *Server) consoleFile(rq *request) *api.Problem {
-	if methodOf(&rq.ctx.Request.Header) == options { // HAProxy's health check, if it is given no path
+func (s *Server) consoleFile(rq *Request) *api.Problem {
+	if methodOf(&rq.HTTP.Request.Header) == OPTIONS { // HAProxy's health check, if it is given no path
 		return s.ready(rq)
 	}
-	h := &rq.ctx.Response.Header
-	if rq.arg == consolePath {
+	h := &rq.HTTP.Response.Header
+	if rq.Arg == consolePath {
 		h.Set(fasthttp.HeaderLocation, consolePath)
-		rq.ctx.SetStatusCode(fasthttp.StatusFound)
+		rq.HTTP.SetStatusCode(fasthttp.StatusFound)
 		return nil
 	}
-	f, ok := s.console.File(rq.arg)
+	f, ok := s.console.File(rq.Arg)
 	if !ok {
 		return &api.Problem{Code: "not_found", Detail: "the console has no such file"}
 	}
@@ -43,12 +43,12 @@ func (s *Server) consoleFile(rq *request) *api.Problem {
 	h.Set(fasthttp.HeaderContentSecurityPolicy, console.Policy)
 	h.Set(fasthttp.HeaderXContentTypeOptions, "nosniff")
 	h.Set(fasthttp.HeaderReferrerPolicy, "no-referrer")
-	if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), []byte(f.ETag)) {
+	if bytes.Contains(rq.HTTP.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), []byte(f.ETag)) {
 		h.Add(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
-		rq.ctx.SetStatusCode(fasthttp.StatusNotModified)
+		rq.HTTP.SetStatusCode(fasthttp.StatusNotModified)
 		return nil
 	}
-	rq.ctx.SetContentType(f.Type)
-	rq.ctx.SetBody(f.Body)
+	rq.HTTP.SetContentType(f.Type)
+	rq.HTTP.SetBody(f.Body)
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // serveRoute dispatches an authorized request.
-func (s *Server) serveRoute(rq *request) *api.Problem {
+func (s *Server) serveRoute(rq *Request) *api.Problem {
 	switch rq.route {
 	case routeHealth:
 		return s.health(rq)
@@ -56,7 +56,7 @@ func (s *Server) serveRoute(rq *request) *api.Problem {
 }
 
 // serveGroup serves a group's request locally or on a node with a replica.
-func (s *Server) serveGroup(rq *request) *api.Problem {
+func (s *Server) serveGroup(rq *Request) *api.Problem {
 	if p := s.exists(rq); p != nil {
 		return p
 	}
@@ -64,7 +64,7 @@ func (s *Server) serveGroup(rq *request) *api.Problem {
 	case routeSettings:
 		return s.groupSettings(rq)
 	case routeGroup:
-		if methodOf(&rq.ctx.Request.Header) == del {
+		if methodOf(&rq.HTTP.Request.Header) == DELETE {
 			return s.deleteGroup(rq)
 		}
 		return s.group(rq)
@@ -81,11 +81,11 @@ func (s *Server) serveGroup(rq *request) *api.Problem {
 	case routePrimary:
 		return s.primary(rq)
 	}
-	f, p := s.find(rq.group)
+	f, p := s.find(rq.Group)
 	if p != nil {
 		return p
 	}
-	if f == nil && rq.forwarded {
+	if f == nil && rq.Forwarded {
 		return rq.noReplica()
 	}
 	if rq.route.isTopic() {
@@ -94,10 +94,10 @@ func (s *Server) serveGroup(rq *request) *api.Problem {
 	if rq.route == routeFile {
 		return s.serveFile(rq, f)
 	}
-	if rq.route == routeTransactions && isLines(&rq.ctx.Request.Header) {
+	if rq.route == routeTransactions && isLines(&rq.HTTP.Request.Header) {
 		return s.transactions(rq, f)
 	}
-	limit := maxDocumentBytes
+	limit := MaxDocumentBytes
 	if rq.route == routeSchema {
 		limit = maxSchemaBytes
 	}
@@ -110,7 +110,7 @@ func (s *Server) serveGroup(rq *request) *api.Problem {
 		}
 	}
 	if rq.route == routeHoldAbort { // the node that was asked writes the audit log
-		rq.about = holdName(rq.holdID())
+		rq.About = holdName(rq.holdID())
 	}
 	if rq.route == routeSQL || rq.wantsTable() {
 		return s.serveSQL(rq, f)
@@ -126,7 +126,7 @@ func (s *Server) serveGroup(rq *request) *api.Problem {
 	case routeTransactions:
 		return s.transact(rq, f)
 	case routeSchema:
-		if methodOf(&rq.ctx.Request.Header) == put {
+		if methodOf(&rq.HTTP.Request.Header) == PUT {
 			return s.putSchema(rq, f)
 		}
 		return s.read(rq, f, s.getSchema)
@@ -137,7 +137,7 @@ func (s *Server) serveGroup(rq *request) *api.Problem {
 	case routeTransaction:
 		return s.getOutcome(rq, f)
 	case routeCommit, routeAbort:
-		return s.serveAcross(rq, f, rq.callersID(rq.arg), (*acrossRequest).decide)
+		return s.serveAcross(rq, f, rq.callersID(rq.Arg), (*acrossRequest).decide)
 	case routeHolds:
 		return s.read(rq, f, s.listHolds)
 	case routeHoldAbort:

@@ -12,7 +12,7 @@ import (
 // handleExpect handles Expect: 100-continue. It checks the headers, so that a refused client never
 // sends the body.
 func (s *Server) handleExpect(ctx *fasthttp.RequestCtx) (status int) {
-	rq := &request{ctx: ctx, start: time.Now(), target: locate(ctx.URI().PathOriginal())}
+	rq := &Request{HTTP: ctx, Start: time.Now(), target: locate(ctx.URI().PathOriginal())}
 	defer func() {
 		if status != fasthttp.StatusContinue { // also after a panic
 			s.metrics.inFlight.Add(1)
@@ -27,7 +27,7 @@ func (s *Server) handleExpect(ctx *fasthttp.RequestCtx) (status int) {
 	if p == nil && rq.route == routeRestore {
 		p = s.checkRestore(rq)
 	}
-	if p == nil && rq.route == routeFile && methodOf(&ctx.Request.Header) == put {
+	if p == nil && rq.route == routeFile && methodOf(&ctx.Request.Header) == PUT {
 		_, p = s.newUploader(rq)
 	}
 	if p != nil {
@@ -39,7 +39,7 @@ func (s *Server) handleExpect(ctx *fasthttp.RequestCtx) (status int) {
 }
 
 // checkRestore refuses a restore that would fail after the upload.
-func (s *Server) checkRestore(rq *request) *api.Problem {
+func (s *Server) checkRestore(rq *Request) *api.Problem {
 	spec, _, p := s.restoreSpec(rq)
 	if p != nil {
 		return p
@@ -47,7 +47,7 @@ func (s *Server) checkRestore(rq *request) *api.Problem {
 	ctx, cancel := context.WithTimeout(s.ctx, s.cfg.ReadPatience)
 	defer cancel()
 	if err := s.cfg.Cluster.MayRestore(ctx, spec); err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return nil
 }

@@ -16,39 +16,39 @@ import (
 
 // export serves a recording of a group: a state and the entries after it. Refusals come before the
 // first byte. Later failures are marked in the recording itself.
-func (s *Server) export(rq *request) *api.Problem {
+func (s *Server) export(rq *Request) *api.Problem {
 	o, p := exportOptions(rq)
 	if p != nil {
 		return p
 	}
 	// Forwarded responses can't be streamed. Nodes without a replica use Cluster.Export instead.
-	if rq.forwarded {
+	if rq.Forwarded {
 		return &api.Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
-	begin, cancelBegin := context.WithDeadline(s.ctx, rq.deadline)
+	begin, cancelBegin := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancelBegin()
-	rec, err := s.cfg.Cluster.Export(begin, rq.group, o)
+	rec, err := s.cfg.Cluster.Export(begin, rq.Group, o)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	h := &rq.ctx.Response.Header
-	h.Set(fasthttp.HeaderContentDisposition, "attachment; filename="+strconv.Quote(rq.group+".lockstep"))
-	rq.ctx.SetContentTypeBytes(typeRecording)
-	s.write(rq, rec, o.Follow > 0, &pacedWriter{conn: rq.ctx.Conn(), rate: exportRate, patience: exportPatience})
+	h := &rq.HTTP.Response.Header
+	h.Set(fasthttp.HeaderContentDisposition, "attachment; filename="+strconv.Quote(rq.Group+".lockstep"))
+	rq.HTTP.SetContentTypeBytes(typeRecording)
+	s.write(rq, rec, o.Follow > 0, &pacedWriter{conn: rq.HTTP.Conn(), rate: exportRate, patience: exportPatience})
 	return nil
 }
 
 // write streams rec until the connection closes or the caller loses its rights. A response that
 // follows the group may be idle for long, so its connection is watched.
-func (s *Server) write(rq *request, rec api.Recording, follows bool, out *pacedWriter) {
+func (s *Server) write(rq *Request, rec api.Recording, follows bool, out *pacedWriter) {
 	if follows {
-		rq.ctx.SetConnectionClose()
+		rq.HTTP.SetConnectionClose()
 	}
 	s.streamAnswer(rq, &exportStream{srv: s, rq: rq, rec: rec, out: out, follows: follows, standing: s.grantOf(rq)}, follows)
 }
 
-func exportOptions(rq *request) (o api.ExportOptions, p *api.Problem) {
-	args := rq.ctx.QueryArgs()
+func exportOptions(rq *Request) (o api.ExportOptions, p *api.Problem) {
+	args := rq.HTTP.QueryArgs()
 	o.From = string(args.Peek("from"))
 	if text := string(args.Peek("follow")); text != "" {
 		d, err := time.ParseDuration(text)
@@ -67,7 +67,7 @@ func exportOptions(rq *request) (o api.ExportOptions, p *api.Problem) {
 // exportStream writes a recording on the connection's own goroutine.
 type exportStream struct {
 	srv *Server
-	rq  *request
+	rq  *Request
 	rec api.Recording
 	out *pacedWriter
 
@@ -108,9 +108,9 @@ func (e *exportStream) WriteTo(w io.Writer) (int64, error) {
 			status = p.Rule().Status
 			e.srv.metrics.refusals.WithLabelValues(p.Label()).Inc()
 		}
-		e.srv.log.Info("a recording or change feed ended early", "route", routeTable[e.rq.route].name, "group", e.rq.group, "request", string(e.rq.ctx.Response.Header.Peek(headerRequestID)), "error", err)
+		e.srv.log.Info("a recording or change feed ended early", "route", routeTable[e.rq.route].name, "group", e.rq.Group, "request", string(e.rq.HTTP.Response.Header.Peek(headerRequestID)), "error", err)
 	}
-	e.srv.metrics.observe(e.rq.route, status, time.Since(e.rq.start))
+	e.srv.metrics.observe(e.rq.route, status, time.Since(e.rq.Start))
 	e.rq.traced.end(status)
 	return e.out.n, err
 }

@@ -67,28 +67,28 @@ func locateFile(rest []byte) (to target, ok bool) {
 	case !nameOK || !pathOK || name == "":
 		return target{}, true
 	case path == "":
-		return target{route: all, group: name}, true
+		return target{route: all, Group: name}, true
 	}
-	return target{route: one, group: name, arg: path}, true
+	return target{route: one, Group: name, Arg: path}, true
 }
 
 // serveFile serves the requests for one file. f is nil without a local replica.
-func (s *Server) serveFile(rq *request, f *localGroup) *api.Problem {
-	if wrong := file.CheckPath(rq.arg); wrong != "" {
+func (s *Server) serveFile(rq *Request, f *localGroup) *api.Problem {
+	if wrong := file.CheckPath(rq.Arg); wrong != "" {
 		return s.unread(rq, &api.Problem{Code: "malformed", Detail: wrong})
 	}
-	method := methodOf(&rq.ctx.Request.Header)
+	method := methodOf(&rq.HTTP.Request.Header)
 	switch {
-	case method == put && !rq.forwarded:
+	case method == PUT && !rq.Forwarded:
 		return s.upload(rq)
-	case method == put:
+	case method == PUT:
 		return s.serveFileStep(rq, f)
 	}
-	if p := s.readBody(rq, maxDocumentBytes); p != nil {
+	if p := s.readBody(rq, MaxDocumentBytes); p != nil {
 		return p
 	}
 	switch {
-	case method == get:
+	case method == GET:
 		return s.download(rq)
 	case f == nil:
 		return s.serveElsewhere(rq)
@@ -105,32 +105,32 @@ func fileSettings(c Catalog) (settings.Files, *api.Problem) {
 	}
 	limits, err := files.FileSettings()
 	if err != nil {
-		return limits, problemOf(err)
+		return limits, ProblemOf(err)
 	}
 	return limits, nil
 }
 
-func (s *Server) removeFile(rq *request, f *localGroup) *api.Problem {
-	test, wrong := fileCondition(&rq.ctx.Request.Header)
+func (s *Server) removeFile(rq *Request, f *localGroup) *api.Problem {
+	test, wrong := fileCondition(&rq.HTTP.Request.Header)
 	key, _, p := checkedKey(rq)
 	if p = cmp.Or(wrong, p); p != nil {
 		return p
 	}
 	only, p := test.resolve(func(step *fileStep) (stepResult, *api.Problem) {
-		return (&transfer{request: rq, srv: s}).takeHere(f, step)
+		return (&transfer{Request: rq, srv: s}).takeHere(f, step)
 	})
 	if p != nil {
 		return p
 	}
-	asked, typed := file.Remove(rq.arg, test.only), file.Remove(rq.arg, only)
-	revision, p := s.operate(rq, f, &operation{key: key, fingerprint: asked.Fingerprint(), build: func(c Catalog) (program.Typed, *api.Problem) {
+	asked, typed := file.Remove(rq.Arg, test.only), file.Remove(rq.Arg, only)
+	revision, p := s.operate(rq, f, &Operation{Key: key, Fingerprint: asked.Fingerprint(), Build: func(c Catalog) (program.Typed, *api.Problem) {
 		_, p := fileSettings(c)
 		return typed, p
 	}}, nil)
 	if p != nil {
 		return p
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"status": "removed", "path": rq.arg, "revision": revision})
+	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"status": "removed", "path": rq.Arg, "revision": revision})
 }
 
 // readableFiles returns the files of a view, if the caller may read those with a prefix.
@@ -140,7 +140,7 @@ func readableFiles(v View, prefix string) (*file.Reader, *api.Problem) {
 		return nil, noFiles()
 	}
 	if err := files.CheckFiles(prefix); err != nil {
-		return nil, problemOf(err)
+		return nil, ProblemOf(err)
 	}
 	return files.Files(), nil
 }
@@ -150,8 +150,8 @@ func noFiles() *api.Problem {
 }
 
 // filePage reads the parameters that the lists of files and of uploads share.
-func filePage(rq *request) (prefix string, limit int, p *api.Problem) {
-	args := rq.ctx.QueryArgs()
+func filePage(rq *Request) (prefix string, limit int, p *api.Problem) {
+	args := rq.HTTP.QueryArgs()
 	if prefix = string(args.Peek("prefix")); strings.HasPrefix(prefix, "/") {
 		return "", 0, &api.Problem{Code: "malformed", Detail: "prefix: paths don't begin with a slash"}
 	}
@@ -163,7 +163,7 @@ func filePage(rq *request) (prefix string, limit int, p *api.Problem) {
 }
 
 // listFiles answers with a page of files.
-func (s *Server) listFiles(rq *request, f *localGroup, v View) (*api.Problem, bool) {
+func (s *Server) listFiles(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	prefix, limit, p := filePage(rq)
 	if p != nil {
 		return p, false
@@ -172,10 +172,10 @@ func (s *Server) listFiles(rq *request, f *localGroup, v View) (*api.Problem, bo
 	if p != nil {
 		return p, false
 	}
-	files, more := r.List(prefix, string(rq.ctx.QueryArgs().Peek("after")), limit)
+	files, more := r.List(prefix, string(rq.HTTP.QueryArgs().Peek("after")), limit)
 	list := api.FileList{Revision: v.Revision(), Files: make([]api.FileInfo, len(files)), Usage: fileUsage(f, v, file.Folder(prefix))}
 	if err := r.Err(); err != nil {
-		return readFailed(err), false
+		return ReadFailed(err), false
 	}
 	for i := range files {
 		list.Files[i] = fileInfo(&files[i])

@@ -43,8 +43,8 @@ func digestIn(h *fasthttp.RequestHeader, name string) (digest file.Hash, p *api.
 
 // expectedHash returns the hash that the head of a request gives for the whole file, if any. whole
 // means that the body has all of that file.
-func expectedHash(rq *request, whole bool) (want file.Hash, p *api.Problem) {
-	h := &rq.ctx.Request.Header
+func expectedHash(rq *Request, whole bool) (want file.Hash, p *api.Problem) {
+	h := &rq.HTTP.Request.Header
 	for _, name := range []string{"Content-MD5", "Digest"} {
 		if h.Peek(name) != nil {
 			return want, badHeader(name, "it is not checked; send the file's SHA-256 as Repr-Digest, or in the parameter sha256")
@@ -53,7 +53,7 @@ func expectedHash(rq *request, whole bool) (want file.Hash, p *api.Problem) {
 	if h.Peek(headerContentDigest) != nil && !whole {
 		return want, badHeader(headerContentDigest, "only whole files are checked; send the file's SHA-256 as Repr-Digest")
 	}
-	if args := rq.ctx.QueryArgs(); args.Has("sha256") {
+	if args := rq.HTTP.QueryArgs(); args.Has("sha256") {
 		var ok bool
 		if want, ok = parseHash(hex.DecodeString(string(args.Peek("sha256")))); !ok {
 			return want, badHeader("sha256", "write 64 hexadecimal digits, as sha256sum prints them")
@@ -76,7 +76,7 @@ func expectedHash(rq *request, whole bool) (want file.Hash, p *api.Problem) {
 
 // hashBody hashes a body as it is sent, if a digest can cover it and it differs from the file.
 func (u *uploader) hashBody() {
-	h := &u.ctx.Request.Header
+	h := &u.HTTP.Request.Header
 	announced := h.Peek(headerReprDigest) != nil || h.Peek(headerContentDigest) != nil
 	if (u.encoding != compress.Identity || u.part.given) && (h.ContentLength() == -1 || announced && !u.part.given) {
 		u.sent = sha256.New()
@@ -89,7 +89,7 @@ func (u *uploader) hashBody() {
 func (u *uploader) checkDigests() *api.Problem {
 	want := &u.next.Step.SHA256
 	for _, name := range []string{headerReprDigest, headerContentDigest} {
-		given, p := digestIn(&u.ctx.Request.Header, name)
+		given, p := digestIn(&u.HTTP.Request.Header, name)
 		if p != nil {
 			return p
 		}
@@ -111,7 +111,7 @@ func (u *uploader) checkDigests() *api.Problem {
 // it for the hash of the file, so that no continuation completes other content, even after a crash.
 func (u *uploader) presumedHash() (given file.Hash) {
 	if u.keyed && u.next.Step.SHA256 == (file.Hash{}) {
-		given, _ = digestIn(&u.ctx.Request.Header, headerReprDigest) // expectedHash has checked it
+		given, _ = digestIn(&u.HTTP.Request.Header, headerReprDigest) // expectedHash has checked it
 	}
 	return given
 }

@@ -29,8 +29,8 @@ type downloader struct {
 }
 
 // download serves GET and HEAD.
-func (s *Server) download(rq *request) *api.Problem {
-	d := &downloader{transfer: transfer{request: rq, srv: s}, began: rq.start, standing: s.grantOf(rq)}
+func (s *Server) download(rq *Request) *api.Problem {
+	d := &downloader{transfer: transfer{Request: rq, srv: s}, began: rq.Start, standing: s.grantOf(rq)}
 	c, p := readConsistency(rq)
 	if p != nil {
 		return p
@@ -43,13 +43,13 @@ func (s *Server) download(rq *request) *api.Problem {
 	if d.file = found.File; d.file == nil {
 		return &api.Problem{Code: file.CodeUnknown, Detail: "there is no file at this path", Revision: found.Revision}
 	}
-	asked := &rq.ctx.Request.Header
+	asked := &rq.HTTP.Request.Header
 	if p := checkUnchanged(asked, d.file); p != nil {
 		return p
 	}
 	if hasTag(entityTags(asked, headerIfNoneMatch), d.file) {
 		d.describe()
-		rq.ctx.SetStatusCode(fasthttp.StatusNotModified)
+		rq.HTTP.SetStatusCode(fasthttp.StatusNotModified)
 		return nil
 	}
 	return d.begin()
@@ -57,18 +57,18 @@ func (s *Server) download(rq *request) *api.Problem {
 
 // begin reads the first piece, so that most failures can still be answered with a problem.
 func (d *downloader) begin() *api.Problem {
-	h := &d.ctx.Response.Header
-	first, end, partial := wantedRange(&d.ctx.Request.Header, d.file)
+	h := &d.HTTP.Response.Header
+	first, end, partial := wantedRange(&d.HTTP.Request.Header, d.file)
 	if partial && first >= end {
 		h.Set(fasthttp.HeaderContentRange, "bytes */"+strconv.FormatInt(d.file.Size, 10))
 		return &api.Problem{Code: "range_not_satisfiable", Detail: fmt.Sprintf("the file has %d bytes", d.file.Size)}
 	}
-	if d.at, d.end = first, end; first < end && !d.ctx.IsHead() {
+	if d.at, d.end = first, end; first < end && !d.HTTP.IsHead() {
 		if p := d.load(); p != nil {
 			return p
 		}
 	}
-	streams := !d.ctx.IsHead() && d.at < end
+	streams := !d.HTTP.IsHead() && d.at < end
 	if streams {
 		if p := d.srv.beginTransfer(); p != nil {
 			return p
@@ -76,21 +76,21 @@ func (d *downloader) begin() *api.Problem {
 	}
 	d.describe()
 	if partial {
-		d.ctx.SetStatusCode(fasthttp.StatusPartialContent)
+		d.HTTP.SetStatusCode(fasthttp.StatusPartialContent)
 		h.Set(fasthttp.HeaderContentRange, fmt.Sprintf("bytes %d-%d/%d", first, end-1, d.file.Size))
 	}
 	if d.stream = streams; streams {
-		d.ctx.SetBodyStream(d, int(end-first))
+		d.HTTP.SetBodyStream(d, int(end-first))
 		return nil
 	}
-	d.ctx.Response.SetBodyRaw(d.data)
+	d.HTTP.Response.SetBodyRaw(d.data)
 	h.SetContentLength(int(end - first))
 	return nil
 }
 
 // describe sets the headers that are the same for all ranges.
 func (d *downloader) describe() {
-	h, info := &d.ctx.Response.Header, fileInfo(d.file)
+	h, info := &d.HTTP.Response.Header, fileInfo(d.file)
 	h.SetContentType(info.Type)
 	h.Set(fasthttp.HeaderETag, fileTag(info.SHA256))
 	h.Set(headerReprDigest, "sha-256=:"+base64.StdEncoding.EncodeToString(d.file.SHA256[:])+":")
@@ -118,12 +118,12 @@ func (d *downloader) load() *api.Problem {
 	piece, err := file.OpenPiece(r.piece)
 	end := piece.Offset + int64(len(piece.Data))
 	if err != nil || piece.Offset > d.at || d.sum != (file.Hash{}) && piece.Before != d.sum || end == d.file.Size && piece.After != d.file.SHA256 {
-		d.srv.log.Error("a file is damaged in a copy; lockstep verify shows which one", "group", d.group, "path", d.arg, "offset", d.at)
-		return &api.Problem{Code: "unavailable", Detail: file.ErrDamaged.Error() + ": ask another node, and run lockstep verify " + d.group}
+		d.srv.log.Error("a file is damaged in a copy; lockstep verify shows which one", "group", d.Group, "path", d.Arg, "offset", d.at)
+		return &api.Problem{Code: "unavailable", Detail: file.ErrDamaged.Error() + ": ask another node, and run lockstep verify " + d.Group}
 	}
 	end = min(end, d.end)
 	d.data, d.at, d.sum = piece.Data[d.at-piece.Offset:end-piece.Offset], end, piece.After
-	d.srv.usage.Spend(d.caller, uint64(len(piece.Data))/downloadBytesPerCost, time.Now())
+	d.srv.usage.Spend(d.Caller, uint64(len(piece.Data))/downloadBytesPerCost, time.Now())
 	return nil
 }
 
@@ -139,7 +139,7 @@ func (d *downloader) SupportsBodyWriteTo() bool { return true }
 // that bytes are missing.
 func (d *downloader) WriteTo(w io.Writer) (n int64, err error) {
 	defer d.srv.recoverPanic("sending a file")
-	out := &pacedWriter{w: w, conn: d.ctx.Conn(), patience: d.srv.cfg.StreamIdle}
+	out := &pacedWriter{w: w, conn: d.HTTP.Conn(), patience: d.srv.cfg.StreamIdle}
 	for {
 		if _, err := out.Write(d.data); err != nil || d.at == d.end {
 			d.completed = true // a client may disconnect at any time
@@ -150,7 +150,7 @@ func (d *downloader) WriteTo(w io.Writer) (n int64, err error) {
 			p = &api.Problem{Code: "draining", Detail: "this node is stopping"}
 		}
 		if p != nil {
-			d.srv.log.Info("a download ended early", "group", d.group, "request", string(d.ctx.Response.Header.Peek(headerRequestID)), "error", p)
+			d.srv.log.Info("a download ended early", "group", d.Group, "request", string(d.HTTP.Response.Header.Peek(headerRequestID)), "error", p)
 			return out.n, p
 		}
 	}
@@ -163,7 +163,7 @@ func (d *downloader) Close() error {
 		status = fasthttp.StatusInternalServerError
 	}
 	d.srv.endTransfer()
-	d.srv.leave(d.request)
+	d.srv.leave(d.Request)
 	d.srv.metrics.observe(d.route, status, time.Since(d.began))
 	d.traced.end(status)
 	return nil

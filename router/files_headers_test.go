@@ -132,9 +132,9 @@ func TestFileHashesOfRequests(t *testing.T) {
 		{"", "Repr-Digest: sha-512=:AAAA:", true, false},
 		{"", "Digest: " + one, true, false},
 	} {
-		rq := &request{ctx: &fasthttp.RequestCtx{}}
-		fileHeaders("PUT", c.header).CopyTo(&rq.ctx.Request.Header)
-		rq.ctx.Request.SetRequestURI("/?" + c.query)
+		rq := &Request{HTTP: &fasthttp.RequestCtx{}}
+		fileHeaders("PUT", c.header).CopyTo(&rq.HTTP.Request.Header)
+		rq.HTTP.Request.SetRequestURI("/?" + c.query)
 		if got, p := expectedHash(rq, c.whole); (p == nil) != c.valid || c.valid && got != hash {
 			t.Errorf("%+v: got %s and %v", c, got, p)
 		}

@@ -54,7 +54,7 @@ type stepResult struct {
 
 // transfer takes the steps of one request.
 type transfer struct {
-	*request
+	*Request
 	srv       *Server
 	elsewhere bool // the local replica is behind
 }
@@ -62,14 +62,14 @@ type transfer struct {
 // take takes a step. Each has the request's whole timeout. It waits out refusals that usually pass,
 // because they would end a long transfer.
 func (t *transfer) take(step *fileStep) (r stepResult, p *api.Problem) {
-	if over := t.srv.usage.Owes(t.caller, time.Now()); over.Wait > 0 {
+	if over := t.srv.usage.Owes(t.Caller, time.Now()); over.Wait > 0 {
 		t.srv.rest(over.Wait) // a caller's cost limit slows its transfer down
 	}
-	t.deadline = time.Now().Add(t.timeout)
+	t.Deadline = time.Now().Add(t.Timeout)
 	for pause := retryPauseMin; ; pause = min(2*pause, maxStepPause) {
 		r, p = t.attempt(step)
 		passing := p != nil && !p.Unknown && (p.Code == "overloaded" || p.Code == "no_primary" || p.Code == "starting" || p.Code == "row_held")
-		if !passing || time.Until(t.deadline) < 2*pause || !t.srv.rest(pause) {
+		if !passing || time.Until(t.Deadline) < 2*pause || !t.srv.rest(pause) {
 			return r, p
 		}
 	}
@@ -88,7 +88,7 @@ func (s *Server) rest(d time.Duration) bool {
 }
 
 func (t *transfer) attempt(step *fileStep) (stepResult, *api.Problem) {
-	f, p := t.srv.find(t.group)
+	f, p := t.srv.find(t.Group)
 	if p != nil {
 		return stepResult{}, p
 	}
@@ -106,49 +106,49 @@ func (t *transfer) takeHere(f *localGroup, step *fileStep) (r stepResult, p *api
 		return t.write(f, &step.Write)
 	}
 	level := consistency{level: cmp.Or(step.Level, "session"), revision: step.Revision, lag: step.Lag}
-	t.start = time.Now()
-	half := t.start.Add(time.Until(t.deadline) / 2) // the rest is for another replica
-	if p := t.srv.await(t.request, f, level, half, half); p != nil {
+	t.Start = time.Now()
+	half := t.Start.Add(time.Until(t.Deadline) / 2) // the rest is for another replica
+	if p := t.srv.await(t.Request, f, level, half, half); p != nil {
 		return r, p
 	}
 	if step.Kind == stepRecall {
-		r.Revision, p = t.srv.recall(t.request, f, finishing(&step.Write), &r.Stored)
+		r.Revision, p = t.srv.recall(t.Request, f, finishing(&step.Write), &r.Stored)
 		return r, p
 	}
-	v, err := f.View(t.caller.Who())
+	v, err := f.View(t.Caller.Who())
 	if err != nil {
 		return r, replicaClosed(err)
 	}
 	defer v.Close()
-	files, p := readableFiles(v, t.arg)
+	files, p := readableFiles(v, t.Arg)
 	if p != nil {
 		return r, p
 	}
 	if r.Revision = v.Revision(); step.Kind == stepStat {
-		r.File = files.File(t.arg)
+		r.File = files.File(t.Arg)
 	} else {
 		r.piece = files.Piece(step.Content, step.Offset)
 	}
 	if err := files.Err(); err != nil {
-		return r, readFailed(err)
+		return r, ReadFailed(err)
 	}
 	return r, nil
 }
 
 // finishing identifies the operation that finishes an upload. It has the upload's key as its id, so
 // it runs once. The uploader compares the content.
-func finishing(w *file.Write) *operation {
-	return &operation{key: w.Key, fingerprint: program.NewOperation("file.finish", []string{w.Path}).Fingerprint(),
-		build: func(Catalog) (program.Typed, *api.Problem) { return w.Operation(), nil }}
+func finishing(w *file.Write) *Operation {
+	return &Operation{Key: w.Key, Fingerprint: program.NewOperation("file.finish", []string{w.Path}).Fingerprint(),
+		Build: func(Catalog) (program.Typed, *api.Problem) { return w.Operation(), nil }}
 }
 
 // write runs an operation of an upload.
 func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *api.Problem) {
-	op, result := &operation{anyTime: w.Step.Cancel}, any(&r.Progress)
+	op, result := &Operation{AnyTime: w.Step.Cancel}, any(&r.Progress)
 	if w.Step.Finish {
 		op, result = finishing(w), &r.Stored
 	}
-	op.build = func(c Catalog) (program.Typed, *api.Problem) {
+	op.Build = func(c Catalog) (program.Typed, *api.Problem) {
 		limits, p := fileSettings(c)
 		folder := limits.Folders[file.Folder(w.Path)]
 		if w.Step.Quotas = (file.Quotas{Group: limits.Quota, Folder: folder.Quota}); w.Step.Begin {
@@ -157,11 +157,11 @@ func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *api.Pro
 		return w.Operation(), p
 	}
 	if len(w.Data) < pacedPieceBytes {
-		r.Revision, p = t.srv.operate(t.request, f, op, result)
+		r.Revision, p = t.srv.operate(t.Request, f, op, result)
 		return r, p
 	}
-	p = f.pieces.turn(t.srv, t.deadline, func() (uint64, int64, *api.Problem) {
-		r.Revision, p = t.srv.operate(t.request, f, op, result)
+	p = f.pieces.turn(t.srv, t.Deadline, func() (uint64, int64, *api.Problem) {
+		r.Revision, p = t.srv.operate(t.Request, f, op, result)
 		return r.Revision, r.Progress.Writes, p
 	})
 	return r, p
@@ -170,14 +170,14 @@ func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *api.Pro
 // forward takes a step at another node. The request is a PUT to the file, which is never forwarded
 // otherwise. Its body and that of the answer are a line of JSON, followed by data.
 func (t *transfer) forward(step *fileStep) (r stepResult, p *api.Problem) {
-	unreachable := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: t.group}
+	unreachable := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: t.Group}
 	if t.srv.cfg.Forwarder == nil {
 		return r, unreachable
 	}
-	ctx, cancel := context.WithDeadline(t.srv.ctx, t.deadline)
+	ctx, cancel := context.WithDeadline(t.srv.ctx, t.Deadline)
 	defer cancel()
 	t.srv.metrics.forwarded.Inc()
-	raw, again, err := t.srv.cfg.Forwarder.Forward(ctx, t.group, func() ([]byte, error) { return t.encodeStep(step) })
+	raw, again, err := t.srv.cfg.Forwarder.Forward(ctx, t.Group, func() ([]byte, error) { return t.encodeStep(step) })
 	var answer fasthttp.Response
 	if err == nil {
 		err = decodeAnswer(raw, &answer)
@@ -192,7 +192,7 @@ func (t *transfer) forward(step *fileStep) (r stepResult, p *api.Problem) {
 	}
 	head, data, _ := bytes.Cut(answer.Body(), []byte{'\n'})
 	if err := json.Unmarshal(head, &r); err != nil {
-		return r, problemOf(err)
+		return r, ProblemOf(err)
 	}
 	r.piece = data
 	return r, nil
@@ -204,13 +204,13 @@ func (t *transfer) encodeStep(step *fileStep) ([]byte, error) {
 		return nil, err
 	}
 	var req fasthttp.Request
-	h, left := &req.Header, time.Until(t.deadline)
+	h, left := &req.Header, time.Until(t.Deadline)
 	h.SetMethod(fasthttp.MethodPut)
-	h.SetRequestURIBytes(t.ctx.URI().PathOriginal())
+	h.SetRequestURIBytes(t.HTTP.URI().PathOriginal())
 	h.SetHost("lockstep")
 	h.Set("Request-Timeout", strconv.FormatFloat(max((left-min(left/10, answerGrace)).Seconds(), 0.001), 'f', 3, 64))
-	h.SetBytesV(headerRequestID, t.ctx.Response.Header.Peek(headerRequestID))
-	if key := t.ctx.Request.Header.Peek("Idempotency-Key"); key != nil {
+	h.SetBytesV(headerRequestID, t.HTTP.Response.Header.Peek(headerRequestID))
+	if key := t.HTTP.Request.Header.Peek("Idempotency-Key"); key != nil {
 		h.SetBytesV("Idempotency-Key", key) // see mayBeRetry
 	}
 	t.nameCaller(h)
@@ -227,7 +227,7 @@ func problemFrom(answer *fasthttp.Response, doubt bool) *api.Problem {
 		Opens                     string `json:"opens_at"`
 	}
 	if err := json.Unmarshal(answer.Body(), &d); err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	p := engineProblem(d.Code, d.Detail)
 	p.ID, p.Revision, p.Unknown = d.ID, d.Revision, d.Outcome == api.OutcomeUnknown || doubt && d.Revision == 0
@@ -239,21 +239,21 @@ func problemFrom(answer *fasthttp.Response, doubt bool) *api.Problem {
 }
 
 // serveFileStep takes a step for another node.
-func (s *Server) serveFileStep(rq *request, f *localGroup) *api.Problem {
+func (s *Server) serveFileStep(rq *Request, f *localGroup) *api.Problem {
 	var step fileStep
-	head, data, _ := bytes.Cut(rq.ctx.Request.Body(), []byte{'\n'})
+	head, data, _ := bytes.Cut(rq.HTTP.Request.Body(), []byte{'\n'})
 	if err := json.Unmarshal(head, &step); err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	step.Write.Path, step.Write.Data = rq.arg, data
-	r, p := (&transfer{request: rq, srv: s}).takeHere(f, &step)
+	step.Write.Path, step.Write.Data = rq.Arg, data
+	r, p := (&transfer{Request: rq, srv: s}).takeHere(f, &step)
 	if p != nil {
 		return p
 	}
 	head, err := json.Marshal(r)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	rq.ctx.SetBody(append(append(head, '\n'), r.piece...))
+	rq.HTTP.SetBody(append(append(head, '\n'), r.piece...))
 	return nil
 }

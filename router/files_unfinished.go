@@ -16,12 +16,12 @@ import (
 )
 
 // listUploads answers with a page of the uploads that the caller may cancel.
-func (s *Server) listUploads(rq *request, _ *localGroup, v View) (*api.Problem, bool) {
+func (s *Server) listUploads(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	prefix, limit, p := filePage(rq)
 	if p != nil {
 		return p, false
 	}
-	after, err := base64.RawURLEncoding.DecodeString(string(rq.ctx.QueryArgs().Peek("after")))
+	after, err := base64.RawURLEncoding.DecodeString(string(rq.HTTP.QueryArgs().Peek("after")))
 	if err != nil {
 		return badHeader("after", "give next from the previous page"), false
 	}
@@ -31,12 +31,12 @@ func (s *Server) listUploads(rq *request, _ *localGroup, v View) (*api.Problem, 
 	}
 	writable, err := files.WritableFiles(prefix)
 	if err != nil {
-		return problemOf(err), false
+		return ProblemOf(err), false
 	}
 	r := files.Files()
 	uploads, more := r.Uploads(string(after), limit, func(path string) bool { return strings.HasPrefix(path, prefix) && writable(path) })
 	if err := r.Err(); err != nil {
-		return readFailed(err), false
+		return ReadFailed(err), false
 	}
 	list := api.UploadList{Revision: v.Revision(), Uploads: make([]api.UploadInfo, len(uploads))}
 	for i, u := range uploads {
@@ -52,14 +52,14 @@ func (s *Server) listUploads(rq *request, _ *localGroup, v View) (*api.Problem, 
 }
 
 // cancelUpload deletes an unfinished upload. It never changes a file.
-func (s *Server) cancelUpload(rq *request, f *localGroup) *api.Problem {
-	args := rq.ctx.QueryArgs()
+func (s *Server) cancelUpload(rq *Request, f *localGroup) *api.Problem {
+	args := rq.HTTP.QueryArgs()
 	key := string(args.Peek("id"))
-	if wrong := file.CheckPath(rq.arg); wrong != "" {
+	if wrong := file.CheckPath(rq.Arg); wrong != "" {
 		return &api.Problem{Code: "malformed", Detail: wrong}
 	}
 	if entry.CheckKey(key) != "" {
-		return badHeader("id", "give the Idempotency-Key of the upload; lockstep file uploads "+rq.group+" lists them")
+		return badHeader("id", "give the Idempotency-Key of the upload; lockstep file uploads "+rq.Group+" lists them")
 	}
 	var owner *string
 	if args.Has("owner") {
@@ -75,17 +75,17 @@ func (s *Server) cancelUpload(rq *request, f *localGroup) *api.Problem {
 	var p *api.Problem
 	switch err := f.catalog().(FileCatalog).CheckCancelling(); {
 	case err == nil:
-		revision, p = s.operateUnkeyed(rq, f, file.Cancel(owner, key, rq.arg), &done)
-	case owner == nil || *owner == rq.caller.Who().Name:
+		revision, p = s.operateUnkeyed(rq, f, file.Cancel(owner, key, rq.Arg), &done)
+	case owner == nil || *owner == rq.Caller.Who().Name:
 		revision, p = s.cancelInSteps(rq, f, key, &done)
 	default:
-		p = problemOf(err)
+		p = ProblemOf(err)
 	}
 	if p != nil {
 		p.ID = "" // nobody can ask for this id, and it isn't the upload's
 		return p
 	}
-	answer := api.UploadCancellation{Status: "absent", Path: rq.arg, Received: done.Received, Revision: revision}
+	answer := api.UploadCancellation{Status: "absent", Path: rq.Arg, Received: done.Received, Revision: revision}
 	if done.Found {
 		answer.Status = "cancelled"
 	}
@@ -97,15 +97,15 @@ func isPlainText(text string) bool {
 }
 
 // operateUnkeyed runs an operation of a cancellation. It changes no file, so it may run in a closed window.
-func (s *Server) operateUnkeyed(rq *request, f *localGroup, typed program.Typed, result any) (uint64, *api.Problem) {
-	return s.operate(rq, f, &operation{anyTime: true, fingerprint: typed.Fingerprint(), build: func(Catalog) (program.Typed, *api.Problem) { return typed, nil }}, result)
+func (s *Server) operateUnkeyed(rq *Request, f *localGroup, typed program.Typed, result any) (uint64, *api.Problem) {
+	return s.operate(rq, f, &Operation{AnyTime: true, Fingerprint: typed.Fingerprint(), Build: func(Catalog) (program.Typed, *api.Problem) { return typed, nil }}, result)
 }
 
 // cancelInSteps cancels the caller's own upload with the operations of older formats.
-func (s *Server) cancelInSteps(rq *request, f *localGroup, key string, done *file.Cancelled) (revision uint64, p *api.Problem) {
+func (s *Server) cancelInSteps(rq *Request, f *localGroup, key string, done *file.Cancelled) (revision uint64, p *api.Problem) {
 	var state file.Progress
 	take := func(step file.Step, result any) bool {
-		w := file.Write{Path: rq.arg, Key: key, Step: step}
+		w := file.Write{Path: rq.Arg, Key: key, Step: step}
 		revision, p = s.operateUnkeyed(rq, f, w.Operation(), result)
 		return p == nil
 	}
@@ -122,21 +122,21 @@ func (s *Server) cancelInSteps(rq *request, f *localGroup, key string, done *fil
 	return revision, p
 }
 
-func (s *Server) findUpload(rq *request, f *localGroup, revision uint64, key string, found *file.Cancelled) *api.Problem {
-	if p := s.reachRevision(f, revision, rq.deadline); p != nil {
+func (s *Server) findUpload(rq *Request, f *localGroup, revision uint64, key string, found *file.Cancelled) *api.Problem {
+	if p := s.reachRevision(f, revision, rq.Deadline); p != nil {
 		return p
 	}
-	v, err := f.View(rq.caller.Who())
+	v, err := f.View(rq.Caller.Who())
 	if err != nil {
 		return replicaClosed(err)
 	}
 	defer v.Close()
-	r, p := readableFiles(v, rq.arg)
+	r, p := readableFiles(v, rq.Arg)
 	if p != nil {
 		return p
 	}
-	if found.Received, found.Found = r.Uploaded(rq.caller.Who().Name, key, rq.arg); r.Err() != nil {
-		return readFailed(r.Err())
+	if found.Received, found.Found = r.Uploaded(rq.Caller.Who().Name, key, rq.Arg); r.Err() != nil {
+		return ReadFailed(r.Err())
 	}
 	return nil
 }

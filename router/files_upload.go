@@ -52,15 +52,15 @@ type uploader struct {
 }
 
 // upload serves a PUT.
-func (s *Server) upload(rq *request) *api.Problem {
+func (s *Server) upload(rq *Request) *api.Problem {
 	u, p := s.newUploader(rq)
 	if p != nil {
 		return s.unread(rq, p)
 	}
-	defer func(start time.Time) { rq.start = start }(rq.start)
+	defer func(start time.Time) { rq.Start = start }(rq.Start)
 	u.body = bytes.NewReader(nil)
 	if stream := rq.bodyStream(); stream != nil {
-		u.body = &idleTimeoutReader{body: stream, conn: rq.ctx.Conn(), idle: s.cfg.StreamIdle, last: s.stopping}
+		u.body = &idleTimeoutReader{body: stream, conn: rq.HTTP.Conn(), idle: s.cfg.StreamIdle, last: s.stopping}
 	}
 	u.hashBody()
 	if rq.encoding != compress.Identity {
@@ -69,24 +69,24 @@ func (s *Server) upload(rq *request) *api.Problem {
 		u.body = plain
 	}
 	if p = u.run(); p != nil {
-		if nameRemedy(p, rq.group); u.hopeless(p) {
+		if nameRemedy(p, rq.Group); u.hopeless(p) {
 			u.cancel()
 		}
 	}
 	if !u.ended && rq.longBody() {
-		rq.ctx.SetConnectionClose()
+		rq.HTTP.SetConnectionClose()
 	}
 	return p
 }
 
 // newUploader checks the head of a PUT.
-func (s *Server) newUploader(rq *request) (*uploader, *api.Problem) {
-	h := &rq.ctx.Request.Header
+func (s *Server) newUploader(rq *Request) (*uploader, *api.Problem) {
+	h := &rq.HTTP.Request.Header
 	length := int64(max(h.ContentLength(), 0))
 	if h.ContentLength() == -1 || rq.encoding != compress.Identity {
 		length = -1
 	}
-	u := &uploader{transfer: transfer{request: rq, srv: s}, next: file.Write{Path: rq.arg, Type: string(h.ContentType())}}
+	u := &uploader{transfer: transfer{Request: rq, srv: s}, next: file.Write{Path: rq.Arg, Type: string(h.ContentType())}}
 	var problems [4]*api.Problem
 	terms := &u.next.Step.Terms
 	u.part, problems[0] = parseBodyRange(h.Peek(fasthttp.HeaderContentRange), length)
@@ -97,7 +97,7 @@ func (s *Server) newUploader(rq *request) (*uploader, *api.Problem) {
 		return nil, p
 	}
 	terms.Sized, terms.Total = u.part.total >= 0, max(u.part.total, 0)
-	if args := rq.ctx.QueryArgs(); args.Has("retain") {
+	if args := rq.HTTP.QueryArgs(); args.Has("retain") {
 		retain, err := settings.FileRetention(string(args.Peek("retain")))
 		if err != nil {
 			return nil, badHeader("retain", err.Error())
@@ -123,7 +123,7 @@ func (u *uploader) check() *api.Problem {
 	case u.part.total > file.MaxBytes:
 		return &api.Problem{Code: file.CodeTooLarge, Detail: fmt.Sprintf("the file has %d bytes, and the limit is 4 GiB", u.part.total)}
 	case u.part.length > int64(u.sizeLimit(file.MaxBytes)):
-		return u.srv.tooLarge(u.request, "the body", file.MaxBytes)
+		return u.srv.tooLarge(u.Request, "the body", file.MaxBytes)
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (u *uploader) store() *api.Problem {
 			return u.finishPieces()
 		case u.ended:
 			u.showProgress()
-			return u.srv.answerDocument(u.request, fasthttp.StatusAccepted, FileProgress{Status: "incomplete", Path: u.arg, Received: u.state.Received})
+			return u.srv.answerDocument(u.Request, fasthttp.StatusAccepted, FileProgress{Status: "incomplete", Path: u.Arg, Received: u.state.Received})
 		}
 	}
 }
@@ -266,7 +266,7 @@ func (u *uploader) repeat(earlier stepResult) *api.Problem {
 // showProgress says in a header which bytes the upload has.
 func (u *uploader) showProgress() {
 	if u.state.Received > 0 {
-		u.ctx.Response.Header.Set(fasthttp.HeaderRange, "bytes=0-"+strconv.FormatInt(u.state.Received-1, 10))
+		u.HTTP.Response.Header.Set(fasthttp.HeaderRange, "bytes=0-"+strconv.FormatInt(u.state.Received-1, 10))
 	}
 }
 
@@ -288,7 +288,7 @@ func (u *uploader) readPiece() ([]byte, *api.Problem) {
 	u.read, u.ended = u.read+int64(n), err == io.EOF
 	switch {
 	case u.read > int64(u.sizeLimit(file.MaxBytes)):
-		return nil, u.srv.tooLarge(u.request, "the body", file.MaxBytes)
+		return nil, u.srv.tooLarge(u.Request, "the body", file.MaxBytes)
 	case u.part.length >= 0 && (u.read > u.part.length || u.ended && u.read < u.part.length):
 		return nil, badHeader(fasthttp.HeaderContentRange, "the body doesn't have the "+strconv.FormatInt(u.part.length, 10)+" bytes that it names")
 	case u.srv.isStopping() && !u.ended:
@@ -301,9 +301,9 @@ func (u *uploader) readPiece() ([]byte, *api.Problem) {
 		return data, nil
 	case isCorrupt(err):
 		u.corrupt = true
-		return nil, brokenBody(u.request, err)
+		return nil, brokenBody(u.Request, err)
 	}
-	return data, brokenBody(u.request, err)
+	return data, brokenBody(u.Request, err)
 }
 
 // write runs an operation of the upload. Only the one that finishes changes the file, so the
@@ -340,7 +340,7 @@ func (u *uploader) hopeless(p *api.Problem) bool {
 
 // cancel frees the space of the upload. If that fails, the upload expires.
 func (u *uploader) cancel() {
-	u.timeout = min(u.timeout, cancelTime)
+	u.Timeout = min(u.Timeout, cancelTime)
 	_, _ = u.write(file.Step{Cancel: true}, nil)
 }
 
@@ -355,12 +355,12 @@ func (u *uploader) answer(r stepResult) *api.Problem {
 	if stored.Created {
 		status = fasthttp.StatusCreated
 	}
-	u.srv.stamp(u.request, r.Revision)
-	u.ctx.Response.Header.Set(fasthttp.HeaderETag, fileTag(stored.SHA256))
-	info := api.FileInfo{Path: u.arg, Size: stored.Size, SHA256: stored.SHA256, Type: cmp.Or(stored.Type, defaultFileType), Revision: r.Revision}
+	u.srv.stamp(u.Request, r.Revision)
+	u.HTTP.Response.Header.Set(fasthttp.HeaderETag, fileTag(stored.SHA256))
+	info := api.FileInfo{Path: u.Arg, Size: stored.Size, SHA256: stored.SHA256, Type: cmp.Or(stored.Type, defaultFileType), Revision: r.Revision}
 	info.Modified, _ = time.Parse(time.RFC3339, stored.Modified) // the engine has written both
 	if expires, err := time.Parse(time.RFC3339, stored.Expires); err == nil {
 		info.Expires = &expires
 	}
-	return u.srv.answerDocument(u.request, status, info)
+	return u.srv.answerDocument(u.Request, status, info)
 }

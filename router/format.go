@@ -17,8 +17,8 @@ type Formats interface {
 }
 
 // format reports or raises the cluster's format.
-func (s *Server) format(rq *request) *api.Problem {
-	if methodOf(&rq.ctx.Request.Header) == put {
+func (s *Server) format(rq *Request) *api.Problem {
+	if methodOf(&rq.HTTP.Request.Header) == PUT {
 		var o struct {
 			Version *uint32 `json:"version"`
 		}
@@ -28,10 +28,10 @@ func (s *Server) format(rq *request) *api.Problem {
 		if o.Version == nil {
 			return invalidAt("/version", "specify the format that the cluster should write")
 		}
-		ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+		ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 		defer cancel()
 		if err := s.cfg.Cluster.SetFormat(ctx, *o.Version); err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, s.cfg.Cluster.Format())

@@ -20,14 +20,14 @@ import (
 type noReplicaKey struct{}
 
 // noReplica refuses a forwarded request because there is no local replica.
-func (rq *request) noReplica() *api.Problem {
-	rq.ctx.SetUserValue(noReplicaKey{}, true)
-	return &api.Problem{Code: "no_primary", Detail: "this node has no copy of the group", Group: rq.group}
+func (rq *Request) noReplica() *api.Problem {
+	rq.HTTP.SetUserValue(noReplicaKey{}, true)
+	return &api.Problem{Code: "no_primary", Detail: "this node has no copy of the group", Group: rq.Group}
 }
 
 // serveElsewhere serves a group that has no local replica.
-func (s *Server) serveElsewhere(rq *request) *api.Problem {
-	unreachable := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: rq.group}
+func (s *Server) serveElsewhere(rq *Request) *api.Problem {
+	unreachable := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: rq.Group}
 	if rq.route.isQuery() || rq.route == routeRows {
 		return s.readWithoutReplica(rq, unreachable)
 	}
@@ -40,17 +40,17 @@ const headerSpareIDs = "Lockstep-Spare-Ids"
 
 // forward sends the request to a node with a replica, or returns otherwise if it can't. A request
 // is forwarded at most once.
-func (s *Server) forward(rq *request, otherwise *api.Problem) *api.Problem {
+func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
 	if rq.streamsSQL() {
 		return rq.sql.relayToAny(otherwise)
 	}
-	if rq.forwarded || s.cfg.Forwarder == nil || !time.Now().Before(rq.deadline) {
+	if rq.Forwarded || s.cfg.Forwarder == nil || !time.Now().Before(rq.Deadline) {
 		return otherwise
 	}
-	h := &rq.ctx.Request.Header
+	h := &rq.HTTP.Request.Header
 	hasID := rq.route == routeTransactions || rq.isOperation()
 	writes := hasID || rq.route.decides() || rq.route == routeTrust || rq.route == routeSkip || rq.route == routeUpload ||
-		rq.route == routeRepair && methodOf(h) == post || rq.route == routeRestoreDrop || rq.route == routePurgeDrop || rq.route == routeSchema && methodOf(h) == put
+		rq.route == routeRepair && methodOf(h) == POST || rq.route == routeRestoreDrop || rq.route == routePurgeDrop || rq.route == routeSchema && methodOf(h) == PUT
 	key := ""
 	if hasID {
 		// This node must know the id in case the response is lost.
@@ -64,11 +64,11 @@ func (s *Server) forward(rq *request, otherwise *api.Problem) *api.Problem {
 		body = rq.body.b
 	}
 	// The other node's timeout response must arrive before our deadline.
-	due := rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace))
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	due := rq.Deadline.Add(-min(time.Until(rq.Deadline)/10, answerGrace))
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
 	s.metrics.forwarded.Inc()
-	raw, again, err := s.cfg.Forwarder.Forward(ctx, rq.group, func() ([]byte, error) {
+	raw, again, err := s.cfg.Forwarder.Forward(ctx, rq.Group, func() ([]byte, error) {
 		return s.encodeRequest(rq, body, due, "Idempotency-Key", key)
 	})
 	if err == nil {
@@ -83,7 +83,7 @@ func (s *Server) forward(rq *request, otherwise *api.Problem) *api.Problem {
 	case !writes || errors.Is(err, api.ErrNotForwarded):
 		return otherwise
 	}
-	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: rq.group, ID: key}
+	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: rq.Group, ID: key}
 	if p.ID == "" && rq.route == routeTransactions {
 		p.ID = documentID(body)
 	}
@@ -91,13 +91,13 @@ func (s *Server) forward(rq *request, otherwise *api.Problem) *api.Problem {
 }
 
 // encodeRequest serializes a request with its remaining time and one extra header.
-func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, name, text string) ([]byte, error) {
+func (s *Server) encodeRequest(rq *Request, body []byte, deadline time.Time, name, text string) ([]byte, error) {
 	req := fasthttp.AcquireRequest()
 	defer fasthttp.ReleaseRequest(req)
-	rq.ctx.Request.Header.CopyTo(&req.Header)
-	uri := append([]byte(nil), rq.ctx.URI().PathOriginal()...)
-	if len(rq.ctx.URI().QueryString()) > 0 {
-		args := rq.ctx.QueryArgs()
+	rq.HTTP.Request.Header.CopyTo(&req.Header)
+	uri := append([]byte(nil), rq.HTTP.URI().PathOriginal()...)
+	if len(rq.HTTP.URI().QueryString()) > 0 {
+		args := rq.HTTP.QueryArgs()
 		args.Del("timeout")
 		uri = args.AppendBytes(append(uri, '?'))
 	}
@@ -114,7 +114,7 @@ func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, nam
 	h.Del(fasthttp.HeaderAcceptEncoding)
 	h.SetHost("lockstep")
 	h.Set("Request-Timeout", strconv.FormatFloat(max(time.Until(deadline).Seconds(), 0.001), 'f', 3, 64))
-	h.SetBytesV(headerRequestID, rq.ctx.Response.Header.Peek(headerRequestID))
+	h.SetBytesV(headerRequestID, rq.HTTP.Response.Header.Peek(headerRequestID))
 	if text != "" {
 		h.Set(name, text)
 	}
@@ -124,9 +124,9 @@ func (s *Server) encodeRequest(rq *request, body []byte, deadline time.Time, nam
 }
 
 // nameCaller tells another node who has sent the request.
-func (rq *request) nameCaller(h *fasthttp.RequestHeader) {
-	if h.Del(headerCaller); rq.caller != nil {
-		who := rq.caller.Who()
+func (rq *Request) nameCaller(h *fasthttp.RequestHeader) {
+	if h.Del(headerCaller); rq.Caller != nil {
+		who := rq.Caller.Who()
 		h.Set(headerCaller, who.Name+" "+who.Token)
 	}
 }
@@ -185,7 +185,7 @@ func isRefusal(answer []byte) bool {
 
 // relayAnswer relays another node's response. It doesn't relay a refusal if an earlier node may
 // have executed the write.
-func (s *Server) relayAnswer(rq *request, raw []byte, again bool) error {
+func (s *Server) relayAnswer(rq *Request, raw []byte, again bool) error {
 	answer := fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseResponse(answer)
 	if err := decodeAnswer(raw, answer); err != nil {
@@ -207,16 +207,16 @@ func (s *Server) relayAnswer(rq *request, raw []byte, again bool) error {
 	return nil
 }
 
-func (s *Server) relayResponse(rq *request, answer *fasthttp.Response) {
-	h := &rq.ctx.Response.Header
+func (s *Server) relayResponse(rq *Request, answer *fasthttp.Response) {
+	h := &rq.HTTP.Response.Header
 	for _, name := range [...]string{"Lockstep-Revision", "Lockstep-Lag", "Lockstep-Majority", "Lockstep-Primary", "Lockstep-Key-Window", "Retry-After", "Etag", "Allow", "Location"} {
 		if text := answer.Header.Peek(name); len(text) > 0 {
 			h.SetBytesV(name, text)
 		}
 	}
-	rq.ctx.SetContentTypeBytes(answer.Header.ContentType())
-	rq.ctx.SetStatusCode(answer.StatusCode())
-	rq.ctx.SetBody(answer.Body())
+	rq.HTTP.SetContentTypeBytes(answer.Header.ContentType())
+	rq.HTTP.SetStatusCode(answer.StatusCode())
+	rq.HTTP.SetBody(answer.Body())
 }
 
 // ServeForwarded serves a request from another node's Forwarder. It only uses the local replica,
@@ -241,7 +241,7 @@ func (st *stream) relay(w *counter) error {
 	for number := 1; ; {
 		lines, err := st.gather()
 		if p := st.checkGrant(number); p != nil {
-			p.Group = st.rq.group
+			p.Group = st.rq.Group
 			st.out = append(p.AppendJSON(st.out), '\n')
 			return st.flush(w)
 		}
@@ -255,8 +255,8 @@ func (st *stream) relay(w *counter) error {
 		switch {
 		case err == nil:
 		case errors.Is(err, errLongLine):
-			p := st.srv.tooLarge(st.rq, "a line", maxDocumentBytes)
-			p.Group = st.rq.group
+			p := st.srv.tooLarge(st.rq, "a line", MaxDocumentBytes)
+			p.Group = st.rq.Group
 			st.out = append(p.AppendJSON(st.out), '\n')
 			if st.ordered {
 				return st.flush(w)
@@ -266,7 +266,7 @@ func (st *stream) relay(w *counter) error {
 			return st.flush(w)
 		default:
 			p := st.broken(err, number)
-			p.Group = st.rq.group
+			p.Group = st.rq.Group
 			st.out = append(p.AppendJSON(st.out), '\n')
 			return st.flush(w)
 		}
@@ -288,7 +288,7 @@ func (st *stream) gather() (lines [][]byte, err error) {
 		if len(lines) > 0 && !st.lines.more() {
 			return lines, nil
 		}
-		line, err := st.lines.next(st.rq.sizeLimit(maxDocumentBytes))
+		line, err := st.lines.next(st.rq.sizeLimit(MaxDocumentBytes))
 		if err != nil {
 			return lines, err
 		}
@@ -309,12 +309,12 @@ func endsRefused(answer []byte) bool {
 func (st *stream) relayLines(lines [][]byte) bool {
 	s := st.srv
 	stem := s.idPrefix + "-" + randomHex(8)
-	deadline := time.Now().Add(st.rq.timeout)
+	deadline := time.Now().Add(st.rq.Timeout)
 	body := append(bytes.Join(lines, []byte{'\n'}), '\n')
 	ctx, cancel := context.WithDeadline(s.ctx, deadline.Add(answerGrace))
 	defer cancel()
 	s.metrics.forwarded.Inc()
-	answer, again, err := s.cfg.Forwarder.Forward(ctx, st.rq.group, func() ([]byte, error) {
+	answer, again, err := s.cfg.Forwarder.Forward(ctx, st.rq.Group, func() ([]byte, error) {
 		return s.encodeRequest(st.rq, body, deadline, headerSpareIDs, stem)
 	})
 	var got fasthttp.Response
@@ -341,7 +341,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 		case err == nil && got.StatusCode() != fasthttp.StatusOK && !(again && isRefusal(got.Body())):
 			st.out = append(st.out, bytes.TrimSpace(got.Body())...)
 		case errors.Is(err, api.ErrNotForwarded):
-			p := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.group}
+			p := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.Group}
 			st.out = p.AppendJSON(st.out)
 		default:
 			st.lost(lines[i], stem, i+1)
@@ -356,7 +356,7 @@ func (st *stream) relayLines(lines [][]byte) bool {
 
 // lost reports an unknown outcome for a line, with the id to retry it under.
 func (st *stream) lost(line []byte, stem string, number int) {
-	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: st.rq.group, ID: documentID(line)}
+	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: st.rq.Group, ID: documentID(line)}
 	if p.ID == "" {
 		p.ID = stem + "-" + strconv.Itoa(number)
 	}

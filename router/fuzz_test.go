@@ -28,7 +28,7 @@ func TestIDsInPaths(t *testing.T) {
 			escaped.WriteByte(digits[id[i]&15])
 		}
 		got := locate([]byte("/v1/groups/bank/transactions/" + escaped.String()))
-		if got.route != routeTransaction || got.group != "bank" || got.arg != id {
+		if got.route != routeTransaction || got.Group != "bank" || got.Arg != id {
 			t.Fatalf("%q became %+v", id, got)
 		}
 		var h fasthttp.RequestHeader
@@ -62,7 +62,7 @@ func FuzzRequestHead(f *testing.F) {
 	f.Add("/v1/groups/%", `"`, "1e400")
 	f.Fuzz(func(t *testing.T, path, key, timeout string) {
 		at := locate([]byte(path))
-		if at.route > routeGroups && at.group == "" {
+		if at.route > routeGroups && at.Group == "" {
 			t.Fatalf("%q has no group: %+v", path, at)
 		}
 		if text, ok := unquote([]byte(key)); ok && len(text) > len(key) {

@@ -22,8 +22,8 @@ type grant struct {
 }
 
 // grantOf must be called from the handler. Its result is safe for concurrent use.
-func (s *Server) grantOf(rq *request) *grant {
-	return &grant{srv: s, by: credentialsOf(rq), right: needs(rq.route, methodOf(&rq.ctx.Request.Header)), group: rq.group}
+func (s *Server) grantOf(rq *Request) *grant {
+	return &grant{srv: s, by: credentialsOf(rq), right: needs(rq.route, methodOf(&rq.HTTP.Request.Header)), group: rq.Group}
 }
 
 // check returns why the request would be refused now, or nil.
@@ -73,8 +73,8 @@ func (st *grant) while(ctx context.Context) (context.Context, context.CancelFunc
 	return ctx, func() { cancel(nil) }
 }
 
-// revocationCause returns the problem that canceled a context from grant.while, or nil.
-func revocationCause(ctx context.Context) *api.Problem {
+// RevocationCause returns the problem that canceled a context from grant.while, or nil.
+func RevocationCause(ctx context.Context) *api.Problem {
 	if p, ok := context.Cause(ctx).(*api.Problem); ok {
 		return p
 	}
@@ -83,14 +83,14 @@ func revocationCause(ctx context.Context) *api.Problem {
 
 // answer executes a request. It withholds the result of a slow read if the caller has lost its
 // rights meanwhile. The result of a write is always returned.
-func (s *Server) answer(rq *request) *api.Problem {
+func (s *Server) answer(rq *Request) *api.Problem {
 	p := s.serveRoute(rq)
-	reads := methodOf(&rq.ctx.Request.Header) == get
+	reads := methodOf(&rq.HTTP.Request.Header) == GET
 	switch rq.route {
 	case routeQuery, routeSQL, routeExplain, routeVerify, routeBackupVerify:
 		reads = true
 	}
-	if p != nil || rq.stream || !reads || time.Since(rq.start) < grantCheckInterval {
+	if p != nil || rq.stream || !reads || time.Since(rq.Start) < grantCheckInterval {
 		return p
 	}
 	return s.grantOf(rq).check()

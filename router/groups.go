@@ -18,8 +18,8 @@ import (
 const maxGroupName = 63
 
 // groups lists the groups or creates one.
-func (s *Server) groups(rq *request) *api.Problem {
-	if methodOf(&rq.ctx.Request.Header) == get {
+func (s *Server) groups(rq *Request) *api.Problem {
+	if methodOf(&rq.HTTP.Request.Header) == GET {
 		list := s.visibleGroups(rq, s.cfg.Cluster.Groups())
 		if list == nil {
 			list = []api.GroupStatus{}
@@ -33,14 +33,14 @@ func (s *Server) groups(rq *request) *api.Problem {
 	if p != nil {
 		return p
 	}
-	rq.group, rq.about = spec.Name, spec.Name
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	rq.Group, rq.About = spec.Name, spec.Name
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
 	status, created, err := s.cfg.Cluster.CreateGroup(ctx, spec)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	rq.ctx.Response.Header.Set(fasthttp.HeaderLocation, "/v1/groups/"+url.PathEscape(spec.Name))
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/groups/"+url.PathEscape(spec.Name))
 	if created {
 		return s.answerDocument(rq, fasthttp.StatusCreated, status)
 	}
@@ -49,7 +49,7 @@ func (s *Server) groups(rq *request) *api.Problem {
 
 func parseGroup(raw []byte) (api.GroupSpec, *api.Problem) {
 	var spec api.GroupSpec
-	if p := decodeStrict(raw, &spec); p != nil {
+	if p := DecodeJSON(raw, &spec); p != nil {
 		return spec, p
 	}
 	var wrong *api.Problem
@@ -92,13 +92,13 @@ func invalidAt(pointer, detail string) *api.Problem {
 }
 
 // group answers with one group's status.
-func (s *Server) group(rq *request) *api.Problem {
+func (s *Server) group(rq *Request) *api.Problem {
 	for _, g := range s.cfg.Cluster.Groups() {
-		if g.Name == rq.group {
+		if g.Name == rq.Group {
 			return s.answerDocument(rq, fasthttp.StatusOK, g)
 		}
 	}
-	return unknownGroup(rq.group)
+	return unknownGroup(rq.Group)
 }
 
 func unknownGroup(name string) *api.Problem {
@@ -106,47 +106,47 @@ func unknownGroup(name string) *api.Problem {
 }
 
 // verify compares a group's replicas.
-func (s *Server) verify(rq *request) *api.Problem {
+func (s *Server) verify(rq *Request) *api.Problem {
 	if p := s.awaitPrimary(rq); p != nil {
 		return p
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	report, err := s.cfg.Cluster.Verify(ctx, rq.group)
+	report, err := s.cfg.Cluster.Verify(ctx, rq.Group)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	s.stamp(rq, report.Revision)
 	return s.answerDocument(rq, fasthttp.StatusOK, report)
 }
 
 // trust lets an operator choose the correct replica if no majority agrees.
-func (s *Server) trust(rq *request) *api.Problem {
+func (s *Server) trust(rq *Request) *api.Problem {
 	var choice struct {
 		Node string `json:"node"`
 	}
-	if p := decodeStrict(rq.body.b, &choice); p != nil {
+	if p := DecodeJSON(rq.body.b, &choice); p != nil {
 		return p
 	}
 	if choice.Node == "" {
 		return invalidAt("/node", "name the node whose copy is right")
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	status, err := s.cfg.Cluster.Trust(ctx, rq.group, choice.Node)
+	status, err := s.cfg.Cluster.Trust(ctx, rq.Group, choice.Node)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, status)
 }
 
 // skip skips the transaction that a group's replicas are stuck at.
-func (s *Server) skip(rq *request) *api.Problem {
+func (s *Server) skip(rq *Request) *api.Problem {
 	var order struct {
 		Revision uint64 `json:"revision"`
 		Reason   string `json:"reason"`
 	}
-	if p := decodeStrict(rq.body.b, &order); p != nil {
+	if p := DecodeJSON(rq.body.b, &order); p != nil {
 		return p
 	}
 	switch {
@@ -155,11 +155,11 @@ func (s *Server) skip(rq *request) *api.Problem {
 	case order.Reason == "" || len(order.Reason) > entry.MaxReasonBytes:
 		return invalidAt("/reason", "give a reason of "+strconv.Itoa(entry.MaxReasonBytes)+" bytes at most: it is kept with the transaction's outcome")
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	status, err := s.cfg.Cluster.Skip(ctx, rq.group, order.Revision, order.Reason)
+	status, err := s.cfg.Cluster.Skip(ctx, rq.Group, order.Revision, order.Reason)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, status)
 }
@@ -169,13 +169,13 @@ func (s *Server) skip(rq *request) *api.Problem {
 var documentOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.FormatNilSliceAsNull(false), json.FormatNilMapAsNull(false))
 
 // answerDocument responds with JSON. It is not meant for the hot path.
-func (s *Server) answerDocument(rq *request, status int, doc any) *api.Problem {
+func (s *Server) answerDocument(rq *Request, status int, doc any) *api.Problem {
 	body, err := json.Marshal(doc, documentOptions)
 	if err != nil {
 		return &api.Problem{Code: "internal", Detail: err.Error()}
 	}
-	rq.ctx.SetStatusCode(status)
-	rq.ctx.SetContentTypeBytes(typeJSON)
-	rq.ctx.SetBody(append(body, '\n'))
+	rq.HTTP.SetStatusCode(status)
+	rq.HTTP.SetContentTypeBytes(typeJSON)
+	rq.HTTP.SetBody(append(body, '\n'))
 	return nil
 }

@@ -11,19 +11,19 @@ import (
 func locateHandbook(path string) (target, bool) {
 	for _, prefix := range []string{"/problems/", "/alerts/"} {
 		if name, ok := strings.CutPrefix(path, prefix); ok {
-			return target{route: routeHandbook, arg: name}, true
+			return target{route: routeHandbook, Arg: name}, true
 		}
 	}
 	return target{}, false
 }
 
 // handbook answers with the section of a problem or an alert.
-func (s *Server) handbook(rq *request) *api.Problem {
-	text, ok := docs.Section(rq.arg)
+func (s *Server) handbook(rq *Request) *api.Problem {
+	text, ok := docs.Section(rq.Arg)
 	if !ok {
 		return &api.Problem{Code: "not_found", Detail: "the handbook has no section of this name"}
 	}
-	rq.ctx.SetContentType("text/plain; charset=utf-8")
-	rq.ctx.SetBodyString(text)
+	rq.HTTP.SetContentType("text/plain; charset=utf-8")
+	rq.HTTP.SetBodyString(text)
 	return nil
 }

@@ -17,7 +17,7 @@ func TestEveryProblemHasItsSection(t *testing.T) {
 		if _, ok := docs.Section(code); !ok {
 			t.Errorf("the handbook has no section for the problem %s", code)
 		}
-		if to := locate([]byte("/problems/" + code)); to.route != routeHandbook || to.arg != code {
+		if to := locate([]byte("/problems/" + code)); to.route != routeHandbook || to.Arg != code {
 			t.Errorf("/problems/%s leads to %v", code, to)
 		}
 	}

@@ -1,8 +1,6 @@
 package router
 
-import (
-	"strconv"
-)
+import "strconv"
 
 // Header names in canonical form.
 var (
@@ -25,8 +23,8 @@ var (
 
 // complete adds the headers that every response has. Responses are not cacheable unless the handler
 // says so.
-func (s *Server) complete(rq *request) {
-	h := &rq.ctx.Response.Header
+func (s *Server) complete(rq *Request) {
+	h := &rq.HTTP.Response.Header
 	if len(h.PeekCanonical(headerCacheControl)) == 0 {
 		h.SetCanonical(headerCacheControl, noStore)
 	}
@@ -34,16 +32,16 @@ func (s *Server) complete(rq *request) {
 }
 
 // stamp sets the revision that a response reflects.
-func (s *Server) stamp(rq *request, revision uint64) {
+func (s *Server) stamp(rq *Request, revision uint64) {
 	var b [20]byte
-	rq.ctx.Response.Header.SetCanonical(headerRevision, strconv.AppendUint(b[:0], revision, 10))
+	rq.HTTP.Response.Header.SetCanonical(headerRevision, strconv.AppendUint(b[:0], revision, 10))
 }
 
 // stampLag sets the local replica's position on every response of a group. stamp may replace the
 // revision later.
-func (s *Server) stampLag(rq *request, f *localGroup) {
+func (s *Server) stampLag(rq *Request, f *localGroup) {
 	var b [20]byte
-	h := &rq.ctx.Response.Header
+	h := &rq.HTTP.Response.Header
 	_, revision := f.Applied()
 	h.SetCanonical(headerRevision, strconv.AppendUint(b[:0], revision, 10))
 	h.SetCanonical(headerLag, strconv.AppendUint(b[:0], f.Lag(), 10))
@@ -63,10 +61,10 @@ var noMajority = []byte("none")
 type follower interface{ PrimaryAddress() string }
 
 // stampPrimary tells the client where its next transaction would save a hop.
-func (s *Server) stampPrimary(rq *request, f *localGroup) {
+func (s *Server) stampPrimary(rq *Request, f *localGroup) {
 	if c, ok := f.Group.(follower); ok {
 		if address := c.PrimaryAddress(); address != "" {
-			rq.ctx.Response.Header.SetCanonical(headerPrimary, []byte(address))
+			rq.HTTP.Response.Header.SetCanonical(headerPrimary, []byte(address))
 		}
 	}
 }

@@ -8,12 +8,12 @@ import (
 )
 
 // health reports that the process is alive.
-func (s *Server) health(rq *request) *api.Problem {
+func (s *Server) health(rq *Request) *api.Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"status": "ok"})
 }
 
 // ready reports whether the node should get traffic, and if not, why.
-func (s *Server) ready(rq *request) *api.Problem {
+func (s *Server) ready(rq *Request) *api.Problem {
 	reasons := s.cfg.Cluster.Unready()
 	if len(reasons) == 0 {
 		return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"status": "ready"})
@@ -32,12 +32,12 @@ func (s *Server) ready(rq *request) *api.Problem {
 
 // groupHealth reports whether the group accepts updates through this node. Proxies poll it, so it
 // uses local state and never waits.
-func (s *Server) groupHealth(rq *request) *api.Problem {
-	g, known := s.cfg.Cluster.Lookup(rq.group)
+func (s *Server) groupHealth(rq *Request) *api.Problem {
+	g, known := s.cfg.Cluster.Lookup(rq.Group)
 	if !known {
-		return unknownGroup(rq.group)
+		return unknownGroup(rq.Group)
 	}
-	if p := s.cfg.Cluster.Refuses(rq.group); p != nil {
+	if p := s.cfg.Cluster.Refuses(rq.Group); p != nil {
 		return p
 	}
 	if g != nil && g.Windows() != nil {

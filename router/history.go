@@ -19,7 +19,7 @@ type Histories interface {
 // headerMissing names the nodes whose part of an answer is left out.
 const headerMissing = "Lockstep-Missing"
 
-func (s *Server) history(rq *request) *api.Problem {
+func (s *Server) history(rq *Request) *api.Problem {
 	if s.cfg.Policies == nil {
 		return &api.Problem{Code: "not_implemented", Detail: "this node records no history"}
 	}
@@ -27,24 +27,24 @@ func (s *Server) history(rq *request) *api.Problem {
 	if p != nil {
 		return p
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline.Add(-min(time.Until(rq.Deadline)/10, answerGrace)))
 	defer cancel()
 	go s.cancelOnStop(ctx, cancel)
-	lines, missing, err := s.cfg.Policies.History(ctx, rq.group, since)
+	lines, missing, err := s.cfg.Policies.History(ctx, rq.Group, since)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	if len(missing) > 0 {
-		rq.ctx.Response.Header.Set(headerMissing, strings.Join(missing, ","))
+		rq.HTTP.Response.Header.Set(headerMissing, strings.Join(missing, ","))
 	}
-	rq.ctx.SetContentTypeBytes(typeLines)
-	rq.ctx.SetBody(lines)
+	rq.HTTP.SetContentTypeBytes(typeLines)
+	rq.HTTP.SetBody(lines)
 	return nil
 }
 
 // sinceOf parses ?since=, which is a time or an age.
-func sinceOf(rq *request, now time.Time) (time.Time, *api.Problem) {
-	text := string(rq.ctx.QueryArgs().Peek("since"))
+func sinceOf(rq *Request, now time.Time) (time.Time, *api.Problem) {
+	text := string(rq.HTTP.QueryArgs().Peek("since"))
 	if text == "" {
 		return time.Time{}, nil
 	}

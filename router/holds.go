@@ -44,15 +44,15 @@ func holdOf(r *coordinator.Record) hold {
 func holdName(id entry.ID) string { return id.Caller + "/" + id.Key }
 
 // listHolds answers with a page of the undecided holds that the group coordinates.
-func (s *Server) listHolds(rq *request, _ *localGroup, v View) (*api.Problem, bool) {
+func (s *Server) listHolds(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	var records []*coordinator.Record
 	if coordinating, ok := v.(acrossView); ok {
 		var err error
 		if records, err = coordinating.Coordinated(); err != nil {
-			return readFailed(err), false
+			return ReadFailed(err), false
 		}
 	}
-	args := rq.ctx.QueryArgs()
+	args := rq.HTTP.QueryArgs()
 	after, page := string(args.Peek("after")), holdPage{Holds: []hold{}}
 	records = slices.DeleteFunc(records, func(r *coordinator.Record) bool { return r.Status != coordinator.Prepared || holdName(r.ID) <= after })
 	slices.SortFunc(records, func(a, b *coordinator.Record) int { return strings.Compare(holdName(a.ID), holdName(b.ID)) })
@@ -66,12 +66,12 @@ func (s *Server) listHolds(rq *request, _ *localGroup, v View) (*api.Problem, bo
 }
 
 // abortHold aborts anybody's hold.
-func (s *Server) abortHold(rq *request, f *localGroup) *api.Problem {
+func (s *Server) abortHold(rq *Request, f *localGroup) *api.Problem {
 	return s.serveAcross(rq, f, rq.holdID(), (*acrossRequest).overrule)
 }
 
-func (rq *request) holdID() entry.ID {
-	return entry.ID{Key: rq.arg, Caller: string(rq.ctx.QueryArgs().Peek("owner"))}
+func (rq *Request) holdID() entry.ID {
+	return entry.ID{Key: rq.Arg, Caller: string(rq.HTTP.QueryArgs().Peek("owner"))}
 }
 
 func (a *acrossRequest) overrule(ctx context.Context) *api.Problem {
@@ -79,7 +79,7 @@ func (a *acrossRequest) overrule(ctx context.Context) *api.Problem {
 		return p
 	}
 	why := coordinator.Failure{Part: -1, Code: coordinator.CodeAbortedByOperator, Message: "an operator aborted the transaction"}
-	r, err := a.srv.cfg.Across.Decide(ctx, a.group, a.id, driver.Decision{Abort: &why})
+	r, err := a.srv.cfg.Across.Decide(ctx, a.Group, a.id, driver.Decision{Abort: &why})
 	switch {
 	case errors.Is(err, driver.ErrUnknown):
 		return &api.Problem{Code: "unknown_transaction", Detail: "this group coordinates no transaction with this owner and id: lockstep hold list shows its holds, and --owner names the caller that sent one"}
@@ -88,5 +88,5 @@ func (a *acrossRequest) overrule(ctx context.Context) *api.Problem {
 	case r.Status == coordinator.Committed:
 		return alreadyCommitted()
 	}
-	return a.srv.answerDocument(a.request, fasthttp.StatusOK, holdOf(r))
+	return a.srv.answerDocument(a.Request, fasthttp.StatusOK, holdOf(r))
 }

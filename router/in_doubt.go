@@ -9,14 +9,14 @@ import (
 
 // listInDoubt lists the groups' transactions in doubt, oldest first. Keys are data, so only a
 // group's administrators see them. Owners are for those who may list the coordinator's holds.
-func listInDoubt(rq *request, groups []api.GroupStatus) (all []api.InDoubt) {
-	restricted := rq.directory != nil && rq.directory.On
+func listInDoubt(rq *Request, groups []api.GroupStatus) (all []api.InDoubt) {
+	restricted := rq.Directory != nil && rq.Directory.On
 	for i := range groups {
 		for _, d := range groups[i].InDoubt {
-			if restricted && !rq.caller.May(callers.Administer, d.Group) {
+			if restricted && !rq.Caller.May(callers.Administer, d.Group) {
 				d.Rows = nil
 			}
-			if restricted && !rq.caller.May(callers.Operate, d.Coordinator) {
+			if restricted && !rq.Caller.May(callers.Operate, d.Coordinator) {
 				d.Owner = ""
 			}
 			all = append(all, d)

@@ -14,8 +14,8 @@ import (
 	"lockstep/router/api"
 )
 
-// decodeStrict reads a request's document, and refuses unknown fields.
-func decodeStrict(raw []byte, into any) *api.Problem {
+// DecodeJSON reads a request's document, and refuses unknown fields.
+func DecodeJSON(raw []byte, into any) *api.Problem {
 	if err := json.Unmarshal(raw, into, json.RejectUnknownMembers(true)); err != nil {
 		return malformedJSON(err, reflect.TypeOf(into))
 	}

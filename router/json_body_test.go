@@ -8,7 +8,7 @@ func TestAnUnknownFieldListsTheKnownOnes(t *testing.T) {
 		`{"push": {"uri": "x"}}`: "/push/uri: unknown field; known here: headers, secret, url; did you mean url?",
 		`[]`:                     "this value has the wrong JSON type: write an object",
 	} {
-		if p := decodeStrict([]byte(body), new(consumerSpec)); p == nil || p.Detail != want {
+		if p := DecodeJSON([]byte(body), new(consumerSpec)); p == nil || p.Detail != want {
 			t.Errorf("%s: got %v, want %s", body, p, want)
 		}
 	}

@@ -4,8 +4,8 @@ import "time"
 
 // Limits of one request. Clients can't raise them.
 const (
-	// maxDocumentBytes is the largest transaction or query.
-	maxDocumentBytes = 4 << 20
+	// MaxDocumentBytes is the largest transaction or query.
+	MaxDocumentBytes = 4 << 20
 	// maxSchemaBytes is the largest schema document.
 	maxSchemaBytes = 1 << 20
 	// maxAdminBytes is the largest document that describes a group.
@@ -95,8 +95,8 @@ const (
 const (
 	// defaultPageRows is the page size if the client sets no limit.
 	defaultPageRows = 100
-	// maxPageRows is the largest page.
-	maxPageRows = 1000
+	// MaxPageRows is the largest page.
+	MaxPageRows = 1000
 	// rowCost and pageCost are charged per row and per page of a direct read. They approximate the
 	// cost of an equivalent query.
 	rowCost  = 50

@@ -7,10 +7,10 @@ import (
 
 // target is where a request goes.
 type target struct {
-	route    route
-	group    string
-	arg      string // the id of a transaction or delayed call, the path of a file, or the name of a procedure, table, topic, schedule, node or task
-	consumer string
+	route  route
+	Group  string
+	Arg    string // the id of a transaction or delayed call, the path of a file, or the name of a procedure, table, topic, schedule, node or task
+	SubArg string
 }
 
 // locate resolves a raw path. It splits before unescaping, so an id may contain a slash.
@@ -56,7 +56,7 @@ func locate(path []byte) target {
 	if !ok {
 		return target{}
 	}
-	return target{route: routeWithin(segments[1:n]), group: segments[0], arg: segments[2], consumer: segments[4]}
+	return target{route: routeWithin(segments[1:n]), Group: segments[0], Arg: segments[2], SubArg: segments[4]}
 }
 
 // split returns a path's unescaped segments.
@@ -92,7 +92,7 @@ func locateNode(path []byte) target {
 	}
 	if rest, ok := bytes.CutPrefix(path, []byte("/v1/tokens/")); ok {
 		if segments, n, ok := split(rest); ok && n == 1 {
-			return target{route: routeToken, arg: segments[0]}
+			return target{route: routeToken, Arg: segments[0]}
 		}
 		return target{}
 	}
@@ -104,7 +104,7 @@ func locateNode(path []byte) target {
 	if !whole || n > 2 {
 		return target{}
 	}
-	to := target{route: routeNode, arg: segments[0]}
+	to := target{route: routeNode, Arg: segments[0]}
 	if n == 2 {
 		switch segments[1] {
 		case "drain":

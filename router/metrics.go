@@ -118,7 +118,7 @@ func (m *metrics) observe(r route, status int, took time.Duration) {
 }
 
 // exposeMetrics answers in the text format of Prometheus.
-func (s *Server) exposeMetrics(rq *request) *api.Problem {
+func (s *Server) exposeMetrics(rq *Request) *api.Problem {
 	s.forgetDeleted()
 	families, err := s.metrics.registry.Gather()
 	if err != nil {
@@ -132,7 +132,7 @@ func (s *Server) exposeMetrics(rq *request) *api.Problem {
 			return &api.Problem{Code: "internal", Detail: err.Error()}
 		}
 	}
-	rq.ctx.SetContentType(string(format))
-	rq.ctx.SetBody(out.Bytes())
+	rq.HTTP.SetContentType(string(format))
+	rq.HTTP.SetBody(out.Bytes())
 	return nil
 }

@@ -28,43 +28,43 @@ type Nodes interface {
 	SetNode(ctx context.Context, node string, change api.NodeChange) (api.NodeDetail, error)
 }
 
-func (s *Server) nodes(rq *request) *api.Problem {
+func (s *Server) nodes(rq *Request) *api.Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"nodes": s.cfg.Cluster.Nodes()})
 }
 
 func nodePath(node string) string { return "/v1/nodes/" + url.PathEscape(node) }
 
 // node shows, changes or removes a node.
-func (s *Server) node(rq *request) *api.Problem {
-	switch methodOf(&rq.ctx.Request.Header) {
-	case get:
+func (s *Server) node(rq *Request) *api.Problem {
+	switch methodOf(&rq.HTTP.Request.Header) {
+	case GET:
 		for _, n := range s.cfg.Cluster.Nodes() {
-			if n.Name == rq.arg {
+			if n.Name == rq.Arg {
 				return s.answerDocument(rq, fasthttp.StatusOK, n)
 			}
 		}
-		return &api.Problem{Code: "not_found", Detail: "the cluster has no node " + rq.arg}
-	case patch:
+		return &api.Problem{Code: "not_found", Detail: "the cluster has no node " + rq.Arg}
+	case PATCH:
 		var change api.NodeChange
 		if p := s.adminBody(rq, &change); p != nil {
 			return p
 		}
-		ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+		ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 		defer cancel()
-		n, err := s.cfg.Cluster.SetNode(ctx, rq.arg, change)
+		n, err := s.cfg.Cluster.SetNode(ctx, rq.Arg, change)
 		if err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, n)
 	}
-	force := rq.boolParam("force", false)
-	return s.remove(rq, nodePath(rq.arg), func(ctx context.Context, wait bool) (any, error) {
-		return s.cfg.Cluster.RemoveNode(ctx, rq.arg, force, wait)
+	force := rq.Flag("force", false)
+	return s.remove(rq, nodePath(rq.Arg), func(ctx context.Context, wait bool) (any, error) {
+		return s.cfg.Cluster.RemoveNode(ctx, rq.Arg, force, wait)
 	})
 }
 
 // nodeAction drains a node, undrains it, or replaces it.
-func (s *Server) nodeAction(rq *request) *api.Problem {
+func (s *Server) nodeAction(rq *Request) *api.Problem {
 	var o struct {
 		Partitions bool   `json:"partitions"`
 		With       string `json:"with"`
@@ -75,26 +75,26 @@ func (s *Server) nodeAction(rq *request) *api.Problem {
 	if rq.route == routeNodeReplace && o.With == "" {
 		return invalidAt("/with", "name the node that takes its place")
 	}
-	return s.remove(rq, nodePath(rq.arg), func(ctx context.Context, wait bool) (any, error) {
+	return s.remove(rq, nodePath(rq.Arg), func(ctx context.Context, wait bool) (any, error) {
 		switch rq.route {
 		case routeNodeDrain:
-			return s.cfg.Cluster.DrainNode(ctx, rq.arg, o.Partitions, wait)
+			return s.cfg.Cluster.DrainNode(ctx, rq.Arg, o.Partitions, wait)
 		case routeNodeUndrain:
-			return s.cfg.Cluster.UndrainNode(ctx, rq.arg)
+			return s.cfg.Cluster.UndrainNode(ctx, rq.Arg)
 		}
-		return s.cfg.Cluster.ReplaceNode(ctx, rq.arg, o.With, wait)
+		return s.cfg.Cluster.ReplaceNode(ctx, rq.Arg, o.With, wait)
 	})
 }
 
 // adminBody decodes a small document into v. An empty body counts as an empty object.
-func (s *Server) adminBody(rq *request, v any) *api.Problem {
+func (s *Server) adminBody(rq *Request, v any) *api.Problem {
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}
 	if len(rq.body.b) == 0 {
 		return nil
 	}
-	if p := decodeStrict(rq.body.b, v); p != nil {
+	if p := DecodeJSON(rq.body.b, v); p != nil {
 		return p
 	}
 	return nil

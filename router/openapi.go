@@ -21,38 +21,38 @@ var openAPI []byte
 func OpenAPI() []byte { return openAPI }
 
 // describe serves the API description, as JSON if the client asks for it.
-func (s *Server) describe(rq *request) *api.Problem {
-	if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept), typeJSON) {
+func (s *Server) describe(rq *Request) *api.Problem {
+	if bytes.Contains(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept), typeJSON) {
 		var doc any
 		if err := yaml.Unmarshal(openAPI, &doc); err != nil {
-			return problemOf(fmt.Errorf("read the description: %w", err))
+			return ProblemOf(fmt.Errorf("read the description: %w", err))
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, doc)
 	}
-	rq.ctx.SetContentTypeBytes(typeYAML)
-	rq.ctx.SetBody(openAPI)
+	rq.HTTP.SetContentTypeBytes(typeYAML)
+	rq.HTTP.SetBody(openAPI)
 	return nil
 }
 
 // describeGroup serves the description of a group's own procedures, tables and topics.
-func (s *Server) describeGroup(rq *request, f *localGroup, v View) (*api.Problem, bool) {
+func (s *Server) describeGroup(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	compiled := v.Unguarded().Compiled()
 	if compiled == nil {
 		return &api.Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
 	}
 	doc, err := describe.Group(f.name, compiled)
 	if err != nil {
-		return problemOf(err), false
+		return ProblemOf(err), false
 	}
-	rq.ctx.Response.Header.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
-	if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept), typeJSON) {
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
+	if bytes.Contains(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept), typeJSON) {
 		return s.answerDocument(rq, fasthttp.StatusOK, doc), false
 	}
 	text, err := doc.YAML()
 	if err != nil {
-		return problemOf(err), false
+		return ProblemOf(err), false
 	}
-	rq.ctx.SetContentTypeBytes(typeYAML)
-	rq.ctx.SetBody(text)
+	rq.HTTP.SetContentTypeBytes(typeYAML)
+	rq.HTTP.SetBody(text)
 	return nil, false
 }

@@ -26,11 +26,11 @@ func description(t *testing.T) *described.Checker {
 	return c
 }
 
-var describedMethods = map[string]methods{"GET": get, "HEAD": get, "POST": post, "PUT": put, "DELETE": del, "PATCH": patch, "OPTIONS": options}
+var describedMethods = map[string]Verb{"GET": GET, "HEAD": GET, "POST": POST, "PUT": PUT, "DELETE": DELETE, "PATCH": PATCH, "OPTIONS": OPTIONS}
 
 // openapi.yaml has exactly the paths and methods that are served.
 func TestEveryRouteIsDescribed(t *testing.T) {
-	found := [routeCount]methods{}
+	found := [routeCount]Verb{}
 	for path, item := range description(t).Doc().Paths.Map() {
 		to := locate([]byte(strings.NewReplacer("{", "", "}", "").Replace(path))).route
 		if to == routeUnknown {
@@ -50,10 +50,10 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 // The parameters and preconditions in openapi.yaml match the tables that validate requests.
 func TestEveryParameterIsDescribed(t *testing.T) {
 	// Files check their preconditions themselves, so no table has them.
-	ofFiles := map[methods][]string{
-		get: {"If-Match", "If-Unmodified-Since", "If-None-Match", "If-Range"},
-		put: {"If-Match", "If-Unmodified-Since", "If-None-Match"},
-		del: {"If-Match", "If-Unmodified-Since"},
+	ofFiles := map[Verb][]string{
+		GET:    {"If-Match", "If-Unmodified-Since", "If-None-Match", "If-Range"},
+		PUT:    {"If-Match", "If-Unmodified-Since", "If-None-Match"},
+		DELETE: {"If-Match", "If-Unmodified-Since"},
 	}
 	for path, item := range description(t).Doc().Paths.Map() {
 		to := locate([]byte(strings.NewReplacer("{", "", "}", "").Replace(path))).route
@@ -95,7 +95,7 @@ func TestEveryParameterIsDescribed(t *testing.T) {
 			}
 			if conditional[to]&describedMethods[method] != 0 {
 				declared = append(declared, "If-Match")
-				if describedMethods[method] == put {
+				if describedMethods[method] == PUT {
 					declared = append(declared, "If-None-Match")
 				}
 			}

@@ -15,46 +15,46 @@ import (
 	"lockstep/router/order"
 )
 
-// operation is a transaction that the router builds from a request, such as an append to a topic.
+// Operation is a transaction that the router builds from a request, such as an append to a topic.
 // It has an id and runs once, like any other.
-type operation struct {
-	key         string // from the Idempotency-Key header, if any
-	fingerprint entry.Fingerprint
-	build       buildFunc
-	anyTime     bool    // closed update windows don't refuse it
+type Operation struct {
+	Key         string // from the Idempotency-Key header, if any
+	Fingerprint entry.Fingerprint
+	Build       BuildFunc
+	AnyTime     bool    // closed update windows don't refuse it
 	stranger    *viewer // if set, its caller had no role when it came, and gets at most an earlier outcome
 }
 
-// buildFunc builds an operation's transaction. It is called again if the schema changes.
-type buildFunc func(Catalog) (program.Typed, *api.Problem)
+// BuildFunc builds an operation's transaction. It is called again if the schema changes.
+type BuildFunc func(Catalog) (program.Typed, *api.Problem)
 
 // isOperation reports whether a request is executed as an operation.
-func (rq *request) isOperation() bool {
-	return (rq.route.isTopic() || rq.route.isTimer() || rq.route == routeFile) && !methodOf(&rq.ctx.Request.Header).reads()
+func (rq *Request) isOperation() bool {
+	return (rq.route.isTopic() || rq.route.isTimer() || rq.route == routeFile) && !methodOf(&rq.HTTP.Request.Header).reads()
 }
 
 // newOperation identifies a request whose body was read. A retry may differ in the ignored fields.
-func newOperation(rq *request, build buildFunc, ignored ...string) (*operation, *api.Problem) {
+func newOperation(rq *Request, build BuildFunc, ignored ...string) (*Operation, *api.Problem) {
 	key, _, p := checkedKey(rq)
 	if p != nil {
 		return nil, p
 	}
 	body := rq.body.b
-	if !isLines(&rq.ctx.Request.Header) {
+	if !isLines(&rq.HTTP.Request.Header) {
 		var c value.Canonicalizer
 		if canonical, err := c.Fingerprint(body, ignored...); err == nil { // build reports the error
 			body = canonical[:]
 		}
 	}
 	h := sha256.New()
-	fmt.Fprintf(h, "%s %s\n", rq.ctx.Method(), rq.ctx.Path())
+	fmt.Fprintf(h, "%s %s\n", rq.HTTP.Method(), rq.HTTP.Path())
 	h.Write(body)
-	return &operation{key: key, build: build, fingerprint: entry.Fingerprint(h.Sum(nil))}, nil
+	return &Operation{Key: key, Build: build, Fingerprint: entry.Fingerprint(h.Sum(nil))}, nil
 }
 
 // checkedKey returns the request's valid idempotency key, if it has one.
-func checkedKey(rq *request) (key string, present bool, p *api.Problem) {
-	key, present, p = idempotencyKey(&rq.ctx.Request.Header)
+func checkedKey(rq *Request) (key string, present bool, p *api.Problem) {
+	key, present, p = idempotencyKey(&rq.HTTP.Request.Header)
 	if p == nil && present {
 		if wrong := entry.CheckKey(key); wrong != "" {
 			p = badKey("Idempotency-Key: " + wrong)
@@ -68,7 +68,7 @@ func (c *call) parse(catalog Catalog) (program.Typed, *program.Refusal) {
 	if c.op == nil {
 		return catalog.ParseTransaction(c.raw)
 	}
-	typed, p := c.op.build(catalog)
+	typed, p := c.op.Build(catalog)
 	if p != nil {
 		return typed, &program.Refusal{Code: p.Code, Detail: p.Detail, Errors: p.Errors}
 	}
@@ -78,25 +78,25 @@ func (c *call) parse(catalog Catalog) (program.Typed, *program.Refusal) {
 // fingerprint identifies what the client sent, whatever the schema.
 func (c *call) fingerprint() (entry.Fingerprint, error) {
 	if c.op != nil {
-		return c.op.fingerprint, nil
+		return c.op.Fingerprint, nil
 	}
 	return c.canonical.Fingerprint(c.raw, "id")
 }
 
 // operate executes an operation, and decodes its result unless that is nil.
-func (s *Server) operate(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *api.Problem) {
-	if op.key != "" {
+func (s *Server) operate(rq *Request, f *localGroup, op *Operation, result any) (revision uint64, p *api.Problem) {
+	if op.Key != "" {
 		s.keyWindow(rq, f)
 	}
-	if f.Crowded(rq.caller.Who().Name) {
-		return 0, problemOf(order.ErrOverloaded)
+	if f.Crowded(rq.Caller.Who().Name) {
+		return 0, ProblemOf(order.ErrOverloaded)
 	}
-	if !op.anyTime && !s.awaitBarrier(rq, f) { // leases run out in such a group
+	if !op.AnyTime && !s.awaitBarrier(rq, f) { // leases run out in such a group
 		return s.refuseByBarrier(rq, f, op, result)
 	}
-	c := s.getCall(f, nil, rq.deadline)
+	c := s.getCall(f, nil, rq.Deadline)
 	defer s.putCall(c)
-	c.op, c.key, c.who = op, op.key, rq.caller.Who()
+	c.op, c.key, c.who = op, op.Key, rq.Caller.Who()
 	c.run()
 	if p := c.end(); p != nil {
 		return 0, p
@@ -110,14 +110,14 @@ func (s *Server) operate(rq *request, f *localGroup, op *operation, result any) 
 
 // recall is like operate, but only looks for an earlier outcome in the local replica. The revision
 // is 0 if there is none.
-func (s *Server) recall(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *api.Problem) {
-	if op.key == "" {
+func (s *Server) recall(rq *Request, f *localGroup, op *Operation, result any) (revision uint64, p *api.Problem) {
+	if op.Key == "" {
 		return 0, nil
 	}
-	c := s.getCall(f, nil, rq.deadline)
+	c := s.getCall(f, nil, rq.Deadline)
 	defer s.putCall(c)
-	c.op, c.who = op, rq.caller.Who()
-	c.req.Item = entry.Item{ID: entry.ParseID(op.key), Fingerprint: op.fingerprint}
+	c.op, c.who = op, rq.Caller.Who()
+	c.req.Item = entry.Item{ID: entry.ParseID(op.Key), Fingerprint: op.Fingerprint}
 	c.req.Item.ID.Caller = c.who.Name
 	if found, p := c.recorded(); !found {
 		return 0, p
@@ -136,18 +136,18 @@ func decodeResult(o *outcome.Outcome, result any) *api.Problem {
 	}
 	if result != nil {
 		if err := json.Unmarshal(o.Result, result); err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 	}
 	return nil
 }
 
-// decode reads the body strictly. An empty one has no fields.
-func (rq *request) decode(into any) *api.Problem {
+// Decode reads the body strictly. An empty one has no fields.
+func (rq *Request) Decode(into any) *api.Problem {
 	if len(bytes.TrimSpace(rq.body.b)) == 0 {
 		rq.body.b = append(rq.body.b, "{}"...)
 	}
-	if p := decodeStrict(rq.body.b, into); p != nil {
+	if p := DecodeJSON(rq.body.b, into); p != nil {
 		return p
 	}
 	return nil

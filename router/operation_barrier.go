@@ -15,13 +15,13 @@ type Barred interface {
 }
 
 // awaitBarrier waits as long as a transaction would, and reports whether the way is free.
-func (s *Server) awaitBarrier(rq *request, f *localGroup) bool {
+func (s *Server) awaitBarrier(rq *Request, f *localGroup) bool {
 	g, ok := f.Group.(Barred)
 	if !ok {
 		return true
 	}
 	for began, pause := time.Now(), heldPauseMin; g.HasOpenBarrier(); pause = min(2*pause, heldPauseMax) {
-		if time.Since(began) > heldPatience || time.Until(rq.deadline) < pause+heldPauseMax || !s.rest(pause) {
+		if time.Since(began) > heldPatience || time.Until(rq.Deadline) < pause+heldPauseMax || !s.rest(pause) {
 			return false
 		}
 	}
@@ -29,16 +29,16 @@ func (s *Server) awaitBarrier(rq *request, f *localGroup) bool {
 }
 
 // refuseByBarrier refuses an operation, unless it is a retry of one that has an outcome.
-func (s *Server) refuseByBarrier(rq *request, f *localGroup, op *operation, result any) (revision uint64, p *api.Problem) {
+func (s *Server) refuseByBarrier(rq *Request, f *localGroup, op *Operation, result any) (revision uint64, p *api.Problem) {
 	held := rowHeld()
 	held.Detail = "a transaction across groups holds the group: send it again; lockstep status lists the transactions in doubt"
-	if op.key == "" {
+	if op.Key == "" {
 		return 0, held
 	}
-	id := entry.ParseID(op.key)
-	id.Caller = rq.caller.Who().Name
+	id := entry.ParseID(op.Key)
+	id.Caller = rq.Caller.Who().Name
 	held.Unknown = f.Pending(id)
-	if p := s.linearize(f, rq.deadline, s.patience(rq.deadline)); p != nil {
+	if p := s.linearize(f, rq.Deadline, s.patience(rq.Deadline)); p != nil {
 		return 0, p
 	}
 	if revision, p = s.recall(rq, f, op, result); revision == 0 && p == nil {

@@ -66,10 +66,10 @@ var (
 
 // checkOrigin refuses cross-origin requests that aren't allowed. Clients other than browsers send
 // neither Origin nor Sec-Fetch-Site, and always pass.
-func (s *Server) checkOrigin(rq *request) *api.Problem {
-	h := &rq.ctx.Request.Header
+func (s *Server) checkOrigin(rq *Request) *api.Problem {
+	h := &rq.HTTP.Request.Header
 	origin := h.PeekCanonical(headerOrigin)
-	if rq.forwarded || rq.route.public() || origin == nil && methodOf(h) != get {
+	if rq.Forwarded || rq.route.public() || origin == nil && methodOf(h) != GET {
 		return nil
 	}
 	site := string(h.PeekCanonical(headerFetchSite))
@@ -89,7 +89,7 @@ func (s *Server) checkOrigin(rq *request) *api.Problem {
 	if !rq.sameOrigin(site, scheme, host) {
 		return &api.Problem{Code: "forbidden", Detail: "a web page of " + shown + " sent this request, but only the node's own pages may: to allow it, add that origin to the setting cors_origins (--cors-origins)"}
 	}
-	if rq.directory != nil && rq.directory.On || rq.ctx.IsTLS() || s.origins.own(host) {
+	if rq.Directory != nil && rq.Directory.On || rq.HTTP.IsTLS() || s.origins.own(host) {
 		return nil
 	}
 	return &api.Problem{Code: "forbidden", Detail: "a web page of " + shown + " sent this request, but this node does not know that name as its own: any site could point its name at this address. Use the node's address, turn authentication on, or add the origin to the setting cors_origins (--cors-origins)"}
@@ -98,7 +98,7 @@ func (s *Server) checkOrigin(rq *request) *api.Problem {
 // mayEmbed reports whether a request is for a file in a listed page, such as an image. Browsers name
 // that page only in Referer. If the page withholds that, a session in the address stands in for it:
 // unlike a certificate, a browser never adds one by itself.
-func (s *Server) mayEmbed(rq *request) bool {
+func (s *Server) mayEmbed(rq *Request) bool {
 	if rq.route != routeFile || len(s.origins.listed) == 0 {
 		return false
 	}
@@ -106,31 +106,31 @@ func (s *Server) mayEmbed(rq *request) bool {
 	if s.origins.all && c.certificate == "" { // as with CORS, only a page that is named may use a certificate
 		return true
 	}
-	if referer := string(rq.ctx.Request.Header.Referer()); referer != "" {
+	if referer := string(rq.HTTP.Request.Header.Referer()); referer != "" {
 		scheme, rest, _ := strings.Cut(referer, "://")
 		host, _, _ := strings.Cut(rest, "/")
 		return s.origins.listed[scheme+"://"+host]
 	}
-	if c.inAddress == "" || rq.directory == nil {
+	if c.inAddress == "" || rq.Directory == nil {
 		return false
 	}
-	if rq.directory.On {
+	if rq.Directory.On {
 		return true // identify refuses a wrong one
 	}
-	_, err := s.authenticate(c, rq.directory)
+	_, err := s.authenticate(c, rq.Directory)
 	return err == nil
 }
 
 // sameOrigin reports whether a request goes to its page's own origin. Browsers report that in
 // Sec-Fetch-Site, except for remote pages without TLS. A proxy may have changed the host name.
-func (rq *request) sameOrigin(site, scheme, host string) bool {
+func (rq *Request) sameOrigin(site, scheme, host string) bool {
 	switch site {
 	case "same-origin":
 		return true
 	case "cross-site", "same-site":
 		return false
 	}
-	h := &rq.ctx.Request.Header
+	h := &rq.HTTP.Request.Header
 	for _, asked := range [...][]byte{h.Host(), h.Peek(fasthttp.HeaderXForwardedHost)} {
 		if len(asked) > 0 && strings.EqualFold(trimDefaultPort(string(asked), scheme), host) {
 			return true
@@ -152,19 +152,19 @@ func (o *origins) own(host string) bool {
 }
 
 // preflight answers a CORS preflight request.
-func (s *Server) preflight(rq *request) bool {
-	h := &rq.ctx.Request.Header
+func (s *Server) preflight(rq *Request) bool {
+	h := &rq.HTTP.Request.Header
 	if string(h.Method()) != fasthttp.MethodOptions || len(h.Peek(fasthttp.HeaderAccessControlRequestMethod)) == 0 || !s.origins.takes(h.PeekCanonical(headerOrigin)) {
 		return false
 	}
-	answer := &rq.ctx.Response.Header
-	answer.Set(fasthttp.HeaderAccessControlAllowMethods, (get | post | put | del | patch).allow())
+	answer := &rq.HTTP.Response.Header
+	answer.Set(fasthttp.HeaderAccessControlAllowMethods, (GET | POST | PUT | DELETE | PATCH).allow())
 	if names := h.Peek(fasthttp.HeaderAccessControlRequestHeaders); len(names) > 0 {
 		answer.SetBytesV(fasthttp.HeaderAccessControlAllowHeaders, names)
 		answer.Add(fasthttp.HeaderVary, fasthttp.HeaderAccessControlRequestHeaders)
 	}
 	answer.Set(fasthttp.HeaderAccessControlMaxAge, "600")
-	rq.ctx.SetStatusCode(fasthttp.StatusNoContent)
+	rq.HTTP.SetStatusCode(fasthttp.StatusNoContent)
 	return true
 }
 
@@ -178,13 +178,13 @@ const exposed = "Accept-Encoding, Accept-Ranges, Allow, Content-Disposition, Con
 	"Lockstep-Primary, Lockstep-Revision, Lockstep-Served-By, Range, Repr-Digest, Retry-After, Www-Authenticate, X-Request-Id"
 
 // setCORSHeaders adds the CORS headers for an allowed origin.
-func (s *Server) setCORSHeaders(rq *request) {
+func (s *Server) setCORSHeaders(rq *Request) {
 	if len(s.origins.listed) == 0 {
 		return
 	}
-	h := &rq.ctx.Response.Header
+	h := &rq.HTTP.Response.Header
 	h.Add(fasthttp.HeaderVary, "Origin")
-	origin := rq.ctx.Request.Header.PeekCanonical(headerOrigin)
+	origin := rq.HTTP.Request.Header.PeekCanonical(headerOrigin)
 	switch {
 	case !s.origins.takes(origin):
 		return

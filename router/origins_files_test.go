@@ -54,9 +54,9 @@ func TestOnlyNamedPagesEmbedWithACertificate(t *testing.T) {
 	const page = "https://app.example.org"
 	s := &Server{origins: origins{all: true, listed: map[string]bool{"*": true, page: true}}}
 	for referer, want := range map[string]bool{page + "/": true, "https://example.com/": false, "": false} {
-		rq := &request{target: target{route: routeFile}, ctx: new(fasthttp.RequestCtx)}
-		rq.ctx.Init2(certified{}, nil, false)
-		rq.ctx.Request.Header.SetReferer(referer)
+		rq := &Request{target: target{route: routeFile}, HTTP: new(fasthttp.RequestCtx)}
+		rq.HTTP.Init2(certified{}, nil, false)
+		rq.HTTP.Request.Header.SetReferer(referer)
 		if got := s.mayEmbed(rq); got != want {
 			t.Errorf("the page %q may embed: %v", referer, got)
 		}

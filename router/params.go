@@ -15,7 +15,7 @@ import (
 // such as dryrun=true must not be ignored.
 type parameter struct {
 	name  string
-	takes methods // the methods that it applies to
+	takes Verb // the methods that it applies to
 	value *values
 }
 
@@ -43,73 +43,73 @@ const (
 )
 
 // withConsistency adds the consistency parameters.
-func withConsistency(takes methods, more ...parameter) []parameter {
+func withConsistency(takes Verb, more ...parameter) []parameter {
 	return append(more, parameter{"consistency", takes, levels}, parameter{paramAtRevision, takes, number(1, math.MaxUint64)},
 		parameter{"min_revision", takes, number(0, math.MaxUint64)}, parameter{"max_lag_ms", takes, number(0, math.MaxInt64)})
 }
 
 // withFreshness is withConsistency for a GET of what has no earlier revisions.
 func withFreshness(more ...parameter) []parameter {
-	return slices.DeleteFunc(withConsistency(get, more...), func(p parameter) bool { return p.name == paramAtRevision })
+	return slices.DeleteFunc(withConsistency(GET, more...), func(p parameter) bool { return p.name == paramAtRevision })
 }
 
 // parameterTable lists each route's parameters other than timeout. It is read-only.
 var parameterTable = [routeCount][]parameter{
-	routeGroup:        {{"wait", del, yesOrNo}},
-	routeTransactions: {{"ordered", post, yesOrNo}},
-	routeHolds:        {{"after", get, anyText}, {"limit", get, number(1, maxPageRows)}},
-	routeHoldAbort:    {{"owner", post, anyText}},
-	routeTables:       withConsistency(get, parameter{"name", get, anyText}),
-	routeQuery: withConsistency(post, parameter{"explain", post, yesOrNo}, parameter{"limit", post, number(1, program.MaxScanLimit)},
-		parameter{"after", post, anyText}, parameter{"commit_revisions", post, yesOrNo}),
-	routeSQL: withConsistency(post, parameter{"raw", post, yesOrNo}, parameter{"explain", post, yesOrNo}),
-	routeRows: withConsistency(get, parameter{"key", get, manyTexts}, parameter{"prefix", get, manyTexts}, parameter{"index", get, anyText},
-		parameter{"limit", get, number(1, maxPageRows)}, parameter{"after", get, anyText}, parameter{"raw", get, yesOrNo}),
-	routeSchema: withConsistency(get, parameter{"types", get, yesOrNo}, parameter{"dry_run", put, yesOrNo},
-		parameter{"drops", put, refusal}, parameter{"breaks", put, refusal},
-		parameter{"language", put, number(1, math.MaxUint32)}),
-	routeExport: {{"from", get, &values{kind: "string", words: []string{"start", "now"}}}, {"follow", get, anyText}},
-	routeChanges: {{"from", get, anyText}, {"follow", get, yesOrNo}, {"tables", get, anyText}, {"topics", get, anyText}, {"where", get, anyText},
-		{paramAccessToken, get, anyText}},
-	routeRestore: {{"from", post, anyText}, {"at", post, anyText}, {"nodes", post, anyText},
-		{"copies", post, number(1, math.MaxInt32)}, {"by", post, anyText}},
-	routeRestoreDrop: {{"name", post, anyText}, {"as", post, anyText}, {"revision", post, number(1, math.MaxUint64)}, {"breaks", post, refusal}},
-	routePurgeDrop:   {{"name", post, anyText}, {"revision", post, number(1, math.MaxUint64)}},
-	routePartitions:  {{"wait", post, yesOrNo}},
-	routePartition:   {{"wait", del, yesOrNo}},
-	routeTasks:       {{"group", get, anyText}},
-	routeTask:        {{"group", get, anyText}, {"after_epoch", get, number(0, math.MaxInt64)}},
-	routeTaskRelease: {{"group", post, anyText}},
-	routeTaskLogs:    {{"group", get, anyText}},
-	routeTaskRun:     {{"group", post, anyText}, {"wait", post, yesOrNo}},
-	routePolicy:      {{"dry_run", put, yesOrNo}},
-	routeHistory:     {{"since", get, anyText}},
-	routeNode:        {{"wait", del, yesOrNo}, {"force", del, yesOrNo}},
-	routeNodeDrain:   {{"wait", post, yesOrNo}},
-	routeNodeUndrain: {{"wait", post, yesOrNo}},
-	routeNodeReplace: {{"wait", post, yesOrNo}},
-	routeRole:        {{"dry_run", put, yesOrNo}, {"rebind", put, yesOrNo}},
-	routeAudit:       {{"limit", get, number(1, MaxActions)}},
-	routeTopic:       {{"from", get, anyText}, {"offset", get, number(0, math.MaxInt64)}, {"follow", get, yesOrNo}, {"limit", get, number(1, math.MaxInt64)}},
-	routeDead:        {{"offset", get, number(0, math.MaxInt64)}, {"limit", get, number(1, maxPageRows)}},
-	routeLater:       {{"failed", get, yesOrNo}, {"after", get, anyText}, {"limit", get, number(1, maxPageRows)}},
-	routeFiles:       withFreshness(parameter{"prefix", get, anyText}, parameter{"after", get, anyText}, parameter{"limit", get, number(1, maxPageFiles)}),
-	routeFile:        withFreshness(parameter{paramAccessToken, get, anyText}, parameter{"sha256", put, anyText}, parameter{"retain", put, anyText}),
-	routeUploads:     withFreshness(parameter{"prefix", get, anyText}, parameter{"after", get, anyText}, parameter{"limit", get, number(1, maxPageFiles)}),
-	routeUpload:      {{"id", del, anyText}, {"owner", del, anyText}},
-	routeBackups:     {{"group", get, anyText}},
+	routeGroup:        {{"wait", DELETE, yesOrNo}},
+	routeTransactions: {{"ordered", POST, yesOrNo}},
+	routeHolds:        {{"after", GET, anyText}, {"limit", GET, number(1, MaxPageRows)}},
+	routeHoldAbort:    {{"owner", POST, anyText}},
+	routeTables:       withConsistency(GET, parameter{"name", GET, anyText}),
+	routeQuery: withConsistency(POST, parameter{"explain", POST, yesOrNo}, parameter{"limit", POST, number(1, program.MaxScanLimit)},
+		parameter{"after", POST, anyText}, parameter{"commit_revisions", POST, yesOrNo}),
+	routeSQL: withConsistency(POST, parameter{"raw", POST, yesOrNo}, parameter{"explain", POST, yesOrNo}),
+	routeRows: withConsistency(GET, parameter{"key", GET, manyTexts}, parameter{"prefix", GET, manyTexts}, parameter{"index", GET, anyText},
+		parameter{"limit", GET, number(1, MaxPageRows)}, parameter{"after", GET, anyText}, parameter{"raw", GET, yesOrNo}),
+	routeSchema: withConsistency(GET, parameter{"types", GET, yesOrNo}, parameter{"dry_run", PUT, yesOrNo},
+		parameter{"drops", PUT, refusal}, parameter{"breaks", PUT, refusal},
+		parameter{"language", PUT, number(1, math.MaxUint32)}),
+	routeExport: {{"from", GET, &values{kind: "string", words: []string{"start", "now"}}}, {"follow", GET, anyText}},
+	routeChanges: {{"from", GET, anyText}, {"follow", GET, yesOrNo}, {"tables", GET, anyText}, {"topics", GET, anyText}, {"where", GET, anyText},
+		{paramAccessToken, GET, anyText}},
+	routeRestore: {{"from", POST, anyText}, {"at", POST, anyText}, {"nodes", POST, anyText},
+		{"copies", POST, number(1, math.MaxInt32)}, {"by", POST, anyText}},
+	routeRestoreDrop: {{"name", POST, anyText}, {"as", POST, anyText}, {"revision", POST, number(1, math.MaxUint64)}, {"breaks", POST, refusal}},
+	routePurgeDrop:   {{"name", POST, anyText}, {"revision", POST, number(1, math.MaxUint64)}},
+	routePartitions:  {{"wait", POST, yesOrNo}},
+	routePartition:   {{"wait", DELETE, yesOrNo}},
+	routeTasks:       {{"group", GET, anyText}},
+	routeTask:        {{"group", GET, anyText}, {"after_epoch", GET, number(0, math.MaxInt64)}},
+	routeTaskRelease: {{"group", POST, anyText}},
+	routeTaskLogs:    {{"group", GET, anyText}},
+	routeTaskRun:     {{"group", POST, anyText}, {"wait", POST, yesOrNo}},
+	routePolicy:      {{"dry_run", PUT, yesOrNo}},
+	routeHistory:     {{"since", GET, anyText}},
+	routeNode:        {{"wait", DELETE, yesOrNo}, {"force", DELETE, yesOrNo}},
+	routeNodeDrain:   {{"wait", POST, yesOrNo}},
+	routeNodeUndrain: {{"wait", POST, yesOrNo}},
+	routeNodeReplace: {{"wait", POST, yesOrNo}},
+	routeRole:        {{"dry_run", PUT, yesOrNo}, {"rebind", PUT, yesOrNo}},
+	routeAudit:       {{"limit", GET, number(1, MaxActions)}},
+	routeTopic:       {{"from", GET, anyText}, {"offset", GET, number(0, math.MaxInt64)}, {"follow", GET, yesOrNo}, {"limit", GET, number(1, math.MaxInt64)}},
+	routeDead:        {{"offset", GET, number(0, math.MaxInt64)}, {"limit", GET, number(1, MaxPageRows)}},
+	routeLater:       {{"failed", GET, yesOrNo}, {"after", GET, anyText}, {"limit", GET, number(1, MaxPageRows)}},
+	routeFiles:       withFreshness(parameter{"prefix", GET, anyText}, parameter{"after", GET, anyText}, parameter{"limit", GET, number(1, maxPageFiles)}),
+	routeFile:        withFreshness(parameter{paramAccessToken, GET, anyText}, parameter{"sha256", PUT, anyText}, parameter{"retain", PUT, anyText}),
+	routeUploads:     withFreshness(parameter{"prefix", GET, anyText}, parameter{"after", GET, anyText}, parameter{"limit", GET, number(1, maxPageFiles)}),
+	routeUpload:      {{"id", DELETE, anyText}, {"owner", DELETE, anyText}},
+	routeBackups:     {{"group", GET, anyText}},
 }
 
 // parameters refuses parameters that would have no effect. Routes for probes, scrapers and browsers
 // are exempt: these add their own (/healthz?verbose, /openapi.yaml?v=2), and would consider the
 // node broken if refused.
-func (rq *request) parameters() *api.Problem {
-	if len(rq.ctx.URI().QueryString()) == 0 || rq.route.public() || rq.route == routeMetrics || rq.route == routeOpenAPI {
+func (rq *Request) parameters() *api.Problem {
+	if len(rq.HTTP.URI().QueryString()) == 0 || rq.route.public() || rq.route == routeMetrics || rq.route == routeOpenAPI {
 		return nil
 	}
-	method := methodOf(&rq.ctx.Request.Header)
+	method := methodOf(&rq.HTTP.Request.Header)
 	seen := uint64(0) // one bit per table entry
-	for name, value := range rq.ctx.QueryArgs().All() {
+	for name, value := range rq.HTTP.QueryArgs().All() {
 		bit, many, wrong := uint64(0), false, ""
 		switch string(name) {
 		case paramCacheBuster:
@@ -132,14 +132,14 @@ func (rq *request) parameters() *api.Problem {
 		}
 		seen |= bit
 	}
-	if rq.route == routeTransactions && rq.ctx.QueryArgs().Has("ordered") && !isLines(&rq.ctx.Request.Header) {
+	if rq.route == routeTransactions && rq.HTTP.QueryArgs().Has("ordered") && !isLines(&rq.HTTP.Request.Header) {
 		return &api.Problem{Code: "malformed", Detail: "ordered: it is for streams of transactions, with Content-Type: application/x-ndjson"}
 	}
 	return nil
 }
 
 // findParameter returns the index of a route's parameter that applies to method, or a negative number.
-func findParameter(r route, method methods, name []byte) int {
+func findParameter(r route, method Verb, name []byte) int {
 	for i := range parameterTable[r] {
 		if p := &parameterTable[r][i]; p.takes&method != 0 && string(name) == p.name {
 			return i
@@ -181,16 +181,16 @@ func parseBool(value []byte) (is, ok bool) {
 	return false, false
 }
 
-// boolParam returns a boolean parameter, or otherwise if it is absent.
-func (rq *request) boolParam(name string, otherwise bool) bool {
-	if is, ok := parseBool(rq.ctx.QueryArgs().Peek(name)); ok {
+// Flag returns a boolean parameter, or otherwise if it is absent.
+func (rq *Request) Flag(name string, otherwise bool) bool {
+	if is, ok := parseBool(rq.HTTP.QueryArgs().Peek(name)); ok {
 		return is
 	}
 	return otherwise
 }
 
 // unknownParameter returns the message for an unknown parameter, with suggestions.
-func unknownParameter(r route, method methods, name string) string {
+func unknownParameter(r route, method Verb, name string) string {
 	if name == paramAtRevision && (r == routeFile || r == routeFiles) {
 		return name + ": files have no earlier revisions; a fork of the group can have them"
 	}

@@ -24,36 +24,36 @@ type Partitions interface {
 }
 
 // partitions lists a group's replicas or adds one.
-func (s *Server) partitions(rq *request) *api.Problem {
-	if methodOf(&rq.ctx.Request.Header) == get {
-		list, err := s.cfg.Cluster.Partitions(rq.group)
+func (s *Server) partitions(rq *Request) *api.Problem {
+	if methodOf(&rq.HTTP.Request.Header) == GET {
+		list, err := s.cfg.Cluster.Partitions(rq.Group)
 		if err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"partitions": list})
 	}
-	wait := rq.boolParam("wait", true)
+	wait := rq.Flag("wait", true)
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}
 	var spec api.PartitionSpec
-	if p := decodeStrict(rq.body.b, &spec); p != nil {
+	if p := DecodeJSON(rq.body.b, &spec); p != nil {
 		return p
 	}
-	rq.about = spec.Node
+	rq.About = spec.Node
 	switch {
 	case spec.Node == "":
 		return invalidAt("/node", "name the node that gets the copy")
 	case spec.Replaces != "" && spec.From != "":
 		return invalidAt("/from", "a new copy can replace another copy of the group, or move its node from another group, but not both")
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	status, created, err := s.cfg.Cluster.AddPartition(ctx, rq.group, spec, wait)
+	status, created, err := s.cfg.Cluster.AddPartition(ctx, rq.Group, spec, wait)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	rq.ctx.Response.Header.Set(fasthttp.HeaderLocation, partitionPath(rq.group, spec.Node))
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, partitionPath(rq.Group, spec.Node))
 	return s.answerDocument(rq, doneStatus(wait, created), status)
 }
 
@@ -73,41 +73,41 @@ func doneStatus(wait, created bool) int {
 }
 
 // partition shows or removes a replica.
-func (s *Server) partition(rq *request) *api.Problem {
-	if methodOf(&rq.ctx.Request.Header) == get {
-		list, err := s.cfg.Cluster.Partitions(rq.group)
+func (s *Server) partition(rq *Request) *api.Problem {
+	if methodOf(&rq.HTTP.Request.Header) == GET {
+		list, err := s.cfg.Cluster.Partitions(rq.Group)
 		if err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 		for _, p := range list {
-			if p.Node == rq.arg {
+			if p.Node == rq.Arg {
 				return s.answerDocument(rq, fasthttp.StatusOK, p)
 			}
 		}
-		return &api.Problem{Code: "not_found", Detail: "group " + rq.group + " has no copy on a node " + rq.arg}
+		return &api.Problem{Code: "not_found", Detail: "group " + rq.Group + " has no copy on a node " + rq.Arg}
 	}
-	return s.remove(rq, partitionPath(rq.group, rq.arg), func(ctx context.Context, wait bool) (any, error) {
-		return s.cfg.Cluster.RemovePartition(ctx, rq.group, rq.arg, wait)
+	return s.remove(rq, partitionPath(rq.Group, rq.Arg), func(ctx context.Context, wait bool) (any, error) {
+		return s.cfg.Cluster.RemovePartition(ctx, rq.Group, rq.Arg, wait)
 	})
 }
 
-func (s *Server) deleteGroup(rq *request) *api.Problem {
-	return s.remove(rq, "/v1/groups/"+url.PathEscape(rq.group), func(ctx context.Context, wait bool) (any, error) {
-		return s.cfg.Cluster.DeleteGroup(ctx, rq.group, wait)
+func (s *Server) deleteGroup(rq *Request) *api.Problem {
+	return s.remove(rq, "/v1/groups/"+url.PathEscape(rq.Group), func(ctx context.Context, wait bool) (any, error) {
+		return s.cfg.Cluster.DeleteGroup(ctx, rq.Group, wait)
 	})
 }
 
 // remove answers a DELETE whose work may take a while.
-func (s *Server) remove(rq *request, path string, do func(ctx context.Context, wait bool) (any, error)) *api.Problem {
-	wait := rq.boolParam("wait", true)
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+func (s *Server) remove(rq *Request, path string, do func(ctx context.Context, wait bool) (any, error)) *api.Problem {
+	wait := rq.Flag("wait", true)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
 	doc, err := do(ctx, wait)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	if !wait {
-		rq.ctx.Response.Header.Set(fasthttp.HeaderLocation, path)
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, path)
 	}
 	return s.answerDocument(rq, doneStatus(wait, false), doc)
 }

@@ -14,8 +14,8 @@ import (
 const paramAtRevision = "at_revision"
 
 // atRevision returns the revision that a read asks for, or 0 for the present one.
-func (rq *request) atRevision() uint64 {
-	text := rq.ctx.QueryArgs().Peek(paramAtRevision)
+func (rq *Request) atRevision() uint64 {
+	text := rq.HTTP.QueryArgs().Peek(paramAtRevision)
 	if len(text) == 0 {
 		return 0
 	}
@@ -24,20 +24,20 @@ func (rq *request) atRevision() uint64 {
 }
 
 // openView returns the state that a read asks for.
-func (s *Server) openView(rq *request, f *localGroup) (View, error) {
+func (s *Server) openView(rq *Request, f *localGroup) (View, error) {
 	revision := rq.atRevision()
 	if rq.streamsTable() {
-		return f.PinnedView(rq.caller.Who(), revision, rq.sql.pollHistory)
+		return f.PinnedView(rq.Caller.Who(), revision, rq.sql.pollHistory)
 	}
 	if revision == 0 {
-		return f.View(rq.caller.Who())
+		return f.View(rq.Caller.Who())
 	}
 	// Reading the feed is part of a statement's work, and has the same limits.
 	if q := rq.sql; q != nil {
-		return f.ViewAt(rq.caller.Who(), revision, q.pollHistory)
+		return f.ViewAt(rq.Caller.Who(), revision, q.pollHistory)
 	}
-	deadline := rq.deadline
-	return f.ViewAt(rq.caller.Who(), revision, func() error {
+	deadline := rq.Deadline
+	return f.ViewAt(rq.Caller.Who(), revision, func() error {
 		switch {
 		case s.ctx.Err() != nil:
 			return &api.Problem{Code: "draining", Detail: "this node is stopping"}
@@ -52,7 +52,7 @@ func (q *sqlRequest) pollHistory() error { return q.running.poll(q.running.spent
 
 // ignoredAtRevision reports whether another node answered from the wrong revision. Earlier
 // versions ignore the parameter.
-func (rq *request) ignoredAtRevision(answer *fasthttp.Response) bool {
+func (rq *Request) ignoredAtRevision(answer *fasthttp.Response) bool {
 	revision := rq.atRevision()
 	if revision == 0 || string(answer.Header.PeekBytes(headerRevision)) == strconv.FormatUint(revision, 10) {
 		return false

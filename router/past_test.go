@@ -18,8 +18,8 @@ func (g *fakeGroup) ViewAt(access.Who, uint64, func() error) (View, error) {
 }
 
 func TestAnswersThatIgnoreAtRevisionAreNotRelayed(t *testing.T) {
-	rq := &request{ctx: &fasthttp.RequestCtx{}}
-	rq.ctx.Request.SetRequestURI("/rows?at_revision=5")
+	rq := &Request{HTTP: &fasthttp.RequestCtx{}}
+	rq.HTTP.Request.SetRequestURI("/rows?at_revision=5")
 	for _, c := range []struct {
 		status         int
 		code, revision string
@@ -57,9 +57,9 @@ func TestLimitsApplyWhileTheFeedIsRead(t *testing.T) {
 		"late stream":      {&sqlRequest{deadline: time.Now()}, "deadline_exceeded"},
 		"abandoned stream": {&sqlRequest{ctx: gone}, clientGone().Code},
 	} {
-		s, rq := &Server{ctx: t.Context()}, &request{ctx: &fasthttp.RequestCtx{}, sql: c.stream}
-		rq.ctx.Request.SetRequestURI("/rows?at_revision=5")
-		rq.ctx.Request.Header.Set("Accept", "text/csv, */*")
+		s, rq := &Server{ctx: t.Context()}, &Request{HTTP: &fasthttp.RequestCtx{}, sql: c.stream}
+		rq.HTTP.Request.SetRequestURI("/rows?at_revision=5")
+		rq.HTTP.Request.Header.Set("Accept", "text/csv, */*")
 		if q := c.stream; q != nil {
 			q.rq, q.running = rq, &statement{sqlRequest: q}
 		}

@@ -36,37 +36,37 @@ func locatePolicy(path string) target {
 	if !ok || name == "" || strings.Contains(path, "/") {
 		return target{}
 	}
-	return target{route: routePolicy, arg: name}
+	return target{route: routePolicy, Arg: name}
 }
 
-func (s *Server) servePolicies(rq *request) *api.Problem {
+func (s *Server) servePolicies(rq *Request) *api.Problem {
 	if s.cfg.Policies == nil {
 		return &api.Problem{Code: "not_implemented", Detail: "this node does not serve policies"}
 	}
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline.Add(-min(time.Until(rq.Deadline)/10, answerGrace)))
 	defer cancel()
 	go s.cancelOnStop(ctx, cancel)
-	switch method := methodOf(&rq.ctx.Request.Header); {
+	switch method := methodOf(&rq.HTTP.Request.Header); {
 	case rq.route == routeExplain:
 		return s.explainPlacement(ctx, rq)
 	case rq.route == routePolicies:
 		return s.listPolicies(ctx, rq)
-	case method == put:
+	case method == PUT:
 		return s.putPolicy(ctx, rq)
-	case method == del:
+	case method == DELETE:
 		return s.deletePolicy(ctx, rq)
 	}
 	return s.getPolicy(ctx, rq)
 }
 
 // listPolicies responds with every policy's document and status.
-func (s *Server) listPolicies(ctx context.Context, rq *request) *api.Problem {
+func (s *Server) listPolicies(ctx context.Context, rq *Request) *api.Problem {
 	list, err := s.cfg.Policies.AllPolicies(ctx)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	stale := false
 	out := make([]json.RawMessage, len(list))
@@ -100,58 +100,58 @@ func listedPolicy(p *api.PolicyStatus) json.RawMessage {
 }
 
 // getPolicy responds with only the document, as JSON or YAML. PUT accepts both.
-func (s *Server) getPolicy(ctx context.Context, rq *request) *api.Problem {
-	status, err := s.cfg.Policies.Policy(ctx, rq.arg)
+func (s *Server) getPolicy(ctx context.Context, rq *Request) *api.Problem {
+	status, err := s.cfg.Policies.Policy(ctx, rq.Arg)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	h := &rq.ctx.Response.Header
-	h.Set(fasthttp.HeaderETag, etag(status.Version))
+	h := &rq.HTTP.Response.Header
+	h.Set(fasthttp.HeaderETag, ETag(status.Version))
 	h.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
-	if !wantsYAML(&rq.ctx.Request.Header) {
-		rq.ctx.SetContentTypeBytes(typeJSON)
-		rq.ctx.SetBody(append(status.Document, '\n'))
+	if !wantsYAML(&rq.HTTP.Request.Header) {
+		rq.HTTP.SetContentTypeBytes(typeJSON)
+		rq.HTTP.SetBody(append(status.Document, '\n'))
 		return nil
 	}
 	text, err := tree.JSONToYAML(status.Document)
 	if err != nil {
 		return &api.Problem{Code: "internal", Detail: err.Error()}
 	}
-	rq.ctx.SetContentTypeBytes(typeYAML)
-	rq.ctx.SetBody(text)
+	rq.HTTP.SetContentTypeBytes(typeYAML)
+	rq.HTTP.SetBody(text)
 	return nil
 }
 
-func (s *Server) putPolicy(ctx context.Context, rq *request) *api.Problem {
-	change := api.PolicyPut{Name: rq.arg, Document: []byte(string(rq.body.b)), DryRun: rq.boolParam("dry_run", false), Only: rq.precondition}
+func (s *Server) putPolicy(ctx context.Context, rq *Request) *api.Problem {
+	change := api.PolicyPut{Name: rq.Arg, Document: []byte(string(rq.body.b)), DryRun: rq.Flag("dry_run", false), Only: rq.Precondition}
 	result, err := s.cfg.Policies.PutPolicy(ctx, change)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	if result.Version != 0 {
-		rq.ctx.Response.Header.Set(fasthttp.HeaderETag, etag(result.Version))
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, ETag(result.Version))
 	}
 	if result.Created && !result.DryRun {
-		rq.ctx.Response.Header.Set(fasthttp.HeaderLocation, "/v1/policies/"+result.Policy)
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/policies/"+result.Policy)
 		return s.answerDocument(rq, fasthttp.StatusCreated, result)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, result)
 }
 
 // explainPlacement answers who would hold a task, and why.
-func (s *Server) explainPlacement(ctx context.Context, rq *request) *api.Problem {
+func (s *Server) explainPlacement(ctx context.Context, rq *Request) *api.Problem {
 	doc, err := s.cfg.Policies.Explain(ctx, []byte(string(rq.body.b)))
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	rq.ctx.SetContentTypeBytes(typeJSON)
-	rq.ctx.SetBody(append(doc, '\n'))
+	rq.HTTP.SetContentTypeBytes(typeJSON)
+	rq.HTTP.SetBody(append(doc, '\n'))
 	return nil
 }
 
-func (s *Server) deletePolicy(ctx context.Context, rq *request) *api.Problem {
-	if err := s.cfg.Policies.DeletePolicy(ctx, rq.arg, rq.precondition); err != nil {
-		return problemOf(err)
+func (s *Server) deletePolicy(ctx context.Context, rq *Request) *api.Problem {
+	if err := s.cfg.Policies.DeletePolicy(ctx, rq.Arg, rq.Precondition); err != nil {
+		return ProblemOf(err)
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"policy": rq.arg, "deleted": true})
+	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"policy": rq.Arg, "deleted": true})
 }

@@ -9,23 +9,23 @@ import (
 
 // asTransaction turns the call of a procedure, whose body was read, into the transaction that it
 // stands for. So both forms share their ids, and nodes of earlier versions can serve it.
-func (s *Server) asTransaction(rq *request) *api.Problem {
-	if isLines(&rq.ctx.Request.Header) {
-		return &api.Problem{Code: "malformed", Detail: "Content-Type: this path takes one JSON object; send a stream to /v1/groups/" + rq.group + "/transactions"}
+func (s *Server) asTransaction(rq *Request) *api.Problem {
+	if isLines(&rq.HTTP.Request.Header) {
+		return &api.Problem{Code: "malformed", Detail: "Content-Type: this path takes one JSON object; send a stream to /v1/groups/" + rq.Group + "/transactions"}
 	}
 	var params jsontext.Value // exactly one value, so that the body can't add fields to the document
-	if p := rq.decode(&params); p != nil {
+	if p := rq.Decode(&params); p != nil {
 		return p
 	}
 	if params.Kind() != '{' {
 		return &api.Problem{Code: "malformed", Detail: `the body has the procedure's params: write an object, such as {"amount": 5}`}
 	}
-	doc := value.AppendJSONString(append(rq.body.b[:0], `{"procedure":`...), rq.arg)
+	doc := value.AppendJSONString(append(rq.body.b[:0], `{"procedure":`...), rq.Arg)
 	rq.body.b = append(append(append(doc, `,"params":`...), params...), '}')
-	if len(rq.body.b) > rq.sizeLimit(maxDocumentBytes) {
-		return s.tooLarge(rq, "the transaction", maxDocumentBytes)
+	if len(rq.body.b) > rq.sizeLimit(MaxDocumentBytes) {
+		return s.tooLarge(rq, "the transaction", MaxDocumentBytes)
 	}
-	rq.target = target{route: routeTransactions, group: rq.group}
-	rq.ctx.URI().SetPath("/v1/groups/" + rq.group + "/transactions") // in case it is forwarded
+	rq.target = target{route: routeTransactions, Group: rq.Group}
+	rq.HTTP.URI().SetPath("/v1/groups/" + rq.Group + "/transactions") // in case it is forwarded
 	return nil
 }

@@ -48,11 +48,11 @@ func halfDuplex(h *fasthttp.RequestHeader) bool {
 }
 
 // readAhead reads all lines of a stream into memory.
-func (s *Server) readAhead(rq *request, body io.Reader) (io.Reader, *api.Problem) {
-	if rq.ctx.Request.Header.ContentLength() > maxStreamBytes {
+func (s *Server) readAhead(rq *Request, body io.Reader) (io.Reader, *api.Problem) {
+	if rq.HTTP.Request.Header.ContentLength() > maxStreamBytes {
 		return nil, &api.Problem{Code: "too_large", Detail: "a stream of transactions over HTTP/1.0 has at most 8 MiB: divide it, or send it to a node with HTTP/1.1"}
 	}
-	_ = rq.ctx.SetReadDeadline(rq.start.Add(s.cfg.ReadTimeout))
+	_ = rq.HTTP.SetReadDeadline(rq.Start.Add(s.cfg.ReadTimeout))
 	all, err := readUpTo(body, nil, maxStreamBytes, -1)
 	if err != nil {
 		return nil, brokenBody(rq, err)

@@ -18,12 +18,12 @@ import (
 )
 
 // query runs a read-only document.
-func (s *Server) query(rq *request, f *localGroup, v View) (*api.Problem, bool) {
+func (s *Server) query(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	o := queryOptions(rq)
-	if rq.boolParam("commit_revisions", false) {
+	if rq.Flag("commit_revisions", false) {
 		v.Unguarded().ShowCommitRevisions()
 	}
-	turn := &runningQuery{srv: s, rq: rq, caller: rq.caller, group: f.name, deadline: rq.deadline, windows: f.Windows(), looked: rq.start}
+	turn := &runningQuery{srv: s, rq: rq, caller: rq.Caller, group: f.name, deadline: rq.Deadline, windows: f.Windows(), looked: rq.Start}
 	defer turn.end()
 	o.Poll = turn.poll
 	began := time.Now()
@@ -31,7 +31,7 @@ func (s *Server) query(rq *request, f *localGroup, v View) (*api.Problem, bool) 
 	turn.spend(a.Cost)
 	switch {
 	case err != nil:
-		return readFailed(err), false
+		return ReadFailed(err), false
 	case refusal != nil:
 		return refusedRead(refusal)
 	}
@@ -70,9 +70,9 @@ func (s *Server) query(rq *request, f *localGroup, v View) (*api.Problem, bool) 
 }
 
 // queryOptions parses the parameters other than consistency.
-func queryOptions(rq *request) (o api.QueryOptions) {
-	args := rq.ctx.QueryArgs()
-	o.Explain, o.After = rq.boolParam("explain", false), string(args.Peek("after"))
+func queryOptions(rq *Request) (o api.QueryOptions) {
+	args := rq.HTTP.QueryArgs()
+	o.Explain, o.After = rq.Flag("explain", false), string(args.Peek("after"))
 	if args.Has("limit") || o.After != "" {
 		o.Limit = pageLimit(args)
 	}
@@ -102,18 +102,18 @@ func explanation(t *program.Trace, took time.Duration) ([]byte, error) {
 }
 
 // page answers rows in the order of the key, or of an index.
-func (s *Server) page(rq *request, v View) (*api.Problem, bool) {
-	args := rq.ctx.QueryArgs()
-	rows, next, refusal, err := v.Page(rq.arg, api.PageOptions{
+func (s *Server) page(rq *Request, v View) (*api.Problem, bool) {
+	args := rq.HTTP.QueryArgs()
+	rows, next, refusal, err := v.Page(rq.Arg, api.PageOptions{
 		Index: string(args.Peek("index")), Prefix: texts(args, "prefix"), Limit: pageLimit(args), After: string(args.Peek("after")),
 	})
 	if err != nil {
-		return readFailed(err), false
+		return ReadFailed(err), false
 	}
 	if refusal != nil {
 		return refusedRead(refusal)
 	}
-	s.usage.Spend(rq.caller, pageCost+rowCost*uint64(len(rows)), rq.start)
+	s.usage.Spend(rq.Caller, pageCost+rowCost*uint64(len(rows)), rq.Start)
 	out := s.getBuffer()
 	out.b = strconv.AppendUint(append(out.b, `{"revision":`...), v.Revision(), 10)
 	out.b = append(out.b, `,"rows":[`...)
@@ -132,7 +132,7 @@ func (s *Server) page(rq *request, v View) (*api.Problem, bool) {
 // runningQuery enforces the limits of one running query.
 type runningQuery struct {
 	srv      *Server
-	rq       *request
+	rq       *Request
 	caller   *callers.Token
 	group    string
 	spent    uint64 // cost already charged to the caller

@@ -90,12 +90,12 @@ type consistency struct {
 }
 
 // readConsistency takes the level from the query parameters.
-func readConsistency(rq *request) (consistency, *api.Problem) {
+func readConsistency(rq *Request) (consistency, *api.Problem) {
 	c := consistency{level: "linearizable"}
-	if len(rq.ctx.URI().QueryString()) == 0 {
+	if len(rq.HTTP.URI().QueryString()) == 0 {
 		return c, nil
 	}
-	args := rq.ctx.QueryArgs()
+	args := rq.HTTP.QueryArgs()
 	if level := args.Peek("consistency"); level != nil {
 		c.level = string(level)
 	}
@@ -125,7 +125,7 @@ func readConsistency(rq *request) (consistency, *api.Problem) {
 
 // await waits until the local replica is fresh enough for the read.
 // It waits for the replica until deadline, and for a read-index round until majority.
-func (s *Server) await(rq *request, f *localGroup, c consistency, deadline, majority time.Time) *api.Problem {
+func (s *Server) await(rq *Request, f *localGroup, c consistency, deadline, majority time.Time) *api.Problem {
 	switch c.level {
 	case "local":
 		return nil
@@ -140,7 +140,7 @@ func (s *Server) await(rq *request, f *localGroup, c consistency, deadline, majo
 			return s.reach(f, index, deadline)
 		}
 	}
-	return s.linearize(f, deadline, earlier(majority, rq.start.Add(s.cfg.ReadPatience)))
+	return s.linearize(f, deadline, earlier(majority, rq.Start.Add(s.cfg.ReadPatience)))
 }
 
 // patience returns the deadline of a wait for a majority that starts now.
@@ -149,10 +149,10 @@ func (s *Server) patience(deadline time.Time) time.Time {
 }
 
 // readFunc answers a read from a snapshot. schemaBound reports that a refusal depends on the schema.
-type readFunc func(rq *request, f *localGroup, v View) (p *api.Problem, schemaBound bool)
+type readFunc func(rq *Request, f *localGroup, v View) (p *api.Problem, schemaBound bool)
 
 // read serves a read from the local replica once it is fresh enough, or from another.
-func (s *Server) read(rq *request, f *localGroup, answer readFunc) *api.Problem {
+func (s *Server) read(rq *Request, f *localGroup, answer readFunc) *api.Problem {
 	level, p := readConsistency(rq)
 	if p != nil {
 		return p
@@ -168,7 +168,7 @@ func (s *Server) read(rq *request, f *localGroup, answer readFunc) *api.Problem 
 	}
 	caught := level.level == "linearizable" || rq.atRevision() > 0
 	for {
-		if !time.Now().Before(rq.deadline) {
+		if !time.Now().Before(rq.Deadline) {
 			return &api.Problem{Code: "deadline_exceeded", Detail: "the deadline passed before the read"}
 		}
 		p, schemaBound := s.answerFrom(rq, f, answer)
@@ -176,7 +176,7 @@ func (s *Server) read(rq *request, f *localGroup, answer readFunc) *api.Problem 
 			return p
 		}
 		caught = true
-		if p := s.linearize(f, rq.deadline, s.patience(rq.deadline)); p != nil {
+		if p := s.linearize(f, rq.Deadline, s.patience(rq.Deadline)); p != nil {
 			return p
 		}
 	}
@@ -184,7 +184,7 @@ func (s *Server) read(rq *request, f *localGroup, answer readFunc) *api.Problem 
 
 // prepareRead waits until the local replica is fresh enough. answered reports that another replica served
 // the read instead.
-func (s *Server) prepareRead(rq *request, f *localGroup, set *spread.Set, level consistency) (answered bool, p *api.Problem) {
+func (s *Server) prepareRead(rq *Request, f *localGroup, set *spread.Set, level consistency) (answered bool, p *api.Problem) {
 	if set != nil {
 		if s.prefersRemote(rq, set, level.level) {
 			if done, _ := s.readElsewhere(rq, set, level); done {
@@ -195,15 +195,15 @@ func (s *Server) prepareRead(rq *request, f *localGroup, set *spread.Set, level 
 			return done, nil
 		}
 	}
-	local := rq.deadline
-	if s.cfg.Forwarder != nil && !rq.forwarded && level.level != "local" {
+	local := rq.Deadline
+	if s.cfg.Forwarder != nil && !rq.Forwarded && level.level != "local" {
 		// Leave time for another replica.
-		half := rq.start.Add(rq.timeout / 2)
-		local = earlier(half, rq.start.Add(max(localPatience, rq.timeout/10)))
+		half := rq.Start.Add(rq.Timeout / 2)
+		local = earlier(half, rq.Start.Add(max(localPatience, rq.Timeout/10)))
 	}
 	// A read waits as long for a majority as a write, even if the local replica gets less time. A
 	// short request keeps half of its time for another node.
-	majority := rq.start.Add(max(local.Sub(rq.start), rq.timeout/2))
+	majority := rq.Start.Add(max(local.Sub(rq.Start), rq.Timeout/2))
 	if p = s.await(rq, f, level, local, majority); p == nil || p.Code != "behind" {
 		return false, p
 	}
@@ -217,7 +217,7 @@ func (s *Server) prepareRead(rq *request, f *localGroup, set *spread.Set, level 
 }
 
 // answerFrom takes a snapshot for one answer.
-func (s *Server) answerFrom(rq *request, f *localGroup, answer readFunc) (*api.Problem, bool) {
+func (s *Server) answerFrom(rq *Request, f *localGroup, answer readFunc) (*api.Problem, bool) {
 	v, err := s.openView(rq, f)
 	if err != nil {
 		return replicaClosed(err), false
@@ -233,16 +233,16 @@ func (s *Server) answerFrom(rq *request, f *localGroup, answer readFunc) (*api.P
 
 // replicaClosed returns the problem for a replica that is starting or has stopped.
 func replicaClosed(err error) *api.Problem {
-	p := problemOf(err)
+	p := ProblemOf(err)
 	if p.Code == "internal" {
 		p.Code = "starting"
 	}
 	return p
 }
 
-// readFailed returns the problem for a storage error.
-func readFailed(err error) *api.Problem {
-	p := problemOf(err)
+// ReadFailed returns the problem for a storage error.
+func ReadFailed(err error) *api.Problem {
+	p := ProblemOf(err)
 	if p.Code == "internal" {
 		p.Code, p.Detail = "behind", "this node's copy can't be read: "+err.Error()
 	}
@@ -255,24 +255,24 @@ func refusedRead(r *program.Refusal) (*api.Problem, bool) {
 }
 
 // rows answers one row by its key, or a page.
-func (s *Server) rows(rq *request, f *localGroup, v View) (*api.Problem, bool) {
-	args := rq.ctx.QueryArgs()
+func (s *Server) rows(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
+	args := rq.HTTP.QueryArgs()
 	if !args.Has("key") {
 		return s.page(rq, v)
 	}
 	if args.Has("prefix") || args.Has("index") || args.Has("after") || args.Has("limit") {
 		return &api.Problem{Code: "malformed", Detail: "key names one row; index, prefix, limit and after are for pages"}, false
 	}
-	row, refusal, err := v.Row(rq.arg, texts(args, "key"))
+	row, refusal, err := v.Row(rq.Arg, texts(args, "key"))
 	switch {
 	case err != nil:
-		return readFailed(err), false
+		return ReadFailed(err), false
 	case refusal != nil:
 		return refusedRead(refusal)
 	case row.IsNull():
 		return &api.Problem{Code: "not_found", Detail: "there is no row with this key", Revision: v.Revision()}, false
 	}
-	s.usage.Spend(rq.caller, rowCost, rq.start)
+	s.usage.Spend(rq.Caller, rowCost, rq.Start)
 	out := s.getBuffer()
 	out.b = value.AppendJSON(out.b, row)
 	s.answerJSON(rq, out)
@@ -289,12 +289,12 @@ func texts(args *fasthttp.Args, name string) []string {
 }
 
 // getOutcome looks up a transaction's outcome with a linearizable read.
-func (s *Server) getOutcome(rq *request, f *localGroup) *api.Problem {
-	if wrong := entry.CheckKey(rq.arg); wrong != "" {
-		return &api.Problem{Code: "malformed", Detail: wrong, ID: rq.arg}
+func (s *Server) getOutcome(rq *Request, f *localGroup) *api.Problem {
+	if wrong := entry.CheckKey(rq.Arg); wrong != "" {
+		return &api.Problem{Code: "malformed", Detail: wrong, ID: rq.Arg}
 	}
-	id := entry.ParseID(rq.arg)
-	id.Caller = rq.caller.Who().Name
+	id := entry.ParseID(rq.Arg)
+	id.Caller = rq.Caller.Who().Name
 	if id.Key != "" {
 		s.keyWindow(rq, f)
 	}
@@ -302,7 +302,7 @@ func (s *Server) getOutcome(rq *request, f *localGroup) *api.Problem {
 	// missed.
 	pending := f.Pending(id)
 	for {
-		if p := s.linearize(f, rq.deadline, earlier(rq.deadline, rq.start.Add(s.cfg.ReadPatience))); p != nil {
+		if p := s.linearize(f, rq.Deadline, earlier(rq.Deadline, rq.Start.Add(s.cfg.ReadPatience))); p != nil {
 			if p.Code == "behind" {
 				return s.forward(rq, p)
 			}
@@ -319,10 +319,10 @@ func (s *Server) getOutcome(rq *request, f *localGroup) *api.Problem {
 		pending = false // it finished meanwhile, so look again
 	}
 	if !pending {
-		return &api.Problem{Code: "unknown_transaction", ID: rq.arg, Detail: "no outcome is recorded for this id, but a proposal may be in flight; to be sure, send the same document under the same id again"}
+		return &api.Problem{Code: "unknown_transaction", ID: rq.Arg, Detail: "no outcome is recorded for this id, but a proposal may be in flight; to be sure, send the same document under the same id again"}
 	}
 	out := s.getBuffer()
-	out.b = value.AppendJSONString(append(out.b, `{"id":`...), rq.arg)
+	out.b = value.AppendJSONString(append(out.b, `{"id":`...), rq.Arg)
 	out.b = value.AppendJSONString(append(out.b, `,"group":`...), f.name)
 	out.b = append(out.b, `,"status":"pending"}`...)
 	s.answerJSON(rq, out)
@@ -330,8 +330,8 @@ func (s *Server) getOutcome(rq *request, f *localGroup) *api.Problem {
 }
 
 // recordedOutcome answers with the outcome, if there is one that the caller may see.
-func (s *Server) recordedOutcome(rq *request, f *localGroup, id entry.ID) (bool, *api.Problem) {
-	v, err := f.View(rq.caller.Who())
+func (s *Server) recordedOutcome(rq *Request, f *localGroup, id entry.ID) (bool, *api.Problem) {
+	v, err := f.View(rq.Caller.Who())
 	if err != nil {
 		return false, replicaClosed(err)
 	}
@@ -343,7 +343,7 @@ func (s *Server) recordedOutcome(rq *request, f *localGroup, id entry.ID) (bool,
 		return s.recordedOutcome(rq, f, id)
 	}
 	if err := errors.Join(err, acrossErr); err != nil {
-		return false, readFailed(err)
+		return false, ReadFailed(err)
 	}
 	by := sent{Sender: o.Sender, named: id.Caller != "", groups: []string{f.name}}
 	if record != nil {
@@ -364,8 +364,8 @@ func (s *Server) recordedOutcome(rq *request, f *localGroup, id entry.ID) (bool,
 }
 
 // answerJSON responds with 200 and returns out to the pool.
-func (s *Server) answerJSON(rq *request, out *buffer) {
-	rq.ctx.SetContentTypeBytes(typeJSON)
-	rq.ctx.SetBody(out.b)
+func (s *Server) answerJSON(rq *Request, out *buffer) {
+	rq.HTTP.SetContentTypeBytes(typeJSON)
+	rq.HTTP.SetBody(out.b)
 	s.putBuffer(out)
 }

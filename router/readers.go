@@ -30,11 +30,11 @@ const headerServedBy = "Lockstep-Served-By"
 
 // otherReplicas returns the replicas that may serve a read instead, or nil if it must be served
 // locally.
-func (s *Server) otherReplicas(rq *request) *spread.Set {
-	if s.cfg.Readers == nil || rq.forwarded {
+func (s *Server) otherReplicas(rq *Request) *spread.Set {
+	if s.cfg.Readers == nil || rq.Forwarded {
 		return nil
 	}
-	set := s.cfg.Readers.Readers(rq.group)
+	set := s.cfg.Readers.Readers(rq.Group)
 	if set == nil || len(set.Others) == 0 {
 		return nil
 	}
@@ -43,12 +43,12 @@ func (s *Server) otherReplicas(rq *request) *spread.Set {
 
 // prefersRemote reports whether a read should bypass the local replica: it may not serve reads, the
 // session is pinned to another, or many queries are open here.
-func (s *Server) prefersRemote(rq *request, set *spread.Set, level string) bool {
+func (s *Server) prefersRemote(rq *Request, set *spread.Set, level string) bool {
 	if set.Own.Node == 0 {
 		return true
 	}
 	if level != "linearizable" {
-		if session := rq.ctx.Request.Header.Peek(headerSession); len(session) > 0 {
+		if session := rq.HTTP.Request.Header.Peek(headerSession); len(session) > 0 {
 			all := append(append(make([]spread.Copy, 0, 8), set.Own), set.Others...)
 			c, ok := s.spread.Choose(all, string(session), nil)
 			return ok && c.Node != set.Own.Node
@@ -72,7 +72,7 @@ type attempt struct {
 // remoteRead is a read that is sent to other replicas.
 type remoteRead struct {
 	srv     *Server
-	rq      *request
+	rq      *Request
 	level   consistency
 	set     *spread.Set // as of the last refresh
 	tried   []uint64    // nodes that were asked
@@ -83,7 +83,7 @@ type remoteRead struct {
 // ask tries the next replica. It returns false if no replica or no time is left.
 func (e *remoteRead) ask(ctx context.Context) bool {
 	s, rq := e.srv, e.rq
-	if len(e.tried) == maxReadAttempts || !time.Now().Before(rq.deadline) {
+	if len(e.tried) == maxReadAttempts || !time.Now().Before(rq.Deadline) {
 		return false
 	}
 	c, ok := s.nextReplica(rq, e.set, e.level, e.tried)
@@ -94,7 +94,7 @@ func (e *remoteRead) ask(ctx context.Context) bool {
 	// Leave time for another attempt, even if this is the only reader: it may hang, and a replica
 	// that the policies don't prefer is better than none. A query may need all its time, so its
 	// node's availability is watched instead.
-	until := rq.deadline
+	until := rq.Deadline
 	if !rq.route.isQuery() || len(e.tried) < len(e.set.Others) {
 		until = earlier(until, time.Now().Add(s.attemptTime(rq)))
 	}
@@ -122,11 +122,11 @@ func (e *remoteRead) lost() bool {
 // readElsewhere sends a read to another replica. It hedges with a second one if the first is slow,
 // and tries the next if one fails or becomes unavailable. The first good response wins. It returns
 // false if none can serve the read; last is then the last response, if any.
-func (s *Server) readElsewhere(rq *request, set *spread.Set, level consistency) (done bool, last []byte) {
+func (s *Server) readElsewhere(rq *Request, set *spread.Set, level consistency) (done bool, last []byte) {
 	if rq.streamsSQL() {
 		return s.cfg.Relays != nil && rq.sql.relayToReader(set, level), nil
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
 	e := &remoteRead{srv: s, rq: rq, level: level, set: set, results: make(chan attempt, maxReadAttempts)}
 	if !e.ask(ctx) {
@@ -168,7 +168,7 @@ func (s *Server) readElsewhere(rq *request, set *spread.Set, level consistency) 
 }
 
 // nextReplica chooses the replica to try next.
-func (s *Server) nextReplica(rq *request, set *spread.Set, level consistency, tried []uint64) (spread.Copy, bool) {
+func (s *Server) nextReplica(rq *Request, set *spread.Set, level consistency, tried []uint64) (spread.Copy, bool) {
 	copies := set.Others
 	if level.level == "session" {
 		// Prefer replicas that are known to have the revision.
@@ -184,7 +184,7 @@ func (s *Server) nextReplica(rq *request, set *spread.Set, level consistency, tr
 	}
 	switch level.level {
 	case "local":
-		if session := string(rq.ctx.Request.Header.Peek(headerSession)); session != "" {
+		if session := string(rq.HTTP.Request.Header.Peek(headerSession)); session != "" {
 			return s.spread.Choose(copies, session, tried)
 		}
 		return s.spread.Nearest(copies, tried)
@@ -195,26 +195,26 @@ func (s *Server) nextReplica(rq *request, set *spread.Set, level consistency, tr
 }
 
 // sessionOf identifies the client's session by its header, or else by its connection.
-func (s *Server) sessionOf(rq *request) string {
-	if session := rq.ctx.Request.Header.Peek(headerSession); len(session) > 0 {
+func (s *Server) sessionOf(rq *Request) string {
+	if session := rq.HTTP.Request.Header.Peek(headerSession); len(session) > 0 {
 		return string(session)
 	}
-	if rq.ctx.ConnID() == 0 {
+	if rq.HTTP.ConnID() == 0 {
 		return ""
 	}
 	var id [8]byte
 	for i := range id {
-		id[i] = byte(rq.ctx.ConnID() >> (8 * i))
+		id[i] = byte(rq.HTTP.ConnID() >> (8 * i))
 	}
 	return s.idPrefix + string(id[:])
 }
 
 // attemptTime returns the timeout for one replica.
-func (s *Server) attemptTime(rq *request) time.Duration {
+func (s *Server) attemptTime(rq *Request) time.Duration {
 	if rq.route.isQuery() {
-		return rq.timeout / 2 // queries may be slow
+		return rq.Timeout / 2 // queries may be slow
 	}
-	return max(localPatience, rq.timeout/10)
+	return max(localPatience, rq.Timeout/10)
 }
 
 // ask sends a read to one replica. It runs on its own goroutine.
@@ -232,7 +232,7 @@ func (s *Server) ask(ctx context.Context, until time.Time, c spread.Copy, raw []
 }
 
 // takeAnswer relays a replica's response, unless another replica may do better.
-func (s *Server) takeAnswer(rq *request, a *attempt) bool {
+func (s *Server) takeAnswer(rq *Request, a *attempt) bool {
 	answer := fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseResponse(answer)
 	if err := decodeAnswer(a.raw, answer); err != nil {
@@ -250,12 +250,12 @@ func (s *Server) takeAnswer(rq *request, a *attempt) bool {
 		return false
 	}
 	s.relayResponse(rq, answer)
-	rq.ctx.Response.Header.Set(headerServedBy, a.copy.Name)
+	rq.HTTP.Response.Header.Set(headerServedBy, a.copy.Name)
 	return true
 }
 
 // bodyBytes is the body that was read, if any.
-func (rq *request) bodyBytes() []byte {
+func (rq *Request) bodyBytes() []byte {
 	if rq.body == nil {
 		return nil
 	}
@@ -263,7 +263,7 @@ func (rq *request) bodyBytes() []byte {
 }
 
 // readWithoutReplica serves a read on a node that has no replica of the group.
-func (s *Server) readWithoutReplica(rq *request, otherwise *api.Problem) *api.Problem {
+func (s *Server) readWithoutReplica(rq *Request, otherwise *api.Problem) *api.Problem {
 	set := s.otherReplicas(rq)
 	if set == nil {
 		return s.forward(rq, otherwise)
@@ -285,17 +285,17 @@ func (s *Server) readWithoutReplica(rq *request, otherwise *api.Problem) *api.Pr
 // hedgeLocal waits for the local replica as long as a read usually takes, then tries another. ready
 // means that the local replica is fresh enough, and done that another has answered. If both are
 // false, the caller keeps waiting.
-func (s *Server) hedgeLocal(rq *request, f *localGroup, set *spread.Set, level consistency) (ready, done bool) {
+func (s *Server) hedgeLocal(rq *Request, f *localGroup, set *spread.Set, level consistency) (ready, done bool) {
 	if level.level == "local" {
 		return true, false
 	}
 	s.hedge.Earn()
-	late := earlier(rq.deadline, rq.start.Add(s.hedge.After()))
+	late := earlier(rq.Deadline, rq.Start.Add(s.hedge.After()))
 	if p := s.await(rq, f, level, late, late); p == nil {
-		s.hedge.Note(time.Since(rq.start))
+		s.hedge.Note(time.Since(rq.Start))
 		return true, false
 	}
-	s.hedge.Note(time.Since(rq.start)) // slow reads count too
+	s.hedge.Note(time.Since(rq.Start)) // slow reads count too
 	if !s.hedge.Spend() {
 		return false, false
 	}

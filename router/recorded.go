@@ -117,7 +117,7 @@ func (c *call) recorded() (bool, *api.Problem) {
 	}
 	switch {
 	case err != nil:
-		return false, readFailed(err)
+		return false, ReadFailed(err)
 	case !found:
 		return false, nil
 	}

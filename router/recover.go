@@ -20,13 +20,13 @@ type Recovery interface {
 }
 
 // recover shows or executes a recovery plan.
-func (s *Server) recover(rq *request) *api.Problem {
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+func (s *Server) recover(rq *Request) *api.Problem {
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	if methodOf(&rq.ctx.Request.Header) == get {
-		plan, err := s.cfg.Cluster.RecoveryPlan(ctx, rq.group)
+	if methodOf(&rq.HTTP.Request.Header) == GET {
+		plan, err := s.cfg.Cluster.RecoveryPlan(ctx, rq.Group)
 		if err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, plan)
 	}
@@ -34,7 +34,7 @@ func (s *Server) recover(rq *request) *api.Problem {
 		return p
 	}
 	var order api.RecoveryOrder
-	if p := decodeStrict(rq.body.b, &order); p != nil {
+	if p := DecodeJSON(rq.body.b, &order); p != nil {
 		return p
 	}
 	switch {
@@ -43,9 +43,9 @@ func (s *Server) recover(rq *request) *api.Problem {
 	case len(order.By) > maxRecoveryBy:
 		return invalidAt("/by", "it is too long")
 	}
-	result, err := s.cfg.Cluster.Recover(ctx, rq.group, order)
+	result, err := s.cfg.Cluster.Recover(ctx, rq.Group, order)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, result)
 }

@@ -18,29 +18,29 @@ type Repairs interface {
 }
 
 // repair lists the missing parts of a group, or repairs one.
-func (s *Server) repair(rq *request) *api.Problem {
+func (s *Server) repair(rq *Request) *api.Problem {
 	if s.cfg.Repairs == nil {
 		return &api.Problem{Code: "not_found", Detail: "this server has no transactions across groups"}
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	if methodOf(&rq.ctx.Request.Header) == get {
-		list, err := s.cfg.Repairs.Missing(ctx, rq.group)
+	if methodOf(&rq.HTTP.Request.Header) == GET {
+		list, err := s.cfg.Repairs.Missing(ctx, rq.Group)
 		if err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, list)
 	}
 	var order api.RepairOrder
-	if p := decodeStrict(rq.body.b, &order); p != nil {
+	if p := DecodeJSON(rq.body.b, &order); p != nil {
 		return p
 	}
 	if order.Revision == 0 {
 		return invalidAt("/revision", "give the revision of a missing part, as GET lists it")
 	}
-	done, err := s.cfg.Repairs.Repair(ctx, rq.group, rq.caller.Who(), order)
+	done, err := s.cfg.Repairs.Repair(ctx, rq.Group, rq.Caller.Who(), order)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, done)
 }

@@ -22,22 +22,22 @@ import (
 // headerRequestID names a request in logs, on all nodes that it passes.
 const headerRequestID = "X-Request-Id"
 
-// request is the state of a request that is being served.
-type request struct {
+// Request is the state of a request that is being served.
+type Request struct {
 	target
-	ctx          *fasthttp.RequestCtx
-	start        time.Time
-	deadline     time.Time
-	timeout      time.Duration
+	HTTP         *fasthttp.RequestCtx
+	Start        time.Time
+	Deadline     time.Time
+	Timeout      time.Duration
 	requested    time.Duration      // the client's timeout, even above maxTimeout; 0 if it gave none
 	sql          *sqlRequest        // nil on other routes
-	directory    *callers.Directory // access rights when it arrived
-	caller       *callers.Token     // nil if anonymous
-	about        string             // its subject, if the path doesn't name it
-	precondition api.Precondition
+	Directory    *callers.Directory // access rights when it arrived
+	Caller       *callers.Token     // nil if anonymous
+	About        string             // its subject, if the path doesn't name it
+	Precondition api.Precondition
 	encoding     compress.Encoding // of the body
 	entered      bool              // it counts towards its caller's limits until leave
-	forwarded    bool              // sent by another node, so it isn't forwarded again
+	Forwarded    bool              // sent by another node, so it isn't forwarded again
 	body         *buffer           // read by readBody, returned to the pool after the answer
 	traced       *traced           // nil if not traced
 	stream       bool              // the answer is still being written when the handler returns
@@ -61,27 +61,27 @@ func (s *Server) putBuffer(b *buffer) {
 }
 
 // prepare reads what every request may carry: its id and its deadline.
-func (s *Server) prepare(rq *request) *api.Problem {
-	h := &rq.ctx.Request.Header
+func (s *Server) prepare(rq *Request) *api.Problem {
+	h := &rq.HTTP.Request.Header
 	id := h.Peek(headerRequestID)
 	if !echoable(id) {
 		id = s.makeRequestID()
 	}
-	rq.ctx.Response.Header.SetBytesV(headerRequestID, id)
+	rq.HTTP.Response.Header.SetBytesV(headerRequestID, id)
 
-	rq.timeout = s.cfg.Timeout
-	rq.deadline = rq.start.Add(rq.timeout)
+	rq.Timeout = s.cfg.Timeout
+	rq.Deadline = rq.Start.Add(rq.Timeout)
 	if p := rq.timeLimit("Request-Timeout", h.Peek("Request-Timeout")); p != nil {
 		return p
 	}
-	if len(rq.ctx.URI().QueryString()) > 0 {
-		return rq.timeLimit(paramTimeout, rq.ctx.QueryArgs().Peek(paramTimeout)) // overrides the header
+	if len(rq.HTTP.URI().QueryString()) > 0 {
+		return rq.timeLimit(paramTimeout, rq.HTTP.QueryArgs().Peek(paramTimeout)) // overrides the header
 	}
 	return nil
 }
 
 // timeLimit applies the client's timeout, if any.
-func (rq *request) timeLimit(name string, text []byte) *api.Problem {
+func (rq *Request) timeLimit(name string, text []byte) *api.Problem {
 	if text == nil {
 		return nil
 	}
@@ -89,8 +89,8 @@ func (rq *request) timeLimit(name string, text []byte) *api.Problem {
 	if !ok {
 		return &api.Problem{Code: "malformed", Detail: name + ": write a positive number of seconds, such as 2.5"}
 	}
-	rq.requested, rq.timeout = timeout, min(timeout, maxTimeout)
-	rq.deadline = rq.start.Add(rq.timeout)
+	rq.requested, rq.Timeout = timeout, min(timeout, maxTimeout)
+	rq.Deadline = rq.Start.Add(rq.Timeout)
 	return nil
 }
 
@@ -137,7 +137,7 @@ func randomHex(n int) string {
 }
 
 // readBody reads the whole body, at most limit bytes, into rq.body.
-func (s *Server) readBody(rq *request, all int) *api.Problem {
+func (s *Server) readBody(rq *Request, all int) *api.Problem {
 	limit := rq.sizeLimit(all)
 	rq.body = s.getBuffer()
 	if rq.encoding != compress.Identity {
@@ -145,22 +145,22 @@ func (s *Server) readBody(rq *request, all int) *api.Problem {
 	}
 	stream := rq.bodyStream()
 	if stream == nil { // forwarded, or without a body
-		if rq.forwarded {
-			rq.body.b = append(rq.body.b, rq.ctx.Request.Body()...)
+		if rq.Forwarded {
+			rq.body.b = append(rq.body.b, rq.HTTP.Request.Body()...)
 		}
 		if len(rq.body.b) > limit {
 			return s.tooLarge(rq, "the body", all)
 		}
 		return nil
 	}
-	length := rq.ctx.Request.Header.ContentLength()
+	length := rq.HTTP.Request.Header.ContentLength()
 	if length > limit {
-		rq.ctx.SetConnectionClose()
+		rq.HTTP.SetConnectionClose()
 		return s.tooLarge(rq, "the body", all)
 	}
 	if length > prefetchedBytes || length < 0 {
 		// The rest of the body must also arrive before the request's deadline.
-		_ = rq.ctx.SetReadDeadline(earlier(rq.deadline, rq.start.Add(s.cfg.ReadTimeout)))
+		_ = rq.HTTP.SetReadDeadline(earlier(rq.Deadline, rq.Start.Add(s.cfg.ReadTimeout)))
 	}
 	var err error
 	rq.body.b, err = readUpTo(stream, rq.body.b, limit, length)
@@ -168,15 +168,15 @@ func (s *Server) readBody(rq *request, all int) *api.Problem {
 	case err == nil:
 		return nil
 	case errors.Is(err, errOverLimit):
-		rq.ctx.SetConnectionClose()
+		rq.HTTP.SetConnectionClose()
 		return s.tooLarge(rq, "the body", all)
 	}
 	return brokenBody(rq, err)
 }
 
 // brokenBody returns the problem of a body that couldn't be read.
-func brokenBody(rq *request, err error) *api.Problem {
-	rq.ctx.SetConnectionClose()
+func brokenBody(rq *Request, err error) *api.Problem {
+	rq.HTTP.SetConnectionClose()
 	if isTimeout(err) {
 		return &api.Problem{Code: "deadline_exceeded", Detail: "the body did not arrive in time"}
 	}
@@ -218,17 +218,17 @@ func readUpTo(r io.Reader, dst []byte, limit, length int) ([]byte, error) {
 }
 
 // longBody reports whether a part of the body may still have been on its way when the handler began.
-func (rq *request) longBody() bool {
-	length := rq.ctx.Request.Header.ContentLength()
+func (rq *Request) longBody() bool {
+	length := rq.HTTP.Request.Header.ContentLength()
 	return length == -1 || length > prefetchedBytes // -1: in chunks
 }
 
 // unread returns the refusal of a request whose body won't be read.
-func (s *Server) unread(rq *request, p *api.Problem) *api.Problem {
+func (s *Server) unread(rq *Request, p *api.Problem) *api.Problem {
 	if !rq.longBody() {
 		return p
 	}
-	rq.ctx.SetConnectionClose()
+	rq.HTTP.SetConnectionClose()
 	if rq.route == routeRestore && p.Code != "unauthenticated" && p.Code != "forbidden" {
 		s.drainAll(rq, rq.bodyStream())
 	}

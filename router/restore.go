@@ -28,7 +28,7 @@ type Restores interface {
 }
 
 // restore creates a group from the recording in the body, or from another group's history.
-func (s *Server) restore(rq *request) *api.Problem {
+func (s *Server) restore(rq *Request) *api.Problem {
 	spec, from, p := s.restoreSpec(rq)
 	body := rq.bodyStream()
 	if p == nil && from == "" && body == nil {
@@ -52,14 +52,14 @@ func (s *Server) restore(rq *request) *api.Problem {
 		if isTimeout(err) && !errors.Is(err, context.DeadlineExceeded) {
 			return &api.Problem{Code: "deadline_exceeded", Detail: "the rest of the recording did not arrive in time; nothing was created"}
 		}
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusCreated, done)
 }
 
 // restoreBody restores the recording in a body, which may be compressed.
-func (s *Server) restoreBody(ctx context.Context, rq *request, spec api.RestoreSpec, body io.Reader) (api.Restored, error) {
-	from := &idleTimeoutReader{body: body, conn: rq.ctx.Conn(), idle: s.cfg.StreamIdle, last: s.stopping}
+func (s *Server) restoreBody(ctx context.Context, rq *Request, spec api.RestoreSpec, body io.Reader) (api.Restored, error) {
+	from := &idleTimeoutReader{body: body, conn: rq.HTTP.Conn(), idle: s.cfg.StreamIdle, last: s.stopping}
 	if rq.encoding == compress.Identity {
 		return s.cfg.Cluster.Restore(ctx, spec, from)
 	}
@@ -75,19 +75,19 @@ func (s *Server) restoreBody(ctx context.Context, rq *request, spec api.RestoreS
 
 // drainAll discards the rest of a refused recording. Otherwise the client would get a connection
 // reset instead of the response.
-func (s *Server) drainAll(rq *request, body io.Reader) {
+func (s *Server) drainAll(rq *Request, body io.Reader) {
 	if body == nil {
 		return
 	}
-	rq.ctx.SetConnectionClose()
-	_ = rq.ctx.SetReadDeadline(time.Now().Add(restoreDrainTime))
+	rq.HTTP.SetConnectionClose()
+	_ = rq.HTTP.SetReadDeadline(time.Now().Add(restoreDrainTime))
 	_, _ = io.Copy(io.Discard, body)
 }
 
-func (s *Server) restoreSpec(rq *request) (spec api.RestoreSpec, from string, p *api.Problem) {
-	args := rq.ctx.QueryArgs()
-	spec.Bytes = int64(rq.ctx.Request.Header.ContentLength())
-	spec.Name, spec.Wait, spec.By, from = rq.group, rq.timeout, string(args.Peek("by")), string(args.Peek("from"))
+func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p *api.Problem) {
+	args := rq.HTTP.QueryArgs()
+	spec.Bytes = int64(rq.HTTP.Request.Header.ContentLength())
+	spec.Name, spec.Wait, spec.By, from = rq.Group, rq.Timeout, string(args.Peek("by")), string(args.Peek("from"))
 	wrong := func(detail string) (api.RestoreSpec, string, *api.Problem) {
 		return spec, from, &api.Problem{Code: "malformed", Detail: detail}
 	}
@@ -111,12 +111,12 @@ func (s *Server) restoreSpec(rq *request) (spec api.RestoreSpec, from string, p 
 	if len(spec.By) > maxRecoveryBy {
 		return wrong("by: it is too long")
 	}
-	if !validGroupName(rq.group) {
+	if !validGroupName(rq.Group) {
 		return spec, from, invalidGroupName()
 	}
 	// A fork reads the whole group, like an export.
 	if from != "" && s.cfg.Callers != nil && s.cfg.Callers.Directory().On {
-		return spec, from, permitted(rq.caller, callers.Administer, from)
+		return spec, from, permitted(rq.Caller, callers.Administer, from)
 	}
 	return spec, from, nil
 }

@@ -112,165 +112,165 @@ func (r route) isQuery() bool { return r == routeQuery || r == routeSQL }
 // decides reports whether a route ends the hold of a transaction across groups.
 func (r route) decides() bool { return r == routeCommit || r == routeAbort || r == routeHoldAbort }
 
-// methods is a set of the methods that a route takes.
-type methods uint8
+// Verb is a set of the methods that a route takes.
+type Verb uint8
 
 const (
-	get methods = 1 << iota
-	post
-	put
-	del
-	patch
-	options
+	GET Verb = 1 << iota
+	POST
+	PUT
+	DELETE
+	PATCH
+	OPTIONS
 )
 
 // routeSpec has a route's metric label and allowed methods.
 type routeSpec struct {
 	name  string
-	takes methods
+	takes Verb
 }
 
 // routeTable is indexed by route. It is read-only.
 var routeTable = [routeCount]routeSpec{
 	routeUnknown:      {"unknown", 0},
-	routeHealth:       {"healthz", get | options},
-	routeReady:        {"readyz", get | options},
-	routeMetrics:      {"metrics", get},
-	routeOpenAPI:      {"openapi", get},
-	routeStatus:       {"status", get},
-	routeGroups:       {"groups", get | post},
-	routeGroup:        {"group", get | del},
-	routeGroupHealth:  {"group_health", get | options},
-	routeTransactions: {"transactions", post},
-	routeTransaction:  {"transaction", get},
-	routeProcedure:    {"procedure", post},
-	routeCommit:       {"transaction_commit", post},
-	routeAbort:        {"transaction_abort", post},
-	routeHolds:        {"holds", get},
-	routeHoldAbort:    {"hold_abort", post},
-	routeTables:       {"tables", get},
-	routeQuery:        {"query", post},
-	routeSQL:          {"sql", post},
-	routeRows:         {"rows", get},
-	routeImports:      {"imports", get},
-	routeSchema:       {"schema", get | put},
-	routeGroupOpenAPI: {"group_openapi", get},
-	routeRestoreDrop:  {"schema_restore", post},
-	routePurgeDrop:    {"schema_purge", post},
-	routeVerify:       {"verify", post},
-	routeExport:       {"export", get},
-	routeChanges:      {"changes", get},
-	routeTrust:        {"trust", post},
-	routeSkip:         {"skip", post},
-	routeRepair:       {"repair", get | post},
-	routeRecover:      {"recover", get | post},
-	routeRestore:      {"restore", post},
-	routePrimary:      {"primary", post},
-	routePartitions:   {"partitions", get | post},
-	routePartition:    {"partition", get | del},
-	routeTasks:        {"tasks", get},
-	routeTask:         {"task", get | put | del},
-	routeTaskRelease:  {"task_release", post},
-	routeTaskLogs:     {"task_logs", get},
-	routeTaskRun:      {"task_run", post},
-	routeSettings:     {"settings", get | put},
-	routePolicies:     {"policies", get},
-	routePolicy:       {"policy", get | put | del},
-	routeExplain:      {"explain", post},
-	routeHistory:      {"history", get},
-	routeNodes:        {"nodes", get},
-	routeNode:         {"node", get | del | patch},
-	routeNodeDrain:    {"node_drain", post},
-	routeNodeUndrain:  {"node_undrain", post},
-	routeNodeReplace:  {"node_replace", post},
-	routeTokens:       {"tokens", get | post | put},
-	routeToken:        {"token", del},
-	routeFormat:       {"format", get | put},
-	routeAuth:         {"auth", get | put},
-	routeSession:      {"auth_session", post},
-	routeCallers:      {"auth_tokens", get | post},
-	routeCaller:       {"auth_token", put | del},
-	routeRoles:        {"roles", get},
-	routeRole:         {"role", get | put | del},
-	routeAudit:        {"audit", get},
-	routeBackups:      {"backups", get},
-	routeBackupVerify: {"backup_verify", post},
-	routeConsole:      {"console", get | options},
-	routeHandbook:     {"handbook", get},
-	routeTopics:       {"topics", get},
-	routeTopic:        {"topic", get | post},
-	routeConsumers:    {"consumers", get},
-	routeConsumer:     {"consumer", get | put | del},
-	routeReceive:      {"consumer_receive", post},
-	routeAck:          {"consumer_ack", post},
-	routeRetry:        {"consumer_retry", post},
-	routeExtend:       {"consumer_extend", post},
-	routePause:        {"consumer_pause", post},
-	routeResume:       {"consumer_resume", post},
-	routeSeek:         {"consumer_seek", post},
-	routeDead:         {"consumer_dead", get},
-	routeDiscard:      {"consumer_discard", post},
-	routeRedrive:      {"consumer_redrive", post},
+	routeHealth:       {"healthz", GET | OPTIONS},
+	routeReady:        {"readyz", GET | OPTIONS},
+	routeMetrics:      {"metrics", GET},
+	routeOpenAPI:      {"openapi", GET},
+	routeStatus:       {"status", GET},
+	routeGroups:       {"groups", GET | POST},
+	routeGroup:        {"group", GET | DELETE},
+	routeGroupHealth:  {"group_health", GET | OPTIONS},
+	routeTransactions: {"transactions", POST},
+	routeTransaction:  {"transaction", GET},
+	routeProcedure:    {"procedure", POST},
+	routeCommit:       {"transaction_commit", POST},
+	routeAbort:        {"transaction_abort", POST},
+	routeHolds:        {"holds", GET},
+	routeHoldAbort:    {"hold_abort", POST},
+	routeTables:       {"tables", GET},
+	routeQuery:        {"query", POST},
+	routeSQL:          {"sql", POST},
+	routeRows:         {"rows", GET},
+	routeImports:      {"imports", GET},
+	routeSchema:       {"schema", GET | PUT},
+	routeGroupOpenAPI: {"group_openapi", GET},
+	routeRestoreDrop:  {"schema_restore", POST},
+	routePurgeDrop:    {"schema_purge", POST},
+	routeVerify:       {"verify", POST},
+	routeExport:       {"export", GET},
+	routeChanges:      {"changes", GET},
+	routeTrust:        {"trust", POST},
+	routeSkip:         {"skip", POST},
+	routeRepair:       {"repair", GET | POST},
+	routeRecover:      {"recover", GET | POST},
+	routeRestore:      {"restore", POST},
+	routePrimary:      {"primary", POST},
+	routePartitions:   {"partitions", GET | POST},
+	routePartition:    {"partition", GET | DELETE},
+	routeTasks:        {"tasks", GET},
+	routeTask:         {"task", GET | PUT | DELETE},
+	routeTaskRelease:  {"task_release", POST},
+	routeTaskLogs:     {"task_logs", GET},
+	routeTaskRun:      {"task_run", POST},
+	routeSettings:     {"settings", GET | PUT},
+	routePolicies:     {"policies", GET},
+	routePolicy:       {"policy", GET | PUT | DELETE},
+	routeExplain:      {"explain", POST},
+	routeHistory:      {"history", GET},
+	routeNodes:        {"nodes", GET},
+	routeNode:         {"node", GET | DELETE | PATCH},
+	routeNodeDrain:    {"node_drain", POST},
+	routeNodeUndrain:  {"node_undrain", POST},
+	routeNodeReplace:  {"node_replace", POST},
+	routeTokens:       {"tokens", GET | POST | PUT},
+	routeToken:        {"token", DELETE},
+	routeFormat:       {"format", GET | PUT},
+	routeAuth:         {"auth", GET | PUT},
+	routeSession:      {"auth_session", POST},
+	routeCallers:      {"auth_tokens", GET | POST},
+	routeCaller:       {"auth_token", PUT | DELETE},
+	routeRoles:        {"roles", GET},
+	routeRole:         {"role", GET | PUT | DELETE},
+	routeAudit:        {"audit", GET},
+	routeBackups:      {"backups", GET},
+	routeBackupVerify: {"backup_verify", POST},
+	routeConsole:      {"console", GET | OPTIONS},
+	routeHandbook:     {"handbook", GET},
+	routeTopics:       {"topics", GET},
+	routeTopic:        {"topic", GET | POST},
+	routeConsumers:    {"consumers", GET},
+	routeConsumer:     {"consumer", GET | PUT | DELETE},
+	routeReceive:      {"consumer_receive", POST},
+	routeAck:          {"consumer_ack", POST},
+	routeRetry:        {"consumer_retry", POST},
+	routeExtend:       {"consumer_extend", POST},
+	routePause:        {"consumer_pause", POST},
+	routeResume:       {"consumer_resume", POST},
+	routeSeek:         {"consumer_seek", POST},
+	routeDead:         {"consumer_dead", GET},
+	routeDiscard:      {"consumer_discard", POST},
+	routeRedrive:      {"consumer_redrive", POST},
 
-	routeTimers:         {"timers", get},
-	routeTimersPause:    {"timers_pause", post},
-	routeTimersResume:   {"timers_resume", post},
-	routeSchedule:       {"schedule", get},
-	routeSchedulePause:  {"schedule_pause", post},
-	routeScheduleResume: {"schedule_resume", post},
-	routeScheduleRetry:  {"schedule_retry", post},
-	routeLater:          {"later", get},
-	routeLaterCall:      {"later_call", get | del},
-	routeLaterRetry:     {"later_retry", post},
+	routeTimers:         {"timers", GET},
+	routeTimersPause:    {"timers_pause", POST},
+	routeTimersResume:   {"timers_resume", POST},
+	routeSchedule:       {"schedule", GET},
+	routeSchedulePause:  {"schedule_pause", POST},
+	routeScheduleResume: {"schedule_resume", POST},
+	routeScheduleRetry:  {"schedule_retry", POST},
+	routeLater:          {"later", GET},
+	routeLaterCall:      {"later_call", GET | DELETE},
+	routeLaterRetry:     {"later_retry", POST},
 
-	routeFiles: {"files", get},
-	routeFile:  {"file", get | put | del},
+	routeFiles: {"files", GET},
+	routeFile:  {"file", GET | PUT | DELETE},
 
-	routeUploads: {"uploads", get},
-	routeUpload:  {"upload", del},
+	routeUploads: {"uploads", GET},
+	routeUpload:  {"upload", DELETE},
 }
 
 // methodOf returns the request's method. HEAD counts as GET, because the server omits the body.
-func methodOf(h *fasthttp.RequestHeader) methods {
+func methodOf(h *fasthttp.RequestHeader) Verb {
 	switch string(h.Method()) {
 	case fasthttp.MethodGet, fasthttp.MethodHead:
-		return get
+		return GET
 	case fasthttp.MethodPost:
-		return post
+		return POST
 	case fasthttp.MethodPut:
-		return put
+		return PUT
 	case fasthttp.MethodDelete:
-		return del
+		return DELETE
 	case fasthttp.MethodPatch:
-		return patch
+		return PATCH
 	case fasthttp.MethodOptions:
-		return options
+		return OPTIONS
 	}
 	return 0
 }
 
 // reads reports whether the method is read-only on every route.
-func (m methods) reads() bool { return m&(get|options) != 0 }
+func (m Verb) reads() bool { return m&(GET|OPTIONS) != 0 }
 
 // allow lists the methods of a route for the Allow header.
-func (m methods) allow() string {
+func (m Verb) allow() string {
 	var names []string
-	if m&get != 0 {
+	if m&GET != 0 {
 		names = append(names, fasthttp.MethodGet, fasthttp.MethodHead)
 	}
-	if m&post != 0 {
+	if m&POST != 0 {
 		names = append(names, fasthttp.MethodPost)
 	}
-	if m&put != 0 {
+	if m&PUT != 0 {
 		names = append(names, fasthttp.MethodPut)
 	}
-	if m&del != 0 {
+	if m&DELETE != 0 {
 		names = append(names, fasthttp.MethodDelete)
 	}
-	if m&patch != 0 {
+	if m&PATCH != 0 {
 		names = append(names, fasthttp.MethodPatch)
 	}
-	if m&options != 0 {
+	if m&OPTIONS != 0 {
 		names = append(names, fasthttp.MethodOptions)
 	}
 	return strings.Join(names, ", ")

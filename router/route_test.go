@@ -41,7 +41,7 @@ func TestRoutes(t *testing.T) {
 			status, header, body := probe(t, ln, "TRACE", path, 0)
 			if d.Cmd == "paths" {
 				if status == http.StatusMethodNotAllowed {
-					name += fmt.Sprintf(" %q %q", rq.arg, rq.consumer)
+					name += fmt.Sprintf(" %q %q", rq.Arg, rq.SubArg)
 				}
 				fmt.Fprintln(&out, strings.TrimSpace(fmt.Sprint(path, " => ", status, " ", name, " ", field(`"group":("[^"]*")`, body))))
 				continue
@@ -55,14 +55,14 @@ func TestRoutes(t *testing.T) {
 	})
 }
 
-func requestFor(s *Server, verb, uri string, headers ...string) *request {
+func requestFor(s *Server, verb, uri string, headers ...string) *Request {
 	ctx := postOf(uri, "")
 	ctx.Request.Header.SetMethod(verb)
 	for _, name := range headers {
 		ctx.Request.Header.Set(name, `"1"`)
 	}
 	path, _, _ := strings.Cut(uri, "?")
-	return &request{ctx: ctx, target: locate([]byte(path))}
+	return &Request{HTTP: ctx, target: locate([]byte(path))}
 }
 
 // checksOf lists a method's right, traits and parameters.
@@ -72,9 +72,9 @@ func checksOf(s *Server, verb, path string) (words []string) {
 			words = append(words, word)
 		}
 	}
-	with := func(headers ...string) *request { return requestFor(s, verb, path, headers...) }
+	with := func(headers ...string) *Request { return requestFor(s, verb, path, headers...) }
 	rq := with()
-	method := methodOf(&rq.ctx.Request.Header)
+	method := methodOf(&rq.HTTP.Request.Header)
 	switch right := needs(rq.route, method); {
 	case rq.route.public():
 		add("public", true)
@@ -95,13 +95,13 @@ func checksOf(s *Server, verb, path string) (words []string) {
 	add("compressed", rq.route.compressible())
 	add("query", rq.route.isQuery())
 	add("if-match", !method.reads() && with(fasthttp.HeaderIfMatch).conditions() == nil)
-	add("takes-key", method == post && with("Idempotency-Key").conditions() == nil)
+	add("takes-key", method == POST && with("Idempotency-Key").conditions() == nil)
 	add("strangers", rq.mayBeRetry())
 	add("strangers-with-key", !rq.mayBeRetry() && with("Idempotency-Key").mayBeRetry())
 	add("token-in-url", credentialsOf(requestFor(s, verb, path+"?access_token=x")).inAddress != "")
-	add("embeddable", method == get && (&Server{origins: origins{all: true, listed: map[string]bool{"*": true}}}).mayEmbed(rq))
-	rq.caller = &callers.Token{}
-	rq.caller.Session.ExpiresMillis = 1
+	add("embeddable", method == GET && (&Server{origins: origins{all: true, listed: map[string]bool{"*": true}}}).mayEmbed(rq))
+	rq.Caller = &callers.Token{}
+	rq.Caller.Session.ExpiresMillis = 1
 	add("no-session", rq.checkSession(method) != nil)
 	if p := requestFor(s, verb, path+"?zzzzzzzz").parameters(); p == nil {
 		add("?*", true)

@@ -19,7 +19,7 @@ import (
 
 // getSchema responds with the schema as JSON or YAML, including derived types unless types=false.
 // PUT accepts all these forms.
-func (s *Server) getSchema(rq *request, f *localGroup, v View) (*api.Problem, bool) {
+func (s *Server) getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	catalog := f.catalog()
 	if rq.atRevision() > 0 {
 		catalog = pastCatalog{v.Unguarded().Compiled()}
@@ -28,31 +28,31 @@ func (s *Server) getSchema(rq *request, f *localGroup, v View) (*api.Problem, bo
 		return &api.Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
 	}
 	s.stamp(rq, max(v.Revision(), catalog.Version()))
-	h := &rq.ctx.Response.Header
-	h.Set(fasthttp.HeaderETag, etag(catalog.Version()))
+	h := &rq.HTTP.Response.Header
+	h.Set(fasthttp.HeaderETag, ETag(catalog.Version()))
 	h.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
 	doc := catalog.Document()
-	if rq.boolParam("types", true) {
+	if rq.Flag("types", true) {
 		derived := catalog.AppendDerived(nil)
 		if rq.atRevision() == 0 {
 			var err error
 			if derived, err = withDrops(derived, v); err != nil {
-				return problemOf(err), false
+				return ProblemOf(err), false
 			}
 		}
 		doc = withDerived(doc, derived)
 	}
-	if !wantsYAML(&rq.ctx.Request.Header) {
-		rq.ctx.SetContentTypeBytes(typeJSON)
-		rq.ctx.SetBody(doc)
+	if !wantsYAML(&rq.HTTP.Request.Header) {
+		rq.HTTP.SetContentTypeBytes(typeJSON)
+		rq.HTTP.SetBody(doc)
 		return nil, false
 	}
 	text, err := tree.JSONToYAML(doc)
 	if err != nil {
 		return &api.Problem{Code: "internal", Detail: err.Error()}, false
 	}
-	rq.ctx.SetContentTypeBytes(typeYAML)
-	rq.ctx.SetBody(text)
+	rq.HTTP.SetContentTypeBytes(typeYAML)
+	rq.HTTP.SetBody(text)
 	return nil, false
 }
 
@@ -67,8 +67,8 @@ func withDerived(doc, derived []byte) []byte {
 }
 
 // putSchema replaces the schema, or only checks it.
-func (s *Server) putSchema(rq *request, f *localGroup) *api.Problem {
-	change := api.SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.boolParam("dry_run", false), RefuseDrops: rq.ctx.QueryArgs().Has("drops")}
+func (s *Server) putSchema(rq *Request, f *localGroup) *api.Problem {
+	change := api.SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.Flag("dry_run", false), RefuseDrops: rq.HTTP.QueryArgs().Has("drops")}
 	if p := language(rq, &change); p != nil {
 		return p
 	}
@@ -76,8 +76,8 @@ func (s *Server) putSchema(rq *request, f *localGroup) *api.Problem {
 }
 
 // changeSchema makes a change and responds with its result.
-func (s *Server) changeSchema(rq *request, f *localGroup, change api.SchemaPut) *api.Problem {
-	change.RefuseBreaks = rq.ctx.QueryArgs().Has("breaks")
+func (s *Server) changeSchema(rq *Request, f *localGroup, change api.SchemaPut) *api.Problem {
+	change.RefuseBreaks = rq.HTTP.QueryArgs().Has("breaks")
 	change.HideRoles = rq.hidesRoles()
 	if p := s.awaitPrimary(rq); p != nil {
 		return p
@@ -85,14 +85,14 @@ func (s *Server) changeSchema(rq *request, f *localGroup, change api.SchemaPut) 
 	if p := s.applyPrecondition(rq, f, &change); p != nil {
 		return p
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
 	go s.cancelOnStop(ctx, cancel)
 	result, err := f.PutSchema(ctx, change)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	rq.ctx.Response.Header.Set(fasthttp.HeaderETag, etag(result.Version))
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, ETag(result.Version))
 	if !change.DryRun {
 		s.stamp(rq, max(result.Version, revisionOf(f)))
 	}
@@ -105,7 +105,7 @@ func (s *Server) changeSchema(rq *request, f *localGroup, change api.SchemaPut) 
 	out.b = append(out.b, '}')
 	s.answerJSON(rq, out)
 	if result.Created && !change.DryRun {
-		rq.ctx.SetStatusCode(fasthttp.StatusCreated)
+		rq.HTTP.SetStatusCode(fasthttp.StatusCreated)
 	}
 	return nil
 }
@@ -128,8 +128,8 @@ func (s *Server) cancelOnStop(ctx context.Context, cancel context.CancelFunc) {
 }
 
 // language parses the language version to switch to.
-func language(rq *request, change *api.SchemaPut) *api.Problem {
-	text := rq.ctx.QueryArgs().Peek("language")
+func language(rq *Request, change *api.SchemaPut) *api.Problem {
+	text := rq.HTTP.QueryArgs().Peek("language")
 	if text == nil {
 		return nil
 	}
@@ -151,20 +151,20 @@ func revisionOf(f *localGroup) uint64 {
 
 // applyPrecondition applies the request's precondition to a schema change. It also checks existence here,
 // because putting an identical schema always succeeds.
-func (s *Server) applyPrecondition(rq *request, f *localGroup, change *api.SchemaPut) *api.Problem {
-	change.IfMatch = rq.precondition.Version
-	if rq.precondition.None {
+func (s *Server) applyPrecondition(rq *Request, f *localGroup, change *api.SchemaPut) *api.Problem {
+	change.IfMatch = rq.Precondition.Version
+	if rq.Precondition.None {
 		change.IfMatch = entry.NoSchema
 	}
-	listed := len(rq.precondition.Others) > 0
-	if !rq.precondition.Any && !rq.precondition.None && !listed {
+	listed := len(rq.Precondition.Others) > 0
+	if !rq.Precondition.Any && !rq.Precondition.None && !listed {
 		return nil
 	}
-	if p := s.linearize(f, rq.deadline, s.patience(rq.deadline)); p != nil {
+	if p := s.linearize(f, rq.Deadline, s.patience(rq.Deadline)); p != nil {
 		return p
 	}
 	switch version := f.catalog().Version(); {
-	case rq.precondition.Holds(version):
+	case rq.Precondition.Holds(version):
 		if listed {
 			change.IfMatch = version // the log compares one version
 		}
@@ -178,7 +178,7 @@ func (s *Server) applyPrecondition(rq *request, f *localGroup, change *api.Schem
 	}
 }
 
-func etag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }
+func ETag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }
 
 // wantsYAML reports whether the client prefers YAML to JSON.
 func wantsYAML(h *fasthttp.RequestHeader) bool {

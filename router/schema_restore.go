@@ -37,8 +37,8 @@ func withDrops(derived []byte, v View) ([]byte, error) {
 }
 
 // changeDrop restores or purges the drop that a request names.
-func (s *Server) changeDrop(rq *request, f *localGroup, purge bool) *api.Problem {
-	args := rq.ctx.QueryArgs()
+func (s *Server) changeDrop(rq *Request, f *localGroup, purge bool) *api.Problem {
+	args := rq.HTTP.QueryArgs()
 	r := entry.Restore{Name: string(args.Peek("name")), As: string(args.Peek("as")), Purge: purge}
 	r.Revision, _ = strconv.ParseUint(string(args.Peek("revision")), 10, 64) // validated by parameterTable
 	switch {

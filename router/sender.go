@@ -48,10 +48,10 @@ type viewer struct {
 	role      string             // of its session
 }
 
-func (rq *request) viewer() viewer {
-	v := viewer{directory: rq.directory, token: rq.caller}
-	if rq.caller != nil {
-		v.role = rq.caller.Session.Role
+func (rq *Request) viewer() viewer {
+	v := viewer{directory: rq.Directory, token: rq.Caller}
+	if rq.Caller != nil {
+		v.role = rq.Caller.Session.Role
 	}
 	return v
 }
@@ -147,7 +147,7 @@ func (c *call) checkSender() *api.Problem {
 	if !o.Sender.Known {
 		var ok bool
 		if s.named, ok = c.hasOwnOutcome(); !ok {
-			return problemOf(order.ErrOutcomeUnknown)
+			return ProblemOf(order.ErrOutcomeUnknown)
 		}
 	}
 	if v.sees(s, CoversNothing) {
@@ -188,7 +188,7 @@ func (c *call) hasOwnOutcome() (own, ok bool) {
 // cover returns how far the caller's rights cover the call under the present schema.
 func (c *call) cover() Cover {
 	g, ok := c.group.Group.(rightsChecker)
-	if !ok || c.op != nil && c.op.build == nil {
+	if !ok || c.op != nil && c.op.Build == nil {
 		return CoversNothing
 	}
 	typed, refusal := c.parse(c.group.catalog())

@@ -121,7 +121,7 @@ func New(cfg Config) (*Server, error) {
 		Concurrency:                  math.MaxInt32, // limitedListener has the limits
 		ReadBufferSize:               cfg.HeaderBytes,
 		WriteBufferSize:              answerBufferBytes,
-		MaxRequestBodySize:           maxDocumentBytes,
+		MaxRequestBodySize:           MaxDocumentBytes,
 		StreamRequestBody:            true,
 		CloseOnShutdown:              true,
 		DisablePreParseMultipartForm: true,
@@ -170,7 +170,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // handle serves one request and always responds.
 func (s *Server) handle(ctx *fasthttp.RequestCtx, forwarded bool) {
-	rq := &request{ctx: ctx, start: ctx.Time(), forwarded: forwarded}
+	rq := &Request{HTTP: ctx, Start: ctx.Time(), Forwarded: forwarded}
 	s.metrics.inFlight.Add(1)
 	defer s.finish(rq)
 	if p := s.serve(rq); p != nil {
@@ -183,11 +183,11 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx, forwarded bool) {
 
 // finish completes a request. It turns a panic into a problem, because fasthttp would let it end
 // the process.
-func (s *Server) finish(rq *request) {
+func (s *Server) finish(rq *Request) {
 	if fault := recover(); fault != nil {
-		s.log.Error("panic while serving a request", "path", string(rq.ctx.Path()), "request", string(rq.ctx.Response.Header.Peek(headerRequestID)), "fault", fault, "stack", string(debug.Stack()))
-		rq.ctx.Response.Reset()
-		rq.ctx.SetConnectionClose()
+		s.log.Error("panic while serving a request", "path", string(rq.HTTP.Path()), "request", string(rq.HTTP.Response.Header.Peek(headerRequestID)), "fault", fault, "stack", string(debug.Stack()))
+		rq.HTTP.Response.Reset()
+		rq.HTTP.SetConnectionClose()
 		rq.stream, rq.body = false, nil
 		s.refuse(rq, &api.Problem{Code: "internal", Detail: "an internal error occurred; see the node's log"})
 	}
@@ -199,11 +199,11 @@ func (s *Server) finish(rq *request) {
 	s.metrics.inFlight.Add(-1)
 	if !rq.stream {
 		if rq.longBody() {
-			setLinger(rq.ctx.Conn(), true)
+			setLinger(rq.HTTP.Conn(), true)
 		}
 		s.leave(rq)
-		s.metrics.observe(rq.route, rq.ctx.Response.StatusCode(), time.Since(rq.start))
-		rq.traced.end(rq.ctx.Response.StatusCode())
+		s.metrics.observe(rq.route, rq.HTTP.Response.StatusCode(), time.Since(rq.Start))
+		rq.traced.end(rq.HTTP.Response.StatusCode())
 	}
 }
 
@@ -215,8 +215,8 @@ func (s *Server) recoverPanic(doing string) {
 }
 
 // serve routes, checks and executes a request.
-func (s *Server) serve(rq *request) *api.Problem {
-	rq.target = locate(rq.ctx.URI().PathOriginal())
+func (s *Server) serve(rq *Request) *api.Problem {
+	rq.target = locate(rq.HTTP.URI().PathOriginal())
 	if s.cfg.Tracer != nil {
 		s.trace(rq)
 	}
@@ -237,23 +237,23 @@ func (s *Server) serve(rq *request) *api.Problem {
 }
 
 // checkRequest runs the checks that don't need the body.
-func (s *Server) checkRequest(rq *request) *api.Problem {
+func (s *Server) checkRequest(rq *Request) *api.Problem {
 	if p := s.awaitDirectory(rq); p != nil {
 		return p
 	}
 	if p := s.checkOrigin(rq); p != nil {
 		return p
 	}
-	if p := s.identify(rq); p != nil && needs(rq.route, methodOf(&rq.ctx.Request.Header)) != needsNothing {
+	if p := s.identify(rq); p != nil && needs(rq.route, methodOf(&rq.HTTP.Request.Header)) != needsNothing {
 		return p
 	}
 	spec := routeTable[rq.route]
 	if rq.route == routeUnknown {
 		return &api.Problem{Code: "not_found", Detail: "there is nothing at this path"}
 	}
-	method := methodOf(&rq.ctx.Request.Header)
-	if method&spec.takes == 0 || method == options {
-		rq.ctx.Response.Header.Set(fasthttp.HeaderAllow, spec.takes.allow())
+	method := methodOf(&rq.HTTP.Request.Header)
+	if method&spec.takes == 0 || method == OPTIONS {
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderAllow, spec.takes.allow())
 	}
 	if method&spec.takes == 0 {
 		return &api.Problem{Code: "method_not_allowed", Detail: "this path takes " + spec.takes.allow()}
@@ -272,22 +272,22 @@ func (s *Server) checkRequest(rq *request) *api.Problem {
 
 // exists refuses an unknown group. It catches up first, because this node may have just started, or
 // the group may have just been created elsewhere.
-func (s *Server) exists(rq *request) *api.Problem {
-	if _, known := s.cfg.Cluster.Lookup(rq.group); known {
+func (s *Server) exists(rq *Request) *api.Problem {
+	if _, known := s.cfg.Cluster.Lookup(rq.Group); known {
 		return nil
 	}
 	if err := s.syncCatalog(rq); err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	if _, known := s.cfg.Cluster.Lookup(rq.group); !known {
-		return unknownGroup(rq.group)
+	if _, known := s.cfg.Cluster.Lookup(rq.Group); !known {
+		return unknownGroup(rq.Group)
 	}
 	return nil
 }
 
 // syncCatalog waits until this node knows all catalog changes from before the request.
-func (s *Server) syncCatalog(rq *request) error {
-	ctx, cancel := context.WithDeadline(s.ctx, s.patience(rq.deadline))
+func (s *Server) syncCatalog(rq *Request) error {
+	ctx, cancel := context.WithDeadline(s.ctx, s.patience(rq.Deadline))
 	defer cancel()
 	return s.cfg.Cluster.CatchUp(ctx)
 }
@@ -325,28 +325,28 @@ func (s *Server) cachedGroup(name string, g Group) *localGroup {
 }
 
 // refuse answers with a problem document.
-func (s *Server) refuse(rq *request, p *api.Problem) {
+func (s *Server) refuse(rq *Request, p *api.Problem) {
 	r := p.Rule()
 	if p.Group == "" {
-		p.Group = rq.group
+		p.Group = rq.Group
 	}
 	if r.Later && p.RetryAfter == 0 {
 		var f *localGroup
-		if held, ok := s.localGroups.Load(rq.group); ok {
+		if held, ok := s.localGroups.Load(rq.Group); ok {
 			f = held.(*localGroup)
 		}
 		s.setRetryAfter(p, f)
 	}
-	setProblemHeaders(&rq.ctx.Response.Header, p)
-	if p.Revision != 0 && (p.Part == nil || p.Group == rq.group) { // the header is about the group in the path
+	setProblemHeaders(&rq.HTTP.Response.Header, p)
+	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
 		s.stamp(rq, p.Revision)
 	}
 	s.metrics.refusals.WithLabelValues(p.Label()).Inc()
 	rq.traced.refused(p)
 	out := s.getBuffer()
 	out.b = p.AppendJSON(out.b)
-	rq.ctx.SetStatusCode(r.Status)
-	rq.ctx.SetContentTypeBytes(typeProblem)
-	rq.ctx.SetBody(out.b)
+	rq.HTTP.SetStatusCode(r.Status)
+	rq.HTTP.SetContentTypeBytes(typeProblem)
+	rq.HTTP.SetBody(out.b)
 	s.putBuffer(out)
 }

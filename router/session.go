@@ -10,15 +10,15 @@ import (
 const paramAccessToken = "access_token"
 
 // issueSession responds with a new session token.
-func (s *Server) issueSession(ctx context.Context, rq *request) *api.Problem {
+func (s *Server) issueSession(ctx context.Context, rq *Request) *api.Problem {
 	var spec api.SessionSpec
 	if p := s.adminBody(rq, &spec); p != nil {
 		return p
 	}
-	if rq.caller == nil {
+	if rq.Caller == nil {
 		return api.Unauthenticated("a session belongs to a caller, even while authentication is off")
 	}
-	by := *rq.caller
+	by := *rq.Caller
 	if c := credentialsOf(rq); c.certificate != "" && (by.Expires == 0 || c.ends.UnixMilli() < by.Expires) {
 		by.Expires = c.ends.UnixMilli()
 	}
@@ -27,9 +27,9 @@ func (s *Server) issueSession(ctx context.Context, rq *request) *api.Problem {
 }
 
 // checkSession keeps a session from creating credentials, or turning them off: either would outlast it.
-func (rq *request) checkSession(method methods) *api.Problem {
+func (rq *Request) checkSession(method Verb) *api.Problem {
 	lasting := rq.route == routeAuth || rq.route == routeCallers || rq.route == routeTokens
-	if !lasting || method.reads() || rq.caller == nil || rq.caller.Session.ExpiresMillis == 0 {
+	if !lasting || method.reads() || rq.Caller == nil || rq.Caller.Session.ExpiresMillis == 0 {
 		return nil
 	}
 	return &api.Problem{Code: "forbidden", Detail: "a session can't create tokens or change whether they are required: use the caller's own token"}

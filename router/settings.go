@@ -18,25 +18,25 @@ type Settings interface {
 }
 
 // groupSettings answers GET and PUT /v1/groups/{group}/settings.
-func (s *Server) groupSettings(rq *request) *api.Problem {
+func (s *Server) groupSettings(rq *Request) *api.Problem {
 	if s.cfg.Settings == nil {
-		return &api.Problem{Code: "not_implemented", Group: rq.group, Detail: "this node does not serve settings"}
+		return &api.Problem{Code: "not_implemented", Group: rq.Group, Detail: "this node does not serve settings"}
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	if methodOf(&rq.ctx.Request.Header) == get {
-		all, err := s.cfg.Settings.GroupSettings(ctx, rq.group)
+	if methodOf(&rq.HTTP.Request.Header) == GET {
+		all, err := s.cfg.Settings.GroupSettings(ctx, rq.Group)
 		if err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, all)
 	}
 	if p := s.readBody(rq, maxAdminBytes); p != nil {
 		return p
 	}
-	all, err := s.cfg.Settings.PutGroupSettings(ctx, rq.group, rq.body.b)
+	all, err := s.cfg.Settings.PutGroupSettings(ctx, rq.Group, rq.body.b)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, all)
 }

@@ -27,7 +27,7 @@ type SQLView interface {
 // sqlRequest is the state of a request for a statement or a complete table, wherever it runs.
 type sqlRequest struct {
 	srv      *Server
-	rq       *request
+	rq       *Request
 	format   sqlFormat
 	escape   bool                       // of formulas in CSV
 	deadline time.Time                  // zero if a stream has none
@@ -40,20 +40,20 @@ type sqlRequest struct {
 }
 
 // serveSQL answers a statement, or streams a table. f is nil if the group has no local replica.
-func (s *Server) serveSQL(rq *request, f *localGroup) *api.Problem {
-	q := &sqlRequest{srv: s, rq: rq, format: acceptedFormat(rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept))}
+func (s *Server) serveSQL(rq *Request, f *localGroup) *api.Problem {
+	q := &sqlRequest{srv: s, rq: rq, format: acceptedFormat(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept))}
 	if p := q.checkFormat(); p != nil {
 		return p
 	}
-	q.escape = !rq.boolParam("raw", false)
+	q.escape = !rq.Flag("raw", false)
 	if rq.route == routeRows && q.format == sqlLines {
 		q.format = tableLines
 	}
 	switch {
 	case q.format == sqlJSON:
-		q.deadline = rq.deadline
-	case rq.requested > 0 && !rq.forwarded: // the first node enforces it
-		q.deadline = rq.start.Add(rq.requested)
+		q.deadline = rq.Deadline
+	case rq.requested > 0 && !rq.Forwarded: // the first node enforces it
+		q.deadline = rq.Start.Add(rq.requested)
 	}
 	rq.sql = q
 	defer func() {
@@ -74,10 +74,10 @@ func (s *Server) serveSQL(rq *request, f *localGroup) *api.Problem {
 }
 
 // streamsSQL reports whether the answer may be too long to forward as one message.
-func (rq *request) streamsSQL() bool { return rq.sql != nil && rq.sql.format != sqlJSON }
+func (rq *Request) streamsSQL() bool { return rq.sql != nil && rq.sql.format != sqlJSON }
 
 // answer runs the statement on a snapshot. If it starts a stream, the stream closes the snapshot.
-func (q *sqlRequest) answer(rq *request, f *localGroup, v View) (*api.Problem, bool) {
+func (q *sqlRequest) answer(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	s := q.srv
 	q.replica.Store(f)
 	st := &statement{sqlRequest: q, group: f, view: v}
@@ -101,10 +101,10 @@ func (q *sqlRequest) answer(rq *request, f *localGroup, v View) (*api.Problem, b
 	head := s.getBuffer()
 	defer s.putBuffer(head)
 	head.b = q.format.appendHead(head.b, v.Revision(), st.rows.Columns(), q.escape)
-	rq.ctx.SetContentType(sqlContentTypes[q.format])
+	rq.HTTP.SetContentType(sqlContentTypes[q.format])
 	if done {
-		rq.ctx.SetBody(head.b)
-		rq.ctx.Response.AppendBody(st.out.b)
+		rq.HTTP.SetBody(head.b)
+		rq.HTTP.Response.AppendBody(st.out.b)
 		return nil, false
 	}
 	st.out.b = slices.Insert(st.out.b, 0, head.b...)
@@ -118,15 +118,15 @@ func (q *sqlRequest) watch() context.Context {
 	if q.ctx != nil {
 		return q.ctx
 	}
-	parent, relayed := q.rq.ctx.UserValue(relayKey{}).(context.Context)
+	parent, relayed := q.rq.HTTP.UserValue(relayKey{}).(context.Context)
 	if !relayed {
 		parent = context.Background()
 	}
 	ctx, cancel := context.WithCancelCause(parent)
 	stopReading := func() bool { return false }
-	if !q.rq.forwarded {
-		q.rq.ctx.SetConnectionClose()
-		stopReading = onHangUp(q.rq.ctx.Conn(), func() { cancel(clientGone()) })
+	if !q.rq.Forwarded {
+		q.rq.HTTP.SetConnectionClose()
+		stopReading = onHangUp(q.rq.HTTP.Conn(), func() { cancel(clientGone()) })
 	}
 	grant := q.srv.grantOf(q.rq)
 	var watching sync.WaitGroup

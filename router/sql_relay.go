@@ -58,7 +58,7 @@ type relayedProblem struct {
 type relayKey struct{}
 
 // lacksSQL reports whether an answer comes from a version that doesn't know the route.
-func (rq *request) lacksSQL(answer *fasthttp.Response) bool {
+func (rq *Request) lacksSQL(answer *fasthttp.Response) bool {
 	return rq.route == routeSQL && bytes.HasPrefix(answer.Body(), []byte(`{"type":"/problems/not_found"`))
 }
 
@@ -83,17 +83,17 @@ func (q *sqlRequest) relayToReader(set *spread.Set, level consistency) (done boo
 
 // relayToAny relays the result from any replica, or else the last refusal.
 func (q *sqlRequest) relayToAny(otherwise *api.Problem) *api.Problem {
-	if q.rq.forwarded || q.srv.cfg.Relays == nil {
+	if q.rq.Forwarded || q.srv.cfg.Relays == nil {
 		return otherwise
 	}
 	var busy *busyReplica
 	var unpinned *unpinnedReplica
-	for _, c := range q.srv.cfg.Relays.RelayTargets(q.rq.group) {
+	for _, c := range q.srv.cfg.Relays.RelayTargets(q.rq.Group) {
 		switch err := q.relayFrom(c); {
 		case err == nil:
 			return nil
 		case q.ctx.Err() != nil:
-			return problemOf(context.Cause(q.ctx))
+			return ProblemOf(context.Cause(q.ctx))
 		case errors.As(err, &unpinned):
 		case !errors.As(err, &busy) && errors.Is(err, errors.ErrUnsupported):
 			otherwise = sqlUnsupported()
@@ -184,7 +184,7 @@ func (r *remoteStatement) receive() {
 func (r *remoteStatement) next() ([]byte, *api.Problem) {
 	select {
 	case <-r.ctx.Done():
-		return nil, problemOf(context.Cause(r.ctx))
+		return nil, ProblemOf(context.Cause(r.ctx))
 	case frame, ok := <-r.frames:
 		if !ok {
 			return nil, &api.Problem{Code: "unavailable", Detail: "the node that read the rows stopped answering: send the request again"}
@@ -205,7 +205,7 @@ func (r *remoteStatement) copyTo(send func([]byte) error) *api.Problem {
 			return &api.Problem{Code: failed.Code, Detail: failed.Detail, Revision: failed.Revision, Aborted: failed.Aborted}
 		}
 		if err := send(frame[1:]); err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 		_ = r.conn.Send([]byte{frameTaken}) // receive notices a broken connection
 	}

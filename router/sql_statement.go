@@ -49,7 +49,7 @@ func (st *statement) start() error {
 	if err := st.admit(); err != nil {
 		return err
 	}
-	st.out, st.checked = st.srv.getBuffer(), st.rq.start
+	st.out, st.checked = st.srv.getBuffer(), st.rq.Start
 	open := st.openQuery
 	if st.rq.route == routeRows {
 		open = st.openTable
@@ -69,7 +69,7 @@ func (st *statement) openQuery() (resultRows, error) {
 	if err != nil {
 		return nil, err
 	}
-	request.Explain = st.rq.boolParam("explain", false)
+	request.Explain = st.rq.Flag("explain", false)
 	o := sql.Options{Group: st.group.name, Poll: st.poll, Access: st.access}
 	if st.format == sqlJSON {
 		o.MaxRows = uint64(st.srv.cfg.SQLMaxRows)
@@ -84,7 +84,7 @@ func (st *statement) access(t *schema.Table) (engine.RowFilter, error) {
 
 // checkRights fails if the statement may show rows that its caller can no longer read.
 func (st *statement) checkRights() error {
-	now, err := st.group.View(st.rq.caller.Who())
+	now, err := st.group.View(st.rq.Caller.Who())
 	if err != nil {
 		return replicaClosed(err)
 	}
@@ -137,7 +137,7 @@ func (st *statement) problem(err error) (p *api.Problem, schemaBound bool) {
 	r, ok := errors.AsType[*program.Refusal](err)
 	switch {
 	case !ok:
-		return readFailed(err), false
+		return ReadFailed(err), false
 	case r.Status == fasthttp.StatusConflict:
 		return abortOf(&program.Abort{Code: r.Code, Message: r.Detail}, st.group.name, st.view.Revision()), false
 	}
@@ -161,7 +161,7 @@ func (st *statement) copyTo(send func([]byte) error) *api.Problem {
 	}
 	st.leaveHeavy()
 	if err := send(st.out.b); err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ type sqlStream struct {
 
 // stream makes source the response's body.
 func (q *sqlRequest) stream(source rowSource) {
-	q.rq.ctx.Response.Header.Set("X-Accel-Buffering", "no") // a proxy would store an endless result
+	q.rq.HTTP.Response.Header.Set("X-Accel-Buffering", "no") // a proxy would store an endless result
 	q.srv.streamAnswer(q.rq, &sqlStream{sqlRequest: q, source: source}, false)
 }
 
@@ -52,7 +52,7 @@ func (b *sqlStream) Close() error {
 // WriteTo writes the result to the client. After an error the server omits the final chunk.
 func (b *sqlStream) WriteTo(w io.Writer) (written int64, err error) {
 	defer b.Close()
-	conn := b.rq.ctx.Conn()
+	conn := b.rq.HTTP.Conn()
 	hurry := func() { _ = conn.SetWriteDeadline(time.Now().Add(sqlLastWrite)) }
 	defer context.AfterFunc(b.ctx, hurry)()
 	broken := false
@@ -84,10 +84,10 @@ func (b *sqlStream) run(send func([]byte) error) *api.Problem {
 	}()
 	status := fasthttp.StatusOK
 	if p != nil {
-		p.Group, status = b.rq.group, p.Rule().Status
+		p.Group, status = b.rq.Group, p.Rule().Status
 		b.srv.metrics.refusals.WithLabelValues(p.Label()).Inc()
 	}
-	b.srv.metrics.observe(b.rq.route, status, time.Since(b.rq.start))
+	b.srv.metrics.observe(b.rq.route, status, time.Since(b.rq.Start))
 	b.rq.traced.end(status)
 	return p
 }

@@ -21,32 +21,32 @@ import (
 const tablePollRows = 128
 
 // wantsTable reports whether a request asks for a complete table. That runs like a streamed statement.
-func (rq *request) wantsTable() bool {
+func (rq *Request) wantsTable() bool {
 	if rq.route != routeRows {
 		return false
 	}
-	accept := rq.ctx.Request.Header.Peek(fasthttp.HeaderAccept)
+	accept := rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept)
 	if rq.selectsPage() && (bytes.Contains(accept, typeJSON) || bytes.Contains(accept, []byte("*/*"))) {
 		accept = nil
 	}
-	return acceptedFormat(accept) != sqlJSON || rq.ctx.QueryArgs().Has("raw")
+	return acceptedFormat(accept) != sqlJSON || rq.HTTP.QueryArgs().Has("raw")
 }
 
-func (rq *request) streamsTable() bool { return rq.route == routeRows && rq.streamsSQL() }
+func (rq *Request) streamsTable() bool { return rq.route == routeRows && rq.streamsSQL() }
 
-func (rq *request) selectsPage() bool {
-	args := rq.ctx.QueryArgs()
+func (rq *Request) selectsPage() bool {
+	args := rq.HTTP.QueryArgs()
 	return args.Has("key") || args.Has("limit") || args.Has("after")
 }
 
 // checkFormat refuses what the accepted format can't do.
 func (q *sqlRequest) checkFormat() *api.Problem {
 	switch rq := q.rq; {
-	case q.format != sqlCSV && rq.ctx.QueryArgs().Has("raw"):
+	case q.format != sqlCSV && rq.HTTP.QueryArgs().Has("raw"):
 		return &api.Problem{Code: "malformed", Detail: "raw: it is for CSV, with Accept: text/csv"}
 	case rq.selectsPage():
 		return &api.Problem{Code: "malformed", Detail: "key, limit and after need Accept: application/json; CSV and NDJSON have all rows, or those with a prefix"}
-	case q.format != sqlJSON && rq.forwarded && rq.ctx.UserValue(relayKey{}) == nil:
+	case q.format != sqlJSON && rq.Forwarded && rq.HTTP.UserValue(relayKey{}) == nil:
 		return &api.Problem{Code: "not_implemented", Detail: "the node that you asked runs an earlier version that can't stream rows: upgrade it, or ask another node"}
 	}
 	return nil
@@ -67,11 +67,11 @@ type tableRows struct {
 }
 
 func (st *statement) openTable() (resultRows, error) {
-	view, args := st.view.Unguarded(), st.rq.ctx.QueryArgs()
-	if view.Compiled() == nil || view.Compiled().Table(st.rq.arg) == nil {
-		return nil, &program.Refusal{Status: fasthttp.StatusNotFound, Code: program.CodeUnknownTable, Detail: fmt.Sprintf("the schema has no table %q", st.rq.arg)}
+	view, args := st.view.Unguarded(), st.rq.HTTP.QueryArgs()
+	if view.Compiled() == nil || view.Compiled().Table(st.rq.Arg) == nil {
+		return nil, &program.Refusal{Status: fasthttp.StatusNotFound, Code: program.CodeUnknownTable, Detail: fmt.Sprintf("the schema has no table %q", st.rq.Arg)}
 	}
-	t := view.Compiled().Table(st.rq.arg)
+	t := view.Compiled().Table(st.rq.Arg)
 	visible, err := st.access(t)
 	if err != nil {
 		return nil, err

@@ -87,7 +87,7 @@ func TestSQLStreamEndsIfItsReaderStalls(t *testing.T) {
 func TestSQLLongStatementsLeaveRoomForShortOnes(t *testing.T) {
 	s := &Server{ctx: t.Context(), sqlSlots: newSQLSlots(1)}
 	start := func() (*statement, error) {
-		st := &statement{sqlRequest: &sqlRequest{srv: s, rq: &request{}, ctx: t.Context()}}
+		st := &statement{sqlRequest: &sqlRequest{srv: s, rq: &Request{}, ctx: t.Context()}}
 		t.Cleanup(st.leaveSlots)
 		return st, st.admit()
 	}
@@ -100,7 +100,7 @@ func TestSQLLongStatementsLeaveRoomForShortOnes(t *testing.T) {
 			t.Fatalf("statement %d becomes long: %v", i, err)
 		}
 	}
-	if _, err := start(); err == nil || problemOf(err).Code != "overloaded" {
+	if _, err := start(); err == nil || ProblemOf(err).Code != "overloaded" {
 		t.Errorf("a statement beyond both limits: %v", err)
 	}
 }

@@ -63,7 +63,7 @@ func (st *statement) await(ctx context.Context, slots chan struct{}, what string
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-time.After(time.Until(st.rq.deadline)):
+	case <-time.After(time.Until(st.rq.Deadline)):
 		return noSlot(slots, what)
 	}
 }
@@ -139,12 +139,12 @@ func (st *statement) becomeHeavy() error {
 // enterHeavy waits for a slot of the heavyGate. A full queue doesn't end a stream that has begun.
 func (st *statement) enterHeavy() error {
 	for {
-		p := st.srv.heavy.enter(st.ctx, st.group.name+" "+st.rq.caller.Who().Name)
+		p := st.srv.heavy.enter(st.ctx, st.group.name+" "+st.rq.Caller.Who().Name)
 		switch {
 		case p == nil:
 			st.heavy, st.turn, st.slice, st.applied = true, time.Now(), time.Now(), st.srv.cfg.Applied()
 			return nil
-		case st.ctx.Err() != nil && problemOf(context.Cause(st.ctx)).Code != p.Code:
+		case st.ctx.Err() != nil && ProblemOf(context.Cause(st.ctx)).Code != p.Code:
 			return context.Cause(st.ctx)
 		case st.ctx.Err() != nil || !st.heavy && !st.rq.stream:
 			return p
@@ -170,7 +170,7 @@ func (st *statement) yieldToTransactions(worked time.Duration) {
 }
 
 // longestPause returns the pause that leaves the request its share of the time.
-func (rq *request) longestPause(worked time.Duration) time.Duration {
+func (rq *Request) longestPause(worked time.Duration) time.Duration {
 	share := sqlDutyCycle
 	if rq.streamsTable() {
 		share = tableDutyCycle
@@ -207,8 +207,8 @@ func (st *statement) whileIdle(wait func() error) error {
 
 // spend charges the cost so far to the caller.
 func (st *statement) spend(cost uint64) {
-	if st.rq.caller != nil {
-		st.srv.Spent(st.rq.caller, cost-st.spent)
+	if st.rq.Caller != nil {
+		st.srv.Spent(st.rq.Caller, cost-st.spent)
 		st.spent = cost
 	}
 }

@@ -26,7 +26,7 @@ import (
 type stream struct {
 	srv     *Server
 	group   *localGroup // nil if lines are forwarded
-	rq      *request
+	rq      *Request
 	ordered bool
 	conn    net.Conn // nil for a forwarded request, whose body is in memory
 	spare   string   // the forwarding node's id prefix for lines without an id
@@ -57,8 +57,8 @@ type window struct {
 }
 
 // transactions serves a stream.
-func (s *Server) transactions(rq *request, f *localGroup) *api.Problem {
-	h := &rq.ctx.Request.Header
+func (s *Server) transactions(rq *Request, f *localGroup) *api.Problem {
+	h := &rq.HTTP.Request.Header
 	if h.Peek("Idempotency-Key") != nil {
 		return badKey("Idempotency-Key: it names one transaction; give each line of a stream its own \"id\"")
 	}
@@ -67,7 +67,7 @@ func (s *Server) transactions(rq *request, f *localGroup) *api.Problem {
 	}
 	st := &stream{
 		srv: s, group: f, rq: rq,
-		ordered: rq.boolParam("ordered", false),
+		ordered: rq.Flag("ordered", false),
 		queue:   make(chan *call, depth(rq)),
 		stop:    make(chan struct{}), pumped: make(chan struct{}),
 		timer: time.NewTimer(time.Hour), grant: s.grantOf(rq),
@@ -78,7 +78,7 @@ func (s *Server) transactions(rq *request, f *localGroup) *api.Problem {
 		s.stampLag(rq, f)
 		s.keyWindow(rq, f)
 	}
-	if rq.forwarded {
+	if rq.Forwarded {
 		st.spare = string(h.Peek(headerSpareIDs))
 	}
 	st.while, st.leave = st.grant.while(s.ctx)
@@ -86,13 +86,13 @@ func (s *Server) transactions(rq *request, f *localGroup) *api.Problem {
 		st.leave()
 		return p
 	}
-	rq.ctx.SetContentTypeBytes(typeLines)
-	if rq.forwarded {
+	rq.HTTP.SetContentTypeBytes(typeLines)
+	if rq.Forwarded {
 		st.collect()
 		return nil
 	}
 	// Send the headers early, so that a slow sender knows that the stream was accepted.
-	rq.ctx.Response.ImmediateHeaderFlush = h.ContentLength() < 0 || h.ContentLength() > prefetchedBytes
+	rq.HTTP.Response.ImmediateHeaderFlush = h.ContentLength() < 0 || h.ContentLength() > prefetchedBytes
 	s.streamAnswer(rq, st, false)
 	return nil
 }
@@ -101,8 +101,8 @@ func (s *Server) transactions(rq *request, f *localGroup) *api.Problem {
 func (st *stream) attach() *api.Problem {
 	body := st.rq.bodyStream()
 	if body != nil {
-		st.conn = st.rq.ctx.Conn()
-		if halfDuplex(&st.rq.ctx.Request.Header) {
+		st.conn = st.rq.HTTP.Conn()
+		if halfDuplex(&st.rq.HTTP.Request.Header) {
 			var p *api.Problem
 			if body, p = st.srv.readAhead(st.rq, body); p != nil {
 				return p
@@ -127,8 +127,8 @@ func (st *stream) attach() *api.Problem {
 }
 
 // depth returns the queue length needed for a request's body.
-func depth(rq *request) int {
-	n := rq.ctx.Request.Header.ContentLength()
+func depth(rq *Request) int {
+	n := rq.HTTP.Request.Header.ContentLength()
 	if n < 0 || rq.encoding != compress.Identity {
 		return maxStreamLines
 	}
@@ -171,7 +171,7 @@ func (st *stream) WriteTo(w io.Writer) (int64, error) {
 // collect serves a forwarded stream into the response's body.
 func (st *stream) collect() {
 	defer st.leave()
-	body := &bodyWriter{ctx: st.rq.ctx}
+	body := &bodyWriter{ctx: st.rq.HTTP}
 	go st.pump()
 	_ = st.answers(body)
 	st.end()
@@ -192,7 +192,7 @@ func (st *stream) end() {
 		st.decoder.Release()
 	}
 	if st.rq.stream {
-		st.srv.metrics.observe(routeTransactions, fasthttp.StatusOK, time.Since(st.rq.start))
+		st.srv.metrics.observe(routeTransactions, fasthttp.StatusOK, time.Since(st.rq.Start))
 		st.rq.traced.end(fasthttp.StatusOK)
 	}
 }
@@ -203,13 +203,13 @@ func (st *stream) pump() {
 	defer close(st.queue)
 	defer st.srv.recoverPanic("reading a stream of transactions")
 	for number := 1; ; number++ {
-		line, err := st.lines.next(st.rq.sizeLimit(maxDocumentBytes))
+		line, err := st.lines.next(st.rq.sizeLimit(MaxDocumentBytes))
 		var c *call
 		switch {
 		case err == io.EOF:
 			return
 		case errors.Is(err, errLongLine):
-			c = st.refusedLine(st.srv.tooLarge(st.rq, "a line", maxDocumentBytes))
+			c = st.refusedLine(st.srv.tooLarge(st.rq, "a line", MaxDocumentBytes))
 		case err != nil:
 			st.push(st.refusedLine(st.broken(err, number)))
 			return
@@ -236,8 +236,8 @@ func (st *stream) pump() {
 
 // begin submits a line. In an ordered stream it waits for the result.
 func (st *stream) begin(line []byte, number int) *call {
-	c := st.srv.getCall(st.group, nil, time.Now().Add(st.rq.timeout))
-	c.who = st.rq.caller.Who()
+	c := st.srv.getCall(st.group, nil, time.Now().Add(st.rq.Timeout))
+	c.who = st.rq.Caller.Who()
 	c.own = append(c.own[:0], line...)
 	c.raw, c.retryIfFull, c.cost = c.own, true, len(line)
 	if st.spare != "" {
@@ -295,7 +295,7 @@ func (st *stream) broken(err error, number int) *api.Problem {
 func (st *stream) checkGrant(number int) *api.Problem {
 	p := st.grant.check()
 	if p == nil {
-		if p = revocationCause(st.while); p == nil {
+		if p = RevocationCause(st.while); p == nil {
 			return nil
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 // listTables answers with the part of the schema that defines the tables which the caller may read.
 // Unlike the schema, it needs no right to anything else.
-func (s *Server) listTables(rq *request, _ *localGroup, v View) (*api.Problem, bool) {
+func (s *Server) listTables(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	compiled := v.Unguarded().Compiled()
 	if compiled == nil {
 		return &api.Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
@@ -23,11 +23,11 @@ func (s *Server) listTables(rq *request, _ *localGroup, v View) (*api.Problem, b
 		Tables map[string]jsontext.Value `json:"tables"`
 	}
 	if err := json.Unmarshal(compiled.Doc.Canonical(), &doc); err != nil {
-		return problemOf(err), false
+		return ProblemOf(err), false
 	}
-	name := string(rq.ctx.QueryArgs().Peek("name"))
+	name := string(rq.HTTP.QueryArgs().Peek("name"))
 	only := compiled.Table(name) // an old name also finds it
-	if only == nil && rq.ctx.QueryArgs().Has("name") {
+	if only == nil && rq.HTTP.QueryArgs().Has("name") {
 		return &api.Problem{Code: program.CodeUnknownTable, Detail: fmt.Sprintf("the schema has no table %.64q", name)}, true
 	}
 	for table := range doc.Tables {
@@ -42,15 +42,15 @@ func (s *Server) listTables(rq *request, _ *localGroup, v View) (*api.Problem, b
 		case forbidden:
 			return refusedRead(refusal)
 		case err != nil:
-			return readFailed(err), false
+			return ReadFailed(err), false
 		}
 	}
 	body, err := json.Marshal(doc, json.Deterministic(true))
 	if err != nil {
-		return problemOf(err), false
+		return ProblemOf(err), false
 	}
-	rq.ctx.Response.Header.Set(fasthttp.HeaderETag, etag(compiled.Version))
-	rq.ctx.SetContentTypeBytes(typeJSON)
-	rq.ctx.SetBody(body)
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, ETag(compiled.Version))
+	rq.HTTP.SetContentTypeBytes(typeJSON)
+	rq.HTTP.SetBody(body)
 	return nil, false
 }

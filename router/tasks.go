@@ -49,7 +49,7 @@ func locateTask(path string) target {
 		}
 		segments[i] = text
 	}
-	t := target{arg: segments[0]}
+	t := target{Arg: segments[0]}
 	switch {
 	case len(segments) == 1:
 		t.route = routeTask
@@ -63,7 +63,7 @@ func locateTask(path string) target {
 	return t
 }
 
-func (s *Server) serveTasks(rq *request) *api.Problem {
+func (s *Server) serveTasks(rq *Request) *api.Problem {
 	if s.cfg.Tasks == nil {
 		return &api.Problem{Code: "not_implemented", Detail: "this node does not serve tasks"}
 	}
@@ -71,16 +71,16 @@ func (s *Server) serveTasks(rq *request) *api.Problem {
 		return p
 	}
 	// End a long poll early enough to return the current state before the deadline.
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline.Add(-min(time.Until(rq.deadline)/10, answerGrace)))
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline.Add(-min(time.Until(rq.Deadline)/10, answerGrace)))
 	defer cancel()
 	go s.cancelOnStop(ctx, cancel)
-	method := methodOf(&rq.ctx.Request.Header)
+	method := methodOf(&rq.HTTP.Request.Header)
 	switch {
 	case rq.route == routeTasks:
 		return s.listTasks(ctx, rq)
-	case rq.route == routeTask && method == put:
+	case rq.route == routeTask && method == PUT:
 		return s.putTask(ctx, rq)
-	case rq.route == routeTask && method == del:
+	case rq.route == routeTask && method == DELETE:
 		return s.deleteTask(ctx, rq)
 	}
 	if p := s.findTask(ctx, rq); p != nil {
@@ -92,9 +92,9 @@ func (s *Server) serveTasks(rq *request) *api.Problem {
 	case routeTaskRun:
 		return s.runTask(ctx, rq)
 	case routeTaskLogs:
-		logs, err := s.cfg.Tasks.TaskLogs(ctx, rq.group, rq.arg)
+		logs, err := s.cfg.Tasks.TaskLogs(ctx, rq.Group, rq.Arg)
 		if err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, logs)
 	}
@@ -102,31 +102,31 @@ func (s *Server) serveTasks(rq *request) *api.Problem {
 }
 
 // findTask finds the group of the task that a request names.
-func (s *Server) findTask(ctx context.Context, rq *request) *api.Problem {
-	group := string(rq.ctx.QueryArgs().Peek("group"))
-	if push.IsTask(rq.arg) && group == "" {
-		return &api.Problem{Code: "ambiguous", Detail: "any group may have a task " + strconv.Quote(rq.arg) + ": say which with ?group="}
+func (s *Server) findTask(ctx context.Context, rq *Request) *api.Problem {
+	group := string(rq.HTTP.QueryArgs().Peek("group"))
+	if push.IsTask(rq.Arg) && group == "" {
+		return &api.Problem{Code: "ambiguous", Detail: "any group may have a task " + strconv.Quote(rq.Arg) + ": say which with ?group="}
 	}
-	if tasks.BuiltIn(rq.arg) || push.IsTask(rq.arg) {
+	if tasks.BuiltIn(rq.Arg) || push.IsTask(rq.Arg) {
 		if group == "" {
-			return &api.Problem{Code: "ambiguous", Detail: "every group has a task " + rq.arg + ": say which with ?group="}
+			return &api.Problem{Code: "ambiguous", Detail: "every group has a task " + rq.Arg + ": say which with ?group="}
 		}
-		rq.group = group
+		rq.Group = group
 		return s.exists(rq)
 	}
 	err := s.catchUp(ctx)
-	name := rq.arg
+	name := rq.Arg
 	if rq.route == routeTaskLogs {
 		name = tasks.SlotOf(name) // each holder has its own output
 	}
 	owner, known := s.cfg.Tasks.TaskGroup(name)
 	if !known && err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	if !known || group != "" && group != owner {
-		return noTask(rq.arg, group)
+		return noTask(rq.Arg, group)
 	}
-	rq.group = owner
+	rq.Group = owner
 	return nil
 }
 
@@ -145,16 +145,16 @@ func noTask(name, group string) *api.Problem {
 	return p
 }
 
-func (s *Server) listTasks(ctx context.Context, rq *request) *api.Problem {
-	if rq.group = string(rq.ctx.QueryArgs().Peek("group")); rq.group != "" {
+func (s *Server) listTasks(ctx context.Context, rq *Request) *api.Problem {
+	if rq.Group = string(rq.HTTP.QueryArgs().Peek("group")); rq.Group != "" {
 		if p := s.exists(rq); p != nil {
 			return p
 		}
 	}
 	_ = s.catchUp(ctx) // on failure, use the local view
-	list, err := s.cfg.Tasks.AllTasks(ctx, rq.group)
+	list, err := s.cfg.Tasks.AllTasks(ctx, rq.Group)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	if list == nil {
 		list = []api.TaskStatus{}
@@ -162,9 +162,9 @@ func (s *Server) listTasks(ctx context.Context, rq *request) *api.Problem {
 	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"tasks": list})
 }
 
-func (s *Server) getTask(ctx context.Context, rq *request) *api.Problem {
+func (s *Server) getTask(ctx context.Context, rq *Request) *api.Problem {
 	var after *uint64
-	if text := rq.ctx.QueryArgs().Peek("after_epoch"); text != nil {
+	if text := rq.HTTP.QueryArgs().Peek("after_epoch"); text != nil {
 		n, err := strconv.ParseUint(string(text), 10, 63)
 		if err != nil {
 			return &api.Problem{Code: "malformed", Detail: "after_epoch: write an epoch, a whole number; 0 waits for the first assignment"}
@@ -173,19 +173,19 @@ func (s *Server) getTask(ctx context.Context, rq *request) *api.Problem {
 	}
 	ctx, cancel := s.grantOf(rq).while(ctx)
 	defer cancel()
-	status, err := s.cfg.Tasks.Task(ctx, rq.group, rq.arg, after)
-	if p := revocationCause(ctx); p != nil {
+	status, err := s.cfg.Tasks.Task(ctx, rq.Group, rq.Arg, after)
+	if p := RevocationCause(ctx); p != nil {
 		return p
 	}
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return s.answerTask(rq, fasthttp.StatusOK, status)
 }
 
-func (s *Server) answerTask(rq *request, code int, status api.TaskStatus) *api.Problem {
+func (s *Server) answerTask(rq *Request, code int, status api.TaskStatus) *api.Problem {
 	if status.Version != 0 {
-		rq.ctx.Response.Header.Set(fasthttp.HeaderETag, etag(status.Version))
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, ETag(status.Version))
 	}
 	if status.History == nil {
 		status.History = []api.TaskAssignment{}
@@ -193,26 +193,26 @@ func (s *Server) answerTask(rq *request, code int, status api.TaskStatus) *api.P
 	return s.answerDocument(rq, code, status)
 }
 
-func (s *Server) putTask(ctx context.Context, rq *request) *api.Problem {
-	if err := tasks.ValidName(rq.arg); err != nil {
+func (s *Server) putTask(ctx context.Context, rq *Request) *api.Problem {
+	if err := tasks.ValidName(rq.Arg); err != nil {
 		return &api.Problem{Code: "invalid", Detail: err.Error()}
 	}
 	raw, p := jsonOf(rq.body.b)
 	if p != nil {
 		return p
 	}
-	put := api.TaskPut{Name: rq.arg, Only: rq.precondition}
+	put := api.TaskPut{Name: rq.Arg, Only: rq.Precondition}
 	var err error
 	if put.Definition, err = tasks.Parse(raw); err != nil {
 		return invalidTask(err)
 	}
-	rq.group = put.Definition.Group
+	rq.Group = put.Definition.Group
 	if p := s.exists(rq); p != nil {
 		return p
 	}
 	status, created, err := s.cfg.Tasks.PutTask(ctx, put)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	if created {
 		return s.answerTask(rq, fasthttp.StatusCreated, status)
@@ -244,66 +244,66 @@ func invalidTask(err error) *api.Problem {
 	return p
 }
 
-func (s *Server) deleteTask(ctx context.Context, rq *request) *api.Problem {
-	if push.IsTask(rq.arg) {
+func (s *Server) deleteTask(ctx context.Context, rq *Request) *api.Problem {
+	if push.IsTask(rq.Arg) {
 		return &api.Problem{Code: "invalid", Detail: "a push task ends with its consumer: pause or delete that (lockstep consumer)"}
 	}
-	if tasks.BuiltIn(rq.arg) {
-		detail := rq.arg + " is a task that every group has, and can't be deleted: "
-		if rq.arg == "verify" || rq.arg == "backup" {
+	if tasks.BuiltIn(rq.Arg) {
+		detail := rq.Arg + " is a task that every group has, and can't be deleted: "
+		if rq.Arg == "verify" || rq.Arg == "backup" {
 			detail += "it only runs on request (lockstep task run) or on a policy's schedule; to stop scheduled runs, store that policy without its schedule, or delete it (lockstep policy list)"
 		} else {
 			detail += "policies decide which node holds it"
 		}
 		return &api.Problem{Code: "invalid", Detail: detail}
 	}
-	if err := s.cfg.Tasks.DeleteTask(ctx, rq.arg, rq.precondition); err != nil {
-		return problemOf(err)
+	if err := s.cfg.Tasks.DeleteTask(ctx, rq.Arg, rq.Precondition); err != nil {
+		return ProblemOf(err)
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"task": rq.arg, "deleted": true})
+	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"task": rq.Arg, "deleted": true})
 }
 
 // runTask runs verify or backup. If the deadline passes, the run continues and the response is 202.
-func (s *Server) runTask(ctx context.Context, rq *request) *api.Problem {
-	if rq.arg != "verify" && rq.arg != "backup" {
-		return &api.Problem{Code: "invalid", Group: rq.group, Detail: "only verify and backup can be run on request"}
+func (s *Server) runTask(ctx context.Context, rq *Request) *api.Problem {
+	if rq.Arg != "verify" && rq.Arg != "backup" {
+		return &api.Problem{Code: "invalid", Group: rq.Group, Detail: "only verify and backup can be run on request"}
 	}
 	// The catalog records every run. A backup needs only one of the group's copies.
 	if err := s.syncCatalog(rq); err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	if rq.arg == "verify" {
+	if rq.Arg == "verify" {
 		if p := s.awaitPrimary(rq); p != nil {
 			return p
 		}
 	}
-	run, err := s.cfg.Tasks.RunTask(ctx, rq.group, rq.arg, rq.boolParam("wait", true))
+	run, err := s.cfg.Tasks.RunTask(ctx, rq.Group, rq.Arg, rq.Flag("wait", true))
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	if run.Status == jobs.Running {
-		rq.ctx.Response.Header.Set(fasthttp.HeaderLocation, "/v1/tasks/"+rq.arg+"?group="+url.QueryEscape(rq.group))
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/tasks/"+rq.Arg+"?group="+url.QueryEscape(rq.Group))
 		return s.answerDocument(rq, fasthttp.StatusAccepted, run)
 	}
 	return s.answerDocument(rq, fasthttp.StatusOK, run)
 }
 
-func (s *Server) releaseTask(ctx context.Context, rq *request) *api.Problem {
+func (s *Server) releaseTask(ctx context.Context, rq *Request) *api.Problem {
 	var ask struct {
 		Epoch uint64 `json:"epoch"`
 	}
-	if p := decodeStrict(rq.body.b, &ask); p != nil {
+	if p := DecodeJSON(rq.body.b, &ask); p != nil {
 		return p
 	}
 	if ask.Epoch == 0 {
-		return invalidAt("/epoch", "give the epoch under which the task is held, from GET /v1/tasks/"+rq.arg)
+		return invalidAt("/epoch", "give the epoch under which the task is held, from GET /v1/tasks/"+rq.Arg)
 	}
-	if rq.arg == "primary" {
-		return &api.Problem{Code: "invalid", Group: rq.group, Detail: "the holder of primary is the group's leader: hand over to another node (POST /v1/groups/" + rq.group + "/primary)"}
+	if rq.Arg == "primary" {
+		return &api.Problem{Code: "invalid", Group: rq.Group, Detail: "the holder of primary is the group's leader: hand over to another node (POST /v1/groups/" + rq.Group + "/primary)"}
 	}
-	status, err := s.cfg.Tasks.ReleaseTask(ctx, rq.group, rq.arg, ask.Epoch)
+	status, err := s.cfg.Tasks.ReleaseTask(ctx, rq.Group, rq.Arg, ask.Epoch)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
 	return s.answerTask(rq, fasthttp.StatusOK, status)
 }

@@ -14,7 +14,7 @@ func TestOnlyOperatorsSeeTheOutputOfFailedTasks(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := []api.Trouble{{Group: "bank", Output: "a\nb"}, {Group: "bank", Output: "a\nb"}}
-		hideOutput(&request{directory: callers.NewDirectory(true, nil, nil), caller: &callers.Token{Grants: []callers.Grant{grant}}}, got)
+		hideOutput(&Request{Directory: callers.NewDirectory(true, nil, nil), Caller: &callers.Token{Grants: []callers.Grant{grant}}}, got)
 		if got[0].Output != want || got[1].Output != want {
 			t.Errorf("%s sees %+v", role, got)
 		}

@@ -61,15 +61,15 @@ var timerRoutes = map[[3]string]route{
 
 // timerRequest is a request about the timers of a group that has a local replica.
 type timerRequest struct {
-	*request
+	*Request
 	srv   *Server
 	local *localGroup
 }
 
 // serveTimers serves all routes of timers.
-func (s *Server) serveTimers(rq *request, f *localGroup) *api.Problem {
+func (s *Server) serveTimers(rq *Request, f *localGroup) *api.Problem {
 	t := timerRequest{rq, s, f}
-	if methodOf(&rq.ctx.Request.Header) == get {
+	if methodOf(&rq.HTTP.Request.Header) == GET {
 		return s.read(rq, f, t.describe)
 	}
 	// The log takes these operations as the group's own, so only authorize has checked the caller.
@@ -102,7 +102,7 @@ func (t timerRequest) change() (program.Typed, *api.Problem) {
 	if t.route == routeTimersResume || t.route == routeScheduleResume {
 		body = &resume
 	}
-	if p := cmp.Or(t.decode(body), t.checkName()); p != nil {
+	if p := cmp.Or(t.Decode(body), t.checkName()); p != nil {
 		return program.Typed{}, p
 	}
 	switch t.route {
@@ -111,15 +111,15 @@ func (t timerRequest) change() (program.Typed, *api.Problem) {
 	case routeTimersResume:
 		return timer.Resume("", resume.SkipMissed), nil
 	case routeSchedulePause:
-		return timer.Pause(t.arg), nil
+		return timer.Pause(t.Arg), nil
 	case routeScheduleResume:
-		return timer.Resume(t.arg, resume.SkipMissed), nil
+		return timer.Resume(t.Arg, resume.SkipMissed), nil
 	case routeScheduleRetry:
-		return timer.Rerun(t.arg), nil
+		return timer.Rerun(t.Arg), nil
 	case routeLaterRetry:
-		return timer.Retry(t.arg), nil
+		return timer.Retry(t.Arg), nil
 	}
-	return timer.Forget(t.arg), nil
+	return timer.Forget(t.Arg), nil
 }
 
 // checkName keeps names and ids that can't exist out of the log and out of messages.
@@ -128,7 +128,7 @@ func (t timerRequest) checkName() *api.Problem {
 	if t.route >= routeLater {
 		what, most = "the id of a delayed call", program.MaxCallIDBytes
 	}
-	if len(t.arg) > most || !utf8.ValidString(t.arg) {
+	if len(t.Arg) > most || !utf8.ValidString(t.Arg) {
 		return &api.Problem{Code: "malformed", Detail: fmt.Sprintf("%s is UTF-8 text of at most %d bytes", what, most)}
 	}
 	return nil
@@ -136,35 +136,35 @@ func (t timerRequest) checkName() *api.Problem {
 
 // execute runs an operation once.
 func (t timerRequest) execute(typed program.Typed) (revision uint64, p *api.Problem) {
-	key, _, p := checkedKey(t.request)
+	key, _, p := checkedKey(t.Request)
 	if p != nil {
 		return 0, p
 	}
 	// The path can't identify the request: its normal form is the same for the ids a/b and a//b.
-	op := &operation{key: key, fingerprint: typed.Fingerprint(), build: func(c Catalog) (program.Typed, *api.Problem) {
+	op := &Operation{Key: key, Fingerprint: typed.Fingerprint(), Build: func(c Catalog) (program.Typed, *api.Problem) {
 		timers, ok := c.(TimerCatalog)
 		if !ok {
 			return typed, &api.Problem{Code: program.CodeInvalid, Detail: "the group has no schema yet: apply one first"}
 		}
 		if err := timers.CheckTimers(); err != nil {
-			return typed, problemOf(err)
+			return typed, ProblemOf(err)
 		}
 		return typed, nil
 	}}
-	op.anyTime = true // timers keep running in a closed window, so operators must be able to stop them
-	return t.srv.operate(t.request, t.local, op, nil)
+	op.AnyTime = true // timers keep running in a closed window, so operators must be able to stop them
+	return t.srv.operate(t.Request, t.local, op, nil)
 }
 
 // describeAfter answers with the state after an operation.
 func (t timerRequest) describeAfter(revision uint64) *api.Problem {
-	if p := t.srv.reachRevision(t.local, revision, t.deadline); p != nil {
+	if p := t.srv.reachRevision(t.local, revision, t.Deadline); p != nil {
 		return p
 	}
-	v, err := t.local.View(t.caller.Who())
+	v, err := t.local.View(t.Caller.Who())
 	if err != nil {
 		return replicaClosed(err)
 	}
 	defer v.Close()
-	p, _ := t.describe(t.request, t.local, v)
+	p, _ := t.describe(t.Request, t.local, v)
 	return p
 }

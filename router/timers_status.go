@@ -95,14 +95,14 @@ type delayedPage struct {
 }
 
 // describe answers with what the route names. It is a readFunc.
-func (t timerRequest) describe(_ *request, _ *localGroup, view View) (*api.Problem, bool) {
+func (t timerRequest) describe(_ *Request, _ *localGroup, view View) (*api.Problem, bool) {
 	v, ok := view.(TimerView)
 	if !ok {
 		return &api.Problem{Code: "not_implemented", Detail: "this node has no timers"}, false
 	}
 	// Ids, params and the messages of failures may quote any row.
 	if t.checkOperator() != nil && !v.ReadsAll() {
-		return &api.Problem{Code: "forbidden", Detail: t.caller.Name + " may not see the timers: it needs a role that may read all tables, or the role operator"}, false
+		return &api.Problem{Code: "forbidden", Detail: t.Caller.Name + " may not see the timers: it needs a role that may read all tables, or the role operator"}, false
 	}
 	if p := t.checkName(); p != nil {
 		return p, false
@@ -110,12 +110,12 @@ func (t timerRequest) describe(_ *request, _ *localGroup, view View) (*api.Probl
 	r := v.Timers()
 	doc, p := t.description(v, r)
 	if err := r.Err(); err != nil {
-		return readFailed(err), false
+		return ReadFailed(err), false
 	}
 	if p != nil {
 		return p, false
 	}
-	return t.srv.answerDocument(t.request, fasthttp.StatusOK, doc), false
+	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, doc), false
 }
 
 func (t timerRequest) description(v TimerView, r *timer.Reader) (any, *api.Problem) {
@@ -123,18 +123,18 @@ func (t timerRequest) description(v TimerView, r *timer.Reader) (any, *api.Probl
 	case routeTimers, routeTimersPause, routeTimersResume:
 		return describeTimers(v, r)
 	case routeLater:
-		args := t.ctx.QueryArgs()
-		return pageOfCalls(r, string(args.Peek("after")), pageLimit(args), t.boolParam("failed", false)), nil
+		args := t.HTTP.QueryArgs()
+		return pageOfCalls(r, string(args.Peek("after")), pageLimit(args), t.Flag("failed", false)), nil
 	case routeLaterCall:
-		if d := r.Call(t.arg); d != nil {
+		if d := r.Call(t.Arg); d != nil {
 			return describeCall(d), nil
 		}
-		return nil, &api.Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", t.arg)}
+		return nil, &api.Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", t.Arg)}
 	}
-	if s := r.Schedule(t.arg); s != nil {
+	if s := r.Schedule(t.Arg); s != nil {
 		return describeSchedule(s, r.Summary().Paused), nil
 	}
-	return nil, &api.Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", t.arg)}
+	return nil, &api.Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", t.Arg)}
 }
 
 func describeTimers(v TimerView, r *timer.Reader) (out timersStatus, _ *api.Problem) {
@@ -151,7 +151,7 @@ func describeTimers(v TimerView, r *timer.Reader) (out timersStatus, _ *api.Prob
 	}
 	expiries, err := v.Expiries()
 	if err != nil {
-		return out, readFailed(err)
+		return out, ReadFailed(err)
 	}
 	first := map[string]int64{}
 	for _, e := range expiries {

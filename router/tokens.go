@@ -21,16 +21,16 @@ type Tokens interface {
 }
 
 // tokens lists or creates join tokens, or sets whether they are required.
-func (s *Server) tokens(rq *request) *api.Problem {
+func (s *Server) tokens(rq *Request) *api.Problem {
 	if rq.route == routeToken {
 		return s.token(rq)
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	switch methodOf(&rq.ctx.Request.Header) {
-	case get:
+	switch methodOf(&rq.HTTP.Request.Header) {
+	case GET:
 		return s.answerDocument(rq, fasthttp.StatusOK, s.cfg.Cluster.Tokens())
-	case put:
+	case PUT:
 		var o struct {
 			Required *bool `json:"required"`
 		}
@@ -41,7 +41,7 @@ func (s *Server) tokens(rq *request) *api.Problem {
 			return invalidAt("/required", "say whether nodes need a token to join: true or false")
 		}
 		if err := s.cfg.Cluster.RequireToken(ctx, *o.Required); err != nil {
-			return problemOf(err)
+			return ProblemOf(err)
 		}
 		return s.answerDocument(rq, fasthttp.StatusOK, s.cfg.Cluster.Tokens())
 	}
@@ -60,18 +60,18 @@ func (s *Server) tokens(rq *request) *api.Problem {
 	}
 	t, err := s.cfg.Cluster.CreateToken(ctx, ttl)
 	if err != nil {
-		return problemOf(err)
+		return ProblemOf(err)
 	}
-	rq.ctx.Response.Header.Set(fasthttp.HeaderLocation, "/v1/tokens/"+url.PathEscape(t.ID))
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/tokens/"+url.PathEscape(t.ID))
 	return s.answerDocument(rq, fasthttp.StatusCreated, t)
 }
 
 // token revokes a join token.
-func (s *Server) token(rq *request) *api.Problem {
-	ctx, cancel := context.WithDeadline(s.ctx, rq.deadline)
+func (s *Server) token(rq *Request) *api.Problem {
+	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
 	defer cancel()
-	if err := s.cfg.Cluster.DeleteToken(ctx, rq.arg); err != nil {
-		return problemOf(err)
+	if err := s.cfg.Cluster.DeleteToken(ctx, rq.Arg); err != nil {
+		return ProblemOf(err)
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"id": rq.arg, "status": "removed"})
+	return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"id": rq.Arg, "status": "removed"})
 }

@@ -71,21 +71,21 @@ func routeWithinTopics(segments []string) route {
 }
 
 // ref returns the consumer in the path.
-func (t *target) ref() topic.Ref { return topic.Ref{Topic: t.arg, Consumer: t.consumer} }
+func (t *target) ref() topic.Ref { return topic.Ref{Topic: t.Arg, Consumer: t.SubArg} }
 
 // topicRequest is a request below a group's topics.
 type topicRequest struct {
-	*request
+	*Request
 	srv   *Server
 	local *localGroup // nil without a local replica
 }
 
 // serveTopics serves all routes of topics and consumers. f is nil without a local replica.
-func (s *Server) serveTopics(rq *request, f *localGroup) *api.Problem {
+func (s *Server) serveTopics(rq *Request, f *localGroup) *api.Problem {
 	t := topicRequest{rq, s, f}
-	method, limit := methodOf(&rq.ctx.Request.Header), maxDocumentBytes
+	method, limit := methodOf(&rq.HTTP.Request.Header), MaxDocumentBytes
 	if rq.route == routeTopic {
-		if method == get {
+		if method == GET {
 			return t.readMessages()
 		}
 		limit = maxAppendBytes
@@ -94,7 +94,7 @@ func (s *Server) serveTopics(rq *request, f *localGroup) *api.Problem {
 		return p
 	}
 	if rq.route.managesConsumer() {
-		rq.about = rq.arg + "/" + rq.consumer
+		rq.About = rq.Arg + "/" + rq.SubArg
 	}
 	if f != nil {
 		s.stampLag(rq, f)
@@ -106,7 +106,7 @@ func (s *Server) serveTopics(rq *request, f *localGroup) *api.Problem {
 		return s.serveElsewhere(rq)
 	case rq.route == routeDead:
 		return s.read(rq, f, t.listDead)
-	case method == get:
+	case method == GET:
 		return s.read(rq, f, t.describe)
 	case rq.route == routeTopic:
 		return t.appendMessages()
@@ -120,17 +120,17 @@ func (s *Server) serveTopics(rq *request, f *localGroup) *api.Problem {
 func (t topicRequest) declared(c Catalog) (*schema.Topic, *api.Problem) {
 	topics, ok := c.(TopicCatalog)
 	if !ok {
-		return nil, api.UnknownTopic(t.arg)
+		return nil, api.UnknownTopic(t.Arg)
 	}
-	found, err := topics.Topic(t.arg)
+	found, err := topics.Topic(t.Arg)
 	if err != nil {
-		return nil, problemOf(err)
+		return nil, ProblemOf(err)
 	}
 	return found, nil
 }
 
 // ifDeclared builds a transaction that needs nothing from the schema but the topic.
-func (t topicRequest) ifDeclared(typed program.Typed) buildFunc {
+func (t topicRequest) ifDeclared(typed program.Typed) BuildFunc {
 	return func(c Catalog) (program.Typed, *api.Problem) {
 		_, p := t.declared(c)
 		return typed, p
@@ -138,26 +138,26 @@ func (t topicRequest) ifDeclared(typed program.Typed) buildFunc {
 }
 
 // execute runs the request as one operation.
-func (t topicRequest) execute(build buildFunc, result any) (revision uint64, p *api.Problem) {
-	op, p := newOperation(t.request, build)
+func (t topicRequest) execute(build BuildFunc, result any) (revision uint64, p *api.Problem) {
+	op, p := newOperation(t.Request, build)
 	if p != nil {
 		return 0, p
 	}
-	if v := t.viewer(); v.strangerIn(t.group) { // it has skipped guardPush, so a role that it gets just now must not count
+	if v := t.viewer(); v.strangerIn(t.Group) { // it has skipped guardPush, so a role that it gets just now must not count
 		op.stranger = new(v)
 	}
-	op.anyTime = t.route.outlastsWindow()
-	return t.srv.operate(t.request, t.local, op, result)
+	op.AnyTime = t.route.outlastsWindow()
+	return t.srv.operate(t.Request, t.local, op, result)
 }
 
 // catchUp waits until the local replica has everything that was acknowledged.
 func (t topicRequest) catchUp() *api.Problem {
-	return t.srv.linearize(t.local, t.deadline, t.srv.patience(t.deadline))
+	return t.srv.linearize(t.local, t.Deadline, t.srv.patience(t.Deadline))
 }
 
 // inspect calls read with a snapshot of the local replica.
 func (t topicRequest) inspect(read func(TopicView) error) *api.Problem {
-	v, err := t.local.View(t.caller.Who())
+	v, err := t.local.View(t.Caller.Who())
 	if err != nil {
 		return replicaClosed(err)
 	}
@@ -167,7 +167,7 @@ func (t topicRequest) inspect(read func(TopicView) error) *api.Problem {
 
 // inspectAfter is inspect for the answer to a committed operation. A failure doesn't undo that.
 func (t topicRequest) inspectAfter(revision uint64, read func(TopicView) error) *api.Problem {
-	p := t.srv.reachRevision(t.local, revision, t.deadline)
+	p := t.srv.reachRevision(t.local, revision, t.Deadline)
 	if p == nil {
 		p = t.inspect(read)
 	}
@@ -183,7 +183,7 @@ func inspectTopics(v View, read func(TopicView) error) *api.Problem {
 		return &api.Problem{Code: "not_implemented", Detail: "this node has no topics"}
 	}
 	if err := read(topics); err != nil {
-		return readFailed(TopicError(err))
+		return ReadFailed(TopicError(err))
 	}
 	return nil
 }

@@ -32,12 +32,12 @@ func consuming(name, consumer string) program.Use {
 }
 
 // manageConsumer creates, changes or deletes a consumer.
-func (t topicRequest) manageConsumer(method methods) *api.Problem {
+func (t topicRequest) manageConsumer(method Verb) *api.Problem {
 	if p := t.guardPush(); p != nil {
 		return p
 	}
 	switch {
-	case method == put:
+	case method == PUT:
 		return t.putConsumer()
 	case t.route == routeSeek:
 		return t.seek()
@@ -46,7 +46,7 @@ func (t topicRequest) manageConsumer(method methods) *api.Problem {
 	case t.route == routeDiscard:
 		return t.discardDead()
 	}
-	if p := t.decode(&struct{}{}); p != nil {
+	if p := t.Decode(&struct{}{}); p != nil {
 		return p
 	}
 	switch t.route {
@@ -59,13 +59,13 @@ func (t topicRequest) manageConsumer(method methods) *api.Problem {
 	if p != nil {
 		return p
 	}
-	return t.srv.answerDocument(t.request, fasthttp.StatusOK, map[string]any{"status": "deleted", "revision": revision})
+	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, map[string]any{"status": "deleted", "revision": revision})
 }
 
 // guardPush lets only operators change a push consumer, because it makes nodes call other hosts.
 func (t topicRequest) guardPush() *api.Problem {
 	refusal := t.checkOperator()
-	if refusal == nil || t.viewer().strangerIn(t.group) { // the operation refuses a stranger, and reveals nothing
+	if refusal == nil || t.viewer().strangerIn(t.Group) { // the operation refuses a stranger, and reveals nothing
 		return nil
 	}
 	if p := t.catchUp(); p != nil {
@@ -86,7 +86,7 @@ func (t topicRequest) guardPush() *api.Problem {
 
 func (t topicRequest) putConsumer() *api.Problem {
 	var spec consumerSpec
-	if p := t.decode(&spec); p != nil {
+	if p := t.Decode(&spec); p != nil {
 		return p
 	}
 	var from topic.From
@@ -134,7 +134,7 @@ func (t topicRequest) seek() *api.Problem {
 	var doc struct {
 		From jsontext.Value `json:"from"`
 	}
-	if p := t.decode(&doc); p != nil {
+	if p := t.Decode(&doc); p != nil {
 		return p
 	}
 	from, p := decodeFrom(doc.From)
@@ -145,7 +145,7 @@ func (t topicRequest) seek() *api.Problem {
 }
 
 // changeConsumer executes an operation and answers with the consumer.
-func (t topicRequest) changeConsumer(build buildFunc) *api.Problem {
+func (t topicRequest) changeConsumer(build BuildFunc) *api.Problem {
 	var done topic.Configured
 	revision, p := t.execute(build, &done)
 	if p != nil {
@@ -160,16 +160,16 @@ func (t topicRequest) changeConsumer(build buildFunc) *api.Problem {
 	case p != nil:
 		return p
 	case done.Created:
-		return t.srv.answerDocument(t.request, fasthttp.StatusCreated, doc)
+		return t.srv.answerDocument(t.Request, fasthttp.StatusCreated, doc)
 	}
-	return t.srv.answerDocument(t.request, fasthttp.StatusOK, doc)
+	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, doc)
 }
 
 func (t topicRequest) redrive() *api.Problem {
 	var doc struct {
 		Max *int `json:"max"`
 	}
-	if p := t.decode(&doc); p != nil {
+	if p := t.Decode(&doc); p != nil {
 		return p
 	}
 	most, p := parseCount("/max", doc.Max, math.MaxInt32)
@@ -181,7 +181,7 @@ func (t topicRequest) redrive() *api.Problem {
 	if p != nil {
 		return p
 	}
-	return t.srv.answerDocument(t.request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count, "more": done.More})
+	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count, "more": done.More})
 }
 
 // settle serves ack, retry and extend.
@@ -198,7 +198,7 @@ func (t topicRequest) settle() *api.Problem {
 	if len(done.Lost) > 0 {
 		return &api.Problem{Code: topic.CodeLeaseLost, Revision: revision, Receipts: done.Lost, Partial: done.Count > 0, Detail: t.whyLost(done, revision)}
 	}
-	return t.srv.answerDocument(t.request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count})
+	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count})
 }
 
 func (t topicRequest) parseSettlement() (typed program.Typed, p *api.Problem) {
@@ -209,7 +209,7 @@ func (t topicRequest) parseSettlement() (typed program.Typed, p *api.Problem) {
 		Count    *bool    `json:"count"`
 		Lease    string   `json:"lease"`
 	}
-	switch p := t.decode(&doc); {
+	switch p := t.Decode(&doc); {
 	case p != nil:
 		return typed, p
 	case doc.Receipts == nil || len(doc.Receipts) > topic.MaxBatch:

@@ -18,13 +18,13 @@ import (
 const defaultDeadPage = 100
 
 // listDead answers with a page of a consumer's dead messages. It is a readFunc.
-func (t topicRequest) listDead(_ *request, _ *localGroup, v View) (*api.Problem, bool) {
-	args := t.ctx.QueryArgs()
+func (t topicRequest) listDead(_ *Request, _ *localGroup, v View) (*api.Problem, bool) {
+	args := t.HTTP.QueryArgs()
 	offset, _ := strconv.ParseUint(string(args.Peek("offset")), 10, 64) // parameters has checked both numbers
 	limit, _ := strconv.Atoi(string(args.Peek("limit")))
 	return inspectTopics(v, func(v TopicView) error {
 		// A worker's right isn't enough, because the filter may keep it from receiving these messages.
-		if err := v.CheckTopic(program.Use{Topic: t.arg, Right: program.TopicRead}); err != nil {
+		if err := v.CheckTopic(program.Use{Topic: t.Arg, Right: program.TopicRead}); err != nil {
 			return err
 		}
 		found, more, err := v.Topics().DeadMessages(t.ref(), offset, cmp.Or(limit, defaultDeadPage))
@@ -44,8 +44,8 @@ func (t topicRequest) listDead(_ *request, _ *localGroup, v View) (*api.Problem,
 			out.b = fmt.Appendf(openMessage(comma(out.b, i), &m.Message), `,"dead_revision":%d}`, m.DeadRevision)
 		}
 		out.b = fmt.Appendf(out.b, `],"more":%t,"total":%d,"revision":%d}`, more, status.Dead, v.Revision())
-		t.ctx.SetStatusCode(fasthttp.StatusOK)
-		t.srv.answerJSON(t.request, out)
+		t.HTTP.SetStatusCode(fasthttp.StatusOK)
+		t.srv.answerJSON(t.Request, out)
 		return nil
 	}), false
 }
@@ -55,7 +55,7 @@ func (t topicRequest) discardDead() *api.Problem {
 	var doc struct {
 		Offsets []uint64 `json:"offsets"`
 	}
-	if p := t.decode(&doc); p != nil {
+	if p := t.Decode(&doc); p != nil {
 		return p
 	}
 	if len(doc.Offsets) == 0 || len(doc.Offsets) > topic.MaxBatch {
@@ -66,7 +66,7 @@ func (t topicRequest) discardDead() *api.Problem {
 		_, p := t.declared(c)
 		if p == nil {
 			if err := c.(TopicCatalog).CheckDiscard(); err != nil {
-				p = problemOf(err)
+				p = ProblemOf(err)
 			}
 		}
 		return topic.Discard(t.ref(), doc.Offsets), p
@@ -74,7 +74,7 @@ func (t topicRequest) discardDead() *api.Problem {
 	if p != nil {
 		return p
 	}
-	return t.srv.answerDocument(t.request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count})
+	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count})
 }
 
 // whyLost explains the receipts that an operation at a revision has refused. Its outcome doesn't say

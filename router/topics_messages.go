@@ -39,7 +39,7 @@ func (t topicRequest) appendMessages() *api.Problem {
 	if done.Appended+done.Duplicates == 1 {
 		answer.ID = done.ID
 	}
-	return t.srv.answerDocument(t.request, fasthttp.StatusOK, answer)
+	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, answer)
 }
 
 func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *api.Problem) {
@@ -49,7 +49,7 @@ func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *api.Proble
 	}
 	body := bytes.TrimPrefix(t.body.b, []byte("\ufeff"))
 	d.values = make([]byte, 0, len(body))
-	if isLines(&t.ctx.Request.Header) {
+	if isLines(&t.HTTP.Request.Header) {
 		p = d.addLines(body)
 	} else if p = d.add(body); p != nil && p.Code == "malformed" && bytes.Contains(body, []byte("\n{")) {
 		p.Detail += "; several messages need Content-Type: application/x-ndjson"
@@ -57,7 +57,7 @@ func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *api.Proble
 	if p != nil {
 		return typed, p
 	}
-	if typed = topic.Append(t.arg, d.drafts); len(typed.Params) > topic.MaxAppendBytes {
+	if typed = topic.Append(t.Arg, d.drafts); len(typed.Params) > topic.MaxAppendBytes {
 		return typed, appendTooLarge()
 	}
 	return typed, nil
@@ -105,7 +105,7 @@ func (d *draftParser) addLines(body []byte) *api.Problem {
 
 func (d *draftParser) add(raw []byte) *api.Problem {
 	d.doc = draftSpec{Value: d.doc.Value[:0]}
-	if p := decodeStrict(raw, &d.doc); p != nil {
+	if p := DecodeJSON(raw, &d.doc); p != nil {
 		return p
 	}
 	if len(d.doc.Value) == 0 {
@@ -129,8 +129,8 @@ func (d *draftParser) add(raw []byte) *api.Problem {
 
 // readMessages streams a topic's messages.
 func (t topicRequest) readMessages() *api.Problem {
-	args := t.ctx.QueryArgs()
-	o := api.ChangesOptions{Who: t.caller.Who(), Follow: t.boolParam("follow", true), Topic: &api.TopicRead{Name: t.arg}}
+	args := t.HTTP.QueryArgs()
+	o := api.ChangesOptions{Who: t.Caller.Who(), Follow: t.Flag("follow", true), Topic: &api.TopicRead{Name: t.Arg}}
 	o.Topic.Limit, _ = strconv.ParseUint(string(args.Peek("limit")), 10, 64) // parameters has checked both numbers
 	offset, _ := strconv.ParseUint(string(args.Peek("offset")), 10, 64)
 	switch {
@@ -147,7 +147,7 @@ func (t topicRequest) readMessages() *api.Problem {
 	default:
 		o.Now = o.Follow
 	}
-	return t.srv.serveFeed(t.request, o)
+	return t.srv.serveFeed(t.Request, o)
 }
 
 const fromForm = "write start, end, or a revision to get the messages after it"

@@ -49,16 +49,16 @@ func (ps *pollers) join(to target) (turn chan struct{}, leave func()) {
 // poll waits for messages after a try that found none. That try's answer stands if the time is
 // over, the client has gone or the node stops.
 func (r *receiver) poll(until time.Time) *api.Problem {
-	allowed, release := r.srv.grantOf(r.request).while(r.srv.ctx)
+	allowed, release := r.srv.grantOf(r.Request).while(r.srv.ctx)
 	defer release()
 	ctx, cancel := context.WithDeadline(allowed, until)
 	defer cancel()
-	stop := onHangUp(r.ctx.Conn(), cancel) // a message for a client that has gone would wait out its lease
+	stop := onHangUp(r.HTTP.Conn(), cancel) // a message for a client that has gone would wait out its lease
 	defer func() {
 		if discarded := stop(); discarded {
-			r.ctx.SetConnectionClose()
+			r.HTTP.SetConnectionClose()
 		}
-		_ = r.ctx.Conn().SetReadDeadline(time.Time{})
+		_ = r.HTTP.Conn().SetReadDeadline(time.Time{})
 	}()
 	turn, leave := r.srv.pollers.join(r.target)
 	defer leave()
@@ -69,7 +69,7 @@ func (r *receiver) poll(until time.Time) *api.Problem {
 	}
 	for ctx.Err() == nil && !r.srv.isStopping() {
 		var p *api.Problem
-		if r.local, p = r.srv.find(r.group); p != nil { // replicas come and go
+		if r.local, p = r.srv.find(r.Group); p != nil { // replicas come and go
 			return p
 		}
 		await := r.awaitLocal
@@ -79,12 +79,12 @@ func (r *receiver) poll(until time.Time) *api.Problem {
 		if !await(ctx) || ctx.Err() != nil {
 			continue
 		}
-		r.deadline = time.Now().Add(r.timeout)
+		r.Deadline = time.Now().Add(r.Timeout)
 		if done, p := r.try(); done || p != nil {
 			return p
 		}
 	}
-	return revocationCause(ctx)
+	return RevocationCause(ctx)
 }
 
 // awaitLocal reports whether another try is worthwhile. It waits for at most pollRound.
@@ -111,14 +111,14 @@ const headerAwait = "Lockstep-Await"
 
 // awaitRemote is awaitLocal on another node.
 func (r *receiver) awaitRemote(ctx context.Context) bool {
-	h, began := &r.ctx.Request.Header, time.Now()
+	h, began := &r.HTTP.Request.Header, time.Now()
 	h.Set(headerAwait, "true")
 	defer h.Del(headerAwait)
-	deadline := began.Add(pollRound + r.timeout)
+	deadline := began.Add(pollRound + r.Timeout)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	raw, _, err := r.srv.cfg.Forwarder.Forward(ctx, r.group, func() ([]byte, error) {
-		return r.srv.encodeRequest(r.request, r.body.b, deadline, "", "")
+	raw, _, err := r.srv.cfg.Forwarder.Forward(ctx, r.Group, func() ([]byte, error) {
+		return r.srv.encodeRequest(r.Request, r.body.b, deadline, "", "")
 	})
 	var answer fasthttp.Response
 	if err != nil || decodeAnswer(raw, &answer) != nil || answer.StatusCode() != fasthttp.StatusNoContent {
@@ -138,7 +138,7 @@ func (r *receiver) awaitForPeer() *api.Problem {
 	ctx, cancel := context.WithTimeout(r.srv.ctx, patience)
 	defer cancel()
 	if !r.awaitLocal(ctx) {
-		r.ctx.SetStatusCode(fasthttp.StatusNoContent)
+		r.HTTP.SetStatusCode(fasthttp.StatusNoContent)
 	}
 	return nil
 }

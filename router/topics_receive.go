@@ -17,7 +17,7 @@ import (
 // faster, or an operation may find only filtered messages.
 type receiver struct {
 	topicRequest
-	op          *operation
+	op          *Operation
 	key         string // the client's; op has the key of the next operation
 	empty       int    // operations that found nothing
 	waits       bool   // a poll follows a try that finds nothing
@@ -31,25 +31,25 @@ func (t topicRequest) receive() *api.Problem {
 		Wait  string `json:"wait"`
 		Lease string `json:"lease"`
 	}
-	if p := t.decode(&doc); p != nil {
+	if p := t.Decode(&doc); p != nil {
 		return p
 	}
 	most, badMax := parseCount("/max", doc.Max, topic.MaxBatch)
 	wait, badWait := parseMillis("/wait", doc.Wait, 0, maxReceiveWait.Milliseconds())
 	lease, badLease := parseMillis("/lease", doc.Lease, 1, topic.MaxLeaseMillis)
-	op, badID := newOperation(t.request, t.ifDeclared(topic.Receive(t.ref(), most, lease)), "wait")
+	op, badID := newOperation(t.Request, t.ifDeclared(topic.Receive(t.ref(), most, lease)), "wait")
 	if p := cmp.Or(badMax, badWait, badLease, badID); p != nil {
 		return p
 	}
-	r := &receiver{topicRequest: t, op: op, key: op.key, waits: wait > 0, leaseMillis: lease}
-	h := &t.ctx.Request.Header
-	if t.forwarded && h.Peek(headerAwait) != nil {
+	r := &receiver{topicRequest: t, op: op, key: op.Key, waits: wait > 0, leaseMillis: lease}
+	h := &t.HTTP.Request.Header
+	if t.Forwarded && h.Peek(headerAwait) != nil {
 		return r.awaitForPeer()
 	}
 	h.Del(headerAwait) // clients must not set it
 	done, p := r.try()
-	if !done && p == nil && wait > 0 && !t.forwarded {
-		p = r.poll(t.start.Add(time.Duration(wait) * time.Millisecond))
+	if !done && p == nil && wait > 0 && !t.Forwarded {
+		p = r.poll(t.Start.Add(time.Duration(wait) * time.Millisecond))
 	}
 	if p != nil && r.key != "" {
 		p.ID = r.key
@@ -61,10 +61,10 @@ func (t topicRequest) receive() *api.Problem {
 // try may then replace the answer.
 func (r *receiver) try() (done bool, p *api.Problem) {
 	if r.local == nil {
-		p := r.srv.serveElsewhere(r.request)
-		return !bytes.HasPrefix(r.ctx.Response.Body(), []byte(`{"messages":[]`)), p
+		p := r.srv.serveElsewhere(r.Request)
+		return !bytes.HasPrefix(r.HTTP.Response.Body(), []byte(`{"messages":[]`)), p
 	}
-	halfway := time.Now().Add(time.Until(r.deadline) / 2)
+	halfway := time.Now().Add(time.Until(r.Deadline) / 2)
 	for current := false; ; {
 		got, revision, p := r.next(current)
 		switch {
@@ -75,9 +75,9 @@ func (r *receiver) try() (done bool, p *api.Problem) {
 		case revision != 0:
 			// The next key follows from the client's, so that a retry finds the same outcomes.
 			if r.empty++; r.key != "" {
-				r.op.key = fmt.Sprintf("receive-%x-%d", sha256.Sum256([]byte(r.key)), r.empty)
+				r.op.Key = fmt.Sprintf("receive-%x-%d", sha256.Sum256([]byte(r.key)), r.empty)
 			}
-			p = r.srv.reachRevision(r.local, revision, r.deadline)
+			p = r.srv.reachRevision(r.local, revision, r.Deadline)
 			if p == nil && r.waits && time.Now().After(halfway) { // the poll continues with a new deadline
 				r.answer(nil, r.leaseMillis)
 				return false, nil
@@ -104,9 +104,9 @@ func (r *receiver) next(current bool) (got topic.Received, revision uint64, p *a
 		}
 		return got, 0, p
 	}
-	revision, p = r.srv.recall(r.request, r.local, r.op, &got)
+	revision, p = r.srv.recall(r.Request, r.local, r.op, &got)
 	if revision == 0 && p == nil && ready {
-		revision, p = r.srv.operate(r.request, r.local, r.op, &got)
+		revision, p = r.srv.operate(r.Request, r.local, r.op, &got)
 	}
 	return got, revision, p
 }
@@ -114,7 +114,7 @@ func (r *receiver) next(current bool) (got topic.Received, revision uint64, p *a
 // ready reports whether an operation would make progress at the local replica's revision.
 func (r *receiver) ready() (ready bool, revision uint64, p *api.Problem) {
 	p = r.inspect(func(v TopicView) error {
-		if err := v.CheckTopic(consuming(r.arg, r.consumer)); err != nil {
+		if err := v.CheckTopic(consuming(r.Arg, r.SubArg)); err != nil {
 			return err
 		}
 		topics := v.Topics()
@@ -137,7 +137,7 @@ func (r *receiver) deliver(revision uint64, got *topic.Received) *api.Problem {
 	return r.inspectAfter(revision, func(v TopicView) error {
 		list, err := v.Topics().Deliveries(r.ref(), got)
 		if err == nil {
-			r.srv.stamp(r.request, revision)
+			r.srv.stamp(r.Request, revision)
 			r.answer(list, got.LeaseMillis)
 		}
 		return err
@@ -151,6 +151,6 @@ func (r *receiver) answer(list []topic.Delivery, leaseMillis int64) {
 		out.b = appendDelivery(comma(out.b, i), &list[i])
 	}
 	out.b = fmt.Appendf(out.b, `],"lease":%q}`, formatMillis(leaseMillis))
-	r.ctx.SetStatusCode(fasthttp.StatusOK)
-	r.srv.answerJSON(r.request, out)
+	r.HTTP.SetStatusCode(fasthttp.StatusOK)
+	r.srv.answerJSON(r.Request, out)
 }

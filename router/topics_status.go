@@ -44,7 +44,7 @@ type consumerStatus struct {
 }
 
 // describe answers with the topics, a topic's consumers, or one consumer. It is a readFunc.
-func (t topicRequest) describe(_ *request, _ *localGroup, v View) (*api.Problem, bool) {
+func (t topicRequest) describe(_ *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	var doc any
 	p := inspectTopics(v, func(v TopicView) (err error) {
 		doc, err = t.description(v)
@@ -53,7 +53,7 @@ func (t topicRequest) describe(_ *request, _ *localGroup, v View) (*api.Problem,
 	if p != nil {
 		return p, false
 	}
-	return t.srv.answerDocument(t.request, fasthttp.StatusOK, doc), false
+	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, doc), false
 }
 
 func (t topicRequest) description(v TopicView) (any, error) {
@@ -68,10 +68,10 @@ func (t topicRequest) description(v TopicView) (any, error) {
 			}
 		}
 		return map[string]any{"topics": shown}, err
-	case !sees(t.arg):
-		return nil, &api.Problem{Code: "forbidden", Detail: fmt.Sprintf("%s may not see the topic %q: it needs a role that may read it, append to it or consume it", t.caller.Name, t.arg)}
+	case !sees(t.Arg):
+		return nil, &api.Problem{Code: "forbidden", Detail: fmt.Sprintf("%s may not see the topic %q: it needs a role that may read it, append to it or consume it", t.Caller.Name, t.Arg)}
 	case t.route == routeConsumers:
-		s, err := v.Topics().Topic(t.arg)
+		s, err := v.Topics().Topic(t.Arg)
 		return map[string]any{"consumers": t.topicStatus(v, &s).Consumers}, err
 	}
 	c, err := v.Topics().Consumer(t.ref())

@@ -23,7 +23,7 @@ type call struct {
 	srv         *Server
 	group       *localGroup
 	raw         []byte     // the document, parsed again if the schema changes
-	op          *operation // if set, there is no document
+	op          *Operation // if set, there is no document
 	own         []byte     // buffer for raw if the call must own it
 	key         string     // from the Idempotency-Key header, if any
 	who         access.Who
@@ -124,7 +124,7 @@ func (c *call) begin() step {
 	if !c.begun && c.who.Name != "" {
 		_, c.since = c.group.Applied()
 	}
-	if w := c.group.Windows(); w != nil && !c.begun && !(c.op != nil && c.op.anyTime) {
+	if w := c.group.Windows(); w != nil && !c.begun && !(c.op != nil && c.op.AnyTime) {
 		now := c.srv.cfg.Now()
 		if closure, closed := w.Closed(windows.Updates, now); closed {
 			return c.refuseByWindow(&closure, now)
@@ -171,7 +171,7 @@ func (c *call) checkRouterID(id entry.ID) *api.Problem {
 	given, err := c.group.Given(id)
 	switch {
 	case err != nil:
-		return problemOf(err)
+		return ProblemOf(err)
 	case given:
 		return nil
 	}
@@ -300,7 +300,7 @@ func (c *call) catchUp() *api.Problem {
 	c.caughtUp = true
 	p := c.srv.linearize(c.group, c.deadline, c.srv.patience(c.deadline))
 	if p != nil && c.req.Attempted {
-		return problemOf(order.ErrOutcomeUnknown)
+		return ProblemOf(order.ErrOutcomeUnknown)
 	}
 	return p
 }
@@ -343,7 +343,7 @@ func (c *call) end() *api.Problem {
 		return nil
 	case p != nil:
 	case c.answer.Err != nil:
-		p = problemOf(c.answer.Err)
+		p = ProblemOf(c.answer.Err)
 	case c.answer.Verdict.Kind == outcome.KeyReused:
 		p = &api.Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
 	case c.answer.Verdict.Kind == outcome.Expired:
@@ -366,8 +366,8 @@ func (c *call) end() *api.Problem {
 // outcome returns the recorded outcome. It is valid if end returns nil.
 func (c *call) outcome() *outcome.Outcome { return &c.answer.Verdict.Outcome }
 
-// problemOf converts an error from the orderer or the group to a problem.
-func problemOf(err error) *api.Problem {
+// ProblemOf converts an error from the orderer or the group to a problem.
+func ProblemOf(err error) *api.Problem {
 	var p *api.Problem
 	if errors.As(err, &p) {
 		found := *p
@@ -401,16 +401,16 @@ func problemOf(err error) *api.Problem {
 }
 
 // transact serves one transaction.
-func (s *Server) transact(rq *request, f *localGroup) *api.Problem {
+func (s *Server) transact(rq *Request, f *localGroup) *api.Problem {
 	key, present, p := checkedKey(rq)
 	if p != nil {
 		return p
 	}
-	if f.Crowded(rq.caller.Who().Name) {
+	if f.Crowded(rq.Caller.Who().Name) {
 		if present {
 			s.keyWindow(rq, f)
 		}
-		p := problemOf(order.ErrOverloaded)
+		p := ProblemOf(order.ErrOverloaded)
 		p.Group = f.name
 		s.setRetryAfter(p, f)
 		return p
@@ -418,8 +418,8 @@ func (s *Server) transact(rq *request, f *localGroup) *api.Problem {
 	if document.Has(rq.body.b) {
 		return s.serveAcross(rq, f, rq.callersID(key), (*acrossRequest).run)
 	}
-	c := s.getCall(f, rq.body.b, rq.deadline)
-	c.key, c.who = key, rq.caller.Who()
+	c := s.getCall(f, rq.body.b, rq.Deadline)
+	c.key, c.who = key, rq.Caller.Who()
 	if rq.traced != nil {
 		c.req.Trace = &rq.traced.order
 	}
@@ -443,7 +443,7 @@ func (s *Server) transact(rq *request, f *localGroup) *api.Problem {
 }
 
 // answerOutcome answers with an outcome: 200 for a commit, 409 for an abort.
-func (s *Server) answerOutcome(rq *request, f *localGroup, v *outcome.Verdict, keyed bool) {
+func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Verdict, keyed bool) {
 	o := &v.Outcome
 	s.stamp(rq, o.Revision)
 	if keyed {
@@ -451,9 +451,9 @@ func (s *Server) answerOutcome(rq *request, f *localGroup, v *outcome.Verdict, k
 	}
 	now := time.Now()
 	f.tally.add(o)
-	f.tally.took.Observe(now.Sub(rq.start).Seconds())
+	f.tally.took.Observe(now.Sub(rq.Start).Seconds())
 	if v.Kind == outcome.Executed { // duplicates are faster and would skew the median
-		f.contention.note(now.Sub(rq.start))
+		f.contention.note(now.Sub(rq.Start))
 	}
 	if !o.Committed {
 		p := abortedBy(o, f.name)
@@ -464,8 +464,8 @@ func (s *Server) answerOutcome(rq *request, f *localGroup, v *outcome.Verdict, k
 	}
 	out := s.getBuffer()
 	out.b = o.AppendJSON(out.b, f.name)
-	rq.ctx.SetContentTypeBytes(typeJSON)
-	rq.ctx.SetBody(out.b)
+	rq.HTTP.SetContentTypeBytes(typeJSON)
+	rq.HTTP.SetBody(out.b)
 	s.putBuffer(out)
 }
 
@@ -483,7 +483,7 @@ func abortOf(a *program.Abort, group string, revision uint64) *api.Problem {
 }
 
 // keyWindow sets the header that reports how long idempotency keys are actually kept.
-func (s *Server) keyWindow(rq *request, f *localGroup) {
+func (s *Server) keyWindow(rq *Request, f *localGroup) {
 	var b [20]byte
-	rq.ctx.Response.Header.SetCanonical(headerKeyWindow, strconv.AppendInt(b[:0], f.KeyWindowSeconds(), 10))
+	rq.HTTP.Response.Header.SetCanonical(headerKeyWindow, strconv.AppendInt(b[:0], f.KeyWindowSeconds(), 10))
 }
