@@ -32,9 +32,9 @@ type Covers interface {
 // acrossRequest is a request about a transaction that a local group coordinates.
 type acrossRequest struct {
 	*Request
-	srv   *Server
-	local *localGroup
-	id    entry.ID
+	id entry.ID
+	// sent means that the request has the document, and not just the id.
+	sent bool
 }
 
 // callersID returns the id that a key has for the request's caller.
@@ -43,14 +43,14 @@ func (rq *Request) callersID(key string) entry.ID {
 }
 
 // serveAcross calls one of acrossRequest's handlers.
-func (s *Server) serveAcross(rq *Request, f *localGroup, id entry.ID, handle func(*acrossRequest, context.Context) *api.Problem) *api.Problem {
+func (s *Server) serveAcross(rq *Request, id entry.ID, handle func(*acrossRequest, context.Context) *api.Problem) *api.Problem {
 	if s.cfg.Across == nil {
 		return &api.Problem{Code: "not_implemented", Detail: "this node runs no transactions across groups"}
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
+	ctx, cancel := rq.Context()
 	defer cancel()
-	s.keyWindow(rq, f)
-	a := &acrossRequest{Request: rq, srv: s, local: f, id: id}
+	s.keyWindow(rq, rq.local)
+	a := &acrossRequest{Request: rq, id: id}
 	p := handle(a, ctx)
 	if p != nil {
 		p.ID = a.id.Key
@@ -60,6 +60,7 @@ func (s *Server) serveAcross(rq *Request, f *localGroup, id entry.ID, handle fun
 
 // run executes the transaction in the body.
 func (a *acrossRequest) run(ctx context.Context) *api.Problem {
+	a.sent = true
 	doc, refusal := a.srv.parts.Parse(a.body.b)
 	if refusal != nil {
 		return refused(refusal)
@@ -202,12 +203,18 @@ func (a *acrossRequest) checkDecision() *api.Problem {
 	return nil
 }
 
+// decider returns the handler that commits, or else aborts, the caller's transaction with a hold.
+func (s *Server) decider(commit bool) Handler {
+	return func(rq *Request) *api.Problem {
+		return s.serveAcross(rq, rq.callersID(rq.Arg), func(a *acrossRequest, ctx context.Context) *api.Problem { return a.decide(ctx, commit) })
+	}
+}
+
 // decide commits or aborts a transaction with a hold.
-func (a *acrossRequest) decide(ctx context.Context) *api.Problem {
+func (a *acrossRequest) decide(ctx context.Context, commit bool) *api.Problem {
 	if p := a.checkDecision(); p != nil {
 		return p
 	}
-	commit := a.route == routeCommit
 	decision := driver.ByCaller(commit)
 	decision.Only = a.sees
 	r, err := a.srv.cfg.Across.Decide(ctx, a.Group, a.id, decision)
@@ -216,7 +223,7 @@ func (a *acrossRequest) decide(ctx context.Context) *api.Problem {
 	}
 	if err != nil {
 		p := acrossProblem(err)
-		if errors.Is(err, driver.ErrUnknown) && !commit && a.checkOperator() == nil {
+		if errors.Is(err, driver.ErrUnknown) && !commit && a.Require(callers.Operate, a.Group) == nil {
 			p.Detail += "; to end another caller's hold, run lockstep hold abort " + a.Group + " ID --owner NAME"
 		}
 		return p

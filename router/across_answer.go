@@ -40,14 +40,14 @@ func (a *acrossRequest) answer(r *coordinator.Record) *api.Problem {
 			shown.Revision, shown.Result = part.Revision, part.Result
 		}
 		if shown.Group == a.Group && shown.Revision != 0 {
-			a.srv.stamp(a.Request, shown.Revision)
+			a.Stamp(shown.Revision)
 		}
 		o.Parts = append(o.Parts, shown)
 	}
 	switch r.Status {
 	case coordinator.Prepared:
 		o.Expires = time.UnixMilli(r.DeadlineMillis).UTC()
-		if a.route == routeTransactions {
+		if a.sent {
 			status = fasthttp.StatusAccepted
 		}
 	case coordinator.Aborted:

@@ -17,43 +17,24 @@ import (
 // Cluster is what the router needs from its node. Its methods are safe for concurrent use. Only
 // those that take a context may block; they report refusals as a *Problem.
 type Cluster interface {
-	Primaries
-
-	Partitions
-	Recovery
 	Restores
-	Nodes
-	Tokens
-	Formats
 	// Lookup finds a group. known reports whether it exists; g is nil if this node has no open
 	// replica of it.
 	Lookup(name string) (g Group, known bool)
 	// CatchUp waits until this node knows every group that was created before the call.
 	CatchUp(ctx context.Context) error
-	// Groups lists all groups, sorted by name.
-	Groups() []api.GroupStatus
-	// CreateGroup creates a group. created is false if an identical group exists.
-	CreateGroup(ctx context.Context, spec api.GroupSpec) (status api.GroupStatus, created bool, err error)
-	// Status summarizes the cluster.
+	// Status summarizes the cluster for its metrics.
 	Status() api.ClusterStatus
 	// Unready returns the reasons why this node should get no traffic, or none if it is ready.
 	Unready() []api.Unready
 	// Refuses returns why a group currently accepts no updates through this node, or nil.
 	Refuses(group string) *api.Problem
-	// Verify compares a group's data replicas at one revision. It waits for them until ctx ends.
-	Verify(ctx context.Context, group string) (api.VerifyReport, error)
 	// Export starts a recording of a group from the local replica, or from another node's if there
 	// is none. ctx only limits the start.
 	Export(ctx context.Context, group string, o api.ExportOptions) (api.Recording, error)
 	// Changes starts a group's change feed, like Export. The feed ends as o specifies, when ctx
 	// ends, or when the node stops.
 	Changes(ctx context.Context, group string, o api.ChangesOptions) (api.Recording, error)
-	// Trust declares a node's replica correct if the replicas differ and no majority agrees. The
-	// others are rebuilt from it.
-	Trust(ctx context.Context, group, node string) (api.GroupStatus, error)
-	// Skip makes a group's replicas skip a transaction that they can't execute. revision is the one
-	// that the transaction would have had.
-	Skip(ctx context.Context, group string, revision uint64, reason string) (api.GroupStatus, error)
 }
 
 // Group is a group with a replica on this node. Its methods are safe for concurrent use.

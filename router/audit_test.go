@@ -14,7 +14,7 @@ import (
 )
 
 // stuckAudit is an audit log whose catalog has no majority.
-type stuckAudit struct{ Audit }
+type stuckAudit struct{}
 
 func (stuckAudit) Begin(context.Context, *api.Action) (int64, error) {
 	return 0, errors.New("no majority")
@@ -26,8 +26,8 @@ func TestTheLogHasEachRequestThatIsNotAuditedYet(t *testing.T) {
 	var out strings.Builder
 	s := &Server{ctx: t.Context(), log: slog.New(loglimit.Handler(slog.NewTextHandler(&out, nil)))}
 	s.cfg.Audit, s.cfg.Callers = stuckAudit{}, struct{ Callers }{}
-	rq := &Request{HTTP: &fasthttp.RequestCtx{}}
-	rq.route = routeRole
+	role := allRoutes(t).named("role")
+	rq := &Request{HTTP: &fasthttp.RequestCtx{}, route: role, method: role.method(PUT)}
 	rq.HTTP.Request.Header.SetMethod(fasthttp.MethodPut)
 	for range 10 {
 		s.record(rq, func(*Request) *api.Problem { return nil })

@@ -29,8 +29,8 @@ func (s *Server) brokenRequest(ctx *fasthttp.RequestCtx, err error) {
 		p = &api.Problem{Code: "deadline_exceeded", Detail: "the request did not arrive in time"}
 	}
 	setLinger(ctx.Conn(), !isTimeout(err)) // a slow client has had its time
-	rq := &Request{HTTP: ctx, Start: ctx.Time()}
+	rq := s.newRequest(ctx, ctx.Time())
 	s.refuse(rq, p)
 	s.complete(rq)
-	s.metrics.observe(routeUnknown, ctx.Response.StatusCode(), 0)
+	rq.route.series.observe(ctx.Response.StatusCode(), 0)
 }

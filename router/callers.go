@@ -16,27 +16,15 @@ import (
 	"lockstep/router/callers"
 )
 
-// Callers authenticates callers and manages their rights. Refusals are a *Problem.
+// Callers authenticates callers. Refusals are a *Problem.
 type Callers interface {
 	// Directory returns this node's view of callers and roles. It is nil until the node knows
 	// whether authentication is on, and never afterwards.
 	Directory() *callers.Directory
 	// Identify looks up a token.
 	Identify(token string) (*callers.Token, error)
-
-	// RequireCallers turns authentication on or off on behalf of by.
-	RequireCallers(ctx context.Context, required bool, by *callers.Token) (api.CallersResult, error)
-	// AddCaller creates a token, or registers a certificate name.
-	AddCaller(ctx context.Context, spec api.CallerSpec) (api.NewCaller, error)
 	// IssueSession returns a short-lived token with at most the rights of by.
 	IssueSession(ctx context.Context, by *callers.Token, spec api.SessionSpec) (api.Session, error)
-	// LimitCaller changes the limits of the tokens with this name or id.
-	LimitCaller(ctx context.Context, name string, change api.LimitsChange) (api.CallersResult, error)
-	// RevokeCaller revokes the tokens with this name or id.
-	RevokeCaller(ctx context.Context, name string) (api.CallersResult, error)
-	// PutRole stores a user-defined role, or only checks it.
-	PutRole(ctx context.Context, put api.RolePut) (api.RoleResult, error)
-	DeleteRole(ctx context.Context, name string, only api.Precondition) (api.CallersResult, error)
 }
 
 // headerCaller carries the caller's name and token id between nodes. It is ignored if a client
@@ -46,13 +34,13 @@ const headerCaller = "Lockstep-Caller"
 // awaitDirectory waits until this node knows whether authentication is on. Otherwise a node that has just
 // joined would let everyone in.
 func (s *Server) awaitDirectory(rq *Request) *api.Problem {
-	if s.cfg.Callers == nil || rq.route.public() {
+	if s.cfg.Callers == nil || rq.method.Needs == Public {
 		return nil
 	}
 	if rq.Directory = s.cfg.Callers.Directory(); rq.Directory != nil {
 		return nil
 	}
-	if err := s.syncCatalog(rq); err != nil {
+	if err := rq.SyncCatalog(); err != nil {
 		return ProblemOf(err)
 	}
 	if rq.Directory = s.cfg.Callers.Directory(); rq.Directory == nil {
@@ -61,21 +49,16 @@ func (s *Server) awaitDirectory(rq *Request) *api.Problem {
 	return nil
 }
 
-// public reports whether a route exposes no data and is open to everyone.
-func (r route) public() bool {
-	return r == routeHealth || r == routeReady || r == routeGroupHealth || r == routeConsole || r == routeHandbook || r == routeUnknown
-}
-
 // identify authenticates the caller. An unknown token is accepted while authentication is off.
 func (s *Server) identify(rq *Request) *api.Problem {
-	if s.cfg.Callers == nil || rq.route.public() {
+	if s.cfg.Callers == nil || rq.method.Needs == Public {
 		return nil
 	}
 	var err error
 	c := credentialsOf(rq)
 	rq.Caller, err = s.authenticate(c, rq.Directory)
 	if errors.Is(err, callers.ErrSessionKey) && rq.Directory.On { // another node may have added the key just now
-		if err := s.syncCatalog(rq); err != nil {
+		if err := rq.SyncCatalog(); err != nil {
 			return ProblemOf(err)
 		}
 		rq.Directory = s.cfg.Callers.Directory()
@@ -107,8 +90,8 @@ func credentialsOf(rq *Request) (c credentials) {
 	if c.authorization = string(h.Peek(fasthttp.HeaderAuthorization)); c.authorization != "" {
 		return c
 	}
-	if rq.route == routeChanges || rq.route == routeFile && methodOf(h) == GET {
-		if c.inAddress = string(rq.HTTP.QueryArgs().Peek(paramAccessToken)); c.inAddress != "" {
+	if rq.has(tokenInURL) {
+		if c.inAddress = rq.Text(paramAccessToken); c.inAddress != "" {
 			return c
 		}
 	}
@@ -153,99 +136,56 @@ func (s *Server) authenticate(c credentials, d *callers.Directory) (*callers.Tok
 // identify a client, whatever their name.
 const nodeUnit = "lockstep-node"
 
-// Requirements of routes, in addition to the rights in package callers.
-const (
-	needsNothing callers.Right = -2 // nothing
-	needsCaller  callers.Right = -1 // any known caller; rights to rows and procedures are checked on use
-)
-
-// needs returns the right that a request requires.
-func needs(r route, m Verb) callers.Right {
-	if r.public() {
-		return needsNothing
-	}
-	if r.isTopic() || r.isTimer() && m == GET {
-		return needsCaller
-	}
-	switch r {
-	case routeTransactions, routeTransaction, routeProcedure, routeCommit, routeAbort, routeQuery, routeSQL, routeTables, routeRows, routeImports, routeChanges, routeSession, routeFiles, routeFile,
-		routeUploads, routeUpload:
-		return needsCaller
-	case routeTaskRelease:
-		return callers.Work
-	case routeMetrics:
-		return callers.Measure
-	case routeTaskLogs, routeBackups, routeHolds:
-		return callers.Operate
-	case routeExplain:
-		return callers.View
-	case routeAuth:
-		if m == GET {
-			return needsNothing
-		}
-		return callers.Administer
-	case routeFormat:
-		if m != GET {
-			return callers.Administer
-		}
-	case routeTokens, routeToken, routeCallers, routeCaller, routeRoles, routeRole, routeAudit, routeExport, routeTrust, routeSkip, routeRepair, routeRecover, routeRestore:
-		return callers.Administer
-	case routeSchema, routeRestoreDrop, routePurgeDrop:
-		if m != GET {
-			return callers.Administer
-		}
-	case routeGroup:
-		if m == DELETE {
-			return callers.Administer
-		}
-	}
-	if m == GET {
-		return callers.View
-	}
-	return callers.Operate
-}
-
 // authorize checks the caller's rights. If authentication is on, it denies by default.
 func (s *Server) authorize(rq *Request) *api.Problem {
-	if s.cfg.Callers == nil || rq.route.public() || !rq.Directory.On {
+	if s.cfg.Callers == nil || rq.method.Needs == Public || !rq.Directory.On {
 		return nil
 	}
-	method := methodOf(&rq.HTTP.Request.Header)
-	if p := permitted(rq.Caller, needs(rq.route, method), rq.Group); p != nil {
+	if p := rq.method.Needs.check(rq.Caller, rq.Group); p != nil {
 		return p
 	}
 	if v := rq.viewer(); rq.Group != "" && v.strangerIn(rq.Group) && !rq.mayBeRetry() {
 		return v.noRole(rq.Group)
 	}
-	return rq.checkSession(method)
+	return rq.checkSession()
 }
 
 // mayBeRetry reports whether a request may be about something that its caller sent while it had a
 // role. Its handler tells a caller without one nothing else.
 func (rq *Request) mayBeRetry() bool {
-	switch rq.route {
-	case routeTransactions, routeProcedure, routeTransaction, routeCommit, routeAbort:
-		return true
-	}
-	return rq.isOperation() && rq.route != routeReceive && rq.HTTP.Request.Header.Peek("Idempotency-Key") != nil
+	return rq.has(recalls) || rq.has(Keyed) && !rq.has(NeedsRole) && rq.HTTP.Request.Header.Peek("Idempotency-Key") != nil
 }
 
-// checkOperator refuses a caller that may not operate the group.
-func (rq *Request) checkOperator() *api.Problem {
+// Require refuses a caller that lacks a right in a group, or in the cluster if group is empty.
+func (rq *Request) Require(right callers.Right, group string) *api.Problem {
 	if rq.Directory == nil || !rq.Directory.On {
 		return nil
 	}
-	return permitted(rq.Caller, callers.Operate, rq.Group)
+	return permitted(rq.Caller, right, group)
+}
+
+// IsStranger reports whether the caller had no role in the group when the request arrived.
+func (rq *Request) IsStranger() bool { return rq.viewer().strangerIn(rq.Group) }
+
+// check refuses a caller that doesn't meet the need in a group. It assumes that authentication is on.
+func (n Need) check(who *callers.Token, group string) *api.Problem {
+	switch {
+	case n == Public || n == Guest:
+		return nil
+	case who == nil:
+		return api.Unauthenticated(callers.ErrNobody.Error())
+	case n == AnyCaller:
+		return nil
+	}
+	return permitted(who, n.right(), group)
 }
 
 // permitted refuses a caller that lacks a right in a group. It assumes that authentication is on.
 func permitted(who *callers.Token, right callers.Right, group string) *api.Problem {
 	switch {
-	case right == needsNothing:
-		return nil
 	case who == nil:
 		return api.Unauthenticated(callers.ErrNobody.Error())
-	case right == needsCaller || who.May(right, group):
+	case who.May(right, group):
 		return nil
 	}
 	if right == callers.Measure && who.CustomMetrics {
@@ -259,31 +199,6 @@ func permitted(who *callers.Token, right callers.Right, group string) *api.Probl
 		where += "; this session has only the role " + who.Session.Role
 	}
 	return &api.Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role " + right.String() + where}
-}
-
-// visibleStatus returns what the caller may see of the cluster's status.
-func (s *Server) visibleStatus(rq *Request) api.ClusterStatus {
-	status := s.cfg.Cluster.Status()
-	status.Groups = s.visibleGroups(rq, status.Groups)
-	status.InDoubt = listInDoubt(rq, status.Groups)
-	hideOutput(rq, status.Troubles)
-	_, notices := brokenRoles(rq, status.Groups)
-	status.Troubles = append(status.Troubles, notices...)
-	return status
-}
-
-// visibleGroups removes the groups in which the caller has no role.
-func (s *Server) visibleGroups(rq *Request, groups []api.GroupStatus) []api.GroupStatus {
-	if s.cfg.Callers == nil || !s.cfg.Callers.Directory().On {
-		return groups
-	}
-	seen := []api.GroupStatus{}
-	for _, g := range groups {
-		if rq.Caller.May(callers.View, g.Name) {
-			seen = append(seen, g)
-		}
-	}
-	return seen
 }
 
 // rightsChecker is a group that checks rights before ordering, so that most refusals need no log entry.

@@ -148,16 +148,10 @@ func TestRequestsWaitForAccessRights(t *testing.T) {
 	}
 }
 
-type startingCluster struct{ Cluster }
-
-func (startingCluster) Status() api.ClusterStatus {
-	return api.ClusterStatus{Groups: []api.GroupStatus{{Name: "bank"}}}
-}
-
 // A node that has just started may not have read its catalog yet.
 func TestEmptyListsAreNotNull(t *testing.T) {
-	s, rq := &Server{cfg: Config{Cluster: startingCluster{}}}, &Request{HTTP: &fasthttp.RequestCtx{}}
-	p := s.answerDocument(rq, fasthttp.StatusOK, s.visibleStatus(rq))
+	rq := &Request{HTTP: &fasthttp.RequestCtx{}}
+	p := rq.Answer(fasthttp.StatusOK, visibleStatus(rq, api.ClusterStatus{Groups: []api.GroupStatus{{Name: "bank"}}}))
 	if body := string(rq.HTTP.Response.Body()); p != nil || !strings.Contains(body, `"nodes":[]`) || !strings.Contains(body, `"partitions":[]`) {
 		t.Error(body, p)
 	}

@@ -2,7 +2,6 @@ package router
 
 import (
 	"bytes"
-	"context"
 	"strconv"
 	"strings"
 
@@ -15,23 +14,23 @@ var typeEvents = []byte("text/event-stream")
 
 // changes serves a group's change feed as Server-Sent Events, or as JSON lines if the client asks
 // for them.
-func (s *Server) changes(rq *Request) *api.Problem {
+func changes(rq *Request) *api.Problem {
 	o, p := changesOptions(rq)
 	if p != nil {
 		return p
 	}
-	return s.serveFeed(rq, o)
+	return rq.ServeFeed(o)
 }
 
-// serveFeed streams changes or a topic's messages.
-func (s *Server) serveFeed(rq *Request, o api.ChangesOptions) *api.Problem {
+// ServeFeed streams changes or a topic's messages.
+func (rq *Request) ServeFeed(o api.ChangesOptions) *api.Problem {
 	// Like recordings, feeds are relayed by the node and never forwarded.
 	if rq.Forwarded {
 		return &api.Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
-	begin, cancel := context.WithDeadline(s.ctx, rq.Deadline)
+	begin, cancel := rq.Context()
 	defer cancel()
-	feed, err := s.cfg.Cluster.Changes(begin, rq.Group, o)
+	feed, err := rq.srv.cfg.Cluster.Changes(begin, rq.Group, o)
 	if err != nil {
 		return ProblemOf(err)
 	}
@@ -43,7 +42,7 @@ func (s *Server) serveFeed(rq *Request, o api.ChangesOptions) *api.Problem {
 	if o.Events {
 		rq.HTTP.SetContentTypeBytes(typeEvents)
 	}
-	s.write(rq, feed, o.Follow, &pacedWriter{conn: rq.HTTP.Conn(), patience: feedPatience})
+	rq.srv.write(rq, feed, o.Follow, &pacedWriter{conn: rq.HTTP.Conn(), patience: feedPatience})
 	return nil
 }
 

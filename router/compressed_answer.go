@@ -11,19 +11,6 @@ import (
 	"lockstep/router/compress"
 )
 
-// compressible reports whether a route's answers may be compressed. The others are small, are
-// compressed already (recordings), or may have secrets: tokens, the definitions and the output of
-// tasks, and the headers of consumers. The size of a compressed answer can give a secret away.
-func (r route) compressible() bool {
-	switch r {
-	case routeTransactions, routeTransaction, routeCommit, routeQuery, routeSQL, routeRows, routeImports, routeChanges,
-		routeTopic, routeReceive, routeTimers, routeLater, routeFiles, routeSchema, routeGroupOpenAPI, routeHistory, routeAudit,
-		routeNodes, routePolicies, routeExplain, routeMetrics, routeOpenAPI, routeConsole, routeHandbook:
-		return true
-	}
-	return false
-}
-
 // compressAnswer compresses a finished answer if that is worthwhile and the client accepts it.
 // Only the node that has the client's connection does so.
 //
@@ -37,7 +24,7 @@ func (s *Server) compressAnswer(rq *Request) {
 		}
 		return
 	}
-	if len(answer.Body()) < minCompressedBytes || rq.Forwarded || !rq.route.compressible() {
+	if len(answer.Body()) < minCompressedBytes || rq.Forwarded || !rq.has(Compress) {
 		return
 	}
 	encoding := rq.acceptedEncoding()
@@ -69,7 +56,7 @@ type streamedBody interface {
 // streamAnswer makes body the answer. follows means that it may be idle for long.
 func (s *Server) streamAnswer(rq *Request, body streamedBody, follows bool) {
 	rq.stream = true
-	if !rq.Forwarded && rq.route.compressible() {
+	if !rq.Forwarded && rq.has(Compress) {
 		slots := s.compressedStreams
 		if follows {
 			slots = s.compressedFeeds

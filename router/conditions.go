@@ -16,9 +16,6 @@ import (
 // maxListedVersions limits the versions in If-Match, which become an expression of a transaction.
 const maxListedVersions = 32
 
-// conditional lists the methods that change versioned documents.
-var conditional = [routeCount]Verb{routeSchema: PUT, routeRestoreDrop: POST, routePurgeDrop: POST, routeTask: PUT | DELETE, routePolicy: PUT | DELETE, routeRole: PUT | DELETE}
-
 // Headers that only some write requests support.
 var (
 	headerIfMatch           = []byte("If-Match")
@@ -34,14 +31,14 @@ var (
 // client doesn't want an unconditional change.
 func (rq *Request) conditions() *api.Problem {
 	h := &rq.HTTP.Request.Header
-	method := methodOf(h)
-	if method.reads() || rq.route == routeFile { // files have other ETags: see fileCondition
+	verb := rq.method.Verb
+	if verb.reads() || rq.has(ownConditions) {
 		return nil
 	}
 	if rq.Forwarded {
 		rq.unguard()
 	}
-	takes := conditional[rq.route]&method != 0
+	takes := rq.has(Conditional)
 	refuse := func(name []byte, why string) *api.Problem {
 		return &api.Problem{Code: "malformed", Detail: string(name) + ": " + why}
 	}
@@ -51,7 +48,7 @@ func (rq *Request) conditions() *api.Problem {
 			return refuse(name, "write requests don't support it; if GET returns an ETag, send that as If-Match")
 		}
 	}
-	if rq.route != routeTransactions && rq.route != routeProcedure && !rq.isOperation() && !rq.route.isQuery() && rq.route != routeExplain && method == POST && h.PeekCanonical(headerIdempotencyKey) != nil {
+	if verb == POST && !rq.has(Keyed|IgnoresKey) && h.PeekCanonical(headerIdempotencyKey) != nil {
 		return refuse(headerIdempotencyKey, "it is for transactions; other requests have no recorded outcome")
 	}
 	match, none := h.PeekCanonical(headerIfMatch), h.PeekCanonical(headerIfNoneMatch)
@@ -65,7 +62,7 @@ func (rq *Request) conditions() *api.Problem {
 	case match != nil && none != nil:
 		return refuse(headerIfNoneMatch, "give it or If-Match, not both")
 	case none != nil:
-		rq.Precondition.None = strings.TrimSpace(string(none)) == "*" && method == PUT
+		rq.Precondition.None = strings.TrimSpace(string(none)) == "*" && verb == PUT
 		if !rq.Precondition.None {
 			return refuse(headerIfNoneMatch, "only * is supported, and only with PUT: it creates a resource that doesn't exist yet")
 		}
@@ -103,7 +100,7 @@ func (rq *Request) ifMatch(tags []string) *api.Problem {
 	}
 	switch {
 	case len(versions) == 0:
-		return &api.Problem{Code: "changed", Detail: fmt.Sprintf("If-Match is no ETag of a %s; take it from GET, such as \"12\"", routeTable[rq.route].name)}
+		return &api.Problem{Code: "changed", Detail: fmt.Sprintf("If-Match is no ETag of a %s; take it from GET, such as \"12\"", rq.route.Name)}
 	case len(versions) > maxListedVersions:
 		return badHeader(fasthttp.HeaderIfMatch, fmt.Sprintf("list at most %d ETags", maxListedVersions))
 	}
@@ -127,7 +124,7 @@ func (rq *Request) guard(h *fasthttp.RequestHeader) {
 }
 
 func (rq *Request) guarded() bool {
-	return rq.route == routeSchema && methodOf(&rq.HTTP.Request.Header) == PUT && (rq.Precondition.None || rq.HTTP.QueryArgs().Has("drops") || rq.HTTP.QueryArgs().Has("breaks"))
+	return rq.has(guardsSchema) && (rq.Precondition.None || rq.HTTP.QueryArgs().Has("drops") || rq.HTTP.QueryArgs().Has("breaks"))
 }
 
 // unguarded returns the problem to report if an older version refused a guarded request, or nil.

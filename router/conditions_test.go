@@ -12,39 +12,23 @@ import (
 	"lockstep/router/api"
 )
 
-// fakePolicies records its requests.
-type fakePolicies struct {
-	Policies
-	asked []api.Precondition
-}
-
-func (f *fakePolicies) PutPolicy(_ context.Context, put api.PolicyPut) (api.PolicyResult, error) {
-	f.asked = append(f.asked, put.Only)
-	return api.PolicyResult{Version: 7}, nil
-}
-
-func (f *fakePolicies) DeletePolicy(_ context.Context, _ string, only api.Precondition) error {
-	f.asked = append(f.asked, only)
-	return nil
-}
-
 // Every write request either enforces a precondition or refuses it.
 func TestPreconditionsHoldOrAreRefused(t *testing.T) {
-	bank, policies := newBank(t), &fakePolicies{}
+	bank := newBank(t)
+	cluster := &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}
 	var replaced []uint64
 	bank.putSchema = func(p api.SchemaPut) (api.SchemaResult, error) {
 		replaced = append(replaced, p.IfMatch)
 		return api.SchemaResult{Version: 3}, nil
 	}
-	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}, func(c *Config) { c.Policies = policies })
+	s, ln := startServer(t, cluster)
 	c := clientOf(t, ln)
 	for path, item := range description(t).Doc().Paths.Map() {
 		path = strings.NewReplacer("{", "", "}", "").Replace(path)
 		for method := range item.Operations() {
 			for _, header := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "If-Modified-Since", "Content-Range"} {
-				is := map[string]Verb{"POST": POST, "PUT": PUT, "DELETE": DELETE, "PATCH": PATCH}[method]
-				route := locate([]byte(path)).route // a file has other preconditions: see TestFileConditions
-				if is == 0 || route == routeFile || header == "If-Match" && conditional[route]&is != 0 {
+				rq := requestFor(s, method, path) // a file has other preconditions: see TestFileConditions
+				if rq.method.Verb.reads() || rq.has(ownConditions) || header == "If-Match" && rq.has(Conditional) {
 					continue
 				}
 				if status, _, body := send(t, c, method, path, "{}", header, "unheard-of"); status != 400 || !strings.Contains(body, header+": ") {
@@ -53,8 +37,8 @@ func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 			}
 		}
 	}
-	if replaced != nil || policies.asked != nil {
-		t.Errorf("a refused request was executed: %v, %v", replaced, policies.asked)
+	if replaced != nil || cluster.asked != nil {
+		t.Errorf("a refused request was executed: %v, %v", replaced, cluster.asked)
 	}
 	for _, one := range []struct {
 		method, path, header, value string
@@ -81,8 +65,8 @@ func TestPreconditionsHoldOrAreRefused(t *testing.T) {
 	if want := []uint64{0, 2}; !slices.Equal(replaced, want) {
 		t.Errorf("schema preconditions are %v, want %v", replaced, want)
 	}
-	if want := []api.Precondition{{None: true}, {Version: 3}, {Version: 3, Others: []uint64{4}}, {Any: true}}; !reflect.DeepEqual(policies.asked, want) {
-		t.Errorf("policy preconditions are %v, want %v", policies.asked, want)
+	if want := []api.Precondition{{None: true}, {Version: 3}, {Version: 3, Others: []uint64{4}}, {Any: true}}; !reflect.DeepEqual(cluster.asked, want) {
+		t.Errorf("policy preconditions are %v, want %v", cluster.asked, want)
 	}
 	bank.mu.Lock()
 	bank.schema = nil

@@ -17,33 +17,25 @@ import (
 type Config struct {
 	// Cluster is the node to serve.
 	Cluster Cluster
+	// Routes are served in addition to the router's own.
+	Routes []Route
 	// Forwarder reaches groups without a local replica. If nil, they are refused with 503.
 	Forwarder Forwarder
 	// Relays does the same for streamed SQL results.
 	Relays Relays
-	// Tasks manages tasks. It is optional.
-	Tasks Tasks
 	// Readers knows which replicas may serve reads. If nil, reads are served locally or through
 	// Forwarder.
 	Readers Readers
-	// Settings manages group settings. It is optional.
-	Settings Settings
 	// Log receives panics and broken streams. If nil, the default logger is used.
 	Log *slog.Logger
-	// Policies manages placement policies. It is optional.
-	Policies Policies
 	// Callers controls access. If nil, everything is allowed.
 	Callers Callers
 	// Audit records administrative requests. It is optional.
-	Audit Audit
-	// Backups lists and verifies backups. It is optional.
-	Backups Backups
+	Audit AuditLog
 	// Across runs transactions across groups. It is optional.
 	Across Across
 	// Covers checks the rights to their parts. It is needed with Across and Callers.
 	Covers Covers
-	// Repairs applies the parts of such transactions that a recovery has lost. It is optional.
-	Repairs Repairs
 	// Tracer starts request spans. If nil, tracing is off and costs nothing.
 	Tracer trace.Tracer
 	// Registry is served at /metrics, so other parts of the node can add their metrics. If nil, the

@@ -2,7 +2,6 @@ package router
 
 import (
 	"bytes"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -12,24 +11,11 @@ import (
 
 const consolePath = "/console/"
 
-// locateConsole resolves the console's files and the paths that redirect to it.
-func locateConsole(path string) (target, bool) {
-	switch path {
-	case "/", "/console":
-		return target{route: routeConsole, Arg: consolePath}, true
-	}
-	name, ok := strings.CutPrefix(path, consolePath)
-	return target{route: routeConsole, Arg: name}, ok
-}
-
 // consoleFile serves a file of the console. The files are the same for everyone and need no token.
 // The page asks for one if the API requires it.
 func (s *Server) consoleFile(rq *Request) *api.Problem {
-	if methodOf(&rq.HTTP.Request.Header) == OPTIONS { // HAProxy's health check, if it is given no path
-		return s.ready(rq)
-	}
 	h := &rq.HTTP.Response.Header
-	if rq.Arg == consolePath {
+	if !bytes.HasPrefix(rq.HTTP.URI().PathOriginal(), []byte(consolePath)) {
 		h.Set(fasthttp.HeaderLocation, consolePath)
 		rq.HTTP.SetStatusCode(fasthttp.StatusFound)
 		return nil

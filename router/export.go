@@ -25,7 +25,7 @@ func (s *Server) export(rq *Request) *api.Problem {
 	if rq.Forwarded {
 		return &api.Problem{Code: "starting", Detail: "this node has no copy of the group"}
 	}
-	begin, cancelBegin := context.WithDeadline(s.ctx, rq.Deadline)
+	begin, cancelBegin := rq.Context()
 	defer cancelBegin()
 	rec, err := s.cfg.Cluster.Export(begin, rq.Group, o)
 	if err != nil {
@@ -108,9 +108,9 @@ func (e *exportStream) WriteTo(w io.Writer) (int64, error) {
 			status = p.Rule().Status
 			e.srv.metrics.refusals.WithLabelValues(p.Label()).Inc()
 		}
-		e.srv.log.Info("a recording or change feed ended early", "route", routeTable[e.rq.route].name, "group", e.rq.Group, "request", string(e.rq.HTTP.Response.Header.Peek(headerRequestID)), "error", err)
+		e.srv.log.Info("a recording or change feed ended early", "route", e.rq.route.Name, "group", e.rq.Group, "request", string(e.rq.HTTP.Response.Header.Peek(headerRequestID)), "error", err)
 	}
-	e.srv.metrics.observe(e.rq.route, status, time.Since(e.rq.Start))
+	e.rq.route.series.observe(status, time.Since(e.rq.Start))
 	e.rq.traced.end(status)
 	return e.out.n, err
 }

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"bytes"
 	"cmp"
 	"strconv"
 	"strings"
@@ -49,51 +48,69 @@ func fileInfo(f *file.File) api.FileInfo {
 	return info
 }
 
-// locateFile resolves what follows /v1/groups/, if that is about files or uploads. A file's path is one
-// parameter, so its slashes may be escaped or not.
-func locateFile(rest []byte) (to target, ok bool) {
-	group, rest, _ := bytes.Cut(rest, []byte("/"))
-	all, one := routeFiles, routeFile
-	if rest, ok = bytes.CutPrefix(rest, []byte("files")); !ok {
-		all, one = routeUploads, routeUpload
-		rest, ok = bytes.CutPrefix(rest, []byte("uploads"))
+// fileHandlers serves the routes of files.
+type fileHandlers struct{ slots transferSlots }
+
+func fileRoutes() []Route {
+	h := fileHandlers{slots: make(transferSlots, maxTransfers)}
+	page := withFreshness(Text("prefix"), Text("after"), Number("limit", 1, maxPageFiles))
+	lacks := map[string]string{paramAtRevision: "files have no earlier revisions; a fork of the group can have them"}
+	const files, uploads = "/v1/groups/{group}/files", "/v1/groups/{group}/uploads"
+	return []Route{
+		{Name: "files", Path: files, Also: []string{files + "/"}, Where: Replica, Methods: []Method{
+			{Verb: GET, Needs: AnyCaller, Params: page, Lacks: lacks, Body: MaxDocumentBytes, Traits: Compress, Serve: reading(listFiles)},
+		}},
+		// A file's path is one parameter, so its slashes may be escaped or not.
+		{Name: "file", Path: files + "/{path...}", Where: HandlerDecides, Methods: []Method{
+			{Verb: GET, Needs: AnyCaller, Params: withFreshness(Text(paramAccessToken)), Lacks: lacks, Traits: tokenInURL | embeddable, Serve: h.get},
+			{Verb: PUT, Needs: AnyCaller, Params: []Param{Text("sha256"), Text("retain")}, Lacks: lacks, Traits: Keyed | ownConditions, Precheck: h.checkUpload, Serve: h.put},
+			{Verb: DELETE, Needs: AnyCaller, Lacks: lacks, Traits: Keyed | ownConditions, Serve: removeFile},
+		}},
+		{Name: "uploads", Path: uploads, Also: []string{uploads + "/"}, Where: Replica, Methods: []Method{
+			{Verb: GET, Needs: AnyCaller, Params: page, Body: MaxDocumentBytes, Serve: reading(listUploads)},
+		}},
+		{Name: "upload", Path: uploads + "/{path...}", Where: Replica, Methods: []Method{
+			{Verb: DELETE, Needs: AnyCaller, Params: []Param{Text("id"), Text("owner")}, Body: MaxDocumentBytes, Serve: cancelUpload},
+		}},
 	}
-	if !ok || len(rest) > 0 && rest[0] != '/' {
-		return target{}, false
-	}
-	name, nameOK := unescape(string(group))
-	path, pathOK := unescape(strings.TrimPrefix(string(rest), "/"))
-	switch {
-	case !nameOK || !pathOK || name == "":
-		return target{}, true
-	case path == "":
-		return target{route: all, Group: name}, true
-	}
-	return target{route: one, Group: name, Arg: path}, true
 }
 
-// serveFile serves the requests for one file. f is nil without a local replica.
-func (s *Server) serveFile(rq *Request, f *localGroup) *api.Problem {
+// checkPath refuses a request for a file that can't exist, without reading the body.
+func checkPath(rq *Request) *api.Problem {
 	if wrong := file.CheckPath(rq.Arg); wrong != "" {
-		return s.unread(rq, &api.Problem{Code: "malformed", Detail: wrong})
+		return rq.srv.unread(rq, &api.Problem{Code: "malformed", Detail: wrong})
 	}
-	method := methodOf(&rq.HTTP.Request.Header)
-	switch {
-	case method == PUT && !rq.Forwarded:
-		return s.upload(rq)
-	case method == PUT:
-		return s.serveFileStep(rq, f)
-	}
-	if p := s.readBody(rq, MaxDocumentBytes); p != nil {
+	return nil
+}
+
+// checkPathAndBody is checkPath for a request that has no use for its body.
+func checkPathAndBody(rq *Request) *api.Problem {
+	if p := checkPath(rq); p != nil {
 		return p
 	}
-	switch {
-	case method == GET:
-		return s.download(rq)
-	case f == nil:
-		return s.serveElsewhere(rq)
+	return rq.srv.readBody(rq, MaxDocumentBytes)
+}
+
+func (h fileHandlers) get(rq *Request) *api.Problem {
+	if p := checkPathAndBody(rq); p != nil {
+		return p
 	}
-	return s.removeFile(rq, f)
+	return h.download(rq)
+}
+
+func (h fileHandlers) put(rq *Request) *api.Problem {
+	if p := checkPath(rq); p != nil {
+		return p
+	}
+	if rq.Forwarded {
+		return serveFileStep(rq)
+	}
+	return h.upload(rq)
+}
+
+func (h fileHandlers) checkUpload(rq *Request) *api.Problem {
+	_, p := h.newUploader(rq)
+	return p
 }
 
 // fileSettings returns the settings of a group that accepts changes of files.
@@ -110,27 +127,33 @@ func fileSettings(c Catalog) (settings.Files, *api.Problem) {
 	return limits, nil
 }
 
-func (s *Server) removeFile(rq *Request, f *localGroup) *api.Problem {
+func removeFile(rq *Request) *api.Problem {
+	if p := checkPathAndBody(rq); p != nil {
+		return p
+	}
+	if rq.local == nil {
+		return rq.Forward()
+	}
 	test, wrong := fileCondition(&rq.HTTP.Request.Header)
-	key, _, p := checkedKey(rq)
+	key, _, p := rq.Key()
 	if p = cmp.Or(wrong, p); p != nil {
 		return p
 	}
 	only, p := test.resolve(func(step *fileStep) (stepResult, *api.Problem) {
-		return (&transfer{Request: rq, srv: s}).takeHere(f, step)
+		return (&transfer{Request: rq}).takeHere(step)
 	})
 	if p != nil {
 		return p
 	}
 	asked, typed := file.Remove(rq.Arg, test.only), file.Remove(rq.Arg, only)
-	revision, p := s.operate(rq, f, &Operation{Key: key, Fingerprint: asked.Fingerprint(), Build: func(c Catalog) (program.Typed, *api.Problem) {
+	revision, p := rq.Operate(&Operation{Key: key, Fingerprint: asked.Fingerprint(), Build: func(c Catalog) (program.Typed, *api.Problem) {
 		_, p := fileSettings(c)
 		return typed, p
 	}}, nil)
 	if p != nil {
 		return p
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"status": "removed", "path": rq.Arg, "revision": revision})
+	return rq.Answer(fasthttp.StatusOK, map[string]any{"status": "removed", "path": rq.Arg, "revision": revision})
 }
 
 // readableFiles returns the files of a view, if the caller may read those with a prefix.
@@ -163,7 +186,7 @@ func filePage(rq *Request) (prefix string, limit int, p *api.Problem) {
 }
 
 // listFiles answers with a page of files.
-func (s *Server) listFiles(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
+func listFiles(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	prefix, limit, p := filePage(rq)
 	if p != nil {
 		return p, false
@@ -172,7 +195,7 @@ func (s *Server) listFiles(rq *Request, f *localGroup, v View) (*api.Problem, bo
 	if p != nil {
 		return p, false
 	}
-	files, more := r.List(prefix, string(rq.HTTP.QueryArgs().Peek("after")), limit)
+	files, more := r.List(prefix, rq.Text("after"), limit)
 	list := api.FileList{Revision: v.Revision(), Files: make([]api.FileInfo, len(files)), Usage: fileUsage(f, v, file.Folder(prefix))}
 	if err := r.Err(); err != nil {
 		return ReadFailed(err), false
@@ -183,7 +206,7 @@ func (s *Server) listFiles(rq *Request, f *localGroup, v View) (*api.Problem, bo
 	if more {
 		list.Next = files[len(files)-1].Path
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, list), false
+	return rq.Answer(fasthttp.StatusOK, list), false
 }
 
 // fileUsage returns the usage of a folder, or of the group, or nil if the caller may not know it.
@@ -200,15 +223,16 @@ func fileUsage(f *localGroup, v View, folder string) *api.FileUsage {
 	return &api.FileUsage{Folder: folder, Files: used.Files, Bytes: used.Bytes, Uploads: used.Uploads, UploadBytes: used.UploadBytes, Quota: quota}
 }
 
-// beginTransfer takes one of the node's places for uploads and downloads. Each has a few pieces in
-// memory.
-func (s *Server) beginTransfer() *api.Problem {
+// transferSlots limits the uploads and downloads of a node. Each has a few pieces in memory.
+type transferSlots chan struct{}
+
+func (s transferSlots) take() *api.Problem {
 	select {
-	case s.transfers <- struct{}{}:
+	case s <- struct{}{}:
 		return nil
 	default:
-		return &api.Problem{Code: "overloaded", Detail: "this node transfers " + strconv.Itoa(cap(s.transfers)) + " files already: ask another node"}
+		return &api.Problem{Code: "overloaded", Detail: "this node transfers " + strconv.Itoa(cap(s)) + " files already: ask another node"}
 	}
 }
 
-func (s *Server) endTransfer() { <-s.transfers }
+func (s transferSlots) free() { <-s }

@@ -29,8 +29,8 @@ type downloader struct {
 }
 
 // download serves GET and HEAD.
-func (s *Server) download(rq *Request) *api.Problem {
-	d := &downloader{transfer: transfer{Request: rq, srv: s}, began: rq.Start, standing: s.grantOf(rq)}
+func (h fileHandlers) download(rq *Request) *api.Problem {
+	d := &downloader{transfer: transfer{Request: rq, slots: h.slots}, began: rq.Start, standing: rq.srv.grantOf(rq)}
 	c, p := readConsistency(rq)
 	if p != nil {
 		return p
@@ -39,7 +39,7 @@ func (s *Server) download(rq *Request) *api.Problem {
 	if p != nil {
 		return p
 	}
-	s.stamp(rq, found.Revision)
+	rq.Stamp(found.Revision)
 	if d.file = found.File; d.file == nil {
 		return &api.Problem{Code: file.CodeUnknown, Detail: "there is no file at this path", Revision: found.Revision}
 	}
@@ -70,7 +70,7 @@ func (d *downloader) begin() *api.Problem {
 	}
 	streams := !d.HTTP.IsHead() && d.at < end
 	if streams {
-		if p := d.srv.beginTransfer(); p != nil {
+		if p := d.slots.take(); p != nil {
 			return p
 		}
 	}
@@ -162,9 +162,9 @@ func (d *downloader) Close() error {
 	if !d.completed {
 		status = fasthttp.StatusInternalServerError
 	}
-	d.srv.endTransfer()
+	d.slots.free()
 	d.srv.leave(d.Request)
-	d.srv.metrics.observe(d.route, status, time.Since(d.began))
+	d.route.series.observe(status, time.Since(d.began))
 	d.traced.end(status)
 	return nil
 }

@@ -11,10 +11,6 @@ import (
 	"lockstep/router/api"
 )
 
-func badHeader(name, fix string) *api.Problem {
-	return &api.Problem{Code: "malformed", Detail: name + ": " + fix}
-}
-
 func fileTag(sha256 string) string { return `"` + sha256 + `"` }
 
 func parseHash(raw []byte, err error) (h file.Hash, ok bool) {

@@ -55,8 +55,8 @@ type stepResult struct {
 // transfer takes the steps of one request.
 type transfer struct {
 	*Request
-	srv       *Server
-	elsewhere bool // the local replica is behind
+	slots     transferSlots // nil if it takes only one step
+	elsewhere bool          // the local replica is behind
 }
 
 // take takes a step. Each has the request's whole timeout. It waits out refusals that usually pass,
@@ -75,25 +75,12 @@ func (t *transfer) take(step *fileStep) (r stepResult, p *api.Problem) {
 	}
 }
 
-// rest waits for a time, and returns false if the server stops before.
-func (s *Server) rest(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-s.stopping:
-		return false
-	}
-}
-
 func (t *transfer) attempt(step *fileStep) (stepResult, *api.Problem) {
-	f, p := t.srv.find(t.Group)
-	if p != nil {
+	if p := t.FindReplica(); p != nil {
 		return stepResult{}, p
 	}
-	if f != nil && !t.elsewhere {
-		r, p := t.takeHere(f, step)
+	if t.local != nil && !t.elsewhere {
+		r, p := t.takeHere(step)
 		if t.elsewhere = p != nil && p.Code == "behind" && t.srv.cfg.Forwarder != nil; !t.elsewhere {
 			return r, p
 		}
@@ -101,21 +88,21 @@ func (t *transfer) attempt(step *fileStep) (stepResult, *api.Problem) {
 	return t.forward(step)
 }
 
-func (t *transfer) takeHere(f *localGroup, step *fileStep) (r stepResult, p *api.Problem) {
+func (t *transfer) takeHere(step *fileStep) (r stepResult, p *api.Problem) {
 	if step.Kind == stepWrite {
-		return t.write(f, &step.Write)
+		return t.write(&step.Write)
 	}
 	level := consistency{level: cmp.Or(step.Level, "session"), revision: step.Revision, lag: step.Lag}
 	t.Start = time.Now()
 	half := t.Start.Add(time.Until(t.Deadline) / 2) // the rest is for another replica
-	if p := t.srv.await(t.Request, f, level, half, half); p != nil {
+	if p := t.srv.await(t.Request, t.local, level, half, half); p != nil {
 		return r, p
 	}
 	if step.Kind == stepRecall {
-		r.Revision, p = t.srv.recall(t.Request, f, finishing(&step.Write), &r.Stored)
+		r.Revision, p = t.Recall(finishing(&step.Write), &r.Stored)
 		return r, p
 	}
-	v, err := f.View(t.Caller.Who())
+	v, err := t.local.View(t.Caller.Who())
 	if err != nil {
 		return r, replicaClosed(err)
 	}
@@ -143,7 +130,7 @@ func finishing(w *file.Write) *Operation {
 }
 
 // write runs an operation of an upload.
-func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *api.Problem) {
+func (t *transfer) write(w *file.Write) (r stepResult, p *api.Problem) {
 	op, result := &Operation{AnyTime: w.Step.Cancel}, any(&r.Progress)
 	if w.Step.Finish {
 		op, result = finishing(w), &r.Stored
@@ -157,11 +144,11 @@ func (t *transfer) write(f *localGroup, w *file.Write) (r stepResult, p *api.Pro
 		return w.Operation(), p
 	}
 	if len(w.Data) < pacedPieceBytes {
-		r.Revision, p = t.srv.operate(t.Request, f, op, result)
+		r.Revision, p = t.Operate(op, result)
 		return r, p
 	}
-	p = f.pieces.turn(t.srv, t.Deadline, func() (uint64, int64, *api.Problem) {
-		r.Revision, p = t.srv.operate(t.Request, f, op, result)
+	p = t.local.pieces.turn(t.srv, t.Deadline, func() (uint64, int64, *api.Problem) {
+		r.Revision, p = t.Operate(op, result)
 		return r.Revision, r.Progress.Writes, p
 	})
 	return r, p
@@ -239,14 +226,14 @@ func problemFrom(answer *fasthttp.Response, doubt bool) *api.Problem {
 }
 
 // serveFileStep takes a step for another node.
-func (s *Server) serveFileStep(rq *Request, f *localGroup) *api.Problem {
+func serveFileStep(rq *Request) *api.Problem {
 	var step fileStep
 	head, data, _ := bytes.Cut(rq.HTTP.Request.Body(), []byte{'\n'})
 	if err := json.Unmarshal(head, &step); err != nil {
 		return ProblemOf(err)
 	}
 	step.Write.Path, step.Write.Data = rq.Arg, data
-	r, p := (&transfer{Request: rq, srv: s}).takeHere(f, &step)
+	r, p := (&transfer{Request: rq}).takeHere(&step)
 	if p != nil {
 		return p
 	}

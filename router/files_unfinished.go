@@ -16,12 +16,12 @@ import (
 )
 
 // listUploads answers with a page of the uploads that the caller may cancel.
-func (s *Server) listUploads(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
+func listUploads(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	prefix, limit, p := filePage(rq)
 	if p != nil {
 		return p, false
 	}
-	after, err := base64.RawURLEncoding.DecodeString(string(rq.HTTP.QueryArgs().Peek("after")))
+	after, err := base64.RawURLEncoding.DecodeString(rq.Text("after"))
 	if err != nil {
 		return badHeader("after", "give next from the previous page"), false
 	}
@@ -48,11 +48,11 @@ func (s *Server) listUploads(rq *Request, _ *localGroup, v View) (*api.Problem, 
 	if more {
 		list.Next = base64.RawURLEncoding.EncodeToString([]byte(uploads[len(uploads)-1].Position()))
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, list), false
+	return rq.Answer(fasthttp.StatusOK, list), false
 }
 
 // cancelUpload deletes an unfinished upload. It never changes a file.
-func (s *Server) cancelUpload(rq *Request, f *localGroup) *api.Problem {
+func cancelUpload(rq *Request) *api.Problem {
 	args := rq.HTTP.QueryArgs()
 	key := string(args.Peek("id"))
 	if wrong := file.CheckPath(rq.Arg); wrong != "" {
@@ -67,17 +67,17 @@ func (s *Server) cancelUpload(rq *Request, f *localGroup) *api.Problem {
 			return badHeader("owner", "give the name of the caller that began the upload")
 		}
 	}
-	if _, p := fileSettings(f.catalog()); p != nil {
+	if _, p := fileSettings(rq.local.catalog()); p != nil {
 		return p
 	}
 	var done file.Cancelled
 	var revision uint64
 	var p *api.Problem
-	switch err := f.catalog().(FileCatalog).CheckCancelling(); {
+	switch err := rq.local.catalog().(FileCatalog).CheckCancelling(); {
 	case err == nil:
-		revision, p = s.operateUnkeyed(rq, f, file.Cancel(owner, key, rq.Arg), &done)
+		revision, p = operateUnkeyed(rq, file.Cancel(owner, key, rq.Arg), &done)
 	case owner == nil || *owner == rq.Caller.Who().Name:
-		revision, p = s.cancelInSteps(rq, f, key, &done)
+		revision, p = cancelInSteps(rq, key, &done)
 	default:
 		p = ProblemOf(err)
 	}
@@ -89,7 +89,7 @@ func (s *Server) cancelUpload(rq *Request, f *localGroup) *api.Problem {
 	if done.Found {
 		answer.Status = "cancelled"
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, answer)
+	return rq.Answer(fasthttp.StatusOK, answer)
 }
 
 func isPlainText(text string) bool {
@@ -97,16 +97,16 @@ func isPlainText(text string) bool {
 }
 
 // operateUnkeyed runs an operation of a cancellation. It changes no file, so it may run in a closed window.
-func (s *Server) operateUnkeyed(rq *Request, f *localGroup, typed program.Typed, result any) (uint64, *api.Problem) {
-	return s.operate(rq, f, &Operation{AnyTime: true, Fingerprint: typed.Fingerprint(), Build: func(Catalog) (program.Typed, *api.Problem) { return typed, nil }}, result)
+func operateUnkeyed(rq *Request, typed program.Typed, result any) (uint64, *api.Problem) {
+	return rq.Operate(&Operation{AnyTime: true, Fingerprint: typed.Fingerprint(), Build: func(Catalog) (program.Typed, *api.Problem) { return typed, nil }}, result)
 }
 
 // cancelInSteps cancels the caller's own upload with the operations of older formats.
-func (s *Server) cancelInSteps(rq *Request, f *localGroup, key string, done *file.Cancelled) (revision uint64, p *api.Problem) {
+func cancelInSteps(rq *Request, key string, done *file.Cancelled) (revision uint64, p *api.Problem) {
 	var state file.Progress
 	take := func(step file.Step, result any) bool {
 		w := file.Write{Path: rq.Arg, Key: key, Step: step}
-		revision, p = s.operateUnkeyed(rq, f, w.Operation(), result)
+		revision, p = operateUnkeyed(rq, w.Operation(), result)
 		return p == nil
 	}
 	if !take(file.Step{Ask: true}, &state) {
@@ -114,7 +114,7 @@ func (s *Server) cancelInSteps(rq *Request, f *localGroup, key string, done *fil
 	}
 	if done.Found, done.Received = state.Content != 0, state.Received; !done.Found {
 		// An expired upload stays while the timers are paused. Only a new beginning deletes it.
-		if p = s.findUpload(rq, f, revision, key, done); p != nil || !done.Found || !take(file.Step{Begin: true}, &state) {
+		if p = findUpload(rq, revision, key, done); p != nil || !done.Found || !take(file.Step{Begin: true}, &state) {
 			return revision, p
 		}
 	}
@@ -122,23 +122,20 @@ func (s *Server) cancelInSteps(rq *Request, f *localGroup, key string, done *fil
 	return revision, p
 }
 
-func (s *Server) findUpload(rq *Request, f *localGroup, revision uint64, key string, found *file.Cancelled) *api.Problem {
-	if p := s.reachRevision(f, revision, rq.Deadline); p != nil {
+func findUpload(rq *Request, revision uint64, key string, found *file.Cancelled) *api.Problem {
+	if p := rq.Reach(revision); p != nil {
 		return p
 	}
-	v, err := f.View(rq.Caller.Who())
-	if err != nil {
-		return replicaClosed(err)
-	}
-	defer v.Close()
-	r, p := readableFiles(v, rq.Arg)
-	if p != nil {
-		return p
-	}
-	if found.Received, found.Found = r.Uploaded(rq.Caller.Who().Name, key, rq.Arg); r.Err() != nil {
-		return ReadFailed(r.Err())
-	}
-	return nil
+	return rq.Inspect(func(v View) *api.Problem {
+		r, p := readableFiles(v, rq.Arg)
+		if p != nil {
+			return p
+		}
+		if found.Received, found.Found = r.Uploaded(rq.Caller.Who().Name, key, rq.Arg); r.Err() != nil {
+			return ReadFailed(r.Err())
+		}
+		return nil
+	})
 }
 
 // nameRemedy completes a refusal by a quota that uploads take a part of. The log has the first half,

@@ -52,8 +52,9 @@ type uploader struct {
 }
 
 // upload serves a PUT.
-func (s *Server) upload(rq *Request) *api.Problem {
-	u, p := s.newUploader(rq)
+func (h fileHandlers) upload(rq *Request) *api.Problem {
+	s := rq.srv
+	u, p := h.newUploader(rq)
 	if p != nil {
 		return s.unread(rq, p)
 	}
@@ -80,18 +81,18 @@ func (s *Server) upload(rq *Request) *api.Problem {
 }
 
 // newUploader checks the head of a PUT.
-func (s *Server) newUploader(rq *Request) (*uploader, *api.Problem) {
-	h := &rq.HTTP.Request.Header
-	length := int64(max(h.ContentLength(), 0))
-	if h.ContentLength() == -1 || rq.encoding != compress.Identity {
+func (h fileHandlers) newUploader(rq *Request) (*uploader, *api.Problem) {
+	head := &rq.HTTP.Request.Header
+	length := int64(max(head.ContentLength(), 0))
+	if head.ContentLength() == -1 || rq.encoding != compress.Identity {
 		length = -1
 	}
-	u := &uploader{transfer: transfer{Request: rq, srv: s}, next: file.Write{Path: rq.Arg, Type: string(h.ContentType())}}
+	u := &uploader{transfer: transfer{Request: rq, slots: h.slots}, next: file.Write{Path: rq.Arg, Type: string(head.ContentType())}}
 	var problems [4]*api.Problem
 	terms := &u.next.Step.Terms
-	u.part, problems[0] = parseBodyRange(h.Peek(fasthttp.HeaderContentRange), length)
-	u.next.Key, u.keyed, problems[1] = checkedKey(rq)
-	u.test, problems[2] = fileCondition(h)
+	u.part, problems[0] = parseBodyRange(head.Peek(fasthttp.HeaderContentRange), length)
+	u.next.Key, u.keyed, problems[1] = rq.Key()
+	u.test, problems[2] = fileCondition(head)
 	terms.SHA256, problems[3] = expectedHash(rq, !u.part.given)
 	if p := cmp.Or(problems[:]...); p != nil {
 		return nil, p
@@ -105,7 +106,7 @@ func (s *Server) newUploader(rq *Request) (*uploader, *api.Problem) {
 		terms.RetainMillis = retain.Milliseconds()
 	}
 	if !u.keyed {
-		u.next.Key = s.idPrefix + "-" + randomHex(8)
+		u.next.Key = rq.srv.idPrefix + "-" + randomHex(8)
 	}
 	u.presumed = u.presumedHash()
 	return u, u.check()
@@ -139,10 +140,10 @@ func (u *uploader) run() (p *api.Problem) {
 	if done, p := u.lookBack(); done || p != nil {
 		return p
 	}
-	if p := u.srv.beginTransfer(); p != nil {
+	if p := u.slots.take(); p != nil {
 		return p
 	}
-	defer u.srv.endTransfer()
+	defer u.slots.free()
 	return u.store()
 }
 
@@ -178,7 +179,7 @@ func (u *uploader) store() *api.Problem {
 			return u.finishPieces()
 		case u.ended:
 			u.showProgress()
-			return u.srv.answerDocument(u.Request, fasthttp.StatusAccepted, FileProgress{Status: "incomplete", Path: u.Arg, Received: u.state.Received})
+			return u.Answer(fasthttp.StatusAccepted, FileProgress{Status: "incomplete", Path: u.Arg, Received: u.state.Received})
 		}
 	}
 }
@@ -355,12 +356,12 @@ func (u *uploader) answer(r stepResult) *api.Problem {
 	if stored.Created {
 		status = fasthttp.StatusCreated
 	}
-	u.srv.stamp(u.Request, r.Revision)
+	u.Stamp(r.Revision)
 	u.HTTP.Response.Header.Set(fasthttp.HeaderETag, fileTag(stored.SHA256))
 	info := api.FileInfo{Path: u.Arg, Size: stored.Size, SHA256: stored.SHA256, Type: cmp.Or(stored.Type, defaultFileType), Revision: r.Revision}
 	info.Modified, _ = time.Parse(time.RFC3339, stored.Modified) // the engine has written both
 	if expires, err := time.Parse(time.RFC3339, stored.Expires); err == nil {
 		info.Expires = &expires
 	}
-	return u.srv.answerDocument(u.Request, status, info)
+	return u.Answer(status, info)
 }

@@ -25,13 +25,22 @@ func (rq *Request) noReplica() *api.Problem {
 	return &api.Problem{Code: "no_primary", Detail: "this node has no copy of the group", Group: rq.Group}
 }
 
-// serveElsewhere serves a group that has no local replica.
-func (s *Server) serveElsewhere(rq *Request) *api.Problem {
-	unreachable := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: rq.Group}
-	if rq.route.isQuery() || rq.route == routeRows {
-		return s.readWithoutReplica(rq, unreachable)
+// AtReplica calls serve if the group has a local replica, and otherwise forwards the request.
+func (rq *Request) AtReplica(serve Handler) *api.Problem {
+	if rq.local == nil {
+		return rq.Forward()
 	}
-	return s.forward(rq, unreachable)
+	rq.srv.stampLag(rq, rq.local)
+	return serve(rq)
+}
+
+// Forward answers with the answer of a node that has a replica.
+func (rq *Request) Forward() *api.Problem {
+	unreachable := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: rq.Group}
+	if rq.has(anyReader) {
+		return rq.srv.readWithoutReplica(rq, unreachable)
+	}
+	return rq.srv.forward(rq, unreachable)
 }
 
 // headerSpareIDs carries the id prefix for forwarded stream lines without an id. The forwarding
@@ -48,14 +57,11 @@ func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
 		return otherwise
 	}
 	h := &rq.HTTP.Request.Header
-	hasID := rq.route == routeTransactions || rq.isOperation()
-	writes := hasID || rq.route.decides() || rq.route == routeTrust || rq.route == routeSkip || rq.route == routeUpload ||
-		rq.route == routeRepair && methodOf(h) == POST || rq.route == routeRestoreDrop || rq.route == routePurgeDrop || rq.route == routeSchema && methodOf(h) == PUT
-	key := ""
-	if hasID {
+	writes, key := !rq.reads(), ""
+	if rq.has(Keyed) {
 		// This node must know the id in case the response is lost.
 		raw := h.Peek("Idempotency-Key") // the other node refuses an empty key
-		if key = string(raw); raw == nil && (rq.isOperation() || documentID(rq.body.b) == "") {
+		if key = string(raw); raw == nil && (!rq.has(idInBody) || documentID(rq.body.b) == "") {
 			key = s.idPrefix + "-" + randomHex(8)
 		}
 	}
@@ -63,9 +69,8 @@ func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
 	if rq.body != nil {
 		body = rq.body.b
 	}
-	// The other node's timeout response must arrive before our deadline.
-	due := rq.Deadline.Add(-min(time.Until(rq.Deadline)/10, answerGrace))
-	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
+	due := rq.due() // the other node's timeout response must arrive before our deadline
+	ctx, cancel := rq.Context()
 	defer cancel()
 	s.metrics.forwarded.Inc()
 	raw, again, err := s.cfg.Forwarder.Forward(ctx, rq.Group, func() ([]byte, error) {
@@ -84,10 +89,24 @@ func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
 		return otherwise
 	}
 	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: rq.Group, ID: key}
-	if p.ID == "" && rq.route == routeTransactions {
+	if p.ID == "" && rq.has(idInBody) {
 		p.ID = documentID(body)
 	}
 	return p
+}
+
+// Ask sends the request to a node with a replica, and returns only the status of its answer.
+func (rq *Request) Ask(ctx context.Context, deadline time.Time) (status int, err error) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	raw, _, err := rq.srv.cfg.Forwarder.Forward(ctx, rq.Group, func() ([]byte, error) {
+		return rq.srv.encodeRequest(rq, rq.body.b, deadline, "", "")
+	})
+	var answer fasthttp.Response
+	if err == nil {
+		err = decodeAnswer(raw, &answer)
+	}
+	return answer.StatusCode(), err
 }
 
 // encodeRequest serializes a request with its remaining time and one extra header.

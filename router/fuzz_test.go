@@ -18,6 +18,7 @@ import (
 
 // Any printable id survives a round trip through a path.
 func TestIDsInPaths(t *testing.T) {
+	routes := allRoutes(t)
 	rapid.Check(t, func(t *rapid.T) {
 		id := rapid.StringOfN(rapid.RuneFrom(printable()), 1, 255, -1).Draw(t, "id")
 		var escaped strings.Builder
@@ -27,8 +28,8 @@ func TestIDsInPaths(t *testing.T) {
 			escaped.WriteByte(digits[id[i]>>4])
 			escaped.WriteByte(digits[id[i]&15])
 		}
-		got := locate([]byte("/v1/groups/bank/transactions/" + escaped.String()))
-		if got.route != routeTransaction || got.Group != "bank" || got.Arg != id {
+		got := routes.find("/v1/groups/bank/transactions/" + escaped.String())
+		if got.route.Name != "transaction" || got.group != "bank" || got.args[0] != id {
 			t.Fatalf("%q became %+v", id, got)
 		}
 		var h fasthttp.RequestHeader
@@ -60,9 +61,10 @@ func FuzzProblem(f *testing.F) {
 func FuzzRequestHead(f *testing.F) {
 	f.Add("/v1/groups/bank/tables/a%20b/rows", `"k\"1"`, "2.5")
 	f.Add("/v1/groups/%", `"`, "1e400")
+	routes := allRoutes(f)
 	f.Fuzz(func(t *testing.T, path, key, timeout string) {
-		at := locate([]byte(path))
-		if at.route > routeGroups && at.Group == "" {
+		at := routes.find(path)
+		if strings.Contains(at.route.Path, groupParam) && at.group == "" {
 			t.Fatalf("%q has no group: %+v", path, at)
 		}
 		if text, ok := unquote([]byte(key)); ok && len(text) > len(key) {

@@ -15,7 +15,7 @@ import (
 type grant struct {
 	srv   *Server
 	by    credentials
-	right callers.Right
+	needs Need
 	group string
 	// settled is a directory that allows the request for as long as it is current.
 	settled atomic.Pointer[callers.Directory]
@@ -23,12 +23,12 @@ type grant struct {
 
 // grantOf must be called from the handler. Its result is safe for concurrent use.
 func (s *Server) grantOf(rq *Request) *grant {
-	return &grant{srv: s, by: credentialsOf(rq), right: needs(rq.route, methodOf(&rq.HTTP.Request.Header)), group: rq.Group}
+	return &grant{srv: s, by: credentialsOf(rq), needs: rq.method.Needs, group: rq.Group}
 }
 
 // check returns why the request would be refused now, or nil.
 func (st *grant) check() *api.Problem {
-	if st.srv.cfg.Callers == nil || st.right == needsNothing {
+	if st.srv.cfg.Callers == nil || st.needs == Public || st.needs == Guest {
 		return nil
 	}
 	d := st.srv.cfg.Callers.Directory()
@@ -40,7 +40,7 @@ func (st *grant) check() *api.Problem {
 		if err != nil {
 			return api.Unauthenticated(err.Error())
 		}
-		if p := permitted(who, st.right, st.group); p != nil {
+		if p := st.needs.check(who, st.group); p != nil {
 			return p
 		}
 	}
@@ -73,7 +73,12 @@ func (st *grant) while(ctx context.Context) (context.Context, context.CancelFunc
 	return ctx, func() { cancel(nil) }
 }
 
-// RevocationCause returns the problem that canceled a context from grant.while, or nil.
+// WhileAllowed returns a context that also ends when the caller loses its right to the request.
+func (rq *Request) WhileAllowed(ctx context.Context) (context.Context, context.CancelFunc) {
+	return rq.srv.grantOf(rq).while(ctx)
+}
+
+// RevocationCause returns the problem that canceled a context from WhileAllowed or LongPoll, or nil.
 func RevocationCause(ctx context.Context) *api.Problem {
 	if p, ok := context.Cause(ctx).(*api.Problem); ok {
 		return p
@@ -84,13 +89,8 @@ func RevocationCause(ctx context.Context) *api.Problem {
 // answer executes a request. It withholds the result of a slow read if the caller has lost its
 // rights meanwhile. The result of a write is always returned.
 func (s *Server) answer(rq *Request) *api.Problem {
-	p := s.serveRoute(rq)
-	reads := methodOf(&rq.HTTP.Request.Header) == GET
-	switch rq.route {
-	case routeQuery, routeSQL, routeExplain, routeVerify, routeBackupVerify:
-		reads = true
-	}
-	if p != nil || rq.stream || !reads || time.Since(rq.Start) < grantCheckInterval {
+	p := s.dispatch(rq)
+	if p != nil || rq.stream || !rq.reads() || time.Since(rq.Start) < grantCheckInterval {
 		return p
 	}
 	return s.grantOf(rq).check()

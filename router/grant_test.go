@@ -26,11 +26,8 @@ func (m *changingCallers) Identify(token string) (*callers.Token, error) {
 	return m.now.Load().Identify(token, time.Now())
 }
 
-// streamingCluster has recordings, feeds and tasks that run until their context ends.
-type streamingCluster struct {
-	*fakeCluster
-	Tasks
-}
+// streamingCluster has recordings and feeds that run until their context ends.
+type streamingCluster struct{ *fakeCluster }
 
 func (c *streamingCluster) Export(context.Context, string, api.ExportOptions) (api.Recording, error) {
 	return endless{}, nil
@@ -38,12 +35,6 @@ func (c *streamingCluster) Export(context.Context, string, api.ExportOptions) (a
 
 func (c *streamingCluster) Changes(context.Context, string, api.ChangesOptions) (api.Recording, error) {
 	return endless{}, nil
-}
-
-func (c *streamingCluster) TaskGroup(string) (string, bool) { return "bank", true }
-func (c *streamingCluster) Task(ctx context.Context, _, name string, _ *uint64) (api.TaskStatus, error) {
-	<-ctx.Done()
-	return api.TaskStatus{Task: name}, nil
 }
 
 type endless struct{}
@@ -96,7 +87,7 @@ func TestLastingAnswersEndWithTheRightToThem(t *testing.T) {
 				return 7, nil
 			}
 			cluster := &streamingCluster{fakeCluster: &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}}}
-			_, address := startLoopback(t, cluster.fakeCluster, func(c *Config) { c.Cluster, c.Tasks, c.Callers = cluster, cluster, who })
+			_, address := startLoopback(t, cluster.fakeCluster, func(c *Config) { c.Cluster, c.Callers = cluster, who })
 			ask := func(method, path, kind string, body io.Reader) *http.Response {
 				rq, err := http.NewRequestWithContext(t.Context(), method, "http://"+address+path, body)
 				if err != nil {

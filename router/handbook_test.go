@@ -13,11 +13,12 @@ func TestEveryProblemHasItsSection(t *testing.T) {
 	for _, r := range api.Rules {
 		codes = append(codes, r.Code)
 	}
+	routes := allRoutes(t)
 	for _, code := range codes {
 		if _, ok := docs.Section(code); !ok {
 			t.Errorf("the handbook has no section for the problem %s", code)
 		}
-		if to := locate([]byte("/problems/" + code)); to.route != routeHandbook || to.Arg != code {
+		if to := routes.find("/problems/" + code); to.route.Name != "handbook" || to.args[0] != code {
 			t.Errorf("/problems/%s leads to %v", code, to)
 		}
 	}

@@ -31,8 +31,8 @@ func (s *Server) complete(rq *Request) {
 	s.setCORSHeaders(rq)
 }
 
-// stamp sets the revision that a response reflects.
-func (s *Server) stamp(rq *Request, revision uint64) {
+// Stamp sets the revision that a response reflects.
+func (rq *Request) Stamp(revision uint64) {
 	var b [20]byte
 	rq.HTTP.Response.Header.SetCanonical(headerRevision, strconv.AppendUint(b[:0], revision, 10))
 }

@@ -9,14 +9,14 @@ import (
 
 // health reports that the process is alive.
 func (s *Server) health(rq *Request) *api.Problem {
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"status": "ok"})
+	return rq.Answer(fasthttp.StatusOK, map[string]string{"status": "ok"})
 }
 
 // ready reports whether the node should get traffic, and if not, why.
 func (s *Server) ready(rq *Request) *api.Problem {
 	reasons := s.cfg.Cluster.Unready()
 	if len(reasons) == 0 {
-		return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"status": "ready"})
+		return rq.Answer(fasthttp.StatusOK, map[string]string{"status": "ready"})
 	}
 	code := reasons[0].Code
 	for _, r := range reasons {
@@ -46,5 +46,5 @@ func (s *Server) groupHealth(rq *Request) *api.Problem {
 			return windowClosed(&closure, windows.Updates, now)
 		}
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]string{"status": "ready"})
+	return rq.Answer(fasthttp.StatusOK, map[string]string{"status": "ready"})
 }

@@ -52,26 +52,23 @@ func (s *Server) listHolds(rq *Request, _ *localGroup, v View) (*api.Problem, bo
 			return ReadFailed(err), false
 		}
 	}
-	args := rq.HTTP.QueryArgs()
-	after, page := string(args.Peek("after")), holdPage{Holds: []hold{}}
+	after, page := rq.Text("after"), holdPage{Holds: []hold{}}
 	records = slices.DeleteFunc(records, func(r *coordinator.Record) bool { return r.Status != coordinator.Prepared || holdName(r.ID) <= after })
 	slices.SortFunc(records, func(a, b *coordinator.Record) int { return strings.Compare(holdName(a.ID), holdName(b.ID)) })
-	if limit := pageLimit(args); len(records) > limit {
+	if limit := rq.PageLimit(); len(records) > limit {
 		records, page.Next = records[:limit], holdName(records[limit-1].ID)
 	}
 	for _, r := range records {
 		page.Holds = append(page.Holds, holdOf(r))
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, page), false
+	return rq.Answer(fasthttp.StatusOK, page), false
 }
 
 // abortHold aborts anybody's hold.
-func (s *Server) abortHold(rq *Request, f *localGroup) *api.Problem {
-	return s.serveAcross(rq, f, rq.holdID(), (*acrossRequest).overrule)
-}
-
-func (rq *Request) holdID() entry.ID {
-	return entry.ID{Key: rq.Arg, Caller: string(rq.HTTP.QueryArgs().Peek("owner"))}
+func (s *Server) abortHold(rq *Request) *api.Problem {
+	id := entry.ID{Key: rq.Arg, Caller: rq.Text("owner")}
+	rq.About = holdName(id) // the node that was asked writes the audit log
+	return rq.AtReplica(func(rq *Request) *api.Problem { return s.serveAcross(rq, id, (*acrossRequest).overrule) })
 }
 
 func (a *acrossRequest) overrule(ctx context.Context) *api.Problem {
@@ -88,5 +85,5 @@ func (a *acrossRequest) overrule(ctx context.Context) *api.Problem {
 	case r.Status == coordinator.Committed:
 		return alreadyCommitted()
 	}
-	return a.srv.answerDocument(a.Request, fasthttp.StatusOK, holdOf(r))
+	return a.Answer(fasthttp.StatusOK, holdOf(r))
 }

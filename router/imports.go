@@ -38,5 +38,5 @@ func (s *Server) imports(rq *Request, _ *localGroup, v View) (*api.Problem, bool
 	for i, p := range found {
 		list[i] = importProgress{p.ID, p.Position, p.Inserted, p.Updated, p.Skipped, p.Note, p.Done, value.AppendJSON(nil, p.Time)}
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"imports": list}), false
+	return rq.Answer(fasthttp.StatusOK, map[string]any{"imports": list}), false
 }

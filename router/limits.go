@@ -8,8 +8,8 @@ const (
 	MaxDocumentBytes = 4 << 20
 	// maxSchemaBytes is the largest schema document.
 	maxSchemaBytes = 1 << 20
-	// maxAdminBytes is the largest document that describes a group.
-	maxAdminBytes = 64 << 10
+	// MaxAdminBytes is the largest document of an administrative request.
+	MaxAdminBytes = 64 << 10
 	// lingerTime is how long a refused body is still read, so that the client
 	// sees the refusal rather than a broken connection.
 	lingerTime = 30 * time.Second
@@ -213,9 +213,9 @@ const (
 
 // Timeouts and retries.
 const (
-	// schemaGrace is how long a stopping server waits for a schema change. Small changes finish by
+	// stopGrace is how long a stopping server waits for a change, such as that of a schema. Small changes finish by
 	// then; large ones may take hours.
-	schemaGrace = 500 * time.Millisecond
+	stopGrace = 500 * time.Millisecond
 	// answerGrace is how long to wait for the orderer after a deadline. The orderer enforces the
 	// deadline itself, and may know more than "unknown".
 	answerGrace = 250 * time.Millisecond

@@ -7,13 +7,11 @@ import (
 	"io"
 	"net"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
-// isLines reports whether the body is a stream of transactions, one per line.
-func isLines(h *fasthttp.RequestHeader) bool {
-	kind, _, _ := bytes.Cut(h.ContentType(), []byte{';'})
+// HasLines reports whether the body has one JSON document on each line.
+func (rq *Request) HasLines() bool {
+	kind, _, _ := bytes.Cut(rq.HTTP.Request.Header.ContentType(), []byte{';'})
 	return bytes.EqualFold(bytes.TrimSpace(kind), typeLines)
 }
 

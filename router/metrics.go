@@ -18,9 +18,7 @@ import (
 // them.
 type metrics struct {
 	registry  *prometheus.Registry
-	answers   [routeCount][6]prometheus.Counter // by the first digit of the status
 	refusals  *prometheus.CounterVec
-	seconds   [routeCount]prometheus.Observer
 	inFlight  atomic.Int64
 	lines     prometheus.Counter
 	rounds    prometheus.Counter
@@ -38,7 +36,7 @@ func latencyBuckets() []float64 {
 	return []float64{.0002, .0005, .001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10, 30}
 }
 
-func newMetrics(registry *prometheus.Registry, cluster Cluster) (*metrics, error) {
+func newMetrics(registry *prometheus.Registry, cluster Cluster, routes *routeTable) (*metrics, error) {
 	m := &metrics{registry: registry}
 	answers := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "lockstep_http_requests_total", Help: "Requests answered, by route and class of status.",
@@ -46,11 +44,10 @@ func newMetrics(registry *prometheus.Registry, cluster Cluster) (*metrics, error
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "lockstep_http_request_seconds", Help: "Time from receiving a request's headers to its response.", Buckets: latencyBuckets(),
 	}, []string{"route"})
-	for r := range routeCount {
-		name := routeTable[r].name
-		m.seconds[r] = seconds.WithLabelValues(name)
-		for class := 1; class < len(m.answers[r]); class++ {
-			m.answers[r][class] = answers.WithLabelValues(name, fmt.Sprintf("%dxx", class))
+	for _, r := range append([]*servedRoute{routes.unknown}, routes.all...) {
+		r.series.seconds = seconds.WithLabelValues(r.Name)
+		for class := 1; class < len(r.series.answers); class++ {
+			r.series.answers[class] = answers.WithLabelValues(r.Name, fmt.Sprintf("%dxx", class))
 		}
 	}
 	m.refusals = prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -111,10 +108,16 @@ func (t *tally) add(o *outcome.Outcome) {
 	t.aborted.Inc()
 }
 
+// routeSeries are the metrics of one route.
+type routeSeries struct {
+	answers [6]prometheus.Counter // by the first digit of the status
+	seconds prometheus.Observer
+}
+
 // observe counts an answer.
-func (m *metrics) observe(r route, status int, took time.Duration) {
-	m.answers[r][min(max(status/100, 1), 5)].Inc()
-	m.seconds[r].Observe(took.Seconds())
+func (r *routeSeries) observe(status int, took time.Duration) {
+	r.answers[min(max(status/100, 1), 5)].Inc()
+	r.seconds.Observe(took.Seconds())
 }
 
 // exposeMetrics answers in the text format of Prometheus.

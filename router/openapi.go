@@ -27,7 +27,7 @@ func (s *Server) describe(rq *Request) *api.Problem {
 		if err := yaml.Unmarshal(openAPI, &doc); err != nil {
 			return ProblemOf(fmt.Errorf("read the description: %w", err))
 		}
-		return s.answerDocument(rq, fasthttp.StatusOK, doc)
+		return rq.Answer(fasthttp.StatusOK, doc)
 	}
 	rq.HTTP.SetContentTypeBytes(typeYAML)
 	rq.HTTP.SetBody(openAPI)
@@ -46,7 +46,7 @@ func (s *Server) describeGroup(rq *Request, f *localGroup, v View) (*api.Problem
 	}
 	rq.HTTP.Response.Header.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
 	if bytes.Contains(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept), typeJSON) {
-		return s.answerDocument(rq, fasthttp.StatusOK, doc), false
+		return rq.Answer(fasthttp.StatusOK, doc), false
 	}
 	text, err := doc.YAML()
 	if err != nil {

@@ -30,33 +30,34 @@ var describedMethods = map[string]Verb{"GET": GET, "HEAD": GET, "POST": POST, "P
 
 // openapi.yaml has exactly the paths and methods that are served.
 func TestEveryRouteIsDescribed(t *testing.T) {
-	found := [routeCount]Verb{}
+	routes, found := allRoutes(t), map[*servedRoute]Verb{}
 	for path, item := range description(t).Doc().Paths.Map() {
-		to := locate([]byte(strings.NewReplacer("{", "", "}", "").Replace(path))).route
-		if to == routeUnknown {
+		to := routes.find(strings.NewReplacer("{", "", "}", "").Replace(path)).route
+		if to == routes.unknown {
 			t.Errorf("%s is described but not served", path)
 		}
 		for method := range item.Operations() {
 			found[to] |= describedMethods[method]
 		}
 	}
-	for r, spec := range routeTable {
-		if route(r) != routeUnknown && found[r] != spec.takes {
-			t.Errorf("the route %s takes %s, and openapi.yaml has %s", spec.name, spec.takes.allow(), found[r].allow())
+	for _, r := range routes.all {
+		if found[r] != r.verbs {
+			t.Errorf("the route %s takes %s, and openapi.yaml has %s", r.Name, r.verbs.allow(), found[r].allow())
 		}
 	}
 }
 
 // The parameters and preconditions in openapi.yaml match the tables that validate requests.
 func TestEveryParameterIsDescribed(t *testing.T) {
-	// Files check their preconditions themselves, so no table has them.
+	routes := allRoutes(t)
+	// Files check their preconditions themselves, so their routes don't declare them.
 	ofFiles := map[Verb][]string{
 		GET:    {"If-Match", "If-Unmodified-Since", "If-None-Match", "If-Range"},
 		PUT:    {"If-Match", "If-Unmodified-Since", "If-None-Match"},
 		DELETE: {"If-Match", "If-Unmodified-Since"},
 	}
 	for path, item := range description(t).Doc().Paths.Map() {
-		to := locate([]byte(strings.NewReplacer("{", "", "}", "").Replace(path))).route
+		to := routes.find(strings.NewReplacer("{", "", "}", "").Replace(path)).route
 		for method, operation := range item.Operations() {
 			var described, declared []string
 			for _, p := range slices.Concat(item.Parameters, operation.Parameters) {
@@ -78,28 +79,27 @@ func TestEveryParameterIsDescribed(t *testing.T) {
 				}
 				described = append(described, p.Value.Name+" "+is.Type.Slice()[0]+form)
 			}
-			for _, p := range parameterTable[to] {
+			m := to.method(describedMethods[method])
+			for _, p := range m.Params {
 				form := ""
-				if p.value.most > 0 {
-					form += fmt.Sprint(" from ", p.value.least)
+				if p.most > 0 {
+					form += fmt.Sprint(" from ", p.least)
 				}
-				if p.value.most > 0 && p.value.most < math.MaxInt32 {
-					form += fmt.Sprint(" to ", p.value.most)
+				if p.most > 0 && p.most < math.MaxInt32 {
+					form += fmt.Sprint(" to ", p.most)
 				}
-				for _, word := range p.value.words {
+				for _, word := range p.words {
 					form += " " + word
 				}
-				if p.takes&describedMethods[method] != 0 {
-					declared = append(declared, p.name+" "+p.value.kind+form)
-				}
+				declared = append(declared, p.name+" "+p.kind+form)
 			}
-			if conditional[to]&describedMethods[method] != 0 {
+			if m.Traits&Conditional != 0 {
 				declared = append(declared, "If-Match")
 				if describedMethods[method] == PUT {
 					declared = append(declared, "If-None-Match")
 				}
 			}
-			if to == routeFile {
+			if to.Name == "file" {
 				declared = append(declared, ofFiles[describedMethods[method]]...)
 			}
 			slices.Sort(described)

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"fmt"
 
@@ -21,26 +20,23 @@ type Operation struct {
 	Key         string // from the Idempotency-Key header, if any
 	Fingerprint entry.Fingerprint
 	Build       BuildFunc
-	AnyTime     bool    // closed update windows don't refuse it
-	stranger    *viewer // if set, its caller had no role when it came, and gets at most an earlier outcome
+	AnyTime     bool // closed update windows don't refuse it
+	OnlyRecall  bool // the caller is a stranger, and gets at most an earlier outcome, even if it gets a role meanwhile
+
+	stranger *viewer // the caller of an OnlyRecall operation
 }
 
 // BuildFunc builds an operation's transaction. It is called again if the schema changes.
 type BuildFunc func(Catalog) (program.Typed, *api.Problem)
 
-// isOperation reports whether a request is executed as an operation.
-func (rq *Request) isOperation() bool {
-	return (rq.route.isTopic() || rq.route.isTimer() || rq.route == routeFile) && !methodOf(&rq.HTTP.Request.Header).reads()
-}
-
-// newOperation identifies a request whose body was read. A retry may differ in the ignored fields.
-func newOperation(rq *Request, build BuildFunc, ignored ...string) (*Operation, *api.Problem) {
-	key, _, p := checkedKey(rq)
+// NewOperation returns an operation that the verb, path and body identify. A retry may differ in the ignored fields.
+func (rq *Request) NewOperation(build BuildFunc, ignored ...string) (*Operation, *api.Problem) {
+	key, _, p := rq.Key()
 	if p != nil {
 		return nil, p
 	}
 	body := rq.body.b
-	if !isLines(&rq.HTTP.Request.Header) {
+	if !rq.HasLines() {
 		var c value.Canonicalizer
 		if canonical, err := c.Fingerprint(body, ignored...); err == nil { // build reports the error
 			body = canonical[:]
@@ -52,8 +48,8 @@ func newOperation(rq *Request, build BuildFunc, ignored ...string) (*Operation, 
 	return &Operation{Key: key, Build: build, Fingerprint: entry.Fingerprint(h.Sum(nil))}, nil
 }
 
-// checkedKey returns the request's valid idempotency key, if it has one.
-func checkedKey(rq *Request) (key string, present bool, p *api.Problem) {
+// Key returns the request's valid idempotency key, if it has one.
+func (rq *Request) Key() (key string, present bool, p *api.Problem) {
 	key, present, p = idempotencyKey(&rq.HTTP.Request.Header)
 	if p == nil && present {
 		if wrong := entry.CheckKey(key); wrong != "" {
@@ -83,8 +79,12 @@ func (c *call) fingerprint() (entry.Fingerprint, error) {
 	return c.canonical.Fingerprint(c.raw, "id")
 }
 
-// operate executes an operation, and decodes its result unless that is nil.
-func (s *Server) operate(rq *Request, f *localGroup, op *Operation, result any) (revision uint64, p *api.Problem) {
+// Operate executes an operation, and decodes its result unless that is nil.
+func (rq *Request) Operate(op *Operation, result any) (revision uint64, p *api.Problem) {
+	s, f := rq.srv, rq.local
+	if op.OnlyRecall {
+		op.stranger = new(rq.viewer())
+	}
 	if op.Key != "" {
 		s.keyWindow(rq, f)
 	}
@@ -104,13 +104,14 @@ func (s *Server) operate(rq *Request, f *localGroup, op *Operation, result any) 
 	o := c.outcome()
 	f.tally.add(o)
 	s.stampPrimary(rq, f)
-	s.stamp(rq, o.Revision)
+	rq.Stamp(o.Revision)
 	return o.Revision, decodeResult(o, result)
 }
 
-// recall is like operate, but only looks for an earlier outcome in the local replica. The revision
+// Recall is like Operate, but only looks for an earlier outcome in the local replica. The revision
 // is 0 if there is none.
-func (s *Server) recall(rq *Request, f *localGroup, op *Operation, result any) (revision uint64, p *api.Problem) {
+func (rq *Request) Recall(op *Operation, result any) (revision uint64, p *api.Problem) {
+	s, f := rq.srv, rq.local
 	if op.Key == "" {
 		return 0, nil
 	}
@@ -138,17 +139,6 @@ func decodeResult(o *outcome.Outcome, result any) *api.Problem {
 		if err := json.Unmarshal(o.Result, result); err != nil {
 			return ProblemOf(err)
 		}
-	}
-	return nil
-}
-
-// Decode reads the body strictly. An empty one has no fields.
-func (rq *Request) Decode(into any) *api.Problem {
-	if len(bytes.TrimSpace(rq.body.b)) == 0 {
-		rq.body.b = append(rq.body.b, "{}"...)
-	}
-	if p := DecodeJSON(rq.body.b, into); p != nil {
-		return p
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (s *Server) refuseByBarrier(rq *Request, f *localGroup, op *Operation, resu
 	if p := s.linearize(f, rq.Deadline, s.patience(rq.Deadline)); p != nil {
 		return 0, p
 	}
-	if revision, p = s.recall(rq, f, op, result); revision == 0 && p == nil {
+	if revision, p = rq.Recall(op, result); revision == 0 && p == nil {
 		p = held
 	}
 	return revision, p

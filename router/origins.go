@@ -69,7 +69,7 @@ var (
 func (s *Server) checkOrigin(rq *Request) *api.Problem {
 	h := &rq.HTTP.Request.Header
 	origin := h.PeekCanonical(headerOrigin)
-	if rq.Forwarded || rq.route.public() || origin == nil && methodOf(h) != GET {
+	if rq.Forwarded || rq.method.Needs == Public || origin == nil && verbOf(h) != GET {
 		return nil
 	}
 	site := string(h.PeekCanonical(headerFetchSite))
@@ -99,7 +99,7 @@ func (s *Server) checkOrigin(rq *Request) *api.Problem {
 // that page only in Referer. If the page withholds that, a session in the address stands in for it:
 // unlike a certificate, a browser never adds one by itself.
 func (s *Server) mayEmbed(rq *Request) bool {
-	if rq.route != routeFile || len(s.origins.listed) == 0 {
+	if !rq.has(embeddable) || len(s.origins.listed) == 0 {
 		return false
 	}
 	c := credentialsOf(rq)

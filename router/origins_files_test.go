@@ -54,7 +54,7 @@ func TestOnlyNamedPagesEmbedWithACertificate(t *testing.T) {
 	const page = "https://app.example.org"
 	s := &Server{origins: origins{all: true, listed: map[string]bool{"*": true, page: true}}}
 	for referer, want := range map[string]bool{page + "/": true, "https://example.com/": false, "": false} {
-		rq := &Request{target: target{route: routeFile}, HTTP: new(fasthttp.RequestCtx)}
+		rq := &Request{method: &Method{Traits: embeddable}, HTTP: new(fasthttp.RequestCtx)}
 		rq.HTTP.Init2(certified{}, nil, false)
 		rq.HTTP.Request.Header.SetReferer(referer)
 		if got := s.mayEmbed(rq); got != want {

@@ -7,34 +7,35 @@ import (
 	"strconv"
 	"strings"
 
-	"lockstep/engine/program"
 	"lockstep/router/api"
 )
 
-// parameter is a route's query parameter. Unknown parameters and invalid values are refused: a typo
+// Param is a query parameter of a method. Unknown parameters and invalid values are refused: a typo
 // such as dryrun=true must not be ignored.
-type parameter struct {
-	name  string
-	takes Verb // the methods that it applies to
-	value *values
-}
-
-// values describes a parameter's valid values.
-type values struct {
-	kind        string   // type as in openapi.yaml; an array parameter may be repeated
+type Param struct {
+	name        string
+	kind        string   // the type in openapi.yaml; an array may be repeated
 	least, most uint64   // of an integer
 	words       []string // all valid values, if they are fixed
+	// fits returns why the parameter doesn't fit the rest of the request, or "". It is optional.
+	fits func(*Request) string
 }
 
-var (
-	anyText   = &values{kind: "string"} // validated by the handler
-	manyTexts = &values{kind: "array"}
-	yesOrNo   = &values{kind: "boolean"}
-	refusal   = &values{kind: "string", words: []string{"refuse"}}
-	levels    = &values{kind: "string", words: []string{"linearizable", "session", "bounded", "local"}}
-)
+// Text is a parameter that the handler validates.
+func Text(name string) Param { return Param{name: name, kind: "string"} }
 
-func number(least, most uint64) *values { return &values{kind: "integer", least: least, most: most} }
+// Flag is a parameter that is true or false.
+func Flag(name string) Param { return Param{name: name, kind: "boolean"} }
+
+// Number is a parameter that is a whole number from least to most.
+func Number(name string, least, most uint64) Param {
+	return Param{name: name, kind: "integer", least: least, most: most}
+}
+
+func oneOf(name string, words ...string) Param {
+	return Param{name: name, kind: "string", words: words}
+}
+func repeated(name string) Param { return Param{name: name, kind: "array"} }
 
 // Every route accepts these parameters. Browser libraries add the second one to bypass caches.
 const (
@@ -42,73 +43,25 @@ const (
 	paramCacheBuster = "_"
 )
 
-// withConsistency adds the consistency parameters.
-func withConsistency(takes Verb, more ...parameter) []parameter {
-	return append(more, parameter{"consistency", takes, levels}, parameter{paramAtRevision, takes, number(1, math.MaxUint64)},
-		parameter{"min_revision", takes, number(0, math.MaxUint64)}, parameter{"max_lag_ms", takes, number(0, math.MaxInt64)})
+// withConsistency adds the parameters that say how fresh a read must be.
+func withConsistency(more ...Param) []Param {
+	return append(more, oneOf("consistency", "linearizable", "session", "bounded", "local"), Number(paramAtRevision, 1, math.MaxUint64),
+		Number("min_revision", 0, math.MaxUint64), Number("max_lag_ms", 0, math.MaxInt64))
 }
 
-// withFreshness is withConsistency for a GET of what has no earlier revisions.
-func withFreshness(more ...parameter) []parameter {
-	return slices.DeleteFunc(withConsistency(GET, more...), func(p parameter) bool { return p.name == paramAtRevision })
+// withFreshness is withConsistency for what has no earlier revisions.
+func withFreshness(more ...Param) []Param {
+	return slices.DeleteFunc(withConsistency(more...), func(p Param) bool { return p.name == paramAtRevision })
 }
 
-// parameterTable lists each route's parameters other than timeout. It is read-only.
-var parameterTable = [routeCount][]parameter{
-	routeGroup:        {{"wait", DELETE, yesOrNo}},
-	routeTransactions: {{"ordered", POST, yesOrNo}},
-	routeHolds:        {{"after", GET, anyText}, {"limit", GET, number(1, MaxPageRows)}},
-	routeHoldAbort:    {{"owner", POST, anyText}},
-	routeTables:       withConsistency(GET, parameter{"name", GET, anyText}),
-	routeQuery: withConsistency(POST, parameter{"explain", POST, yesOrNo}, parameter{"limit", POST, number(1, program.MaxScanLimit)},
-		parameter{"after", POST, anyText}, parameter{"commit_revisions", POST, yesOrNo}),
-	routeSQL: withConsistency(POST, parameter{"raw", POST, yesOrNo}, parameter{"explain", POST, yesOrNo}),
-	routeRows: withConsistency(GET, parameter{"key", GET, manyTexts}, parameter{"prefix", GET, manyTexts}, parameter{"index", GET, anyText},
-		parameter{"limit", GET, number(1, MaxPageRows)}, parameter{"after", GET, anyText}, parameter{"raw", GET, yesOrNo}),
-	routeSchema: withConsistency(GET, parameter{"types", GET, yesOrNo}, parameter{"dry_run", PUT, yesOrNo},
-		parameter{"drops", PUT, refusal}, parameter{"breaks", PUT, refusal},
-		parameter{"language", PUT, number(1, math.MaxUint32)}),
-	routeExport: {{"from", GET, &values{kind: "string", words: []string{"start", "now"}}}, {"follow", GET, anyText}},
-	routeChanges: {{"from", GET, anyText}, {"follow", GET, yesOrNo}, {"tables", GET, anyText}, {"topics", GET, anyText}, {"where", GET, anyText},
-		{paramAccessToken, GET, anyText}},
-	routeRestore: {{"from", POST, anyText}, {"at", POST, anyText}, {"nodes", POST, anyText},
-		{"copies", POST, number(1, math.MaxInt32)}, {"by", POST, anyText}},
-	routeRestoreDrop: {{"name", POST, anyText}, {"as", POST, anyText}, {"revision", POST, number(1, math.MaxUint64)}, {"breaks", POST, refusal}},
-	routePurgeDrop:   {{"name", POST, anyText}, {"revision", POST, number(1, math.MaxUint64)}},
-	routePartitions:  {{"wait", POST, yesOrNo}},
-	routePartition:   {{"wait", DELETE, yesOrNo}},
-	routeTasks:       {{"group", GET, anyText}},
-	routeTask:        {{"group", GET, anyText}, {"after_epoch", GET, number(0, math.MaxInt64)}},
-	routeTaskRelease: {{"group", POST, anyText}},
-	routeTaskLogs:    {{"group", GET, anyText}},
-	routeTaskRun:     {{"group", POST, anyText}, {"wait", POST, yesOrNo}},
-	routePolicy:      {{"dry_run", PUT, yesOrNo}},
-	routeHistory:     {{"since", GET, anyText}},
-	routeNode:        {{"wait", DELETE, yesOrNo}, {"force", DELETE, yesOrNo}},
-	routeNodeDrain:   {{"wait", POST, yesOrNo}},
-	routeNodeUndrain: {{"wait", POST, yesOrNo}},
-	routeNodeReplace: {{"wait", POST, yesOrNo}},
-	routeRole:        {{"dry_run", PUT, yesOrNo}, {"rebind", PUT, yesOrNo}},
-	routeAudit:       {{"limit", GET, number(1, MaxActions)}},
-	routeTopic:       {{"from", GET, anyText}, {"offset", GET, number(0, math.MaxInt64)}, {"follow", GET, yesOrNo}, {"limit", GET, number(1, math.MaxInt64)}},
-	routeDead:        {{"offset", GET, number(0, math.MaxInt64)}, {"limit", GET, number(1, MaxPageRows)}},
-	routeLater:       {{"failed", GET, yesOrNo}, {"after", GET, anyText}, {"limit", GET, number(1, MaxPageRows)}},
-	routeFiles:       withFreshness(parameter{"prefix", GET, anyText}, parameter{"after", GET, anyText}, parameter{"limit", GET, number(1, maxPageFiles)}),
-	routeFile:        withFreshness(parameter{paramAccessToken, GET, anyText}, parameter{"sha256", PUT, anyText}, parameter{"retain", PUT, anyText}),
-	routeUploads:     withFreshness(parameter{"prefix", GET, anyText}, parameter{"after", GET, anyText}, parameter{"limit", GET, number(1, maxPageFiles)}),
-	routeUpload:      {{"id", DELETE, anyText}, {"owner", DELETE, anyText}},
-	routeBackups:     {{"group", GET, anyText}},
-}
-
-// parameters refuses parameters that would have no effect. Routes for probes, scrapers and browsers
-// are exempt: these add their own (/healthz?verbose, /openapi.yaml?v=2), and would consider the
-// node broken if refused.
+// parameters refuses parameters that would have no effect. Probes, scrapers and browsers add their own
+// (/healthz?verbose, /openapi.yaml?v=2), so their routes are exempt.
 func (rq *Request) parameters() *api.Problem {
-	if len(rq.HTTP.URI().QueryString()) == 0 || rq.route.public() || rq.route == routeMetrics || rq.route == routeOpenAPI {
+	if len(rq.HTTP.URI().QueryString()) == 0 || rq.method.Needs == Public || rq.has(anyParams) {
 		return nil
 	}
-	method := methodOf(&rq.HTTP.Request.Header)
-	seen := uint64(0) // one bit per table entry
+	params := rq.method.Params
+	seen := uint64(0) // one bit for each of params
 	for name, value := range rq.HTTP.QueryArgs().All() {
 		bit, many, wrong := uint64(0), false, ""
 		switch string(name) {
@@ -117,41 +70,34 @@ func (rq *Request) parameters() *api.Problem {
 		case paramTimeout: // prepare has read it
 			bit = 1 << 63
 		default:
-			at := findParameter(rq.route, method, name)
+			at := slices.IndexFunc(params, func(p Param) bool { return p.name == string(name) })
 			if at < 0 {
-				return &api.Problem{Code: "malformed", Detail: unknownParameter(rq.route, method, string(name))}
+				return &api.Problem{Code: "malformed", Detail: rq.unknownParameter(string(name))}
 			}
-			is := parameterTable[rq.route][at].value
-			bit, many, wrong = 1<<at, is.kind == manyTexts.kind, is.check(value)
+			bit, many, wrong = 1<<at, params[at].kind == "array", params[at].check(value)
 		}
 		if seen&bit != 0 && !many {
 			wrong = "it is given more than once, but accepts only one value"
 		}
 		if wrong != "" {
-			return &api.Problem{Code: "malformed", Detail: string(name) + ": " + wrong}
+			return badHeader(string(name), wrong)
 		}
 		seen |= bit
 	}
-	if rq.route == routeTransactions && rq.HTTP.QueryArgs().Has("ordered") && !isLines(&rq.HTTP.Request.Header) {
-		return &api.Problem{Code: "malformed", Detail: "ordered: it is for streams of transactions, with Content-Type: application/x-ndjson"}
+	for at := range params {
+		if p := &params[at]; p.fits != nil && seen&(1<<at) != 0 {
+			if wrong := p.fits(rq); wrong != "" {
+				return badHeader(p.name, wrong)
+			}
+		}
 	}
 	return nil
 }
 
-// findParameter returns the index of a route's parameter that applies to method, or a negative number.
-func findParameter(r route, method Verb, name []byte) int {
-	for i := range parameterTable[r] {
-		if p := &parameterTable[r][i]; p.takes&method != 0 && string(name) == p.name {
-			return i
-		}
-	}
-	return -1
-}
-
 // check returns how to fix an invalid value, or "" if it is valid.
-func (v *values) check(value []byte) string {
+func (v *Param) check(value []byte) string {
 	switch {
-	case v.kind == yesOrNo.kind:
+	case v.kind == "boolean":
 		if _, ok := parseBool(value); !ok {
 			return "write true or false"
 		}
@@ -169,6 +115,9 @@ func (v *values) check(value []byte) string {
 	}
 	return ""
 }
+
+// Text returns a parameter, or "" if it is absent.
+func (rq *Request) Text(name string) string { return string(rq.HTTP.QueryArgs().Peek(name)) }
 
 // parseBool parses the common spellings of true and false.
 func parseBool(value []byte) (is, ok bool) {
@@ -190,22 +139,16 @@ func (rq *Request) Flag(name string, otherwise bool) bool {
 }
 
 // unknownParameter returns the message for an unknown parameter, with suggestions.
-func unknownParameter(r route, method Verb, name string) string {
-	if name == paramAtRevision && (r == routeFile || r == routeFiles) {
-		return name + ": files have no earlier revisions; a fork of the group can have them"
+func (rq *Request) unknownParameter(name string) string {
+	if why, ok := rq.method.Lacks[name]; ok {
+		return name + ": " + why
 	}
-	var here, elsewhere []string
-	for of := range parameterTable {
-		for _, p := range parameterTable[of] {
-			if route(of) == r && p.takes&method != 0 {
-				here = append(here, p.name)
-			} else if p.name == name {
-				method, _, _ := strings.Cut(p.takes.allow(), ",")
-				elsewhere = append(elsewhere, method+" "+strings.ReplaceAll(routeTable[of].name, "_", " "))
-			}
-		}
+	var here []string
+	for _, p := range rq.method.Params {
+		here = append(here, p.name)
 	}
 	here = append(here, paramTimeout)
+	elsewhere := rq.srv.routes.taking(name)
 	if len(name) > maxShownName {
 		name = name[:maxShownName] + "…" // it may be a misplaced secret
 	}
@@ -217,6 +160,19 @@ func unknownParameter(r route, method Verb, name string) string {
 		detail += "; it is for " + api.JoinNames(elsewhere, "and")
 	}
 	return detail
+}
+
+// taking names the methods that take a parameter, such as "PUT schema".
+func (t *routeTable) taking(param string) (methods []string) {
+	for _, r := range t.all {
+		for _, m := range r.Methods {
+			if slices.ContainsFunc(m.Params, func(p Param) bool { return p.name == param }) {
+				verb, _, _ := strings.Cut(m.Verb.allow(), ",")
+				methods = append(methods, verb+" "+strings.ReplaceAll(r.Name, "_", " "))
+			}
+		}
+	}
+	return methods
 }
 
 // nearest returns the most similar of names, or "" if none is close.

@@ -65,7 +65,3 @@ func (c *fakeCluster) RemovePartition(_ context.Context, group, node string, wai
 	}
 	return api.Removal{Group: group, Node: node, Status: "removed"}, nil
 }
-
-func (c *fakeCluster) DeleteGroup(_ context.Context, group string, wait bool) (api.Removal, error) {
-	return api.Removal{Group: group, Status: "removed"}, nil
-}

@@ -7,10 +7,10 @@ import (
 	"lockstep/router/api"
 )
 
-// asTransaction turns the call of a procedure, whose body was read, into the transaction that it
-// stands for. So both forms share their ids, and nodes of earlier versions can serve it.
-func (s *Server) asTransaction(rq *Request) *api.Problem {
-	if isLines(&rq.HTTP.Request.Header) {
+// callProcedure turns the call of a procedure into the transaction that it stands for.
+// So both forms share their ids, and nodes of earlier versions can serve it.
+func (s *Server) callProcedure(rq *Request) *api.Problem {
+	if rq.HasLines() {
 		return &api.Problem{Code: "malformed", Detail: "Content-Type: this path takes one JSON object; send a stream to /v1/groups/" + rq.Group + "/transactions"}
 	}
 	var params jsontext.Value // exactly one value, so that the body can't add fields to the document
@@ -25,7 +25,7 @@ func (s *Server) asTransaction(rq *Request) *api.Problem {
 	if len(rq.body.b) > rq.sizeLimit(MaxDocumentBytes) {
 		return s.tooLarge(rq, "the transaction", MaxDocumentBytes)
 	}
-	rq.target = target{route: routeTransactions, Group: rq.Group}
+	rq.route, rq.method, rq.Arg = s.transactions, s.transactions.method(POST), ""
 	rq.HTTP.URI().SetPath("/v1/groups/" + rq.Group + "/transactions") // in case it is forwarded
-	return nil
+	return rq.AtReplica(s.transact)
 }

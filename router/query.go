@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 	"lockstep/router/api"
@@ -74,13 +72,14 @@ func queryOptions(rq *Request) (o api.QueryOptions) {
 	args := rq.HTTP.QueryArgs()
 	o.Explain, o.After = rq.Flag("explain", false), string(args.Peek("after"))
 	if args.Has("limit") || o.After != "" {
-		o.Limit = pageLimit(args)
+		o.Limit = rq.PageLimit()
 	}
 	return o
 }
 
-func pageLimit(args *fasthttp.Args) int {
-	if n, err := args.GetUint("limit"); err == nil {
+// PageLimit returns the parameter limit, or the usual size of a page.
+func (rq *Request) PageLimit() int {
+	if n, err := rq.HTTP.QueryArgs().GetUint("limit"); err == nil {
 		return n
 	}
 	return defaultPageRows
@@ -105,7 +104,7 @@ func explanation(t *program.Trace, took time.Duration) ([]byte, error) {
 func (s *Server) page(rq *Request, v View) (*api.Problem, bool) {
 	args := rq.HTTP.QueryArgs()
 	rows, next, refusal, err := v.Page(rq.Arg, api.PageOptions{
-		Index: string(args.Peek("index")), Prefix: texts(args, "prefix"), Limit: pageLimit(args), After: string(args.Peek("after")),
+		Index: string(args.Peek("index")), Prefix: texts(args, "prefix"), Limit: rq.PageLimit(), After: string(args.Peek("after")),
 	})
 	if err != nil {
 		return ReadFailed(err), false

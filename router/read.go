@@ -151,6 +151,17 @@ func (s *Server) patience(deadline time.Time) time.Time {
 // readFunc answers a read from a snapshot. schemaBound reports that a refusal depends on the schema.
 type readFunc func(rq *Request, f *localGroup, v View) (p *api.Problem, schemaBound bool)
 
+// reading returns the handler of a read.
+func reading(answer readFunc) Handler {
+	return func(rq *Request) *api.Problem { return rq.srv.read(rq, rq.local, answer) }
+}
+
+// Read calls answer with a snapshot of the local replica, once that is as fresh as the request demands.
+// If the replica is behind, another node answers instead.
+func (rq *Request) Read(answer func(View) *api.Problem) *api.Problem {
+	return rq.srv.read(rq, rq.local, func(_ *Request, _ *localGroup, v View) (*api.Problem, bool) { return answer(v), false })
+}
+
 // read serves a read from the local replica once it is fresh enough, or from another.
 func (s *Server) read(rq *Request, f *localGroup, answer readFunc) *api.Problem {
 	level, p := readConsistency(rq)
@@ -161,7 +172,7 @@ func (s *Server) read(rq *Request, f *localGroup, answer readFunc) *api.Problem 
 	if answered, p := s.prepareRead(rq, f, set, level); answered || p != nil {
 		return p
 	}
-	if set != nil && rq.route.isQuery() {
+	if set != nil && rq.has(longRead) {
 		own, began := s.spread.Node(set.Own.Node), time.Now()
 		own.Begin()
 		defer func() { own.End(time.Since(began)) }()
@@ -227,7 +238,7 @@ func (s *Server) answerFrom(rq *Request, f *localGroup, answer readFunc) (*api.P
 			v.Close()
 		}
 	}()
-	s.stamp(rq, v.Revision())
+	rq.Stamp(v.Revision())
 	return answer(rq, f, v)
 }
 
@@ -252,6 +263,14 @@ func ReadFailed(err error) *api.Problem {
 // refusedRead is a parser's refusal of a read.
 func refusedRead(r *program.Refusal) (*api.Problem, bool) {
 	return refused(r), dependsOnSchema(r)
+}
+
+// getRows answers with one row, a page, or a complete table.
+func (s *Server) getRows(rq *Request) *api.Problem {
+	if rq.wantsTable() {
+		return s.serveSQL(rq, true)
+	}
+	return rq.AtReplica(func(rq *Request) *api.Problem { return s.read(rq, rq.local, s.rows) })
 }
 
 // rows answers one row by its key, or a page.
@@ -289,7 +308,8 @@ func texts(args *fasthttp.Args, name string) []string {
 }
 
 // getOutcome looks up a transaction's outcome with a linearizable read.
-func (s *Server) getOutcome(rq *Request, f *localGroup) *api.Problem {
+func (s *Server) getOutcome(rq *Request) *api.Problem {
+	f := rq.local
 	if wrong := entry.CheckKey(rq.Arg); wrong != "" {
 		return &api.Problem{Code: "malformed", Detail: wrong, ID: rq.Arg}
 	}
@@ -351,9 +371,9 @@ func (s *Server) recordedOutcome(rq *Request, f *localGroup, id entry.ID) (bool,
 	}
 	sees := rq.viewer().sees(by, CoversNothing)
 	if record != nil && sees {
-		return true, s.serveAcross(rq, f, id, (*acrossRequest).status)
+		return true, s.serveAcross(rq, id, (*acrossRequest).status)
 	}
-	s.stamp(rq, v.Revision())
+	rq.Stamp(v.Revision())
 	if !found || !sees {
 		return false, nil
 	}

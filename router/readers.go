@@ -54,7 +54,7 @@ func (s *Server) prefersRemote(rq *Request, set *spread.Set, level string) bool 
 			return ok && c.Node != set.Own.Node
 		}
 	}
-	if !rq.route.isQuery() || level == "local" || s.spread.Node(set.Own.Node).Open() < int64(busyQueries*s.heavy.places) {
+	if !rq.has(longRead) || level == "local" || s.spread.Node(set.Own.Node).Open() < int64(busyQueries*s.heavy.places) {
 		return false // a hop costs more than it saves
 	}
 	all := append(append(make([]spread.Copy, 0, 8), set.Own), set.Others...)
@@ -95,7 +95,7 @@ func (e *remoteRead) ask(ctx context.Context) bool {
 	// that the policies don't prefer is better than none. A query may need all its time, so its
 	// node's availability is watched instead.
 	until := rq.Deadline
-	if !rq.route.isQuery() || len(e.tried) < len(e.set.Others) {
+	if !rq.has(longRead) || len(e.tried) < len(e.set.Others) {
 		until = earlier(until, time.Now().Add(s.attemptTime(rq)))
 	}
 	raw, err := s.encodeRequest(rq, rq.bodyBytes(), until.Add(-min(time.Until(until)/10, answerGrace)), "", "")
@@ -126,7 +126,7 @@ func (s *Server) readElsewhere(rq *Request, set *spread.Set, level consistency) 
 	if rq.streamsSQL() {
 		return s.cfg.Relays != nil && rq.sql.relayToReader(set, level), nil
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
+	ctx, cancel := rq.Context()
 	defer cancel()
 	e := &remoteRead{srv: s, rq: rq, level: level, set: set, results: make(chan attempt, maxReadAttempts)}
 	if !e.ask(ctx) {
@@ -211,7 +211,7 @@ func (s *Server) sessionOf(rq *Request) string {
 
 // attemptTime returns the timeout for one replica.
 func (s *Server) attemptTime(rq *Request) time.Duration {
-	if rq.route.isQuery() {
+	if rq.has(longRead) {
 		return rq.Timeout / 2 // queries may be slow
 	}
 	return max(localPatience, rq.Timeout/10)

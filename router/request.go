@@ -22,25 +22,48 @@ import (
 // headerRequestID names a request in logs, on all nodes that it passes.
 const headerRequestID = "X-Request-Id"
 
-// Request is the state of a request that is being served.
+// Request is a request that is being served. It is valid until its answer is complete.
 type Request struct {
-	target
-	HTTP         *fasthttp.RequestCtx
-	Start        time.Time
-	Deadline     time.Time
-	Timeout      time.Duration
-	requested    time.Duration      // the client's timeout, even above maxTimeout; 0 if it gave none
-	sql          *sqlRequest        // nil on other routes
-	Directory    *callers.Directory // access rights when it arrived
+	HTTP *fasthttp.RequestCtx
+	// Group, Arg and SubArg are the unescaped parameters of the path: see Route.Path. A handler
+	// sets Group if the request names its group elsewhere.
+	Group, Arg, SubArg string
+	// About replaces Arg in the audit log, if the handler sets it.
+	About string
+
+	Start    time.Time
+	Deadline time.Time
+	Timeout  time.Duration
+
+	Directory    *callers.Directory // the access rights when it arrived
 	Caller       *callers.Token     // nil if anonymous
-	About        string             // its subject, if the path doesn't name it
-	Precondition api.Precondition
-	encoding     compress.Encoding // of the body
-	entered      bool              // it counts towards its caller's limits until leave
-	Forwarded    bool              // sent by another node, so it isn't forwarded again
-	body         *buffer           // read by readBody, returned to the pool after the answer
-	traced       *traced           // nil if not traced
-	stream       bool              // the answer is still being written when the handler returns
+	Precondition api.Precondition   // of a Conditional method
+	Forwarded    bool               // sent by another node, so it isn't forwarded again
+
+	entered  bool              // it counts towards its caller's limits until leave
+	stream   bool              // the answer is still being written when the handler returns
+	encoding compress.Encoding // of the body
+
+	srv       *Server
+	route     *servedRoute
+	method    *Method
+	local     *localGroup   // nil without a local replica, or if the route needs none
+	requested time.Duration // the client's timeout, even above maxTimeout; 0 if it gave none
+	sql       *sqlRequest   // nil on other routes
+	body      *buffer       // read by readBody, returned to the pool after the answer
+	traced    *traced       // nil if not traced
+}
+
+// newRequest returns a request whose route is still unknown.
+func (s *Server) newRequest(ctx *fasthttp.RequestCtx, start time.Time) *Request {
+	return &Request{HTTP: ctx, Start: start, srv: s, route: s.routes.unknown, method: &s.routes.unknown.refusal}
+}
+
+// locate finds the request's route and method.
+func (rq *Request) locate() {
+	m := rq.srv.routes.find(string(rq.HTTP.URI().PathOriginal()))
+	rq.route, rq.method = m.route, m.route.method(verbOf(&rq.HTTP.Request.Header))
+	rq.Group, rq.Arg, rq.SubArg = m.group, m.args[0], m.args[1]
 }
 
 // buffer is a body's bytes, kept for the next request unless it grew large.
@@ -229,7 +252,7 @@ func (s *Server) unread(rq *Request, p *api.Problem) *api.Problem {
 		return p
 	}
 	rq.HTTP.SetConnectionClose()
-	if rq.route == routeRestore && p.Code != "unauthenticated" && p.Code != "forbidden" {
+	if rq.has(drains) && p.Code != "unauthenticated" && p.Code != "forbidden" {
 		s.drainAll(rq, rq.bodyStream())
 	}
 	return p

@@ -54,7 +54,7 @@ func (s *Server) restore(rq *Request) *api.Problem {
 		}
 		return ProblemOf(err)
 	}
-	return s.answerDocument(rq, fasthttp.StatusCreated, done)
+	return rq.Answer(fasthttp.StatusCreated, done)
 }
 
 // restoreBody restores the recording in a body, which may be compressed.
@@ -119,4 +119,18 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 		return spec, from, permitted(rq.Caller, callers.Administer, from)
 	}
 	return spec, from, nil
+}
+
+// checkRestore refuses a restore that would fail after the upload.
+func (s *Server) checkRestore(rq *Request) *api.Problem {
+	spec, _, p := s.restoreSpec(rq)
+	if p != nil {
+		return p
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, s.cfg.ReadPatience)
+	defer cancel()
+	if err := s.cfg.Cluster.MayRestore(ctx, spec); err != nil {
+		return ProblemOf(err)
+	}
+	return nil
 }

@@ -4,117 +4,143 @@ import (
 	"strings"
 
 	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
+	"lockstep/router/callers"
 )
 
-// route identifies an endpoint. Metrics use it as a label.
-type route int
+// Route is a path with everything that the server must know about it. The checks read this value,
+// and never ask which route they have.
+type Route struct {
+	// Name labels metrics, traces and the audit log.
+	Name string
+	// Path is a pattern such as /v1/groups/{group}/later/{call}/retry. {group} sets Request.Group, and
+	// other parameters set Arg, then SubArg. The last segment may be {name...} for the rest of the path,
+	// or * for a rest that stays escaped and may be empty.
+	Path string
+	// Also has more patterns for the same route.
+	Also []string
+	// Valid restricts Arg, if it is set. A path with another value leads nowhere.
+	Valid func(arg string) bool
+	// Target is the target in the audit log if the path has no Arg.
+	Target  string
+	Where   Where
+	Methods []Method
+}
+
+// Where says which nodes serve a route.
+type Where uint8
 
 const (
-	routeUnknown route = iota
-	routeHealth
-	routeReady
-	routeMetrics
-	routeOpenAPI
-	routeStatus
-	routeGroups
-	routeGroup
-	routeGroupHealth
-	routeTransactions
-	routeTransaction
-	routeProcedure
-	routeCommit
-	routeAbort
-	routeHolds
-	routeHoldAbort
-	routeTables
-	routeQuery
-	routeSQL
-	routeRows
-	routeImports
-	routeSchema
-	routeGroupOpenAPI
-	routeRestoreDrop
-	routePurgeDrop
-	routeVerify
-	routeExport
-	routeChanges
-	routeTrust
-	routeSkip
-	routeRepair
-	routeRecover
-	routeRestore
-	routePrimary
-	routePartitions
-	routePartition
-	routeTasks
-	routeTask
-	routeTaskRelease
-	routeTaskLogs
-	routeTaskRun
-	routeSettings
-	routePolicies
-	routePolicy
-	routeExplain
-	routeHistory
-	routeNodes
-	routeNode
-	routeNodeDrain
-	routeNodeUndrain
-	routeNodeReplace
-	routeTokens
-	routeToken
-	routeFormat
-	routeAuth
-	routeSession
-	routeCallers
-	routeCaller
-	routeRoles
-	routeRole
-	routeAudit
-	routeBackups
-	routeBackupVerify
-	routeConsole
-	routeHandbook
-	routeTopics // topics.go relies on the order from here to routeRedrive
-	routeTopic
-	routeConsumers
-	routeConsumer
-	routeReceive
-	routeAck
-	routeRetry
-	routeExtend
-	routePause
-	routeResume
-	routeSeek
-	routeDead
-	routeDiscard
-	routeRedrive
-	routeTimers // timers.go relies on the order from here to routeLaterRetry
-	routeTimersPause
-	routeTimersResume
-	routeSchedule
-	routeSchedulePause
-	routeScheduleResume
-	routeScheduleRetry
-	routeLater
-	routeLaterCall
-	routeLaterRetry
-	routeFiles
-	routeFile
-	routeUploads
-	routeUpload
-	routeCount
+	// AnyNode serves the route, and doesn't look for a group.
+	AnyNode Where = iota
+	// KnownGroup is like AnyNode, but the group in the path must exist.
+	KnownGroup
+	// Replica routes need a replica of the group. A node without one forwards the request.
+	Replica
+	// HandlerDecides is like Replica, but a node without a replica calls the handler too.
+	HandlerDecides
 )
 
-// isQuery reports whether a route is a read that may run for long.
-func (r route) isQuery() bool { return r == routeQuery || r == routeSQL }
+// Method is what a route does for one verb.
+type Method struct {
+	Verb Verb
+	// Needs has no default: New refuses a method without it.
+	Needs Need
+	// Params lists the query parameters other than timeout. All others are refused.
+	Params []Param
+	// Lacks says why the method doesn't take a parameter that a client may expect.
+	Lacks map[string]string
+	// Body limits the body, in bytes. If it is 0, the body isn't read before Serve.
+	Body   int
+	Traits Traits
+	// Precheck may refuse a client that waits for 100 Continue, before it sends a large body.
+	Precheck Handler
+	Serve    Handler
+}
 
-// decides reports whether a route ends the hold of a transaction across groups.
-func (r route) decides() bool { return r == routeCommit || r == routeAbort || r == routeHoldAbort }
+// Handler answers a request, or returns the problem to answer with.
+type Handler func(*Request) *api.Problem
 
-// Verb is a set of the methods that a route takes.
+// Need says who may use a method while authentication is on.
+type Need uint8
+
+const (
+	// Public methods expose no data. They ignore callers, origins and parameters.
+	Public Need = iota + 1
+	// Guest methods identify the caller, but also serve an unknown one.
+	Guest
+	// AnyCaller needs a known caller with some role in the group. Rights to data are checked on use.
+	AnyCaller
+
+	// These need the right of the same name in package callers.
+
+	MayView
+	MayWork
+	MayOperate
+	MayAdminister
+	MayMeasure
+)
+
+// right returns the right of a need from MayView on.
+func (n Need) right() callers.Right {
+	return [...]callers.Right{callers.View, callers.Work, callers.Operate, callers.Administer, callers.Measure}[n-MayView]
+}
+
+// Traits is a set of exceptions to how methods are treated. A method without any gets the most
+// careful treatment.
+type Traits uint32
+
+const (
+	// Compress allows compressed answers. Leave it out if they are small, are compressed already, or may
+	// have secrets, such as tokens or the output of tasks. The size of a compressed answer can give a
+	// secret away.
+	Compress Traits = 1 << iota
+	// Conditional methods take If-Match and If-None-Match, and must apply Request.Precondition.
+	Conditional
+	// Keyed methods run as a transaction with an id, which Idempotency-Key may set. A caller without a role
+	// in the group reaches them with a key, because it may be retrying what it sent while it had one.
+	Keyed
+	// NeedsRole keeps such a caller away from a Keyed method.
+	NeedsRole
+	// OnlyReads marks a POST that changes nothing. It isn't audited, its outcome is never unknown, and
+	// it is refused if the caller loses its right before the answer.
+	OnlyReads
+	// IgnoresKey lets a POST that only reads carry an Idempotency-Key.
+	IgnoresKey
+	// Audit puts a method into the audit log although it needs only AnyCaller, or only reads.
+	Audit
+	// ChangesRights puts a method into the audit log even while authentication is off.
+	ChangesRights
+	// NoSession refuses sessions, because the method makes credentials or turns them off. Either
+	// would outlast the session.
+	NoSession
+
+	// Only the router's own routes have the remaining traits.
+
+	untraced      // for probes, scrapes and static files
+	anyParams     // scrapers and browsers add their own, and would take a refusal for a broken node
+	tokenInURL    // takes a session token as access_token
+	embeddable    // pages of listed origins may embed the answer
+	ownConditions // the handler checks the preconditions
+	idInBody      // the document may have the id of a Keyed method
+	recalls       // a caller without a role may ask what became of its transactions
+	anyReader     // any replica that may serve reads can answer
+	longRead      // such a read that may run for long
+	drains        // a refused body is read to its end
+	guardsSchema  // see Request.guard
+)
+
+// has reports whether the request's method has one of the traits.
+func (rq *Request) has(t Traits) bool { return rq.method.Traits&t != 0 }
+
+// reads reports whether the request changes nothing.
+func (rq *Request) reads() bool { return rq.method.Verb.reads() || rq.has(OnlyReads) }
+
+// Verb is an HTTP method, or a set of them.
 type Verb uint8
 
+// GET includes HEAD.
 const (
 	GET Verb = 1 << iota
 	POST
@@ -124,114 +150,8 @@ const (
 	OPTIONS
 )
 
-// routeSpec has a route's metric label and allowed methods.
-type routeSpec struct {
-	name  string
-	takes Verb
-}
-
-// routeTable is indexed by route. It is read-only.
-var routeTable = [routeCount]routeSpec{
-	routeUnknown:      {"unknown", 0},
-	routeHealth:       {"healthz", GET | OPTIONS},
-	routeReady:        {"readyz", GET | OPTIONS},
-	routeMetrics:      {"metrics", GET},
-	routeOpenAPI:      {"openapi", GET},
-	routeStatus:       {"status", GET},
-	routeGroups:       {"groups", GET | POST},
-	routeGroup:        {"group", GET | DELETE},
-	routeGroupHealth:  {"group_health", GET | OPTIONS},
-	routeTransactions: {"transactions", POST},
-	routeTransaction:  {"transaction", GET},
-	routeProcedure:    {"procedure", POST},
-	routeCommit:       {"transaction_commit", POST},
-	routeAbort:        {"transaction_abort", POST},
-	routeHolds:        {"holds", GET},
-	routeHoldAbort:    {"hold_abort", POST},
-	routeTables:       {"tables", GET},
-	routeQuery:        {"query", POST},
-	routeSQL:          {"sql", POST},
-	routeRows:         {"rows", GET},
-	routeImports:      {"imports", GET},
-	routeSchema:       {"schema", GET | PUT},
-	routeGroupOpenAPI: {"group_openapi", GET},
-	routeRestoreDrop:  {"schema_restore", POST},
-	routePurgeDrop:    {"schema_purge", POST},
-	routeVerify:       {"verify", POST},
-	routeExport:       {"export", GET},
-	routeChanges:      {"changes", GET},
-	routeTrust:        {"trust", POST},
-	routeSkip:         {"skip", POST},
-	routeRepair:       {"repair", GET | POST},
-	routeRecover:      {"recover", GET | POST},
-	routeRestore:      {"restore", POST},
-	routePrimary:      {"primary", POST},
-	routePartitions:   {"partitions", GET | POST},
-	routePartition:    {"partition", GET | DELETE},
-	routeTasks:        {"tasks", GET},
-	routeTask:         {"task", GET | PUT | DELETE},
-	routeTaskRelease:  {"task_release", POST},
-	routeTaskLogs:     {"task_logs", GET},
-	routeTaskRun:      {"task_run", POST},
-	routeSettings:     {"settings", GET | PUT},
-	routePolicies:     {"policies", GET},
-	routePolicy:       {"policy", GET | PUT | DELETE},
-	routeExplain:      {"explain", POST},
-	routeHistory:      {"history", GET},
-	routeNodes:        {"nodes", GET},
-	routeNode:         {"node", GET | DELETE | PATCH},
-	routeNodeDrain:    {"node_drain", POST},
-	routeNodeUndrain:  {"node_undrain", POST},
-	routeNodeReplace:  {"node_replace", POST},
-	routeTokens:       {"tokens", GET | POST | PUT},
-	routeToken:        {"token", DELETE},
-	routeFormat:       {"format", GET | PUT},
-	routeAuth:         {"auth", GET | PUT},
-	routeSession:      {"auth_session", POST},
-	routeCallers:      {"auth_tokens", GET | POST},
-	routeCaller:       {"auth_token", PUT | DELETE},
-	routeRoles:        {"roles", GET},
-	routeRole:         {"role", GET | PUT | DELETE},
-	routeAudit:        {"audit", GET},
-	routeBackups:      {"backups", GET},
-	routeBackupVerify: {"backup_verify", POST},
-	routeConsole:      {"console", GET | OPTIONS},
-	routeHandbook:     {"handbook", GET},
-	routeTopics:       {"topics", GET},
-	routeTopic:        {"topic", GET | POST},
-	routeConsumers:    {"consumers", GET},
-	routeConsumer:     {"consumer", GET | PUT | DELETE},
-	routeReceive:      {"consumer_receive", POST},
-	routeAck:          {"consumer_ack", POST},
-	routeRetry:        {"consumer_retry", POST},
-	routeExtend:       {"consumer_extend", POST},
-	routePause:        {"consumer_pause", POST},
-	routeResume:       {"consumer_resume", POST},
-	routeSeek:         {"consumer_seek", POST},
-	routeDead:         {"consumer_dead", GET},
-	routeDiscard:      {"consumer_discard", POST},
-	routeRedrive:      {"consumer_redrive", POST},
-
-	routeTimers:         {"timers", GET},
-	routeTimersPause:    {"timers_pause", POST},
-	routeTimersResume:   {"timers_resume", POST},
-	routeSchedule:       {"schedule", GET},
-	routeSchedulePause:  {"schedule_pause", POST},
-	routeScheduleResume: {"schedule_resume", POST},
-	routeScheduleRetry:  {"schedule_retry", POST},
-	routeLater:          {"later", GET},
-	routeLaterCall:      {"later_call", GET | DELETE},
-	routeLaterRetry:     {"later_retry", POST},
-
-	routeFiles: {"files", GET},
-	routeFile:  {"file", GET | PUT | DELETE},
-
-	routeUploads: {"uploads", GET},
-	routeUpload:  {"upload", DELETE},
-}
-
-// methodOf returns the request's method. HEAD counts as GET, because the server omits the body.
-func methodOf(h *fasthttp.RequestHeader) Verb {
+// verbOf returns the request's verb. HEAD counts as GET, because the server omits the body.
+func verbOf(h *fasthttp.RequestHeader) Verb {
 	switch string(h.Method()) {
 	case fasthttp.MethodGet, fasthttp.MethodHead:
 		return GET
@@ -249,28 +169,28 @@ func methodOf(h *fasthttp.RequestHeader) Verb {
 	return 0
 }
 
-// reads reports whether the method is read-only on every route.
-func (m Verb) reads() bool { return m&(GET|OPTIONS) != 0 }
+// reads reports whether the verb is read-only on every route.
+func (v Verb) reads() bool { return v&(GET|OPTIONS) != 0 }
 
-// allow lists the methods of a route for the Allow header.
-func (m Verb) allow() string {
+// allow lists the verbs for the Allow header.
+func (v Verb) allow() string {
 	var names []string
-	if m&GET != 0 {
+	if v&GET != 0 {
 		names = append(names, fasthttp.MethodGet, fasthttp.MethodHead)
 	}
-	if m&POST != 0 {
+	if v&POST != 0 {
 		names = append(names, fasthttp.MethodPost)
 	}
-	if m&PUT != 0 {
+	if v&PUT != 0 {
 		names = append(names, fasthttp.MethodPut)
 	}
-	if m&DELETE != 0 {
+	if v&DELETE != 0 {
 		names = append(names, fasthttp.MethodDelete)
 	}
-	if m&PATCH != 0 {
+	if v&PATCH != 0 {
 		names = append(names, fasthttp.MethodPatch)
 	}
-	if m&OPTIONS != 0 {
+	if v&OPTIONS != 0 {
 		names = append(names, fasthttp.MethodOptions)
 	}
 	return strings.Join(names, ", ")

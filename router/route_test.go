@@ -10,12 +10,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/valyala/fasthttp"
 	"github.com/valyala/fasthttp/fasthttputil"
 	"go.opentelemetry.io/otel/trace/noop"
 
+	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
@@ -31,13 +33,12 @@ func (silentForwarder) Forward(context.Context, string, func() ([]byte, error)) 
 func TestRoutes(t *testing.T) {
 	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t), "elsewhere": nil}}, func(c *Config) {
 		c.Forwarder, c.Callers = silentForwarder{}, fakeCallers{directory: callers.NewDirectory(false, nil, nil)}
-		c.Tasks, c.Policies, c.Settings = struct{ Tasks }{}, struct{ Policies }{}, struct{ Settings }{}
 	})
 	datadriven.RunTest(t, "testdata/routes", func(t *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
 		for _, path := range strings.Fields(d.Input) {
 			rq := requestFor(s, "TRACE", path)
-			name := routeTable[rq.route].name
+			name := rq.route.Name
 			status, header, body := probe(t, ln, "TRACE", path, 0)
 			if d.Cmd == "paths" {
 				if status == http.StatusMethodNotAllowed {
@@ -61,8 +62,9 @@ func requestFor(s *Server, verb, uri string, headers ...string) *Request {
 	for _, name := range headers {
 		ctx.Request.Header.Set(name, `"1"`)
 	}
-	path, _, _ := strings.Cut(uri, "?")
-	return &Request{HTTP: ctx, target: locate([]byte(path))}
+	rq := s.newRequest(ctx, time.Now())
+	rq.locate()
+	return rq
 }
 
 // checksOf lists a method's right, traits and parameters.
@@ -74,16 +76,11 @@ func checksOf(s *Server, verb, path string) (words []string) {
 	}
 	with := func(headers ...string) *Request { return requestFor(s, verb, path, headers...) }
 	rq := with()
-	method := methodOf(&rq.HTTP.Request.Header)
-	switch right := needs(rq.route, method); {
-	case rq.route.public():
-		add("public", true)
-	case right == needsNothing:
-		add("guest", true)
-	case right == needsCaller:
-		add("caller", true)
-	default:
-		add(right.String(), true)
+	method := rq.method.Verb
+	if need := rq.method.Needs; need >= MayView {
+		add(need.right().String(), true)
+	} else {
+		add(map[Need]string{Public: "public", Guest: "guest", AnyCaller: "caller"}[need], true)
 	}
 	audits := func(on bool) bool {
 		return (&Server{cfg: Config{Audit: stuckAudit{}, Callers: fakeCallers{directory: callers.NewDirectory(on, nil, nil)}}}).audited(rq)
@@ -92,8 +89,8 @@ func checksOf(s *Server, verb, path string) (words []string) {
 	add("always-audited", audits(false))
 	(&Server{cfg: Config{Tracer: noop.Tracer{}}}).trace(rq)
 	add("untraced", rq.traced == nil)
-	add("compressed", rq.route.compressible())
-	add("query", rq.route.isQuery())
+	add("compressed", rq.has(Compress))
+	add("query", rq.has(longRead))
 	add("if-match", !method.reads() && with(fasthttp.HeaderIfMatch).conditions() == nil)
 	add("takes-key", method == POST && with("Idempotency-Key").conditions() == nil)
 	add("strangers", rq.mayBeRetry())
@@ -102,7 +99,7 @@ func checksOf(s *Server, verb, path string) (words []string) {
 	add("embeddable", method == GET && (&Server{origins: origins{all: true, listed: map[string]bool{"*": true}}}).mayEmbed(rq))
 	rq.Caller = &callers.Token{}
 	rq.Caller.Session.ExpiresMillis = 1
-	add("no-session", rq.checkSession(method) != nil)
+	add("no-session", rq.checkSession() != nil)
 	if p := requestFor(s, verb, path+"?zzzzzzzz").parameters(); p == nil {
 		add("?*", true)
 	} else {
@@ -157,4 +154,38 @@ func field(pattern, text string) string {
 		return m[1]
 	}
 	return ""
+}
+
+func TestNewRefusesWrongRoutes(t *testing.T) {
+	serve := func(*Request) *api.Problem { return nil }
+	get := []Method{{Verb: GET, Needs: MayView, Serve: serve}}
+	for says, r := range map[string]Route{
+		"say in Needs":              {Name: "new", Path: "/new", Methods: []Method{{Verb: POST, Serve: serve}}},
+		"give POST a handler":       {Name: "new", Path: "/new", Methods: []Method{{Verb: POST, Needs: MayView}}},
+		"give it a method":          {Name: "new", Path: "/new"},
+		"one verb of its own":       {Name: "new", Path: "/new", Methods: append(get, get...)},
+		"a name of its own":         {Name: "schema", Path: "/new", Methods: get},
+		`"schema" has the same`:     {Name: "new", Path: "/v1/groups/{group}/schema", Methods: get},
+		"{table} clashes":           {Name: "new", Path: "/v1/groups/{group}/schema/{table}", Methods: get},
+		"all clashes":               {Name: "new", Path: "/v1/groups/all", Methods: get},
+		"{name} clashes":            {Name: "new", Path: "/v1/groups/{name}/new", Methods: get},
+		"begins with a slash":       {Name: "new", Path: "new", Methods: get},
+		"two parameters":            {Name: "new", Path: "/new/{a}/{b}/{c}", Methods: get},
+		"only ends with a rest":     {Name: "new", Path: "/new/{a...}/b", Methods: get},
+		"needs {group} in its path": {Name: "new", Path: "/new", Where: Replica, Methods: get},
+	} {
+		if _, err := New(Config{Cluster: &fakeCluster{}, Routes: []Route{r}}); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: got %v, want an error with %q", r.Path, err, says)
+		}
+	}
+}
+
+// allRoutes returns the table of a node.
+func allRoutes(t testing.TB) *routeTable {
+	cluster := &fakeCluster{}
+	s, err := New(Config{Cluster: cluster, Routes: subjectRoutes(cluster)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s.routes
 }

@@ -2,19 +2,16 @@ package router
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
-	"lockstep/engine/schema/tree"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 )
 
 // getSchema responds with the schema as JSON or YAML, including derived types unless types=false.
@@ -27,9 +24,9 @@ func (s *Server) getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bo
 	if catalog.Version() == 0 {
 		return &api.Problem{Code: "not_found", Detail: "the group has no schema yet", Revision: v.Revision()}, false
 	}
-	s.stamp(rq, max(v.Revision(), catalog.Version()))
+	rq.Stamp(max(v.Revision(), catalog.Version()))
 	h := &rq.HTTP.Response.Header
-	h.Set(fasthttp.HeaderETag, ETag(catalog.Version()))
+	h.Set(fasthttp.HeaderETag, etag(catalog.Version()))
 	h.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
 	doc := catalog.Document()
 	if rq.Flag("types", true) {
@@ -42,18 +39,12 @@ func (s *Server) getSchema(rq *Request, f *localGroup, v View) (*api.Problem, bo
 		}
 		doc = withDerived(doc, derived)
 	}
-	if !wantsYAML(&rq.HTTP.Request.Header) {
+	if !rq.WantsYAML() {
 		rq.HTTP.SetContentTypeBytes(typeJSON)
 		rq.HTTP.SetBody(doc)
 		return nil, false
 	}
-	text, err := tree.JSONToYAML(doc)
-	if err != nil {
-		return &api.Problem{Code: "internal", Detail: err.Error()}, false
-	}
-	rq.HTTP.SetContentTypeBytes(typeYAML)
-	rq.HTTP.SetBody(text)
-	return nil, false
+	return rq.AnswerYAML(doc), false
 }
 
 // withDerived inserts the derived fields before the document's own.
@@ -67,34 +58,35 @@ func withDerived(doc, derived []byte) []byte {
 }
 
 // putSchema replaces the schema, or only checks it.
-func (s *Server) putSchema(rq *Request, f *localGroup) *api.Problem {
+func (s *Server) putSchema(rq *Request) *api.Problem {
 	change := api.SchemaPut{Document: bytes.Clone(rq.body.b), DryRun: rq.Flag("dry_run", false), RefuseDrops: rq.HTTP.QueryArgs().Has("drops")}
 	if p := language(rq, &change); p != nil {
 		return p
 	}
-	return s.changeSchema(rq, f, change)
+	return s.changeSchema(rq, change)
 }
 
 // changeSchema makes a change and responds with its result.
-func (s *Server) changeSchema(rq *Request, f *localGroup, change api.SchemaPut) *api.Problem {
+func (s *Server) changeSchema(rq *Request, change api.SchemaPut) *api.Problem {
+	f := rq.local
 	change.RefuseBreaks = rq.HTTP.QueryArgs().Has("breaks")
-	change.HideRoles = rq.hidesRoles()
-	if p := s.awaitPrimary(rq); p != nil {
+	change.HideRoles = rq.Require(callers.Administer, "") != nil
+	if p := rq.AwaitPrimary(); p != nil {
 		return p
 	}
 	if p := s.applyPrecondition(rq, f, &change); p != nil {
 		return p
 	}
-	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline)
+	ctx, cancel := rq.Context()
 	defer cancel()
-	go s.cancelOnStop(ctx, cancel)
+	go rq.CancelOnStop(ctx, cancel)
 	result, err := f.PutSchema(ctx, change)
 	if err != nil {
 		return ProblemOf(err)
 	}
-	rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, ETag(result.Version))
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, etag(result.Version))
 	if !change.DryRun {
-		s.stamp(rq, max(result.Version, revisionOf(f)))
+		rq.Stamp(max(result.Version, revisionOf(f)))
 	}
 	out := s.getBuffer()
 	out.b = fmt.Appendf(out.b, `{"group":%q,"version":%d,"created":%t,"changed":%t,"dry_run":%t`,
@@ -108,23 +100,6 @@ func (s *Server) changeSchema(rq *Request, f *localGroup, change api.SchemaPut) 
 		rq.HTTP.SetStatusCode(fasthttp.StatusCreated)
 	}
 	return nil
-}
-
-// cancelOnStop cancels the wait for a schema change when the server stops. The change continues without
-// this node.
-func (s *Server) cancelOnStop(ctx context.Context, cancel context.CancelFunc) {
-	select {
-	case <-s.stopping:
-	case <-ctx.Done():
-		return
-	}
-	grace := time.NewTimer(schemaGrace)
-	defer grace.Stop()
-	select {
-	case <-grace.C:
-		cancel()
-	case <-ctx.Done():
-	}
 }
 
 // language parses the language version to switch to.
@@ -178,21 +153,7 @@ func (s *Server) applyPrecondition(rq *Request, f *localGroup, change *api.Schem
 	}
 }
 
-func ETag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }
-
-// wantsYAML reports whether the client prefers YAML to JSON.
-func wantsYAML(h *fasthttp.RequestHeader) bool {
-	for part := range strings.SplitSeq(string(h.Peek(fasthttp.HeaderAccept)), ",") {
-		kind, _, _ := strings.Cut(part, ";")
-		switch strings.ToLower(strings.TrimSpace(kind)) {
-		case "application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml":
-			return true
-		case "application/json":
-			return false
-		}
-	}
-	return false
-}
+func etag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }
 
 // catalog returns the replica's current schema, or an empty one.
 func (f *localGroup) catalog() Catalog {

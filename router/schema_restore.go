@@ -36,11 +36,14 @@ func withDrops(derived []byte, v View) ([]byte, error) {
 	return append(appendMember(derived[:len(derived)-1], `,"dropped":`, list), '}'), nil
 }
 
+func (s *Server) restoreDrop(rq *Request) *api.Problem { return s.changeDrop(rq, false) }
+func (s *Server) purgeDrop(rq *Request) *api.Problem   { return s.changeDrop(rq, true) }
+
 // changeDrop restores or purges the drop that a request names.
-func (s *Server) changeDrop(rq *Request, f *localGroup, purge bool) *api.Problem {
+func (s *Server) changeDrop(rq *Request, purge bool) *api.Problem {
 	args := rq.HTTP.QueryArgs()
 	r := entry.Restore{Name: string(args.Peek("name")), As: string(args.Peek("as")), Purge: purge}
-	r.Revision, _ = strconv.ParseUint(string(args.Peek("revision")), 10, 64) // validated by parameterTable
+	r.Revision, _ = strconv.ParseUint(string(args.Peek("revision")), 10, 64) // parameters has checked it
 	switch {
 	case len(rq.body.b) > 0:
 		return &api.Problem{Code: "malformed", Detail: "this request has no body; name the drop with the parameters name and revision"}
@@ -49,5 +52,5 @@ func (s *Server) changeDrop(rq *Request, f *localGroup, purge bool) *api.Problem
 	case args.Has("as") && (r.As == "" || len(r.As) > schema.MaxNameBytes):
 		return &api.Problem{Code: "malformed", Detail: fmt.Sprintf("as: a name has 1 to %d bytes", schema.MaxNameBytes)}
 	}
-	return s.changeSchema(rq, f, api.SchemaPut{Restore: r})
+	return s.changeSchema(rq, api.SchemaPut{Restore: r})
 }

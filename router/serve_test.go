@@ -51,7 +51,7 @@ func startLoopback(t testing.TB, cluster *fakeCluster, change ...func(*Config)) 
 
 func serveOn(t testing.TB, ln net.Listener, cluster *fakeCluster, change ...func(*Config)) *Server {
 	t.Helper()
-	cfg := Config{Cluster: cluster, Log: slog.New(slog.NewTextHandler(io.Discard, nil))}
+	cfg := Config{Cluster: cluster, Routes: subjectRoutes(cluster), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}
 	for _, f := range change {
 		f(&cfg)
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +33,10 @@ type Server struct {
 	console *console.Console
 	origins origins
 
+	routes *routeTable
+	// transactions is the route that the call of a procedure turns into.
+	transactions *servedRoute
+
 	ctx         context.Context // ends when the server closes
 	cancel      context.CancelFunc
 	localGroups sync.Map // group name → *localGroup
@@ -55,14 +60,12 @@ type Server struct {
 
 	sqlPool  sql.Pool
 	sqlSlots sqlSlots
-	pollers  pollers
 	parts    document.Parser
 
 	lineBuffers sync.Pool // *bufio.Reader
 
 	coders                             compress.Coders
 	compressedStreams, compressedFeeds chan struct{} // semaphores
-	transfers                          chan struct{} // a semaphore for uploads and downloads
 
 	streams  sync.Map      // *stream being served
 	stopping chan struct{} // closed when shutdown starts
@@ -85,7 +88,7 @@ func New(cfg Config) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, log: cfg.Log, idPrefix: randomHex(6), stopping: make(chan struct{}), transfers: make(chan struct{}, maxTransfers)}
+	s := &Server{cfg: cfg, log: cfg.Log, idPrefix: randomHex(6), stopping: make(chan struct{})}
 	var err error
 	if s.origins, err = newOrigins(cfg.Origins, cfg.Names); err != nil {
 		return nil, fmt.Errorf("router: Origins: %w", err)
@@ -99,7 +102,13 @@ func New(cfg Config) (*Server, error) {
 	s.buffers.New = func() any { return &buffer{b: make([]byte, 0, 1024)} }
 	s.readers.New = func() any { return newReader() }
 	s.lineBuffers.New = func() any { return bufio.NewReaderSize(nil, streamReadBytes) }
-	m, err := newMetrics(cfg.Registry, cfg.Cluster)
+	s.routes, err = newRouteTable(slices.Concat(
+		s.nodeRoutes(), s.transactionRoutes(), s.readRoutes(), s.schemaRoutes(), s.recordingRoutes(), cfg.Routes, fileRoutes()))
+	if err != nil {
+		return nil, fmt.Errorf("router: %w", err)
+	}
+	s.transactions = s.routes.named("transactions")
+	m, err := newMetrics(cfg.Registry, cfg.Cluster, s.routes)
 	if err != nil {
 		return nil, fmt.Errorf("router: registering metrics: %w", err)
 	}
@@ -170,7 +179,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // handle serves one request and always responds.
 func (s *Server) handle(ctx *fasthttp.RequestCtx, forwarded bool) {
-	rq := &Request{HTTP: ctx, Start: ctx.Time(), Forwarded: forwarded}
+	rq := s.newRequest(ctx, ctx.Time())
+	rq.Forwarded = forwarded
 	s.metrics.inFlight.Add(1)
 	defer s.finish(rq)
 	if p := s.serve(rq); p != nil {
@@ -202,7 +212,7 @@ func (s *Server) finish(rq *Request) {
 			setLinger(rq.HTTP.Conn(), true)
 		}
 		s.leave(rq)
-		s.metrics.observe(rq.route, rq.HTTP.Response.StatusCode(), time.Since(rq.Start))
+		rq.route.series.observe(rq.HTTP.Response.StatusCode(), time.Since(rq.Start))
 		rq.traced.end(rq.HTTP.Response.StatusCode())
 	}
 }
@@ -216,7 +226,7 @@ func (s *Server) recoverPanic(doing string) {
 
 // serve routes, checks and executes a request.
 func (s *Server) serve(rq *Request) *api.Problem {
-	rq.target = locate(rq.HTTP.URI().PathOriginal())
+	rq.locate()
 	if s.cfg.Tracer != nil {
 		s.trace(rq)
 	}
@@ -244,19 +254,11 @@ func (s *Server) checkRequest(rq *Request) *api.Problem {
 	if p := s.checkOrigin(rq); p != nil {
 		return p
 	}
-	if p := s.identify(rq); p != nil && needs(rq.route, methodOf(&rq.HTTP.Request.Header)) != needsNothing {
+	if p := s.identify(rq); p != nil && rq.method.Needs != Guest {
 		return p
 	}
-	spec := routeTable[rq.route]
-	if rq.route == routeUnknown {
-		return &api.Problem{Code: "not_found", Detail: "there is nothing at this path"}
-	}
-	method := methodOf(&rq.HTTP.Request.Header)
-	if method&spec.takes == 0 || method == OPTIONS {
-		rq.HTTP.Response.Header.Set(fasthttp.HeaderAllow, spec.takes.allow())
-	}
-	if method&spec.takes == 0 {
-		return &api.Problem{Code: "method_not_allowed", Detail: "this path takes " + spec.takes.allow()}
+	if p := rq.checkVerb(); p != nil {
+		return p
 	}
 	if p := s.authorize(rq); p != nil {
 		return p
@@ -270,26 +272,67 @@ func (s *Server) checkRequest(rq *Request) *api.Problem {
 	return rq.conditions()
 }
 
-// exists refuses an unknown group. It catches up first, because this node may have just started, or
+// checkVerb refuses an unknown path, or a verb that its route lacks.
+func (rq *Request) checkVerb() *api.Problem {
+	if rq.route.verbs == 0 {
+		return &api.Problem{Code: "not_found", Detail: "there is nothing at this path"}
+	}
+	if rq.method.Serve == nil || rq.method.Verb == OPTIONS {
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderAllow, rq.route.verbs.allow())
+	}
+	if rq.method.Serve == nil {
+		return &api.Problem{Code: "method_not_allowed", Detail: "this path takes " + rq.route.verbs.allow()}
+	}
+	return nil
+}
+
+// dispatch finds the group of a request that has passed the checks, reads its body, and calls its handler.
+func (s *Server) dispatch(rq *Request) *api.Problem {
+	where := rq.route.Where
+	if where != AnyNode {
+		if p := rq.CheckGroup(); p != nil {
+			return p
+		}
+	}
+	if where == Replica || where == HandlerDecides {
+		if p := rq.FindReplica(); p != nil {
+			return p
+		}
+		if rq.local == nil && rq.Forwarded {
+			return rq.noReplica()
+		}
+	}
+	if limit := rq.method.Body; limit > 0 {
+		if p := s.readBody(rq, limit); p != nil {
+			return p
+		}
+	}
+	if where == Replica {
+		return rq.AtReplica(rq.method.Serve)
+	}
+	return rq.method.Serve(rq)
+}
+
+// CheckGroup refuses an unknown group. It catches up first, because this node may have just started, or
 // the group may have just been created elsewhere.
-func (s *Server) exists(rq *Request) *api.Problem {
-	if _, known := s.cfg.Cluster.Lookup(rq.Group); known {
+func (rq *Request) CheckGroup() *api.Problem {
+	if _, known := rq.srv.cfg.Cluster.Lookup(rq.Group); known {
 		return nil
 	}
-	if err := s.syncCatalog(rq); err != nil {
+	if err := rq.SyncCatalog(); err != nil {
 		return ProblemOf(err)
 	}
-	if _, known := s.cfg.Cluster.Lookup(rq.Group); !known {
+	if _, known := rq.srv.cfg.Cluster.Lookup(rq.Group); !known {
 		return unknownGroup(rq.Group)
 	}
 	return nil
 }
 
-// syncCatalog waits until this node knows all catalog changes from before the request.
-func (s *Server) syncCatalog(rq *Request) error {
-	ctx, cancel := context.WithDeadline(s.ctx, s.patience(rq.Deadline))
+// SyncCatalog waits until this node knows all catalog changes from before the request.
+func (rq *Request) SyncCatalog() error {
+	ctx, cancel := context.WithDeadline(rq.srv.ctx, rq.srv.patience(rq.Deadline))
 	defer cancel()
-	return s.cfg.Cluster.CatchUp(ctx)
+	return rq.srv.cfg.Cluster.CatchUp(ctx)
 }
 
 // find returns a group, or nil if it has no local replica.
@@ -339,7 +382,7 @@ func (s *Server) refuse(rq *Request, p *api.Problem) {
 	}
 	setProblemHeaders(&rq.HTTP.Response.Header, p)
 	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
-		s.stamp(rq, p.Revision)
+		rq.Stamp(p.Revision)
 	}
 	s.metrics.refusals.WithLabelValues(p.Label()).Inc()
 	rq.traced.refused(p)
@@ -349,4 +392,26 @@ func (s *Server) refuse(rq *Request, p *api.Problem) {
 	rq.HTTP.SetContentTypeBytes(typeProblem)
 	rq.HTTP.SetBody(out.b)
 	s.putBuffer(out)
+}
+
+// isStopping reports whether shutdown has started.
+func (s *Server) isStopping() bool {
+	select {
+	case <-s.stopping:
+		return true
+	default:
+		return false
+	}
+}
+
+// rest waits for a time, and returns false if the server stops before.
+func (s *Server) rest(d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-s.stopping:
+		return false
+	}
 }

@@ -29,6 +29,7 @@ type sqlRequest struct {
 	srv      *Server
 	rq       *Request
 	format   sqlFormat
+	table    bool                       // it asks for a complete table, and has no statement
 	escape   bool                       // of formulas in CSV
 	deadline time.Time                  // zero if a stream has none
 	replica  atomic.Pointer[localGroup] // set if the statement runs here
@@ -39,14 +40,17 @@ type sqlRequest struct {
 	unwatch func()
 }
 
-// serveSQL answers a statement, or streams a table. f is nil if the group has no local replica.
-func (s *Server) serveSQL(rq *Request, f *localGroup) *api.Problem {
-	q := &sqlRequest{srv: s, rq: rq, format: acceptedFormat(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept))}
+func (s *Server) postSQL(rq *Request) *api.Problem { return s.serveSQL(rq, false) }
+
+// serveSQL answers a statement, or streams a table.
+func (s *Server) serveSQL(rq *Request, table bool) *api.Problem {
+	f := rq.local
+	q := &sqlRequest{srv: s, rq: rq, table: table, format: acceptedFormat(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept))}
 	if p := q.checkFormat(); p != nil {
 		return p
 	}
 	q.escape = !rq.Flag("raw", false)
-	if rq.route == routeRows && q.format == sqlLines {
+	if table && q.format == sqlLines {
 		q.format = tableLines
 	}
 	switch {
@@ -62,7 +66,7 @@ func (s *Server) serveSQL(rq *Request, f *localGroup) *api.Problem {
 		}
 	}()
 	if f == nil {
-		return s.serveElsewhere(rq)
+		return rq.Forward()
 	}
 	s.stampLag(rq, f)
 	p := s.read(rq, f, q.answer)
@@ -177,7 +181,7 @@ func (q *sqlRequest) close() {
 }
 
 func (q *sqlRequest) tooLate() *api.Problem {
-	if q.rq.route == routeRows {
+	if q.table {
 		return tooLate("the deadline passed before the table's last row: allow more time, or leave out timeout=")
 	}
 	return tooLate("the deadline passed while the statement ran: add a condition on a key or an index " +

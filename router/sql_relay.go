@@ -59,7 +59,7 @@ type relayKey struct{}
 
 // lacksSQL reports whether an answer comes from a version that doesn't know the route.
 func (rq *Request) lacksSQL(answer *fasthttp.Response) bool {
-	return rq.route == routeSQL && bytes.HasPrefix(answer.Body(), []byte(`{"type":"/problems/not_found"`))
+	return rq.sql != nil && !rq.sql.table && bytes.HasPrefix(answer.Body(), []byte(`{"type":"/problems/not_found"`))
 }
 
 func sqlUnsupported() *api.Problem {

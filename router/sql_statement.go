@@ -51,7 +51,7 @@ func (st *statement) start() error {
 	}
 	st.out, st.checked = st.srv.getBuffer(), st.rq.Start
 	open := st.openQuery
-	if st.rq.route == routeRows {
+	if st.table {
 		open = st.openTable
 	}
 	rows, err := open()

@@ -87,7 +87,7 @@ func (b *sqlStream) run(send func([]byte) error) *api.Problem {
 		p.Group, status = b.rq.Group, p.Rule().Status
 		b.srv.metrics.refusals.WithLabelValues(p.Label()).Inc()
 	}
-	b.srv.metrics.observe(b.rq.route, status, time.Since(b.rq.Start))
+	b.rq.route.series.observe(status, time.Since(b.rq.Start))
 	b.rq.traced.end(status)
 	return p
 }

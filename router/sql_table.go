@@ -22,9 +22,6 @@ const tablePollRows = 128
 
 // wantsTable reports whether a request asks for a complete table. That runs like a streamed statement.
 func (rq *Request) wantsTable() bool {
-	if rq.route != routeRows {
-		return false
-	}
 	accept := rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept)
 	if rq.selectsPage() && (bytes.Contains(accept, typeJSON) || bytes.Contains(accept, []byte("*/*"))) {
 		accept = nil
@@ -32,7 +29,7 @@ func (rq *Request) wantsTable() bool {
 	return acceptedFormat(accept) != sqlJSON || rq.HTTP.QueryArgs().Has("raw")
 }
 
-func (rq *Request) streamsTable() bool { return rq.route == routeRows && rq.streamsSQL() }
+func (rq *Request) streamsTable() bool { return rq.streamsSQL() && rq.sql.table }
 
 func (rq *Request) selectsPage() bool {
 	args := rq.HTTP.QueryArgs()

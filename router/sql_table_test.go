@@ -15,7 +15,7 @@ func (g *fakeGroup) PinnedView(who access.Who, revision uint64, poll func() erro
 }
 
 func TestTableStreamsGetHalfOfTheTime(t *testing.T) {
-	rq := &Request{target: target{route: routeRows}, sql: &sqlRequest{format: sqlCSV}}
+	rq := &Request{sql: &sqlRequest{table: true, format: sqlCSV}}
 	if got := rq.longestPause(time.Second); got != time.Second {
 		t.Errorf("a second of work is followed by a pause of %v", got)
 	}

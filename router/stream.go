@@ -56,8 +56,17 @@ type window struct {
 	open     chan struct{}
 }
 
-// transactions serves a stream.
-func (s *Server) transactions(rq *Request, f *localGroup) *api.Problem {
+// onlyForStreams refuses a parameter of a request with one transaction.
+func onlyForStreams(rq *Request) string {
+	if rq.HasLines() {
+		return ""
+	}
+	return "it is for streams of transactions, with Content-Type: application/x-ndjson"
+}
+
+// serveStream serves a stream.
+func (s *Server) serveStream(rq *Request) *api.Problem {
+	f := rq.local
 	h := &rq.HTTP.Request.Header
 	if h.Peek("Idempotency-Key") != nil {
 		return badKey("Idempotency-Key: it names one transaction; give each line of a stream its own \"id\"")
@@ -192,7 +201,7 @@ func (st *stream) end() {
 		st.decoder.Release()
 	}
 	if st.rq.stream {
-		st.srv.metrics.observe(routeTransactions, fasthttp.StatusOK, time.Since(st.rq.Start))
+		st.rq.route.series.observe(fasthttp.StatusOK, time.Since(st.rq.Start))
 		st.rq.traced.end(fasthttp.StatusOK)
 	}
 }

@@ -25,7 +25,7 @@ func (s *Server) listTables(rq *Request, _ *localGroup, v View) (*api.Problem, b
 	if err := json.Unmarshal(compiled.Doc.Canonical(), &doc); err != nil {
 		return ProblemOf(err), false
 	}
-	name := string(rq.HTTP.QueryArgs().Peek("name"))
+	name := rq.Text("name")
 	only := compiled.Table(name) // an old name also finds it
 	if only == nil && rq.HTTP.QueryArgs().Has("name") {
 		return &api.Problem{Code: program.CodeUnknownTable, Detail: fmt.Sprintf("the schema has no table %.64q", name)}, true
@@ -49,7 +49,7 @@ func (s *Server) listTables(rq *Request, _ *localGroup, v View) (*api.Problem, b
 	if err != nil {
 		return ProblemOf(err), false
 	}
-	rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, ETag(compiled.Version))
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, etag(compiled.Version))
 	rq.HTTP.SetContentTypeBytes(typeJSON)
 	rq.HTTP.SetBody(body)
 	return nil, false

@@ -30,113 +30,103 @@ type TimerView interface {
 	ReadsAll() bool
 }
 
-// isTimer reports whether a route is about a group's timers.
-func (r route) isTimer() bool { return r >= routeTimers && r <= routeLaterRetry }
+// TimerRoutes returns the routes of a group's schedules and delayed calls.
+func TimerRoutes() []Route {
+	const all, schedule, later = "/v1/groups/{group}/timers", "/v1/groups/{group}/schedules/{schedule}", "/v1/groups/{group}/later"
+	page := []Param{Flag("failed"), Text("after"), Number("limit", 1, MaxPageRows)}
+	return []Route{
+		{Name: "timers", Path: all, Where: Replica, Methods: []Method{show(describeAll, Compress)}},
+		{Name: "timers_pause", Path: all + "/pause", Target: "pause", Where: Replica, Methods: []Method{change(POST, pauser(describeAll))}},
+		{Name: "timers_resume", Path: all + "/resume", Target: "resume", Where: Replica, Methods: []Method{change(POST, resumer(describeAll))}},
 
-// routeWithinTimers finds a route of timers below a group.
-func routeWithinTimers(segments []string) route {
-	var path [3]string
-	if copy(path[:], segments) < len(segments) {
-		return routeUnknown
+		{Name: "schedule", Path: schedule, Where: Replica, Methods: []Method{show(findSchedule, 0)}},
+		{Name: "schedule_pause", Path: schedule + "/pause", Where: Replica, Methods: []Method{change(POST, pauser(findSchedule))}},
+		{Name: "schedule_resume", Path: schedule + "/resume", Where: Replica, Methods: []Method{change(POST, resumer(findSchedule))}},
+		{Name: "schedule_retry", Path: schedule + "/retry", Where: Replica, Methods: []Method{change(POST, rerun)}},
+
+		{Name: "later", Path: later, Where: Replica, Methods: []Method{show(listCalls, Compress, page...)}},
+		{Name: "later_call", Path: later + "/{call}", Where: Replica, Methods: []Method{show(findCall, 0), change(DELETE, callChanger(timer.Forget, "forgotten"))}},
+		{Name: "later_retry", Path: later + "/{call}/retry", Where: Replica, Methods: []Method{change(POST, callChanger(timer.Retry, "pending"))}},
 	}
-	if path[0] != "timers" && path[1] != "" {
-		path[1] = "*"
-	}
-	return timerRoutes[path]
 }
 
-// timerRoutes has * in place of a name or an id. It is read-only.
-var timerRoutes = map[[3]string]route{
-	{"timers"}:                   routeTimers,
-	{"timers", "pause"}:          routeTimersPause,
-	{"timers", "resume"}:         routeTimersResume,
-	{"schedules", "*"}:           routeSchedule,
-	{"schedules", "*", "pause"}:  routeSchedulePause,
-	{"schedules", "*", "resume"}: routeScheduleResume,
-	{"schedules", "*", "retry"}:  routeScheduleRetry,
-	{"later"}:                    routeLater,
-	{"later", "*"}:               routeLaterCall,
-	{"later", "*", "retry"}:      routeLaterRetry,
+// show returns a GET that answers with a description.
+func show(d describer, traits Traits, params ...Param) Method {
+	return Method{Verb: GET, Needs: AnyCaller, Params: params, Body: MaxDocumentBytes, Traits: traits, Serve: func(rq *Request) *api.Problem {
+		return rq.Read(d.answer(rq))
+	}}
 }
 
-// timerRequest is a request about the timers of a group that has a local replica.
-type timerRequest struct {
-	*Request
-	srv   *Server
-	local *localGroup
+// change returns a method that runs an operation. The log takes these operations as the group's own,
+// so Needs is the only check of the caller.
+func change(verb Verb, serve Handler) Method {
+	return Method{Verb: verb, Needs: MayOperate, Body: MaxDocumentBytes, Traits: Keyed, Serve: serve}
 }
 
-// serveTimers serves all routes of timers.
-func (s *Server) serveTimers(rq *Request, f *localGroup) *api.Problem {
-	t := timerRequest{rq, s, f}
-	if methodOf(&rq.HTTP.Request.Header) == GET {
-		return s.read(rq, f, t.describe)
+// pauser pauses the schedule in the path, or else all timers.
+func pauser(d describer) Handler {
+	return func(rq *Request) *api.Problem {
+		if p := cmp.Or(rq.Decode(&struct{}{}), checkScheduleName(rq.Arg)); p != nil {
+			return p
+		}
+		return executeAndDescribe(rq, timer.Pause(rq.Arg), d)
 	}
-	// The log takes these operations as the group's own, so only authorize has checked the caller.
-	typed, p := t.change()
-	if p != nil {
+}
+
+// resumer undoes pauser.
+func resumer(d describer) Handler {
+	return func(rq *Request) *api.Problem {
+		var body struct {
+			SkipMissed bool `json:"skip_missed"`
+		}
+		if p := cmp.Or(rq.Decode(&body), checkScheduleName(rq.Arg)); p != nil {
+			return p
+		}
+		return executeAndDescribe(rq, timer.Resume(rq.Arg, body.SkipMissed), d)
+	}
+}
+
+// rerun retries the failed run of a schedule.
+func rerun(rq *Request) *api.Problem {
+	if p := cmp.Or(rq.Decode(&struct{}{}), checkScheduleName(rq.Arg)); p != nil {
 		return p
 	}
-	revision, p := t.execute(typed)
-	if p != nil {
-		return p
-	}
-	switch t.route {
-	case routeLaterCall:
-		return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"status": "forgotten", "revision": revision})
-	case routeLaterRetry: // the call may be gone by now
-		return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"status": "pending", "revision": revision})
-	}
-	if p = t.describeAfter(revision); p != nil {
-		p.Unknown = true // the failure doesn't undo the operation
-	}
-	return p
+	return executeAndDescribe(rq, timer.Rerun(rq.Arg), findSchedule)
 }
 
-// change returns the operation that the request asks for.
-func (t timerRequest) change() (program.Typed, *api.Problem) {
-	var resume struct {
-		SkipMissed bool `json:"skip_missed"`
+// callChanger changes a delayed call. It answers only with a status, because the call may be gone by then.
+func callChanger(operation func(id string) program.Typed, status string) Handler {
+	return func(rq *Request) *api.Problem {
+		if p := cmp.Or(rq.Decode(&struct{}{}), checkCallID(rq.Arg)); p != nil {
+			return p
+		}
+		revision, p := execute(rq, operation(rq.Arg))
+		if p != nil {
+			return p
+		}
+		return rq.Answer(fasthttp.StatusOK, map[string]any{"status": status, "revision": revision})
 	}
-	var body any = &struct{}{}
-	if t.route == routeTimersResume || t.route == routeScheduleResume {
-		body = &resume
-	}
-	if p := cmp.Or(t.Decode(body), t.checkName()); p != nil {
-		return program.Typed{}, p
-	}
-	switch t.route {
-	case routeTimersPause:
-		return timer.Pause(""), nil
-	case routeTimersResume:
-		return timer.Resume("", resume.SkipMissed), nil
-	case routeSchedulePause:
-		return timer.Pause(t.Arg), nil
-	case routeScheduleResume:
-		return timer.Resume(t.Arg, resume.SkipMissed), nil
-	case routeScheduleRetry:
-		return timer.Rerun(t.Arg), nil
-	case routeLaterRetry:
-		return timer.Retry(t.Arg), nil
-	}
-	return timer.Forget(t.Arg), nil
 }
 
-// checkName keeps names and ids that can't exist out of the log and out of messages.
-func (t timerRequest) checkName() *api.Problem {
-	what, most := "the name of a schedule", schema.MaxNameBytes
-	if t.route >= routeLater {
-		what, most = "the id of a delayed call", program.MaxCallIDBytes
-	}
-	if len(t.Arg) > most || !utf8.ValidString(t.Arg) {
+func checkScheduleName(name string) *api.Problem {
+	return checkText(name, "the name of a schedule", schema.MaxNameBytes)
+}
+
+func checkCallID(id string) *api.Problem {
+	return checkText(id, "the id of a delayed call", program.MaxCallIDBytes)
+}
+
+// checkText keeps names and ids that can't exist out of the log and out of messages.
+func checkText(text, what string, most int) *api.Problem {
+	if len(text) > most || !utf8.ValidString(text) {
 		return &api.Problem{Code: "malformed", Detail: fmt.Sprintf("%s is UTF-8 text of at most %d bytes", what, most)}
 	}
 	return nil
 }
 
 // execute runs an operation once.
-func (t timerRequest) execute(typed program.Typed) (revision uint64, p *api.Problem) {
-	key, _, p := checkedKey(t.Request)
+func execute(rq *Request, typed program.Typed) (revision uint64, p *api.Problem) {
+	key, _, p := rq.Key()
 	if p != nil {
 		return 0, p
 	}
@@ -152,19 +142,14 @@ func (t timerRequest) execute(typed program.Typed) (revision uint64, p *api.Prob
 		return typed, nil
 	}}
 	op.AnyTime = true // timers keep running in a closed window, so operators must be able to stop them
-	return t.srv.operate(t.Request, t.local, op, nil)
+	return rq.Operate(op, nil)
 }
 
-// describeAfter answers with the state after an operation.
-func (t timerRequest) describeAfter(revision uint64) *api.Problem {
-	if p := t.srv.reachRevision(t.local, revision, t.Deadline); p != nil {
+// executeAndDescribe answers with the state after an operation.
+func executeAndDescribe(rq *Request, typed program.Typed, d describer) *api.Problem {
+	revision, p := execute(rq, typed)
+	if p != nil {
 		return p
 	}
-	v, err := t.local.View(t.Caller.Who())
-	if err != nil {
-		return replicaClosed(err)
-	}
-	defer v.Close()
-	p, _ := t.describe(t.Request, t.local, v)
-	return p
+	return rq.InspectAfter(revision, d.answer(rq))
 }

@@ -10,6 +10,7 @@ import (
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/router/timetable"
 )
 
@@ -94,50 +95,51 @@ type delayedPage struct {
 	Next  string          `json:"next,omitempty"`
 }
 
-// describe answers with what the route names. It is a readFunc.
-func (t timerRequest) describe(_ *Request, _ *localGroup, view View) (*api.Problem, bool) {
-	v, ok := view.(TimerView)
-	if !ok {
-		return &api.Problem{Code: "not_implemented", Detail: "this node has no timers"}, false
+// describer returns the document for what a request names.
+type describer func(rq *Request, v TimerView, r *timer.Reader) (any, *api.Problem)
+
+// answer returns a function that answers from a snapshot, if the caller may see the timers.
+func (describe describer) answer(rq *Request) func(View) *api.Problem {
+	return func(view View) *api.Problem {
+		v := view.(TimerView)
+		// Ids, params and the messages of failures may quote any row.
+		if rq.Require(callers.Operate, rq.Group) != nil && !v.ReadsAll() {
+			return &api.Problem{Code: "forbidden", Detail: rq.Caller.Name + " may not see the timers: it needs a role that may read all tables, or the role operator"}
+		}
+		r := v.Timers()
+		doc, p := describe(rq, v, r)
+		if err := r.Err(); err != nil {
+			return ReadFailed(err)
+		}
+		if p != nil {
+			return p
+		}
+		return rq.Answer(fasthttp.StatusOK, doc)
 	}
-	// Ids, params and the messages of failures may quote any row.
-	if t.checkOperator() != nil && !v.ReadsAll() {
-		return &api.Problem{Code: "forbidden", Detail: t.Caller.Name + " may not see the timers: it needs a role that may read all tables, or the role operator"}, false
-	}
-	if p := t.checkName(); p != nil {
-		return p, false
-	}
-	r := v.Timers()
-	doc, p := t.description(v, r)
-	if err := r.Err(); err != nil {
-		return ReadFailed(err), false
-	}
-	if p != nil {
-		return p, false
-	}
-	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, doc), false
 }
 
-func (t timerRequest) description(v TimerView, r *timer.Reader) (any, *api.Problem) {
-	switch t.route {
-	case routeTimers, routeTimersPause, routeTimersResume:
-		return describeTimers(v, r)
-	case routeLater:
-		args := t.HTTP.QueryArgs()
-		return pageOfCalls(r, string(args.Peek("after")), pageLimit(args), t.Flag("failed", false)), nil
-	case routeLaterCall:
-		if d := r.Call(t.Arg); d != nil {
-			return describeCall(d), nil
-		}
-		return nil, &api.Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", t.Arg)}
+func findSchedule(rq *Request, _ TimerView, r *timer.Reader) (any, *api.Problem) {
+	if p := checkScheduleName(rq.Arg); p != nil {
+		return nil, p
 	}
-	if s := r.Schedule(t.Arg); s != nil {
+	if s := r.Schedule(rq.Arg); s != nil {
 		return describeSchedule(s, r.Summary().Paused), nil
 	}
-	return nil, &api.Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", t.Arg)}
+	return nil, &api.Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", rq.Arg)}
 }
 
-func describeTimers(v TimerView, r *timer.Reader) (out timersStatus, _ *api.Problem) {
+func findCall(rq *Request, _ TimerView, r *timer.Reader) (any, *api.Problem) {
+	if p := checkCallID(rq.Arg); p != nil {
+		return nil, p
+	}
+	if d := r.Call(rq.Arg); d != nil {
+		return describeCall(d), nil
+	}
+	return nil, &api.Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", rq.Arg)}
+}
+
+func describeAll(_ *Request, v TimerView, r *timer.Reader) (any, *api.Problem) {
+	var out timersStatus
 	sum := r.Summary()
 	out.Paused, out.Schedules = sum.Paused, []scheduleStatus{}
 	for _, s := range r.Schedules() {
@@ -221,9 +223,9 @@ func describeCall(d *timer.Delayed) delayedStatus {
 	}
 }
 
-func pageOfCalls(r *timer.Reader, after string, limit int, onlyFailed bool) delayedPage {
-	page, size := delayedPage{Calls: []delayedStatus{}}, 0
-	for i, d := range r.Calls(after, limit+1, onlyFailed) {
+func listCalls(rq *Request, _ TimerView, r *timer.Reader) (any, *api.Problem) {
+	page, size, limit := delayedPage{Calls: []delayedStatus{}}, 0, rq.PageLimit()
+	for i, d := range r.Calls(rq.Text("after"), limit+1, rq.Flag("failed", false)) {
 		if i == limit || size > maxCallPageBytes {
 			page.Next = page.Calls[i-1].ID
 			break
@@ -231,5 +233,5 @@ func pageOfCalls(r *timer.Reader, after string, limit int, onlyFailed bool) dela
 		page.Calls = append(page.Calls, describeCall(d))
 		size += len(page.Calls[i].Params)
 	}
-	return page
+	return page, nil
 }

@@ -1,15 +1,15 @@
 package router
 
 import (
-	"errors"
 	"fmt"
-	"slices"
+	"math"
 	"time"
 
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/router/units"
 )
 
@@ -34,86 +34,66 @@ type TopicView interface {
 	CheckTopic(use program.Use) error
 }
 
-// isTopic reports whether a route is below a group's topics.
-func (r route) isTopic() bool { return r >= routeTopics && r <= routeRedrive }
-
-// managesConsumer reports whether a route is for those who set up consumers, and not for workers.
-func (r route) managesConsumer() bool {
-	return r == routeConsumer || r >= routePause && r <= routeRedrive
+// TopicRoutes returns the routes of topics and their consumers.
+func TopicRoutes() []Route {
+	const all = "/v1/groups/{group}/topics"
+	const consumers = all + "/{topic}/consumers"
+	const consumer = consumers + "/{consumer}"
+	action := func(name string, where Where, m Method) Route {
+		return Route{Name: "consumer_" + name, Path: consumer + "/" + name, Where: where, Methods: []Method{m}}
+	}
+	offset, waiting := Number("offset", 0, math.MaxInt64), &pollers{queues: map[pollKey]*pollQueue{}}
+	return []Route{
+		{Name: "topics", Path: all, Where: HandlerDecides, Methods: []Method{describing(topicRequest.describeTopics)}},
+		{Name: "topic", Path: all + "/{topic}", Where: HandlerDecides, Methods: []Method{
+			{
+				Verb: GET, Needs: AnyCaller, Traits: Compress, Serve: handle(topicRequest.readMessages),
+				Params: []Param{Text("from"), offset, Flag("follow"), Number("limit", 1, math.MaxInt64)},
+			},
+			{Verb: POST, Needs: AnyCaller, Body: maxAppendBytes, Traits: Compress | Keyed, Serve: atReplica(topicRequest.appendMessages)},
+		}},
+		{Name: "consumers", Path: consumers, Where: HandlerDecides, Methods: []Method{describing(topicRequest.describeConsumers)}},
+		{Name: "consumer", Path: consumer, Where: HandlerDecides, Methods: []Method{
+			describing(topicRequest.describeConsumer), managing(PUT, topicRequest.putConsumer), managing(DELETE, topicRequest.deleteConsumer),
+		}},
+		// Other compressed answers could give away the headers of a consumer.
+		action("receive", HandlerDecides, Method{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Compress | Keyed | NeedsRole, Serve: waiting.serveReceive}),
+		action("ack", Replica, settling(settlement.ack)),
+		action("retry", Replica, settling(settlement.retry)),
+		action("extend", Replica, settling(settlement.extend)),
+		action("pause", HandlerDecides, managing(POST, topicRequest.pause)),
+		action("resume", HandlerDecides, managing(POST, topicRequest.resume)),
+		action("seek", HandlerDecides, managing(POST, topicRequest.seek)),
+		action("dead", Replica, Method{
+			Verb: GET, Needs: AnyCaller, Params: []Param{offset, Number("limit", 1, MaxPageRows)}, Body: MaxDocumentBytes, Serve: handle(topicRequest.listDead),
+		}),
+		action("discard", HandlerDecides, managing(POST, topicRequest.discardDead)),
+		action("redrive", HandlerDecides, managing(POST, topicRequest.redrive)),
+	}
 }
 
-// outlastsWindow reports whether a route works in a closed update window. Leases run out then too,
-// and push delivery goes on, so workers must be able to finish and operators to stop it.
-func (r route) outlastsWindow() bool {
-	return slices.Contains([]route{routeAck, routeRetry, routeExtend, routePause, routeResume}, r)
-}
-
-// routeWithinTopics finds the route below a group's topics.
-func routeWithinTopics(segments []string) route {
-	switch n := len(segments); {
-	case n == 0:
-		return routeTopics
-	case n == 1:
-		return routeTopic
-	case segments[1] != "consumers":
-		return routeUnknown
-	case n == 2:
-		return routeConsumers
-	case n == 3:
-		return routeConsumer
-	}
-	for r := routeReceive; r <= routeRedrive; r++ {
-		if routeTable[r].name == "consumer_"+segments[3] {
-			return r
-		}
-	}
-	return routeUnknown
+// topicRequest is a request whose Arg is a topic, and whose SubArg is a consumer.
+type topicRequest struct {
+	*Request
+	// anyTime lets its operation run in a closed update window. Leases run out then too, and push
+	// delivery goes on, so workers must be able to finish and operators to stop it.
+	anyTime bool
 }
 
 // ref returns the consumer in the path.
-func (t *target) ref() topic.Ref { return topic.Ref{Topic: t.Arg, Consumer: t.SubArg} }
+func (t topicRequest) ref() topic.Ref { return topic.Ref{Topic: t.Arg, Consumer: t.SubArg} }
 
-// topicRequest is a request below a group's topics.
-type topicRequest struct {
-	*Request
-	srv   *Server
-	local *localGroup // nil without a local replica
+// checkOperator refuses a caller that may not operate the group.
+func (t topicRequest) checkOperator() *api.Problem { return t.Require(callers.Operate, t.Group) }
+
+func handle(serve func(topicRequest) *api.Problem) Handler {
+	return func(rq *Request) *api.Problem { return serve(topicRequest{Request: rq}) }
 }
 
-// serveTopics serves all routes of topics and consumers. f is nil without a local replica.
-func (s *Server) serveTopics(rq *Request, f *localGroup) *api.Problem {
-	t := topicRequest{rq, s, f}
-	method, limit := methodOf(&rq.HTTP.Request.Header), MaxDocumentBytes
-	if rq.route == routeTopic {
-		if method == GET {
-			return t.readMessages()
-		}
-		limit = maxAppendBytes
-	}
-	if p := s.readBody(rq, limit); p != nil {
-		return p
-	}
-	if rq.route.managesConsumer() {
-		rq.About = rq.Arg + "/" + rq.SubArg
-	}
-	if f != nil {
-		s.stampLag(rq, f)
-	}
-	switch {
-	case rq.route == routeReceive:
-		return t.receive()
-	case f == nil:
-		return s.serveElsewhere(rq)
-	case rq.route == routeDead:
-		return s.read(rq, f, t.listDead)
-	case method == GET:
-		return s.read(rq, f, t.describe)
-	case rq.route == routeTopic:
-		return t.appendMessages()
-	case rq.route.managesConsumer():
-		return t.manageConsumer(method)
-	}
-	return t.settle()
+// atReplica is like handle, but forwards the request if the group has no local replica.
+func atReplica(serve func(topicRequest) *api.Problem) Handler {
+	local := handle(serve)
+	return func(rq *Request) *api.Problem { return rq.AtReplica(local) }
 }
 
 // declared finds the request's topic in a schema.
@@ -139,74 +119,23 @@ func (t topicRequest) ifDeclared(typed program.Typed) BuildFunc {
 
 // execute runs the request as one operation.
 func (t topicRequest) execute(build BuildFunc, result any) (revision uint64, p *api.Problem) {
-	op, p := newOperation(t.Request, build)
+	op, p := t.NewOperation(build)
 	if p != nil {
 		return 0, p
 	}
-	if v := t.viewer(); v.strangerIn(t.Group) { // it has skipped guardPush, so a role that it gets just now must not count
-		op.stranger = new(v)
-	}
-	op.AnyTime = t.route.outlastsWindow()
-	return t.srv.operate(t.Request, t.local, op, result)
+	op.OnlyRecall = t.IsStranger() // a stranger has skipped guardPush, so a role that it gets just now must not count
+	op.AnyTime = t.anyTime
+	return t.Operate(op, result)
 }
 
-// catchUp waits until the local replica has everything that was acknowledged.
-func (t topicRequest) catchUp() *api.Problem {
-	return t.srv.linearize(t.local, t.Deadline, t.srv.patience(t.Deadline))
-}
-
-// inspect calls read with a snapshot of the local replica.
-func (t topicRequest) inspect(read func(TopicView) error) *api.Problem {
-	v, err := t.local.View(t.Caller.Who())
-	if err != nil {
-		return replicaClosed(err)
+// withTopics adapts a function that reads topics to any snapshot.
+func withTopics(read func(TopicView) error) func(View) *api.Problem {
+	return func(v View) *api.Problem {
+		if err := read(v.(TopicView)); err != nil {
+			return ReadFailed(TopicError(err))
+		}
+		return nil
 	}
-	defer v.Close()
-	return inspectTopics(v, read)
-}
-
-// inspectAfter is inspect for the answer to a committed operation. A failure doesn't undo that.
-func (t topicRequest) inspectAfter(revision uint64, read func(TopicView) error) *api.Problem {
-	p := t.srv.reachRevision(t.local, revision, t.Deadline)
-	if p == nil {
-		p = t.inspect(read)
-	}
-	if p != nil {
-		p.Unknown = true
-	}
-	return p
-}
-
-func inspectTopics(v View, read func(TopicView) error) *api.Problem {
-	topics, ok := v.(TopicView)
-	if !ok {
-		return &api.Problem{Code: "not_implemented", Detail: "this node has no topics"}
-	}
-	if err := read(topics); err != nil {
-		return ReadFailed(TopicError(err))
-	}
-	return nil
-}
-
-// TopicError converts the refusal of a topic.Reader to a *Problem. Other errors stay as they are.
-func TopicError(err error) error {
-	if lost, ok := errors.AsType[*topic.LostOffsetError](err); ok {
-		return &api.Problem{Code: "unknown_revision", Revision: lost.Revision, Detail: fmt.Sprintf(
-			"offset: %v, because it or its group was restored, recovered or created again. Check what you made of them, then read the messages since that break with from=%d", lost, lost.Revision)}
-	}
-	if abort, ok := errors.AsType[*program.Abort](err); ok {
-		return engineProblem(abort.Code, abort.Message)
-	}
-	return err
-}
-
-// engineProblem converts an abort whose code no user has chosen, so it can have its own status.
-func engineProblem(code, detail string) *api.Problem {
-	if code == topic.CodeTrimmed {
-		code = "compacted"
-	}
-	known := slices.ContainsFunc(api.Rules[:], func(r api.Rule) bool { return r.Code == code })
-	return &api.Problem{Code: code, Detail: detail, Aborted: !known}
 }
 
 // parseMillis parses a duration between least and most milliseconds. An empty one is 0.
@@ -222,19 +151,6 @@ func parseMillis(pointer, text string, least, most int64) (int64, *api.Problem) 
 		return 0, invalidAt(pointer, "write a duration from "+formatMillis(least)+" to "+formatMillis(most))
 	}
 	return ceil(d, time.Millisecond), nil
-}
-
-// formatMillis writes a duration in the largest unit that divides it, up to hours.
-func formatMillis(millis int64) string {
-	switch d := time.Duration(millis) * time.Millisecond; {
-	case d >= time.Hour && d%time.Hour == 0:
-		return fmt.Sprintf("%dh", d/time.Hour)
-	case d >= time.Minute && d%time.Minute == 0:
-		return fmt.Sprintf("%dm", d/time.Minute)
-	case d%time.Second == 0:
-		return fmt.Sprintf("%ds", d/time.Second)
-	}
-	return fmt.Sprintf("%dms", millis)
 }
 
 // parseCount checks an optional number from 1 to most. A missing one is 0.

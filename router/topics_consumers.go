@@ -2,7 +2,6 @@ package router
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"strings"
 
@@ -31,53 +30,58 @@ func consuming(name, consumer string) program.Use {
 	return program.Use{Topic: name, Consumer: consumer, Right: program.TopicConsume}
 }
 
-// manageConsumer creates, changes or deletes a consumer.
-func (t topicRequest) manageConsumer(method Verb) *api.Problem {
-	if p := t.guardPush(); p != nil {
-		return p
-	}
-	switch {
-	case method == PUT:
-		return t.putConsumer()
-	case t.route == routeSeek:
-		return t.seek()
-	case t.route == routeRedrive:
-		return t.redrive()
-	case t.route == routeDiscard:
-		return t.discardDead()
-	}
+// managing returns a method for those who set up consumers, and not for workers.
+func managing(verb Verb, serve func(topicRequest) *api.Problem) Method {
+	guarded := atReplica(func(t topicRequest) *api.Problem {
+		if p := t.guardPush(); p != nil {
+			return p
+		}
+		return serve(t)
+	})
+	return Method{Verb: verb, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Keyed | Audit, Serve: func(rq *Request) *api.Problem {
+		rq.About = rq.Arg + "/" + rq.SubArg // the node that was asked writes the audit log
+		return guarded(rq)
+	}}
+}
+
+func (t topicRequest) pause() *api.Problem  { return t.switchConsumer(topic.Pause(t.ref())) }
+func (t topicRequest) resume() *api.Problem { return t.switchConsumer(topic.Resume(t.ref())) }
+
+func (t topicRequest) switchConsumer(typed program.Typed) *api.Problem {
 	if p := t.Decode(&struct{}{}); p != nil {
 		return p
 	}
-	switch t.route {
-	case routePause:
-		return t.changeConsumer(t.ifDeclared(topic.Pause(t.ref())))
-	case routeResume:
-		return t.changeConsumer(t.ifDeclared(topic.Resume(t.ref())))
+	t.anyTime = true
+	return t.changeConsumer(t.ifDeclared(typed))
+}
+
+func (t topicRequest) deleteConsumer() *api.Problem {
+	if p := t.Decode(&struct{}{}); p != nil {
+		return p
 	}
 	revision, p := t.execute(t.ifDeclared(topic.DeleteConsumer(t.ref())), nil)
 	if p != nil {
 		return p
 	}
-	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, map[string]any{"status": "deleted", "revision": revision})
+	return t.Answer(fasthttp.StatusOK, map[string]any{"status": "deleted", "revision": revision})
 }
 
 // guardPush lets only operators change a push consumer, because it makes nodes call other hosts.
 func (t topicRequest) guardPush() *api.Problem {
 	refusal := t.checkOperator()
-	if refusal == nil || t.viewer().strangerIn(t.Group) { // the operation refuses a stranger, and reveals nothing
+	if refusal == nil || t.IsStranger() { // the operation refuses a stranger, and reveals nothing
 		return nil
 	}
-	if p := t.catchUp(); p != nil {
+	if p := t.CatchUp(); p != nil {
 		return p
 	}
-	p := t.inspect(func(v TopicView) error {
+	p := t.Inspect(withTopics(func(v TopicView) error {
 		c, err := v.Topics().Consumer(t.ref())
 		if err == nil && c.Push != nil {
 			return refusal
 		}
 		return err
-	})
+	}))
 	if p != nil && (p.Code == topic.CodeUnknownTopic || p.Code == topic.CodeUnknownConsumer) {
 		return nil // the operation decides
 	}
@@ -152,17 +156,17 @@ func (t topicRequest) changeConsumer(build BuildFunc) *api.Problem {
 		return p
 	}
 	var doc any
-	p = t.inspectAfter(revision, func(v TopicView) (err error) {
-		doc, err = t.description(v)
+	p = t.InspectAfter(revision, withTopics(func(v TopicView) (err error) {
+		doc, err = t.describeConsumer(v)
 		return err
-	})
+	}))
 	switch {
 	case p != nil:
 		return p
 	case done.Created:
-		return t.srv.answerDocument(t.Request, fasthttp.StatusCreated, doc)
+		return t.Answer(fasthttp.StatusCreated, doc)
 	}
-	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, doc)
+	return t.Answer(fasthttp.StatusOK, doc)
 }
 
 func (t topicRequest) redrive() *api.Problem {
@@ -181,59 +185,5 @@ func (t topicRequest) redrive() *api.Problem {
 	if p != nil {
 		return p
 	}
-	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count, "more": done.More})
-}
-
-// settle serves ack, retry and extend.
-func (t topicRequest) settle() *api.Problem {
-	typed, p := t.parseSettlement()
-	if p != nil {
-		return p
-	}
-	var done topic.Settled
-	revision, p := t.execute(t.ifDeclared(typed), &done)
-	if p != nil {
-		return p
-	}
-	if len(done.Lost) > 0 {
-		return &api.Problem{Code: topic.CodeLeaseLost, Revision: revision, Receipts: done.Lost, Partial: done.Count > 0, Detail: t.whyLost(done, revision)}
-	}
-	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count})
-}
-
-func (t topicRequest) parseSettlement() (typed program.Typed, p *api.Problem) {
-	var doc struct {
-		Receipts []string `json:"receipts"`
-		After    string   `json:"after"`
-		Reason   string   `json:"reason"`
-		Count    *bool    `json:"count"`
-		Lease    string   `json:"lease"`
-	}
-	switch p := t.Decode(&doc); {
-	case p != nil:
-		return typed, p
-	case doc.Receipts == nil || len(doc.Receipts) > topic.MaxBatch:
-		return typed, invalidAt("/receipts", fmt.Sprintf("list the receipts of up to %d received messages", topic.MaxBatch))
-	case doc.After != "" && t.route != routeRetry:
-		return typed, invalidAt("/after", "only retry takes it")
-	case doc.Reason != "" && t.route != routeRetry:
-		return typed, invalidAt("/reason", "only retry takes it")
-	case doc.Lease != "" && t.route != routeExtend:
-		return typed, invalidAt("/lease", "only extend takes it")
-	case doc.Count != nil && t.route != routeRetry:
-		return typed, invalidAt("/count", "only retry takes it")
-	case doc.Count != nil && !*doc.Count:
-		if doc.Reason != "" {
-			return typed, invalidAt("/reason", "only a retry that counts keeps a reason; leave out reason or count")
-		}
-		after, p := parseMillis("/after", doc.After, 0, topic.MaxDelayMillis)
-		return topic.Release(t.ref(), doc.Receipts, after), p
-	case t.route == routeRetry:
-		after, p := parseMillis("/after", doc.After, 0, topic.MaxDelayMillis)
-		return topic.Retry(t.ref(), doc.Receipts, after, doc.Reason), p
-	case t.route == routeExtend:
-		lease, p := parseMillis("/lease", doc.Lease, 1, topic.MaxLeaseMillis)
-		return topic.Extend(t.ref(), doc.Receipts, lease), p
-	}
-	return topic.Ack(t.ref(), doc.Receipts), nil
+	return t.Answer(fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count, "more": done.More})
 }

@@ -3,9 +3,7 @@ package router
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -17,12 +15,12 @@ import (
 // defaultDeadPage is the number of dead messages in an answer, unless the request has a limit.
 const defaultDeadPage = 100
 
-// listDead answers with a page of a consumer's dead messages. It is a readFunc.
-func (t topicRequest) listDead(_ *Request, _ *localGroup, v View) (*api.Problem, bool) {
+// listDead answers with a page of a consumer's dead messages.
+func (t topicRequest) listDead() *api.Problem {
 	args := t.HTTP.QueryArgs()
 	offset, _ := strconv.ParseUint(string(args.Peek("offset")), 10, 64) // parameters has checked both numbers
 	limit, _ := strconv.Atoi(string(args.Peek("limit")))
-	return inspectTopics(v, func(v TopicView) error {
+	return t.Read(withTopics(func(v TopicView) error {
 		// A worker's right isn't enough, because the filter may keep it from receiving these messages.
 		if err := v.CheckTopic(program.Use{Topic: t.Arg, Right: program.TopicRead}); err != nil {
 			return err
@@ -35,19 +33,22 @@ func (t topicRequest) listDead(_ *Request, _ *localGroup, v View) (*api.Problem,
 		if err != nil {
 			return err
 		}
-		out, hide := t.srv.getBuffer(), !t.seesErrors(v, t.ref())
-		out.b = append(out.b, `{"messages":[`...)
-		for i, m := range found {
-			if hide && m.Dead.Reason != "" {
-				m.Dead.Reason = hiddenText
+		hide := !t.seesErrors(v, t.ref())
+		t.AnswerAppended(func(dst []byte) []byte {
+			dst = append(dst, `{"messages":[`...)
+			for i, m := range found {
+				if hide && m.Dead.Reason != "" {
+					m.Dead.Reason = hiddenText
+				}
+				if i > 0 {
+					dst = append(dst, ',')
+				}
+				dst = fmt.Appendf(openMessage(dst, &m.Message), `,"dead_revision":%d}`, m.DeadRevision)
 			}
-			out.b = fmt.Appendf(openMessage(comma(out.b, i), &m.Message), `,"dead_revision":%d}`, m.DeadRevision)
-		}
-		out.b = fmt.Appendf(out.b, `],"more":%t,"total":%d,"revision":%d}`, more, status.Dead, v.Revision())
-		t.HTTP.SetStatusCode(fasthttp.StatusOK)
-		t.srv.answerJSON(t.Request, out)
+			return fmt.Appendf(dst, `],"more":%t,"total":%d,"revision":%d}`, more, status.Dead, v.Revision())
+		})
 		return nil
-	}), false
+	}))
 }
 
 // discardDead deletes some of a consumer's dead messages.
@@ -74,28 +75,5 @@ func (t topicRequest) discardDead() *api.Problem {
 	if p != nil {
 		return p
 	}
-	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count})
-}
-
-// whyLost explains the receipts that an operation at a revision has refused. Its outcome doesn't say
-// which messages are dead, so a snapshot does.
-func (t topicRequest) whyLost(done topic.Settled, revision uint64) string {
-	if at := slices.IndexFunc(done.Lost, func(text string) bool { return !topic.IsReceipt(text) }); at >= 0 {
-		return fmt.Sprintf("%q is no receipt; use the field receipt of a received message, not its id", done.Lost[at])
-	}
-	if at := slices.IndexFunc(done.Lost, func(text string) bool { return !t.ref().Issued(text) }); at >= 0 {
-		return fmt.Sprintf("the receipt %q belongs to another topic or consumer; send it there", done.Lost[at])
-	}
-	dead, causes := 0, []string{}
-	p := t.inspectAfter(revision, func(v TopicView) (err error) {
-		dead, err = v.Topics().CountDead(t.ref(), done.Lost)
-		return err
-	})
-	if dead < len(done.Lost) {
-		causes = append(causes, "were acknowledged, discarded, given to another worker or taken back")
-	}
-	if dead > 0 || p != nil {
-		causes = append(causes, "are dead; redrive them, or discard them if their work is done")
-	}
-	return fmt.Sprintf("%d of %d receipts are no longer valid: their messages %s", len(done.Lost), len(done.Lost)+done.Count, strings.Join(causes, ", or "))
+	return t.Answer(fasthttp.StatusOK, map[string]any{"revision": revision, "count": done.Count})
 }

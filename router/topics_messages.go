@@ -8,7 +8,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
-	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
@@ -39,7 +38,7 @@ func (t topicRequest) appendMessages() *api.Problem {
 	if done.Appended+done.Duplicates == 1 {
 		answer.ID = done.ID
 	}
-	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, answer)
+	return t.Answer(fasthttp.StatusOK, answer)
 }
 
 func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *api.Problem) {
@@ -47,9 +46,9 @@ func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *api.Proble
 	if d.topic, p = t.declared(c); p != nil {
 		return typed, p
 	}
-	body := bytes.TrimPrefix(t.body.b, []byte("\ufeff"))
+	body := bytes.TrimPrefix(t.Body(), []byte("\ufeff"))
 	d.values = make([]byte, 0, len(body))
-	if isLines(&t.HTTP.Request.Header) {
+	if t.HasLines() {
 		p = d.addLines(body)
 	} else if p = d.add(body); p != nil && p.Code == "malformed" && bytes.Contains(body, []byte("\n{")) {
 		p.Detail += "; several messages need Content-Type: application/x-ndjson"
@@ -147,7 +146,7 @@ func (t topicRequest) readMessages() *api.Problem {
 	default:
 		o.Now = o.Follow
 	}
-	return t.srv.serveFeed(t.Request, o)
+	return t.ServeFeed(o)
 }
 
 const fromForm = "write start, end, or a revision to get the messages after it"
@@ -163,32 +162,7 @@ func parseFrom(text string) (from topic.From, ok bool) {
 	return topic.From{Revision: revision}, err == nil
 }
 
-// AppendMessage appends a message as JSON.
-func AppendMessage(dst []byte, m *topic.Message) []byte {
-	return append(openMessage(dst, m), '}')
-}
-
 func appendDelivery(dst []byte, d *topic.Delivery) []byte {
 	dst = value.AppendJSONString(append(openMessage(dst, &d.Message), `,"receipt":`...), d.Receipt)
 	return append(strconv.AppendInt(append(dst, `,"attempt":`...), int64(d.Attempt), 10), '}')
-}
-
-// openMessage appends a message without its closing brace.
-func openMessage(dst []byte, m *topic.Message) []byte {
-	dst = value.AppendJSONString(append(dst, `{"id":`...), m.ID)
-	dst = strconv.AppendUint(append(dst, `,"offset":`...), m.Offset, 10)
-	dst = strconv.AppendUint(append(dst, `,"revision":`...), m.Revision, 10)
-	if m.Key != "" {
-		dst = value.AppendJSONString(append(dst, `,"key":`...), m.Key)
-	}
-	dst = append(append(dst, `,"value":`...), m.Value...)
-	dst = append(outcome.AppendTime(append(dst, `,"time":"`...), m.TimeMillis), '"')
-	if d := m.Dead; d != nil {
-		dst = value.AppendJSONString(append(dst, `,"dead":{"topic":`...), d.Topic)
-		dst = value.AppendJSONString(append(dst, `,"consumer":`...), d.Consumer)
-		dst = value.AppendJSONString(append(dst, `,"id":`...), d.ID)
-		dst = strconv.AppendInt(append(dst, `,"attempts":`...), int64(d.Attempts), 10)
-		dst = append(value.AppendJSONString(append(dst, `,"reason":`...), d.Reason), '}')
-	}
-	return dst
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/engine/topic"
 	"lockstep/router/api"
 )
 
@@ -15,8 +16,13 @@ import (
 // watches the group, so a message wakes one worker on each node, however many are waiting.
 type pollers struct {
 	mu       sync.Mutex
-	queues   map[target]*pollQueue
+	queues   map[pollKey]*pollQueue
 	forPeers atomic.Int64 // waits on behalf of nodes without a replica
+}
+
+type pollKey struct {
+	group string
+	topic.Ref
 }
 
 type pollQueue struct {
@@ -25,12 +31,9 @@ type pollQueue struct {
 }
 
 // join adds a request to its consumer's queue. The request takes the turn by sending.
-func (ps *pollers) join(to target) (turn chan struct{}, leave func()) {
+func (ps *pollers) join(to pollKey) (turn chan struct{}, leave func()) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	if ps.queues == nil {
-		ps.queues = map[target]*pollQueue{}
-	}
 	q := ps.queues[to]
 	if q == nil {
 		q = &pollQueue{turn: make(chan struct{}, 1)}
@@ -49,31 +52,21 @@ func (ps *pollers) join(to target) (turn chan struct{}, leave func()) {
 // poll waits for messages after a try that found none. That try's answer stands if the time is
 // over, the client has gone or the node stops.
 func (r *receiver) poll(until time.Time) *api.Problem {
-	allowed, release := r.srv.grantOf(r.Request).while(r.srv.ctx)
-	defer release()
-	ctx, cancel := context.WithDeadline(allowed, until)
-	defer cancel()
-	stop := onHangUp(r.HTTP.Conn(), cancel) // a message for a client that has gone would wait out its lease
-	defer func() {
-		if discarded := stop(); discarded {
-			r.HTTP.SetConnectionClose()
-		}
-		_ = r.HTTP.Conn().SetReadDeadline(time.Time{})
-	}()
-	turn, leave := r.srv.pollers.join(r.target)
+	ctx, end := r.LongPoll(until) // a message for a client that has gone would wait out its lease
+	defer end()
+	turn, leave := r.pollers.join(pollKey{r.Group, r.ref()})
 	defer leave()
 	select {
 	case turn <- struct{}{}:
 		defer func() { <-turn }()
 	case <-ctx.Done():
 	}
-	for ctx.Err() == nil && !r.srv.isStopping() {
-		var p *api.Problem
-		if r.local, p = r.srv.find(r.Group); p != nil { // replicas come and go
+	for ctx.Err() == nil && !r.Stopping() {
+		if p := r.FindReplica(); p != nil {
 			return p
 		}
 		await := r.awaitLocal
-		if r.local == nil {
+		if r.Replica() == nil {
 			await = r.awaitRemote
 		}
 		if !await(ctx) || ctx.Err() != nil {
@@ -97,7 +90,7 @@ func (r *receiver) awaitLocal(ctx context.Context) bool {
 		if ready || p != nil { // the try reports the problem
 			return true
 		}
-		if r.local.WaitRevision(ctx, revision+1) != nil {
+		if r.Replica().WaitRevision(ctx, revision+1) != nil {
 			return ctx.Err() == nil
 		}
 		sleepUntil(ctx, checked.Add(pollPause))
@@ -114,14 +107,7 @@ func (r *receiver) awaitRemote(ctx context.Context) bool {
 	h, began := &r.HTTP.Request.Header, time.Now()
 	h.Set(headerAwait, "true")
 	defer h.Del(headerAwait)
-	deadline := began.Add(pollRound + r.Timeout)
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	raw, _, err := r.srv.cfg.Forwarder.Forward(ctx, r.Group, func() ([]byte, error) {
-		return r.srv.encodeRequest(r.Request, r.body.b, deadline, "", "")
-	})
-	var answer fasthttp.Response
-	if err != nil || decodeAnswer(raw, &answer) != nil || answer.StatusCode() != fasthttp.StatusNoContent {
+	if status, err := r.Ask(ctx, began.Add(pollRound+r.Timeout)); err != nil || status != fasthttp.StatusNoContent {
 		return true
 	}
 	sleepUntil(ctx, began.Add(pollRound)) // a busy node answers at once
@@ -131,11 +117,12 @@ func (r *receiver) awaitRemote(ctx context.Context) bool {
 // awaitForPeer answers awaitRemote, with 204 if there is nothing to receive.
 func (r *receiver) awaitForPeer() *api.Problem {
 	patience := pollRound
-	defer r.srv.pollers.forPeers.Add(-1)
-	if r.srv.pollers.forPeers.Add(1) > maxPeerPolls {
+	defer r.pollers.forPeers.Add(-1)
+	if r.pollers.forPeers.Add(1) > maxPeerPolls {
 		patience = pollPause
 	}
-	ctx, cancel := context.WithTimeout(r.srv.ctx, patience)
+	r.Deadline = time.Now().Add(patience)
+	ctx, cancel := r.Context()
 	defer cancel()
 	if !r.awaitLocal(ctx) {
 		r.HTTP.SetStatusCode(fasthttp.StatusNoContent)
@@ -147,15 +134,5 @@ func sleepUntil(ctx context.Context, at time.Time) {
 	select {
 	case <-time.After(time.Until(at)):
 	case <-ctx.Done():
-	}
-}
-
-// isStopping reports whether shutdown has started.
-func (s *Server) isStopping() bool {
-	select {
-	case <-s.stopping:
-		return true
-	default:
-		return false
 	}
 }

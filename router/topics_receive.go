@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
 	"lockstep/engine/topic"
 	"lockstep/router/api"
 )
@@ -17,6 +15,7 @@ import (
 // faster, or an operation may find only filtered messages.
 type receiver struct {
 	topicRequest
+	pollers     *pollers
 	op          *Operation
 	key         string // the client's; op has the key of the next operation
 	empty       int    // operations that found nothing
@@ -24,8 +23,18 @@ type receiver struct {
 	leaseMillis int64
 }
 
+// serveReceive serves a request even without a local replica, because only the node that has the
+// client's connection can wait for it.
+func (ps *pollers) serveReceive(rq *Request) *api.Problem {
+	if rq.Replica() == nil {
+		return ps.receive(rq)
+	}
+	return rq.AtReplica(ps.receive)
+}
+
 // receive leases messages to the caller. It logs nothing while there are none.
-func (t topicRequest) receive() *api.Problem {
+func (ps *pollers) receive(rq *Request) *api.Problem {
+	t := topicRequest{Request: rq}
 	var doc struct {
 		Max   *int   `json:"max"`
 		Wait  string `json:"wait"`
@@ -37,11 +46,11 @@ func (t topicRequest) receive() *api.Problem {
 	most, badMax := parseCount("/max", doc.Max, topic.MaxBatch)
 	wait, badWait := parseMillis("/wait", doc.Wait, 0, maxReceiveWait.Milliseconds())
 	lease, badLease := parseMillis("/lease", doc.Lease, 1, topic.MaxLeaseMillis)
-	op, badID := newOperation(t.Request, t.ifDeclared(topic.Receive(t.ref(), most, lease)), "wait")
+	op, badID := t.NewOperation(t.ifDeclared(topic.Receive(t.ref(), most, lease)), "wait")
 	if p := cmp.Or(badMax, badWait, badLease, badID); p != nil {
 		return p
 	}
-	r := &receiver{topicRequest: t, op: op, key: op.Key, waits: wait > 0, leaseMillis: lease}
+	r := &receiver{topicRequest: t, pollers: ps, op: op, key: op.Key, waits: wait > 0, leaseMillis: lease}
 	h := &t.HTTP.Request.Header
 	if t.Forwarded && h.Peek(headerAwait) != nil {
 		return r.awaitForPeer()
@@ -60,8 +69,8 @@ func (t topicRequest) receive() *api.Problem {
 // try answers with the messages that are available now. done is false if there are none; a later
 // try may then replace the answer.
 func (r *receiver) try() (done bool, p *api.Problem) {
-	if r.local == nil {
-		p := r.srv.serveElsewhere(r.Request)
+	if r.Replica() == nil {
+		p := r.Forward()
 		return !bytes.HasPrefix(r.HTTP.Response.Body(), []byte(`{"messages":[]`)), p
 	}
 	halfway := time.Now().Add(time.Until(r.Deadline) / 2)
@@ -77,7 +86,7 @@ func (r *receiver) try() (done bool, p *api.Problem) {
 			if r.empty++; r.key != "" {
 				r.op.Key = fmt.Sprintf("receive-%x-%d", sha256.Sum256([]byte(r.key)), r.empty)
 			}
-			p = r.srv.reachRevision(r.local, revision, r.Deadline)
+			p = r.Reach(revision)
 			if p == nil && r.waits && time.Now().After(halfway) { // the poll continues with a new deadline
 				r.answer(nil, r.leaseMillis)
 				return false, nil
@@ -86,7 +95,7 @@ func (r *receiver) try() (done bool, p *api.Problem) {
 			r.answer(nil, r.leaseMillis)
 			return false, nil
 		default:
-			current, p = true, r.catchUp()
+			current, p = true, r.CatchUp()
 		}
 		if p != nil {
 			return true, p
@@ -104,16 +113,16 @@ func (r *receiver) next(current bool) (got topic.Received, revision uint64, p *a
 		}
 		return got, 0, p
 	}
-	revision, p = r.srv.recall(r.Request, r.local, r.op, &got)
+	revision, p = r.Recall(r.op, &got)
 	if revision == 0 && p == nil && ready {
-		revision, p = r.srv.operate(r.Request, r.local, r.op, &got)
+		revision, p = r.Operate(r.op, &got)
 	}
 	return got, revision, p
 }
 
 // ready reports whether an operation would make progress at the local replica's revision.
 func (r *receiver) ready() (ready bool, revision uint64, p *api.Problem) {
-	p = r.inspect(func(v TopicView) error {
+	p = r.Inspect(withTopics(func(v TopicView) error {
 		if err := v.CheckTopic(consuming(r.Arg, r.SubArg)); err != nil {
 			return err
 		}
@@ -128,29 +137,31 @@ func (r *receiver) ready() (ready bool, revision uint64, p *api.Problem) {
 		revision, r.leaseMillis = v.Revision(), cmp.Or(r.leaseMillis, c.LeaseMillis)
 		ready, err = topics.Ready(r.ref())
 		return err
-	})
+	}))
 	return ready, revision, p
 }
 
 // deliver answers with the leased messages. The outcome has only their offsets.
 func (r *receiver) deliver(revision uint64, got *topic.Received) *api.Problem {
-	return r.inspectAfter(revision, func(v TopicView) error {
+	return r.InspectAfter(revision, withTopics(func(v TopicView) error {
 		list, err := v.Topics().Deliveries(r.ref(), got)
 		if err == nil {
-			r.srv.stamp(r.Request, revision)
+			r.Stamp(revision)
 			r.answer(list, got.LeaseMillis)
 		}
 		return err
-	})
+	}))
 }
 
 func (r *receiver) answer(list []topic.Delivery, leaseMillis int64) {
-	out := r.srv.getBuffer()
-	out.b = append(out.b, `{"messages":[`...)
-	for i := range list {
-		out.b = appendDelivery(comma(out.b, i), &list[i])
-	}
-	out.b = fmt.Appendf(out.b, `],"lease":%q}`, formatMillis(leaseMillis))
-	r.HTTP.SetStatusCode(fasthttp.StatusOK)
-	r.srv.answerJSON(r.Request, out)
+	r.AnswerAppended(func(dst []byte) []byte {
+		dst = append(dst, `{"messages":[`...)
+		for i := range list {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = appendDelivery(dst, &list[i])
+		}
+		return fmt.Appendf(dst, `],"lease":%q}`, formatMillis(leaseMillis))
+	})
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"lockstep/engine/outcome"
 	"lockstep/engine/topic"
 	"lockstep/router/api"
 )
@@ -43,39 +42,53 @@ type consumerStatus struct {
 	LastError    string      `json:"last_error,omitempty"`
 }
 
-// describe answers with the topics, a topic's consumers, or one consumer. It is a readFunc.
-func (t topicRequest) describe(_ *Request, _ *localGroup, v View) (*api.Problem, bool) {
-	var doc any
-	p := inspectTopics(v, func(v TopicView) (err error) {
-		doc, err = t.description(v)
-		return err
-	})
-	if p != nil {
-		return p, false
-	}
-	return t.srv.answerDocument(t.Request, fasthttp.StatusOK, doc), false
+// describing returns a GET that answers with a description.
+func describing(describe func(topicRequest, TopicView) (any, error)) Method {
+	return Method{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Serve: atReplica(func(t topicRequest) *api.Problem {
+		return t.Read(func(v View) *api.Problem {
+			doc, err := describe(t, v.(TopicView))
+			if err != nil {
+				return ReadFailed(TopicError(err))
+			}
+			return t.Answer(fasthttp.StatusOK, doc)
+		})
+	})}
 }
 
-func (t topicRequest) description(v TopicView) (any, error) {
-	sees := func(name string) bool { return v.KnowsTopic(name) || t.checkOperator() == nil }
-	switch {
-	case t.route == routeTopics:
-		all, err := v.Topics().List()
-		shown := []topicStatus{}
-		for i := range all {
-			if sees(all[i].Name) {
-				shown = append(shown, t.topicStatus(v, &all[i]))
-			}
+func (t topicRequest) describeTopics(v TopicView) (any, error) {
+	all, err := v.Topics().List()
+	shown := []topicStatus{}
+	for i := range all {
+		if t.sees(v, all[i].Name) {
+			shown = append(shown, t.topicStatus(v, &all[i]))
 		}
-		return map[string]any{"topics": shown}, err
-	case !sees(t.Arg):
-		return nil, &api.Problem{Code: "forbidden", Detail: fmt.Sprintf("%s may not see the topic %q: it needs a role that may read it, append to it or consume it", t.Caller.Name, t.Arg)}
-	case t.route == routeConsumers:
-		s, err := v.Topics().Topic(t.Arg)
-		return map[string]any{"consumers": t.topicStatus(v, &s).Consumers}, err
+	}
+	return map[string]any{"topics": shown}, err
+}
+
+func (t topicRequest) describeConsumers(v TopicView) (any, error) {
+	if !t.sees(v, t.Arg) {
+		return nil, t.hidden()
+	}
+	s, err := v.Topics().Topic(t.Arg)
+	return map[string]any{"consumers": t.topicStatus(v, &s).Consumers}, err
+}
+
+func (t topicRequest) describeConsumer(v TopicView) (any, error) {
+	if !t.sees(v, t.Arg) {
+		return nil, t.hidden()
 	}
 	c, err := v.Topics().Consumer(t.ref())
 	return t.consumerStatus(v, &c), err
+}
+
+// sees reports whether the caller may see the status of a topic.
+func (t topicRequest) sees(v TopicView, name string) bool {
+	return v.KnowsTopic(name) || t.checkOperator() == nil
+}
+
+func (t topicRequest) hidden() *api.Problem {
+	return &api.Problem{Code: "forbidden", Detail: fmt.Sprintf("%s may not see the topic %q: it needs a role that may read it, append to it or consume it", t.Caller.Name, t.Arg)}
 }
 
 func (t topicRequest) topicStatus(v TopicView, s *topic.Status) topicStatus {
@@ -123,11 +136,4 @@ func hidePath(address string) string {
 		return hiddenText
 	}
 	return u.Scheme + "://" + u.Host + "/" + hiddenText
-}
-
-func optionalTime(millis int64) string {
-	if millis == 0 {
-		return ""
-	}
-	return string(outcome.AppendTime(nil, millis))
 }

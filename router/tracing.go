@@ -26,14 +26,13 @@ type traced struct {
 
 // trace starts a request's span as a child of the client's traceparent.
 func (s *Server) trace(rq *Request) {
-	switch rq.route {
-	case routeHealth, routeReady, routeMetrics, routeConsole, routeUnknown:
-		return // don't trace probes, scrapes and static files
+	if rq.has(untraced) {
+		return
 	}
 	h := &rq.HTTP.Request.Header
 	t := &traced{tracer: s.cfg.Tracer, start: rq.Start}
 	parent := propagation.TraceContext{}.Extract(context.Background(), carrier{h})
-	method, name := string(h.Method()), routeTable[rq.route].name
+	method, name := string(h.Method()), rq.route.Name
 	t.ctx, t.span = t.tracer.Start(parent, method+" "+name, trace.WithTimestamp(rq.Start), trace.WithSpanKind(trace.SpanKindServer),
 		trace.WithAttributes(attribute.String("http.request.method", method), attribute.String("http.route", name), attribute.Bool("lockstep.forwarded", rq.Forwarded)))
 	if rq.Group != "" {

@@ -400,9 +400,21 @@ func ProblemOf(err error) *api.Problem {
 	return p
 }
 
+// postTransactions serves one transaction, or a stream of them.
+func (s *Server) postTransactions(rq *Request) *api.Problem {
+	if rq.HasLines() {
+		return s.serveStream(rq)
+	}
+	if p := s.readBody(rq, MaxDocumentBytes); p != nil {
+		return p
+	}
+	return rq.AtReplica(s.transact)
+}
+
 // transact serves one transaction.
-func (s *Server) transact(rq *Request, f *localGroup) *api.Problem {
-	key, present, p := checkedKey(rq)
+func (s *Server) transact(rq *Request) *api.Problem {
+	f := rq.local
+	key, present, p := rq.Key()
 	if p != nil {
 		return p
 	}
@@ -416,7 +428,7 @@ func (s *Server) transact(rq *Request, f *localGroup) *api.Problem {
 		return p
 	}
 	if document.Has(rq.body.b) {
-		return s.serveAcross(rq, f, rq.callersID(key), (*acrossRequest).run)
+		return s.serveAcross(rq, rq.callersID(key), (*acrossRequest).run)
 	}
 	c := s.getCall(f, rq.body.b, rq.Deadline)
 	c.key, c.who = key, rq.Caller.Who()
@@ -445,7 +457,7 @@ func (s *Server) transact(rq *Request, f *localGroup) *api.Problem {
 // answerOutcome answers with an outcome: 200 for a commit, 409 for an abort.
 func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Verdict, keyed bool) {
 	o := &v.Outcome
-	s.stamp(rq, o.Revision)
+	rq.Stamp(o.Revision)
 	if keyed {
 		s.keyWindow(rq, f)
 	}

@@ -1,10 +1,8 @@
 package router
 
 import (
-	"encoding/json"
 	"time"
 
-	"lockstep/engine/program"
 	"lockstep/router/api"
 	"lockstep/router/order"
 	"lockstep/router/windows"
@@ -71,25 +69,4 @@ func windowClosed(closure *windows.Closure, kind windows.Kind, now time.Time) *a
 		WindowName: closure.Window, OpensAt: opens,
 		RetryAfter: (closure.Opens.Sub(now) + time.Second - 1).Truncate(time.Second),
 	}
-}
-
-// checkWindows validates the update windows in a new group's settings.
-func checkWindows(settings map[string]any) *api.Problem {
-	setting, ok := settings["update_windows"]
-	if !ok {
-		return nil
-	}
-	raw, err := json.Marshal(setting)
-	if err != nil {
-		return &api.Problem{Code: "malformed", Detail: err.Error()}
-	}
-	_, problems := windows.Parse(raw)
-	if problems == nil {
-		return nil
-	}
-	p := invalidAt("/settings/update_windows"+problems[0].Pointer, problems[0].Detail)
-	for _, more := range problems[1:] {
-		p.Errors = append(p.Errors, program.PointerDetail{Pointer: "/settings/update_windows" + more.Pointer, Detail: more.Detail})
-	}
-	return p
 }

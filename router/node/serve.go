@@ -131,13 +131,18 @@ func (n *Node) newRouter() error {
 		return err
 	}
 	cfg := router.Defaults()
-	cfg.Cluster = &clusterAPI{
+	cluster := &clusterAPI{
 		n.catalog, n.replicas, n.monitor, n.exporter, n.leadership, n.verifier,
 		n.admin, n.joiner, n.backups, n.reconciler, n.recovery, n.repairer,
 	}
-	cfg.Policies, cfg.Readers = &policiesAPI{n.placer, n.supervisor}, &readersAPI{n.placer, n.remote}
-	cfg.Forwarder, cfg.Tasks, cfg.Settings, cfg.Backups = n.remote, n.workload, n.admin, n.backups
-	cfg.Across, cfg.Repairs, cfg.Covers = n.repairer, n.repairer, n.crossing.Groups
+	cfg.Cluster = cluster
+	cfg.Routes = slices.Concat(router.AdminRoutes(router.Services{
+		Groups: cluster, Settings: n.admin, Partitions: cluster, Copies: cluster, Recovery: cluster, Repairs: n.repairer, Backups: n.backups,
+		Tasks: n.workload, Policies: &policiesAPI{n.placer, n.supervisor}, Nodes: cluster, Tokens: cluster, Formats: cluster,
+		Rights: n.authority, Actions: n.authority, Now: n.self.Clock.Now,
+	}), router.TopicRoutes(), router.TimerRoutes())
+	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}
+	cfg.Across, cfg.Covers = n.repairer, n.crossing.Groups
 	cfg.Callers, cfg.Audit = n.authority, n.authority
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now

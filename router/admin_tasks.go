@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"math"
 	"net/url"
 	"strconv"
 	"strings"
@@ -17,7 +18,7 @@ import (
 	"lockstep/router/tasks"
 )
 
-// Tasks manages tasks. Refusals are a *Problem.
+// Tasks manages tasks.
 type Tasks interface {
 	// TaskGroup finds the group of an application's task, as far as this node knows.
 	TaskGroup(name string) (group string, known bool)
@@ -39,71 +40,48 @@ type Tasks interface {
 	TaskLogs(ctx context.Context, group, name string) (api.TaskLogs, error)
 }
 
-// locateTask finds the target of a path below /v1/tasks.
-func locateTask(path string) target {
-	segments := strings.Split(path, "/")
-	for i, s := range segments {
-		text, ok := unescape(s)
-		if !ok || text == "" {
-			return target{}
-		}
-		segments[i] = text
-	}
-	t := target{Arg: segments[0]}
-	switch {
-	case len(segments) == 1:
-		t.route = routeTask
-	case len(segments) == 2 && segments[1] == "release":
-		t.route = routeTaskRelease
-	case len(segments) == 2 && segments[1] == "logs":
-		t.route = routeTaskLogs
-	case len(segments) == 2 && segments[1] == "run":
-		t.route = routeTaskRun
-	}
-	return t
+// catchUpTime limits the wait for changes to tasks. After it, the node uses what it knows.
+const catchUpTime = time.Second
+
+type taskHandlers struct {
+	tasks  Tasks
+	groups Groups
 }
 
-func (s *Server) serveTasks(rq *Request) *api.Problem {
-	if s.cfg.Tasks == nil {
-		return &api.Problem{Code: "not_implemented", Detail: "this node does not serve tasks"}
+// taskRoutes has no compressed answers, because definitions and output may have secrets.
+func taskRoutes(all Tasks, groups Groups) []Route {
+	h, group := taskHandlers{all, groups}, Text("group")
+	return []Route{
+		{Name: "tasks", Path: "/v1/tasks", Methods: []Method{
+			{Verb: GET, Needs: MayView, Params: []Param{group}, Body: MaxAdminBytes, Serve: waiting(h.list)},
+		}},
+		{Name: "task", Path: "/v1/tasks/{task}", Methods: []Method{
+			{Verb: GET, Needs: MayView, Params: []Param{group, Number("after_epoch", 0, math.MaxInt64)}, Body: MaxAdminBytes, Serve: waiting(h.get)},
+			{Verb: PUT, Needs: MayOperate, Body: MaxAdminBytes, Traits: Conditional, Serve: waiting(h.put)},
+			{Verb: DELETE, Needs: MayOperate, Body: MaxAdminBytes, Traits: Conditional, Serve: waiting(h.delete)},
+		}},
+		{Name: "task_release", Path: "/v1/tasks/{task}/release", Methods: []Method{
+			{Verb: POST, Needs: MayWork, Params: []Param{group}, Body: MaxAdminBytes, Serve: waiting(h.release)},
+		}},
+		{Name: "task_logs", Path: "/v1/tasks/{task}/logs", Methods: []Method{
+			{Verb: GET, Needs: MayOperate, Params: []Param{group}, Body: MaxAdminBytes, Serve: waiting(h.logs)},
+		}},
+		{Name: "task_run", Path: "/v1/tasks/{task}/run", Methods: []Method{
+			{Verb: POST, Needs: MayOperate, Params: []Param{group, Flag("wait")}, Body: MaxAdminBytes, Serve: waiting(h.run)},
+		}},
 	}
-	if p := s.readBody(rq, maxAdminBytes); p != nil {
-		return p
-	}
-	// End a long poll early enough to return the current state before the deadline.
-	ctx, cancel := context.WithDeadline(s.ctx, rq.Deadline.Add(-min(time.Until(rq.Deadline)/10, answerGrace)))
-	defer cancel()
-	go s.cancelOnStop(ctx, cancel)
-	method := methodOf(&rq.HTTP.Request.Header)
-	switch {
-	case rq.route == routeTasks:
-		return s.listTasks(ctx, rq)
-	case rq.route == routeTask && method == PUT:
-		return s.putTask(ctx, rq)
-	case rq.route == routeTask && method == DELETE:
-		return s.deleteTask(ctx, rq)
-	}
-	if p := s.findTask(ctx, rq); p != nil {
-		return p
-	}
-	switch rq.route {
-	case routeTaskRelease:
-		return s.releaseTask(ctx, rq)
-	case routeTaskRun:
-		return s.runTask(ctx, rq)
-	case routeTaskLogs:
-		logs, err := s.cfg.Tasks.TaskLogs(ctx, rq.Group, rq.Arg)
-		if err != nil {
-			return ProblemOf(err)
-		}
-		return s.answerDocument(rq, fasthttp.StatusOK, logs)
-	}
-	return s.getTask(ctx, rq)
 }
 
-// findTask finds the group of the task that a request names.
-func (s *Server) findTask(ctx context.Context, rq *Request) *api.Problem {
-	group := string(rq.HTTP.QueryArgs().Peek("group"))
+func (h taskHandlers) logs(ctx context.Context, rq *Request) *api.Problem {
+	if p := h.findGroup(ctx, rq, tasks.SlotOf(rq.Arg)); p != nil { // each holder has its own output
+		return p
+	}
+	return rq.Reply(h.tasks.TaskLogs(ctx, rq.Group, rq.Arg))
+}
+
+// findGroup sets the group of the task that a request names. name is that of its definition.
+func (h taskHandlers) findGroup(ctx context.Context, rq *Request, name string) *api.Problem {
+	group := rq.Text("group")
 	if push.IsTask(rq.Arg) && group == "" {
 		return &api.Problem{Code: "ambiguous", Detail: "any group may have a task " + strconv.Quote(rq.Arg) + ": say which with ?group="}
 	}
@@ -112,14 +90,10 @@ func (s *Server) findTask(ctx context.Context, rq *Request) *api.Problem {
 			return &api.Problem{Code: "ambiguous", Detail: "every group has a task " + rq.Arg + ": say which with ?group="}
 		}
 		rq.Group = group
-		return s.exists(rq)
+		return rq.CheckGroup()
 	}
-	err := s.catchUp(ctx)
-	name := rq.Arg
-	if rq.route == routeTaskLogs {
-		name = tasks.SlotOf(name) // each holder has its own output
-	}
-	owner, known := s.cfg.Tasks.TaskGroup(name)
+	err := h.catchUp(ctx)
+	owner, known := h.tasks.TaskGroup(name)
 	if !known && err != nil {
 		return ProblemOf(err)
 	}
@@ -131,10 +105,10 @@ func (s *Server) findTask(ctx context.Context, rq *Request) *api.Problem {
 }
 
 // catchUp waits briefly until this node knows all task changes from before the call.
-func (s *Server) catchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, localPatience)
+func (h taskHandlers) catchUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
 	defer cancel()
-	return s.cfg.Cluster.CatchUp(ctx)
+	return h.groups.CatchUp(ctx)
 }
 
 func noTask(name, group string) *api.Problem {
@@ -145,24 +119,24 @@ func noTask(name, group string) *api.Problem {
 	return p
 }
 
-func (s *Server) listTasks(ctx context.Context, rq *Request) *api.Problem {
-	if rq.Group = string(rq.HTTP.QueryArgs().Peek("group")); rq.Group != "" {
-		if p := s.exists(rq); p != nil {
+func (h taskHandlers) list(ctx context.Context, rq *Request) *api.Problem {
+	if rq.Group = rq.Text("group"); rq.Group != "" {
+		if p := rq.CheckGroup(); p != nil {
 			return p
 		}
 	}
-	_ = s.catchUp(ctx) // on failure, use the local view
-	list, err := s.cfg.Tasks.AllTasks(ctx, rq.Group)
+	_ = h.catchUp(ctx) // on failure, use the local view
+	list, err := h.tasks.AllTasks(ctx, rq.Group)
 	if err != nil {
 		return ProblemOf(err)
 	}
-	if list == nil {
-		list = []api.TaskStatus{}
-	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"tasks": list})
+	return rq.Answer(fasthttp.StatusOK, map[string]any{"tasks": list})
 }
 
-func (s *Server) getTask(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) get(ctx context.Context, rq *Request) *api.Problem {
+	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
+		return p
+	}
 	var after *uint64
 	if text := rq.HTTP.QueryArgs().Peek("after_epoch"); text != nil {
 		n, err := strconv.ParseUint(string(text), 10, 63)
@@ -171,33 +145,31 @@ func (s *Server) getTask(ctx context.Context, rq *Request) *api.Problem {
 		}
 		after = &n
 	}
-	ctx, cancel := s.grantOf(rq).while(ctx)
+	ctx, cancel := rq.WhileAllowed(ctx)
 	defer cancel()
-	status, err := s.cfg.Tasks.Task(ctx, rq.Group, rq.Arg, after)
+	status, err := h.tasks.Task(ctx, rq.Group, rq.Arg, after)
 	if p := RevocationCause(ctx); p != nil {
 		return p
 	}
 	if err != nil {
 		return ProblemOf(err)
 	}
-	return s.answerTask(rq, fasthttp.StatusOK, status)
+	return answerTask(rq, fasthttp.StatusOK, status)
 }
 
-func (s *Server) answerTask(rq *Request, code int, status api.TaskStatus) *api.Problem {
-	if status.Version != 0 {
-		rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, ETag(status.Version))
-	}
+func answerTask(rq *Request, code int, status api.TaskStatus) *api.Problem {
+	rq.SetVersion(status.Version)
 	if status.History == nil {
 		status.History = []api.TaskAssignment{}
 	}
-	return s.answerDocument(rq, code, status)
+	return rq.Answer(code, status)
 }
 
-func (s *Server) putTask(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) put(ctx context.Context, rq *Request) *api.Problem {
 	if err := tasks.ValidName(rq.Arg); err != nil {
 		return &api.Problem{Code: "invalid", Detail: err.Error()}
 	}
-	raw, p := jsonOf(rq.body.b)
+	raw, p := jsonOf(rq.Body())
 	if p != nil {
 		return p
 	}
@@ -207,17 +179,17 @@ func (s *Server) putTask(ctx context.Context, rq *Request) *api.Problem {
 		return invalidTask(err)
 	}
 	rq.Group = put.Definition.Group
-	if p := s.exists(rq); p != nil {
+	if p := rq.CheckGroup(); p != nil {
 		return p
 	}
-	status, created, err := s.cfg.Tasks.PutTask(ctx, put)
+	status, created, err := h.tasks.PutTask(ctx, put)
 	if err != nil {
 		return ProblemOf(err)
 	}
 	if created {
-		return s.answerTask(rq, fasthttp.StatusCreated, status)
+		return answerTask(rq, fasthttp.StatusCreated, status)
 	}
-	return s.answerTask(rq, fasthttp.StatusOK, status)
+	return answerTask(rq, fasthttp.StatusOK, status)
 }
 
 // jsonOf converts a YAML or JSON document to JSON.
@@ -244,7 +216,7 @@ func invalidTask(err error) *api.Problem {
 	return p
 }
 
-func (s *Server) deleteTask(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
 	if push.IsTask(rq.Arg) {
 		return &api.Problem{Code: "invalid", Detail: "a push task ends with its consumer: pause or delete that (lockstep consumer)"}
 	}
@@ -257,42 +229,48 @@ func (s *Server) deleteTask(ctx context.Context, rq *Request) *api.Problem {
 		}
 		return &api.Problem{Code: "invalid", Detail: detail}
 	}
-	if err := s.cfg.Tasks.DeleteTask(ctx, rq.Arg, rq.Precondition); err != nil {
+	if err := h.tasks.DeleteTask(ctx, rq.Arg, rq.Precondition); err != nil {
 		return ProblemOf(err)
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, map[string]any{"task": rq.Arg, "deleted": true})
+	return rq.Answer(fasthttp.StatusOK, map[string]any{"task": rq.Arg, "deleted": true})
 }
 
-// runTask runs verify or backup. If the deadline passes, the run continues and the response is 202.
-func (s *Server) runTask(ctx context.Context, rq *Request) *api.Problem {
+// run runs verify or backup. If the deadline passes, the run continues and the response is 202.
+func (h taskHandlers) run(ctx context.Context, rq *Request) *api.Problem {
+	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
+		return p
+	}
 	if rq.Arg != "verify" && rq.Arg != "backup" {
 		return &api.Problem{Code: "invalid", Group: rq.Group, Detail: "only verify and backup can be run on request"}
 	}
 	// The catalog records every run. A backup needs only one of the group's copies.
-	if err := s.syncCatalog(rq); err != nil {
+	if err := rq.SyncCatalog(); err != nil {
 		return ProblemOf(err)
 	}
 	if rq.Arg == "verify" {
-		if p := s.awaitPrimary(rq); p != nil {
+		if p := rq.AwaitPrimary(); p != nil {
 			return p
 		}
 	}
-	run, err := s.cfg.Tasks.RunTask(ctx, rq.Group, rq.Arg, rq.Flag("wait", true))
+	run, err := h.tasks.RunTask(ctx, rq.Group, rq.Arg, rq.Flag("wait", true))
 	if err != nil {
 		return ProblemOf(err)
 	}
 	if run.Status == jobs.Running {
 		rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/tasks/"+rq.Arg+"?group="+url.QueryEscape(rq.Group))
-		return s.answerDocument(rq, fasthttp.StatusAccepted, run)
+		return rq.Answer(fasthttp.StatusAccepted, run)
 	}
-	return s.answerDocument(rq, fasthttp.StatusOK, run)
+	return rq.Answer(fasthttp.StatusOK, run)
 }
 
-func (s *Server) releaseTask(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) release(ctx context.Context, rq *Request) *api.Problem {
+	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
+		return p
+	}
 	var ask struct {
 		Epoch uint64 `json:"epoch"`
 	}
-	if p := DecodeJSON(rq.body.b, &ask); p != nil {
+	if p := DecodeJSON(rq.Body(), &ask); p != nil {
 		return p
 	}
 	if ask.Epoch == 0 {
@@ -301,9 +279,9 @@ func (s *Server) releaseTask(ctx context.Context, rq *Request) *api.Problem {
 	if rq.Arg == "primary" {
 		return &api.Problem{Code: "invalid", Group: rq.Group, Detail: "the holder of primary is the group's leader: hand over to another node (POST /v1/groups/" + rq.Group + "/primary)"}
 	}
-	status, err := s.cfg.Tasks.ReleaseTask(ctx, rq.Group, rq.Arg, ask.Epoch)
+	status, err := h.tasks.ReleaseTask(ctx, rq.Group, rq.Arg, ask.Epoch)
 	if err != nil {
 		return ProblemOf(err)
 	}
-	return s.answerTask(rq, fasthttp.StatusOK, status)
+	return answerTask(rq, fasthttp.StatusOK, status)
 }

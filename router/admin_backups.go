@@ -1,0 +1,31 @@
+package router
+
+import (
+	"context"
+
+	"lockstep/router/api"
+)
+
+// Backups gives access to the nodes' backups.
+type Backups interface {
+	// Backups lists a group's backups on all nodes. An empty name selects all groups.
+	Backups(ctx context.Context, group string) (api.BackupList, error)
+	// CheckBackup reads a whole backup on a node that has it.
+	CheckBackup(ctx context.Context, name string) (api.BackupCheck, error)
+}
+
+// backupRoutes includes the backups of deleted groups.
+func backupRoutes(backups Backups) []Route {
+	list := func(ctx context.Context, rq *Request) *api.Problem {
+		return rq.Reply(backups.Backups(ctx, rq.Text("group")))
+	}
+	verify := func(ctx context.Context, rq *Request) *api.Problem { return rq.Reply(backups.CheckBackup(ctx, rq.Arg)) }
+	return []Route{
+		{Name: "backups", Path: "/v1/backups", Methods: []Method{
+			{Verb: GET, Needs: MayOperate, Params: []Param{Text("group")}, Serve: waiting(list)},
+		}},
+		{Name: "backup_verify", Path: "/v1/backups/{backup}/verify", Methods: []Method{
+			{Verb: POST, Needs: MayOperate, Traits: OnlyReads | Audit, Serve: waiting(verify)},
+		}},
+	}
+}

@@ -1,0 +1,242 @@
+package router
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/access"
+	"lockstep/router/api"
+	"lockstep/router/callers"
+)
+
+// Rights manages callers and roles.
+type Rights interface {
+	// Directory returns this node's view of callers and roles.
+	Directory() *callers.Directory
+	// RequireCallers turns authentication on or off on behalf of by.
+	RequireCallers(ctx context.Context, required bool, by *callers.Token) (api.CallersResult, error)
+	// AddCaller creates a token, or registers a certificate name.
+	AddCaller(ctx context.Context, spec api.CallerSpec) (api.NewCaller, error)
+	// LimitCaller changes the limits of the tokens with this name or id.
+	LimitCaller(ctx context.Context, name string, change api.LimitsChange) (api.CallersResult, error)
+	// RevokeCaller revokes the tokens with this name or id.
+	RevokeCaller(ctx context.Context, name string) (api.CallersResult, error)
+	// PutRole stores a user-defined role, or only checks it.
+	PutRole(ctx context.Context, put api.RolePut) (api.RoleResult, error)
+	DeleteRole(ctx context.Context, name string, only api.Precondition) (api.CallersResult, error)
+}
+
+type callerHandlers struct {
+	rights Rights
+	now    func() time.Time
+}
+
+func callerRoutes(rights Rights, now func() time.Time) []Route {
+	h := callerHandlers{rights, now}
+	return []Route{
+		{Name: "auth", Path: "/v1/auth", Methods: []Method{
+			{Verb: GET, Needs: Guest, Serve: h.getMode},
+			{Verb: PUT, Needs: MayAdminister, Body: MaxAdminBytes, Traits: ChangesRights | NoSession, Serve: early(h.setMode)},
+		}},
+		{Name: "auth_tokens", Path: "/v1/auth/tokens", Methods: []Method{
+			{Verb: GET, Needs: MayAdminister, Serve: h.list},
+			{Verb: POST, Needs: MayAdminister, Body: MaxAdminBytes, Traits: ChangesRights | NoSession, Serve: early(h.add)},
+		}},
+		{Name: "auth_token", Path: "/v1/auth/tokens/{name}", Valid: access.IsName, Methods: []Method{
+			{Verb: PUT, Needs: MayAdminister, Body: MaxAdminBytes, Traits: ChangesRights, Serve: early(h.limit)},
+			{Verb: DELETE, Needs: MayAdminister, Traits: ChangesRights, Serve: early(h.revoke)},
+		}},
+	}
+}
+
+func (h callerHandlers) getMode(rq *Request) *api.Problem { return h.answerMode(rq, nil) }
+
+// setMode turns authentication on or off.
+func (h callerHandlers) setMode(ctx context.Context, rq *Request) *api.Problem {
+	var o struct {
+		Enabled *bool `json:"enabled"`
+	}
+	if p := rq.DecodeOptional(&o); p != nil {
+		return p
+	}
+	if o.Enabled == nil {
+		return invalidAt("/enabled", "specify whether authentication is required: true or false")
+	}
+	result, err := h.rights.RequireCallers(ctx, *o.Enabled, rq.Caller)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	return h.answerMode(rq, result.Pending)
+}
+
+// answerMode reports whether authentication is on, and who the caller is.
+func (h callerHandlers) answerMode(rq *Request, pending []string) *api.Problem {
+	d := h.rights.Directory()
+	doc := struct {
+		Enabled bool              `json:"enabled"`
+		Caller  *api.CallerStatus `json:"caller,omitempty"`
+		Admins  []string          `json:"admins,omitempty"`
+		Pending []string          `json:"pending,omitempty"`
+	}{Enabled: d.On, Pending: pending}
+	if rq.Caller != nil {
+		who := api.StatusOf(rq.Caller, h.now())
+		doc.Caller = &who
+	}
+	if rq.Caller.May(callers.Administer, "") {
+		doc.Admins = d.Admins(h.now())
+	}
+	return rq.Answer(fasthttp.StatusOK, doc)
+}
+
+func (h callerHandlers) list(rq *Request) *api.Problem {
+	d := h.rights.Directory()
+	list := make([]api.CallerStatus, len(d.Tokens))
+	for i := range d.Tokens {
+		list[i] = api.StatusOf(&d.Tokens[i], h.now())
+	}
+	return rq.Answer(fasthttp.StatusOK, map[string]any{"enabled": d.On, "tokens": list})
+}
+
+func (h callerHandlers) add(ctx context.Context, rq *Request) *api.Problem {
+	var spec api.CallerSpec
+	if p := rq.DecodeOptional(&spec); p != nil {
+		return p
+	}
+	rq.About = spec.Name
+	made, err := h.rights.AddCaller(ctx, spec)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/auth/tokens/"+url.PathEscape(made.ID))
+	return rq.Answer(fasthttp.StatusCreated, made)
+}
+
+func (h callerHandlers) limit(ctx context.Context, rq *Request) *api.Problem {
+	var change api.LimitsChange
+	if p := rq.DecodeOptional(&change); p != nil {
+		return p
+	}
+	return rq.Reply(h.rights.LimitCaller(ctx, rq.Arg, change))
+}
+
+func (h callerHandlers) revoke(ctx context.Context, rq *Request) *api.Problem {
+	return rq.Reply(h.rights.RevokeCaller(ctx, rq.Arg))
+}
+
+type roleHandlers struct {
+	rights Rights
+	groups Groups
+}
+
+func roleRoutes(rights Rights, groups Groups) []Route {
+	h := roleHandlers{rights, groups}
+	return []Route{
+		{Name: "roles", Path: "/v1/roles", Methods: []Method{{Verb: GET, Needs: MayAdminister, Serve: h.list}}},
+		{Name: "role", Path: "/v1/roles/{name}", Valid: access.IsName, Methods: []Method{
+			{Verb: GET, Needs: MayAdminister, Serve: h.get},
+			{Verb: PUT, Needs: MayAdminister, Params: []Param{Flag("dry_run"), Flag("rebind")}, Body: access.MaxRoleBytes, Traits: ChangesRights | Conditional, Serve: early(h.put)},
+			{Verb: DELETE, Needs: MayAdminister, Traits: ChangesRights | Conditional, Serve: early(h.delete)},
+		}},
+	}
+}
+
+func (h roleHandlers) list(rq *Request) *api.Problem {
+	list := []json.RawMessage{}
+	for _, r := range h.rights.Directory().Roles {
+		list = append(list, json.RawMessage(r.Document))
+	}
+	doc := map[string]any{"builtin": h.rights.Directory().Builtins(), "roles": list}
+	if where, troubles := brokenRoles(rq, h.groups.Groups()); troubles != nil {
+		doc["broken"], doc["troubles"] = where, troubles
+	}
+	return rq.Answer(fasthttp.StatusOK, doc)
+}
+
+func (h roleHandlers) get(rq *Request) *api.Problem {
+	r, ok := h.rights.Directory().Role(rq.Arg)
+	if !ok {
+		return &api.Problem{Code: "not_found", Detail: "there is no role " + strconv.Quote(rq.Arg)}
+	}
+	rq.SetVersion(r.Version)
+	if rq.WantsYAML() {
+		return rq.AnswerYAML([]byte(r.Document))
+	}
+	return rq.Answer(fasthttp.StatusOK, json.RawMessage(r.Document))
+}
+
+func (h roleHandlers) put(ctx context.Context, rq *Request) *api.Problem {
+	result, err := h.rights.PutRole(ctx, api.RolePut{
+		Name: rq.Arg, Document: bytes.Clone(rq.Body()), Only: rq.Precondition, DryRun: rq.Flag("dry_run", false), Rebind: rq.Flag("rebind", false),
+	})
+	if err != nil {
+		return ProblemOf(err)
+	}
+	rq.SetVersion(result.Version)
+	if result.Created && !result.DryRun {
+		return rq.Answer(fasthttp.StatusCreated, result)
+	}
+	return rq.Answer(fasthttp.StatusOK, result)
+}
+
+func (h roleHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
+	return rq.Reply(h.rights.DeleteRole(ctx, rq.Arg, rq.Precondition))
+}
+
+// Actions reads the audit log.
+type Actions interface {
+	// Actions returns the last actions, oldest first.
+	Actions(ctx context.Context, last int) ([]api.Action, error)
+}
+
+func auditRoutes(log Actions) []Route {
+	list := func(ctx context.Context, rq *Request) *api.Problem { return listActions(ctx, rq, log) }
+	return []Route{{Name: "audit", Path: "/v1/audit", Methods: []Method{
+		{Verb: GET, Needs: MayAdminister, Params: []Param{Number("limit", 1, MaxActions)}, Traits: Compress, Serve: timed(list)},
+	}}}
+}
+
+// listActions responds with the last actions, or with all of them as JSON lines.
+func listActions(ctx context.Context, rq *Request, log Actions) *api.Problem {
+	lines := strings.Contains(string(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept)), linesType)
+	last := 0 // all
+	if !lines || rq.HTTP.QueryArgs().Has("limit") {
+		last = rq.PageLimit()
+	}
+	ask := last
+	if last > 0 {
+		ask++ // one more shows whether the list is truncated
+	}
+	list, err := log.Actions(ctx, ask)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	more := last > 0 && len(list) > last
+	if more {
+		list = list[1:]
+	}
+	if !lines {
+		doc := map[string]any{"actions": list}
+		if more {
+			doc["truncated"] = []string{"actions"}
+		}
+		return rq.Answer(fasthttp.StatusOK, doc)
+	}
+	var out []byte
+	for i := range list {
+		line, err := json.Marshal(&list[i])
+		if err != nil {
+			return &api.Problem{Code: "internal", Detail: err.Error()}
+		}
+		out = append(append(out, line...), '\n')
+	}
+	rq.HTTP.SetContentType(linesType)
+	rq.HTTP.SetBody(out)
+	return nil
+}

@@ -1,0 +1,167 @@
+package router
+
+import (
+	"context"
+	"encoding/json"
+	"net/url"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/program"
+	"lockstep/router/api"
+	"lockstep/router/settings"
+	"lockstep/router/windows"
+)
+
+// Groups manages the cluster's groups.
+type Groups interface {
+	// Status summarizes the cluster.
+	Status() api.ClusterStatus
+	// Groups lists all groups, sorted by name.
+	Groups() []api.GroupStatus
+	// CatchUp waits until this node knows every change to the catalog from before the call.
+	CatchUp(ctx context.Context) error
+	// CreateGroup creates a group. created is false if an identical group exists.
+	CreateGroup(ctx context.Context, spec api.GroupSpec) (status api.GroupStatus, created bool, err error)
+	// DeleteGroup deletes a group and wipes all its replicas.
+	DeleteGroup(ctx context.Context, group string, wait bool) (api.Removal, error)
+	// HandOver makes a node's replica the primary and waits until it is. Requests wait during the
+	// handover; none is refused or lost.
+	HandOver(ctx context.Context, group, node string) (api.Handover, error)
+}
+
+// Settings manages group settings.
+type Settings interface {
+	// GroupSettings returns all settings of a group, including defaults.
+	GroupSettings(ctx context.Context, group string) (settings.Settings, error)
+	// PutGroupSettings changes only the keys in a JSON object.
+	PutGroupSettings(ctx context.Context, group string, change []byte) (settings.Settings, error)
+}
+
+type groupHandlers struct {
+	groups   Groups
+	settings Settings
+}
+
+func groupRoutes(groups Groups, settings Settings) []Route {
+	h := groupHandlers{groups, settings}
+	return []Route{
+		{Name: "groups", Path: "/v1/groups", Methods: []Method{
+			{Verb: GET, Needs: MayView, Serve: h.list},
+			{Verb: POST, Needs: MayOperate, Body: MaxAdminBytes, Serve: timed(h.create)},
+		}},
+		{Name: "group", Path: "/v1/groups/{group}", Where: KnownGroup, Methods: []Method{
+			{Verb: GET, Needs: MayView, Serve: h.get},
+			{Verb: DELETE, Needs: MayAdminister, Params: waitParam, Serve: timed(h.delete)},
+		}},
+		{Name: "primary", Path: "/v1/groups/{group}/primary", Where: KnownGroup, Methods: []Method{
+			{Verb: POST, Needs: MayOperate, Body: MaxAdminBytes, Serve: timed(h.handOver)},
+		}},
+		{Name: "settings", Path: "/v1/groups/{group}/settings", Where: KnownGroup, Methods: []Method{
+			{Verb: GET, Needs: MayView, Serve: timed(h.getSettings)},
+			{Verb: PUT, Needs: MayOperate, Body: MaxAdminBytes, Serve: timed(h.putSettings)},
+		}},
+	}
+}
+
+func (h groupHandlers) list(rq *Request) *api.Problem {
+	return rq.Answer(fasthttp.StatusOK, map[string]any{"groups": visibleGroups(rq, h.groups.Groups())})
+}
+
+func (h groupHandlers) create(ctx context.Context, rq *Request) *api.Problem {
+	spec, p := parseGroup(rq.Body())
+	if p != nil {
+		return p
+	}
+	rq.Group, rq.About = spec.Name, spec.Name
+	status, created, err := h.groups.CreateGroup(ctx, spec)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/groups/"+url.PathEscape(spec.Name))
+	if created {
+		return rq.Answer(fasthttp.StatusCreated, status)
+	}
+	return rq.Answer(fasthttp.StatusOK, status)
+}
+
+func parseGroup(raw []byte) (api.GroupSpec, *api.Problem) {
+	var spec api.GroupSpec
+	if p := DecodeJSON(raw, &spec); p != nil {
+		return spec, p
+	}
+	var wrong *api.Problem
+	switch {
+	case !validGroupName(spec.Name):
+		wrong = invalidGroupName()
+	case len(spec.Nodes) > 0 && spec.Copies > 0:
+		wrong = invalidAt("/copies", "name the nodes or say how many copies, not both")
+	case spec.Copies < 0:
+		wrong = invalidAt("/copies", "a group has at least one copy")
+	default:
+		wrong = checkWindows(spec.Settings)
+	}
+	return spec, wrong
+}
+
+// checkWindows validates the update windows in a new group's settings.
+func checkWindows(settings map[string]any) *api.Problem {
+	setting, ok := settings["update_windows"]
+	if !ok {
+		return nil
+	}
+	raw, err := json.Marshal(setting)
+	if err != nil {
+		return &api.Problem{Code: "malformed", Detail: err.Error()}
+	}
+	_, problems := windows.Parse(raw)
+	if problems == nil {
+		return nil
+	}
+	p := invalidAt("/settings/update_windows"+problems[0].Pointer, problems[0].Detail)
+	for _, more := range problems[1:] {
+		p.Errors = append(p.Errors, program.PointerDetail{Pointer: "/settings/update_windows" + more.Pointer, Detail: more.Detail})
+	}
+	return p
+}
+
+// get answers with one group's status.
+func (h groupHandlers) get(rq *Request) *api.Problem {
+	for _, g := range h.groups.Groups() {
+		if g.Name == rq.Group {
+			return rq.Answer(fasthttp.StatusOK, g)
+		}
+	}
+	return unknownGroup(rq.Group)
+}
+
+// handOver hands a group over to another primary.
+func (h groupHandlers) handOver(ctx context.Context, rq *Request) *api.Problem {
+	var wish struct {
+		Node string `json:"node"`
+	}
+	if p := DecodeJSON(rq.Body(), &wish); p != nil {
+		return p
+	}
+	if rq.About = wish.Node; wish.Node == "" {
+		return invalidAt("/node", "name the node that should become primary")
+	}
+	if p := rq.AwaitPrimary(); p != nil {
+		return p
+	}
+	return rq.Reply(h.groups.HandOver(ctx, rq.Group, wish.Node))
+}
+
+func (h groupHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
+	return answerChange(rq, "/v1/groups/"+url.PathEscape(rq.Group), func(wait bool) (any, error) {
+		return h.groups.DeleteGroup(ctx, rq.Group, wait)
+	})
+}
+
+func (h groupHandlers) getSettings(ctx context.Context, rq *Request) *api.Problem {
+	return rq.Reply(h.settings.GroupSettings(ctx, rq.Group))
+}
+
+func (h groupHandlers) putSettings(ctx context.Context, rq *Request) *api.Problem {
+	return rq.Reply(h.settings.PutGroupSettings(ctx, rq.Group, rq.Body()))
+}

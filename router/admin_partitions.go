@@ -1,0 +1,87 @@
+package router
+
+import (
+	"context"
+	"net/url"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
+)
+
+// Partitions adds, moves and removes replicas. Operations continue even if ctx ends the wait for
+// them.
+type Partitions interface {
+	// Partitions lists a group's replicas.
+	Partitions(group string) ([]api.PartitionStatus, error)
+	// AddPartition adds a replica on a node. created is false if it already existed or was
+	// requested. With wait, it returns once the replica is complete.
+	AddPartition(ctx context.Context, group string, spec api.PartitionSpec, wait bool) (status api.PartitionStatus, created bool, err error)
+	// RemovePartition removes and wipes a replica. With wait, it returns once that is done.
+	RemovePartition(ctx context.Context, group, node string, wait bool) (api.Removal, error)
+}
+
+type partitionHandlers struct{ partitions Partitions }
+
+func partitionRoutes(partitions Partitions) []Route {
+	h := partitionHandlers{partitions}
+	return []Route{
+		{Name: "partitions", Path: "/v1/groups/{group}/partitions", Where: KnownGroup, Methods: []Method{
+			{Verb: GET, Needs: MayView, Serve: h.list},
+			{Verb: POST, Needs: MayOperate, Params: waitParam, Body: MaxAdminBytes, Serve: timed(h.add)},
+		}},
+		{Name: "partition", Path: "/v1/groups/{group}/partitions/{node}", Where: KnownGroup, Methods: []Method{
+			{Verb: GET, Needs: MayView, Serve: h.get},
+			{Verb: DELETE, Needs: MayOperate, Params: waitParam, Serve: timed(h.remove)},
+		}},
+	}
+}
+
+func (h partitionHandlers) list(rq *Request) *api.Problem {
+	list, err := h.partitions.Partitions(rq.Group)
+	return rq.Reply(map[string]any{"partitions": list}, err)
+}
+
+func (h partitionHandlers) get(rq *Request) *api.Problem {
+	list, err := h.partitions.Partitions(rq.Group)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	for _, p := range list {
+		if p.Node == rq.Arg {
+			return rq.Answer(fasthttp.StatusOK, p)
+		}
+	}
+	return &api.Problem{Code: "not_found", Detail: "group " + rq.Group + " has no copy on a node " + rq.Arg}
+}
+
+func (h partitionHandlers) add(ctx context.Context, rq *Request) *api.Problem {
+	wait := rq.Flag("wait", true)
+	var spec api.PartitionSpec
+	if p := DecodeJSON(rq.Body(), &spec); p != nil {
+		return p
+	}
+	rq.About = spec.Node
+	switch {
+	case spec.Node == "":
+		return invalidAt("/node", "name the node that gets the copy")
+	case spec.Replaces != "" && spec.From != "":
+		return invalidAt("/from", "a new copy can replace another copy of the group, or move its node from another group, but not both")
+	}
+	status, created, err := h.partitions.AddPartition(ctx, rq.Group, spec, wait)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, partitionPath(rq.Group, spec.Node))
+	return rq.Answer(doneStatus(wait, created), status)
+}
+
+func (h partitionHandlers) remove(ctx context.Context, rq *Request) *api.Problem {
+	return answerChange(rq, partitionPath(rq.Group, rq.Arg), func(wait bool) (any, error) {
+		return h.partitions.RemovePartition(ctx, rq.Group, rq.Arg, wait)
+	})
+}
+
+func partitionPath(group, node string) string {
+	return "/v1/groups/" + url.PathEscape(group) + "/partitions/" + url.PathEscape(node)
+}

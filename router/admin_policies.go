@@ -1,0 +1,177 @@
+package router
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
+)
+
+// Policies manages placement policies.
+type Policies interface {
+	// History returns a group's recorded status and assignments as JSON lines (package
+	// policy/history). A zero since selects everything. The records of missing nodes, which didn't
+	// answer, are omitted.
+	History(ctx context.Context, group string, since time.Time) (lines []byte, missing []string, err error)
+	// AllPolicies lists user-defined policies in order of precedence. Those that this version can't
+	// compile come last.
+	AllPolicies(ctx context.Context) ([]api.PolicyStatus, error)
+	// Policy finds a policy.
+	Policy(ctx context.Context, name string) (api.PolicyStatus, error)
+	// PutPolicy stores a policy, or only checks it. It is idempotent.
+	PutPolicy(ctx context.Context, put api.PolicyPut) (api.PolicyResult, error)
+	// DeletePolicy deletes a policy.
+	DeletePolicy(ctx context.Context, name string, only api.Precondition) error
+	// Explain answers a question in JSON or YAML (policy.Question) with the explanation
+	// as JSON, as the group's primary sees it.
+	Explain(ctx context.Context, question []byte) (json.RawMessage, error)
+}
+
+type policyHandlers struct{ policies Policies }
+
+func policyRoutes(policies Policies) []Route {
+	h := policyHandlers{policies}
+	return []Route{
+		{Name: "policies", Path: "/v1/policies", Methods: []Method{
+			{Verb: GET, Needs: MayView, Body: MaxAdminBytes, Traits: Compress, Serve: waiting(h.list)},
+		}},
+		{Name: "policy", Path: "/v1/policies/{name}", Methods: []Method{
+			{Verb: GET, Needs: MayView, Body: MaxAdminBytes, Serve: waiting(h.get)},
+			{Verb: PUT, Needs: MayOperate, Params: []Param{Flag("dry_run")}, Body: MaxAdminBytes, Traits: Conditional, Serve: waiting(h.put)},
+			{Verb: DELETE, Needs: MayOperate, Body: MaxAdminBytes, Traits: Conditional, Serve: waiting(h.delete)},
+		}},
+		{Name: "explain", Path: "/v1/placements/explain", Methods: []Method{
+			{Verb: POST, Needs: MayView, Body: MaxAdminBytes, Traits: Compress | OnlyReads | IgnoresKey, Serve: waiting(h.explain)},
+		}},
+		{Name: "history", Path: "/v1/groups/{group}/history", Where: KnownGroup, Methods: []Method{
+			{Verb: GET, Needs: MayView, Params: []Param{Text("since")}, Traits: Compress, Serve: waiting(h.history)},
+		}},
+	}
+}
+
+// list responds with every policy's document and status.
+func (h policyHandlers) list(ctx context.Context, rq *Request) *api.Problem {
+	list, err := h.policies.AllPolicies(ctx)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	stale := false
+	out := make([]json.RawMessage, len(list))
+	for i := range list {
+		stale = stale || list[i].Stale
+		out[i] = listedPolicy(&list[i])
+	}
+	doc := map[string]any{"policies": out}
+	if stale {
+		doc["stale"] = true
+	}
+	return rq.Answer(fasthttp.StatusOK, doc)
+}
+
+// listedPolicy merges a policy's document and status into one object.
+func listedPolicy(p *api.PolicyStatus) json.RawMessage {
+	more := struct {
+		Version  uint64   `json:"version"`
+		Warnings []string `json:"warnings,omitempty"`
+		Problem  string   `json:"problem,omitempty"`
+	}{p.Version, p.Warnings, p.Problem}
+	doc := strings.TrimSpace(string(p.Document))
+	if len(doc) < 3 || doc[0] != '{' || !json.Valid(p.Document) {
+		doc = `{"policy":` + strconv.Quote(p.Name) + `}` // the document is unusable
+	}
+	tail, err := json.Marshal(more)
+	if err != nil {
+		return json.RawMessage(doc)
+	}
+	return json.RawMessage(doc[:len(doc)-1] + "," + string(tail[1:]))
+}
+
+// get responds with only the document, as JSON or YAML. PUT accepts both.
+func (h policyHandlers) get(ctx context.Context, rq *Request) *api.Problem {
+	status, err := h.policies.Policy(ctx, rq.Arg)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	rq.SetVersion(status.Version)
+	rq.HTTP.Response.Header.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
+	if !rq.WantsYAML() {
+		rq.HTTP.SetContentType(jsonType)
+		rq.HTTP.SetBody(append(status.Document, '\n'))
+		return nil
+	}
+	return rq.AnswerYAML(status.Document)
+}
+
+func (h policyHandlers) put(ctx context.Context, rq *Request) *api.Problem {
+	change := api.PolicyPut{Name: rq.Arg, Document: bytes.Clone(rq.Body()), DryRun: rq.Flag("dry_run", false), Only: rq.Precondition}
+	result, err := h.policies.PutPolicy(ctx, change)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	rq.SetVersion(result.Version)
+	if result.Created && !result.DryRun {
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/policies/"+result.Policy)
+		return rq.Answer(fasthttp.StatusCreated, result)
+	}
+	return rq.Answer(fasthttp.StatusOK, result)
+}
+
+// explain answers who would hold a task, and why.
+func (h policyHandlers) explain(ctx context.Context, rq *Request) *api.Problem {
+	doc, err := h.policies.Explain(ctx, bytes.Clone(rq.Body()))
+	if err != nil {
+		return ProblemOf(err)
+	}
+	rq.HTTP.SetContentType(jsonType)
+	rq.HTTP.SetBody(append(doc, '\n'))
+	return nil
+}
+
+func (h policyHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
+	if err := h.policies.DeletePolicy(ctx, rq.Arg, rq.Precondition); err != nil {
+		return ProblemOf(err)
+	}
+	return rq.Answer(fasthttp.StatusOK, map[string]any{"policy": rq.Arg, "deleted": true})
+}
+
+// headerMissing names the nodes whose part of an answer is left out.
+const headerMissing = "Lockstep-Missing"
+
+func (h policyHandlers) history(ctx context.Context, rq *Request) *api.Problem {
+	since, p := sinceOf(rq, time.Now())
+	if p != nil {
+		return p
+	}
+	lines, missing, err := h.policies.History(ctx, rq.Group, since)
+	if err != nil {
+		return ProblemOf(err)
+	}
+	if len(missing) > 0 {
+		rq.HTTP.Response.Header.Set(headerMissing, strings.Join(missing, ","))
+	}
+	rq.HTTP.SetContentType(linesType)
+	rq.HTTP.SetBody(lines)
+	return nil
+}
+
+// sinceOf parses ?since=, which is a time or an age.
+func sinceOf(rq *Request, now time.Time) (time.Time, *api.Problem) {
+	text := rq.Text("since")
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if back, err := time.ParseDuration(text); err == nil && back >= 0 {
+		return now.Add(-back), nil
+	}
+	at, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil || at.Year() < 1970 {
+		return time.Time{}, &api.Problem{Code: "malformed", Detail: "since: write a time, such as 2026-01-01T10:00:00Z, or an age, such as 1h30m"}
+	}
+	return at, nil
+}
