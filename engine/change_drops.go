@@ -12,9 +12,6 @@ import (
 	"lockstep/engine/value"
 )
 
-// FormatDrops is the first format that keeps dropped tables and columns.
-const FormatDrops = 3
-
 // Limits of the dropped tables and columns that are kept. The oldest ones go first.
 const (
 	dropMillis   = 24 * 60 * 60 * 1000

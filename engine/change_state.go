@@ -10,6 +10,13 @@ import (
 	"lockstep/engine/record"
 )
 
+// The schema change in progress has a record each for its progress, document and layout.
+// changeEndsKey has the number of changes so far and the results of the last ones.
+func changeKey() []byte       { return []byte{keyspace.Change, 'c'} }
+func changeDocKey() []byte    { return []byte{keyspace.Change, 'd'} }
+func changeLayoutKey() []byte { return []byte{keyspace.Change, 'l'} }
+func changeEndsKey() []byte   { return []byte{keyspace.Change, 'e'} }
+
 // changeFormat is the first byte of the records of schema changes.
 const changeFormat = 1
 
@@ -109,16 +116,6 @@ func (m *Machine) loadChange() error {
 	}
 	return nil
 }
-
-// The schema change in progress has a record each for its progress, document and layout.
-// changeEndsKey has the number of changes so far and the results of the last ones.
-func changeKey() []byte { return []byte{keyspace.Change, 'c'} }
-
-func changeDocKey() []byte { return []byte{keyspace.Change, 'd'} }
-
-func changeLayoutKey() []byte { return []byte{keyspace.Change, 'l'} }
-
-func changeEndsKey() []byte { return []byte{keyspace.Change, 'e'} }
 
 // Change returns the schema change in progress with its document; nil if there is none.
 func (v *View) Change() (*ChangeStatus, []byte, error) {

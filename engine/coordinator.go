@@ -48,7 +48,7 @@ func (h coordinatorHost) Decide(d participant.Decide) (participant.Decided, erro
 
 func (h coordinatorHost) Now() (int64, uint64) { return h.m.retention.LastStamp(), h.m.incarnation }
 
-// Retain relies on an open slice of packed outcomes, which exists since the attempt's begin.
+// Retain packs the outcome, because every format with a coordinator does.
 func (h coordinatorHost) Retain(o outcome.Outcome) {
 	m := h.m
 	o.Revision, o.TimeMillis = m.revision, m.nowMillis

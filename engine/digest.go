@@ -15,6 +15,15 @@ import (
 // ErrStopped reports that the work was cancelled because the replica is closing.
 var ErrStopped = errors.New("stopped")
 
+func stopped(stop <-chan struct{}) bool {
+	select {
+	case <-stop:
+		return true
+	default:
+		return false
+	}
+}
+
 // ContentDigest hashes the whole replicated state: all keys and values except the applied
 // position and what else is stored beside it (see keyspace.Applied). Replicas that reached
 // the same revision through the same log have the same digest, regardless of batches,
@@ -75,15 +84,6 @@ func PacedDigest(r keyspace.Reader, pace func(bytes int) error) ([32]byte, error
 func (m *Machine) chain(parts ...[]byte) {
 	m.probe = record.AppendTexts(append(m.probe[:0], m.digest[:]...), parts...)
 	m.digest = sha256.Sum256(m.probe)
-}
-
-func stopped(stop <-chan struct{}) bool {
-	select {
-	case <-stop:
-		return true
-	default:
-		return false
-	}
 }
 
 // record stores an outcome, marks the id in the window of its router session, and extends

@@ -40,6 +40,10 @@ const (
 	FormatHistory = 3
 	// formatPacked is the first format that packs outcomes into records (package dedup).
 	formatPacked = 3
+	// formatConversions is the first format whose rows can have columns of a later schema.
+	formatConversions = 3
+	// FormatDrops is the first format that keeps dropped tables and columns.
+	FormatDrops = 3
 	// FormatServices is the first format with topics.
 	FormatServices = 4
 	// FormatTimers is the first format with schedules, delayed calls and expiring rows.
@@ -175,7 +179,7 @@ func FormatOfLanguage(version uint32) uint32 {
 	return format
 }
 
-// formatProblems rejects conversions and topics in a format that can't store them.
+// formatProblems rejects timers, topics and conversions in a format that can't store them.
 func formatProblems(next *program.Compiled, what *schema.Change, format uint32) []schema.Problem {
 	if format < FormatTimers && (next.MakesCalls() || next.ExpiresRows()) {
 		return []schema.Problem{{Fault: tree.Invalid, Detail: `schedules, delayed calls and expiring rows need format 5; run "lockstep cluster format 5"`}}
@@ -188,6 +192,3 @@ func formatProblems(next *program.Compiled, what *schema.Change, format uint32) 
 	}
 	return []schema.Problem{{Fault: tree.Invalid, Pointer: "tables", JSONPointer: "/tables", Detail: `converting a column with from needs format 3; run "lockstep cluster format 3"`}}
 }
-
-// formatConversions is the first format whose rows can have columns of a later schema.
-const formatConversions = 3

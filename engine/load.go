@@ -16,9 +16,7 @@ import (
 
 // Open loads the state from a store, which may be empty.
 func Open(store keyspace.Store, opt Options) (*Machine, error) {
-	m := &Machine{
-		opt: opt, store: &asyncStore{Store: store}, batch: store.NewBatch(),
-	}
+	m := &Machine{opt: opt, store: &asyncStore{Store: store}, batch: store.NewBatch()}
 	m.rows.Init(m.store, store, opt.memory())
 	m.executor.init(&m.tasks, &m.access, &m.drops, opt.Trace)
 	m.machine, m.subjects = m, subjects()

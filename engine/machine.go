@@ -70,7 +70,7 @@ type Machine struct {
 	digest      [32]byte
 	retention   dedup.Retention
 	feed        feed.Log
-	feedKept    feed.Retention
+	feedKept    feed.Retention // which records of the feed are retained
 	history     history
 	epoch       uint64 // of the last assignment of a task
 	incarnation uint64 // counts recoveries and restores; 0: there was none
@@ -80,9 +80,10 @@ type Machine struct {
 	tasks       tasks
 	access      callers // who may do what
 	drops       drops
-	filesDue    int64 // see Position
 
-	topics topicState
+	// What subjects keep in memory. The executor has that of parts and the coordinator.
+	topics   topicState
+	filesDue int64 // see Position
 
 	judged Judged
 
@@ -91,7 +92,7 @@ type Machine struct {
 	ends   []ChangeEnd // results of the last ones, oldest first
 
 	fault *Fault // nil: the replica has not halted
-	err   error  // of a read that had no way to return it; Apply does, and the replica stops
+	err   error  // of a step that can't return it; Apply returns it, and the replica stops
 
 	// Not committed yet.
 	applied []Applied

@@ -203,9 +203,8 @@ func (e *executor) noteBarrier() error {
 
 // applyChanges makes prepared changes those of the present item.
 func (e *executor) applyChanges(c *participant.Changes) error {
-	env := e.machine.topicEnv()
 	for _, w := range c.Rows {
-		if err := e.applyRow(env.Schema, w); err != nil {
+		if err := e.applyRow(w); err != nil {
 			return fmt.Errorf("apply a prepared row: %w", err)
 		}
 	}
@@ -214,6 +213,7 @@ func (e *executor) applyChanges(c *participant.Changes) error {
 	}
 	e.emitted.AddEncoded(c.Emitted, c.Feed)
 	e.meter.Used += uint64(len(c.Rows)*rowPutCost + len(c.Entries)*entryPutCost)
+	env := e.machine.topicEnv()
 	for _, m := range c.Messages {
 		cost, err := topic.EmitPrepared(overlayRecords{e}, env, m.Topic, topic.Draft{Key: m.Key, Value: m.Value, DelayMillis: m.DelayMillis})
 		if e.meter.Used += cost; err != nil {
@@ -228,8 +228,8 @@ func (e *executor) applyChanges(c *participant.Changes) error {
 }
 
 // applyRow writes a row that keeps the revision of its prepare, but appears only now.
-func (e *executor) applyRow(c *program.Compiled, w participant.Write) error {
-	t := c.TableByID(keyspace.NumberOf(string(w.Key)))
+func (e *executor) applyRow(w participant.Write) error {
+	t := e.machine.compiled.TableByID(keyspace.NumberOf(string(w.Key)))
 	s, err := e.rows.Row(t, w.Key)
 	if err != nil {
 		return err

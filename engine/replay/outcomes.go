@@ -145,8 +145,8 @@ func (d *outcomeDiffs) compare(p pair) {
 	}
 }
 
-// tell adds the differences to the rehearsal, the most frequent first.
-func (d *outcomeDiffs) tell(r *Rehearsal) {
+// addTo adds the differences to the rehearsal, the most frequent first.
+func (d *outcomeDiffs) addTo(r *Rehearsal) {
 	r.Different, r.Untyped = d.different, d.untyped
 	r.Outcomes = []OutcomeDiff{}
 	for _, o := range d.byKey {

@@ -339,7 +339,7 @@ func (h *rehearsal) finish() error {
 	if err := h.compareState(); err != nil {
 		return fmt.Errorf("compare the state at the end: %w", err)
 	}
-	h.diffs.tell(&h.report)
+	h.diffs.addTo(&h.report)
 	h.report.Equal = h.report.Different == 0 && h.report.Untyped == 0 && len(h.report.Others) == 0
 	for _, t := range h.report.Tables {
 		h.report.Equal = h.report.Equal && t.same()

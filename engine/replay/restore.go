@@ -98,7 +98,7 @@ func Restore(ctx context.Context, file io.Reader, o Restoration) (done *Restored
 	if err := r.ends(); err != nil {
 		return nil, err
 	}
-	return r.beginAnew()
+	return r.newIncarnation()
 }
 
 // begins rejects a recording that begins after the requested point.
@@ -200,9 +200,9 @@ func (r *run) ends() error {
 	return nil
 }
 
-// beginAnew starts new incarnations up to the required number, each of which skips a
+// newIncarnation starts new incarnations up to the required number, each of which skips a
 // million revisions, and flushes the result.
-func (r *run) beginAnew() (*Restored, error) {
+func (r *run) newIncarnation() (*Restored, error) {
 	for {
 		pos := r.recorded.Position()
 		next := entry.Incarnation{TimeMillis: r.into.BegunMillis, Number: pos.Incarnation + 1}
