@@ -26,7 +26,7 @@ type Across interface {
 
 // Covers asks a group how far a caller's rights cover a document.
 type Covers interface {
-	Cover(ctx context.Context, g coordinator.Group, who access.Who, document []byte) (Cover, error)
+	Cover(ctx context.Context, g coordinator.Group, who access.Who, document []byte) (api.Cover, error)
 }
 
 // acrossRequest is a request about a transaction that a local group coordinates.
@@ -103,15 +103,15 @@ func (a *acrossRequest) answerSent(ctx context.Context, doc *document.Document, 
 
 // sees reports whether the caller may see and decide a transaction by its id alone.
 func (a *acrossRequest) sees(r *coordinator.Record) bool {
-	return a.viewer().sees(sentAcross(r), CoversNothing)
+	return a.viewer().sees(sentAcross(r), api.CoversNothing)
 }
 
 // cover returns the least cover of the parts that a record tells something about.
-func (a *acrossRequest) cover(ctx context.Context, doc *document.Document, r *coordinator.Record) (Cover, error) {
+func (a *acrossRequest) cover(ctx context.Context, doc *document.Document, r *coordinator.Record) (api.Cover, error) {
 	if len(doc.Parts) != len(r.Parts) || a.missingRight(doc) != nil {
-		return CoversNothing, nil
+		return api.CoversNothing, nil
 	}
-	least, results := CoversAll, make([][]byte, len(r.Parts))
+	least, results := api.CoversAll, make([][]byte, len(r.Parts))
 	for i, part := range doc.Parts {
 		results[i] = r.Parts[i].Result
 		if f := r.Failure; part.Barrier || f != nil && f.Part >= 0 && f.Part != i {
@@ -121,12 +121,12 @@ func (a *acrossRequest) cover(ctx context.Context, doc *document.Document, r *co
 		if document == nil {
 			var err error
 			if document, err = part.Document(results); err != nil {
-				return CoversNothing, nil
+				return api.CoversNothing, nil
 			}
 		}
 		cover, err := a.srv.cfg.Covers.Cover(ctx, r.Parts[i].Group, a.Caller.Who(), document)
 		if err != nil && !errors.Is(err, driver.ErrGone) {
-			return CoversNothing, err
+			return api.CoversNothing, err
 		}
 		least = min(least, cover)
 	}
@@ -140,7 +140,7 @@ func (a *acrossRequest) identify(inDocument string) (entry.Fingerprint, *api.Pro
 	c.key, c.spare = a.id.Key, a.srv.idPrefix+"-"+randomHex(8)
 	id, p := c.identify(inDocument)
 	if id.Session != 0 {
-		p = invalidAt("/id", "ids that begin with ls- belong to transactions in one group: use an id of your own")
+		p = api.Invalid("/id", "ids that begin with ls- belong to transactions in one group: use an id of your own")
 	}
 	a.id = a.callersID(id.Key)
 	return c.req.Item.Fingerprint, p

@@ -67,7 +67,7 @@ func (h callerHandlers) setMode(ctx context.Context, rq *Request) *api.Problem {
 		return p
 	}
 	if o.Enabled == nil {
-		return invalidAt("/enabled", "specify whether authentication is required: true or false")
+		return api.Invalid("/enabled", "specify whether authentication is required: true or false")
 	}
 	result, err := h.rights.RequireCallers(ctx, *o.Enabled, rq.Caller)
 	if err != nil {
@@ -198,7 +198,7 @@ type Actions interface {
 func auditRoutes(log Actions) []Route {
 	list := func(ctx context.Context, rq *Request) *api.Problem { return listActions(ctx, rq, log) }
 	return []Route{{Name: "audit", Path: "/v1/audit", Methods: []Method{
-		{Verb: GET, Needs: MayAdminister, Params: []Param{Number("limit", 1, MaxActions)}, Traits: Compress, Serve: timed(list)},
+		{Verb: GET, Needs: MayAdminister, Params: []Param{Number("limit", 1, api.MaxActions)}, Traits: Compress, Serve: timed(list)},
 	}}}
 }
 

@@ -92,12 +92,12 @@ func parseGroup(raw []byte) (api.GroupSpec, *api.Problem) {
 	}
 	var wrong *api.Problem
 	switch {
-	case !validGroupName(spec.Name):
-		wrong = invalidGroupName()
+	case !api.ValidGroupName(spec.Name):
+		wrong = api.InvalidGroupName()
 	case len(spec.Nodes) > 0 && spec.Copies > 0:
-		wrong = invalidAt("/copies", "name the nodes or say how many copies, not both")
+		wrong = api.Invalid("/copies", "name the nodes or say how many copies, not both")
 	case spec.Copies < 0:
-		wrong = invalidAt("/copies", "a group has at least one copy")
+		wrong = api.Invalid("/copies", "a group has at least one copy")
 	default:
 		wrong = checkWindows(spec.Settings)
 	}
@@ -118,7 +118,7 @@ func checkWindows(settings map[string]any) *api.Problem {
 	if problems == nil {
 		return nil
 	}
-	p := invalidAt("/settings/update_windows"+problems[0].Pointer, problems[0].Detail)
+	p := api.Invalid("/settings/update_windows"+problems[0].Pointer, problems[0].Detail)
 	for _, more := range problems[1:] {
 		p.Errors = append(p.Errors, program.PointerDetail{Pointer: "/settings/update_windows" + more.Pointer, Detail: more.Detail})
 	}
@@ -132,7 +132,7 @@ func (h groupHandlers) get(rq *Request) *api.Problem {
 			return rq.Answer(fasthttp.StatusOK, g)
 		}
 	}
-	return unknownGroup(rq.Group)
+	return api.UnknownGroup(rq.Group)
 }
 
 // handOver hands a group over to another primary.
@@ -144,7 +144,7 @@ func (h groupHandlers) handOver(ctx context.Context, rq *Request) *api.Problem {
 		return p
 	}
 	if rq.About = wish.Node; wish.Node == "" {
-		return invalidAt("/node", "name the node that should become primary")
+		return api.Invalid("/node", "name the node that should become primary")
 	}
 	if p := rq.AwaitPrimary(); p != nil {
 		return p

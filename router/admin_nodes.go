@@ -103,7 +103,7 @@ func (h nodeHandlers) replace(ctx context.Context, rq *Request) *api.Problem {
 		return p
 	}
 	if o.With == "" {
-		return invalidAt("/with", "name the node that takes its place")
+		return api.Invalid("/with", "name the node that takes its place")
 	}
 	return answerChange(rq, nodePath(rq.Arg), func(wait bool) (any, error) { return h.nodes.ReplaceNode(ctx, rq.Arg, o.With, wait) })
 }
@@ -137,7 +137,7 @@ func (h formatHandlers) raise(ctx context.Context, rq *Request) *api.Problem {
 		return p
 	}
 	if o.Version == nil {
-		return invalidAt("/version", "specify the format that the cluster should write")
+		return api.Invalid("/version", "specify the format that the cluster should write")
 	}
 	if err := h.formats.SetFormat(ctx, *o.Version); err != nil {
 		return ProblemOf(err)

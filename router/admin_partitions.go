@@ -64,9 +64,9 @@ func (h partitionHandlers) add(ctx context.Context, rq *Request) *api.Problem {
 	rq.About = spec.Node
 	switch {
 	case spec.Node == "":
-		return invalidAt("/node", "name the node that gets the copy")
+		return api.Invalid("/node", "name the node that gets the copy")
 	case spec.Replaces != "" && spec.From != "":
-		return invalidAt("/from", "a new copy can replace another copy of the group, or move its node from another group, but not both")
+		return api.Invalid("/from", "a new copy can replace another copy of the group, or move its node from another group, but not both")
 	}
 	status, created, err := h.partitions.AddPartition(ctx, rq.Group, spec, wait)
 	if err != nil {

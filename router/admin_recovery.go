@@ -93,7 +93,7 @@ func (h recoveryHandlers) trust(ctx context.Context, rq *Request) *api.Problem {
 		return p
 	}
 	if choice.Node == "" {
-		return invalidAt("/node", "name the node whose copy is right")
+		return api.Invalid("/node", "name the node whose copy is right")
 	}
 	return rq.Reply(h.copies.Trust(ctx, rq.Group, choice.Node))
 }
@@ -109,9 +109,9 @@ func (h recoveryHandlers) skip(ctx context.Context, rq *Request) *api.Problem {
 	}
 	switch {
 	case order.Revision == 0:
-		return invalidAt("/revision", "specify the transaction's revision, as shown in the group's status")
+		return api.Invalid("/revision", "specify the transaction's revision, as shown in the group's status")
 	case order.Reason == "" || len(order.Reason) > entry.MaxReasonBytes:
-		return invalidAt("/reason", "give a reason of "+strconv.Itoa(entry.MaxReasonBytes)+" bytes at most: it is kept with the transaction's outcome")
+		return api.Invalid("/reason", "give a reason of "+strconv.Itoa(entry.MaxReasonBytes)+" bytes at most: it is kept with the transaction's outcome")
 	}
 	return rq.Reply(h.copies.Skip(ctx, rq.Group, order.Revision, order.Reason))
 }
@@ -128,7 +128,7 @@ func (h recoveryHandlers) repair(ctx context.Context, rq *Request) *api.Problem 
 		return p
 	}
 	if order.Revision == 0 {
-		return invalidAt("/revision", "give the revision of a missing part, as GET lists it")
+		return api.Invalid("/revision", "give the revision of a missing part, as GET lists it")
 	}
 	return rq.Reply(h.repairs.Repair(ctx, rq.Group, rq.Caller.Who(), order))
 }
@@ -145,9 +145,9 @@ func (h recoveryHandlers) recover(ctx context.Context, rq *Request) *api.Problem
 	}
 	switch {
 	case order.Token == "":
-		return invalidAt("/token", "give the token of the plan that GET answered with")
-	case len(order.By) > maxRecoveryBy:
-		return invalidAt("/by", "it is too long")
+		return api.Invalid("/token", "give the token of the plan that GET answered with")
+	case len(order.By) > api.MaxByBytes:
+		return api.Invalid("/by", "it is too long")
 	}
 	return rq.Reply(h.recovery.Recover(ctx, rq.Group, order))
 }

@@ -274,7 +274,7 @@ func (h taskHandlers) release(ctx context.Context, rq *Request) *api.Problem {
 		return p
 	}
 	if ask.Epoch == 0 {
-		return invalidAt("/epoch", "give the epoch under which the task is held, from GET /v1/tasks/"+rq.Arg)
+		return api.Invalid("/epoch", "give the epoch under which the task is held, from GET /v1/tasks/"+rq.Arg)
 	}
 	if rq.Arg == "primary" {
 		return &api.Problem{Code: "invalid", Group: rq.Group, Detail: "the holder of primary is the group's leader: hand over to another node (POST /v1/groups/" + rq.Group + "/primary)"}

@@ -49,7 +49,7 @@ func (h tokenHandlers) create(ctx context.Context, rq *Request) *api.Problem {
 	if o.TTL != "" {
 		var err error
 		if ttl, err = time.ParseDuration(o.TTL); err != nil || ttl <= 0 {
-			return invalidAt("/ttl", "write how long the token is valid, such as 24h; by default it never expires")
+			return api.Invalid("/ttl", "write how long the token is valid, such as 24h; by default it never expires")
 		}
 	}
 	t, err := h.tokens.CreateToken(ctx, ttl)
@@ -69,7 +69,7 @@ func (h tokenHandlers) require(ctx context.Context, rq *Request) *api.Problem {
 		return p
 	}
 	if o.Required == nil {
-		return invalidAt("/required", "say whether nodes need a token to join: true or false")
+		return api.Invalid("/required", "say whether nodes need a token to join: true or false")
 	}
 	if err := h.tokens.RequireToken(ctx, *o.Required); err != nil {
 		return ProblemOf(err)

@@ -203,21 +203,7 @@ func permitted(who *callers.Token, right callers.Right, group string) *api.Probl
 
 // rightsChecker is a group that checks rights before ordering, so that most refusals need no log entry.
 type rightsChecker interface {
-	Judge(who access.Who, t *program.Typed) Judgement
-}
-
-// Judgement is the result of checking a transaction's rights before it is ordered.
-type Judgement struct {
-	// Named means that the group's log tracks callers, so transactions must name theirs.
-	Named bool
-	// Refusal is nil if the transaction is allowed.
-	Refusal *program.Refusal
-	// Certain means that the group's log would also refuse it from now on.
-	Certain bool
-	// Cover is CoversNothing unless the caller's rights were found to permit it.
-	Cover Cover
-	// Unfit refuses an allowed transaction that would give a wrong result with the replica's rows.
-	Unfit *program.Refusal
+	Judge(who access.Who, t *program.Typed) api.Judgement
 }
 
 // checkRights adds the caller to the transaction and checks its rights. As for every permanent refusal,

@@ -102,7 +102,7 @@ func (rq *Request) ifMatch(tags []string) *api.Problem {
 	case len(versions) == 0:
 		return &api.Problem{Code: "changed", Detail: fmt.Sprintf("If-Match is no ETag of a %s; take it from GET, such as \"12\"", rq.route.Name)}
 	case len(versions) > maxListedVersions:
-		return badHeader(fasthttp.HeaderIfMatch, fmt.Sprintf("list at most %d ETags", maxListedVersions))
+		return api.Malformed(fasthttp.HeaderIfMatch, fmt.Sprintf("list at most %d ETags", maxListedVersions))
 	}
 	rq.Precondition.Version, rq.Precondition.Others = versions[0], append([]uint64(nil), versions[1:]...)
 	return nil

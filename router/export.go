@@ -53,11 +53,11 @@ func exportOptions(rq *Request) (o api.ExportOptions, p *api.Problem) {
 	if text := string(args.Peek("follow")); text != "" {
 		d, err := time.ParseDuration(text)
 		seconds, number := strconv.ParseFloat(text, 64)
-		if number == nil && seconds >= 0 && seconds <= MaxExportFollow.Seconds() { // false for NaN
+		if number == nil && seconds >= 0 && seconds <= api.MaxExportFollow.Seconds() { // false for NaN
 			d, err = time.Duration(seconds*float64(time.Second)), nil
 		}
-		if err != nil || d < 0 || d > MaxExportFollow {
-			return o, &api.Problem{Code: "malformed", Detail: "follow: write a duration, such as 30s, at most " + MaxExportFollow.String()}
+		if err != nil || d < 0 || d > api.MaxExportFollow {
+			return o, &api.Problem{Code: "malformed", Detail: "follow: write a duration, such as 30s, at most " + api.MaxExportFollow.String()}
 		}
 		o.Follow = d
 	}

@@ -29,16 +29,16 @@ type fileTest struct {
 // fileCondition parses the preconditions of a change.
 func fileCondition(h *fasthttp.RequestHeader) (t fileTest, p *api.Problem) {
 	if h.Peek(fasthttp.HeaderIfModifiedSince) != nil {
-		return t, badHeader(fasthttp.HeaderIfModifiedSince, "changes of files don't support it; send the file's ETag as If-Match")
+		return t, api.Malformed(fasthttp.HeaderIfModifiedSince, "changes of files don't support it; send the file's ETag as If-Match")
 	}
 	if h.Peek(fasthttp.HeaderContentRange) != nil && verbOf(h) != PUT {
-		return t, badHeader(fasthttp.HeaderContentRange, "a file is removed as a whole")
+		return t, api.Malformed(fasthttp.HeaderContentRange, "a file is removed as a whole")
 	}
 	match, none := h.PeekCanonical(headerIfMatch), h.PeekCanonical(headerIfNoneMatch)
 	t.only.Exists, t.only.Absent = match != nil, none != nil
 	switch date := h.PeekCanonical(headerIfUnmodifiedSince); {
 	case t.only.Absent && (t.only.Exists || strings.TrimSpace(string(none)) != "*" || verbOf(h) != PUT):
-		return t, badHeader(fasthttp.HeaderIfNoneMatch, "only * is supported, with PUT and without If-Match: it creates a file that doesn't exist yet")
+		return t, api.Malformed(fasthttp.HeaderIfNoneMatch, "only * is supported, with PUT and without If-Match: it creates a file that doesn't exist yet")
 	case t.only.Exists: // it overrides a date (RFC 9110, 13.1.4)
 		p = t.readTags(entityTags(h, headerIfMatch))
 	case date != nil && !t.only.Absent:
@@ -72,7 +72,7 @@ func (t *fileTest) readTags(tags []string) *api.Problem {
 func (t *fileTest) readDate(text string) *api.Problem {
 	since, err := http.ParseTime(text)
 	if err != nil {
-		return badHeader(fasthttp.HeaderIfUnmodifiedSince, "write a date as in Last-Modified, or send the file's ETag as If-Match")
+		return api.Malformed(fasthttp.HeaderIfUnmodifiedSince, "write a date as in Last-Modified, or send the file's ETag as If-Match")
 	}
 	t.since, t.only = &since, neverMet(since.Unix())
 	return nil

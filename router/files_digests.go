@@ -24,7 +24,7 @@ const (
 var sha256Digest = regexp.MustCompile(`(?i)(?:^|,)\s*sha-256=(?::([^:]*):)?`)
 
 func badDigest(name string) *api.Problem {
-	return badHeader(name, "write sha-256=:BASE64: with the one hash of the file")
+	return api.Malformed(name, "write sha-256=:BASE64: with the one hash of the file")
 }
 
 // digestIn returns the SHA-256 in all lines of a field, or zero. After the body, they include the trailer.
@@ -47,16 +47,16 @@ func expectedHash(rq *Request, whole bool) (want file.Hash, p *api.Problem) {
 	h := &rq.HTTP.Request.Header
 	for _, name := range []string{"Content-MD5", "Digest"} {
 		if h.Peek(name) != nil {
-			return want, badHeader(name, "it is not checked; send the file's SHA-256 as Repr-Digest, or in the parameter sha256")
+			return want, api.Malformed(name, "it is not checked; send the file's SHA-256 as Repr-Digest, or in the parameter sha256")
 		}
 	}
 	if h.Peek(headerContentDigest) != nil && !whole {
-		return want, badHeader(headerContentDigest, "only whole files are checked; send the file's SHA-256 as Repr-Digest")
+		return want, api.Malformed(headerContentDigest, "only whole files are checked; send the file's SHA-256 as Repr-Digest")
 	}
 	if args := rq.HTTP.QueryArgs(); args.Has("sha256") {
 		var ok bool
 		if want, ok = parseHash(hex.DecodeString(string(args.Peek("sha256")))); !ok {
-			return want, badHeader("sha256", "write 64 hexadecimal digits, as sha256sum prints them")
+			return want, api.Malformed("sha256", "write 64 hexadecimal digits, as sha256sum prints them")
 		}
 	}
 	for _, name := range []string{headerReprDigest, headerContentDigest} {

@@ -41,7 +41,7 @@ func parseBodyRange(header []byte, length int64) (bodyRange, *api.Problem) {
 	}
 	m := contentRange.FindStringSubmatch(strings.TrimSpace(string(header)))
 	if m == nil {
-		return bodyRange{}, badHeader(fasthttp.HeaderContentRange,
+		return bodyRange{}, api.Malformed(fasthttp.HeaderContentRange,
 			"write bytes FIRST-LAST/SIZE, with * for a size that is not known yet; bytes */* asks how much has arrived")
 	}
 	r := bodyRange{given: true, asks: m[1] == "", total: -1}
@@ -52,11 +52,11 @@ func parseBodyRange(header []byte, length int64) (bodyRange, *api.Problem) {
 		last, _ := strconv.ParseInt(m[2], 10, 64)
 		r.first, _ = strconv.ParseInt(m[1], 10, 64)
 		if r.length = last - r.first + 1; r.length < 1 || r.total >= 0 && last >= r.total {
-			return r, badHeader(fasthttp.HeaderContentRange, "FIRST and LAST count from 0, so LAST is at least FIRST and less than SIZE")
+			return r, api.Malformed(fasthttp.HeaderContentRange, "FIRST and LAST count from 0, so LAST is at least FIRST and less than SIZE")
 		}
 	}
 	if length >= 0 && length != r.length {
-		return r, badHeader(fasthttp.HeaderContentRange, "it names "+strconv.FormatInt(r.length, 10)+" bytes, but the body has "+strconv.FormatInt(length, 10))
+		return r, api.Malformed(fasthttp.HeaderContentRange, "it names "+strconv.FormatInt(r.length, 10)+" bytes, but the body has "+strconv.FormatInt(length, 10))
 	}
 	return r, nil
 }

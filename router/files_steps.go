@@ -216,7 +216,7 @@ func problemFrom(answer *fasthttp.Response, doubt bool) *api.Problem {
 	if err := json.Unmarshal(answer.Body(), &d); err != nil {
 		return ProblemOf(err)
 	}
-	p := engineProblem(d.Code, d.Detail)
+	p := api.EngineProblem(d.Code, d.Detail)
 	p.ID, p.Revision, p.Unknown = d.ID, d.Revision, d.Outcome == api.OutcomeUnknown || doubt && d.Revision == 0
 	if d.Opens != "" {
 		seconds, _ := strconv.Atoi(string(answer.Header.Peek(fasthttp.HeaderRetryAfter)))

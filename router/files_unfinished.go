@@ -23,7 +23,7 @@ func listUploads(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	}
 	after, err := base64.RawURLEncoding.DecodeString(rq.Text("after"))
 	if err != nil {
-		return badHeader("after", "give next from the previous page"), false
+		return api.Malformed("after", "give next from the previous page"), false
 	}
 	files, ok := v.(FileView)
 	if !ok {
@@ -59,12 +59,12 @@ func cancelUpload(rq *Request) *api.Problem {
 		return &api.Problem{Code: "malformed", Detail: wrong}
 	}
 	if entry.CheckKey(key) != "" {
-		return badHeader("id", "give the Idempotency-Key of the upload; lockstep file uploads "+rq.Group+" lists them")
+		return api.Malformed("id", "give the Idempotency-Key of the upload; lockstep file uploads "+rq.Group+" lists them")
 	}
 	var owner *string
 	if args.Has("owner") {
 		if owner = new(string(args.Peek("owner"))); len(*owner) > file.MaxPathBytes || !isPlainText(*owner) {
-			return badHeader("owner", "give the name of the caller that began the upload")
+			return api.Malformed("owner", "give the name of the caller that began the upload")
 		}
 	}
 	if _, p := fileSettings(rq.local.catalog()); p != nil {

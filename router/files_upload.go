@@ -101,7 +101,7 @@ func (h fileHandlers) newUploader(rq *Request) (*uploader, *api.Problem) {
 	if args := rq.HTTP.QueryArgs(); args.Has("retain") {
 		retain, err := settings.FileRetention(string(args.Peek("retain")))
 		if err != nil {
-			return nil, badHeader("retain", err.Error())
+			return nil, api.Malformed("retain", err.Error())
 		}
 		terms.RetainMillis = retain.Milliseconds()
 	}
@@ -116,11 +116,11 @@ func (u *uploader) check() *api.Problem {
 	mediaType, _, wrongType := mime.ParseMediaType(cmp.Or(u.next.Type, defaultFileType))
 	switch {
 	case u.part.given && !u.keyed:
-		return badHeader(fasthttp.HeaderContentRange, "it continues an upload, so send that upload's Idempotency-Key too")
+		return api.Malformed(fasthttp.HeaderContentRange, "it continues an upload, so send that upload's Idempotency-Key too")
 	case wrongType != nil || !strings.Contains(mediaType, "/") || !utf8.ValidString(u.next.Type) || len(u.next.Type) > file.MaxTypeBytes:
-		return badHeader(fasthttp.HeaderContentType, fmt.Sprintf("write a media type of at most %d bytes, such as application/pdf", file.MaxTypeBytes))
+		return api.Malformed(fasthttp.HeaderContentType, fmt.Sprintf("write a media type of at most %d bytes, such as application/pdf", file.MaxTypeBytes))
 	case mediaType == "multipart/form-data":
-		return badHeader(fasthttp.HeaderContentType, "the body is the file itself, not a form: use curl --upload-file")
+		return api.Malformed(fasthttp.HeaderContentType, "the body is the file itself, not a form: use curl --upload-file")
 	case u.part.total > file.MaxBytes:
 		return &api.Problem{Code: file.CodeTooLarge, Detail: fmt.Sprintf("the file has %d bytes, and the limit is 4 GiB", u.part.total)}
 	case u.part.length > int64(u.sizeLimit(file.MaxBytes)):
@@ -291,7 +291,7 @@ func (u *uploader) readPiece() ([]byte, *api.Problem) {
 	case u.read > int64(u.sizeLimit(file.MaxBytes)):
 		return nil, u.srv.tooLarge(u.Request, "the body", file.MaxBytes)
 	case u.part.length >= 0 && (u.read > u.part.length || u.ended && u.read < u.part.length):
-		return nil, badHeader(fasthttp.HeaderContentRange, "the body doesn't have the "+strconv.FormatInt(u.part.length, 10)+" bytes that it names")
+		return nil, api.Malformed(fasthttp.HeaderContentRange, "the body doesn't have the "+strconv.FormatInt(u.part.length, 10)+" bytes that it names")
 	case u.srv.isStopping() && !u.ended:
 		return data, &api.Problem{Code: "draining", Detail: "this node is stopping; continue the upload at another"}
 	case u.ended:

@@ -45,7 +45,7 @@ func TestIDsInPaths(t *testing.T) {
 func FuzzProblem(f *testing.F) {
 	f.Add("overdraft", "line\nbreak \"quoted\" \xff", "steps[1]", true)
 	f.Fuzz(func(t *testing.T, code, detail, place string, aborted bool) {
-		p := &api.Problem{Code: code, Detail: detail, Step: place, ID: code, Group: place, Aborted: aborted, Errors: pointerDetail(place, detail)}
+		p := &api.Problem{Code: code, Detail: detail, Step: place, ID: code, Group: place, Aborted: aborted, Errors: api.PointTo(place, detail)}
 		if !aborted {
 			p.Code = "invalid"
 		}

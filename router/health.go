@@ -35,7 +35,7 @@ func (s *Server) ready(rq *Request) *api.Problem {
 func (s *Server) groupHealth(rq *Request) *api.Problem {
 	g, known := s.cfg.Cluster.Lookup(rq.Group)
 	if !known {
-		return unknownGroup(rq.Group)
+		return api.UnknownGroup(rq.Group)
 	}
 	if p := s.cfg.Cluster.Refuses(rq.Group); p != nil {
 		return p
@@ -43,7 +43,7 @@ func (s *Server) groupHealth(rq *Request) *api.Problem {
 	if g != nil && g.Windows() != nil {
 		now := s.cfg.Now()
 		if closure, closed := g.Windows().Closed(windows.Updates, now); closed {
-			return windowClosed(&closure, windows.Updates, now)
+			return api.WindowClosed(&closure, windows.Updates, now)
 		}
 	}
 	return rq.Answer(fasthttp.StatusOK, map[string]string{"status": "ready"})

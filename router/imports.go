@@ -24,7 +24,7 @@ type importProgress struct {
 // imports lists the caller's imports into a table. Their batches are transactions.
 func (s *Server) imports(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	// Imports don't record their sender. A session that may write needs the list to resume its own.
-	if who := rq.viewer(); !who.sees(sent{named: true, groups: []string{rq.Group}}, CoversNothing) && !who.directory.MayChange(who.token, rq.Group) {
+	if who := rq.viewer(); !who.sees(sent{named: true, groups: []string{rq.Group}}, api.CoversNothing) && !who.directory.MayChange(who.token, rq.Group) {
 		return &api.Problem{Code: "forbidden", Detail: "this session has only the role " + who.role + ", which can't import: list the imports with the caller's own token"}, false
 	}
 	found, refusal, err := v.Imports(rq.Arg)

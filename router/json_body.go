@@ -39,7 +39,7 @@ func malformedJSON(err error, document reflect.Type) *api.Problem {
 		pointer = string(syntactic.JSONPointer)
 		detail = "this is not JSON, or something follows it, after " + strconv.FormatInt(syntactic.ByteOffset, 10) + " bytes"
 	}
-	p := &api.Problem{Code: "malformed", Detail: detail, Errors: pointerDetail(pointer, detail)}
+	p := &api.Problem{Code: "malformed", Detail: detail, Errors: api.PointTo(pointer, detail)}
 	if pointer != "" {
 		p.Detail = pointer + ": " + detail
 	}

@@ -83,8 +83,6 @@ const (
 
 // Limits of the audit log.
 const (
-	// MaxActions is how many actions are kept. It covers months of manual work.
-	MaxActions = 10_000
 	// auditWait bounds how long a request waits to be recorded before it is done.
 	auditWait = 2 * time.Second
 	// auditDetailBytes limits the recorded reason for a refusal.
@@ -150,8 +148,6 @@ const (
 
 // Limits of a recording.
 const (
-	// MaxExportFollow is how long a recording may follow new entries.
-	MaxExportFollow = 24 * time.Hour
 	// exportRate is the minimum average download rate in bytes per second, and exportPatience the
 	// total extra time. Slower clients would pin disk space for too long.
 	exportRate     = 1 << 20

@@ -139,3 +139,18 @@ func (s *Server) exposeMetrics(rq *Request) *api.Problem {
 	rq.HTTP.SetBody(out.Bytes())
 	return nil
 }
+
+// forgetDeleted drops the state of deleted groups together with their series. A localGroup keeps
+// references to its series, so series.Pruned would detach them if the group is created again meanwhile.
+func (s *Server) forgetDeleted() {
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	for key := range s.localGroups.Range {
+		name := key.(string)
+		if _, known := s.cfg.Cluster.Lookup(name); !known {
+			s.localGroups.Delete(name)
+			s.metrics.outcomes.DeletePartialMatch(prometheus.Labels{"group": name})
+			s.metrics.durations.DeleteLabelValues(name)
+		}
+	}
+}

@@ -131,7 +131,7 @@ func (rq *Request) Recall(op *Operation, result any) (revision uint64, p *api.Pr
 
 func decodeResult(o *outcome.Outcome, result any) *api.Problem {
 	if !o.Committed {
-		p := engineProblem(o.Code, o.Message)
+		p := api.EngineProblem(o.Code, o.Message)
 		p.ID, p.Revision = o.ID.String(), o.Revision
 		return p
 	}

@@ -1,9 +1,7 @@
 package router
 
 import (
-	"fmt"
 	"net/netip"
-	"net/url"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -20,33 +18,10 @@ type origins struct {
 	names  map[string]bool // the node's own host names
 }
 
-// ParseOrigin reads an origin as browsers write it.
-func ParseOrigin(text string) (string, error) {
-	if text == "*" {
-		return text, nil
-	}
-	u, err := url.Parse(strings.ToLower(text))
-	if err != nil || u.Scheme == "" || u.Host == "" || strings.Contains(u.Host, "*") || u.User != nil || u.Path != "" || u.RawQuery != "" || u.Fragment != "" {
-		return "", fmt.Errorf("%q is not an origin: write the scheme, the host and any non-default port, such as https://app.example.org or http://localhost:3000, or * for every page", text)
-	}
-	return u.Scheme + "://" + trimDefaultPort(u.Host, u.Scheme), nil
-}
-
-// trimDefaultPort removes the scheme's default port.
-func trimDefaultPort(host, scheme string) string {
-	switch scheme {
-	case "http":
-		return strings.TrimSuffix(host, ":80")
-	case "https":
-		return strings.TrimSuffix(host, ":443")
-	}
-	return host
-}
-
 func newOrigins(listed, names []string) (o origins, err error) {
 	o.listed, o.names = map[string]bool{}, map[string]bool{"localhost": true}
 	for _, text := range listed {
-		one, err := ParseOrigin(text)
+		one, err := api.ParseOrigin(text)
 		if err != nil {
 			return o, err
 		}
@@ -132,7 +107,7 @@ func (rq *Request) sameOrigin(site, scheme, host string) bool {
 	}
 	h := &rq.HTTP.Request.Header
 	for _, asked := range [...][]byte{h.Host(), h.Peek(fasthttp.HeaderXForwardedHost)} {
-		if len(asked) > 0 && strings.EqualFold(trimDefaultPort(string(asked), scheme), host) {
+		if len(asked) > 0 && strings.EqualFold(api.TrimDefaultPort(string(asked), scheme), host) {
 			return true
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
@@ -124,7 +125,7 @@ func TestListedOriginsSeeEverything(t *testing.T) {
 		t.Errorf("for all pages: %d %v", status, head)
 	}
 	for _, text := range []string{"", "app.example.org", "https://app.example.org/", "null", "https://*.example.org", "https://u@x"} {
-		if got, err := ParseOrigin(text); err == nil {
+		if got, err := api.ParseOrigin(text); err == nil {
 			t.Errorf("%q was parsed as the origin %q", text, got)
 		}
 	}

@@ -80,14 +80,14 @@ func (rq *Request) parameters() *api.Problem {
 			wrong = "it is given more than once, but accepts only one value"
 		}
 		if wrong != "" {
-			return badHeader(string(name), wrong)
+			return api.Malformed(string(name), wrong)
 		}
 		seen |= bit
 	}
 	for at := range params {
 		if p := &params[at]; p.fits != nil && seen&(1<<at) != 0 {
 			if wrong := p.fits(rq); wrong != "" {
-				return badHeader(p.name, wrong)
+				return api.Malformed(p.name, wrong)
 			}
 		}
 	}

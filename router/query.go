@@ -179,7 +179,7 @@ func (s *Server) heavyWindow(w *windows.Windows) *api.Problem {
 	}
 	agreed := s.cfg.Now()
 	if closure, closed := w.Closed(windows.HeavyQueries, agreed); closed {
-		return windowClosed(&closure, windows.HeavyQueries, agreed)
+		return api.WindowClosed(&closure, windows.HeavyQueries, agreed)
 	}
 	return nil
 }

@@ -369,7 +369,7 @@ func (s *Server) recordedOutcome(rq *Request, f *localGroup, id entry.ID) (bool,
 	if record != nil {
 		by = sentAcross(record)
 	}
-	sees := rq.viewer().sees(by, CoversNothing)
+	sees := rq.viewer().sees(by, api.CoversNothing)
 	if record != nil && sees {
 		return true, s.serveAcross(rq, id, (*acrossRequest).status)
 	}

@@ -39,7 +39,7 @@ func dependsOnSchema(r *program.Refusal) bool {
 // schema could accept the document, and only from a request that is still open then.
 func (c *call) refuseBySchema(r *program.Refusal) step {
 	if document.Has(c.raw) {
-		return c.refuse(invalidAt("/parts", "a transaction across groups can't be a line of a stream: send it as its own request"))
+		return c.refuse(api.Invalid("/parts", "a transaction across groups can't be a line of a stream: send it as its own request"))
 	}
 	if !dependsOnSchema(r) {
 		return c.refuse(refused(r)) // no schema could have accepted it

@@ -108,11 +108,11 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 			}
 		}
 	}
-	if len(spec.By) > maxRecoveryBy {
+	if len(spec.By) > api.MaxByBytes {
 		return wrong("by: it is too long")
 	}
-	if !validGroupName(rq.Group) {
-		return spec, from, invalidGroupName()
+	if !api.ValidGroupName(rq.Group) {
+		return spec, from, api.InvalidGroupName()
 	}
 	// A fork reads the whole group, like an export.
 	if from != "" && s.cfg.Callers != nil && s.cfg.Callers.Directory().On {

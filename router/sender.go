@@ -15,17 +15,6 @@ import (
 // share its rights. viewer.sees is the one place that decides who learns a recorded outcome, and who
 // commits or aborts a hold.
 
-// Cover says how far a caller's rights cover a document.
-type Cover int
-
-// Each cover includes the ones before it. Nodes exchange the numbers.
-const (
-	CoversNothing  Cover = iota
-	CoversSomeRows       // conditions on rows apply
-	CoversAsItself       // the document may give other roles another result
-	CoversAll
-)
-
 // sent describes who has sent a recorded transaction, and where.
 type sent struct {
 	outcome.Sender
@@ -72,9 +61,9 @@ func (v viewer) restricted() bool { return v.directory != nil && v.directory.On 
 
 // sees reports whether the viewer may see and decide a transaction. cover is that of the same
 // document if the viewer has just sent it, and CoversNothing if the viewer has only the id.
-func (v viewer) sees(s sent, cover Cover) bool {
+func (v viewer) sees(s sent, cover api.Cover) bool {
 	switch {
-	case !v.restricted(), cover == CoversAll, cover == CoversAsItself && !s.named:
+	case !v.restricted(), cover == api.CoversAll, cover == api.CoversAsItself && !s.named:
 		return true
 	case !s.named:
 		return every(s.groups, v.writes)
@@ -121,8 +110,8 @@ func (v viewer) noRole(group string) *api.Problem {
 }
 
 // withheld refuses a retry whose outcome the viewer may not see. It never says "not applied".
-func withheld(committed bool, cover Cover) *api.Problem {
-	applied := committed && cover > CoversNothing
+func withheld(committed bool, cover api.Cover) *api.Problem {
+	applied := committed && cover > api.CoversNothing
 	return &api.Problem{Code: "forbidden", Partial: applied, Unknown: !applied,
 		Detail: "this document was sent under this id before, perhaps with more rights than this request has, and is not executed again: " +
 			"ask for its outcome with the token that sent it, or with a writer's if it came before authentication"}
@@ -150,11 +139,11 @@ func (c *call) checkSender() *api.Problem {
 			return ProblemOf(order.ErrOutcomeUnknown)
 		}
 	}
-	if v.sees(s, CoversNothing) {
+	if v.sees(s, api.CoversNothing) {
 		return nil
 	}
 	cover := c.cover()
-	if v.sees(s, cover) || cover > CoversNothing && o.Committed && string(o.Result) == "null" {
+	if v.sees(s, cover) || cover > api.CoversNothing && o.Committed && string(o.Result) == "null" {
 		return nil
 	}
 	return withheld(o.Committed, cover)
@@ -186,14 +175,14 @@ func (c *call) hasOwnOutcome() (own, ok bool) {
 }
 
 // cover returns how far the caller's rights cover the call under the present schema.
-func (c *call) cover() Cover {
+func (c *call) cover() api.Cover {
 	g, ok := c.group.Group.(rightsChecker)
 	if !ok || c.op != nil && c.op.Build == nil {
-		return CoversNothing
+		return api.CoversNothing
 	}
 	typed, refusal := c.parse(c.group.catalog())
 	if refusal != nil {
-		return CoversNothing
+		return api.CoversNothing
 	}
 	return g.Judge(c.who, &typed).Cover
 }

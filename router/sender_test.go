@@ -14,6 +14,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/order"
 )
@@ -25,7 +26,7 @@ type guardedBank struct {
 	directory atomic.Pointer[callers.Directory]
 	client    *http.Client
 
-	cover   Cover                // of every document
+	cover   api.Cover            // of every document
 	view    func() (View, error) // optional; replaces the replica's snapshots
 	awaited func()               // optional; advances the replica when a call waits for a revision
 }
@@ -60,7 +61,7 @@ func (anyTopic) CheckFilter(*schema.Topic, string) error { return nil }
 func (anyTopic) CheckDiscard() error                     { return nil }
 
 func newGuardedBank(t *testing.T, shop callers.Grant) *guardedBank {
-	b := &guardedBank{fakeGroup: newBank(t), cover: CoversAsItself}
+	b := &guardedBank{fakeGroup: newBank(t), cover: api.CoversAsItself}
 	b.grant(shop)
 	cluster := &fakeCluster{}
 	_, ln := startServer(t, cluster, func(c *Config) { c.Cluster, c.Callers = guardedCluster{cluster, b}, shopCallers{bank: b} })
@@ -78,8 +79,8 @@ func (b *guardedBank) grant(g callers.Grant) {
 
 func (b *guardedBank) Catalog() Catalog { return anyTopic{b.fakeGroup.Catalog()} }
 
-func (b *guardedBank) Judge(access.Who, *program.Typed) Judgement {
-	return Judgement{Named: true, Certain: true, Cover: b.cover}
+func (b *guardedBank) Judge(access.Who, *program.Typed) api.Judgement {
+	return api.Judgement{Named: true, Certain: true, Cover: b.cover}
 }
 
 func (b *guardedBank) WaitRevision(ctx context.Context, revision uint64) error {
@@ -173,7 +174,7 @@ func TestAResultIsWithheldIfItsSenderIsInDoubt(t *testing.T) {
 // make the older outcome the caller's own.
 func TestReusingAnIDRevealsNoOlderResult(t *testing.T) {
 	b := newGuardedBank(t, callers.Grant{Role: "clerk", Group: "bank"})
-	b.cover, b.view = CoversSomeRows, recordedAs{"": 4, "shop": 5}.view
+	b.cover, b.view = api.CoversSomeRows, recordedAs{"": 4, "shop": 5}.view
 	b.repeats(func(*order.Request) { b.revision = 5 })
 	if got := b.send(t, "shop", "POST", transactionsPath, keyedTransfer); !strings.Contains(got, answerWithheld) {
 		t.Errorf("got %s", got)

@@ -177,7 +177,7 @@ func scriptedPut(bank *fakeGroup) func(api.SchemaPut) (api.SchemaResult, error) 
 	return func(put api.SchemaPut) (api.SchemaResult, error) {
 		switch {
 		case strings.Contains(string(put.Document), "wrong"):
-			return api.SchemaResult{}, &api.Problem{Code: "invalid", Detail: "tables.wrong: no", Errors: pointerDetail("tables.wrong", "no")}
+			return api.SchemaResult{}, &api.Problem{Code: "invalid", Detail: "tables.wrong: no", Errors: api.PointTo("tables.wrong", "no")}
 		case put.IfMatch != 0 && put.IfMatch != 1:
 			return api.SchemaResult{}, &api.Problem{Code: "changed", Detail: "the schema is at version 1"}
 		}

@@ -323,7 +323,7 @@ func (rq *Request) CheckGroup() *api.Problem {
 		return ProblemOf(err)
 	}
 	if _, known := rq.srv.cfg.Cluster.Lookup(rq.Group); !known {
-		return unknownGroup(rq.Group)
+		return api.UnknownGroup(rq.Group)
 	}
 	return nil
 }
@@ -339,7 +339,7 @@ func (rq *Request) SyncCatalog() error {
 func (s *Server) find(name string) (*localGroup, *api.Problem) {
 	g, known := s.cfg.Cluster.Lookup(name)
 	if !known {
-		return nil, unknownGroup(name)
+		return nil, api.UnknownGroup(name)
 	}
 	if g == nil {
 		return nil, nil

@@ -146,7 +146,7 @@ func describeAll(_ *Request, v TimerView, r *timer.Reader) (any, *api.Problem) {
 		out.Schedules = append(out.Schedules, describeSchedule(s, sum.Paused))
 	}
 	_, next := r.Due(0, 0)
-	out.Calls.Pending, out.Calls.Failed, out.Calls.Made, out.Calls.Next = sum.Pending, sum.Failed, sum.Made, optionalTime(next)
+	out.Calls.Pending, out.Calls.Failed, out.Calls.Made, out.Calls.Next = sum.Pending, sum.Failed, sum.Made, api.OptionalTime(next)
 	out.Expiry.Removed, out.Expiry.Tables = sum.Expired, []expiringTable{}
 	if r.Schema == nil {
 		return out, nil
@@ -161,7 +161,7 @@ func describeAll(_ *Request, v TimerView, r *timer.Reader) (any, *api.Problem) {
 	}
 	for _, table := range r.Schema.Tables {
 		if table.Expiry != nil {
-			out.Expiry.Tables = append(out.Expiry.Tables, expiringTable{table.Name, optionalTime(first[table.Name])})
+			out.Expiry.Tables = append(out.Expiry.Tables, expiringTable{table.Name, api.OptionalTime(first[table.Name])})
 		}
 	}
 	return out, nil
@@ -176,13 +176,13 @@ func describeSchedule(s *timer.Schedule, allPaused bool) scheduleStatus {
 	if next, err := timetable.Upcoming(s); err != nil {
 		out.Unreadable = err.Error()
 	} else {
-		out.Next = optionalTime(next)
+		out.Next = api.OptionalTime(next)
 	}
 	if s.EveryMillis > 0 {
-		out.Every = formatMillis(s.EveryMillis)
+		out.Every = api.FormatMillis(s.EveryMillis)
 	}
 	for i, r := range s.Runs {
-		out.Runs[i] = runStatus{optionalTime(r.DueMillis), outcomeOfRun(&r), r.Missed, optionalTime(r.TimeMillis), r.Revision, describeAttempts(&r.Attempts)}
+		out.Runs[i] = runStatus{api.OptionalTime(r.DueMillis), outcomeOfRun(&r), r.Missed, api.OptionalTime(r.TimeMillis), r.Revision, describeAttempts(&r.Attempts)}
 	}
 	return out
 }
@@ -209,7 +209,7 @@ func stateOfAttempts(a *timer.Attempts) string {
 }
 
 func describeAttempts(a *timer.Attempts) attemptsStatus {
-	out := attemptsStatus{Next: optionalTime(a.AtMillis), Aborted: a.Aborted}
+	out := attemptsStatus{Next: api.OptionalTime(a.AtMillis), Aborted: a.Aborted}
 	if a.Code != "" {
 		out.Error = &failureStatus{a.Code, a.Step, a.Message}
 	}

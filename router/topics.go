@@ -132,7 +132,7 @@ func (t topicRequest) execute(build BuildFunc, result any) (revision uint64, p *
 func withTopics(read func(TopicView) error) func(View) *api.Problem {
 	return func(v View) *api.Problem {
 		if err := read(v.(TopicView)); err != nil {
-			return ReadFailed(TopicError(err))
+			return ReadFailed(api.TopicError(err))
 		}
 		return nil
 	}
@@ -145,10 +145,10 @@ func parseMillis(pointer, text string, least, most int64) (int64, *api.Problem) 
 	}
 	d, err := units.Duration(text)
 	if err != nil {
-		return 0, invalidAt(pointer, err.Error())
+		return 0, api.Invalid(pointer, err.Error())
 	}
 	if d < time.Duration(least)*time.Millisecond || d > time.Duration(most)*time.Millisecond {
-		return 0, invalidAt(pointer, "write a duration from "+formatMillis(least)+" to "+formatMillis(most))
+		return 0, api.Invalid(pointer, "write a duration from "+api.FormatMillis(least)+" to "+api.FormatMillis(most))
 	}
 	return ceil(d, time.Millisecond), nil
 }
@@ -159,7 +159,7 @@ func parseCount(pointer string, n *int, most int) (int, *api.Problem) {
 	case n == nil:
 		return 0, nil
 	case *n < 1 || *n > most:
-		return 0, invalidAt(pointer, fmt.Sprintf("write a whole number from 1 to %d, or leave it out", most))
+		return 0, api.Invalid(pointer, fmt.Sprintf("write a whole number from 1 to %d, or leave it out", most))
 	}
 	return *n, nil
 }

@@ -109,7 +109,7 @@ func (t topicRequest) putConsumer() *api.Problem {
 		declared, p := t.declared(c)
 		if p == nil && spec.Filter != "" {
 			if err := c.(TopicCatalog).CheckFilter(declared, spec.Filter); err != nil {
-				p = invalidAt("/filter", err.Error())
+				p = api.Invalid("/filter", err.Error())
 			}
 		}
 		return topic.PutConsumer(t.ref(), config, from), p
@@ -121,7 +121,7 @@ func (t topicRequest) checkPush(to *topic.Push) *api.Problem {
 		return nil
 	}
 	if wrong := (push.Target{URL: to.URL, Headers: to.Headers, Secret: to.Secret}).Valid(); wrong != nil {
-		return invalidAt(wrong.Pointer, wrong.Detail)
+		return api.Invalid(wrong.Pointer, wrong.Detail)
 	}
 	return t.checkOperator()
 }
@@ -129,7 +129,7 @@ func (t topicRequest) checkPush(to *topic.Push) *api.Problem {
 func decodeFrom(raw jsontext.Value) (topic.From, *api.Problem) {
 	from, ok := parseFrom(strings.Trim(string(raw), `"`))
 	if !ok {
-		return from, invalidAt("/from", fromForm)
+		return from, api.Invalid("/from", fromForm)
 	}
 	return from, nil
 }

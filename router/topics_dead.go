@@ -43,7 +43,7 @@ func (t topicRequest) listDead() *api.Problem {
 				if i > 0 {
 					dst = append(dst, ',')
 				}
-				dst = fmt.Appendf(openMessage(dst, &m.Message), `,"dead_revision":%d}`, m.DeadRevision)
+				dst = fmt.Appendf(api.OpenMessage(dst, &m.Message), `,"dead_revision":%d}`, m.DeadRevision)
 			}
 			return fmt.Appendf(dst, `],"more":%t,"total":%d,"revision":%d}`, more, status.Dead, v.Revision())
 		})
@@ -60,7 +60,7 @@ func (t topicRequest) discardDead() *api.Problem {
 		return p
 	}
 	if len(doc.Offsets) == 0 || len(doc.Offsets) > topic.MaxBatch {
-		return invalidAt("/offsets", fmt.Sprintf("list the offsets of 1 to %d dead messages", topic.MaxBatch))
+		return api.Invalid("/offsets", fmt.Sprintf("list the offsets of 1 to %d dead messages", topic.MaxBatch))
 	}
 	var done topic.Discarded
 	revision, p := t.execute(func(c Catalog) (program.Typed, *api.Problem) {

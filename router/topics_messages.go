@@ -108,7 +108,7 @@ func (d *draftParser) add(raw []byte) *api.Problem {
 		return p
 	}
 	if len(d.doc.Value) == 0 {
-		return invalidAt("/value", "is missing")
+		return api.Invalid("/value", "is missing")
 	}
 	delay, p := parseMillis("/delay", d.doc.Delay, 0, schema.MaxDelayMillis)
 	if p != nil {
@@ -116,7 +116,7 @@ func (d *draftParser) add(raw []byte) *api.Problem {
 	}
 	values, wrong := d.topic.Normalize(d.values, d.doc.Value)
 	if wrong != nil {
-		return invalidAt("/value"+wrong.Pointer, wrong.Reason)
+		return api.Invalid("/value"+wrong.Pointer, wrong.Reason)
 	}
 	draft := topic.Draft{ID: d.doc.ID, Key: d.doc.Key, Value: values[len(d.values):], DelayMillis: delay}
 	if err := draft.Check(); err != nil {
@@ -163,6 +163,6 @@ func parseFrom(text string) (from topic.From, ok bool) {
 }
 
 func appendDelivery(dst []byte, d *topic.Delivery) []byte {
-	dst = value.AppendJSONString(append(openMessage(dst, &d.Message), `,"receipt":`...), d.Receipt)
+	dst = value.AppendJSONString(append(api.OpenMessage(dst, &d.Message), `,"receipt":`...), d.Receipt)
 	return append(strconv.AppendInt(append(dst, `,"attempt":`...), int64(d.Attempt), 10), '}')
 }

@@ -162,6 +162,6 @@ func (r *receiver) answer(list []topic.Delivery, leaseMillis int64) {
 			}
 			dst = appendDelivery(dst, &list[i])
 		}
-		return fmt.Appendf(dst, `],"lease":%q}`, formatMillis(leaseMillis))
+		return fmt.Appendf(dst, `],"lease":%q}`, api.FormatMillis(leaseMillis))
 	})
 }

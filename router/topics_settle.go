@@ -38,7 +38,7 @@ func (t topicRequest) settle(operation settleFunc) *api.Problem {
 		return p
 	}
 	if doc.Receipts == nil || len(doc.Receipts) > topic.MaxBatch {
-		return invalidAt("/receipts", fmt.Sprintf("list the receipts of up to %d received messages", topic.MaxBatch))
+		return api.Invalid("/receipts", fmt.Sprintf("list the receipts of up to %d received messages", topic.MaxBatch))
 	}
 	typed, p := operation(doc, t.ref())
 	if p != nil {
@@ -64,7 +64,7 @@ func (s settlement) checkFields(action string) *api.Problem {
 		{"/after", "retry", s.After != ""}, {"/reason", "retry", s.Reason != ""}, {"/lease", "extend", s.Lease != ""}, {"/count", "retry", s.Count != nil},
 	} {
 		if field.given && field.action != action {
-			return invalidAt(field.pointer, "only "+field.action+" takes it")
+			return api.Invalid(field.pointer, "only "+field.action+" takes it")
 		}
 	}
 	return nil
@@ -85,7 +85,7 @@ func (s settlement) retry(ref topic.Ref) (program.Typed, *api.Problem) {
 		return topic.Retry(ref, s.Receipts, after, s.Reason), cmp.Or(s.checkFields("retry"), p)
 	}
 	if s.Reason != "" {
-		p = invalidAt("/reason", "only a retry that counts keeps a reason; leave out reason or count")
+		p = api.Invalid("/reason", "only a retry that counts keeps a reason; leave out reason or count")
 	}
 	return topic.Release(ref, s.Receipts, after), cmp.Or(s.checkFields("retry"), p)
 }

@@ -48,7 +48,7 @@ func describing(describe func(topicRequest, TopicView) (any, error)) Method {
 		return t.Read(func(v View) *api.Problem {
 			doc, err := describe(t, v.(TopicView))
 			if err != nil {
-				return ReadFailed(TopicError(err))
+				return ReadFailed(api.TopicError(err))
 			}
 			return t.Answer(fasthttp.StatusOK, doc)
 		})
@@ -94,7 +94,7 @@ func (t topicRequest) hidden() *api.Problem {
 func (t topicRequest) topicStatus(v TopicView, s *topic.Status) topicStatus {
 	out := topicStatus{
 		Name: s.Name, Messages: s.Messages, Bytes: s.Bytes, MaxSize: s.MaxSize, FirstOffset: s.FirstOffset, NextOffset: s.NextOffset,
-		Oldest: optionalTime(s.OldestMillis), Consumers: make([]consumerStatus, len(s.Consumers)),
+		Oldest: api.OptionalTime(s.OldestMillis), Consumers: make([]consumerStatus, len(s.Consumers)),
 	}
 	for i := range s.Consumers {
 		out.Consumers[i] = t.consumerStatus(v, &s.Consumers[i])
@@ -107,9 +107,9 @@ const hiddenText = "(hidden)"
 
 func (t topicRequest) consumerStatus(v TopicView, c *topic.ConsumerStatus) consumerStatus {
 	out := consumerStatus{
-		Name: c.Name, Topic: c.Topic, Mode: c.Mode, Lease: formatMillis(c.LeaseMillis), Attempts: c.Attempts, DeadLetters: c.DeadLetters,
+		Name: c.Name, Topic: c.Topic, Mode: c.Mode, Lease: api.FormatMillis(c.LeaseMillis), Attempts: c.Attempts, DeadLetters: c.DeadLetters,
 		Filter: c.Filter, Push: c.Push, Paused: c.Paused, Waiting: c.Waiting, Leased: c.Leased, Acknowledged: c.Acknowledged,
-		Redelivered: c.Redelivered, Dead: c.Dead, Oldest: optionalTime(c.OldestMillis), LastError: c.LastError,
+		Redelivered: c.Redelivered, Dead: c.Dead, Oldest: api.OptionalTime(c.OldestMillis), LastError: c.LastError,
 	}
 	if c.LastError != "" && !t.seesErrors(v, topic.Ref{Topic: c.Topic, Consumer: c.Name}) {
 		out.LastError = hiddenText

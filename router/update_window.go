@@ -23,7 +23,7 @@ func (c *call) refuseByWindow(closure *windows.Closure, now time.Time) step {
 		if c.keyed {
 			return c.submit() // it joins the attempt in flight, or gets its outcome
 		}
-		return c.refuse(windowClosed(closure, windows.Updates, now))
+		return c.refuse(api.WindowClosed(closure, windows.Updates, now))
 	}
 	if !c.caughtUp {
 		return mustCatchUp
@@ -35,7 +35,7 @@ func (c *call) refuseByWindow(closure *windows.Closure, now time.Time) step {
 	case found:
 		return ended
 	}
-	return c.refuse(windowClosed(closure, windows.Updates, now))
+	return c.refuse(api.WindowClosed(closure, windows.Updates, now))
 }
 
 // submit passes the call to the orderer. Windows no longer apply after that.
@@ -46,27 +46,4 @@ func (c *call) submit() step {
 	}
 	c.group.Submit(&c.req)
 	return ordering
-}
-
-// CheckUpdates returns the problem for an update at a time when the windows allow none, or nil.
-func CheckUpdates(w *windows.Windows, now time.Time) *api.Problem {
-	if closure, closed := w.Closed(windows.Updates, now); closed {
-		return windowClosed(&closure, windows.Updates, now)
-	}
-	return nil
-}
-
-// windowClosed returns the problem for a request during a closed window.
-func windowClosed(closure *windows.Closure, kind windows.Kind, now time.Time) *api.Problem {
-	what := "transactions"
-	if kind == windows.HeavyQueries {
-		what = "queries that use more than a transaction may"
-	}
-	opens := closure.Opens.UTC().Format(time.RFC3339)
-	return &api.Problem{
-		Code:       "held",
-		Detail:     "the group takes no " + what + " at this time (" + closure.Window + "): they are accepted again at " + opens,
-		WindowName: closure.Window, OpensAt: opens,
-		RetryAfter: (closure.Opens.Sub(now) + time.Second - 1).Truncate(time.Second),
-	}
 }

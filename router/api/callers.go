@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"lockstep/engine/program"
 	"lockstep/router/callers"
 )
 
@@ -128,4 +129,32 @@ type Action struct {
 	Status  int    `json:"status"`
 	Detail  string `json:"detail,omitempty"` // why it was refused
 	Request string `json:"request"`          // the request's id
+}
+
+// MaxActions is how many actions are kept. It covers months of manual work.
+const MaxActions = 10_000
+
+// Cover says how far a caller's rights cover a document.
+type Cover int
+
+// Each cover includes the ones before it. Nodes exchange the numbers.
+const (
+	CoversNothing  Cover = iota
+	CoversSomeRows       // conditions on rows apply
+	CoversAsItself       // the document may give other roles another result
+	CoversAll
+)
+
+// Judgement is the result of checking a transaction's rights before it is ordered.
+type Judgement struct {
+	// Named means that the group's log tracks callers, so transactions must name theirs.
+	Named bool
+	// Refusal is nil if the transaction is allowed.
+	Refusal *program.Refusal
+	// Certain means that the group's log would also refuse it from now on.
+	Certain bool
+	// Cover is CoversNothing unless the caller's rights were found to permit it.
+	Cover Cover
+	// Unfit refuses an allowed transaction that would give a wrong result with the replica's rows.
+	Unfit *program.Refusal
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"strconv"
 	"time"
 
 	"lockstep/router/jobs"
@@ -197,3 +198,23 @@ type BrokenRole struct {
 
 // KindWitness is a member that votes but has no data.
 const KindWitness = "witness"
+
+// maxGroupName limits group names, which appear in paths and metrics.
+const maxGroupName = 63
+
+func ValidGroupName(name string) bool {
+	if name == "" || len(name) > maxGroupName || name[0] < 'a' || name[0] > 'z' {
+		return false
+	}
+	for i := range len(name) {
+		c := name[i]
+		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' && c != '_' {
+			return false
+		}
+	}
+	return true
+}
+
+func InvalidGroupName() *Problem {
+	return Invalid("/name", "a group's name begins with a letter and has at most "+strconv.Itoa(maxGroupName)+" lower-case letters, digits, '-' and '_'")
+}

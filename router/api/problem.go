@@ -2,15 +2,11 @@ package api
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
 	"strconv"
 	"time"
 
 	"lockstep/engine/program"
-	"lockstep/engine/topic"
 	"lockstep/engine/value"
-	"lockstep/router/callers"
 )
 
 // Values of a problem's outcome field.
@@ -298,39 +294,3 @@ func (p *Problem) Window() ClosedWindow { return ClosedWindow{p.WindowName, p.Op
 func (p *Problem) SetWindow(w ClosedWindow) {
 	p.WindowName, p.OpensAt, p.RetryAfter = w.Name, w.Opens, w.RetryAfter
 }
-
-// Unauthenticated returns the problem for an unknown caller.
-func Unauthenticated(why string) *Problem {
-	if why == callers.ErrSessionExpired.Error() { // it has its own advice
-		return &Problem{Code: "unauthenticated", Detail: why}
-	}
-	return &Problem{Code: "unauthenticated", Detail: why + ": send a token (Authorization: Bearer TOKEN; lockstep --token); lockstep token create NAME --role ROLE creates one"}
-}
-
-// UnknownRevision returns the problem for a revision beyond the group's current one, at.
-func UnknownRevision(field string, revision, at uint64) *Problem {
-	return &Problem{Code: "unknown_revision", Revision: at,
-		Detail: fmt.Sprintf("%s: the group has no revision %d, it is at %d: it was probably recreated or restored. Discard your cached data, read the rows again, and continue from their revision", field, revision, at)}
-}
-
-// UnknownPastRevision returns the problem for an at_revision that the group never had.
-func UnknownPastRevision(revision, present uint64) *Problem {
-	why := "has not reached"
-	if revision < present {
-		why = "was recovered or restored without"
-	}
-	return &Problem{Code: "unknown_revision", Revision: present,
-		Detail: fmt.Sprintf("at_revision: the group %s revision %d; it is at %d. Use the revision of a recent answer", why, revision, present)}
-}
-
-// UnknownTopic returns the problem for a topic that the schema doesn't declare.
-func UnknownTopic(name string) *Problem {
-	return &Problem{Code: topic.CodeUnknownTopic, Detail: fmt.Sprintf("the schema has no topic %q: declare it under topics", name)}
-}
-
-// ErrNotForwarded means that a request reached no other node, so it had no effect.
-var ErrNotForwarded = errors.New("the request reached no node with a copy of the group")
-
-// ErrNoCopy means that a forwarded request reached a node without an open replica. It had no effect
-// and may be sent to another node.
-var ErrNoCopy = errors.New("no copy of the group is open on this node")

@@ -141,3 +141,9 @@ type Recovered struct {
 	Backup    string          `json:"backup,omitempty"`
 	MayBeLost []LostRevisions `json:"may_be_lost,omitempty"`
 }
+
+// MaxByBytes limits RecoveryOrder.By, in bytes.
+const MaxByBytes = 200
+
+// MaxExportFollow is how long a recording may follow new entries.
+const MaxExportFollow = 24 * time.Hour

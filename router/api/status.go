@@ -1,10 +1,6 @@
 package api
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-)
+import "slices"
 
 // SortTroubles puts the most severe troubles first, and otherwise keeps their order.
 func SortTroubles(all []Trouble) {
@@ -89,21 +85,3 @@ const (
 	Warning  = "warning"
 	Notice   = "notice"
 )
-
-// Silence returns advice for unresponsive nodes while a majority is missing. They may only be
-// stopped, or have new addresses or expired certificates. lost is the command that gives up their
-// data.
-func Silence(nodes []string, lost string) string {
-	return fmt.Sprintf("check whether %s are running, and start those that aren't; if they are, their addresses "+
-		"may have changed: restart one node with --join and the raft addresses of the others; "+
-		"with TLS, look for expired or rejected certificates in their logs; only if their data is lost for good: %s", strings.Join(nodes, ", "), lost)
-}
-
-// JoinNames joins names for a sentence.
-func JoinNames(names []string, last string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	n := len(names) - 1
-	return strings.Join(names[:n], ", ") + " " + last + " " + names[n]
-}

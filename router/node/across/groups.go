@@ -11,7 +11,6 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
-	"lockstep/router"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
@@ -77,7 +76,7 @@ func (gs *Groups) Inspect(ctx context.Context, g coordinator.Group, attempt stri
 }
 
 // Cover returns how far a caller's rights cover a part. Older programs answer CoversNothing.
-func (gs *Groups) Cover(ctx context.Context, g coordinator.Group, who access.Who, document []byte) (router.Cover, error) {
+func (gs *Groups) Cover(ctx context.Context, g coordinator.Group, who access.Who, document []byte) (api.Cover, error) {
 	a, err := gs.call(ctx, &question{Group: g, Cover: &driver.Prepare{Who: who, Document: document}})
 	return a.Cover, err
 }

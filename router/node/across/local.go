@@ -10,7 +10,6 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
-	"lockstep/router"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
 	"lockstep/router/node/replica"
@@ -152,7 +151,7 @@ func (gs *Groups) checkPart(c *replica.Replica, compiled *program.Compiled, p *d
 		return typed, refusal
 	}
 	if w := c.Windows(); w != nil {
-		if closed := router.CheckUpdates(w, gs.Self.Clock.Now()); closed != nil {
+		if closed := api.CheckUpdates(w, gs.Self.Clock.Now()); closed != nil {
 			return typed, closed
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
-	"lockstep/router"
 	"lockstep/router/across/driver"
 	"lockstep/router/api"
 	"lockstep/router/node/monitor"
@@ -37,7 +36,7 @@ type answer struct {
 	Record     *coordinator.Record `json:",omitzero"`
 	Position   driver.Position     `json:",omitzero"`
 	Inspection driver.Inspection   `json:",omitzero"`
-	Cover      router.Cover        `json:",omitzero"`
+	Cover      api.Cover           `json:",omitzero"`
 }
 
 // reply has an answer or one kind of error.

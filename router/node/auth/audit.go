@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"lockstep/engine/value"
-	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
@@ -22,7 +21,7 @@ func (au *Authority) Begin(ctx context.Context, a *api.Action) (number int64, er
 	}
 	doc, err := json.Marshal(catalog.Call("record_action", map[string]any{
 		"time": a.Time.Format(time.RFC3339Nano), "caller": a.Caller, "token": a.Token, "from": a.From, "node": au.Self.Config.Name,
-		"action": a.Action, "group": a.Group, "target": a.Target, "request": a.Request, "keep": router.MaxActions,
+		"action": a.Action, "group": a.Group, "target": a.Target, "request": a.Request, "keep": api.MaxActions,
 	}))
 	if err != nil {
 		return 0, err

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"lockstep/engine"
 	"lockstep/engine/outcome"
@@ -141,7 +142,7 @@ func (cs *Store) Unavailable() *api.Problem {
 		return &api.Problem{Code: "starting", Detail: "this node doesn't know yet which groups exist: no majority of the cluster's catalog answers"}
 	}
 	return &api.Problem{Code: "no_quorum", Detail: fmt.Sprintf("the cluster's catalog has no majority: %s; %s", s.Reason,
-		api.Silence(s.Away, "lockstep group recover system --plan shows what else would be lost"))}
+		Silence(s.Away, "lockstep group recover system --plan shows what else would be lost"))}
 }
 
 // ClusterFormat returns the format that the cluster writes, which all groups follow. It is the
@@ -183,3 +184,12 @@ func (cs *Store) BeginRenewal(r *datadir.Renewal) { cs.renewing.CompareAndSwap(n
 
 // EndRenewal notes that the order was carried out.
 func (cs *Store) EndRenewal() { cs.renewing.Store(nil) }
+
+// Silence returns advice for unresponsive nodes while a majority is missing. They may only be
+// stopped, or have new addresses or expired certificates. lost is the command that gives up their
+// data.
+func Silence(nodes []string, lost string) string {
+	return fmt.Sprintf("check whether %s are running, and start those that aren't; if they are, their addresses "+
+		"may have changed: restart one node with --join and the raft addresses of the others; "+
+		"with TLS, look for expired or rejected certificates in their logs; only if their data is lost for good: %s", strings.Join(nodes, ", "), lost)
+}

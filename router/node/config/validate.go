@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"lockstep/engine/program"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/backups"
 	"lockstep/router/node/timing"
 	"lockstep/txlog"
@@ -43,7 +43,7 @@ func (c *Config) Validate() error {
 		return err
 	}
 	for _, origin := range c.CORSOrigins {
-		if _, err := router.ParseOrigin(origin); err != nil {
+		if _, err := api.ParseOrigin(origin); err != nil {
 			return fmt.Errorf("cors_origins: %w", err)
 		}
 	}

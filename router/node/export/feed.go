@@ -17,7 +17,6 @@ import (
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
-	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
@@ -222,7 +221,7 @@ func (f *changeFeed) collect() error {
 	shown := v.(*replica.View)
 	if f.o.Topic != nil {
 		if err := f.collectMessages(shown); err != nil {
-			return router.TopicError(err)
+			return api.TopicError(err)
 		}
 		f.lastRefresh = time.Now()
 		return nil

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"lockstep/engine/program"
-	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/timing"
@@ -176,7 +175,7 @@ func (ex *Exporter) relay(conn *peer.Conn, begin func(context.Context, exportQue
 	_ = conn.SetReadDeadline(time.Now().Add(timing.DefaultWait))
 	frame, err := conn.ReadFrame()
 	var q exportQuestion
-	if err != nil || json.Unmarshal(frame, &q) != nil || q.Follow < 0 || q.Follow > router.MaxExportFollow {
+	if err != nil || json.Unmarshal(frame, &q) != nil || q.Follow < 0 || q.Follow > api.MaxExportFollow {
 		return
 	}
 	ex.Catalog.WaitRevision(ex.Self.Ctx, q.Catalog)

@@ -7,7 +7,6 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
-	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/replica"
 )
@@ -75,7 +74,7 @@ func (f *changeFeed) collectMessages(v *replica.View) error {
 			break
 		}
 		for i := 0; i < len(list) && list[i].Offset < c.end; i++ {
-			f.buf = append(router.AppendMessage(f.buf, &list[i]), '\n')
+			f.buf = append(api.AppendMessage(f.buf, &list[i]), '\n')
 		}
 		last := &list[len(list)-1]
 		c.next, f.at = last.Offset+1, last.Revision-1 // its revision may have more messages

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/node/catalog"
 )
 
 const (
@@ -25,7 +26,7 @@ func diagnose(s *api.ClusterStatus) []api.Trouble {
 		out = append(out, api.Trouble{
 			Severity: api.Critical, What: "the cluster's catalog has no majority: " + s.Catalog.Reason,
 			Affects: "nodes, groups, settings, policies and tasks can't be changed (503 no_quorum), and no group can be recovered; groups with a majority keep processing transactions",
-			Do:      api.Silence(s.Catalog.Away, "lockstep group recover system --plan shows what else would be lost; recover it before any other group"),
+			Do:      catalog.Silence(s.Catalog.Away, "lockstep group recover system --plan shows what else would be lost; recover it before any other group"),
 		})
 	}
 	for i := range s.Groups {
@@ -69,7 +70,7 @@ func groupTroubles(g *api.GroupStatus) (out []api.Trouble) {
 	case api.HealthNoQuorum:
 		add(api.Critical, fmt.Sprintf("the group %s has no majority: %s", g.Name, g.Reason),
 			"updates and linearizable reads are refused (503 no_quorum); the remaining copies still serve reads with consistency=local",
-			api.Silence(away, fmt.Sprintf("lockstep group recover %s --plan shows what else would be lost", g.Name)))
+			catalog.Silence(away, fmt.Sprintf("lockstep group recover %s --plan shows what else would be lost", g.Name)))
 	case api.HealthNoPrimary:
 		add(api.Critical, fmt.Sprintf("the group %s has no primary: %s", g.Name, g.Reason), "updates wait, or are refused (503 no_primary)",
 			"wait a moment: the copies elect one; if there is none after half a minute, look at the links between its nodes, and at their load")

@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/node/catalog"
@@ -16,6 +15,7 @@ import (
 	"lockstep/router/node/heartbeat"
 	"lockstep/router/node/process"
 	"lockstep/router/node/replica"
+	"lockstep/router/node/series"
 	"lockstep/txlog"
 	"lockstep/txlog/peer"
 )
@@ -55,7 +55,7 @@ func (mon *Monitor) Close() {
 func (mon *Monitor) Collectors(exists func(name string) bool) []prometheus.Collector {
 	return []prometheus.Collector{
 		newClockMetrics(mon),
-		router.Pruned(mon.stateChanges.MetricVec, "peer", exists),
+		series.Pruned(mon.stateChanges.MetricVec, "peer", exists),
 	}
 }
 

@@ -8,13 +8,13 @@ import (
 
 	"lockstep/engine/outcome"
 	"lockstep/policy/supervision"
-	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/monitor"
 	"lockstep/router/node/process"
 	"lockstep/router/node/remote"
 	"lockstep/router/node/replica"
+	"lockstep/router/node/series"
 	"lockstep/txlog"
 )
 
@@ -35,7 +35,7 @@ func New(d Deps) (*Placer, error) {
 // Collectors returns the metrics. Those of a group that no longer exists are dropped.
 func (pl *Placer) Collectors(exists func(name string) bool) []prometheus.Collector {
 	return []prometheus.Collector{
-		router.Pruned(pl.policies.failures.MetricVec, "group", exists),
+		series.Pruned(pl.policies.failures.MetricVec, "group", exists),
 	}
 }
 

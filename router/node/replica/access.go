@@ -6,7 +6,7 @@ import (
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
-	"lockstep/router"
+	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
@@ -52,7 +52,7 @@ func (c *Replica) CheckRole(role []byte, appliedMillis int64) []tree.Problem {
 
 // Judge checks a transaction before it is ordered. Only a caller with the right to send it learns what
 // depends on rows.
-func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
+func (c *Replica) Judge(who access.Who, t *program.Typed) api.Judgement {
 	answer := c.judgeAccess(who, t)
 	if answer.Refusal == nil {
 		answer.Unfit = c.checkDefaults(t)
@@ -60,9 +60,9 @@ func (c *Replica) Judge(who access.Who, t *program.Typed) router.Judgement {
 	return answer
 }
 
-func (c *Replica) judgeAccess(who access.Who, t *program.Typed) router.Judgement {
+func (c *Replica) judgeAccess(who access.Who, t *program.Typed) api.Judgement {
 	pos := c.State.Position()
-	answer := router.Judgement{Named: pos.Access > 0 && who.Name != ""}
+	answer := api.Judgement{Named: pos.Access > 0 && who.Name != ""}
 	guarded := pos.Format >= engine.FormatGuards // otherwise, the log lacks some checks
 	if !guarded {
 		answer.Refusal = forgery(programOf(c.State.Compiled(), t))
@@ -89,7 +89,7 @@ func (c *Replica) judgeAccess(who access.Who, t *program.Typed) router.Judgement
 		return answer
 	}
 	if j.Free(who, now) {
-		answer.Cover = router.CoversAll
+		answer.Cover = api.CoversAll
 		return answer
 	}
 	rq := access.Request{Who: who, NowMillis: now, Program: programOf(compiled, t), Inline: t.Proc < 0, Meter: &lang.Meter{Limit: program.CostLimit}}
@@ -104,11 +104,11 @@ func (c *Replica) judgeAccess(who access.Who, t *program.Typed) router.Judgement
 	switch {
 	case abort != nil:
 	case pass.Over(nil) != nil: // it guards the state
-		answer.Cover = router.CoversSomeRows
+		answer.Cover = api.CoversSomeRows
 	case rq.Program.NamesCaller:
-		answer.Cover = router.CoversAsItself
+		answer.Cover = api.CoversAsItself
 	default:
-		answer.Cover = router.CoversAll
+		answer.Cover = api.CoversAll
 	}
 	if abort != nil {
 		answer.Refusal, answer.Certain = j.forbidden(who, abort), logAgrees

@@ -4,9 +4,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/engine/store"
-	"lockstep/router"
 	"lockstep/router/node/catalog"
 	"lockstep/router/node/process"
+	"lockstep/router/node/series"
 	"lockstep/router/order"
 )
 
@@ -166,8 +166,8 @@ func (rs *Set) Collectors(exists func(name string) bool) []prometheus.Collector 
 	return []prometheus.Collector{
 		newReplicaMetrics(rs),
 		rs.timings.write,
-		router.Pruned(rs.timings.commit.MetricVec, "group", exists),
-		router.Pruned(rs.timings.apply.MetricVec, "group", exists),
-		router.Pruned(rs.timings.divergences.MetricVec, "group", exists),
+		series.Pruned(rs.timings.commit.MetricVec, "group", exists),
+		series.Pruned(rs.timings.apply.MetricVec, "group", exists),
+		series.Pruned(rs.timings.divergences.MetricVec, "group", exists),
 	}
 }

@@ -3,8 +3,8 @@ package verify
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"lockstep/router"
 	"lockstep/router/node/catalog"
+	"lockstep/router/node/series"
 )
 
 // checkMetrics counts the checkpoints and verdicts that this node ordered.
@@ -72,7 +72,7 @@ func (s *scrubMetrics) Collect(ch chan<- prometheus.Metric) {
 func (ver *Verifier) Collectors(exists func(name string) bool) []prometheus.Collector {
 	return []prometheus.Collector{
 		newScrubMetrics(ver),
-		router.Pruned(ver.checks.checkpoints.MetricVec, "group", exists),
-		router.Pruned(ver.checks.verdicts.MetricVec, "group", exists),
+		series.Pruned(ver.checks.checkpoints.MetricVec, "group", exists),
+		series.Pruned(ver.checks.verdicts.MetricVec, "group", exists),
 	}
 }

@@ -1,4 +1,4 @@
-package router
+package series
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -45,19 +45,4 @@ func (p *pruned) values() map[string]bool {
 		}
 	}
 	return values
-}
-
-// forgetDeleted drops the state of deleted groups together with their series. A localGroup keeps
-// references to its series, so Pruned would detach them if the group is created again meanwhile.
-func (s *Server) forgetDeleted() {
-	s.opening.Lock()
-	defer s.opening.Unlock()
-	for key := range s.localGroups.Range {
-		name := key.(string)
-		if _, known := s.cfg.Cluster.Lookup(name); !known {
-			s.localGroups.Delete(name)
-			s.metrics.outcomes.DeletePartialMatch(prometheus.Labels{"group": name})
-			s.metrics.durations.DeleteLabelValues(name)
-		}
-	}
 }
