@@ -10,13 +10,9 @@ import (
 	"math/big"
 	"net"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
-	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/txlog/cert"
 )
@@ -145,14 +141,5 @@ func TestRequestsWaitForAccessRights(t *testing.T) {
 	}
 	if asked != 3 {
 		t.Errorf("the node tried to catch up %d times", asked)
-	}
-}
-
-// A node that has just started may not have read its catalog yet.
-func TestEmptyListsAreNotNull(t *testing.T) {
-	rq := &Request{HTTP: &fasthttp.RequestCtx{}}
-	p := rq.Answer(fasthttp.StatusOK, visibleStatus(rq, api.ClusterStatus{Groups: []api.GroupStatus{{Name: "bank"}}}))
-	if body := string(rq.HTTP.Response.Body()); p != nil || !strings.Contains(body, `"nodes":[]`) || !strings.Contains(body, `"partitions":[]`) {
-		t.Error(body, p)
 	}
 }

@@ -176,3 +176,9 @@ func (c *fakeCluster) GroupSettings(context.Context, string) (settings.Settings,
 func (c *fakeCluster) PutGroupSettings(ctx context.Context, group string, _ []byte) (settings.Settings, error) {
 	return c.GroupSettings(ctx, group)
 }
+
+// The subjects import this package, so only its external test package can import them.
+// TestMain sets SubjectRoutes from there.
+var SubjectRoutes func(*FakeCluster) []Route
+
+type FakeCluster = fakeCluster

@@ -249,17 +249,3 @@ const (
 	divergedAdvice = 2 * time.Second
 	diskAdvice     = 5 * time.Second
 )
-
-// Limits of topics.
-const (
-	// maxAppendBytes is the largest body of an append. Its messages take less room in the log.
-	maxAppendBytes = 16 << 20
-	// maxReceiveWait is the longest wait for messages.
-	maxReceiveWait = 5 * time.Minute
-	// pollRound is how often a waiting request checks whether its node stops or its replica has moved.
-	pollRound = 500 * time.Millisecond
-	// pollPause is the least time between two looks at an empty consumer of a busy group.
-	pollPause = 5 * time.Millisecond
-	// maxPeerPolls limits the waits for other nodes, which must leave room for their other calls.
-	maxPeerPolls = 64
-)

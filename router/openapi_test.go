@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"net/http"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -113,8 +112,7 @@ func TestEveryParameterIsDescribed(t *testing.T) {
 
 // The fields in openapi.yaml match the Go types.
 func TestEveryMemberIsDescribed(t *testing.T) {
-	schemas := description(t).Doc().Components.Schemas
-	for name, of := range map[string]any{
+	err := description(t).CheckMembers(map[string]any{
 		"ClusterStatus": api.ClusterStatus{}, "NodeStatus": api.NodeStatus{}, "CertificateStatus": api.CertificateStatus{}, "GroupStatus": api.GroupStatus{}, "GroupFault": api.GroupFault{},
 		"PartitionStatus": api.PartitionStatus{}, "Progress": api.Progress{}, "Divergence": api.Divergence{}, "CatalogStatus": api.CatalogStatus{},
 		"Recovered": api.Recovered{}, "LostRevisions": api.LostRevisions{}, "TaskBrief": api.TaskBrief{}, "TaskFailure": api.TaskFailure{}, "Trouble": api.Trouble{}, "InDoubt": api.InDoubt{},
@@ -130,24 +128,11 @@ func TestEveryMemberIsDescribed(t *testing.T) {
 		"Upload": api.UploadInfo{}, "UploadPage": api.UploadList{}, "UploadCancellation": api.UploadCancellation{},
 		"Session": api.Session{}, "SessionSpec": api.SessionSpec{},
 		"BackupList": api.BackupList{}, "Backup": api.BackupStatus{}, "BackupPlace": api.BackupPlace{}, "BackupCheck": api.BackupCheck{},
-		"Topic": topicStatus{}, "Consumer": consumerStatus{}, "ConsumerSpec": consumerSpec{}, "NewMessage": draftSpec{}, "Appended": appendResult{},
-		"Timers": timersStatus{}, "Schedule": scheduleStatus{}, "ScheduleRun": runStatus{}, "DelayedCall": delayedStatus{}, "CallFailure": failureStatus{},
 		"PolicyResult": api.PolicyResult{}, "Unready": api.Unready{}, "Explanation": policy.Explanation{}, "CandidateExplanation": policy.CandidateExplanation{},
 		"RequireExplained": policy.RequireExplained{}, "PreferExplained": policy.PreferExplained{}, "NotUsed": policy.NotUsed{},
-	} {
-		described := []string{}
-		if schemas[name] == nil {
-			t.Errorf("openapi.yaml has no schema %s", name)
-			continue
-		}
-		for member := range schemas[name].Value.Properties {
-			described = append(described, member)
-		}
-		members := slices.Compact(slices.Sorted(slices.Values(membersOf(reflect.TypeOf(of)))))
-		slices.Sort(described)
-		if !slices.Equal(members, described) {
-			t.Errorf("%s has the members\n%v, and openapi.yaml describes\n%v", name, members, described)
-		}
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }
 
@@ -200,24 +185,6 @@ func TestFieldsOfDocumentsAreDescribed(t *testing.T) {
 			t.Errorf("%s has the fields %s, and openapi.yaml describes %s", name, want, got)
 		}
 	}
-}
-
-// membersOf returns a struct's JSON field names, including embedded ones.
-func membersOf(t reflect.Type) (names []string) {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	for i := range t.NumField() {
-		f := t.Field(i)
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		switch {
-		case name == "" && f.Anonymous:
-			names = append(names, membersOf(f.Type)...)
-		case name != "-" && name != "":
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 // Problem documents match their schema in openapi.yaml.

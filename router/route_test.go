@@ -183,7 +183,7 @@ func TestNewRefusesWrongRoutes(t *testing.T) {
 // allRoutes returns the table of a node.
 func allRoutes(t testing.TB) *routeTable {
 	cluster := &fakeCluster{}
-	s, err := New(Config{Cluster: cluster, Routes: subjectRoutes(cluster)})
+	s, err := New(Config{Cluster: cluster, Routes: SubjectRoutes(cluster)})
 	if err != nil {
 		t.Fatal(err)
 	}

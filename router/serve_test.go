@@ -16,21 +16,12 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/valyala/fasthttp"
 	"github.com/valyala/fasthttp/fasthttputil"
-	"go.uber.org/goleak"
 
 	"lockstep/engine/entry"
 	"lockstep/router/api"
 	"lockstep/router/order"
 	"lockstep/txlog/testkit/wait"
 )
-
-func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(m,
-		// fasthttp's date updater never stops, and its worker cleanup stops seconds after the
-		// server.
-		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
-		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
-}
 
 // startServer serves in memory until the test ends.
 func startServer(t testing.TB, cluster *fakeCluster, change ...func(*Config)) (*Server, *fasthttputil.InmemoryListener) {
@@ -51,7 +42,7 @@ func startLoopback(t testing.TB, cluster *fakeCluster, change ...func(*Config)) 
 
 func serveOn(t testing.TB, ln net.Listener, cluster *fakeCluster, change ...func(*Config)) *Server {
 	t.Helper()
-	cfg := Config{Cluster: cluster, Routes: subjectRoutes(cluster), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}
+	cfg := Config{Cluster: cluster, Routes: SubjectRoutes(cluster), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}
 	for _, f := range change {
 		f(&cfg)
 	}

@@ -1,19 +1,38 @@
-package router
+package router_test
 
-import "slices"
+import (
+	"slices"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"lockstep/router"
+	"lockstep/router/routes/admin"
+	"lockstep/router/routes/timers"
+	"lockstep/router/routes/topics"
+)
 
 // unfaked has the methods that the fake cluster lacks. They panic.
 type unfaked struct {
-	Tasks
-	Policies
+	admin.Tasks
+	admin.Policies
 }
 
 // subjectRoutes returns the routes that a node adds, so that the tests cover the whole API.
-func subjectRoutes(cluster *fakeCluster) []Route {
+func subjectRoutes(cluster *router.FakeCluster) []router.Route {
 	partly := struct {
-		*fakeCluster
+		*router.FakeCluster
 		unfaked
-	}{fakeCluster: cluster}
-	services := Services{Groups: cluster, Settings: cluster, Copies: cluster, Tasks: partly, Policies: partly, Partitions: cluster, Nodes: cluster, Tokens: cluster}
-	return slices.Concat(AdminRoutes(services), TopicRoutes(), TimerRoutes())
+	}{FakeCluster: cluster}
+	services := admin.Services{Groups: cluster, Settings: cluster, Copies: cluster, Tasks: partly, Policies: partly}
+	return slices.Concat(admin.Routes(services), topics.Routes(), timers.Routes())
+}
+
+func TestMain(m *testing.M) {
+	router.SubjectRoutes = subjectRoutes
+	goleak.VerifyTestMain(m,
+		// fasthttp's date updater never stops, and its worker cleanup stops seconds after the
+		// server.
+		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
+		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
 }

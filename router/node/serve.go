@@ -32,6 +32,9 @@ import (
 	"lockstep/router/node/topics"
 	"lockstep/router/node/traces"
 	"lockstep/router/node/verify"
+	adminroutes "lockstep/router/routes/admin"
+	timerroutes "lockstep/router/routes/timers"
+	topicroutes "lockstep/router/routes/topics"
 	"lockstep/router/version"
 	"lockstep/txlog/peer"
 )
@@ -136,11 +139,11 @@ func (n *Node) newRouter() error {
 		n.admin, n.joiner, n.backups, n.reconciler, n.recovery, n.repairer,
 	}
 	cfg.Cluster = cluster
-	cfg.Routes = slices.Concat(router.AdminRoutes(router.Services{
+	cfg.Routes = slices.Concat(adminroutes.Routes(adminroutes.Services{
 		Groups: cluster, Settings: n.admin, Partitions: cluster, Copies: cluster, Recovery: cluster, Repairs: n.repairer, Backups: n.backups,
 		Tasks: n.workload, Policies: &policiesAPI{n.placer, n.supervisor}, Nodes: cluster, Tokens: cluster, Formats: cluster,
 		Rights: n.authority, Actions: n.authority, Now: n.self.Clock.Now,
-	}), router.TopicRoutes(), router.TimerRoutes())
+	}), topicroutes.Routes(), timerroutes.Routes())
 	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}
 	cfg.Across, cfg.Covers = n.repairer, n.crossing.Groups
 	cfg.Callers, cfg.Audit = n.authority, n.authority

@@ -5,13 +5,13 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/program"
-	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/routes/timers"
 )
 
 var (
-	_ router.TimerCatalog = (*schemaCatalog)(nil)
-	_ router.TimerView    = (*View)(nil)
+	_ timers.Catalog = (*schemaCatalog)(nil)
+	_ timers.View    = (*View)(nil)
 )
 
 // CheckTimers refuses changes of timers as long as older programs may be part of the cluster.

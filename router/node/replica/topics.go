@@ -7,13 +7,13 @@ import (
 	"lockstep/engine/access"
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
-	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/routes/topics"
 )
 
 var (
-	_ router.TopicCatalog = (*schemaCatalog)(nil)
-	_ router.TopicView    = (*View)(nil)
+	_ topics.Catalog = (*schemaCatalog)(nil)
+	_ topics.View    = (*View)(nil)
 )
 
 // CheckTopicFormat refuses topics as long as older programs may be part of the cluster.

@@ -9,7 +9,9 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -158,5 +160,40 @@ func (c *Checker) Unseen() (names []string) {
 		}
 	}
 	slices.Sort(names)
+	return names
+}
+
+// CheckMembers compares the JSON fields of structs with the properties of the schemas that they stand for.
+func (c *Checker) CheckMembers(structs map[string]any) error {
+	var wrong []error
+	for name, of := range structs {
+		schema := c.doc.Components.Schemas[name]
+		if schema == nil {
+			wrong = append(wrong, fmt.Errorf("openapi.yaml has no schema %s", name))
+			continue
+		}
+		members := slices.Compact(slices.Sorted(slices.Values(membersOf(reflect.TypeOf(of)))))
+		if described := slices.Sorted(maps.Keys(schema.Value.Properties)); !slices.Equal(members, described) {
+			wrong = append(wrong, fmt.Errorf("%s has the members\n%v, and openapi.yaml describes\n%v", name, members, described))
+		}
+	}
+	return errors.Join(wrong...)
+}
+
+// membersOf returns a struct's JSON field names, including embedded ones.
+func membersOf(t reflect.Type) (names []string) {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	for i := range t.NumField() {
+		f := t.Field(i)
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		switch {
+		case name == "" && f.Anonymous:
+			names = append(names, membersOf(f.Type)...)
+		case name != "-" && name != "":
+			names = append(names, name)
+		}
+	}
 	return names
 }

@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
@@ -29,17 +30,17 @@ type Nodes interface {
 
 type nodeHandlers struct{ nodes Nodes }
 
-func nodeRoutes(nodes Nodes) []Route {
+func nodeRoutes(nodes Nodes) []router.Route {
 	h := nodeHandlers{nodes}
-	action := func(serve contextHandler) []Method {
-		return []Method{{Verb: POST, Needs: MayOperate, Params: waitParam, Body: MaxAdminBytes, Serve: timed(serve)}}
+	action := func(serve contextHandler) []router.Method {
+		return []router.Method{{Verb: router.POST, Needs: router.MayOperate, Params: waitParam, Body: router.MaxAdminBytes, Serve: timed(serve)}}
 	}
-	return []Route{
-		{Name: "nodes", Path: "/v1/nodes", Methods: []Method{{Verb: GET, Needs: MayView, Traits: Compress, Serve: h.list}}},
-		{Name: "node", Path: "/v1/nodes/{node}", Methods: []Method{
-			{Verb: GET, Needs: MayView, Serve: h.get},
-			{Verb: DELETE, Needs: MayOperate, Params: []Param{Flag("wait"), Flag("force")}, Serve: timed(h.remove)},
-			{Verb: PATCH, Needs: MayOperate, Body: MaxAdminBytes, Serve: timed(h.change)},
+	return []router.Route{
+		{Name: "nodes", Path: "/v1/nodes", Methods: []router.Method{{Verb: router.GET, Needs: router.MayView, Traits: router.Compress, Serve: h.list}}},
+		{Name: "node", Path: "/v1/nodes/{node}", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Serve: h.get},
+			{Verb: router.DELETE, Needs: router.MayOperate, Params: []router.Param{router.Flag("wait"), router.Flag("force")}, Serve: timed(h.remove)},
+			{Verb: router.PATCH, Needs: router.MayOperate, Body: router.MaxAdminBytes, Serve: timed(h.change)},
 		}},
 		{Name: "node_drain", Path: "/v1/nodes/{node}/drain", Methods: action(h.drain)},
 		{Name: "node_undrain", Path: "/v1/nodes/{node}/undrain", Methods: action(h.undrain)},
@@ -49,11 +50,11 @@ func nodeRoutes(nodes Nodes) []Route {
 
 func nodePath(node string) string { return "/v1/nodes/" + url.PathEscape(node) }
 
-func (h nodeHandlers) list(rq *Request) *api.Problem {
+func (h nodeHandlers) list(rq *router.Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, map[string]any{"nodes": h.nodes.Nodes()})
 }
 
-func (h nodeHandlers) get(rq *Request) *api.Problem {
+func (h nodeHandlers) get(rq *router.Request) *api.Problem {
 	for _, n := range h.nodes.Nodes() {
 		if n.Name == rq.Arg {
 			return rq.Answer(fasthttp.StatusOK, n)
@@ -62,7 +63,7 @@ func (h nodeHandlers) get(rq *Request) *api.Problem {
 	return &api.Problem{Code: "not_found", Detail: "the cluster has no node " + rq.Arg}
 }
 
-func (h nodeHandlers) change(ctx context.Context, rq *Request) *api.Problem {
+func (h nodeHandlers) change(ctx context.Context, rq *router.Request) *api.Problem {
 	var change api.NodeChange
 	if p := rq.DecodeOptional(&change); p != nil {
 		return p
@@ -70,7 +71,7 @@ func (h nodeHandlers) change(ctx context.Context, rq *Request) *api.Problem {
 	return rq.Reply(h.nodes.SetNode(ctx, rq.Arg, change))
 }
 
-func (h nodeHandlers) remove(ctx context.Context, rq *Request) *api.Problem {
+func (h nodeHandlers) remove(ctx context.Context, rq *router.Request) *api.Problem {
 	return answerChange(rq, nodePath(rq.Arg), func(wait bool) (any, error) {
 		return h.nodes.RemoveNode(ctx, rq.Arg, rq.Flag("force", false), wait)
 	})
@@ -82,7 +83,7 @@ type nodeOrder struct {
 	With       string `json:"with"`
 }
 
-func (h nodeHandlers) drain(ctx context.Context, rq *Request) *api.Problem {
+func (h nodeHandlers) drain(ctx context.Context, rq *router.Request) *api.Problem {
 	var o nodeOrder
 	if p := rq.DecodeOptional(&o); p != nil {
 		return p
@@ -90,14 +91,14 @@ func (h nodeHandlers) drain(ctx context.Context, rq *Request) *api.Problem {
 	return answerChange(rq, nodePath(rq.Arg), func(wait bool) (any, error) { return h.nodes.DrainNode(ctx, rq.Arg, o.Partitions, wait) })
 }
 
-func (h nodeHandlers) undrain(ctx context.Context, rq *Request) *api.Problem {
+func (h nodeHandlers) undrain(ctx context.Context, rq *router.Request) *api.Problem {
 	if p := rq.DecodeOptional(&nodeOrder{}); p != nil {
 		return p
 	}
 	return answerChange(rq, nodePath(rq.Arg), func(bool) (any, error) { return h.nodes.UndrainNode(ctx, rq.Arg) })
 }
 
-func (h nodeHandlers) replace(ctx context.Context, rq *Request) *api.Problem {
+func (h nodeHandlers) replace(ctx context.Context, rq *router.Request) *api.Problem {
 	var o nodeOrder
 	if p := rq.DecodeOptional(&o); p != nil {
 		return p
@@ -117,19 +118,19 @@ type Formats interface {
 
 type formatHandlers struct{ formats Formats }
 
-func formatRoutes(formats Formats) []Route {
+func formatRoutes(formats Formats) []router.Route {
 	h := formatHandlers{formats}
-	return []Route{{Name: "format", Path: "/v1/format", Methods: []Method{
-		{Verb: GET, Needs: MayView, Serve: h.get},
-		{Verb: PUT, Needs: MayAdminister, Body: MaxAdminBytes, Serve: timed(h.raise)},
+	return []router.Route{{Name: "format", Path: "/v1/format", Methods: []router.Method{
+		{Verb: router.GET, Needs: router.MayView, Serve: h.get},
+		{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Serve: timed(h.raise)},
 	}}}
 }
 
-func (h formatHandlers) get(rq *Request) *api.Problem {
+func (h formatHandlers) get(rq *router.Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, h.formats.Format())
 }
 
-func (h formatHandlers) raise(ctx context.Context, rq *Request) *api.Problem {
+func (h formatHandlers) raise(ctx context.Context, rq *router.Request) *api.Problem {
 	var o struct {
 		Version *uint32 `json:"version"`
 	}
@@ -140,7 +141,7 @@ func (h formatHandlers) raise(ctx context.Context, rq *Request) *api.Problem {
 		return api.Invalid("/version", "specify the format that the cluster should write")
 	}
 	if err := h.formats.SetFormat(ctx, *o.Version); err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	return h.get(rq)
 }

@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/access"
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/callers"
 )
@@ -38,28 +39,28 @@ type callerHandlers struct {
 	now    func() time.Time
 }
 
-func callerRoutes(rights Rights, now func() time.Time) []Route {
+func callerRoutes(rights Rights, now func() time.Time) []router.Route {
 	h := callerHandlers{rights, now}
-	return []Route{
-		{Name: "auth", Path: "/v1/auth", Methods: []Method{
-			{Verb: GET, Needs: Guest, Serve: h.getMode},
-			{Verb: PUT, Needs: MayAdminister, Body: MaxAdminBytes, Traits: ChangesRights | NoSession, Serve: early(h.setMode)},
+	return []router.Route{
+		{Name: "auth", Path: "/v1/auth", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.Guest, Serve: h.getMode},
+			{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.ChangesRights | router.NoSession, Serve: early(h.setMode)},
 		}},
-		{Name: "auth_tokens", Path: "/v1/auth/tokens", Methods: []Method{
-			{Verb: GET, Needs: MayAdminister, Serve: h.list},
-			{Verb: POST, Needs: MayAdminister, Body: MaxAdminBytes, Traits: ChangesRights | NoSession, Serve: early(h.add)},
+		{Name: "auth_tokens", Path: "/v1/auth/tokens", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayAdminister, Serve: h.list},
+			{Verb: router.POST, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.ChangesRights | router.NoSession, Serve: early(h.add)},
 		}},
-		{Name: "auth_token", Path: "/v1/auth/tokens/{name}", Valid: access.IsName, Methods: []Method{
-			{Verb: PUT, Needs: MayAdminister, Body: MaxAdminBytes, Traits: ChangesRights, Serve: early(h.limit)},
-			{Verb: DELETE, Needs: MayAdminister, Traits: ChangesRights, Serve: early(h.revoke)},
+		{Name: "auth_token", Path: "/v1/auth/tokens/{name}", Valid: access.IsName, Methods: []router.Method{
+			{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.ChangesRights, Serve: early(h.limit)},
+			{Verb: router.DELETE, Needs: router.MayAdminister, Traits: router.ChangesRights, Serve: early(h.revoke)},
 		}},
 	}
 }
 
-func (h callerHandlers) getMode(rq *Request) *api.Problem { return h.answerMode(rq, nil) }
+func (h callerHandlers) getMode(rq *router.Request) *api.Problem { return h.answerMode(rq, nil) }
 
 // setMode turns authentication on or off.
-func (h callerHandlers) setMode(ctx context.Context, rq *Request) *api.Problem {
+func (h callerHandlers) setMode(ctx context.Context, rq *router.Request) *api.Problem {
 	var o struct {
 		Enabled *bool `json:"enabled"`
 	}
@@ -71,13 +72,13 @@ func (h callerHandlers) setMode(ctx context.Context, rq *Request) *api.Problem {
 	}
 	result, err := h.rights.RequireCallers(ctx, *o.Enabled, rq.Caller)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	return h.answerMode(rq, result.Pending)
 }
 
 // answerMode reports whether authentication is on, and who the caller is.
-func (h callerHandlers) answerMode(rq *Request, pending []string) *api.Problem {
+func (h callerHandlers) answerMode(rq *router.Request, pending []string) *api.Problem {
 	d := h.rights.Directory()
 	doc := struct {
 		Enabled bool              `json:"enabled"`
@@ -95,7 +96,7 @@ func (h callerHandlers) answerMode(rq *Request, pending []string) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, doc)
 }
 
-func (h callerHandlers) list(rq *Request) *api.Problem {
+func (h callerHandlers) list(rq *router.Request) *api.Problem {
 	d := h.rights.Directory()
 	list := make([]api.CallerStatus, len(d.Tokens))
 	for i := range d.Tokens {
@@ -104,7 +105,7 @@ func (h callerHandlers) list(rq *Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, map[string]any{"enabled": d.On, "tokens": list})
 }
 
-func (h callerHandlers) add(ctx context.Context, rq *Request) *api.Problem {
+func (h callerHandlers) add(ctx context.Context, rq *router.Request) *api.Problem {
 	var spec api.CallerSpec
 	if p := rq.DecodeOptional(&spec); p != nil {
 		return p
@@ -112,13 +113,13 @@ func (h callerHandlers) add(ctx context.Context, rq *Request) *api.Problem {
 	rq.About = spec.Name
 	made, err := h.rights.AddCaller(ctx, spec)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/auth/tokens/"+url.PathEscape(made.ID))
 	return rq.Answer(fasthttp.StatusCreated, made)
 }
 
-func (h callerHandlers) limit(ctx context.Context, rq *Request) *api.Problem {
+func (h callerHandlers) limit(ctx context.Context, rq *router.Request) *api.Problem {
 	var change api.LimitsChange
 	if p := rq.DecodeOptional(&change); p != nil {
 		return p
@@ -126,7 +127,7 @@ func (h callerHandlers) limit(ctx context.Context, rq *Request) *api.Problem {
 	return rq.Reply(h.rights.LimitCaller(ctx, rq.Arg, change))
 }
 
-func (h callerHandlers) revoke(ctx context.Context, rq *Request) *api.Problem {
+func (h callerHandlers) revoke(ctx context.Context, rq *router.Request) *api.Problem {
 	return rq.Reply(h.rights.RevokeCaller(ctx, rq.Arg))
 }
 
@@ -135,19 +136,19 @@ type roleHandlers struct {
 	groups Groups
 }
 
-func roleRoutes(rights Rights, groups Groups) []Route {
+func roleRoutes(rights Rights, groups Groups) []router.Route {
 	h := roleHandlers{rights, groups}
-	return []Route{
-		{Name: "roles", Path: "/v1/roles", Methods: []Method{{Verb: GET, Needs: MayAdminister, Serve: h.list}}},
-		{Name: "role", Path: "/v1/roles/{name}", Valid: access.IsName, Methods: []Method{
-			{Verb: GET, Needs: MayAdminister, Serve: h.get},
-			{Verb: PUT, Needs: MayAdminister, Params: []Param{Flag("dry_run"), Flag("rebind")}, Body: access.MaxRoleBytes, Traits: ChangesRights | Conditional, Serve: early(h.put)},
-			{Verb: DELETE, Needs: MayAdminister, Traits: ChangesRights | Conditional, Serve: early(h.delete)},
+	return []router.Route{
+		{Name: "roles", Path: "/v1/roles", Methods: []router.Method{{Verb: router.GET, Needs: router.MayAdminister, Serve: h.list}}},
+		{Name: "role", Path: "/v1/roles/{name}", Valid: access.IsName, Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayAdminister, Serve: h.get},
+			{Verb: router.PUT, Needs: router.MayAdminister, Params: []router.Param{router.Flag("dry_run"), router.Flag("rebind")}, Body: access.MaxRoleBytes, Traits: router.ChangesRights | router.Conditional, Serve: early(h.put)},
+			{Verb: router.DELETE, Needs: router.MayAdminister, Traits: router.ChangesRights | router.Conditional, Serve: early(h.delete)},
 		}},
 	}
 }
 
-func (h roleHandlers) list(rq *Request) *api.Problem {
+func (h roleHandlers) list(rq *router.Request) *api.Problem {
 	list := []json.RawMessage{}
 	for _, r := range h.rights.Directory().Roles {
 		list = append(list, json.RawMessage(r.Document))
@@ -159,7 +160,7 @@ func (h roleHandlers) list(rq *Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, doc)
 }
 
-func (h roleHandlers) get(rq *Request) *api.Problem {
+func (h roleHandlers) get(rq *router.Request) *api.Problem {
 	r, ok := h.rights.Directory().Role(rq.Arg)
 	if !ok {
 		return &api.Problem{Code: "not_found", Detail: "there is no role " + strconv.Quote(rq.Arg)}
@@ -171,12 +172,12 @@ func (h roleHandlers) get(rq *Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, json.RawMessage(r.Document))
 }
 
-func (h roleHandlers) put(ctx context.Context, rq *Request) *api.Problem {
+func (h roleHandlers) put(ctx context.Context, rq *router.Request) *api.Problem {
 	result, err := h.rights.PutRole(ctx, api.RolePut{
 		Name: rq.Arg, Document: bytes.Clone(rq.Body()), Only: rq.Precondition, DryRun: rq.Flag("dry_run", false), Rebind: rq.Flag("rebind", false),
 	})
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	rq.SetVersion(result.Version)
 	if result.Created && !result.DryRun {
@@ -185,7 +186,7 @@ func (h roleHandlers) put(ctx context.Context, rq *Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, result)
 }
 
-func (h roleHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
+func (h roleHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {
 	return rq.Reply(h.rights.DeleteRole(ctx, rq.Arg, rq.Precondition))
 }
 
@@ -195,15 +196,15 @@ type Actions interface {
 	Actions(ctx context.Context, last int) ([]api.Action, error)
 }
 
-func auditRoutes(log Actions) []Route {
-	list := func(ctx context.Context, rq *Request) *api.Problem { return listActions(ctx, rq, log) }
-	return []Route{{Name: "audit", Path: "/v1/audit", Methods: []Method{
-		{Verb: GET, Needs: MayAdminister, Params: []Param{Number("limit", 1, api.MaxActions)}, Traits: Compress, Serve: timed(list)},
+func auditRoutes(log Actions) []router.Route {
+	list := func(ctx context.Context, rq *router.Request) *api.Problem { return listActions(ctx, rq, log) }
+	return []router.Route{{Name: "audit", Path: "/v1/audit", Methods: []router.Method{
+		{Verb: router.GET, Needs: router.MayAdminister, Params: []router.Param{router.Number("limit", 1, api.MaxActions)}, Traits: router.Compress, Serve: timed(list)},
 	}}}
 }
 
 // listActions responds with the last actions, or with all of them as JSON lines.
-func listActions(ctx context.Context, rq *Request, log Actions) *api.Problem {
+func listActions(ctx context.Context, rq *router.Request, log Actions) *api.Problem {
 	lines := strings.Contains(string(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept)), linesType)
 	last := 0 // all
 	if !lines || rq.HTTP.QueryArgs().Has("limit") {
@@ -215,7 +216,7 @@ func listActions(ctx context.Context, rq *Request, log Actions) *api.Problem {
 	}
 	list, err := log.Actions(ctx, ask)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	more := last > 0 && len(list) > last
 	if more {

@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"context"
@@ -10,8 +10,7 @@ import (
 
 // Changes respond once they are complete, or with ?wait=false immediately, with 202 and a Location.
 func TestPartitionsOverHTTP(t *testing.T) {
-	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
-	c1 := clientOf(t, ln)
+	c1 := startServer(t)
 	for _, c := range []struct {
 		request, body string
 		status        int

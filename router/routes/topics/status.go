@@ -1,4 +1,4 @@
-package router
+package topics
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/topic"
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
@@ -43,19 +44,19 @@ type consumerStatus struct {
 }
 
 // describing returns a GET that answers with a description.
-func describing(describe func(topicRequest, TopicView) (any, error)) Method {
-	return Method{Verb: GET, Needs: AnyCaller, Body: MaxDocumentBytes, Serve: atReplica(func(t topicRequest) *api.Problem {
-		return t.Read(func(v View) *api.Problem {
-			doc, err := describe(t, v.(TopicView))
+func describing(describe func(request, View) (any, error)) router.Method {
+	return router.Method{Verb: router.GET, Needs: router.AnyCaller, Body: router.MaxDocumentBytes, Serve: atReplica(func(t request) *api.Problem {
+		return t.Read(func(v router.View) *api.Problem {
+			doc, err := describe(t, v.(View))
 			if err != nil {
-				return ReadFailed(api.TopicError(err))
+				return router.ReadFailed(api.TopicError(err))
 			}
 			return t.Answer(fasthttp.StatusOK, doc)
 		})
 	})}
 }
 
-func (t topicRequest) describeTopics(v TopicView) (any, error) {
+func (t request) describeTopics(v View) (any, error) {
 	all, err := v.Topics().List()
 	shown := []topicStatus{}
 	for i := range all {
@@ -66,7 +67,7 @@ func (t topicRequest) describeTopics(v TopicView) (any, error) {
 	return map[string]any{"topics": shown}, err
 }
 
-func (t topicRequest) describeConsumers(v TopicView) (any, error) {
+func (t request) describeConsumers(v View) (any, error) {
 	if !t.sees(v, t.Arg) {
 		return nil, t.hidden()
 	}
@@ -74,7 +75,7 @@ func (t topicRequest) describeConsumers(v TopicView) (any, error) {
 	return map[string]any{"consumers": t.topicStatus(v, &s).Consumers}, err
 }
 
-func (t topicRequest) describeConsumer(v TopicView) (any, error) {
+func (t request) describeConsumer(v View) (any, error) {
 	if !t.sees(v, t.Arg) {
 		return nil, t.hidden()
 	}
@@ -83,15 +84,15 @@ func (t topicRequest) describeConsumer(v TopicView) (any, error) {
 }
 
 // sees reports whether the caller may see the status of a topic.
-func (t topicRequest) sees(v TopicView, name string) bool {
+func (t request) sees(v View, name string) bool {
 	return v.KnowsTopic(name) || t.checkOperator() == nil
 }
 
-func (t topicRequest) hidden() *api.Problem {
+func (t request) hidden() *api.Problem {
 	return &api.Problem{Code: "forbidden", Detail: fmt.Sprintf("%s may not see the topic %q: it needs a role that may read it, append to it or consume it", t.Caller.Name, t.Arg)}
 }
 
-func (t topicRequest) topicStatus(v TopicView, s *topic.Status) topicStatus {
+func (t request) topicStatus(v View, s *topic.Status) topicStatus {
 	out := topicStatus{
 		Name: s.Name, Messages: s.Messages, Bytes: s.Bytes, MaxSize: s.MaxSize, FirstOffset: s.FirstOffset, NextOffset: s.NextOffset,
 		Oldest: api.OptionalTime(s.OldestMillis), Consumers: make([]consumerStatus, len(s.Consumers)),
@@ -105,7 +106,7 @@ func (t topicRequest) topicStatus(v TopicView, s *topic.Status) topicStatus {
 // hiddenText replaces what the caller may not see.
 const hiddenText = "(hidden)"
 
-func (t topicRequest) consumerStatus(v TopicView, c *topic.ConsumerStatus) consumerStatus {
+func (t request) consumerStatus(v View, c *topic.ConsumerStatus) consumerStatus {
 	out := consumerStatus{
 		Name: c.Name, Topic: c.Topic, Mode: c.Mode, Lease: api.FormatMillis(c.LeaseMillis), Attempts: c.Attempts, DeadLetters: c.DeadLetters,
 		Filter: c.Filter, Push: c.Push, Paused: c.Paused, Waiting: c.Waiting, Leased: c.Leased, Acknowledged: c.Acknowledged,
@@ -125,7 +126,7 @@ func (t topicRequest) consumerStatus(v TopicView, c *topic.ConsumerStatus) consu
 
 // seesErrors reports whether the caller may see why a consumer's deliveries failed. An error may
 // quote a message.
-func (t topicRequest) seesErrors(v TopicView, ref topic.Ref) bool {
+func (t request) seesErrors(v View, ref topic.Ref) bool {
 	return t.checkOperator() == nil || v.CheckTopic(consuming(ref.Topic, ref.Consumer)) == nil
 }
 

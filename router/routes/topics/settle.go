@@ -1,4 +1,4 @@
-package router
+package topics
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
@@ -26,13 +27,13 @@ type settlement struct {
 type settleFunc func(settlement, topic.Ref) (program.Typed, *api.Problem)
 
 // settling returns a method by which a worker reports on received messages.
-func settling(operation settleFunc) Method {
-	return Method{Verb: POST, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Keyed, Serve: func(rq *Request) *api.Problem {
-		return topicRequest{Request: rq, anyTime: true}.settle(operation)
+func settling(operation settleFunc) router.Method {
+	return router.Method{Verb: router.POST, Needs: router.AnyCaller, Body: router.MaxDocumentBytes, Traits: router.Keyed, Serve: func(rq *router.Request) *api.Problem {
+		return request{Request: rq, anyTime: true}.settle(operation)
 	}}
 }
 
-func (t topicRequest) settle(operation settleFunc) *api.Problem {
+func (t request) settle(operation settleFunc) *api.Problem {
 	var doc settlement
 	if p := t.Decode(&doc); p != nil {
 		return p
@@ -92,7 +93,7 @@ func (s settlement) retry(ref topic.Ref) (program.Typed, *api.Problem) {
 
 // whyLost explains the receipts that an operation at a revision has refused. Its outcome doesn't say
 // which messages are dead, so a snapshot does.
-func (t topicRequest) whyLost(done topic.Settled, revision uint64) string {
+func (t request) whyLost(done topic.Settled, revision uint64) string {
 	if at := slices.IndexFunc(done.Lost, func(text string) bool { return !topic.IsReceipt(text) }); at >= 0 {
 		return fmt.Sprintf("%q is no receipt; use the field receipt of a received message, not its id", done.Lost[at])
 	}
@@ -100,7 +101,7 @@ func (t topicRequest) whyLost(done topic.Settled, revision uint64) string {
 		return fmt.Sprintf("the receipt %q belongs to another topic or consumer; send it there", done.Lost[at])
 	}
 	dead, causes := 0, []string{}
-	p := t.InspectAfter(revision, withTopics(func(v TopicView) (err error) {
+	p := t.InspectAfter(revision, withTopics(func(v View) (err error) {
 		dead, err = v.Topics().CountDead(t.ref(), done.Lost)
 		return err
 	}))

@@ -1,4 +1,4 @@
-package router
+package topics
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/push"
 )
@@ -31,23 +32,23 @@ func consuming(name, consumer string) program.Use {
 }
 
 // managing returns a method for those who set up consumers, and not for workers.
-func managing(verb Verb, serve func(topicRequest) *api.Problem) Method {
-	guarded := atReplica(func(t topicRequest) *api.Problem {
+func managing(verb router.Verb, serve func(request) *api.Problem) router.Method {
+	guarded := atReplica(func(t request) *api.Problem {
 		if p := t.guardPush(); p != nil {
 			return p
 		}
 		return serve(t)
 	})
-	return Method{Verb: verb, Needs: AnyCaller, Body: MaxDocumentBytes, Traits: Keyed | Audit, Serve: func(rq *Request) *api.Problem {
+	return router.Method{Verb: verb, Needs: router.AnyCaller, Body: router.MaxDocumentBytes, Traits: router.Keyed | router.Audit, Serve: func(rq *router.Request) *api.Problem {
 		rq.About = rq.Arg + "/" + rq.SubArg // the node that was asked writes the audit log
 		return guarded(rq)
 	}}
 }
 
-func (t topicRequest) pause() *api.Problem  { return t.switchConsumer(topic.Pause(t.ref())) }
-func (t topicRequest) resume() *api.Problem { return t.switchConsumer(topic.Resume(t.ref())) }
+func (t request) pause() *api.Problem  { return t.switchConsumer(topic.Pause(t.ref())) }
+func (t request) resume() *api.Problem { return t.switchConsumer(topic.Resume(t.ref())) }
 
-func (t topicRequest) switchConsumer(typed program.Typed) *api.Problem {
+func (t request) switchConsumer(typed program.Typed) *api.Problem {
 	if p := t.Decode(&struct{}{}); p != nil {
 		return p
 	}
@@ -55,7 +56,7 @@ func (t topicRequest) switchConsumer(typed program.Typed) *api.Problem {
 	return t.changeConsumer(t.ifDeclared(typed))
 }
 
-func (t topicRequest) deleteConsumer() *api.Problem {
+func (t request) deleteConsumer() *api.Problem {
 	if p := t.Decode(&struct{}{}); p != nil {
 		return p
 	}
@@ -67,7 +68,7 @@ func (t topicRequest) deleteConsumer() *api.Problem {
 }
 
 // guardPush lets only operators change a push consumer, because it makes nodes call other hosts.
-func (t topicRequest) guardPush() *api.Problem {
+func (t request) guardPush() *api.Problem {
 	refusal := t.checkOperator()
 	if refusal == nil || t.IsStranger() { // the operation refuses a stranger, and reveals nothing
 		return nil
@@ -75,7 +76,7 @@ func (t topicRequest) guardPush() *api.Problem {
 	if p := t.CatchUp(); p != nil {
 		return p
 	}
-	p := t.Inspect(withTopics(func(v TopicView) error {
+	p := t.Inspect(withTopics(func(v View) error {
 		c, err := v.Topics().Consumer(t.ref())
 		if err == nil && c.Push != nil {
 			return refusal
@@ -88,7 +89,7 @@ func (t topicRequest) guardPush() *api.Problem {
 	return p
 }
 
-func (t topicRequest) putConsumer() *api.Problem {
+func (t request) putConsumer() *api.Problem {
 	var spec consumerSpec
 	if p := t.Decode(&spec); p != nil {
 		return p
@@ -105,10 +106,10 @@ func (t topicRequest) putConsumer() *api.Problem {
 		return p
 	}
 	config := topic.Config{Mode: spec.Mode, LeaseMillis: lease, Attempts: attempts, DeadLetters: spec.DeadLetters, Filter: spec.Filter, Push: spec.Push}
-	return t.changeConsumer(func(c Catalog) (program.Typed, *api.Problem) {
+	return t.changeConsumer(func(c router.Catalog) (program.Typed, *api.Problem) {
 		declared, p := t.declared(c)
 		if p == nil && spec.Filter != "" {
-			if err := c.(TopicCatalog).CheckFilter(declared, spec.Filter); err != nil {
+			if err := c.(Catalog).CheckFilter(declared, spec.Filter); err != nil {
 				p = api.Invalid("/filter", err.Error())
 			}
 		}
@@ -116,7 +117,7 @@ func (t topicRequest) putConsumer() *api.Problem {
 	})
 }
 
-func (t topicRequest) checkPush(to *topic.Push) *api.Problem {
+func (t request) checkPush(to *topic.Push) *api.Problem {
 	if to == nil {
 		return nil
 	}
@@ -134,7 +135,7 @@ func decodeFrom(raw jsontext.Value) (topic.From, *api.Problem) {
 	return from, nil
 }
 
-func (t topicRequest) seek() *api.Problem {
+func (t request) seek() *api.Problem {
 	var doc struct {
 		From jsontext.Value `json:"from"`
 	}
@@ -149,14 +150,14 @@ func (t topicRequest) seek() *api.Problem {
 }
 
 // changeConsumer executes an operation and answers with the consumer.
-func (t topicRequest) changeConsumer(build BuildFunc) *api.Problem {
+func (t request) changeConsumer(build router.BuildFunc) *api.Problem {
 	var done topic.Configured
 	revision, p := t.execute(build, &done)
 	if p != nil {
 		return p
 	}
 	var doc any
-	p = t.InspectAfter(revision, withTopics(func(v TopicView) (err error) {
+	p = t.InspectAfter(revision, withTopics(func(v View) (err error) {
 		doc, err = t.describeConsumer(v)
 		return err
 	}))
@@ -169,7 +170,7 @@ func (t topicRequest) changeConsumer(build BuildFunc) *api.Problem {
 	return t.Answer(fasthttp.StatusOK, doc)
 }
 
-func (t topicRequest) redrive() *api.Problem {
+func (t request) redrive() *api.Problem {
 	var doc struct {
 		Max *int `json:"max"`
 	}

@@ -1,4 +1,4 @@
-package router
+package topics
 
 import (
 	"bytes"
@@ -8,15 +8,21 @@ import (
 	"time"
 
 	"lockstep/engine/topic"
+	"lockstep/router"
 	"lockstep/router/api"
+)
+
+const (
+	// maxReceiveWait is the longest wait for messages.
+	maxReceiveWait = 5 * time.Minute
 )
 
 // receiver serves one receive request. That may take several operations: another worker may be
 // faster, or an operation may find only filtered messages.
 type receiver struct {
-	topicRequest
+	request
 	pollers     *pollers
-	op          *Operation
+	op          *router.Operation
 	key         string // the client's; op has the key of the next operation
 	empty       int    // operations that found nothing
 	waits       bool   // a poll follows a try that finds nothing
@@ -25,7 +31,7 @@ type receiver struct {
 
 // serveReceive serves a request even without a local replica, because only the node that has the
 // client's connection can wait for it.
-func (ps *pollers) serveReceive(rq *Request) *api.Problem {
+func (ps *pollers) serveReceive(rq *router.Request) *api.Problem {
 	if rq.Replica() == nil {
 		return ps.receive(rq)
 	}
@@ -33,8 +39,8 @@ func (ps *pollers) serveReceive(rq *Request) *api.Problem {
 }
 
 // receive leases messages to the caller. It logs nothing while there are none.
-func (ps *pollers) receive(rq *Request) *api.Problem {
-	t := topicRequest{Request: rq}
+func (ps *pollers) receive(rq *router.Request) *api.Problem {
+	t := request{Request: rq}
 	var doc struct {
 		Max   *int   `json:"max"`
 		Wait  string `json:"wait"`
@@ -50,7 +56,7 @@ func (ps *pollers) receive(rq *Request) *api.Problem {
 	if p := cmp.Or(badMax, badWait, badLease, badID); p != nil {
 		return p
 	}
-	r := &receiver{topicRequest: t, pollers: ps, op: op, key: op.Key, waits: wait > 0, leaseMillis: lease}
+	r := &receiver{request: t, pollers: ps, op: op, key: op.Key, waits: wait > 0, leaseMillis: lease}
 	h := &t.HTTP.Request.Header
 	if t.Forwarded && h.Peek(headerAwait) != nil {
 		return r.awaitForPeer()
@@ -122,7 +128,7 @@ func (r *receiver) next(current bool) (got topic.Received, revision uint64, p *a
 
 // ready reports whether an operation would make progress at the local replica's revision.
 func (r *receiver) ready() (ready bool, revision uint64, p *api.Problem) {
-	p = r.Inspect(withTopics(func(v TopicView) error {
+	p = r.Inspect(withTopics(func(v View) error {
 		if err := v.CheckTopic(consuming(r.Arg, r.SubArg)); err != nil {
 			return err
 		}
@@ -143,7 +149,7 @@ func (r *receiver) ready() (ready bool, revision uint64, p *api.Problem) {
 
 // deliver answers with the leased messages. The outcome has only their offsets.
 func (r *receiver) deliver(revision uint64, got *topic.Received) *api.Problem {
-	return r.InspectAfter(revision, withTopics(func(v TopicView) error {
+	return r.InspectAfter(revision, withTopics(func(v View) error {
 		list, err := v.Topics().Deliveries(r.ref(), got)
 		if err == nil {
 			r.Stamp(revision)

@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"fmt"
@@ -7,19 +7,20 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/callers"
 )
 
-func statusRoutes(groups Groups) []Route {
-	show := func(rq *Request) *api.Problem {
+func statusRoutes(groups Groups) []router.Route {
+	show := func(rq *router.Request) *api.Problem {
 		return rq.Answer(fasthttp.StatusOK, visibleStatus(rq, groups.Status()))
 	}
-	return []Route{{Name: "status", Path: "/v1/status", Methods: []Method{{Verb: GET, Needs: MayView, Serve: show}}}}
+	return []router.Route{{Name: "status", Path: "/v1/status", Methods: []router.Method{{Verb: router.GET, Needs: router.MayView, Serve: show}}}}
 }
 
 // visibleStatus returns what the caller may see of the cluster's status.
-func visibleStatus(rq *Request, status api.ClusterStatus) api.ClusterStatus {
+func visibleStatus(rq *router.Request, status api.ClusterStatus) api.ClusterStatus {
 	status.Groups = visibleGroups(rq, status.Groups)
 	status.InDoubt = listInDoubt(rq, status.Groups)
 	hideOutput(rq, status.Troubles)
@@ -29,7 +30,7 @@ func visibleStatus(rq *Request, status api.ClusterStatus) api.ClusterStatus {
 }
 
 // visibleGroups removes the groups in which the caller has no role.
-func visibleGroups(rq *Request, groups []api.GroupStatus) []api.GroupStatus {
+func visibleGroups(rq *router.Request, groups []api.GroupStatus) []api.GroupStatus {
 	if rq.Directory == nil || !rq.Directory.On {
 		return groups
 	}
@@ -44,7 +45,7 @@ func visibleGroups(rq *Request, groups []api.GroupStatus) []api.GroupStatus {
 
 // listInDoubt lists the groups' transactions in doubt, oldest first. Keys are data, so only a
 // group's administrators see them. Owners are for those who may list the coordinator's holds.
-func listInDoubt(rq *Request, groups []api.GroupStatus) (all []api.InDoubt) {
+func listInDoubt(rq *router.Request, groups []api.GroupStatus) (all []api.InDoubt) {
 	restricted := rq.Directory != nil && rq.Directory.On
 	for i := range groups {
 		for _, d := range groups[i].InDoubt {
@@ -63,7 +64,7 @@ func listInDoubt(rq *Request, groups []api.GroupStatus) (all []api.InDoubt) {
 
 // hideOutput removes the output of tasks whose logs the caller may not read. Output may contain
 // secrets, and status needs only the right to view.
-func hideOutput(rq *Request, troubles []api.Trouble) {
+func hideOutput(rq *router.Request, troubles []api.Trouble) {
 	if rq.Directory == nil || !rq.Directory.On {
 		return
 	}
@@ -76,7 +77,7 @@ func hideOutput(rq *Request, troubles []api.Trouble) {
 
 // brokenRoles returns the groups in which each role is broken, and one trouble for each such role.
 // They are notices, because a rule may be obsolete, and monitoring that passes today must still pass.
-func brokenRoles(rq *Request, groups []api.GroupStatus) (where map[string][]string, troubles []api.Trouble) {
+func brokenRoles(rq *router.Request, groups []api.GroupStatus) (where map[string][]string, troubles []api.Trouble) {
 	if rq.Directory == nil || rq.Require(callers.Administer, "") != nil {
 		return nil, nil
 	}

@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/program"
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/settings"
 	"lockstep/router/windows"
@@ -43,32 +44,32 @@ type groupHandlers struct {
 	settings Settings
 }
 
-func groupRoutes(groups Groups, settings Settings) []Route {
+func groupRoutes(groups Groups, settings Settings) []router.Route {
 	h := groupHandlers{groups, settings}
-	return []Route{
-		{Name: "groups", Path: "/v1/groups", Methods: []Method{
-			{Verb: GET, Needs: MayView, Serve: h.list},
-			{Verb: POST, Needs: MayOperate, Body: MaxAdminBytes, Serve: timed(h.create)},
+	return []router.Route{
+		{Name: "groups", Path: "/v1/groups", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Serve: h.list},
+			{Verb: router.POST, Needs: router.MayOperate, Body: router.MaxAdminBytes, Serve: timed(h.create)},
 		}},
-		{Name: "group", Path: "/v1/groups/{group}", Where: KnownGroup, Methods: []Method{
-			{Verb: GET, Needs: MayView, Serve: h.get},
-			{Verb: DELETE, Needs: MayAdminister, Params: waitParam, Serve: timed(h.delete)},
+		{Name: "group", Path: "/v1/groups/{group}", Where: router.KnownGroup, Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Serve: h.get},
+			{Verb: router.DELETE, Needs: router.MayAdminister, Params: waitParam, Serve: timed(h.delete)},
 		}},
-		{Name: "primary", Path: "/v1/groups/{group}/primary", Where: KnownGroup, Methods: []Method{
-			{Verb: POST, Needs: MayOperate, Body: MaxAdminBytes, Serve: timed(h.handOver)},
+		{Name: "primary", Path: "/v1/groups/{group}/primary", Where: router.KnownGroup, Methods: []router.Method{
+			{Verb: router.POST, Needs: router.MayOperate, Body: router.MaxAdminBytes, Serve: timed(h.handOver)},
 		}},
-		{Name: "settings", Path: "/v1/groups/{group}/settings", Where: KnownGroup, Methods: []Method{
-			{Verb: GET, Needs: MayView, Serve: timed(h.getSettings)},
-			{Verb: PUT, Needs: MayOperate, Body: MaxAdminBytes, Serve: timed(h.putSettings)},
+		{Name: "settings", Path: "/v1/groups/{group}/settings", Where: router.KnownGroup, Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Serve: timed(h.getSettings)},
+			{Verb: router.PUT, Needs: router.MayOperate, Body: router.MaxAdminBytes, Serve: timed(h.putSettings)},
 		}},
 	}
 }
 
-func (h groupHandlers) list(rq *Request) *api.Problem {
+func (h groupHandlers) list(rq *router.Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, map[string]any{"groups": visibleGroups(rq, h.groups.Groups())})
 }
 
-func (h groupHandlers) create(ctx context.Context, rq *Request) *api.Problem {
+func (h groupHandlers) create(ctx context.Context, rq *router.Request) *api.Problem {
 	spec, p := parseGroup(rq.Body())
 	if p != nil {
 		return p
@@ -76,7 +77,7 @@ func (h groupHandlers) create(ctx context.Context, rq *Request) *api.Problem {
 	rq.Group, rq.About = spec.Name, spec.Name
 	status, created, err := h.groups.CreateGroup(ctx, spec)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/groups/"+url.PathEscape(spec.Name))
 	if created {
@@ -87,7 +88,7 @@ func (h groupHandlers) create(ctx context.Context, rq *Request) *api.Problem {
 
 func parseGroup(raw []byte) (api.GroupSpec, *api.Problem) {
 	var spec api.GroupSpec
-	if p := DecodeJSON(raw, &spec); p != nil {
+	if p := router.DecodeJSON(raw, &spec); p != nil {
 		return spec, p
 	}
 	var wrong *api.Problem
@@ -126,7 +127,7 @@ func checkWindows(settings map[string]any) *api.Problem {
 }
 
 // get answers with one group's status.
-func (h groupHandlers) get(rq *Request) *api.Problem {
+func (h groupHandlers) get(rq *router.Request) *api.Problem {
 	for _, g := range h.groups.Groups() {
 		if g.Name == rq.Group {
 			return rq.Answer(fasthttp.StatusOK, g)
@@ -136,11 +137,11 @@ func (h groupHandlers) get(rq *Request) *api.Problem {
 }
 
 // handOver hands a group over to another primary.
-func (h groupHandlers) handOver(ctx context.Context, rq *Request) *api.Problem {
+func (h groupHandlers) handOver(ctx context.Context, rq *router.Request) *api.Problem {
 	var wish struct {
 		Node string `json:"node"`
 	}
-	if p := DecodeJSON(rq.Body(), &wish); p != nil {
+	if p := router.DecodeJSON(rq.Body(), &wish); p != nil {
 		return p
 	}
 	if rq.About = wish.Node; wish.Node == "" {
@@ -152,16 +153,16 @@ func (h groupHandlers) handOver(ctx context.Context, rq *Request) *api.Problem {
 	return rq.Reply(h.groups.HandOver(ctx, rq.Group, wish.Node))
 }
 
-func (h groupHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
+func (h groupHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {
 	return answerChange(rq, "/v1/groups/"+url.PathEscape(rq.Group), func(wait bool) (any, error) {
 		return h.groups.DeleteGroup(ctx, rq.Group, wait)
 	})
 }
 
-func (h groupHandlers) getSettings(ctx context.Context, rq *Request) *api.Problem {
+func (h groupHandlers) getSettings(ctx context.Context, rq *router.Request) *api.Problem {
 	return rq.Reply(h.settings.GroupSettings(ctx, rq.Group))
 }
 
-func (h groupHandlers) putSettings(ctx context.Context, rq *Request) *api.Problem {
+func (h groupHandlers) putSettings(ctx context.Context, rq *router.Request) *api.Problem {
 	return rq.Reply(h.settings.PutGroupSettings(ctx, rq.Group, rq.Body()))
 }

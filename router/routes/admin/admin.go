@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
@@ -31,8 +32,8 @@ type Services struct {
 	Now func() time.Time
 }
 
-// AdminRoutes returns the routes that show and change the cluster.
-func AdminRoutes(s Services) []Route {
+// Routes returns the routes that show and change the cluster.
+func Routes(s Services) []router.Route {
 	return slices.Concat(
 		statusRoutes(s.Groups), groupRoutes(s.Groups, s.Settings), partitionRoutes(s.Partitions),
 		recoveryRoutes(s.Copies, s.Recovery, s.Repairs), taskRoutes(s.Tasks, s.Groups), policyRoutes(s.Policies),
@@ -47,14 +48,14 @@ const (
 )
 
 // waitParam lets a client choose not to wait for a change that takes a while.
-var waitParam = []Param{Flag("wait")}
+var waitParam = []router.Param{router.Flag("wait")}
 
 // contextHandler is a handler that may block.
-type contextHandler func(context.Context, *Request) *api.Problem
+type contextHandler func(context.Context, *router.Request) *api.Problem
 
 // timed lets a handler work until the request's deadline.
-func timed(serve contextHandler) Handler {
-	return func(rq *Request) *api.Problem {
+func timed(serve contextHandler) router.Handler {
+	return func(rq *router.Request) *api.Problem {
 		ctx, cancel := rq.Context()
 		defer cancel()
 		return serve(ctx, rq)
@@ -62,8 +63,8 @@ func timed(serve contextHandler) Handler {
 }
 
 // early is like timed, but leaves the time to answer with what has been reached.
-func early(serve contextHandler) Handler {
-	return func(rq *Request) *api.Problem {
+func early(serve contextHandler) router.Handler {
+	return func(rq *router.Request) *api.Problem {
 		ctx, cancel := rq.EarlyContext()
 		defer cancel()
 		return serve(ctx, rq)
@@ -71,8 +72,8 @@ func early(serve contextHandler) Handler {
 }
 
 // waiting is like early, but also ends the wait when the node stops.
-func waiting(serve contextHandler) Handler {
-	return func(rq *Request) *api.Problem {
+func waiting(serve contextHandler) router.Handler {
+	return func(rq *router.Request) *api.Problem {
 		ctx, cancel := rq.EarlyContext()
 		defer cancel()
 		go rq.CancelOnStop(ctx, cancel)
@@ -81,11 +82,11 @@ func waiting(serve contextHandler) Handler {
 }
 
 // answerChange makes a change that may take a while. A client that doesn't wait can follow it at path.
-func answerChange(rq *Request, path string, change func(wait bool) (any, error)) *api.Problem {
+func answerChange(rq *router.Request, path string, change func(wait bool) (any, error)) *api.Problem {
 	wait := rq.Flag("wait", true)
 	doc, err := change(wait)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	if !wait {
 		rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, path)

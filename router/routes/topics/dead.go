@@ -1,4 +1,4 @@
-package router
+package topics
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
@@ -16,11 +17,11 @@ import (
 const defaultDeadPage = 100
 
 // listDead answers with a page of a consumer's dead messages.
-func (t topicRequest) listDead() *api.Problem {
+func (t request) listDead() *api.Problem {
 	args := t.HTTP.QueryArgs()
 	offset, _ := strconv.ParseUint(string(args.Peek("offset")), 10, 64) // parameters has checked both numbers
 	limit, _ := strconv.Atoi(string(args.Peek("limit")))
-	return t.Read(withTopics(func(v TopicView) error {
+	return t.Read(withTopics(func(v View) error {
 		// A worker's right isn't enough, because the filter may keep it from receiving these messages.
 		if err := v.CheckTopic(program.Use{Topic: t.Arg, Right: program.TopicRead}); err != nil {
 			return err
@@ -52,7 +53,7 @@ func (t topicRequest) listDead() *api.Problem {
 }
 
 // discardDead deletes some of a consumer's dead messages.
-func (t topicRequest) discardDead() *api.Problem {
+func (t request) discardDead() *api.Problem {
 	var doc struct {
 		Offsets []uint64 `json:"offsets"`
 	}
@@ -63,11 +64,11 @@ func (t topicRequest) discardDead() *api.Problem {
 		return api.Invalid("/offsets", fmt.Sprintf("list the offsets of 1 to %d dead messages", topic.MaxBatch))
 	}
 	var done topic.Discarded
-	revision, p := t.execute(func(c Catalog) (program.Typed, *api.Problem) {
+	revision, p := t.execute(func(c router.Catalog) (program.Typed, *api.Problem) {
 		_, p := t.declared(c)
 		if p == nil {
-			if err := c.(TopicCatalog).CheckDiscard(); err != nil {
-				p = ProblemOf(err)
+			if err := c.(Catalog).CheckDiscard(); err != nil {
+				p = router.ProblemOf(err)
 			}
 		}
 		return topic.Discard(t.ref(), doc.Offsets), p

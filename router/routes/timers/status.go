@@ -1,4 +1,4 @@
-package router
+package timers
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 	"lockstep/engine/outcome"
 	"lockstep/engine/timer"
 	"lockstep/engine/value"
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/timetable"
@@ -96,12 +97,12 @@ type delayedPage struct {
 }
 
 // describer returns the document for what a request names.
-type describer func(rq *Request, v TimerView, r *timer.Reader) (any, *api.Problem)
+type describer func(rq *router.Request, v View, r *timer.Reader) (any, *api.Problem)
 
 // answer returns a function that answers from a snapshot, if the caller may see the timers.
-func (describe describer) answer(rq *Request) func(View) *api.Problem {
-	return func(view View) *api.Problem {
-		v := view.(TimerView)
+func (describe describer) answer(rq *router.Request) func(router.View) *api.Problem {
+	return func(view router.View) *api.Problem {
+		v := view.(View)
 		// Ids, params and the messages of failures may quote any row.
 		if rq.Require(callers.Operate, rq.Group) != nil && !v.ReadsAll() {
 			return &api.Problem{Code: "forbidden", Detail: rq.Caller.Name + " may not see the timers: it needs a role that may read all tables, or the role operator"}
@@ -109,7 +110,7 @@ func (describe describer) answer(rq *Request) func(View) *api.Problem {
 		r := v.Timers()
 		doc, p := describe(rq, v, r)
 		if err := r.Err(); err != nil {
-			return ReadFailed(err)
+			return router.ReadFailed(err)
 		}
 		if p != nil {
 			return p
@@ -118,7 +119,7 @@ func (describe describer) answer(rq *Request) func(View) *api.Problem {
 	}
 }
 
-func findSchedule(rq *Request, _ TimerView, r *timer.Reader) (any, *api.Problem) {
+func findSchedule(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) {
 	if p := checkScheduleName(rq.Arg); p != nil {
 		return nil, p
 	}
@@ -128,7 +129,7 @@ func findSchedule(rq *Request, _ TimerView, r *timer.Reader) (any, *api.Problem)
 	return nil, &api.Problem{Code: timer.CodeUnknownSchedule, Detail: fmt.Sprintf("the schema has no schedule %q; lockstep schedule list shows those that it has", rq.Arg)}
 }
 
-func findCall(rq *Request, _ TimerView, r *timer.Reader) (any, *api.Problem) {
+func findCall(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) {
 	if p := checkCallID(rq.Arg); p != nil {
 		return nil, p
 	}
@@ -138,7 +139,7 @@ func findCall(rq *Request, _ TimerView, r *timer.Reader) (any, *api.Problem) {
 	return nil, &api.Problem{Code: timer.CodeUnknownCall, Detail: fmt.Sprintf("there is no delayed call %q; it may have run, or been forgotten", rq.Arg)}
 }
 
-func describeAll(_ *Request, v TimerView, r *timer.Reader) (any, *api.Problem) {
+func describeAll(_ *router.Request, v View, r *timer.Reader) (any, *api.Problem) {
 	var out timersStatus
 	sum := r.Summary()
 	out.Paused, out.Schedules = sum.Paused, []scheduleStatus{}
@@ -153,7 +154,7 @@ func describeAll(_ *Request, v TimerView, r *timer.Reader) (any, *api.Problem) {
 	}
 	expiries, err := v.Expiries()
 	if err != nil {
-		return out, ReadFailed(err)
+		return out, router.ReadFailed(err)
 	}
 	first := map[string]int64{}
 	for _, e := range expiries {
@@ -223,7 +224,7 @@ func describeCall(d *timer.Delayed) delayedStatus {
 	}
 }
 
-func listCalls(rq *Request, _ TimerView, r *timer.Reader) (any, *api.Problem) {
+func listCalls(rq *router.Request, _ View, r *timer.Reader) (any, *api.Problem) {
 	page, size, limit := delayedPage{Calls: []delayedStatus{}}, 0, rq.PageLimit()
 	for i, d := range r.Calls(rq.Text("after"), limit+1, rq.Flag("failed", false)) {
 		if i == limit || size > maxCallPageBytes {

@@ -1,4 +1,4 @@
-package router
+package topics
 
 import (
 	"context"
@@ -9,7 +9,17 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"lockstep/engine/topic"
+	"lockstep/router"
 	"lockstep/router/api"
+)
+
+const (
+	// pollRound is how often a waiting request checks whether its node stops or its replica has moved.
+	pollRound = 500 * time.Millisecond
+	// pollPause is the least time between two looks at an empty consumer of a busy group.
+	pollPause = 5 * time.Millisecond
+	// maxPeerPolls limits the waits for other nodes, which must leave room for their other calls.
+	maxPeerPolls = 64
 )
 
 // pollers queues a node's waiting receive requests by consumer. Only the first of each queue
@@ -77,7 +87,7 @@ func (r *receiver) poll(until time.Time) *api.Problem {
 			return p
 		}
 	}
-	return RevocationCause(ctx)
+	return router.RevocationCause(ctx)
 }
 
 // awaitLocal reports whether another try is worthwhile. It waits for at most pollRound.

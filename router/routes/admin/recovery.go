@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"lockstep/engine/access"
 	"lockstep/engine/entry"
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
@@ -47,49 +48,49 @@ type recoveryHandlers struct {
 	repairs  Repairs
 }
 
-func recoveryRoutes(copies Copies, recovery Recovery, repairs Repairs) []Route {
+func recoveryRoutes(copies Copies, recovery Recovery, repairs Repairs) []router.Route {
 	h := recoveryHandlers{copies, recovery, repairs}
-	return []Route{
-		{Name: "verify", Path: "/v1/groups/{group}/verify", Where: Replica, Methods: []Method{
-			{Verb: POST, Needs: MayOperate, Body: MaxDocumentBytes, Traits: OnlyReads | Audit, Serve: timed(h.verify)},
+	return []router.Route{
+		{Name: "verify", Path: "/v1/groups/{group}/verify", Where: router.Replica, Methods: []router.Method{
+			{Verb: router.POST, Needs: router.MayOperate, Body: router.MaxDocumentBytes, Traits: router.OnlyReads | router.Audit, Serve: timed(h.verify)},
 		}},
-		{Name: "trust", Path: "/v1/groups/{group}/trust", Where: Replica, Methods: []Method{
-			{Verb: POST, Needs: MayAdminister, Body: MaxDocumentBytes, Serve: timed(h.trust)},
+		{Name: "trust", Path: "/v1/groups/{group}/trust", Where: router.Replica, Methods: []router.Method{
+			{Verb: router.POST, Needs: router.MayAdminister, Body: router.MaxDocumentBytes, Serve: timed(h.trust)},
 		}},
-		{Name: "skip", Path: "/v1/groups/{group}/skip", Where: Replica, Methods: []Method{
-			{Verb: POST, Needs: MayAdminister, Body: MaxDocumentBytes, Serve: timed(h.skip)},
+		{Name: "skip", Path: "/v1/groups/{group}/skip", Where: router.Replica, Methods: []router.Method{
+			{Verb: router.POST, Needs: router.MayAdminister, Body: router.MaxDocumentBytes, Serve: timed(h.skip)},
 		}},
-		{Name: "repair", Path: "/v1/groups/{group}/repair", Where: Replica, Methods: []Method{
-			{Verb: GET, Needs: MayAdminister, Body: MaxDocumentBytes, Serve: timed(h.missing)},
-			{Verb: POST, Needs: MayAdminister, Body: MaxDocumentBytes, Serve: timed(h.repair)},
+		{Name: "repair", Path: "/v1/groups/{group}/repair", Where: router.Replica, Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayAdminister, Body: router.MaxDocumentBytes, Serve: timed(h.missing)},
+			{Verb: router.POST, Needs: router.MayAdminister, Body: router.MaxDocumentBytes, Serve: timed(h.repair)},
 		}},
 		// The group may be the catalog, which the lookup of a group depends on.
-		{Name: "recover", Path: "/v1/groups/{group}/recover", Where: AnyNode, Methods: []Method{
-			{Verb: GET, Needs: MayAdminister, Serve: timed(h.plan)},
-			{Verb: POST, Needs: MayAdminister, Body: MaxAdminBytes, Serve: timed(h.recover)},
+		{Name: "recover", Path: "/v1/groups/{group}/recover", Where: router.AnyNode, Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayAdminister, Serve: timed(h.plan)},
+			{Verb: router.POST, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Serve: timed(h.recover)},
 		}},
 	}
 }
 
 // verify compares a group's replicas.
-func (h recoveryHandlers) verify(ctx context.Context, rq *Request) *api.Problem {
+func (h recoveryHandlers) verify(ctx context.Context, rq *router.Request) *api.Problem {
 	if p := rq.AwaitPrimary(); p != nil {
 		return p
 	}
 	report, err := h.copies.Verify(ctx, rq.Group)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	rq.Stamp(report.Revision)
 	return rq.Answer(fasthttp.StatusOK, report)
 }
 
 // trust lets an operator choose the correct replica if no majority agrees.
-func (h recoveryHandlers) trust(ctx context.Context, rq *Request) *api.Problem {
+func (h recoveryHandlers) trust(ctx context.Context, rq *router.Request) *api.Problem {
 	var choice struct {
 		Node string `json:"node"`
 	}
-	if p := DecodeJSON(rq.Body(), &choice); p != nil {
+	if p := router.DecodeJSON(rq.Body(), &choice); p != nil {
 		return p
 	}
 	if choice.Node == "" {
@@ -99,12 +100,12 @@ func (h recoveryHandlers) trust(ctx context.Context, rq *Request) *api.Problem {
 }
 
 // skip skips the transaction that a group's replicas are stuck at.
-func (h recoveryHandlers) skip(ctx context.Context, rq *Request) *api.Problem {
+func (h recoveryHandlers) skip(ctx context.Context, rq *router.Request) *api.Problem {
 	var order struct {
 		Revision uint64 `json:"revision"`
 		Reason   string `json:"reason"`
 	}
-	if p := DecodeJSON(rq.Body(), &order); p != nil {
+	if p := router.DecodeJSON(rq.Body(), &order); p != nil {
 		return p
 	}
 	switch {
@@ -117,14 +118,14 @@ func (h recoveryHandlers) skip(ctx context.Context, rq *Request) *api.Problem {
 }
 
 // missing lists the parts of transactions across groups that a recovery has lost.
-func (h recoveryHandlers) missing(ctx context.Context, rq *Request) *api.Problem {
+func (h recoveryHandlers) missing(ctx context.Context, rq *router.Request) *api.Problem {
 	return rq.Reply(h.repairs.Missing(ctx, rq.Group))
 }
 
 // repair applies or discards one of them.
-func (h recoveryHandlers) repair(ctx context.Context, rq *Request) *api.Problem {
+func (h recoveryHandlers) repair(ctx context.Context, rq *router.Request) *api.Problem {
 	var order api.RepairOrder
-	if p := DecodeJSON(rq.Body(), &order); p != nil {
+	if p := router.DecodeJSON(rq.Body(), &order); p != nil {
 		return p
 	}
 	if order.Revision == 0 {
@@ -133,14 +134,14 @@ func (h recoveryHandlers) repair(ctx context.Context, rq *Request) *api.Problem 
 	return rq.Reply(h.repairs.Repair(ctx, rq.Group, rq.Caller.Who(), order))
 }
 
-func (h recoveryHandlers) plan(ctx context.Context, rq *Request) *api.Problem {
+func (h recoveryHandlers) plan(ctx context.Context, rq *router.Request) *api.Problem {
 	return rq.Reply(h.recovery.RecoveryPlan(ctx, rq.Group))
 }
 
 // recover executes a plan.
-func (h recoveryHandlers) recover(ctx context.Context, rq *Request) *api.Problem {
+func (h recoveryHandlers) recover(ctx context.Context, rq *router.Request) *api.Problem {
 	var order api.RecoveryOrder
-	if p := DecodeJSON(rq.Body(), &order); p != nil {
+	if p := router.DecodeJSON(rq.Body(), &order); p != nil {
 		return p
 	}
 	switch {

@@ -1,4 +1,4 @@
-package router
+package timers
 
 import (
 	"cmp"
@@ -10,18 +10,19 @@ import (
 	"lockstep/engine/program"
 	"lockstep/engine/schema"
 	"lockstep/engine/timer"
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
-// TimerCatalog is a Catalog of a group that can have timers.
-type TimerCatalog interface {
+// Catalog is a Catalog of a group that can have timers.
+type Catalog interface {
 	// CheckTimers returns a *Problem if the cluster's format has no timers.
 	CheckTimers() error
 }
 
-// TimerView is a View with timers.
-type TimerView interface {
-	View
+// View is a View with timers.
+type View interface {
+	router.View
 	// Timers returns a reader that checks no rights.
 	Timers() *timer.Reader
 	// Expiries returns when the next row of each table expires.
@@ -30,42 +31,42 @@ type TimerView interface {
 	ReadsAll() bool
 }
 
-// TimerRoutes returns the routes of a group's schedules and delayed calls.
-func TimerRoutes() []Route {
+// Routes returns the routes of a group's schedules and delayed calls.
+func Routes() []router.Route {
 	const all, schedule, later = "/v1/groups/{group}/timers", "/v1/groups/{group}/schedules/{schedule}", "/v1/groups/{group}/later"
-	page := []Param{Flag("failed"), Text("after"), Number("limit", 1, MaxPageRows)}
-	return []Route{
-		{Name: "timers", Path: all, Where: Replica, Methods: []Method{show(describeAll, Compress)}},
-		{Name: "timers_pause", Path: all + "/pause", Target: "pause", Where: Replica, Methods: []Method{change(POST, pauser(describeAll))}},
-		{Name: "timers_resume", Path: all + "/resume", Target: "resume", Where: Replica, Methods: []Method{change(POST, resumer(describeAll))}},
+	page := []router.Param{router.Flag("failed"), router.Text("after"), router.Number("limit", 1, router.MaxPageRows)}
+	return []router.Route{
+		{Name: "timers", Path: all, Where: router.Replica, Methods: []router.Method{show(describeAll, router.Compress)}},
+		{Name: "timers_pause", Path: all + "/pause", Target: "pause", Where: router.Replica, Methods: []router.Method{change(router.POST, pauser(describeAll))}},
+		{Name: "timers_resume", Path: all + "/resume", Target: "resume", Where: router.Replica, Methods: []router.Method{change(router.POST, resumer(describeAll))}},
 
-		{Name: "schedule", Path: schedule, Where: Replica, Methods: []Method{show(findSchedule, 0)}},
-		{Name: "schedule_pause", Path: schedule + "/pause", Where: Replica, Methods: []Method{change(POST, pauser(findSchedule))}},
-		{Name: "schedule_resume", Path: schedule + "/resume", Where: Replica, Methods: []Method{change(POST, resumer(findSchedule))}},
-		{Name: "schedule_retry", Path: schedule + "/retry", Where: Replica, Methods: []Method{change(POST, rerun)}},
+		{Name: "schedule", Path: schedule, Where: router.Replica, Methods: []router.Method{show(findSchedule, 0)}},
+		{Name: "schedule_pause", Path: schedule + "/pause", Where: router.Replica, Methods: []router.Method{change(router.POST, pauser(findSchedule))}},
+		{Name: "schedule_resume", Path: schedule + "/resume", Where: router.Replica, Methods: []router.Method{change(router.POST, resumer(findSchedule))}},
+		{Name: "schedule_retry", Path: schedule + "/retry", Where: router.Replica, Methods: []router.Method{change(router.POST, rerun)}},
 
-		{Name: "later", Path: later, Where: Replica, Methods: []Method{show(listCalls, Compress, page...)}},
-		{Name: "later_call", Path: later + "/{call}", Where: Replica, Methods: []Method{show(findCall, 0), change(DELETE, callChanger(timer.Forget, "forgotten"))}},
-		{Name: "later_retry", Path: later + "/{call}/retry", Where: Replica, Methods: []Method{change(POST, callChanger(timer.Retry, "pending"))}},
+		{Name: "later", Path: later, Where: router.Replica, Methods: []router.Method{show(listCalls, router.Compress, page...)}},
+		{Name: "later_call", Path: later + "/{call}", Where: router.Replica, Methods: []router.Method{show(findCall, 0), change(router.DELETE, callChanger(timer.Forget, "forgotten"))}},
+		{Name: "later_retry", Path: later + "/{call}/retry", Where: router.Replica, Methods: []router.Method{change(router.POST, callChanger(timer.Retry, "pending"))}},
 	}
 }
 
 // show returns a GET that answers with a description.
-func show(d describer, traits Traits, params ...Param) Method {
-	return Method{Verb: GET, Needs: AnyCaller, Params: params, Body: MaxDocumentBytes, Traits: traits, Serve: func(rq *Request) *api.Problem {
+func show(d describer, traits router.Traits, params ...router.Param) router.Method {
+	return router.Method{Verb: router.GET, Needs: router.AnyCaller, Params: params, Body: router.MaxDocumentBytes, Traits: traits, Serve: func(rq *router.Request) *api.Problem {
 		return rq.Read(d.answer(rq))
 	}}
 }
 
 // change returns a method that runs an operation. The log takes these operations as the group's own,
 // so Needs is the only check of the caller.
-func change(verb Verb, serve Handler) Method {
-	return Method{Verb: verb, Needs: MayOperate, Body: MaxDocumentBytes, Traits: Keyed, Serve: serve}
+func change(verb router.Verb, serve router.Handler) router.Method {
+	return router.Method{Verb: verb, Needs: router.MayOperate, Body: router.MaxDocumentBytes, Traits: router.Keyed, Serve: serve}
 }
 
 // pauser pauses the schedule in the path, or else all timers.
-func pauser(d describer) Handler {
-	return func(rq *Request) *api.Problem {
+func pauser(d describer) router.Handler {
+	return func(rq *router.Request) *api.Problem {
 		if p := cmp.Or(rq.Decode(&struct{}{}), checkScheduleName(rq.Arg)); p != nil {
 			return p
 		}
@@ -74,8 +75,8 @@ func pauser(d describer) Handler {
 }
 
 // resumer undoes pauser.
-func resumer(d describer) Handler {
-	return func(rq *Request) *api.Problem {
+func resumer(d describer) router.Handler {
+	return func(rq *router.Request) *api.Problem {
 		var body struct {
 			SkipMissed bool `json:"skip_missed"`
 		}
@@ -87,7 +88,7 @@ func resumer(d describer) Handler {
 }
 
 // rerun retries the failed run of a schedule.
-func rerun(rq *Request) *api.Problem {
+func rerun(rq *router.Request) *api.Problem {
 	if p := cmp.Or(rq.Decode(&struct{}{}), checkScheduleName(rq.Arg)); p != nil {
 		return p
 	}
@@ -95,8 +96,8 @@ func rerun(rq *Request) *api.Problem {
 }
 
 // callChanger changes a delayed call. It answers only with a status, because the call may be gone by then.
-func callChanger(operation func(id string) program.Typed, status string) Handler {
-	return func(rq *Request) *api.Problem {
+func callChanger(operation func(id string) program.Typed, status string) router.Handler {
+	return func(rq *router.Request) *api.Problem {
 		if p := cmp.Or(rq.Decode(&struct{}{}), checkCallID(rq.Arg)); p != nil {
 			return p
 		}
@@ -125,19 +126,19 @@ func checkText(text, what string, most int) *api.Problem {
 }
 
 // execute runs an operation once.
-func execute(rq *Request, typed program.Typed) (revision uint64, p *api.Problem) {
+func execute(rq *router.Request, typed program.Typed) (revision uint64, p *api.Problem) {
 	key, _, p := rq.Key()
 	if p != nil {
 		return 0, p
 	}
 	// The path can't identify the request: its normal form is the same for the ids a/b and a//b.
-	op := &Operation{Key: key, Fingerprint: typed.Fingerprint(), Build: func(c Catalog) (program.Typed, *api.Problem) {
-		timers, ok := c.(TimerCatalog)
+	op := &router.Operation{Key: key, Fingerprint: typed.Fingerprint(), Build: func(c router.Catalog) (program.Typed, *api.Problem) {
+		timers, ok := c.(Catalog)
 		if !ok {
 			return typed, &api.Problem{Code: program.CodeInvalid, Detail: "the group has no schema yet: apply one first"}
 		}
 		if err := timers.CheckTimers(); err != nil {
-			return typed, ProblemOf(err)
+			return typed, router.ProblemOf(err)
 		}
 		return typed, nil
 	}}
@@ -146,7 +147,7 @@ func execute(rq *Request, typed program.Typed) (revision uint64, p *api.Problem)
 }
 
 // executeAndDescribe answers with the state after an operation.
-func executeAndDescribe(rq *Request, typed program.Typed, d describer) *api.Problem {
+func executeAndDescribe(rq *router.Request, typed program.Typed, d describer) *api.Problem {
 	revision, p := execute(rq, typed)
 	if p != nil {
 		return p

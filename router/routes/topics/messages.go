@@ -1,4 +1,4 @@
-package router
+package topics
 
 import (
 	"bytes"
@@ -12,7 +12,13 @@ import (
 	"lockstep/engine/schema"
 	"lockstep/engine/topic"
 	"lockstep/engine/value"
+	"lockstep/router"
 	"lockstep/router/api"
+)
+
+const (
+	// maxAppendBytes is the largest body of an append. Its messages take less room in the log.
+	maxAppendBytes = 16 << 20
 )
 
 // appendResult answers an append.
@@ -25,7 +31,7 @@ type appendResult struct {
 }
 
 // appendMessages appends one message, or all lines of the body together.
-func (t topicRequest) appendMessages() *api.Problem {
+func (t request) appendMessages() *api.Problem {
 	var done topic.Appended
 	revision, p := t.execute(t.buildAppend, &done)
 	if p != nil {
@@ -41,7 +47,7 @@ func (t topicRequest) appendMessages() *api.Problem {
 	return t.Answer(fasthttp.StatusOK, answer)
 }
 
-func (t topicRequest) buildAppend(c Catalog) (typed program.Typed, p *api.Problem) {
+func (t request) buildAppend(c router.Catalog) (typed program.Typed, p *api.Problem) {
 	var d draftParser
 	if d.topic, p = t.declared(c); p != nil {
 		return typed, p
@@ -104,7 +110,7 @@ func (d *draftParser) addLines(body []byte) *api.Problem {
 
 func (d *draftParser) add(raw []byte) *api.Problem {
 	d.doc = draftSpec{Value: d.doc.Value[:0]}
-	if p := DecodeJSON(raw, &d.doc); p != nil {
+	if p := router.DecodeJSON(raw, &d.doc); p != nil {
 		return p
 	}
 	if len(d.doc.Value) == 0 {
@@ -127,7 +133,7 @@ func (d *draftParser) add(raw []byte) *api.Problem {
 }
 
 // readMessages streams a topic's messages.
-func (t topicRequest) readMessages() *api.Problem {
+func (t request) readMessages() *api.Problem {
 	args := t.HTTP.QueryArgs()
 	o := api.ChangesOptions{Who: t.Caller.Who(), Follow: t.Flag("follow", true), Topic: &api.TopicRead{Name: t.Arg}}
 	o.Topic.Limit, _ = strconv.ParseUint(string(args.Peek("limit")), 10, 64) // parameters has checked both numbers

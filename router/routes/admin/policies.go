@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
@@ -35,31 +36,31 @@ type Policies interface {
 
 type policyHandlers struct{ policies Policies }
 
-func policyRoutes(policies Policies) []Route {
+func policyRoutes(policies Policies) []router.Route {
 	h := policyHandlers{policies}
-	return []Route{
-		{Name: "policies", Path: "/v1/policies", Methods: []Method{
-			{Verb: GET, Needs: MayView, Body: MaxAdminBytes, Traits: Compress, Serve: waiting(h.list)},
+	return []router.Route{
+		{Name: "policies", Path: "/v1/policies", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Body: router.MaxAdminBytes, Traits: router.Compress, Serve: waiting(h.list)},
 		}},
-		{Name: "policy", Path: "/v1/policies/{name}", Methods: []Method{
-			{Verb: GET, Needs: MayView, Body: MaxAdminBytes, Serve: waiting(h.get)},
-			{Verb: PUT, Needs: MayOperate, Params: []Param{Flag("dry_run")}, Body: MaxAdminBytes, Traits: Conditional, Serve: waiting(h.put)},
-			{Verb: DELETE, Needs: MayOperate, Body: MaxAdminBytes, Traits: Conditional, Serve: waiting(h.delete)},
+		{Name: "policy", Path: "/v1/policies/{name}", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Body: router.MaxAdminBytes, Serve: waiting(h.get)},
+			{Verb: router.PUT, Needs: router.MayOperate, Params: []router.Param{router.Flag("dry_run")}, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.put)},
+			{Verb: router.DELETE, Needs: router.MayOperate, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.delete)},
 		}},
-		{Name: "explain", Path: "/v1/placements/explain", Methods: []Method{
-			{Verb: POST, Needs: MayView, Body: MaxAdminBytes, Traits: Compress | OnlyReads | IgnoresKey, Serve: waiting(h.explain)},
+		{Name: "explain", Path: "/v1/placements/explain", Methods: []router.Method{
+			{Verb: router.POST, Needs: router.MayView, Body: router.MaxAdminBytes, Traits: router.Compress | router.OnlyReads | router.IgnoresKey, Serve: waiting(h.explain)},
 		}},
-		{Name: "history", Path: "/v1/groups/{group}/history", Where: KnownGroup, Methods: []Method{
-			{Verb: GET, Needs: MayView, Params: []Param{Text("since")}, Traits: Compress, Serve: waiting(h.history)},
+		{Name: "history", Path: "/v1/groups/{group}/history", Where: router.KnownGroup, Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Params: []router.Param{router.Text("since")}, Traits: router.Compress, Serve: waiting(h.history)},
 		}},
 	}
 }
 
 // list responds with every policy's document and status.
-func (h policyHandlers) list(ctx context.Context, rq *Request) *api.Problem {
+func (h policyHandlers) list(ctx context.Context, rq *router.Request) *api.Problem {
 	list, err := h.policies.AllPolicies(ctx)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	stale := false
 	out := make([]json.RawMessage, len(list))
@@ -93,10 +94,10 @@ func listedPolicy(p *api.PolicyStatus) json.RawMessage {
 }
 
 // get responds with only the document, as JSON or YAML. PUT accepts both.
-func (h policyHandlers) get(ctx context.Context, rq *Request) *api.Problem {
+func (h policyHandlers) get(ctx context.Context, rq *router.Request) *api.Problem {
 	status, err := h.policies.Policy(ctx, rq.Arg)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	rq.SetVersion(status.Version)
 	rq.HTTP.Response.Header.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
@@ -108,11 +109,11 @@ func (h policyHandlers) get(ctx context.Context, rq *Request) *api.Problem {
 	return rq.AnswerYAML(status.Document)
 }
 
-func (h policyHandlers) put(ctx context.Context, rq *Request) *api.Problem {
+func (h policyHandlers) put(ctx context.Context, rq *router.Request) *api.Problem {
 	change := api.PolicyPut{Name: rq.Arg, Document: bytes.Clone(rq.Body()), DryRun: rq.Flag("dry_run", false), Only: rq.Precondition}
 	result, err := h.policies.PutPolicy(ctx, change)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	rq.SetVersion(result.Version)
 	if result.Created && !result.DryRun {
@@ -123,19 +124,19 @@ func (h policyHandlers) put(ctx context.Context, rq *Request) *api.Problem {
 }
 
 // explain answers who would hold a task, and why.
-func (h policyHandlers) explain(ctx context.Context, rq *Request) *api.Problem {
+func (h policyHandlers) explain(ctx context.Context, rq *router.Request) *api.Problem {
 	doc, err := h.policies.Explain(ctx, bytes.Clone(rq.Body()))
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	rq.HTTP.SetContentType(jsonType)
 	rq.HTTP.SetBody(append(doc, '\n'))
 	return nil
 }
 
-func (h policyHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
+func (h policyHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {
 	if err := h.policies.DeletePolicy(ctx, rq.Arg, rq.Precondition); err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	return rq.Answer(fasthttp.StatusOK, map[string]any{"policy": rq.Arg, "deleted": true})
 }
@@ -143,14 +144,14 @@ func (h policyHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
 // headerMissing names the nodes whose part of an answer is left out.
 const headerMissing = "Lockstep-Missing"
 
-func (h policyHandlers) history(ctx context.Context, rq *Request) *api.Problem {
+func (h policyHandlers) history(ctx context.Context, rq *router.Request) *api.Problem {
 	since, p := sinceOf(rq, time.Now())
 	if p != nil {
 		return p
 	}
 	lines, missing, err := h.policies.History(ctx, rq.Group, since)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	if len(missing) > 0 {
 		rq.HTTP.Response.Header.Set(headerMissing, strings.Join(missing, ","))
@@ -161,7 +162,7 @@ func (h policyHandlers) history(ctx context.Context, rq *Request) *api.Problem {
 }
 
 // sinceOf parses ?since=, which is a time or an age.
-func sinceOf(rq *Request, now time.Time) (time.Time, *api.Problem) {
+func sinceOf(rq *router.Request, now time.Time) (time.Time, *api.Problem) {
 	text := rq.Text("since")
 	if text == "" {
 		return time.Time{}, nil

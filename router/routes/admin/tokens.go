@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
@@ -22,23 +23,23 @@ type Tokens interface {
 
 type tokenHandlers struct{ tokens Tokens }
 
-func tokenRoutes(tokens Tokens) []Route {
+func tokenRoutes(tokens Tokens) []router.Route {
 	h := tokenHandlers{tokens}
-	return []Route{
-		{Name: "tokens", Path: "/v1/tokens", Methods: []Method{
-			{Verb: GET, Needs: MayAdminister, Serve: h.list},
-			{Verb: POST, Needs: MayAdminister, Body: MaxAdminBytes, Traits: NoSession, Serve: timed(h.create)},
-			{Verb: PUT, Needs: MayAdminister, Body: MaxAdminBytes, Traits: NoSession, Serve: timed(h.require)},
+	return []router.Route{
+		{Name: "tokens", Path: "/v1/tokens", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayAdminister, Serve: h.list},
+			{Verb: router.POST, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.NoSession, Serve: timed(h.create)},
+			{Verb: router.PUT, Needs: router.MayAdminister, Body: router.MaxAdminBytes, Traits: router.NoSession, Serve: timed(h.require)},
 		}},
-		{Name: "token", Path: "/v1/tokens/{id}", Methods: []Method{{Verb: DELETE, Needs: MayAdminister, Serve: timed(h.revoke)}}},
+		{Name: "token", Path: "/v1/tokens/{id}", Methods: []router.Method{{Verb: router.DELETE, Needs: router.MayAdminister, Serve: timed(h.revoke)}}},
 	}
 }
 
-func (h tokenHandlers) list(rq *Request) *api.Problem {
+func (h tokenHandlers) list(rq *router.Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, h.tokens.Tokens())
 }
 
-func (h tokenHandlers) create(ctx context.Context, rq *Request) *api.Problem {
+func (h tokenHandlers) create(ctx context.Context, rq *router.Request) *api.Problem {
 	var o struct {
 		TTL string `json:"ttl"`
 	}
@@ -54,14 +55,14 @@ func (h tokenHandlers) create(ctx context.Context, rq *Request) *api.Problem {
 	}
 	t, err := h.tokens.CreateToken(ctx, ttl)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/tokens/"+url.PathEscape(t.ID))
 	return rq.Answer(fasthttp.StatusCreated, t)
 }
 
 // require sets whether nodes need a token to join.
-func (h tokenHandlers) require(ctx context.Context, rq *Request) *api.Problem {
+func (h tokenHandlers) require(ctx context.Context, rq *router.Request) *api.Problem {
 	var o struct {
 		Required *bool `json:"required"`
 	}
@@ -72,11 +73,11 @@ func (h tokenHandlers) require(ctx context.Context, rq *Request) *api.Problem {
 		return api.Invalid("/required", "say whether nodes need a token to join: true or false")
 	}
 	if err := h.tokens.RequireToken(ctx, *o.Required); err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	return h.list(rq)
 }
 
-func (h tokenHandlers) revoke(ctx context.Context, rq *Request) *api.Problem {
+func (h tokenHandlers) revoke(ctx context.Context, rq *router.Request) *api.Problem {
 	return rq.Reply(map[string]string{"id": rq.Arg, "status": "removed"}, h.tokens.DeleteToken(ctx, rq.Arg))
 }

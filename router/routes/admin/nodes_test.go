@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"context"
@@ -11,8 +11,7 @@ import (
 
 // The routes for nodes and join tokens.
 func TestNodesOverHTTP(t *testing.T) {
-	_, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t)}})
-	c1 := clientOf(t, ln)
+	c1 := startServer(t)
 	for _, c := range []struct {
 		request, body string
 		status        int
@@ -116,6 +115,3 @@ func (c *fakeCluster) DeleteToken(_ context.Context, id string) error {
 }
 
 func (c *fakeCluster) RequireToken(context.Context, bool) error { return nil }
-
-func (c *fakeCluster) Format() api.FormatStatus                { return api.FormatStatus{Version: 1, Newest: 1} }
-func (c *fakeCluster) SetFormat(context.Context, uint32) error { return nil }

@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"lockstep/engine/program"
 	"lockstep/engine/schema/tree"
+	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/jobs"
 	"lockstep/router/push"
@@ -49,30 +50,30 @@ type taskHandlers struct {
 }
 
 // taskRoutes has no compressed answers, because definitions and output may have secrets.
-func taskRoutes(all Tasks, groups Groups) []Route {
-	h, group := taskHandlers{all, groups}, Text("group")
-	return []Route{
-		{Name: "tasks", Path: "/v1/tasks", Methods: []Method{
-			{Verb: GET, Needs: MayView, Params: []Param{group}, Body: MaxAdminBytes, Serve: waiting(h.list)},
+func taskRoutes(all Tasks, groups Groups) []router.Route {
+	h, group := taskHandlers{all, groups}, router.Text("group")
+	return []router.Route{
+		{Name: "tasks", Path: "/v1/tasks", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.list)},
 		}},
-		{Name: "task", Path: "/v1/tasks/{task}", Methods: []Method{
-			{Verb: GET, Needs: MayView, Params: []Param{group, Number("after_epoch", 0, math.MaxInt64)}, Body: MaxAdminBytes, Serve: waiting(h.get)},
-			{Verb: PUT, Needs: MayOperate, Body: MaxAdminBytes, Traits: Conditional, Serve: waiting(h.put)},
-			{Verb: DELETE, Needs: MayOperate, Body: MaxAdminBytes, Traits: Conditional, Serve: waiting(h.delete)},
+		{Name: "task", Path: "/v1/tasks/{task}", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Params: []router.Param{group, router.Number("after_epoch", 0, math.MaxInt64)}, Body: router.MaxAdminBytes, Serve: waiting(h.get)},
+			{Verb: router.PUT, Needs: router.MayOperate, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.put)},
+			{Verb: router.DELETE, Needs: router.MayOperate, Body: router.MaxAdminBytes, Traits: router.Conditional, Serve: waiting(h.delete)},
 		}},
-		{Name: "task_release", Path: "/v1/tasks/{task}/release", Methods: []Method{
-			{Verb: POST, Needs: MayWork, Params: []Param{group}, Body: MaxAdminBytes, Serve: waiting(h.release)},
+		{Name: "task_release", Path: "/v1/tasks/{task}/release", Methods: []router.Method{
+			{Verb: router.POST, Needs: router.MayWork, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.release)},
 		}},
-		{Name: "task_logs", Path: "/v1/tasks/{task}/logs", Methods: []Method{
-			{Verb: GET, Needs: MayOperate, Params: []Param{group}, Body: MaxAdminBytes, Serve: waiting(h.logs)},
+		{Name: "task_logs", Path: "/v1/tasks/{task}/logs", Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayOperate, Params: []router.Param{group}, Body: router.MaxAdminBytes, Serve: waiting(h.logs)},
 		}},
-		{Name: "task_run", Path: "/v1/tasks/{task}/run", Methods: []Method{
-			{Verb: POST, Needs: MayOperate, Params: []Param{group, Flag("wait")}, Body: MaxAdminBytes, Serve: waiting(h.run)},
+		{Name: "task_run", Path: "/v1/tasks/{task}/run", Methods: []router.Method{
+			{Verb: router.POST, Needs: router.MayOperate, Params: []router.Param{group, router.Flag("wait")}, Body: router.MaxAdminBytes, Serve: waiting(h.run)},
 		}},
 	}
 }
 
-func (h taskHandlers) logs(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) logs(ctx context.Context, rq *router.Request) *api.Problem {
 	if p := h.findGroup(ctx, rq, tasks.SlotOf(rq.Arg)); p != nil { // each holder has its own output
 		return p
 	}
@@ -80,7 +81,7 @@ func (h taskHandlers) logs(ctx context.Context, rq *Request) *api.Problem {
 }
 
 // findGroup sets the group of the task that a request names. name is that of its definition.
-func (h taskHandlers) findGroup(ctx context.Context, rq *Request, name string) *api.Problem {
+func (h taskHandlers) findGroup(ctx context.Context, rq *router.Request, name string) *api.Problem {
 	group := rq.Text("group")
 	if push.IsTask(rq.Arg) && group == "" {
 		return &api.Problem{Code: "ambiguous", Detail: "any group may have a task " + strconv.Quote(rq.Arg) + ": say which with ?group="}
@@ -95,7 +96,7 @@ func (h taskHandlers) findGroup(ctx context.Context, rq *Request, name string) *
 	err := h.catchUp(ctx)
 	owner, known := h.tasks.TaskGroup(name)
 	if !known && err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	if !known || group != "" && group != owner {
 		return noTask(rq.Arg, group)
@@ -119,7 +120,7 @@ func noTask(name, group string) *api.Problem {
 	return p
 }
 
-func (h taskHandlers) list(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) list(ctx context.Context, rq *router.Request) *api.Problem {
 	if rq.Group = rq.Text("group"); rq.Group != "" {
 		if p := rq.CheckGroup(); p != nil {
 			return p
@@ -128,12 +129,12 @@ func (h taskHandlers) list(ctx context.Context, rq *Request) *api.Problem {
 	_ = h.catchUp(ctx) // on failure, use the local view
 	list, err := h.tasks.AllTasks(ctx, rq.Group)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	return rq.Answer(fasthttp.StatusOK, map[string]any{"tasks": list})
 }
 
-func (h taskHandlers) get(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) get(ctx context.Context, rq *router.Request) *api.Problem {
 	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
 		return p
 	}
@@ -148,16 +149,16 @@ func (h taskHandlers) get(ctx context.Context, rq *Request) *api.Problem {
 	ctx, cancel := rq.WhileAllowed(ctx)
 	defer cancel()
 	status, err := h.tasks.Task(ctx, rq.Group, rq.Arg, after)
-	if p := RevocationCause(ctx); p != nil {
+	if p := router.RevocationCause(ctx); p != nil {
 		return p
 	}
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	return answerTask(rq, fasthttp.StatusOK, status)
 }
 
-func answerTask(rq *Request, code int, status api.TaskStatus) *api.Problem {
+func answerTask(rq *router.Request, code int, status api.TaskStatus) *api.Problem {
 	rq.SetVersion(status.Version)
 	if status.History == nil {
 		status.History = []api.TaskAssignment{}
@@ -165,7 +166,7 @@ func answerTask(rq *Request, code int, status api.TaskStatus) *api.Problem {
 	return rq.Answer(code, status)
 }
 
-func (h taskHandlers) put(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) put(ctx context.Context, rq *router.Request) *api.Problem {
 	if err := tasks.ValidName(rq.Arg); err != nil {
 		return &api.Problem{Code: "invalid", Detail: err.Error()}
 	}
@@ -184,7 +185,7 @@ func (h taskHandlers) put(ctx context.Context, rq *Request) *api.Problem {
 	}
 	status, created, err := h.tasks.PutTask(ctx, put)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	if created {
 		return answerTask(rq, fasthttp.StatusCreated, status)
@@ -216,7 +217,7 @@ func invalidTask(err error) *api.Problem {
 	return p
 }
 
-func (h taskHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) delete(ctx context.Context, rq *router.Request) *api.Problem {
 	if push.IsTask(rq.Arg) {
 		return &api.Problem{Code: "invalid", Detail: "a push task ends with its consumer: pause or delete that (lockstep consumer)"}
 	}
@@ -230,13 +231,13 @@ func (h taskHandlers) delete(ctx context.Context, rq *Request) *api.Problem {
 		return &api.Problem{Code: "invalid", Detail: detail}
 	}
 	if err := h.tasks.DeleteTask(ctx, rq.Arg, rq.Precondition); err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	return rq.Answer(fasthttp.StatusOK, map[string]any{"task": rq.Arg, "deleted": true})
 }
 
 // run runs verify or backup. If the deadline passes, the run continues and the response is 202.
-func (h taskHandlers) run(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) run(ctx context.Context, rq *router.Request) *api.Problem {
 	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
 		return p
 	}
@@ -245,7 +246,7 @@ func (h taskHandlers) run(ctx context.Context, rq *Request) *api.Problem {
 	}
 	// The catalog records every run. A backup needs only one of the group's copies.
 	if err := rq.SyncCatalog(); err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	if rq.Arg == "verify" {
 		if p := rq.AwaitPrimary(); p != nil {
@@ -254,7 +255,7 @@ func (h taskHandlers) run(ctx context.Context, rq *Request) *api.Problem {
 	}
 	run, err := h.tasks.RunTask(ctx, rq.Group, rq.Arg, rq.Flag("wait", true))
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	if run.Status == jobs.Running {
 		rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, "/v1/tasks/"+rq.Arg+"?group="+url.QueryEscape(rq.Group))
@@ -263,14 +264,14 @@ func (h taskHandlers) run(ctx context.Context, rq *Request) *api.Problem {
 	return rq.Answer(fasthttp.StatusOK, run)
 }
 
-func (h taskHandlers) release(ctx context.Context, rq *Request) *api.Problem {
+func (h taskHandlers) release(ctx context.Context, rq *router.Request) *api.Problem {
 	if p := h.findGroup(ctx, rq, rq.Arg); p != nil {
 		return p
 	}
 	var ask struct {
 		Epoch uint64 `json:"epoch"`
 	}
-	if p := DecodeJSON(rq.Body(), &ask); p != nil {
+	if p := router.DecodeJSON(rq.Body(), &ask); p != nil {
 		return p
 	}
 	if ask.Epoch == 0 {
@@ -281,7 +282,7 @@ func (h taskHandlers) release(ctx context.Context, rq *Request) *api.Problem {
 	}
 	status, err := h.tasks.ReleaseTask(ctx, rq.Group, rq.Arg, ask.Epoch)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	return answerTask(rq, fasthttp.StatusOK, status)
 }

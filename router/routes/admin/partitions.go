@@ -1,4 +1,4 @@
-package router
+package admin
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"lockstep/router"
 	"lockstep/router/api"
 )
 
@@ -23,29 +24,29 @@ type Partitions interface {
 
 type partitionHandlers struct{ partitions Partitions }
 
-func partitionRoutes(partitions Partitions) []Route {
+func partitionRoutes(partitions Partitions) []router.Route {
 	h := partitionHandlers{partitions}
-	return []Route{
-		{Name: "partitions", Path: "/v1/groups/{group}/partitions", Where: KnownGroup, Methods: []Method{
-			{Verb: GET, Needs: MayView, Serve: h.list},
-			{Verb: POST, Needs: MayOperate, Params: waitParam, Body: MaxAdminBytes, Serve: timed(h.add)},
+	return []router.Route{
+		{Name: "partitions", Path: "/v1/groups/{group}/partitions", Where: router.KnownGroup, Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Serve: h.list},
+			{Verb: router.POST, Needs: router.MayOperate, Params: waitParam, Body: router.MaxAdminBytes, Serve: timed(h.add)},
 		}},
-		{Name: "partition", Path: "/v1/groups/{group}/partitions/{node}", Where: KnownGroup, Methods: []Method{
-			{Verb: GET, Needs: MayView, Serve: h.get},
-			{Verb: DELETE, Needs: MayOperate, Params: waitParam, Serve: timed(h.remove)},
+		{Name: "partition", Path: "/v1/groups/{group}/partitions/{node}", Where: router.KnownGroup, Methods: []router.Method{
+			{Verb: router.GET, Needs: router.MayView, Serve: h.get},
+			{Verb: router.DELETE, Needs: router.MayOperate, Params: waitParam, Serve: timed(h.remove)},
 		}},
 	}
 }
 
-func (h partitionHandlers) list(rq *Request) *api.Problem {
+func (h partitionHandlers) list(rq *router.Request) *api.Problem {
 	list, err := h.partitions.Partitions(rq.Group)
 	return rq.Reply(map[string]any{"partitions": list}, err)
 }
 
-func (h partitionHandlers) get(rq *Request) *api.Problem {
+func (h partitionHandlers) get(rq *router.Request) *api.Problem {
 	list, err := h.partitions.Partitions(rq.Group)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	for _, p := range list {
 		if p.Node == rq.Arg {
@@ -55,10 +56,10 @@ func (h partitionHandlers) get(rq *Request) *api.Problem {
 	return &api.Problem{Code: "not_found", Detail: "group " + rq.Group + " has no copy on a node " + rq.Arg}
 }
 
-func (h partitionHandlers) add(ctx context.Context, rq *Request) *api.Problem {
+func (h partitionHandlers) add(ctx context.Context, rq *router.Request) *api.Problem {
 	wait := rq.Flag("wait", true)
 	var spec api.PartitionSpec
-	if p := DecodeJSON(rq.Body(), &spec); p != nil {
+	if p := router.DecodeJSON(rq.Body(), &spec); p != nil {
 		return p
 	}
 	rq.About = spec.Node
@@ -70,13 +71,13 @@ func (h partitionHandlers) add(ctx context.Context, rq *Request) *api.Problem {
 	}
 	status, created, err := h.partitions.AddPartition(ctx, rq.Group, spec, wait)
 	if err != nil {
-		return ProblemOf(err)
+		return router.ProblemOf(err)
 	}
 	rq.HTTP.Response.Header.Set(fasthttp.HeaderLocation, partitionPath(rq.Group, spec.Node))
 	return rq.Answer(doneStatus(wait, created), status)
 }
 
-func (h partitionHandlers) remove(ctx context.Context, rq *Request) *api.Problem {
+func (h partitionHandlers) remove(ctx context.Context, rq *router.Request) *api.Problem {
 	return answerChange(rq, partitionPath(rq.Group, rq.Arg), func(wait bool) (any, error) {
 		return h.partitions.RemovePartition(ctx, rq.Group, rq.Arg, wait)
 	})

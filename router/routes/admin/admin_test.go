@@ -1,0 +1,80 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/valyala/fasthttp/fasthttputil"
+	"go.uber.org/goleak"
+
+	"lockstep/router"
+	"lockstep/router/api"
+)
+
+func TestMain(m *testing.M) {
+	goleak.VerifyTestMain(m,
+		// fasthttp's date updater never stops, and its worker cleanup stops seconds after the
+		// server.
+		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
+		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
+}
+
+// fakeCluster is a node that knows the group bank. Its other methods are beside their tests.
+type fakeCluster struct {
+	router.Cluster
+}
+
+func (*fakeCluster) Lookup(name string) (router.Group, bool) { return nil, name == "bank" }
+func (*fakeCluster) CatchUp(context.Context) error           { return nil }
+
+// fakeGroups only deletes groups.
+type fakeGroups struct{ unfaked }
+
+type unfaked = Groups
+
+func (fakeGroups) DeleteGroup(_ context.Context, group string, wait bool) (api.Removal, error) {
+	return api.Removal{Group: group, Status: "removed"}, nil
+}
+
+// startServer serves the routes in memory until the test ends, and returns a client.
+func startServer(t *testing.T) *http.Client {
+	cluster, cfg := &fakeCluster{}, router.Defaults()
+	cfg.Cluster, cfg.Routes = cluster, Routes(Services{Groups: fakeGroups{}, Partitions: cluster, Nodes: cluster, Tokens: cluster})
+	s, err := router.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ln, served := fasthttputil.NewInmemoryListener(), make(chan error, 1)
+	go func() { served <- s.Serve(ln) }()
+	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return ln.Dial() }}
+	t.Cleanup(func() {
+		transport.CloseIdleConnections()
+		if err := errors.Join(s.Shutdown(context.Background()), <-served); err != nil {
+			t.Error(err)
+		}
+	})
+	return &http.Client{Transport: transport}
+}
+
+func send(t *testing.T, c *http.Client, method, path, body string) (int, http.Header, string) {
+	t.Helper()
+	req, err := http.NewRequest(method, "http://lockstep"+path, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := c.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resp.StatusCode, resp.Header, string(text)
+}

@@ -1,0 +1,35 @@
+package admin
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/router"
+	"lockstep/router/api"
+	"lockstep/router/callers"
+)
+
+func TestOnlyOperatorsSeeTheOutputOfFailedTasks(t *testing.T) {
+	for role, want := range map[string]string{"operator@bank": "a\nb", "operator@shop": "", "reader": ""} {
+		grant, err := callers.ParseGrant(role)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := []api.Trouble{{Group: "bank", Output: "a\nb"}, {Group: "bank", Output: "a\nb"}}
+		hideOutput(&router.Request{Directory: callers.NewDirectory(true, nil, nil), Caller: &callers.Token{Grants: []callers.Grant{grant}}}, got)
+		if got[0].Output != want || got[1].Output != want {
+			t.Errorf("%s sees %+v", role, got)
+		}
+	}
+}
+
+// A node that has just started may not have read its catalog yet.
+func TestEmptyListsAreNotNull(t *testing.T) {
+	rq := &router.Request{HTTP: &fasthttp.RequestCtx{}}
+	p := rq.Answer(fasthttp.StatusOK, visibleStatus(rq, api.ClusterStatus{Groups: []api.GroupStatus{{Name: "bank"}}}))
+	if body := string(rq.HTTP.Response.Body()); p != nil || !strings.Contains(body, `"nodes":[]`) || !strings.Contains(body, `"partitions":[]`) {
+		t.Error(body, p)
+	}
+}

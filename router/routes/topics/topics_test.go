@@ -1,0 +1,49 @@
+package topics
+
+import (
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"lockstep/router"
+	"lockstep/router/testkit/described"
+)
+
+func TestCredentialsInAWebhookURLAreHidden(t *testing.T) {
+	for address, want := range map[string]string{
+		"https://example.com/services/private":  "https://example.com/(hidden)",
+		"http://example.com:8080?token=private": "http://example.com:8080/(hidden)",
+		"https://example.com/%private":          "(hidden)",
+	} {
+		if got := hidePath(address); got != want {
+			t.Errorf("%s: got %s, want %s", address, got, want)
+		}
+	}
+}
+
+func TestAnUnknownFieldListsTheKnownOnes(t *testing.T) {
+	for body, want := range map[string]string{
+		`{"leese": "1m"}`:        "/leese: unknown field; known here: attempts, dead_letters, filter, from, lease, mode, push; did you mean lease?",
+		`{"push": {"uri": "x"}}`: "/push/uri: unknown field; known here: headers, secret, url; did you mean url?",
+		`[]`:                     "this value has the wrong JSON type: write an object",
+	} {
+		if p := router.DecodeJSON([]byte(body), new(consumerSpec)); p == nil || p.Detail != want {
+			t.Errorf("%s: got %v, want %s", body, p, want)
+		}
+	}
+}
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// The fields in openapi.yaml match the Go types.
+func TestEveryMemberIsDescribed(t *testing.T) {
+	description, err := described.New(router.OpenAPI())
+	if err == nil {
+		err = description.CheckMembers(map[string]any{
+			"Topic": topicStatus{}, "Consumer": consumerStatus{}, "ConsumerSpec": consumerSpec{}, "NewMessage": draftSpec{}, "Appended": appendResult{},
+		})
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
