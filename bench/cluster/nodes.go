@@ -16,84 +16,6 @@ import (
 	"lockstep/bench/await"
 )
 
-// watchEvery is the interval of checking that all processes run.
-const watchEvery = 100 * time.Millisecond
-
-// Grow starts another node, which joins the cluster, and waits until it is ready. binary is its
-// program; empty: the cluster's. Grow doesn't support nodes in network namespaces.
-func (c *Cluster) Grow(ctx context.Context, binary string) (*Node, error) {
-	ports, err := FreePorts(2)
-	if err != nil {
-		return nil, err
-	}
-	var members []string
-	for _, n := range c.Nodes() {
-		members = append(members, n.raft)
-	}
-	n, err := c.add(place{http: local(ports[0]), raft: local(ports[1])}, binary, "--join", strings.Join(members, ","))
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, StartTime)
-	defer cancel()
-	return n, c.WaitReady(ctx)
-}
-
-// Withdraw stops using a node that is about to be removed, and allows it to end by itself.
-func (c *Cluster) Withdraw(n *Node) {
-	c.mu.Lock()
-	c.servers = slices.DeleteFunc(slices.Clone(c.servers), func(s string) bool { return s == n.HTTP })
-	c.mu.Unlock()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.wanted = false
-}
-
-// Retire stops a withdrawn node after the cluster has removed it, and forgets it.
-func (c *Cluster) Retire(gone *Node) {
-	gone.Stop()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.nodes = slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return n == gone })
-}
-
-// SetBinary changes the program that nodes are started with from now on.
-func (c *Cluster) SetBinary(path string) { c.binary = path }
-
-// add starts a new node.
-func (c *Cluster) add(p place, binary string, join ...string) (*Node, error) {
-	c.made++
-	n := &Node{Name: "n" + strconv.Itoa(c.made), HTTP: c.scheme(p.http), raft: p.raft, binary: binary, within: p.within, clocked: c.clocks}
-	n.dir, n.log = filepath.Join(c.dir, n.Name), filepath.Join(c.dir, n.Name+".log")
-	n.args = append([]string{"serve", "--name", n.Name, "--data", n.dir, "--http", p.http, "--raft", p.raft}, join...)
-	shown, err := c.certify(n.Name, p.http)
-	if err != nil {
-		return nil, err
-	}
-	n.args = append(n.args, shown...)
-	if c.profile != "" {
-		n.args = append(n.args, "--raft-profile", c.profile)
-	}
-	if c.exact {
-		n.args = append(n.args, "--log-format", "json")
-	}
-	if p.within != nil {
-		n.args = append(n.args, "--insecure") // its network namespace can't be reached from outside
-	}
-	if err := os.Mkdir(n.dir, 0o700); err != nil {
-		return nil, fmt.Errorf("creating the folder of %s: %w", n.Name, err)
-	}
-	if c.small {
-		if err := c.launcher.start(func() error { return mountDisk(n.dir, diskBytes) }); err != nil {
-			return nil, err
-		}
-	}
-	c.mu.Lock()
-	c.nodes, c.servers = append(slices.Clip(c.nodes), n), append(slices.Clip(c.servers), n.HTTP)
-	c.mu.Unlock()
-	return n, n.start(c.launcher, cmp.Or(n.binary, c.binary))
-}
-
 // Node returns the node of the given name, if bench started it.
 func (c *Cluster) Node(name string) (*Node, error) {
 	for _, n := range c.Nodes() {
@@ -158,6 +80,83 @@ func (c *Cluster) Revive(ctx context.Context, n *Node) error {
 	return err
 }
 
+// Fault returns an error for the first node that ended by itself, with the end of its log.
+func (c *Cluster) Fault() error {
+	for _, n := range c.Nodes() {
+		if err := n.fault(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// watchEvery is the interval of checking that all processes run.
+const watchEvery = 100 * time.Millisecond
+
+// Watch returns an error when a node ends by itself, and nil when the context ends.
+func (c *Cluster) Watch(ctx context.Context) error {
+	for await.Sleep(ctx, watchEvery) {
+		if err := c.Fault(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add starts a new node.
+func (c *Cluster) add(p place, binary string, join ...string) (*Node, error) {
+	c.made++
+	n := &Node{Name: "n" + strconv.Itoa(c.made), HTTP: c.scheme(p.http), raft: p.raft, binary: binary, within: p.within, clocked: c.clocks}
+	n.dir, n.log = filepath.Join(c.dir, n.Name), filepath.Join(c.dir, n.Name+".log")
+	n.args = append([]string{"serve", "--name", n.Name, "--data", n.dir, "--http", p.http, "--raft", p.raft}, join...)
+	shown, err := c.certify(n.Name, p.http)
+	if err != nil {
+		return nil, err
+	}
+	n.args = append(n.args, shown...)
+	if c.profile != "" {
+		n.args = append(n.args, "--raft-profile", c.profile)
+	}
+	if c.exact {
+		n.args = append(n.args, "--log-format", "json")
+	}
+	if p.within != nil {
+		n.args = append(n.args, "--insecure") // its network namespace can't be reached from outside
+	}
+	if err := os.Mkdir(n.dir, 0o700); err != nil {
+		return nil, fmt.Errorf("creating the folder of %s: %w", n.Name, err)
+	}
+	if c.small {
+		if err := c.launcher.start(func() error { return mountDisk(n.dir, diskBytes) }); err != nil {
+			return nil, err
+		}
+	}
+	c.mu.Lock()
+	c.nodes, c.servers = append(slices.Clip(c.nodes), n), append(slices.Clip(c.servers), n.HTTP)
+	c.mu.Unlock()
+	return n, n.start(c.launcher, cmp.Or(n.binary, c.binary))
+}
+
+// Grow starts another node, which joins the cluster, and waits until it is ready. binary is its
+// program; empty: the cluster's. Grow doesn't support nodes in network namespaces.
+func (c *Cluster) Grow(ctx context.Context, binary string) (*Node, error) {
+	ports, err := FreePorts(2)
+	if err != nil {
+		return nil, err
+	}
+	var members []string
+	for _, n := range c.Nodes() {
+		members = append(members, n.raft)
+	}
+	n, err := c.add(place{http: local(ports[0]), raft: local(ports[1])}, binary, "--join", strings.Join(members, ","))
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, StartTime)
+	defer cancel()
+	return n, c.WaitReady(ctx)
+}
+
 // Rejoin starts a node with an empty folder. how are additional flags.
 func (c *Cluster) Rejoin(n *Node, how ...string) error {
 	err := c.launcher.start(func() error {
@@ -188,22 +187,23 @@ func (c *Cluster) Rejoin(n *Node, how ...string) error {
 	return c.Start(n)
 }
 
-// Fault returns an error for the first node that ended by itself, with the end of its log.
-func (c *Cluster) Fault() error {
-	for _, n := range c.Nodes() {
-		if err := n.fault(); err != nil {
-			return err
-		}
-	}
-	return nil
+// Withdraw stops using a node that is about to be removed, and allows it to end by itself.
+func (c *Cluster) Withdraw(n *Node) {
+	c.mu.Lock()
+	c.servers = slices.DeleteFunc(slices.Clone(c.servers), func(s string) bool { return s == n.HTTP })
+	c.mu.Unlock()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.wanted = false
 }
 
-// Watch returns an error when a node ends by itself, and nil when the context ends.
-func (c *Cluster) Watch(ctx context.Context) error {
-	for await.Sleep(ctx, watchEvery) {
-		if err := c.Fault(); err != nil {
-			return err
-		}
-	}
-	return nil
+// Retire stops a withdrawn node after the cluster has removed it, and forgets it.
+func (c *Cluster) Retire(gone *Node) {
+	gone.Stop()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nodes = slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return n == gone })
 }
+
+// SetBinary changes the program that nodes are started with from now on.
+func (c *Cluster) SetBinary(path string) { c.binary = path }

@@ -99,6 +99,24 @@ func (g *GapMeter) AwaitCommit(ctx context.Context, after time.Duration) error {
 	})
 }
 
+// took records the duration of a transaction that has just got its outcome.
+func (g *GapMeter) took(d time.Duration) {
+	for {
+		slowest := g.slowest.Load()
+		if int64(d) <= slowest || g.slowest.CompareAndSwap(slowest, int64(d)) {
+			return
+		}
+	}
+}
+
+// Restart makes an open gap count from now.
+func (g *GapMeter) Restart() {
+	if now := g.Now(); g.last.Load() != 0 {
+		g.last.Store(now)
+	}
+	g.Reset()
+}
+
 // Span is what clients saw in a period.
 type Span struct {
 	Seconds   float64 `json:"seconds"`
@@ -144,22 +162,4 @@ func (m *SpanMeter) End() *Span {
 		}
 	}
 	return s
-}
-
-// took records the duration of a transaction that has just got its outcome.
-func (g *GapMeter) took(d time.Duration) {
-	for {
-		slowest := g.slowest.Load()
-		if int64(d) <= slowest || g.slowest.CompareAndSwap(slowest, int64(d)) {
-			return
-		}
-	}
-}
-
-// Restart makes an open gap count from now.
-func (g *GapMeter) Restart() {
-	if now := g.Now(); g.last.Load() != 0 {
-		g.last.Store(now)
-	}
-	g.Reset()
 }

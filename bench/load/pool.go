@@ -56,51 +56,6 @@ func (p *Pool) Run(ctx context.Context, batch int, take func(most int) int) erro
 	return g.Wait()
 }
 
-// ResetNodes sends all workers back to the nodes they started with. A worker leaves a node that
-// fails. Without this, no worker would use the restarted node, and its next fault would have no
-// visible effect.
-func (p *Pool) ResetNodes() { p.spread.Add(1) }
-
-// book returns the answers to all transactions. The workers must have ended.
-func (p *Pool) book() book {
-	b := make(book, len(p.workers))
-	for i, w := range p.workers {
-		b[i] = w.page
-	}
-	return b
-}
-
-// Budget hands out a number of transactions.
-type Budget struct {
-	left  atomic.Int64
-	extra func() bool
-}
-
-// NewBudget returns a budget of count transactions. It goes on beyond them while extra returns
-// true; nil: never.
-func NewBudget(count int, extra func() bool) *Budget {
-	b := &Budget{extra: extra}
-	b.left.Store(int64(count))
-	return b
-}
-
-// Take hands out up to `most` transactions; 0 when the budget is spent.
-func (b *Budget) Take(most int) int {
-	for {
-		left := b.left.Load()
-		if left <= 0 {
-			if b.extra != nil && b.extra() {
-				return most
-			}
-			return 0
-		}
-		n := min(left, int64(most))
-		if b.left.CompareAndSwap(left, left-n) {
-			return int(n)
-		}
-	}
-}
-
 // SendOne makes a worker send its next transaction, and reports whether it committed.
 func (p *Pool) SendOne(ctx context.Context, worker int) (bool, error) {
 	w := p.workers[worker]
@@ -110,41 +65,6 @@ func (p *Pool) SendOne(ctx context.Context, worker int) (bool, error) {
 		return false, err
 	}
 	return w.page[number].committed(), nil
-}
-
-// Use makes later runs use only the first n workers.
-func (p *Pool) Use(n int) { p.used = n }
-
-// Yield makes the workers give up transactions that are rejected for overload.
-func (p *Pool) Yield(r *Refusals) {
-	for _, w := range p.workers {
-		w.yields = r
-	}
-}
-
-// Commits returns the number of committed transactions.
-func (p *Pool) Commits() int64 { return p.tally.committed.Load() }
-
-// Acknowledged returns the number of transactions that have an outcome.
-func (p *Pool) Acknowledged() int64 { return p.tally.acknowledged() }
-
-// Counts are the answers that the workers of a pool have received.
-type Counts struct {
-	Committed, Aborted int64
-	Retries            int64            // transactions sent again, counted each time
-	Unknown            int64            // transactions whose outcome was unknown for a time
-	Resolved           int64            // of these, transactions that got an outcome with the same id
-	Aborts             map[string]int64 // aborted transactions, by code
-	Errors             map[string]int64 // answers that were no outcome, by code
-}
-
-// Counts returns the answers so far.
-func (p *Pool) Counts() Counts {
-	t := p.tally
-	return Counts{
-		Committed: t.committed.Load(), Aborted: t.aborted.Load(), Retries: t.retries.Load(),
-		Unknown: t.doubted.Load(), Resolved: t.resolved.Load(), Aborts: t.aborts(), Errors: t.errors(),
-	}
 }
 
 // runUntil runs the workers until stop closes, with one transaction in each request.
@@ -205,5 +125,85 @@ func (p *Pool) RateWhile(ctx context.Context, f func(context.Context) error) (ra
 func (p *Pool) FollowPrimary(on bool) {
 	for _, w := range p.workers {
 		w.shortcut = shortcut{on: on}
+	}
+}
+
+// Use makes later runs use only the first n workers.
+func (p *Pool) Use(n int) { p.used = n }
+
+// Yield makes the workers give up transactions that are rejected for overload.
+func (p *Pool) Yield(r *Refusals) {
+	for _, w := range p.workers {
+		w.yields = r
+	}
+}
+
+// ResetNodes sends all workers back to the nodes they started with. A worker leaves a node that
+// fails. Without this, no worker would use the restarted node, and its next fault would have no
+// visible effect.
+func (p *Pool) ResetNodes() { p.spread.Add(1) }
+
+// book returns the answers to all transactions. The workers must have ended.
+func (p *Pool) book() book {
+	b := make(book, len(p.workers))
+	for i, w := range p.workers {
+		b[i] = w.page
+	}
+	return b
+}
+
+// Commits returns the number of committed transactions.
+func (p *Pool) Commits() int64 { return p.tally.committed.Load() }
+
+// Acknowledged returns the number of transactions that have an outcome.
+func (p *Pool) Acknowledged() int64 { return p.tally.acknowledged() }
+
+// Counts are the answers that the workers of a pool have received.
+type Counts struct {
+	Committed, Aborted int64
+	Retries            int64            // transactions sent again, counted each time
+	Unknown            int64            // transactions whose outcome was unknown for a time
+	Resolved           int64            // of these, transactions that got an outcome with the same id
+	Aborts             map[string]int64 // aborted transactions, by code
+	Errors             map[string]int64 // answers that were no outcome, by code
+}
+
+// Counts returns the answers so far.
+func (p *Pool) Counts() Counts {
+	t := p.tally
+	return Counts{
+		Committed: t.committed.Load(), Aborted: t.aborted.Load(), Retries: t.retries.Load(),
+		Unknown: t.doubted.Load(), Resolved: t.resolved.Load(), Aborts: t.aborts(), Errors: t.errors(),
+	}
+}
+
+// Budget hands out a number of transactions.
+type Budget struct {
+	left  atomic.Int64
+	extra func() bool
+}
+
+// NewBudget returns a budget of count transactions. It goes on beyond them while extra returns
+// true; nil: never.
+func NewBudget(count int, extra func() bool) *Budget {
+	b := &Budget{extra: extra}
+	b.left.Store(int64(count))
+	return b
+}
+
+// Take hands out up to `most` transactions; 0 when the budget is spent.
+func (b *Budget) Take(most int) int {
+	for {
+		left := b.left.Load()
+		if left <= 0 {
+			if b.extra != nil && b.extra() {
+				return most
+			}
+			return 0
+		}
+		n := min(left, int64(most))
+		if b.left.CompareAndSwap(left, left-n) {
+			return int(n)
+		}
 	}
 }

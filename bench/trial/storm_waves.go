@@ -13,62 +13,6 @@ import (
 	"lockstep/bench/report"
 )
 
-// suspectsEvery is how often a storm looks for nodes that have ended by themselves.
-const suspectsEvery = 500 * time.Millisecond
-
-// restart restarts a node that has ended by itself. It may do so once more before the wave ends.
-func (s *storm) restart(n *cluster.Node) error {
-	err := s.cluster.Start(n)
-	n.MayEnd(true)
-	return err
-}
-
-// suspect makes the wave restart the node if it has ended by itself.
-func (s *storm) suspect(n *cluster.Node) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.suspects = append(s.suspects, n)
-}
-
-// countStroke counts a stroke that begins (1) or ends (-1) at its nodes.
-func (s *storm) countStroke(k Stroke, change int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, n := range s.nodes(k) {
-		s.struck[n] += change
-	}
-}
-
-// watchSuspects restarts nodes that end after their fault, as a service manager would, until stop
-// is closed. Another stroke of the wave may need them: a drain waits for the node that takes the copies.
-func (s *storm) watchSuspects(_ context.Context, stop <-chan struct{}) error {
-	tick := time.NewTicker(suspectsEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-stop:
-			return nil
-		case <-tick.C:
-		}
-		if err := s.restartSuspects(); err != nil {
-			return err
-		}
-	}
-}
-
-func (s *storm) restartSuspects() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, n := range s.suspects {
-		if s.struck[n] == 0 && n.PID() == 0 {
-			if err := s.restart(n); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // makeWaves makes one wave after another until the time is up or the script is done.
 func (s *storm) makeWaves(ctx context.Context) error {
 	script := s.Script
@@ -191,4 +135,60 @@ func (s *storm) refused(err error) (what string) {
 	defer s.mu.Unlock()
 	s.result.Refused++
 	return "refused: " + err.Error()
+}
+
+// suspectsEvery is how often a storm looks for nodes that have ended by themselves.
+const suspectsEvery = 500 * time.Millisecond
+
+// restart restarts a node that has ended by itself. It may do so once more before the wave ends.
+func (s *storm) restart(n *cluster.Node) error {
+	err := s.cluster.Start(n)
+	n.MayEnd(true)
+	return err
+}
+
+// suspect makes the wave restart the node if it has ended by itself.
+func (s *storm) suspect(n *cluster.Node) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.suspects = append(s.suspects, n)
+}
+
+// countStroke counts a stroke that begins (1) or ends (-1) at its nodes.
+func (s *storm) countStroke(k Stroke, change int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range s.nodes(k) {
+		s.struck[n] += change
+	}
+}
+
+// watchSuspects restarts nodes that end after their fault, as a service manager would, until stop
+// is closed. Another stroke of the wave may need them: a drain waits for the node that takes the copies.
+func (s *storm) watchSuspects(_ context.Context, stop <-chan struct{}) error {
+	tick := time.NewTicker(suspectsEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-stop:
+			return nil
+		case <-tick.C:
+		}
+		if err := s.restartSuspects(); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *storm) restartSuspects() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range s.suspects {
+		if s.struck[n] == 0 && n.PID() == 0 {
+			if err := s.restart(n); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
