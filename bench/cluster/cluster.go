@@ -58,9 +58,11 @@ type Config struct {
 	// SmallDisks gives each node a small disk of its own, which can be filled.
 	SmallDisks bool
 
-	// FaultySyncs makes it possible to delay the nodes' disk syncs or let them fail. clocks gives each
-	// node a time of day of its own.
-	FaultySyncs, OwnClocks bool
+	// FaultySyncs makes it possible to delay the nodes' disk syncs or let them fail.
+	FaultySyncs bool
+
+	// OwnClocks gives each node a time of day of its own.
+	OwnClocks bool
 
 	// Copies is the number of copies of the group, on the first nodes; 0: one on every node.
 	Copies int

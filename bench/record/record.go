@@ -23,8 +23,8 @@ type Run struct {
 	Settings []report.Fact
 	Course   *Course
 	Latency  []report.Percentile
-	Errors   map[string]int64
-	Version  string
+	Errors   map[string]int64 // answers that were no outcome, by code
+	Version  string           // of the nodes
 }
 
 // Report returns the part that all reports have in common.

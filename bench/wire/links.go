@@ -6,8 +6,8 @@ type Links interface {
 	Set(from, to int, c Condition)
 }
 
-// SetAround sets the links between a node and each other one: those to it (in), those from it (out), or
-// both.
+// SetAround sets the links between a node and each other one: those to it (in), those from it
+// (out), or both.
 func SetAround(net Links, node int, c Condition, in, out bool) {
 	for other := 1; other <= net.Hosts(); other++ {
 		if other == node {
