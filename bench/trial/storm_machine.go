@@ -198,7 +198,7 @@ func (s *storm) survive(ctx context.Context, n *cluster.Node, from int64) (how s
 	}
 	defer one.Close()
 	var silent error
-	err = await.Until(ctx, n.Name+" has recovered", func(ctx context.Context) error {
+	err = await.Until(ctx, n.Name+" has recovered", func(probe context.Context) error {
 		if n.PID() == 0 {
 			said, err := n.LogSince(from)
 			if err != nil {
@@ -213,10 +213,10 @@ func (s *storm) survive(ctx context.Context, n *cluster.Node, from int64) (how s
 			}
 			return s.replace(n)
 		}
-		if err := one.Ready(ctx, n.HTTP); err != nil {
+		if err := one.Ready(probe, n.HTTP); err != nil {
 			return err
 		}
-		return s.equal(ctx)
+		return s.equal(ctx) // comparing four groups may take longer than a probe
 	})
 	if err := errors.Join(err, silent); err != nil {
 		return "", err
