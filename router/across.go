@@ -44,9 +44,6 @@ func (rq *Request) callersID(key string) entry.ID {
 
 // serveAcross calls one of acrossRequest's handlers.
 func (s *Server) serveAcross(rq *Request, id entry.ID, handle func(*acrossRequest, context.Context) *api.Problem) *api.Problem {
-	if s.cfg.Across == nil {
-		return &api.Problem{Code: "not_implemented", Detail: "this node runs no transactions across groups"}
-	}
 	ctx, cancel := rq.Context()
 	defer cancel()
 	s.keyWindow(rq, rq.local)
@@ -258,19 +255,12 @@ func (a *acrossRequest) observe(r *coordinator.Record) {
 	a.srv.metrics.across.WithLabelValues(r.Status.String()).Observe(time.Since(a.Start).Seconds())
 }
 
-// acrossView is a View that knows the transactions that its group coordinates.
-type acrossView interface {
-	Across(id entry.ID) (*coordinator.Record, error)
-	Coordinated() ([]*coordinator.Record, error)
-}
-
 // acrossRecord returns the record of an id, or nil if no transaction across groups has it.
 func acrossRecord(v View, id entry.ID) (*coordinator.Record, error) {
-	records, ok := v.(acrossView)
-	if !ok || id.Key == "" {
+	if id.Key == "" {
 		return nil, nil
 	}
-	return records.Across(id)
+	return v.Across(id)
 }
 
 // acrossProblem converts an error of Across.

@@ -6,12 +6,14 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/order"
+	"lockstep/router/windows"
 )
 
 // Cluster is what the router needs from its node. Its methods are safe for concurrent use. Only
@@ -42,7 +44,19 @@ type Group interface {
 	Orderer
 	Copy
 	Schemas
-	Timed
+	// Windows returns the times at which the group refuses updates or heavy queries (patent,
+	// paragraph 59), or nil.
+	Windows() *windows.Windows
+	// Judge checks a transaction's rights before it is ordered, so that most refusals need no log entry.
+	Judge(who access.Who, t *program.Typed) api.Judgement
+	// HasOpenBarrier reports whether the group has a barrier that its log doesn't apply to operations.
+	// The router holds them back instead.
+	HasOpenBarrier() bool
+	// HasPrimary reports whether a primary is known. A primary without a majority steps down within an
+	// election timeout, so a group without one has lost its majority or is holding an election.
+	HasPrimary() bool
+	// PrimaryAddress returns the HTTP address of the primary if that is another node, or "".
+	PrimaryAddress() string
 }
 
 // Orderer submits transactions to the group's log.
@@ -115,6 +129,7 @@ type Catalog interface {
 // View is a consistent snapshot of a replica. It is not safe for concurrent use.
 type View interface {
 	SQLView
+	FileView
 	Revision() uint64
 	// Row returns the row with a key given as text, or null.
 	Row(table string, key []string) (value.Value, *program.Refusal, error)
@@ -128,6 +143,10 @@ type View interface {
 	Drops() ([]engine.Drop, error)
 	// Outcome looks up a transaction's recorded outcome.
 	Outcome(id entry.ID) (outcome.Outcome, bool, error)
+	// Across returns the record of a transaction that the group coordinates, or nil.
+	Across(id entry.ID) (*coordinator.Record, error)
+	// Coordinated lists the unfinished ones.
+	Coordinated() ([]*coordinator.Record, error)
 	Close()
 }
 

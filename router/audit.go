@@ -22,7 +22,7 @@ type AuditLog interface {
 // other administrative changes do if the caller is known.
 func (s *Server) audited(rq *Request) bool {
 	exempt := rq.reads() || rq.method.Needs == AnyCaller
-	if s.cfg.Audit == nil || s.cfg.Callers == nil || rq.Forwarded || exempt && !rq.has(Audit) {
+	if rq.Forwarded || exempt && !rq.has(Audit) {
 		return false
 	}
 	return rq.has(ChangesRights) || s.cfg.Callers.Directory().On

@@ -34,7 +34,7 @@ const headerCaller = "Lockstep-Caller"
 // awaitDirectory waits until this node knows whether authentication is on. Otherwise a node that has just
 // joined would let everyone in.
 func (s *Server) awaitDirectory(rq *Request) *api.Problem {
-	if s.cfg.Callers == nil || rq.method.Needs == Public {
+	if rq.method.Needs == Public {
 		return nil
 	}
 	if rq.Directory = s.cfg.Callers.Directory(); rq.Directory != nil {
@@ -51,7 +51,7 @@ func (s *Server) awaitDirectory(rq *Request) *api.Problem {
 
 // identify authenticates the caller. An unknown token is accepted while authentication is off.
 func (s *Server) identify(rq *Request) *api.Problem {
-	if s.cfg.Callers == nil || rq.method.Needs == Public {
+	if rq.method.Needs == Public {
 		return nil
 	}
 	var err error
@@ -138,7 +138,7 @@ const nodeUnit = "lockstep-node"
 
 // authorize checks the caller's rights. If authentication is on, it denies by default.
 func (s *Server) authorize(rq *Request) *api.Problem {
-	if s.cfg.Callers == nil || rq.method.Needs == Public || !rq.Directory.On {
+	if rq.method.Needs == Public || !rq.Directory.On {
 		return nil
 	}
 	if p := rq.method.Needs.check(rq.Caller, rq.Group); p != nil {
@@ -201,19 +201,10 @@ func permitted(who *callers.Token, right callers.Right, group string) *api.Probl
 	return &api.Problem{Code: "forbidden", Detail: who.Name + " may not do this: it needs the role " + right.String() + where}
 }
 
-// rightsChecker is a group that checks rights before ordering, so that most refusals need no log entry.
-type rightsChecker interface {
-	Judge(who access.Who, t *program.Typed) api.Judgement
-}
-
 // checkRights adds the caller to the transaction and checks its rights. As for every permanent refusal,
 // the id is looked up first: the transaction may have run while the caller still had the right.
 func (c *call) checkRights(t *program.Typed) (at step, stop bool) {
-	g, ok := c.group.Group.(rightsChecker)
-	if !ok {
-		return 0, false
-	}
-	j := g.Judge(c.who, t)
+	j := c.group.Judge(c.who, t)
 	if j.Named && !c.begun {
 		c.req.Item.ID.Caller, c.req.Item.Token = c.who.Name, c.who.Token
 	}
@@ -236,8 +227,7 @@ func (c *call) refuseStranger(v viewer) step {
 		}
 		c.req.Item.ID = id
 	}
-	g, ok := c.group.Group.(rightsChecker)
-	return c.forbid(v.noRole(c.group.name), ok && g.Judge(c.who, &program.Typed{Proc: -1}).Certain)
+	return c.forbid(v.noRole(c.group.name), c.group.Judge(c.who, &program.Typed{Proc: -1}).Certain)
 }
 
 // forbid ends a call with its id's recorded outcome, or else with a refusal. If that isn't certain,

@@ -13,29 +13,31 @@ import (
 	"lockstep/engine/sql"
 )
 
-// Config configures a Server. Zero fields take their value from Defaults.
+// Config configures a Server. The node's parts, from Cluster to Covers, are required. Zero
+// limits take their value from Defaults.
 type Config struct {
 	// Cluster is the node to serve.
 	Cluster Cluster
-	// Routes are served in addition to the router's own.
-	Routes []Route
-	// Forwarder reaches groups without a local replica. If nil, they are refused with 503.
+	// Forwarder reaches groups without a local replica.
 	Forwarder Forwarder
 	// Relays does the same for streamed SQL results.
 	Relays Relays
-	// Readers knows which replicas may serve reads. If nil, reads are served locally or through
-	// Forwarder.
+	// Readers knows which replicas may serve reads.
 	Readers Readers
+	// Callers controls access.
+	Callers Callers
+	// Audit records administrative requests.
+	Audit AuditLog
+	// Across runs transactions across groups.
+	Across Across
+	// Covers checks the rights to their parts.
+	Covers Covers
+
+	// Routes are served in addition to the router's own.
+	Routes []Route
+
 	// Log receives panics and broken streams. If nil, the default logger is used.
 	Log *slog.Logger
-	// Callers controls access. If nil, everything is allowed.
-	Callers Callers
-	// Audit records administrative requests. It is optional.
-	Audit AuditLog
-	// Across runs transactions across groups. It is optional.
-	Across Across
-	// Covers checks the rights to their parts. It is needed with Across and Callers.
-	Covers Covers
 	// Tracer starts request spans. If nil, tracing is off and costs nothing.
 	Tracer trace.Tracer
 	// Registry is served at /metrics, so other parts of the node can add their metrics. If nil, the
@@ -116,8 +118,16 @@ func Defaults() Config {
 
 // Validate returns an error that names the invalid field and the fix.
 func (c *Config) Validate() error {
-	if c.Cluster == nil {
-		return fmt.Errorf("router: Cluster is missing: set it to the node to serve")
+	for _, part := range []struct {
+		name string
+		is   any
+	}{
+		{"Cluster", c.Cluster}, {"Forwarder", c.Forwarder}, {"Relays", c.Relays}, {"Readers", c.Readers},
+		{"Callers", c.Callers}, {"Audit", c.Audit}, {"Across", c.Across}, {"Covers", c.Covers},
+	} {
+		if part.is == nil {
+			return fmt.Errorf("router: %s is missing: set it to that part of the node", part.name)
+		}
 	}
 	durations := []struct {
 		name string

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -12,7 +13,9 @@ import (
 	"time"
 
 	"lockstep/router/api"
+	"lockstep/router/callers"
 	"lockstep/router/settings"
+	"lockstep/router/spread"
 )
 
 // fakeCluster is a node with some groups; a nil group exists elsewhere.
@@ -182,3 +185,29 @@ func (c *fakeCluster) PutGroupSettings(ctx context.Context, group string, _ []by
 var SubjectRoutes func(*FakeCluster) []Route
 
 type FakeCluster = fakeCluster
+
+// lonely has the other parts of a node that reaches no other node.
+type lonely struct {
+	Relays // no statement is relayed, because there are no targets
+	Across
+	Covers
+}
+
+func (lonely) Forward(context.Context, string, func() ([]byte, error)) ([]byte, bool, error) {
+	return nil, false, api.ErrNotForwarded
+}
+
+func (lonely) RelayTargets(string) []spread.Copy                    { return nil }
+func (lonely) Readers(string) *spread.Set                           { return nil }
+func (lonely) Read(context.Context, uint64, []byte) ([]byte, error) { return nil, api.ErrNotForwarded }
+func (lonely) Begin(context.Context, *api.Action) (int64, error)    { return 1, nil }
+func (lonely) End(api.Action)                                       {}
+
+// configOf returns the configuration of such a node, with authentication off.
+func configOf(cluster *fakeCluster) Config {
+	return Config{
+		Cluster: cluster, Forwarder: lonely{}, Relays: lonely{}, Readers: lonely{}, Audit: lonely{}, Across: lonely{}, Covers: lonely{},
+		Callers: fakeCallers{directory: callers.NewDirectory(false, nil, nil)},
+		Routes:  SubjectRoutes(cluster), Log: slog.New(slog.DiscardHandler),
+	}
+}

@@ -15,6 +15,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
+	"lockstep/engine/across/coordinator"
 	"lockstep/engine/entry"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
@@ -111,6 +112,11 @@ func (g *fakeGroup) Crowded(string) bool { return false }
 func (g *fakeGroup) Backlog() time.Duration { return g.backlog }
 
 func (g *fakeGroup) Windows() *windows.Windows { return g.windows }
+
+func (*fakeGroup) Judge(access.Who, *program.Typed) api.Judgement { return api.Judgement{} }
+func (*fakeGroup) HasOpenBarrier() bool                           { return false }
+func (*fakeGroup) HasPrimary() bool                               { return true }
+func (*fakeGroup) PrimaryAddress() string                         { return "" }
 
 func (g *fakeGroup) advance(f func()) {
 	g.mu.Lock()
@@ -258,11 +264,19 @@ func (g *fakeGroup) View(access.Who) (View, error) {
 // fakeView is a snapshot.
 type fakeView struct {
 	SQLView  // statements are tested with real nodes
+	FileView // and so are files
 	revision uint64
 	rows     map[string]int64
 	outcomes map[entry.ID]outcome.Outcome
 	compiled *program.Compiled
 }
+
+func (*fakeView) CheckFiles(string) error {
+	return &api.Problem{Code: "not_implemented", Detail: "the fake has no files"}
+}
+
+func (*fakeView) Across(entry.ID) (*coordinator.Record, error) { return nil, nil }
+func (*fakeView) Coordinated() ([]*coordinator.Record, error)  { return nil, nil }
 
 func (*fakeView) Drops() ([]engine.Drop, error) { return nil, nil }
 

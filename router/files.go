@@ -22,9 +22,8 @@ type FileCatalog interface {
 	CheckCancelling() error
 }
 
-// FileView is a View with files.
+// FileView is what the routes of files need from a snapshot.
 type FileView interface {
-	View
 	// Files returns a reader that checks no rights.
 	Files() *file.Reader
 	// CheckFiles returns a *Problem unless the caller may read all paths with a prefix.
@@ -158,18 +157,10 @@ func removeFile(rq *Request) *api.Problem {
 
 // readableFiles returns the files of a view, if the caller may read those with a prefix.
 func readableFiles(v View, prefix string) (*file.Reader, *api.Problem) {
-	files, ok := v.(FileView)
-	if !ok {
-		return nil, noFiles()
-	}
-	if err := files.CheckFiles(prefix); err != nil {
+	if err := v.CheckFiles(prefix); err != nil {
 		return nil, ProblemOf(err)
 	}
-	return files.Files(), nil
-}
-
-func noFiles() *api.Problem {
-	return &api.Problem{Code: "not_implemented", Detail: "this node has no files"}
+	return v.Files(), nil
 }
 
 // filePage reads the parameters that the lists of files and of uploads share.

@@ -81,7 +81,7 @@ func (t *transfer) attempt(step *fileStep) (stepResult, *api.Problem) {
 	}
 	if t.local != nil && !t.elsewhere {
 		r, p := t.takeHere(step)
-		if t.elsewhere = p != nil && p.Code == "behind" && t.srv.cfg.Forwarder != nil; !t.elsewhere {
+		if t.elsewhere = p != nil && p.Code == "behind"; !t.elsewhere {
 			return r, p
 		}
 	}
@@ -158,9 +158,6 @@ func (t *transfer) write(w *file.Write) (r stepResult, p *api.Problem) {
 // otherwise. Its body and that of the answer are a line of JSON, followed by data.
 func (t *transfer) forward(step *fileStep) (r stepResult, p *api.Problem) {
 	unreachable := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: t.Group}
-	if t.srv.cfg.Forwarder == nil {
-		return r, unreachable
-	}
 	ctx, cancel := context.WithDeadline(t.srv.ctx, t.Deadline)
 	defer cancel()
 	t.srv.metrics.forwarded.Inc()

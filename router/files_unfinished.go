@@ -25,15 +25,11 @@ func listUploads(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
 	if err != nil {
 		return api.Malformed("after", "give next from the previous page"), false
 	}
-	files, ok := v.(FileView)
-	if !ok {
-		return noFiles(), false
-	}
-	writable, err := files.WritableFiles(prefix)
+	writable, err := v.WritableFiles(prefix)
 	if err != nil {
 		return ProblemOf(err), false
 	}
-	r := files.Files()
+	r := v.Files()
 	uploads, more := r.Uploads(string(after), limit, func(path string) bool { return strings.HasPrefix(path, prefix) && writable(path) })
 	if err := r.Err(); err != nil {
 		return ReadFailed(err), false

@@ -53,7 +53,7 @@ func (s *Server) forward(rq *Request, otherwise *api.Problem) *api.Problem {
 	if rq.streamsSQL() {
 		return rq.sql.relayToAny(otherwise)
 	}
-	if rq.Forwarded || s.cfg.Forwarder == nil || !time.Now().Before(rq.Deadline) {
+	if rq.Forwarded || !time.Now().Before(rq.Deadline) {
 		return otherwise
 	}
 	h := &rq.HTTP.Request.Header

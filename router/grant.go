@@ -28,7 +28,7 @@ func (s *Server) grantOf(rq *Request) *grant {
 
 // check returns why the request would be refused now, or nil.
 func (st *grant) check() *api.Problem {
-	if st.srv.cfg.Callers == nil || st.needs == Public || st.needs == Guest {
+	if st.needs == Public || st.needs == Guest {
 		return nil
 	}
 	d := st.srv.cfg.Callers.Directory()
@@ -53,23 +53,21 @@ func (st *grant) check() *api.Problem {
 // while returns a context that ends when the caller loses its rights, with a *Problem as the cause.
 func (st *grant) while(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	if st.srv.cfg.Callers != nil {
-		go func() {
-			tick := time.NewTicker(grantCheckInterval)
-			defer tick.Stop()
-			for {
-				select {
-				case <-ctx.Done():
-					return
-				case <-tick.C:
-				}
-				if p := st.check(); p != nil {
-					cancel(p)
-					return
-				}
+	go func() {
+		tick := time.NewTicker(grantCheckInterval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
 			}
-		}()
-	}
+			if p := st.check(); p != nil {
+				cancel(p)
+				return
+			}
+		}
+	}()
 	return ctx, func() { cancel(nil) }
 }
 

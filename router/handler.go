@@ -171,7 +171,7 @@ func (rq *Request) AwaitPrimary() *api.Problem {
 	if f == nil {
 		return p
 	}
-	if c, ok := f.Group.(elected); !ok || c.HasPrimary() {
+	if f.HasPrimary() {
 		return nil
 	}
 	return rq.srv.linearize(f, rq.Deadline, rq.srv.patience(rq.Deadline))

@@ -45,26 +45,16 @@ func (s *Server) stampLag(rq *Request, f *localGroup) {
 	_, revision := f.Applied()
 	h.SetCanonical(headerRevision, strconv.AppendUint(b[:0], revision, 10))
 	h.SetCanonical(headerLag, strconv.AppendUint(b[:0], f.Lag(), 10))
-	if c, ok := f.Group.(elected); ok && !c.HasPrimary() {
+	if !f.HasPrimary() {
 		h.SetCanonical(headerMajority, noMajority)
 	}
 }
 
-// elected is a replica that knows whether its group has a primary. A primary without a majority
-// steps down within an election timeout, so a group without one has lost its majority or is holding
-// an election. Reads are marked in that case.
-type elected interface{ HasPrimary() bool }
-
 var noMajority = []byte("none")
-
-// follower is a replica that knows the HTTP address of its primary, or "" if no other node is primary.
-type follower interface{ PrimaryAddress() string }
 
 // stampPrimary tells the client where its next transaction would save a hop.
 func (s *Server) stampPrimary(rq *Request, f *localGroup) {
-	if c, ok := f.Group.(follower); ok {
-		if address := c.PrimaryAddress(); address != "" {
-			rq.HTTP.Response.Header.SetCanonical(headerPrimary, []byte(address))
-		}
+	if address := f.PrimaryAddress(); address != "" {
+		rq.HTTP.Response.Header.SetCanonical(headerPrimary, []byte(address))
 	}
 }

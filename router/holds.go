@@ -45,12 +45,9 @@ func holdName(id entry.ID) string { return id.Caller + "/" + id.Key }
 
 // listHolds answers with a page of the undecided holds that the group coordinates.
 func (s *Server) listHolds(rq *Request, _ *localGroup, v View) (*api.Problem, bool) {
-	var records []*coordinator.Record
-	if coordinating, ok := v.(acrossView); ok {
-		var err error
-		if records, err = coordinating.Coordinated(); err != nil {
-			return ReadFailed(err), false
-		}
+	records, err := v.Coordinated()
+	if err != nil {
+		return ReadFailed(err), false
 	}
 	after, page := rq.Text("after"), holdPage{Holds: []hold{}}
 	records = slices.DeleteFunc(records, func(r *coordinator.Record) bool { return r.Status != coordinator.Prepared || holdName(r.ID) <= after })

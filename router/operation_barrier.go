@@ -7,20 +7,9 @@ import (
 	"lockstep/router/api"
 )
 
-// Barred is a group whose format may let operations pass a barrier. The router holds them back
-// instead, as far as its replica knows of the barrier.
-type Barred interface {
-	// HasOpenBarrier reports whether the group has a barrier that its log doesn't apply to operations.
-	HasOpenBarrier() bool
-}
-
 // awaitBarrier waits as long as a transaction would, and reports whether the way is free.
 func (s *Server) awaitBarrier(rq *Request, f *localGroup) bool {
-	g, ok := f.Group.(Barred)
-	if !ok {
-		return true
-	}
-	for began, pause := time.Now(), heldPauseMin; g.HasOpenBarrier(); pause = min(2*pause, heldPauseMax) {
+	for began, pause := time.Now(), heldPauseMin; f.HasOpenBarrier(); pause = min(2*pause, heldPauseMax) {
 		if time.Since(began) > heldPatience || time.Until(rq.Deadline) < pause+heldPauseMax || !s.rest(pause) {
 			return false
 		}

@@ -207,7 +207,7 @@ func (s *Server) prepareRead(rq *Request, f *localGroup, set *spread.Set, level 
 		}
 	}
 	local := rq.Deadline
-	if s.cfg.Forwarder != nil && !rq.Forwarded && level.level != "local" {
+	if !rq.Forwarded && level.level != "local" {
 		// Leave time for another replica.
 		half := rq.Start.Add(rq.Timeout / 2)
 		local = earlier(half, rq.Start.Add(max(localPatience, rq.Timeout/10)))

@@ -31,7 +31,7 @@ const headerServedBy = "Lockstep-Served-By"
 // otherReplicas returns the replicas that may serve a read instead, or nil if it must be served
 // locally.
 func (s *Server) otherReplicas(rq *Request) *spread.Set {
-	if s.cfg.Readers == nil || rq.Forwarded {
+	if rq.Forwarded {
 		return nil
 	}
 	set := s.cfg.Readers.Readers(rq.Group)
@@ -124,7 +124,7 @@ func (e *remoteRead) lost() bool {
 // false if none can serve the read; last is then the last response, if any.
 func (s *Server) readElsewhere(rq *Request, set *spread.Set, level consistency) (done bool, last []byte) {
 	if rq.streamsSQL() {
-		return s.cfg.Relays != nil && rq.sql.relayToReader(set, level), nil
+		return rq.sql.relayToReader(set, level), nil
 	}
 	ctx, cancel := rq.Context()
 	defer cancel()

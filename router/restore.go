@@ -115,7 +115,7 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 		return spec, from, api.InvalidGroupName()
 	}
 	// A fork reads the whole group, like an export.
-	if from != "" && s.cfg.Callers != nil && s.cfg.Callers.Directory().On {
+	if from != "" && s.cfg.Callers.Directory().On {
 		return spec, from, permitted(rq.Caller, callers.Administer, from)
 	}
 	return spec, from, nil

@@ -32,7 +32,7 @@ func (silentForwarder) Forward(context.Context, string, func() ([]byte, error)) 
 // shows where unusual paths lead.
 func TestRoutes(t *testing.T) {
 	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(t), "elsewhere": nil}}, func(c *Config) {
-		c.Forwarder, c.Callers = silentForwarder{}, fakeCallers{directory: callers.NewDirectory(false, nil, nil)}
+		c.Forwarder = silentForwarder{}
 	})
 	datadriven.RunTest(t, "testdata/routes", func(t *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
@@ -174,7 +174,9 @@ func TestNewRefusesWrongRoutes(t *testing.T) {
 		"only ends with a rest":     {Name: "new", Path: "/new/{a...}/b", Methods: get},
 		"needs {group} in its path": {Name: "new", Path: "/new", Where: Replica, Methods: get},
 	} {
-		if _, err := New(Config{Cluster: &fakeCluster{}, Routes: []Route{r}}); err == nil || !strings.Contains(err.Error(), says) {
+		cfg := configOf(&fakeCluster{})
+		cfg.Routes = []Route{r}
+		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: got %v, want an error with %q", r.Path, err, says)
 		}
 	}
@@ -182,8 +184,7 @@ func TestNewRefusesWrongRoutes(t *testing.T) {
 
 // allRoutes returns the table of a node.
 func allRoutes(t testing.TB) *routeTable {
-	cluster := &fakeCluster{}
-	s, err := New(Config{Cluster: cluster, Routes: SubjectRoutes(cluster)})
+	s, err := New(configOf(&fakeCluster{}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ func sentAcross(r *coordinator.Record) sent {
 
 // viewer is a caller with its effective rights.
 type viewer struct {
-	directory *callers.Directory // nil if the node has no callers
+	directory *callers.Directory // nil on a public route
 	token     *callers.Token     // nil if the directory doesn't have it
 	role      string             // of its session
 }
@@ -47,9 +47,6 @@ func (rq *Request) viewer() viewer {
 
 // viewer has the present rights, because a stream outlasts those of its request.
 func (c *call) viewer() (v viewer) {
-	if c.srv.cfg.Callers == nil {
-		return v
-	}
 	if v.directory = c.srv.cfg.Callers.Directory(); v.restricted() {
 		_, session := access.SplitTokenID(c.who.Token)
 		v.token, v.role = v.directory.Find(c.who), session.Role
@@ -176,13 +173,12 @@ func (c *call) hasOwnOutcome() (own, ok bool) {
 
 // cover returns how far the caller's rights cover the call under the present schema.
 func (c *call) cover() api.Cover {
-	g, ok := c.group.Group.(rightsChecker)
-	if !ok || c.op != nil && c.op.Build == nil {
+	if c.op != nil && c.op.Build == nil {
 		return api.CoversNothing
 	}
 	typed, refusal := c.parse(c.group.catalog())
 	if refusal != nil {
 		return api.CoversNothing
 	}
-	return g.Judge(c.who, &typed).Cover
+	return c.group.Judge(c.who, &typed).Cover
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -42,7 +41,7 @@ func startLoopback(t testing.TB, cluster *fakeCluster, change ...func(*Config)) 
 
 func serveOn(t testing.TB, ln net.Listener, cluster *fakeCluster, change ...func(*Config)) *Server {
 	t.Helper()
-	cfg := Config{Cluster: cluster, Routes: SubjectRoutes(cluster), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}
+	cfg := configOf(cluster)
 	for _, f := range change {
 		f(&cfg)
 	}

@@ -83,7 +83,7 @@ func (q *sqlRequest) relayToReader(set *spread.Set, level consistency) (done boo
 
 // relayToAny relays the result from any replica, or else the last refusal.
 func (q *sqlRequest) relayToAny(otherwise *api.Problem) *api.Problem {
-	if q.rq.Forwarded || q.srv.cfg.Relays == nil {
+	if q.rq.Forwarded {
 		return otherwise
 	}
 	var busy *busyReplica

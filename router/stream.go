@@ -71,9 +71,6 @@ func (s *Server) serveStream(rq *Request) *api.Problem {
 	if h.Peek("Idempotency-Key") != nil {
 		return badKey("Idempotency-Key: it names one transaction; give each line of a stream its own \"id\"")
 	}
-	if f == nil && s.cfg.Forwarder == nil {
-		return &api.Problem{Code: "no_primary", Detail: "this node has no copy of the group"}
-	}
 	st := &stream{
 		srv: s, group: f, rq: rq,
 		ordered: rq.Flag("ordered", false),

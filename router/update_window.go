@@ -8,13 +8,6 @@ import (
 	"lockstep/router/windows"
 )
 
-// Timed is a group that may have times at which it refuses updates or heavy queries
-// (patent, paragraph 59).
-type Timed interface {
-	// Windows returns those times, or nil.
-	Windows() *windows.Windows
-}
-
 // refuseByWindow refuses a transaction during a closed window, unless it is already in flight or has an
 // outcome. The replica must catch up first to find that outcome.
 func (c *call) refuseByWindow(closure *windows.Closure, now time.Time) step {

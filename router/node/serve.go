@@ -140,8 +140,8 @@ func (n *Node) newRouter() error {
 	}
 	cfg.Cluster = cluster
 	cfg.Routes = slices.Concat(adminroutes.Routes(adminroutes.Services{
-		Groups: cluster, Settings: n.admin, Partitions: cluster, Copies: cluster, Recovery: cluster, Repairs: n.repairer, Backups: n.backups,
-		Tasks: n.workload, Policies: &policiesAPI{n.placer, n.supervisor}, Nodes: cluster, Tokens: cluster, Formats: cluster,
+		Groups: cluster, Settings: n.admin, Partitions: cluster, Copies: n.verifier, Recovery: n.recovery, Repairs: n.repairer, Backups: n.backups,
+		Tasks: n.workload, Policies: &policiesAPI{n.placer, n.supervisor}, Nodes: cluster, Tokens: n.joiner, Formats: cluster,
 		Rights: n.authority, Actions: n.authority, Now: n.self.Clock.Now,
 	}), topicroutes.Routes(), timerroutes.Routes())
 	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}

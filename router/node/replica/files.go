@@ -12,10 +12,7 @@ import (
 	"lockstep/router/settings"
 )
 
-var (
-	_ router.FileCatalog = (*schemaCatalog)(nil)
-	_ router.FileView    = (*View)(nil)
-)
+var _ router.FileCatalog = (*schemaCatalog)(nil)
 
 // CheckFileFormat refuses files as long as older programs may be part of the cluster.
 func CheckFileFormat(format uint32) error {

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/router"
 	"lockstep/router/api"
+	"lockstep/router/callers"
 )
 
 func TestMain(m *testing.M) {
@@ -27,15 +28,31 @@ func TestMain(m *testing.M) {
 // fakeCluster is a node that knows the group bank. Its other methods are beside their tests.
 type fakeCluster struct {
 	router.Cluster
+	router.Callers
+}
+
+// unused has the parts of a node that these routes never reach.
+type unused struct {
+	router.Forwarder
+	router.Relays
+	readers
+	router.AuditLog
+	router.Across
+	router.Covers
 }
 
 func (*fakeCluster) Lookup(name string) (router.Group, bool) { return nil, name == "bank" }
+func (*fakeCluster) Directory() *callers.Directory           { return callers.NewDirectory(false, nil, nil) }
 func (*fakeCluster) CatchUp(context.Context) error           { return nil }
 
 // fakeGroups only deletes groups.
 type fakeGroups struct{ unfaked }
 
-type unfaked = Groups
+// An embedded interface can't have the name of one of its methods.
+type (
+	unfaked = Groups
+	readers = router.Readers
+)
 
 func (fakeGroups) DeleteGroup(_ context.Context, group string, wait bool) (api.Removal, error) {
 	return api.Removal{Group: group, Status: "removed"}, nil
@@ -45,6 +62,8 @@ func (fakeGroups) DeleteGroup(_ context.Context, group string, wait bool) (api.R
 func startServer(t *testing.T) *http.Client {
 	cluster, cfg := &fakeCluster{}, router.Defaults()
 	cfg.Cluster, cfg.Routes = cluster, Routes(Services{Groups: fakeGroups{}, Partitions: cluster, Nodes: cluster, Tokens: cluster})
+	cfg.Callers, cfg.Readers = cluster, unused{}
+	cfg.Forwarder, cfg.Relays, cfg.Audit, cfg.Across, cfg.Covers = unused{}, unused{}, unused{}, unused{}, unused{}
 	s, err := router.New(cfg)
 	if err != nil {
 		t.Fatal(err)
