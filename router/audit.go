@@ -49,7 +49,7 @@ func (s *Server) record(rq *Request, do func(*Request) *api.Problem) *api.Proble
 	a.Number = number
 	p := do(rq)
 	if a.Status = rq.HTTP.Response.StatusCode(); p != nil {
-		a.Status, a.Detail = p.Rule().Status, truncateDetail(p.Detail)
+		a.Status, a.Detail = p.Status(), truncateDetail(p.Detail)
 	}
 	if rq.About != "" {
 		a.Target = rq.About

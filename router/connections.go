@@ -76,7 +76,7 @@ func (s *Server) turnAway(conn net.Conn, p *api.Problem) {
 		return
 	}
 	var answer fasthttp.Response
-	answer.SetStatusCode(p.Rule().Status)
+	answer.SetStatusCode(p.Status())
 	answer.SetConnectionClose()
 	answer.Header.SetContentTypeBytes(typeProblem)
 	answer.Header.SetCanonical(headerCacheControl, noStore)

@@ -105,8 +105,8 @@ func (e *exportStream) WriteTo(w io.Writer) (int64, error) {
 	if err != nil && !errors.Is(context.Cause(ctx), context.Canceled) { // a client may disconnect at any time
 		status = fasthttp.StatusInternalServerError
 		if p := (*api.Problem)(nil); errors.As(err, &p) {
-			status = p.Rule().Status
-			e.srv.metrics.refusals.WithLabelValues(p.Label()).Inc()
+			status = p.Status()
+			e.srv.metrics.refusals.WithLabelValues(p.Type()).Inc()
 		}
 		e.srv.log.Info("a recording or change feed ended early", "route", e.rq.route.Name, "group", e.rq.Group, "request", string(e.rq.HTTP.Response.Header.Peek(headerRequestID)), "error", err)
 	}

@@ -336,7 +336,7 @@ func (u *uploader) finish(step file.Step, data []byte) *api.Problem {
 // the client doesn't know the key, or it has data from a body that turned out to be corrupt. One that
 // exceeds a quota counts too, because it would keep all other uploads out for an hour.
 func (u *uploader) hopeless(p *api.Problem) bool {
-	return u.state.Content != 0 && (p.Revision != 0 || p.Code == file.CodeQuota || u.corrupt && u.wrote || !u.keyed && p.Rule().Outcome == api.NotApplied)
+	return u.state.Content != 0 && (p.Revision != 0 || p.Code == file.CodeQuota || u.corrupt && u.wrote || !u.keyed && p.NotApplied())
 }
 
 // cancel frees the space of the upload. If that fails, the upload expires.

@@ -9,10 +9,7 @@ import (
 
 // A problem's type is a URL that resolves (RFC 9457, section 3.1.1).
 func TestEveryProblemHasItsSection(t *testing.T) {
-	codes := []string{(&api.Problem{Aborted: true}).Rule().Code}
-	for _, r := range api.Rules {
-		codes = append(codes, r.Code)
-	}
+	codes := append(api.Codes(), (&api.Problem{Aborted: true}).Type())
 	routes := allRoutes(t)
 	for _, code := range codes {
 		if _, ok := docs.Section(code); !ok {

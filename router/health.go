@@ -24,7 +24,7 @@ func (s *Server) ready(rq *Request) *api.Problem {
 			code = r.Code
 		}
 	}
-	if (&api.Problem{Code: code}).Rule().Status != fasthttp.StatusServiceUnavailable {
+	if (&api.Problem{Code: code}).Status() != fasthttp.StatusServiceUnavailable {
 		code = "starting" // the node's own reason has no HTTP status
 	}
 	return &api.Problem{Code: code, Detail: reasons[0].Detail, Reasons: reasons}

@@ -187,7 +187,7 @@ func answerPlain(raw net.Conn, err error) {
 	p := api.Problem{Code: "malformed", Detail: "this node only accepts HTTPS: write https:// before its address, and give the client the cluster's CA certificate (--cacert)"}
 	body := p.AppendJSON(nil)
 	_ = raw.SetDeadline(time.Now().Add(plainAnswerTime))
-	fmt.Fprintf(raw, "HTTP/1.1 %d Bad Request\r\nContent-Type: %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", p.Rule().Status, typeProblem, len(body), body)
+	fmt.Fprintf(raw, "HTTP/1.1 %d Bad Request\r\nContent-Type: %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", p.Status(), typeProblem, len(body), body)
 	// Read the request, or the kernel resets the connection before the client gets the response.
 	_, _ = raw.Read(make([]byte, 4<<10))
 }

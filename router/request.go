@@ -322,7 +322,7 @@ func refused(r *program.Refusal) *api.Problem {
 // setProblemHeaders sets the standard HTTP headers for a problem.
 func setProblemHeaders(h *fasthttp.ResponseHeader, p *api.Problem) {
 	if p.RetryAfter > 0 {
-		h.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(ceil(p.RetryAfter, time.Second), 10))
+		h.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(int64((p.RetryAfter+time.Second-1)/time.Second), 10))
 	}
 	if p.Code == "unauthenticated" && !p.Aborted {
 		h.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="lockstep"`)

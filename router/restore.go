@@ -111,8 +111,8 @@ func (s *Server) restoreSpec(rq *Request) (spec api.RestoreSpec, from string, p 
 	if len(spec.By) > api.MaxByBytes {
 		return wrong("by: it is too long")
 	}
-	if !api.ValidGroupName(rq.Group) {
-		return spec, from, api.InvalidGroupName()
+	if p := api.CheckGroupName(rq.Group); p != nil {
+		return spec, from, p
 	}
 	// A fork reads the whole group, like an export.
 	if from != "" && s.cfg.Callers.Directory().On {

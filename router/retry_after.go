@@ -5,7 +5,7 @@ import "lockstep/router/api"
 // setRetryAfter sets Retry-After on a temporary refusal that has none yet: the time to drain the queue
 // after an overload, or to elect a primary if there is none.
 func (s *Server) setRetryAfter(p *api.Problem, f *localGroup) {
-	if p.RetryAfter != 0 || !p.Rule().Later {
+	if p.RetryAfter != 0 || !p.Temporary() {
 		return
 	}
 	switch p.Code {

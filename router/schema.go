@@ -2,6 +2,7 @@ package router
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"strconv"
 
@@ -92,7 +93,8 @@ func (s *Server) changeSchema(rq *Request, change api.SchemaPut) *api.Problem {
 	out.b = fmt.Appendf(out.b, `{"group":%q,"version":%d,"created":%t,"changed":%t,"dry_run":%t`,
 		f.name, result.Version, result.Created, result.Changed, change.DryRun)
 	if !result.Plan.Empty() {
-		out.b = appendMember(out.b, `,"plan":`, result.Plan)
+		plan, _ := json.Marshal(result.Plan) // it has only strings and numbers
+		out.b = append(append(out.b, `,"plan":`...), plan...)
 	}
 	out.b = append(out.b, '}')
 	s.answerJSON(rq, out)

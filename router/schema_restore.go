@@ -1,6 +1,7 @@
 package router
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"time"
@@ -33,7 +34,8 @@ func withDrops(derived []byte, v View) ([]byte, error) {
 		}
 		list[i] = keptDrop{d.Name, d.Revision, time.UnixMilli(d.TimeMillis).UTC(), until, d.Relaxed}
 	}
-	return append(appendMember(derived[:len(derived)-1], `,"dropped":`, list), '}'), nil
+	dropped, err := json.Marshal(list)
+	return fmt.Appendf(derived[:len(derived)-1], `,"dropped":%s}`, dropped), err
 }
 
 func (s *Server) restoreDrop(rq *Request) *api.Problem { return s.changeDrop(rq, false) }

@@ -369,11 +369,10 @@ func (s *Server) cachedGroup(name string, g Group) *localGroup {
 
 // refuse answers with a problem document.
 func (s *Server) refuse(rq *Request, p *api.Problem) {
-	r := p.Rule()
 	if p.Group == "" {
 		p.Group = rq.Group
 	}
-	if r.Later && p.RetryAfter == 0 {
+	if p.Temporary() && p.RetryAfter == 0 {
 		var f *localGroup
 		if held, ok := s.localGroups.Load(rq.Group); ok {
 			f = held.(*localGroup)
@@ -384,11 +383,11 @@ func (s *Server) refuse(rq *Request, p *api.Problem) {
 	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
 		rq.Stamp(p.Revision)
 	}
-	s.metrics.refusals.WithLabelValues(p.Label()).Inc()
+	s.metrics.refusals.WithLabelValues(p.Type()).Inc()
 	rq.traced.refused(p)
 	out := s.getBuffer()
 	out.b = p.AppendJSON(out.b)
-	rq.HTTP.SetStatusCode(r.Status)
+	rq.HTTP.SetStatusCode(p.Status())
 	rq.HTTP.SetContentTypeBytes(typeProblem)
 	rq.HTTP.SetBody(out.b)
 	s.putBuffer(out)

@@ -125,3 +125,11 @@ func (f sqlFormat) failure(p *api.Problem) []byte {
 	}
 	return append(p.Document(), '\n')
 }
+
+// comma separates the element i of a JSON list from the one before.
+func comma(dst []byte, i int) []byte {
+	if i > 0 {
+		return append(dst, ',')
+	}
+	return dst
+}

@@ -84,8 +84,8 @@ func (b *sqlStream) run(send func([]byte) error) *api.Problem {
 	}()
 	status := fasthttp.StatusOK
 	if p != nil {
-		p.Group, status = b.rq.Group, p.Rule().Status
-		b.srv.metrics.refusals.WithLabelValues(p.Label()).Inc()
+		p.Group, status = b.rq.Group, p.Status()
+		b.srv.metrics.refusals.WithLabelValues(p.Type()).Inc()
 	}
 	b.rq.route.series.observe(status, time.Since(b.rq.Start))
 	b.rq.traced.end(status)

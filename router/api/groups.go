@@ -2,6 +2,7 @@ package api
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"lockstep/router/jobs"
@@ -202,19 +203,11 @@ const KindWitness = "witness"
 // maxGroupName limits group names, which appear in paths and metrics.
 const maxGroupName = 63
 
-func ValidGroupName(name string) bool {
-	if name == "" || len(name) > maxGroupName || name[0] < 'a' || name[0] > 'z' {
-		return false
+// CheckGroupName refuses a name that no group may have.
+func CheckGroupName(name string) *Problem {
+	wrong := func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' && c != '_' }
+	if name == "" || len(name) > maxGroupName || name[0] < 'a' || name[0] > 'z' || strings.ContainsFunc(name, wrong) {
+		return Invalid("/name", "a group's name begins with a letter and has at most "+strconv.Itoa(maxGroupName)+" lower-case letters, digits, '-' and '_'")
 	}
-	for i := range len(name) {
-		c := name[i]
-		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' && c != '_' {
-			return false
-		}
-	}
-	return true
-}
-
-func InvalidGroupName() *Problem {
-	return Invalid("/name", "a group's name begins with a letter and has at most "+strconv.Itoa(maxGroupName)+" lower-case letters, digits, '-' and '_'")
+	return nil
 }

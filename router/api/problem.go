@@ -11,7 +11,7 @@ import (
 
 // Values of a problem's outcome field.
 const (
-	NotApplied     = "not_applied"
+	notApplied     = "not_applied"
 	outcomeApplied = "applied"
 	OutcomeUnknown = "unknown"
 )
@@ -50,8 +50,8 @@ type Problem struct {
 	Receipts []string `json:"-"` // whose leases were lost
 	Partial  bool     `json:"-"` // the rest of the request took effect
 
-	Aborted bool `json:"-"` // Code comes from an abort, not from Rules
-	Unknown bool `json:"-"` // the outcome is unknown although Rules says otherwise
+	Aborted bool `json:"-"` // Code comes from an abort, not from rules
+	Unknown bool `json:"-"` // the outcome is unknown although rules says otherwise
 }
 
 // Dropping has details about a schema that would drop data.
@@ -74,124 +74,138 @@ func (p *Problem) Error() string {
 	return p.Code + ": " + p.Detail
 }
 
-// Rule describes a problem code.
-type Rule struct {
-	Code      string
-	Status    int
+// rule describes a problem code.
+type rule struct {
+	code      string
+	status    int
 	title     string
 	retryable bool
-	Outcome   string
-	Later     bool // Retry-After is sent
+	outcome   string
+	temporary bool // Retry-After is sent
 }
 
-// Rules is the only place that maps codes to HTTP statuses. It is read-only.
-var Rules = [...]Rule{
-	{"malformed", 400, "The request is malformed", false, NotApplied, false},
-	{"ambiguous", 400, "The request is ambiguous", false, NotApplied, false},
-	{"unauthenticated", 401, "The caller is not authenticated", false, NotApplied, false},
-	{"forbidden", 403, "Not allowed", false, NotApplied, false},
-	{"unknown_group", 404, "No such group", false, NotApplied, false},
-	{"unknown_procedure", 404, "No such procedure", false, NotApplied, false},
-	{"unknown_table", 404, "No such table", false, NotApplied, false},
-	{"unknown_topic", 404, "No such topic", false, NotApplied, false},
-	{"unknown_consumer", 404, "No such consumer", false, NotApplied, false},
-	{"unknown_schedule", 404, "No such schedule", false, NotApplied, false},
-	{"unknown_call", 404, "No such delayed call", false, NotApplied, false},
-	{"unknown_file", 404, "No such file", false, NotApplied, false},
+// rules is the only place that maps codes to HTTP statuses. It is read-only.
+var rules = [...]rule{
+	{"malformed", 400, "The request is malformed", false, notApplied, false},
+	{"ambiguous", 400, "The request is ambiguous", false, notApplied, false},
+	{"unauthenticated", 401, "The caller is not authenticated", false, notApplied, false},
+	{"forbidden", 403, "Not allowed", false, notApplied, false},
+	{"unknown_group", 404, "No such group", false, notApplied, false},
+	{"unknown_procedure", 404, "No such procedure", false, notApplied, false},
+	{"unknown_table", 404, "No such table", false, notApplied, false},
+	{"unknown_topic", 404, "No such topic", false, notApplied, false},
+	{"unknown_consumer", 404, "No such consumer", false, notApplied, false},
+	{"unknown_schedule", 404, "No such schedule", false, notApplied, false},
+	{"unknown_call", 404, "No such delayed call", false, notApplied, false},
+	{"unknown_file", 404, "No such file", false, notApplied, false},
 	{"unknown_transaction", 404, "No outcome of this transaction is known", false, OutcomeUnknown, false},
-	{"unknown_revision", 404, "The group has no such revision", false, NotApplied, false},
-	{"not_found", 404, "Not found", false, NotApplied, false},
-	{"method_not_allowed", 405, "The method is not allowed here", false, NotApplied, false},
-	{"already_exists", 409, "It already exists with a different definition", false, NotApplied, false},
-	{"fenced", 409, "The task is held under another epoch", false, NotApplied, false},
-	{"row_held", 409, "A transaction across groups holds the rows", true, NotApplied, true},
-	{"already_committed", 409, "The transaction has already committed", false, NotApplied, false},
-	{"lease_lost", 409, "The receipt is no longer valid", false, NotApplied, false},
-	{"topic_full", 409, "The topic is full", false, NotApplied, false},
-	{"quota_exceeded", 409, "The files would exceed their quota", false, NotApplied, false},
-	{"upload_conflict", 409, "The data doesn't continue the upload", false, NotApplied, false},
-	{"not_failed", 409, "There is nothing to retry", false, NotApplied, false},
-	{"change_in_progress", 409, "Another change is under way", true, NotApplied, false},
-	{"drops_data", 409, "Data would be dropped", false, NotApplied, false},
-	{"breaks_dependants", 409, "The change would break what depends on the schema", false, NotApplied, false},
-	{"node_unavailable", 409, "The node does not answer", true, NotApplied, false},
-	{"node_draining", 409, "The node is draining or drained", false, NotApplied, false},
-	{"node_dedicated", 409, "The node is reserved for another group", false, NotApplied, false},
-	{"node_in_use", 409, "The node is in use", false, NotApplied, false},
-	{"in_doubt", 409, "A transaction across groups is unfinished", false, NotApplied, false},
-	{"quorum_present", 409, "The group has its majority", false, NotApplied, false},
-	{"no_copy", 409, "No copy of the group answers", false, NotApplied, false},
-	{"quorum_at_risk", 409, "The group would be left without a majority", false, NotApplied, false},
-	{"last_copy", 409, "It is the group's last copy", false, NotApplied, false},
-	{"too_few_nodes", 409, "There are too few nodes", false, NotApplied, false},
-	{"compacted", 410, "The requested changes are no longer kept", false, NotApplied, false},
-	{"changed", 412, "It has changed since it was read", false, NotApplied, false},
-	{"too_large", 413, "The request is too large", false, NotApplied, false},
-	{"unsupported_encoding", 415, "The body's encoding is not supported", false, NotApplied, false},
-	{"range_not_satisfiable", 416, "The range is beyond the end", false, NotApplied, false},
-	{"checksum_mismatch", 422, "The content doesn't have the given hash", false, NotApplied, false},
-	{"invalid", 422, "The request is not valid", false, NotApplied, false},
-	{"idempotency_key_reused", 422, "The id was used with another document", false, NotApplied, false},
-	{"overloaded", 429, "Too many requests are waiting", true, NotApplied, true},
-	{"header_too_large", 431, "The request headers are too large", false, NotApplied, false},
+	{"unknown_revision", 404, "The group has no such revision", false, notApplied, false},
+	{"not_found", 404, "Not found", false, notApplied, false},
+	{"method_not_allowed", 405, "The method is not allowed here", false, notApplied, false},
+	{"already_exists", 409, "It already exists with a different definition", false, notApplied, false},
+	{"fenced", 409, "The task is held under another epoch", false, notApplied, false},
+	{"row_held", 409, "A transaction across groups holds the rows", true, notApplied, true},
+	{"already_committed", 409, "The transaction has already committed", false, notApplied, false},
+	{"lease_lost", 409, "The receipt is no longer valid", false, notApplied, false},
+	{"topic_full", 409, "The topic is full", false, notApplied, false},
+	{"quota_exceeded", 409, "The files would exceed their quota", false, notApplied, false},
+	{"upload_conflict", 409, "The data doesn't continue the upload", false, notApplied, false},
+	{"not_failed", 409, "There is nothing to retry", false, notApplied, false},
+	{"change_in_progress", 409, "Another change is under way", true, notApplied, false},
+	{"drops_data", 409, "Data would be dropped", false, notApplied, false},
+	{"breaks_dependants", 409, "The change would break what depends on the schema", false, notApplied, false},
+	{"node_unavailable", 409, "The node does not answer", true, notApplied, false},
+	{"node_draining", 409, "The node is draining or drained", false, notApplied, false},
+	{"node_dedicated", 409, "The node is reserved for another group", false, notApplied, false},
+	{"node_in_use", 409, "The node is in use", false, notApplied, false},
+	{"in_doubt", 409, "A transaction across groups is unfinished", false, notApplied, false},
+	{"quorum_present", 409, "The group has its majority", false, notApplied, false},
+	{"no_copy", 409, "No copy of the group answers", false, notApplied, false},
+	{"quorum_at_risk", 409, "The group would be left without a majority", false, notApplied, false},
+	{"last_copy", 409, "It is the group's last copy", false, notApplied, false},
+	{"too_few_nodes", 409, "There are too few nodes", false, notApplied, false},
+	{"compacted", 410, "The requested changes are no longer kept", false, notApplied, false},
+	{"changed", 412, "It has changed since it was read", false, notApplied, false},
+	{"too_large", 413, "The request is too large", false, notApplied, false},
+	{"unsupported_encoding", 415, "The body's encoding is not supported", false, notApplied, false},
+	{"range_not_satisfiable", 416, "The range is beyond the end", false, notApplied, false},
+	{"checksum_mismatch", 422, "The content doesn't have the given hash", false, notApplied, false},
+	{"invalid", 422, "The request is not valid", false, notApplied, false},
+	{"idempotency_key_reused", 422, "The id was used with another document", false, notApplied, false},
+	{"overloaded", 429, "Too many requests are waiting", true, notApplied, true},
+	{"header_too_large", 431, "The request headers are too large", false, notApplied, false},
 	{"internal", 500, "Internal server error", false, OutcomeUnknown, false},
-	{"not_implemented", 501, "Not available in this version", false, NotApplied, false},
-	{"no_primary", 503, "The group has no primary at the moment", true, NotApplied, true},
-	{"no_quorum", 503, "No majority of the group answers", true, NotApplied, true},
-	{"unavailable", 503, "The node can't serve at the moment", true, NotApplied, true},
-	{"starting", 503, "The node is starting", true, NotApplied, true},
-	{"draining", 503, "The node is stopping", true, NotApplied, true},
-	{"diverged", 503, "Copies differ and no majority agrees", true, NotApplied, true},
-	{"held", 503, "The group is held", true, NotApplied, true},
-	{"behind", 503, "No copy could serve the read in time", true, NotApplied, true},
+	{"not_implemented", 501, "Not available in this version", false, notApplied, false},
+	{"no_primary", 503, "The group has no primary at the moment", true, notApplied, true},
+	{"no_quorum", 503, "No majority of the group answers", true, notApplied, true},
+	{"unavailable", 503, "The node can't serve at the moment", true, notApplied, true},
+	{"starting", 503, "The node is starting", true, notApplied, true},
+	{"draining", 503, "The node is stopping", true, notApplied, true},
+	{"diverged", 503, "Copies differ and no majority agrees", true, notApplied, true},
+	{"held", 503, "The group is held", true, notApplied, true},
+	{"behind", 503, "No copy could serve the read in time", true, notApplied, true},
 	{"outcome_unknown", 504, "It was proposed, and its outcome is not known yet", true, OutcomeUnknown, false},
-	{"deadline_exceeded", 504, "The deadline has passed", true, NotApplied, false},
-	{"disk_full", 507, "The disk is nearly full", true, NotApplied, true},
+	{"deadline_exceeded", 504, "The deadline has passed", true, notApplied, false},
+	{"disk_full", 507, "The disk is nearly full", true, notApplied, true},
 }
 
-// Rule returns a problem's rule. An unknown code is an internal error.
-func (p *Problem) Rule() Rule {
+// rule returns a problem's rule. An unknown code is an internal error.
+func (p *Problem) rule() rule {
 	if p.Aborted {
-		return Rule{"aborted", 409, "The transaction was aborted", false, NotApplied, false}
+		return rule{"aborted", 409, "The transaction was aborted", false, notApplied, false}
 	}
-	for _, r := range Rules {
-		if r.Code == p.Code {
+	for _, r := range rules {
+		if r.code == p.Code {
 			if p.Unknown {
-				r.Outcome = OutcomeUnknown
+				r.outcome = OutcomeUnknown
 			} else if p.Partial {
-				r.Outcome = outcomeApplied
+				r.outcome = outcomeApplied
 			}
 			return r
 		}
 	}
-	return Rule{p.Code, 500, "Internal server error", false, OutcomeUnknown, false}
+	return rule{p.Code, 500, "Internal server error", false, OutcomeUnknown, false}
 }
 
-// Label returns the code for metrics. User-defined codes share one label to limit cardinality.
-func (p *Problem) Label() string {
-	if p.Aborted {
-		return "aborted"
+// Codes lists the codes that have a rule. Those of aborts are not among them.
+func Codes() []string {
+	codes := make([]string, len(rules))
+	for i, r := range rules {
+		codes[i] = r.code
 	}
-	return p.Code
+	return codes
 }
+
+// Type returns the code, or "aborted" for any abort. Users choose the codes of aborts, so there are
+// too many of them for metrics and links.
+func (p *Problem) Type() string { return p.rule().code }
+
+// Status returns the HTTP status.
+func (p *Problem) Status() int { return p.rule().status }
+
+// Temporary reports whether the problem passes by itself, so that its answer says when to retry.
+func (p *Problem) Temporary() bool { return p.rule().temporary }
+
+// NotApplied reports whether the request has certainly had no effect.
+func (p *Problem) NotApplied() bool { return p.rule().outcome == notApplied }
 
 // Document returns the problem as one line of JSON.
 func (p *Problem) Document() []byte { return p.AppendJSON(nil) }
 
 // AppendJSON appends the document, on one line.
 func (p *Problem) AppendJSON(dst []byte) []byte {
-	r := p.Rule()
-	dst = append(append(append(dst, `{"type":"/problems/`...), r.Code...), `","title":`...)
+	r := p.rule()
+	dst = append(append(append(dst, `{"type":"/problems/`...), r.code...), `","title":`...)
 	dst = value.AppendJSONString(dst, r.title)
-	dst = strconv.AppendInt(append(dst, `,"status":`...), int64(r.Status), 10)
+	dst = strconv.AppendInt(append(dst, `,"status":`...), int64(r.status), 10)
 	if p.Detail != "" {
 		dst = value.AppendJSONString(append(dst, `,"detail":`...), p.Detail)
 	}
 	dst = value.AppendJSONString(append(dst, `,"code":`...), p.Code)
-	dst = append(append(append(dst, `,"outcome":"`...), r.Outcome...), `","retryable":`...)
+	dst = append(append(append(dst, `,"outcome":"`...), r.outcome...), `","retryable":`...)
 	dst = strconv.AppendBool(dst, r.retryable)
 	if p.RetryAfter%time.Second > 0 {
-		dst = strconv.AppendInt(append(dst, `,"retry_after_ms":`...), ceil(p.RetryAfter, time.Millisecond), 10)
+		dst = strconv.AppendInt(append(dst, `,"retry_after_ms":`...), (p.RetryAfter + time.Millisecond - 1).Milliseconds(), 10)
 	}
 	if p.Limit != "" {
 		dst = value.AppendJSONString(append(dst, `,"limit":`...), p.Limit)
@@ -222,7 +236,10 @@ func (p *Problem) AppendJSON(dst []byte) []byte {
 	if len(p.Errors) > 0 {
 		dst = append(dst, `,"errors":[`...)
 		for i, e := range p.Errors {
-			dst = value.AppendJSONString(append(comma(dst, i), `{"pointer":`...), e.Pointer)
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = value.AppendJSONString(append(dst, `{"pointer":`...), e.Pointer)
 			dst = value.AppendJSONString(append(dst, `,"detail":`...), e.Detail)
 			if e.Snippet != "" {
 				dst = value.AppendJSONString(append(dst, `,"snippet":`...), e.Snippet)
@@ -249,7 +266,10 @@ func (p *Problem) AppendJSON(dst []byte) []byte {
 	if len(p.Reasons) > 0 {
 		dst = append(dst, `,"reasons":[`...)
 		for i, u := range p.Reasons {
-			dst = value.AppendJSONString(append(comma(dst, i), `{"code":`...), u.Code)
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = value.AppendJSONString(append(dst, `{"code":`...), u.Code)
 			if u.Group != "" {
 				dst = value.AppendJSONString(append(dst, `,"group":`...), u.Group)
 			}
@@ -261,9 +281,6 @@ func (p *Problem) AppendJSON(dst []byte) []byte {
 	return append(dst, '}')
 }
 
-// ceil is a duration in whole units, rounded up.
-func ceil(d, unit time.Duration) int64 { return int64((d + unit - 1) / unit) }
-
 // appendMember appends a member whose value is a plain structure.
 func appendMember(dst []byte, name string, v any) []byte {
 	raw, err := json.Marshal(v)
@@ -271,13 +288,6 @@ func appendMember(dst []byte, name string, v any) []byte {
 		return dst // unreachable for structs of strings and numbers
 	}
 	return append(append(dst, name...), raw...)
-}
-
-func comma(dst []byte, i int) []byte {
-	if i > 0 {
-		return append(dst, ',')
-	}
-	return dst
 }
 
 // ClosedWindow is the part of a Problem about a closed window. Nodes pass it on beside the

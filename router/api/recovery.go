@@ -142,7 +142,7 @@ type Recovered struct {
 	MayBeLost []LostRevisions `json:"may_be_lost,omitempty"`
 }
 
-// MaxByBytes limits RecoveryOrder.By, in bytes.
+// MaxByBytes limits the field By of a RecoveryOrder or a RestoreSpec.
 const MaxByBytes = 200
 
 // MaxExportFollow is how long a recording may follow new entries.

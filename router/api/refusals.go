@@ -13,18 +13,22 @@ import (
 	"lockstep/router/windows"
 )
 
+// PointTo returns the Errors of a problem with one place in a document.
 func PointTo(pointer, detail string) []program.PointerDetail {
 	return []program.PointerDetail{{Pointer: pointer, Detail: detail}}
 }
 
+// Invalid returns the problem for a wrong value at a JSON pointer.
 func Invalid(pointer, detail string) *Problem {
 	return &Problem{Code: "invalid", Detail: pointer + ": " + detail, Errors: PointTo(pointer, detail)}
 }
 
+// Malformed returns the problem for a wrong header or parameter.
 func Malformed(name, fix string) *Problem {
 	return &Problem{Code: "malformed", Detail: name + ": " + fix}
 }
 
+// UnknownGroup returns the problem for a group that doesn't exist.
 func UnknownGroup(name string) *Problem {
 	return &Problem{Code: "unknown_group", Detail: "there is no group " + strconv.Quote(name), Group: name}
 }
@@ -34,7 +38,7 @@ func EngineProblem(code, detail string) *Problem {
 	if code == topic.CodeTrimmed {
 		code = "compacted"
 	}
-	known := slices.ContainsFunc(Rules[:], func(r Rule) bool { return r.Code == code })
+	known := slices.ContainsFunc(rules[:], func(r rule) bool { return r.code == code })
 	return &Problem{Code: code, Detail: detail, Aborted: !known}
 }
 

@@ -31,6 +31,7 @@ func FormatMillis(millis int64) string {
 	return fmt.Sprintf("%dms", millis)
 }
 
+// OptionalTime formats Unix milliseconds as outcomes do. 0 becomes "".
 func OptionalTime(millis int64) string {
 	if millis == 0 {
 		return ""

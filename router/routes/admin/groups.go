@@ -91,10 +91,9 @@ func parseGroup(raw []byte) (api.GroupSpec, *api.Problem) {
 	if p := router.DecodeJSON(raw, &spec); p != nil {
 		return spec, p
 	}
-	var wrong *api.Problem
+	wrong := api.CheckGroupName(spec.Name)
 	switch {
-	case !api.ValidGroupName(spec.Name):
-		wrong = api.InvalidGroupName()
+	case wrong != nil:
 	case len(spec.Nodes) > 0 && spec.Copies > 0:
 		wrong = api.Invalid("/copies", "name the nodes or say how many copies, not both")
 	case spec.Copies < 0:
