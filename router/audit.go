@@ -10,6 +10,13 @@ import (
 	"lockstep/txlog/loglimit"
 )
 
+const (
+	// auditWait bounds how long a request waits to be recorded before it is done.
+	auditWait = 2 * time.Second
+	// auditDetailBytes limits the recorded reason for a refusal.
+	auditDetailBytes = 400
+)
+
 // AuditLog records administrative requests.
 type AuditLog interface {
 	// Begin records a request before it is executed, and returns its number.

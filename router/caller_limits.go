@@ -12,6 +12,9 @@ import (
 	"lockstep/router/callers"
 )
 
+// namedCallers is how many callers get their own series in the limit metrics.
+const namedCallers = 100
+
 // enter admits a request unless its caller has reached a limit. A forwarded request was counted by
 // the first node, so only its cost counts here.
 func (s *Server) enter(rq *Request) *api.Problem {

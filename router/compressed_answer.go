@@ -11,6 +11,15 @@ import (
 	"lockstep/router/compress"
 )
 
+const (
+	// minCompressedBytes is the smallest answer that is compressed. A smaller one fits in a packet.
+	minCompressedBytes = 1400
+	// maxCompressedFeeds and maxCompressedStreams limit the encoders that streams hold, each of up to
+	// 1 MiB. Further streams are plain. Feeds count separately, because they stay open while idle.
+	maxCompressedFeeds   = 64
+	maxCompressedStreams = 32
+)
+
 // compressAnswer compresses a finished answer if that is worthwhile and the client accepts it.
 // Only the node that has the client's connection does so.
 //

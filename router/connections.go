@@ -15,6 +15,16 @@ import (
 	"lockstep/router/api"
 )
 
+const (
+	// lingerTime is how long a refused body is still read, so that the client
+	// sees the refusal rather than a broken connection.
+	lingerTime = 30 * time.Second
+	// drainTime is how long the client may pause meanwhile.
+	drainTime = 2 * time.Second
+	// maxRefusing connections beyond the limits get an answer at once; others are just closed.
+	maxRefusing = 1024
+)
+
 // connections counts the clients' connections. fasthttp has the same limits, but answers in plain
 // text and then resets the connection.
 type connections struct {

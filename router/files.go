@@ -14,6 +14,14 @@ import (
 	"lockstep/router/settings"
 )
 
+const (
+	// maxTransfers limits the uploads and downloads of a node. Each needs about 1 MiB.
+	maxTransfers = 256
+	// defaultPageFiles and maxPageFiles are the files in a page of a list.
+	defaultPageFiles = 100
+	maxPageFiles     = 1000
+)
+
 // FileCatalog is a Catalog of a group that can have files.
 type FileCatalog interface {
 	// FileSettings returns a *Problem if the cluster's format has no files.

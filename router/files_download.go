@@ -15,6 +15,9 @@ import (
 	"lockstep/router/api"
 )
 
+// downloadBytesPerCost is the content for one unit of a caller's cost limit.
+const downloadBytesPerCost = 2
+
 // downloader sends a range of a file. It verifies each piece before it sends any of it, and ends
 // the connection early if it can't go on.
 type downloader struct {

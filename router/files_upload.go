@@ -23,6 +23,13 @@ import (
 	"lockstep/router/settings"
 )
 
+const (
+	// pieceBytes is the data of one operation of an upload. Transactions wait for it, a few milliseconds.
+	pieceBytes = 256 << 10
+	// cancelTime limits the attempt to delete an upload that has failed.
+	cancelTime = time.Second
+)
+
 // FileProgress is the answer to a PUT that leaves its upload unfinished.
 type FileProgress struct {
 	Status   string `json:"status"` // incomplete

@@ -9,6 +9,9 @@ import (
 	"lockstep/router/callers"
 )
 
+// grantCheckInterval is how often a long response rechecks its caller's rights.
+const grantCheckInterval = time.Second
+
 // grant records how a request was authorized. A long response rechecks it regularly, and ends if
 // the token has expired or was revoked, the caller has lost a role, or authentication was turned
 // on.

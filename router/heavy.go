@@ -9,6 +9,9 @@ import (
 	"lockstep/router/api"
 )
 
+// maxHeavyWaiting limits the queue of heavy queries, because each one pins a snapshot.
+const maxHeavyWaiting = 64
+
 // heavyGate limits concurrent heavy queries, so that replicas can always keep applying the log. A
 // query becomes heavy when it exceeds a transaction's cost limit. Light queries never wait.
 //

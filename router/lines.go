@@ -9,6 +9,9 @@ import (
 	"time"
 )
 
+// streamReadBytes is the buffer that lines are read through.
+const streamReadBytes = 32 << 10
+
 // HasLines reports whether the body has one JSON document on each line.
 func (rq *Request) HasLines() bool {
 	kind, _, _ := bytes.Cut(rq.HTTP.Request.Header.ContentType(), []byte{';'})

@@ -14,6 +14,17 @@ import (
 	"lockstep/router/api"
 )
 
+const (
+	// maxHandshakes limits concurrent TLS handshakes. Beyond it, the oldest is dropped.
+	maxHandshakes = 1024
+	// plainAnswerTime limits the time to tell a plain HTTP client to use TLS.
+	plainAnswerTime = time.Second
+	// acceptPauseMin and acceptPauseMax bound the backoff after a failed Accept, usually caused by
+	// a lack of file descriptors.
+	acceptPauseMin = 5 * time.Millisecond
+	acceptPauseMax = time.Second
+)
+
 // retryListener retries a failed Accept. Running out of file descriptors is temporary and must not stop
 // the node.
 type retryListener struct {

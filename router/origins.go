@@ -9,6 +9,9 @@ import (
 	"lockstep/router/api"
 )
 
+// maxShownOrigin is how much of a web page's origin a refusal repeats.
+const maxShownOrigin = 200
+
 // origins lists the web origins whose requests are accepted. Any page can make a browser send
 // requests, even into a private network. The page can't read the response, but the request would
 // still take effect.

@@ -10,6 +10,10 @@ import (
 	"lockstep/router/api"
 )
 
+// maxShownName is how much of an unknown parameter's name a refusal repeats: enough to see a
+// typo, but too little to leak a token.
+const maxShownName = 24
+
 // Param is a query parameter of a method. Unknown parameters and invalid values are refused: a typo
 // such as dryrun=true must not be ignored.
 type Param struct {

@@ -15,6 +15,17 @@ import (
 	"lockstep/router/windows"
 )
 
+const (
+	// defaultPageRows is the page size if the client sets no limit.
+	defaultPageRows = 100
+	// MaxPageRows is the largest page.
+	MaxPageRows = 1000
+	// rowCost and pageCost are charged per row and per page of a direct read. They approximate the
+	// cost of an equivalent query.
+	rowCost  = 50
+	pageCost = 3000
+)
+
 // query runs a read-only document.
 func (s *Server) query(rq *Request, f *localGroup, v View) (*api.Problem, bool) {
 	o := queryOptions(rq)

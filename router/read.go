@@ -8,11 +8,20 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"lockstep/engine/entry"
 	"lockstep/engine/program"
 	"lockstep/engine/value"
 	"lockstep/router/api"
 	"lockstep/router/spread"
+)
+
+const (
+	// revisionPatience is how long a read waits for a revision before it checks that the revision
+	// exists. Usually the replica is only milliseconds behind.
+	revisionPatience = 200 * time.Millisecond
+	// maxConsistencyLag is the longest max_lag_ms that is accepted.
+	maxConsistencyLag = time.Hour
+	// localPatience is how long a read waits for the local replica before it tries another.
+	localPatience = time.Second
 )
 
 // errBehind means that the local replica didn't catch up in time.
@@ -305,87 +314,4 @@ func texts(args *fasthttp.Args, name string) []string {
 		all = append(all, string(b))
 	}
 	return all
-}
-
-// getOutcome looks up a transaction's outcome with a linearizable read.
-func (s *Server) getOutcome(rq *Request) *api.Problem {
-	f := rq.local
-	if wrong := entry.CheckKey(rq.Arg); wrong != "" {
-		return &api.Problem{Code: "malformed", Detail: wrong, ID: rq.Arg}
-	}
-	id := entry.ParseID(rq.Arg)
-	id.Caller = rq.Caller.Who().Name
-	if id.Key != "" {
-		s.keyWindow(rq, f)
-	}
-	// Check for a pending transaction before the read, so that one that finishes in between isn't
-	// missed.
-	pending := f.Pending(id)
-	for {
-		if p := s.linearize(f, rq.Deadline, earlier(rq.Deadline, rq.Start.Add(s.cfg.ReadPatience))); p != nil {
-			if p.Code == "behind" {
-				return s.forward(rq, p)
-			}
-			return p
-		}
-		answered, p := s.recordedOutcome(rq, f, id)
-		if answered || p != nil {
-			return p
-		}
-		if still := f.Pending(id); still || !pending {
-			pending = still
-			break
-		}
-		pending = false // it finished meanwhile, so look again
-	}
-	if !pending {
-		return &api.Problem{Code: "unknown_transaction", ID: rq.Arg, Detail: "no outcome is recorded for this id, but a proposal may be in flight; to be sure, send the same document under the same id again"}
-	}
-	out := s.getBuffer()
-	out.b = value.AppendJSONString(append(out.b, `{"id":`...), rq.Arg)
-	out.b = value.AppendJSONString(append(out.b, `,"group":`...), f.name)
-	out.b = append(out.b, `,"status":"pending"}`...)
-	s.answerJSON(rq, out)
-	return nil
-}
-
-// recordedOutcome answers with the outcome, if there is one that the caller may see.
-func (s *Server) recordedOutcome(rq *Request, f *localGroup, id entry.ID) (bool, *api.Problem) {
-	v, err := f.View(rq.Caller.Who())
-	if err != nil {
-		return false, replicaClosed(err)
-	}
-	defer v.Close()
-	o, found, err := v.Outcome(id)
-	record, acrossErr := acrossRecord(v, id)
-	if err == nil && acrossErr == nil && !found && record == nil && id.Caller != "" { // it may predate authentication
-		id.Caller = ""
-		return s.recordedOutcome(rq, f, id)
-	}
-	if err := errors.Join(err, acrossErr); err != nil {
-		return false, ReadFailed(err)
-	}
-	by := sent{Sender: o.Sender, named: id.Caller != "", groups: []string{f.name}}
-	if record != nil {
-		by = sentAcross(record)
-	}
-	sees := rq.viewer().sees(by, api.CoversNothing)
-	if record != nil && sees {
-		return true, s.serveAcross(rq, id, (*acrossRequest).status)
-	}
-	rq.Stamp(v.Revision())
-	if !found || !sees {
-		return false, nil
-	}
-	out := s.getBuffer()
-	out.b = o.AppendJSON(out.b, f.name)
-	s.answerJSON(rq, out)
-	return true, nil
-}
-
-// answerJSON responds with 200 and returns out to the pool.
-func (s *Server) answerJSON(rq *Request, out *buffer) {
-	rq.HTTP.SetContentTypeBytes(typeJSON)
-	rq.HTTP.SetBody(out.b)
-	s.putBuffer(out)
 }

@@ -11,6 +11,17 @@ import (
 	"lockstep/router/spread"
 )
 
+const (
+	// maxReadAttempts limits how many replicas are tried for one read.
+	maxReadAttempts = 4
+	// readersInterval is how often a slow read checks that its replica is still available. A stopped
+	// node is detected within a second or two, and a query may run longer.
+	readersInterval = 100 * time.Millisecond
+	// busyQueries is how many queries per heavy slot may be open before other replicas are
+	// considered. Below that, waiting is faster than forwarding.
+	busyQueries = 4
+)
+
 // Readers finds and contacts the replicas that may serve a group's reads.
 type Readers interface {
 	// Readers returns the replicas that the reader policy allows and that are available, not

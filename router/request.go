@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
-	"io"
 	"math"
 	"net"
 	"strconv"
@@ -13,10 +12,22 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"lockstep/engine/program"
 	"lockstep/router/api"
 	"lockstep/router/callers"
 	"lockstep/router/compress"
+)
+
+const (
+	// maxRequestIDBytes is the longest X-Request-Id that is echoed; a longer one
+	// is replaced.
+	maxRequestIDBytes = 128
+	// answerGrace is how long to wait for the orderer after a deadline. The orderer enforces the
+	// deadline itself, and may know more than "unknown".
+	answerGrace = 250 * time.Millisecond
+	// maxTimeout is the longest deadline that a client may ask for.
+	maxTimeout = 10 * time.Minute
+	// maxStreamTimeout replaces it for a streamed SQL result. It only prevents an overflow.
+	maxStreamTimeout = 365 * 24 * time.Hour
 )
 
 // headerRequestID names a request in logs, on all nodes that it passes.
@@ -159,105 +170,6 @@ func randomHex(n int) string {
 	return hex.EncodeToString(b)
 }
 
-// readBody reads the whole body, at most limit bytes, into rq.body.
-func (s *Server) readBody(rq *Request, all int) *api.Problem {
-	limit := rq.sizeLimit(all)
-	rq.body = s.getBuffer()
-	if rq.encoding != compress.Identity {
-		return s.readCompressed(rq, all)
-	}
-	stream := rq.bodyStream()
-	if stream == nil { // forwarded, or without a body
-		if rq.Forwarded {
-			rq.body.b = append(rq.body.b, rq.HTTP.Request.Body()...)
-		}
-		if len(rq.body.b) > limit {
-			return s.tooLarge(rq, "the body", all)
-		}
-		return nil
-	}
-	length := rq.HTTP.Request.Header.ContentLength()
-	if length > limit {
-		rq.HTTP.SetConnectionClose()
-		return s.tooLarge(rq, "the body", all)
-	}
-	if length > prefetchedBytes || length < 0 {
-		// The rest of the body must also arrive before the request's deadline.
-		_ = rq.HTTP.SetReadDeadline(earlier(rq.Deadline, rq.Start.Add(s.cfg.ReadTimeout)))
-	}
-	var err error
-	rq.body.b, err = readUpTo(stream, rq.body.b, limit, length)
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, errOverLimit):
-		rq.HTTP.SetConnectionClose()
-		return s.tooLarge(rq, "the body", all)
-	}
-	return brokenBody(rq, err)
-}
-
-// brokenBody returns the problem of a body that couldn't be read.
-func brokenBody(rq *Request, err error) *api.Problem {
-	rq.HTTP.SetConnectionClose()
-	if isTimeout(err) {
-		return &api.Problem{Code: "deadline_exceeded", Detail: "the body did not arrive in time"}
-	}
-	if isCorrupt(err) {
-		return &api.Problem{Code: "malformed", Detail: "the body can't be decompressed: " + err.Error()}
-	}
-	return &api.Problem{Code: "malformed", Detail: "the body broke off: " + err.Error()}
-}
-
-// prefetchedBytes of a body are read by the server before the handler runs.
-const prefetchedBytes = 8 << 10
-
-var errOverLimit = errors.New("over the limit")
-
-// readUpTo appends what the reader has, at most limit bytes.
-func readUpTo(r io.Reader, dst []byte, limit, length int) ([]byte, error) {
-	if length > cap(dst) {
-		dst = append(make([]byte, 0, length+1), dst...)
-	}
-	for {
-		if len(dst) == cap(dst) {
-			dst = append(dst, 0)[:len(dst)]
-		}
-		n, err := r.Read(dst[len(dst):cap(dst)])
-		dst = dst[:len(dst)+n]
-		if len(dst) > limit {
-			return dst, errOverLimit
-		}
-		if err == io.EOF {
-			return dst, nil
-		}
-		if err != nil {
-			return dst, err
-		}
-		if len(dst) == length {
-			return dst, nil
-		}
-	}
-}
-
-// longBody reports whether a part of the body may still have been on its way when the handler began.
-func (rq *Request) longBody() bool {
-	length := rq.HTTP.Request.Header.ContentLength()
-	return length == -1 || length > prefetchedBytes // -1: in chunks
-}
-
-// unread returns the refusal of a request whose body won't be read.
-func (s *Server) unread(rq *Request, p *api.Problem) *api.Problem {
-	if !rq.longBody() {
-		return p
-	}
-	rq.HTTP.SetConnectionClose()
-	if rq.has(drains) && p.Code != "unauthenticated" && p.Code != "forbidden" {
-		s.drainAll(rq, rq.bodyStream())
-	}
-	return p
-}
-
 func earlier(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return a
@@ -312,19 +224,4 @@ func unquote(raw []byte) ([]byte, bool) {
 func isTimeout(err error) bool {
 	var ne net.Error
 	return errors.As(err, &ne) && ne.Timeout()
-}
-
-// refused converts a parser's refusal to a problem.
-func refused(r *program.Refusal) *api.Problem {
-	return &api.Problem{Code: r.Code, Detail: r.Detail, Errors: r.Errors}
-}
-
-// setProblemHeaders sets the standard HTTP headers for a problem.
-func setProblemHeaders(h *fasthttp.ResponseHeader, p *api.Problem) {
-	if p.RetryAfter > 0 {
-		h.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(int64((p.RetryAfter+time.Second-1)/time.Second), 10))
-	}
-	if p.Code == "unauthenticated" && !p.Aborted {
-		h.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="lockstep"`)
-	}
 }

@@ -15,6 +15,10 @@ import (
 	"lockstep/router/compress"
 )
 
+// restoreDrainTime is how long the rest of a refused recording is read. That is enough for a
+// large one on a typical network, though not at exportRate.
+const restoreDrainTime = time.Minute
+
 // Restores creates groups from recordings. Refusals are a *Problem.
 type Restores interface {
 	// MayRestore checks whether Restore can succeed, before the recording is uploaded.

@@ -8,6 +8,16 @@ import (
 	"time"
 )
 
+const (
+	// maxConcurrentRounds limits a group's read-index rounds in flight. A lost round must not block
+	// others, and lost rounds must not pile up.
+	maxConcurrentRounds = 4
+	// roundTicks is how long a round may be unanswered before another starts.
+	roundTicks = 10
+	// roundTime is the timeout of a round.
+	roundTime = 3 * time.Second
+)
+
 // errNoRound says that no read-index round was answered in time.
 var errNoRound = errors.New("no majority confirmed the group's primary in time")
 

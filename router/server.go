@@ -24,6 +24,10 @@ import (
 	"lockstep/router/spread"
 )
 
+// answerBufferBytes is each connection's write buffer. Most responses fit; longer ones take two or
+// three writes. It is small because there may be thousands of connections.
+const answerBufferBytes = 4 << 10
+
 // Server serves a node's HTTP API.
 type Server struct {
 	cfg     Config
@@ -177,162 +181,11 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// handle serves one request and always responds.
-func (s *Server) handle(ctx *fasthttp.RequestCtx, forwarded bool) {
-	rq := s.newRequest(ctx, ctx.Time())
-	rq.Forwarded = forwarded
-	s.metrics.inFlight.Add(1)
-	defer s.finish(rq)
-	if p := s.serve(rq); p != nil {
-		s.refuse(rq, p)
-	}
-	if s.isStopping() { // send the client to another node, even if Shutdown didn't wait for it
-		ctx.SetConnectionClose()
-	}
-}
-
-// finish completes a request. It turns a panic into a problem, because fasthttp would let it end
-// the process.
-func (s *Server) finish(rq *Request) {
-	if fault := recover(); fault != nil {
-		s.log.Error("panic while serving a request", "path", string(rq.HTTP.Path()), "request", string(rq.HTTP.Response.Header.Peek(headerRequestID)), "fault", fault, "stack", string(debug.Stack()))
-		rq.HTTP.Response.Reset()
-		rq.HTTP.SetConnectionClose()
-		rq.stream, rq.body = false, nil
-		s.refuse(rq, &api.Problem{Code: "internal", Detail: "an internal error occurred; see the node's log"})
-	}
-	s.complete(rq)
-	s.compressAnswer(rq)
-	if rq.body != nil {
-		s.putBuffer(rq.body)
-	}
-	s.metrics.inFlight.Add(-1)
-	if !rq.stream {
-		if rq.longBody() {
-			setLinger(rq.HTTP.Conn(), true)
-		}
-		s.leave(rq)
-		rq.route.series.observe(rq.HTTP.Response.StatusCode(), time.Since(rq.Start))
-		rq.traced.end(rq.HTTP.Response.StatusCode())
-	}
-}
-
 // recoverPanic keeps a panic in a background goroutine from ending the process.
 func (s *Server) recoverPanic(doing string) {
 	if fault := recover(); fault != nil {
 		s.log.Error("panic", "doing", doing, "fault", fault, "stack", string(debug.Stack()))
 	}
-}
-
-// serve routes, checks and executes a request.
-func (s *Server) serve(rq *Request) *api.Problem {
-	rq.locate()
-	if s.cfg.Tracer != nil {
-		s.trace(rq)
-	}
-	p := s.prepare(rq)
-	if s.preflight(rq) {
-		return nil
-	}
-	if p == nil {
-		p = s.checkRequest(rq)
-	}
-	if p != nil {
-		return s.unread(rq, p)
-	}
-	if p := s.enter(rq); p != nil {
-		return p
-	}
-	return s.record(rq, s.answer)
-}
-
-// checkRequest runs the checks that don't need the body.
-func (s *Server) checkRequest(rq *Request) *api.Problem {
-	if p := s.awaitDirectory(rq); p != nil {
-		return p
-	}
-	if p := s.checkOrigin(rq); p != nil {
-		return p
-	}
-	if p := s.identify(rq); p != nil && rq.method.Needs != Guest {
-		return p
-	}
-	if p := rq.checkVerb(); p != nil {
-		return p
-	}
-	if p := s.authorize(rq); p != nil {
-		return p
-	}
-	if p := rq.parameters(); p != nil {
-		return p
-	}
-	if p := rq.checkEncoding(); p != nil {
-		return p
-	}
-	return rq.conditions()
-}
-
-// checkVerb refuses an unknown path, or a verb that its route lacks.
-func (rq *Request) checkVerb() *api.Problem {
-	if rq.route.verbs == 0 {
-		return &api.Problem{Code: "not_found", Detail: "there is nothing at this path"}
-	}
-	if rq.method.Serve == nil || rq.method.Verb == OPTIONS {
-		rq.HTTP.Response.Header.Set(fasthttp.HeaderAllow, rq.route.verbs.allow())
-	}
-	if rq.method.Serve == nil {
-		return &api.Problem{Code: "method_not_allowed", Detail: "this path takes " + rq.route.verbs.allow()}
-	}
-	return nil
-}
-
-// dispatch finds the group of a request that has passed the checks, reads its body, and calls its handler.
-func (s *Server) dispatch(rq *Request) *api.Problem {
-	where := rq.route.Where
-	if where != AnyNode {
-		if p := rq.CheckGroup(); p != nil {
-			return p
-		}
-	}
-	if where == Replica || where == HandlerDecides {
-		if p := rq.FindReplica(); p != nil {
-			return p
-		}
-		if rq.local == nil && rq.Forwarded {
-			return rq.noReplica()
-		}
-	}
-	if limit := rq.method.Body; limit > 0 {
-		if p := s.readBody(rq, limit); p != nil {
-			return p
-		}
-	}
-	if where == Replica {
-		return rq.AtReplica(rq.method.Serve)
-	}
-	return rq.method.Serve(rq)
-}
-
-// CheckGroup refuses an unknown group. It catches up first, because this node may have just started, or
-// the group may have just been created elsewhere.
-func (rq *Request) CheckGroup() *api.Problem {
-	if _, known := rq.srv.cfg.Cluster.Lookup(rq.Group); known {
-		return nil
-	}
-	if err := rq.SyncCatalog(); err != nil {
-		return ProblemOf(err)
-	}
-	if _, known := rq.srv.cfg.Cluster.Lookup(rq.Group); !known {
-		return api.UnknownGroup(rq.Group)
-	}
-	return nil
-}
-
-// SyncCatalog waits until this node knows all catalog changes from before the request.
-func (rq *Request) SyncCatalog() error {
-	ctx, cancel := context.WithDeadline(rq.srv.ctx, rq.srv.patience(rq.Deadline))
-	defer cancel()
-	return rq.srv.cfg.Cluster.CatchUp(ctx)
 }
 
 // find returns a group, or nil if it has no local replica.
@@ -365,32 +218,6 @@ func (s *Server) cachedGroup(name string, g Group) *localGroup {
 		return held.(*localGroup)
 	}
 	return nil
-}
-
-// refuse answers with a problem document.
-func (s *Server) refuse(rq *Request, p *api.Problem) {
-	if p.Group == "" {
-		p.Group = rq.Group
-	}
-	if p.Temporary() && p.RetryAfter == 0 {
-		var f *localGroup
-		if held, ok := s.localGroups.Load(rq.Group); ok {
-			f = held.(*localGroup)
-		}
-		s.setRetryAfter(p, f)
-	}
-	setProblemHeaders(&rq.HTTP.Response.Header, p)
-	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
-		rq.Stamp(p.Revision)
-	}
-	s.metrics.refusals.WithLabelValues(p.Type()).Inc()
-	rq.traced.refused(p)
-	out := s.getBuffer()
-	out.b = p.AppendJSON(out.b)
-	rq.HTTP.SetStatusCode(p.Status())
-	rq.HTTP.SetContentTypeBytes(typeProblem)
-	rq.HTTP.SetBody(out.b)
-	s.putBuffer(out)
 }
 
 // isStopping reports whether shutdown has started.

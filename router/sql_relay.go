@@ -15,6 +15,13 @@ import (
 	"lockstep/router/spread"
 )
 
+const (
+	// relayWindow limits the pieces on their way between two nodes.
+	relayWindow = 8
+	// relaySilence is how long the other node of a relay may send nothing.
+	relaySilence = 10 * time.Second
+)
+
 // Relays connects to other nodes for streamed SQL results.
 type Relays interface {
 	// RelayTargets returns the other nodes with a group's data, the most promising first.

@@ -18,6 +18,13 @@ import (
 	"lockstep/router/api"
 )
 
+const (
+	// maxSQLAnswerBytes limits an answer that isn't streamed, and a piece of one that is.
+	maxSQLAnswerBytes = 16 << 20
+	// sqlPieceBytes is how much of a stream is computed before it is sent.
+	sqlPieceBytes = 64 << 10
+)
+
 // resultRows is a *sql.Rows or a *tableRows.
 type resultRows interface {
 	Next() bool

@@ -9,6 +9,25 @@ import (
 	"lockstep/router/api"
 )
 
+const (
+	// tableDutyCycle replaces sqlDutyCycle for table streams, so that large exports finish.
+	tableDutyCycle = 0.5
+	// sqlDutyCycle is the share of the time in which a heavy statement runs while the node is busy
+	// with transactions. It pauses after each sqlSlice of work.
+	sqlDutyCycle = 0.1
+	sqlSlice     = 2 * time.Millisecond
+	// sqlPausePerTransaction limits the pauses, so that a few transactions hardly slow it down.
+	sqlPausePerTransaction = 2 * time.Millisecond
+	// sqlHeavyAfter makes a statement heavy whatever its cost, which omits the work of functions.
+	sqlHeavyAfter = 250 * time.Millisecond
+	// sqlTurn is how long a stream keeps a heavy slot before it queues again.
+	sqlTurn = time.Second
+	// These are the sizes of sqlSlots. Nodes with many processors have more.
+	shortStatements = 16
+	longStatements  = 32
+	sqlStreams      = 8
+)
+
 // sqlSlots limit a node's statements, because each may use much memory. A statement starts as
 // short. It becomes long if it is heavy or its answer has several pieces. So long statements never
 // keep short ones waiting.

@@ -1,12 +1,12 @@
 package router
 
 import (
-	"context"
 	"errors"
 	"strconv"
 	"time"
 
-	"lockstep/engine/access"
+	"github.com/go-json-experiment/json/jsontext"
+
 	"lockstep/engine/entry"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -14,391 +14,7 @@ import (
 	"lockstep/router/across/document"
 	"lockstep/router/api"
 	"lockstep/router/order"
-	"lockstep/router/windows"
 )
-
-// call tracks one transaction from parsing to response, for a single request or a stream line.
-// Calls are pooled.
-type call struct {
-	srv         *Server
-	group       *localGroup
-	raw         []byte     // the document, parsed again if the schema changes
-	op          *Operation // if set, there is no document
-	own         []byte     // buffer for raw if the call must own it
-	key         string     // from the Idempotency-Key header, if any
-	who         access.Who
-	spare       string // fallback id; if empty, the orderer generates one
-	deadline    time.Time
-	heldSince   time.Time // when it first met a held row
-	since       uint64    // the replica's revision when a caller first submitted it
-	keyed       bool      // the client supplied the id
-	caughtUp    bool      // the replica has already caught up for this call
-	begun       bool      // submitted at least once
-	retryIfFull bool      // retry if the queue is full (stream lines)
-	waiting     bool      // a goroutine waits on answered; otherwise done settles the call
-	abandoned   bool      // never answered, so the orderer owns it forever
-	cleared     bool      // its caller was found to be allowed to see the outcome
-
-	canonical value.Canonicalizer // its buffers are reused
-
-	req      order.Request
-	answer   order.Answer
-	answered chan struct{} // signals the orderer's answer; capacity 1
-	timer    *time.Timer
-
-	problem *api.Problem  // set if the transaction was refused
-	settled chan struct{} // signals a stream line's final result; capacity 1
-	cost    int           // bytes charged to the stream's window
-}
-
-func newCall(s *Server) *call {
-	c := &call{srv: s, answered: make(chan struct{}, 1), settled: make(chan struct{}, 1)}
-	c.timer = time.NewTimer(time.Hour)
-	c.timer.Stop()
-	c.req.Done, c.req.Patience = c.done, s.cfg.ReadPatience
-	return c
-}
-
-// getCall returns a pooled call. The caller still owns raw.
-func (s *Server) getCall(f *localGroup, raw []byte, deadline time.Time) *call {
-	c := s.calls.Get().(*call)
-	c.group, c.raw, c.deadline = f, raw, deadline
-	return c
-}
-
-// putCall returns a finished call to the pool.
-func (s *Server) putCall(c *call) {
-	if c.abandoned {
-		return
-	}
-	if cap(c.own) > maxKeptBytes {
-		c.own = nil
-	}
-	c.group, c.raw, c.key, c.spare, c.problem, c.who = nil, nil, "", "", nil, access.Who{}
-	c.keyed, c.caughtUp, c.begun, c.retryIfFull, c.waiting, c.cost = false, false, false, false, false, 0
-	c.op, c.answer, c.heldSince, c.since, c.cleared = nil, order.Answer{}, time.Time{}, 0, false
-	c.req.Item, c.req.SchemaVersion, c.req.Attempted, c.req.Trace = entry.Item{}, 0, false, nil
-	s.calls.Put(c)
-}
-
-// step is the state of a call.
-type step int
-
-const (
-	ended       step = iota // problem or answer is final
-	ordering                // done will be called
-	mustCatchUp             // the refusal depends on the group's state, so the replica must catch up first
-)
-
-// begin type-checks and submits the document.
-func (c *call) begin() step {
-	if v := c.viewer(); v.strangerIn(c.group.name) {
-		return c.refuseStranger(v)
-	}
-	if c.op != nil && c.op.stranger != nil {
-		return c.refuseStranger(*c.op.stranger)
-	}
-	catalog := c.group.catalog()
-	typed, refusal := c.parse(catalog)
-	if refusal != nil {
-		return c.refuseBySchema(refusal)
-	}
-	if c.req.Item.ID.IsZero() {
-		id, p := c.identify(typed.Keyed)
-		if p != nil {
-			return c.refuse(p)
-		}
-		if p := c.checkRouterID(id); p != nil {
-			if !c.caughtUp {
-				return mustCatchUp
-			}
-			return c.refuse(p)
-		}
-		c.req.Item.ID = id
-	}
-	c.req.Item.Proc, c.req.Item.Params, c.req.Item.Source = int32(typed.Proc), typed.Params, typed.Source
-	c.req.SchemaVersion, c.req.Deadline = catalog.Version(), c.deadline
-	if at, stop := c.checkRights(&typed); stop {
-		return at
-	}
-	if !c.begun && c.who.Name != "" {
-		_, c.since = c.group.Applied()
-	}
-	if w := c.group.Windows(); w != nil && !c.begun && !(c.op != nil && c.op.AnyTime) {
-		now := c.srv.cfg.Now()
-		if closure, closed := w.Closed(windows.Updates, now); closed {
-			return c.refuseByWindow(&closure, now)
-		}
-	}
-	return c.submit()
-}
-
-// identify returns the transaction's id, or zero if the orderer should generate one. It also
-// records the document's fingerprint, so that reusing any id with another document is refused.
-func (c *call) identify(inDocument string) (entry.ID, *api.Problem) {
-	text := c.key
-	if text == "" {
-		text = inDocument
-	} else if inDocument != "" && inDocument != text {
-		return entry.ID{}, badKey("the id in the document differs from the Idempotency-Key")
-	}
-	if text == "" {
-		text = c.spare
-	}
-	if text != "" {
-		if wrong := entry.CheckKey(text); wrong != "" {
-			return entry.ID{}, badKey(wrong)
-		}
-		c.keyed = true
-	}
-	print, err := c.fingerprint()
-	if err != nil {
-		return entry.ID{}, &api.Problem{Code: "malformed", Detail: err.Error()}
-	}
-	c.req.Item.Fingerprint = print
-	if text == "" {
-		return entry.ID{}, nil
-	}
-	return entry.ParseID(text), nil
-}
-
-// checkRouterID refuses an id in the routers' format unless it is known to have been issued. A made-up id
-// could collide with another client's transaction.
-func (c *call) checkRouterID(id entry.ID) *api.Problem {
-	if id.Session == 0 {
-		return nil
-	}
-	given, err := c.group.Given(id)
-	switch {
-	case err != nil:
-		return ProblemOf(err)
-	case given:
-		return nil
-	}
-	return &api.Problem{Code: "invalid", Unknown: true, Group: c.group.name, ID: id.String(),
-		Detail: "ids that begin with ls- are issued by routers, and this one is unknown: send the document again to the node that issued the id, or use an id of your own"}
-}
-
-func (c *call) refuse(p *api.Problem) step {
-	p.Unknown = p.Unknown || c.req.Attempted
-	c.problem = p
-	return ended
-}
-
-// done receives the orderer's answer. It runs on the orderer's goroutine and must not block.
-func (c *call) done(a order.Answer) {
-	c.answer = a
-	switch {
-	case c.waiting:
-		c.answered <- struct{}{}
-	case c.unsettled():
-		go c.settle(ended)
-	default:
-		c.settled <- struct{}{}
-	}
-}
-
-// unsettled reports whether the answer requires another attempt or a lookup.
-func (c *call) unsettled() bool {
-	if c.answer.Err != nil {
-		return c.retryIfFull && errors.Is(c.answer.Err, order.ErrOverloaded) || c.keyed && isPermanent(c.answer.Err)
-	}
-	return c.answer.Verdict.Kind == outcome.StaleSchema || c.answer.Verdict.Kind == outcome.Held
-}
-
-// run completes the call on the caller's goroutine.
-func (c *call) run() {
-	c.waiting = true
-	c.follow(c.begin())
-}
-
-// follow completes the call from the given step.
-func (c *call) follow(at step) {
-	pause := retryPauseMin
-	for {
-		switch at {
-		case mustCatchUp:
-			if p := c.catchUp(); p != nil {
-				c.problem = p
-				return
-			}
-			at = c.begin()
-		case ordering:
-			if !c.await() {
-				return
-			}
-			at = ended
-		case ended:
-			if c.problem != nil || !c.unsettled() {
-				return
-			}
-			switch {
-			case isPermanent(c.answer.Err):
-				c.refusePermanently()
-				return
-			case c.answer.Err != nil:
-				pause = c.backOff(pause)
-			case c.answer.Verdict.Kind == outcome.Held:
-				if c.problem = c.awaitRelease(); c.problem != nil {
-					return
-				}
-			default:
-				if c.problem = c.awaitNewSchema(); c.problem != nil {
-					return
-				}
-			}
-			if !time.Now().Before(c.deadline) {
-				c.giveUp()
-				return
-			}
-			c.answer = order.Answer{}
-			at = c.begin()
-		}
-	}
-}
-
-// settle completes a stream line on its own goroutine. It handles the rare cases: the replica must
-// catch up, the schema changed, a row is held, or the queue is full.
-func (c *call) settle(at step) {
-	defer c.srv.recoverPanic("a transaction of a stream")
-	c.waiting = true
-	c.follow(at)
-	c.settled <- struct{}{}
-}
-
-// start starts a stream line. settled signals its result.
-func (c *call) start() {
-	switch at := c.begin(); at {
-	case ended:
-		c.settled <- struct{}{}
-	case mustCatchUp:
-		go c.settle(at)
-	}
-}
-
-// await waits for the orderer's answer. If the orderer misses the deadline, the call is abandoned.
-func (c *call) await() bool {
-	c.timer.Reset(time.Until(c.deadline) + answerGrace)
-	select {
-	case <-c.answered:
-		c.timer.Stop()
-		return true
-	case <-c.timer.C:
-		c.abandoned, c.problem = true, c.unanswered()
-		return false
-	}
-}
-
-// unanswered returns the problem for a call that the orderer never answered.
-func (c *call) unanswered() *api.Problem {
-	return &api.Problem{Code: "outcome_unknown", Detail: "no answer came", Group: c.group.name, ID: c.req.Item.ID.String()}
-}
-
-// catchUp waits until the local replica has everything that was acknowledged so far. If that fails
-// and an attempt may have been proposed, the outcome is unknown.
-func (c *call) catchUp() *api.Problem {
-	c.caughtUp = true
-	p := c.srv.linearize(c.group, c.deadline, c.srv.patience(c.deadline))
-	if p != nil && c.req.Attempted {
-		return ProblemOf(order.ErrOutcomeUnknown)
-	}
-	return p
-}
-
-// awaitNewSchema waits for a newer schema after the log reported that the document's was stale.
-func (c *call) awaitNewSchema() *api.Problem {
-	if c.group.catalog().Version() > c.req.SchemaVersion {
-		return nil
-	}
-	return c.catchUp()
-}
-
-// backOff pauses before a full queue is tried again, and returns the next pause.
-func (c *call) backOff(pause time.Duration) time.Duration {
-	c.timer.Reset(min(pause, time.Until(c.deadline)))
-	<-c.timer.C
-	return min(2*pause, retryPauseMax)
-}
-
-// giveUp ends a call whose deadline passed between two attempts.
-func (c *call) giveUp() {
-	if c.answer.Err != nil {
-		return // report the overload
-	}
-	if c.req.Attempted {
-		c.answer = order.Answer{Err: order.ErrOutcomeUnknown}
-		return
-	}
-	c.answer = order.Answer{Err: order.ErrDeadline}
-}
-
-// end returns the call's final problem, or nil if it has an outcome. Its answer never changes: an
-// ordered stream asks once to decide whether it goes on, and again to write the line.
-func (c *call) end() *api.Problem {
-	p := c.problem
-	switch {
-	case c.abandoned:
-		return p
-	case c.cleared:
-		return nil
-	case p != nil:
-	case c.answer.Err != nil:
-		p = ProblemOf(c.answer.Err)
-	case c.answer.Verdict.Kind == outcome.KeyReused:
-		p = &api.Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
-	case c.answer.Verdict.Kind == outcome.Expired:
-		p = &api.Problem{Code: "unknown_transaction", Detail: "the id is too old: its outcome is no longer known, and it won't be executed now"}
-	default:
-		if p = c.checkSender(); p == nil {
-			c.cleared = true
-			return nil
-		}
-		c.problem = p
-	}
-	p.Group = c.group.name
-	c.srv.setRetryAfter(p, c.group)
-	if p.ID == "" && !c.req.Item.ID.IsZero() {
-		p.ID = c.req.Item.ID.String()
-	}
-	return p
-}
-
-// outcome returns the recorded outcome. It is valid if end returns nil.
-func (c *call) outcome() *outcome.Outcome { return &c.answer.Verdict.Outcome }
-
-// ProblemOf converts an error from the orderer or the group to a problem.
-func ProblemOf(err error) *api.Problem {
-	var p *api.Problem
-	if errors.As(err, &p) {
-		found := *p
-		return &found
-	}
-	p = &api.Problem{Detail: err.Error()}
-	for _, known := range [...]struct {
-		err  error
-		code string
-	}{
-		{order.ErrOverloaded, "overloaded"},
-		{order.ErrNoPrimary, "no_primary"},
-		{order.ErrNoQuorum, "no_quorum"},
-		{order.ErrDeadline, "deadline_exceeded"},
-		{order.ErrDraining, "draining"},
-		{order.ErrTooLarge, "too_large"},
-		{order.ErrDiverged, "diverged"},
-		{order.ErrDiskFull, "disk_full"},
-		{order.ErrHeld, "held"},
-		{order.ErrUnknownID, "invalid"},
-		{order.ErrOutcomeUnknown, "outcome_unknown"},
-		{context.DeadlineExceeded, "deadline_exceeded"},
-	} {
-		if errors.Is(err, known.err) {
-			p.Code = known.code
-			return p
-		}
-	}
-	p.Code = "internal"
-	return p
-}
 
 // postTransactions serves one transaction, or a stream of them.
 func (s *Server) postTransactions(rq *Request) *api.Problem {
@@ -454,6 +70,29 @@ func (s *Server) transact(rq *Request) *api.Problem {
 	return nil
 }
 
+// callProcedure turns the call of a procedure into the transaction that it stands for.
+// So both forms share their ids, and nodes of earlier versions can serve it.
+func (s *Server) callProcedure(rq *Request) *api.Problem {
+	if rq.HasLines() {
+		return &api.Problem{Code: "malformed", Detail: "Content-Type: this path takes one JSON object; send a stream to /v1/groups/" + rq.Group + "/transactions"}
+	}
+	var params jsontext.Value // exactly one value, so that the body can't add fields to the document
+	if p := rq.Decode(&params); p != nil {
+		return p
+	}
+	if params.Kind() != '{' {
+		return &api.Problem{Code: "malformed", Detail: `the body has the procedure's params: write an object, such as {"amount": 5}`}
+	}
+	doc := value.AppendJSONString(append(rq.body.b[:0], `{"procedure":`...), rq.Arg)
+	rq.body.b = append(append(append(doc, `,"params":`...), params...), '}')
+	if len(rq.body.b) > rq.sizeLimit(MaxDocumentBytes) {
+		return s.tooLarge(rq, "the transaction", MaxDocumentBytes)
+	}
+	rq.route, rq.method, rq.Arg = s.transactions, s.transactions.method(POST), ""
+	rq.HTTP.URI().SetPath("/v1/groups/" + rq.Group + "/transactions") // in case it is forwarded
+	return rq.AtReplica(s.transact)
+}
+
 // answerOutcome answers with an outcome: 200 for a commit, 409 for an abort.
 func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Verdict, keyed bool) {
 	o := &v.Outcome
@@ -498,4 +137,80 @@ func abortOf(a *program.Abort, group string, revision uint64) *api.Problem {
 func (s *Server) keyWindow(rq *Request, f *localGroup) {
 	var b [20]byte
 	rq.HTTP.Response.Header.SetCanonical(headerKeyWindow, strconv.AppendInt(b[:0], f.KeyWindowSeconds(), 10))
+}
+
+// getOutcome looks up a transaction's outcome with a linearizable read.
+func (s *Server) getOutcome(rq *Request) *api.Problem {
+	f := rq.local
+	if wrong := entry.CheckKey(rq.Arg); wrong != "" {
+		return &api.Problem{Code: "malformed", Detail: wrong, ID: rq.Arg}
+	}
+	id := entry.ParseID(rq.Arg)
+	id.Caller = rq.Caller.Who().Name
+	if id.Key != "" {
+		s.keyWindow(rq, f)
+	}
+	// Check for a pending transaction before the read, so that one that finishes in between isn't
+	// missed.
+	pending := f.Pending(id)
+	for {
+		if p := s.linearize(f, rq.Deadline, earlier(rq.Deadline, rq.Start.Add(s.cfg.ReadPatience))); p != nil {
+			if p.Code == "behind" {
+				return s.forward(rq, p)
+			}
+			return p
+		}
+		answered, p := s.recordedOutcome(rq, f, id)
+		if answered || p != nil {
+			return p
+		}
+		if still := f.Pending(id); still || !pending {
+			pending = still
+			break
+		}
+		pending = false // it finished meanwhile, so look again
+	}
+	if !pending {
+		return &api.Problem{Code: "unknown_transaction", ID: rq.Arg, Detail: "no outcome is recorded for this id, but a proposal may be in flight; to be sure, send the same document under the same id again"}
+	}
+	out := s.getBuffer()
+	out.b = value.AppendJSONString(append(out.b, `{"id":`...), rq.Arg)
+	out.b = value.AppendJSONString(append(out.b, `,"group":`...), f.name)
+	out.b = append(out.b, `,"status":"pending"}`...)
+	s.answerJSON(rq, out)
+	return nil
+}
+
+// recordedOutcome answers with the outcome, if there is one that the caller may see.
+func (s *Server) recordedOutcome(rq *Request, f *localGroup, id entry.ID) (bool, *api.Problem) {
+	v, err := f.View(rq.Caller.Who())
+	if err != nil {
+		return false, replicaClosed(err)
+	}
+	defer v.Close()
+	o, found, err := v.Outcome(id)
+	record, acrossErr := acrossRecord(v, id)
+	if err == nil && acrossErr == nil && !found && record == nil && id.Caller != "" { // it may predate authentication
+		id.Caller = ""
+		return s.recordedOutcome(rq, f, id)
+	}
+	if err := errors.Join(err, acrossErr); err != nil {
+		return false, ReadFailed(err)
+	}
+	by := sent{Sender: o.Sender, named: id.Caller != "", groups: []string{f.name}}
+	if record != nil {
+		by = sentAcross(record)
+	}
+	sees := rq.viewer().sees(by, api.CoversNothing)
+	if record != nil && sees {
+		return true, s.serveAcross(rq, id, (*acrossRequest).status)
+	}
+	rq.Stamp(v.Revision())
+	if !found || !sees {
+		return false, nil
+	}
+	out := s.getBuffer()
+	out.b = o.AppendJSON(out.b, f.name)
+	s.answerJSON(rq, out)
+	return true, nil
 }

@@ -1,71 +1,17 @@
 package router
 
 import (
-	"bytes"
 	"context"
-	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
-	"github.com/valyala/fasthttp"
-
-	"lockstep/engine/schema/tree"
 	"lockstep/router/api"
 )
 
-// This file has what most handlers need from a Request.
+// stopGrace is how long a stopping server waits for a change, such as that of a schema. Small changes finish by
+// then; large ones may take hours.
+const stopGrace = 500 * time.Millisecond
 
-// Body returns the body of a method with a limit. Its bytes are reused after the answer.
-func (rq *Request) Body() []byte { return rq.body.b }
-
-// Decode reads the body strictly. An empty one has no fields.
-func (rq *Request) Decode(into any) *api.Problem {
-	if len(bytes.TrimSpace(rq.body.b)) == 0 {
-		rq.body.b = append(rq.body.b, "{}"...)
-	}
-	return DecodeJSON(rq.body.b, into)
-}
-
-// DecodeOptional is like Decode, but takes only a body without any bytes as empty.
-func (rq *Request) DecodeOptional(into any) *api.Problem {
-	if len(rq.body.b) == 0 {
-		return nil
-	}
-	return DecodeJSON(rq.body.b, into)
-}
-
-// documentOptions are those of encoding/json, but an empty list or map is never null. Clients
-// iterate over them, and the API describes none as nullable.
-var documentOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.FormatNilSliceAsNull(false), json.FormatNilMapAsNull(false))
-
-// Answer responds with JSON. It is not meant for the hot path.
-func (rq *Request) Answer(status int, doc any) *api.Problem {
-	body, err := json.Marshal(doc, documentOptions)
-	if err != nil {
-		return &api.Problem{Code: "internal", Detail: err.Error()}
-	}
-	rq.HTTP.SetStatusCode(status)
-	rq.HTTP.SetContentTypeBytes(typeJSON)
-	rq.HTTP.SetBody(append(body, '\n'))
-	return nil
-}
-
-// Reply answers with doc and the status 200, unless err is set.
-func (rq *Request) Reply(doc any, err error) *api.Problem {
-	if err != nil {
-		return ProblemOf(err)
-	}
-	return rq.Answer(fasthttp.StatusOK, doc)
-}
-
-// AnswerAppended answers with the JSON that write appends to a pooled buffer.
-func (rq *Request) AnswerAppended(write func(dst []byte) []byte) {
-	out := rq.srv.getBuffer()
-	out.b = write(out.b)
-	rq.HTTP.SetStatusCode(fasthttp.StatusOK)
-	rq.srv.answerJSON(rq, out)
-}
+// These methods of Request let a handler wait, and reach the local replica.
 
 // Context returns a context that ends at the deadline.
 func (rq *Request) Context() (context.Context, context.CancelFunc) {
@@ -175,36 +121,4 @@ func (rq *Request) AwaitPrimary() *api.Problem {
 		return nil
 	}
 	return rq.srv.linearize(f, rq.Deadline, rq.srv.patience(rq.Deadline))
-}
-
-// WantsYAML reports whether the client prefers YAML to JSON.
-func (rq *Request) WantsYAML() bool {
-	for part := range strings.SplitSeq(string(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept)), ",") {
-		kind, _, _ := strings.Cut(part, ";")
-		switch strings.ToLower(strings.TrimSpace(kind)) {
-		case "application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml":
-			return true
-		case "application/json":
-			return false
-		}
-	}
-	return false
-}
-
-// AnswerYAML answers with a JSON document as YAML.
-func (rq *Request) AnswerYAML(doc []byte) *api.Problem {
-	text, err := tree.JSONToYAML(doc)
-	if err != nil {
-		return &api.Problem{Code: "internal", Detail: err.Error()}
-	}
-	rq.HTTP.SetContentTypeBytes(typeYAML)
-	rq.HTTP.SetBody(text)
-	return nil
-}
-
-// SetVersion sets the ETag of a document that a Conditional method changes. 0 means that it has none.
-func (rq *Request) SetVersion(version uint64) {
-	if version != 0 {
-		rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, etag(version))
-	}
 }

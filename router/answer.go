@@ -1,0 +1,221 @@
+package router
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
+	"github.com/valyala/fasthttp"
+
+	"lockstep/engine/program"
+	"lockstep/engine/schema/tree"
+	"lockstep/router/api"
+	"lockstep/router/order"
+)
+
+// Header names in canonical form.
+var (
+	headerRevision  = []byte("Lockstep-Revision")
+	headerLag       = []byte("Lockstep-Lag")
+	headerMajority  = []byte("Lockstep-Majority")
+	headerPrimary   = []byte("Lockstep-Primary")
+	headerKeyWindow = []byte("Lockstep-Key-Window")
+
+	headerCacheControl = []byte("Cache-Control")
+	noStore            = []byte("no-store")
+
+	typeJSON    = []byte("application/json")
+	typeProblem = []byte("application/problem+json")
+	typeLines   = []byte("application/x-ndjson")
+	typeYAML    = []byte("application/yaml")
+
+	typeRecording = []byte("application/vnd.lockstep.recording")
+)
+
+// complete adds the headers that every response has. Responses are not cacheable unless the handler
+// says so.
+func (s *Server) complete(rq *Request) {
+	h := &rq.HTTP.Response.Header
+	if len(h.PeekCanonical(headerCacheControl)) == 0 {
+		h.SetCanonical(headerCacheControl, noStore)
+	}
+	s.setCORSHeaders(rq)
+}
+
+// Stamp sets the revision that a response reflects.
+func (rq *Request) Stamp(revision uint64) {
+	var b [20]byte
+	rq.HTTP.Response.Header.SetCanonical(headerRevision, strconv.AppendUint(b[:0], revision, 10))
+}
+
+// stampLag sets the local replica's position on every response of a group. stamp may replace the
+// revision later.
+func (s *Server) stampLag(rq *Request, f *localGroup) {
+	var b [20]byte
+	h := &rq.HTTP.Response.Header
+	_, revision := f.Applied()
+	h.SetCanonical(headerRevision, strconv.AppendUint(b[:0], revision, 10))
+	h.SetCanonical(headerLag, strconv.AppendUint(b[:0], f.Lag(), 10))
+	if !f.HasPrimary() {
+		h.SetCanonical(headerMajority, noMajority)
+	}
+}
+
+var noMajority = []byte("none")
+
+// stampPrimary tells the client where its next transaction would save a hop.
+func (s *Server) stampPrimary(rq *Request, f *localGroup) {
+	if address := f.PrimaryAddress(); address != "" {
+		rq.HTTP.Response.Header.SetCanonical(headerPrimary, []byte(address))
+	}
+}
+
+// documentOptions are those of encoding/json, but an empty list or map is never null. Clients
+// iterate over them, and the API describes none as nullable.
+var documentOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.FormatNilSliceAsNull(false), json.FormatNilMapAsNull(false))
+
+// Answer responds with JSON. It is not meant for the hot path.
+func (rq *Request) Answer(status int, doc any) *api.Problem {
+	body, err := json.Marshal(doc, documentOptions)
+	if err != nil {
+		return &api.Problem{Code: "internal", Detail: err.Error()}
+	}
+	rq.HTTP.SetStatusCode(status)
+	rq.HTTP.SetContentTypeBytes(typeJSON)
+	rq.HTTP.SetBody(append(body, '\n'))
+	return nil
+}
+
+// Reply answers with doc and the status 200, unless err is set.
+func (rq *Request) Reply(doc any, err error) *api.Problem {
+	if err != nil {
+		return ProblemOf(err)
+	}
+	return rq.Answer(fasthttp.StatusOK, doc)
+}
+
+// AnswerAppended answers with the JSON that write appends to a pooled buffer.
+func (rq *Request) AnswerAppended(write func(dst []byte) []byte) {
+	out := rq.srv.getBuffer()
+	out.b = write(out.b)
+	rq.HTTP.SetStatusCode(fasthttp.StatusOK)
+	rq.srv.answerJSON(rq, out)
+}
+
+// WantsYAML reports whether the client prefers YAML to JSON.
+func (rq *Request) WantsYAML() bool {
+	for part := range strings.SplitSeq(string(rq.HTTP.Request.Header.Peek(fasthttp.HeaderAccept)), ",") {
+		kind, _, _ := strings.Cut(part, ";")
+		switch strings.ToLower(strings.TrimSpace(kind)) {
+		case "application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml":
+			return true
+		case "application/json":
+			return false
+		}
+	}
+	return false
+}
+
+// AnswerYAML answers with a JSON document as YAML.
+func (rq *Request) AnswerYAML(doc []byte) *api.Problem {
+	text, err := tree.JSONToYAML(doc)
+	if err != nil {
+		return &api.Problem{Code: "internal", Detail: err.Error()}
+	}
+	rq.HTTP.SetContentTypeBytes(typeYAML)
+	rq.HTTP.SetBody(text)
+	return nil
+}
+
+// SetVersion sets the ETag of a document that a Conditional method changes. 0 means that it has none.
+func (rq *Request) SetVersion(version uint64) {
+	if version != 0 {
+		rq.HTTP.Response.Header.Set(fasthttp.HeaderETag, etag(version))
+	}
+}
+
+// answerJSON responds with 200 and returns out to the pool.
+func (s *Server) answerJSON(rq *Request, out *buffer) {
+	rq.HTTP.SetContentTypeBytes(typeJSON)
+	rq.HTTP.SetBody(out.b)
+	s.putBuffer(out)
+}
+
+// refuse answers with a problem document.
+func (s *Server) refuse(rq *Request, p *api.Problem) {
+	if p.Group == "" {
+		p.Group = rq.Group
+	}
+	if p.Temporary() && p.RetryAfter == 0 {
+		var f *localGroup
+		if held, ok := s.localGroups.Load(rq.Group); ok {
+			f = held.(*localGroup)
+		}
+		s.setRetryAfter(p, f)
+	}
+	setProblemHeaders(&rq.HTTP.Response.Header, p)
+	if p.Revision != 0 && (p.Part == nil || p.Group == rq.Group) { // the header is about the group in the path
+		rq.Stamp(p.Revision)
+	}
+	s.metrics.refusals.WithLabelValues(p.Type()).Inc()
+	rq.traced.refused(p)
+	out := s.getBuffer()
+	out.b = p.AppendJSON(out.b)
+	rq.HTTP.SetStatusCode(p.Status())
+	rq.HTTP.SetContentTypeBytes(typeProblem)
+	rq.HTTP.SetBody(out.b)
+	s.putBuffer(out)
+}
+
+// setProblemHeaders sets the standard HTTP headers for a problem.
+func setProblemHeaders(h *fasthttp.ResponseHeader, p *api.Problem) {
+	if p.RetryAfter > 0 {
+		h.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(int64((p.RetryAfter+time.Second-1)/time.Second), 10))
+	}
+	if p.Code == "unauthenticated" && !p.Aborted {
+		h.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="lockstep"`)
+	}
+}
+
+// refused converts a parser's refusal to a problem.
+func refused(r *program.Refusal) *api.Problem {
+	return &api.Problem{Code: r.Code, Detail: r.Detail, Errors: r.Errors}
+}
+
+// ProblemOf converts an error from the orderer or the group to a problem.
+func ProblemOf(err error) *api.Problem {
+	var p *api.Problem
+	if errors.As(err, &p) {
+		found := *p
+		return &found
+	}
+	p = &api.Problem{Detail: err.Error()}
+	for _, known := range [...]struct {
+		err  error
+		code string
+	}{
+		{order.ErrOverloaded, "overloaded"},
+		{order.ErrNoPrimary, "no_primary"},
+		{order.ErrNoQuorum, "no_quorum"},
+		{order.ErrDeadline, "deadline_exceeded"},
+		{order.ErrDraining, "draining"},
+		{order.ErrTooLarge, "too_large"},
+		{order.ErrDiverged, "diverged"},
+		{order.ErrDiskFull, "disk_full"},
+		{order.ErrHeld, "held"},
+		{order.ErrUnknownID, "invalid"},
+		{order.ErrOutcomeUnknown, "outcome_unknown"},
+		{context.DeadlineExceeded, "deadline_exceeded"},
+	} {
+		if errors.Is(err, known.err) {
+			p.Code = known.code
+			return p
+		}
+	}
+	p.Code = "internal"
+	return p
+}

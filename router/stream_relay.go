@@ -1,0 +1,151 @@
+package router
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"lockstep/router/api"
+)
+
+const (
+	// forwardLines and forwardLineBytes limit a forwarded batch.
+	forwardLines     = 512
+	forwardLineBytes = 1 << 20
+)
+
+// headerSpareIDs carries the id prefix for forwarded stream lines without an id. The forwarding
+// node can then report the ids if the response is lost.
+const headerSpareIDs = "Lockstep-Spare-Ids"
+
+// relay forwards a stream's lines in batches and writes the responses.
+func (st *stream) relay(w *counter) error {
+	for number := 1; ; {
+		lines, err := st.gather()
+		if p := st.checkGrant(number); p != nil {
+			p.Group = st.rq.Group
+			st.out = append(p.AppendJSON(st.out), '\n')
+			return st.flush(w)
+		}
+		number += len(lines)
+		if len(lines) > 0 {
+			if !st.relayLines(lines) {
+				return st.flush(w)
+			}
+			st.pace(len(lines))
+		}
+		switch {
+		case err == nil:
+		case errors.Is(err, errLongLine):
+			p := st.srv.tooLarge(st.rq, "a line", MaxDocumentBytes)
+			p.Group = st.rq.Group
+			st.out = append(p.AppendJSON(st.out), '\n')
+			if st.ordered {
+				return st.flush(w)
+			}
+			number++
+		case err == io.EOF:
+			return st.flush(w)
+		default:
+			p := st.broken(err, number)
+			p.Group = st.rq.Group
+			st.out = append(p.AppendJSON(st.out), '\n')
+			return st.flush(w)
+		}
+		if err := st.flush(w); err != nil {
+			return err
+		}
+	}
+}
+
+// gather waits for a line and returns it with those that are already available.
+func (st *stream) gather() (lines [][]byte, err error) {
+	// The answers come back in one message, so their size limits the number of lines.
+	most := minStreamLines
+	if largest := int(st.window.largest.Load()); largest > 0 {
+		most = max(most, min(forwardLines, maxStreamBytes/largest))
+	}
+	most = st.lineLimit(most)
+	for size := 0; len(lines) < most && size < forwardLineBytes; {
+		if len(lines) > 0 && !st.lines.more() {
+			return lines, nil
+		}
+		line, err := st.lines.next(st.rq.sizeLimit(MaxDocumentBytes))
+		if err != nil {
+			return lines, err
+		}
+		lines = append(lines, append([]byte(nil), line...))
+		size += len(line)
+	}
+	return lines, nil
+}
+
+// endsRefused reports whether the last line of a response is a problem.
+func endsRefused(answer []byte) bool {
+	answer = bytes.TrimSuffix(answer, []byte{'\n'})
+	last := answer[bytes.LastIndexByte(answer, '\n')+1:]
+	return bytes.HasPrefix(last, []byte(`{"type":`))
+}
+
+// relayLines forwards one batch. It returns false if a refusal ends an ordered stream.
+func (st *stream) relayLines(lines [][]byte) bool {
+	s := st.srv
+	stem := s.idPrefix + "-" + randomHex(8)
+	deadline := time.Now().Add(st.rq.Timeout)
+	body := append(bytes.Join(lines, []byte{'\n'}), '\n')
+	ctx, cancel := context.WithDeadline(s.ctx, deadline.Add(answerGrace))
+	defer cancel()
+	s.metrics.forwarded.Inc()
+	answer, again, err := s.cfg.Forwarder.Forward(ctx, st.rq.Group, func() ([]byte, error) {
+		return s.encodeRequest(st.rq, body, deadline, headerSpareIDs, stem)
+	})
+	var got fasthttp.Response
+	if err == nil {
+		err = decodeAnswer(answer, &got)
+	}
+	answered := 0
+	if err == nil && got.StatusCode() == fasthttp.StatusOK {
+		for line := range bytes.Lines(got.Body()) {
+			if again && answered < len(lines) && isRefusal(line) {
+				st.lost(lines[answered], stem, answered+1)
+				line = []byte{'\n'}
+			}
+			st.out = append(st.out, line...)
+			st.window.done(0, len(line))
+			answered++
+		}
+		if st.ordered && (answered < len(lines) || endsRefused(got.Body())) {
+			return false
+		}
+	}
+	for i := answered; i < len(lines); i++ {
+		switch {
+		case err == nil && got.StatusCode() != fasthttp.StatusOK && !(again && isRefusal(got.Body())):
+			st.out = append(st.out, bytes.TrimSpace(got.Body())...)
+		case errors.Is(err, api.ErrNotForwarded):
+			p := &api.Problem{Code: "no_primary", Detail: "no node with a copy of the group could be reached", Group: st.rq.Group}
+			st.out = p.AppendJSON(st.out)
+		default:
+			st.lost(lines[i], stem, i+1)
+		}
+		st.out = append(st.out, '\n')
+		if st.ordered {
+			return false
+		}
+	}
+	return true
+}
+
+// lost reports an unknown outcome for a line, with the id to retry it under.
+func (st *stream) lost(line []byte, stem string, number int) {
+	p := &api.Problem{Code: "outcome_unknown", Detail: "the request was forwarded to a node that did not answer", Group: st.rq.Group, ID: documentID(line)}
+	if p.ID == "" {
+		p.ID = stem + "-" + strconv.Itoa(number)
+	}
+	st.out = p.AppendJSON(st.out)
+}
