@@ -1,42 +1,43 @@
-// Package router is a node's HTTP API. It submits transactions to their group's log, serves reads
-// from a replica, and passes administrative requests to the node (see Cluster and Config).
+// Package router is a node's HTTP server. It checks every request, and serves transactions, reads, SQL,
+// schemas, recordings and files. The packages in routes add the other subjects through [Config.Routes].
 //
 // Every node gives the same answers. A response says that a transaction was executed, that the
-// request had no effect, or that the outcome is unknown and which id to retry with. Refusals are
-// problem documents; one table maps their codes to HTTP statuses (problem.go).
+// request had no effect, or that the outcome is unknown and which id to retry with. A refusal is an
+// api.Problem.
+//
+// # A route is one value
+//
+// A [Route] has a path, and for each method its right, parameters, body limit, traits and handler.
+// One table finds it (route_table.go). The checks of origin, caller, parameters and preconditions read
+// that value, and run before the request has any effect (serve.go). Then the handler gets a [Request]:
+//
+//   - [Request.Decode] reads the body, and [Request.Answer] responds.
+//   - [Request.Read] gives it a snapshot that is fresh enough.
+//   - [Request.Operate] runs a transaction that it has built, once for each key.
+//   - [Request.Forward] asks a node with a replica. A request is forwarded at most once.
 //
 // # Data flow
 //
-// Each request is routed (route.go). Its origin, caller, parameters and preconditions are checked
-// before it has any effect. limits.go and Config bound every size, queue and wait.
-//
-// A transaction (transact.go) runs on its connection's goroutine, with pooled buffers and timers:
+// A transaction (transact.go, call.go) runs on its connection's goroutine, with pooled buffers and timers:
 //
 //	body ─► Catalog.ParseTransaction ─► Orderer.Submit ─► log ─► Done ─► response
 //
 // If the schema refuses it or was stale, the replica catches up and the router tries again. Before
-// a permanent refusal, the router looks for an earlier outcome of the id (recorded.go). Temporary
-// refusals and conflicts say when to retry (retry_after.go, contention.go). A stream of
-// transactions adds one goroutine and a bounded queue (stream.go).
+// a permanent refusal, the router looks for an earlier outcome of the id (recorded.go). Held rows and
+// closed windows delay or refuse it (held.go), and temporary refusals say when to retry (retry_after.go).
+// A stream of transactions adds one goroutine and a bounded queue (stream.go). Packages across/document
+// and across/driver read and run a transaction with parts in several groups (across.go).
 //
 // A read (read.go) waits until the replica is fresh enough, then uses a single snapshot.
 // Linearizable reads share read-index rounds (rounds.go). Only a few heavy queries run at once
-// (heavy.go). If a replica is slow or busy, another one is asked (readers.go).
+// (heavy.go). If a replica is slow or busy, another one is asked (readers.go). A SQL statement is such a
+// read, and its result may be a stream (sql.go).
 //
-// A SQL statement (sql.go) is such a read. It shares the node with other work (sql_usage.go), and
-// its result may be a stream (sql_stream.go), also from another node (sql_relay.go).
-//
-// A change to a topic or consumer (topics.go) is a transaction that the router builds
-// (operation.go). Workers that wait for messages take turns, and log nothing (topics_poll.go).
-//
-// A transaction with parts in several groups (across.go) is read by package document and run by package
-// driver. Other transactions wait briefly for the rows that it holds (row_held.go).
-//
-// A request for a group without a local replica is forwarded, at most once (forward.go).
-// Recordings and change feeds are streamed (export.go).
+// Recordings and change feeds are streamed (export.go). A file is sent in short steps, each of which any
+// replica can take (files_steps.go).
 //
 // # What it never does
 //
-// The router never orders or executes transactions itself, and knows neither Raft nor Pebble. It
-// has no durable state, so it may be killed at any time.
+// No check asks which route it has. The router never orders or executes transactions itself, and knows
+// neither Raft nor Pebble. It has no durable state, so it may be killed at any time.
 package router
