@@ -23,6 +23,7 @@ const (
 	// stepWorkers is the number of workers that write the log and send messages. With a single one,
 	// groups share writes, syncs and frames, and nothing else is woken. The number is recorded in
 	// the directory when it is first used. formerStepWorkers is that of earlier versions.
+	// Holding entries back, so that those of all groups leave together, gains nothing.
 	stepWorkers       = 1
 	formerStepWorkers = 8
 

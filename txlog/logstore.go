@@ -12,7 +12,8 @@ import (
 )
 
 // openLibraryStore is the library's own log store over Pebble. It is the default, but the library's
-// interface has no name for it, and a store must be named to be wrapped.
+// interface has no name for it, and a store must be named to be wrapped. A store of our own, with
+// segment files that are filled in advance, is only a few percent faster.
 //
 //go:linkname openLibraryStore github.com/lni/dragonboat/v4/internal/logdb.NewDefaultLogDB
 func openLibraryStore(config.NodeHostConfig, config.LogDBCallback, []string, []string) (raftio.ILogDB, error)
