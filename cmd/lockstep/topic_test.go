@@ -74,7 +74,7 @@ func TestCommandsForDeadMessages(t *testing.T) {
 }
 
 func TestDiscardingAllSparesMessagesThatDieMeanwhile(t *testing.T) {
-	const discardStep = 1000 // the most that one request lists or discards
+	const discardStep = 1000 // as in commands/services, so that the discard needs two pages
 	const counted = discardStep + 2
 	_, info := startDev(t, "--nodes", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))
 	shop := shopAt(t, info)

@@ -68,7 +68,7 @@ func WriteYAML(w io.Writer, doc []byte) error {
 	return err
 }
 
-// ShowValue is like show for a result that was computed locally.
+// ShowValue is like Show for a result that was computed locally.
 func (a *App) ShowValue(f Format, v any, table func(w io.Writer) error) error {
 	doc, err := json.Marshal(v)
 	if err != nil {

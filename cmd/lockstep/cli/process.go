@@ -49,7 +49,7 @@ func OwnExecutable() (string, error) {
 	return os.Executable()
 }
 
-// WhoAmI returns the local user and host, which are recorded with the decision.
+// WhoAmI returns the local user and host, which the cluster records with a restore or a recovery.
 func WhoAmI() string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil {

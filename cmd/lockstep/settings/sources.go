@@ -110,7 +110,8 @@ func (c *Config) locate(err error) error {
 	return fmt.Errorf("%s: %w", strings.TrimSuffix(place, ": "+key), err)
 }
 
-// NeedRestart lists the settings that differ from the running ones.
+// NeedRestart lists the settings that differ from the running ones, except the log level, which
+// a reload applies.
 func (c *Config) NeedRestart(running *Config) (changed []string) {
 	for _, one := range definitions() {
 		if one.name != "log-level" && c.given[one.name] != running.given[one.name] {

@@ -54,7 +54,7 @@ func poll(ctx context.Context, cl *client.Client, group, name string, progress c
 	}
 }
 
-// Error turns a run into an exit code.
+// Error returns an error, with its exit code, if the run failed or was awaited in vain.
 func Error(r *client.TaskRun, wait bool) error {
 	switch {
 	case r.Status == "running" && wait:

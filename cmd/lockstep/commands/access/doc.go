@@ -3,5 +3,5 @@
 // They send their changes to the cluster, and report the groups that don't have them yet. The tokens
 // that nodes join with belong to the command node.
 //
-// A command that creates a token prints nothing else to standard output, so it can be redirected.
+// Without -o, a command that creates a token prints nothing else to standard output, so it can be redirected.
 package access

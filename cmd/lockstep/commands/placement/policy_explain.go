@@ -246,10 +246,3 @@ func chosen(e *policy.Explanation) string {
 	}
 	return orNobody(e.Choice)
 }
-
-func orNobody(node string) string {
-	if node == "" {
-		return "nobody"
-	}
-	return node
-}

@@ -203,3 +203,10 @@ func runTable(w io.Writer, runs []client.TaskRun) error {
 	}
 	return t.Write(w)
 }
+
+func orNobody(node string) string {
+	if node == "" {
+		return "nobody"
+	}
+	return node
+}

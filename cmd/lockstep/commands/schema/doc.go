@@ -1,7 +1,7 @@
 // Package schema has the command schema, which shows, checks, tests and changes a group's schema.
 //
-// apply, restore and upgrade share one way to make a change (confirm.go). They first send it so that
-// the group refuses to drop data. If it does refuse, they show its plan, and send the change again
+// apply, restore and upgrade share one way to make a change (confirm.go). Without --yes, a change that
+// may drop data is first sent so that the group refuses it. They then show its plan, and send it again
 // on the condition that the schema is still the same.
 //
 // check, diff, test and types also work without a cluster. They compile the document with the

@@ -19,6 +19,7 @@ import (
 )
 
 // discardStep is the most dead messages that one request lists or discards.
+// TestDiscardingAllSparesMessagesThatDieMeanwhile repeats the number.
 const discardStep = 1000
 
 func consumerDead(a *cli.App) *cobra.Command {

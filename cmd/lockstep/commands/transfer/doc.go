@@ -3,7 +3,7 @@
 // It has their flags, questions and reports. Packages importer, exporter and writeback move the rows.
 //
 // An import reads a file (import.go), the folder of an export (import_folder.go) or a SQLite database
-// (import_sqlite.go). It first adds the tables that the group lacks (import_schema.go), and then
+// (import_sqlite.go). It can first add the tables that the group lacks (import_schema.go). Then it
 // passes each table to importRun.table.
 //
 // An import never drops anything from a schema. An export never replaces a file with a partial one.
