@@ -46,7 +46,7 @@ func (s fileScene) put(path string, retain time.Duration) {
 }
 
 func (s fileScene) fork() {
-	if err := s.machine.MoveTo(engine.Home{Another: true}); err != nil {
+	if err := s.machine.MoveTo(engine.Home{Fork: true}); err != nil {
 		s.t.Fatal(err)
 	}
 	if _, err := s.machine.Commit(); err != nil {

@@ -236,7 +236,7 @@ func (l *lab) reopen(backup *vfs.MemFS) (reached uint64) {
 // replaces this one; otherwise it is a fork.
 func (l *lab) restore(backup *vfs.MemFS, sameName bool) {
 	l.catalog++
-	home := engine.Home{Catalog: l.catalog, Access: l.accessTable(), KeyRetentionMillis: 3_600_000, Another: true}
+	home := engine.Home{Catalog: l.catalog, Access: l.accessTable(), KeyRetentionMillis: 3_600_000, Fork: true}
 	if reached := l.reopen(backup); sameName {
 		home.Revision = reached + 1_000_000
 	}

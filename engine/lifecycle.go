@@ -83,10 +83,10 @@ type Home struct {
 	// Revision and Epoch are the highest that a group of this name had. The next ones
 	// must be higher.
 	Revision, Epoch uint64
-	// Another means that the state becomes that of another group, whose nodes have never
+	// Fork means that the state becomes that of another group, whose nodes have never
 	// held any of its tasks. Its push consumers and timers are paused, and it has no share in undecided
 	// transactions across groups.
-	Another bool
+	Fork bool
 }
 
 // MoveTo adapts a restored state to its new home. It is not an entry, because the new log
@@ -109,7 +109,7 @@ func (m *Machine) MoveTo(h Home) error {
 	for _, as := range []byte{asLast, asContent, asHeld} {
 		m.batch.Delete(verdictKey(as))
 	}
-	if h.Another {
+	if h.Fork {
 		for i := range m.tasks.list {
 			m.tasks.markDirty(m.tasks.list[i].Name)
 		}
@@ -126,7 +126,7 @@ func (m *Machine) MoveTo(h Home) error {
 		m.revision = h.Revision
 		m.recordSkip(from)
 	}
-	if h.Another && h.Revision > 0 {
+	if h.Fork && h.Revision > 0 {
 		if err := m.cutFeedAtNamesakes(); err != nil {
 			return err
 		}

@@ -120,7 +120,7 @@ func TestAHeldRowDoesNotExpireAndComeBack(t *testing.T) {
 				t.Fatalf("format %d: %d seats during the hold", format, n)
 			}
 			if end == "fork" {
-				p.must(p.MoveTo(engine.Home{Another: true}))
+				p.must(p.MoveTo(engine.Home{Fork: true}))
 				p.move()
 			} else {
 				p.decide("a", end == "commit")

@@ -148,7 +148,7 @@ func TestPartsAndBarriersExcludeEachOther(t *testing.T) {
 	p.expect(p.run(cell("get", 1, 0)), passes)
 	p.expect(p.prepare("b", cell("set", 2, 2)), isHeld)
 	p.expect(p.run(cell("set", 2, 2)), isHeld)
-	p.must(p.MoveTo(engine.Home{Another: true}))
+	p.must(p.MoveTo(engine.Home{Fork: true}))
 	p.move()
 	p.expect(p.run(cell("set", 2, 2)), passes)
 }

@@ -308,7 +308,7 @@ func TestEarlierRevisionsAfterARestore(t *testing.T) {
 		was := l.describe(l.view())
 		l.log(entry.AppendIncarnation(nil, &entry.Incarnation{TimeMillis: l.now(), Number: 1}))
 		const start = 2_000_000
-		l.check(l.MoveTo(engine.Home{Revision: start, Another: another}))
+		l.check(l.MoveTo(engine.Home{Revision: start, Fork: another}))
 		restored := l.describe(l.view())
 		l.expect(l.view(), start, restored)
 		l.setCounters(5)

@@ -213,7 +213,7 @@ func (r *run) newIncarnation() (*Restored, error) {
 			break
 		}
 	}
-	r.into.Home.Another = true
+	r.into.Home.Fork = true
 	if err := r.recorded.MoveTo(r.into.Home); err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -45,8 +46,8 @@ func same[T any](t testing.TB, what string, got, want T) {
 
 type disk struct{ *store.Store }
 
-func (d disk) NewIter(lo, hi []byte) engine.Iterator { return d.Store.NewIter(lo, hi) }
-func (d disk) NewBatch() engine.Batch                { return d.Store.NewBatch() }
+func (d disk) NewIter(lo, hi []byte) keyspace.Iterator { return d.Store.NewIter(lo, hi) }
+func (d disk) NewBatch() keyspace.Batch                { return d.Store.NewBatch() }
 
 func newDisk(t testing.TB) disk {
 	s := must(store.Open(store.Options{Dir: "copy", FS: vfs.NewMem(), MemTableBytes: 8 << 20, TableEnd: engine.TableEnd}))

@@ -11,7 +11,7 @@ import (
 func TestTheLastErrorOfAPushEndsWithItsPause(t *testing.T) {
 	resume := func(g *group) { g.do(topic.Resume(worker)) }
 	fork := func(g *group) {
-		check(g.MoveTo(engine.Home{Another: true}))
+		check(g.MoveTo(engine.Home{Fork: true}))
 		must(g.Commit())
 	}
 	for name, c := range map[string]struct {

@@ -196,7 +196,7 @@ func TestAForkPausesPushConsumers(t *testing.T) {
 	push := &topic.Push{URL: "https://example.com", Headers: map[string]string{"A": "1", "B": "2"}, Secret: "s"}
 	g.consume(topic.Config{Push: push})
 	g.send(1, "", "1")
-	check(g.MoveTo(engine.Home{Another: true}))
+	check(g.MoveTo(engine.Home{Fork: true}))
 	must(g.Commit())
 	same(t, "push", must(g.read().Pushed())[0].Push, push)
 	same(t, "messages", len(g.receive(1)), 0)

@@ -9,6 +9,7 @@ import (
 	"lockstep/engine"
 	"lockstep/engine/access"
 	"lockstep/engine/entry"
+	"lockstep/engine/keyspace"
 	"lockstep/engine/lang"
 	"lockstep/engine/outcome"
 	"lockstep/engine/program"
@@ -41,8 +42,8 @@ const (
 // memory lets the machine use a store.
 type memory struct{ *store.Store }
 
-func (m memory) NewIter(lo, hi []byte) engine.Iterator { return m.Store.NewIter(lo, hi) }
-func (m memory) NewBatch() engine.Batch                { return m.Store.NewBatch() }
+func (m memory) NewIter(lo, hi []byte) keyspace.Iterator { return m.Store.NewIter(lo, hi) }
+func (m memory) NewBatch() keyspace.Batch                { return m.Store.NewBatch() }
 
 // newReplica creates a replica with a schema that is known to be valid.
 func newReplica(env *lang.Env, under *underTest, s stamp) (*replica, error) {

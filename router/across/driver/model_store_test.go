@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"lockstep/engine"
+	"lockstep/engine/keyspace"
 )
 
-// mapStore is an engine.Store that is cheap to copy.
+// mapStore is an keyspace.Store that is cheap to copy.
 type mapStore map[string][]byte
 
 func (s mapStore) Get(key, dst []byte) ([]byte, bool, error) {
@@ -20,7 +20,7 @@ func between(key string, lower, upper []byte) bool {
 	return key >= string(lower) && (upper == nil || key < string(upper))
 }
 
-func (s mapStore) NewIter(lower, upper []byte) engine.Iterator {
+func (s mapStore) NewIter(lower, upper []byte) keyspace.Iterator {
 	it := &mapIterator{store: s}
 	for key := range s {
 		if between(key, lower, upper) {
@@ -31,7 +31,7 @@ func (s mapStore) NewIter(lower, upper []byte) engine.Iterator {
 	return it
 }
 
-func (s mapStore) NewBatch() engine.Batch { return &mapBatch{s, maps.Clone(s)} }
+func (s mapStore) NewBatch() keyspace.Batch { return &mapBatch{s, maps.Clone(s)} }
 
 // mapBatch must be the only writer of its store.
 type mapBatch struct{ store, next mapStore }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/engine"
+	"lockstep/engine/feed"
 	"lockstep/router/api"
 	"lockstep/router/node/nodetest"
 	"lockstep/router/node/replica"
@@ -36,9 +36,9 @@ func TestFilterKeepsOnlyRequestedChanges(t *testing.T) {
 		"paid":                      {Topics: []string{"paid"}},
 		"orders paid sent":          {Where: "table == 'orders'"},
 	} {
-		e := &engine.Event{
-			Changes:  []engine.RowChange{{Table: "accounts"}, {Table: "orders"}},
-			Messages: []engine.Message{{Topic: "paid"}, {Topic: "sent"}},
+		e := &feed.Event{
+			Changes:  []feed.RowChange{{Table: "accounts"}, {Table: "orders"}},
+			Messages: []feed.Message{{Topic: "paid"}, {Topic: "sent"}},
 		}
 		left, err := openFilter(t, o).apply(e)
 		var got []string

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/engine"
 	"lockstep/engine/access"
+	"lockstep/engine/feed"
 	"lockstep/engine/partition"
 	"lockstep/engine/program"
 	"lockstep/engine/topic"
@@ -234,7 +235,7 @@ func (f *changeFeed) collect() error {
 		f.buf = f.appendPosition(f.buf)
 	}
 	full, failed := false, error(nil)
-	err = shown.Follow(f.at, f.passed, func(e *engine.Event) bool {
+	err = shown.Follow(f.at, f.passed, func(e *feed.Event) bool {
 		wanted, err := f.filter.apply(e)
 		if err != nil {
 			failed = err
@@ -259,7 +260,7 @@ func (f *changeFeed) collect() error {
 	return err
 }
 
-func (f *changeFeed) appendEvent(dst []byte, e *engine.Event) []byte {
+func (f *changeFeed) appendEvent(dst []byte, e *feed.Event) []byte {
 	if !f.o.Events {
 		return append(f.appendShown(e.AppendJSON(dst)), '\n')
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/engine"
+	"lockstep/engine/feed"
 	"lockstep/engine/file"
 	"lockstep/engine/lang"
 	"lockstep/engine/program"
@@ -221,7 +221,7 @@ func listed(names []string) string {
 
 // apply filters an event in place and reports whether anything is left. It returns a
 // *api.Problem if the where expression exceeds its limits.
-func (f *feedFilter) apply(e *engine.Event) (bool, error) {
+func (f *feedFilter) apply(e *feed.Event) (bool, error) {
 	if e.Notices != nil {
 		e.Notices = f.notices(e.Notices)
 		return e.Notices != nil, nil
@@ -233,7 +233,7 @@ func (f *feedFilter) apply(e *engine.Event) (bool, error) {
 	for i := 0; !f.everything && i < len(e.Changes); i++ {
 		e.Changes[i].HideReplaced()
 	}
-	e.Changes = slices.DeleteFunc(e.Changes, func(c engine.RowChange) bool {
+	e.Changes = slices.DeleteFunc(e.Changes, func(c feed.RowChange) bool {
 		wanted, err := f.wants(&c)
 		if err != nil && failed == nil {
 			failed = invalidWhere(fmt.Sprintf("%v, for the change of %s at revision %d: use a cheaper expression", err, c.Table, e.Revision), "")
@@ -246,11 +246,11 @@ func (f *feedFilter) apply(e *engine.Event) (bool, error) {
 			c.Table, c.RenamedFrom = c.RenamedFrom, ""
 		}
 	}
-	e.Messages = slices.DeleteFunc(e.Messages, func(m engine.Message) bool { return !f.wantsMessage(&m) })
+	e.Messages = slices.DeleteFunc(e.Messages, func(m feed.Message) bool { return !f.wantsMessage(&m) })
 	return len(e.Changes)+len(e.Messages) > 0, failed
 }
 
-func (f *feedFilter) wants(c *engine.RowChange) (bool, error) {
+func (f *feedFilter) wants(c *feed.RowChange) (bool, error) {
 	if !f.wantsTable(c.Table, c.Number) {
 		return false, nil
 	}

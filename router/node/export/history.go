@@ -3,7 +3,7 @@ package export
 import (
 	"slices"
 
-	"lockstep/engine"
+	"lockstep/engine/feed"
 	"lockstep/engine/file"
 	"lockstep/engine/schema"
 )
@@ -34,7 +34,7 @@ func (f *feedFilter) wantsTable(name string, number uint32) bool {
 	return f.followed.tables[number] || f.everything && (f.all || f.shown[name])
 }
 
-func (f *feedFilter) wantsMessage(m *engine.Message) bool {
+func (f *feedFilter) wantsMessage(m *feed.Message) bool {
 	switch {
 	case !f.wantsTopic(m.Topic):
 		return false
