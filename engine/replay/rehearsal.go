@@ -187,7 +187,7 @@ func (h *rehearsal) applyChange(cmd []byte) error {
 	case err != nil:
 		return err
 	case len(done) == 0 || len(done[0].Verdicts) == 0:
-		return errors.New("apply the schema: the engine does not say what became of it")
+		return errors.New("apply the schema: the engine reported no result")
 	case !done[0].Verdicts[0].Outcome.Committed:
 		return refusedSchema(done[0].Verdicts[0].Outcome.Message)
 	}
@@ -309,7 +309,7 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 			return err
 		}
 		if v.Kind != outcome.Executed && v.Kind != outcome.Held {
-			return errors.New("it was typed for the new schema, which then does not take it")
+			return errors.New("the new schema accepted it, but didn't execute it")
 		}
 	}
 	if !h.holds {
@@ -331,7 +331,7 @@ func (h *rehearsal) finish() error {
 	}
 	last := h.run.recorded.Position().Revision
 	if !h.holds {
-		return fmt.Errorf("the new schema shall hold after revision %d, and the recording ends at revision %d", h.report.From, last)
+		return fmt.Errorf("the new schema should apply after revision %d, but the recording ends at revision %d", h.report.From, last)
 	}
 	if err := h.checkLanguage(); err != nil {
 		return err

@@ -71,7 +71,7 @@ func Restore(ctx context.Context, file io.Reader, o Restoration) (done *Restored
 	// A state that was tampered with may cause a panic.
 	defer func() {
 		if fault := recover(); fault != nil {
-			done, err = nil, fmt.Errorf("%w: executing it met what no copy ever holds: %v", recording.ErrDamaged, fault)
+			done, err = nil, fmt.Errorf("%w: it contains data that no copy can have: %v", recording.ErrDamaged, fault)
 		}
 	}()
 	if o.Progress == nil {

@@ -73,7 +73,7 @@ func Run(ctx context.Context, file io.Reader, opt Options) (report *Report, err 
 	// A state that was tampered with may cause a panic.
 	defer func() {
 		if fault := recover(); fault != nil {
-			report, err = nil, fmt.Errorf("%w: executing it met what no copy ever holds: %v", recording.ErrDamaged, fault)
+			report, err = nil, fmt.Errorf("%w: it contains data that no copy can have: %v", recording.ErrDamaged, fault)
 		}
 	}()
 	if opt.Progress == nil {
@@ -107,7 +107,7 @@ func (r *run) close() {
 func (r *run) begin() (err error) {
 	b := r.file.Begin()
 	if b.GoesOn {
-		return fmt.Errorf("the recording continues another one, from revision %d of group %s on: it has no state to begin with, and serves to restore with those before it", b.From.Revision, b.Group)
+		return fmt.Errorf("the recording continues another one, from revision %d of group %s on: it has no initial state, so restore it together with the earlier ones", b.From.Revision, b.Group)
 	}
 	r.report = Report{
 		Group: b.Group, Node: b.Node, Program: b.Program, Snapshot: b.Snapshot,

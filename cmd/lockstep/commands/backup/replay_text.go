@@ -72,7 +72,7 @@ func comparedText(c *replay.Compared) string {
 		text += fmt.Sprintf("; a majority of the copies had confirmed %d of them", c.Verdicts)
 	}
 	if c.Undecided > 0 {
-		text += "; " + cli.Counted(c.Undecided, "comparison") + " of the copies had found no majority"
+		text += "; the copies had no majority in " + cli.Counted(c.Undecided, "comparison")
 	}
 	return text
 }
