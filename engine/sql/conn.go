@@ -54,17 +54,17 @@ type statementKey struct{ prefix, text string }
 // statement is a prepared statement.
 type statement struct {
 	*sqlite3.Stmt
-	written   string // by its author
-	respelled edits  // they turn written into text
-	text      string
-	tokens    []token
-	tree      *ast.SelectStmt
-	prefixes  []*ast.Ident // of its tables
-	params    []string     // their names
-	columns   []string
-	kinds     []lang.Kind // of the columns; KNull for an expression
-	tables    []*schema.Table
-	hasLimit  bool // so it may stop long before its reads end
+	written    string // by its author
+	respelled  edits  // they turn written into text
+	text       string
+	tokens     []token
+	tree       *ast.SelectStmt
+	prefixes   []*ast.Ident // of its tables
+	params     []string     // their names
+	columns    []string
+	kinds      []lang.Kind // of the columns; KNull for an expression
+	tables     []*schema.Table
+	stopsEarly bool // it may stop long before its reads end
 
 	// These describe the columns that it reads. A name with several types has KNull.
 	reads       uint // a bit for each lang.Kind
@@ -247,7 +247,7 @@ func (c *conn) compile(key statementKey, respelled edits) (s *statement, unknown
 	if len(tokens(rest)) > 0 {
 		return nil, false, invalid("the text has more than one statement: send each in its own request, or combine them with union all")
 	}
-	s.hasLimit = s.hasWord("limit")
+	s.stopsEarly = s.hasWord("limit") || s.hasWord("exists")
 	for i := range s.BindCount() {
 		s.params = append(s.params, s.BindName(i+1))
 	}

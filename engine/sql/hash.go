@@ -120,7 +120,7 @@ func (h *hashTable) link() {
 // worthAScan compares the cost of a plan's lookups so far with that of building its hash table.
 func (r *run) worthAScan(spent, scan float64) bool {
 	const trialShare = 8 // fewer lookups predict too little
-	if r.driver == nil || r.statement.hasLimit || spent < scan/trialShare {
+	if r.driver == nil || !r.driver.valid || r.statement.stopsEarly || spent < scan/trialShare {
 		return spent > scan
 	}
 	ahead := r.driver.plan.rows/float64(r.driver.given+1) - 1 // for each row that the driver has given

@@ -35,7 +35,7 @@ func processorTime() time.Duration {
 const (
 	tpchRounds = 5
 	tpchRuns   = 2 // of a query in a round; the first warms the caches
-	tpchLong   = 2 // seconds; a query that takes longer runs only once
+	tpchLong   = 2 // seconds; a query that takes longer runs in only one round
 )
 
 // timings has the seconds that a query took in each round.
@@ -64,6 +64,9 @@ func (t *timings) run(query func()) {
 }
 
 func (t timings) ratio(to timings) float64 {
+	if max(t[0], to[0]) > tpchLong {
+		return t[0] / to[0]
+	}
 	ratios := make([]float64, len(t))
 	for i := range t {
 		ratios[i] = t[i] / to[i]
