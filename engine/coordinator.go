@@ -70,7 +70,7 @@ type coordinatorView struct {
 func (c coordinatorView) Outcome(id entry.ID) (outcome.Outcome, bool, error) { return c.v.Outcome(id) }
 
 func (v *View) acrossReader() coordinator.Reader {
-	return coordinator.Reader{Store: coordinatorView{viewRecords{v.reader}, v}, Space: keyspace.Across}
+	return coordinator.Reader{State: coordinatorView{viewRecords{v.reader}, v}, Space: keyspace.Across}
 }
 
 // Coordinated returns the open records of the transactions that this group coordinates.

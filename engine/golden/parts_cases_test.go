@@ -23,9 +23,9 @@ const (
 	isHeld = outcome.CodeHeld
 )
 
-// stillParticipant returns a group whose time only passes when a test says so.
-func stillParticipant(t *testing.T) *partGroup {
-	p := newParticipant(t, 1, 0)
+// stillPartGroup returns a group whose time only passes when a test says so.
+func stillPartGroup(t *testing.T) *partGroup {
+	p := newPartGroup(t, 1, 0)
 	t.Cleanup(p.close)
 	return p
 }
@@ -59,7 +59,7 @@ func (p *partGroup) addColumn(column string) outcome.Outcome {
 }
 
 func TestPartsAppearAtTheirFirstDecide(t *testing.T) {
-	p := stillParticipant(t)
+	p := stillPartGroup(t)
 	prepared := p.expect(p.prepare("a", cell("set", 1, 1)), passes).Revision
 	p.expect(p.run(cell("get", 1, 0)), isHeld)
 	p.expect(p.run(cell("set", 2, 1)), isHeld) // the unique value
@@ -82,7 +82,7 @@ func TestPartsAppearAtTheirFirstDecide(t *testing.T) {
 }
 
 func TestPartsGiveWayToWaitingScans(t *testing.T) {
-	p := stillParticipant(t)
+	p := stillPartGroup(t)
 	p.expect(p.prepare("a", cell("set", 1, 1)), passes)
 	p.expect(p.prepare("scan", cell("count", 0, 0)), isHeld)
 	p.move()
@@ -103,7 +103,7 @@ func TestPartsGiveWayToWaitingScans(t *testing.T) {
 }
 
 func TestPartsDelaySchemaChanges(t *testing.T) {
-	p := stillParticipant(t)
+	p := stillPartGroup(t)
 	p.expect(p.prepare("a", cell("set", 1, 1)), passes)
 	p.expect(p.addColumn("x: {type: int, default: '7'}"), isHeld)
 	p.expect(p.prepare("b", cell("set", 2, 2)), isHeld)
@@ -127,7 +127,7 @@ func TestPartsDelaySchemaChanges(t *testing.T) {
 }
 
 func TestPartsKeepTheirTasks(t *testing.T) {
-	p := stillParticipant(t)
+	p := stillPartGroup(t)
 	assign := func(epoch uint64) outcome.Outcome {
 		return p.order(entry.AppendAssign(nil, &entry.Assign{Origin: p.origin(), TimeMillis: p.now, Task: "job", Holder: epoch, Epoch: epoch, Reason: entry.ReasonNormal}))[0].Outcome
 	}
@@ -139,7 +139,7 @@ func TestPartsKeepTheirTasks(t *testing.T) {
 }
 
 func TestPartsAndBarriersExcludeEachOther(t *testing.T) {
-	p := stillParticipant(t)
+	p := stillPartGroup(t)
 	barrier := participant.Prepare{Attempt: "cut", Program: participant.Barrier()}.Operation()
 	p.expect(p.prepare("a", cell("set", 1, 1)), passes)
 	p.expect(p.operate(barrier), isHeld)
@@ -154,7 +154,7 @@ func TestPartsAndBarriersExcludeEachOther(t *testing.T) {
 }
 
 func TestPartsCommitDespiteFullTopicsAndLostLeases(t *testing.T) {
-	p, ref := stillParticipant(t), topic.Ref{Topic: "notes", Consumer: "worker"}
+	p, ref := stillPartGroup(t), topic.Ref{Topic: "notes", Consumer: "worker"}
 	p.held = map[topic.Ref][]string{}
 	p.expect(p.operate(topic.PutConsumer(ref, topic.Config{LeaseMillis: 1000, Attempts: 5}, topic.From{})), passes)
 	emit := `{"steps": [{"emit": {"topic": "notes", "value": "'` + strings.Repeat("x", 600) + `'"}}]}`
@@ -178,7 +178,7 @@ func TestPartsCommitDespiteFullTopicsAndLostLeases(t *testing.T) {
 }
 
 func TestPartsNeedTheRightsOfTheirCaller(t *testing.T) {
-	p := stillParticipant(t)
+	p := stillPartGroup(t)
 	table := access.Table{On: true, Callers: []access.Caller{{ID: "ann", Name: "ann", Roles: []string{"admin"}}, {ID: "bob", Name: "bob"}}}
 	p.order(entry.AppendAccess(nil, &entry.Access{Origin: p.origin(), TimeMillis: p.now, Version: 1, Table: table.Append(nil)}))
 	for caller, code := range map[string]string{"ann": passes, "bob": access.Code, "": access.Code} {
@@ -190,7 +190,7 @@ func TestPartsNeedTheRightsOfTheirCaller(t *testing.T) {
 
 // The new procedure changes the numbers of all others, also within prepares.
 func TestPartsAreRehearsed(t *testing.T) {
-	p := stillParticipant(t)
+	p := stillPartGroup(t)
 	file, err := os.Open(dir + "parts.recording")
 	p.must(err)
 	defer file.Close()

@@ -51,7 +51,7 @@ procedures:
 // partGroup is a group that prepares and decides parts.
 type partGroup struct{ courier }
 
-func newParticipant(t testing.TB, seed uint64, pace int) *partGroup {
+func newPartGroup(t testing.TB, seed uint64, pace int) *partGroup {
 	p := &partGroup{courier{primary: newPrimary(t, seed, pace)}}
 	p.order(entry.AppendFormat(nil, &entry.Format{Origin: p.origin(), TimeMillis: p.now, Version: engine.FormatServices}))
 	p.order(entry.AppendFeed(nil, &entry.Feed{Origin: p.origin(), TimeMillis: p.now}))
@@ -107,7 +107,7 @@ type executed struct {
 }
 
 func newInterleaving(t testing.TB, seed uint64) *interleaving {
-	l := &interleaving{partGroup: newParticipant(t, seed, 300), serial: newParticipant(t, seed, 1), prepared: map[string][]executed{}, seen: map[string]int{}}
+	l := &interleaving{partGroup: newPartGroup(t, seed, 300), serial: newPartGroup(t, seed, 1), prepared: map[string][]executed{}, seen: map[string]int{}}
 	t.Cleanup(l.serial.close)
 	return l
 }

@@ -281,7 +281,7 @@ func TestRowsOfAViewLeaveOutExpiredOnes(t *testing.T) {
 }
 
 func TestTimersNeedTheirFormat(t *testing.T) {
-	p := stillParticipant(t)
+	p := stillPartGroup(t)
 	p.expect(p.order(entry.AppendLanguage(nil, &entry.Language{Origin: p.origin(), TimeMillis: p.now, Version: 6}))[0].Outcome, passes)
 	doc, _ := schema.Parse(fmt.Appendf(nil, timersSchema, expires, "", ""))
 	p.expect(p.order(entry.AppendSchema(nil, &entry.Schema{Origin: p.origin(), TimeMillis: p.now, Document: doc.Canonical()}))[0].Outcome, engine.CodeInvalid)

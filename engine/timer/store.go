@@ -11,9 +11,6 @@ import (
 	"lockstep/engine/value"
 )
 
-// Source is the name under which package engine still knows record.Source.
-type Source = record.Source
-
 // Space is the first byte of this package's keys. One of the other bytes follows it. They are part
 // of the format on disk.
 const (

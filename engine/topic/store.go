@@ -12,9 +12,6 @@ import (
 	"lockstep/engine/schema"
 )
 
-// Source is the name under which package engine still knows record.Source.
-type Source = record.Source
-
 // Env is what this package needs to know of the group.
 type Env struct {
 	Schema  *program.Compiled // nil before the first

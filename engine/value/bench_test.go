@@ -71,7 +71,7 @@ func BenchmarkAppendBinary(b *testing.B) {
 	}
 }
 
-func BenchmarkDecodeObject(b *testing.B) {
+func BenchmarkDecoderNext(b *testing.B) {
 	b.ReportAllocs()
 	v := account()
 	bin, form := value.AppendBinary(nil, v), &value.Form{Shape: v.Shape()}

@@ -66,7 +66,7 @@ func TestValuesThatAreCutShortAreRefused(t *testing.T) {
 	})
 }
 
-func TestDecodeObject(t *testing.T) {
+func TestDecodeFormChecksTheShape(t *testing.T) {
 	v := value.OfObject(lineShape, []value.Value{value.OfInt(3), value.OfString("tea")})
 	b := value.AppendBinary(nil, v)
 	form := &value.Form{Shape: lineShape}

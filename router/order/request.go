@@ -124,7 +124,7 @@ func rawForm(r *Request) (entry.Kind, []byte) {
 	if r.Command == nil {
 		return entry.KindBatch, nil
 	}
-	raw := r.Command.Append(nil)
+	raw := r.Command.AppendEntry(nil)
 	return entry.KindOf(raw), raw
 }
 

@@ -22,7 +22,7 @@ type State interface {
 
 // Reader finds records in a State.
 type Reader struct {
-	Store State
+	State State
 	Space byte
 }
 
@@ -40,7 +40,7 @@ func detailsID(id entry.ID) entry.ID {
 
 // Find returns an id's open or finished record, or nil.
 func (rd Reader) Find(id entry.ID) (*Record, error) {
-	raw, err := rd.Store.Get(rd.key(id))
+	raw, err := rd.State.Get(rd.key(id))
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (rd Reader) Find(id entry.ID) (*Record, error) {
 }
 
 func (rd Reader) finished(id entry.ID) (*Record, error) {
-	o, ok, err := rd.Store.Outcome(detailsID(id))
+	o, ok, err := rd.State.Outcome(detailsID(id))
 	if !ok {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (rd Reader) finished(id entry.ID) (*Record, error) {
 func (rd Reader) Open() (records []*Record, err error) {
 	prefix := []byte{rd.Space, keyRecord}
 	var corrupt error
-	err = rd.Store.Scan(prefix, prefix, func(_, raw []byte) bool {
+	err = rd.State.Scan(prefix, prefix, func(_, raw []byte) bool {
 		var r *Record
 		r, corrupt = Decode(bytes.Clone(raw))
 		records = append(records, r)
