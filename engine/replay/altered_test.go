@@ -37,7 +37,7 @@ func TestWhateverIsAlteredIsFound(t *testing.T) {
 		r, err := tryReplay(t, bad, Options{})
 		ignored := at >= origin && at < time || at >= seed && at < seed+16
 		switch {
-		case err != nil && strings.Contains(err.Error(), "no copy ever holds"):
+		case err != nil && strings.Contains(err.Error(), "data that no copy can have"):
 			t.Errorf("byte %d: %v", at, err)
 		case err == nil && r.Equal != ignored:
 			t.Errorf("byte %d of %d was changed: equal is %v", at, size, r.Equal)
