@@ -292,7 +292,7 @@ func TestLocalReplicaFirst(t *testing.T) {
 func BenchmarkLocalRow(b *testing.B) {
 	for _, others := range []int{0, 2} {
 		b.Run(fmt.Sprintf("others=%d", others), func(b *testing.B) {
-			cfg := Config{Cluster: &fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(b)}}}
+			cfg := configOf(&fakeCluster{groups: map[string]*fakeGroup{"bank": newBank(b)}})
 			if others > 0 {
 				set := &spread.Set{Own: spread.Copy{Node: 9}, Others: make([]spread.Copy, others)}
 				cfg.Readers = withOwn{nil, set}
