@@ -52,7 +52,7 @@ func (rq *Request) Stamp(revision uint64) {
 	rq.HTTP.Response.Header.SetCanonical(headerRevision, strconv.AppendUint(b[:0], revision, 10))
 }
 
-// stampLag sets the local replica's position on every response of a group. stamp may replace the
+// stampLag sets the local replica's position on every response of a group. Stamp may replace the
 // revision later.
 func (s *Server) stampLag(rq *Request, f *localGroup) {
 	var b [20]byte

@@ -22,7 +22,7 @@ const (
 	checkedAheadBytes = 1 << 20
 )
 
-// Body returns the body of a method with a limit. Its bytes are reused after the answer.
+// Body returns the body. Its bytes are reused after the answer. Like Decode, it needs Method.Body.
 func (rq *Request) Body() []byte { return rq.body.b }
 
 // Decode reads the body strictly. An empty one has no fields.
@@ -33,7 +33,7 @@ func (rq *Request) Decode(into any) *api.Problem {
 	return DecodeJSON(rq.body.b, into)
 }
 
-// DecodeOptional is like Decode, but takes only a body without any bytes as empty.
+// DecodeOptional is like Decode, but refuses a body that has only white space.
 func (rq *Request) DecodeOptional(into any) *api.Problem {
 	if len(rq.body.b) == 0 {
 		return nil

@@ -7,11 +7,9 @@ import (
 	"lockstep/router/api"
 )
 
-// stopGrace is how long a stopping server waits for a change, such as that of a schema. Small changes finish by
-// then; large ones may take hours.
+// stopGrace is how long a stopping server waits for a change, such as that of a schema. Small changes
+// finish by then; large ones may take hours.
 const stopGrace = 500 * time.Millisecond
-
-// These methods of Request let a handler wait, and reach the local replica.
 
 // Context returns a context that ends at the deadline.
 func (rq *Request) Context() (context.Context, context.CancelFunc) {

@@ -73,8 +73,7 @@ const (
 	// AnyCaller needs a known caller with some role in the group. Rights to data are checked on use.
 	AnyCaller
 
-	// These need the right of the same name in package callers.
-
+	// MayView and the following need the right of the same name in package callers.
 	MayView
 	MayWork
 	MayOperate
@@ -87,8 +86,7 @@ func (n Need) right() callers.Right {
 	return [...]callers.Right{callers.View, callers.Work, callers.Operate, callers.Administer, callers.Measure}[n-MayView]
 }
 
-// Traits is a set of exceptions to how methods are treated. A method without any gets the most
-// careful treatment.
+// Traits is a set of exceptions to how methods are treated. Most methods have none.
 type Traits uint32
 
 const (

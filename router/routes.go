@@ -6,7 +6,8 @@ import (
 	"lockstep/engine/program"
 )
 
-// The routes of this file are the router's own. Config.Routes adds those of other subjects.
+// These are the router's own routes. files.go has those of files, and Config.Routes adds those of
+// other subjects.
 
 // nodeRoutes are about the node that is asked.
 func (s *Server) nodeRoutes() []Route {

@@ -11,8 +11,8 @@ import (
 	"lockstep/router/api"
 )
 
-// Services are the parts of a node that the routes manage. All are required, and all report refusals
-// as a *api.Problem.
+// Services are the parts of a node that the routes manage. The node supplies all of them. They report
+// refusals as a *api.Problem.
 type Services struct {
 	Groups     Groups
 	Settings   Settings

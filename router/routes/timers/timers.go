@@ -14,13 +14,13 @@ import (
 	"lockstep/router/api"
 )
 
-// Catalog is a Catalog of a group that can have timers.
+// Catalog is what these routes need from a router.Catalog. A group without a schema has none.
 type Catalog interface {
 	// CheckTimers returns a *Problem if the cluster's format has no timers.
 	CheckTimers() error
 }
 
-// View is a View with timers.
+// View is what these routes need from a snapshot. Every replica of a node must supply it.
 type View interface {
 	router.View
 	// Timers returns a reader that checks no rights.

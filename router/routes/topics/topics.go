@@ -14,7 +14,7 @@ import (
 	"lockstep/router/units"
 )
 
-// Catalog is a Catalog that can declare topics.
+// Catalog is what these routes need from a router.Catalog. A group without a schema has none.
 type Catalog interface {
 	// Topic finds a topic. Refusals are a *Problem.
 	Topic(name string) (*schema.Topic, error)
@@ -24,7 +24,7 @@ type Catalog interface {
 	CheckDiscard() error
 }
 
-// View is a View with topics.
+// View is what these routes need from a snapshot. Every replica of a node must supply it.
 type View interface {
 	router.View
 	// Topics returns a reader that checks no rights.
@@ -35,7 +35,8 @@ type View interface {
 	CheckTopic(use program.Use) error
 }
 
-// Routes returns the routes of topics and their consumers.
+// Routes returns the routes of topics and their consumers. Descriptions are never compressed, because
+// the headers of a consumer may have secrets.
 func Routes() []router.Route {
 	const all = "/v1/groups/{group}/topics"
 	const consumers = all + "/{topic}/consumers"
@@ -57,8 +58,10 @@ func Routes() []router.Route {
 		{Name: "consumer", Path: consumer, Where: router.HandlerDecides, Methods: []router.Method{
 			describing(request.describeConsumer), managing(router.PUT, request.putConsumer), managing(router.DELETE, request.deleteConsumer),
 		}},
-		// Other compressed answers could give away the headers of a consumer.
-		action("receive", router.HandlerDecides, router.Method{Verb: router.POST, Needs: router.AnyCaller, Body: router.MaxDocumentBytes, Traits: router.Compress | router.Keyed | router.NeedsRole, Serve: waiting.serveReceive}),
+		action("receive", router.HandlerDecides, router.Method{
+			Verb: router.POST, Needs: router.AnyCaller, Body: router.MaxDocumentBytes,
+			Traits: router.Compress | router.Keyed | router.NeedsRole, Serve: waiting.serveReceive,
+		}),
 		action("ack", router.Replica, settling(settlement.ack)),
 		action("retry", router.Replica, settling(settlement.retry)),
 		action("extend", router.Replica, settling(settlement.extend)),
