@@ -2,9 +2,9 @@ package cluster
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"strconv"
+	"sync"
 
 	"lockstep/bench/tamper"
 	"lockstep/bench/wire"
@@ -15,6 +15,8 @@ const (
 	// assign automatically, so a port stays free while its process is down.
 	firstPort = 27400
 	lastPort  = 32000
+	// blockPorts is how many of them a process keeps for itself.
+	blockPorts = 200
 	// apartHTTP and apartRaft are the ports of nodes in network namespaces of their own, where all
 	// ports are free.
 	apartHTTP = 7400
@@ -84,11 +86,33 @@ func (c *Cluster) Host(name string) (int, error) {
 	return 0, fmt.Errorf("no node %s is in a network namespace of this cluster", name)
 }
 
-// FreePorts finds unused ports of the loopback interface. It begins at a random one, because another
-// bench may be searching at the same time.
+// portBlock is where this process looks for ports first. The port of a killed node looks free, so
+// two runs at a time must not look in the same place. A process owns a block by listening on its first port.
+var portBlock struct {
+	sync.Mutex
+	guard       net.Listener
+	start, used int // start counts from firstPort
+}
+
+// nextPorts returns where the search for n ports begins, counted from firstPort.
+func nextPorts(n int) int {
+	b := &portBlock
+	b.Lock()
+	defer b.Unlock()
+	for start := 0; b.guard == nil && firstPort+start < lastPort; start += blockPorts {
+		b.guard, _ = net.Listen("tcp", local(firstPort+start)) // without a block, the search still works
+		b.start = start
+	}
+	if b.used += n; b.used >= blockPorts {
+		b.used = n
+	}
+	return b.start + 1 + b.used - n
+}
+
+// FreePorts finds unused ports of the loopback interface.
 func FreePorts(n int) ([]int, error) {
 	const span = lastPort - firstPort
-	first := rand.IntN(span)
+	first := nextPorts(n)
 	var ports []int
 	for i := 0; i < span && len(ports) < n; i++ {
 		port := firstPort + (first+i)%span
