@@ -27,8 +27,8 @@
 //	stats      rates, latencies and medians
 //	await      sleeping and polling that end with a context
 //
-// Package benchtest has what their tests share. The test in this folder plants a bug in lockstep for
-// each check of the trials, which that check must find (make planted).
+// Package benchtest has what their tests share. The test in this folder plants bugs in lockstep,
+// which the checks of the trials must find (make planted).
 //
 // They never count a transaction that wasn't acknowledged, never send a transaction with two ids, and
 // end only processes that they started.

@@ -213,7 +213,7 @@ func (n *Node) signal(s syscall.Signal, final bool) (done <-chan struct{}, sent 
 // Stop asks the process to end, and kills it if it takes too long.
 func (n *Node) Stop() { n.end(syscall.SIGTERM) }
 
-// end is like stop, with a given signal.
+// end is like Stop, with a given signal.
 func (n *Node) end(ask syscall.Signal) {
 	done, _ := n.signal(ask, true)
 	if done == nil {
@@ -265,7 +265,7 @@ func logTail(path string) string {
 	return strings.TrimSpace(string(text))
 }
 
-// Pause stops the process until resume is called. It reports whether the process runs.
+// Pause stops the process until Resume is called. It reports whether the process runs.
 func (n *Node) Pause() bool {
 	_, sent := n.signal(syscall.SIGSTOP, false)
 	return sent

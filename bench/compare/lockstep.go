@@ -9,7 +9,7 @@ import (
 	"lockstep/testdata/bank"
 )
 
-// ownPeer is Lockstep as a Peer. It uses the same client as RunThroughput.
+// ownPeer is Lockstep as a Peer. It uses the same client as speed.RunThroughput.
 type ownPeer struct {
 	cluster *cluster.Cluster
 	config  load.BankConfig
@@ -58,7 +58,7 @@ func (p *ownPeer) Balances(ctx context.Context) ([]int64, error) {
 	return p.pool.Balances(ctx)
 }
 
-// KillPrimary does the same as the fault "kill" of RunFailover.
+// KillPrimary does the same as the fault "kill" of speed.RunFailover.
 func (p *ownPeer) KillPrimary(ctx context.Context) (revive func(context.Context) error, err error) {
 	n, err := p.cluster.PrimaryNode(ctx)
 	if err != nil {

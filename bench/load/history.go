@@ -41,7 +41,7 @@ type operation struct {
 }
 
 // observed is the result of an operation.
-type observed struct { // false: a swap that didn't find the old value
+type observed struct {
 	ok    bool // the swap happened
 	value int64
 }

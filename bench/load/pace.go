@@ -71,7 +71,7 @@ func (p *pace) addBehind(m *stats.Meter) int {
 }
 
 // Refusals makes workers give up a transaction that is rejected temporarily, like a client whose
-// user has left. The next transaction replaces it and uses its id. refusals also records how long
+// user has left. The next transaction replaces it and uses its id. Refusals also records how long
 // the answers took, from sending.
 type Refusals struct {
 	from, to time.Time

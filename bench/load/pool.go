@@ -42,7 +42,7 @@ func newPool(load documents, s *servers, n int) *Pool {
 	return p
 }
 
-// Run runs all workers until take returns 0.
+// Run runs the workers in use until take returns 0.
 func (p *Pool) Run(ctx context.Context, batch int, take func(most int) int) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, w := range p.workers[:p.used] {

@@ -26,7 +26,7 @@ type listener interface {
 	heard(worker, number int, outcome []byte, committed bool)
 }
 
-// Workload describes a workload of RunThroughput.
+// Workload describes a workload of speed.RunThroughput.
 type Workload struct {
 	Name string
 	What string
@@ -41,7 +41,7 @@ type Workload struct {
 	make   func(cfg *Options) workload
 }
 
-// Options say how a workload runs. All of them must be set.
+// Options say how a workload runs. They have no defaults.
 type Options struct {
 	Group       string // with several groups, the stem of their names
 	Groups      int

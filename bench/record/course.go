@@ -74,7 +74,7 @@ func thin(samples []sample) []sample {
 	return kept
 }
 
-// Follow runs follow in the background until stop is called.
+// Follow samples a count in the background until stop is called.
 func (c *Course) Follow(ctx context.Context, done func() int64) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})

@@ -2,7 +2,7 @@ package report
 
 import "strings"
 
-// labels has the wording that reports show for the names and settings in results. The stored text
+// labels has the wording that reports show for the names and settings in results. The stored names
 // can't be improved in place: results of different versions are matched by it.
 var labels = strings.NewReplacer(
 	"transactions a request", "transactions per request",

@@ -53,7 +53,7 @@ func TestSlowEveryWorkload(t *testing.T) {
 	}
 }
 
-// work runs a workload on a group of its own.
+// work runs a workload, spoils its data, and expects the checks to fail.
 func work(t *testing.T, c *cluster.Cluster, w load.Workload) {
 	ctx := benchtest.Context(t)
 	cfg := ThroughputConfig{
@@ -242,6 +242,15 @@ func TestRefusals(t *testing.T) {
 	for _, err := range []error{throughput.Validate(), failover("kill", cluster.Config{}), failover("handover", somebodys)} {
 		if err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestEveryWorkloadHasValidDefaults(t *testing.T) {
+	for _, w := range load.Workloads() {
+		cfg := ThroughputConfig{Workload: w.Name}
+		if err := cfg.complete(); err != nil {
+			t.Errorf("%s: %v", w.Name, err)
 		}
 	}
 }

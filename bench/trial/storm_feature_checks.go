@@ -102,9 +102,9 @@ func (w *featureWork) check(s *featureState) check.Results {
 	for i := range checks {
 		checks[i].Name = "topic_" + checks[i].Name
 	}
-	messages := w.log.Messages
-	handled, made, items := eachOnce(s.rows["handled"], messages), eachOnce(s.rows["made"], messages), eachOnce(s.rows["items"], w.imported)
-	if c := s.timers.Calls; int(c.Made) != messages || c.Failed > 0 {
+	sent := w.log.Messages
+	handled, made, items := eachOnce(s.rows["handled"], sent), eachOnce(s.rows["made"], sent), eachOnce(s.rows["items"], w.imported)
+	if c := s.timers.Calls; int(c.Made) != sent || c.Failed > 0 {
 		made.Add("the group counts %d calls made and %d failed", c.Made, c.Failed)
 	}
 	for _, r := range s.rows["items"] {
@@ -115,20 +115,20 @@ func (w *featureWork) check(s *featureState) check.Results {
 	if all := int64(w.imported); len(s.imports) != 1 || s.imports[0].Position != all || s.imports[0].ImportCounts != (client.ImportCounts{Inserted: all}) {
 		items.Add("the group has recorded the imports %+v", s.imports)
 	}
-	buried := eachOnce(slices.Concat(s.dead, w.discarded), messages)
+	dead := eachOnce(slices.Concat(s.dead, w.discarded), sent)
 	var expired check.Finding
 	if s.unsettled != nil {
 		expired.Add("%v", s.unsettled)
 	}
-	if left := len(s.rows["sessions"]); left > 0 || int(s.timers.Expiry.Removed) != messages {
+	if left := len(s.rows["sessions"]); left > 0 || int(s.timers.Expiry.Removed) != sent {
 		expired.Add("%d expired rows are visible, and the group counts %d removed ones", left, s.timers.Expiry.Removed)
 	}
 	return append(checks,
-		handled.Result("topic_handled_once", "%d messages, each acknowledged in a transaction", messages),
-		buried.Result("topic_dead_or_discarded", "%d dead messages are left, and %d were discarded", len(s.dead), len(w.discarded)),
-		made.Result("timers_calls_once", "%d delayed calls", messages),
+		handled.Result("topic_handled_once", "%d messages, each acknowledged in a transaction", sent),
+		dead.Result("topic_dead_or_discarded", "%d dead messages are left, and %d were discarded", len(s.dead), len(w.discarded)),
+		made.Result("timers_calls_once", "%d delayed calls", sent),
 		checkLatestRuns(s.rows["runs"], s.timers.Schedules[0]),
-		expired.Result("timers_caught_up", "%d rows have expired, and no expired file or due call is left", messages),
+		expired.Result("timers_caught_up", "%d rows have expired, and no expired file or due call is left", sent),
 		items.Result("imported_once", "%d rows", w.imported),
 		checkAges(s.rows, w.conversions))
 }
@@ -154,7 +154,7 @@ func eachOnce(rows []featureRow, count int) (f check.Finding) {
 	return f
 }
 
-// checkLatestRuns is checkRuns for a paused schedule that may miss runs, but must count them.
+// checkLatestRuns finds repeated and early runs of a paused schedule. It may miss runs, but must count them.
 func checkLatestRuns(runs []featureRow, state client.ScheduleInfo) check.Result {
 	var f check.Finding
 	var missed int64

@@ -48,7 +48,7 @@ func newTrial(ctx context.Context, c *cluster.Cluster, connections, accounts int
 		return nil, err
 	}
 	t := &trial{cluster: c, pool: pool, progress: progress, lister: &lister{cluster: c, run: load.NewRun(), seed: seed, origin: time.Now()}}
-	if t.recorder, err = pool.NewHistory(ctx, chaosCells()); err != nil {
+	if t.recorder, err = pool.NewHistory(ctx, trialCells()); err != nil {
 		t.close()
 		return nil, err
 	}
@@ -86,8 +86,8 @@ func (t *trial) check(ctx context.Context, most int) (check.Results, error) {
 	return append(checks, t.recorder.Check(), checkLists(t.lister.history)), nil
 }
 
-// chaosCells are the registers of trialSchema, which has procedures for them.
-func chaosCells() load.CellForm {
+// trialCells are the registers of trialSchema, which has procedures for them.
+func trialCells() load.CellForm {
 	return load.CellForm{Table: "cells", Write: `"procedure":"write"`, Swap: `"procedure":"swap"`}
 }
 
