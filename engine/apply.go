@@ -286,7 +286,8 @@ func (m *Machine) applyCheckpoint() error {
 	return nil
 }
 
-// answer gives the proposer of an entry without transactions its verdict.
+// answer gives the proposer of an entry without transactions its verdict. An outcome with CodeHeld
+// gets the verdict Held.
 func (m *Machine) answer(to entry.Origin, o outcome.Outcome) {
 	if !m.awaited(to) {
 		return

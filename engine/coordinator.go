@@ -48,7 +48,7 @@ func (h coordinatorHost) Decide(d participant.Decide) (participant.Decided, erro
 
 func (h coordinatorHost) Now() (int64, uint64) { return h.m.retention.LastStamp(), h.m.incarnation }
 
-// Retain packs the outcome, because every format with a coordinator does.
+// Retain needs no loose form: every format with a coordinator packs outcomes.
 func (h coordinatorHost) Retain(o outcome.Outcome) {
 	m := h.m
 	o.Revision, o.TimeMillis = m.revision, m.nowMillis

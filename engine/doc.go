@@ -11,6 +11,7 @@
 // A Machine applies entries in memory (apply.go). It writes the results of one or more
 // entries, with their position in the log, in one batch (commit.go). The store needs no
 // write-ahead log of its own: after a crash, the entries since the last flush are executed again.
+// If many rows are missing from the cache, those that an entry names are read ahead (prefetch.go).
 //
 // Four packages hold what the Machine works on:
 //

@@ -3,10 +3,9 @@ package dedup
 import "lockstep/engine/keyspace"
 
 // Filter tells for most new keys, without reading the store, that they are not in a set, such as
-// a bucket or a unique index. The zero value must be filled by Warm. It is a Bloom filter in blocks of one cache
-// line (Putze, Sanders, Singler: Cache-, Hash- and Space-Efficient Bloom Filters, 2007)
-// that grows by layers. It is not part of the state: it affects only how often the store
-// is read.
+// a bucket or a unique index. The zero value needs Warm or StartEmpty. It is a Bloom filter in blocks
+// of one cache line (Putze, Sanders, Singler: Cache-, Hash- and Space-Efficient Bloom Filters, 2007)
+// that grows by layers. It is not part of the state: it affects only how often the store is read.
 type Filter struct {
 	layers   []filterLayer
 	complete bool   // it has every key of the set

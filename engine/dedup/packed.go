@@ -14,7 +14,7 @@ import (
 // has to merge outcomes.
 //
 // Records are grouped into slices. The last slice is open, and its index is in memory
-// (OutcomeIndex). If it is full or its bucket has ended, it is sealed: the index is stored
+// (Index). If it is full or its bucket has ended, it is sealed: the index is stored
 // after its records.
 //
 //	Packed, slice, packedRecord, number → id and outcome, each with its length; repeated

@@ -25,11 +25,9 @@ func TestPackedFilterAfterARestart(t *testing.T) {
 	db, err := store.Open(store.Options{Dir: "db", InMemory: true})
 	must(err)
 	defer db.Close()
-	var p packer
-	restart := func() {
-		p = packer{}
-		must(p.load(Stored{db}, new(keyspace.Arena)))
-	}
+	var x Outcomes
+	p := &x.packed
+	restart := func() { must(x.Load(Stored{db}, new(keyspace.Arena), new(Retention))) }
 	const keys = 2 * minLayerKeys
 	id := func(i int) []byte {
 		return keyspace.AppendID(nil, entry.ID{Key: fmt.Sprint(i / 2), Caller: fmt.Sprint(i % 2)})
@@ -53,7 +51,7 @@ func TestPackedFilterAfterARestart(t *testing.T) {
 	restart()
 	for i := 0; p.filter.warmFrom > 1; i++ {
 		check(i, 100)
-		must(p.filter.warm(p.store, p.oldest()))
+		must(x.Warm())
 	}
 	check(0, 1)
 	var reads []uint32

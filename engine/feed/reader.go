@@ -67,7 +67,8 @@ func (r *Reader) layout(at int) *schema.Layout {
 	return r.layouts[at]
 }
 
-// known reports whether the schema of a revision is kept. It isn't in a group without earlier revisions.
+// known reports whether the schema of a revision is kept. A group without earlier revisions keeps no
+// replaced schemas.
 func (r *Reader) known(revision uint64) bool {
 	if len(r.past) > 0 {
 		return revision >= r.past[0].Version

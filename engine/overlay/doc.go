@@ -8,7 +8,7 @@
 // An item is one transaction. It starts with [Overlay.Begin], reads rows into slots, and writes
 // them. A journal lists its writes in order ([Overlay.Changes]). The engine builds the digest and the
 // change feed from it, and can undo the item as a whole or back to a [Mark]. The next item reuses the
-// memory of the slots, so nothing may keep a row without encoding it.
+// memory of the slots, so nothing may keep a row or a result without encoding it.
 //
 // Entries are the other keys: those of indexes, and the records of operations. They are committed and
 // undone together with the rows, but they are not cached.

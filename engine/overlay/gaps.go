@@ -171,7 +171,8 @@ func (w *walk) next() {
 	w.note(from)
 }
 
-// SetGapSteps sets from how many deleted keys on a scan remembers a gap. Tests lower it to get many gaps.
+// SetGapSteps sets how many deleted keys a scan must pass before it remembers a gap. Tests lower it to
+// get many gaps.
 func (o *Overlay) SetGapSteps(n int) { o.gaps.steps = n }
 
 // Remembered returns the number of cached rows and of known gaps.

@@ -204,7 +204,7 @@ func (o *Overlay) change(s *entrySlot, v []byte) {
 	s.value, s.known, s.changed = v, true, o.item
 }
 
-// DropEntries deletes the records with a prefix at the next commit, also those not committed yet.
+// DropEntries deletes the entries with a prefix at the next commit, also those not committed yet.
 func (o *Overlay) DropEntries(b keyspace.Batch, prefix []byte) {
 	b.DeleteRange(prefix, keyspace.PrefixEnd(prefix))
 	for _, s := range o.dirtyEntries {

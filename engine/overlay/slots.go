@@ -21,7 +21,7 @@ type Slot struct {
 	place   rowPlace // in the cache; 0: the row was read from the store
 	dirty   bool     // written since it was read
 	changed uint64   // number of the item that last changed it, for undo
-	before  uint64   // rev before that item
+	before  uint64   // Revision before that item
 	base    *Slot    // in a fork: the slot of the base for the same row
 }
 

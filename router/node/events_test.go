@@ -70,8 +70,8 @@ func TestEachKindOfStateHasARow(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, match := range declared.FindAllStringSubmatch(string(text), -1) {
-			name := cmp.Or(match[2], "space"+match[1])
-			if found++; name != "spaceApplied" && name != "spaceEnd" && !slices.ContainsFunc(stateKinds, func(k stateKind) bool { return slices.Contains(strings.Fields(k.covers), name) }) {
+			name := match[1] + match[2]
+			if found++; name != "Applied" && name != "End" && !slices.ContainsFunc(stateKinds, func(k stateKind) bool { return slices.Contains(strings.Fields(k.covers), name) }) {
 				t.Errorf("%s declares %s: add it to stateKinds, and its row to testdata/events.txt", source, name)
 			}
 		}
@@ -278,19 +278,19 @@ type stateKind struct {
 }
 
 var stateKinds = []stateKind{
-	{"outcomes", "spaceOutcomes spacePacked spaceSessions", func(g *eventGroup) string {
+	{"outcomes", "Outcomes Packed Sessions", func(g *eventGroup) string {
 		return strings.Replace(g.try("POST", "/transactions", eventFirst, "revision"), "revision "+g.first, "as recorded", 1)
 	}},
-	{"feed", "spaceFeed", func(g *eventGroup) string {
+	{"feed", "Feed", func(g *eventGroup) string {
 		return g.try("GET", "/changes?follow=false&tables=things&from="+g.first, "", "op")
 	}},
-	{"rights", "spaceMeta", func(g *eventGroup) string {
+	{"rights", "Meta", func(g *eventGroup) string {
 		return g.try("GET", "/tables/things/rows", "") + "; " + g.try("POST", "/transactions", `{"procedure": "other", "params": {"id": 1}}`)
 	}},
-	{"indexes", "spaceIndexes", func(g *eventGroup) string {
+	{"indexes", "Indexes", func(g *eventGroup) string {
 		return g.steps(`{"insert": {"table": "things", "row": {"id": 3, "n": 1}}}`)
 	}},
-	{"rows", "spaceRows", func(g *eventGroup) string {
+	{"rows", "Rows", func(g *eventGroup) string {
 		return g.steps(`{"expect": {"table": "things", "key": [1], "revision": ` + g.row + `}}, {"update": {"table": "things", "key": [1], "set": {"n": 7}}}`)
 	}},
 	{"imports", "", func(g *eventGroup) string {
@@ -299,15 +299,15 @@ var stateKinds = []stateKind{
 	{"expiries", "", func(g *eventGroup) string {
 		return g.steps(`{"update": {"table": "seats", "key": [1], "set": {"until": "tx.now"}}}`) + "; " + g.try("GET", "/tables/seats/rows?key=1", "")
 	}},
-	{"tasks", "spaceTasks", func(g *eventGroup) string { return g.steps(`{"expect_task": ` + g.epoch + `}`) }},
-	{"messages", "spaceMessages topic", func(g *eventGroup) string {
+	{"tasks", "Tasks", func(g *eventGroup) string { return g.steps(`{"expect_task": ` + g.epoch + `}`) }},
+	{"messages", "Messages topic", func(g *eventGroup) string {
 		appended := g.try("POST", "/topics/news?timeout=3s", `{"value": {"at": "2026-06-02T00:00:00Z"}}`, "first_offset")
 		if _, offset, _ := strings.Cut(appended, "first_offset "); len(offset) > 1 {
 			appended = "ok, after a gap"
 		}
 		return appended + "; " + g.try("GET", "/topics/news?follow=false&offset=1", "", "at")
 	}},
-	{"consumers", "spaceTopics", func(g *eventGroup) string {
+	{"consumers", "Topics", func(g *eventGroup) string {
 		const work = "/topics/news/consumers/work"
 		return g.try("POST", work+"/ack?timeout=3s", `{"receipts": [`+g.receipt+`]}`, "count") + "; " + g.try("POST", work+"/receive?timeout=3s", "{}", "attempt")
 	}},
@@ -329,14 +329,14 @@ var stateKinds = []stateKind{
 		return eventCell(stored.status, stored.body, "size") + "; " + eventCell(open.status, open.body) + "; " +
 			g.try("GET", "/uploads", "", "received") + "; " + g.try("DELETE", "/uploads/open?id=open&timeout=3s", "", "status")
 	}},
-	{"holds", "spaceParts spaceAcross part coordinator loss", func(g *eventGroup) string {
+	{"holds", "Parts Across part coordinator loss", func(g *eventGroup) string {
 		if !g.held { // it would have kept the event waiting
 			return g.try("POST", "/transactions?timeout=3s", fmt.Sprintf(`{"id": "later", "hold": "5m", "parts": [{"group": %q, %s}]}`, g.name, eventHeld), "status") +
 				"; " + g.try("POST", "/transactions/later/abort", "")
 		}
 		return g.try("POST", "/transactions/earlier/commit", "") + "; " + g.tryAs(g.admin, "GET", "/tables/things/rows?key=9", "")
 	}},
-	{"schema", "spaceChange", func(g *eventGroup) string {
+	{"schema", "Change", func(g *eventGroup) string {
 		_, present := g.ask(g.admin, "GET", "/schema?types=false", "")
 		indexed := strings.Replace(present, `"expires":"until"`, `"expires":"until","indexes":{"by_id":{"columns":["id"]}}`, 1)
 		if g.name == "hold" || g.name == "barrier" {
