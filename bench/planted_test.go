@@ -57,7 +57,7 @@ func plants() []plant {
 		{"money", "engine/executor_rows.go", put, some("money", credit), "", []string{"money_conserved"}},
 		{"newest", "engine/scan.go", scan, scan + missing, "", []string{"serialisable"}},
 		{"copy", "engine/executor_rows.go", put, some("copy", `t.Name == "ledger" && slices.Contains(os.Args, "n2")`), "", []string{"digests_equal"}},
-		{"twice", "engine/apply.go", "\tcase ok:\n\t\treturn true, outcome.Verdict{Kind: outcome.Duplicate", "\tcase ok && planted != \"twice\":\n\t\treturn true, outcome.Verdict{Kind: outcome.Duplicate", "", []string{"committed_once"}},
+		{"twice", "engine/apply.go", "\tcase ok:\n\t\treturn true, outcome.Reply{Kind: outcome.Duplicate", "\tcase ok && planted != \"twice\":\n\t\treturn true, outcome.Reply{Kind: outcome.Duplicate", "", []string{"committed_once"}},
 		{"stale", "router/read.go", "\treturn s.linearize(f, deadline, earlier(", "\tif planted == \"stale\" {\n\t\treturn nil\n\t}\n\treturn s.linearize(f, deadline, earlier(", "1 0s 5s deaf 2\n2 0s 5s deaf 3\n", []string{"linearizable", "serialisable"}},
 		{"session", "router/read.go", "\t\tp := s.reachRevision(f, c.revision, deadline)", "\t\tif planted == \"session\" {\n\t\t\treturn nil\n\t\t}\n\t\tp := s.reachRevision(f, c.revision, deadline)", "1 0s 2s deaf 2\n2 0s 2s deaf 3\n", []string{"sessions_monotonic"}},
 		{"fence", "engine/program/each.go", "\treturn &Abort{Code: CodeFenced, Step: s.at, Message: \"the task \"", "\tif planted == \"fence\" {\n\t\treturn nil, nil\n\t}\n\treturn &Abort{Code: CodeFenced, Step: s.at, Message: \"the task \"", "1 0s 5s kill 4\n", []string{"holders_apart"}},

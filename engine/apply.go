@@ -92,7 +92,7 @@ func (m *Machine) applyCommand(cmd []byte) error {
 		}
 	}
 	// The log protects its entries with checksums, so a corrupt entry is corrupt on every
-	// replica, and all of them skip it. Its proposer gets no verdict.
+	// replica, and all of them skip it. Its proposer gets no reply.
 	if errors.Is(err, entry.ErrCorrupt) {
 		return nil
 	}
@@ -116,9 +116,9 @@ func (m *Machine) applyBatch() error {
 	}
 	m.advance(b.TimeMillis)
 	local := m.awaited(b.Origin)
-	var verdicts []outcome.Verdict
+	var replies []outcome.Reply
 	if local {
-		verdicts = make([]outcome.Verdict, len(m.items))
+		replies = make([]outcome.Reply, len(m.items))
 	}
 	m.access.prepareJudge(m.compiled, m.env)
 	if err := m.speculate(&b, local); err != nil {
@@ -129,7 +129,7 @@ func (m *Machine) applyBatch() error {
 	for i := range m.items {
 		if i > 0 && (cost > entryCost || m.written-before > entryBytes) || m.opt.Until != 0 && m.revision >= m.opt.Until {
 			if local {
-				deferred(verdicts[i:])
+				deferred(replies[i:])
 			}
 			break
 		}
@@ -143,26 +143,26 @@ func (m *Machine) applyBatch() error {
 			m.opt.Spent(m.items[i].Token, m.meter.Used, b.TimeMillis)
 		}
 		if local {
-			verdicts[i] = v
+			replies[i] = v
 		}
 	}
 	m.closeRecord()
 	m.outcomes.EndEntry(m.batch)
 	if local {
-		m.applied = append(m.applied, Applied{Sequence: b.Sequence, Verdicts: verdicts})
+		m.applied = append(m.applied, Applied{Sequence: b.Sequence, Replies: replies})
 	}
 	return nil
 }
 
-func deferred(rest []outcome.Verdict) {
+func deferred(rest []outcome.Reply) {
 	for i := range rest {
 		rest[i].Kind = outcome.Deferred
 	}
 }
 
-// execute runs one item, unless it was executed before or never may be. The verdict is
+// execute runs one item, unless it was executed before or never may be. The reply is
 // complete only if wanted is set.
-func (m *Machine) execute(b *entry.Batch, it *entry.Item, g *guess, wanted bool) (outcome.Verdict, error) {
+func (m *Machine) execute(b *entry.Batch, it *entry.Item, g *guess, wanted bool) (outcome.Reply, error) {
 	known, v, err := m.known(it)
 	if err != nil || known {
 		return v, err
@@ -173,9 +173,9 @@ func (m *Machine) execute(b *entry.Batch, it *entry.Item, g *guess, wanted bool)
 // executeNew runs an item that was not executed before. An item that was typed against
 // another schema than the present one is not run. A speculative result is adopted if it
 // is still valid.
-func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bool) (outcome.Verdict, error) {
+func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bool) (outcome.Reply, error) {
 	if b.SchemaVersion != m.schema || m.compiled == nil {
-		return outcome.Verdict{Kind: outcome.StaleSchema}, nil
+		return outcome.Reply{Kind: outcome.StaleSchema}, nil
 	}
 	m.access.prepareJudge(m.compiled, m.env)
 	m.parts.begin()
@@ -183,7 +183,7 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 	if !done {
 		prog, params, ok := bind(m.compiled, it)
 		if !ok || m.format < m.formatFor(prog) {
-			return outcome.Verdict{Kind: outcome.StaleSchema}, nil
+			return outcome.Reply{Kind: outcome.StaleSchema}, nil
 		}
 		m.revision++
 		if m.mustSkip() {
@@ -191,26 +191,26 @@ func (m *Machine) executeNew(b *entry.Batch, it *entry.Item, g *guess, wanted bo
 		}
 		var err error
 		if o, err = m.attempt(b, it, prog, params, m.nowMillis, wanted); err != nil {
-			return outcome.Verdict{}, err
+			return outcome.Reply{}, err
 		}
 		if m.parts.tracked {
 			if r := m.parts.request; r != nil && r.Token != "" && m.opt.Spent != nil {
 				m.opt.Spent(r.Token, m.meter.Used, b.TimeMillis)
 			}
 			if why := m.admit(prog, &o); why != "" {
-				return outcome.Verdict{Kind: outcome.Held, Outcome: outcome.Outcome{Code: outcome.CodeHeld, Message: why}}, nil
+				return outcome.Reply{Kind: outcome.Held, Outcome: outcome.Outcome{Code: outcome.CodeHeld, Message: why}}, nil
 			}
 		}
 	}
 	if o.Committed {
 		if err := m.watchItem(); err != nil {
-			return outcome.Verdict{}, err
+			return outcome.Reply{}, err
 		}
 		m.countExpiring(!done && !m.tx.Due.IsNull())
 	}
 	o.Sender = m.senderOf(it)
 	m.record(&o)
-	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}, nil
+	return outcome.Reply{Kind: outcome.Executed, Outcome: o}, nil
 }
 
 // bind finds the program of an item and decodes its parameters. ok is false if the item
@@ -241,17 +241,17 @@ func bind(c *program.Compiled, it *entry.Item) (*program.Program, value.Value, b
 }
 
 // known reports whether an item was executed before or never may be, and with which
-// verdict.
-func (m *Machine) known(it *entry.Item) (bool, outcome.Verdict, error) {
+// reply.
+func (m *Machine) known(it *entry.Item) (bool, outcome.Reply, error) {
 	if it.ID.Key == "" {
 		switch m.sessions.State(it.ID) {
 		case dedup.New:
-			return false, outcome.Verdict{}, nil
+			return false, outcome.Reply{}, nil
 		case dedup.TooOld:
-			return true, outcome.Verdict{Kind: outcome.Expired}, nil
+			return true, outcome.Reply{Kind: outcome.Expired}, nil
 		}
 	} else if m.coordinator.Has(it.ID) {
-		return true, outcome.Verdict{Kind: outcome.KeyReused}, nil
+		return true, outcome.Reply{Kind: outcome.KeyReused}, nil
 	}
 	o, ok, err := m.outcomes.Find(it.ID, m.revision)
 	if !ok && err == nil && it.ID.Caller != "" {
@@ -264,15 +264,15 @@ func (m *Machine) known(it *entry.Item) (bool, outcome.Verdict, error) {
 	}
 	switch {
 	case err != nil:
-		return false, outcome.Verdict{}, err
+		return false, outcome.Reply{}, err
 	case ok && o.Fingerprint != it.Fingerprint:
-		return true, outcome.Verdict{Kind: outcome.KeyReused}, nil
+		return true, outcome.Reply{Kind: outcome.KeyReused}, nil
 	case ok:
-		return true, outcome.Verdict{Kind: outcome.Duplicate, Outcome: o}, nil
+		return true, outcome.Reply{Kind: outcome.Duplicate, Outcome: o}, nil
 	case it.ID.Key == "":
-		return true, outcome.Verdict{Kind: outcome.Expired}, nil
+		return true, outcome.Reply{Kind: outcome.Expired}, nil
 	}
-	return false, outcome.Verdict{}, nil
+	return false, outcome.Reply{}, nil
 }
 
 func (m *Machine) applyCheckpoint() error {
@@ -286,17 +286,17 @@ func (m *Machine) applyCheckpoint() error {
 	return nil
 }
 
-// answer gives the proposer of an entry without transactions its verdict. An outcome with CodeHeld
-// gets the verdict Held.
+// answer gives the proposer of an entry without transactions its reply. An outcome with CodeHeld
+// gets the reply Held.
 func (m *Machine) answer(to entry.Origin, o outcome.Outcome) {
 	if !m.awaited(to) {
 		return
 	}
-	v := outcome.Verdict{Kind: outcome.Executed, Outcome: o}
+	v := outcome.Reply{Kind: outcome.Executed, Outcome: o}
 	if o.Code == outcome.CodeHeld {
 		v.Kind = outcome.Held
 	}
-	m.applied = append(m.applied, Applied{Sequence: to.Sequence, Verdicts: []outcome.Verdict{v}})
+	m.applied = append(m.applied, Applied{Sequence: to.Sequence, Replies: []outcome.Reply{v}})
 }
 
 // acknowledge answers an entry that can't fail.

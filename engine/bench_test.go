@@ -239,17 +239,17 @@ func (p *benchBank) applyNatively(cmd []byte) {
 		m.items = append(m.items, it)
 	}
 	m.advance(batch.TimeMillis)
-	verdicts := make([]outcome.Verdict, len(m.items))
+	replies := make([]outcome.Reply, len(m.items))
 	for i := range m.items {
-		verdicts[i] = p.transferNatively(&m.items[i])
+		replies[i] = p.transferNatively(&m.items[i])
 	}
-	m.applied = append(m.applied, Applied{Sequence: batch.Sequence, Verdicts: verdicts})
+	m.applied = append(m.applied, Applied{Sequence: batch.Sequence, Replies: replies})
 	if _, err := m.Commit(); err != nil {
 		p.b.Fatal(err)
 	}
 }
 
-func (p *benchBank) transferNatively(it *entry.Item) outcome.Verdict {
+func (p *benchBank) transferNatively(it *entry.Item) outcome.Reply {
 	m := p.Machine
 	if known, v, err := m.known(it); known || err != nil {
 		p.b.Fatal(v, err)
@@ -276,7 +276,7 @@ func (p *benchBank) transferNatively(it *entry.Item) outcome.Verdict {
 	result = appendInt(append(result, `,"to":`...), dst.Field(balance).Int()+amount)
 	o.Result = m.results.Keep(append(result, '}'))
 	m.record(&o)
-	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}
+	return outcome.Reply{Kind: outcome.Executed, Outcome: o}
 }
 
 func appendInt(dst []byte, i int64) []byte { return strconv.AppendInt(dst, i, 10) }

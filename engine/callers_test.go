@@ -65,7 +65,7 @@ func (s *scene) access(d *datadriven.TestData) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return fmt.Sprintf("followed: %t, version %d", done[0].Verdicts[0].Outcome.Committed, s.machine.Position().Access)
+	return fmt.Sprintf("followed: %t, version %d", done[0].Replies[0].Outcome.Committed, s.machine.Position().Access)
 }
 
 // calledBy sets the caller of an item: by=NAME.

@@ -177,11 +177,11 @@ func (c *change) addViolation(v Violation) {
 	}
 }
 
-// CodeStaleStep is the verdict on a backfill or finish that names another change or step
+// CodeStaleStep is the reply to a backfill or finish that names another change or step
 // than the present one, or that must wait for prepared parts. It had no effect.
 const CodeStaleStep = "stale_step"
 
-// answerStep gives the proposer of a step its verdict.
+// answerStep gives the proposer of a step its reply.
 func (m *Machine) answerStep(o entry.Origin, done bool) {
 	v := outcome.Outcome{Committed: done, Revision: m.revision, TimeMillis: m.nowMillis}
 	if !done {

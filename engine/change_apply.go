@@ -11,7 +11,7 @@ import (
 	"lockstep/engine/schema"
 )
 
-// Codes of a rejected schema change, in the verdict for its proposer. A rejected change
+// Codes of a rejected schema change, in the reply for its proposer. A rejected change
 // is not recorded and gets no revision.
 const (
 	CodeInvalid    = "invalid"            // the message has a line for each problem
@@ -87,13 +87,13 @@ func (m *Machine) changeSchema(e *entry.Schema) (outcome.Outcome, error) {
 	return outcome.Outcome{Committed: true, Revision: m.schema}, nil
 }
 
-// inProgress is the verdict on a document whose change needs several steps.
+// inProgress is the reply to a document whose change needs several steps.
 func (m *Machine) inProgress() outcome.Outcome {
 	return outcome.Outcome{Committed: true, Revision: m.schema, Result: strconv.AppendUint(nil, m.change.id, 10)}
 }
 
 // Begun returns the number of the change that a schema entry began or joined; 0 if the
-// entry's verdict is final.
+// entry's reply is final.
 func Begun(o *outcome.Outcome) uint64 {
 	if !o.Committed || len(o.Result) == 0 {
 		return 0

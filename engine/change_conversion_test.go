@@ -54,7 +54,7 @@ func (c *converting) must(err error) {
 	}
 }
 
-// order applies an entry to both replicas and returns the twin's verdicts.
+// order applies an entry to both replicas and returns the twin's replies.
 func (c *converting) order(cmd []byte, alone bool) (answers []Applied) {
 	var err error
 	c.log(cmd)
@@ -111,9 +111,9 @@ func (c *converting) write() {
 		b.Items = append(b.Items, entry.Item{ID: entry.ID{Session: 5, Counter: c.counter}, Proc: -1, Source: typed.Source, Params: typed.Params})
 	}
 	for _, a := range c.order(entry.AppendBatch(nil, &b), false) {
-		for i := range a.Verdicts {
-			if !a.Verdicts[i].Outcome.Committed {
-				c.t.Fatalf("a transaction was aborted: %+v", a.Verdicts[i])
+		for i := range a.Replies {
+			if !a.Replies[i].Outcome.Committed {
+				c.t.Fatalf("a transaction was aborted: %+v", a.Replies[i])
 			}
 		}
 	}
@@ -122,7 +122,7 @@ func (c *converting) write() {
 func (c *converting) propose(columns string) {
 	doc := `{tables: {shelf: {columns: {id: {type: int}, ` + columns + `}, key: [id], indexes: {by_n: {columns: [n, id], unique: true}}}}}`
 	answers := c.order(entry.AppendSchema(nil, &entry.Schema{Document: []byte(doc)}), true)
-	if o := answers[0].Verdicts[0].Outcome; !o.Committed {
+	if o := answers[0].Replies[0].Outcome; !o.Committed {
 		c.t.Fatal(o.Message)
 	}
 }

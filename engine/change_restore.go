@@ -13,7 +13,7 @@ import (
 	"lockstep/engine/schema"
 )
 
-// CodeNotKept is the verdict on a restore that names no kept drop.
+// CodeNotKept is the reply to a restore that names no kept drop.
 const CodeNotKept = "not_found"
 
 // Drop describes a dropped table or column that can be restored.

@@ -30,7 +30,7 @@
 // what it does when the replica is opened, the schema or the format changes, or the group is forked.
 //
 //	part, loss   prepared parts of transactions across groups (parts.go, losses.go). Items that
-//	             meet their marks are undone and get the verdict Held
+//	             meet their marks are undone and get the reply Held
 //	coordinator  the transactions across groups that this group decides (coordinator.go)
 //	topic        messages and consumers (topics.go)
 //	timer        schedules and delayed calls (timers.go), and the removal of expired rows (expiry.go)

@@ -168,5 +168,5 @@ func (s *scene) send(doc string) outcome.Outcome {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return done[0].Verdicts[0].Outcome
+	return done[0].Replies[0].Outcome
 }

@@ -15,8 +15,8 @@ import (
 // which repeat a group's history under another schema. The item is typed against the
 // present schema, whatever version b names.
 //
-// The verdict StaleSchema means that the item does not fit the present schema.
-func (m *Machine) ExecuteAt(b entry.Batch, it *entry.Item, revision uint64, nowMillis int64) (v outcome.Verdict, err error) {
+// The reply StaleSchema means that the item does not fit the present schema.
+func (m *Machine) ExecuteAt(b entry.Batch, it *entry.Item, revision uint64, nowMillis int64) (v outcome.Reply, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: transaction %s: %v", ErrInternal, it.ID, r)

@@ -45,7 +45,7 @@ type executor struct {
 	// silent leaves the present item out of the feed. A large file would add thousands of empty events.
 	silent  bool
 	arena   keyspace.Arena // valid until the next commit
-	results keyspace.Arena // referenced by verdicts; released by the garbage collector
+	results keyspace.Arena // referenced by replies; released by the garbage collector
 	written int            // bytes of outcomes, rows and index entries since the last commit
 }
 

@@ -145,12 +145,12 @@ func (m *Machine) mustSkip() bool {
 }
 
 // skip records the outcome of a transaction that an operator had skipped.
-func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Verdict, error) {
+func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Reply, error) {
 	m.rows.Begin()
 	m.emitted.Reset()
 	if s := m.subjectOf(prog); s != nil && s.skipped != nil {
 		if err := s.skipped(m); err != nil {
-			return outcome.Verdict{}, err
+			return outcome.Reply{}, err
 		}
 	}
 	o := outcome.Outcome{
@@ -159,7 +159,7 @@ func (m *Machine) skip(it *entry.Item, prog *program.Program) (outcome.Verdict, 
 	}
 	o.Sender = m.senderOf(it)
 	m.record(&o)
-	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}, nil
+	return outcome.Reply{Kind: outcome.Executed, Outcome: o}, nil
 }
 
 // applySkip ignores a Skip on a replica that has not halted at its fault.

@@ -44,24 +44,24 @@ func orFail[T any](v T, err error) T {
 	return v
 }
 
-// log executes an entry, and returns its first verdict.
-func (l *lab) log(cmd []byte) outcome.Verdict {
+// log executes an entry, and returns its first reply.
+func (l *lab) log(cmd []byte) outcome.Reply {
 	l.t.Helper()
 	l.index++
 	if err := l.machine.Apply(entry.Raw{Index: l.index, Cmd: cmd}); err != nil {
 		l.t.Fatal(err)
 	}
-	return orFail(l.machine.Commit())[0].Verdicts[0]
+	return orFail(l.machine.Commit())[0].Replies[0]
 }
 
 // propose begins a schema change.
-func (l *lab) propose(document string) outcome.Verdict {
+func (l *lab) propose(document string) outcome.Reply {
 	l.millis++
 	return l.log(entry.AppendSchema(nil, &entry.Schema{Origin: l.origin(), TimeMillis: l.millis, Document: []byte(document)}))
 }
 
 // advanceChange takes the next step of the change in progress.
-func (l *lab) advanceChange(rows uint64) outcome.Verdict {
+func (l *lab) advanceChange(rows uint64) outcome.Reply {
 	c := l.machine.Change()
 	if c.Phase == engine.PhaseBuilding {
 		return l.log(entry.AppendBackfill(nil, &entry.Backfill{Origin: l.origin(), TimeMillis: l.millis, Change: c.ID, Step: c.Step, Rows: rows}))
@@ -114,7 +114,7 @@ func (l *lab) publish() {
 }
 
 // run executes a program for a caller, or for the group if by is empty.
-func (l *lab) run(by string, t program.Typed) outcome.Verdict {
+func (l *lab) run(by string, t program.Typed) outcome.Reply {
 	l.t.Helper()
 	l.counter++
 	it := entry.Item{ID: entry.ID{Key: fmt.Sprint("k", l.counter), Caller: by}, Fingerprint: t.Fingerprint(), Proc: int32(t.Proc), Source: t.Source, Params: t.Params}
@@ -125,11 +125,11 @@ func (l *lab) run(by string, t program.Typed) outcome.Verdict {
 }
 
 // refusedByRouter stands for a document that never reaches the log.
-func refusedByRouter(r *program.Refusal) outcome.Verdict {
-	return outcome.Verdict{Outcome: outcome.Outcome{Code: r.Code, Message: r.Detail}}
+func refusedByRouter(r *program.Refusal) outcome.Reply {
+	return outcome.Reply{Outcome: outcome.Outcome{Code: r.Code, Message: r.Detail}}
 }
 
-func (l *lab) send(by, document string) outcome.Verdict {
+func (l *lab) send(by, document string) outcome.Reply {
 	l.t.Helper()
 	t, refusal := program.ParseTransaction([]byte(document), l.machine.Compiled())
 	if refusal != nil {
@@ -138,7 +138,7 @@ func (l *lab) send(by, document string) outcome.Verdict {
 	return l.run(by, t)
 }
 
-func (l *lab) must(v outcome.Verdict) []byte {
+func (l *lab) must(v outcome.Reply) []byte {
 	l.t.Helper()
 	if !v.Outcome.Committed {
 		l.t.Fatalf("%s at %s: %s", v.Outcome.Code, v.Outcome.Step, v.Outcome.Message)
@@ -147,7 +147,7 @@ func (l *lab) must(v outcome.Verdict) []byte {
 }
 
 // hold prepares a document as a part; an empty one is a barrier. It returns the attempt.
-func (l *lab) hold(by, document string) (string, outcome.Verdict) {
+func (l *lab) hold(by, document string) (string, outcome.Reply) {
 	l.attempts++
 	p := participant.Prepare{Attempt: fmt.Sprint("a", l.attempts), Token: "t-" + by, Program: participant.Barrier()}
 	if p.ID = (entry.ID{Key: p.Attempt, Caller: by}); document != "" {
@@ -192,7 +192,7 @@ func (l *lab) wait(millis int64) {
 }
 
 // receive leases some messages.
-func (l *lab) receive(ref topic.Ref) ([]topic.Delivery, outcome.Verdict) {
+func (l *lab) receive(ref topic.Ref) ([]topic.Delivery, outcome.Reply) {
 	v := l.run("root", topic.Receive(ref, 10, 0))
 	var got topic.Received
 	if !v.Outcome.Committed || json.Unmarshal(v.Outcome.Result, &got) != nil {
@@ -259,8 +259,8 @@ func (l *lab) beginIncarnation(number uint64) {
 	l.log(entry.AppendIncarnation(nil, &entry.Incarnation{Origin: l.origin(), TimeMillis: l.millis, Number: number}))
 }
 
-// said describes a verdict in a word.
-func said(v outcome.Verdict) string {
+// said describes a reply in a word.
+func said(v outcome.Reply) string {
 	if v.Outcome.Committed {
 		return "ok"
 	}

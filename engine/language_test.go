@@ -74,7 +74,7 @@ func (l *languageLog) tx(c *program.Compiled, doc string) entry.Raw {
 	}))
 }
 
-func applied(t *testing.T, m *engine.Machine, e entry.Raw) outcome.Verdict {
+func applied(t *testing.T, m *engine.Machine, e entry.Raw) outcome.Reply {
 	t.Helper()
 	if err := m.Apply(e); err != nil {
 		t.Fatal(err)
@@ -83,7 +83,7 @@ func applied(t *testing.T, m *engine.Machine, e entry.Raw) outcome.Verdict {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return done[len(done)-1].Verdicts[0]
+	return done[len(done)-1].Replies[0]
 }
 
 // The language version is switched through the log. Two releases run side by side and
@@ -103,7 +103,7 @@ func TestTwoLanguageVersionsSideBySide(t *testing.T) {
 	}
 	defer func() { _ = storeB.Close() }()
 	l := &languageLog{t: t}
-	both := func(e entry.Raw) outcome.Verdict {
+	both := func(e entry.Raw) outcome.Reply {
 		t.Helper()
 		va, vb := applied(t, a, e), applied(t, b, e)
 		if string(va.Outcome.AppendJSON(nil, "g")) != string(vb.Outcome.AppendJSON(nil, "g")) || a.Position() != b.Position() {

@@ -21,7 +21,7 @@ func (s *scene) begin(d *datadriven.TestData) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return fmt.Sprintf("begins there: %t", done[0].Verdicts[0].Outcome.Committed)
+	return fmt.Sprintf("begins there: %t", done[0].Replies[0].Outcome.Committed)
 }
 
 // incarnation starts a new incarnation of the group.
@@ -36,6 +36,6 @@ func (s *scene) incarnation(d *datadriven.TestData) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	o := done[0].Verdicts[0].Outcome
+	o := done[0].Replies[0].Outcome
 	return fmt.Sprintf("begun anew: %t, incarnation %d", o.Committed, s.machine.Position().Incarnation)
 }

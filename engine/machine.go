@@ -18,10 +18,10 @@ const rowCacheBytes = 64 << 20
 
 // Options configures a Machine.
 type Options struct {
-	// Local is the session of this node's router. The Machine returns the verdicts of
+	// Local is the session of this node's router. The Machine returns the replies of
 	// entries that this router proposed, because nobody here waits for others.
 	Local uint64
-	// Everyone returns the verdicts of all entries, in order, for replays. It does not
+	// Everyone returns the replies of all entries, in order, for replays. It does not
 	// affect the state.
 	Everyone bool
 	// Until, if not 0, is the last revision that a transaction may get. The rest of its
@@ -44,10 +44,10 @@ type Options struct {
 	Spent func(token string, cost uint64, atMillis int64)
 }
 
-// Applied has the verdicts on an entry that the local router proposed.
+// Applied has the replies to an entry that the local router proposed.
 type Applied struct {
 	Sequence uint64
-	Verdicts []outcome.Verdict
+	Replies  []outcome.Reply
 }
 
 // Machine executes the entries of one group on one replica. It is not safe for concurrent
@@ -105,7 +105,7 @@ type Machine struct {
 	speculation speculation
 }
 
-// awaited reports whether a caller on this node waits for the verdict on an entry.
+// awaited reports whether a caller on this node waits for the reply to an entry.
 func (m *Machine) awaited(o entry.Origin) bool {
 	return m.opt.Everyone || o.Proposer == m.opt.Local && m.opt.Local != 0
 }
@@ -164,7 +164,7 @@ func (m *Machine) Position() Position {
 // Compiled returns the present schema, nil before the first.
 func (m *Machine) Compiled() *program.Compiled { return m.compiled }
 
-// Answers returns the verdicts for the local router. They may be sent before Commit,
+// Answers returns the replies for the local router. They may be sent before Commit,
 // because the log can't lose the entry. Their strings are valid until the next Apply.
 func (m *Machine) Answers() []Applied {
 	done := m.applied

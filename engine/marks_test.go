@@ -26,11 +26,11 @@ func markedLab(t *testing.T, format uint32) *lab {
 }
 
 func TestImportsRunsAndRepairsOfCallsMeetMarks(t *testing.T) {
-	send := func(document string) func(*lab) outcome.Verdict {
-		return func(l *lab) outcome.Verdict { return l.send("root", document) }
+	send := func(document string) func(*lab) outcome.Reply {
+		return func(l *lab) outcome.Reply { return l.send("root", document) }
 	}
-	retry := func(l *lab) outcome.Verdict { return l.run("root", timer.Retry("a")) }
-	forget := func(l *lab) outcome.Verdict { return l.run("root", timer.Forget("a")) }
+	retry := func(l *lab) outcome.Reply { return l.run("root", timer.Retry("a")) }
+	forget := func(l *lab) outcome.Reply { return l.run("root", timer.Forget("a")) }
 	const (
 		barrier = ""
 		row     = `{"steps": [{"update": {"table": "t", "key": [1], "set": {"n": 2}}}]}`
@@ -41,7 +41,7 @@ func TestImportsRunsAndRepairsOfCallsMeetMarks(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		part         string
-		try          func(*lab) outcome.Verdict
+		try          func(*lab) outcome.Reply
 		before7, now string
 	}{
 		"an import of a held row":        {row, send(`{"import": {"table": "t", "existing": "skip", "rows": [{"id": 1}]}}`), held, held},

@@ -89,7 +89,7 @@ func (s *scanned) useNotes(rng *rand.Rand, notes map[int]string) {
 		want = append(want, result)
 	}
 	s.apply(entry.AppendBatch(nil, &b))
-	for i, v := range s.Answers()[0].Verdicts {
+	for i, v := range s.Answers()[0].Replies {
 		if string(v.Outcome.Result) != want[i] {
 			s.t.Fatal("revision", v.Outcome.Revision, "returned", string(v.Outcome.Result), "instead of", want[i])
 		}

@@ -86,7 +86,7 @@ func (s *scanned) order(doc string) {
 func (s *scanned) run(doc string) outcome.Outcome {
 	s.order(doc)
 	done := s.commit()
-	return done[len(done)-1].Verdicts[0].Outcome
+	return done[len(done)-1].Replies[0].Outcome
 }
 
 // ints returns values for a span.

@@ -26,7 +26,7 @@ func TestSpeculationLimitsItsCopiesOfALargeRow(t *testing.T) {
 			b.Items = append(b.Items, entry.Item{ID: entry.ID{Session: benchSession, Counter: s.counter}, Proc: int32(typed.Proc), Params: typed.Params})
 		}
 		s.apply(entry.AppendBatch(nil, &b))
-		for i, v := range s.Answers()[0].Verdicts {
+		for i, v := range s.Answers()[0].Replies {
 			if !v.Outcome.Committed {
 				t.Fatalf("item %d: %+v", i, v)
 			}

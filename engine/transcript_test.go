@@ -68,7 +68,7 @@ func (s *scene) open() {
 	s.index = s.machine.Position().Index
 }
 
-// The transcripts show users' documents, the verdicts on their entries, and the resulting
+// The transcripts show users' documents, the replies to their entries, and the resulting
 // state.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
@@ -157,14 +157,14 @@ func (s *scene) apply(cmd []byte) string {
 	}
 	var out strings.Builder
 	for _, a := range done {
-		for i := range a.Verdicts {
-			out.WriteString(verdict(&a.Verdicts[i]) + "\n")
+		for i := range a.Replies {
+			out.WriteString(reply(&a.Replies[i]) + "\n")
 		}
 	}
 	return out.String()
 }
 
-func verdict(v *outcome.Verdict) string {
+func reply(v *outcome.Reply) string {
 	switch v.Kind {
 	case outcome.Executed, outcome.Duplicate:
 		prefix := ""
@@ -401,7 +401,7 @@ func (s *scene) assign(d *datadriven.TestData) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	o := done[0].Verdicts[0].Outcome
+	o := done[0].Replies[0].Outcome
 	return fmt.Sprintf("assigned: %t%s", o.Committed, reason(&o))
 }
 
@@ -431,7 +431,7 @@ func (s *scene) settings(d *datadriven.TestData) string {
 		s.t.Fatal(err)
 	}
 	p := s.machine.Position()
-	return fmt.Sprintf("followed: %t, version %d, keys kept %ds", done[0].Verdicts[0].Outcome.Committed, p.Settings, p.KeyWindowMillis/1000)
+	return fmt.Sprintf("followed: %t, version %d, keys kept %ds", done[0].Replies[0].Outcome.Committed, p.Settings, p.KeyWindowMillis/1000)
 }
 
 // tasks shows the tasks and their history.

@@ -205,7 +205,7 @@ func (c *call) unsettled() bool {
 	if c.answer.Err != nil {
 		return c.retryIfFull && errors.Is(c.answer.Err, order.ErrOverloaded) || c.keyed && isPermanent(c.answer.Err)
 	}
-	return c.answer.Verdict.Kind == outcome.StaleSchema || c.answer.Verdict.Kind == outcome.Held
+	return c.answer.Reply.Kind == outcome.StaleSchema || c.answer.Reply.Kind == outcome.Held
 }
 
 // run completes the call on the caller's goroutine.
@@ -240,7 +240,7 @@ func (c *call) follow(at step) {
 				return
 			case c.answer.Err != nil:
 				pause = c.backOff(pause)
-			case c.answer.Verdict.Kind == outcome.Held:
+			case c.answer.Reply.Kind == outcome.Held:
 				if c.problem = c.awaitRelease(); c.problem != nil {
 					return
 				}
@@ -346,9 +346,9 @@ func (c *call) end() *api.Problem {
 	case p != nil:
 	case c.answer.Err != nil:
 		p = ProblemOf(c.answer.Err)
-	case c.answer.Verdict.Kind == outcome.KeyReused:
+	case c.answer.Reply.Kind == outcome.KeyReused:
 		p = &api.Problem{Code: "idempotency_key_reused", Detail: "another document was sent under this id"}
-	case c.answer.Verdict.Kind == outcome.Expired:
+	case c.answer.Reply.Kind == outcome.Expired:
 		p = &api.Problem{Code: "unknown_transaction", Detail: "the id is too old: its outcome is no longer known, and it won't be executed now"}
 	default:
 		if p = c.checkSender(); p == nil {
@@ -366,4 +366,4 @@ func (c *call) end() *api.Problem {
 }
 
 // outcome returns the recorded outcome. It is valid if end returns nil.
-func (c *call) outcome() *outcome.Outcome { return &c.answer.Verdict.Outcome }
+func (c *call) outcome() *outcome.Outcome { return &c.answer.Reply.Outcome }

@@ -138,21 +138,21 @@ func (g *fakeGroup) Submit(r *order.Request) {
 	if hook != nil && hook(r) {
 		return
 	}
-	r.Done(order.Answer{Verdict: g.execute(&r.Item, r.SchemaVersion)})
+	r.Done(order.Answer{Reply: g.execute(&r.Item, r.SchemaVersion)})
 }
 
 // execute applies an item as the log would.
-func (g *fakeGroup) execute(item *entry.Item, version uint64) outcome.Verdict {
+func (g *fakeGroup) execute(item *entry.Item, version uint64) outcome.Reply {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if was, ok := g.outcomes[item.ID]; ok {
 		if was.Fingerprint != item.Fingerprint {
-			return outcome.Verdict{Kind: outcome.KeyReused}
+			return outcome.Reply{Kind: outcome.KeyReused}
 		}
-		return outcome.Verdict{Kind: outcome.Duplicate, Outcome: was}
+		return outcome.Reply{Kind: outcome.Duplicate, Outcome: was}
 	}
 	if version != g.schema.version {
-		return outcome.Verdict{Kind: outcome.StaleSchema}
+		return outcome.Reply{Kind: outcome.StaleSchema}
 	}
 	g.revision++
 	g.applied++
@@ -169,7 +169,7 @@ func (g *fakeGroup) execute(item *entry.Item, version uint64) outcome.Verdict {
 		}
 	}
 	g.outcomes[item.ID] = o
-	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}
+	return outcome.Reply{Kind: outcome.Executed, Outcome: o}
 }
 
 // Given accepts every id.

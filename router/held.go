@@ -33,7 +33,7 @@ func (c *call) awaitRelease() *api.Problem {
 	// An attempt just before the deadline would turn a definite answer into an unknown outcome.
 	if waited+pause > heldPatience || time.Until(c.deadline) < pause+heldPauseMax {
 		p := rowHeld()
-		p.Detail, p.Unknown = cmp.Or(c.answer.Verdict.Outcome.Message, p.Detail), c.req.Attempted
+		p.Detail, p.Unknown = cmp.Or(c.answer.Reply.Outcome.Message, p.Detail), c.req.Attempted
 		return p
 	}
 	c.backOff(pause)

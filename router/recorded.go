@@ -125,6 +125,6 @@ func (c *call) recorded() (bool, *api.Problem) {
 	if o.Fingerprint != c.req.Item.Fingerprint {
 		kind = outcome.KeyReused
 	}
-	c.answer = order.Answer{Verdict: outcome.Verdict{Kind: kind, Outcome: o}}
+	c.answer = order.Answer{Reply: outcome.Reply{Kind: kind, Outcome: o}}
 	return true, nil
 }

@@ -76,7 +76,7 @@ func TestOutcomeOfSchemaRefusal(t *testing.T) {
 	bank.submit = func(r *order.Request) bool {
 		bank.advance(func() { bank.schema = next })
 		r.Attempted = true
-		r.Done(order.Answer{Verdict: outcome.Verdict{Kind: outcome.StaleSchema}})
+		r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.StaleSchema}})
 		return true
 	}
 	majority := false

@@ -102,7 +102,7 @@ func TestAConflictCarriesAdvice(t *testing.T) {
 		bank.mu.Lock()
 		bank.outcomes[r.Item.ID] = o
 		bank.mu.Unlock()
-		r.Done(order.Answer{Verdict: outcome.Verdict{Kind: outcome.Executed, Outcome: o}})
+		r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.Executed, Outcome: o}})
 		return true
 	}
 	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})
@@ -144,7 +144,7 @@ func TestAnswersFromTheRecordAreNotCounted(t *testing.T) {
 	kind := outcome.Duplicate
 	bank.submit = func(r *order.Request) bool {
 		o := outcome.Outcome{ID: r.Item.ID, Fingerprint: r.Item.Fingerprint, Revision: 9, Committed: true}
-		r.Done(order.Answer{Verdict: outcome.Verdict{Kind: kind, Outcome: o}})
+		r.Done(order.Answer{Reply: outcome.Reply{Kind: kind, Outcome: o}})
 		return true
 	}
 	s, ln := startServer(t, &fakeCluster{groups: map[string]*fakeGroup{"bank": bank}})

@@ -118,7 +118,7 @@ func withheld(committed bool, cover api.Cover) *api.Problem {
 func (c *call) checkSender() *api.Problem {
 	o := c.outcome()
 	// A duplicate may be the request's own after a failover, but without a recorded sender nothing proves that.
-	own := !o.Sender.Known && o.Revision > c.since && c.answer.Verdict.Kind == outcome.Executed
+	own := !o.Sender.Known && o.Revision > c.since && c.answer.Reply.Kind == outcome.Executed
 	if c.begun && (!c.keyed || own) {
 		return nil
 	}
@@ -146,11 +146,11 @@ func (c *call) checkSender() *api.Problem {
 	return withheld(o.Committed, cover)
 }
 
-// hasOwnOutcome reports whether the call's outcome is recorded under the caller's name. A verdict doesn't
+// hasOwnOutcome reports whether the call's outcome is recorded under the caller's name. A reply doesn't
 // say whether its outcome predates authentication. ok is false if the replica can't tell.
 func (c *call) hasOwnOutcome() (own, ok bool) {
 	revision := c.outcome().Revision
-	if c.srv.reachRevision(c.group, revision, c.deadline) != nil { // the verdict may be ahead of it
+	if c.srv.reachRevision(c.group, revision, c.deadline) != nil { // the reply may be ahead of it
 		return false, false
 	}
 	v, err := c.group.View(c.who)
@@ -164,11 +164,11 @@ func (c *call) hasOwnOutcome() (own, ok bool) {
 		if err != nil {
 			return false, false
 		}
-		if found && o.Revision == revision { // the caller may have used the id for another document since the verdict
+		if found && o.Revision == revision { // the caller may have used the id for another document since the reply
 			return id.Caller == c.who.Name, true
 		}
 	}
-	return false, false // it has expired since the verdict
+	return false, false // it has expired since the reply
 }
 
 // cover returns how far the caller's rights cover the call under the present schema.

@@ -101,7 +101,7 @@ func (b *guardedBank) View(who access.Who) (View, error) {
 func (b *guardedBank) repeats(before func(*order.Request)) {
 	b.submit = func(r *order.Request) bool {
 		b.advance(func() { b.submit = nil; before(r) })
-		r.Done(order.Answer{Verdict: outcome.Verdict{Kind: outcome.Duplicate,
+		r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.Duplicate,
 			Outcome: outcome.Outcome{ID: r.Item.ID, Revision: 4, Committed: true, Result: []byte(`"secret"`)}}})
 		return true
 	}
@@ -181,7 +181,7 @@ func TestReusingAnIDRevealsNoOlderResult(t *testing.T) {
 	}
 }
 
-// The primary's verdict may come before this replica has the outcome. The call waits for that
+// The primary's reply may come before this replica has the outcome. The call waits for that
 // revision, and needs no majority.
 func TestALaggingReplicaWaitsForTheOutcome(t *testing.T) {
 	for arrives, want := range map[bool]string{true: answerShown, false: answerInDoubt} {

@@ -177,7 +177,7 @@ func (c *call) appendLine(dst []byte) []byte {
 		return p.AppendJSON(dst)
 	}
 	c.group.tally.add(c.outcome())
-	if c.answer.Verdict.Kind == outcome.Executed {
+	if c.answer.Reply.Kind == outcome.Executed {
 		c.group.contention.answered.Add(1)
 	}
 	return c.outcome().AppendJSON(dst, c.group.name)

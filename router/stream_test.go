@@ -63,7 +63,7 @@ func newLateOrder(t testing.TB, bank *fakeGroup) *lateOrder {
 				revision++
 				l.under.Add(-1)
 				o := outcome.Outcome{ID: r.Item.ID, Revision: revision, Committed: true, Result: []byte("null")}
-				r.Done(order.Answer{Verdict: outcome.Verdict{Kind: outcome.Executed, Outcome: o}})
+				r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.Executed, Outcome: o}})
 			}
 		}
 	}()

@@ -65,7 +65,7 @@ func (s *Server) transact(rq *Request) *api.Problem {
 		return p
 	}
 	s.stampPrimary(rq, f)
-	s.answerOutcome(rq, f, &c.answer.Verdict, c.keyed)
+	s.answerOutcome(rq, f, &c.answer.Reply, c.keyed)
 	s.putCall(c)
 	return nil
 }
@@ -94,7 +94,7 @@ func (s *Server) callProcedure(rq *Request) *api.Problem {
 }
 
 // answerOutcome answers with an outcome: 200 for a commit, 409 for an abort.
-func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Verdict, keyed bool) {
+func (s *Server) answerOutcome(rq *Request, f *localGroup, v *outcome.Reply, keyed bool) {
 	o := &v.Outcome
 	rq.Stamp(o.Revision)
 	if keyed {

@@ -87,7 +87,7 @@ func TestStaleSchemaRetriesWithSameID(t *testing.T) {
 				if r.SchemaVersion == 8 {
 					return false
 				}
-				r.Done(order.Answer{Verdict: outcome.Verdict{Kind: outcome.StaleSchema}})
+				r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.StaleSchema}})
 				return true
 			}
 			bank.readIndex = func(context.Context) (uint64, error) {
@@ -139,8 +139,8 @@ func TestTwoRequestsWithOneKeyGetOneOutcome(t *testing.T) {
 	}
 	first, second := <-both, <-both
 	v := bank.execute(&first.Item, first.SchemaVersion)
-	first.Done(order.Answer{Verdict: v})
-	second.Done(order.Answer{Verdict: v})
+	first.Done(order.Answer{Reply: v})
+	second.Done(order.Answer{Reply: v})
 	if a, b := <-answers, <-answers; a != b || !strings.Contains(a, `"revision":4`) {
 		t.Errorf("%s\n%s", a, b)
 	}
@@ -212,7 +212,7 @@ func BenchmarkTransaction(b *testing.B) {
 func promptBank(b *testing.B) *fakeGroup {
 	bank := newBank(b)
 	bank.submit = func(r *order.Request) bool {
-		r.Done(order.Answer{Verdict: outcome.Verdict{Kind: outcome.Executed, Outcome: outcome.Outcome{ID: r.Item.ID, Committed: true, Result: []byte("1"), Revision: 9}}})
+		r.Done(order.Answer{Reply: outcome.Reply{Kind: outcome.Executed, Outcome: outcome.Outcome{ID: r.Item.ID, Committed: true, Result: []byte("1"), Revision: 9}}})
 		return true
 	}
 	return bank

@@ -137,7 +137,7 @@ type retainedOutcome struct {
 	encoded string
 }
 
-func (want retainedOutcomes) checkVerdict(r *packedReplica, id entry.ID, v outcome.Verdict, seen bool, bucket uint32) {
+func (want retainedOutcomes) checkReply(r *packedReplica, id entry.ID, v outcome.Reply, seen bool, bucket uint32) {
 	kind, encoded := outcome.Executed, string(v.Outcome.Append(nil))
 	old, retained := want[id]
 	switch {
@@ -223,9 +223,9 @@ func runPackedHistory(t *testing.T, rng *rand.Rand, raiseAt int) {
 		maps.DeleteFunc(want, func(_ entry.ID, o retainedOutcome) bool { return o.bucket < buckets[len(buckets)-1] })
 		b := entry.Batch{TimeMillis: now, SchemaVersion: steady.Position().Schema, Items: steady.randomItems(rng, step)}
 		before, snap := maps.Clone(want), steady.db.Snapshot()
-		for i, v := range both(entry.AppendBatch(nil, &b))[0].Verdicts {
+		for i, v := range both(entry.AppendBatch(nil, &b))[0].Replies {
 			id := b.Items[i].ID
-			want.checkVerdict(shaken, id, v, seen[id], steady.buckets()[0])
+			want.checkReply(shaken, id, v, seen[id], steady.buckets()[0])
 			seen[id] = true
 		}
 		before.checkView(steady, snap, b.Items) // the index is ahead of this view

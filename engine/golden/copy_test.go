@@ -26,7 +26,7 @@ type replica struct {
 	t    testing.TB
 	env  *lang.Env
 	disk *vfs.MemFS
-	done []engine.Applied // verdicts since the last call of applied
+	done []engine.Applied // replies since the last call of applied
 }
 
 func newReplica(t testing.TB) *replica {
@@ -62,7 +62,7 @@ func (r *replica) must(err error) {
 	}
 }
 
-// applied applies entries in one call and returns their verdicts.
+// applied applies entries in one call and returns their replies.
 func (r *replica) applied(entries ...entry.Raw) []engine.Applied {
 	r.done = nil
 	r.must(r.Apply(entries))

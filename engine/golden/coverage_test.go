@@ -53,7 +53,7 @@ func TestGoldenLogsCoverTheLanguage(t *testing.T) {
 		}
 	}
 	for kind := outcome.Executed; kind <= outcome.Deferred; kind++ {
-		if seen.verdicts[kind] == 0 {
+		if seen.replies[kind] == 0 {
 			t.Errorf("the kitchen has no verdict of kind %d", kind)
 		}
 	}
@@ -66,18 +66,18 @@ func TestGoldenLogsCoverTheLanguage(t *testing.T) {
 
 // surveyed has what occurs in a report.
 type surveyed struct {
-	codes    map[string]int
-	faults   map[lang.FaultKind]int
-	verdicts map[outcome.Kind]int
-	text     string // all messages together
+	codes   map[string]int
+	faults  map[lang.FaultKind]int
+	replies map[outcome.Kind]int
+	text    string // all messages together
 }
 
 func survey(r *report) surveyed {
-	s := surveyed{codes: map[string]int{}, faults: map[lang.FaultKind]int{}, verdicts: map[outcome.Kind]int{}}
+	s := surveyed{codes: map[string]int{}, faults: map[lang.FaultKind]int{}, replies: map[outcome.Kind]int{}}
 	var text strings.Builder
-	for _, verdicts := range r.verdicts {
-		for _, v := range verdicts {
-			s.verdicts[v.Kind]++
+	for _, replies := range r.replies {
+		for _, v := range replies {
+			s.replies[v.Kind]++
 			s.codes[v.Outcome.Code]++
 			if v.Outcome.Code == program.CodeCostExceeded || v.Outcome.Code == program.CodeEvaluationError {
 				s.faults[faultOf(v.Outcome.Message)]++

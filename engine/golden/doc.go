@@ -4,7 +4,7 @@
 //
 //	NAME.recording   the log with the digests at its checkpoints, in the format of
 //	                 package recording, which "lockstep replay" also reads
-//	NAME.txt         a readable report: for every fifty verdicts their hash and the first
+//	NAME.txt         a readable report: for every fifty replies their hash and the first
 //	                 one, the first abort of each code, and the digests
 //
 // # How data flows

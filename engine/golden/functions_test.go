@@ -26,7 +26,7 @@ func TestTheKitchenCallsEveryFunction(t *testing.T) {
 	for _, e := range log {
 		step(t, r, got, []logged{e})
 		sequence, items := originOf(e.Cmd)
-		for i, v := range got.verdicts[sequence] {
+		for i, v := range got.replies[sequence] {
 			if i < len(items) && v.Kind == outcome.Executed && v.Outcome.Committed {
 				countCalls(t, items[i].Source, called)
 			}

@@ -42,8 +42,8 @@ func newPrimary(t testing.TB, seed uint64, pace int) *primary {
 	}
 }
 
-// order logs a command and returns its verdicts.
-func (p *primary) order(cmd []byte) []outcome.Verdict {
+// order logs a command and returns its replies.
+func (p *primary) order(cmd []byte) []outcome.Reply {
 	p.index += 1 + uint64(p.rng.IntN(3))
 	e := logged{Raw: entry.Raw{Index: p.index, Cmd: cmd}}
 	done := p.applied(e.Raw)
@@ -52,7 +52,7 @@ func (p *primary) order(cmd []byte) []outcome.Verdict {
 		return nil
 	}
 	p.report.add(done[0])
-	return done[0].Verdicts
+	return done[0].Replies
 }
 
 func (p *primary) origin() entry.Origin {
@@ -150,11 +150,11 @@ func (p *primary) send(docs ...string) outcome.Outcome {
 		b.Items = append(b.Items, p.again())
 	}
 	p.sent = append(p.sent, b.Items...)
-	verdicts := p.order(entry.AppendBatch(nil, &b))
-	if len(verdicts) != len(b.Items) {
-		p.t.Fatalf("%d verdicts of %d items", len(verdicts), len(b.Items))
+	replies := p.order(entry.AppendBatch(nil, &b))
+	if len(replies) != len(b.Items) {
+		p.t.Fatalf("%d verdicts of %d items", len(replies), len(b.Items))
 	}
-	for i, v := range verdicts {
+	for i, v := range replies {
 		if v.Kind == outcome.Deferred {
 			p.deferred = append(p.deferred, b.Items[i])
 		}
@@ -163,7 +163,7 @@ func (p *primary) send(docs ...string) outcome.Outcome {
 	if len(docs) == 0 {
 		return outcome.Outcome{}
 	}
-	return verdicts[fresh].Outcome
+	return replies[fresh].Outcome
 }
 
 // again repeats an earlier item, sometimes with another document.

@@ -74,7 +74,7 @@ func untilCheckpoint(log []logged) int {
 	return len(log)
 }
 
-// step applies entries in one call and adds their verdicts to the report.
+// step applies entries in one call and adds their replies to the report.
 func step(t testing.TB, r *replica, got *report, log []logged) {
 	raws := make([]entry.Raw, len(log))
 	for i := range log {

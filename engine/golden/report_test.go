@@ -11,32 +11,32 @@ import (
 	"lockstep/engine/outcome"
 )
 
-// perHash is the number of verdicts that one hash of a report covers.
+// perHash is the number of replies that one hash of a report covers.
 const perHash = 50
 
-// report has the verdicts of a log by the sequence number of the entry. So it can check
-// that an entry that is executed again after a crash gets the same verdicts.
+// report has the replies of a log by the sequence number of the entry. So it can check
+// that an entry that is executed again after a crash gets the same replies.
 type report struct {
-	verdicts    map[uint64][]outcome.Verdict
+	replies     map[uint64][]outcome.Reply
 	raw         map[uint64][]byte
 	checkpoints map[uint64]string
 }
 
 func newReport() *report {
-	return &report{verdicts: map[uint64][]outcome.Verdict{}, raw: map[uint64][]byte{}, checkpoints: map[uint64]string{}}
+	return &report{replies: map[uint64][]outcome.Reply{}, raw: map[uint64][]byte{}, checkpoints: map[uint64]string{}}
 }
 
-// add adds the verdicts of an entry. It returns false if the entry had other verdicts
+// add adds the replies of an entry. It returns false if the entry had other replies
 // before.
 func (r *report) add(a engine.Applied) bool {
 	var raw []byte
-	for i := range a.Verdicts {
-		raw = append(raw, byte(a.Verdicts[i].Kind))
-		raw = a.Verdicts[i].Outcome.ID.Append(raw)
-		raw = a.Verdicts[i].Outcome.Append(raw)
+	for i := range a.Replies {
+		raw = append(raw, byte(a.Replies[i].Kind))
+		raw = a.Replies[i].Outcome.ID.Append(raw)
+		raw = a.Replies[i].Outcome.Append(raw)
 	}
 	before, again := r.raw[a.Sequence]
-	r.verdicts[a.Sequence], r.raw[a.Sequence] = a.Verdicts, raw
+	r.replies[a.Sequence], r.raw[a.Sequence] = a.Replies, raw
 	return !again || bytes.Equal(before, raw)
 }
 
@@ -52,8 +52,8 @@ func (r *report) text(name string, log []logged) string {
 			continue
 		}
 		sequence, items := originOf(e.Cmd)
-		for i, v := range r.verdicts[sequence] {
-			line := verdictLine(&v, itemID(items, i))
+		for i, v := range r.replies[sequence] {
+			line := replyLine(&v, itemID(items, i))
 			if n%perHash == 0 {
 				hash.Reset()
 				first = line
@@ -130,8 +130,8 @@ func itemID(items []entry.Item, i int) string {
 	return ""
 }
 
-// verdictLine returns a verdict in readable form.
-func verdictLine(v *outcome.Verdict, id string) string {
+// replyLine returns a reply in readable form.
+func replyLine(v *outcome.Reply, id string) string {
 	if v.Kind == outcome.Executed && v.Outcome.ID.IsZero() {
 		return fmt.Sprintf("schema, step of its change or assignment: %t, %d %s %s", v.Outcome.Committed, v.Outcome.Revision, v.Outcome.Code, v.Outcome.Message)
 	}

@@ -120,7 +120,7 @@ func (p *pair) origin() entry.Origin {
 }
 
 // apply executes entries and commits them together.
-func (p *pair) apply(cmds ...[]byte) []outcome.Verdict {
+func (p *pair) apply(cmds ...[]byte) []outcome.Reply {
 	for _, cmd := range cmds {
 		p.index++
 		if err := p.machine.Apply(entry.Raw{Index: p.index, Cmd: cmd}); err != nil {
@@ -131,9 +131,9 @@ func (p *pair) apply(cmds ...[]byte) []outcome.Verdict {
 	if err != nil {
 		p.fail("the copy stops: %v", err)
 	}
-	var all []outcome.Verdict
+	var all []outcome.Reply
 	for _, a := range done {
-		all = append(all, a.Verdicts...)
+		all = append(all, a.Replies...)
 	}
 	return all
 }
@@ -208,17 +208,17 @@ func (p *pair) entry(n int) {
 		b, cmd := p.batch(n)
 		batches, cmds = append(batches, b), append(cmds, cmd)
 	}
-	verdicts := p.apply(cmds...)
+	replies := p.apply(cmds...)
 	for _, b := range batches {
 		p.tell("entry at %d, seed %x", b.Millis, b.Seed)
 		for i, name := range b.ids {
 			p.tell("%s %s", name, b.docs[i])
-			if len(verdicts) == 0 {
+			if len(replies) == 0 {
 				p.fail("no verdict")
 			}
-			want, verdict := p.model.Execute(b.Entry, name, []byte(b.docs[i]))
-			p.compare(verdicts[0], want, verdict)
-			verdicts = verdicts[1:]
+			want, reply := p.model.Execute(b.Entry, name, []byte(b.docs[i]))
+			p.compare(replies[0], want, reply)
+			replies = replies[1:]
 			p.seen.transactions++
 		}
 	}
@@ -295,15 +295,15 @@ func (p *pair) typed(d string) (entry.Item, bool) {
 	return entry.Item{Fingerprint: fingerprint, Proc: int32(typed.Proc), Params: typed.Params, Source: typed.Source}, true
 }
 
-// compare checks that both have the same verdict and the same outcome, byte for byte.
-func (p *pair) compare(v outcome.Verdict, want model.Outcome, verdict model.Verdict) {
-	kinds := map[outcome.Kind]model.Verdict{outcome.Executed: model.Executed, outcome.Duplicate: model.Duplicate, outcome.KeyReused: model.KeyReused}
+// compare checks that both have the same reply and the same outcome, byte for byte.
+func (p *pair) compare(v outcome.Reply, want model.Outcome, reply model.Reply) {
+	kinds := map[outcome.Kind]model.Reply{outcome.Executed: model.Executed, outcome.Duplicate: model.Duplicate, outcome.KeyReused: model.KeyReused}
 	kind, known := kinds[v.Kind]
-	if !known || kind != verdict {
-		p.fail("engine's verdict: %s\nmodel's verdict:  %s", verdictNames[kind], verdictNames[verdict])
+	if !known || kind != reply {
+		p.fail("engine's verdict: %s\nmodel's verdict:  %s", replyNames[kind], replyNames[reply])
 	}
-	p.seen.kinds[verdictNames[verdict]]++
-	if verdict == model.KeyReused {
+	p.seen.kinds[replyNames[reply]]++
+	if reply == model.KeyReused {
 		return
 	}
 	if want.Code == "cost_exceeded" && want.Message == "" {
@@ -314,12 +314,12 @@ func (p *pair) compare(v outcome.Verdict, want model.Outcome, verdict model.Verd
 	if got != wanted {
 		p.fail("engine: %s\nmodel:  %s", got, wanted)
 	}
-	if verdict == model.Executed {
+	if reply == model.Executed {
 		p.seen.count(want)
 	}
 }
 
-var verdictNames = []string{"executed", "duplicate", "key reused"}
+var replyNames = []string{"executed", "duplicate", "key reused"}
 
 func describe(revision, millis int64, committed bool, code, step, message, result string) string {
 	if committed {
@@ -336,9 +336,9 @@ func (p *pair) assign() {
 		a.Epoch++
 	}
 	p.tell("assign %s to %d under %d", a.Task, a.Holder, a.Epoch)
-	verdicts := p.apply(entry.AppendAssign(nil, &a))
+	replies := p.apply(entry.AppendAssign(nil, &a))
 	want := p.model.Assign(p.millis, a.Task, a.Holder, int64(a.Epoch), a.Reason.String()+" "+a.Text)
-	if got := verdicts[0].Outcome.Committed; got != want {
+	if got := replies[0].Outcome.Committed; got != want {
 		p.fail("engine assigned: %t\nmodel assigned:  %t", got, want)
 	}
 	if want {

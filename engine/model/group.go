@@ -47,13 +47,13 @@ type Outcome struct {
 	Result              string // JSON
 }
 
-// Verdict says what happened to an item of the log.
-type Verdict int
+// Reply says what happened to an item of the log.
+type Reply int
 
 const (
-	Executed  Verdict = iota
-	Duplicate         // it was executed before, with this outcome
-	KeyReused         // its id was used for another document
+	Executed  Reply = iota
+	Duplicate       // it was executed before, with this outcome
+	KeyReused       // its id was used for another document
 )
 
 // NewGroup returns a group without a schema.
@@ -74,7 +74,7 @@ type Entry struct {
 }
 
 // Execute executes a transaction. name is its id.
-func (g *Group) Execute(e Entry, name string, doc []byte) (Outcome, Verdict) {
+func (g *Group) Execute(e Entry, name string, doc []byte) (Outcome, Reply) {
 	g.advance(e.Millis)
 	d := object(parseJSON(doc))
 	delete(d, "id")

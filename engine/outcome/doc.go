@@ -2,7 +2,7 @@
 // state, sent between routers and shown to users.
 //
 // An Outcome is recorded once, when a transaction is executed, and is the same on every
-// replica. A Verdict is the result of one item of a log entry. The item may have been executed
+// replica. A Reply is the result of one item of a log entry. The item may have been executed
 // by that entry, or by an earlier one, or not at all. Only the first case uses a revision.
 //
 // # Format
@@ -13,7 +13,7 @@
 //	role    = text                  (only in version 2, whose Sender is known)
 //	rest    = result                (status 1, committed)
 //	        | code step message    (status 2, aborted)
-//	verdict = kind:1 [outcome]     (only for kinds 1 and 2)
+//	reply = kind:1 [outcome]     (only for kinds 1 and 2)
 //
 // The id is not included. In the store it is the key of the outcome, and routers know it from
 // the order of the answers.

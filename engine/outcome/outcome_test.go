@@ -27,25 +27,25 @@ func genOutcome() *rapid.Generator[outcome.Outcome] {
 	})
 }
 
-// Decoding is the inverse of encoding, so that routers pass on verdicts unchanged.
-func TestVerdictsRoundTrip(t *testing.T) {
+// Decoding is the inverse of encoding, so that routers pass on replies unchanged.
+func TestRepliesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		v := outcome.Verdict{Kind: outcome.Kind(rapid.IntRange(1, 5).Draw(t, "kind"))}
+		v := outcome.Reply{Kind: outcome.Kind(rapid.IntRange(1, 5).Draw(t, "kind"))}
 		id := entry.ID{Key: "k"}
 		if v.Kind <= outcome.Duplicate {
 			v.Outcome = genOutcome().Draw(t, "outcome")
 			id = v.Outcome.ID
 		}
-		raw := outcome.AppendVerdict(nil, &v)
-		got, rest, err := outcome.DecodeVerdict(append(bytes.Clone(raw), 1, 2), id)
+		raw := outcome.AppendReply(nil, &v)
+		got, rest, err := outcome.DecodeReply(append(bytes.Clone(raw), 1, 2), id)
 		if err != nil || len(rest) != 2 {
 			t.Fatalf("%v, %d bytes left", err, len(rest))
 		}
-		if again := outcome.AppendVerdict(nil, &got); !bytes.Equal(again, raw) {
+		if again := outcome.AppendReply(nil, &got); !bytes.Equal(again, raw) {
 			t.Fatalf("read as %+v", got)
 		}
 		for n := range raw {
-			if _, _, err := outcome.DecodeVerdict(raw[:n], id); err == nil {
+			if _, _, err := outcome.DecodeReply(raw[:n], id); err == nil {
 				t.Fatalf("cut to %d of %d bytes, it is read", n, len(raw))
 			}
 		}
@@ -68,11 +68,11 @@ func TestDocument(t *testing.T) {
 }
 
 // Input from another node must not cause a panic.
-func FuzzDecodeVerdict(f *testing.F) {
-	v := outcome.Verdict{Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true, Result: []byte("null")}}
-	f.Add(outcome.AppendVerdict(nil, &v))
+func FuzzDecodeReply(f *testing.F) {
+	v := outcome.Reply{Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true, Result: []byte("null")}}
+	f.Add(outcome.AppendReply(nil, &v))
 	f.Add([]byte{4})
 	f.Fuzz(func(_ *testing.T, raw []byte) {
-		_, _, _ = outcome.DecodeVerdict(raw, entry.ID{Key: "k"})
+		_, _, _ = outcome.DecodeReply(raw, entry.ID{Key: "k"})
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"lockstep/engine/program"
 )
 
-// Verdicts, digests and rows are the same on any number of cores. The entries have many
+// Replies, digests and rows are the same on any number of cores. The entries have many
 // conflicting transactions, repeated ids, and transactions that don't fit the schema.
 func TestCoresDoNotShow(t *testing.T) {
 	for seed := range uint64(3) {

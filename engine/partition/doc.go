@@ -6,7 +6,7 @@
 //
 // The log calls Apply with ordered entries, one call at a time. The machine executes them in
 // memory. Then the new position is published, waiting readers are woken, and the local
-// router gets the verdicts on its entries. They need not wait for the store, because the log
+// router gets the replies to its entries. They need not wait for the store, because the log
 // is durable. One commit writes the changes of many entries together with their position.
 // It happens when enough changes have accumulated, when somebody reads, or at a flush.
 //

@@ -56,9 +56,9 @@ func (f *Frozen) Close() { _ = f.snap.Close() }
 
 // ExecuteAt executes a transaction of another history for a rehearsal
 // (engine.Machine.ExecuteAt). Readers see it after Settle.
-func (p *Partition) ExecuteAt(b entry.Batch, it *entry.Item, revision uint64, nowMillis int64) (outcome.Verdict, error) {
+func (p *Partition) ExecuteAt(b entry.Batch, it *entry.Item, revision uint64, nowMillis int64) (outcome.Reply, error) {
 	if !p.open.Load() {
-		return outcome.Verdict{}, ErrClosed
+		return outcome.Reply{}, ErrClosed
 	}
 	p.working.Lock()
 	defer p.working.Unlock()

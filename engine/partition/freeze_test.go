@@ -41,20 +41,20 @@ func TestARehearsalOfTheSameIsTheSame(t *testing.T) {
 		if err := recorded.Apply([]entry.Raw{raw}); err != nil {
 			t.Fatal(err)
 		}
-		verdicts := append([]engine.Applied(nil), done...)
+		replies := append([]engine.Applied(nil), done...)
 		if entry.KindOf(raw.Cmd) != entry.KindBatch {
 			if err := rehearsed.Apply([]entry.Raw{raw}); err != nil {
 				t.Fatal(err)
 			}
 			continue
 		}
-		for i, v := range executedOf(t, raw.Cmd, verdicts) {
-			got, err := rehearsed.ExecuteAt(v.batch, &v.item, v.verdict.Outcome.Revision, v.verdict.Outcome.TimeMillis)
+		for i, v := range executedOf(t, raw.Cmd, replies) {
+			got, err := rehearsed.ExecuteAt(v.batch, &v.item, v.reply.Outcome.Revision, v.reply.Outcome.TimeMillis)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if want := outcome.AppendVerdict(nil, &v.verdict); !bytes.Equal(outcome.AppendVerdict(nil, &got), want) {
-				t.Fatalf("item %d of entry %d: %+v, recorded %+v", i, raw.Index, got, v.verdict)
+			if want := outcome.AppendReply(nil, &v.reply); !bytes.Equal(outcome.AppendReply(nil, &got), want) {
+				t.Fatalf("item %d of entry %d: %+v, recorded %+v", i, raw.Index, got, v.reply)
 			}
 			count++
 		}
@@ -69,12 +69,12 @@ func TestARehearsalOfTheSameIsTheSame(t *testing.T) {
 }
 
 type executed struct {
-	batch   entry.Batch
-	item    entry.Item
-	verdict outcome.Verdict
+	batch entry.Batch
+	item  entry.Item
+	reply outcome.Reply
 }
 
-// executedOf pairs a batch's items with their verdicts, for items that were executed.
+// executedOf pairs a batch's items with their replies, for items that were executed.
 func executedOf(t *testing.T, cmd []byte, done []engine.Applied) (out []executed) {
 	var r entry.Reader
 	if _, err := r.Reset(cmd); err != nil {
@@ -86,7 +86,7 @@ func executedOf(t *testing.T, cmd []byte, done []engine.Applied) (out []executed
 	}
 	var it entry.Item
 	for i := 0; r.Next(&it); i++ {
-		if v := done[0].Verdicts[i]; v.Kind == outcome.Executed {
+		if v := done[0].Replies[i]; v.Kind == outcome.Executed {
 			out = append(out, executed{b, it, v})
 		}
 	}

@@ -205,7 +205,7 @@ func difference(got, want result) string {
 }
 
 // A repeated id gets the recorded outcome.
-func TestVerdictsOfRepeatedItems(t *testing.T) {
+func TestRepliesOfRepeatedItems(t *testing.T) {
 	h := newHistory(t, 99)
 	h.generate(60)
 	c := openTest(t, newDisk())
@@ -213,7 +213,7 @@ func TestVerdictsOfRepeatedItems(t *testing.T) {
 	kinds := map[outcome.Kind]int{}
 	c.cfg.Applied = func(done []engine.Applied) {
 		for _, a := range done {
-			for _, v := range a.Verdicts {
+			for _, v := range a.Replies {
 				kinds[v.Kind]++
 			}
 		}
@@ -262,8 +262,8 @@ func TestEntryTakesNoMoreThanItsBudget(t *testing.T) {
 	h := newHistory(t, 3)
 	c := openTest(t, newDisk())
 	defer c.close()
-	var got []outcome.Verdict
-	c.cfg.Applied = func(done []engine.Applied) { got = done[0].Verdicts }
+	var got []outcome.Reply
+	c.cfg.Applied = func(done []engine.Applied) { got = done[0].Replies }
 	c.apply(h.entries)
 	const items = 400
 	b := entry.Batch{TimeMillis: h.now, SchemaVersion: h.compiled.Version}

@@ -27,7 +27,7 @@ type Config struct {
 	Store store.Options
 	// Local is the session of this node's router.
 	Local uint64
-	// Everyone passes the verdicts of all entries to Applied, whoever proposed them, for
+	// Everyone passes the replies of all entries to Applied, whoever proposed them, for
 	// replays.
 	Everyone bool
 	// Cores sets how many cores execute one entry.
@@ -39,7 +39,7 @@ type Config struct {
 	Until uint64
 	// Env has the supported language versions. All replicas of a node share it.
 	Env *lang.Env
-	// Applied is called with the verdicts on entries of the local router. It must not
+	// Applied is called with the replies to entries of the local router. It must not
 	// block.
 	Applied func([]engine.Applied)
 	// Trace is called for each executed transaction (engine.Options). Tests use it to
@@ -195,7 +195,7 @@ func (p *Partition) Apply(entries []entry.Raw) error {
 	return nil
 }
 
-// apply executes one entry. It returns the verdicts on this entry and earlier ones, or
+// apply executes one entry. It returns the replies to this entry and earlier ones, or
 // leaves them for the next entry unless this is the last one of the call.
 func (p *Partition) apply(e entry.Raw, last bool) ([]engine.Applied, error) {
 	p.working.Lock()
@@ -287,7 +287,7 @@ func (p *Partition) commitAsync() error {
 	return p.machine.Warm()
 }
 
-// answer returns verdicts to the router. working is not held, because the recipients may
+// answer returns replies to the router. working is not held, because the recipients may
 // read.
 func (p *Partition) answer(done []engine.Applied) {
 	if len(done) > 0 && !p.diverged.Load() {

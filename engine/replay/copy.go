@@ -18,7 +18,7 @@ const memTableBytes = 32 << 20
 // replica executes a recording.
 type replica struct {
 	*partition.Partition
-	done  []engine.Applied // verdicts of the last call
+	done  []engine.Applied // replies of the last call
 	fatal atomic.Pointer[error]
 }
 
@@ -44,7 +44,7 @@ func (r *run) openReplica(name string) (*replica, error) {
 	return c, nil
 }
 
-// apply executes entries and returns their verdicts in order. Some entries have none.
+// apply executes entries and returns their replies in order. Some entries have none.
 func (c *replica) apply(entries ...entry.Raw) ([]engine.Applied, error) {
 	c.done = c.done[:0]
 	if err := c.Apply(entries); err != nil {

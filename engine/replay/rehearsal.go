@@ -186,10 +186,10 @@ func (h *rehearsal) applyChange(cmd []byte) error {
 	switch {
 	case err != nil:
 		return err
-	case len(done) == 0 || len(done[0].Verdicts) == 0:
+	case len(done) == 0 || len(done[0].Replies) == 0:
 		return errors.New("apply the schema: the engine reported no result")
-	case !done[0].Verdicts[0].Outcome.Committed:
-		return refusedSchema(done[0].Verdicts[0].Outcome.Message)
+	case !done[0].Replies[0].Outcome.Committed:
+		return refusedSchema(done[0].Replies[0].Outcome.Message)
 	}
 	return nil
 }
@@ -244,8 +244,8 @@ func (h *rehearsal) batch(raw entry.Raw) error {
 	if err != nil || len(done) == 0 {
 		return err
 	}
-	verdicts := done[0].Verdicts
-	h.run.count(verdicts)
+	replies := done[0].Replies
+	h.run.count(replies)
 	if h.copy == nil {
 		return nil
 	}
@@ -253,11 +253,11 @@ func (h *rehearsal) batch(raw entry.Raw) error {
 	if err != nil {
 		return err
 	}
-	for i := range verdicts {
-		if verdicts[i].Kind != outcome.Executed || i >= len(items) {
+	for i := range replies {
+		if replies[i].Kind != outcome.Executed || i >= len(items) {
 			continue
 		}
-		o := &verdicts[i].Outcome
+		o := &replies[i].Outcome
 		if !h.holds && at >= h.report.From {
 			if err := h.change(at, o.TimeMillis); err != nil {
 				return err
@@ -302,7 +302,7 @@ func (h *rehearsal) item(b entry.Batch, it *entry.Item, o *outcome.Outcome, c *p
 			return err
 		}
 	}
-	var v outcome.Verdict
+	var v outcome.Reply
 	if refusal == nil {
 		var err error
 		if v, err = h.copy.ExecuteAt(b, &typed, o.Revision, o.TimeMillis); err != nil {

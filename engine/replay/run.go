@@ -211,15 +211,15 @@ func (r *run) flush() error {
 		return err
 	}
 	for i := range done {
-		r.count(done[i].Verdicts)
+		r.count(done[i].Replies)
 	}
 	return nil
 }
 
 // count counts the outcomes of transactions.
-func (r *run) count(verdicts []outcome.Verdict) {
-	for i := range verdicts {
-		switch v := &verdicts[i]; {
+func (r *run) count(replies []outcome.Reply) {
+	for i := range replies {
+		switch v := &replies[i]; {
 		case v.Kind != outcome.Executed:
 			r.report.PassedOver++
 			continue

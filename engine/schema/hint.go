@@ -61,7 +61,7 @@ func HintFormat(problems []Problem, format uint32) {
 	}
 }
 
-// AsLogged gives the problems in a log's verdict the advice that they have always had there.
+// AsLogged gives the problems in a log's reply the advice that they have always had there.
 func AsLogged(problems string) string {
 	for _, language := range [...]uint32{lang.ServicesVersion, lang.TimersVersion} {
 		problems = strings.ReplaceAll(problems, switchAdvice(language), fmt.Sprintf(

@@ -73,7 +73,7 @@ func (g *group) apply(cmd []byte) {
 		g.Fatal(err)
 	}
 	for _, applied := range must(g.machine.Commit()) {
-		for _, v := range applied.Verdicts {
+		for _, v := range applied.Replies {
 			if !v.Outcome.Committed {
 				g.Fatalf("not committed: %+v", v)
 			}

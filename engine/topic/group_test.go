@@ -83,7 +83,7 @@ func (g *group) declare(topics string) {
 func (g *group) apply(cmd []byte) outcome.Outcome {
 	g.log = append(g.log, cmd)
 	check(g.Apply(entry.Raw{Index: uint64(len(g.log)), Cmd: cmd}))
-	v := must(g.Commit())[0].Verdicts[0]
+	v := must(g.Commit())[0].Replies[0]
 	same(g.t, "verdict", v.Kind, outcome.Executed)
 	return v.Outcome
 }

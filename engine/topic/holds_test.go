@@ -41,7 +41,7 @@ func (g *group) held(op program.Typed) bool {
 	cmd := entry.AppendBatch(nil, &entry.Batch{TimeMillis: g.now, SchemaVersion: g.Position().Schema, Items: items})
 	g.log = append(g.log, cmd)
 	check(g.Apply(entry.Raw{Index: uint64(len(g.log)), Cmd: cmd}))
-	return must(g.Commit())[0].Verdicts[0].Kind == outcome.Held
+	return must(g.Commit())[0].Replies[0].Kind == outcome.Held
 }
 
 func (g *group) counts() []uint64 {

@@ -57,10 +57,10 @@ func TestAnOutcomeOutlivesItsSchema(t *testing.T) {
 		{"header, from a node without a copy", n2, withKey}, {"document, from there", n2, withID},
 		{"line, from there", n2, asLine("")}, {"ordered line, from there", n2, asLine("?ordered=true")},
 	}
-	recorded := make([]verdict, len(stories))
+	recorded := make([]ending, len(stories))
 	for i, s := range stories {
 		answer := withKey(n1, fmt.Sprint("pay-", i), s.document)
-		if recorded[i] = verdictOf(t, answer); recorded[i].Revision == 0 {
+		if recorded[i] = endingOf(t, answer); recorded[i].Revision == 0 {
 			t.Fatalf("%s: %s", s.name, answer)
 		}
 	}
@@ -68,7 +68,7 @@ func TestAnOutcomeOutlivesItsSchema(t *testing.T) {
 	for i, s := range stories {
 		for _, w := range ways {
 			id := fmt.Sprint("pay-", i)
-			if got := w.send(w.at, id, s.document); verdictOf(t, got) != recorded[i] {
+			if got := w.send(w.at, id, s.document); endingOf(t, got) != recorded[i] {
 				t.Errorf("%s, by %s: got %s, want %+v", s.name, w.name, got, recorded[i])
 			}
 			if got := w.send(w.at, id, s.other); !strings.Contains(got, `"code":"idempotency_key_reused"`) {
@@ -81,14 +81,14 @@ func TestAnOutcomeOutlivesItsSchema(t *testing.T) {
 	}
 }
 
-// verdict is a transaction's outcome, taken from any form of answer.
-type verdict struct {
+// ending is a transaction's outcome, taken from any form of answer.
+type ending struct {
 	ID, Code string
 	Revision uint64
 	Result   any
 }
 
-func verdictOf(t *testing.T, answer string) (v verdict) {
+func endingOf(t *testing.T, answer string) (v ending) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(answer), &v); err != nil {
 		t.Fatalf("%s: %v", answer, err)

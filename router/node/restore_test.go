@@ -77,7 +77,7 @@ func TestABackupIsRestored(t *testing.T) {
 	if got := m2.balances("bank"); got != rows {
 		t.Errorf("restored %s, want %s", got, rows)
 	}
-	if again := open(m2, "a"); fmt.Sprint(verdictOf(t, again)) != fmt.Sprint(verdictOf(t, was)) {
+	if again := open(m2, "a"); fmt.Sprint(endingOf(t, again)) != fmt.Sprint(endingOf(t, was)) {
 		t.Errorf("a retry got %s, want %s", again, was)
 	}
 	m2.until("three copies", func(g api.GroupStatus) bool {

@@ -168,7 +168,7 @@ func (o *Orderer) ring(r *Request, now int64, fx *effects) {
 	o.wheel.add(r, now)
 }
 
-// cause returns why r got no verdict in time.
+// cause returns why r got no reply in time.
 func (o *Orderer) cause(r *Request) error {
 	if o.lostSince < 0 {
 		return ErrDeadline

@@ -74,7 +74,7 @@ type Config struct {
 	Stamp func() time.Time
 	// Seed draws the seed of an entry's random values. Nil: crypto/rand.
 	Seed func() [16]byte
-	// Began returns when the execution of the entries began whose verdicts are being delivered.
+	// Began returns when the execution of the entries began whose replies are being delivered.
 	// Nil: not known; then BatchTime has no effect.
 	Began func() time.Time
 	// Shut returns why the group accepts no changes at present: ErrDiverged, ErrDiskFull or

@@ -26,7 +26,7 @@
 //     number of items, of bytes and of estimated time to execute, and where the schema version
 //     changes.
 //   - On another node, many transactions go to the primary in one frame, by the same rule, and
-//     many verdicts come back in one frame. The primary never forwards them: if it isn't primary
+//     many replies come back in one frame. The primary never forwards them: if it isn't primary
 //     any more, it says so at once.
 //
 // Waiting transactions are queued per caller, and callers take turns (fairqueue.go). So a caller

@@ -2,7 +2,7 @@ package order
 
 import "errors"
 
-// A request ends with a verdict or one of these errors. All but ErrOutcomeUnknown guarantee that
+// A request ends with a reply or one of these errors. All but ErrOutcomeUnknown guarantee that
 // nothing was proposed. The status and code of the router's response are in parentheses.
 var (
 	// ErrOverloaded: a limit on requests under way is reached (429 overloaded).

@@ -120,15 +120,15 @@ func (in *inbound) grow() *[]byte {
 	return &in.out[n]
 }
 
-func (in *inbound) verdict(number uint64, v *outcome.Verdict) {
-	in.answer(number, statusVerdict, v)
+func (in *inbound) reply(number uint64, v *outcome.Reply) {
+	in.answer(number, statusReply, v)
 }
 
 func (in *inbound) refusal(number uint64, s status) {
 	in.answer(number, s, nil)
 }
 
-func (in *inbound) answer(number uint64, s status, v *outcome.Verdict) {
+func (in *inbound) answer(number uint64, s status, v *outcome.Reply) {
 	if in.gone {
 		return
 	}
@@ -136,7 +136,7 @@ func (in *inbound) answer(number uint64, s status, v *outcome.Verdict) {
 	before := len(*frame)
 	*frame = append(binary.AppendUvarint(*frame, number), byte(s))
 	if v != nil {
-		*frame = outcome.AppendVerdict(*frame, v)
+		*frame = outcome.AppendReply(*frame, v)
 	}
 	in.bytes += len(*frame) - before
 	in.o.replyBytes += len(*frame) - before

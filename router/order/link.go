@@ -168,7 +168,7 @@ func (o *Orderer) receiveFrame(l *link, frame []byte, fx *effects) error {
 		return fmt.Errorf("%w: kind %d", errFrame, frame[0])
 	}
 	f := fields{src: frame[1:]}
-	count, verdicts := 0, 0
+	count, replies := 0, 0
 	for ; len(f.src) > 0; count++ {
 		number, s := f.uvarint(), status(f.byte())
 		if f.bad {
@@ -177,32 +177,32 @@ func (o *Orderer) receiveFrame(l *link, frame []byte, fx *effects) error {
 		if err := o.answered(l, number, s, &f, fx); err != nil {
 			return err
 		}
-		if s == statusVerdict {
-			verdicts++ // other answers aren't passed on, or the request is sent elsewhere
+		if s == statusReply {
+			replies++ // other answers aren't passed on, or the request is sent elsewhere
 		}
 	}
 	updateUsual(&l.usual, count)
-	if o.cfg.Pipeline == 1 && verdicts > 0 {
+	if o.cfg.Pipeline == 1 && replies > 0 {
 		now := o.cfg.Now()
-		l.gather.begin(verdicts, o.waiting.count, o.waiting.count+len(l.sent), now.Sub(l.left), now)
+		l.gather.begin(replies, o.waiting.count, o.waiting.count+len(l.sent), now.Sub(l.left), now)
 		l.left = now // unanswered requests belong to the entry after this one
 	}
 	return nil
 }
 
-// answered handles one answer. It reads a verdict from f.
+// answered handles one answer. It reads a reply from f.
 func (o *Orderer) answered(l *link, number uint64, s status, f *fields, fx *effects) error {
 	r, known := l.sent[number]
 	if !known {
 		return fmt.Errorf("%w: an answer to %d, which is not open", errFrame, number)
 	}
 	p := r.alive()
-	if s == statusVerdict {
+	if s == statusReply {
 		var id entry.ID
 		if p != nil {
 			id = p.item.ID
 		}
-		v, rest, err := outcome.DecodeVerdict(f.src, id)
+		v, rest, err := outcome.DecodeReply(f.src, id)
 		if err != nil {
 			return err
 		}
@@ -220,7 +220,7 @@ func (o *Orderer) answered(l *link, number uint64, s status, f *fields, fx *effe
 	return nil
 }
 
-// rejected handles an answer that isn't a verdict.
+// rejected handles an answer that isn't a reply.
 func (o *Orderer) rejected(l *link, r ref, s status, fx *effects) {
 	p := r.p
 	if s != statusLost {

@@ -132,7 +132,7 @@ func newOrderer(cfg Config) (*Orderer, error) {
 // effects collects what to do after the lock is released: call Done of requests, and propose
 // entries.
 type effects struct {
-	now  int64 // when the verdicts arrived, milliseconds
+	now  int64 // when the replies arrived, milliseconds
 	done *Request
 	tail *Request
 	pump bool
@@ -324,8 +324,8 @@ func (o *Orderer) release(r *Request) {
 	}
 }
 
-// settle answers all who wait for p with the log's verdict.
-func (o *Orderer) settle(p *pending, v *outcome.Verdict, fx *effects) {
+// settle answers all who wait for p with the log's reply.
+func (o *Orderer) settle(p *pending, v *outcome.Reply, fx *effects) {
 	p.doubt-- // this attempt isn't open any more
 	if (p.conditional || v.Kind == outcome.Held) && p.doubt > 0 && !v.Outcome.Committed {
 		// It may have been refused because an earlier attempt had already made the change.
@@ -341,12 +341,12 @@ func (o *Orderer) settle(p *pending, v *outcome.Verdict, fx *effects) {
 			o.executed(r.Trace)
 		}
 		if r.in != nil {
-			r.in.verdict(r.number, v)
+			r.in.reply(r.number, v)
 			o.recycleForeign(r)
 		} else {
 			o.pace.answer(r.since, fx.now)
-			a := Answer{Verdict: *v}
-			a.Verdict.Outcome.ID = p.item.ID
+			a := Answer{Reply: *v}
+			a.Reply.Outcome.ID = p.item.ID
 			fx.answer(r, a)
 		}
 		r = next
@@ -354,7 +354,7 @@ func (o *Orderer) settle(p *pending, v *outcome.Verdict, fx *effects) {
 	o.discard(p)
 }
 
-// refuse ends p without a verdict. err is used if no attempt is in doubt.
+// refuse ends p without a reply. err is used if no attempt is in doubt.
 func (o *Orderer) refuse(p *pending, err error, fx *effects) {
 	for r := p.first; r != nil; {
 		next := r.next

@@ -83,7 +83,7 @@ type roomNode struct {
 	o       *Orderer
 	s       *Switch
 	lost    atomic.Bool // its proposals disappear
-	results []outcome.Verdict
+	results []outcome.Reply
 }
 
 func newRoom(t testing.TB, nodes int, round time.Duration, change func(*Config)) *room {
@@ -107,7 +107,7 @@ func newRoom(t testing.TB, nodes int, round time.Duration, change func(*Config))
 	return r
 }
 
-// apply is the goroutine of the log: it waits for a round and then delivers the verdicts.
+// apply is the goroutine of the log: it waits for a round and then delivers the replies.
 func (r *room) apply() {
 	defer r.ended.Done()
 	for {
@@ -187,7 +187,7 @@ func (n *roomNode) Propose(cmd []byte, done func(Result)) error {
 		}
 		n.results = n.results[:0]
 		for range count {
-			n.results = append(n.results, outcome.Verdict{Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true, Revision: 1, Result: []byte(`{"from":70,"to":130}`)}})
+			n.results = append(n.results, outcome.Reply{Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true, Revision: 1, Result: []byte(`{"from":70,"to":130}`)}})
 		}
 		n.o.Applied(sequence, n.results)
 	}

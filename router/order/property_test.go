@@ -41,10 +41,10 @@ func (w *world) submit(node int, id entry.ID, fingerprint byte, timeout time.Dur
 	return c
 }
 
-// answered does what a router does. After a StaleSchema verdict it submits the transaction again
+// answered does what a router does. After a StaleSchema reply it submits the transaction again
 // under the same id, for the new schema. Any other answer goes to the client.
 func (w *world) answered(c *client, a Answer) {
-	if a.Err == nil && a.Verdict.Kind == outcome.StaleSchema && c.retyped {
+	if a.Err == nil && a.Reply.Kind == outcome.StaleSchema && c.retyped {
 		c.request.SchemaVersion = w.s.engine.schema
 		w.s.nodes[c.node].o.Submit(&c.request)
 		return
@@ -142,7 +142,7 @@ func (w *world) check(t *rapid.T) {
 	}
 }
 
-// heal ends all faults. Then every request that still waits gets a verdict soon, long before its
+// heal ends all faults. Then every request that still waits gets a reply soon, long before its
 // deadline.
 func (w *world) heal(t *rapid.T) {
 	w.s.pass(DefaultTick) // requests that are due now are refused
@@ -209,9 +209,9 @@ func (w *world) judge(t *rapid.T, i int, c *client, a Answer) {
 	}
 	id := c.request.Item.ID
 	recorded, executed := w.s.engine.outcomes[id]
-	switch a.Verdict.Kind {
+	switch a.Reply.Kind {
 	case outcome.Executed, outcome.Duplicate:
-		o := a.Verdict.Outcome
+		o := a.Reply.Outcome
 		if !executed || o.ID != id || o.Revision != recorded.Revision || string(o.Result) != string(recorded.Result) || o.Fingerprint != c.request.Item.Fingerprint {
 			t.Fatalf("request %d was answered %+v, the state has %+v", i, o, recorded)
 		}
@@ -227,7 +227,7 @@ func (w *world) judge(t *rapid.T, i int, c *client, a Answer) {
 			t.Fatalf("request %d was executed, but its answer says that it may not have been", i)
 		}
 	default:
-		t.Fatalf("request %d: verdict %d", i, a.Verdict.Kind)
+		t.Fatalf("request %d: verdict %d", i, a.Reply.Kind)
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 
 // Answer is how a request ended.
 type Answer struct {
-	// Verdict is valid if Err is nil. It belongs to the receiver.
-	Verdict outcome.Verdict
+	// Reply is valid if Err is nil. It belongs to the receiver.
+	Reply outcome.Reply
 	// Err is one of this package's errors.
 	Err error
 }
@@ -40,7 +40,7 @@ type Request struct {
 	// Its sender is not expected to come back after the answer (gather.go).
 	Linger time.Duration
 	// Attempted means that an earlier attempt under the same id may have been proposed, so that no
-	// error can be definite. It is up to date when Done is called. After a StaleSchema verdict the
+	// error can be definite. It is up to date when Done is called. After a StaleSchema reply the
 	// caller checks the transaction against the new schema and submits it again with the same
 	// Item.ID and Attempted.
 	Attempted bool

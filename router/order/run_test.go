@@ -111,7 +111,7 @@ func TestPauseHoldsWhatComes(t *testing.T) {
 	})
 }
 
-// A request that joins another one gets its verdict, as if it had been executed itself.
+// A request that joins another one gets its reply, as if it had been executed itself.
 func TestOnlyTheSameRightsJoinARequestInFlight(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, r *room) {
 		r.elect(1)
@@ -211,7 +211,7 @@ func TestDeadlines(t *testing.T) {
 	})
 }
 
-// Many clients at all nodes get a verdict while the primary moves every few rounds and connections
+// Many clients at all nodes get a reply while the primary moves every few rounds and connections
 // break. Run it with -race.
 func TestMovingPrimary(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, r *room) {
@@ -374,7 +374,7 @@ func TestEntryBounds(t *testing.T) {
 		s.open = s.open[1:]
 		sizes = append(sizes, countItems(t, e.cmd))
 		s.nodes[0].o.proposed(e.sequence, Committed)
-		s.nodes[0].o.Applied(e.sequence, make([]verdict, sizes[len(sizes)-1]))
+		s.nodes[0].o.Applied(e.sequence, make([]reply, sizes[len(sizes)-1]))
 	}
 	if got, want := sizes, []int{1, 2, 2, 1, 3}; !equal(got, want) || answers != 9 {
 		t.Fatalf("entries of %v, want %v; %d answers", got, want, answers)
@@ -415,7 +415,7 @@ func entriesOfSlowOnes(t *testing.T, limit time.Duration) (sizes []int) {
 		sizes = append(sizes, n)
 		took = time.Duration(n) * time.Millisecond
 		s.nodes[0].o.proposed(e.sequence, Committed)
-		s.nodes[0].o.Applied(e.sequence, make([]verdict, n))
+		s.nodes[0].o.Applied(e.sequence, make([]reply, n))
 	}
 	return sizes
 }

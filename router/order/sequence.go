@@ -168,10 +168,10 @@ func stamp(raw []byte, origin entry.Origin, millis int64) []byte {
 	return cmd
 }
 
-// Applied delivers the verdicts on an entry that this router proposed, one for each transaction,
+// Applied delivers the replies to an entry that this router proposed, one for each transaction,
 // after this node's copy has executed it. Their bytes are valid only during the call; their strings
 // stay valid.
-func (o *Orderer) Applied(sequence uint64, verdicts []outcome.Verdict) {
+func (o *Orderer) Applied(sequence uint64, replies []outcome.Reply) {
 	fx := effects{now: o.now()}
 	o.mu.Lock()
 	b := o.batches[sequence]
@@ -182,12 +182,12 @@ func (o *Orderer) Applied(sequence uint64, verdicts []outcome.Verdict) {
 	o.forget(b)
 	o.lastLanded = max(o.lastLanded, sequence)
 	returning := returningOf(b.refs)
-	if len(verdicts) != len(b.refs) {
-		o.cfg.Logger.Error("an entry was applied with a wrong number of verdicts; proposing its transactions again",
-			"group", o.cfg.Group, "sequence", sequence, "verdicts", len(verdicts), "transactions", len(b.refs))
+	if len(replies) != len(b.refs) {
+		o.cfg.Logger.Error("an entry was applied with a wrong number of replies; proposing its transactions again",
+			"group", o.cfg.Group, "sequence", sequence, "replies", len(replies), "transactions", len(b.refs))
 		o.requeueAll(b.refs, &fx)
 	} else {
-		o.settleBatch(b, verdicts, &fx)
+		o.settleBatch(b, replies, &fx)
 	}
 	if o.inFlight == 0 && o.cfg.Pipeline == 1 {
 		now := o.cfg.Now()
@@ -199,14 +199,14 @@ func (o *Orderer) Applied(sequence uint64, verdicts []outcome.Verdict) {
 	o.perform(&fx)
 }
 
-func (o *Orderer) settleBatch(b *batch, verdicts []outcome.Verdict, fx *effects) {
+func (o *Orderer) settleBatch(b *batch, replies []outcome.Reply, fx *effects) {
 	var deferred []ref
 	for i := range b.refs {
 		p := b.refs[i].alive()
 		if p == nil {
 			continue
 		}
-		v := &verdicts[i]
+		v := &replies[i]
 		if v.Kind == outcome.Deferred {
 			p.doubt-- // this attempt certainly had no effect
 			deferred = append(deferred, b.refs[i])
@@ -214,7 +214,7 @@ func (o *Orderer) settleBatch(b *batch, verdicts []outcome.Verdict, fx *effects)
 		}
 		if p.first.in == nil && len(v.Outcome.Result) > 0 {
 			if fx.room == nil {
-				fx.room = make([]byte, 0, resultBytes(verdicts[i:]))
+				fx.room = make([]byte, 0, resultBytes(replies[i:]))
 			}
 			from := len(fx.room)
 			fx.room = append(fx.room, v.Outcome.Result...)
@@ -228,7 +228,7 @@ func (o *Orderer) settleBatch(b *batch, verdicts []outcome.Verdict, fx *effects)
 	o.requeueAll(deferred, fx)
 }
 
-// executing returns for how long the entries have been executed whose verdicts are being delivered;
+// executing returns for how long the entries have been executed whose replies are being delivered;
 // 0 if that isn't known.
 func (o *Orderer) executing() time.Duration {
 	if o.cfg.Began == nil {
@@ -237,9 +237,9 @@ func (o *Orderer) executing() time.Duration {
 	return o.cfg.Now().Sub(o.cfg.Began())
 }
 
-func resultBytes(verdicts []outcome.Verdict) (n int) {
-	for i := range verdicts {
-		n += len(verdicts[i].Outcome.Result)
+func resultBytes(replies []outcome.Reply) (n int) {
+	for i := range replies {
+		n += len(replies[i].Outcome.Result)
 	}
 	return n
 }

@@ -43,7 +43,7 @@ type simEntry struct {
 	cmd      []byte
 	done     func(Result)
 	sequence uint64
-	verdicts []outcome.Verdict
+	replies  []outcome.Reply
 }
 
 // simConn is a connection from one node's link to another node.
@@ -213,8 +213,8 @@ func (s *sim) applyNext(i int) bool {
 	}
 	e := s.log[n.applied]
 	n.applied++
-	if e.by == n && e.verdicts != nil {
-		n.o.Applied(e.sequence, e.verdicts)
+	if e.by == n && e.replies != nil {
+		n.o.Applied(e.sequence, e.replies)
 	}
 	return true
 }
@@ -226,24 +226,24 @@ func (m *simEngine) apply(e *simEntry) {
 	case entry.KindSchema:
 		c, _ := r.Schema()
 		if c.IfMatch != 0 && c.IfMatch != m.schema {
-			e.verdicts = []outcome.Verdict{{Kind: outcome.Executed, Outcome: outcome.Outcome{Code: "changed"}}}
+			e.replies = []outcome.Reply{{Kind: outcome.Executed, Outcome: outcome.Outcome{Code: "changed"}}}
 			return
 		}
 		m.changes++
 		m.schema++
-		e.verdicts = []outcome.Verdict{{Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true, Revision: m.schema}}}
+		e.replies = []outcome.Reply{{Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true, Revision: m.schema}}}
 	case entry.KindCheckpoint:
-		e.verdicts = []outcome.Verdict{{Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true}}}
+		e.replies = []outcome.Reply{{Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true}}}
 	case entry.KindBatch, entry.KindCalls:
 		b, _ := r.Batch()
 		var it entry.Item
 		for r.Next(&it) {
-			e.verdicts = append(e.verdicts, m.execute(&b, &it))
+			e.replies = append(e.replies, m.execute(&b, &it))
 		}
 	}
 }
 
-func (m *simEngine) execute(b *entry.Batch, it *entry.Item) outcome.Verdict {
+func (m *simEngine) execute(b *entry.Batch, it *entry.Item) outcome.Reply {
 	if len(it.Params) != 1 || it.Params[0] != it.Fingerprint[0] {
 		panic("an item's bytes were used after their owner had them back")
 	}
@@ -251,19 +251,19 @@ func (m *simEngine) execute(b *entry.Batch, it *entry.Item) outcome.Verdict {
 	id.Key, id.Caller = string([]byte(id.Key)), string([]byte(id.Caller))
 	if o, ok := m.outcomes[id]; ok {
 		if o.Fingerprint != it.Fingerprint {
-			return outcome.Verdict{Kind: outcome.KeyReused}
+			return outcome.Reply{Kind: outcome.KeyReused}
 		}
-		return outcome.Verdict{Kind: outcome.Duplicate, Outcome: o}
+		return outcome.Reply{Kind: outcome.Duplicate, Outcome: o}
 	}
 	if b.SchemaVersion != m.schema {
 		m.proposed[id]-- // the log has reported that this attempt did nothing
-		return outcome.Verdict{Kind: outcome.StaleSchema}
+		return outcome.Reply{Kind: outcome.StaleSchema}
 	}
 	m.revision++
 	m.executed[id]++
 	o := outcome.Outcome{ID: id, Fingerprint: it.Fingerprint, Revision: m.revision, Committed: true, Result: fmt.Appendf(nil, "%d", m.revision)}
 	m.outcomes[id] = o
-	return outcome.Verdict{Kind: outcome.Executed, Outcome: o}
+	return outcome.Reply{Kind: outcome.Executed, Outcome: o}
 }
 
 // dial lets one waiting link of a node connect or fail.

@@ -169,9 +169,9 @@ func (st *story) submit(t *testing.T, d *datadriven.TestData, change *entry.Sche
 			fmt.Fprintf(&st.out, "%s: %v\n", name, a.Err)
 			return
 		}
-		o := a.Verdict.Outcome
-		kind := [...]string{"", "executed", "duplicate", "key reused", "stale schema", "expired"}[a.Verdict.Kind]
-		if a.Verdict.Kind > outcome.Duplicate {
+		o := a.Reply.Outcome
+		kind := [...]string{"", "executed", "duplicate", "key reused", "stale schema", "expired"}[a.Reply.Kind]
+		if a.Reply.Kind > outcome.Duplicate {
 			fmt.Fprintf(&st.out, "%s: %s, attempted %t\n", name, kind, r.Attempted)
 			return
 		}

@@ -17,13 +17,13 @@ import (
 //
 //	requests = 1:1 first count (kind:1 schema timeout_ms 0 (item | length entry))*
 //	ping     = 2:1
-//	answers  = 3:1 (number status:1 [verdict])*
+//	answers  = 3:1 (number status:1 [reply])*
 //	pong     = 4:1
 //	goodbye  = 5:1 reason              (the rest of the frame)
 //
 // A request's number is first plus its position in the frame. Numbers ascend over the life of a
 // connection, and each is answered at most once. kind, item and entry are those of package entry;
-// verdict is that of package outcome. timeout_ms is how long the sender will wait.
+// reply is that of package outcome. timeout_ms is how long the sender will wait.
 const (
 	wireVersion = 1
 
@@ -39,7 +39,7 @@ const (
 type status byte
 
 const (
-	statusVerdict    status = 1
+	statusReply      status = 1
 	statusNotPrimary status = 2 // not proposed: this node isn't primary
 	statusLost       status = 3 // may have been proposed; the outcome isn't known here
 	statusOverloaded status = 4 // not proposed

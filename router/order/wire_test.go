@@ -9,7 +9,7 @@ import (
 	"lockstep/engine/outcome"
 )
 
-type verdict = outcome.Verdict
+type reply = outcome.Reply
 
 func equal(a, b []int) bool { return slices.Equal(a, b) }
 
@@ -80,7 +80,7 @@ func FuzzRequests(f *testing.F) {
 // Whatever a primary answers, nothing panics, no request is answered twice, and the counts stay
 // right.
 func FuzzAnswers(f *testing.F) {
-	committed := outcome.AppendVerdict([]byte{frameAnswers, 1, byte(statusVerdict)}, &outcome.Verdict{
+	committed := outcome.AppendReply([]byte{frameAnswers, 1, byte(statusReply)}, &outcome.Reply{
 		Kind: outcome.Executed, Outcome: outcome.Outcome{Committed: true, Revision: 7, Result: []byte("1")}})
 	f.Add(committed)
 	f.Add([]byte{frameAnswers, 1, byte(statusNotPrimary), 2, byte(statusLost), 3, byte(statusTooLarge)})

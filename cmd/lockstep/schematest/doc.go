@@ -5,7 +5,7 @@
 // real log entries and an in-memory store, so it behaves like a group.
 //
 //	file --Read--> File --Suite.Add--> each test: replica (store, machine) ← schema, given rows
-//	                                   each transaction: document → typed → entry → verdict
+//	                                   each transaction: document → typed → entry → reply
 //	                                   results are compared with the file's expectations
 //	Suite.Report: passed, failed, coverage --Text, JSON, JUnit
 //

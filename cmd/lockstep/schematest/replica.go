@@ -82,20 +82,20 @@ func (r *replica) origin() entry.Origin {
 	return entry.Origin{Proposer: session, Sequence: r.sequence}
 }
 
-// order applies one entry and returns the verdict on its only item.
-func (r *replica) order(cmd []byte) (outcome.Verdict, error) {
+// order applies one entry and returns the reply to its only item.
+func (r *replica) order(cmd []byte) (outcome.Reply, error) {
 	r.index++
 	if err := r.machine.Apply(entry.Raw{Index: r.index, Cmd: cmd}); err != nil {
-		return outcome.Verdict{}, err
+		return outcome.Reply{}, err
 	}
 	done, err := r.machine.Commit()
 	if err != nil {
-		return outcome.Verdict{}, err
+		return outcome.Reply{}, err
 	}
-	if len(done) != 1 || len(done[0].Verdicts) != 1 {
-		return outcome.Verdict{}, fmt.Errorf("the engine gave no verdict on entry %d", r.index)
+	if len(done) != 1 || len(done[0].Replies) != 1 {
+		return outcome.Reply{}, fmt.Errorf("the engine gave no reply to entry %d", r.index)
 	}
-	return done[0].Verdicts[0], nil
+	return done[0].Replies[0], nil
 }
 
 // response is the outcome of a transaction or a query.
@@ -173,7 +173,7 @@ func (r *replica) transact(doc []byte, id string, by identity) (response, error)
 	if err != nil {
 		return response{}, err
 	}
-	got, err := verdict(v)
+	got, err := reply(v)
 	if err == nil && got.Status == committed {
 		got.Emitted, err = r.emitted(v.Outcome.Revision)
 	}
@@ -207,7 +207,7 @@ func (r *replica) assign(task string) error {
 	return err
 }
 
-func verdict(v outcome.Verdict) (response, error) {
+func reply(v outcome.Reply) (response, error) {
 	o, again := &v.Outcome, v.Kind == outcome.Duplicate
 	switch v.Kind {
 	case outcome.Executed, outcome.Duplicate:
@@ -218,7 +218,7 @@ func verdict(v outcome.Verdict) (response, error) {
 	case outcome.KeyReused:
 		return response{Status: refused, Code: "idempotency_key_reused", Message: "the id was used with another document"}, nil
 	}
-	return response{}, fmt.Errorf("the engine gave a verdict of kind %d", v.Kind)
+	return response{}, fmt.Errorf("the engine gave a reply of kind %d", v.Kind)
 }
 
 // query runs a query on the current state.

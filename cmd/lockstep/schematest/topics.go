@@ -122,7 +122,7 @@ func (r *replica) apply(op program.Typed) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return verdict(v)
+	return reply(v)
 }
 
 func (r *replica) appendMessage(name string, draft topic.Draft) (response, error) {

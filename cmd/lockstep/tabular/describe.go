@@ -62,7 +62,7 @@ func Describe(ctx context.Context, in *io.SectionReader, o Options) ([]Described
 	if slices.ContainsFunc(r.names, func(name string) bool { return !utf8.ValidString(name) }) {
 		return nil, fmt.Errorf("line %d: the header isn't valid UTF-8; name the file's encoding with --encoding, such as windows-1252", r.headerLine)
 	}
-	if doubt == "" && r.verdict == mayBeData {
+	if doubt == "" && r.rowRole == mayBeData {
 		doubt = fmt.Sprintf("line %d is taken for the header; if it is a row of data, add --header no", r.headerLine)
 	}
 	columns, err := r.describe(ctx, header)

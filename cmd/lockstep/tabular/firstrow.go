@@ -9,11 +9,11 @@ import (
 	"unicode"
 )
 
-// verdict says whether a row holds names or values, judged by the rows below it.
-type verdict uint8
+// rowRole says whether a row holds names or values, judged by the rows below it.
+type rowRole uint8
 
 const (
-	mayBeData verdict = iota
+	mayBeData rowRole = iota
 	isHeader
 	isData
 )
@@ -58,7 +58,7 @@ func shapeOf(text []byte) shape {
 
 // judge compares the supposed names with the first rows below them. Only a word above a column of
 // numbers, dates or booleans proves a header.
-func judge(names []string, rows []Record) verdict {
+func judge(names []string, rows []Record) rowRole {
 	rows = slices.DeleteFunc(slices.Clone(rows[:min(len(rows), headerLines)]), func(rec Record) bool {
 		return slices.EqualFunc(rec.Cells, names, func(c Cell, name string) bool { return string(c.Text) == name }) // joined files
 	})
@@ -123,7 +123,7 @@ func numberedByPandas(names []string) bool {
 func (r *Reader) CheckHeader() error {
 	const problem = "the header looks like a row of data: if the input has no header, add --header no; otherwise add --header yes"
 	switch {
-	case r.verdict != isData:
+	case r.rowRole != isData:
 		return nil
 	case r.headerLine > 1 && r.separator == ',':
 		return fmt.Errorf("line %d: %s. If the input is a single column with commas, add --separator ';'", r.headerLine, problem)

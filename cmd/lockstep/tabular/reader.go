@@ -50,7 +50,7 @@ type Reader struct {
 	fromR        bool // the header is written as R does
 	headerLine   int64
 	skipped      []Record // the lines above the header, without cells
-	verdict      verdict  // on the header, if no option says what it is
+	rowRole      rowRole  // of the first row, if no option says what it is
 	doubts       []string // the kinds that have a note
 
 	ahead     []Record
@@ -66,7 +66,7 @@ type Reader struct {
 // is an io.ReaderAt and io.Seeker.
 func Open(in io.Reader, o Options) (*Reader, error) {
 	w := &window{in: in}
-	r := &Reader{options: o, file: w, text: w, release: func() {}, verdict: isHeader, lineEnd: "\n", encoding: "utf-8", noted: map[string]bool{}}
+	r := &Reader{options: o, file: w, text: w, release: func() {}, rowRole: isHeader, lineEnd: "\n", encoding: "utf-8", noted: map[string]bool{}}
 	if err := r.checkOptions(); err != nil {
 		return nil, err
 	}
@@ -180,9 +180,9 @@ func (r *Reader) lookAhead() {
 	}
 	if r.format != "json" {
 		if r.options.Header == "" {
-			r.verdict = judge(r.names, r.ahead)
+			r.rowRole = judge(r.names, r.ahead)
 		}
-		if r.verdict == isData {
+		if r.rowRole == isData {
 			r.note("The header looks like a row of data, and isn't imported. If the input has no header, use --header no.")
 		} else if r.options.Header == "" && (shifted || r.padded && r.quotedHeader) {
 			r.note("If the header has no cell for the first column, as R writes it, use --header short.")

@@ -11,7 +11,7 @@
 // # Marks
 //
 // Marks are the locks of two-phase locking, with intention locks on tables and on the group.
-// Nothing waits inside the log: whatever meets a mark is undone and gets the verdict
+// Nothing waits inside the log: whatever meets a mark is undone and gets the reply
 // outcome.Held, and its sender tries again. A [Set] is rebuilt from the records at each start.
 // Operations pass the marks too, unless their subject has to end a barrier.
 //

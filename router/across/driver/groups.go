@@ -20,8 +20,8 @@ type Groups interface {
 	Find(ctx context.Context, name string) (coordinator.Group, error)
 	// Position returns a position that the group has reached. It may be out of date.
 	Position(ctx context.Context, g coordinator.Group) (Position, error)
-	// Prepare checks a part and orders it. The verdict has an outcome, or is outcome.Held.
-	Prepare(ctx context.Context, g coordinator.Group, p *Prepare) (outcome.Verdict, error)
+	// Prepare checks a part and orders it. The reply has an outcome, or is outcome.Held.
+	Prepare(ctx context.Context, g coordinator.Group, p *Prepare) (outcome.Reply, error)
 	// Operate orders an operation. An abort is an outcome, not an error.
 	Operate(ctx context.Context, g coordinator.Group, op program.Typed) (outcome.Outcome, error)
 	// Lookup reads an id's record, which may be nil, from its coordinating group.

@@ -152,16 +152,16 @@ func (g *groupState) position(period int) driver.Position {
 	return driver.Position{Revision: g.view.Position().Revision, NowMillis: millisAt(period)}
 }
 
-func (x *execution) Prepare(_ context.Context, g coordinator.Group, p *driver.Prepare) (outcome.Verdict, error) {
+func (x *execution) Prepare(_ context.Context, g coordinator.Group, p *driver.Prepare) (outcome.Reply, error) {
 	request := p.Prepare
 	request.Program = x.model.typed(p.Document)
 	a := x.order(g.Name, request.Operation(), "")
-	return a.Verdict, a.err
+	return a.Reply, a.err
 }
 
 func (x *execution) Operate(_ context.Context, g coordinator.Group, op program.Typed) (outcome.Outcome, error) {
 	a := x.order(g.Name, op, "")
-	return a.Verdict.Outcome, a.err
+	return a.Reply.Outcome, a.err
 }
 
 func (x *execution) Lookup(_ context.Context, g coordinator.Group, id entry.ID) (*coordinator.Record, driver.Position, error) {

@@ -65,7 +65,7 @@ type message struct {
 
 // answer is the reply to a message.
 type answer struct {
-	Verdict    outcome.Verdict
+	Reply      outcome.Reply
 	Record     *coordinator.Record
 	Position   driver.Position
 	Inspection driver.Inspection
@@ -132,9 +132,9 @@ func (e *engines) apply(store mapStore, cmd []byte) []engine.Applied {
 	return must(m.Commit())
 }
 
-func (e *engines) order(store mapStore, it entry.Item, period int) outcome.Verdict {
+func (e *engines) order(store mapStore, it entry.Item, period int) outcome.Reply {
 	b := entry.Batch{TimeMillis: millisAt(period), SchemaVersion: e.compiled.Version, Items: []entry.Item{it}}
-	v := e.apply(store, entry.AppendBatch(nil, &b))[0].Verdicts[0]
+	v := e.apply(store, entry.AppendBatch(nil, &b))[0].Replies[0]
 	if v.Kind != outcome.Executed && v.Kind != outcome.Held {
 		panic(fmt.Sprintf("%s got the verdict %+v", it.Source, v))
 	}
@@ -166,7 +166,7 @@ func (e *engines) execute(d delivery) (*groupState, answer) {
 	}
 	store, it := maps.Clone(d.to.store), d.message.item
 	it.ID.Key = cmp.Or(it.ID.Key, fmt.Sprint("operation-", d.to.view.Position().Revision))
-	a := answer{Verdict: e.order(store, it, d.period)}
+	a := answer{Reply: e.order(store, it, d.period)}
 	next := e.stateOf(store)
 	switch {
 	case e.bug == lostDecision && d.message.name == "coordinator.commit":

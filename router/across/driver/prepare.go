@@ -19,8 +19,8 @@ import (
 // call is one prepare with its answer.
 type call struct {
 	Prepare
-	verdict outcome.Verdict
-	err     error
+	reply outcome.Reply
+	err   error
 }
 
 // prepare begins the attempt and prepares parts, until all are prepared or one has aborted.
@@ -123,7 +123,7 @@ func (a *attempt) next(ordered bool) []call {
 
 func (a *attempt) send(ctx context.Context, c *call) {
 	if c.err == nil {
-		c.verdict, c.err = a.groups.Prepare(ctx, a.record.Parts[c.Index].Group, &c.Prepare)
+		c.reply, c.err = a.groups.Prepare(ctx, a.record.Parts[c.Index].Group, &c.Prepare)
 	}
 }
 
@@ -131,7 +131,7 @@ func (a *attempt) send(ctx context.Context, c *call) {
 func (a *attempt) collect(calls []call) (held bool, err error) {
 	for i := range calls {
 		c := &calls[i]
-		p, o := &a.record.Parts[c.Index], &c.verdict.Outcome
+		p, o := &a.record.Parts[c.Index], &c.reply.Outcome
 		if o.Committed || errors.Is(c.err, order.ErrOutcomeUnknown) {
 			a.touch(p.Group)
 		}
@@ -140,7 +140,7 @@ func (a *attempt) collect(calls []call) (held bool, err error) {
 			a.fail(c.Index, abort.Code, abort.Step, abort.Message)
 		case c.err != nil:
 			err = cmp.Or[error](err, &PartError{c.Index, p.Group.Name, c.err})
-		case c.verdict.Kind == outcome.Held:
+		case c.reply.Kind == outcome.Held:
 			if a.held == nil {
 				a.heldSince = time.Now()
 			}

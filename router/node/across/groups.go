@@ -52,15 +52,15 @@ func (gs *Groups) Position(ctx context.Context, g coordinator.Group) (driver.Pos
 }
 
 // Prepare checks a part against its group's schema and rules, and orders it.
-func (gs *Groups) Prepare(ctx context.Context, g coordinator.Group, p *driver.Prepare) (outcome.Verdict, error) {
+func (gs *Groups) Prepare(ctx context.Context, g coordinator.Group, p *driver.Prepare) (outcome.Reply, error) {
 	a, err := gs.call(ctx, &question{Group: g, Prepare: p})
-	return a.Verdict, err
+	return a.Reply, err
 }
 
 // Operate orders one of a group's own operations.
 func (gs *Groups) Operate(ctx context.Context, g coordinator.Group, op program.Typed) (outcome.Outcome, error) {
 	a, err := gs.call(ctx, &question{Group: g, Operate: &op})
-	return a.Verdict.Outcome, err
+	return a.Reply.Outcome, err
 }
 
 // Lookup reads the record of an id.

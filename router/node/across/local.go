@@ -20,7 +20,7 @@ import (
 func (gs *Groups) serve(ctx context.Context, c *replica.Replica, q *question) (a answer, err error) {
 	switch {
 	case q.writes():
-		a.Verdict, err = gs.order(ctx, c, q)
+		a.Reply, err = gs.order(ctx, c, q)
 	case q.Cover != nil:
 		if typed, refusal := program.ParseTransaction(q.Cover.Document, c.State.Compiled()); refusal == nil {
 			a.Cover = c.Judge(q.Cover.Who, &typed).Cover
@@ -71,7 +71,7 @@ func read(ctx context.Context, c *replica.Replica, q *question, a *answer) error
 }
 
 // order orders a prepare or an operation once. A refusal counts only if the replica is up to date.
-func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question) (outcome.Verdict, error) {
+func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question) (outcome.Reply, error) {
 	r := order.Request{Patience: patience}
 	for caughtUp := false; ; caughtUp = true {
 		compiled, format := c.State.Compiled(), c.State.Position().Format
@@ -95,7 +95,7 @@ func (gs *Groups) order(ctx context.Context, c *replica.Replica, q *question) (o
 			err = order.ErrOutcomeUnknown
 		}
 		if err != nil {
-			return outcome.Verdict{}, err
+			return outcome.Reply{}, err
 		}
 	}
 }

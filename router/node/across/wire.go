@@ -32,7 +32,7 @@ type question struct {
 func (q *question) writes() bool { return q.Prepare != nil || q.Operate != nil }
 
 type answer struct {
-	Verdict    outcome.Verdict     `json:",omitzero"`
+	Reply      outcome.Reply       `json:"Verdict,omitzero"` // its name in released versions
 	Record     *coordinator.Record `json:",omitzero"`
 	Position   driver.Position     `json:",omitzero"`
 	Inspection driver.Inspection   `json:",omitzero"`

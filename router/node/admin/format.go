@@ -43,7 +43,7 @@ func (adm *Admin) SetFormat(ctx context.Context, version uint32) error {
 	adm.Supervisor.Reassess()
 	ctx, cancel := context.WithTimeout(ctx, timing.PropagateWait)
 	defer cancel()
-	// The primary's verdict can arrive before this node's catalog has applied the change.
+	// The primary's reply can arrive before this node's catalog has applied the change.
 	_, _ = process.Await(ctx, adm.Self, func() (struct{}, bool) {
 		f := adm.Monitor.Format()
 		return struct{}{}, f.Version >= version && len(f.Pending) == 0

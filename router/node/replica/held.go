@@ -23,7 +23,7 @@ const (
 
 // orderUnheld orders a change of the schema or of a task, or one of the group's own transactions.
 // It waits for the transactions across groups that hold what it needs.
-func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Verdict, error) {
+func (c *Replica) orderUnheld(ctx context.Context, r *order.Request) (outcome.Reply, error) {
 	began, deadline := time.Now(), DeadlineOf(ctx)
 	_, assigns := r.Command.(*entry.Assign)
 	for {

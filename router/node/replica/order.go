@@ -16,20 +16,20 @@ import (
 )
 
 // Order submits a request and waits for its answer.
-func (c *Replica) Order(ctx context.Context, r *order.Request) (outcome.Verdict, error) {
+func (c *Replica) Order(ctx context.Context, r *order.Request) (outcome.Reply, error) {
 	if changesSetup(r) {
 		return c.orderUnheld(ctx, r)
 	}
 	return c.orderOnce(ctx, r)
 }
 
-func (c *Replica) orderOnce(ctx context.Context, r *order.Request) (outcome.Verdict, error) {
+func (c *Replica) orderOnce(ctx context.Context, r *order.Request) (outcome.Reply, error) {
 	done := make(chan order.Answer, 1)
 	r.Deadline = DeadlineOf(ctx)
 	r.Done = func(a order.Answer) { done <- a }
 	c.Submit(r)
-	a := <-done             // always arrives by the deadline
-	return a.Verdict, a.Err // the router knows the orderer's errors
+	a := <-done           // always arrives by the deadline
+	return a.Reply, a.Err // the router knows the orderer's errors
 }
 
 // DeadlineOf returns the context's deadline, or the default one.

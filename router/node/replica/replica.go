@@ -39,7 +39,7 @@ type Replica struct {
 	counted atomic.Pointer[rowCount]
 }
 
-// applied passes verdicts to waiting requests. Before the orderer exists, all entries come from
+// applied passes replies to waiting requests. Before the orderer exists, all entries come from
 // earlier sessions and nobody waits.
 func (c *Replica) applied(done []engine.Applied) {
 	o := c.orderer.Load()
@@ -47,7 +47,7 @@ func (c *Replica) applied(done []engine.Applied) {
 		return
 	}
 	for i := range done {
-		o.Applied(done[i].Sequence, done[i].Verdicts)
+		o.Applied(done[i].Sequence, done[i].Replies)
 	}
 }
 

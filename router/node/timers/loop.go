@@ -163,8 +163,8 @@ func (l *loop) perform(work *timetable.Work) (progressed bool, err error) {
 		swept     bool
 	)
 	for i, a := range l.replica.OperateAll(ctx, work.Operations) {
-		o := &a.Verdict.Outcome
-		if err = cmp.Or(err, a.Err); a.Err != nil || a.Verdict.Kind != outcome.Executed && a.Verdict.Kind != outcome.Duplicate {
+		o := &a.Reply.Outcome
+		if err = cmp.Or(err, a.Err); a.Err != nil || a.Reply.Kind != outcome.Executed && a.Reply.Kind != outcome.Duplicate {
 			continue // the next plan has it again
 		}
 		revisions, last = revisions+1, max(last, o.Revision)

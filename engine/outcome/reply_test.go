@@ -8,8 +8,8 @@ import (
 )
 
 func TestHeldReachesOtherRoutersWithItsReason(t *testing.T) {
-	want := Verdict{Kind: Held, Outcome: Outcome{Code: CodeHeld, Message: "a row of accounts"}}
-	got, rest, err := DecodeVerdict(AppendVerdict(nil, &want), entry.ID{})
+	want := Reply{Kind: Held, Outcome: Outcome{Code: CodeHeld, Message: "a row of accounts"}}
+	got, rest, err := DecodeReply(AppendReply(nil, &want), entry.ID{})
 	if err != nil || len(rest) > 0 || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, rest %x, error %v", got, rest, err)
 	}

@@ -6,10 +6,10 @@ import (
 	"lockstep/engine/entry"
 )
 
-// Kind is the kind of a verdict.
+// Kind is the kind of a reply.
 type Kind byte
 
-// The kinds of verdicts.
+// The kinds of replies.
 const (
 	// Executed: this entry executed the transaction; the outcome is new.
 	Executed Kind = 1
@@ -25,7 +25,7 @@ const (
 	// It had no effect.
 	Expired Kind = 5
 	// Deferred: earlier items have reached the limit of the entry, in cost or in bytes.
-	// The item was not executed. The primary orders it again, so this verdict never
+	// The item was not executed. The primary orders it again, so this reply never
 	// leaves the primary.
 	Deferred Kind = 6
 	// Held: it met a mark of a transaction across groups. It had no effect and may be ordered
@@ -33,19 +33,19 @@ const (
 	Held Kind = 7
 )
 
-// CodeHeld is the code of the verdict Held.
+// CodeHeld is the code of the reply Held.
 const CodeHeld = "row_held"
 
 func (k Kind) hasOutcome() bool { return k == Executed || k == Duplicate || k == Held }
 
-// Verdict is the result of one item of an entry.
-type Verdict struct {
+// Reply tells the proposer of an entry what became of one of its items.
+type Reply struct {
 	Kind    Kind
 	Outcome Outcome // of Executed, Duplicate and Held
 }
 
-// AppendVerdict appends the binary form, in which routers send verdicts to each other.
-func AppendVerdict(dst []byte, v *Verdict) []byte {
+// AppendReply appends the binary form, in which routers send replies to each other.
+func AppendReply(dst []byte, v *Reply) []byte {
 	dst = append(dst, byte(v.Kind))
 	if v.Kind.hasOutcome() {
 		dst = v.Outcome.Append(dst)
@@ -53,11 +53,11 @@ func AppendVerdict(dst []byte, v *Verdict) []byte {
 	return dst
 }
 
-// DecodeVerdict decodes the verdict on an item at the start of src. The result refers to
+// DecodeReply decodes the reply to an item at the start of src. The result refers to
 // src.
-func DecodeVerdict(src []byte, id entry.ID) (v Verdict, rest []byte, err error) {
+func DecodeReply(src []byte, id entry.ID) (v Reply, rest []byte, err error) {
 	if len(src) == 0 || src[0] < byte(Executed) || src[0] > byte(Expired) && src[0] != byte(Held) {
-		return Verdict{}, nil, fmt.Errorf("%w: kind of verdict", ErrCorrupt)
+		return Reply{}, nil, fmt.Errorf("%w: kind of reply", ErrCorrupt)
 	}
 	v.Kind, rest = Kind(src[0]), src[1:]
 	if v.Kind.hasOutcome() {
