@@ -44,7 +44,7 @@ race:
 
 # The race detector on the packages with most concurrency, for .ci/run. It leaves out tests that only
 # move much data, which would take three minutes. RUN=none only builds.
-BULK_TESTS := TestPackedOutcomesAgreeWithAMap|TestPackedFilterAfterARestart|TestRepeatsAreFoundInLittleMemory|TestScansOfMuchThatIsNotWanted|TestCompleteImportsAreForgottenFirst
+BULK_TESTS := TestSlowPackedOutcomesAgreeWithAMap|TestPackedFilterAfterARestart|TestRepeatsAreFoundInLittleMemory|TestScansOfMuchThatIsNotWanted|TestCompleteImportsAreForgottenFirst
 race-check:
 	CGO_ENABLED=1 go test -race -short -vet=off -timeout 15m -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./router ./router/order
 
@@ -108,7 +108,7 @@ model:
 
 # Kill groups down to their last replica and bring them back, 300 times. Takes half an hour.
 witnesses:
-	go test ./cmd/lockstep -count=1 -run TestKilledDownToTheLastCopyUnderLoad -v -timeout 3h -lastcopy.rounds 50
+	go test ./cmd/lockstep -count=1 -run TestSlowKilledDownToTheLastCopyUnderLoad -v -timeout 3h -lastcopy.rounds 50
 	go test ./txlog -count=1 -run TestWhatWasAcknowledgedOutlivesCopiesDownToTheLast -v -timeout 3h -trial.rounds 300
 
 # Simulate a power loss at each step of log compaction and snapshot transfer. Takes minutes.
@@ -147,15 +147,15 @@ windows: build
 	.ci/windows
 
 # Test the alert rules on synthetic metrics. Needs promtool (Debian package prometheus).
-# TestAlertsFire uses real failures and a real Prometheus.
+# TestSlowAlertsFire uses real failures and a real Prometheus.
 monitoring:
 	promtool check rules testdata/monitoring/alerts.yaml
 	promtool test rules testdata/monitoring/alerts_test.yaml
 
 # Triggers every alert with a real cluster and a real Prometheus. It takes about three minutes.
 alerts:
-	go test ./router/node -count=1 -run '^TestAlertsFire$$' -v -parallel 4 -alerts
-	go test ./cmd/lockstep -count=1 -run '^TestAlertsFire$$' -v
+	go test ./router/node -count=1 -run '^TestSlowAlertsFire$$' -v -parallel 4 -alerts
+	go test ./cmd/lockstep -count=1 -run '^TestSlowAlertsFire$$' -v
 
 # Run short cluster benchmarks, in under three minutes. bench-parts benchmarks the components.
 bench: build

@@ -230,7 +230,7 @@ func (c *converting) stored(st *store.Store, prefix []byte) map[string]string {
 }
 
 // A conversion changes each row exactly once and all rows at one revision, or none.
-func TestConversionsAreAtomic(t *testing.T) {
+func TestSlowConversionsAreAtomic(t *testing.T) {
 	env, err := lang.NewEnv()
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// mixSchema is the changing schema of TestTheRulesHoldWhereFeaturesMeet. Its tables and procedures
+// mixSchema is the changing schema of TestSlowTheRulesHoldWhereFeaturesMeet. Its tables and procedures
 // show their identity, so that the test can tell them from their namesakes.
 type mixSchema struct {
 	tables, procedures []mixObject

@@ -23,7 +23,7 @@ import (
 	"lockstep/engine/topic"
 )
 
-var mixSeeds = flag.Uint64("mix.seeds", 12, "how many histories TestTheRulesHoldWhereFeaturesMeet makes")
+var mixSeeds = flag.Uint64("mix.seeds", 12, "how many histories TestSlowTheRulesHoldWhereFeaturesMeet makes")
 
 // The rules that all features share.
 const (
@@ -35,7 +35,7 @@ const (
 
 // Callers use rows, topics, timers and files on every path, between schema changes, holds, barriers,
 // restarts, recoveries and restores.
-func TestTheRulesHoldWhereFeaturesMeet(t *testing.T) {
+func TestSlowTheRulesHoldWhereFeaturesMeet(t *testing.T) {
 	seeds := *mixSeeds
 	if testing.Short() {
 		seeds = 1

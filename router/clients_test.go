@@ -133,7 +133,7 @@ func TestDeepNesting(t *testing.T) {
 
 // A slow sender is disconnected after ReadTimeout, or at its own deadline if that is sooner.
 // fasthttp has no timeouts by default.
-func TestSlowClients(t *testing.T) {
+func TestClientsThatAreSlow(t *testing.T) {
 	addr := bankServer(t, func(c *Config) { c.ReadTimeout = 100 * time.Millisecond })
 	for name, sent := range map[string]string{
 		"head":  "POST /v1/groups/bank/trans",

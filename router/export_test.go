@@ -54,7 +54,7 @@ func TestRecordings(t *testing.T) {
 }
 
 // A client that averages less than exportRate is disconnected. Idle time doesn't count.
-func TestSlowExportClientIsDisconnected(t *testing.T) {
+func TestASlowExportClientIsDisconnected(t *testing.T) {
 	ours, theirs := net.Pipe()
 	defer theirs.Close()
 	defer ours.Close()

@@ -97,7 +97,7 @@ func TestReadsAreSpread(t *testing.T) {
 }
 
 // Reads to a hanging replica are hedged. The replica is soon avoided, so few reads are sent twice.
-func TestSlowReplicaIsHedged(t *testing.T) {
+func TestASlowReplicaIsHedged(t *testing.T) {
 	m := newMesh(t, 3)
 	_, c := m.without(t)
 	for range 200 {

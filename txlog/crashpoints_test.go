@@ -53,7 +53,7 @@ func newCrashTrial(t *testing.T, nodes int) *trial {
 
 // A machine may lose its power at any step of starting, of syncing the state machine and of
 // compacting the log. No acknowledged entry is lost.
-func TestPowerLostAtEachStepOfCompaction(t *testing.T) {
+func TestSlowPowerLostAtEachStepOfCompaction(t *testing.T) {
 	t.Parallel()
 	tr := newCrashTrial(t, 1)
 	n := tr.nodes[0]
@@ -73,7 +73,7 @@ func TestPowerLostAtEachStepOfCompaction(t *testing.T) {
 
 // The same for a snapshot: the sender or the receiver loses its power at any step. The new replica
 // gets everything when both are back.
-func TestPowerLostAtEachStepOfASnapshot(t *testing.T) {
+func TestSlowPowerLostAtEachStepOfASnapshot(t *testing.T) {
 	t.Parallel()
 	tr := newCrashTrial(t, 2)
 	from, to := tr.nodes[0], tr.nodes[1]

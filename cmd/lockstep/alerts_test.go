@@ -17,7 +17,7 @@ import (
 const monitoring = "../../testdata/monitoring/"
 
 // The test of the same name in router/node triggers the alerts that need injected faults.
-func TestAlertsFire(t *testing.T) {
+func TestSlowAlertsFire(t *testing.T) {
 	if _, err := exec.LookPath("prometheus"); err != nil {
 		t.Log("NOT TESTED: alerts need Prometheus, and there is none on this machine (apt-get install prometheus)")
 		return

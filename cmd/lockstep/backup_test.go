@@ -41,7 +41,7 @@ func s3(t *testing.T, inner http.Handler, held func() (wait <-chan struct{})) (a
 
 // Encrypted, incremental backups to S3 resume after a kill and can be verified and restored. No
 // secret appears in the log.
-func TestEncryptedBackupsInABucket(t *testing.T) {
+func TestSlowEncryptedBackupsInABucket(t *testing.T) {
 	t.Run("Memory", func(t *testing.T) {
 		encryptedBackupsIn(t, s3store.Memory(t, "vault"), func(address string) map[string]string {
 			return map[string]string{"AWS_ACCESS_KEY_ID": s3store.KeyID, "AWS_SECRET_ACCESS_KEY": s3store.Secret, "AWS_ENDPOINT_URL": address, "AWS_REGION": "eu-1"}
@@ -152,7 +152,7 @@ func encryptedBackupsIn(t *testing.T, store http.Handler, settings func(address 
 }
 
 // A cut that is taken during transfers restores all of each transfer or nothing.
-func TestACutKeepsTheTotal(t *testing.T) {
+func TestSlowACutKeepsTheTotal(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("LOCKSTEP_BACKUP_DIR", filepath.Join(dir, "backup"))
 	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", filepath.Join(dir, "cluster"), "--port", fmt.Sprint(freePort(t, 1)))

@@ -13,7 +13,7 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// These parts of TestTheConsoleInABrowser check that the console stays correct when something fails.
+// These parts of TestSlowTheConsoleInABrowser check that the console stays correct when something fails.
 
 // equals checks the value of an expression at once. Waiting would hide a page that is wrong for a while.
 func (v *viewer) equals(expression, want string) {

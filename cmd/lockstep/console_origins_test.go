@@ -26,7 +26,7 @@ func (v *viewer) evaluate(what, script string) (result string) {
 }
 
 // A page of a listed origin can use the whole API. A page of another origin can change nothing.
-func TestPagesOfOtherOriginsInABrowser(t *testing.T) {
+func TestSlowPagesOfOtherOriginsInABrowser(t *testing.T) {
 	v, there := openBrowser(t)
 	if !there {
 		t.Log("NOT TESTED: this needs a browser, and there is no Chromium on this machine (apt-get install chromium)")

@@ -221,7 +221,7 @@ func gate(t *testing.T, node string) (address string) {
 	return server.URL
 }
 
-func TestTheConsoleInABrowser(t *testing.T) {
+func TestSlowTheConsoleInABrowser(t *testing.T) {
 	v, there := openBrowser(t)
 	if !there {
 		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestTopicsAndTimersInABrowser(t *testing.T) {
+func TestSlowTopicsAndTimersInABrowser(t *testing.T) {
 	v, there := openBrowser(t)
 	if !there {
 		t.Log("NOT TESTED: the web console needs a browser, and there is no Chromium on this machine (apt-get install chromium)")

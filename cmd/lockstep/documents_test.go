@@ -24,7 +24,7 @@ var readOnlyCommand = regexp.MustCompile(`^lockstep (status|(partition|node|grou
 const project = "../.."
 
 // Every command in the documents runs, in order, on a real cluster and prints the output shown.
-func TestDocumentsTellTheTruth(t *testing.T) {
+func TestSlowDocumentsTellTheTruth(t *testing.T) {
 	var choosing sync.Mutex // guards the choice of ports
 	for _, name := range documentNames(t) {
 		text, err := os.ReadFile(filepath.Join(project, name))

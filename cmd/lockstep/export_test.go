@@ -53,7 +53,7 @@ func awkwardRow(r *rand.Rand, id int) map[string]any {
 	}
 }
 
-func TestExportThenImport(t *testing.T) {
+func TestSlowExportThenImport(t *testing.T) {
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)

@@ -29,7 +29,7 @@ func startImportCluster(t testing.TB) (dev.Info, *client.Client) {
 	return info, cl
 }
 
-func TestImportCommand(t *testing.T) {
+func TestSlowImportCommand(t *testing.T) {
 	t.Parallel()
 	info, cl := startImportCluster(t)
 	t.Run("transcripts", func(t *testing.T) {

@@ -138,7 +138,7 @@ func witnesses(g client.GroupStatus) (n int) {
 
 // With three data nodes and two control nodes, the group keeps serving under load while its
 // replicas are killed down to the last one.
-func TestKilledDownToTheLastCopyUnderLoad(t *testing.T) {
+func TestSlowKilledDownToTheLastCopyUnderLoad(t *testing.T) {
 	seed := *lastCopySeed
 	if seed == 0 {
 		seed = rand.Uint64()

@@ -46,7 +46,7 @@ func shopAt(t *testing.T, info dev.Info) func(method, path, body string) string 
 }
 
 // Only the message whose request was in progress is repeated.
-func TestPushSurvivesAKilledHolder(t *testing.T) {
+func TestSlowPushSurvivesAKilledHolder(t *testing.T) {
 	const messages, interrupted = 20, 7
 	var mu sync.Mutex
 	var got, want []int

@@ -18,7 +18,7 @@ import (
 
 // group recover shows what may be lost and rebuilds from the best surviving replica, even if that
 // replica's node is killed repeatedly during the recovery.
-func TestAGroupIsRecoveredWhileItsLastCopyIsKilled(t *testing.T) {
+func TestSlowAGroupIsRecoveredWhileItsLastCopyIsKilled(t *testing.T) {
 	seed := *lastCopySeed
 	if seed == 0 {
 		seed = rand.Uint64()
@@ -100,7 +100,7 @@ var toleratesRounds = flag.Int("tolerates.rounds", 2, "how often a replica is ki
 // replaces a lost replica, the test kills another replica as soon as a node reports that this is
 // safe. Any earlier, the group could stall: the last replica might not know the witness yet, or
 // lack entries that it confirmed.
-func TestToleratedFailureIsSafeAtOnce(t *testing.T) {
+func TestSlowToleratedFailureIsSafeAtOnce(t *testing.T) {
 	seed := *lastCopySeed
 	if seed == 0 {
 		seed = rand.Uint64()

@@ -136,7 +136,7 @@ func (c *secureCluster) issue(authority, kind, name string) {
 
 // A cluster keeps accepting transactions while its authority and all certificates are replaced.
 // Joining needs a node certificate, and reading needs a certificate from the cluster's authority.
-func TestASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) {
+func TestSlowASecureClusterReplacesItsCertificatesAndRefusesStrangers(t *testing.T) {
 	c := &secureCluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, http: map[string]string{}, raft: map[string]string{}}
 	nodes := []string{"n1", "n2", "n3"}
 	must(t, "cert", "ca", "--dir", c.file("one"))

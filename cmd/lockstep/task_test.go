@@ -90,7 +90,7 @@ func awaitWrite(t *testing.T, cl *client.Client, above int64) write {
 
 // No write of an older epoch follows one of a newer epoch, even if the holder is killed, stopped
 // or paused, or releases the task. Each holder learns why it got the task.
-func TestATaskMovesAndItsWritesAreInOrder(t *testing.T) {
+func TestSlowATaskMovesAndItsWritesAreInOrder(t *testing.T) {
 	dir := t.TempDir()
 	script, schema := filepath.Join(dir, "worker"), filepath.Join(dir, "schema.yaml")
 	if err := os.WriteFile(script, []byte(worker), 0o700); err != nil {
@@ -183,7 +183,7 @@ echo "no license for $LOCKSTEP_NODE"
 exit 7
 `
 
-func TestTasksLeaveTheWrongNodes(t *testing.T) {
+func TestSlowTasksLeaveTheWrongNodes(t *testing.T) {
 	dir := t.TempDir()
 	script := filepath.Join(dir, "picky")
 	if err := os.WriteFile(script, []byte(picky), 0o700); err != nil {

@@ -171,7 +171,7 @@ func (want retainedOutcomes) checkView(r *packedReplica, snap *store.Snapshot, i
 
 // An id is executed exactly once while its outcome is retained. Crashes, snapshots and the
 // timing of commits affect neither that nor the stored bytes.
-func TestPackedOutcomesAgreeWithAMap(t *testing.T) {
+func TestSlowPackedOutcomesAgreeWithAMap(t *testing.T) {
 	for seed, c := range []struct {
 		name           string
 		slice, raiseAt int

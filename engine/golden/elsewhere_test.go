@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// TestReplayElsewhere runs the replay in new processes with other time zones, locales and
+// TestSlowReplayElsewhere runs the replay in new processes with other time zones, locales and
 // numbers of cores, which a process only reads when it starts. For other processors, use
 // "make golden-arm64".
-func TestReplayElsewhere(t *testing.T) {
+func TestSlowReplayElsewhere(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -9,11 +9,11 @@ import (
 	"lockstep/engine/value"
 )
 
-// TestValuesHaveTheTypeOfTheirExpression calls every function and operator with operands
+// TestSlowValuesHaveTheTypeOfTheirExpression calls every function and operator with operands
 // of known types, and with json in place of each. The result has the type that the
 // compiler found, or is a fault. So no text can get into an int column, and ints are
 // always written in the same way.
-func TestValuesHaveTheTypeOfTheirExpression(t *testing.T) {
+func TestSlowValuesHaveTheTypeOfTheirExpression(t *testing.T) {
 	env := newScene(t).env
 	typed, err := env.At(TypedVersion)
 	if err != nil {

@@ -163,7 +163,7 @@ func run(t testing.TB, h *history, rng *rand.Rand) result {
 
 // All replicas end with the same rows, outcomes and digests, byte for byte. That does not
 // depend on the number of cores, the size of calls, or crashes and restarts.
-func TestCopiesAgreeHoweverEntriesCome(t *testing.T) {
+func TestSlowCopiesAgreeHoweverEntriesCome(t *testing.T) {
 	for seed := range uint64(12) {
 		h := newHistory(t, seed)
 		if seed%3 == 0 {
@@ -258,7 +258,7 @@ func TestCheckpointDigestsAreOfTheirRevision(t *testing.T) {
 // An entry of cheap transactions with large results could exceed what a batch of the
 // store can take. The entry is executed in part; the other transactions are deferred and
 // executed when they are ordered again.
-func TestEntryTakesNoMoreThanItsBudget(t *testing.T) {
+func TestSlowEntryTakesNoMoreThanItsBudget(t *testing.T) {
 	h := newHistory(t, 3)
 	c := openTest(t, newDisk())
 	defer c.close()

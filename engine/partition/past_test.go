@@ -145,7 +145,7 @@ func randomWrites(rng *rand.Rand, tables []*schema.Table) string {
 	return `{"steps": [` + strings.Join(steps, ",") + `]}`
 }
 
-func TestEveryEarlierRevisionIsAsItWas(t *testing.T) {
+func TestSlowEveryEarlierRevisionIsAsItWas(t *testing.T) {
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 2))

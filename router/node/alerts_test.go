@@ -232,7 +232,7 @@ func (c *faultyCluster) burst(clients int) {
 }
 
 // Every alert needs a case, here or in cmd/lockstep. The cases here only run with -alerts.
-func TestAlertsFire(t *testing.T) {
+func TestSlowAlertsFire(t *testing.T) {
 	covered := slices.Concat(alerts.Mistakes, alerts.NodeLost, alerts.MajorityLost, alerts.AllLost)
 	for _, a := range alertCases {
 		covered = slices.Concat(covered, a.fires, a.always)

@@ -14,7 +14,7 @@ import (
 
 // A replaced replica keeps its data in place while it still has a vote, because the entries that it
 // voted for may exist nowhere else.
-func TestACopyThatIsAwayKeepsItsDataWhileItHasItsVote(t *testing.T) {
+func TestSlowACopyThatIsAwayKeepsItsDataWhileItHasItsVote(t *testing.T) {
 	t.Parallel()
 	var held, met atomic.Bool
 	held.Store(true)
@@ -45,7 +45,7 @@ func TestACopyThatIsAwayKeepsItsDataWhileItHasItsVote(t *testing.T) {
 
 // A drained node's replica of the catalog stops only after it has lost its vote. Otherwise four
 // members would need three votes, and the loss of one more node would stop the catalog.
-func TestADrainedVoterNeverCountsWithoutVoting(t *testing.T) {
+func TestSlowADrainedVoterNeverCountsWithoutVoting(t *testing.T) {
 	t.Parallel()
 	var drained atomic.Value
 	var steps atomic.Int32

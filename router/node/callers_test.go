@@ -60,7 +60,7 @@ func transferOf(amount int) string {
 
 // With authentication on, every node denies by default, with or without a replica. Turning it on
 // can't lock the admin out.
-func TestAuthentication(t *testing.T) {
+func TestSlowAuthentication(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	n4 := newMember(t, "n4", nodes[0].cfg.Raft) // without a replica

@@ -10,7 +10,7 @@ import (
 )
 
 // The catalog is upgraded when a node of a newer version first leads it. Older nodes keep working.
-func TestCatalogUpgrade(t *testing.T) {
+func TestSlowCatalogUpgrade(t *testing.T) {
 	t.Parallel()
 	all := []*member{newMember(t, "n1")}
 	for _, name := range []string{"n2", "n3"} {

@@ -27,7 +27,7 @@ func (m *member) recoverCatalog() (p api.RecoveryPlan) {
 
 // In a cluster of three, the catalog loses its majority together with the group, and must be
 // recovered first.
-func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
+func TestSlowAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
@@ -74,7 +74,7 @@ func TestAClusterIsRecoveredFromItsLastNode(t *testing.T) {
 
 // The lost nodes return together as a majority of the old catalog. They must learn of the new one
 // before they act. A node that stayed up follows the new one too.
-func TestReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
+func TestSlowReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 5, 0)
 	n4, n5 := nodes[3], nodes[4]
@@ -110,7 +110,7 @@ func TestReturningNodesFollowTheRecoveredCatalog(t *testing.T) {
 }
 
 // Every step is repeatable. The node stops before each one and resumes after a restart.
-func TestInterruptedCatalogRecovery(t *testing.T) {
+func TestSlowInterruptedCatalogRecovery(t *testing.T) {
 	t.Parallel()
 	var at atomic.Pointer[string]
 	var met atomic.Int64

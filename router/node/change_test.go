@@ -50,7 +50,7 @@ func (m *member) putSchema(t *testing.T, query, doc string) (int, changeAnswer) 
 // Only one schema change runs at a time (409 change_in_progress). At the deadline the client gets
 // 504 outcome_unknown and resends the document. Meanwhile transactions use the current schema, and
 // status shows the progress.
-func TestChangeInSteps(t *testing.T) {
+func TestSlowChangeInSteps(t *testing.T) {
 	t.Parallel()
 	m := newMember(t, "n1")
 	m.start()

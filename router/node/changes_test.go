@@ -111,7 +111,7 @@ func TestChangeFeedEnds(t *testing.T) {
 }
 
 // client.Changes switches servers after a failure without missing or repeating an event.
-func TestChangeFeedResumesAtAnotherNode(t *testing.T) {
+func TestSlowChangeFeedResumesAtAnotherNode(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 3)
 	var servers []string

@@ -37,7 +37,7 @@ func near(at time.Time) error {
 }
 
 // The group's time follows the majority of clocks, not the primary's. Status names the wrong clock.
-func TestAPrimaryWithAWrongClock(t *testing.T) {
+func TestSlowAPrimaryWithAWrongClock(t *testing.T) {
 	t.Parallel()
 	clocks := make([]wrongClock, 3)
 	var nodes []*member

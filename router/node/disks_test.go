@@ -14,7 +14,7 @@ import (
 
 // Above the disk watermark, writes get 507 disk_full at any node until there is space again. Reads
 // continue, and retries still get their recorded outcomes.
-func TestWritesStopBeforeADiskIsFull(t *testing.T) {
+func TestSlowWritesStopBeforeADiskIsFull(t *testing.T) {
 	t.Parallel()
 	const total = 100 << 30
 	var free atomic.Uint64

@@ -172,7 +172,7 @@ func (m *member) scrubbed() {
 
 // Data altered on disk doesn't show in the running digest, so the scrub must find it, even on the
 // primary.
-func TestAlteredDataIsFoundAndRebuilt(t *testing.T) {
+func TestSlowAlteredDataIsFoundAndRebuilt(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, scrubber, bad string }{{"subscriber", "n1", "n2"}, {"primary", "n3", "n3"}} {
 		t.Run(c.name, func(t *testing.T) {
@@ -249,7 +249,7 @@ func (d *divider) change(salt byte) func([]byte) []byte {
 const drawing = `{"steps": [{"insert": {"table": "accounts", "row": {"id": "tx.uuid(0)", "owner": "'R'", "balance": 1}}}]}`
 
 // One replica draws different random values. The running digest detects it at the next checkpoint.
-func TestNondeterminismIsFound(t *testing.T) {
+func TestSlowNondeterminismIsFound(t *testing.T) {
 	t.Parallel()
 	var d divider
 	nodes := checked(t, func(name string, cfg *node.Config) {
@@ -277,7 +277,7 @@ func TestNondeterminismIsFound(t *testing.T) {
 
 // If no majority agrees, the group refuses writes (503 diverged) until an operator chooses a
 // replica. Status asks for that choice.
-func TestNoMajorityRefusesWrites(t *testing.T) {
+func TestSlowNoMajorityRefusesWrites(t *testing.T) {
 	t.Parallel()
 	var d divider
 	nodes := checked(t, func(name string, cfg *node.Config) {
@@ -314,7 +314,7 @@ func TestNoMajorityRefusesWrites(t *testing.T) {
 
 // A node killed after detecting its divergence must never serve the bad data again, whether or not
 // the replica was already removed.
-func TestRestartAfterTheFinding(t *testing.T) {
+func TestSlowRestartAfterTheFinding(t *testing.T) {
 	t.Parallel()
 	var d divider
 	var step atomic.Pointer[string]
@@ -375,7 +375,7 @@ func TestRestartAfterTheFinding(t *testing.T) {
 
 // A stopped replica misses a verdict against it and learns of it while opening, before the node has
 // registered it. It is rebuilt like any other.
-func TestFoundWhileItIsOpened(t *testing.T) {
+func TestSlowFoundWhileItIsOpened(t *testing.T) {
 	t.Parallel()
 	var d divider
 	var bad *member
@@ -439,7 +439,7 @@ func TestEvidenceIsWrittenWhenTheDiskTakesIt(t *testing.T) {
 }
 
 // Running digests are still compared during a scrub, which may take most of a day.
-func TestRunningDigestsAreComparedDuringAScrub(t *testing.T) {
+func TestSlowRunningDigestsAreComparedDuringAScrub(t *testing.T) {
 	t.Parallel()
 	var d divider
 	nodes := checked(t, func(name string, cfg *node.Config) {

@@ -76,7 +76,7 @@ func TestACarefulChangeDropsNothing(t *testing.T) {
 }
 
 // A request that joins a running change also learns what it drops.
-func TestACarefulClientDoesNotJoinAChangeThatDrops(t *testing.T) {
+func TestSlowACarefulClientDoesNotJoinAChangeThatDrops(t *testing.T) {
 	t.Parallel()
 	m := newMember(t, "n1")
 	m.start()

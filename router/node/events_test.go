@@ -18,7 +18,7 @@ import (
 
 // Each event happens to a group that has every kind of replicated state. Then a caller goes on with
 // what it was doing. testdata/events.txt has the cells.
-func TestEachKindOfStateMeetsEachEvent(t *testing.T) {
+func TestSlowEachKindOfStateMeetsEachEvent(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 0)
 	n1 := nodes[0]

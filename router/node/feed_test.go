@@ -14,7 +14,7 @@ import (
 
 // A node keeps forwarding requests until its new replica has caught up. Otherwise requests would
 // wait for the replica, possibly until their deadline.
-func TestNodeAnswersWhileItsReplicaJoins(t *testing.T) {
+func TestSlowNodeAnswersWhileItsReplicaJoins(t *testing.T) {
 	t.Parallel()
 	var closed atomic.Bool
 	closed.Store(true)

@@ -11,7 +11,7 @@ import (
 // FIG. 7 of the patent (paragraphs 64 to 67): the primary fails, another takes over, and a fourth
 // node joins. The first returns and catches up, but doesn't take the task back. Then a policy moves
 // the primary under load. All replicas end up equal, with every acknowledged transaction.
-func TestFigure7(t *testing.T) {
+func TestSlowFigure7(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	n4 := newMember(t, "n4", nodes[0].cfg.Raft)

@@ -9,7 +9,7 @@ import (
 )
 
 // The second node has no copy. A large upload asks before it sends, and a small one doesn't.
-func TestWhoGetsTheAnswerOfAFinishedUpload(t *testing.T) {
+func TestSlowWhoGetsTheAnswerOfAFinishedUpload(t *testing.T) {
 	t.Parallel()
 	for _, format := range []uint32{6, 7} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {

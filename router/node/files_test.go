@@ -172,7 +172,7 @@ func (a fileAnswer) into(document any) {
 }
 
 // The checks share a cluster. Only n1 has a copy at first.
-func TestFiles(t *testing.T) {
+func TestSlowFiles(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2, 1)
 	n1, n2 := nodes[0], nodes[1]
@@ -197,7 +197,7 @@ func TestFiles(t *testing.T) {
 }
 
 // Backups, forks and new copies have the files, and the uploads that can be continued.
-func TestFilesAreInEveryCopy(t *testing.T) {
+func TestSlowFilesAreInEveryCopy(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2, 1)
 	n1, c1, c2 := nodes[0], nodes[0].files(t), nodes[1].files(t)

@@ -13,7 +13,7 @@ import (
 )
 
 // A node that knows of a recovery never reopens the old shard, even if its catalog is older.
-func TestOldShardIsNotReopenedAfterRecovery(t *testing.T) {
+func TestSlowOldShardIsNotReopenedAfterRecovery(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 0)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]

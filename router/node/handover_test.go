@@ -71,7 +71,7 @@ func (m *member) handOver(group, to string) (h api.Handover) {
 
 // A handover refuses no request. Under load, the primary moves through all nodes and back, then
 // stops as on SIGTERM. Every transaction is executed exactly once.
-func TestHandoverRefusesNothing(t *testing.T) {
+func TestSlowHandoverRefusesNothing(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	nodes[0].must("POST", "/v1/groups/bank/transactions", `{"procedure": "open", "params": {"id": "a", "owner": "A", "balance": 1000000}}`)
@@ -110,7 +110,7 @@ func TestHandoverRefusesNothing(t *testing.T) {
 }
 
 // An impossible handover is refused with the reason, and changes nothing.
-func TestHandoverIsRefusedWithTheReason(t *testing.T) {
+func TestSlowHandoverIsRefusedWithTheReason(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	nodes[0].must("POST", "/v1/groups", `{"name": "pair", "nodes": ["n1", "n2"]}`)

@@ -59,7 +59,7 @@ func (m *member) untilHeld() api.GroupFault {
 
 // A transaction that no replica can execute stops neither a node nor another group. Its group
 // serves reads and refuses updates with the reason, until an operator skips the transaction.
-func TestSkipATransactionThatTriggersABug(t *testing.T) {
+func TestSlowSkipATransactionThatTriggersABug(t *testing.T) {
 	t.Parallel()
 	nodes, _ := defective(t)
 	closing := []byte(`{"id": "poison", "procedure": "close", "params": {"id": "a"}}`)
@@ -106,7 +106,7 @@ func TestSkipATransactionThatTriggersABug(t *testing.T) {
 
 // A replica that fails where the majority succeeds is rebuilt. If it fails again, it waits for a
 // fixed version.
-func TestReplicaThatFailsAloneIsRebuilt(t *testing.T) {
+func TestSlowReplicaThatFailsAloneIsRebuilt(t *testing.T) {
 	t.Parallel()
 	nodes, on := defective(t)
 	on[0].Store(false)

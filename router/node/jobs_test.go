@@ -25,7 +25,7 @@ func (m *member) run(path string, status int) (r api.TaskRun) {
 }
 
 // Any node can start verify and backup and report their results. They run on the task's holder.
-func TestVerifyAndBackupRunOnRequest(t *testing.T) {
+func TestSlowVerifyAndBackupRunOnRequest(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]

@@ -14,7 +14,7 @@ import (
 
 // The language version switches at one revision, and only if all replicas support it. Afterwards, a
 // node without support refuses to open the replica and says which version to run.
-func TestTheLanguageIsSwitchedWhenAllKnowIt(t *testing.T) {
+func TestSlowTheLanguageIsSwitchedWhenAllKnowIt(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	know := func(n *member, knows bool) {

@@ -36,7 +36,7 @@ func lastLost(t *testing.T, halt func(step string) bool, before func(nodes []*me
 
 // If the last replica is lost, an operator recovers the group from the replaced ones. Updates that
 // only the lost replicas had may be gone.
-func TestAGroupIsRecoveredFromACopyThatWasReplaced(t *testing.T) {
+func TestSlowAGroupIsRecoveredFromACopyThatWasReplaced(t *testing.T) {
 	t.Parallel()
 	for _, k := range []struct {
 		name, accounts string

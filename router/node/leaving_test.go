@@ -11,7 +11,7 @@ import (
 
 // A removal that was safe when requested waits if it has become unsafe. The replica keeps voting
 // while the group needs it for a majority.
-func TestACopyStaysWhileTheGroupNeedsIt(t *testing.T) {
+func TestSlowACopyStaysWhileTheGroupNeedsIt(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
 	var asked atomic.Int32

@@ -187,7 +187,7 @@ func (m *member) onDisk() []string {
 
 // Replicas are added, removed and moved between groups (patent claims 6 and 7), and a group is
 // deleted. Commits continue throughout, and no acknowledged transaction is lost.
-func TestCopiesComeAndGoUnderLoad(t *testing.T) {
+func TestSlowCopiesComeAndGoUnderLoad(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 3)
 	n1, n4 := nodes[0], nodes[3]
@@ -241,7 +241,7 @@ func TestCopiesComeAndGoUnderLoad(t *testing.T) {
 }
 
 // A change that would lose the quorum or the last replica is refused with the reason.
-func TestRefusedChangesOfCopies(t *testing.T) {
+func TestSlowRefusedChangesOfCopies(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 2)
 	n1 := nodes[0]

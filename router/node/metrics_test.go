@@ -19,7 +19,7 @@ const monitoring = "../../testdata/monitoring/"
 
 // Metrics follow Prometheus conventions and include all that the alert rules and the dashboard use.
 // make monitoring tests the rules themselves.
-func TestMetricsAreThoseThatAlertsAskFor(t *testing.T) {
+func TestSlowMetricsAreThoseThatAlertsAskFor(t *testing.T) {
 	t.Parallel()
 	n := newMember(t, "n1")
 	n.start()

@@ -35,7 +35,7 @@ func (h *halting) of(name string) func(step string) bool {
 
 // A node is killed and restarted before each step of a move. The replica ends up on its target
 // only, and no transaction is lost.
-func TestKilledInTheMiddleOfAMove(t *testing.T) {
+func TestSlowKilledInTheMiddleOfAMove(t *testing.T) {
 	t.Parallel()
 	var h halting
 	nodes := cluster(t, 4, 3, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
@@ -73,7 +73,7 @@ func TestKilledInTheMiddleOfAMove(t *testing.T) {
 
 // Replacing a node survives crashes too: its replicas move, it is dropped, and it leaves the
 // catalog's group.
-func TestKilledInTheMiddleOfAReplacement(t *testing.T) {
+func TestSlowKilledInTheMiddleOfAReplacement(t *testing.T) {
 	t.Parallel()
 	var h halting
 	nodes := cluster(t, 6, 3, func(cfg *node.Config) { node.Halt(cfg, h.of(cfg.Name)) })
@@ -110,7 +110,7 @@ func TestKilledInTheMiddleOfAReplacement(t *testing.T) {
 }
 
 // Nodes change their addresses: one under load, then two of three at once.
-func TestAddressesChange(t *testing.T) {
+func TestSlowAddressesChange(t *testing.T) {
 	nodes := three(t)
 	l := startLoad(t, nodes[:1])
 	other := func(m *member) {

@@ -9,7 +9,7 @@ import (
 
 // Unreachable nodes are not lost. All nodes restart, first with swapped addresses, then with new
 // ones. Each time they find each other and keep their data.
-func TestAllNodesGetOtherAddresses(t *testing.T) {
+func TestSlowAllNodesGetOtherAddresses(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	open := func(id string) {

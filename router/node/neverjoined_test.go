@@ -9,7 +9,7 @@ import (
 )
 
 // Requested replicas that never joined count neither towards a majority nor in status.
-func TestCopiesThatHaveNotJoinedAreNotCounted(t *testing.T) {
+func TestSlowCopiesThatHaveNotJoinedAreNotCounted(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 5, 0, func(cfg *node.Config) {
 		node.Halt(cfg, func(step string) bool { return step == "let in to bank" })

@@ -10,7 +10,7 @@ import (
 
 // Policies for the task "copy" place the replicas of a new group and those moved by a drain. A
 // refusal names the policy.
-func TestNewCopiesGoByPolicy(t *testing.T) {
+func TestSlowNewCopiesGoByPolicy(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 0)
 	n1 := nodes[0]

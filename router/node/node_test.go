@@ -165,7 +165,7 @@ func TestClusterGrowsAndRestarts(t *testing.T) {
 
 // Many cheap transactions with large results overflow an entry. The rest are ordered again, and
 // every line is answered.
-func TestManyLargeResults(t *testing.T) {
+func TestSlowManyLargeResults(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	const lines = 150

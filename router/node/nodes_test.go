@@ -40,7 +40,7 @@ func (m *member) ends() error {
 
 // A node is drained, undrained, removed, and added again with the same name and an empty disk.
 // Commits continue throughout, and no acknowledged transaction is lost.
-func TestNodesLeaveUnderLoad(t *testing.T) {
+func TestSlowNodesLeaveUnderLoad(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 3)
 	n1, n2 := nodes[0], nodes[1]
@@ -96,7 +96,7 @@ func TestNodesLeaveUnderLoad(t *testing.T) {
 
 // Either of two nodes can be removed. The other continues alone with the catalog, even if it is
 // killed immediately.
-func TestOneOfTwoNodesIsRemoved(t *testing.T) {
+func TestSlowOneOfTwoNodesIsRemoved(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2, 2)
 	n1, n2 := nodes[0], nodes[1]
@@ -113,7 +113,7 @@ func TestOneOfTwoNodesIsRemoved(t *testing.T) {
 
 // One command replaces a node, alive or dead. A node that lost its disk gets its name and replicas
 // back.
-func TestReplacedNodes(t *testing.T) {
+func TestSlowReplacedNodes(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 5, 3)
 	n1, n2, n3, n4, n5 := nodes[0], nodes[1], nodes[2], nodes[3], nodes[4]
@@ -176,7 +176,7 @@ func (m *member) crash() {
 }
 
 // An operator dedicates a node to one group and labels it.
-func TestDedicatedNodesAndLabels(t *testing.T) {
+func TestSlowDedicatedNodesAndLabels(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 4, 2)
 	n1 := nodes[0]
@@ -268,7 +268,7 @@ func TestJoinTokens(t *testing.T) {
 }
 
 // The catalog has up to five voters. An absent voter is replaced, and returns without a vote.
-func TestCatalogVotersAreReplaced(t *testing.T) {
+func TestSlowCatalogVotersAreReplaced(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 7, 1, func(cfg *node.Config) { node.VoterPatience(cfg, time.Second) })
 	n1 := nodes[0]

@@ -12,7 +12,7 @@ import (
 )
 
 // n3 has no copy, so it forwards and relays.
-func TestEveryNodeReadsEarlierRevisions(t *testing.T) {
+func TestSlowEveryNodeReadsEarlierRevisions(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	const group = "/v1/groups/shop"

@@ -67,7 +67,7 @@ func (r *pushReceiver) expect(t *testing.T, group string, from, to int) {
 	}
 }
 
-func TestPushDelivery(t *testing.T) {
+func TestSlowPushDelivery(t *testing.T) {
 	t.Parallel()
 	receiver := &pushReceiver{values: map[string][]int{}}
 	server := httptest.NewServer(receiver)

@@ -12,7 +12,7 @@ import (
 
 // A recreated group reuses no revisions or epochs. A revision read from the old group therefore
 // can't overwrite a row of the new one.
-func TestRecreatedGroupReusesNoRevisions(t *testing.T) {
+func TestSlowRecreatedGroupReusesNoRevisions(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	open := func(m *member) (o struct{ Revision uint64 }) {

@@ -7,7 +7,7 @@ import (
 
 // Patent, paragraph 35: queries go to any replica. A node without a replica spreads reads
 // over those that have one; when one of them stops, none is refused.
-func TestReadsOutliveACopy(t *testing.T) {
+func TestSlowReadsOutliveACopy(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	nodes[0].must("POST", "/v1/groups", `{"name": "pair", "nodes": ["n2", "n3"]}`)

@@ -10,7 +10,7 @@ import (
 
 // Load balancers use readiness. A node stays ready if a group loses its majority, because local
 // reads and other groups still need it. Any node reports the group's health separately.
-func TestAGroupWithoutPrimaryLeavesItsNodesReady(t *testing.T) {
+func TestSlowAGroupWithoutPrimaryLeavesItsNodesReady(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 2)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]

@@ -72,7 +72,7 @@ func (m *member) rebuild(group string) {
 // A group without a quorum still serves reads, and marks them. Recovery shows what may be lost,
 // rebuilds the group from the best surviving replica, and is audited. Revisions and epochs skip a
 // million, and tasks are reassigned.
-func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
+func TestSlowAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 	t.Parallel()
 	nodes, n4 := lost(t, nil)
 	n1, n5 := nodes[0], nodes[4]
@@ -134,7 +134,7 @@ func TestAGroupIsRecoveredFromTheCopyThatIsLeft(t *testing.T) {
 }
 
 // Every step is repeatable. The replica's node stops before each one and resumes after a restart.
-func TestInterruptedRecovery(t *testing.T) {
+func TestSlowInterruptedRecovery(t *testing.T) {
 	t.Parallel()
 	var at atomic.Pointer[string]
 	var met atomic.Int64

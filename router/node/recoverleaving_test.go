@@ -14,7 +14,7 @@ import (
 
 // The best surviving replica keeps the group, even if it was about to leave. Another leaving
 // replica sets its data aside.
-func TestAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
+func TestSlowAGroupIsRecoveredFromACopyThatWasLeaving(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
 	held.Store(true)

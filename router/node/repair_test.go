@@ -39,7 +39,7 @@ func (m *member) awaitBalance(group, id string, want int) {
 }
 
 // The group us is recovered from a copy that missed several steps, as coordinator and as participant.
-func TestARecoveredGroupFindsWhatItLost(t *testing.T) {
+func TestSlowARecoveredGroupFindsWhatItLost(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 6, 0)
 	n1, n4 := nodes[0], nodes[3]
@@ -95,7 +95,7 @@ func TestARecoveredGroupFindsWhatItLost(t *testing.T) {
 }
 
 // A fork aborts only its own parts, and a group in doubt can't be deleted.
-func TestForkAndDeletionDuringAHold(t *testing.T) {
+func TestSlowForkAndDeletionDuringAHold(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3, 0)
 	n1 := nodes[0]

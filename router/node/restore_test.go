@@ -46,7 +46,7 @@ func (m *member) balances(group string) string {
 
 // A lost bank is restored in another cluster with its rows and outcomes, so retries still run only
 // once. The test also covers point-in-time restores and forks.
-func TestABackupIsRestored(t *testing.T) {
+func TestSlowABackupIsRestored(t *testing.T) {
 	t.Parallel()
 	n1 := cluster(t, 1, 1)[0]
 	open := func(m *member, id string) string {

@@ -98,7 +98,7 @@ func browser(t *testing.T, f cert.Files) *http.Client {
 
 // Once the nodes have the revocation list, revoked nodes and clients are disconnected and can't
 // reconnect.
-func TestWhoIsRevokedIsShutOut(t *testing.T) {
+func TestSlowWhoIsRevokedIsShutOut(t *testing.T) {
 	t.Parallel()
 	a := newAuthority(t)
 	var logs logBuffer

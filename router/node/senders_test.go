@@ -137,7 +137,7 @@ func holdCard(id int, owner string) string {
 }
 
 // The coordinator's node has no copy of the part's group.
-func TestASessionDecidesOnlyItsOwnHolds(t *testing.T) {
+func TestSlowASessionDecidesOnlyItsOwnHolds(t *testing.T) {
 	inBothFormats(t, 2, func(t *testing.T, all []*member, _ bool) {
 		m := all[1]
 		m.createCards()

@@ -22,7 +22,7 @@ func (m *member) session(by, spec string) string {
 	return s.Token
 }
 
-func TestSessions(t *testing.T) {
+func TestSlowSessions(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	n1, n4 := nodes[0], newMember(t, "n4", nodes[0].cfg.Raft) // without a replica

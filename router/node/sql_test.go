@@ -152,7 +152,7 @@ func (n sqlNode) expectBroken(rs *http.Response, code string) string {
 	return string(text)
 }
 
-func TestSQLWithAndWithoutReplica(t *testing.T) {
+func TestSlowSQLWithAndWithoutReplica(t *testing.T) {
 	t.Parallel()
 	var long strings.Builder
 	for i := range 1000 {
@@ -181,7 +181,7 @@ func TestSQLWithAndWithoutReplica(t *testing.T) {
 	}
 }
 
-func TestSQLStreamsShareTheNode(t *testing.T) {
+func TestSlowSQLStreamsShareTheNode(t *testing.T) {
 	t.Parallel()
 	nodes := sqlCluster(t, 2, 1)
 	for _, n := range nodes {
@@ -221,7 +221,7 @@ func TestSQLLimits(t *testing.T) {
 	n.expect("", "", "select 1", 200, "[[1]]")
 }
 
-func TestSQLAccessRights(t *testing.T) {
+func TestSlowSQLAccessRights(t *testing.T) {
 	t.Parallel()
 	nodes := sqlCluster(t, 2, 1)
 	admin := nodes[0]

@@ -47,7 +47,7 @@ func primaryOf(g *api.GroupStatus) api.TaskBrief {
 
 // Any node reports the status of all groups (patent, paragraph 39): each problem with its effect
 // and fix, and each group's recorded primary.
-func TestStatusReportsProblems(t *testing.T) {
+func TestSlowStatusReportsProblems(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	for _, n := range nodes {

@@ -12,7 +12,7 @@ import (
 )
 
 // Each primary records its part of the status history, and any node returns all of it.
-func TestHistoryOfAGroup(t *testing.T) {
+func TestSlowHistoryOfAGroup(t *testing.T) {
 	t.Parallel()
 	nodes := zoned(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]

@@ -22,7 +22,7 @@ func (m *member) untilTask(name, what string, is func(s *api.TaskStatus) bool) (
 
 // Tasks are assigned automatically. If a holder stops, its tasks move with a reason and don't move
 // back. Transactions continue throughout.
-func TestTheSupervisorAssignsTasks(t *testing.T) {
+func TestSlowTheSupervisorAssignsTasks(t *testing.T) {
 	nodes := three(t)
 	nodes[0].must("PUT", "/v1/tasks/sweep", `{"group": "bank"}`)
 	for _, name := range []string{"sweep", "verify", "backup"} {
@@ -69,7 +69,7 @@ func TestTheSupervisorAssignsTasks(t *testing.T) {
 
 // A settings update at any node changes only the given keys. A new heartbeat interval applies
 // immediately.
-func TestGroupSettings(t *testing.T) {
+func TestSlowGroupSettings(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	if text := nodes[0].must("GET", "/v1/groups/bank/settings", ""); !strings.Contains(text, `"heartbeat":"100ms"`) || !strings.Contains(text, `"key_retention":"24h"`) {

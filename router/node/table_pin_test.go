@@ -27,7 +27,7 @@ func secondPerFeedEntry(cfg *node.Config) {
 }
 
 // n1 and n2 each pin another revision, and n3 has no copy.
-func TestTableStreamsOutlastTheFeed(t *testing.T) {
+func TestSlowTableStreamsOutlastTheFeed(t *testing.T) {
 	t.Parallel()
 	nodes := sqlCluster(t, 3, 2, secondPerFeedEntry)
 	nodes[0].addNote(4, "x")

@@ -71,7 +71,7 @@ func TestTableStreams(t *testing.T) {
 	}
 }
 
-func TestTableStreamOutlivesItsNode(t *testing.T) {
+func TestSlowTableStreamOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	const added = 40 // more than the connection buffers
 	nodes := sqlCluster(t, 2, 1)

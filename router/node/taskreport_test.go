@@ -22,7 +22,7 @@ func trouble(s *api.ClusterStatus, what string) *api.Trouble {
 
 // Status reports a task that has no candidate, is not allowed on its holder, or keeps failing
 // (patent, paragraph 39). It omits deleted tasks and surplus slots.
-func TestStatusReportsTaskProblems(t *testing.T) {
+func TestSlowStatusReportsTaskProblems(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))
 	defer hook.Close()

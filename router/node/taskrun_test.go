@@ -24,7 +24,7 @@ func (m *member) fenced(group, task string, epoch uint64) error {
 }
 
 // A deleted task is revoked even if it is first redefined in another group.
-func TestATaskThatMovesToAnotherGroupIsTakenBack(t *testing.T) {
+func TestSlowATaskThatMovesToAnotherGroupIsTakenBack(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	n1, n2 := nodes[0], nodes[1]
@@ -48,7 +48,7 @@ func TestATaskThatMovesToAnotherGroupIsTakenBack(t *testing.T) {
 
 // Tasks keep working without a catalog majority. A deleted task that can't be revoked yet doesn't
 // delay the notifications of others.
-func TestADeletedTaskKeepsNoOtherWaiting(t *testing.T) {
+func TestSlowADeletedTaskKeepsNoOtherWaiting(t *testing.T) {
 	t.Parallel()
 	var told atomic.Int64
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, rq *http.Request) {

@@ -50,7 +50,7 @@ func (m *member) refuses(method, path, body string, status int, code, detail str
 
 // Task definitions are idempotent. Application task names are unique in the cluster. Built-in tasks
 // exist in every group and take ?group=.
-func TestTasksAreDefinedAtAnyNode(t *testing.T) {
+func TestSlowTasksAreDefinedAtAnyNode(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
@@ -127,7 +127,7 @@ func TestTasksAreDefinedAtAnyNode(t *testing.T) {
 }
 
 // Redefining a task returns the new definition, even if the node must ask another for the holder.
-func TestATaskIsAnsweredAsItWasPut(t *testing.T) {
+func TestSlowATaskIsAnsweredAsItWasPut(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	nodes[0].must("POST", "/v1/groups", `{"name": "alone", "nodes": ["n1"]}`)
@@ -144,7 +144,7 @@ func TestATaskIsAnsweredAsItWasPut(t *testing.T) {
 }
 
 // At any node, a former holder's transaction aborts with fenced, and the current holder's commits.
-func TestAStaleHolderIsFenced(t *testing.T) {
+func TestSlowAStaleHolderIsFenced(t *testing.T) {
 	t.Parallel()
 	nodes := three(t)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
@@ -214,7 +214,7 @@ func TestAWaitForATaskEndsInTime(t *testing.T) {
 
 // A webhook is called when its node gains or loses a task. Any node reports a forbidden webhook,
 // with the fix. A deleted task is revoked.
-func TestTheHolderDoesWhatATaskSays(t *testing.T) {
+func TestSlowTheHolderDoesWhatATaskSays(t *testing.T) {
 	t.Parallel()
 	var deliveries sync.Map // a busy machine may briefly make the holder suspect, causing more calls
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, rq *http.Request) {

@@ -17,7 +17,7 @@ import (
 
 // Nodes bootstrap a cluster together. A node that lost its data never starts a second cluster, even
 // if the others don't answer.
-func TestNodesBeginTogether(t *testing.T) {
+func TestSlowNodesBeginTogether(t *testing.T) {
 	t.Parallel()
 	nodes := begin(t, "lan")
 	n1, others := nodes[0], nodes[1:]

@@ -95,7 +95,7 @@ func wantParts(t *testing.T, text string, parts ...string) {
 }
 
 // Every node gives the same answers, with or without a copy.
-func TestTopicsAtAnyNode(t *testing.T) {
+func TestSlowTopicsAtAnyNode(t *testing.T) {
 	t.Parallel()
 	for i, name := range []string{"with a copy", "without a copy"} {
 		t.Run(name, func(t *testing.T) {

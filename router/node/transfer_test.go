@@ -11,7 +11,7 @@ import (
 
 // A group with one voter can add a replica even if the snapshot takes longer than the timeout for
 // an idle newcomer. The group keeps working meanwhile.
-func TestALargeSnapshotFromTheOnlyVoter(t *testing.T) {
+func TestSlowALargeSnapshotFromTheOnlyVoter(t *testing.T) {
 	t.Parallel()
 	const alone = time.Second
 	var opened atomic.Int32

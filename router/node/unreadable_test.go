@@ -17,7 +17,7 @@ import (
 
 // During a rolling upgrade, an older node may find a catalog row that it can't read. It must not
 // act on that row, and above all must not remove a replica. An unreadable task affects no other.
-func TestUnreadableCatalogRemovesNoReplica(t *testing.T) {
+func TestSlowUnreadableCatalogRemovesNoReplica(t *testing.T) {
 	t.Parallel()
 	n, seen := newMember(t, "n1"), make(unreadable)
 	n.cfg.Log = slog.New(slog.NewTextHandler(seen, nil))

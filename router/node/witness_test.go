@@ -59,7 +59,7 @@ func checkWitnessRefusals(m *member) {
 // With last_copy=serve, witnesses replace failed replicas, so the last one still accepts updates
 // (patent, paragraphs 35 and 36). A returning replica sets its old data aside and rejoins with a
 // new replica id. Once it has caught up, the witness is removed.
-func TestDownToTheLastCopy(t *testing.T) {
+func TestSlowDownToTheLastCopy(t *testing.T) {
 	nodes := serving(t, nil)
 	n1, n2, n3, n4 := nodes[0], nodes[1], nodes[2], nodes[3]
 	l := startLoad(t, []*member{n1, n4, nodes[4]})
@@ -108,7 +108,7 @@ func TestDownToTheLastCopy(t *testing.T) {
 }
 
 // Every step is repeatable. The primary stops before each one, and another primary resumes.
-func TestDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
+func TestSlowDownToTheLastCopyWithStepsThatAreBrokenOff(t *testing.T) {
 	t.Parallel()
 	var at atomic.Pointer[string]
 	var mu sync.Mutex

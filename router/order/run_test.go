@@ -189,7 +189,7 @@ func TestSilentConnection(t *testing.T) {
 }
 
 // A slow log doesn't make a connection silent, because pings are answered.
-func TestSlowPrimaryKeepsConnection(t *testing.T) {
+func TestASlowPrimaryKeepsItsConnection(t *testing.T) {
 	bubble(t, func(c *Config) { c.Stall = time.Minute }, func(t *testing.T, r *room) {
 		r.round = 4 * time.Second
 		r.elect(1)

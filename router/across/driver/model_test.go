@@ -88,7 +88,7 @@ func explore(t *testing.T, s modelScenario, bug modelBug) (outcomes []string, er
 	return outcomes, err
 }
 
-func TestModelKeepsTheInvariants(t *testing.T) {
+func TestSlowModelKeepsTheInvariants(t *testing.T) {
 	for _, s := range modelScenarios() {
 		t.Run(s.name, func(t *testing.T) {
 			s.steps, s.losses = s.steps+*moreSteps, s.losses+*moreLosses

@@ -18,7 +18,7 @@ import (
 	"lockstep/txlog/testkit/wait"
 )
 
-// TestAlertsFire in cmd/lockstep triggers these alerts with real processes. They are listed by
+// TestSlowAlertsFire in cmd/lockstep triggers these alerts with real processes. They are listed by
 // cause. The tests of router/node trigger all others, and check that none is missing.
 var (
 	Mistakes = []string{"LockstepCertificateEnds", "LockstepGroupDiskFull", "LockstepJobFailed", "LockstepManyElections",
