@@ -221,6 +221,7 @@ func TestSlowACutKeepsTheTotal(t *testing.T) {
 // Restore, fork and backup verify work from the command line. A killed restore leaves nothing
 // behind.
 func TestBackupCommands(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	data := filepath.Join(dir, "cluster")
 	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", data, "--port", fmt.Sprint(freePort(t, 1)))

@@ -200,6 +200,7 @@ func zombie(pid int) bool {
 // Once dev is ready, every node answers /readyz and accepts writes. Killed nodes stay down until
 // dev restart. A restarted cluster keeps its data.
 func TestDevLifecycle(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "cluster")
 	port := freePort(t, 3)
 	p, info := startDev(t, "--data", dir, "--port", fmt.Sprint(port))
@@ -285,6 +286,7 @@ func TestDevLifecycle(t *testing.T) {
 
 // --restart restarts killed nodes. The group's replicas are on the first --copies nodes.
 func TestDevRestartFlag(t *testing.T) {
+	t.Parallel()
 	schema := filepath.Join(t.TempDir(), "schema.yaml")
 	if err := os.WriteFile(schema, []byte("tables: {notes: {columns: {id: {type: int}}, key: [id]}}\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -354,6 +356,7 @@ func ready(t *testing.T, address string) {
 
 // A node stops gracefully on SIGTERM in any state.
 func TestServeStopsGracefully(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	port := freePort(t, 1)
 	http, raft := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+100)

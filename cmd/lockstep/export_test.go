@@ -54,6 +54,7 @@ func awkwardRow(r *rand.Rand, id int) map[string]any {
 }
 
 func TestSlowExportThenImport(t *testing.T) {
+	t.Parallel()
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)

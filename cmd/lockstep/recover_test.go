@@ -19,6 +19,7 @@ import (
 // group recover shows what may be lost and rebuilds from the best surviving replica, even if that
 // replica's node is killed repeatedly during the recovery.
 func TestSlowAGroupIsRecoveredWhileItsLastCopyIsKilled(t *testing.T) {
+	t.Parallel()
 	seed := *lastCopySeed
 	if seed == 0 {
 		seed = rand.Uint64()

@@ -83,6 +83,7 @@ func replayedJSON(t *testing.T, wantCode int, args ...string) (r replayOutcome) 
 // A recording from any node replays to equal digests, and a tampered one doesn't. A rehearsal
 // with a new requirement shows exactly the transactions that it would have aborted.
 func TestSlowALogIsRecordedReplayedAndRehearsed(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	path := func(name string) string { return filepath.Join(dir, name) }
 	for name, text := range map[string]string{"ledger.yaml": ledgerSchema, "guarded.yaml": guarded} {

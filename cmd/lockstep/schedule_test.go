@@ -30,6 +30,7 @@ func failTimers(t *testing.T, server string) {
 }
 
 func TestTimerCommands(t *testing.T) {
+	t.Parallel()
 	_, info := startDev(t, "--nodes", "1", "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, 1)))
 	failTimers(t, addresses(info))
 	testscript.Run(t, testscript.Params{

@@ -23,6 +23,7 @@ func schemaFile(t *testing.T, text string) string {
 }
 
 func TestCommandsShowWhatAChangeBreaks(t *testing.T) {
+	t.Parallel()
 	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", filepath.Join(t.TempDir(), "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
 	server := []string{"--server", info.Nodes[0].HTTP}
 	script := func(code int, text string, args ...string) {

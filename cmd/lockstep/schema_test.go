@@ -17,6 +17,7 @@ import (
 )
 
 func TestSchemaRestore(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	_, info := startDev(t, "--nodes", "1", "--copies", "1", "--data", filepath.Join(dir, "cluster"), "--port", fmt.Sprint(freePort(t, 1)))
 	want := func(text string, args ...string) string {

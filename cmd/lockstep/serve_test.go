@@ -34,6 +34,7 @@ func serveNode(t *testing.T, name, data string, more ...string) []string {
 
 // The exit code decides whether systemd restarts a node. A crash must lead to a restart.
 func TestServeExitCodes(t *testing.T) {
+	t.Parallel()
 	unit, err := os.ReadFile("../packaging/lockstep.service")
 	if err != nil {
 		t.Fatal(err)
@@ -88,6 +89,7 @@ func TestServeExitCodes(t *testing.T) {
 }
 
 func TestNodesThatCanNeverStart(t *testing.T) {
+	t.Parallel()
 	expect := func(want int, text string, line []string) {
 		t.Helper()
 		if code, _, errs := outcome(t, line...); code != want || !strings.Contains(errs, text) {
@@ -127,6 +129,7 @@ func TestCheckConfigAcceptsAnAddressWithoutHost(t *testing.T) {
 
 // A node listens at other addresses than it advertises, and keeps serving during its shutdown delay.
 func TestANodeServesAfterItBecameUnready(t *testing.T) {
+	t.Parallel()
 	var listen [2]string
 	for i := range listen {
 		var err error
@@ -182,6 +185,7 @@ func TestANodeServesAfterItBecameUnready(t *testing.T) {
 
 // SIGHUP reads certificates and the log level again, and says what else has changed.
 func TestSighupReloads(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	file := func(name string) string { return filepath.Join(dir, name) }
 	write := func(name, text string) {

@@ -20,6 +20,7 @@ import (
 )
 
 func TestTopicCommands(t *testing.T) {
+	t.Parallel()
 	_, info := startDev(t, "--nodes", "1", "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, 1)),
 		"--group", "jobs", "--schema", project+"/testdata/jobs/schema.yaml")
 	testscript.Run(t, testscript.Params{
@@ -74,6 +75,7 @@ func TestCommandsForDeadMessages(t *testing.T) {
 }
 
 func TestDiscardingAllSparesMessagesThatDieMeanwhile(t *testing.T) {
+	t.Parallel()
 	const discardStep = 1000 // as in commands/services, so that the discard needs two pages
 	const counted = discardStep + 2
 	_, info := startDev(t, "--nodes", "1", "--data", t.TempDir(), "--port", fmt.Sprint(freePort(t, 1)))
