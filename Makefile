@@ -1,4 +1,4 @@
-# make dev starts a local cluster. Every change must pass make test.
+# make dev starts a local cluster. Every change must pass make test and make test-slow.
 
 # These tools are pinned, run from their modules, and installed only in bin/.
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -11,18 +11,23 @@ EXAMPLES := $(sort $(dir $(wildcard ./testdata/*/*.go)))
 # Nothing needs C. With one setting, the programs, tests and linters share compiled packages.
 export CGO_ENABLED = 0
 
-.PHONY: build test clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-parts bench-diff bench-check dev fmt
+.PHONY: build test test-slow clients client-packages race race-check golden golden-arm64 chaos storm-check planted network crashes day upgrade releases upgrade-releases model witnesses lint vulnerabilities sbom monitoring alerts dist platforms windows bench bench-workloads bench-ratios bench-parts bench-diff bench-check dev fmt
 
 # Build without cgo, like the releases, so that the garbage collector limits all memory.
 build:
 	version="$$(cmd/packaging/version)" && go build -ldflags "-X lockstep/router/version.linked=$$version" -o bin/ ./cmd/...
 
-# The timeout is per package and only catches hangs. The suite takes 15 minutes on two idle cores,
-# but much longer on a busy one.
-# Tests of clusters mostly wait, so four packages run at once even on two cores. The longest starts
-# first, or it would run alone at the end.
+# make test takes under five minutes on two cores, once the code is compiled. It leaves the tests whose
+# names start with TestSlow to make test-slow. The timeouts are per package and only catch hangs.
+# Tests of clusters mostly wait, so several run at once even on two cores. The longest packages start
+# first, or they would run alone at the end.
+LONGEST := ./router/node ./cmd/lockstep
 test:
-	go test -p 4 -timeout 45m ./router/node ./... $(EXAMPLES)
+	go test -p 4 -parallel 4 -timeout 30m -skip '^TestSlow' $(LONGEST) ./... $(EXAMPLES)
+
+SLOW = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestSlow' ./bench ./cmd ./engine ./policy ./router ./testdata ./txlog)))
+test-slow:
+	go test -p 4 -parallel 3 -timeout 45m -run '^TestSlow' $(LONGEST) $(SLOW)
 
 # Lint and test the TypeScript and Python clients, generated code, and all clients against killed
 # nodes. Needs Node 20, Chromium, and Python 3.10 with the tools in python/pyproject.toml.
@@ -46,7 +51,7 @@ race:
 # move much data, which would take three minutes. RUN=none only builds.
 BULK_TESTS := TestSlowPackedOutcomesAgreeWithAMap|TestPackedFilterAfterARestart|TestRepeatsAreFoundInLittleMemory|TestScansOfMuchThatIsNotWanted|TestCompleteImportsAreForgottenFirst
 race-check:
-	CGO_ENABLED=1 go test -race -short -vet=off -timeout 15m -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./router ./router/order
+	CGO_ENABLED=1 go test -race -short -vet=off -timeout 15m -run '$(RUN)' -skip '^($(BULK_TESTS))$$' ./txlog ./engine ./engine/dedup ./engine/feed ./engine/overlay ./router ./router/order ./router/routes/...
 
 # Regenerate the golden logs after an intended change of format or outcome. Review the diff of
 # testdata/golden/*.txt.
@@ -113,7 +118,7 @@ witnesses:
 
 # Simulate a power loss at each step of log compaction and snapshot transfer. Takes minutes.
 crashes:
-	go test ./txlog -count=1 -run TestPowerLost -v -timeout 2h -crash.points 200
+	go test ./txlog -count=1 -run TestSlowPowerLost -v -timeout 2h -crash.points 200
 
 lint:
 	@unformatted="$$(gofmt -l . | grep -v node_modules/)"; if [ -n "$$unformatted" ]; then echo "run make fmt, for these are not formatted:"; echo "$$unformatted"; exit 1; fi
