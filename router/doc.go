@@ -36,6 +36,8 @@
 // Recordings and change feeds are streamed (export.go). A file is sent in short steps, each of which any
 // replica can take (files_steps.go).
 //
+// The server uses Go's network poller, because raw socket calls are no faster.
+//
 // # What it never does
 //
 // No check asks which route it has. The router never orders or executes transactions itself, and knows

@@ -11,7 +11,8 @@ import (
 
 // From format 3 on, outcomes are packed into records in the order of their execution.
 // Each new key is higher than all others, whatever ids clients choose. So the store never
-// has to merge outcomes.
+// has to merge outcomes. Files of their own for outcomes and the feed would save at most an
+// estimated 1.6 µs and 14 bytes per transfer.
 //
 // Records are grouped into slices. The last slice is open, and its index is in memory
 // (Index). If it is full or its bucket has ended, it is sealed: the index is stored

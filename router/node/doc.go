@@ -9,6 +9,7 @@
 // uses only the parts below it. The exceptions are all in hooks.go. State that must end with a
 // replica is stored on it, visible only to its owner (replica.Local).
 //
+//	repair       keeps transactions across groups whole when a group is recovered or deleted
 //	recovery     plans the recovery of a group that lost its majority
 //	reconcile    opens, rebuilds and wipes replicas until this node matches the catalog
 //	workload     runs the tasks that this node holds
@@ -24,15 +25,16 @@
 //	timers       runs schedules and delayed calls, and removes expired rows
 //	topics, due  watches topics; proposes work when it is due
 //	export       recordings and change feeds
-//	crossing     transactions across groups
+//	across       runs transactions across groups, and lists those in doubt
 //	remote       sends requests and reads to other nodes
-//	monitor      heartbeats, and the status derived from them
+//	monitor      heartbeats, the status derived from them, and its diagnosis
 //	replica      this node's replicas: state, log and orderer
 //	catalog      what should exist: nodes, groups, replicas, tasks, policies, callers
 //
 // They share config, datadir (the data folder), process (identity and lifetime), service and timing.
 // Pure decisions are in plan (is a change safe?), placement (which assignments change?) and
-// lastcopy. clock, heartbeat, measure, chronicle and traces are small libraries.
+// lastcopy. clock, heartbeat, measure, chronicle, series and traces are small libraries. nodetest
+// helps to test a part alone.
 //
 // A group's Raft log is a shard, and the leader of that log is the group's primary. A witness is
 // a member that votes but has no data. The system group stores the catalog.

@@ -118,7 +118,7 @@ func (n *Node) run() error {
 	n.self.Go(n.supervisor.Run)
 	n.self.Go(n.supervisor.HistoryLoop)
 	n.self.Go(n.workload.Run)
-	n.self.Go(n.crossing.Maintain)
+	n.self.Go(n.across.Maintain)
 	if len(n.self.Config.Join) > 0 {
 		n.self.Go(func() { n.joiner.FindPeers(n.Ready()) })
 	}

@@ -30,7 +30,7 @@ type parts struct {
 	replicas   *replica.Set
 	monitor    *monitor.Monitor
 	remote     *remote.Caller
-	crossing   *across.Service
+	across     *across.Service
 	exporter   *export.Exporter
 	leadership *leadership.Leadership
 	membership *membership.Membership
@@ -63,7 +63,7 @@ func (n *Node) wire() (err error) {
 	n.remote = remote.New(remote.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Monitor: n.monitor, Hooks: hooks{n},
 	})
-	n.crossing = across.New(across.Deps{
+	n.across = across.New(across.Deps{
 		Self: n.self, Peers: n.peers, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	})
 	n.exporter = export.New(export.Deps{
@@ -129,7 +129,7 @@ func (n *Node) wire() (err error) {
 		Reconciler: n.reconciler,
 	})
 	n.repairer = &repair.Repairer{
-		Driver: n.crossing.Driver, Groups: n.crossing.Groups, Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
+		Driver: n.across.Driver, Groups: n.across.Groups, Self: n.self, Catalog: n.catalog, Replicas: n.replicas, Remote: n.remote,
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func (n *Node) servePeers() {
 	n.peers.HandleCall(service.Digest, n.verifier.AnswerDigest)
 	n.peers.HandleCall(service.Recover, n.recovery.AnswerRecover)
 	n.peers.HandleCall(service.Questions, n.remote.Serve)
-	n.peers.HandleCall(service.Across, n.crossing.Groups.Answer)
+	n.peers.HandleCall(service.Across, n.across.Groups.Answer)
 	n.peers.HandleCall(service.Forward, n.answerForward)
 	n.peers.HandleCall(service.Join, n.joiner.AnswerJoin, peer.AllowUnknownCluster)
 }
@@ -145,7 +145,7 @@ func (n *Node) newRouter() error {
 		Rights: n.authority, Actions: n.authority, Now: n.self.Clock.Now,
 	}), topicroutes.Routes(), timerroutes.Routes())
 	cfg.Forwarder, cfg.Readers = n.remote, &readersAPI{n.placer, n.remote}
-	cfg.Across, cfg.Covers = n.repairer, n.crossing.Groups
+	cfg.Across, cfg.Covers = n.repairer, n.across.Groups
 	cfg.Callers, cfg.Audit = n.authority, n.authority
 	cfg.Relays, cfg.Applied, cfg.SQLMaxRows = n.remote, n.replicas.Revisions, own.SQLMaxRows
 	cfg.Log, cfg.Now = n.self.Log, n.self.Clock.Now
