@@ -20,7 +20,7 @@ import (
 	"lockstep/router/order"
 )
 
-// Across runs transactions across groups; see coordinator.Driver.
+// Across runs transactions across groups; see driver.Driver.
 type Across interface {
 	Run(ctx context.Context, t *driver.Transaction) (*coordinator.Record, error)
 	Decide(ctx context.Context, group string, id entry.ID, d driver.Decision) (*coordinator.Record, error)

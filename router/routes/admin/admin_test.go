@@ -15,6 +15,7 @@ import (
 	"lockstep/router"
 	"lockstep/router/api"
 	"lockstep/router/callers"
+	"lockstep/txlog/testkit/wait"
 )
 
 func TestMain(m *testing.M) {
@@ -54,9 +55,12 @@ type (
 	readers = router.Readers
 )
 
-func (fakeGroups) DeleteGroup(_ context.Context, group string, wait bool) (api.Removal, error) {
+func (fakeGroups) DeleteGroup(_ context.Context, group string, _ bool) (api.Removal, error) {
 	return api.Removal{Group: group, Status: "removed"}, nil
 }
+
+// page is the origin of the tests' requests.
+const page = "https://app.example"
 
 // startServer serves the routes in memory until the test ends, and returns a client.
 func startServer(t *testing.T) *http.Client {
@@ -64,6 +68,7 @@ func startServer(t *testing.T) *http.Client {
 	cfg.Cluster, cfg.Routes = cluster, Routes(Services{Groups: fakeGroups{}, Partitions: cluster, Nodes: cluster, Tokens: cluster})
 	cfg.Callers, cfg.Readers = cluster, unused{}
 	cfg.Forwarder, cfg.Relays, cfg.Audit, cfg.Across, cfg.Covers = unused{}, unused{}, unused{}, unused{}, unused{}
+	cfg.Origins = []string{page}
 	s, err := router.New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -73,11 +78,13 @@ func startServer(t *testing.T) *http.Client {
 	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return ln.Dial() }}
 	t.Cleanup(func() {
 		transport.CloseIdleConnections()
-		if err := errors.Join(s.Shutdown(context.Background()), <-served); err != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
+		defer cancel()
+		if err := errors.Join(s.Shutdown(ctx), <-served); err != nil {
 			t.Error(err)
 		}
 	})
-	return &http.Client{Transport: transport}
+	return &http.Client{Transport: transport, Timeout: wait.Patience}
 }
 
 func send(t *testing.T, c *http.Client, method, path, body string) (int, http.Header, string) {
@@ -86,6 +93,7 @@ func send(t *testing.T, c *http.Client, method, path, body string) (int, http.He
 	if err != nil {
 		t.Fatal(err)
 	}
+	req.Header.Set("Origin", page)
 	resp, err := c.Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -94,6 +102,12 @@ func send(t *testing.T, c *http.Client, method, path, body string) (int, http.He
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		t.Fatal(err)
+	}
+	readable := ", Content-Length, Content-Type, Server, Vary, " + resp.Header.Get("Access-Control-Expose-Headers") + ","
+	for name := range resp.Header {
+		if !strings.HasPrefix(name, "Access-Control-") && !strings.Contains(readable, ", "+name+",") {
+			t.Errorf("the header %s is hidden from pages of other origins", name)
+		}
 	}
 	return resp.StatusCode, resp.Header, string(text)
 }

@@ -122,7 +122,7 @@ func (h recoveryHandlers) missing(ctx context.Context, rq *router.Request) *api.
 	return rq.Reply(h.repairs.Missing(ctx, rq.Group))
 }
 
-// repair applies or discards one of them.
+// repair applies or discards a missing part.
 func (h recoveryHandlers) repair(ctx context.Context, rq *router.Request) *api.Problem {
 	var order api.RepairOrder
 	if p := router.DecodeJSON(rq.Body(), &order); p != nil {

@@ -16,10 +16,8 @@ import (
 	"lockstep/router/api"
 )
 
-const (
-	// maxAppendBytes is the largest body of an append. Its messages take less room in the log.
-	maxAppendBytes = 16 << 20
-)
+// maxAppendBytes is the largest body of an append. Its messages take less room in the log.
+const maxAppendBytes = 16 << 20
 
 // appendResult answers an append.
 type appendResult struct {

@@ -12,10 +12,8 @@ import (
 	"lockstep/router/api"
 )
 
-const (
-	// maxReceiveWait is the longest wait for messages.
-	maxReceiveWait = 5 * time.Minute
-)
+// maxReceiveWait is the longest wait for messages.
+const maxReceiveWait = 5 * time.Minute
 
 // receiver serves one receive request. That may take several operations: another worker may be
 // faster, or an operation may find only filtered messages.
