@@ -106,7 +106,7 @@ func TestTestsThatDocumentsNameExist(t *testing.T) {
 			continue
 		}
 		for _, test := range testName.FindAllString(read(t, name), -1) {
-			if !strings.Contains(tests.String(), "func "+test+"(") {
+			if test != "TestSlow" && !strings.Contains(tests.String(), "func "+test+"(") { // that is only a prefix
 				t.Errorf("%s names the test %s, which does not exist", name, test)
 			}
 		}
