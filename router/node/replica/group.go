@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"lockstep/engine/access"
@@ -86,13 +87,17 @@ func (c *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 	return 0, err
 }
 
-// CatchUp waits until the replica has every transaction acknowledged before the call.
+// CatchUp waits until the replica has every transaction acknowledged before the call. If the replica
+// closes, the error is that of its orderer then, so that callers try another node.
 func (c *Replica) CatchUp(ctx context.Context) error {
 	index, err := c.ReadIndex(ctx)
-	if err != nil {
-		return err
+	if err == nil {
+		err = c.WaitIndex(ctx, index)
 	}
-	return c.WaitIndex(ctx, index)
+	if errors.Is(err, txlog.ErrClosed) || errors.Is(err, partition.ErrClosed) {
+		return fmt.Errorf("%w: %w", order.ErrDraining, err)
+	}
+	return err
 }
 
 // Watch calls f whenever the leader changes.

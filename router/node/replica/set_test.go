@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"os"
 	"testing"
 	"time"
@@ -37,25 +38,42 @@ func (noUpperParts) CatalogHealth(*catalog.Catalog) api.CatalogStatus {
 	return api.CatalogStatus{}
 }
 
-func TestReplicaRunsTheCatalog(t *testing.T) {
+// startCatalog starts the only replica of a catalog, and waits until it serves.
+func startCatalog(ctx context.Context, t *testing.T) (*Set, *catalog.Store, *Replica) {
 	self := nodetest.Process(t)
 	peers, err := peer.Open(peer.Config{Listen: "127.0.0.1:0", Self: 1, Cluster: peer.ClusterID{1}})
 	must(t, err)
-	defer peers.Close()
+	t.Cleanup(func() { peers.Close() })
 	cs := catalog.NewStore(catalog.Deps{Self: self, Hooks: noUpperParts{}})
 	rs, err := NewSet(Deps{Self: self, Dir: &datadir.Dir{Path: self.Config.Data}, Peers: peers, Catalog: cs, Hooks: noUpperParts{}})
 	must(t, err)
-	defer rs.Close()
+	t.Cleanup(func() { rs.Close() })
 	must(t, rs.OpenLogs())
-	defer rs.CloseLogs()
+	t.Cleanup(func() { rs.CloseLogs() })
 	c, err := rs.Start(catalog.SystemGroup, txlog.GroupConfig{Shard: catalog.SystemShard, Replica: 1, Members: map[uint64]txlog.NodeID{1: 1}})
 	must(t, err)
 	rs.SetSystem(c)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
 	_, err = process.Await(ctx, self, func() (any, bool) { return nil, c.CatchUp(ctx) == nil })
 	must(t, err)
+	return rs, cs, c
+}
 
+// A transaction across groups asks another node after this error. Any other became "internal".
+func TestAClosedReplicaSendsItsReadersElsewhere(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	rs, _, c := startCatalog(ctx, t)
+	must(t, rs.Logs().StopGroup(ctx, catalog.SystemShard))
+	if err := c.CatchUp(ctx); !errors.Is(err, order.ErrDraining) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestReplicaRunsTheCatalog(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	rs, cs, c := startCatalog(ctx, t)
+	self := rs.Self
 	for _, want := range []bool{true, false} {
 		if r, err := c.PutSchema(ctx, api.SchemaPut{Document: catalog.Schema}); err != nil || r.Changed != want {
 			t.Fatalf("PutSchema: changed is %v, want %v: %v", r.Changed, want, err)
