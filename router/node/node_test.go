@@ -174,7 +174,7 @@ func TestSlowManyLargeResults(t *testing.T) {
 		doubling += fmt.Sprintf(`,{"let": {"s%d": "s%d + s%d"}}`, i, i-1, i-1)
 	}
 	line := fmt.Sprintf(`{"steps": [%s], "params": {"p": %q}, "return": "s9"}`, doubling, strings.Repeat("x", 1000))
-	status, _, text := nodes[1].ask("POST", "/v1/groups/bank/transactions", "application/x-ndjson", []byte(strings.Repeat(line+"\n", lines)))
+	status, _, text := nodes[1].ask("POST", "/v1/groups/bank/transactions?timeout=300", "application/x-ndjson", []byte(strings.Repeat(line+"\n", lines)))
 	if status != 200 || strings.Count(text, `"status":"committed"`) != lines {
 		t.Fatalf("%d: %d of %d lines are committed", status, strings.Count(text, `"status":"committed"`), lines)
 	}

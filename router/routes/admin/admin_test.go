@@ -103,7 +103,7 @@ func send(t *testing.T, c *http.Client, method, path, body string) (int, http.He
 	if err != nil {
 		t.Fatal(err)
 	}
-	readable := ", Content-Length, Content-Type, Server, Vary, " + resp.Header.Get("Access-Control-Expose-Headers") + ","
+	readable := ", Cache-Control, Content-Length, Content-Type, Server, Vary, " + resp.Header.Get("Access-Control-Expose-Headers") + ","
 	for name := range resp.Header {
 		if !strings.HasPrefix(name, "Access-Control-") && !strings.Contains(readable, ", "+name+",") {
 			t.Errorf("the header %s is hidden from pages of other origins", name)
