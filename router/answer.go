@@ -150,7 +150,7 @@ func (s *Server) refuse(rq *Request, p *api.Problem) {
 	if p.Group == "" {
 		p.Group = rq.Group
 	}
-	if p.Temporary() && p.RetryAfter == 0 {
+	if p.Passing() && p.RetryAfter == 0 {
 		var f *localGroup
 		if held, ok := s.localGroups.Load(rq.Group); ok {
 			f = held.(*localGroup)

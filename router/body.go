@@ -33,7 +33,7 @@ func (rq *Request) Decode(into any) *api.Problem {
 	return DecodeJSON(rq.body.b, into)
 }
 
-// DecodeOptional is like Decode, but refuses a body that has only white space.
+// DecodeOptional leaves into as it is if there is no body. Unlike Decode, it refuses one that has only white space.
 func (rq *Request) DecodeOptional(into any) *api.Problem {
 	if len(rq.body.b) == 0 {
 		return nil

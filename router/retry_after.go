@@ -43,7 +43,7 @@ const (
 // setRetryAfter sets Retry-After on a temporary refusal that has none yet: the time to drain the queue
 // after an overload, or to elect a primary if there is none.
 func (s *Server) setRetryAfter(p *api.Problem, f *localGroup) {
-	if p.RetryAfter != 0 || !p.Temporary() {
+	if p.RetryAfter != 0 || !p.Passing() {
 		return
 	}
 	switch p.Code {

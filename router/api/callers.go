@@ -131,7 +131,7 @@ type Action struct {
 	Request string `json:"request"`          // the request's id
 }
 
-// MaxActions is how many actions are kept. It covers months of manual work.
+// MaxActions is how many actions the audit log keeps. It covers months of manual work.
 const MaxActions = 10_000
 
 // Cover says how far a caller's rights cover a document.

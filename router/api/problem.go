@@ -183,8 +183,8 @@ func (p *Problem) Type() string { return p.rule().code }
 // Status returns the HTTP status.
 func (p *Problem) Status() int { return p.rule().status }
 
-// Temporary reports whether the problem passes by itself, so that its answer says when to retry.
-func (p *Problem) Temporary() bool { return p.rule().temporary }
+// Passing reports whether the problem passes by itself, so that its answer says when to retry.
+func (p *Problem) Passing() bool { return p.rule().temporary }
 
 // NotApplied reports whether the request has certainly had no effect.
 func (p *Problem) NotApplied() bool { return p.rule().outcome == notApplied }
