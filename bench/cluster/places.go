@@ -94,28 +94,24 @@ var portBlock struct {
 	start, used int // start counts from firstPort
 }
 
-// nextPorts returns where the search for n ports begins, counted from firstPort.
-func nextPorts(n int) int {
-	b := &portBlock
-	b.Lock()
-	defer b.Unlock()
-	for start := 0; b.guard == nil && firstPort+start < lastPort; start += blockPorts {
-		b.guard, _ = net.Listen("tcp", local(firstPort+start)) // without a block, the search still works
-		b.start = start
-	}
-	if b.used += n; b.used >= blockPorts {
-		b.used = n
-	}
-	return b.start + 1 + b.used - n
-}
-
 // FreePorts finds unused ports of the loopback interface.
 func FreePorts(n int) ([]int, error) {
 	const span = lastPort - firstPort
-	first := nextPorts(n)
+	b := &portBlock
+	b.Lock()
+	defer b.Unlock()
+	for start := 0; b.guard == nil && start < span; start += blockPorts {
+		b.guard, _ = net.Listen("tcp", local(firstPort+start)) // without a block, the search still works
+		b.start = start
+	}
+	if b.used+n >= blockPorts {
+		b.used = 0
+	}
+	first := b.start + 1 + b.used
 	var ports []int
 	for i := 0; i < span && len(ports) < n; i++ {
 		port := firstPort + (first+i)%span
+		b.used++
 		l, err := net.Listen("tcp", local(port))
 		if err != nil {
 			continue
